@@ -85,6 +85,8 @@ type Config struct {
 	// gateway. A lane gets a share by its number of partitions. MaxRatePerPartition (records/s)
 	// limits each partition. 0 means no limit.
 	MaxRate, MaxBytesRate, MaxRatePerPartition float64
+	// Throttle holds the receiver below those limits when sinks fall behind. Optional.
+	Throttle *Throttle
 
 	// MetadataRefresh is how often topics and end offsets are queried; default 1 s.
 	MetadataRefresh time.Duration

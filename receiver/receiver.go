@@ -55,7 +55,8 @@ type Receiver struct {
 	lastSeen   map[string]sighting     // when each topic was last seen unchanged
 	retired    map[record.TopicID]bool // incarnations that were replaced
 	share      float64                 // this lane's share of the gateway's limits
-	limits     Limits
+	caps       Limits                  // the gateway's limits
+	limits     Limits                  // this lane's part of them
 	problems   map[string]string
 	notes      []Note
 	nonce      uint64
@@ -80,6 +81,7 @@ func New(cfg Config, log Log) (*Receiver, error) {
 		ends: make(map[key]end), blocked: make(map[key]*blockage), lastErrors: make(map[key]loggedError),
 		lastSeen: make(map[string]sighting), problems: make(map[string]string),
 	}
+	r.caps = Limits{Records: cfg.MaxRate, Bytes: cfg.MaxBytesRate, PerPartition: cfg.MaxRatePerPartition}
 	r.owner = ownership{cfg: &r.cfg, self: cfg.identity(), silence: pulseSilence, fresh: r.forming()}
 	r.lane = r.knownPartitions()
 	for _, id := range log.Retired() {
@@ -201,19 +203,6 @@ func (r *Receiver) rejoinDelay(complete bool) (time.Duration, bool) {
 	r.nonce++
 	schedule := retry.Schedule{Initial: 500 * time.Millisecond, Max: 30 * time.Second}
 	return schedule.Delay(r.incomplete), false
-}
-
-// setShare sets this lane's share of the gateway's rate limits. No claim runs meanwhile.
-func (r *Receiver) setShare(share float64) {
-	limits := Limits{
-		Records: r.cfg.MaxRate * share, Bytes: r.cfg.MaxBytesRate * share,
-		PerPartition: r.cfg.MaxRatePerPartition,
-	}
-	r.limiter.set(limits)
-	r.metrics.limit.Set(limits.Records)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.limits, r.share = limits, share
 }
 
 // joined makes a session the current one. left undoes that.

@@ -35,3 +35,26 @@ func (r *Receiver) ShareOf(topics []string) float64 {
 	}
 	return float64(own) / float64(all)
 }
+
+// SetLimits changes the gateway's limits while the receiver runs. The lane takes its share.
+func (r *Receiver) SetLimits(caps Limits) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.caps = caps
+	r.applyLimits()
+}
+
+// setShare sets this lane's share of the gateway's rate limits. No claim runs meanwhile.
+func (r *Receiver) setShare(share float64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.share = share
+	r.applyLimits()
+}
+
+// applyLimits gives the limiter the lane's part of the limits. The caller holds r.mu.
+func (r *Receiver) applyLimits() {
+	r.limits = Limits{Records: r.caps.Records * r.share, Bytes: r.caps.Bytes * r.share, PerPartition: r.caps.PerPartition}
+	r.limiter.set(r.limits)
+	r.metrics.limit.Set(r.limits.Records)
+}

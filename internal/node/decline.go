@@ -66,7 +66,7 @@ func (h *localLane) localFault(l *replicate.Lane) string {
 // readCertificates notes whether the certificates for Kafka can be read. Each term needs them.
 func (n *Node) readCertificates() {
 	words := ""
-	if _, err := n.config.Receiver.Kafka.TLS.Load(); err != nil {
+	if _, err := n.current().Receiver.Kafka.TLS.Load(); err != nil {
 		words = "receiver.kafka.tls: " + err.Error()
 	}
 	n.unreadable.Store(words)

@@ -14,14 +14,13 @@ import (
 	"forebay/internal/destinations"
 	"forebay/internal/record"
 	"forebay/internal/retry"
-	"forebay/receiver"
 	"forebay/replicate"
 )
 
 // lead holds the parts that receive, cut and deliver during one term.
 type lead struct {
 	term     *replicate.Term
-	receiver *receiver.Receiver
+	receiver *intake
 	batcher  *batcher.Batcher
 	// joined tells that the receiver has been seen in its group.
 	joined atomic.Bool
@@ -157,12 +156,12 @@ func (h *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t *re
 func (h *localLane) work(stop, term context.Context, current *lead) (handover, error) {
 	h.setLead(current)
 	defer h.setLead(nil)
-	intake, endIntake := context.WithCancel(term)
+	receiving, endIntake := context.WithCancel(term)
 	defer endIntake()
 	work, endWork := context.WithCancel(term)
 	defer endWork()
 	received, delivered := make(chan error, 1), make(chan error, 1)
-	go func() { received <- current.receiver.Run(intake) }()
+	go func() { received <- current.receiver.Run(receiving) }()
 	go func() { delivered <- current.batcher.Run(work) }()
 
 	asked := handover{done: make(chan error, 1)}
@@ -237,8 +236,8 @@ func (h *localLane) newLead(ctx context.Context, l *replicate.Lane, t *replicate
 	if err != nil {
 		return nil, err
 	}
-	c := h.config
-	var r *receiver.Receiver // it is built before the batcher runs
+	c := h.current()
+	var r *intake // it is built before the batcher runs
 	b, err := batcher.New(batcher.Config{
 		Lane: identity.Lane, Gateway: identity.Gateway, LogID: identity.LogID.String(), Term: t.Number(),
 		Interval: time.Duration(c.Batch.Interval), MaxBytes: int64(c.Batch.MaxBytes), MaxRecords: c.Batch.MaxRecords,
@@ -248,42 +247,8 @@ func (h *localLane) newLead(ctx context.Context, l *replicate.Lane, t *replicate
 	if err != nil {
 		return nil, fmt.Errorf("building the batcher: %w", err)
 	}
-	settings, err := h.receiverConfig(identity.Lane, identity.Lanes)
-	if err != nil {
+	if r, err = h.newIntake(identity, t); err != nil {
 		return nil, err
 	}
-	settings.LogID, settings.Formed = identity.LogID.String(), time.UnixMilli(identity.At)
-	r, err = receiver.New(settings, t)
-	if err != nil {
-		return nil, fmt.Errorf("building the receiver: %w", err)
-	}
 	return &lead{term: t, receiver: r, batcher: b}, nil
-}
-
-func (h *localLane) receiverConfig(lane, lanes uint32) (receiver.Config, error) {
-	c, k := &h.config.Receiver, &h.config.Receiver.Kafka
-	compression, err := record.ParseCompression(h.config.WAL.Compression)
-	if err != nil {
-		return receiver.Config{}, err
-	}
-	encryption, err := k.TLS.Load()
-	if err != nil {
-		return receiver.Config{}, fmt.Errorf("receiver.kafka.tls: %w", err)
-	}
-	settings := receiver.Config{
-		Brokers: k.Brokers, Group: k.Group, Topics: k.Topics, ClientID: k.ClientID,
-		InstanceID: fmt.Sprintf("%s-lane-%d", h.config.Node.Gateway, lane), Lane: lane, Lanes: lanes,
-		IsolationLevel: k.IsolationLevel, OffsetOutOfRange: k.OffsetOutOfRange, StartFrom: k.StartFrom,
-		BlockBytes: int(c.BlockBytes), BlockInterval: time.Duration(c.BlockInterval), Compression: compression,
-		MaxRate: float64(c.MaxRate), MaxBytesRate: float64(c.MaxBytesRate), MaxRatePerPartition: float64(k.MaxRatePerPartition),
-		MetadataRefresh: time.Duration(k.MetadataRefresh), SessionTimeout: time.Duration(k.SessionTimeout),
-		MemoryBytes: int64(h.config.Node.Memory) / 4 / int64(h.bootstrap.lanes), TLS: encryption, Unpacking: h.unpacking,
-		StopGrace: time.Duration(h.config.Node.StopTimeout) / 3, Dial: h.connections.dial,
-		Logger: h.partLogger, Registerer: h.metrics,
-	}
-	if k.SASL != nil {
-		settings.SASL = receiver.SASL{Mechanism: k.SASL.Mechanism, User: k.SASL.User, Password: string(k.SASL.Password)}
-		settings.CurrentPassword = h.config.KafkaPassword
-	}
-	return settings, nil
 }

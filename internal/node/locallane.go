@@ -9,6 +9,7 @@ import (
 	"forebay/internal/admin"
 	"forebay/internal/destinations"
 	"forebay/internal/forward"
+	"forebay/receiver"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
@@ -29,6 +30,7 @@ type localLane struct {
 	// damaged receives damage that closes the lane for a while, and does not end the node.
 	damaged   chan error
 	sinkState destinations.LaneState
+	throttle  receiver.Throttle
 
 	mu    sync.Mutex
 	stage string          // the present step of the lane's start; "" afterwards

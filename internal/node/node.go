@@ -17,6 +17,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,8 +63,10 @@ type Options struct {
 
 // Node is a running node, as the HTTP API sees it. Its methods are safe for concurrent use.
 type Node struct {
-	config *config.File
-	logger *slog.Logger
+	// config is the file that the node started with. reloaded is the last one taken since.
+	config   *config.File
+	reloaded atomic.Pointer[config.File]
+	logger   *slog.Logger
 	// partLogger is the logger of the other rooms. It drops their errors once the node has failed,
 	// because those are only consequences. The cause is logged once, at the end.
 	partLogger *slog.Logger
@@ -152,6 +155,9 @@ func newNode(o Options, m machine) *Node {
 	n.metrics.MustRegister(o.Collectors...)
 	return n
 }
+
+// current returns the configuration in force. Keys that a reload can change are read from it.
+func (n *Node) current() *config.File { return cmp.Or(n.reloaded.Load(), n.config) }
 
 // run logs the node's start and its end, with the reason.
 func (n *Node) run(ctx context.Context) error {

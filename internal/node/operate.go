@@ -107,7 +107,7 @@ func (h *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPaused
 		h.logger.Info("sink resumed by an operator", "sink", p.Name, "lane", h.number)
 	}
 	done.Lacked = p.AcceptMissing && h.sinkState.AcceptMissing(p.Name)
-	if _, configured := h.config.Sinks[p.Name]; !p.Paused && configured {
+	if _, configured := h.current().Sinks[p.Name]; !p.Paused && configured {
 		return done, lead.batcher.Resume(p.Name)
 	}
 	return done, nil
@@ -144,7 +144,7 @@ func (h *localLane) removeSink(ctx context.Context, r sinkRemoval) (none struct{
 	if !ok {
 		return none, unknownSink(lane, r.Name)
 	}
-	if _, configured := h.config.Sinks[r.Name]; configured {
+	if _, configured := h.current().Sinks[r.Name]; configured {
 		return none, forward.Refuse(admin.ErrConflict, "sink %q is configured: take it out of the configuration and restart, then remove it", r.Name)
 	}
 	from := record.BatchID{Lane: h.number, Seq: r.From}
@@ -219,7 +219,7 @@ func (h *localLane) skip(ctx context.Context, p topicPartition, do func(*receive
 	if err != nil {
 		return admin.Gap{}, err
 	}
-	a, err := do(lead.receiver, ctx, p.Topic, p.Partition)
+	a, err := do(lead.receiver.Receiver, ctx, p.Topic, p.Partition)
 	read := lead.receiver.Status().Partitions
 	if err != nil && len(read) > 0 && !slices.ContainsFunc(read, func(q receiver.PartitionStatus) bool { return q.Topic == p.Topic && q.Partition == p.Partition }) {
 		return admin.Gap{}, forward.Refuse(admin.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)

@@ -44,7 +44,7 @@ func (p ports) Lane(number uint32) (membership.Lane, error) {
 }
 
 func (p ports) Disk() replicate.Disk {
-	disk := replicate.Disk{Log: p.n.logBytes(nil), MaxLog: int64(p.n.config.WAL.MaxBytes)}
+	disk := replicate.Disk{Log: p.n.logBytes(nil), MaxLog: int64(p.n.current().WAL.MaxBytes)}
 	if free, err := p.n.machine.free(p.n.config.Node.DataDir); err == nil {
 		disk.Free, disk.MinFree = free, p.n.minFree()
 	}

@@ -11,7 +11,7 @@ func (p ports) tellSource(sink sinks.Sink) {
 	if !ok {
 		return
 	}
-	guard.SetSource(p.n.config.Receiver.Kafka.Topics, func() (clusters []string) {
+	guard.SetSource(p.n.current().Receiver.Kafka.Topics, func() (clusters []string) {
 		for lane := range p.OpenLanes() {
 			if id, _ := lane.Value(receiver.ClusterKey); id != "" {
 				clusters = append(clusters, id)

@@ -138,10 +138,10 @@ func (h *localLane) rawStatus() admin.Lane {
 	l := admin.Lane{
 		Lane: h.number, Role: at.Role, Leader: at.Leader, Term: at.Term, Problem: rot,
 		Log:    admin.Log{First: at.First, Last: at.Last, Floor: at.Floor, Bytes: at.Bytes},
-		Intake: admin.Intake{Limit: h.config.Receiver.MaxRate, HeldBy: at.Held},
+		Intake: admin.Intake{Limit: h.current().Receiver.MaxRate, HeldBy: at.Held},
 		Batches: admin.Batches{
 			LastCut:         record.BatchID{Lane: h.number, Seq: lane.LastSeq()}.String(),
-			IntervalSeconds: time.Duration(h.config.Batch.Interval).Seconds(),
+			IntervalSeconds: time.Duration(h.current().Batch.Interval).Seconds(),
 		},
 		Sinks: []admin.Sink{}, Partitions: []admin.Partition{},
 	}
@@ -184,7 +184,7 @@ func (h *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []admin.Sink {
 	}
 	list := []admin.Sink{}
 	for _, s := range lane.Sinks() {
-		_, configured := h.config.Sinks[s.Name]
+		_, configured := h.current().Sinks[s.Name]
 		shown := admin.Sink{
 			Name: s.Name, Cursor: record.BatchID{Lane: h.number, Seq: s.Cursor}.String(), State: "idle",
 			Parked: s.Parked, Dropped: s.Dropped, Configured: configured, Behind: s.Behind,
@@ -284,7 +284,7 @@ func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo) admin.Batch {
 
 // Config is the configuration in force, secrets redacted.
 func (n *Node) Config() string {
-	text, err := n.config.Render()
+	text, err := n.current().Render()
 	if err != nil {
 		return "# " + err.Error() + "\n"
 	}
