@@ -41,6 +41,8 @@ type Summary struct {
 	Records, Bytes int64
 	// Part is the number of this part, from 0. Parts is their count, and 0 for a whole block.
 	Part, Parts int
+	// Posted is nil unless the records came over HTTP.
+	Posted *Posted
 }
 
 // Sealer encodes runs into blocks. It reuses its buffers. Not safe for concurrent use.
@@ -72,7 +74,11 @@ func NewSealer(c Compression) *Sealer {
 // exactly its length, or nil if all runs are empty. The runs are not changed.
 //
 // No two runs may be of the same partition. Together they may hold at most MaxBody bytes.
-func (s *Sealer) Seal(runs []*Run) []byte {
+func (s *Sealer) Seal(runs []*Run) []byte { return s.SealPosted(runs, nil) }
+
+// SealPosted is Seal for records that came over HTTP. The block needs Forebay 0.3, unless posted
+// is nil.
+func (s *Sealer) SealPosted(runs []*Run, posted *Posted) []byte {
 	length := 0
 	s.runs = s.runs[:0]
 	for _, r := range runs {
@@ -95,6 +101,10 @@ func (s *Sealer) Seal(runs []*Run) []byte {
 	head := append(s.head[:0], TagBlock, blockVersion, byte(method))
 	head = s.appendSpans(head)
 	head = binary.AppendUvarint(head, uint64(length))
+	if posted != nil {
+		head[1] = postedVersion
+		head = posted.append(head)
+	}
 	s.pieces = append(s.pieces[:0], head)
 	if method != None {
 		s.pieces = append(s.pieces, stored)
@@ -209,8 +219,8 @@ func parseHeader(entry []byte) (h header, w wire) {
 	case tag[0] != TagBlock && tag[0] != TagPart:
 		w.err = &FormatError{What: "neither a block nor a part", Offset: 0}
 		return h, w
-	case version[0] != blockVersion:
-		w.err = fmt.Errorf("%w %d of a block, this reads %d", ErrVersion, version[0], blockVersion)
+	case version[0] != blockVersion && version[0] != postedVersion:
+		w.err = fmt.Errorf("%w %d of a block, this reads up to %d", ErrVersion, version[0], postedVersion)
 		return h, w
 	}
 	if tag[0] == TagPart {
@@ -230,6 +240,9 @@ func parseHeader(entry []byte) (h header, w wire) {
 	}
 	if w.err == nil && sum != int64(h.length) {
 		w.fail("the spans do not add up to the body")
+	}
+	if version[0] == postedVersion {
+		h.Posted = parsePosted(&w, h.checksum)
 	}
 	w.data = entry
 	return h, w

@@ -33,7 +33,7 @@ func Split(block []byte) [][]byte {
 	for i := range count {
 		piece := block[i*room : min((i+1)*room, len(block))]
 		part := make([]byte, 0, maxPartHead+len(summary)+len(piece))
-		part = append(part, TagPart, blockVersion)
+		part = append(part, TagPart, block[1])
 		part = binary.AppendUvarint(part, uint64(count))
 		part = binary.AppendUvarint(part, uint64(i))
 		part = binary.AppendUvarint(part, uint64(len(block)))
