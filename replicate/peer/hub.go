@@ -99,6 +99,8 @@ func (c Config) withDefaults() (Config, error) {
 
 // Hub is this node's end of all connections between nodes.
 type Hub struct {
+	tunnels sync.Map // of TunnelHandler, by kind
+
 	cfg       Config
 	keys      *keyring // nil without TLS
 	lanes     atomic.Uint32

@@ -42,6 +42,10 @@ func (h *Hub) serve(st *stream) {
 		return
 	}
 	_ = st.SetReadDeadline(time.Time{})
+	if handle, ok := h.tunnels.Load(q.kind); ok {
+		h.serveTunnel(st, q.kind, handle.(TunnelHandler))
+		return
+	}
 	ctx, cancel := context.WithCancelCause(h.ctx)
 	defer cancel(nil)
 	if q.timeout > 0 {
