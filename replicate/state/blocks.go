@@ -25,6 +25,7 @@ type largeBlock struct {
 	parts      int
 	indexes    []uint64 // of the parts applied so far
 	partitions []*partition
+	stamp      uint64 // see stampOf
 }
 
 // A summary above these bounds is broken. Refusing it keeps the sums from overflowing.
@@ -42,6 +43,9 @@ func (s *State) takeBlock(index uint64, sum *record.Summary) error {
 	if !s.formed {
 		return errNotFormed()
 	}
+	if err := s.receipts.check(sum.Posted); err != nil {
+		return err
+	}
 	if sum.Parts != 0 && sum.Part > 0 {
 		return s.takeLaterPart(index, sum)
 	}
@@ -52,6 +56,7 @@ func (s *State) takeBlock(index uint64, sum *record.Summary) error {
 	if sum.Parts == 0 {
 		s.accept(sum.Spans, partitions)
 		s.open.extend(index, index)
+		s.receipts.take(sum.Posted)
 		return nil
 	}
 	for _, p := range partitions {
@@ -60,14 +65,14 @@ func (s *State) takeBlock(index uint64, sum *record.Summary) error {
 		}
 	}
 	b := &largeBlock{
-		spans: slices.Clone(sum.Spans), parts: sum.Parts,
+		spans: slices.Clone(sum.Spans), parts: sum.Parts, stamp: stampOf(sum),
 		indexes: append(make([]uint64, 0, min(sum.Parts, 64)), index), partitions: slices.Clone(partitions),
 	}
 	for _, p := range partitions {
 		p.unfinished = b
 	}
 	s.large = append(s.large, b)
-	s.acceptIfComplete(b)
+	s.acceptIfComplete(b, sum.Posted)
 	return nil
 }
 
@@ -81,24 +86,25 @@ func (s *State) takeLaterPart(index uint64, sum *record.Summary) error {
 		return refused("part %d of %d of %q/%d follows none", sum.Part, sum.Parts, first.Topic, first.Partition)
 	}
 	b := p.unfinished
-	if b.parts != sum.Parts || !slices.Equal(b.spans, sum.Spans) {
+	if b.parts != sum.Parts || b.stamp != stampOf(sum) || !slices.Equal(b.spans, sum.Spans) {
 		return refused("part %d of %d of %q/%d is of another block than the parts before it", sum.Part, sum.Parts, first.Topic, first.Partition)
 	}
 	if sum.Part != len(b.indexes) {
 		return refused("part %d of %d of %q/%d came when part %d was due", sum.Part, sum.Parts, first.Topic, first.Partition, len(b.indexes))
 	}
 	b.indexes = append(b.indexes, index)
-	s.acceptIfComplete(b)
+	s.acceptIfComplete(b, sum.Posted)
 	return nil
 }
 
 // acceptIfComplete accepts a large block if all its parts have been applied.
-func (s *State) acceptIfComplete(b *largeBlock) {
+func (s *State) acceptIfComplete(b *largeBlock, posted *record.Posted) {
 	if len(b.indexes) < b.parts {
 		return
 	}
 	s.removeUnfinished(b)
 	s.accept(b.spans, b.partitions)
+	s.receipts.take(posted)
 	last := b.indexes[len(b.indexes)-1]
 	for _, i := range b.indexes {
 		if i > s.open.after {

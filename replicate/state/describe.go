@@ -118,6 +118,9 @@ func describeBlock(s *record.Summary) (kind, detail string) {
 		kind = "part"
 		fmt.Fprintf(&b, "%d of %d: ", s.Part+1, s.Parts)
 	}
+	if p := s.Posted; p != nil {
+		fmt.Fprintf(&b, "posted to %s with %d idempotency keys, ", p.Receiver, len(p.Receipts))
+	}
 	fmt.Fprintf(&b, "%d records, %d bytes:", s.Records, s.Bytes)
 	for i, sp := range s.Spans {
 		if i == describedSpans {

@@ -55,6 +55,7 @@ func (s *State) applySkip(e Skip) error {
 	if e.Seq-s.lastSeq > maxSkip {
 		return refused("%d numbers cannot be given up at once, at most %d", e.Seq-s.lastSeq, maxSkip)
 	}
+	s.leapPosted()
 	for _, k := range s.sinks {
 		if k.cursor > s.lastSeq {
 			k.cursor = e.Seq + 1

@@ -13,14 +13,15 @@ import (
 
 // A snapshot consists of snapshotMagic, its version, the fields of the state, and the
 // little-endian CRC-32C of all that. Version 2 adds the list of given-up batch numbers. Version 3
-// adds that list and the fields of history. Version 4 adds both, and the fields of mail. Marshal
-// writes the lowest version that can hold the state.
+// adds that list and the fields of history. Version 4 adds both, and the fields of mail. Version 5
+// adds the receipts to those. Marshal writes the lowest version that can hold the state.
 const (
 	snapshotMagic         = "FBst"
 	snapshotPlain    byte = 1
 	snapshotNumbered byte = 2
 	snapshotHistory  byte = 3
 	snapshotLetters  byte = 4
+	snapshotReceipts byte = 5
 )
 
 func castagnoli(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
@@ -30,6 +31,8 @@ func (s *State) Marshal(dst []byte) []byte {
 	from := len(dst)
 	unused, history, mail, version := s.unused(), s.history(), s.mail(), snapshotPlain
 	switch {
+	case s.hasReceipts():
+		version = snapshotReceipts
 	case !mail.empty():
 		version = snapshotLetters
 	case !history.empty():
@@ -48,6 +51,9 @@ func (s *State) Marshal(dst []byte) []byte {
 	if version >= snapshotLetters {
 		mail.fields(&c)
 	}
+	if version >= snapshotReceipts {
+		s.codeReceipts(&c)
+	}
 	return binary.LittleEndian.AppendUint32(c.buf, castagnoli(c.buf[from:]))
 }
 
@@ -59,7 +65,7 @@ func Unmarshal(data []byte) (*State, error) {
 		return nil, &FormatError{What: "this is no snapshot of a lane", Offset: 0}
 	}
 	version := data[head-1]
-	if version < snapshotPlain || version > snapshotLetters {
+	if version < snapshotPlain || version > snapshotReceipts {
 		return nil, fmt.Errorf("%w: snapshot in version %d: a newer version of Forebay wrote it: upgrade this node", ErrVersion, version)
 	}
 	body := data[:len(data)-4]
@@ -81,6 +87,9 @@ func Unmarshal(data []byte) (*State, error) {
 	var m mail
 	if version >= snapshotLetters {
 		m.fields(&c)
+	}
+	if version >= snapshotReceipts {
+		s.codeReceipts(&c)
 	}
 	if c.err == nil && c.off != len(body) {
 		c.fail("bytes after the snapshot")

@@ -44,6 +44,9 @@ type State struct {
 	// waiting lists the parcels of letters that no batch has taken yet, oldest first.
 	waiting []waitingParcel
 
+	// receipts holds the idempotency keys of posted records.
+	receipts receipts
+
 	gaps          []record.Gap
 	gapsForgotten uint64
 	rewound       []record.Rewound

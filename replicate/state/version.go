@@ -69,7 +69,7 @@ func Since(data []byte) Version {
 		switch data[len(snapshotMagic)] {
 		case snapshotNumbered:
 			return v02
-		case snapshotHistory, snapshotLetters:
+		case snapshotHistory, snapshotLetters, snapshotReceipts:
 			return v03
 		}
 		return First
@@ -77,7 +77,7 @@ func Since(data []byte) Version {
 	if len(data) == 0 {
 		return First
 	}
-	if data[0] == tagDone && len(data) > 1 && data[1] == keepsVersion {
+	if record.IsPosted(data) || data[0] == tagDone && len(data) > 1 && data[1] == keepsVersion {
 		return v03
 	}
 	if k := kindByTag(data[0]); k != nil {

@@ -1,0 +1,38 @@
+package replicate
+
+import (
+	"sync"
+
+	"forebay/internal/record"
+	"forebay/replicate/state"
+)
+
+// TakesPosts returns an error that wraps state.ErrTooNew while some node cannot read blocks of
+// posted records.
+func (t *Term) TakesPosts() error {
+	if t.lane.cfg.Readable == nil {
+		return nil
+	}
+	return t.lane.cfg.Readable(samplePosted())
+}
+
+// samplePosted makes a block of posted records, to ask whether all nodes can read one.
+var samplePosted = sync.OnceValue(func() []byte {
+	var run record.Run
+	run.Reset("posted", record.PostedTopicID(), 0, 0)
+	_ = run.Append(&record.Record{}) // an empty record is within every limit
+	return record.NewSealer(record.None).SealPosted([]*record.Run{&run}, &record.Posted{})
+})
+
+// KeyClock is the clock by which idempotency keys age, in milliseconds.
+func (v views) KeyClock() int64 { return query(v, (*state.State).KeyClock) }
+
+// Receipt is [state.State.Receipt].
+func (v views) Receipt(at *record.Posted, key record.PostKey) (record.Receipt, bool) {
+	return query2(v, func(st *state.State) (record.Receipt, bool) { return st.Receipt(at, key) })
+}
+
+// Receipts is [state.State.Receipts].
+func (v views) Receipts(at *record.Posted) (count int, next int64) {
+	return query2(v, func(st *state.State) (int, int64) { return st.Receipts(at) })
+}
