@@ -128,14 +128,17 @@ type grant struct {
 	records int
 	bytes   float64
 	more    bool // more records wait than are granted
-	free    bool // nothing was booked
+	free    bool // nothing was booked in the limiter
+	// throttled is how many records were booked in the Throttle.
+	throttled int
 }
 
 // limiter shares the rate limits among a lane's claims. Its methods take the time as an argument.
 // Only acquire reads the clock.
 type limiter struct {
-	start time.Time
-	free  atomic.Bool // there is no limit at all
+	start    time.Time
+	free     atomic.Bool // there is no limit, apart from the throttle
+	throttle *Throttle   // may be nil
 
 	mu      sync.Mutex
 	limits  Limits
@@ -227,6 +230,9 @@ func (l *limiter) try(now float64, part *bucket, want, size int) (grant, time.Du
 
 // reconcile corrects the booking of a grant to what was really taken.
 func (l *limiter) reconcile(now float64, part *bucket, g grant, records, bytes int) {
+	if g.throttled > 0 {
+		l.throttle.settle(g.throttled, records, g.more)
+	}
 	if g.free {
 		return
 	}
@@ -248,6 +254,9 @@ func (l *limiter) heldBy(now float64) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	name, most := "", bindingShare
+	if l.throttle.Holds() {
+		name = HeldByBackpressure
+	}
 	for i := range l.binding {
 		if share := l.binding[i].update(now); share > most {
 			name, most = capNames[i], share
@@ -258,11 +267,8 @@ func (l *limiter) heldBy(now float64) string {
 
 // acquire waits for a grant.
 func (l *limiter) acquire(ctx context.Context, part *bucket, want, size int) (grant, error) {
-	if l.free.Load() {
-		return grant{records: want, bytes: math.Inf(1), free: true}, nil
-	}
 	for {
-		g, wait := l.try(l.now(), part, want, size)
+		g, wait := l.tryAll(part, want, size)
 		if wait == 0 {
 			return g, nil
 		}
@@ -270,4 +276,25 @@ func (l *limiter) acquire(ctx context.Context, part *bucket, want, size int) (gr
 			return grant{}, err
 		}
 	}
+}
+
+// tryAll asks the throttle, and then the limits.
+func (l *limiter) tryAll(part *bucket, want, size int) (g grant, wait time.Duration) {
+	allowed, booked := want, 0
+	if l.throttle.limited() {
+		if booked, wait = l.throttle.reserve(want); wait > 0 {
+			return grant{}, wait
+		}
+		allowed = booked
+	}
+	if l.free.Load() {
+		g = grant{records: allowed, bytes: math.Inf(1), free: true}
+	} else if g, wait = l.try(l.now(), part, allowed, size); wait > 0 {
+		if booked > 0 {
+			l.throttle.settle(booked, 0, false)
+		}
+		return grant{}, wait
+	}
+	g.throttled, g.more = booked, g.records < want
+	return g, 0
 }

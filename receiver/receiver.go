@@ -81,6 +81,7 @@ func New(cfg Config, log Log) (*Receiver, error) {
 		ends: make(map[key]end), blocked: make(map[key]*blockage), lastErrors: make(map[key]loggedError),
 		lastSeen: make(map[string]sighting), problems: make(map[string]string),
 	}
+	r.limiter.throttle = cfg.Throttle
 	r.caps = Limits{Records: cfg.MaxRate, Bytes: cfg.MaxBytesRate, PerPartition: cfg.MaxRatePerPartition}
 	r.owner = ownership{cfg: &r.cfg, self: cfg.identity(), silence: pulseSilence, fresh: r.forming()}
 	r.lane = r.knownPartitions()

@@ -1,0 +1,117 @@
+package receiver
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// drainThrough takes records through each limiter for some time, and returns their counts.
+func drainThrough(t *testing.T, d time.Duration, limiters ...*limiter) []int64 {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	defer cancel()
+	taken := make([]int64, len(limiters))
+	var all sync.WaitGroup
+	for i, l := range limiters {
+		all.Go(func() {
+			var part bucket
+			for ctx.Err() == nil {
+				g, err := l.acquire(ctx, &part, 1000, 1)
+				if err != nil {
+					return
+				}
+				l.reconcile(l.now(), &part, g, g.records, g.records)
+				taken[i] += int64(g.records)
+			}
+		})
+	}
+	all.Wait()
+	return taken
+}
+
+func throttled(limits Limits, throttle *Throttle) *limiter {
+	l := newLimiter(limits)
+	l.throttle = throttle
+	return l
+}
+
+func wantNear(t *testing.T, what string, got int64, want float64) {
+	t.Helper()
+	if math.Abs(float64(got)-want) > 0.03*want {
+		t.Errorf("%s: %d records, want %v within 3 %%", what, got, want)
+	}
+}
+
+func TestReceiversShareTheThrottle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var throttle Throttle
+		throttle.SetRate(5000)
+		capped, free := throttled(Limits{Records: 1000}, &throttle), throttled(Limits{}, &throttle)
+		taken := drainThrough(t, 4*time.Second, capped, free)
+		wantNear(t, "both", taken[0]+taken[1], 20000)
+		if taken[0] > 4040 || taken[0] == 0 {
+			t.Errorf("the capped receiver took %d records in 4 s at a cap of 1000/s", taken[0])
+		}
+		if by := free.heldBy(free.now()); by != HeldByBackpressure {
+			t.Errorf("held by %q", by)
+		}
+	})
+}
+
+func TestTheThrottleNeverLiftsACap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var throttle Throttle
+		throttle.SetRate(1e6)
+		l := throttled(Limits{Records: 1000}, &throttle)
+		wantNear(t, "capped", drainThrough(t, 4*time.Second, l)[0], 4000)
+		if by := l.heldBy(l.now()); by != heldMaxRate {
+			t.Errorf("held by %q", by)
+		}
+	})
+}
+
+func TestClaimsLeaveRoomForAdmit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var throttle Throttle
+		throttle.SetRate(1000)
+		var admitted atomic.Int64
+		var client sync.WaitGroup
+		client.Go(func() {
+			for range 100 {
+				time.Sleep(100 * time.Millisecond)
+				if throttle.Admit(20) == 0 {
+					admitted.Add(20)
+				}
+			}
+		})
+		taken := drainThrough(t, 10*time.Second, throttled(Limits{}, &throttle))
+		client.Wait()
+		wantNear(t, "admitted", admitted.Load(), 2000)
+		wantNear(t, "in all", admitted.Load()+taken[0], 10000)
+	})
+}
+
+func TestADebtIsPaidAtTheNewRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var throttle Throttle
+		throttle.SetRate(100)
+		if wait := throttle.Admit(10000); wait != 0 {
+			t.Fatalf("the first request waits %v", wait)
+		}
+		if wait := throttle.Admit(1); wait != 100*time.Second {
+			t.Errorf("the second waits %v", wait)
+		}
+		throttle.SetRate(10000)
+		if wait := throttle.Admit(1); wait != time.Second {
+			t.Errorf("at the new rate it waits %v", wait)
+		}
+		throttle.SetRate(0)
+		if wait := throttle.Admit(1); wait != 0 {
+			t.Errorf("without a rate it waits %v", wait)
+		}
+	})
+}
