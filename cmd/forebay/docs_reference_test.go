@@ -23,7 +23,7 @@ import (
 func TestDocsReferenceIsComplete(t *testing.T) {
 	pages := markdownPages(t)
 	for kind, names := range map[string][]string{
-		"key":     configurationKeys(),
+		"key":     slices.DeleteFunc(configurationKeys(), hasShortForm),
 		"command": commandPaths(docCommandTree()),
 		"metric":  declaredMetrics(t),
 		"route":   declaredRoutes(t),
@@ -77,6 +77,9 @@ func configurationKeys() []string {
 	}
 	return keys
 }
+
+// hasShortForm tells whether the entry of a key of [receiver.kafka] serves this key too.
+func hasShortForm(key string) bool { return strings.HasPrefix(key, "receivers.NAME.kafka.") }
 
 // commandPaths returns the commands that do something, such as "forebay wal ls". The shells
 // below "completion" count as its argument.

@@ -8,7 +8,8 @@
 //	node.go      [node]
 //	cluster.go   [cluster]
 //	wal.go       [wal]
-//	receiver.go  [receiver] and [receiver.kafka]
+//	receiver.go  [receiver]; its table kafka is in receiver_kafka.go
+//	receivers.go [receivers.NAME]; its table http is in receiver_http.go
 //	batch.go     [batch] and [parked]
 //	sinks.go     the keys that all [sinks.NAME] have
 //	pace.go      of those, maxRate, concurrency and speculation
@@ -30,13 +31,14 @@ import (
 // Config is one TOML file with its defaults filled in. Nobody changes it after Load, so several
 // goroutines may read it.
 type Config struct {
-	Node     Node            `toml:"node"`
-	Cluster  *Cluster        `toml:"cluster"` // nil for a single node
-	WAL      WAL             `toml:"wal"`
-	Receiver Receiver        `toml:"receiver"`
-	Batch    Batch           `toml:"batch"`
-	Parked   Parked          `toml:"parked"`
-	Sinks    map[string]Sink `toml:"sinks"`
+	Node      Node                     `toml:"node"`
+	Cluster   *Cluster                 `toml:"cluster"` // nil for a single node
+	WAL       WAL                      `toml:"wal"`
+	Receiver  Receiver                 `toml:"receiver"`
+	Receivers map[string]NamedReceiver `toml:"receivers,omitempty"` // see Sources
+	Batch     Batch                    `toml:"batch"`
+	Parked    Parked                   `toml:"parked"`
+	Sinks     map[string]Sink          `toml:"sinks"`
 }
 
 // These types are defined in package setting, so that sinks can use them too.
@@ -82,7 +84,7 @@ func (c *Config) validate(kinds kindList, s *source) {
 		c.validateCluster(s.lines["cluster.listen"] != 0, report.Under("cluster"))
 	}
 	c.WAL.validate(c.Cluster, report.Under("wal"))
-	c.Receiver.validate(report.Under("receiver"))
+	c.validateReceivers(s.lines["receiver.kafka"] != 0, report)
 	c.Batch.validate(report.Under("batch"))
 	c.WAL.validateRetention(c.Batch.Interval, report.Under("wal"))
 	c.Parked.validate(report.Under("parked"))

@@ -63,6 +63,7 @@ func (d *decoder) decode(key string, value any, target reflect.Value) {
 	switch target.Kind() {
 	case reflect.Pointer:
 		fresh := reflect.New(target.Type().Elem())
+		setTableDefaults(fresh.Interface())
 		d.decode(key, value, fresh.Elem())
 		target.Set(fresh)
 	case reflect.Struct:
@@ -179,6 +180,8 @@ func (d *decoder) mismatch(key, want string, value any) {
 		hint = "; " + d.kinds.foreignAdvice(key[len(parent(key)):], value)
 	case list && key == "sinks":
 		hint = "; each sink has a name: write [sinks.NAME." + d.kinds[0].Name + "], not [[sinks]]"
+	case list && key == "receivers":
+		hint = "; each receiver has a name: write [receivers.NAME.kafka], not [[receivers]]"
 	case want == "a list" && found == "a string":
 		hint = `; write it in brackets, such as ["a", "b"]`
 	}

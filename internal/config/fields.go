@@ -2,6 +2,7 @@ package config
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -60,7 +61,9 @@ func knownFields(kinds kindList, sink string) []field {
 	for _, kind := range kinds {
 		everyKind.Tables = append(everyKind.Tables, Table{kind.Name, kind.Defaults()})
 	}
-	return append(allFields("", reflect.ValueOf(&config)), everyKind.allFields(sink)...)
+	kafka, http := defaultKafka(), defaultHTTPReceiver()
+	receiver := allFields("receivers.NAME", reflect.ValueOf(&NamedReceiver{Kafka: &kafka, HTTP: &http}))
+	return slices.Concat(allFields("", reflect.ValueOf(&config)), everyKind.allFields(sink), receiver)
 }
 
 func join(table, name string) string {

@@ -110,6 +110,9 @@ func find(path, first, second string) string {
 // pemFiles returns the paths of certificates and keys, by the table that names them.
 func (c *Config) pemFiles() map[string][]*string {
 	fields := allFields("", reflect.ValueOf(c))
+	for name, r := range c.Receivers {
+		fields = append(fields, allFields("receivers."+name, reflect.ValueOf(&r))...)
+	}
 	for name, sink := range c.Sinks {
 		fields = append(fields, sink.allFields("sinks."+name)...)
 	}

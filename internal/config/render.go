@@ -14,7 +14,11 @@ func (f *File) Render() (string, error) {
 	for name, sink := range f.shown.Sinks {
 		sinks[name] = withKey(sink, sink.Kind(), sink.Settings())
 	}
-	text, err := toml.Marshal(withKey(f.shown, "sinks", sinks))
+	var shown any = f.shown
+	if !f.hasShortForm() {
+		shown = withKey(shown, "receiver", withKey(f.shown.Receiver, "kafka", (*Kafka)(nil)))
+	}
+	text, err := toml.Marshal(withKey(shown, "sinks", sinks))
 	return string(text), err
 }
 

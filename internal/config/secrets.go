@@ -56,13 +56,19 @@ func (s FileSecrets) under(table string) FileSecrets {
 	return found
 }
 
-// KafkaPassword returns the receiver's SASL password for a new connection. One that came from a
-// file is read again. The configuration must have [receiver.kafka.sasl].
-func (f *File) KafkaPassword() string {
-	if fresh, ok := f.loaded.secrets.Reread("receiver.kafka.sasl.password"); ok {
+// KafkaPassword returns a receiver's SASL password for a new connection. One that came from a
+// file is read again. The receiver must have the table kafka.sasl.
+func (f *File) KafkaPassword(from Source) string {
+	return f.CurrentSecret(from.Key("kafka.sasl.password"), from.Kafka.SASL.Password)
+}
+
+// CurrentSecret reads the secret of a key again if it came from a file. Otherwise, or if the file
+// cannot be read, it returns loaded.
+func (f *File) CurrentSecret(key string, loaded Secret) string {
+	if fresh, ok := f.loaded.secrets.Reread(key); ok {
 		return string(fresh)
 	}
-	return string(f.Receiver.Kafka.SASL.Password)
+	return string(loaded)
 }
 
 // noteSecret remembers how a secret is put together, if it names a regular file. All its

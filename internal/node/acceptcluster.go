@@ -31,7 +31,10 @@ func (h *localLane) acceptCluster(ctx context.Context, id string) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	err = lead.receiver.AcceptCluster(ctx, id)
+	if len(lead.receiver.sources) == 0 {
+		return false, nil
+	}
+	err = lead.receiver.sources[0].AcceptCluster(ctx, id)
 	if errors.Is(err, receiver.ErrNoOtherCluster) {
 		return false, nil
 	}

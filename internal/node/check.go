@@ -58,7 +58,9 @@ func checkCertificates(f *config.File, report config.Report) {
 		}
 	}
 	try("node.tls", func() error { _, err := serverTLS(f.Node.TLS); return err })
-	try("receiver.kafka.tls", func() error { _, err := f.Receiver.Kafka.TLS.Load(); return err })
+	for _, from := range f.KafkaSources() {
+		try(from.Key("kafka.tls"), func() error { _, err := from.Kafka.TLS.Load(); return err })
+	}
 	if k := f.Cluster; k != nil && k.TLS != nil {
 		files := peer.TLSFiles{Cert: k.TLS.Cert, Key: k.TLS.Key, CA: k.TLS.CA}
 		try("cluster.tls", func() error { return files.Check(f.Node.Gateway, f.Node.ID) })

@@ -66,8 +66,10 @@ func (h *localLane) localFault(l *replicate.Lane) string {
 // readCertificates notes whether the certificates for Kafka can be read. Each term needs them.
 func (n *Node) readCertificates() {
 	words := ""
-	if _, err := n.current().Receiver.Kafka.TLS.Load(); err != nil {
-		words = "receiver.kafka.tls: " + err.Error()
+	for _, from := range n.current().KafkaSources() {
+		if _, err := from.Kafka.TLS.Load(); err != nil {
+			words = from.Key("kafka.tls") + ": " + err.Error()
+		}
 	}
 	n.unreadable.Store(words)
 }

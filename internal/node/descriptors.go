@@ -56,7 +56,11 @@ func filesNeeded(c *config.Config) int {
 		others = len(c.Cluster.Peers) - 1
 		lanes = max(int(c.Cluster.Lanes), len(c.Cluster.Peers))
 	}
-	return process + lanes*(lane+sink*len(c.Sinks)+broker*len(c.Receiver.Kafka.Brokers)+peer*others)
+	brokers := 0
+	for _, from := range c.KafkaSources() {
+		brokers += len(from.Kafka.Brokers)
+	}
+	return process + lanes*(lane+sink*len(c.Sinks)+broker*brokers+peer*others)
 }
 
 // warnFewFiles warns if the limit of open files is below what the node will need.

@@ -219,7 +219,11 @@ func (h *localLane) skip(ctx context.Context, p topicPartition, do func(*receive
 	if err != nil {
 		return admin.Gap{}, err
 	}
-	a, err := do(lead.receiver.Receiver, ctx, p.Topic, p.Partition)
+	from := lead.receiver.named(record.ReceiverOf(p.Topic))
+	if from == nil {
+		return admin.Gap{}, forward.Refuse(admin.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)
+	}
+	a, err := do(from.Receiver, ctx, p.Topic, p.Partition)
 	read := lead.receiver.Status().Partitions
 	if err != nil && len(read) > 0 && !slices.ContainsFunc(read, func(q receiver.PartitionStatus) bool { return q.Topic == p.Topic && q.Partition == p.Partition }) {
 		return admin.Gap{}, forward.Refuse(admin.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)
