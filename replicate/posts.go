@@ -3,6 +3,8 @@ package replicate
 import (
 	"sync"
 
+	"github.com/hashicorp/raft"
+
 	"forebay/internal/record"
 	"forebay/replicate/state"
 )
@@ -35,4 +37,13 @@ func (v views) Receipt(at *record.Posted, key record.PostKey) (record.Receipt, b
 // Receipts is [state.State.Receipts].
 func (v views) Receipts(at *record.Posted) (count int, next int64) {
 	return query2(v, func(st *state.State) (int, int64) { return st.Receipts(at) })
+}
+
+// Leader is [Status.Leader], without the cost of the other fields.
+func (l *Lane) Leader() string {
+	if l.raft.State() == raft.Candidate {
+		return ""
+	}
+	_, leader := l.raft.LeaderWithID()
+	return string(leader)
 }

@@ -1,0 +1,154 @@
+package httpin
+
+import (
+	"context"
+	"time"
+
+	"forebay/internal/record"
+)
+
+// heldRetry is the wait that a client is told when nobody knows how long the cause will last.
+const heldRetry = 5 * time.Second
+
+const tooNew = "records over HTTP wait until every node of the cluster runs Forebay 0.3: upgrade the others"
+
+// What can hold a receiver, as Status.HeldBy names it.
+const (
+	HeldByRate         = "maxRate"
+	HeldByBytesRate    = "maxBytesRate"
+	HeldByKeys         = "maxKeys"
+	HeldByBackpressure = "backpressure"
+)
+
+// intake is what the writer knows of one receiver.
+type intake struct {
+	records, bytes bucket
+	// flying holds the posts with a key that are in a block without an outcome.
+	flying map[record.PostKey]*waiter
+}
+
+// bucket is a rate with a burst of one second. A post may overdraw it, so that none is too large
+// for ever. Later posts wait until the debt is paid.
+type bucket struct {
+	balance float64
+	at      time.Time
+}
+
+// wait returns how long a post must wait at this rate. A rate of 0 is no limit.
+func (b *bucket) wait(now time.Time, rate float64) time.Duration {
+	if rate <= 0 {
+		*b = bucket{}
+		return 0
+	}
+	if b.at.IsZero() {
+		b.balance, b.at = rate, now
+	}
+	b.balance, b.at = min(rate, b.balance+now.Sub(b.at).Seconds()*rate), now
+	if b.balance > 0 {
+		return 0
+	}
+	return time.Duration(-b.balance/rate*float64(time.Second)) + time.Millisecond
+}
+
+// admit returns the posts that go into the next block. It answers the others, or lets them wait
+// for their originals. A repeat is recognised before any limit applies.
+func (w *Writer) admit(ctx context.Context, posts []*waiter, limits Limits, at *record.Posted) []*waiter {
+	in := w.receivers[at.Receiver]
+	if in == nil {
+		in = &intake{flying: map[record.PostKey]*waiter{}}
+		w.receivers[at.Receiver] = in
+	}
+	closed := w.whyClosed()
+	admitted := posts[:0]
+	for _, q := range posts {
+		if q.ctx.Err() != nil {
+			q.answer <- w.tooSlow()
+			continue
+		}
+		if original := in.flying[q.Key]; q.Keyed && original != nil {
+			original.repeats = append(original.repeats, q)
+			continue
+		}
+		a, ok := w.isNew(q, at)
+		if ok && closed != "" {
+			a, ok = failure(Unavailable, heldRetry, "%s", closed), false
+		}
+		if ok {
+			a, ok = w.locate(ctx, q)
+		}
+		if ok && q.Keyed {
+			a, ok = w.roomForKey(in, limits, at)
+		}
+		if ok && !q.booked {
+			a, ok = w.book(in, q, limits)
+		}
+		if !ok {
+			q.answer <- a
+			continue
+		}
+		if q.Keyed {
+			in.flying[q.Key] = q
+		}
+		admitted = append(admitted, q)
+	}
+	return admitted
+}
+
+// whyClosed says why the lane takes no post at all, or returns "".
+func (w *Writer) whyClosed() string {
+	if w.log.TakesPosts() != nil {
+		return tooNew
+	}
+	if reason, _ := w.log.Held(); reason != "" {
+		return "the log has no room (" + reason + "): see `forebay status`"
+	}
+	return ""
+}
+
+// isNew returns false with the answer if the log has the post's key.
+func (w *Writer) isNew(q *waiter, at *record.Posted) (Answer, bool) {
+	if !q.Keyed {
+		return Answer{}, true
+	}
+	receipt, found := w.log.Receipt(at, q.Key)
+	switch {
+	case !found:
+		return Answer{}, true
+	case receipt.Digest != q.Digest:
+		return failure(KeyInUse, 0, "this Idempotency-Key was used for other records, or another topic: give each POST a key of its own"), false
+	}
+	return Answer{Outcome: Repeated, Partition: int32(w.cfg.Lane), First: receipt.First}, false
+}
+
+// roomForKey refuses a new key while the lane holds its share. No key is forgotten early.
+func (w *Writer) roomForKey(in *intake, limits Limits, at *record.Posted) (Answer, bool) {
+	share := (limits.Keys + int(w.cfg.Lanes) - 1) / int(w.cfg.Lanes)
+	count, next := w.log.Receipts(at)
+	if count+len(in.flying) < share {
+		return Answer{}, true
+	}
+	w.hold(at.Receiver, HeldByKeys)
+	return failure(Limited, time.Duration(next)*time.Millisecond,
+		"too many idempotency keys within %s: send more records in each POST, or raise maxKeys (%d), or shorten keyWindow", limits.Window, limits.Keys), false
+}
+
+// book counts a post against the lane's share of the rates.
+func (w *Writer) book(in *intake, q *waiter, limits Limits) (Answer, bool) {
+	now, lanes := time.Now(), float64(w.cfg.Lanes)
+	if wait := in.records.wait(now, limits.Records/lanes); wait > 0 {
+		w.hold(q.Receiver, HeldByRate)
+		return failure(Limited, wait, "above the receiver's maxRate of %.0f records per second", limits.Records), false
+	}
+	if wait := in.bytes.wait(now, limits.Bytes/lanes); wait > 0 {
+		w.hold(q.Receiver, HeldByBytesRate)
+		return failure(Limited, wait, "above the receiver's maxBytesRate of %.0f bytes per second", limits.Bytes), false
+	}
+	if wait := w.cfg.Admit(len(q.Values)); wait > 0 {
+		w.hold(q.Receiver, HeldByBackpressure)
+		return failure(Limited, wait, "above the rate that the sinks can take"), false
+	}
+	in.records.balance -= float64(len(q.Values))
+	in.bytes.balance -= float64(q.size)
+	q.booked = true
+	return Answer{}, true
+}

@@ -1,0 +1,243 @@
+package httpin
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	// maxKey bounds an idempotency key, and maxRecordKey the key of the records, in bytes.
+	maxKey       = 255
+	maxRecordKey = 1024
+	// headerTimeout bounds the arrival of a request's header, and writeTimeout that of an answer.
+	headerTimeout = 10 * time.Second
+	writeTimeout  = 10 * time.Second
+	idleTimeout   = 2 * time.Minute
+	maxHeader     = 16 << 10
+)
+
+// Settings are what a reload can change of a [Handler].
+type Settings struct {
+	// Topics lists the topics that may be posted to.
+	Topics []string
+	// Tokens lists the bearer tokens. Without any, everybody may post.
+	Tokens []string
+	// MaxBodyBytes bounds a body, before and after decompression.
+	MaxBodyBytes int64
+	// BodyTimeout bounds the arrival of a body.
+	BodyTimeout time.Duration
+}
+
+// Handler answers the requests to one receiver. All fields are required.
+type Handler struct {
+	Receiver string
+	// Settings returns those in force. It is called for each request.
+	Settings func() Settings
+	// Send is [Router.Send].
+	Send    func(context.Context, *Post) Answer
+	Memory  *Memory
+	Metrics *Metrics
+}
+
+// Server returns a server for the handler. It speaks only HTTP/1, so that a limit on its
+// connections is one on its requests too.
+func (h *Handler) Server() *http.Server {
+	s := &http.Server{
+		Handler: h, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader,
+		WriteTimeout: writeTimeout, Protocols: new(http.Protocols),
+	}
+	s.Protocols.SetHTTP1(true)
+	return s
+}
+
+// stored is the body of the answer 200.
+type stored struct {
+	Topic   string `json:"topic"`
+	Records int    `json:"records"`
+	// Partition and Offset name the first record. A POST without records has neither.
+	Partition *int32 `json:"partition,omitempty"`
+	Offset    *int64 `json:"offset,omitempty"`
+	Repeated  bool   `json:"repeated"`
+}
+
+// refusal is any other answer.
+type refusal struct {
+	Reason string `json:"error"`
+	// Stored is "no" or "unknown".
+	Stored     string `json:"stored"`
+	code       int
+	retryAfter time.Duration
+}
+
+func (r *refusal) Error() string { return r.Reason }
+
+func refuse(code int, format string, args ...any) *refusal {
+	return &refusal{Reason: fmt.Sprintf(format, args...), Stored: "no", code: code}
+}
+
+// ServeHTTP implements http.Handler.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	began, settings, control := time.Now(), h.Settings(), http.NewResponseController(w)
+	// The deadline also bounds the server's own reading of a body that is refused unread. The
+	// server lifts it at the end of the body.
+	_ = control.SetReadDeadline(began.Add(settings.BodyTimeout))
+	_ = control.SetWriteDeadline(began.Add(settings.BodyTimeout + writeTimeout))
+	ok, refused := h.post(r, &settings)
+	var answer any = ok
+	code, header := http.StatusOK, w.Header()
+	if refused != nil {
+		answer, code = refused, refused.code
+	}
+	switch code {
+	case http.StatusOK:
+		h.Metrics.seconds.WithLabelValues(h.Receiver).Observe(time.Since(began).Seconds())
+		if ok.Repeated {
+			h.Metrics.repeats.WithLabelValues(h.Receiver).Inc()
+		}
+	case http.StatusUnauthorized:
+		header.Set("WWW-Authenticate", "Bearer")
+	case http.StatusMethodNotAllowed:
+		header.Set("Allow", http.MethodPost)
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		header.Set("Retry-After", strconv.Itoa(int(max(1, (refused.retryAfter+time.Second-1)/time.Second))))
+	}
+	h.Metrics.requests.WithLabelValues(h.Receiver, strconv.Itoa(code)).Inc()
+	header.Set("Content-Type", "application/json")
+	header.Set("X-Content-Type-Options", "nosniff")
+	_ = control.SetWriteDeadline(time.Now().Add(writeTimeout))
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(answer) // a client that is gone repeats its POST
+}
+
+func (h *Handler) post(r *http.Request, settings *Settings) (*stored, *refusal) {
+	if refused := authorize(r, settings.Tokens); refused != nil {
+		return nil, refused
+	}
+	p := &Post{Receiver: h.Receiver}
+	format, refused := address(r, settings.Topics, p)
+	if refused != nil {
+		return nil, refused
+	}
+	key, refused := idempotencyKey(r.Header)
+	if refused != nil {
+		return nil, refused
+	}
+	memory := &share{of: h.Memory}
+	defer memory.release()
+	body, refused := memory.body(r, settings.MaxBodyBytes)
+	if refused == nil {
+		p.Values, refused = memory.values(r, format, body)
+	}
+	switch {
+	case refused != nil:
+		return nil, refused
+	case len(p.Values) == 0:
+		return &stored{Topic: p.Topic}, nil
+	case int64(p.size()) > settings.MaxBodyBytes:
+		return nil, tooLarge("the body, with the key in each record,", settings.MaxBodyBytes)
+	case key != "":
+		p.SetKey(key)
+	}
+	// The post keeps its memory until it has an outcome, even if its client has gone.
+	return result(p, h.Send(context.WithoutCancel(r.Context()), p))
+}
+
+// result turns an outcome into the answer for the client.
+func result(p *Post, a Answer) (*stored, *refusal) {
+	refused := &refusal{Reason: a.Reason, Stored: "no", code: http.StatusServiceUnavailable, retryAfter: a.RetryAfter}
+	switch a.Outcome {
+	case Stored, Repeated:
+		return &stored{Topic: p.Topic, Records: len(p.Values), Partition: &a.Partition, Offset: &a.First, Repeated: a.Outcome == Repeated}, nil
+	case KeyInUse:
+		refused.code = http.StatusUnprocessableEntity
+	case Limited:
+		refused.code = http.StatusTooManyRequests
+	case Unavailable, NoLeader:
+	case Unknown:
+		refused.Stored = "unknown"
+		if p.Keyed {
+			refused.Reason += ": repeat the POST with the same Idempotency-Key, and it counts once"
+		} else {
+			refused.Reason += ": a repeat may store the records twice, because the POST had no Idempotency-Key"
+		}
+	}
+	return nil, refused
+}
+
+// authorize refuses web pages, and clients without one of the tokens.
+func authorize(r *http.Request, tokens []string) *refusal {
+	// A browser sends Origin with every POST. The receiver serves no page, so each origin is
+	// foreign, even one whose name resolves to this listener.
+	if _, page := r.Header["Origin"]; page {
+		return refuse(http.StatusForbidden, "a web page may not post records: send them from a program, without the header Origin")
+	}
+	if len(tokens) == 0 {
+		return nil
+	}
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	given, match := sha256.Sum256([]byte(strings.TrimSpace(token))), 0
+	for _, t := range tokens {
+		wanted := sha256.Sum256([]byte(t))
+		match |= subtle.ConstantTimeCompare(given[:], wanted[:])
+	}
+	if match == 0 || !strings.EqualFold(scheme, "Bearer") {
+		return refuse(http.StatusUnauthorized, "the token is missing or wrong: send Authorization: Bearer TOKEN, with one of the receiver's tokens")
+	}
+	return nil
+}
+
+// address reads the URL into p, and returns the format of the body.
+func address(r *http.Request, topics []string, p *Post) (string, *refusal) {
+	topic, named := strings.CutPrefix(r.URL.Path, "/topics/")
+	if r.URL.Path == "/" && len(topics) == 1 {
+		topic, named = topics[0], true
+	}
+	if !named || !slices.Contains(topics, topic) {
+		return "", refuse(http.StatusNotFound, "there is no such topic: post to /topics/NAME, with one of %s", strings.Join(topics, ", "))
+	}
+	if r.Method != http.MethodPost {
+		return "", refuse(http.StatusMethodNotAllowed, "only POST is taken")
+	}
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return "", refuse(http.StatusBadRequest, "the query cannot be read: escape its values")
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if name != "key" && name != "format" || len(query[name]) > 1 {
+			return "", refuse(http.StatusBadRequest, "the parameter %.40q is not known, or is given twice: there are key and format", name)
+		}
+	}
+	if p.Topic = topic; query.Has("key") {
+		p.RecordKey = []byte(query.Get("key"))
+	}
+	if len(p.RecordKey) > maxRecordKey {
+		return "", refuse(http.StatusBadRequest, "the parameter key has at most %d bytes", maxRecordKey)
+	}
+	return formatOf(query.Get("format"), r.Header.Get("Content-Type"))
+}
+
+// idempotencyKey returns the key, or "" if there is none. It may stand in double quotes.
+func idempotencyKey(header http.Header) (string, *refusal) {
+	keys := header.Values("Idempotency-Key")
+	if len(keys) == 0 {
+		return "", nil
+	}
+	key := keys[0]
+	if len(key) >= 2 && key[0] == '"' && key[len(key)-1] == '"' {
+		key = key[1 : len(key)-1]
+	}
+	if len(keys) > 1 || key == "" || len(key) > maxKey {
+		return "", refuse(http.StatusBadRequest, "Idempotency-Key stands once, and has 1 to %d bytes", maxKey)
+	}
+	return key, nil
+}

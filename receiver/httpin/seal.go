@@ -1,0 +1,127 @@
+package httpin
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"forebay/internal/record"
+	"forebay/internal/retry"
+)
+
+const (
+	// maxBlockBytes keeps a block of several posts within one entry. A larger post goes alone.
+	maxBlockBytes = 768 << 10
+	// maxBlockPosts bounds the summary of a block.
+	maxBlockPosts = 512
+	// recordOverhead estimates what a record takes in a block beyond its key and value.
+	recordOverhead = 8
+	// appendPatience bounds one wait for the log. The posts are then admitted anew, so that their
+	// clients hear of a log that has filled up meanwhile.
+	appendPatience = time.Second
+)
+
+// write admits posts of one receiver, and appends them as one block.
+func (w *Writer) write(ctx context.Context, posts []*waiter) {
+	receiver := posts[0].Receiver
+	limits, known := w.cfg.Limits(receiver)
+	if !known {
+		for _, q := range posts {
+			q.answer <- failure(Unavailable, heldRetry, "the leader of lane %d has no receiver %q: give all nodes the same receivers", w.cfg.Lane, receiver)
+		}
+		return
+	}
+	posted := w.posted(receiver, limits)
+	if posts = w.admit(ctx, posts, limits, posted); len(posts) == 0 {
+		return
+	}
+	block, next := w.seal(posts, posted)
+	f := &flight{receiver: receiver, posts: posts}
+	waiting, cancel := context.WithTimeout(ctx, appendPatience)
+	defer cancel()
+	err := w.log.Append(waiting, block, func(err error) {
+		f.err = err
+		w.outcomes <- f
+	})
+	if err != nil {
+		w.giveBack(posts)
+		_ = retry.Sleep(ctx, refusedPause)
+		return
+	}
+	w.inFlight++
+	maps.Copy(w.next, next)
+}
+
+// posted describes a block of a receiver that is sealed now.
+func (w *Writer) posted(receiver string, limits Limits) *record.Posted {
+	return &record.Posted{
+		Receiver: receiver, Clock: w.clockBase + time.Since(w.began).Milliseconds(), Window: limits.Window.Milliseconds(),
+	}
+}
+
+// seal numbers the records, and makes their block. next holds the offsets after the block.
+func (w *Writer) seal(posts []*waiter, posted *record.Posted) (block []byte, next map[string]int64) {
+	runs := map[string]*record.Run{}
+	rec := record.Record{Timestamp: time.Now().UnixMilli()}
+	for _, q := range posts {
+		topic := record.LogTopic(q.Receiver, q.Topic)
+		run := runs[topic]
+		if run == nil {
+			if len(runs) == len(w.runs) {
+				w.runs = append(w.runs, new(record.Run))
+			}
+			run = w.runs[len(runs)]
+			runs[topic] = run
+			run.Reset(topic, record.PostedTopicID(), int32(w.cfg.Lane), w.next[topic])
+		}
+		q.first, rec.Key = run.Span().Last+1, q.RecordKey
+		for i, value := range q.Values {
+			rec.Offset, rec.Value = q.first+int64(i), value
+			if err := run.Append(&rec); err != nil {
+				panic("httpin: a post beyond the limits of a block: " + err.Error())
+			}
+		}
+		if q.Keyed {
+			posted.Receipts = append(posted.Receipts, record.Receipt{Key: q.Key, Digest: q.Digest, First: q.first})
+		}
+	}
+	if w.sealer == nil { // most gateways never get a post
+		w.sealer = record.NewSealer(w.cfg.Compression)
+	}
+	block, next = w.sealer.SealPosted(w.runs[:len(runs)], posted), map[string]int64{}
+	for topic, run := range runs {
+		next[topic] = run.Span().Last + 1
+	}
+	// A run keeps its buffer, so only a few small ones stay.
+	const keptRuns = 4
+	if len(w.runs) > keptRuns || posts[0].size > maxBlockBytes {
+		w.runs = nil
+	}
+	return block, next
+}
+
+// locate learns the next offset of a post's topic, and gives a new topic its position. It returns
+// false with the answer if the topic cannot take the post.
+func (w *Writer) locate(ctx context.Context, q *waiter) (Answer, bool) {
+	topic, partition := record.LogTopic(q.Receiver, q.Topic), int32(w.cfg.Lane)
+	if _, known := w.next[topic]; known {
+		return Answer{}, true
+	}
+	at, known := w.log.Position(topic, partition)
+	if !known {
+		at.TopicID = record.PostedTopicID()
+		err := w.log.SetBases(ctx, []record.Base{{Topic: topic, TopicID: at.TopicID, Partition: partition}})
+		if errors.Is(err, record.ErrRefused) {
+			return failure(NoLeader, 0, "lane %d does not take the new topic %q: %v", w.cfg.Lane, q.Topic, err), false
+		} else if err != nil {
+			return w.notLeading(), false
+		}
+	}
+	if at.TopicID != record.PostedTopicID() {
+		return failure(Unavailable, heldRetry, "the log has topic %q from a Kafka receiver that was named %q too: give this receiver another name",
+			q.Topic, q.Receiver), false
+	}
+	w.next[topic] = at.Next
+	return Answer{}, true
+}

@@ -1,0 +1,110 @@
+package httpin
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"forebay/internal/metrics"
+)
+
+// Status describes one receiver in one lane.
+type Status struct {
+	// RecordsPerSecond and BytesPerSecond are those of the last whole second.
+	RecordsPerSecond, BytesPerSecond float64
+	// HeldBy names the limit that has refused a post within the last heldRetry, or is "".
+	HeldBy string
+	// Keys counts the idempotency keys that are within their window.
+	Keys int
+	// Problem says why the cluster cannot take posts yet, or is "".
+	Problem string
+}
+
+// meter counts what a receiver stores, by the second of the term.
+type meter struct {
+	second    int64
+	now, last struct{ records, bytes int }
+	heldBy    string
+	heldAt    time.Time
+}
+
+// meterOf returns a receiver's meter, moved to the present second. The caller holds w.mu.
+func (w *Writer) meterOf(receiver string) *meter {
+	m := w.meters[receiver]
+	if m == nil {
+		m = &meter{}
+		w.meters[receiver] = m
+	}
+	second := int64(time.Since(w.began) / time.Second)
+	for range min(second-m.second, 2) {
+		m.last, m.now.records, m.now.bytes = m.now, 0, 0
+	}
+	m.second = second
+	return m
+}
+
+func (w *Writer) count(receiver string, records, bytes int) {
+	lane := strconv.Itoa(int(w.cfg.Lane))
+	w.cfg.Metrics.records.WithLabelValues(receiver, lane).Add(float64(records))
+	w.cfg.Metrics.bytes.WithLabelValues(receiver, lane).Add(float64(bytes))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m := w.meterOf(receiver)
+	m.now.records += records
+	m.now.bytes += bytes
+}
+
+func (w *Writer) hold(receiver, by string) {
+	w.cfg.Metrics.limited.WithLabelValues(receiver, by).Inc()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m := w.meterOf(receiver)
+	m.heldBy, m.heldAt = by, time.Now()
+}
+
+// Status describes a receiver.
+func (w *Writer) Status(receiver string) Status {
+	var s Status
+	if limits, known := w.cfg.Limits(receiver); known {
+		s.Keys, _ = w.log.Receipts(w.posted(receiver, limits))
+	}
+	if w.log.TakesPosts() != nil {
+		s.Problem = tooNew
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m := w.meterOf(receiver)
+	s.RecordsPerSecond, s.BytesPerSecond = float64(m.last.records), float64(m.last.bytes)
+	if time.Since(m.heldAt) < heldRetry {
+		s.HeldBy = m.heldBy
+	}
+	return s
+}
+
+// Metrics are those of all HTTP receivers of a node.
+type Metrics struct {
+	requests, repeats, forwarded *prometheus.CounterVec
+	records, bytes, limited      *prometheus.CounterVec
+	seconds                      *prometheus.HistogramVec
+}
+
+// NewMetrics registers the metrics. reg may be nil.
+func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
+	s := &metrics.Shared{Registerer: reg}
+	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
+		return metrics.Share(s, prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, append([]string{"receiver"}, labels...)))
+	}
+	return &Metrics{
+		requests:  counter("forebay_posts_total", "Requests that this node has answered, by status code.", "code"),
+		repeats:   counter("forebay_posts_repeated_total", "POSTs that were answered with 200 because their key was known."),
+		forwarded: counter("forebay_posts_forwarded_total", "Attempts to pass a POST to another node."),
+		limited:   counter("forebay_posts_limited_total", "POSTs that this node, as a leader, has refused at a limit.", "limit"),
+		records:   counter("forebay_posted_records_total", "Records that this node has stored as a lane's leader.", "lane"),
+		bytes:     counter("forebay_posted_bytes_total", "The bytes of their keys and values.", "lane"),
+		seconds: metrics.Share(s, prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "forebay_post_duration_seconds", Help: "The time from a POST's header to its answer 200.",
+			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
+		}, []string{"receiver"})),
+	}, s.Err()
+}

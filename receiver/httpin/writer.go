@@ -1,0 +1,241 @@
+package httpin
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"forebay/internal/record"
+	"forebay/internal/retry"
+)
+
+// Log is one term of a lane that this node leads. *replicate.Term documents the methods.
+type Log interface {
+	// Append proposes nothing if it returns an error. Otherwise it calls done once, in the order
+	// of the calls. done(nil) means synced on a majority, and visible to the other methods.
+	Append(ctx context.Context, block []byte, done func(error)) error
+	Held() (reason string, changed <-chan struct{})
+	TakesPosts() error
+
+	Position(topic string, partition int32) (record.Position, bool)
+	SetBases(ctx context.Context, bases []record.Base) error
+
+	KeyClock() int64
+	Receipt(at *record.Posted, key record.PostKey) (record.Receipt, bool)
+	Receipts(at *record.Posted) (count int, next int64)
+}
+
+// Limits are those of one receiver, for the whole gateway.
+type Limits struct {
+	// Records and Bytes are per second. 0 means no limit.
+	Records, Bytes float64
+	// Window is how long an idempotency key counts. Keys is how many may count at once.
+	Window time.Duration
+	Keys   int
+}
+
+// WriterConfig configures a [Writer]. All fields are required.
+type WriterConfig struct {
+	Lane, Lanes uint32
+	Compression record.Compression
+	// Limits returns the limits in force, or false for a receiver that this node does not have.
+	Limits func(receiver string) (Limits, bool)
+	// Admit books records with back-pressure, or returns how long to wait.
+	Admit   func(records int) (retryAfter time.Duration)
+	Metrics *Metrics
+}
+
+const (
+	// maxInFlight bounds the blocks that wait for their outcome. Later posts share the next one.
+	maxInFlight = 4
+	// refusedPause is the wait after a refused block. A hand-over refuses all until it ends.
+	refusedPause = 10 * time.Millisecond
+)
+
+// Writer appends posts to a lane during one term.
+type Writer struct {
+	cfg WriterConfig
+	log Log
+	// The key clock showed clockBase at began.
+	began     time.Time
+	clockBase int64
+	wake      chan struct{}
+	outcomes  chan *flight
+
+	mu     sync.Mutex
+	queue  []*waiter
+	closed bool
+	meters map[string]*meter // by receiver
+
+	// The other fields belong to Run.
+	sealer   *record.Sealer
+	runs     []*record.Run
+	inFlight int
+	// next holds the offsets after the blocks in flight, by topic of the log.
+	next      map[string]int64
+	receivers map[string]*intake
+	// refused is set from a refused block until the blocks after it have their outcomes.
+	refused bool
+	// again holds the posts that go back to the front of the queue.
+	again []*waiter
+}
+
+// waiter is a post that waits for its answer.
+type waiter struct {
+	*Post
+	ctx    context.Context
+	answer chan Answer
+	size   int
+	// booked says that the rates have counted the post.
+	booked bool
+	first  int64
+	// repeats wait for this post's outcome, because they have its key.
+	repeats []*waiter
+}
+
+// flight is a block on its way into the log.
+type flight struct {
+	receiver string
+	posts    []*waiter
+	err      error
+}
+
+// NewWriter returns a writer. The log must have applied all entries of earlier terms.
+func NewWriter(cfg WriterConfig, log Log) *Writer {
+	return &Writer{
+		cfg: cfg, log: log, began: time.Now(), clockBase: log.KeyClock(),
+		wake: make(chan struct{}, 1), outcomes: make(chan *flight, maxInFlight),
+		meters: map[string]*meter{}, next: map[string]int64{}, receivers: map[string]*intake{},
+	}
+}
+
+// Submit stores a post. It returns soon after ctx ends.
+func (w *Writer) Submit(ctx context.Context, p *Post) Answer {
+	q := &waiter{Post: p, ctx: ctx, answer: make(chan Answer, 1), size: p.size()}
+	w.mu.Lock()
+	if w.closed {
+		w.mu.Unlock()
+		return w.notLeading()
+	}
+	w.queue = append(w.queue, q)
+	w.mu.Unlock()
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+	select {
+	case a := <-q.answer:
+		return a
+	case <-ctx.Done():
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if i := slices.Index(w.queue, q); i >= 0 {
+		w.queue = slices.Delete(w.queue, i, i+1)
+		return w.tooSlow()
+	}
+	return failure(Unknown, 0, "lane %d has not confirmed the records in time", w.cfg.Lane)
+}
+
+func (w *Writer) notLeading() Answer { return noLeader(w.cfg.Lane) }
+
+func (w *Writer) tooSlow() Answer {
+	return failure(Unavailable, 0, "the log of lane %d is too slow to take the records in time", w.cfg.Lane)
+}
+
+// Run appends posts until ctx ends. Every post has its answer when Run returns.
+func (w *Writer) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		if w.refused && w.inFlight == 0 {
+			clear(w.next)
+			w.refused = false
+			_ = retry.Sleep(ctx, refusedPause)
+		}
+		if !w.refused && w.inFlight < maxInFlight {
+			if posts := w.take(); len(posts) > 0 {
+				w.write(ctx, posts)
+				continue
+			}
+		}
+		select {
+		case f := <-w.outcomes:
+			w.settle(f)
+		case <-w.wake:
+		case <-ctx.Done():
+		}
+	}
+	for w.inFlight > 0 {
+		w.settle(<-w.outcomes)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, q := range append(w.again, w.queue...) {
+		q.answer <- w.notLeading()
+	}
+	w.closed, w.again, w.queue = true, nil, nil
+}
+
+// take removes the posts of the next block from the queue. They all have one receiver.
+func (w *Writer) take() []*waiter {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.again) > 0 {
+		w.queue, w.again = append(w.again, w.queue...), nil
+	}
+	var posts []*waiter
+	size, full := 0, false
+	w.queue = slices.DeleteFunc(w.queue, func(q *waiter) bool {
+		if full || len(posts) > 0 && q.Receiver != posts[0].Receiver {
+			return false
+		}
+		size += q.size + recordOverhead*len(q.Values)
+		if full = len(posts) == maxBlockPosts || len(posts) > 0 && size > maxBlockBytes; !full {
+			posts = append(posts, q)
+		}
+		return !full
+	})
+	return posts
+}
+
+// settle answers the posts of a block, or queues them again if the block was refused.
+func (w *Writer) settle(f *flight) {
+	w.inFlight--
+	w.refused = w.refused || f.err != nil
+	if errors.Is(f.err, record.ErrRefused) {
+		w.giveBack(f.posts)
+		return
+	}
+	records, bytes := 0, 0
+	for _, q := range f.posts {
+		records, bytes = records+len(q.Values), bytes+q.size
+	}
+	if f.err == nil {
+		w.count(f.receiver, records, bytes)
+	}
+	for _, q := range f.posts {
+		if f.err == nil {
+			q.answer <- Answer{Outcome: Stored, Partition: int32(w.cfg.Lane), First: q.first}
+		} else {
+			q.answer <- failure(Unknown, 0, "lane %d lost its leader before the records were confirmed", w.cfg.Lane)
+		}
+		w.release(q)
+	}
+}
+
+// giveBack queues posts again that are certainly not in the log.
+func (w *Writer) giveBack(posts []*waiter) {
+	for _, q := range posts {
+		w.again = append(w.again, q)
+		w.release(q)
+	}
+}
+
+// release ends a post's flight, and queues its repeats again.
+func (w *Writer) release(q *waiter) {
+	if q.Keyed {
+		delete(w.receivers[q.Receiver].flying, q.Key)
+		w.again, q.repeats = append(w.again, q.repeats...), nil
+	}
+}
