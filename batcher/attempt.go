@@ -19,6 +19,9 @@ type attempt struct {
 	info     record.BatchInfo // only ID is set while the batch is open
 	want     func(topic string) bool
 
+	created time.Time // when the attempt was made, which may be before the cut
+	waited time.Duration // for more records of the open batch
+
 	job     *job        // nil until the attempt has seen the cut
 	began   time.Time   // when it saw the cut
 	limit   *time.Timer // the timeout of an attempt that started before the cut
@@ -37,7 +40,7 @@ type attempt struct {
 // newAttempt rereads the batch's exclusions, because the previous attempt may have added some.
 func newAttempt(ctx context.Context, w *worker, seq uint64) *attempt {
 	a := &attempt{
-		w: w, sink: w.cfg.Sink, reader: w.b.log, refusals: w.b.log, term: ctx,
+		w: w, sink: w.cfg.Sink, reader: w.b.log, refusals: w.b.log, term: ctx, created: time.Now(),
 		want: w.routes.at(seq), leftOut: map[record.RecordID]struct{}{},
 	}
 	a.info.ID = w.b.id(seq)

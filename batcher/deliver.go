@@ -151,6 +151,7 @@ func (w *worker) reportDelivered(a *attempt) {
 	j := a.job
 	now, processing := w.now(), time.Since(j.began)
 	records, bytes := a.delivered()
+	w.measure(a, records)
 	m := w.metrics
 	m.batches.Inc()
 	m.records.Add(float64(records))

@@ -78,12 +78,14 @@ func (a *attempt) readUntilCut(
 			continue // there may be more
 		}
 		a.limit.Stop()
+		idle := time.Now()
 		select {
 		case <-changed:
 		case <-w.b.stop:
 		case <-ctx.Done():
 			return soFar, context.Cause(ctx)
 		}
+		a.waited += time.Since(idle)
 	}
 }
 

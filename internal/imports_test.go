@@ -30,6 +30,7 @@ var allowed = map[string][]string{
 	"internal/hint":       {"internal/config"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
+	"internal/backpressure": {},
 	"internal/certs":     {},
 	"internal/dirs":      {},
 	"internal/logwriter": {},

@@ -70,8 +70,22 @@ type Intake struct {
 	Share float64 `json:"share"`
 	// HeldBy names what holds the intake back. It is "" if nothing does.
 	HeldBy string `json:"heldBy"`
+	// Backpressure is left out unless it limits the lane.
+	Backpressure *Backpressure `json:"backpressure,omitempty"`
 	// Problem tells why the lane's receiver cannot work. It is "" when it can.
 	Problem string `json:"problem,omitempty"`
+}
+
+// Backpressure is the limit that the sinks put on the intake, in records per second.
+type Backpressure struct {
+	// Rate is the whole gateway's limit, and LaneRate is this lane's part of it. Rate is 0 while
+	// another lane has no limit, or its limit is unknown.
+	Rate     float64 `json:"rate"`
+	LaneRate float64 `json:"laneRate"`
+	// Sink is the slowest sink at work. It is "" while none is.
+	Sink string `json:"sink"`
+	// Measured is false until that sink has delivered a batch. Until then initialRate holds.
+	Measured bool `json:"measured"`
 }
 
 // Batches tells the newest cut and how many batches some sink still needs.

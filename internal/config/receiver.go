@@ -17,6 +17,8 @@ type Receiver struct {
 	// While the log is idle, it is sealed at once.
 	BlockBytes    Size     `toml:"blockBytes"`
 	BlockInterval Duration `toml:"blockInterval"`
+	// Backpressure is for all receivers together.
+	Backpressure Backpressure `toml:"backpressure"`
 	Kafka         Kafka    `toml:"kafka"`
 }
 
@@ -24,6 +26,7 @@ func defaultReceiver() Receiver {
 	return Receiver{
 		BlockBytes:    256 << 10,
 		BlockInterval: Duration(20 * time.Millisecond),
+		Backpressure: defaultBackpressure(),
 		Kafka:         defaultKafka(),
 	}
 }
@@ -33,5 +36,6 @@ func (r *Receiver) validate(report Report) {
 	setting.Within(report, "maxBytesRate", r.MaxBytesRate, 0, math.MaxInt64, "0 (no cap)", "")
 	setting.Within(report, "blockBytes", r.BlockBytes, 4<<10, 512<<10, "4KiB", "512KiB: no log entry is larger than 1MiB")
 	setting.Within(report, "blockInterval", r.BlockInterval, Duration(time.Millisecond), Duration(time.Minute), "1ms", "1m")
+	r.Backpressure.validate(report.Under("backpressure"))
 	r.Kafka.validate(report.Under("kafka"))
 }

@@ -24,6 +24,8 @@ type Sink struct {
 	Timeout Duration `toml:"timeout"`
 	// MaxRate caps the records per second that the sink gets from all lanes. 0 means no cap.
 	MaxRate int64 `toml:"maxRate"`
+	// Backpressure says whether the intake follows this sink, if receiver.backpressure is enabled.
+	Backpressure bool `toml:"backpressure"`
 	// Concurrency is how many batches of a lane the sink works on at a time.
 	Concurrency int            `toml:"concurrency"`
 	Speculation Speculation    `toml:"speculation"`
@@ -56,6 +58,7 @@ func defaultSink() Sink {
 		Timeout:   Duration(5 * time.Minute),
 		Backoff:   Backoff{Initial: Duration(200 * time.Millisecond), Max: Duration(30 * time.Second)},
 
+		Backpressure: true,
 		Concurrency: 1,
 		Speculation: defaultSpeculation(),
 	}

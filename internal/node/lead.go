@@ -124,6 +124,7 @@ func (h *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t *re
 		defer endReconciling()
 		defer context.AfterFunc(stop, endReconciling)()
 	}
+	defer h.followSinks(term)()
 	lastResort := false
 	for stop.Err() == nil && term.Err() == nil {
 		current, err := h.newLead(term, l, t, lastResort)

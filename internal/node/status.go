@@ -161,6 +161,7 @@ func (h *localLane) rawStatus() admin.Lane {
 	intake := lead.receiver.Status()
 	l.Intake.RecordsPerSecond, l.Intake.BytesPerSecond = intake.RecordsPerSecond, intake.BytesPerSecond
 	l.Intake.Share, l.Intake.HeldBy = intake.Share, cmp.Or(at.Held, intake.HeldBy)
+	l.Intake.Backpressure = h.pressure.shown.Load()
 	l.Intake.Problem = h.completeCommands(intake.Problem, h.number)
 	for _, p := range intake.Partitions {
 		l.Partitions = append(l.Partitions, admin.Partition{

@@ -1,0 +1,185 @@
+package node
+
+import (
+	"context"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"forebay/internal/admin"
+	"forebay/internal/backpressure"
+	"forebay/internal/config"
+	"forebay/internal/forward"
+	"forebay/internal/metrics"
+	"forebay/internal/retry"
+)
+
+// decideRate runs on the leader of lane 0, which decides for all lanes.
+var decideRate = forward.New("decideRate", func(h *localLane, _ context.Context, r backpressure.Report) (backpressure.Decision, error) {
+	return h.pressure.decide(h.pressureSettings(h.current()), r), nil
+})
+
+// decideAloneAfter is how long a lane keeps its rate without an answer from the leader of lane 0.
+// Then it follows its own sinks.
+const decideAloneAfter = 5 * time.Second
+
+// lanePressure is a lane's part in back-pressure. internal/backpressure/DESIGN.md describes it.
+type lanePressure struct {
+	shown atomic.Pointer[admin.Backpressure] // nil while there is no limit
+
+	mu       sync.Mutex
+	governor *backpressure.Governor
+}
+
+func (p *lanePressure) decide(s backpressure.Settings, r backpressure.Report) backpressure.Decision {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.governor == nil {
+		p.governor = &backpressure.Governor{}
+	}
+	return p.governor.Decide(s, time.Now(), r)
+}
+
+// forget drops what was measured.
+func (p *lanePressure) forget() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.governor = nil
+}
+
+func (h *localLane) pressureSettings(c *config.File) backpressure.Settings {
+	b := &c.Receiver.Backpressure
+	return backpressure.Settings{
+		InitialRate: float64(b.InitialRate), MinRate: float64(b.MinRate), MaxRate: float64(h.gatewayMaxRate(c)),
+		Proportional: b.Proportional, Integral: b.Integral, Derived: b.Derived,
+		Interval: time.Duration(c.Batch.Interval), Lanes: int(h.bootstrap.lanes),
+	}
+}
+
+// gatewayMaxRate is the sum of the receivers' caps, or 0 if one has none.
+func (h *localLane) gatewayMaxRate(c *config.File) int64 { return c.Receiver.MaxRate }
+
+// follower sets a lane's throttle during one term.
+type follower struct {
+	h        *localLane
+	enabled  bool
+	decision backpressure.Decision
+	answered time.Time
+
+	limit, holds *prometheus.GaugeVec
+}
+
+// followSinks sets the lane's throttle until stop is called. The initial rate is in force when it
+// returns, so that the first batch is no flood.
+func (h *localLane) followSinks(term context.Context) (stop func()) {
+	shared := &metrics.Shared{Registerer: h.metrics}
+	f := &follower{
+		h: h,
+		limit: metrics.Share(shared, prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "forebay_backpressure_limit_records_per_second",
+			Help: "This lane's part of the rate that back-pressure allows, with the sink that sets it.",
+		}, []string{"lane", "sink"})),
+		holds: metrics.Share(shared, prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "forebay_backpressure_holding",
+			Help: "1 while records wait for the rate that back-pressure allows.",
+		}, []string{"lane"})),
+	}
+	ctx, cancel := context.WithCancel(term)
+	period := f.follow(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for retry.Sleep(ctx, period) == nil {
+			period = f.follow(ctx)
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+		f.turnOff()
+	}
+}
+
+// follow takes one step, and returns the time until the next.
+func (f *follower) follow(ctx context.Context) time.Duration {
+	c := f.h.current()
+	s := f.h.pressureSettings(c)
+	_, lead := f.h.view()
+	switch {
+	case !c.Receiver.Backpressure.Enabled:
+		if f.enabled {
+			f.turnOff()
+		}
+		return time.Second
+	case !f.enabled:
+		f.enabled, f.answered = true, time.Now()
+		f.apply(s.Initial())
+	case lead != nil:
+		f.apply(f.ask(ctx, s, f.report(c, lead)))
+	}
+	return s.Period()
+}
+
+func (f *follower) report(c *config.File, lead *lead) backpressure.Report {
+	r := backpressure.Report{Lane: f.h.number, Rate: f.decision.LaneRate}
+	for _, l := range lead.batcher.Loads() {
+		if c.Sinks[l.Sink].Backpressure {
+			r.Sinks = append(r.Sinks, backpressure.Load{
+				Sink: l.Sink, AtWork: l.AtWork, Speed: l.Speed, Delivered: l.Delivered,
+				DelaySeconds: l.Delay.Seconds(), Next: l.Next,
+			})
+		}
+	}
+	return r
+}
+
+// ask gets the decision of lane 0's leader.
+func (f *follower) ask(ctx context.Context, s backpressure.Settings, r backpressure.Report) backpressure.Decision {
+	if f.h.number == 0 {
+		return f.h.pressure.decide(s, r)
+	}
+	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	defer cancel()
+	d, err := decideRate.Call(ctx, ports{f.h.Node}, 0, r)
+	switch {
+	case err == nil:
+		f.answered = time.Now()
+		f.h.pressure.forget()
+		return d
+	case time.Since(f.answered) < decideAloneAfter:
+		return f.decision
+	}
+	d = f.h.pressure.decide(s, r)
+	d.Rate = 0 // the other lanes' rates are unknown
+	return d
+}
+
+func (f *follower) turnOff() {
+	f.enabled = false
+	f.apply(backpressure.Decision{})
+	f.h.pressure.forget()
+}
+
+// apply puts a decision in force, and shows it.
+func (f *follower) apply(d backpressure.Decision) {
+	lane, before := strconv.FormatUint(uint64(f.h.number), 10), f.decision
+	f.decision = d
+	f.h.throttle.SetRate(d.LaneRate)
+	if d.Sink != before.Sink || d.LaneRate == 0 {
+		f.limit.DeleteLabelValues(lane, before.Sink)
+	}
+	if d.LaneRate == 0 {
+		f.h.pressure.shown.Store(nil)
+		f.holds.DeleteLabelValues(lane)
+		return
+	}
+	f.h.pressure.shown.Store(&admin.Backpressure{Rate: d.Rate, LaneRate: d.LaneRate, Sink: d.Sink, Measured: d.Measured})
+	f.limit.WithLabelValues(lane, d.Sink).Set(d.LaneRate)
+	holds := 0.0
+	if f.h.throttle.Holds() {
+		holds = 1
+	}
+	f.holds.WithLabelValues(lane).Set(holds)
+}
