@@ -107,6 +107,9 @@ func (l kindList) tablesWith(name, from string, value any) []string {
 	}
 	var tables []string
 	for _, f := range knownFields(l, sink) {
+		if strings.HasPrefix(f.table, "receivers.") && f.table != "receivers.NAME.http" {
+			continue // the short form has the same key
+		}
 		if f.table != "" && slices.Contains(names, plain(f.key)) {
 			tables = append(tables, fmt.Sprintf("write %s in [%s]", f.key, f.table))
 		}
