@@ -10,40 +10,79 @@ import (
 	"strings"
 )
 
-// guard decides who may change things, and read records and profiles.
+// guard decides who may read, and who may change things and see records and profiles.
 type guard struct {
-	token      string
+	tokens     func() Tokens
 	sameOrigin *http.CrossOriginProtection
 }
 
-// protect refuses the requests that do not pass the guard.
-func (g *guard) protect(next http.Handler) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if status, why := g.denial(r); why != "" {
+// protect refuses the requests of those who may not use a route.
+func (g *guard) protect(who Access, next http.Handler) http.Handler {
+	denial := g.denial
+	switch who {
+	case Anybody:
+		return next
+	case Readers:
+		denial = g.readDenial
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if status, why := denial(r); why != "" {
+			if status == http.StatusUnauthorized {
+				w.Header().Set("WWW-Authenticate", `Bearer realm="forebay"`)
+			}
 			answer(w, status, Problem{Error: why})
 			return
 		}
 		next.ServeHTTP(w, r)
+	})
+}
+
+// bearer returns the token of a request. The scheme's name may have any case (RFC 9110, 11.1).
+func bearer(r *http.Request) (token string, sent bool) {
+	scheme, token, found := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !found || !strings.EqualFold(scheme, "Bearer") {
+		return "", false
 	}
+	return token, true
+}
+
+// isToken compares in constant time. Comparing hashes hides the token's length.
+func isToken(given, token string) bool {
+	a, b := sha256.Sum256([]byte(given)), sha256.Sum256([]byte(token))
+	return subtle.ConstantTimeCompare(a[:], b[:]) == 1 && token != ""
+}
+
+const howToSend = `send it as "Authorization: Bearer …", or set FOREBAY_TOKEN for the commands`
+
+// readDenial tells why a request may not read, or returns "" if it may.
+func (g *guard) readDenial(r *http.Request) (status int, why string) {
+	tokens := g.tokens()
+	given, sent := bearer(r)
+	switch {
+	case tokens.Read == "" || isToken(given, tokens.Read) || isToken(given, tokens.Change):
+		return 0, ""
+	case !sent:
+		return http.StatusUnauthorized, "reading needs the token of node.readToken or node.token: " + howToSend
+	}
+	return http.StatusUnauthorized, "reading needs the token of node.readToken or node.token, and another one was sent: see FOREBAY_TOKEN"
 }
 
 // denial tells why a request does not pass the guard, or returns "" if it does. The request needs
 // the token. If none is set, it must come from a loopback address and be sent to one.
 func (g *guard) denial(r *http.Request) (status int, why string) {
-	if g.fromAnotherSite(r) {
+	tokens := g.tokens()
+	given, sent := bearer(r)
+	switch {
+	case g.fromAnotherSite(r, tokens.Change != ""):
 		return http.StatusForbidden, "this is guarded, and a page of another site asks for it"
-	}
-	if g.token != "" {
-		given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-		// Comparing hashes hides the token's length.
-		a, b := sha256.Sum256([]byte(given)), sha256.Sum256([]byte(g.token))
-		switch {
-		case !ok:
-			return http.StatusUnauthorized, `this needs the token: send it as "Authorization: Bearer …", or set FOREBAY_TOKEN for the commands`
-		case subtle.ConstantTimeCompare(a[:], b[:]) != 1:
-			return http.StatusUnauthorized, "this needs the token of node.token, and another one was sent: see FOREBAY_TOKEN"
-		}
+	case isToken(given, tokens.Read):
+		return http.StatusForbidden, "this needs the token of node.token, and that of node.readToken was sent, which may only read"
+	case isToken(given, tokens.Change):
 		return 0, ""
+	case tokens.Change != "" && !sent:
+		return http.StatusUnauthorized, "this needs the token: " + howToSend
+	case tokens.Change != "":
+		return http.StatusUnauthorized, "this needs the token of node.token, and another one was sent: see FOREBAY_TOKEN"
 	}
 	const onlyHere = "without node.token this is only possible from the node's own machine, by its loopback address"
 	if !loopback(r.RemoteAddr) || !loopback(hostOf(r)) {
@@ -56,7 +95,7 @@ func (g *guard) denial(r *http.Request) (status int, why string) {
 }
 
 // fromAnotherSite tells whether a browser sent the request on behalf of another origin.
-func (g *guard) fromAnotherSite(r *http.Request) bool {
+func (g *guard) fromAnotherSite(r *http.Request, hasToken bool) bool {
 	// The library lets every GET pass, so it checks a copy of the request as a POST.
 	change := *r
 	change.Method = http.MethodPost
@@ -64,7 +103,7 @@ func (g *guard) fromAnotherSite(r *http.Request) bool {
 		return true
 	}
 	// For an image or a link, an old browser sends only a Referer. It never adds the token.
-	if g.token != "" || r.Referer() == "" || r.Header.Get("Sec-Fetch-Site") != "" {
+	if hasToken || r.Referer() == "" || r.Header.Get("Sec-Fetch-Site") != "" {
 		return false
 	}
 	page, err := url.Parse(r.Referer())

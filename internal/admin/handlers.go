@@ -11,21 +11,34 @@ import (
 	"forebay/internal/record"
 )
 
-func serveHealthy(*http.Request) (any, error) { return map[string]string{"status": "healthy"}, nil }
+// Health is /-/healthy.
+type Health struct {
+	Status string `json:"status"`
+}
 
-func serveReady(node Reporter) http.HandlerFunc {
+func serveHealthy(*http.Request) (any, error) { return Health{"healthy"}, nil }
+
+// Readiness is /-/ready. A client that may not read learns only whether the node is ready.
+type Readiness struct {
+	Ready    bool      `json:"ready"`
+	Reasons  []string  `json:"reasons"`
+	Problems []Finding `json:"problems"`
+}
+
+func serveReady(node Reporter, g *guard) http.HandlerFunc {
 	cache := &problemCache{node: node}
-	return func(w http.ResponseWriter, _ *http.Request) {
+	return func(w http.ResponseWriter, r *http.Request) {
 		reasons := node.Ready()
-		status := http.StatusOK
-		if len(reasons) > 0 {
+		status, body := http.StatusOK, Readiness{len(reasons) == 0, []string{}, []Finding{}}
+		if !body.Ready {
 			status = http.StatusServiceUnavailable
 		}
-		answer(w, status, struct {
-			Ready    bool      `json:"ready"`
-			Reasons  []string  `json:"reasons"`
-			Problems []Finding `json:"problems"`
-		}{len(reasons) == 0, append([]string{}, reasons...), cache.problems(reasons)})
+		if _, why := g.readDenial(r); why == "" {
+			body.Reasons, body.Problems = append(body.Reasons, reasons...), cache.problems(reasons)
+		} else if !body.Ready {
+			body.Reasons = []string{"the reasons are not shown: " + why}
+		}
+		answer(w, status, body)
 	}
 }
 

@@ -65,6 +65,18 @@ type List[T any] struct {
 	Lacks error
 }
 
+// GapPage is a page of /api/v1/gaps. Next is the "after" of the next page, and null on the last.
+type GapPage struct {
+	Gaps []Gap   `json:"gaps"`
+	Next *string `json:"next"`
+}
+
+// ParkedPage is a page of /api/v1/parked. Next is as in a page of gaps.
+type ParkedPage struct {
+	Parked []Parked `json:"parked"`
+	Next   *string  `json:"next"`
+}
+
 // DefaultPage is the number of items on a page if only "after" is given.
 const DefaultPage = 1000
 

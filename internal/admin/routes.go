@@ -1,0 +1,181 @@
+package admin
+
+import (
+	"net/http"
+	"net/http/pprof"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// Route is one address of the server. Its entry is also the source of openapi.json: after a change,
+// run `make api`.
+type Route struct {
+	// Pattern is that of [http.ServeMux], with a method.
+	Pattern string
+	Who     Access
+	// Summary says in one sentence what the route does.
+	Summary string
+	// Query lists the parameters of the URL. Those of the path come from Pattern.
+	Query []Parameter
+	// Body is an example of the request's body, or nil if there is none. Its type gives the schema.
+	Body any
+	// Answer is a value of the type that a success has, or a [Media], or a [OneOf].
+	Answer any
+	Serve  http.Handler
+}
+
+// Access says who may use a route.
+type Access int
+
+// The zero value is the strictest, so a route is never open by omission.
+const (
+	// Operators pass the guard: they have node.token, or are on loopback if none is set.
+	Operators Access = iota
+	// Readers have either token. Without node.readToken, everybody is a reader.
+	Readers
+	// Anybody needs no token.
+	Anybody
+)
+
+// Parameter is a parameter of a URL. Example is a valid value, and its type gives the schema.
+type Parameter struct {
+	Name    string
+	Example any
+	Meaning string
+}
+
+// Media is the content type of an answer that is not JSON.
+type Media string
+
+// OneOf lists the forms that an answer can have.
+type OneOf []any
+
+// routes lists every route of the server. A group of routes has a function, in its own file.
+func routes(o Options, g *guard) []Route {
+	return slices.Concat(
+		readingRoutes(o, g),
+		listRoutes(o.Node),
+		changingRoutes(o.Node),
+		clusterRoutes(o.Node),
+		profileRoutes(),
+		o.Routes,
+	)
+}
+
+func readingRoutes(o Options, g *guard) []Route {
+	return []Route{{
+		Pattern: "GET /-/healthy", Who: Anybody, Summary: "Answers while the process runs.",
+		Answer: Health{}, Serve: endpoint(serveHealthy),
+	}, {
+		Pattern: "GET /-/ready", Who: Anybody, Summary: "Answers 200 if the node is ready, and else 503 with the same body.",
+		Answer: Readiness{}, Serve: serveReady(o.Node, g),
+	}, {
+		Pattern: "GET /metrics", Who: Readers, Summary: "The metrics, for Prometheus.",
+		Answer: Media("text/plain"), Serve: promhttp.HandlerFor(o.Metrics, promhttp.HandlerOpts{}),
+	}, {
+		Pattern: "GET /api/v1/status", Who: Readers, Summary: "The problems, and the state of all lanes.",
+		Query:  []Parameter{{"view", "node", `With "node", only what this node knows itself.`}},
+		Answer: Status{}, Serve: serveStatus(o.Node),
+	}, {
+		Pattern: "GET /api/v1/batches", Who: Readers, Summary: "The batches of one lane, newest first.",
+		Query: []Parameter{
+			{"lane", uint32(0), "The lane. The default is 0."},
+			{"limit", uint32(50), "The size of the page. The default is 50, and 1,000 is the most."},
+			{"before", uint64(100), `The "next" of the page before.`},
+		},
+		Answer: BatchPage{}, Serve: serveBatches(o.Node),
+	}, {
+		Pattern: "GET /api/v1/config", Who: Readers, Summary: "The configuration in force, with secrets redacted.",
+		Answer: Media("application/toml"), Serve: serveConfig(o.Node),
+	}}
+}
+
+func listRoutes(node Node) []Route {
+	paging := []Parameter{
+		{"lane", uint32(0), "Only this lane."},
+		{"limit", uint64(100), "Asks for a page of at most this many items."},
+		{"after", "0-0", `Asks for the page after the one that had this "next".`},
+	}
+	return []Route{{
+		Pattern: "GET /api/v1/gaps", Who: Readers, Summary: "The gaps: all as an array, or a page.",
+		Query: paging, Answer: OneOf{[]Gap{}, GapPage{}}, Serve: serveList("gaps", node.ListGaps),
+	}, {
+		Pattern: "GET /api/v1/parked", Who: Readers, Summary: "References to the parked records: all as an array, or a page.",
+		Query: paging, Answer: OneOf{[]Parked{}, ParkedPage{}}, Serve: serveList("parked", node.ListParked),
+	}, {
+		// Kafka restricts who reads a record, so this server must not show it to everyone.
+		Pattern: "GET /api/v1/parked/{lane}/{id}", Who: Operators, Summary: "One parked record, with its contents.",
+		Answer: Record{}, Serve: serveParkedRecord(node),
+	}}
+}
+
+func changingRoutes(node Node) []Route {
+	return []Route{{
+		Pattern: "POST /api/v1/sinks/{name}/pause", Summary: "Stops deliveries to a sink.",
+		Answer: struct{}{}, Serve: servePause(node),
+	}, {
+		Pattern: "POST /api/v1/sinks/{name}/resume", Summary: "Lets a sink go on, or retries it at once.",
+		Body: SinkResumption{}, Answer: struct{}{}, Serve: serveResume(node),
+	}, {
+		Pattern: "POST /api/v1/sinks/{name}/remove", Summary: "Forgets a sink that is no longer configured, in one lane.",
+		Body: SinkRemoval{GivesUpFrom: "0-42"}, Answer: struct{}{}, Serve: serveRemoveSink(node),
+	}, {
+		Pattern: "POST /api/v1/parked/discard", Summary: "Forgets parked records of one lane for good.",
+		Body: Discard{IDs: []uint64{1}}, Answer: struct{}{}, Serve: serveDiscard(node),
+	}, {
+		Pattern: "POST /api/v1/parked/redrive", Summary: "Gives parked records of one lane to their sinks again.",
+		Body: Redrive{IDs: []uint64{1}}, Answer: Redriven{}, Serve: serveRedrive(node),
+	}, {
+		Pattern: "POST /api/v1/gaps/skip", Summary: "Lets a waiting partition go on, and records the gap.",
+		Body: Skip{Topic: "clicks", Partition: new(int32(0))}, Answer: Gap{}, Serve: serveSkip(node),
+	}, {
+		Pattern: "POST /api/v1/receiver/accept-cluster", Summary: "Goes on with another Kafka cluster.",
+		Body: AcceptCluster{Cluster: "MkU3OEVBNTcwNTJENDM2Qk"}, Answer: struct{}{}, Serve: serveAcceptCluster(node),
+	}}
+}
+
+// clusterRoutes answer with ErrAlone on a node without [cluster].
+func clusterRoutes(node Node) []Route {
+	cluster, clustered := node.(ClusterNode)
+	all := []Route{{
+		Pattern: "GET /api/v1/cluster", Who: Readers, Summary: "The members, and the state of their replicas.",
+		Answer: Cluster{}, Serve: serveCluster(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/add", Summary: "Takes a node into the cluster.",
+		Body: MemberAddition{"n4", "10.0.0.4:8421"}, Answer: Change{}, Serve: serveAdd(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/remove", Summary: "Takes a node out, unless a lane would lose its majority.",
+		Body: MemberName{"n3"}, Answer: Change{}, Serve: serveRemoveMember(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/replace", Summary: "Gives a node's place to another, or to itself with an empty disk.",
+		Body: MemberReplacement{"n3", "n4", "10.0.0.4:8421"}, Answer: Change{}, Serve: serveReplace(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/transfer", Summary: "Hands over the lead of a lane.",
+		Body: LeadTransfer{new(uint32(0)), "n1"}, Answer: Change{}, Serve: serveTransfer(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/step-down", Summary: "Hands over all lanes of a node.",
+		Body: MemberName{"n3"}, Answer: Change{}, Serve: serveStepDown(cluster),
+	}}
+	if !clustered {
+		for i := range all {
+			all[i].Serve = endpoint(func(*http.Request) (any, error) { return nil, ErrAlone })
+		}
+	}
+	return all
+}
+
+// profileRoutes are for operators, because profiles reveal much and cost time.
+func profileRoutes() []Route {
+	seconds := []Parameter{{"seconds", uint32(1), "How long to measure."}}
+	return []Route{{
+		Pattern: "GET /debug/pprof/", Summary: "The index of Go's profiles. Each profile is below it.",
+		Answer: Media("text/html"), Serve: http.HandlerFunc(pprof.Index),
+	}, {
+		Pattern: "GET /debug/pprof/profile", Summary: "A CPU profile.",
+		Query: seconds, Answer: Media("application/octet-stream"), Serve: http.HandlerFunc(pprof.Profile),
+	}, {
+		Pattern: "GET /debug/pprof/trace", Summary: "An execution trace.",
+		Query: seconds, Answer: Media("application/octet-stream"), Serve: http.HandlerFunc(pprof.Trace),
+	}}
+}
