@@ -21,6 +21,8 @@ type Node struct {
 	// Token is required of every command that changes something. If it is not set, only a client
 	// on loopback may change anything.
 	Token Secret `toml:"token"`
+	// ReadToken may read, but sees no records. If it is not set, reading needs no token.
+	ReadToken Secret `toml:"readToken"`
 	// TLS serves HTTP with a certificate. An address beyond loopback requires TLS and Token.
 	TLS *ServerTLS `toml:"tls"`
 	// Insecure lifts that requirement.
@@ -64,6 +66,12 @@ func (n *Node) validate(report Report) {
 	setting.OneOf(report, "logFormat", n.LogFormat, "text", "json")
 	setting.Within(report, "memory", n.Memory, 64<<20, math.MaxInt64, "64MiB", "")
 	setting.Within(report, "stopTimeout", n.StopTimeout, Duration(time.Second), Duration(time.Hour), "1s", "1h")
+	switch {
+	case n.ReadToken != "" && n.Token == "":
+		report("readToken", "needs node.token too: without it, every user of this machine may change things and see records")
+	case n.ReadToken != "" && n.ReadToken == n.Token:
+		report("readToken", "is the same as node.token: choose another, so that a reader cannot change anything")
+	}
 	if n.TLS != nil {
 		setting.Required(report, "tls.cert", n.TLS.Cert, `"node.crt"`)
 		setting.Required(report, "tls.key", n.TLS.Key, `"node.key"`)

@@ -22,7 +22,7 @@ func (n *Node) serve(ctx context.Context) (stop func(), err error) {
 	if n.config.Cluster != nil {
 		speaker = n.inCluster()
 	}
-	server := admin.NewServer(speaker, string(n.config.Node.Token), n.metrics)
+	server := admin.New(admin.Options{Node: speaker, Tokens: n.tokens, Metrics: n.metrics})
 	server.ErrorLog = slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug)
 	if server.TLSConfig, err = serverTLS(n.config.Node.TLS); err != nil {
 		return nil, fmt.Errorf("node.tls: %w", err)
@@ -59,6 +59,12 @@ func (n *Node) serve(ctx context.Context) (stop func(), err error) {
 		}
 		<-served
 	}, nil
+}
+
+// tokens returns the tokens in force, which a reload can change.
+func (n *Node) tokens() admin.Tokens {
+	c := &n.current().Node
+	return admin.Tokens{Change: string(c.Token), Read: string(c.ReadToken)}
 }
 
 func serveOn(server *http.Server, listener net.Listener) error {
