@@ -19,8 +19,8 @@ type attempt struct {
 	info     record.BatchInfo // only ID is set while the batch is open
 	want     func(topic string) bool
 
-	created time.Time // when the attempt was made, which may be before the cut
-	waited time.Duration // for more records of the open batch
+	created time.Time     // when the attempt was made, which may be before the cut
+	waited  time.Duration // for more records of the open batch
 
 	job     *job        // nil until the attempt has seen the cut
 	began   time.Time   // when it saw the cut

@@ -46,7 +46,7 @@ type worker struct {
 	mu      sync.Mutex
 	shown   SinkStatus // without Cursor and Lag, which come from the log
 	history history
-	speed speedometer
+	speed   speedometer
 }
 
 func newWorker(b *Batcher, cfg SinkConfig) *worker {

@@ -31,15 +31,15 @@ var allowed = map[string][]string{
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
 	"internal/backpressure": {},
-	"internal/certs":     {},
-	"internal/dirs":      {},
-	"internal/logwriter": {},
-	"internal/metrics":   {},
-	"internal/record":    {},
-	"internal/retry":     {},
-	"internal/setting":   {},
-	"internal/system":    {},
-	"internal/terminal":  {},
+	"internal/certs":        {},
+	"internal/dirs":         {},
+	"internal/logwriter":    {},
+	"internal/metrics":      {},
+	"internal/record":       {},
+	"internal/retry":        {},
+	"internal/setting":      {},
+	"internal/system":       {},
+	"internal/terminal":     {},
 }
 
 // anyRoom lists small rooms that every room may import.

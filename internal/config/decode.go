@@ -29,16 +29,12 @@ type decoder struct {
 	expandedValues int
 }
 
-// plannedKeys matches keys that the design has and this version lacks.
-var plannedKeys = regexp.MustCompile(`^(receiver\.backpressure|receiver\.kafka\.topicPattern)$`)
-
 var sinkTable = regexp.MustCompile(`^sinks\.[^.]+$`)
 
-// planned tells whether a later version is meant to have this key or this kind of sink.
+// planned tells whether a later version is meant to have this kind of sink.
 func planned(key string) bool {
 	table := parent(key)
-	return plannedKeys.MatchString(key) ||
-		sinkTable.MatchString(table) && slices.Contains(kinds.Planned(), strings.TrimPrefix(key, table+"."))
+	return sinkTable.MatchString(table) && slices.Contains(kinds.Planned(), strings.TrimPrefix(key, table+"."))
 }
 
 // decode sets target, a part of the Config, from a TOML value.

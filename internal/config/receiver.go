@@ -19,14 +19,14 @@ type Receiver struct {
 	BlockInterval Duration `toml:"blockInterval"`
 	// Backpressure is for all receivers together.
 	Backpressure Backpressure `toml:"backpressure"`
-	Kafka         Kafka    `toml:"kafka"`
+	Kafka        Kafka        `toml:"kafka"`
 }
 
 func defaultReceiver() Receiver {
 	return Receiver{
 		BlockBytes:    256 << 10,
 		BlockInterval: Duration(20 * time.Millisecond),
-		Backpressure: defaultBackpressure(),
+		Backpressure:  defaultBackpressure(),
 		Kafka:         defaultKafka(),
 	}
 }

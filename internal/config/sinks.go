@@ -59,8 +59,8 @@ func defaultSink() Sink {
 		Backoff:   Backoff{Initial: Duration(200 * time.Millisecond), Max: Duration(30 * time.Second)},
 
 		Backpressure: true,
-		Concurrency: 1,
-		Speculation: defaultSpeculation(),
+		Concurrency:  1,
+		Speculation:  defaultSpeculation(),
 	}
 }
 

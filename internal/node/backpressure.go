@@ -53,14 +53,22 @@ func (p *lanePressure) forget() {
 func (h *localLane) pressureSettings(c *config.File) backpressure.Settings {
 	b := &c.Receiver.Backpressure
 	return backpressure.Settings{
-		InitialRate: float64(b.InitialRate), MinRate: float64(b.MinRate), MaxRate: float64(h.gatewayMaxRate(c)),
+		InitialRate: float64(b.InitialRate), MinRate: float64(b.MinRate), MaxRate: gatewayMaxRate(c),
 		Proportional: b.Proportional, Integral: b.Integral, Derived: b.Derived,
 		Interval: time.Duration(c.Batch.Interval), Lanes: int(h.bootstrap.lanes),
 	}
 }
 
 // gatewayMaxRate is the sum of the receivers' caps, or 0 if one has none.
-func (h *localLane) gatewayMaxRate(c *config.File) int64 { return c.Receiver.MaxRate }
+func gatewayMaxRate(c *config.File) (sum float64) {
+	for _, from := range c.Sources() {
+		if from.MaxRate == 0 {
+			return 0
+		}
+		sum += float64(from.MaxRate)
+	}
+	return sum
+}
 
 // follower sets a lane's throttle during one term.
 type follower struct {

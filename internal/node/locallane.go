@@ -30,7 +30,7 @@ type localLane struct {
 	// damaged receives damage that closes the lane for a while, and does not end the node.
 	damaged   chan error
 	sinkState destinations.LaneState
-	pressure lanePressure
+	pressure  lanePressure
 	throttle  receiver.Throttle
 
 	mu    sync.Mutex
