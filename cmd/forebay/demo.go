@@ -24,6 +24,9 @@ page|clicks|minutes|like), and a gateway that takes it in at a limited rate, cut
 a batch every two seconds, and delivers it to files and to running totals in
 SQLite. Then it compares what arrived with what was produced.
 
+The gateway also takes records over HTTP. The demo prints a curl command, and shows
+what you post when it has arrived in the files. --for 0 gives you time for that.
+
 With --nodes 3 the gateway is a cluster of three processes, all of which take
 records in, and you see who leads which lane.
 
@@ -63,6 +66,7 @@ of a cluster are killed in turn, while the others go on.`,
 	c.Flags().DurationVar(&config.For, "for", 20*time.Second, "how long lines are produced, once the gateway is ready; 0 until you press Ctrl-C")
 	c.Flags().IntVar(&config.Rate, "rate", 3000, "lines produced per second")
 	c.Flags().IntVar(&config.MaxRate, "max-rate", 5000, "receiver.maxRate: records taken in per second")
+	c.Flags().StringVar(&config.Listen, "listen", "", "the `ADDRESS` of the HTTP receiver (default "+demo.DefaultListen+", or a free port if that is taken)")
 	c.Flags().StringVar(&config.Dir, "dir", "", "an empty directory to work in and to keep (default: a temporary one)")
 	return c
 }

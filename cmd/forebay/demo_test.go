@@ -46,7 +46,7 @@ func TestDemoCrash(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "demo")
-			text := playDemo(t, program, append(c.args, "--crash", "--rate", "2000", "--dir", dir)...)
+			text := playDemo(t, program, append(c.args, "--crash", "--rate", "2000", "--dir", dir, "--listen", freeAddresses(t, 1)[0])...)
 			c.said[`(?m)proved: \d+ records in \d+ files, each once, in order, as it was produced$`] = 1
 			c.said[`(?m)proved: the popularity of \d+ pages equals the producer's own arithmetic$`] = 1
 			for pattern, times := range c.said {

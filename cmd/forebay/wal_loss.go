@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"forebay/internal/record"
@@ -53,7 +54,7 @@ func lossTable(t *terminal.Table, r *offline.Loss) {
 	for _, run := range r.Partitions {
 		t.Line("%s", rereadText(run))
 	}
-	if len(r.Partitions) > 0 {
+	if slices.ContainsFunc(r.Partitions, func(run offline.PartitionRun) bool { return !run.Posted }) {
 		t.Line("what of these Kafka has not any more is lost: `forebay gaps list` shows it once the node runs")
 	}
 	if r.VoidFrom != "" {
@@ -81,6 +82,9 @@ func lossTable(t *terminal.Table, r *offline.Loss) {
 // rereadText says which offsets of a partition are read again.
 func rereadText(r offline.PartitionRun) string {
 	text := fmt.Sprintf("%s/%d is read from Kafka again from offset %d on", r.Topic, r.Partition, r.First)
+	if r.Posted {
+		text = fmt.Sprintf("%s/%d came over HTTP: it is LOST from offset %d on, unless its clients post it again", r.Topic, r.Partition, r.First)
+	}
 	switch {
 	case r.Last < r.First:
 		return text + "; whether the log had more cannot be told"

@@ -92,6 +92,7 @@ func (c *Config) validateReceivers(written bool, report Report) {
 			report("receiver.maxBytesRate", alone)
 		}
 	}
+	c.validateListeners(report)
 	sources := c.Sources()
 	for i, s := range sources {
 		if s.Table != "receiver" {

@@ -19,6 +19,8 @@ type connections struct {
 	conns map[*trackedConn]struct{}
 	http  *http.Server
 	hub   *peer.Hub
+	// receivers are the servers of the HTTP receivers.
+	receivers []*http.Server
 }
 
 // trackedConn is one outgoing connection.
@@ -62,6 +64,13 @@ func (w *connections) addServer(s *http.Server) {
 	w.http = s
 }
 
+// addReceiver tracks the server of an HTTP receiver.
+func (w *connections) addReceiver(s *http.Server) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.receivers = append(w.receivers, s)
+}
+
 // addHub tracks the connections between nodes.
 func (w *connections) addHub(h *peer.Hub) {
 	w.mu.Lock()
@@ -80,6 +89,9 @@ func (w *connections) closeAll() {
 	w.conns = nil
 	if w.hub != nil { // before HTTP, so that the others elect a leader sooner
 		w.hub.Abort()
+	}
+	for _, s := range w.receivers {
+		_ = s.Close()
 	}
 	if w.http != nil {
 		_ = w.http.Close()

@@ -15,6 +15,7 @@ import (
 	"forebay/internal/config"
 	"forebay/internal/repair/mend"
 	"forebay/internal/retry"
+	"forebay/receiver/httpin"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
 )
@@ -79,6 +80,7 @@ func (n *Node) openHub(ctx context.Context, dir *dataDir) (*peer.Hub, error) {
 	n.connections.addHub(hub)
 	n.serveOperations(hub)
 	n.members.Serve()
+	hub.HandleTunnel(httpin.LinkKind, n.posts.router.Serve)
 	mend.Serve(hub, n.copies, mendRate)
 	n.logger.Info("listening for the other nodes", "address", listener.Addr().String(), "peers", n.self.Listed)
 	return hub, nil

@@ -158,6 +158,7 @@ func (h *localLane) work(stop, term context.Context, current *lead) (handover, e
 	h.setLead(current)
 	defer h.setLead(nil)
 	receiving, endIntake := context.WithCancel(term)
+	defer h.takePosts(receiving, current.term)()
 	defer endIntake()
 	work, endWork := context.WithCancel(term)
 	defer endWork()

@@ -78,6 +78,7 @@ type Node struct {
 	// leaves no time to close anything; see stalled.
 	fatal, hung  chan error
 	connections  connections
+	posts        posts
 	members      *membership.Manager
 	destinations *destinations.Registry
 	unpacking    *receiver.Unpacking // shared by all lanes
@@ -153,6 +154,7 @@ func newNode(o Options, m machine) *Node {
 	})
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
+	n.preparePosts()
 	return n
 }
 
@@ -239,6 +241,12 @@ func (n *Node) build(ctx context.Context) error {
 	n.logger.Info("serving HTTP", "address", n.address)
 	n.keepReserve(dir.path)
 	taken()
+	stopPosts, err := n.servePosts(ctx)
+	if err != nil {
+		dir.close()
+		return unlessStopped(ctx, err)
+	}
+	defer stopPosts()
 	for {
 		n.warnQuarantine(dir.path)
 		err = n.runLanes(ctx, dir)

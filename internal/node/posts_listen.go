@@ -39,6 +39,9 @@ func (n *Node) servePosts(ctx context.Context) (stop func(), err error) {
 		all.Wait()
 		n.posts.router.Close()
 	}
+	for _, warning := range n.config.ListenerWarnings() {
+		n.logger.Warn("an HTTP receiver is not protected", "reason", warning.String())
+	}
 	sources := n.config.HTTPSources()
 	memory := httpin.NewMemory(int64(n.config.Node.Memory) / bodyShare)
 	for _, from := range sources {

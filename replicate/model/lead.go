@@ -138,6 +138,10 @@ func (n *node) receive() {
 	if !l.open || l.held != "" {
 		return
 	}
+	if n.w.posts != nil && !n.w.faultFree && n.w.chance(3) {
+		n.post()
+		return
+	}
 	p := n.w.source.partitions[n.w.rng.IntN(len(n.w.source.partitions))]
 	pos, known := n.st.Position(p.topic.name, p.number)
 	epochs := n.st.Epochs(p.topic.name, p.number)

@@ -32,6 +32,8 @@ type oracle struct {
 	// while such entries are being applied.
 	doubtful map[uint64]bool
 	unproven bool
+	// receipts holds the idempotency keys of the accepted posts.
+	receipts map[record.PostKey]record.Receipt
 	mail
 }
 
@@ -48,7 +50,7 @@ type refusedBy struct {
 func (t *oracle) reset() {
 	*t = oracle{
 		ref: state.New(), taken: map[incarnation][]int32{}, batches: map[uint64][]int32{},
-		refused: map[refusedBy]bool{}, mail: newMail(),
+		refused: map[refusedBy]bool{}, mail: newMail(), receipts: map[record.PostKey]record.Receipt{},
 		starts: map[string]uint64{}, lost: t.lost, forgotten: t.forgotten, doubtful: t.doubtful,
 	}
 	if t.lost == nil {
@@ -82,6 +84,10 @@ func (t *oracle) take(w *World, index uint64, e entry) {
 	}
 	t.outcomes = append(t.outcomes, out)
 	if e.data == nil || !ok(out) {
+		return
+	}
+	if record.IsPosted(e.data) {
+		t.post(w, e)
 		return
 	}
 	if e.serials != nil {

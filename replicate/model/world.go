@@ -88,6 +88,8 @@ type World struct {
 	withLetters bool
 	letters     map[letterKey]int32
 	originals   map[int32]int32
+	// posts is nil in a run without an HTTP receiver.
+	posts *posts
 }
 
 const (
@@ -141,6 +143,9 @@ func newWorld(seed uint64, mistake Mistake) *World {
 	}
 	w.oracle.reset()
 	w.source = newSource(w)
+	if mistake == None && seed%4 >= 2 {
+		w.posts = newPosts()
+	}
 	w.sinks = []*sink{{name: "ledger", kind: fenced}, {name: "named", kind: named}, {name: "plain", kind: repeating}}
 	for _, s := range w.sinks {
 		s.gone = map[int32]bool{}

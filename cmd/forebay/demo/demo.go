@@ -35,6 +35,9 @@ type Config struct {
 	Nodes int
 	// Crashes is how often a process is killed while lines are produced. Nodes take turns.
 	Crashes int
+	// Listen is the address of the first node's HTTP receiver. "" means DefaultListen, or a free
+	// port if that is taken.
+	Listen string
 }
 
 // drainTimeout bounds the wait for the gateway to be ready, and for all lines to arrive.
@@ -118,6 +121,7 @@ func (c Config) play(ctx context.Context, v *view, p *producer, f *fleet) error 
 	if err := f.stop(); err != nil {
 		return err
 	}
+	v.posted(f)
 	result, err := prove(draining, p, f)
 	if err != nil {
 		return fmt.Errorf("NOT what was produced: %w", err)
@@ -135,6 +139,7 @@ func (c Config) watch(ctx context.Context, v *view, p *producer, f *fleet) error
 		return unlessOver(ctx, err)
 	}
 	v.say("ready: taking in at most %d records/s, a batch every 2 s", c.MaxRate)
+	v.say("post your own: curl --data-binary hello http://%s/topics/%s", f.nodes[0].listen, postedTopic)
 	begun, kills, killed := time.Now(), c.killTimes(), 0
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
@@ -206,7 +211,9 @@ func (c Config) arrived(ctx context.Context, p *producer, f *fleet) bool {
 			return false
 		}
 		for _, q := range lane.Partitions {
-			taken += max(q.Next, 0)
+			if q.Topic == topic {
+				taken += max(q.Next, 0)
+			}
 		}
 	}
 	if taken != p.confirmed() {
@@ -220,7 +227,7 @@ func (c Config) arrived(ctx context.Context, p *producer, f *fleet) bool {
 				return false
 			}
 			for _, b := range page.Batches {
-				cut += b.Records
+				cut += producedIn(b)
 			}
 			if page.Next == nil {
 				break

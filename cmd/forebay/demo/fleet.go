@@ -32,6 +32,10 @@ func newFleet(c Config, brokers []string) (*fleet, error) {
 		}
 		taken = append(taken, address)
 		g := &gateway{name: fmt.Sprintf("n%d", i+1), program: c.Program, dir: c.Dir, address: address, client: admin.NewClient(address, "")}
+		if g.listen, err = c.listenAddress(i, taken); err != nil {
+			return nil, err
+		}
+		taken = append(taken, g.listen)
 		if c.Nodes > 1 {
 			g.dir = filepath.Join(c.Dir, g.name)
 			if address, err = loopback.Free(taken...); err != nil {
@@ -52,7 +56,7 @@ func newFleet(c Config, brokers []string) (*fleet, error) {
 	}
 	for _, g := range f.nodes {
 		text := fmt.Sprintf(configuration, g.name, filepath.Join(g.dir, "data"), g.address, cluster, c.MaxRate, strings.Join(quoted, ", "), topic,
-			f.files(), len(peers) > 0, f.database(), len(peers) > 0)
+			g.listen, postedTopic, f.files(), len(peers) > 0, topic, f.database(), len(peers) > 0)
 		if err := errors.Join(os.MkdirAll(g.dir, 0o755), os.WriteFile(g.config(), []byte(text), 0o644)); err != nil {
 			return nil, err
 		}
@@ -75,6 +79,11 @@ maxRate = %d # records per second
 brokers = [%s]
 topics  = [%q]
 
+# Records can also be posted: curl --data-binary hello http://ADDRESS/topics/TOPIC
+[receivers.web.http]
+listen = %q
+topics = [%q]
+
 [batch]
 interval = "2s"
 
@@ -87,6 +96,9 @@ shared     = %t
 
 # The running popularity of each page in whole tenths, so that sums do not
 # depend on the order: 0.8 x clicks + 0.8 x minutes + like.
+[sinks.popularity]
+topics = [%q]
+
 [sinks.popularity.mapping]
 columns = [
   { name = "page", value = 'split(value, "|")[0]' },

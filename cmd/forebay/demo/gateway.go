@@ -22,6 +22,8 @@ const pollInterval = 50 * time.Millisecond
 type gateway struct {
 	name, program, dir, address string
 	client                      *admin.Client
+	// listen is the address of the HTTP receiver.
+	listen string
 
 	process *exec.Cmd
 	ended   chan error // gets the outcome when the process is gone

@@ -106,14 +106,19 @@ func proveFile(p *producer, name string, next map[int32]int64, result *proof) er
 	}
 	defer f.Close()
 	lines := bufio.NewScanner(f)
+	lines.Buffer(nil, maxLine)
 	for lines.Scan() {
 		var r struct {
+			Topic     string
 			Partition int32
 			Offset    int64
 			Value     string
 		}
 		if err := json.Unmarshal(lines.Bytes(), &r); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
+		}
+		if isPosted(r.Topic) {
+			continue
 		}
 		if r.Offset != next[r.Partition] {
 			return fmt.Errorf("%s: partition %d has offset %d where %d is due", name, r.Partition, r.Offset, next[r.Partition])

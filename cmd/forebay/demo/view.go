@@ -19,6 +19,7 @@ type view struct {
 	last  map[uint32]uint64 // the newest batch of each lane that was shown
 	fresh time.Time         // when a newer batch was first seen
 	led   string            // the leaders that were last shown
+	read map[string]bool // the files whose posted records were shown
 }
 
 func (v *view) say(format string, args ...any) {
@@ -65,6 +66,7 @@ func (v *view) look(ctx context.Context, p *producer, f *fleet) {
 		v.say("batch %s: %d records, in both sinks %s after its cut", batch.ID, batch.Records, delay.Round(time.Millisecond))
 	}
 	v.top(ctx, f)
+	v.posted(f)
 }
 
 // leaders shows who leads which lane, when that has changed.

@@ -26,6 +26,8 @@ type facts struct {
 	// partitions had before an entry moved them back.
 	next map[partitionName]int64
 	left []leftOffset
+	// posted holds the topics whose records came over HTTP.
+	posted map[string]bool
 }
 
 type leftOffset struct {
@@ -67,6 +69,7 @@ func (l *Lane) gather(ctx context.Context, stable replicate.StableFile) (*repair
 func newFacts(snapshots []replicate.SnapshotFile, stable replicate.StableFile) *facts {
 	return &facts{
 		cursors: map[string]uint64{}, backs: map[string]uint64{}, next: map[partitionName]int64{}, snapshots: snapshots, stable: &stable,
+		posted: map[string]bool{},
 	}
 }
 
@@ -122,6 +125,7 @@ func (s *facts) move(index uint64, entry any) {
 		for _, sp := range entry.Spans {
 			name := partitionName{sp.Topic, sp.Partition}
 			s.next[name] = max(s.next[name], sp.Last+1)
+			s.posted[sp.Topic] = entry.Posted != nil
 		}
 	}
 }

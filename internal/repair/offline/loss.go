@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -52,6 +53,8 @@ type PartitionRun struct {
 	First     int64  `json:"first"`
 	Last      int64  `json:"last"`
 	OrMore    bool   `json:"orMore"`
+	// Posted says that the records came over HTTP. They are lost, because Kafka never had them.
+	Posted bool `json:"posted,omitempty"`
 }
 
 // LostBatch is a batch whose entries go. History says that it lies before the entries that stay,
@@ -131,16 +134,21 @@ func (p *repairPlan) reread() []PartitionRun {
 			next[l.partitionName] = max(next[l.partitionName], l.next)
 		}
 	}
+	posted := maps.Clone(p.facts.posted)
 	for _, pos := range p.known.Positions() {
 		name := partitionName{pos.Topic, pos.Partition}
 		next[name] = max(next[name], pos.Next)
+		posted[name.topic] = posted[name.topic] || pos.TopicID == record.PostedTopicID()
 	}
 	runs := []PartitionRun{}
 	for name, n := range next {
 		// A partition that the shorter log does not know starts like a new one.
 		pos, _ := p.after.Position(name.topic, name.partition)
+		if posted[name.topic] { // the repair moves such a partition far ahead
+			pos, _ = p.before.Position(name.topic, name.partition)
+		}
 		if pos.Next < n || p.uncertain() {
-			runs = append(runs, PartitionRun{name.topic, name.partition, pos.Next, max(n, pos.Next) - 1, p.uncertain()})
+			runs = append(runs, PartitionRun{name.topic, name.partition, pos.Next, max(n, pos.Next) - 1, p.uncertain(), posted[name.topic]})
 		}
 	}
 	slices.SortFunc(runs, func(a, b PartitionRun) int {
