@@ -103,7 +103,7 @@ func readPayload(r io.Reader, h head) *fields {
 	if _, err := io.ReadFull(r, b); err != nil {
 		return &fields{err: err}
 	}
-	if b[0] != wireVersion || checksum(b) != h.checksum {
+	if len(b) == 0 || b[0] != wireVersion || checksum(b) != h.checksum {
 		return &fields{err: errFrame}
 	}
 	return &fields{rest: b[1:]}
