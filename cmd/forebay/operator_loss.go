@@ -16,6 +16,7 @@ func recoveryTable(t *terminal.Table, r *offline.Recovery) {
 	t.Line("")
 	t.Line("Entries behind these, that only other nodes had, are gone. Their records are read from Kafka")
 	t.Line("again where Kafka still has them; `forebay gaps list` shows afterwards where it has not.")
+	t.Line("Records in them that came over HTTP are LOST, unless their clients post them again.")
 	t.Line("")
 	t.Line("A sink may have got more than this disk knows. What it has from these batches on comes to it")
 	t.Line("AGAIN, what lies behind the last batch under numbers that are 1,000,000 higher:")

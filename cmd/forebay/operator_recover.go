@@ -25,7 +25,7 @@ started, start it instead: nothing is lost then, and 'forebay operator replace' 
 
 Of several disks that are left, take the one that knows most: this prints how far it knows the log of
 each lane, and asks; answer nothing, and nothing is changed. What only the others had is gone from the log,
-and is read from Kafka again where Kafka still has it.
+and is read from Kafka again where Kafka still has it. What came over HTTP is lost.
 
 A sink may have batches that this disk knows, without knowing that they were delivered. It then refuses to start, "ahead of
 the log". --sink-has NAME=BATCH tells the log that the sink has all up to BATCH, once for each lane. A BATCH that

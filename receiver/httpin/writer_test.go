@@ -237,7 +237,9 @@ func TestATopicThatKafkaHadIsRefused(t *testing.T) {
 func TestTheHashesAndFramesNeverChange(t *testing.T) {
 	p := post("order-1001", "a", "b")
 	frames := slices.Concat(postFrame(request{1, p.lane(3), time.Second, p}), answerFrame(1, Answer{Repeated, 2, 3, time.Second, "why"}))
-	if got := hex.EncodeToString(frames); got != "GOLD" {
+	const want = "0000002e0000000266d07a40010101e80703776562066576656e74730150ac93f41009bb5828fbeb9b39ca512926117eaf1217e351000161" +
+		"01620000000b000000003a6101680101020203e80703776879"
+	if got := hex.EncodeToString(frames); got != want {
 		t.Errorf("the frames are %s", got)
 	}
 }

@@ -87,7 +87,7 @@ func (t *oracle) take(w *World, index uint64, e entry) {
 		return
 	}
 	if record.IsPosted(e.data) {
-		t.post(w, e)
+		t.posted(w, e)
 		return
 	}
 	if e.serials != nil {

@@ -55,8 +55,8 @@ func (n *node) post() {
 	n.propose(w.sealer.SealPosted([]*record.Run{&run}, posted), serials, nil)
 }
 
-// post checks that the log takes each key once.
-func (t *oracle) post(w *World, e entry) {
+// posted checks that the log takes each key once.
+func (t *oracle) posted(w *World, e entry) {
 	sum, _ := record.ParseSummary(e.data)
 	for _, r := range sum.Posted.Receipts {
 		if _, twice := t.receipts[r.Key]; twice {
