@@ -28,8 +28,8 @@ func noiseText(n int, seed uint64) string {
 	return base64.StdEncoding.EncodeToString(b)[:n]
 }
 
-// crowd is clients that hang up and repeat at random.
-type crowd struct {
+// posters are clients that hang up and repeat at random.
+type posters struct {
 	*postGateway
 	enough                   atomic.Bool
 	stored, repeats, hangUps atomic.Int64
@@ -38,7 +38,7 @@ type crowd struct {
 }
 
 // client posts until it is enough. It repeats each POST until it gets 200.
-func (c *crowd) client(ctx context.Context, id int) {
+func (c *posters) client(ctx context.Context, id int) {
 	client := &http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	for n := 0; ctx.Err() == nil && !c.enough.Load(); n++ {
@@ -73,7 +73,7 @@ func (c *crowd) client(ctx context.Context, id int) {
 }
 
 // attempt posts to any node. It may hang up within the body, or before the answer.
-func (c *crowd) attempt(ctx context.Context, client *http.Client, key string, values []string) postAnswer {
+func (c *posters) attempt(ctx context.Context, client *http.Client, key string, values []string) postAnswer {
 	text := strings.Join(values, "\n")
 	var body io.Reader = strings.NewReader(text)
 	switch rand.IntN(10) {
@@ -96,7 +96,7 @@ func (c *crowd) attempt(ctx context.Context, client *http.Client, key string, va
 	return a
 }
 
-func (c *crowd) awaitRecords(more int64) {
+func (c *posters) awaitRecords(more int64) {
 	c.t.Helper()
 	goal := c.stored.Load() + more
 	c.await("more records are stored", func() bool { return c.stored.Load() >= goal })
@@ -125,7 +125,7 @@ func TestPostsOfAThousandClientsThroughKills(t *testing.T) {
 	if os.Getenv("FOREBAY_SOAK") != "" {
 		kills = 24
 	}
-	c := &crowd{postGateway: newPostGateway(t, 3, "keyWindow = \"1h\"\n"+postFiles)}
+	c := &posters{postGateway: newPostGateway(t, 3, "keyWindow = \"1h\"\n"+postFiles)}
 	for _, n := range c.nodes {
 		n.start()
 	}

@@ -295,7 +295,7 @@ func TestPartsThatDoNotBelongTogether(t *testing.T) {
 
 func TestAnotherVersionIsRefused(t *testing.T) {
 	block := record.NewSealer(record.None).Seal(runsOf(t, []record.Record{{Topic: "t"}}))
-	block[1]++
+	block[1] = 3
 	if _, err := record.ParseSummary(block); !errors.Is(err, record.ErrVersion) {
 		t.Errorf("got %v, want ErrVersion", err)
 	}
