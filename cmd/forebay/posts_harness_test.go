@@ -22,7 +22,7 @@ import (
 )
 
 // postPatience bounds every wait of the tests of the HTTP receiver.
-const postPatience = 3 * time.Minute
+const postPatience = 2 * time.Minute
 
 func freeAddresses(t *testing.T, n int) (addresses []string) {
 	t.Helper()

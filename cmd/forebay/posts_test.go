@@ -48,6 +48,7 @@ refused = "park"
 columns = [{ name = "n", value = 'len(value) > 100 ? 0 : int(value)' }]
 [sinks.short.file]
 dir = "DIR/short"
+format = "csv"
 `).nodes[0]
 	large, last := noiseText(2<<20, 1), noiseText(200, 2)
 	n.start()
