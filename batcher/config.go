@@ -75,7 +75,7 @@ type Config struct {
 type SinkConfig struct {
 	// Name is the name of the sink's cursor in the log. Required.
 	Name string
-	// Topics are the topics that the sink gets. Empty means all.
+	// Topics select what the sink gets, as record.SelectTopics does. Empty means all.
 	Topics []string
 	// Routes replace Topics for a sink whose topics have changed. They are sorted by From. The
 	// first route also covers all earlier batches.

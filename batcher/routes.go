@@ -1,5 +1,7 @@
 package batcher
 
+import "forebay/internal/record"
+
 // routes say which topics of each batch a sink gets. They are sorted by from, and never empty.
 // The receiver chooses which topics enter the log: see receiver/topics.go.
 type routes []route
@@ -12,25 +14,13 @@ type route struct {
 
 func newRoutes(cfg *SinkConfig) routes {
 	if len(cfg.Routes) == 0 {
-		return routes{{want: matchTopics(cfg.Topics)}}
+		return routes{{want: record.SelectTopics(cfg.Topics)}}
 	}
 	var all routes
 	for _, r := range cfg.Routes {
-		all = append(all, route{r.From, matchTopics(r.Topics)})
+		all = append(all, route{r.From, record.SelectTopics(r.Topics)})
 	}
 	return all
-}
-
-// matchTopics returns a filter for exactly these names, or nil if there are none.
-func matchTopics(topics []string) func(topic string) bool {
-	if len(topics) == 0 {
-		return nil
-	}
-	set := make(map[string]bool, len(topics))
-	for _, t := range topics {
-		set[t] = true
-	}
-	return func(topic string) bool { return set[topic] }
 }
 
 // at returns the filter for batch seq.

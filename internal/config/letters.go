@@ -15,9 +15,9 @@ const targetPrefix = "sink:"
 func (s Sink) target() (string, bool) { return strings.CutPrefix(s.Refused, targetPrefix) }
 
 // LettersOnly reports whether a sink gets dead letters and no topics. That is so if another sink
-// names it in refused, and it lists no topics.
+// names it in refused, and it lists no topics and no receivers.
 func (c *Config) LettersOnly(name string) bool {
-	if len(c.Sinks[name].Topics) > 0 {
+	if len(c.Sinks[name].Selectors()) > 0 {
 		return false
 	}
 	for _, s := range c.Sinks {

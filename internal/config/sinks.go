@@ -14,6 +14,8 @@ import (
 type Sink struct {
 	// Topics are routed to this sink. An empty list means all topics.
 	Topics []string `toml:"topics"`
+	// Receivers narrow the topics to those of some receivers. An empty list means all receivers.
+	Receivers []string `toml:"receivers,omitempty"`
 	// Delivery is the guarantee. The default is the strongest that the kind can do.
 	Delivery string `toml:"delivery"`
 	// Refused says what happens to a record that the sink cannot take.
@@ -128,6 +130,7 @@ func (c *Config) validateSinks(kinds kindList, report Report) {
 		sink, report := c.Sinks[name], report.Under("sinks."+name)
 		sink.validateKind(name, kinds, report)
 		c.validateRefused(name, report)
+		c.validateRoutes(sink, report)
 		sink.validateCommonKeys(report)
 		sink.validatePace(kinds, report)
 		setup := c.setupOf(sink)
@@ -177,7 +180,6 @@ func (s Sink) validateKind(name string, kinds kindList, report Report) {
 }
 
 func (s Sink) validateCommonKeys(report Report) {
-	validateTopics(s.Topics, report)
 	setting.OneOf(report, "startFrom", s.StartFrom, "oldest", "newest")
 	setting.Within(report, "timeout", s.Timeout, Duration(time.Second), Duration(24*time.Hour), "1s", "24h")
 	setting.Within(report, "backoff.initial", s.Backoff.Initial, Duration(time.Millisecond), s.Backoff.Max, "1ms", "backoff.max")

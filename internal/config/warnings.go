@@ -14,5 +14,6 @@ func (f *File) Warnings() []Problem {
 	if host, _, err := net.SplitHostPort(f.Node.HTTP); err == nil && !isLoopback(host) && f.Node.Token != "" && f.Node.TLS == nil {
 		s.add("node.token", "the token would travel in clear text, since node.http listens beyond this machine without TLS: add node.tls")
 	}
+	f.warnOfEqualOffsets(s.add)
 	return s.problems
 }

@@ -40,3 +40,35 @@ func SplitTopic(logged string) (prefix, topic string) {
 	}
 	return "", logged
 }
+
+// Receiver returns the name of the receiver that took the record in.
+func (r *Record) Receiver() string { return ReceiverOf(r.Topic) }
+
+// SourceTopic returns the topic as its producer knows it, without the receiver's prefix.
+func (r *Record) SourceTopic() string {
+	_, topic := SplitTopic(r.Topic)
+	return topic
+}
+
+// AllTopics stands for the topic in a selector that takes everything of one receiver.
+const AllTopics = "*"
+
+// SelectTopics returns a filter for topics of the log, or nil if there are no selectors. A
+// selector is "topic" for that topic of every receiver, "receiver:topic" or "receiver:*". The log
+// stores the selectors of sinks, so their meaning never changes.
+func SelectTopics(selectors []string) func(logged string) bool {
+	if len(selectors) == 0 {
+		return nil
+	}
+	type choice struct{ receiver, topic string }
+	set := make(map[choice]bool, len(selectors))
+	for _, s := range selectors {
+		receiver, topic := SplitTopic(s)
+		set[choice{receiver, topic}] = true
+	}
+	return func(logged string) bool {
+		prefix, topic := SplitTopic(logged)
+		receiver := cmp.Or(prefix, DefaultReceiver)
+		return set[choice{"", topic}] || set[choice{receiver, topic}] || set[choice{receiver, AllTopics}]
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 // Record is one Kafka message. A nil Key or Value is not an empty one.
 type Record struct {
+	// Topic is the log's name of the topic, which includes the receiver: see LogTopic.
 	Topic     string
 	Partition int32
 	Offset    int64

@@ -1,0 +1,137 @@
+package config
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"forebay/internal/record"
+)
+
+// Selectors joins the keys topics and receivers, in the form of record.SelectTopics. An empty list
+// means everything.
+func (s Sink) Selectors() []string {
+	if len(s.Receivers) == 0 {
+		return s.Topics
+	}
+	topics := s.Topics
+	if len(topics) == 0 {
+		topics = []string{record.AllTopics}
+	}
+	var list []string
+	for _, topic := range topics {
+		if receiver, _ := record.SplitTopic(topic); receiver != "" {
+			list = append(list, topic)
+			continue
+		}
+		for _, receiver := range s.Receivers {
+			list = append(list, record.LogTopic(receiver, topic))
+		}
+	}
+	return list
+}
+
+// mayGive reports whether the receiver can take in records of a topic.
+func (s Source) mayGive(topic string) bool {
+	return s.Kafka == nil || slices.Contains(s.Kafka.Topics, topic)
+}
+
+// UnreadTopics lists those topics of a sink that none of its receivers takes in.
+func (c *Config) UnreadTopics(sink string) []string {
+	s := c.Sinks[sink]
+	return slices.DeleteFunc(slices.Clone(s.Topics), func(named string) bool {
+		_, topic := record.SplitTopic(named)
+		wants := record.SelectTopics(s.SelectorsOf(named))
+		return slices.ContainsFunc(c.Sources(), func(from Source) bool {
+			return wants(record.LogTopic(from.Prefix(), topic)) && from.mayGive(topic)
+		})
+	})
+}
+
+// SelectorsOf is Selectors for one of the sink's topics.
+func (s Sink) SelectorsOf(topic string) []string {
+	return Sink{Topics: []string{topic}, Receivers: s.Receivers}.Selectors()
+}
+
+// TopicsKey names the key that says which topics are read, for a message.
+func (c *Config) TopicsKey() string {
+	if sources := c.KafkaSources(); len(sources) == 1 {
+		return sources[0].Key("kafka.topics")
+	}
+	return "receivers.NAME.kafka.topics"
+}
+
+// validateRoutes checks a sink's keys topics and receivers.
+func (c *Config) validateRoutes(s Sink, report Report) {
+	check := func(key, receiver string) {
+		if _, known := c.Source(receiver); !known {
+			var names []string
+			for _, from := range c.Sources() {
+				names = append(names, from.Name)
+			}
+			report(key, "there is no receiver %q; the receivers are %s", receiver, strings.Join(names, ", "))
+		}
+	}
+	for i, receiver := range s.Receivers {
+		if check("receivers", receiver); slices.Contains(s.Receivers[:i], receiver) {
+			report("receivers", "%q is there twice", receiver)
+		}
+	}
+	var plain []string
+	for _, named := range s.Topics {
+		receiver, topic := record.SplitTopic(named)
+		if receiver == "" {
+			plain = append(plain, named)
+			continue
+		}
+		check("topics", receiver)
+		validateTopics([]string{topic}, report)
+		if len(s.Receivers) > 0 && !slices.Contains(s.Receivers, receiver) {
+			report("topics", "%q is of a receiver that the key receivers leaves out: add it there", named)
+		}
+	}
+	validateTopics(plain, report)
+}
+
+var (
+	usesOffset   = regexp.MustCompile(`^\s*offset\s*$`)
+	usesReceiver = regexp.MustCompile(`\breceiver\b`)
+)
+
+// warnOfEqualOffsets warns of columns that tell records apart by offset, where two receivers give
+// a topic of the same name.
+func (c *Config) warnOfEqualOffsets(report Report) {
+	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
+		s := c.Sinks[name]
+		if s.Mapping == nil {
+			continue
+		}
+		offset, receiver := false, false
+		for _, column := range s.Mapping.Columns {
+			offset = offset || usesOffset.MatchString(column.Value)
+			receiver = receiver || usesReceiver.MatchString(column.Value)
+		}
+		if topic := c.topicOfTwoReceivers(s); offset && !receiver && topic != "" {
+			report("sinks."+name+".mapping.columns", "two receivers read a topic %q, so topic, partition and offset do not tell their records apart: "+
+				`add a column with value = "receiver", also to the key if there is one`, topic)
+		}
+	}
+}
+
+// topicOfTwoReceivers returns a topic that the sink gets from several receivers, or "".
+func (c *Config) topicOfTwoReceivers(s Sink) string {
+	wants := record.SelectTopics(s.Selectors())
+	gets := func(from Source, topic string) bool {
+		return from.mayGive(topic) && (wants == nil || wants(record.LogTopic(from.Prefix(), topic)))
+	}
+	sources := c.KafkaSources()
+	for _, from := range sources {
+		for _, topic := range from.Kafka.Topics {
+			if gets(from, topic) && slices.ContainsFunc(sources, func(other Source) bool { return other.Name != from.Name && gets(other, topic) }) {
+				return topic
+			}
+		}
+	}
+	return ""
+}
