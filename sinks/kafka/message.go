@@ -198,7 +198,10 @@ func (b *builder) setHeaders(row *sinks.Row) error {
 		}
 	}
 	if b.cfg.OriginHeaders {
-		add("forebay.topic", b.claim(append(b.text, rec.Topic...)))
+		if receiver := rec.Receiver(); receiver != record.DefaultReceiver {
+			add("forebay.receiver", b.claim(append(b.text, receiver...)))
+		}
+		add("forebay.topic", b.claim(append(b.text, rec.SourceTopic()...)))
 		add("forebay.partition", b.claim(strconv.AppendInt(b.text, int64(rec.Partition), 10)))
 		add("forebay.offset", b.claim(strconv.AppendInt(b.text, rec.Offset, 10)))
 	}

@@ -12,9 +12,16 @@ import (
 
 func (e *Encoder) appendJSONL(dst []byte, row *sinks.Row) ([]byte, error) {
 	rec := row.Record
-	dst = append(dst, `{"topic":`...)
-	dst, err := appendString(dst, []byte(rec.Topic))
-	if err != nil {
+	var err error
+	dst = append(dst, '{')
+	receiver, topic := record.SplitTopic(rec.Topic)
+	if receiver != "" {
+		if dst, err = appendString(append(dst, `"receiver":`...), []byte(receiver)); err != nil {
+			return nil, fmt.Errorf("receiver: %w", err)
+		}
+		dst = append(dst, ',')
+	}
+	if dst, err = appendString(append(dst, `"topic":`...), []byte(topic)); err != nil {
 		return nil, fmt.Errorf("topic: %w", err)
 	}
 	dst = append(dst, `,"partition":`...)

@@ -160,7 +160,11 @@ func (p *Program) compile(source string, opts ...expr.Option) (*vm.Program, erro
 		return declared[f.name] && (f.name == "scaled" || f.name == "substring")
 	})
 	g := &guard{run: &p.run, uses: p.uses, functions: functions}
-	opts = append(opts, expr.Env(environment()), expr.MaxNodes(maxNodes))
+	names := environment()
+	if declared["receiver"] { // a mapping written for version 0.2 may do that too
+		delete(names, "receiver")
+	}
+	opts = append(opts, expr.Env(names), expr.MaxNodes(maxNodes))
 	for _, f := range g.functions {
 		opts = append(opts, f.option())
 	}
@@ -183,7 +187,7 @@ func (p *Program) compile(source string, opts ...expr.Option) (*vm.Program, erro
 func environment() types.Map {
 	return types.Map{
 		"topic": types.String, "partition": types.Int, "offset": types.Int, "timestamp": types.Int,
-		"key": types.Any, "value": types.Any, "headers": types.TypeOf([]any{}),
+		"key": types.Any, "value": types.Any, "headers": types.TypeOf([]any{}), "receiver": types.String,
 	}
 }
 
@@ -240,7 +244,9 @@ func (p *Program) fill(rec *record.Record) {
 	for name := range p.uses {
 		switch name {
 		case "topic":
-			p.env[name] = rec.Topic
+			p.env[name] = rec.SourceTopic()
+		case "receiver":
+			p.env[name] = rec.Receiver()
 		case "partition":
 			p.env[name] = int(rec.Partition)
 		case "offset":

@@ -36,6 +36,7 @@ type field uint8
 
 const (
 	literal field = iota
+	receiver
 	topic
 	kafkaPartition
 	column
@@ -52,7 +53,7 @@ const columnPrefix = "column."
 func fieldNamed(name string) (field, bool) {
 	f, ok := map[string]field{
 		"topic": topic, "partition": kafkaPartition, "day": day, "year": year, "month": month,
-		"dayOfMonth": dayOfMonth, "hour": hour, "minute": minute,
+		"dayOfMonth": dayOfMonth, "hour": hour, "minute": minute, "receiver": receiver,
 	}[name]
 	return f, ok
 }
@@ -136,7 +137,7 @@ func parsePlaceholder(name string, columns []string) (piece, error) {
 	}
 	f, ok := fieldNamed(name)
 	if !ok {
-		return piece{}, fmt.Errorf("has {%s}: want {topic}, {partition}, {day}, {year}, {month}, {dayOfMonth}, {hour}, {minute} or {column.NAME}", name)
+		return piece{}, fmt.Errorf("has {%s}: want {topic}, {receiver}, {partition}, {day}, {year}, {month}, {dayOfMonth}, {hour}, {minute} or {column.NAME}", name)
 	}
 	return piece{field: f}, nil
 }
@@ -191,8 +192,10 @@ func (t *Template) appendPiece(dst []byte, p piece, row *sinks.Row) []byte {
 		return append(dst, p.text...)
 	case row == nil:
 		return append(dst, Default...)
+	case p.field == receiver:
+		return appendText(dst, row.Record.Receiver())
 	case p.field == topic:
-		return appendText(dst, row.Record.Topic)
+		return appendText(dst, row.Record.SourceTopic())
 	case p.field == kafkaPartition:
 		return strconv.AppendInt(dst, int64(row.Record.Partition), 10)
 	case p.field == column:
