@@ -15,6 +15,7 @@ import (
 type claim struct {
 	key
 	s      *session
+	logged string // the log's name of the topic
 	id     record.TopicID
 	feed   *feed
 	bucket bucket // guarded by the limiter's lock
@@ -41,9 +42,9 @@ func newClaim(s *session, k key, pos record.Position, f *feed) *claim {
 	c := &claim{
 		key: k, s: s, id: pos.TopicID, feed: f, offsetLog: s.r.offsetLog, epochLog: s.r.epochLog,
 		run: new(record.Run), next: pos.Next, epoch: recordset.NoEpoch,
-		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch,
+		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch, logged: s.r.logTopic(k.topic),
 	}
-	c.run.Reset(k.topic, c.id, k.partition, c.next)
+	c.run.Reset(c.logged, c.id, k.partition, c.next)
 	return c
 }
 
@@ -246,7 +247,7 @@ func (c *claim) swap(fresh *record.Run) (*record.Run, int32) {
 	defer c.mu.Unlock()
 	full := c.run
 	c.run = fresh
-	c.run.Reset(c.topic, c.id, c.partition, c.next)
+	c.run.Reset(c.logged, c.id, c.partition, c.next)
 	return full, c.epoch
 }
 
@@ -255,7 +256,7 @@ func (c *claim) rebase(next int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.next = next
-	c.run.Reset(c.topic, c.id, c.partition, next)
+	c.run.Reset(c.logged, c.id, c.partition, next)
 }
 
 // advanceOverHoles moves the log over the holes at the end of a quiet partition: transaction

@@ -41,6 +41,9 @@ type SASL struct {
 
 // Config says what to read and how. Zero values take the default named here.
 type Config struct {
+	// Prefix keeps the topics and values of this receiver apart from those of others in the same
+	// log. See record.LogTopic.
+	Prefix string
 	// Brokers are addresses host:port to start from. Required.
 	Brokers []string
 	// Group is the gateway's consumer group. Required.

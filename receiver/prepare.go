@@ -73,6 +73,7 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	if err := r.rewind(ctx, k, present); err != nil {
 		return nil, err
 	}
+	r.applyMove(ctx, k)
 	excluded, err := r.applyPolicy(ctx, present, oldest, newest)
 	if err != nil {
 		return nil, err

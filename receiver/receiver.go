@@ -39,6 +39,8 @@ type Receiver struct {
 	quota quota
 	owner ownership
 
+	askingLag chan struct{} // full while Lag asks Kafka
+
 	mu         sync.Mutex
 	kafka      *kafka
 	session    *session // nil while not joined
@@ -61,6 +63,7 @@ type Receiver struct {
 	notes      []Note
 	nonce      uint64
 	incomplete int
+	move       *pendingMove
 }
 
 // New checks the configuration; it does not connect.
@@ -73,7 +76,9 @@ func New(cfg Config, log Log) (*Receiver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("registering the receiver's metrics: %w", err)
 	}
+	log = scope{log, cfg.Prefix}
 	r := &Receiver{
+		askingLag: make(chan struct{}, 1),
 		lead: log, blockLog: log, offsetLog: log, epochLog: log, topicLog: log, valueLog: log,
 		cfg: cfg, metrics: m, huge: hugeRecord, limiter: newLimiter(Limits{}),
 		logger:  cfg.Logger.With("lane", cfg.Lane),

@@ -1,0 +1,314 @@
+package receiver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"forebay/internal/record"
+)
+
+// Errors of PlanMove and Move.
+var (
+	// ErrNotRead means that the receiver does not read the topic or the partition.
+	ErrNotRead = errors.New("is not read")
+	// ErrBadTarget means that Kafka does not have the offset, or that it names no one partition.
+	ErrBadTarget = errors.New("nothing was changed")
+)
+
+// Target is where an operator sets partitions to. Use ParseTarget.
+type Target struct {
+	offset int64 // -1 if query decides
+	query  int64 // atStart, atEnd or Unix milliseconds
+}
+
+// ParseTarget reads an offset, a time as in RFC 3339, "earliest" or "latest".
+func ParseTarget(text string) (Target, error) {
+	switch strings.ToLower(text) {
+	case Earliest:
+		return Target{-1, atStart}, nil
+	case Latest:
+		return Target{-1, atEnd}, nil
+	}
+	if offset, err := strconv.ParseUint(text, 10, 62); err == nil {
+		return Target{offset: int64(offset)}, nil
+	}
+	if at, err := time.Parse(time.RFC3339, text); err == nil {
+		return Target{-1, max(0, at.UnixMilli())}, nil
+	}
+	return Target{}, fmt.Errorf("%.64q is no offset, no time such as 2026-01-31T12:00:00Z, and neither earliest nor latest", text)
+}
+
+// MoveOrder asks to set the next offsets of one topic.
+type MoveOrder struct {
+	Topic string
+	// Partitions may include those of other lanes. Empty means all.
+	Partitions []int32
+	To         Target
+}
+
+// Move is the change of one partition's next offset. It skips the offsets from From to To-1, or
+// repeats those from To to From-1.
+type Move struct {
+	Partition int32
+	From, To  int64
+	id        record.TopicID
+}
+
+// PlanMove returns what Move would do now, for the partitions of this lane.
+func (r *Receiver) PlanMove(ctx context.Context, o MoveOrder) ([]Move, error) {
+	r.mu.Lock()
+	k := r.kafka
+	r.mu.Unlock()
+	if k == nil {
+		return nil, errors.New("no broker answers")
+	}
+	return r.planMove(ctx, k, o)
+}
+
+func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move, error) {
+	topo, err := r.checkedTopics(ctx, k)
+	if err != nil {
+		return nil, fmt.Errorf("asking for topics: %w", err)
+	}
+	keys, err := r.orderedPartitions(topo, o)
+	if err != nil || len(keys) == 0 {
+		return nil, err
+	}
+	// Positions come before ends, so that no record of the meantime puts one beyond its end.
+	moves := make([]Move, len(keys))
+	for i, p := range keys {
+		pos, ok := r.offsetLog.Position(p.topic, p.partition)
+		if !ok || pos.TopicID != topo.topics[p.topic].id {
+			return nil, fmt.Errorf("the log has no offset of %s yet: try again when `forebay status` shows one", p)
+		}
+		moves[i] = Move{Partition: p.partition, From: pos.Next, id: pos.TopicID}
+	}
+	oldest, newest, err := r.ranges(ctx, k, keys)
+	if err != nil {
+		return nil, err
+	}
+	found := newest
+	switch {
+	case o.To.offset >= 0 || o.To.query == atEnd:
+	case o.To.query == atStart:
+		found = oldest
+	default:
+		if found, err = k.offsets(ctx, keys, o.To.query); err != nil {
+			return nil, err
+		}
+	}
+	for i, p := range keys {
+		first, ok1 := oldest[p]
+		end, ok2 := newest[p]
+		to, ok3 := found[p]
+		switch {
+		case !ok1 || !ok2 || !ok3:
+			return nil, fmt.Errorf("the leader of %s does not answer", p)
+		case o.To.offset >= 0 && (o.To.offset < first || o.To.offset > end):
+			return nil, fmt.Errorf("%s can be set to the offsets from %d to %d, and not to %d: %w", p, first, end, o.To.offset, ErrBadTarget)
+		case o.To.offset >= 0:
+			to = o.To.offset
+		case to < 0: // no record is that new
+			to = end
+		}
+		moves[i].To = to
+	}
+	return moves, nil
+}
+
+// orderedPartitions checks the partitions of an order, and returns those of this lane.
+func (r *Receiver) orderedPartitions(topo topology, o MoveOrder) ([]key, error) {
+	topic, ok := topo.topics[o.Topic]
+	if !ok {
+		return nil, fmt.Errorf("topic %q %w", o.Topic, ErrNotRead)
+	}
+	partitions := slices.Compact(slices.Sorted(slices.Values(o.Partitions)))
+	if len(partitions) == 0 {
+		partitions = topic.partitions
+		if o.To.offset >= 0 && len(partitions) > 1 {
+			return nil, fmt.Errorf("each of the %d partitions of %s has its own offsets, so say which one is meant: %w", len(partitions), o.Topic, ErrBadTarget)
+		}
+	}
+	var keys []key
+	for _, p := range partitions {
+		if _, exists := slices.BinarySearch(topic.partitions, p); !exists {
+			return nil, fmt.Errorf("%s %w: the topic has %d partitions", key{o.Topic, p}, ErrNotRead, len(topic.partitions))
+		}
+		if Lane(o.Topic, p, r.cfg.Lanes) == r.cfg.Lane {
+			keys = append(keys, key{o.Topic, p})
+		}
+	}
+	return keys, nil
+}
+
+// pendingMove is an order that waits for the pause between two sessions.
+type pendingMove struct {
+	MoveOrder
+	done  chan struct{}
+	moves []Move
+	err   error
+}
+
+// moveNudge is how often a waiting Move ends the session. One may begin just after the last nudge.
+const moveNudge = 100 * time.Millisecond
+
+// Move sets the next offsets of the lane's partitions. It stops reading first, so the result is
+// exact. Skipped offsets are recorded as a gap. With an error, the result holds the moves that are
+// durable. If ctx ends before reading has stopped, nothing changes.
+func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
+	pending := &pendingMove{MoveOrder: o, done: make(chan struct{})}
+	r.mu.Lock()
+	taken := r.move != nil
+	if !taken {
+		r.move = pending
+	}
+	r.mu.Unlock()
+	if taken {
+		return nil, errors.New("other offsets are being set: try again in a moment")
+	}
+	tick := time.NewTicker(moveNudge)
+	defer tick.Stop()
+	for {
+		r.mu.Lock()
+		waits, session := r.move == pending, r.session
+		if waits && ctx.Err() != nil {
+			r.move = nil
+			r.mu.Unlock()
+			return nil, fmt.Errorf("the receiver did not get to it, and nothing was changed in lane %d: %w", r.cfg.Lane, ctx.Err())
+		}
+		r.mu.Unlock()
+		if waits {
+			r.rejoin(session, "an operator sets offsets")
+		}
+		select {
+		case <-pending.done:
+			return pending.moves, pending.err
+		case <-tick.C:
+		}
+	}
+}
+
+// applyMove carries out a waiting order. No session runs, and no block is in flight.
+func (r *Receiver) applyMove(ctx context.Context, k *kafka) {
+	r.mu.Lock()
+	pending := r.move
+	r.move = nil
+	r.mu.Unlock()
+	if pending != nil {
+		pending.moves, pending.err = r.moveAll(ctx, k, pending.MoveOrder)
+		close(pending.done)
+	}
+}
+
+func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, error) {
+	moves, err := r.planMove(ctx, k, o)
+	if err != nil {
+		return nil, err
+	}
+	targets := make(map[key]int64)
+	for _, m := range moves {
+		if m.To > m.From {
+			targets[key{o.Topic, m.Partition}] = m.To
+		}
+	}
+	first := r.peek(ctx, k, targets)
+	if err := r.markSetBack(ctx, o.Topic, moves); err != nil {
+		return nil, err
+	}
+	for i, m := range moves {
+		if m.To == m.From {
+			continue
+		}
+		p := key{o.Topic, m.Partition}
+		l, _ := k.leader(p)
+		epoch := l.epoch // if no record follows
+		if g, ok := first[p]; ok {
+			epoch = g.epoch
+		}
+		if err := r.moveOne(ctx, p, m, epoch); err != nil {
+			return moves[:i], fmt.Errorf("setting %s to %d: %w", p, m.To, err)
+		}
+	}
+	return moves, nil
+}
+
+// moveOne writes one move. epoch is the leader epoch at the new offset.
+func (r *Receiver) moveOne(ctx context.Context, p key, m Move, epoch int32) error {
+	if m.To > m.From {
+		if err := r.recordSkippedEpoch(ctx, p, m, epoch); err != nil {
+			return err
+		}
+		a := record.Advance{
+			Topic: p.topic, TopicID: m.id, Partition: p.partition, Base: m.From, Next: m.To, Reason: record.AdvanceSkipped,
+		}
+		if err := r.offsetLog.Advance(ctx, a); err != nil {
+			return err
+		}
+		r.reportGap(p, a)
+	} else {
+		back := record.Rewind{Topic: p.topic, TopicID: m.id, Partition: p.partition, Base: m.From, Next: m.To}
+		if err := r.epochLog.Rewind(ctx, back); err != nil {
+			return err
+		}
+	}
+	r.mu.Lock()
+	delete(r.blocked, p)
+	r.mu.Unlock()
+	r.logger.Warn("offset set by an operator", "topic", p.topic, "partition", p.partition, "from", m.From, "to", m.To)
+	return nil
+}
+
+// recordSkippedEpoch gives skipped offsets the epoch of their end. Otherwise the last known epoch
+// could end before the next offset, which would look as if Kafka had lost records.
+func (r *Receiver) recordSkippedEpoch(ctx context.Context, p key, m Move, epoch int32) error {
+	known := r.epochLog.Epochs(p.topic, p.partition)
+	if len(known) == 0 || known[len(known)-1].Epoch >= epoch {
+		return nil
+	}
+	return r.epochLog.SetEpochs(ctx, []record.Epoch{{
+		Topic: p.topic, TopicID: m.id, Partition: p.partition, Epoch: epoch, From: m.From,
+	}})
+}
+
+// setBackKey names the value that tells an operator's rewinds from those after a loss in Kafka.
+// It holds the version "1", then a space and a hash for each of the newest maxSetBack.
+const (
+	setBackKey = "receiver.setBack"
+	maxSetBack = 4096
+)
+
+func setBackHash(topic string, partition int32, first, last int64) string {
+	h := fnv.New32a()
+	_, _ = fmt.Fprintf(h, "%s %d %d %d", topic, partition, first, last)
+	return fmt.Sprintf(" %08x", h.Sum32())
+}
+
+// markSetBack runs before the rewinds. A mark without its rewind matches nothing.
+func (r *Receiver) markSetBack(ctx context.Context, topic string, moves []Move) error {
+	before, _ := r.valueLog.Value(setBackKey)
+	known := strings.TrimPrefix(before, "1")
+	marks := []byte(known)
+	for _, m := range moves {
+		if m.To < m.From {
+			marks = append(marks, setBackHash(topic, m.Partition, m.To, m.From-1)...)
+		}
+	}
+	if len(marks) == len(known) {
+		return nil
+	}
+	marks = marks[max(0, len(marks)-maxSetBack*len(" 01234567")):]
+	return r.valueLog.Set(ctx, setBackKey, "1"+string(marks))
+}
+
+// WasSetBack reports whether an operator asked for a rewind. value reads the values of its log.
+func WasSetBack(value func(key string) (string, bool), r record.Rewound) bool {
+	prefix, topic := record.SplitTopic(r.Topic)
+	marks, _ := value(ValueKey(prefix, setBackKey))
+	return strings.Contains(marks, setBackHash(topic, r.Partition, r.First, r.Last))
+}

@@ -1,0 +1,124 @@
+package receiver
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"forebay/internal/record"
+	"forebay/receiver/recordset"
+)
+
+// glimpse describes the first record at or after an offset.
+type glimpse struct {
+	timestamp int64
+	epoch     int32
+}
+
+const (
+	// peekBytes is what a peek first asks of each partition. Most batches of producers are smaller.
+	peekBytes = 32 << 10
+	// peekAgainBytes is what it asks of the partitions whose first batch was larger. A broker gives
+	// the first partition of a request a whole batch of any size.
+	peekAgainBytes = 1 << 20
+	// peekResponseBytes bounds one response.
+	peekResponseBytes = 8 << 20
+)
+
+// peek reads one record of each partition, from the given offsets. It sees open transactions too.
+// Partitions without a record or an answer are left out. It ends with ctx at the latest.
+func (r *Receiver) peek(ctx context.Context, k *kafka, from map[key]int64) map[key]glimpse {
+	found, left := make(map[key]glimpse, len(from)), maps.Clone(from)
+	for each := int32(peekBytes); len(left) > 0 && ctx.Err() == nil; each = peekAgainBytes {
+		progress := each == peekBytes
+		// A failed request leaves its partitions out.
+		_ = k.fetchOnce(ctx, left, each, func(p key, part *kmsg.FetchResponseTopicPartition) {
+			at, asked := left[p]
+			if !asked {
+				return
+			}
+			g, next, ok := r.firstRecord(ctx, part.RecordBatches, at)
+			switch {
+			case ok:
+				found[p] = g
+				delete(left, p)
+			case part.ErrorCode != 0 || next >= part.HighWatermark:
+				delete(left, p)
+			case next > at:
+				left[p] = next
+			default:
+				return
+			}
+			progress = true
+		})
+		if !progress {
+			break
+		}
+	}
+	return found
+}
+
+// fetchOnce fetches up to each bytes of every partition, without waiting for records.
+func (k *kafka) fetchOnce(
+	ctx context.Context, from map[key]int64, each int32, take func(key, *kmsg.FetchResponseTopicPartition),
+) error {
+	begin := func() fetchByName {
+		req := kmsg.NewPtrFetchRequest()
+		req.MaxBytes = peekResponseBytes
+		return fetchByName{req}
+	}
+	add := func(req fetchByName, p key, _ leader) {
+		part := kmsg.NewFetchRequestTopicPartition()
+		part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.partition, from[p], each
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
+			topic := kmsg.NewFetchRequestTopic()
+			topic.Topic = p.topic
+			req.Topics = append(req.Topics, topic)
+		}
+		last := &req.Topics[len(req.Topics)-1]
+		last.Partitions = append(last.Partitions, part)
+	}
+	keys := slices.SortedFunc(maps.Keys(from), compareKeys)
+	return eachLeader(ctx, k, keys, begin, add, func(resp *kmsg.FetchResponse) {
+		for _, t := range resp.Topics {
+			for i := range t.Partitions {
+				take(key{t.Topic, t.Partitions[i].Partition}, &t.Partitions[i])
+			}
+		}
+	})
+}
+
+// firstRecord looks for the first record at or after an offset. If the set has none, next is
+// where to look on. A batch that cannot be unpacked has the timestamp -1.
+func (r *Receiver) firstRecord(ctx context.Context, set []byte, from int64) (g glimpse, next int64, ok bool) {
+	var reader recordset.Reader
+	var rec record.Record
+	for next = from; len(set) > 0; {
+		h, err := recordset.Next(set)
+		if err != nil {
+			break
+		}
+		if h.Last >= from && !h.Control {
+			release, err := r.cfg.Unpacking.open(ctx, &reader, set, h)
+			if err != nil {
+				return glimpse{-1, h.Epoch}, next, true
+			}
+			more := true
+			for rec.Offset = -1; more && err == nil && rec.Offset < from; {
+				more, err = reader.Next(&rec)
+			}
+			reader.Drop(0)
+			release()
+			if err != nil {
+				return glimpse{-1, h.Epoch}, next, true
+			}
+			if more {
+				return glimpse{rec.Timestamp, h.Epoch}, next, true
+			}
+		}
+		next, set = max(next, h.Last+1), set[h.Size:]
+	}
+	return glimpse{}, next, false
+}
