@@ -10,11 +10,11 @@ import (
 // allowed lists the rooms that each room may import, besides those of anyRoom. The rooms of the
 // pipeline do not import one another: internal/node joins them.
 var allowed = map[string][]string{
-	"receiver":  {"internal/record"},
+	"receiver":  {"internal/kafkaauth", "internal/setting", "internal/record"},
 	"wal":       {"internal/logfile", "internal/repair"},
 	"replicate": {"internal/record"},
 	"batcher":   {"internal/record"},
-	"sinks":     {"internal/record", "internal/setting", "internal/testserver"},
+	"sinks":     {"internal/kafkaauth", "internal/record", "internal/setting", "internal/testserver"},
 
 	"internal/logfile":     {},
 	"internal/repair":      {"internal/logfile"},
@@ -28,6 +28,7 @@ var allowed = map[string][]string{
 	"internal/dryrun":     {"internal/record", "replicate", "sinks"},
 	"internal/forward":    {"internal/record", "internal/admin", "replicate"},
 	"internal/hint":       {"internal/config"},
+	"internal/kafkaauth":  {"internal/setting"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
 	"internal/certs":     {},

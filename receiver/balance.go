@@ -49,6 +49,20 @@ type assignmentData struct {
 	// Of counts the partitions assigned to all members. Each member derives its share of the
 	// gateway's rate limits from it.
 	Of int `json:"of"`
+	// Unread names some topics that other members subscribe to and this member does not.
+	Unread []string `json:"unread,omitempty"`
+}
+
+// maxUnread bounds assignmentData.Unread.
+const maxUnread = 5
+
+// unreadBy returns the first of the group's topics that a member does not subscribe to.
+func unreadBy(member sarama.ConsumerGroupMemberMetadata, topics map[string][]int32) []string {
+	others := maps.Clone(topics)
+	for _, name := range member.Topics {
+		delete(others, name)
+	}
+	return sortedKeys(others)[:min(len(others), maxUnread)]
 }
 
 // balancer remembers the data that came with the last assignment.

@@ -13,7 +13,9 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"forebay/internal/kafkaauth"
 	"forebay/internal/record"
+	"forebay/internal/setting"
 )
 
 // Values of Config.OffsetOutOfRange and Config.StartFrom.
@@ -46,8 +48,11 @@ type Config struct {
 	// Group is the gateway's consumer group. Required.
 	Group string
 	// Topics are read by exact name; see topics.go. A missing topic is reported in Status, and is
-	// read when it appears. Required.
+	// read when it appears. Required without Pattern.
 	Topics []string
+	// Pattern selects further topics. It is asked about each of Kafka's topics, except the internal
+	// ones, at each refresh and from any goroutine. It must answer alike in all lanes. Optional.
+	Pattern func(topic string) bool
 	// InstanceID is the static member name, "<gateway>-lane-<k>". A member that joins under it
 	// replaces the previous holder. "" joins as an ordinary member.
 	InstanceID string
@@ -72,6 +77,9 @@ type Config struct {
 	// for which the group has no committed offset. A topic first seen later starts at its oldest
 	// record. A partition added to a known topic starts at 0.
 	StartFrom string
+	// StartAt replaces StartFrom unless it is zero. A partition starts at its first record of that
+	// time or later. That also applies to a topic first seen later. The rest is as with StartFrom.
+	StartAt time.Time
 
 	// BlockBytes is the encoded size at which a block is sealed; default 256 KiB.
 	BlockBytes int
@@ -104,6 +112,10 @@ type Config struct {
 	// CurrentPassword is called for each new connection, from any goroutine. It replaces
 	// SASL.Password, so that a password can change while the receiver runs. Optional.
 	CurrentPassword func() string
+	// Login replaces SASL and CurrentPassword. It knows all mechanisms. Optional.
+	Login *kafkaauth.Login
+	// CurrentTLS replaces TLS. It is called for each new connection, from any goroutine. Optional.
+	CurrentTLS func() (*tls.Config, error)
 	// KafkaVersion is the newest protocol version to use. It is lowered to what each broker
 	// supports. The default, "2.8.0", means whatever the broker supports.
 	KafkaVersion string
@@ -138,7 +150,9 @@ func (c Config) withDefaults() Config {
 	c.Lanes = cmp.Or(c.Lanes, 1)
 	c.IsolationLevel = cmp.Or(c.IsolationLevel, ReadCommitted)
 	c.OffsetOutOfRange = cmp.Or(c.OffsetOutOfRange, Pause)
-	c.StartFrom = cmp.Or(c.StartFrom, Earliest)
+	if c.StartFrom == "" || !c.StartAt.IsZero() {
+		c.StartFrom = Earliest
+	}
 	c.BlockBytes = cmp.Or(c.BlockBytes, 256<<10)
 	c.BlockInterval = cmp.Or(c.BlockInterval, 20*time.Millisecond)
 	c.MetadataRefresh = cmp.Or(c.MetadataRefresh, time.Second)
@@ -158,6 +172,12 @@ func (c Config) withDefaults() Config {
 	if c.Dial == nil {
 		c.Dial = new(net.Dialer).DialContext
 	}
+	if c.Login == nil {
+		c.Login = kafkaauth.NewLogin(c.passwordLogin)
+	}
+	if c.CurrentTLS == nil {
+		c.CurrentTLS = func() (*tls.Config, error) { return c.TLS, nil }
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -174,7 +194,8 @@ func (c Config) validate() error {
 	}
 	check(len(c.Brokers) > 0, "no brokers given")
 	check(c.Group != "", "no consumer group given")
-	check(len(c.Topics) > 0, "no topics given")
+	check(len(c.Topics) > 0 || c.Pattern != nil, "no topics given")
+	check(c.StartAt.IsZero() || c.StartAt.Unix() >= 0, "start at %v: want a time from 1970 on", c.StartAt)
 	check(c.Lane < c.Lanes, "lane %d of %d lanes", c.Lane, c.Lanes)
 	check(c.IsolationLevel == ReadCommitted || c.IsolationLevel == ReadUncommitted,
 		"isolation level %q: want %s or %s", c.IsolationLevel, ReadCommitted, ReadUncommitted)
@@ -220,12 +241,15 @@ func (c Config) protocol() sarama.KafkaVersion {
 	return v
 }
 
-// password returns the SASL password for a new connection.
-func (c Config) password() string {
-	if c.CurrentPassword != nil {
-		return c.CurrentPassword()
+// passwordLogin returns SASL with today's password, or nil without a mechanism.
+func (c Config) passwordLogin() *setting.SASL {
+	if c.SASL.Mechanism == "" {
+		return nil
 	}
-	return c.SASL.Password
+	if c.CurrentPassword != nil {
+		c.SASL.Password = c.CurrentPassword()
+	}
+	return &setting.SASL{Mechanism: c.SASL.Mechanism, User: c.SASL.User, Password: setting.Secret(c.SASL.Password)}
 }
 
 // instance returns the static member's name, or nil for an ordinary member.
@@ -245,8 +269,8 @@ func (c Config) fetchSize(partitions int) int64 {
 	return min(4<<20, max(1<<20, c.MemoryBytes/8/int64(max(1, partitions))))
 }
 
-// sarama returns the configuration of a connection to the group's coordinator.
-func (c Config) sarama(dialer *dialer) *sarama.Config {
+// sarama returns the configuration of a connection to the group's coordinator. The dialer does TLS.
+func (c Config) sarama(dialer *dialer) (*sarama.Config, error) {
 	s := sarama.NewConfig()
 	s.ClientID = c.ClientID
 	s.Version = c.protocol()
@@ -254,16 +278,8 @@ func (c Config) sarama(dialer *dialer) *sarama.Config {
 	// Each call has its own, shorter timeout.
 	s.Net.ReadTimeout, s.Net.WriteTimeout = rebalanceTimeout+2*c.RequestTimeout, c.RequestTimeout
 	s.Net.Proxy.Enable, s.Net.Proxy.Dialer = true, dialer
-	if c.TLS != nil {
-		s.Net.TLS.Enable, s.Net.TLS.Config = true, c.TLS
+	if c.Login == nil {
+		return s, nil
 	}
-	if c.SASL.Mechanism != "" {
-		s.Net.SASL.Enable = true
-		s.Net.SASL.Mechanism = sarama.SASLMechanism(c.SASL.Mechanism)
-		s.Net.SASL.User, s.Net.SASL.Password = c.SASL.User, c.password()
-		if c.SASL.Mechanism != sarama.SASLTypePlaintext {
-			s.Net.SASL.SCRAMClientGeneratorFunc = newSCRAM(c.SASL.Mechanism)
-		}
-	}
-	return s
+	return s, c.Login.Configure(dialer.ctx, s)
 }

@@ -13,7 +13,7 @@ type dialer struct {
 	ctx     context.Context
 	open    func(ctx context.Context, network, address string) (net.Conn, error)
 	timeout time.Duration
-	tls     *tls.Config // nil without TLS, and where sarama does TLS itself
+	tls     func() (*tls.Config, error) // gives nil without TLS
 }
 
 // Dial implements golang.org/x/net/proxy.Dialer, for sarama, whose requests take no context.
@@ -26,15 +26,18 @@ func (d *dialer) DialContext(ctx context.Context, network, addr string) (net.Con
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	defer context.AfterFunc(d.ctx, cancel)()
+	conf, err := d.tls()
+	if err != nil {
+		return nil, err
+	}
 	c, err := d.open(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}
 	plain := &conn{Conn: c, ctx: d.ctx, forget: context.AfterFunc(d.ctx, func() { _ = c.Close() })}
-	if d.tls == nil {
+	if conf == nil {
 		return plain, nil
 	}
-	conf := d.tls
 	if conf.ServerName == "" {
 		host, _, err := net.SplitHostPort(addr)
 		if err != nil {

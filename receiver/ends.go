@@ -42,7 +42,7 @@ func (r *Receiver) updateEnds(k *kafka, asked []key, ends map[key]int64, failed 
 	r.unanswered = make(map[key]string)
 	for _, p := range asked {
 		if offset, ok := ends[p]; ok {
-			r.ends[p] = end{offset, now}
+			r.ends[p], r.lastEnds[p] = end{offset, now}, offset
 			continue
 		}
 		r.forgetEnd(p)

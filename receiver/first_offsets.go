@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"forebay/internal/record"
 )
@@ -27,6 +28,12 @@ func firstOffset(formation, topicKnown bool, committed, oldest, newest int64, st
 // formedKey is set in the log of a lane that had no partition at the formation. It marks the
 // formation as over, so the lane's first partition starts at its oldest record.
 const formedKey = "receiver.formed"
+
+// The values of formedKey.
+const (
+	withoutPartition = "without a partition" // there were topics
+	withoutTopic     = "without a topic"     // the pattern has never matched
+)
 
 // awaitedKey lists the partitions that had no leader when their topic was first seen. They start
 // at their oldest record once they have a leader. Without the list they would count as added, and
@@ -75,10 +82,8 @@ func (r *Receiver) recordBases(
 	oldest, newest map[key]int64,
 ) error {
 	formation := r.forming()
-	if formation && len(lane) == 0 && len(topo.topics) > 0 {
-		if err := r.valueLog.Set(ctx, formedKey, "without a partition"); err != nil {
-			return fmt.Errorf("recording that the topics have no partition of this lane: %w", err)
-		}
+	if len(lane) == 0 {
+		return r.recordEmptyLane(ctx, topo, formation)
 	}
 	fresh := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
 		_, known := r.offsetLog.Position(p.topic, p.partition)
@@ -94,6 +99,17 @@ func (r *Receiver) recordBases(
 		if committed, err = k.committed(ctx, fresh); err != nil {
 			return err
 		}
+	}
+	added := func(p key) bool {
+		_, known := r.topicLog.TopicID(p.topic)
+		return known && !slices.Contains(awaited[p.topic], p.partition)
+	}
+	timed, err := r.offsetsAtStart(ctx, k, newest, slices.DeleteFunc(slices.Clone(fresh), func(p key) bool {
+		_, ok := committed[p]
+		return ok || leaderless[p] || added(p)
+	}))
+	if err != nil {
+		return err
 	}
 	bases := make([]record.Base, 0, len(fresh))
 	for _, p := range fresh {
@@ -111,11 +127,11 @@ func (r *Receiver) recordBases(
 		default:
 			at = -1
 		}
-		bases = append(bases, record.Base{
-			Topic: p.topic, TopicID: id, Partition: p.partition,
-			Next: firstOffset(formation, known && !slices.Contains(awaited[p.topic], p.partition),
-				at, oldest[p], newest[p], r.cfg.StartFrom),
-		})
+		next, ok := timed[p]
+		if !ok {
+			next = firstOffset(formation, added(p), at, oldest[p], newest[p], r.cfg.StartFrom)
+		}
+		bases = append(bases, record.Base{Topic: p.topic, TopicID: id, Partition: p.partition, Next: next})
 	}
 	if len(bases) == 0 {
 		return nil
@@ -128,6 +144,48 @@ func (r *Receiver) recordBases(
 		"formation", formation)
 	r.logInherited(bases, committed, oldest)
 	return nil
+}
+
+// recordEmptyLane ends the formation of a lane without a partition. If there is no topic at all,
+// the formation goes on, except for a pattern with Latest. Its first topic would lose the records
+// that were written before it was found.
+func (r *Receiver) recordEmptyLane(ctx context.Context, topo topology, formation bool) error {
+	how := withoutPartition
+	switch formed, _ := r.valueLog.Value(formedKey); {
+	case len(topo.topics) > 0 && (formation || formed == withoutTopic):
+	case formation && r.cfg.Pattern != nil && r.cfg.StartFrom == Latest:
+		how = withoutTopic
+	default:
+		return nil
+	}
+	if err := r.valueLog.Set(ctx, formedKey, how); err != nil {
+		return fmt.Errorf("recording that the topics have no partition of this lane: %w", err)
+	}
+	return nil
+}
+
+// offsetsAtStart returns each partition's first offset at StartAt or later, or nothing without
+// StartAt. A partition without such a record starts at its end. newest must have been queried
+// before this call, or a record that came in between would be passed.
+func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka, newest map[key]int64, keys []key) (map[key]int64, error) {
+	if r.cfg.StartAt.IsZero() || len(keys) == 0 {
+		return nil, nil //nolint:nilnil // no partition starts at a time
+	}
+	found, err := k.offsets(ctx, keys, r.cfg.StartAt.UnixMilli())
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range keys {
+		at, answered := found[p]
+		end, ended := newest[p]
+		switch {
+		case !answered || !ended:
+			return nil, fmt.Errorf("the leader of %s does not tell its offset at %s", p, r.cfg.StartAt.Format(time.RFC3339))
+		case at < 0:
+			found[p] = end
+		}
+	}
+	return found, nil
 }
 
 // forming reports whether the log has yet to record its first offsets.

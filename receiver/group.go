@@ -85,9 +85,13 @@ func (g *group) connect(ctx context.Context) error {
 		return err
 	}
 	live, cancelConn := context.WithCancel(context.WithoutCancel(ctx))
-	dial := &dialer{ctx: live, open: g.r.cfg.Dial, timeout: g.r.cfg.DialTimeout}
+	dial := &dialer{ctx: live, open: g.r.cfg.Dial, timeout: g.r.cfg.DialTimeout, tls: g.r.cfg.CurrentTLS}
 	b := sarama.NewBroker(address)
-	if err := b.Open(g.r.cfg.sarama(dial)); err != nil {
+	settings, err := g.r.cfg.sarama(dial)
+	if err == nil {
+		err = b.Open(settings)
+	}
+	if err != nil {
 		cancelConn()
 		return fmt.Errorf("connecting to the group's coordinator: %w", err)
 	}
@@ -257,13 +261,14 @@ func (g *group) assign(ctx context.Context, joined *sarama.JoinGroupResponse, re
 		partitions[name] = m.partitions
 	}
 	plan, planned := distribute(members, partitions)
-	data, err := json.Marshal(assignmentData{Of: planned})
-	if err != nil {
-		return err
-	}
 	for _, id := range sortedKeys(members) {
+		unread := unreadBy(members[id], partitions)
+		data, err := json.Marshal(assignmentData{Of: planned, Unread: unread})
+		if err != nil {
+			return err
+		}
 		assignment := &sarama.ConsumerGroupMemberAssignment{}
-		if topics := plan[id]; len(topics) > 0 {
+		if topics := plan[id]; len(topics) > 0 || len(unread) > 0 {
 			assignment.Topics, assignment.UserData = topics, data
 		}
 		if err := req.AddGroupAssignmentMember(id, assignment); err != nil {

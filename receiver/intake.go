@@ -16,7 +16,7 @@ import (
 type intake struct {
 	s      *session
 	budget *fetchBudget
-	feeds  []*feed // fixed
+	feeds  []*feed // fixed, and sorted
 
 	mu         sync.Mutex
 	brokers    map[int32]*fetcher
@@ -166,7 +166,7 @@ func (in *intake) move(f *feed, to leader) {
 
 // feed returns a partition's feed, or nil.
 func (in *intake) feed(k key) *feed {
-	if i := slices.IndexFunc(in.feeds, func(f *feed) bool { return f.key == k }); i >= 0 {
+	if i, ok := slices.BinarySearchFunc(in.feeds, k, func(f *feed, k key) int { return compareKeys(f.key, k) }); ok {
 		return in.feeds[i]
 	}
 	return nil

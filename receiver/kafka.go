@@ -17,9 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"forebay/internal/record"
 )
@@ -76,6 +73,11 @@ func (t topology) lane(lane, lanes uint32) []key {
 	return keys
 }
 
+func (t topology) has(topic string) bool {
+	_, ok := t.topics[topic]
+	return ok
+}
+
 // count is the number of partitions of all lanes.
 func (t topology) count() int {
 	n := 0
@@ -92,12 +94,13 @@ type kafka struct {
 	group  string
 
 	mu      sync.Mutex
-	leaders map[key]leader // the last known leaders
+	leaders map[key]leader            // the last known leaders
+	ids     map[string]record.TopicID // the incarnations that those leaders belong to
 }
 
 // connect returns a client. It opens no connection yet.
 func (c Config) connect(dial *dialer, group string) (*kafka, error) {
-	dial.tls = c.TLS
+	dial.tls = c.CurrentTLS
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.ClientID), kgo.Dialer(dial.DialContext),
 		kgo.DisableClientMetrics(),
@@ -109,32 +112,14 @@ func (c Config) connect(dial *dialer, group string) (*kafka, error) {
 	if versions := kversion.FromString(c.KafkaVersion); versions != nil && c.KafkaVersion != defaultKafkaVersion {
 		opts = append(opts, kgo.MaxVersions(versions))
 	}
-	if mechanism := c.mechanism(); mechanism != nil {
-		opts = append(opts, kgo.SASL(mechanism))
+	if c.Login != nil {
+		opts = append(opts, kgo.SASL(c.Login))
 	}
 	client, err := kgo.NewClient(opts...)
 	if err != nil {
 		return nil, err
 	}
-	return &kafka{client: client, group: group, leaders: make(map[key]leader)}, nil
-}
-
-// mechanism returns nil without SASL. User and password are sent unchanged, as Kafka expects.
-func (c Config) mechanism() sasl.Mechanism {
-	scramAuth := func(context.Context) (scram.Auth, error) {
-		return scram.Auth{User: c.SASL.User, Pass: c.password()}, nil
-	}
-	switch c.SASL.Mechanism {
-	case "PLAIN":
-		return plain.Plain(func(context.Context) (plain.Auth, error) {
-			return plain.Auth{User: c.SASL.User, Pass: c.password()}, nil
-		})
-	case "SCRAM-SHA-256":
-		return scram.Sha256(scramAuth)
-	case "SCRAM-SHA-512":
-		return scram.Sha512(scramAuth)
-	}
-	return nil
+	return &kafka{client: client, group: group, leaders: make(map[key]leader), ids: make(map[string]record.TopicID)}, nil
 }
 
 // hedgeDelay is how long a request may take before another broker is asked as well.
@@ -179,6 +164,13 @@ func askAnyBroker[R kmsg.Response](
 
 // topology queries the metadata of the named topics.
 func (k *kafka) topology(ctx context.Context, topics []string) (topology, error) {
+	return k.metadata(ctx, topics, func(*kmsg.MetadataResponseTopic) bool { return true })
+}
+
+// metadata queries the named topics, or all topics if none is named. It keeps the wanted ones.
+func (k *kafka) metadata(
+	ctx context.Context, topics []string, wanted func(*kmsg.MetadataResponseTopic) bool,
+) (topology, error) {
 	t := topology{
 		topics: make(map[string]topicMeta), missing: make(map[string]error),
 		leaders: make(map[key]leader), asked: time.Now(),
@@ -199,7 +191,7 @@ func (k *kafka) topology(ctx context.Context, topics []string) (topology, error)
 		t.cluster = *resp.ClusterID
 	}
 	for _, m := range resp.Topics {
-		if m.Topic == nil {
+		if m.Topic == nil || !wanted(&m) {
 			continue
 		}
 		name := *m.Topic
@@ -217,23 +209,39 @@ func (k *kafka) topology(ctx context.Context, topics []string) (topology, error)
 		slices.Sort(meta.partitions)
 		t.topics[name] = meta
 	}
+	k.mergeLeaders(t)
+	return t, nil
+}
+
+// mergeLeaders remembers the leaders of t. It corrects those of t that are older than the known
+// ones. The epochs of a recreated topic begin anew, so they are not compared with the old ones.
+func (k *kafka) mergeLeaders(t topology) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for name, m := range t.topics {
+		same := k.ids[name] == m.id
+		k.ids[name] = m.id
 		for _, p := range m.partitions {
 			at := key{name, p}
 			is, led := t.leaders[at]
 			switch was, known := k.leaders[at]; {
 			case !led:
 				delete(k.leaders, at)
-			case known && is.epoch < was.epoch && is.epoch >= 0:
+			case known && same && is.epoch < was.epoch && is.epoch >= 0:
 				t.leaders[at] = was // that broker lags behind
 			default:
 				k.leaders[at] = is
 			}
 		}
 	}
-	return t, nil
+}
+
+// forgetOthers drops the leaders of all topics but those of t. A pattern's topics come and go.
+func (k *kafka) forgetOthers(t topology) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	maps.DeleteFunc(k.ids, func(name string, _ record.TopicID) bool { return !t.has(name) })
+	maps.DeleteFunc(k.leaders, func(p key, _ leader) bool { return !t.has(p.topic) })
 }
 
 // leader returns the last known leader of a partition.

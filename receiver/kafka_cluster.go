@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"forebay/internal/record"
 )
@@ -100,6 +101,13 @@ func (r *Receiver) adoptCluster(ctx context.Context, k *kafka, topo *topology) e
 	if err != nil {
 		return err
 	}
+	timed, err := r.offsetsAtStart(ctx, k, newest, slices.DeleteFunc(slices.Clone(begin), func(p key) bool {
+		_, ok := committed[p]
+		return ok
+	}))
+	if err != nil {
+		return err
+	}
 	for _, p := range begin {
 		at, ok := committed[p]
 		if !ok {
@@ -109,7 +117,10 @@ func (r *Receiver) adoptCluster(ctx context.Context, k *kafka, topo *topology) e
 			return fmt.Errorf("no broker leads %s: where it begins must be known before the other cluster is gone on with", p)
 		}
 		pos, _ := r.offsetLog.Position(p.topic, p.partition)
-		next := firstOffset(true, false, at, oldest[p], newest[p], r.cfg.StartFrom)
+		next, ok := timed[p]
+		if !ok {
+			next = firstOffset(true, false, at, oldest[p], newest[p], r.cfg.StartFrom)
+		}
 		if next == 0 {
 			continue
 		}

@@ -17,8 +17,9 @@ const (
 	atStart = -2 // the oldest remaining record
 )
 
-// offsets queries one offset of each partition; at is atStart or atEnd. Partitions without a
-// leader or an answer are left out. A failure is returned only if no partition was answered.
+// offsets queries one offset of each partition; at is atStart, atEnd or a time in Unix ms. The
+// offset is -1 if no record is that late. Partitions without a leader or an answer are left out. A
+// failure is returned only if no partition was answered.
 func (k *kafka) offsets(ctx context.Context, keys []key, at int64) (map[key]int64, error) {
 	found := make(map[key]int64, len(keys))
 	var refused error

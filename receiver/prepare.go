@@ -47,6 +47,8 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 		return nil, err
 	}
 	r.reportMissing(topo)
+	r.reportGone(topo)
+	k.forgetOthers(topo)
 	lane := topo.lane(r.cfg.Lane, r.cfg.Lanes)
 	r.setPartitions(lane, topo)
 	// Check the owner before recording first offsets. Another gateway's offsets must not be used.

@@ -46,6 +46,7 @@ type Receiver struct {
 	lane       []key
 	partitions map[string]partitionCount // by topic; nil until brokers have answered
 	ends       map[key]end
+	lastEnds   map[key]int64    // like ends, but kept when a query fails
 	unanswered map[key]string   // why the last query gave no end; "": no leader
 	missing    map[string]error // topics that cannot be read
 	excluded   map[key]*outOfRange
@@ -79,7 +80,7 @@ func New(cfg Config, log Log) (*Receiver, error) {
 		logger:  cfg.Logger.With("lane", cfg.Lane),
 		retired: make(map[record.TopicID]bool), wake: make(chan struct{}, 1),
 		ends: make(map[key]end), blocked: make(map[key]*blockage), lastErrors: make(map[key]loggedError),
-		lastSeen: make(map[string]sighting), problems: make(map[string]string),
+		lastEnds: make(map[key]int64), lastSeen: make(map[string]sighting), problems: make(map[string]string),
 	}
 	r.caps = Limits{Records: cfg.MaxRate, Bytes: cfg.MaxBytesRate, PerPartition: cfg.MaxRatePerPartition}
 	r.owner = ownership{cfg: &r.cfg, self: cfg.identity(), silence: pulseSilence, fresh: r.forming()}
@@ -219,6 +220,7 @@ func (r *Receiver) joined(s *session) {
 
 func (r *Receiver) left(s *session) {
 	r.metrics.joined.Set(0)
+	r.problem(problemLanes, "")
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.session == s {

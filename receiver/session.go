@@ -39,6 +39,7 @@ type session struct {
 	intake    *intake
 	runs      *accumulator
 	began     time.Time
+	unread    []string // some topics that only other lanes read; fixed after setup
 
 	progressed atomic.Bool               // the log accepted a block of this session
 	appending  atomic.Pointer[time.Time] // the start of the running Append, or nil
@@ -71,6 +72,7 @@ func (s *session) run(assigned map[string][]int32) error {
 		return err
 	}
 	s.r.setShare(s.group.balance.share(len(s.start), s.plan.topo.count()))
+	s.unread = s.group.balance.assigned.Unread
 	s.rejoinIfIncomplete()
 	s.r.joined(s)
 	defer s.r.left(s)

@@ -184,6 +184,7 @@ const (
 	problemKafka   = "kafka"   // no broker answers
 	problemPrepare = "prepare" // the checks before a join fail
 	problemTopics  = "topics"  // some topics cannot be read
+	problemLanes   = "lanes"   // other lanes read topics that this one does not
 	problemGroup   = "group"   // joining fails, or we were fenced
 	problemOwner   = "owner"   // the group belongs to others
 	problemQuota   = "quota"   // Kafka throttles us

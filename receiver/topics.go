@@ -10,18 +10,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// This file chooses the topics that are read. Config.Topics names them exactly, and queryTopics
-// resolves the names against Kafka. Plans, subscriptions and the watcher all follow its result.
+// This file chooses the topics that are read. Config.Topics names them exactly, Config.Pattern
+// selects more, and queryTopics resolves both against Kafka. Plans, subscriptions and the watcher
+// all follow its result.
 // batcher/routes.go chooses which of the topics each sink gets.
 
 // readsTopic reports whether the configuration selects a topic.
-func (c *Config) readsTopic(name string) bool { return slices.Contains(c.Topics, name) }
+func (c *Config) readsTopic(name string) bool {
+	return slices.Contains(c.Topics, name) || c.Pattern != nil && !internalName(name) && c.Pattern(name)
+}
 
 // queryTopics queries the topics that this receiver reads. A lagging broker may report a topic
 // under a replaced id. Such a topic counts as missing.
 func (r *Receiver) queryTopics(ctx context.Context, k *kafka) (topology, error) {
 	applied := r.topicLog.AppliedIndex()
-	topo, err := k.topology(ctx, r.cfg.Topics)
+	topo, err := r.selectedTopics(ctx, k)
 	topo.applied = applied
 	if err != nil {
 		return topo, err
@@ -55,6 +58,9 @@ func (r *Receiver) reportMissing(topo topology) {
 	for _, name := range sortedKeys(topo.missing) {
 		texts = append(texts, missingText(name, topo.missing[name]))
 	}
+	if r.matchesNothing(topo) {
+		texts = append(texts, noMatchText)
+	}
 	r.problem(problemTopics, strings.Join(texts, "; "))
 }
 
@@ -69,7 +75,10 @@ func missingText(topic string, why error) string {
 // Kafka has answered.
 func (r *Receiver) knownPartitions() []key {
 	var lane []key
-	for _, topic := range slices.Compact(slices.Sorted(slices.Values(r.cfg.Topics))) {
+	for _, topic := range r.topicLog.Topics() {
+		if !r.cfg.readsTopic(topic) {
+			continue
+		}
 		for p := int32(0); ; p++ {
 			if Lane(topic, p, r.cfg.Lanes) != r.cfg.Lane {
 				continue

@@ -44,6 +44,7 @@ func (r *Receiver) watch(ctx context.Context, k *kafka) {
 		case why == "":
 			gone = 0
 			r.noteSeen(topo)
+			r.compareLanes(session)
 		case lost && gone < missesUntilGone-1:
 			gone++ // a broker that has just started may not know the topic yet
 		default:

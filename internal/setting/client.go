@@ -79,21 +79,3 @@ func IsRegular(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular()
 }
-
-// SASL is the table sasl of a Kafka client.
-type SASL struct {
-	// Mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.
-	Mechanism string `toml:"mechanism"`
-	User      string `toml:"user"`
-	Password  Secret `toml:"password"`
-}
-
-// Validate checks the table. A nil table is valid.
-func (s *SASL) Validate(report Report) {
-	if s == nil {
-		return
-	}
-	OneOf(report, "mechanism", s.Mechanism, "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
-	Required(report, "user", s.User, `"forebay"`)
-	Required(report, "password", s.Password, `"${env:KAFKA_PASSWORD}"`)
-}

@@ -13,11 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"forebay/internal/retry"
+	"forebay/internal/setting"
 	"forebay/sinks"
 )
 
@@ -38,6 +36,8 @@ type client struct {
 	unanswered atomic.Int64
 	// trouble is the last error of a connection, or nil.
 	trouble atomic.Pointer[error]
+	// loginExpires means that a refused login may work with the next token or ticket.
+	loginExpires bool
 }
 
 // newClient makes a client. It connects when it is first used.
@@ -51,8 +51,9 @@ func (s *Sink) newClient(more ...kgo.Opt) (*client, error) {
 		kgo.RequestRetries(requestRetries), kgo.RetryBackoffFn(backoff.Delay),
 		kgo.MetadataMinAge(250*time.Millisecond), // a new leader of a partition is found soon
 	)
-	if s.cfg.SASL != nil {
-		options = append(options, kgo.SASL(s.mechanism()))
+	if s.login != nil {
+		c.loginExpires = s.login.Expires()
+		options = append(options, kgo.SASL(s.login))
 	}
 	var err error
 	if c.Client, err = kgo.NewClient(options...); err != nil {
@@ -76,7 +77,7 @@ func versions() (oldest, newest *kversion.Versions) {
 
 // connect opens a connection. It reads the certificates each time, because they may be renewed.
 func (s *Sink) connect(ctx context.Context, network, address string) (net.Conn, error) {
-	config, err := s.cfg.TLS.Load()
+	config, err := s.currentTLS()
 	if err != nil {
 		return nil, err
 	}
@@ -97,21 +98,10 @@ func (s *Sink) connect(ctx context.Context, network, address string) (net.Conn, 
 	return secure, nil
 }
 
-// mechanism fetches the password for each connection.
-func (s *Sink) mechanism() sasl.Mechanism {
-	cfg := s.cfg.SASL
-	password := func() string { return s.env.Secret("sasl.password", cfg.Password) }
-	auth := func(context.Context) (scram.Auth, error) {
-		return scram.Auth{User: cfg.User, Pass: password()}, nil
-	}
-	switch cfg.Mechanism {
-	case "SCRAM-SHA-256":
-		return scram.Sha256(auth)
-	case "SCRAM-SHA-512":
-		return scram.Sha512(auth)
-	}
-	return plain.Plain(func(context.Context) (plain.Auth, error) {
-		return plain.Auth{User: cfg.User, Pass: password()}, nil
+// currentSASL returns the table sasl with today's secrets.
+func (s *Sink) currentSASL() *setting.SASL {
+	return s.cfg.SASL.Renewed(func(key string, loaded setting.Secret) string {
+		return s.env.Secret("sasl."+key, loaded)
 	})
 }
 
@@ -151,6 +141,8 @@ func transactional(key int16) bool {
 // explain adds to an error what the operator needs. It leaves other errors as they are.
 func (c *client) explain(err error) error {
 	switch {
+	case c.loginExpires && errors.Is(err, kerr.SaslAuthenticationFailed):
+		return fmt.Errorf("%w: if that lasts, check the sink's table sasl", err)
 	case isAny(err, kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState):
 		return sinks.Permanent(fmt.Errorf("%w: check the sink's table sasl", err))
 	case isAny(err, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed):

@@ -9,6 +9,7 @@ package kafka
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -17,7 +18,9 @@ import (
 	"sync"
 	"time"
 
+	"forebay/internal/kafkaauth"
 	"forebay/internal/record"
+	"forebay/internal/setting"
 	"forebay/sinks"
 )
 
@@ -31,6 +34,9 @@ type Sink struct {
 	env     sinks.Env
 	builder *builder
 	slabs   sync.Pool // of *slab
+	// login is nil without SASL. currentTLS gives nil without TLS.
+	login      *kafkaauth.Login
+	currentTLS func() (*tls.Config, error)
 	// sourceTopics and sourceClusters say what the gateway reads. See SetSource.
 	sourceTopics   []string
 	sourceClusters func() []string
@@ -77,10 +83,13 @@ func newSink(cfg *Settings, env sinks.Env) (*Sink, error) {
 		env.Logger = slog.New(slog.DiscardHandler)
 	}
 	timeout := time.Duration(cfg.TransactionTimeout)
-	return &Sink{
+	s := &Sink{
 		cfg: cfg, env: env, builder: b, timeout: timeout, granted: timeout,
 		dial: new(net.Dialer).DialContext, before: func(context.Context, string) error { return nil },
-	}, nil
+		currentTLS: kafkaauth.RenewingTLS(func() *setting.ClientTLS { return cfg.TLS }),
+	}
+	s.login = kafkaauth.NewLogin(s.currentSASL)
+	return s, nil
 }
 
 // SetSource says what the gateway reads, so that the sink refuses to write there. clusters gives

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/internal/kafkaauth"
 	"forebay/internal/setting"
 	"forebay/sinks"
 )
@@ -172,6 +173,9 @@ func (s *Settings) Check(_ context.Context, env sinks.Env) (destination string, 
 	_, err = newBuilder(s, env.Mapper)
 	if _, failed := s.TLS.Load(); failed != nil {
 		err = errors.Join(err, &sinks.SettingError{Key: "tls", Err: failed})
+	}
+	if failed := kafkaauth.Check(s.SASL); failed != nil {
+		err = errors.Join(err, &sinks.SettingError{Key: "sasl", Err: failed})
 	}
 	return destination, err
 }

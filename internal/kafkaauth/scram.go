@@ -1,4 +1,4 @@
-package receiver
+package kafkaauth
 
 import (
 	"crypto/sha256"

@@ -1,0 +1,177 @@
+package setting
+
+import (
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The values of SASL.Mechanism.
+const (
+	Plain       = "PLAIN"
+	ScramSHA256 = "SCRAM-SHA-256"
+	ScramSHA512 = "SCRAM-SHA-512"
+	OAuthBearer = "OAUTHBEARER"
+	GSSAPI      = "GSSAPI"
+	AWSMSKIAM   = "AWS_MSK_IAM"
+)
+
+// SASL is the table sasl of a Kafka client. Package kafkaauth logs in with it.
+type SASL struct {
+	// Mechanism is PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI or AWS_MSK_IAM.
+	Mechanism string `toml:"mechanism"`
+	// User is the principal for GSSAPI. Without "@REALM" it is in the default realm.
+	User     string    `toml:"user"`
+	Password Secret    `toml:"password"`
+	OAuth    *OAuth    `toml:"oauth"`
+	Kerberos *Kerberos `toml:"kerberos"`
+	AWS      *AWS      `toml:"aws"`
+}
+
+// OAuth is the table sasl.oauth. Tokens come from TokenURL or from TokenFile.
+type OAuth struct {
+	// TokenURL gives tokens for client credentials (RFC 6749, section 4.4).
+	TokenURL     string   `toml:"tokenURL"`
+	ClientID     string   `toml:"clientID"`
+	ClientSecret Secret   `toml:"clientSecret"`
+	Scopes       []string `toml:"scopes"`
+	// Audience is a parameter of the request that some token servers require.
+	Audience string `toml:"audience"`
+	// CA holds the authorities of the token server. "" means the system's.
+	CA string `toml:"ca" file:"pem"`
+	// TokenFile holds a token that another program renews.
+	TokenFile string `toml:"tokenFile" file:"other"`
+	// Extensions go to the broker with the token (KIP-342).
+	Extensions map[string]string `toml:"extensions"`
+}
+
+// Kerberos is the table sasl.kerberos. It may be left out with a password.
+type Kerberos struct {
+	Keytab string `toml:"keytab" file:"other"`
+	// ServiceName is the first part of the brokers' principals. "" means "kafka".
+	ServiceName string `toml:"serviceName"`
+	// Config is the path of krb5.conf. "" means $KRB5_CONFIG, or else /etc/krb5.conf.
+	Config string `toml:"config" file:"other"`
+}
+
+// AWS is the table sasl.aws. Without keys, the credentials come from the AWS SDK's default chain.
+type AWS struct {
+	Region       string `toml:"region"`
+	Profile      string `toml:"profile"`
+	AccessKey    string `toml:"accessKey"`
+	SecretKey    Secret `toml:"secretKey"`
+	SessionToken Secret `toml:"sessionToken"`
+	// RoleARN is a role to assume with those credentials.
+	RoleARN string `toml:"roleARN"`
+}
+
+// Validate checks the table. A nil table is valid.
+func (s *SASL) Validate(report Report) {
+	if s == nil {
+		return
+	}
+	OneOf(report, "mechanism", s.Mechanism, Plain, ScramSHA256, ScramSHA512, OAuthBearer, GSSAPI, AWSMSKIAM)
+	only := func(key string, given bool, mechanism string) {
+		if given && s.Mechanism != mechanism {
+			report(key, "goes with mechanism = %q", mechanism)
+		}
+	}
+	only("oauth", s.OAuth != nil, OAuthBearer)
+	only("kerberos", s.Kerberos != nil, GSSAPI)
+	only("aws", s.AWS != nil, AWSMSKIAM)
+	switch s.Mechanism {
+	case OAuthBearer:
+		s.refuseUser(report, "oauth")
+		s.OAuth.validate(report.Under("oauth"))
+	case AWSMSKIAM:
+		s.refuseUser(report, "aws")
+		s.AWS.validate(report.Under("aws"))
+	case GSSAPI:
+		Required(report, "user", s.User, `"forebay@EXAMPLE.COM"`)
+		if keytab := s.Kerberos != nil && s.Kerberos.Keytab != ""; keytab == (s.Password != "") {
+			report("", "GSSAPI wants either kerberos.keytab or password")
+		}
+	default:
+		Required(report, "user", s.User, `"forebay"`)
+		Required(report, "password", s.Password, `"${env:KAFKA_PASSWORD}"`)
+	}
+}
+
+func (s *SASL) refuseUser(report Report, table string) {
+	if s.User != "" || s.Password != "" {
+		report("", "%s takes no user and no password: its credentials are in the table %s", s.Mechanism, table)
+	}
+}
+
+// These are the forms that RFC 7628, section 3.1, allows for an extension.
+var (
+	extensionName  = regexp.MustCompile(`^[A-Za-z]+$`)
+	extensionValue = regexp.MustCompile(`^[\x21-\x7e \t\r\n]+$`)
+)
+
+func (o *OAuth) validate(report Report) {
+	if o == nil || (o.TokenURL == "") == (o.TokenFile == "") {
+		report("", "wants either tokenURL, with clientID and clientSecret, or tokenFile")
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.Extensions)) {
+		if name == "auth" || !extensionName.MatchString(name) || !extensionValue.MatchString(o.Extensions[name]) {
+			report("extensions", `%q wants a name of letters other than "auth", and a value in ASCII`, name)
+		}
+	}
+	if o.TokenFile != "" {
+		if o.ClientID != "" || o.ClientSecret != "" || len(o.Scopes) > 0 || o.Audience != "" || o.CA != "" {
+			report("tokenFile", "takes no clientID, clientSecret, scopes, audience or ca: those go with tokenURL")
+		}
+		return
+	}
+	switch u, err := url.Parse(o.TokenURL); {
+	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
+		report("tokenURL", `wants a URL such as "https://login.example.com/oauth2/token"`)
+	case u.User != nil:
+		report("tokenURL", "holds a user: write it as clientID and clientSecret")
+	}
+	Required(report, "clientID", o.ClientID, `"forebay"`)
+	Required(report, "clientSecret", o.ClientSecret, `"${env:CLIENT_SECRET}"`)
+}
+
+func (a *AWS) validate(report Report) {
+	if a == nil {
+		a = &AWS{}
+	}
+	Required(report, "region", a.Region, `"eu-central-1"`)
+	switch keys := a.AccessKey != ""; {
+	case keys != (a.SecretKey != ""):
+		report("", "accessKey and secretKey go together")
+	case !keys && a.SessionToken != "":
+		report("sessionToken", "goes with accessKey and secretKey")
+	case keys && a.Profile != "":
+		report("profile", "and accessKey exclude each other: keep one")
+	}
+	if a.RoleARN != "" && !strings.HasPrefix(a.RoleARN, "arn:") {
+		report("roleARN", `wants an ARN such as "arn:aws:iam::123456789012:role/forebay"`)
+	}
+}
+
+// Renewed returns a copy of the table with today's secrets. fresh gets a key that is relative to
+// the table, and the value from the start. A nil table gives nil.
+func (s *SASL) Renewed(fresh func(key string, loaded Secret) string) *SASL {
+	if s == nil {
+		return nil
+	}
+	renew := func(key string, secret *Secret) { *secret = Secret(fresh(key, *secret)) }
+	now := *s
+	renew("password", &now.Password)
+	if s.OAuth != nil {
+		now.OAuth = new(*s.OAuth)
+		renew("oauth.clientSecret", &now.OAuth.ClientSecret)
+	}
+	if s.AWS != nil {
+		now.AWS = new(*s.AWS)
+		renew("aws.secretKey", &now.AWS.SecretKey)
+		renew("aws.sessionToken", &now.AWS.SessionToken)
+	}
+	return &now
+}

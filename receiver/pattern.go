@@ -1,0 +1,91 @@
+package receiver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// internalName reports whether a name is reserved for Kafka and its tools. The brokers mark only
+// some of those topics as internal.
+func internalName(name string) bool { return strings.HasPrefix(name, "__") }
+
+// selectedTopics queries the named topics, and those that the pattern selects. Only a named topic
+// is missing when it does not exist.
+func (r *Receiver) selectedTopics(ctx context.Context, k *kafka) (topology, error) {
+	cfg := &r.cfg
+	if cfg.Pattern == nil {
+		return k.topology(ctx, cfg.Topics)
+	}
+	topo, err := k.metadata(ctx, nil, func(t *kmsg.MetadataResponseTopic) bool {
+		if slices.Contains(cfg.Topics, *t.Topic) {
+			return true
+		}
+		return !t.IsInternal && !errors.Is(kerr.ErrorForCode(t.ErrorCode), kerr.UnknownTopicOrPartition) &&
+			cfg.readsTopic(*t.Topic)
+	})
+	absent := slices.DeleteFunc(slices.Clone(cfg.Topics), topo.has)
+	if err != nil || len(absent) == 0 {
+		return topo, err
+	}
+	// The list of all topics does not tell a missing topic from a forbidden one.
+	named, err := k.topology(ctx, absent)
+	maps.Copy(topo.missing, named.missing)
+	return topo, err
+}
+
+const noMatchText = "no topic matches topicsPattern: it must match a whole name, and Kafka lists only the topics that this user may describe"
+
+// matchesNothing reports whether the pattern has never found a topic. It is no problem that all
+// the topics which it found were deleted.
+func (r *Receiver) matchesNothing(topo topology) bool {
+	formed, _ := r.valueLog.Value(formedKey)
+	return r.cfg.Pattern != nil && len(topo.topics) == 0 && len(r.topicLog.Topics()) == 0 && formed != withoutPartition
+}
+
+// reportGone notes each of the pattern's topics that the lane has read and topo lacks. It must run
+// before setPartitions forgets their ends. The log keeps their offsets. So reading goes on where
+// it was if a topic was only hidden.
+func (r *Receiver) reportGone(topo topology) {
+	unread := make(map[string]int64)
+	r.mu.Lock()
+	for _, p := range r.lane {
+		if r.plan == nil || topo.has(p.topic) || topo.missing[p.topic] != nil {
+			continue
+		}
+		pos, _ := r.offsetLog.Position(p.topic, p.partition)
+		unread[p.topic] += max(0, r.lastEnds[p]-pos.Next)
+	}
+	maps.DeleteFunc(r.lastEnds, func(p key, _ int64) bool { return !topo.has(p.topic) })
+	r.mu.Unlock()
+	for _, topic := range sortedKeys(unread) {
+		text := fmt.Sprintf("topic %s is no longer read: it was deleted, this user may no longer describe it, or the pattern no longer selects it", topic)
+		if unread[topic] > 0 {
+			text += fmt.Sprintf("; at least %d of its offsets were not read", unread[topic])
+		}
+		r.logger.Warn("a topic of the pattern is gone", "topic", topic, "offsets_not_read", unread[topic])
+		r.note(text)
+	}
+}
+
+// compareLanes reports topics that other lanes read and this one does not. Nobody reads this
+// lane's partitions of them. A new or deleted topic makes lanes differ for a few refreshes, and
+// then causes a new session. So only an older session counts.
+func (r *Receiver) compareLanes(s *session) {
+	if r.cfg.Pattern == nil {
+		return
+	}
+	text := ""
+	if s != nil && len(s.unread) > 0 && time.Since(s.began) > 2*missesUntilGone*r.cfg.MetadataRefresh+2*r.cfg.Heartbeat {
+		text = fmt.Sprintf("other lanes read topics that this lane does not, such as %s: its partitions of them are not read. Give all nodes the same topics, topicsPattern, topicsExclude, sinks and permissions in Kafka",
+			strings.Join(s.unread, ", "))
+	}
+	r.problem(problemLanes, text)
+}
