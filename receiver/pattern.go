@@ -50,14 +50,20 @@ func (r *Receiver) matchesNothing(topo topology) bool {
 	return r.cfg.Pattern != nil && len(topo.topics) == 0 && len(r.topicLog.Topics()) == 0 && formed != withoutPartition
 }
 
+// idle reports whether the pattern selects nothing at the moment. The caller holds r.mu.
+func (r *Receiver) idle() bool {
+	return len(r.cfg.Topics) == 0 && r.plan != nil && len(r.plan.topics) == 0
+}
+
 // reportGone notes each of the pattern's topics that the lane has read and topo lacks. It must run
 // before setPartitions forgets their ends. The log keeps their offsets. So reading goes on where
 // it was if a topic was only hidden.
 func (r *Receiver) reportGone(topo topology) {
 	unread := make(map[string]int64)
 	r.mu.Lock()
+	first := r.plan == nil
 	for _, p := range r.lane {
-		if r.plan == nil || topo.has(p.topic) || topo.missing[p.topic] != nil {
+		if topo.has(p.topic) || topo.missing[p.topic] != nil {
 			continue
 		}
 		pos, _ := r.offsetLog.Position(p.topic, p.partition)
@@ -65,6 +71,10 @@ func (r *Receiver) reportGone(topo topology) {
 	}
 	maps.DeleteFunc(r.lastEnds, func(p key, _ int64) bool { return !topo.has(p.topic) })
 	r.mu.Unlock()
+	if first && len(unread) > 0 { // they may have been gone for years, so this is no note
+		r.logger.Info("the log knows topics of the pattern that Kafka does not list", "topics", shortList(sortedKeys(unread)))
+		return
+	}
 	for _, topic := range sortedKeys(unread) {
 		text := fmt.Sprintf("topic %s is no longer read: it was deleted, this user may no longer describe it, or the pattern no longer selects it", topic)
 		if unread[topic] > 0 {

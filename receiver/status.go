@@ -32,7 +32,8 @@ type Status struct {
 	// Problem says what hinders the receiver, such as unreachable brokers, a missing topic or a
 	// taken group. It is "" when all is well.
 	Problem string
-	// Joined reports whether the receiver is a member of its group.
+	// Joined reports whether the receiver is a member of its group, or need not be one because its
+	// pattern selects no topic at the moment.
 	Joined bool
 	// RecordsPerSecond and BytesPerSecond are the intake over the last seconds.
 	RecordsPerSecond, BytesPerSecond float64
@@ -80,7 +81,7 @@ func (r *Receiver) Status() Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := Status{
-		Problem: r.problemText(), Joined: r.session != nil, Share: r.share, Limits: r.limits,
+		Problem: r.problemText(), Joined: r.session != nil || r.idle(), Share: r.share, Limits: r.limits,
 		HeldBy: r.limiter.heldBy(r.limiter.now()), Notes: slices.Clone(r.notes),
 	}
 	s.RecordsPerSecond, s.BytesPerSecond = r.meter.rates(time.Now())

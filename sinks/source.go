@@ -2,7 +2,24 @@ package sinks
 
 // LoopGuard is an optional part of a Sink that could write where the gateway reads.
 type LoopGuard interface {
-	// SetSource is called before Open. topics are those of the receiver. clusters gives the ids of
-	// the Kafka clusters that the log has recorded, perhaps none yet. It does not block.
-	SetSource(topics []string, clusters func() []string)
+	// SetSource is called before Open. readers lists the receivers that read a topic of this name,
+	// or would read it if it existed. It does not block.
+	SetSource(readers func(topic string) []Reader)
+}
+
+// Reader is a Kafka receiver that reads a topic.
+type Reader struct {
+	// Table is the receiver's table in the configuration, such as "receiver.kafka".
+	Table string
+	// ByPattern is false if the table names the topic.
+	ByPattern bool
+	// Clusters are the ids of the Kafka clusters that the log has recorded, perhaps none yet.
+	Clusters []string
+}
+
+// TopicSettings is an optional part of Settings, for a kind that writes to Kafka.
+type TopicSettings interface {
+	// TopicsOn lists the topics that the settings and the mapping name, if the sink has one of
+	// these brokers. A receiver's pattern leaves them out. mapping may be nil.
+	TopicsOn(brokers []string, mapping *Mapping) []string
 }

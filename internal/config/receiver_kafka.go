@@ -15,6 +15,10 @@ type Kafka struct {
 	Brokers []string `toml:"brokers"`
 	Group   string   `toml:"group"`
 	Topics  []string `toml:"topics"`
+	// TopicsPattern selects further topics, and TopicsExclude leaves some of those out. Each is a
+	// regular expression for a whole name.
+	TopicsPattern string `toml:"topicsPattern"`
+	TopicsExclude []string `toml:"topicsExclude"`
 	// MaxRatePerPartition caps the records per second of each partition. 0 means no cap.
 	MaxRatePerPartition int64 `toml:"maxRatePerPartition"`
 	// OffsetOutOfRange says what happens when Kafka lacks a partition's next offset.
@@ -22,7 +26,8 @@ type Kafka struct {
 	OffsetOutOfRange string `toml:"offsetOutOfRange"`
 	IsolationLevel   string `toml:"isolationLevel"`
 	// StartFrom is where a topic begins if the group has no committed offset for it.
-	// It applies only to topics that exist at the first start.
+	// "earliest" and "latest" apply only to topics that exist at the first start. A time also
+	// applies to topics that appear later.
 	StartFrom string `toml:"startFrom"`
 	ClientID  string `toml:"clientID"`
 	// MetadataRefresh is how often the receiver asks for topics and partitions.
@@ -54,15 +59,12 @@ func (k *Kafka) validate(report Report) {
 			report("brokers", `%q wants host and port, such as "localhost:9092"`, broker)
 		}
 	}
-	if len(k.Topics) == 0 {
-		report("topics", `is required, such as ["user-behavior-topic"]`)
-	}
-	validateTopics(k.Topics, report)
+	k.validateSelection(report)
 	setting.Required(report, "group", k.Group, `"forebay"`)
 	setting.Within(report, "maxRatePerPartition", k.MaxRatePerPartition, 0, math.MaxInt64, "0 (no cap)", "")
 	setting.OneOf(report, "offsetOutOfRange", k.OffsetOutOfRange, "pause", "earliest", "latest")
 	setting.OneOf(report, "isolationLevel", k.IsolationLevel, "read_committed", "read_uncommitted")
-	setting.OneOf(report, "startFrom", k.StartFrom, "earliest", "latest")
+	k.validateStart(report)
 	setting.Within(report, "metadataRefresh", k.MetadataRefresh, Duration(100*time.Millisecond), Duration(time.Hour), "100ms", "1h")
 	setting.Within(report, "sessionTimeout", k.SessionTimeout, Duration(6*time.Second), Duration(30*time.Minute), "6s", "30m")
 	k.TLS.Validate(report.Under("tls"))

@@ -2,9 +2,11 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"forebay/internal/config"
+	"forebay/internal/kafkaauth"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -17,8 +19,11 @@ func (h *localLane) receiverConfig(from config.Source, lane, lanes uint32) (rece
 	if err != nil {
 		return receiver.Config{}, err
 	}
-	encryption, err := k.TLS.Load()
-	if err != nil {
+	encryption := kafkaauth.RenewingTLS(func() *config.ClientTLS {
+		_, now := h.currentSource(file, from)
+		return now.Kafka.TLS
+	})
+	if _, err := encryption(); err != nil {
 		return receiver.Config{}, fmt.Errorf("%s: %w", from.Key("kafka.tls"), err)
 	}
 	settings := receiver.Config{
@@ -28,13 +33,35 @@ func (h *localLane) receiverConfig(from config.Source, lane, lanes uint32) (rece
 		BlockBytes: int(c.BlockBytes), BlockInterval: time.Duration(c.BlockInterval), Compression: compression,
 		MaxRate: float64(from.MaxRate), MaxBytesRate: float64(from.MaxBytesRate), MaxRatePerPartition: float64(k.MaxRatePerPartition),
 		MetadataRefresh: time.Duration(k.MetadataRefresh), SessionTimeout: time.Duration(k.SessionTimeout),
-		MemoryBytes: int64(h.config.Node.Memory) / 4 / int64(h.bootstrap.lanes), TLS: encryption, Unpacking: h.unpacking,
+		MemoryBytes: int64(h.config.Node.Memory) / 4 / int64(h.bootstrap.lanes), CurrentTLS: encryption, Unpacking: h.unpacking,
 		StopGrace: time.Duration(h.config.Node.StopTimeout) / 3, Dial: h.connections.dial,
 		Logger: h.partLogger, Registerer: h.metrics,
 	}
-	if k.SASL != nil {
-		settings.SASL = receiver.SASL{Mechanism: k.SASL.Mechanism, User: k.SASL.User, Password: string(k.SASL.Password)}
-		settings.CurrentPassword = func() string { return file.KafkaPassword(from) }
+	settings.StartAt = k.StartTime()
+	settings.Login = kafkaauth.NewLogin(func() *config.SASL {
+		file, now := h.currentSource(file, from)
+		return now.Kafka.SASL.Renewed(func(key string, loaded config.Secret) string {
+			return file.CurrentSecret(now.Key("kafka.sasl."+key), loaded)
+		})
+	})
+	if k.TopicsPattern != "" {
+		patterns := &topicPatterns{n: h.Node}
+		settings.Pattern = func(topic string) bool { return patterns.selects(from, topic) }
+		matches := k.Matcher()
+		if out := slices.DeleteFunc(file.SinkTopics(k), func(t string) bool { return !matches(t) }); len(out) > 0 {
+			h.logger.Info("the pattern leaves out topics that the gateway's sinks write, unless the log knows them",
+				"receiver", from.Name, "topics", out)
+		}
 	}
 	return settings, nil
+}
+
+// currentSource returns the configuration in force, and a Kafka receiver as it has it. If it has no
+// such receiver any more, it returns its arguments.
+func (n *Node) currentSource(file *config.File, from config.Source) (*config.File, config.Source) {
+	current := n.current()
+	if now, ok := current.Source(from.Name); ok && now.Kafka != nil {
+		return current, now
+	}
+	return file, from
 }

@@ -37,9 +37,8 @@ type Sink struct {
 	// login is nil without SASL. currentTLS gives nil without TLS.
 	login      *kafkaauth.Login
 	currentTLS func() (*tls.Config, error)
-	// sourceTopics and sourceClusters say what the gateway reads. See SetSource.
-	sourceTopics   []string
-	sourceClusters func() []string
+	// readers says what the gateway reads, or is nil. See SetSource.
+	readers func(topic string) []sinks.Reader
 
 	open bool
 	id   sinks.Identity
@@ -69,6 +68,9 @@ var (
 	_ sinks.Watcher   = (*Sink)(nil)
 	_ sinks.Advancer  = (*Sink)(nil)
 	_ sinks.Previewer = (*Sink)(nil)
+	_ sinks.LoopGuard = (*Sink)(nil)
+
+	_ sinks.TopicSettings = (*Settings)(nil)
 )
 
 func newSink(cfg *Settings, env sinks.Env) (*Sink, error) {
@@ -92,11 +94,9 @@ func newSink(cfg *Settings, env sinks.Env) (*Sink, error) {
 	return s, nil
 }
 
-// SetSource says what the gateway reads, so that the sink refuses to write there. clusters gives
-// the ids of the Kafka clusters, or none while they are unknown. Call it before Open.
-func (s *Sink) SetSource(topics []string, clusters func() []string) {
-	s.sourceTopics, s.sourceClusters = topics, clusters
-}
+// SetSource says what the gateway reads, so that the sink refuses to write there. Call it before
+// Open.
+func (s *Sink) SetSource(readers func(topic string) []sinks.Reader) { s.readers = readers }
 
 // Destination implements [sinks.Sink].
 func (s *Sink) Destination() string { return s.cfg.destination() }

@@ -148,6 +148,25 @@ func (s *Settings) validateLoop(setup sinks.Setup, report setting.Report) {
 	}
 }
 
+// TopicsOn implements [sinks.TopicSettings]. Of the mapping it sees only a constant topic.
+func (s *Settings) TopicsOn(brokers []string, mapping *sinks.Mapping) []string {
+	ours := addresses(s.Brokers)
+	if !slices.ContainsFunc(addresses(brokers), func(address string) bool { return slices.Contains(ours, address) }) {
+		return nil
+	}
+	topics := []string{s.Topic}
+	if mapping == nil {
+		return topics
+	}
+	for _, column := range mapping.Columns {
+		source := strings.TrimSpace(column.Value)
+		if name := strings.Trim(source, `"'`); column.Name == "topic" && len(name) == len(source)-2 && validTopic(name) {
+			topics = append(topics, name)
+		}
+	}
+	return topics
+}
+
 // addresses returns the brokers in a form that does not depend on order and spelling.
 func addresses(brokers []string) []string {
 	var all []string

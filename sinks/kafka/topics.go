@@ -81,7 +81,9 @@ func (s *Sink) topic(ctx context.Context, name string) (*topic, error) {
 			sinks.ErrAbsent, name, s.id.AcceptCommand()))
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && s.cfg.Create {
-		t, err = s.create(ctx, name)
+		if err = s.checkLoop(t); err == nil { // or a pattern would find the empty topic
+			t, err = s.create(ctx, name)
+		}
 	}
 	if err == nil {
 		err = s.checkLoop(t)
@@ -122,17 +124,23 @@ func (s *Sink) topic(ctx context.Context, name string) (*topic, error) {
 // checkLoop refuses a topic that the gateway reads. Addresses cannot show that, because one
 // cluster has many.
 func (s *Sink) checkLoop(t *topic) error {
-	if !slices.Contains(s.sourceTopics, t.name) {
+	if s.readers == nil {
 		return nil
 	}
-	clusters := s.sourceClusters()
-	if len(clusters) == 0 {
-		return errors.New("the gateway reads a topic of this name, and does not know yet from which cluster: waiting until the receiver has reached its brokers")
+	const loop = "each record would come back for ever"
+	var unknown error
+	for _, reader := range s.readers(t.name) {
+		switch {
+		case len(reader.Clusters) == 0:
+			unknown = errors.New("the gateway reads a topic of this name, and does not know yet from which cluster: waiting until the receiver has reached its brokers")
+		case !slices.Contains(reader.Clusters, t.cluster):
+		case reader.ByPattern:
+			return &unusableError{fmt.Sprintf("of cluster %s matches %s.topicsPattern: %s. Add it to topicsExclude, or write to another topic", t.cluster, reader.Table, loop)}
+		default:
+			return &unusableError{fmt.Sprintf("of cluster %s is among %s.topics: %s. Write to another topic", t.cluster, reader.Table, loop)}
+		}
 	}
-	if slices.Contains(clusters, t.cluster) {
-		return &unusableError{fmt.Sprintf("of cluster %s is among receiver.kafka.topics: each record would come back for ever. Write to another topic", t.cluster)}
-	}
-	return nil
+	return unknown
 }
 
 // describe asks for a topic's partitions. It waits for a topic that was just made.

@@ -294,7 +294,12 @@ func TestALoopIsRefusedByTheClustersID(t *testing.T) {
 		described, err := c.admin.BrokerMetadata(t.Context())
 		check(t, err)
 		reading := func(s *Sink, clusters ...string) *Sink {
-			s.SetSource([]string{in}, func() []string { return clusters })
+			s.SetSource(func(topic string) []sinks.Reader {
+				if topic != in {
+					return nil
+				}
+				return []sinks.Reader{{Table: "receiver.kafka", Clusters: clusters}}
+			})
 			return s
 		}
 		err = reading(made(t, c.settings(in)), described.Cluster).Open(t.Context(), sinktest.Identity(1, 1))
