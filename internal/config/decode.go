@@ -30,7 +30,7 @@ type decoder struct {
 }
 
 // plannedKeys matches keys that the design has and this version lacks.
-var plannedKeys = regexp.MustCompile(`^(receiver\.backpressure|receiver\.kafka\.topicPattern)$`)
+var plannedKeys = regexp.MustCompile(`^(receiver\.backpressure)$`)
 
 var sinkTable = regexp.MustCompile(`^sinks\.[^.]+$`)
 

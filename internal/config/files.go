@@ -116,14 +116,15 @@ func (c *Config) pemFiles() map[string][]*string {
 	for name, sink := range c.Sinks {
 		fields = append(fields, sink.allFields("sinks."+name)...)
 	}
-	return pemFilesIn(fields)
+	return pemFilesIn(fields, "pem", "other")
 }
 
-// pemFilesIn picks the fields that have the tag file:"pem".
-func pemFilesIn(fields []field) map[string][]*string {
+// pemFilesIn picks the fields whose tag file has one of these values. "other" marks a file of
+// credentials that is no PEM file.
+func pemFilesIn(fields []field, kinds ...string) map[string][]*string {
 	files := map[string][]*string{}
 	for _, f := range fields {
-		if f.tag.Get("file") == "pem" {
+		if slices.Contains(kinds, f.tag.Get("file")) {
 			files[f.table] = append(files[f.table], f.value.Addr().Interface().(*string))
 		}
 	}
@@ -165,7 +166,7 @@ func (f *File) CheckTLS(table string, load func() error) error {
 // It tells whether the sink may read them.
 func (f *File) CheckSinkFiles(name string, report Report) (ok bool) {
 	ok = true
-	tables := pemFilesIn(f.Sinks[name].allFields("sinks." + name))
+	tables := pemFilesIn(f.Sinks[name].allFields("sinks."+name), "pem")
 	for _, table := range slices.Sorted(maps.Keys(tables)) {
 		if err := f.CheckTLS(table, func() error { return nil }); err != nil {
 			report(table, "%v", err)

@@ -14,7 +14,7 @@ var foreignWords = []struct{ words, advice string }{
 	{"zookeeperconnect zookeeper zkquorum", `Forebay speaks to brokers only: write brokers = ["host:9092"] in [receiver.kafka]`},
 	{"groupid consumergroup kafkagroupid", `write group = "name" in [receiver.kafka]`},
 	{"topic subscribe topicnames", `write topics = ["name"] in [receiver.kafka]`},
-	{"topicsregex topicspattern subscribepattern", `there are no patterns of topics: list them as topics = ["a", "b"] in [receiver.kafka]`},
+	{"topicsregex topicpattern topicspattern subscribepattern", `write topicsPattern = "orders-.*" in [receiver.kafka]`},
 	{"autooffsetreset startingoffsets startfromoldest", "write startFrom (for the first start) and offsetOutOfRange in [receiver.kafka]"},
 	{"enableautocommit autocommitintervalms", "leave it out: Forebay commits an offset once the record is in its log"},
 	{"sessiontimeoutms", `write sessionTimeout = "30s" in [receiver.kafka]`},

@@ -56,12 +56,6 @@ func (s FileSecrets) under(table string) FileSecrets {
 	return found
 }
 
-// KafkaPassword returns a receiver's SASL password for a new connection. One that came from a
-// file is read again. The receiver must have the table kafka.sasl.
-func (f *File) KafkaPassword(from Source) string {
-	return f.CurrentSecret(from.Key("kafka.sasl.password"), from.Kafka.SASL.Password)
-}
-
 // CurrentSecret reads the secret of a key again if it came from a file. Otherwise, or if the file
 // cannot be read, it returns loaded.
 func (f *File) CurrentSecret(key string, loaded Secret) string {

@@ -119,7 +119,10 @@ func TestTheReceiversPasswordIsReadAgain(t *testing.T) {
 	fromFile := mustLoad(t, write(t, filepath.Join(dir, "a.toml"), withPassword("${file:password}")))
 	literal := mustLoad(t, write(t, filepath.Join(dir, "b.toml"), withPassword("0")))
 	write(t, password, "2")
-	if a, b := fromFile.KafkaPassword(fromFile.Sources()[0]), literal.KafkaPassword(literal.Sources()[0]); a != "2" || b != "0" {
+	current := func(f *config.File) string {
+		return f.CurrentSecret("receiver.kafka.sasl.password", f.Receiver.Kafka.SASL.Password)
+	}
+	if a, b := current(fromFile), current(literal); a != "2" || b != "0" {
 		t.Errorf("the passwords are %q and %q", a, b)
 	}
 }

@@ -10,6 +10,7 @@ func (f *File) Warnings() []Problem {
 			s.add(from.Key("kafka.sasl"), "the password would travel in clear text, since PLAIN is used without TLS: "+
 				"add [%s] (empty, it trusts the system's authorities), or use SCRAM-SHA-512", from.Key("kafka.tls"))
 		}
+		from.Kafka.SASL.WarnOfTokens(from.Kafka.TLS != nil, Report(s.add).Under(from.Key("kafka.sasl")))
 	}
 	if host, _, err := net.SplitHostPort(f.Node.HTTP); err == nil && !isLoopback(host) && f.Node.Token != "" && f.Node.TLS == nil {
 		s.add("node.token", "the token would travel in clear text, since node.http listens beyond this machine without TLS: add node.tls")

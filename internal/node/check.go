@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"forebay/internal/config"
+	"forebay/internal/kafkaauth"
 	"forebay/replicate/peer"
 	"forebay/sinks"
 )
@@ -60,6 +61,7 @@ func checkCertificates(f *config.File, report config.Report) {
 	try("node.tls", func() error { _, err := serverTLS(f.Node.TLS); return err })
 	for _, from := range f.KafkaSources() {
 		try(from.Key("kafka.tls"), func() error { _, err := from.Kafka.TLS.Load(); return err })
+		try(from.Key("kafka.sasl"), func() error { return kafkaauth.Check(from.Kafka.SASL) })
 	}
 	if k := f.Cluster; k != nil && k.TLS != nil {
 		files := peer.TLSFiles{Cert: k.TLS.Cert, Key: k.TLS.Key, CA: k.TLS.CA}

@@ -2,6 +2,7 @@ package setting
 
 import (
 	"maps"
+	"net"
 	"net/url"
 	"regexp"
 	"slices"
@@ -152,6 +153,24 @@ func (a *AWS) validate(report Report) {
 	}
 	if a.RoleARN != "" && !strings.HasPrefix(a.RoleARN, "arn:") {
 		report("roleARN", `wants an ARN such as "arn:aws:iam::123456789012:role/forebay"`)
+	}
+}
+
+// WarnOfTokens reports a token or a client's secret that would travel in clear text. encrypted
+// tells whether the brokers are reached by TLS. A nil table is fine.
+func (s *SASL) WarnOfTokens(encrypted bool, report Report) {
+	if s == nil {
+		return
+	}
+	if !encrypted && (s.Mechanism == OAuthBearer || s.Mechanism == AWSMSKIAM) {
+		report("", "the token would travel in clear text, since %s is used without TLS: add the table tls beside sasl", s.Mechanism)
+	}
+	if s.OAuth == nil {
+		return
+	}
+	u, err := url.Parse(s.OAuth.TokenURL)
+	if err == nil && u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
+		report("oauth.tokenURL", "the client's secret would travel in clear text: use https")
 	}
 }
 
