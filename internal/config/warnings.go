@@ -17,4 +17,5 @@ func (f *File) Warnings() []Problem {
 	}
 	f.warnOfEqualOffsets(s.add)
 	return s.problems
+	return append(s.problems, f.ListenerWarnings()...)
 }
