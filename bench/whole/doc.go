@@ -4,6 +4,7 @@
 // `make bench` measures Forebay alone:
 //
 //   - curves_test.go: its cost with more partitions, sinks, bytes and so on;
+//   - spread_test.go: its cost with more partitions and topics, beside a bare consumer's;
 //   - recovery_test.go: its restart with gigabytes in the log;
 //   - latency_test.go: the latency of records at a given load;
 //   - profile.go: the CPU time of each stage.

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -35,7 +36,7 @@ func (bare) plan(j job) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(self, j.Brokers, j.Topic, j.Group, strconv.Itoa(j.records), filepath.Join(out, "done"))
+	cmd := exec.Command(self, j.Brokers, strings.Join(j.names(j.Topic), ","), j.Group, strconv.Itoa(j.records), filepath.Join(out, "done"))
 	cmd.Env = append(os.Environ(), bareEnv+"=1")
 	return &plan{
 		commands: []*exec.Cmd{cmd}, files: []string{"out/done"}, bytes: int64(len(bareDone)),
@@ -45,7 +46,7 @@ func (bare) plan(j job) (*plan, error) {
 
 // consumeBare is the bare consumer's process. It reads the records as the only member of a group,
 // writes bareDone to file, and runs until it is killed.
-func consumeBare(broker, topic, group, records, file string) error {
+func consumeBare(broker, topics, group, records, file string) error {
 	want, err := strconv.ParseInt(records, 10, 64)
 	if err != nil {
 		return err
@@ -61,7 +62,7 @@ func consumeBare(broker, topic, group, records, file string) error {
 	}
 	handler := &discarder{want: want, file: file}
 	for {
-		if err := errors.Join(member.Consume(context.Background(), []string{topic}, handler),
+		if err := errors.Join(member.Consume(context.Background(), strings.Split(topics, ","), handler),
 			handler.failed); err != nil {
 			return err
 		}

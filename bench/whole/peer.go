@@ -63,6 +63,14 @@ var peers = []peer{
 	{name: "limit: a sarama consumer that throws all away", durable: "nothing is kept", program: bare{}},
 }
 
+// Pattern selects the job's topics. It is "" for one topic that is read by its name.
+func (j job) Pattern() string {
+	if j.topics == 0 {
+		return ""
+	}
+	return j.Topic + "-.*"
+}
+
 // lines returns the size of files that hold each value once, with a newline.
 func (j job) lines() int64 { return j.bytes() + int64(j.records) }
 

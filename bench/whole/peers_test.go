@@ -157,9 +157,9 @@ func (h *harness) fill(t *testing.T, s scenario) (topic string) {
 	return topic
 }
 
-func (h *harness) forget(t *testing.T, topic string) {
+func (h *harness) forget(t *testing.T, topics ...string) {
 	t.Helper()
-	if err := forget(t.Context(), h.cluster.Brokers(), topic); err != nil {
+	if err := forget(t.Context(), h.cluster.Brokers(), topics...); err != nil {
 		t.Fatal(err)
 	}
 }

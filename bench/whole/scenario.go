@@ -3,6 +3,7 @@ package whole
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -19,12 +20,27 @@ type scenario struct {
 	size       int // at least the size of a record's number
 	partitions int
 	fill       func(value []byte, random *rand.ChaCha8)
+	// topics spreads the records over this many topics, which a pattern selects. Each has that many
+	// partitions. 0 means one topic, read by its name.
+	topics int
+}
+
+// names returns the scenario's topics.
+func (s scenario) names(topic string) []string {
+	if s.topics == 0 {
+		return []string{topic}
+	}
+	names := make([]string, s.topics)
+	for i := range names {
+		names[i] = fmt.Sprintf("%s-%d", topic, i)
+	}
+	return names
 }
 
 var scenarios = []scenario{
-	{"1 KiB", 2_000_000, 1024, 4, letters},
-	{"128 B", 10_000_000, 128, 4, letters},
-	{"JSON", 3_000_000, len(event), 4, events},
+	{"1 KiB", 2_000_000, 1024, 4, letters, 0},
+	{"128 B", 10_000_000, 128, 4, letters, 0},
+	{"JSON", 3_000_000, len(event), 4, events, 0},
 }
 
 // bytes returns the size of all values.
@@ -71,7 +87,7 @@ func putNumber(value []byte, number int) {
 // produce creates a topic with the scenario's records, uncompressed. A batch has 256 KiB, or one
 // larger record.
 func (s scenario) produce(ctx context.Context, brokers []string, topic string) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic(topic),
+	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytes(int32(max(256<<10, s.size+4<<10))), kgo.ProducerLinger(50*time.Millisecond),
@@ -80,7 +96,9 @@ func (s scenario) produce(ctx context.Context, brokers []string, topic string) e
 		return err
 	}
 	defer client.Close()
-	if _, err := kadm.NewClient(client).CreateTopic(ctx, int32(s.partitions), 1, nil, topic); err != nil {
+	names := s.names(topic)
+	made, err := kadm.NewClient(client).CreateTopics(ctx, int32(s.partitions), 1, nil, names...)
+	if err = errors.Join(err, made.Error()); err != nil {
 		return err
 	}
 	var (
@@ -92,7 +110,8 @@ func (s scenario) produce(ctx context.Context, brokers []string, topic string) e
 		value := make([]byte, s.size)
 		s.fill(value, random)
 		putNumber(value, number)
-		client.Produce(ctx, &kgo.Record{Value: value, Partition: int32(number % s.partitions)}, func(_ *kgo.Record, err error) {
+		to := names[number/s.partitions%len(names)]
+		client.Produce(ctx, &kgo.Record{Topic: to, Value: value, Partition: int32(number % s.partitions)}, func(_ *kgo.Record, err error) {
 			if err != nil {
 				once.Do(func() { failed = err })
 			}
@@ -107,13 +126,13 @@ func (s scenario) produce(ctx context.Context, brokers []string, topic string) e
 	return nil
 }
 
-// forget deletes the topic, which also frees its page cache.
-func forget(ctx context.Context, brokers []string, topic string) error {
+// forget deletes topics, which also frees their page cache.
+func forget(ctx context.Context, brokers []string, topics ...string) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	_, err = kadm.NewClient(client).DeleteTopic(ctx, topic)
-	return err
+	deleted, err := kadm.NewClient(client).DeleteTopics(ctx, topics...)
+	return errors.Join(err, deleted.Error())
 }

@@ -37,6 +37,7 @@ type place struct {
 	brokers, topics []string
 	sinks           string
 	node, wal       string
+	kafka           string // further lines of [receiver.kafka]
 	stopTimeout     time.Duration
 	interval        time.Duration // of batches
 	retention       time.Duration // 0: an hour
@@ -80,9 +81,10 @@ blockInterval = "2ms"
 brokers = [%s]
 topics = [%s]
 metadataRefresh = "100ms"
+%s
 [batch]
 interval = %q
-%s`, p.path("data"), p.node, p.wal, quoted(p.brokers), quoted(p.topics), p.interval, p.sinks)
+%s`, p.path("data"), p.node, p.wal, quoted(p.brokers), quoted(p.topics), p.kafka, p.interval, p.sinks)
 	f, err := Parse(p.path("forebay.toml"), []byte(text))
 	if err != nil {
 		p.t.Fatal(err)

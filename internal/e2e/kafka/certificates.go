@@ -15,9 +15,9 @@ import (
 	"time"
 )
 
-// makeCertificates writes ca.crt into dir, and a .crt, .key and .pem for server and client. A .pem
+// MakeCertificates writes ca.crt into dir, and a .crt, .key and .pem for server and client. A .pem
 // holds key, certificate and CA in one file, as Kafka wants them.
-func makeCertificates(tb testing.TB, dir string) {
+func MakeCertificates(tb testing.TB, dir string) {
 	tb.Helper()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		tb.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -39,6 +40,10 @@ type Options struct {
 	SASL string
 	// Set adds or replaces broker properties, as "key=value".
 	Set []string
+	// Listeners are further listeners of a single node, as "NAME:PROTOCOL". Set secures them.
+	Listeners []string
+	// Java holds further options for the brokers' virtual machine.
+	Java []string
 	// DiskBytes puts the nodes' data on a tmpfs of this size, which a test can fill. It is ignored
 	// where that cannot be mounted: see Cluster.SmallDisk.
 	DiskBytes int64
@@ -52,7 +57,7 @@ type Cluster struct {
 	jars    string
 	disk    string // the mount point of the small disk, or ""
 	id      string
-	ports   []int // three per node: clients, controller, internal
+	ports   []int // three per node: clients, controller, internal; then those of Options.Listeners
 	nodes   []*node
 }
 
@@ -70,10 +75,10 @@ func Start(tb testing.TB, options Options) *Cluster {
 		options.Nodes = 1
 	}
 	c := &Cluster{tb: tb, options: options, jars: jars(tb), dir: tb.TempDir(), id: clusterID()}
-	c.ports = FreePorts(tb, 3*options.Nodes)
+	c.ports = FreePorts(tb, 3*options.Nodes+len(options.Listeners))
 	c.nodes = make([]*node, options.Nodes)
 	if options.TLS || options.MutualTLS {
-		makeCertificates(tb, c.tlsDir())
+		MakeCertificates(tb, c.tlsDir())
 	}
 	c.mountDisk()
 	c.format()
@@ -96,6 +101,9 @@ func (c *Cluster) Brokers() []string { return c.addresses(0) }
 
 // Internal returns the addresses of a plaintext listener that needs no credentials.
 func (c *Cluster) Internal() []string { return c.addresses(2) }
+
+// Listener returns the address of the i-th of Options.Listeners.
+func (c *Cluster) Listener(i int) string { return fmt.Sprintf("127.0.0.1:%d", c.ports[3*len(c.nodes)+i]) }
 
 // CA is the PEM file of the authority that signed a TLS cluster's certificates.
 func (c *Cluster) CA() string { return filepath.Join(c.tlsDir(), "ca.crt") }
@@ -217,9 +225,9 @@ func (c *Cluster) start(i int) {
 	if err != nil {
 		c.tb.Fatal(err)
 	}
-	n.cmd = exec.Command("java", "-Xmx512m", "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError",
+	n.cmd = exec.Command("java", append(slices.Clone(c.options.Java), "-Xmx512m", "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError",
 		"-Dlog4j2.configurationFile="+filepath.Join(c.jars, "log4j2.properties"),
-		"-cp", filepath.Join(c.jars, "lib", "*"), "kafka.Kafka", filepath.Join(c.nodeDir(i), "server.properties"))
+		"-cp", filepath.Join(c.jars, "lib", "*"), "kafka.Kafka", filepath.Join(c.nodeDir(i), "server.properties"))...)
 	n.cmd.Stdout, n.cmd.Stderr = out, out
 	n.cmd.SysProcAttr = system.Child(true)
 	started := make(chan error)

@@ -19,14 +19,19 @@ func (c *Cluster) properties(i int) string {
 		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%d", n+1, c.ports[3*n+1]))
 	}
 	clients, controller, internal := c.ports[3*i], c.ports[3*i+1], c.ports[3*i+2]
+	var addresses, protocols string
+	for n, listener := range c.options.Listeners {
+		name, _, _ := strings.Cut(listener, ":")
+		addresses, protocols = addresses+","+name+"://"+c.Listener(n), protocols+","+listener
+	}
 	lines := []string{
 		"process.roles=broker,controller",
 		fmt.Sprintf("node.id=%d", i+1),
 		"controller.quorum.voters=" + strings.Join(voters, ","),
 		fmt.Sprintf("listeners=CLIENT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d,INTERNAL://127.0.0.1:%d",
-			clients, controller, internal),
-		fmt.Sprintf("advertised.listeners=CLIENT://127.0.0.1:%d,INTERNAL://127.0.0.1:%d", clients, internal),
-		"listener.security.protocol.map=CLIENT:" + c.protocol() + ",CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT",
+			clients, controller, internal) + addresses,
+		fmt.Sprintf("advertised.listeners=CLIENT://127.0.0.1:%d,INTERNAL://127.0.0.1:%d", clients, internal) + addresses,
+		"listener.security.protocol.map=CLIENT:" + c.protocol() + ",CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT" + protocols,
 		"controller.listener.names=CONTROLLER",
 		"inter.broker.listener.name=INTERNAL",
 		"log.dirs=" + c.dataDir(i),
