@@ -37,6 +37,8 @@ func gapRows(gaps []admin.Gap) (rows [][]any) {
 		switch {
 		case g.Pending:
 			state = fmt.Sprintf("pending: the partition waits for `forebay gaps skip %s %d`", g.Topic, g.Partition)
+		case g.Reason == admin.ReasonSetBack:
+			state = "no gap: an operator had it read again"
 		case g.Rewound:
 			state = "no gap: read before Kafka lost it"
 		}

@@ -114,8 +114,8 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 // record makes the record that each line of stdin becomes the value of. Its timestamp is now.
 func (f *mappingFlags) record(file *config.File, hasKey bool) (record.Record, error) {
 	rec := record.Record{Topic: f.topic, Timestamp: time.Now().UnixMilli()}
-	if topics := slices.Concat(file.Sinks[f.sink].Topics, file.Receiver.Kafka.Topics); f.topic == "" && len(topics) > 0 {
-		rec.Topic = topics[0]
+	if f.topic == "" {
+		rec.Topic = file.ExampleTopic(f.sink)
 	}
 	if hasKey {
 		rec.Key = []byte(f.key)
@@ -132,11 +132,11 @@ func (f *mappingFlags) record(file *config.File, hasKey bool) (record.Record, er
 
 // log selects the newest records that the sink would get.
 func (f *mappingFlags) log(file *config.File) dryrun.Log {
-	routed := file.Sinks[f.sink].Topics
+	routed, chosen := record.SelectTopics(file.Sinks[f.sink].Selectors()), record.SelectTopics([]string{f.topic})
 	return dryrun.Log{
 		DataDir: file.Node.DataDir, Sink: f.sink, Last: cmp.Or(f.last, defaultNewest), Open: openForDryRun,
 		Wants: func(topic string) bool {
-			return (f.topic == "" || topic == f.topic) && (len(routed) == 0 || slices.Contains(routed, topic))
+			return (f.topic == "" || chosen(topic)) && (routed == nil || routed(topic))
 		},
 	}
 }

@@ -34,6 +34,7 @@ func statusTable(t *terminal.Table, s admin.Status) {
 	default:
 		lanesTable(t, s.Node, s.Lanes, repeatProblems)
 	}
+	receiversTable(t, s.Lanes)
 	t.Line("")
 	sinksTable(t, s.Lanes, repeatProblems)
 	t.Line("")

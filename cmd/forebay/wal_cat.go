@@ -103,7 +103,7 @@ func (s *selection) register(c *cobra.Command) {
 	c.Flags().StringVar(&s.batch, "batch", "", "one batch, or a range of them: `ID` or ID..ID")
 	c.Flags().StringVar(&s.since, "since", "", "batches cut at this `TIME` or later")
 	c.Flags().StringVar(&s.until, "until", "", "batches cut before this `TIME`")
-	c.Flags().StringVar(&s.Topic, "topic", "", "only records of this `TOPIC`")
+	c.Flags().StringVar(&s.Topic, "topic", "", "only records of this `TOPIC`, or of RECEIVER:TOPIC")
 	c.Flags().Int32Var(&s.Partition, "partition", 0, "only records of this `PARTITION`")
 	c.Flags().StringVar(&s.offset, "offset", "", "only records with offsets in this `RANGE`, both ends included")
 }

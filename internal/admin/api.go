@@ -49,6 +49,25 @@ type Lane struct {
 	Batches    Batches     `json:"batches"`
 	Sinks      []Sink      `json:"sinks"`
 	Partitions []Partition `json:"partitions"`
+	// Receivers is left out if the gateway has only the receiver of [receiver.kafka].
+	Receivers []Receiver `json:"receivers,omitempty"`
+}
+
+// Kinds of receivers.
+const (
+	ReceiverKafka = "kafka"
+	ReceiverHTTP  = "http"
+)
+
+// Receiver is one receiver's part of a lane's Intake, which describes the fields.
+type Receiver struct {
+	Name             string  `json:"name"`
+	Kind             string  `json:"kind"`
+	RecordsPerSecond float64 `json:"recordsPerSecond"`
+	BytesPerSecond   float64 `json:"bytesPerSecond"`
+	Limit            int64   `json:"limit"`
+	HeldBy           string  `json:"heldBy"`
+	Problem          string  `json:"problem,omitempty"`
 }
 
 // Log holds the entry indexes of a lane's log, and its size on disk.
@@ -121,6 +140,9 @@ type Sink struct {
 
 // Partition is one partition's intake. End is -1 when it is not known.
 type Partition struct {
+	// Receiver is set together with Lane.Receivers. Topic is "receiver:topic", except for the
+	// default receiver. All other answers name topics in that way too.
+	Receiver  string `json:"receiver,omitempty"`
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Next      int64  `json:"next"`
@@ -184,9 +206,13 @@ type Gap struct {
 	Reason    string     `json:"reason"`
 	At        *time.Time `json:"at"`
 	Pending   bool       `json:"pending"`
-	// Rewound marks a range that is not a gap: the log has these records, but Kafka lost them.
+	// Rewound marks a range that is not a gap: the log has these records, but Kafka lost them
+	// or an operator had them read again.
 	Rewound bool `json:"rewound,omitempty"`
 }
+
+// ReasonSetBack is the reason of a Rewound range that an operator had read again.
+const ReasonSetBack = "setBack"
 
 // Record is a record as the API shows it. Bytes are base64, and nil is null.
 type Record struct {

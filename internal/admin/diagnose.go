@@ -182,7 +182,13 @@ func (d *diagnosis) lanes() {
 }
 
 func (d *diagnosis) intake() {
-	d.groupLanes(func(l Lane) string { return l.Intake.Problem }, func(text string, lanes []uint32) {
+	d.receivers()
+	d.groupLanes(func(l Lane) string {
+		if len(l.Receivers) > 0 {
+			return ""
+		}
+		return l.Intake.Problem
+	}, func(text string, lanes []uint32) {
 		d.add(Finding{
 			Kind: "intake", Lanes: lanes, Text: "Trouble with Kafka" + d.in(lanes) + ": " + d.quote(text),
 			Help: "`forebay config show` prints receiver.kafka as it is in force.",
@@ -194,6 +200,39 @@ func (d *diagnosis) intake() {
 		}
 		return l.Intake.HeldBy
 	}, d.logFull)
+}
+
+// receivers reports each receiver by itself, in a gateway that names them.
+func (d *diagnosis) receivers() {
+	var seen []string
+	for _, l := range d.status.Lanes {
+		for _, r := range l.Receivers {
+			if slices.Contains(seen, r.Name) {
+				continue
+			}
+			seen = append(seen, r.Name)
+			d.groupLanes(func(l Lane) string { return l.problemOf(r.Name) }, func(text string, lanes []uint32) {
+				d.add(Finding{
+					Kind: "intake", Subject: r.Name, Lanes: lanes, Text: "Receiver " + r.Name + " has trouble" + d.in(lanes) + ": " + d.quote(text),
+					Help: "`forebay config show` prints its table as it is in force.",
+				})
+			})
+		}
+	}
+}
+
+// problemOf returns what hinders a receiver in this lane, or "". The name is "" in a gateway that
+// does not name its receivers.
+func (l Lane) problemOf(receiver string) string {
+	for _, r := range l.Receivers {
+		if r.Name == receiver {
+			return r.Problem
+		}
+	}
+	if receiver == "" {
+		return l.Intake.Problem
+	}
+	return ""
 }
 
 func (d *diagnosis) logFull(heldBy string, lanes []uint32) {

@@ -132,7 +132,7 @@ func (d *diagnosis) partitions() {
 	for _, l := range d.status.Lanes {
 		for _, p := range l.Partitions {
 			// The lane's intake problem already covers an unreachable Kafka, group or topic.
-			said := l.Intake.Problem != "" && slices.Contains([]string{"unassigned", "unreachable", "noTopic"}, p.State)
+			said := l.problemOf(p.Receiver) != "" && slices.Contains([]string{"unassigned", "unreachable", "noTopic"}, p.State)
 			if said || p.State == "consuming" || p.State == "paused" {
 				continue
 			}

@@ -57,6 +57,7 @@ func routes(o Options, g *guard) []Route {
 		readingRoutes(o, g),
 		listRoutes(o.Node),
 		changingRoutes(o.Node),
+		offsetRoutes(o.Node),
 		clusterRoutes(o.Node),
 		profileRoutes(),
 		o.Routes,

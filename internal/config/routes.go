@@ -34,7 +34,44 @@ func (s Sink) Selectors() []string {
 
 // mayGive reports whether the receiver can take in records of a topic.
 func (s Source) mayGive(topic string) bool {
-	return s.Kafka == nil || slices.Contains(s.Kafka.Topics, topic)
+	return slices.Contains(s.NamedTopics(), topic) || s.Kafka != nil && s.Kafka.Selects(topic)
+}
+
+// NamedTopics lists the receiver's topics, without those that only a pattern selects.
+func (s Source) NamedTopics() []string {
+	switch {
+	case s.Kafka != nil:
+		return s.Kafka.Topics
+	case s.HTTP != nil:
+		return s.PostedTopics()
+	}
+	return nil
+}
+
+// ExampleTopic returns the log's name of a topic that a sink gets, for a made-up record. It is ""
+// if the configuration names none.
+func (c *Config) ExampleTopic(sink string) string {
+	s := c.Sinks[sink]
+	wants := record.SelectTopics(s.Selectors())
+	for _, named := range s.Topics {
+		_, topic := record.SplitTopic(named)
+		for _, from := range c.Sources() {
+			if logged := record.LogTopic(from.Prefix(), topic); wants(logged) && from.mayGive(topic) {
+				return logged
+			}
+		}
+	}
+	if len(s.Topics) > 0 {
+		return s.Topics[0]
+	}
+	for _, from := range c.Sources() {
+		for _, topic := range from.NamedTopics() {
+			if logged := record.LogTopic(from.Prefix(), topic); wants == nil || wants(logged) {
+				return logged
+			}
+		}
+	}
+	return ""
 }
 
 // UnreadTopics lists those topics of a sink that none of its receivers takes in.
@@ -56,10 +93,10 @@ func (s Sink) SelectorsOf(topic string) []string {
 
 // TopicsKey names the key that says which topics are read, for a message.
 func (c *Config) TopicsKey() string {
-	if sources := c.KafkaSources(); len(sources) == 1 {
+	if sources := c.Sources(); len(sources) == 1 && sources[0].Kafka != nil {
 		return sources[0].Key("kafka.topics")
 	}
-	return "receivers.NAME.kafka.topics"
+	return "the key topics of its receivers"
 }
 
 // validateRoutes checks a sink's keys topics and receivers.
@@ -125,9 +162,9 @@ func (c *Config) topicOfTwoReceivers(s Sink) string {
 	gets := func(from Source, topic string) bool {
 		return from.mayGive(topic) && (wants == nil || wants(record.LogTopic(from.Prefix(), topic)))
 	}
-	sources := c.KafkaSources()
+	sources := c.Sources()
 	for _, from := range sources {
-		for _, topic := range from.Kafka.Topics {
+		for _, topic := range from.NamedTopics() {
 			if gets(from, topic) && slices.ContainsFunc(sources, func(other Source) bool { return other.Name != from.Name && gets(other, topic) }) {
 				return topic
 			}

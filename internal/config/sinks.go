@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -138,7 +139,7 @@ func (c *Config) validateSinks(kinds kindList, report Report) {
 		sink.validatePace(kinds, report)
 		setup := c.setupOf(sink)
 		for _, table := range sink.Tables {
-			table.Settings.Validate(setup, report.Under(table.Kind))
+			c.validateTable(table, setup, report.Under(table.Kind))
 		}
 		if setup.Cluster && setup.Delivery == sinks.ExactlyOnce {
 			sink.validateShared(kinds, report)
@@ -146,10 +147,29 @@ func (c *Config) validateSinks(kinds kindList, report Report) {
 	}
 }
 
+// validateTable checks a kind's table against each receiver that reads Kafka. It reports a problem
+// only once.
+func (c *Config) validateTable(table Table, setup sinks.Setup, report Report) {
+	sources := c.KafkaSources()
+	if len(sources) == 0 {
+		table.Settings.Validate(setup, report)
+	}
+	said := map[[2]string]bool{}
+	for _, from := range sources {
+		setup.Brokers, setup.Topics = from.Kafka.Brokers, from.Kafka.Topics
+		table.Settings.Validate(setup, func(key, format string, args ...any) {
+			text := strings.ReplaceAll(fmt.Sprintf(format, args...), "receiver.kafka", from.Key("kafka"))
+			if !said[[2]string{key, text}] {
+				said[[2]string{key, text}] = true
+				report(key, "%s", text)
+			}
+		})
+	}
+}
+
 // setupOf collects what the rules of a sink's kind may depend on.
 func (c *Config) setupOf(sink Sink) sinks.Setup {
-	kafka := &c.Receiver.Kafka
-	setup := sinks.Setup{Brokers: kafka.Brokers, Topics: kafka.Topics, Cluster: c.severalNodes()}
+	setup := sinks.Setup{Cluster: c.severalNodes()}
 	setup.Delivery, _ = sinks.ParseGuarantee(sink.Delivery) // validateKind reports a wrong one
 	if sink.Mapping != nil {
 		setup.Mapping = *sink.Mapping

@@ -16,6 +16,5 @@ func (f *File) Warnings() []Problem {
 		s.add("node.token", "the token would travel in clear text, since node.http listens beyond this machine without TLS: add node.tls")
 	}
 	f.warnOfEqualOffsets(s.add)
-	return s.problems
 	return append(s.problems, f.ListenerWarnings()...)
 }

@@ -57,9 +57,9 @@ func (r *Registry) Claim(ctx context.Context, lead Lead) ([]batcher.SinkConfig, 
 // misrouted refuses a topic that a sink can never get: nobody reads it, and the log has nothing of
 // it. A topic that is merely no longer read is fine, because the sink gets what the log still has.
 func (d *claimer) misrouted(name string) error {
-	for _, topic := range d.config.Sinks[name].Topics {
-		if _, held := d.term.TopicID(topic); !held && !slices.Contains(d.config.Receiver.Kafka.Topics, topic) {
-			return fmt.Errorf("its topics name %q, which receiver.kafka.topics does not and of which the log holds nothing: it would get nothing of it, in silence. Correct the name in one of the two", topic)
+	for _, topic := range d.config.UnreadTopics(name) {
+		if !slices.ContainsFunc(d.lane.Topics(), record.SelectTopics(d.config.Sinks[name].SelectorsOf(topic))) {
+			return fmt.Errorf("its topics name %q, which %s does not and of which the log holds nothing: it would get nothing of it, in silence. Correct the name in one of the two", topic, d.config.TopicsKey())
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ func (d *claimer) topics(name string) []string {
 	if d.config.LettersOnly(name) {
 		return []string{noTopics}
 	}
-	return d.config.Sinks[name].Topics
+	return d.config.Sinks[name].Selectors()
 }
 
 // checkLettersOnly refuses a sink that has had all topics, and would silently lose them because

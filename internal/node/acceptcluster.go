@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"forebay/internal/admin"
 	"forebay/internal/forward"
+	"forebay/internal/record"
 	"forebay/receiver"
 )
 
@@ -20,10 +22,13 @@ func (n *Node) AcceptCluster(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(accepted, true) {
-		return forward.Refuse(admin.ErrConflict, "%w: there is nothing to accept", receiver.ErrNoOtherCluster)
+	switch {
+	case slices.Contains(accepted, true):
+		return nil
+	case len(n.current().KafkaSources()) != 1:
+		return forward.Refuse(admin.ErrConflict, "no receiver waits for the Kafka cluster %s: there is nothing to accept (`forebay status` shows those that wait)", id)
 	}
-	return nil
+	return forward.Refuse(admin.ErrConflict, "%w: there is nothing to accept", receiver.ErrNoOtherCluster)
 }
 
 func (h *localLane) acceptCluster(ctx context.Context, id string) (bool, error) {
@@ -31,16 +36,29 @@ func (h *localLane) acceptCluster(ctx context.Context, id string) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	if len(lead.receiver.sources) == 0 {
-		return false, nil
+	// The id says which receivers are meant. One that is down must not keep the id from the other
+	// lanes, so its error is only logged.
+	accepted, trouble := false, error(nil)
+	for _, s := range lead.receiver.sources {
+		again, err := s.log.acceptAgain(ctx, id)
+		if !again {
+			err = s.AcceptCluster(ctx, id)
+		}
+		switch {
+		case err == nil:
+			accepted = true
+			h.logger.Warn("another Kafka cluster was accepted by an operator", "cluster", id, "receiver", s.Name)
+		case errors.Is(err, record.ErrLeadLost):
+			return false, err
+		case errors.Is(err, receiver.ErrNoOtherCluster):
+		case len(lead.receiver.sources) == 1:
+			return false, forward.Refuse(admin.ErrConflict, "%w", err)
+		default:
+			trouble = errors.Join(trouble, fmt.Errorf("receiver %s: %w", s.Name, err))
+		}
 	}
-	err = lead.receiver.sources[0].AcceptCluster(ctx, id)
-	if errors.Is(err, receiver.ErrNoOtherCluster) {
-		return false, nil
+	if !accepted && trouble != nil {
+		h.logger.Warn("a Kafka cluster could not be accepted", "cluster", id, "error", trouble)
 	}
-	if err != nil {
-		return false, forward.Refuse(admin.ErrConflict, "%w", err)
-	}
-	h.logger.Warn("another Kafka cluster was accepted by an operator", "cluster", id)
-	return true, nil
+	return accepted, nil
 }

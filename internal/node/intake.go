@@ -1,11 +1,18 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
+	"forebay/internal/admin"
 	"forebay/internal/config"
+	"forebay/internal/forward"
+	"forebay/internal/record"
 	"forebay/receiver"
 	"forebay/replicate"
 	"forebay/replicate/state"
@@ -15,29 +22,36 @@ import (
 type intake struct {
 	sources []*source
 	lanes   uint32
+	// beginning is held while a receiver records first offsets, so that each sees the others'.
+	beginning sync.Mutex
 }
 
 // source is the receiver of one Kafka cluster, with the settings that it was built from.
 type source struct {
 	config.Source
 	*receiver.Receiver
+	log *sourceLog
 }
 
 // newIntake builds the receivers of a term. It does not connect.
 func (h *localLane) newIntake(identity state.Form, t *replicate.Term) (*intake, error) {
 	in := &intake{lanes: identity.Lanes}
-	for _, from := range h.current().KafkaSources() {
+	all := h.current().KafkaSources()
+	for _, from := range all {
 		settings, err := h.receiverConfig(from, identity.Lane, identity.Lanes)
 		if err != nil {
 			return nil, err
 		}
 		settings.LogID, settings.Formed = identity.LogID.String(), time.UnixMilli(identity.At)
 		settings.Throttle = &h.throttle
-		r, err := receiver.New(settings, t)
+		settings.MemoryBytes /= int64(len(all))
+		h.nameReceiver(from, &settings)
+		log := &sourceLog{Term: t, from: from, in: in, upgraded: h.upgraded}
+		r, err := receiver.New(settings, log)
 		if err != nil {
-			return nil, fmt.Errorf("building the receiver: %w", err)
+			return nil, fmt.Errorf("building the receiver of [%s]: %w", from.Key("kafka"), err)
 		}
-		in.sources = append(in.sources, &source{from, r})
+		in.sources = append(in.sources, &source{from, r, log})
 	}
 	return in, nil
 }
@@ -74,20 +88,81 @@ func (in *intake) named(name string) *source {
 	return nil
 }
 
-// Status is that of all receivers together.
-func (in *intake) Status() receiver.Status {
-	if len(in.sources) == 0 {
-		return receiver.Status{Joined: true}
+// readerOf returns the receiver of a topic as an operator names it, and Kafka's name of the topic.
+// A name without a prefix is of the default receiver, or of the only one.
+func (in *intake) readerOf(named string) (*source, string, error) {
+	prefix, topic := record.SplitTopic(named)
+	s := in.named(record.ReceiverOf(named))
+	if s == nil && prefix == "" && len(in.sources) == 1 {
+		s = in.sources[0]
 	}
-	return in.sources[0].Status()
+	if s != nil {
+		return s, topic, nil
+	}
+	if len(in.sources) == 0 {
+		return nil, "", forward.Refuse(admin.ErrNotFound, "no receiver reads Kafka")
+	}
+	var names []string
+	for _, s := range in.sources {
+		names = append(names, record.LogTopic(s.Prefix(), topic))
+	}
+	return nil, "", forward.Refuse(admin.ErrNotFound, "%s names no receiver that reads Kafka: write %s", named, strings.Join(names, " or "))
 }
 
-// ShareOf returns the lane's share of the partitions of some topics.
-func (in *intake) ShareOf(topics []string) float64 {
-	if len(in.sources) == 0 {
+// status is the receiver's status, with the log's names of its topics and its own keys.
+func (s *source) status() receiver.Status {
+	status := s.Status()
+	status.Problem = spell(s.Source, status.Problem)
+	for i := range status.Partitions {
+		p := &status.Partitions[i]
+		p.Topic, p.Detail = record.LogTopic(s.Prefix(), p.Topic), spell(s.Source, p.Detail)
+	}
+	return status
+}
+
+// Status is that of all receivers together. Joined is true if all have joined.
+func (in *intake) Status() receiver.Status {
+	all, _ := in.statuses()
+	return all
+}
+
+// statuses returns Status, and the status of each of in.sources.
+func (in *intake) statuses() (all receiver.Status, each []receiver.Status) {
+	all.Joined = true
+	var problems []string
+	for _, s := range in.sources {
+		one := s.status()
+		each = append(each, one)
+		all.Joined = all.Joined && one.Joined
+		all.RecordsPerSecond += one.RecordsPerSecond
+		all.BytesPerSecond += one.BytesPerSecond
+		all.HeldBy = cmp.Or(all.HeldBy, one.HeldBy)
+		all.Partitions = append(all.Partitions, one.Partitions...)
+		if one.Problem != "" {
+			problems = append(problems, "receiver "+s.Name+": "+one.Problem)
+		}
+	}
+	if len(each) == 1 {
+		return each[0], each
+	}
+	all.Problem, all.Share = strings.Join(problems, "; "), in.ShareOf(nil)
+	slices.SortStableFunc(all.Partitions, func(a, b receiver.PartitionStatus) int { return cmp.Compare(a.Topic, b.Topic) })
+	return all, each
+}
+
+// ShareOf returns the lane's share of the partitions that a sink's selectors choose. It is never
+// 0: a lane without such a partition gets an equal share, because it may hold records anyway.
+func (in *intake) ShareOf(selectors []string) float64 {
+	want := record.SelectTopics(selectors)
+	var own, all int
+	for _, s := range in.sources {
+		o, a := s.CountPartitions(want)
+		own, all = own+o, all+a
+	}
+	if own == 0 {
 		return 1 / float64(in.lanes)
 	}
-	return in.sources[0].ShareOf(topics)
+	return float64(own) / float64(all)
 }
 
 // setLimits applies the rate limits of a configuration to the running receivers.

@@ -110,6 +110,13 @@ const reasonUnkeepable = "unkeepable"
 // reasonRewound marks a partition that went back, because Kafka lost records that had been read.
 const reasonRewound = "rewound"
 
+func rewindReason(l *replicate.Lane, r record.Rewound) string {
+	if receiver.WasSetBack(l.Value, r) {
+		return admin.ReasonSetBack
+	}
+	return reasonRewound
+}
+
 // gapReason names the reason why offsets were passed over.
 func gapReason(r record.AdvanceReason) string {
 	switch r {
@@ -204,7 +211,7 @@ func (h *localLane) gapsAfter(l *replicate.Lane, waiting []admin.Gap, after uint
 	before = max(after, rewindsAt)
 	for i, r := range l.RewoundAfter(before-rewindsAt, limit-len(page)) {
 		add(before+uint64(i)+1, admin.Gap{
-			Lane: h.number, Topic: r.Topic, Partition: r.Partition, First: r.First, Last: r.Last, Reason: reasonRewound, At: new(millis(r.At)), Rewound: true,
+			Lane: h.number, Topic: r.Topic, Partition: r.Partition, First: r.First, Last: r.Last, Reason: rewindReason(l, r), At: new(millis(r.At)), Rewound: true,
 		})
 	}
 	for i, g := range waiting {

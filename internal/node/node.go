@@ -78,6 +78,7 @@ type Node struct {
 	// leaves no time to close anything; see stalled.
 	fatal, hung  chan error
 	connections  connections
+	namedMetrics namedMetrics
 	posts        posts
 	members      *membership.Manager
 	destinations *destinations.Registry
@@ -189,11 +190,9 @@ func (n *Node) run(ctx context.Context) error {
 // because the log may still hold records of such a topic.
 func (n *Node) warnUnreadTopics() {
 	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
-		for _, topic := range n.config.Sinks[name].Topics {
-			if !slices.Contains(n.config.Receiver.Kafka.Topics, topic) {
-				n.logger.Warn("a sink is routed a topic that receiver.kafka.topics does not name; it gets what the log still holds of it, and nothing else",
-					"sink", name, "topic", topic)
-			}
+		for _, topic := range n.config.UnreadTopics(name) {
+			n.logger.Warn("a sink is routed a topic that "+n.config.TopicsKey()+" does not name; it gets what the log still holds of it, and nothing else",
+				"sink", name, "topic", topic)
 		}
 	}
 }

@@ -35,6 +35,7 @@ func (n *Node) serveOperations(hub *peer.Hub) {
 	}
 	for _, op := range []served{
 		pauseSink, removeSink, discardParked, redriveParked, skipGap, previewSkip, acceptCluster,
+		laneLag, planOffsets, setOffsets,
 		laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate,
 	} {
 		op.Serve(ports{n})
@@ -199,7 +200,8 @@ func (n *Node) SkipGap(ctx context.Context, topic string, partition int32, previ
 		// A separate operation, because an older leader would ignore a flag and skip.
 		do = previewSkip
 	}
-	return do.Call(ctx, ports{n}, receiver.Lane(topic, partition, uint32(len(n.localLanes()))), topicPartition{topic, partition})
+	_, inKafka := record.SplitTopic(topic)
+	return do.Call(ctx, ports{n}, receiver.Lane(inKafka, partition, uint32(len(n.localLanes()))), topicPartition{topic, partition})
 }
 
 func (h *localLane) skipGap(ctx context.Context, p topicPartition) (admin.Gap, error) {
@@ -219,13 +221,13 @@ func (h *localLane) skip(ctx context.Context, p topicPartition, do func(*receive
 	if err != nil {
 		return admin.Gap{}, err
 	}
-	from := lead.receiver.named(record.ReceiverOf(p.Topic))
-	if from == nil {
-		return admin.Gap{}, forward.Refuse(admin.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)
+	from, topic, err := lead.receiver.readerOf(p.Topic)
+	if err != nil {
+		return admin.Gap{}, err
 	}
-	a, err := do(from.Receiver, ctx, p.Topic, p.Partition)
-	read := lead.receiver.Status().Partitions
-	if err != nil && len(read) > 0 && !slices.ContainsFunc(read, func(q receiver.PartitionStatus) bool { return q.Topic == p.Topic && q.Partition == p.Partition }) {
+	a, err := do(from.Receiver, ctx, topic, p.Partition)
+	read := from.Status().Partitions
+	if err != nil && len(read) > 0 && !slices.ContainsFunc(read, func(q receiver.PartitionStatus) bool { return q.Topic == topic && q.Partition == p.Partition }) {
 		return admin.Gap{}, forward.Refuse(admin.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)
 	}
 	if errors.Is(err, receiver.ErrNotOutOfRange) {
@@ -237,7 +239,7 @@ func (h *localLane) skip(ctx context.Context, p topicPartition, do func(*receive
 	if err != nil {
 		return admin.Gap{}, err
 	}
-	gap := admin.Gap{Lane: h.number, Topic: a.Topic, Partition: a.Partition, First: a.Base, Last: a.Next - 1, Reason: gapReason(a.Reason)}
+	gap := admin.Gap{Lane: h.number, Topic: record.LogTopic(from.Prefix(), topic), Partition: a.Partition, First: a.Base, Last: a.Next - 1, Reason: gapReason(a.Reason)}
 	if a.Reason == record.AdvanceTruncated {
 		gap.First, gap.Last = a.Next, a.Base-1
 	}

@@ -120,7 +120,7 @@ func remapped(is *config.Sink, file config.Sink) (*config.Sink, error) {
 	switch {
 	case reflect.DeepEqual(&next, is):
 		return is, nil
-	case !reflect.DeepEqual(next.Tables, file.Tables) || !slices.Equal(next.Topics, file.Topics):
+	case !reflect.DeepEqual(next.Tables, file.Tables) || !slices.Equal(next.Selectors(), file.Selectors()):
 		return is, errors.New("the sink's topics or destination changed too: restart the node")
 	case is.Delivery == sinks.AtMostOnce.String(): // reopening it would cost a batch
 		return is, errors.New("an at-most-once sink takes a new mapping at a start only: restart the node")

@@ -71,7 +71,7 @@ func (t *topicPatterns) readers(topic string) []sinks.Reader {
 		}
 		reader := sinks.Reader{Table: from.Key("kafka"), ByPattern: !named}
 		for lane := range (ports{t.n}).OpenLanes() {
-			if id, _ := lane.Value(receiver.ClusterKey); id != "" {
+			if id, _ := lane.Value(receiver.ValueKey(from.Prefix(), receiver.ClusterKey)); id != "" {
 				reader.Clusters = append(reader.Clusters, id)
 			}
 		}

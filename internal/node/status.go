@@ -56,7 +56,7 @@ func (h *localLane) ready() []string {
 	h.mu.Unlock()
 	switch {
 	case lead != nil:
-		return append(lead.ready(lead.receiver.Status()), h.sinkState.Problems(l)...)
+		return append(h.intakeReady(lead), h.sinkState.Problems(l)...)
 	case stage != "":
 		return []string{stage}
 	case l == nil:
@@ -138,7 +138,7 @@ func (h *localLane) rawStatus() admin.Lane {
 	l := admin.Lane{
 		Lane: h.number, Role: at.Role, Leader: at.Leader, Term: at.Term, Problem: rot,
 		Log:    admin.Log{First: at.First, Last: at.Last, Floor: at.Floor, Bytes: at.Bytes},
-		Intake: admin.Intake{Limit: h.current().Receiver.MaxRate, HeldBy: at.Held},
+		Intake: admin.Intake{Limit: int64(gatewayMaxRate(h.current())), HeldBy: at.Held},
 		Batches: admin.Batches{
 			LastCut:         record.BatchID{Lane: h.number, Seq: lane.LastSeq()}.String(),
 			IntervalSeconds: time.Duration(h.current().Batch.Interval).Seconds(),
@@ -158,16 +158,8 @@ func (h *localLane) rawStatus() admin.Lane {
 		}
 		return l
 	}
-	intake := lead.receiver.Status()
-	l.Intake.RecordsPerSecond, l.Intake.BytesPerSecond = intake.RecordsPerSecond, intake.BytesPerSecond
-	l.Intake.Share, l.Intake.HeldBy = intake.Share, cmp.Or(at.Held, intake.HeldBy)
 	l.Intake.Backpressure = h.pressure.shown.Load()
-	l.Intake.Problem = h.completeCommands(intake.Problem, h.number)
-	for _, p := range intake.Partitions {
-		l.Partitions = append(l.Partitions, admin.Partition{
-			Topic: p.Topic, Partition: p.Partition, Next: p.Next, End: p.End, State: string(p.State), Detail: p.Detail,
-		})
-	}
+	h.showIntake(&l, lead.receiver)
 	return l
 }
 

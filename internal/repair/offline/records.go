@@ -40,7 +40,7 @@ func (s *Selection) topics() func(string) bool {
 	if s.Topic == "" {
 		return nil
 	}
-	return func(topic string) bool { return topic == s.Topic }
+	return record.SelectTopics([]string{s.Topic})
 }
 
 // RecordFunc takes a record, the entry that holds it, and the name of its batch. The name is ""
@@ -147,7 +147,7 @@ func (c *recordReader) batchOf(walk *Walk, st *state.State, info record.BatchInf
 			continue
 		}
 		err = p.Read(walk.Fetch, &c.decoder, info.ID.Lane, func(r *record.Record) error {
-			if !c.what.wants(r) || c.what.Topic != "" && r.Topic != c.what.Topic {
+			if !c.what.wants(r) || c.what.Topic != "" && !c.what.topics()(r.Topic) {
 				return nil
 			}
 			return c.each(p.Index, info.ID.String(), p.To, r)

@@ -1,0 +1,134 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"forebay/internal/config"
+	"forebay/internal/record"
+	"forebay/receiver"
+	"forebay/replicate"
+	"forebay/replicate/state"
+)
+
+// sourceLog is a term as one receiver gets it. It checks each topic that is new to the receiver.
+// Topics have the log's names here.
+type sourceLog struct {
+	*replicate.Term
+	from     config.Source
+	in       *intake
+	upgraded func() error
+	// refused is true while a topic waits because another receiver has read it.
+	refused atomic.Bool
+}
+
+// againKey names a receiver's value that is "1" from an operator's consent to read the topics of
+// another receiver, until their first offsets are recorded.
+const againKey = "receiver.kafka.again"
+
+// upgraded fails while a node of the cluster may run a version before 0.3.
+func (h *localLane) upgraded() error {
+	if h.hub() != nil && h.readable(state.Encode(state.Rewind{})) != nil {
+		return errors.New("that waits until every node runs Forebay 0.3: `forebay operator peers` shows the versions")
+	}
+	return nil
+}
+
+// SetBases implements receiver.OffsetLog.
+func (l *sourceLog) SetBases(ctx context.Context, bases []record.Base) error {
+	if l.from.Prefix() != "" {
+		// A leader of 0.2 would deliver the prefix as a part of the topic, and ignore the routes.
+		if err := l.upgraded(); err != nil {
+			return err
+		}
+	}
+	l.in.beginning.Lock()
+	defer l.in.beginning.Unlock()
+	again := receiver.ValueKey(l.from.Prefix(), againKey)
+	consent, _ := l.Value(again)
+	logged := l.Topics()
+	for i, b := range bases {
+		if _, known := l.TopicID(b.Topic); known || i > 0 && bases[i-1].Topic == b.Topic {
+			continue
+		}
+		if len(b.Topic) > record.MaxTopic {
+			return fmt.Errorf("%s is longer than %d characters: list the topic in %s, and read it with the receiver %q",
+				b.Topic, record.MaxTopic, l.from.Key("kafka.topicsExclude"), record.DefaultReceiver)
+		}
+		if consent == "" {
+			if err := l.checkUnread(b, logged); err != nil {
+				l.refused.Store(true)
+				return err
+			}
+		}
+	}
+	l.refused.Store(false)
+	if err := l.Term.SetBases(ctx, bases); err != nil || consent == "" {
+		return err
+	}
+	return l.Set(ctx, again, "")
+}
+
+// checkUnread refuses a topic that the log has under the name of a receiver which no longer reads
+// it. That is what a renamed receiver looks like. It would begin somewhere else than the log ends.
+// The lane of a partition does not depend on the receiver, so each lane can tell by itself.
+func (l *sourceLog) checkUnread(b record.Base, logged []string) error {
+	_, topic := record.SplitTopic(b.Topic)
+	cluster := l.cluster(l.from.Prefix())
+	for _, other := range logged {
+		prefix, name := record.SplitTopic(other)
+		if name != topic {
+			continue
+		}
+		// Before Kafka 2.8 a topic has no id.
+		if id, _ := l.TopicID(other); id != b.TopicID || id == (record.TopicID{}) && l.cluster(prefix) != cluster {
+			continue
+		}
+		was := record.ReceiverOf(other)
+		if s := l.in.named(was); s != nil && s.Kafka.Selects(topic) {
+			// A receiver that has joined reads the cluster that the log knows. So both are meant to.
+			status := s.Status()
+			if status.Joined && slices.ContainsFunc(status.Partitions, func(p receiver.PartitionStatus) bool { return p.Topic == topic && p.Next >= 0 }) {
+				continue
+			}
+			return fmt.Errorf("topic %q of this Kafka cluster is read by the receiver %q too, and this one waits until that one is at work. "+
+				"To begin without it, `forebay receiver accept-cluster %s`", topic, was, cluster)
+		}
+		return fmt.Errorf("the log has read topic %q of this Kafka cluster with the receiver %q, and this one would repeat or miss records. "+
+			"To go on where the log ends, read the topic in [receivers.%s.kafka]. "+
+			"To begin anew, at the group's offsets or at startFrom, `forebay receiver accept-cluster %s`", topic, was, was, cluster)
+	}
+	return nil
+}
+
+// cluster returns the id of the Kafka cluster that a receiver's records come from, or "".
+func (l *sourceLog) cluster(prefix string) string {
+	id, _ := l.Value(receiver.ValueKey(prefix, receiver.ClusterKey))
+	return id
+}
+
+// acceptAgain lets refused topics begin anew, if they are of this cluster. It tells whether there
+// were any.
+func (l *sourceLog) acceptAgain(ctx context.Context, cluster string) (bool, error) {
+	l.in.beginning.Lock()
+	defer l.in.beginning.Unlock()
+	if !l.refused.Load() || l.cluster(l.from.Prefix()) != cluster {
+		return false, nil
+	}
+	return true, l.Set(ctx, receiver.ValueKey(l.from.Prefix(), againKey), "1")
+}
+
+// Retired implements receiver.TopicLog. A topic that one receiver has left behind, with its
+// cluster, may still be read by another.
+func (l *sourceLog) Retired() []record.TopicID {
+	var ids []record.TopicID
+	for _, c := range l.TopicChanges() {
+		if record.ReceiverOf(c.Topic) == l.from.Name {
+			ids = append(ids, c.Old)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,93 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"forebay/internal/config"
+	"forebay/receiver"
+)
+
+// nameReceiver sets a receiver apart from the others: in the log, in its group, in metrics and in
+// log lines. The default receiver keeps the names that it had in 0.2.
+func (h *localLane) nameReceiver(from config.Source, settings *receiver.Config) {
+	if from.Table != "receiver" {
+		settings.Logger = slog.New(spellingHandler{settings.Logger.Handler(), from}).With("receiver", from.Name)
+	}
+	if settings.Prefix = from.Prefix(); settings.Prefix == "" {
+		return
+	}
+	// Two receivers in one group then see each other as two gateways, and one of them stays out.
+	settings.LogID += "." + from.Name
+	settings.InstanceID = fmt.Sprintf("%s.%s-lane-%d", h.config.Node.Gateway, from.Name, settings.Lane)
+	settings.Registerer = prometheus.WrapRegistererWith(prometheus.Labels{"receiver": from.Name}, h.namedMetrics.in(h.metrics))
+}
+
+// namedMetrics holds the series that have the label receiver. A registry wants the same labels for
+// all series of a name, and those of the default receiver lack that one.
+type namedMetrics struct {
+	once     sync.Once
+	registry *prometheus.Registry
+}
+
+// in returns the registry of these series, which outer shows too.
+func (m *namedMetrics) in(outer prometheus.Registerer) *prometheus.Registry {
+	m.once.Do(func() {
+		m.registry = prometheus.NewRegistry()
+		outer.MustRegister(m)
+	})
+	return m.registry
+}
+
+// Describe describes nothing, so that the outer registry does not compare labels.
+func (*namedMetrics) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (m *namedMetrics) Collect(out chan<- prometheus.Metric) { m.registry.Collect(out) }
+
+// spell adapts a text of package receiver, which knows only the short form, to one receiver.
+func spell(from config.Source, text string) string {
+	if from.Table == "receiver" {
+		return text
+	}
+	text = strings.ReplaceAll(text, "receiver.kafka", from.Key("kafka"))
+	if from.Prefix() != "" {
+		const skip = "`forebay gaps skip "
+		text = strings.ReplaceAll(text, skip, skip+from.Prefix()+":")
+	}
+	return text
+}
+
+// spellingHandler applies spell to log lines.
+type spellingHandler struct {
+	slog.Handler
+	from config.Source
+}
+
+// Handle implements slog.Handler.
+func (s spellingHandler) Handle(ctx context.Context, r slog.Record) error {
+	said := slog.NewRecord(r.Time, r.Level, spell(s.from, r.Message), r.PC)
+	r.Attrs(func(a slog.Attr) bool {
+		if a.Value.Kind() == slog.KindString {
+			a = slog.String(a.Key, spell(s.from, a.Value.String()))
+		}
+		said.AddAttrs(a)
+		return true
+	})
+	return s.Handler.Handle(ctx, said)
+}
+
+// WithAttrs implements slog.Handler.
+func (s spellingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return spellingHandler{s.Handler.WithAttrs(attrs), s.from}
+}
+
+// WithGroup implements slog.Handler.
+func (s spellingHandler) WithGroup(name string) slog.Handler {
+	return spellingHandler{s.Handler.WithGroup(name), s.from}
+}

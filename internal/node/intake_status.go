@@ -1,0 +1,57 @@
+package node
+
+import (
+	"cmp"
+	"slices"
+
+	"forebay/internal/admin"
+	"forebay/internal/record"
+)
+
+// showIntake adds what the receivers of a term are doing to a lane's status.
+func (h *localLane) showIntake(l *admin.Lane, in *intake) {
+	all, each := in.statuses()
+	l.Intake.RecordsPerSecond, l.Intake.BytesPerSecond = all.RecordsPerSecond, all.BytesPerSecond
+	l.Intake.Share, l.Intake.HeldBy = all.Share, cmp.Or(l.Intake.HeldBy, all.HeldBy)
+	l.Intake.Problem = h.completeCommands(all.Problem, h.number)
+	for _, p := range all.Partitions {
+		l.Partitions = append(l.Partitions, admin.Partition{
+			Topic: p.Topic, Partition: p.Partition, Next: p.Next, End: p.End, State: string(p.State), Detail: p.Detail,
+		})
+	}
+	c := h.current()
+	if len(c.Receivers) == 0 {
+		return
+	}
+	for i := range l.Partitions {
+		l.Partitions[i].Receiver = record.ReceiverOf(l.Partitions[i].Topic)
+	}
+	for _, from := range c.Sources() {
+		shown := admin.Receiver{Name: from.Name, Kind: admin.ReceiverKafka, Limit: from.MaxRate}
+		if i := slices.Index(in.sources, in.named(from.Name)); i >= 0 {
+			s := each[i]
+			shown.RecordsPerSecond, shown.BytesPerSecond, shown.HeldBy, shown.Problem = s.RecordsPerSecond, s.BytesPerSecond, s.HeldBy, s.Problem
+		}
+		if from.HTTP != nil {
+			shown.Kind = admin.ReceiverHTTP
+		}
+		if w := h.writerOf(h.number); w != nil && from.HTTP != nil {
+			s := w.Status(from.Name)
+			shown.RecordsPerSecond, shown.BytesPerSecond, shown.HeldBy, shown.Problem = s.RecordsPerSecond, s.BytesPerSecond, s.HeldBy, s.Problem
+			l.Intake.RecordsPerSecond += s.RecordsPerSecond
+			l.Intake.BytesPerSecond += s.BytesPerSecond
+			l.Intake.HeldBy = cmp.Or(l.Intake.HeldBy, s.HeldBy)
+		}
+		shown.Problem = h.completeCommands(shown.Problem, h.number)
+		l.Receivers = append(l.Receivers, shown)
+	}
+}
+
+// intakeReady lists what keeps a leader from receiving. Trouble with Kafka does not count beside
+// an HTTP receiver, because a load balancer would then stop the posts too.
+func (h *localLane) intakeReady(lead *lead) []string {
+	if len(h.current().HTTPSources()) > 0 {
+		return nil
+	}
+	return lead.ready(lead.receiver.Status())
+}
