@@ -48,7 +48,7 @@ var anyRoom = []string{"internal/dirs", "internal/metrics", "internal/retry", "i
 
 // allowedInTests lists the further rooms that a room's tests may import.
 var allowedInTests = map[string][]string{
-	"receiver": {"replicate"},
+	"receiver":             {"replicate"},
 	"internal/repair":      {"wal"},
 	"internal/repair/mend": {"wal"},
 	"sinks":                {"internal/e2e"},

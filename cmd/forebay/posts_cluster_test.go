@@ -172,6 +172,21 @@ func TestPostsOfAThousandClientsThroughKills(t *testing.T) {
 	if c.repeats.Load() == 0 {
 		t.Error("no POST was repeated")
 	}
+	c.recoverAlone()
+}
+
+// recoverAlone goes on from the disk of one node. It must know the old keys, and must not use the
+// offsets that the lost nodes may have used.
+func (g *postGateway) recoverAlone() {
+	for _, n := range g.nodes {
+		n.kill()
+	}
+	n := g.nodes[0]
+	g.says(g.command("operator", "recover", "-c", n.config(), "--yes-recover", "forebay"), "over HTTP are LOST")
+	n.start()
+	if old, fresh := n.post("0-0", "other records"), n.post("fresh", "fresh"); old.Code != http.StatusUnprocessableEntity || fresh.Offset < 1e12 {
+		g.t.Errorf("after the recovery, an old key gets %+v and a new one %+v", old, fresh)
+	}
 }
 
 // TestPostFigures measures one node with a file sink. Each POST has a key and 100 records of 1 KiB.
@@ -196,6 +211,7 @@ func TestPostFigures(t *testing.T) {
 		bodies = append(bodies, body.String())
 	}
 	n := newPostGateway(t, 1, postFiles).nodes[0]
+	n.edit(oftenSnapshots, "")
 	n.start()
 	n.awaitReady()
 	var sent atomic.Int64

@@ -59,6 +59,9 @@ type postNode struct {
 // postFiles is the sink that delivered reads.
 const postFiles = "[sinks.files.file]\ndir = \"DIR/files\"\nencoding = \"utf8\"\nshared = true\n"
 
+// oftenSnapshots makes the nodes of a test start from snapshots.
+const oftenSnapshots = "snapshotBytes = \"4MiB\"\n"
+
 // newPostGateway writes the files. more continues the table of the receiver. DIR in it stands for
 // the gateway's directory.
 func newPostGateway(t *testing.T, nodes int, more string) *postGateway {
@@ -72,8 +75,8 @@ func newPostGateway(t *testing.T, nodes int, more string) *postGateway {
 		cluster = ""
 	}
 	for _, n := range g.nodes {
-		text := fmt.Sprintf("[node]\nid = %q\ndataDir = \"DIR/%[1]s\"\nhttp = %q\n%s[wal]\nminFree = \"64MiB\"\n[batch]\ninterval = \"500ms\"\n"+
-			"[receivers.web.http]\nlisten = %q\ntopics = [\"events\"]\n%s", n.name, n.admin, cluster, n.listen, more)
+		text := fmt.Sprintf("[node]\nid = %q\ndataDir = \"DIR/%[1]s\"\nhttp = %q\n%s[wal]\nminFree = \"64MiB\"\n%s[batch]\ninterval = \"500ms\"\n"+
+			"[receivers.web.http]\nlisten = %q\ntopics = [\"events\"]\n%s", n.name, n.admin, cluster, oftenSnapshots, n.listen, more)
 		if err := os.WriteFile(n.config(), []byte(strings.ReplaceAll(text, "DIR", g.dir)), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -88,6 +91,18 @@ func newPostGateway(t *testing.T, nodes int, more string) *postGateway {
 }
 
 func (n *postNode) config() string { return filepath.Join(n.dir, n.name+".toml") }
+
+// edit replaces a text in the node's file.
+func (n *postNode) edit(old, fresh string) {
+	n.t.Helper()
+	text, err := os.ReadFile(n.config())
+	if err == nil {
+		err = os.WriteFile(n.config(), bytes.Replace(text, []byte(old), []byte(fresh), 1), 0o600)
+	}
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
 
 func (n *postNode) log() string {
 	text, _ := os.ReadFile(filepath.Join(n.dir, n.name+".log"))

@@ -164,3 +164,32 @@ func TestPostsLeaveTheLogItsFiles(t *testing.T) {
 		t.Error("the limit was not said, or not kept")
 	}
 }
+
+// TestPostsToAFullLog are refused until the sink has taken the backlog. No 200 is lost.
+func TestPostsToAFullLog(t *testing.T) {
+	needsE2E(t, "it fills a log of 64 MiB")
+	t.Parallel()
+	n := newPostGateway(t, 1, postFiles).nodes[0]
+	n.edit("[wal]\n", "[wal]\nmaxBytes = \"64MiB\"\n")
+	n.start()
+	n.post("first", "first")
+	n.command("sinks", "pause", "files", "--addr", n.admin)
+	body, stored := noiseText(4<<20, 1), 1
+	var a postAnswer
+	for ; stored < 100; stored++ {
+		if a = postTo(t.Context(), http.DefaultClient, "http://"+n.listen, strings.NewReader(body)); a.Code != http.StatusOK {
+			break
+		}
+	}
+	if a.Code != http.StatusServiceUnavailable || a.Stored != "no" || !strings.Contains(a.Error, "no room") {
+		t.Fatalf("after %d POSTs: %+v", stored, a)
+	}
+	if a := n.post("first", "first"); !a.Repeated {
+		t.Errorf("a repeat gets %+v", a)
+	}
+	n.command("sinks", "resume", "files", "--addr", n.admin)
+	if a := n.post("last", "last"); a.Offset != int64(stored) {
+		t.Errorf("after %d records, the next gets %+v", stored, a)
+	}
+	n.delivered(stored + 1)
+}

@@ -166,7 +166,9 @@ func (n *Node) postTLS(from config.Source) (*tls.Config, error) {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		check.Do(func() {
 			if err := load(); err != nil {
-				warn.Do(func() { n.logger.Warn("an HTTP receiver keeps its old certificate", "receiver", from.Name, "error", err) })
+				warn.Do(func() {
+					n.logger.Warn("an HTTP receiver keeps its old certificate", "receiver", from.Name, "error", err)
+				})
 			}
 		})
 		return current.Load(), nil

@@ -5,8 +5,8 @@ import "encoding/binary"
 // postedVersion is the version of a block, and of its parts, whose summary ends with a [Posted].
 const postedVersion = 2
 
-// maxKeyClock bounds Posted.Clock and Posted.Window, so that their sum does not overflow.
-const maxKeyClock = 1 << 60
+// MaxKeyClock bounds Posted.Clock and Posted.Window, so that their sum does not overflow.
+const MaxKeyClock = 1 << 60
 
 // PostedTopicID is the id of every topic whose records come over HTTP. Kafka's ids are random.
 func PostedTopicID() TopicID { return TopicID([]byte("forebay: posted.")) }
@@ -63,8 +63,8 @@ func parsePosted(w *wire, checksum uint32) *Posted {
 	const keyAndDigest = len(PostKey{}) + 8
 	p := &Posted{Checksum: checksum}
 	p.Receiver = string(w.bytes(int(w.upTo(MaxTopic, "length of the receiver's name")), "receiver"))
-	p.Clock = w.upTo(maxKeyClock, "key clock")
-	p.Window = w.upTo(maxKeyClock, "window of the keys")
+	p.Clock = w.upTo(MaxKeyClock, "key clock")
+	p.Window = w.upTo(MaxKeyClock, "window of the keys")
 	if n := w.count(keyAndDigest+1, "number of receipts"); n > 0 {
 		p.Receipts = make([]Receipt, n)
 	}

@@ -148,6 +148,9 @@ func (w *Writer) tooSlow() Answer {
 // Run appends posts until ctx ends. Every post has its answer when Run returns.
 func (w *Writer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
+		for len(w.outcomes) > 0 { // first, so that a full queue delays no answer
+			w.settle(<-w.outcomes)
+		}
 		if w.refused && w.inFlight == 0 {
 			clear(w.next)
 			w.refused = false

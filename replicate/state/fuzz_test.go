@@ -44,7 +44,9 @@ func FuzzUnmarshal(f *testing.F) {
 	skipped := fullLog(f)
 	skipped.ok(Skip{Term: 1, Seq: 12, At: at0})
 	skipped.cut()
-	for _, l := range []*log{newLog(f), fullLog(f), skipped, withHistory(f), withLetters(f), {s: New()}} {
+	posted := postedLog(f)
+	posted.ok(posted.post("web", 5, nil, 1, 2))
+	for _, l := range []*log{newLog(f), fullLog(f), skipped, posted, withHistory(f), withLetters(f), {s: New()}} {
 		b := l.s.Marshal(nil)
 		f.Add(b[:len(b)-4])
 	}
@@ -148,6 +150,9 @@ func FuzzApply(f *testing.F) {
 		history = append(history, pack(later.entries[i])...)
 	}
 	f.Add(history)
+	posted := postedLog(f)
+	first := posted.entries[posted.ok(posted.post("web", 5, nil, 1, 2))]
+	f.Add(pack(posted.entries[posted.index-1], first, posted.post("web", 9, nil, 2), posted.post("web", 2000, nil, 2)))
 	f.Add(pack(small(f, from("t", 0, 113, 2)), small(f, from("t", 0, 115, 1), from("u", 0, 1, 1).of(idB)), small(f, from("u", 0, 1, 1).of(idB)), Encode(Cut{Term: 1, Seq: 3, At: at0})))
 	for _, e := range base.entries {
 		if len(e) < 4096 {

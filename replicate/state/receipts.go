@@ -184,7 +184,9 @@ func (s *State) hasReceipts() bool {
 // codeReceipts codes the fields that version 5 of a snapshot adds.
 func (s *State) codeReceipts(c *coder) {
 	r := &s.receipts
-	c.i64(&r.clock)
+	if c.i64(&r.clock); r.clock < 0 || r.clock > record.MaxKeyClock {
+		c.fail("snapshot contradicts itself: key clock")
+	}
 	for _, b := range s.large {
 		c.u64(&b.stamp)
 	}
@@ -195,11 +197,11 @@ func (s *State) codeReceipts(c *coder) {
 		if c.reading {
 			*w = &keyWindow{}
 		}
-		(*w).fields(c)
+		(*w).fields(c, r.clock)
 	})
 }
 
-func (w *keyWindow) fields(c *coder) {
+func (w *keyWindow) fields(c *coder, clock int64) {
 	if !c.reading {
 		c.buf = slices.Grow(c.buf, 32*len(w.list))
 	}
@@ -215,7 +217,7 @@ func (w *keyWindow) fields(c *coder) {
 		} else if b := c.next(8); c.err == nil {
 			d.at, d.First, d.Digest = last.at+step, last.First+offsets, binary.BigEndian.Uint64(b)
 		}
-		if step < 0 {
+		if d.at < last.at || d.at > clock {
 			c.fail("snapshot contradicts itself: order of the receipts")
 		}
 		last = *d
@@ -227,7 +229,7 @@ func (w *keyWindow) fields(c *coder) {
 	for i := range w.list {
 		w.places[w.list[i].Key] = uint32(i)
 	}
-	if len(w.list) == 0 || len(w.places) != len(w.list) {
+	if w.length < 0 || w.length > record.MaxKeyClock || len(w.list) == 0 || len(w.places) != len(w.list) {
 		c.fail("snapshot contradicts itself: receipts")
 	}
 }

@@ -12,7 +12,7 @@ import (
 const postedTopic, testWindow = "web:events", 1000
 
 // postedLog returns a log that knows the posted topic.
-func postedLog(t *testing.T) *log {
+func postedLog(t testing.TB) *log {
 	l := newLog(t)
 	l.ok(Bases{Bases: []record.Base{{Topic: postedTopic, TopicID: record.PostedTopicID()}}, At: at0})
 	return l

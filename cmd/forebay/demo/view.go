@@ -19,7 +19,7 @@ type view struct {
 	last  map[uint32]uint64 // the newest batch of each lane that was shown
 	fresh time.Time         // when a newer batch was first seen
 	led   string            // the leaders that were last shown
-	read map[string]bool // the files whose posted records were shown
+	read  map[string]bool   // the files whose posted records were shown
 }
 
 func (v *view) say(format string, args ...any) {
