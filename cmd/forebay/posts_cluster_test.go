@@ -90,7 +90,8 @@ func (c *posters) attempt(ctx context.Context, client *http.Client, key string, 
 		c.repeats.Add(1)
 	case a.Code == 0:
 		c.hangUps.Add(1)
-	case !slices.Contains([]int{200, 400, 408, 429, 503}, a.Code): // 400 is for a body that was cut off
+	// 400 is for a body that was cut off.
+	case !slices.Contains([]int{200, 400, 408, 429, 503}, a.Code):
 		c.t.Errorf("%s: %+v", key, a)
 	}
 	return a
@@ -117,8 +118,8 @@ func (g *postGateway) leader(lane int) (leader *postNode) {
 	return leader
 }
 
-// TestPostsOfAThousandClientsThroughKills kills the leaders of a cluster under load. Each POST that
-// got 200 must arrive once, whole, and at the offsets of its answer. Nothing else may arrive.
+// TestPostsOfAThousandClientsThroughKills kills the leaders of a cluster under load. Each POST
+// that got 200 must arrive once, whole, and at the offsets of its answer. Nothing else may arrive.
 func TestPostsOfAThousandClientsThroughKills(t *testing.T) {
 	needsE2E(t, "it runs three nodes and 1,000 clients")
 	kills := 2
@@ -189,7 +190,7 @@ func (g *postGateway) recoverAlone() {
 	}
 }
 
-// TestPostFigures measures one node with a file sink. Each POST has a key and 100 records of 1 KiB.
+// TestPostFigures measures one node with a file sink. A POST has a key and 100 records of 1 KiB.
 // It measures the highest rate, and then the latency at half of that rate.
 func TestPostFigures(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {

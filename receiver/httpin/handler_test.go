@@ -120,7 +120,7 @@ func TestBadRequestsStoreNothing(t *testing.T) {
 		{events, "", much, 413, "maxBodyBytes"},
 		{events, "Transfer-Encoding: chunked", much, 413, "maxBodyBytes"},
 		{events, "Content-Encoding: gzip", gzipped(much), 413, "decompressed"},
-		{events, "Content-Encoding: zstd", strings.Repeat(zstded(much[1:]), 4000), 413, "decompressed"}, // 1 GB
+		{events, "Content-Encoding: zstd", strings.Repeat(zstded(much[1:]), 4000), 413, "decompressed"},
 		{events, "Content-Encoding: zstd", "\x28\xb5\x2f\xfd\x00\x88\x09\x00\x00a", 413, "window"},
 		{events, "", strings.Repeat("a\n", maxRecords+1), 413, "100000 records"},
 		{events + "?key=" + much[:1000], "", strings.Repeat("a\n", 1000), 413, "key in each record"},

@@ -159,7 +159,8 @@ func TestTheRatesHold(t *testing.T) {
 				t.Errorf("%d records were stored in 100 s", n)
 			}
 			r.with(func() { r.limits.Records, r.limits.Bytes = 0, 0 }) // a reload
-			r.want(r.send(node, p), Stored, int64(len(r.log.values())))
+			next := int64(len(r.log.values()))
+			r.want(r.send(node, p), Stored, next)
 		})
 	}
 }
