@@ -22,7 +22,7 @@ func (n *Node) serve(ctx context.Context) (stop func(), err error) {
 	if n.config.Cluster != nil {
 		speaker = n.inCluster()
 	}
-	server := admin.New(admin.Options{Node: speaker, Tokens: n.tokens, Metrics: n.metrics})
+	server := admin.New(admin.Options{Node: speaker, Tokens: n.tokens, Metrics: n.scraped()})
 	server.ErrorLog = slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug)
 	if server.TLSConfig, err = serverTLS(n.config.Node.TLS); err != nil {
 		return nil, fmt.Errorf("node.tls: %w", err)

@@ -1,0 +1,31 @@
+package node
+
+import (
+	"testing"
+)
+
+func TestSeriesStayBoundedWithManyPartitions(t *testing.T) {
+	t.Parallel()
+	count := func(partitions int32) (series int) {
+		b := newBroker(t, partitions, "clicks")
+		r := newPlace(t, b, "clicks").up()
+		b.produce("clicks", 0, "a")
+		r.awaitDelivered("files", 1)
+		await(t, "the lag of all partitions", func() bool {
+			return len(r.metricLabel("forebay_receiver_lag_records", "partition")) == int(partitions)
+		})
+		families, err := r.scraped().Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, family := range families {
+			series += len(family.GetMetric())
+		}
+		r.stop()
+		return series
+	}
+	// The margin is for series that appear with their first event.
+	if few, many := count(1), count(5000); many > few+20 {
+		t.Errorf("%d series with 5,000 partitions, and %d with one", many, few)
+	}
+}

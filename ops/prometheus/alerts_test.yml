@@ -1,0 +1,368 @@
+# Cases for `promtool test rules`. In each, the trouble lasts from minute 10 to minute 39.
+rule_files: [rules.yml, alerts.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - series: 'up{job="forebay",instance="n1"}'
+        values: 1x9 0x29 1x99
+    alert_rule_test:
+      - { alertname: ForebayGatewayDown, eval_time: 10m }
+      - alertname: ForebayGatewayDown
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", severity: "critical" }
+            exp_annotations:
+              summary: "No node of forebay answers."
+              runbook: ops/RUNBOOK.md#a-node-is-down
+      - { alertname: ForebayGatewayDown, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'up{job="forebay",instance="n1"}'
+        values: 1x9 0x29 1x99
+    alert_rule_test:
+      - { alertname: ForebayNodeDown, eval_time: 11m }
+      - alertname: ForebayNodeDown
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
+            exp_annotations:
+              summary: "Node n1 does not answer."
+              runbook: ops/RUNBOOK.md#a-node-is-down
+      - { alertname: ForebayNodeDown, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_ready{job="forebay",instance="n1"}'
+        values: 1x9 0x29 1x99
+    alert_rule_test:
+      - { alertname: ForebayNodeNotReady, eval_time: 14m }
+      - alertname: ForebayNodeNotReady
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
+            exp_annotations:
+              summary: "Node n1 is not ready."
+              runbook: ops/RUNBOOK.md#the-node-is-not-ready
+      - { alertname: ForebayNodeNotReady, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_peer_reachable{job="forebay",instance="n1",peer="n2"}'
+        values: 1x9 0x29 1x99
+    alert_rule_test:
+      - { alertname: ForebayPeerUnreachable, eval_time: 14m }
+      - alertname: ForebayPeerUnreachable
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", peer: "n2", severity: "warning" }
+            exp_annotations:
+              summary: "Another node cannot reach n2."
+              runbook: ops/RUNBOOK.md#a-node-is-down
+      - { alertname: ForebayPeerUnreachable, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_lane_has_leader{job="forebay",instance="n1",lane="0"}'
+        values: 1x9 0x29 1x99
+    alert_rule_test:
+      - { alertname: ForebayLaneWithoutLeader, eval_time: 10m }
+      - alertname: ForebayLaneWithoutLeader
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", lane: "0", severity: "critical" }
+            exp_annotations:
+              summary: "Lane 0 has no leader. Nothing is taken in or delivered there."
+              runbook: ops/RUNBOOK.md#a-lane-has-no-leader
+      - { alertname: ForebayLaneWithoutLeader, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_peer_certificate_valid_until_timestamp_seconds{job="forebay",instance="n1"}'
+        values: 0x9 86400x29 70000000x99
+    alert_rule_test:
+      - { alertname: ForebayCertificateExpires, eval_time: 14m }
+      - alertname: ForebayCertificateExpires
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
+            exp_annotations:
+              summary: "The certificate of n1 expires within 30 days."
+              runbook: ops/RUNBOOK.md#certificates
+      - { alertname: ForebayCertificateExpires, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_scrub_found_total{job="forebay",instance="n1",kind="damage"}'
+        values: 0x9 1x129
+    alert_rule_test:
+      - { alertname: ForebayLogDamaged, eval_time: 9m }
+      - alertname: ForebayLogDamaged
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", instance: "n1", severity: "critical" }
+            exp_annotations:
+              summary: "The disk of n1 has changed bytes of the log."
+              runbook: ops/RUNBOOK.md#the-log-is-damaged
+      - { alertname: ForebayLogDamaged, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_log_damaged{job="forebay",instance="n1",lane="0"}'
+        values: 0x9 1x29 0x99
+    alert_rule_test:
+      - { alertname: ForebayLogDamaged, eval_time: 9m }
+      - alertname: ForebayLogDamaged
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", instance: "n1", severity: "critical" }
+            exp_annotations:
+              summary: "The disk of n1 has changed bytes of the log."
+              runbook: ops/RUNBOOK.md#the-log-is-damaged
+      - { alertname: ForebayLogDamaged, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_intake_problem{job="forebay",instance="n1",lane="0"}'
+        values: 0x9 1x29 0x99
+    alert_rule_test:
+      - { alertname: ForebayReceiverInTrouble, eval_time: 14m }
+      - alertname: ForebayReceiverInTrouble
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", severity: "critical" }
+            exp_annotations:
+              summary: "A receiver of forebay cannot do all its work."
+              runbook: ops/RUNBOOK.md#the-node-is-not-ready
+      - { alertname: ForebayReceiverInTrouble, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_intake_partitions{job="forebay",instance="n1",lane="0",state="outOfRange"}'
+        values: 0x9 2x29 0x99
+      - series: 'forebay_intake_partitions{job="forebay",instance="n1",lane="0",state="consuming"}'
+        values: 5x139
+    alert_rule_test:
+      - { alertname: ForebayPartitionStopped, eval_time: 14m }
+      - alertname: ForebayPartitionStopped
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", severity: "critical" }
+            exp_annotations:
+              summary: "Partitions that are not read: 2."
+              runbook: ops/RUNBOOK.md#a-partition-is-not-read
+      - { alertname: ForebayPartitionStopped, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_receiver_lag_records{job="forebay",instance="n1",lane="0",topic="t",partition="0"}'
+        values: 0x9 20000+1000x29 40000-100x99
+    alert_rule_test:
+      - { alertname: ForebayKafkaLagGrows, eval_time: 24m }
+      - alertname: ForebayKafkaLagGrows
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", severity: "warning" }
+            exp_annotations:
+              summary: "More and more records wait in Kafka for forebay."
+              runbook: ops/RUNBOOK.md#the-intake-stands-still
+      - { alertname: ForebayKafkaLagGrows, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_last_gap_timestamp_seconds{job="forebay",instance="n1",lane="0"}'
+        values: 0x9 600x129
+    alert_rule_test:
+      - { alertname: ForebayGapRecorded, eval_time: 9m }
+      - alertname: ForebayGapRecorded
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", severity: "critical" }
+            exp_annotations:
+              summary: "Records that Kafka had were never read by forebay."
+              runbook: ops/RUNBOOK.md#records-are-lost
+      - { alertname: ForebayGapRecorded, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_log_undelivered_bytes{job="forebay",instance="n1",lane="0"}'
+        values: 10x9 60x29 10x99
+      - series: 'forebay_log_limit_bytes{job="forebay",instance="n1"}'
+        values: 100x139
+    alert_rule_test:
+      - { alertname: ForebayLogFillsUp, eval_time: 14m }
+      - alertname: ForebayLogFillsUp
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
+            exp_annotations:
+              summary: "Undelivered batches take more than half of wal.maxBytes on n1."
+              runbook: ops/RUNBOOK.md#the-log-or-the-disk-fills-up
+      - { alertname: ForebayLogFillsUp, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_disk_free_bytes{job="forebay",instance="n1"}'
+        values: 10x139
+      - series: 'forebay_disk_min_free_bytes{job="forebay",instance="n1"}'
+        values: 10x139
+      - series: 'forebay_log_bytes{job="forebay",instance="n1",lane="0"}'
+        values: 100x139
+      - series: 'forebay_log_undelivered_bytes{job="forebay",instance="n1",lane="0"}'
+        values: 0x9 95x29 0x99
+    alert_rule_test:
+      - { alertname: ForebayDiskFillsUp, eval_time: 14m }
+      - alertname: ForebayDiskFillsUp
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
+            exp_annotations:
+              summary: "The disk of n1 has less than twice wal.minFree left."
+              runbook: ops/RUNBOOK.md#the-log-or-the-disk-fills-up
+      - { alertname: ForebayDiskFillsUp, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_intake_held{job="forebay",instance="n1",lane="0",reason="wal.maxBytes"}'
+        values: 0x9 1x29 0x99
+    alert_rule_test:
+      - { alertname: ForebayIntakeHeld, eval_time: 11m }
+      - alertname: ForebayIntakeHeld
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", reason: "wal.maxBytes", severity: "critical" }
+            exp_annotations:
+              summary: "The intake is held by wal.maxBytes. Records wait in Kafka."
+              runbook: ops/RUNBOOK.md#the-intake-stands-still
+      - { alertname: ForebayIntakeHeld, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_sink_state{job="forebay",instance="n1",lane="0",sink="pages",state="blocked"}'
+        values: _x10 1x29 stale
+    alert_rule_test:
+      - { alertname: ForebaySinkStopped, eval_time: 10m }
+      - alertname: ForebaySinkStopped
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "pages", state: "blocked", severity: "critical" }
+            exp_annotations:
+              summary: "Sink pages is blocked, and waits for an operator."
+              runbook: ops/RUNBOOK.md#a-sink-stands-still
+      - { alertname: ForebaySinkStopped, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_sink_retries{job="forebay",instance="n1",lane="0",sink="pages"}'
+        values: 0x9 7x29 0x99
+    alert_rule_test:
+      - { alertname: ForebaySinkFailing, eval_time: 19m }
+      - alertname: ForebaySinkFailing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "pages", severity: "critical" }
+            exp_annotations:
+              summary: "Deliveries to sink pages keep failing."
+              runbook: ops/RUNBOOK.md#a-sink-stands-still
+      - { alertname: ForebaySinkFailing, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n1",lane="0",sink="pages"}'
+        values: 6x9 90x29 6x99
+      - series: 'forebay_batch_interval_seconds{job="forebay",instance="n1"}'
+        values: 5x139
+    alert_rule_test:
+      - { alertname: ForebaySinkBehind, eval_time: 24m }
+      - alertname: ForebaySinkBehind
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "pages", severity: "warning" }
+            exp_annotations:
+              summary: "Sink pages is 1m 30s behind."
+              runbook: ops/RUNBOOK.md#a-sink-is-behind
+      - { alertname: ForebaySinkBehind, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n1",lane="0",sink="pages"}'
+        values: 0x9 2x29 0x99
+    alert_rule_test:
+      - { alertname: ForebayRecordsParked, eval_time: 14m }
+      - alertname: ForebayRecordsParked
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "pages", severity: "warning" }
+            exp_annotations:
+              summary: "Parked records of sink pages: 2."
+              runbook: ops/RUNBOOK.md#records-are-parked
+      - { alertname: ForebayRecordsParked, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_sink_dropped_records{job="forebay",instance="n1",lane="0",sink="pages"}'
+        values: 3x9 4x129
+    alert_rule_test:
+      - { alertname: ForebayRecordsDropped, eval_time: 9m }
+      - alertname: ForebayRecordsDropped
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "pages", severity: "warning" }
+            exp_annotations:
+              summary: "Sink pages has dropped records."
+              runbook: ops/RUNBOOK.md#records-are-lost
+      - { alertname: ForebayRecordsDropped, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
+      - series: 'forebay_sink_lost_batches_total{job="forebay",instance="n1",lane="0",sink="pages"}'
+        values: 0x9 1x129
+    alert_rule_test:
+      - { alertname: ForebayRecordsDropped, eval_time: 9m }
+      - alertname: ForebayRecordsDropped
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "pages", severity: "warning" }
+            exp_annotations:
+              summary: "Sink pages has dropped records."
+              runbook: ops/RUNBOOK.md#records-are-lost
+      - { alertname: ForebayRecordsDropped, eval_time: 80m }
+
+  # Two nodes have a copy of one lane, and one of them lags.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n1",lane="0",sink="a"}'
+        values: 2x9
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n2",lane="0",sink="a"}'
+        values: 2x9
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n1",lane="0",sink="a"}'
+        values: 1x9
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n2",lane="0",sink="a"}'
+        values: 500x9
+      - series: 'forebay_receiver_records_total{job="forebay",instance="n1",lane="0"}'
+        values: 0+600x9
+      - series: 'forebay_receiver_records_total{job="forebay",instance="n2",lane="1"}'
+        values: 0+60x9
+      - series: 'forebay_sink_delivered_records_total{job="forebay",instance="n1",lane="0",sink="a"}'
+        values: 0+600x9
+      - series: 'forebay_batch_total_delay_seconds_bucket{job="forebay",instance="n1",lane="0",sink="a",le="1"}'
+        values: 0+60x9
+      - series: 'forebay_batch_total_delay_seconds_bucket{job="forebay",instance="n1",lane="0",sink="a",le="+Inf"}'
+        values: 0+60x9
+    promql_expr_test:
+      - expr: job_sink:forebay_sink_parked_records:sum
+        eval_time: 8m
+        exp_samples: [{ labels: 'job_sink:forebay_sink_parked_records:sum{job="forebay",sink="a"}', value: 2 }]
+      - expr: job_sink:forebay_sink_behind_seconds:max
+        eval_time: 8m
+        exp_samples: [{ labels: 'job_sink:forebay_sink_behind_seconds:max{job="forebay",sink="a"}', value: 1 }]
+      - expr: job:forebay_receiver_records:rate5m
+        eval_time: 8m
+        exp_samples: [{ labels: 'job:forebay_receiver_records:rate5m{job="forebay"}', value: 11 }]
+      - expr: job_sink:forebay_sink_delivered_records:rate5m
+        eval_time: 8m
+        exp_samples: [{ labels: 'job_sink:forebay_sink_delivered_records:rate5m{job="forebay",sink="a"}', value: 10 }]
+      - expr: job_sink:forebay_batch_total_delay_seconds:p99_5m
+        eval_time: 8m
+        exp_samples: [{ labels: 'job_sink:forebay_batch_total_delay_seconds:p99_5m{job="forebay",sink="a"}', value: 0.99 }]

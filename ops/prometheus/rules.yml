@@ -1,0 +1,28 @@
+# Recording rules. A lane's series move from node to node with its leader, and every node has a
+# copy of some values. These rules give one series for each gateway or sink.
+groups:
+  - name: forebay-rules
+    rules:
+      - record: job:forebay_receiver_records:rate5m
+        expr: sum by (job) (rate(forebay_receiver_records_total[5m]))
+      - record: job:forebay_receiver_lag_records:sum
+        expr: sum by (job) (forebay_receiver_lag_records)
+      - record: job_sink:forebay_sink_delivered_records:rate5m
+        expr: sum by (job, sink) (rate(forebay_sink_delivered_records_total[5m]))
+      # The node that is furthest ahead knows best how far a sink is behind.
+      - record: job_sink:forebay_sink_behind_seconds:max
+        expr: max by (job, sink) (min by (job, sink, lane) (forebay_sink_behind_seconds))
+      - record: job_sink:forebay_sink_parked_records:sum
+        expr: sum by (job, sink) (max by (job, sink, lane) (forebay_sink_parked_records))
+      - record: job_sink_lane:forebay_sink_dropped_records:max
+        expr: max by (job, sink, lane) (forebay_sink_dropped_records)
+      - record: job_sink:forebay_batch_total_delay_seconds:p99_5m
+        expr: histogram_quantile(0.99, sum by (job, sink, le) (rate(forebay_batch_total_delay_seconds_bucket[5m])))
+      - record: instance:forebay_log_undelivered:ratio
+        expr: sum by (job, instance) (forebay_log_undelivered_bytes) / on (job, instance) forebay_log_limit_bytes
+      # Delivered batches are deleted when the disk is short of space, so they count as free.
+      - record: instance:forebay_disk_available_bytes:sum
+        expr: |
+          sum by (job, instance) (forebay_disk_free_bytes)
+          + sum by (job, instance) (forebay_log_bytes)
+          - sum by (job, instance) (forebay_log_undelivered_bytes)
