@@ -21,9 +21,17 @@ type Batcher struct {
 	logger  *slog.Logger
 	metrics *laneMetrics
 	cuts    *cutTimes
+
+	limits    atomic.Pointer[Cuts] // in force; cfg has those of the start
+	newLimits chan struct{}        // capacity 1
+
+	// mu guards workers and crew. The slice is replaced and never changed: read it with sinks.
+	mu      sync.Mutex
 	workers []*worker
+	crew    *crew // nil unless the cutter runs
 
 	running  atomic.Bool
+	begun    chan struct{} // closed when Run has started the workers
 	stop     chan struct{} // closed by the first Drain
 	stopOnce sync.Once
 	stopped  chan struct{} // closed when Run returns
@@ -46,7 +54,10 @@ func New(cfg Config, log Log) (*Batcher, error) {
 		cuts:    newCutTimes(cfg.History),
 		stop:    make(chan struct{}),
 		stopped: make(chan struct{}),
+
+		newLimits: make(chan struct{}, 1), begun: make(chan struct{}),
 	}
+	b.limits.Store(&Cuts{cfg.Interval, cfg.MaxBytes, cfg.MaxRecords})
 	for _, s := range cfg.Sinks {
 		b.workers = append(b.workers, newWorker(b, s))
 	}
@@ -65,20 +76,22 @@ func (b *Batcher) Run(ctx context.Context) error {
 	defer close(b.stopped)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var all sync.WaitGroup
-	start := func(run func(context.Context) error) {
-		all.Go(func() {
-			if err := run(ctx); err != nil {
-				cancel(err)
-			}
-		})
-	}
-	start(b.newCutter().run)
+	c := &crew{ctx: ctx, fail: cancel}
+	b.mu.Lock()
+	b.crew = c
 	for _, w := range b.workers {
-		start(w.run)
+		c.start(w)
 	}
-	all.Wait()
-	for _, w := range b.workers {
+	b.mu.Unlock()
+	close(b.begun)
+	if err := b.newCutter().run(ctx); err != nil {
+		cancel(err)
+	}
+	b.mu.Lock()
+	b.crew = nil
+	b.mu.Unlock()
+	c.all.Wait()
+	for _, w := range b.sinks() {
 		w.metrics.end()
 	}
 	return context.Cause(ctx)
@@ -91,6 +104,9 @@ func (b *Batcher) Run(ctx context.Context) error {
 // Drain makes no last cut. The open batch stays in the log for the next term.
 func (b *Batcher) Drain(ctx context.Context) error {
 	b.stopOnce.Do(func() { close(b.stop) })
+	for _, w := range b.sinks() {
+		w.tellToStop()
+	}
 	if !b.running.Load() {
 		return nil
 	}
@@ -109,7 +125,7 @@ func (b *Batcher) Drain(ctx context.Context) error {
 // Busy names the sinks whose code is running, or hanging.
 func (b *Batcher) Busy() []string {
 	var busy []string
-	for _, w := range b.workers {
+	for _, w := range b.sinks() {
 		if w.calling.Load() > 0 {
 			busy = append(busy, w.cfg.Name)
 		}
@@ -120,7 +136,7 @@ func (b *Batcher) Busy() []string {
 // Resume makes a retrying, blocked or failed sink try again at once. A failed sink is reopened.
 // Resume does nothing in any other state. A paused sink is resumed in the log, not here.
 func (b *Batcher) Resume(sink string) error {
-	for _, w := range b.workers {
+	for _, w := range b.sinks() {
 		if w.cfg.Name == sink {
 			w.resume()
 			return nil

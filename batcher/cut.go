@@ -91,6 +91,7 @@ type cutter struct {
 	b        *Batcher
 	log      cutterLog
 	schedule schedule
+	limits   *Cuts // that schedule was made from; nil at first
 	start    time.Time
 	timer    *time.Timer
 }
@@ -98,10 +99,17 @@ type cutter struct {
 func (b *Batcher) newCutter() *cutter {
 	timer := time.NewTimer(0)
 	timer.Stop()
-	return &cutter{
-		b: b, log: b.log,
-		schedule: newSchedule(&b.cfg, b.cfg.Clock()), start: time.Now(), timer: timer,
+	return &cutter{b: b, log: b.log, start: time.Now(), timer: timer}
+}
+
+// followLimits makes the schedule anew if the limits have changed.
+func (c *cutter) followLimits() {
+	now := c.b.limits.Load()
+	if now == c.limits {
+		return
 	}
+	cfg := Config{Interval: now.Interval, MaxBytes: now.MaxBytes, MaxRecords: now.MaxRecords}
+	c.limits, c.schedule = now, newSchedule(&cfg, c.b.cfg.Clock().Add(-time.Since(c.start)))
 }
 
 // run cuts until ctx ends or the batcher is drained. It returns an error if it is the first to see
@@ -110,6 +118,7 @@ func (c *cutter) run(ctx context.Context) error {
 	defer c.timer.Stop()
 	since, failures := unset, 0
 	for ctx.Err() == nil && !closed(c.b.stop) {
+		c.followLimits()
 		changed := c.log.Changed()
 		held, heldChanged := c.log.Held()
 		open, now := c.log.Open(), time.Since(c.start)
@@ -154,7 +163,7 @@ func (c *cutter) cut(ctx context.Context, open record.OpenBatch, why cause) erro
 	}
 	c.b.metrics.cuts.WithLabelValues(c.b.lane, string(why)).Inc()
 	c.b.metrics.lastCut.Set(float64(open.Seq))
-	for _, w := range c.b.workers {
+	for _, w := range c.b.sinks() {
 		w.showCursor()
 	}
 	return nil
@@ -169,6 +178,7 @@ func (c *cutter) wait(ctx context.Context, changed, heldChanged <-chan struct{},
 	select {
 	case <-changed:
 	case <-heldChanged:
+	case <-c.b.newLimits:
 	case <-c.timer.C:
 	case <-c.b.stop:
 	case <-ctx.Done():

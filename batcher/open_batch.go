@@ -67,7 +67,7 @@ func (a *attempt) readUntilCut(
 			a.givenUp = err != nil
 			return soFar, err
 		}
-		if state, known := w.log.Sink(w.cfg.Name); !known || state.Paused || closed(w.b.stop) {
+		if state, known := w.log.Sink(w.cfg.Name); !known || state.Paused || closed(w.stop) {
 			return soFar, a.giveUp()
 		}
 		before := soFar.Next
@@ -80,7 +80,7 @@ func (a *attempt) readUntilCut(
 		a.limit.Stop()
 		select {
 		case <-changed:
-		case <-w.b.stop:
+		case <-w.stop:
 		case <-ctx.Done():
 			return soFar, context.Cause(ctx)
 		}

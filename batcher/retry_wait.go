@@ -129,7 +129,7 @@ func (w *worker) awaitRetry(ctx context.Context, wait time.Duration) {
 			return
 		case <-w.resumed:
 			return
-		case <-w.b.stop:
+		case <-w.stop:
 			return
 		case <-ctx.Done():
 			return

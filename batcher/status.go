@@ -82,8 +82,9 @@ type Delivery struct {
 
 // Status returns the status of each sink, in the order of the configuration.
 func (b *Batcher) Status() []SinkStatus {
-	all := make([]SinkStatus, len(b.workers))
-	for i, w := range b.workers {
+	workers := b.sinks()
+	all := make([]SinkStatus, len(workers))
+	for i, w := range workers {
 		all[i] = w.status()
 	}
 	return all
@@ -93,7 +94,7 @@ func (b *Batcher) Status() []SinkStatus {
 // that have not attempted the batch are left out.
 func (b *Batcher) Deliveries(seq uint64) []Delivery {
 	var all []Delivery
-	for _, w := range b.workers {
+	for _, w := range b.sinks() {
 		if d, ok := w.delivery(seq); ok {
 			all = append(all, d)
 		}
@@ -103,7 +104,7 @@ func (b *Batcher) Deliveries(seq uint64) []Delivery {
 
 // Recent returns at most limit deliveries of a sink, newest first.
 func (b *Batcher) Recent(sink string, limit int) []Delivery {
-	for _, w := range b.workers {
+	for _, w := range b.sinks() {
 		if w.cfg.Name == sink {
 			return w.recent(limit)
 		}

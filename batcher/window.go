@@ -85,7 +85,7 @@ func (p *window) run(ctx context.Context, cursor uint64) error {
 // mustStop reports whether no further batch may begin or settle.
 func (p *window) mustStop(ctx context.Context) bool {
 	state, known := p.w.log.Sink(p.w.cfg.Name)
-	return !known || state.Paused || closed(p.w.b.stop) || ctx.Err() != nil
+	return !known || state.Paused || closed(p.w.stop) || ctx.Err() != nil
 }
 
 // isFirst reports whether no batch of the window comes before seq.
@@ -93,7 +93,7 @@ func (p *window) isFirst(seq uint64) bool { return len(p.slots) == 0 || p.slots[
 
 // wait handles one event. held is the wait for the rate, or 0.
 func (p *window) wait(ctx context.Context, changed <-chan struct{}, check <-chan time.Time, held time.Duration) {
-	stop, ended := p.w.b.stop, ctx.Done()
+	stop, ended := p.w.stop, ctx.Done()
 	if p.closing && len(p.slots) <= 1 { // a stop would change nothing
 		changed, stop, ended = nil, nil, nil
 	}

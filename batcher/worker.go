@@ -42,6 +42,7 @@ type worker struct {
 
 	calling atomic.Int32  // counts the running calls into the sink
 	resumed chan struct{} // an operator has resumed the sink; capacity 1
+	life
 
 	mu      sync.Mutex
 	shown   SinkStatus // without Cursor and Lag, which come from the log
@@ -55,6 +56,7 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 		metrics: b.metrics.forSink(b.lane, cfg.Name),
 		routes:  newRoutes(&cfg),
 		resumed: make(chan struct{}, 1),
+		life:    life{stop: make(chan struct{})},
 		shown:   SinkStatus{Name: cfg.Name, State: StateIdle},
 		history: history{ring: make([]Delivery, b.cfg.History)},
 	}
@@ -64,11 +66,11 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 	return w
 }
 
-// run takes one step after another until ctx ends or the batcher is drained. It returns an error
-// if it is the first to see the lead lost.
+// run takes one step after another until ctx ends or the worker is told to stop. It returns an
+// error if it is the first to see the lead lost.
 func (w *worker) run(ctx context.Context) error {
 	defer w.close()
-	for ctx.Err() == nil && !closed(w.b.stop) {
+	for ctx.Err() == nil && !closed(w.stop) {
 		changed := w.log.Changed()
 		state, known := w.log.Sink(w.cfg.Name)
 		w.showCursor()
@@ -140,7 +142,7 @@ func (w *worker) waitIn(
 	w.showState(state)
 	select {
 	case <-changed:
-	case <-w.b.stop:
+	case <-w.stop:
 	case <-ctx.Done():
 	case <-timer:
 		return true
