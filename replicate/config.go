@@ -137,13 +137,10 @@ func (c Config) withDefaults() (Config, error) {
 		}
 	}
 	c.InFlightBytes = cmp.Or(max(c.InFlightBytes, 0), defaultInFlightBytes)
-	c.SnapshotBytes = cmp.Or(max(c.SnapshotBytes, 0), defaultSnapshotBytes)
+	c.SnapshotBytes = c.snapshotBytesFor(c.SnapshotBytes, c.MaxBytes)
 	c.SnapshotEntries = cmp.Or(max(c.SnapshotEntries, 0), defaultSnapshotEntries)
 	c.MaxBatches = cmp.Or(c.MaxBatches, defaultMaxBatches)
 	c.handOverLimit = cmp.Or(c.handOverLimit, handOverLimit)
-	if c.MaxBytes > 0 {
-		c.SnapshotBytes = min(c.SnapshotBytes, max(c.MaxBytes/32/int64(max(c.Lanes, 1)), minSnapshotBytes))
-	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}

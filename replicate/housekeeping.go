@@ -44,13 +44,13 @@ func (l *Lane) housekeep() {
 // snapshotDue decides whether a snapshot is to be taken now.
 func (l *Lane) snapshotDue() bool {
 	bytes, entries := l.machine.bytes.Load(), l.machine.entries.Load()
-	if bytes >= l.cfg.SnapshotBytes || entries >= l.cfg.SnapshotEntries {
+	if bytes >= l.limits.Load().SnapshotBytes || entries >= l.cfg.SnapshotEntries {
 		return true
 	}
 	// The log can shrink only to a snapshot. While intake is held, no blocks arrive to make one
 	// due, so snapshots come earlier when room is low. The factor 4 keeps a log that is always
 	// full from writing more snapshot bytes than block bytes.
-	return bytes >= min(l.cfg.SnapshotBytes/16, max(lowRoomSnapshotBytes, 4*l.snapshots.newestSize())) && l.space.lowOnRoom()
+	return bytes >= min(l.limits.Load().SnapshotBytes/16, max(lowRoomSnapshotBytes, 4*l.snapshots.newestSize())) && l.space.lowOnRoom()
 }
 
 func (l *Lane) snapshot() error {
@@ -79,5 +79,5 @@ func (l *Lane) compact() error {
 	if first > 0 && first < keep {
 		err = l.store.DeleteRange(first, keep-1)
 	}
-	return errors.Join(err, l.snapshots.prune(l.cfg.MaxBytes/int64(max(l.cfg.Lanes, 1))))
+	return errors.Join(err, l.snapshots.prune(l.limits.Load().MaxBytes/int64(max(l.cfg.Lanes, 1))))
 }

@@ -22,6 +22,7 @@ var ErrClosed = errors.New("the lane is closed")
 type Lane struct {
 	views
 	cfg       Config
+	limits    atomic.Pointer[laneLimits] // in force; cfg has those of the start
 	store     Store
 	stable    *stableStore
 	snapshots *snapshotStore
@@ -61,6 +62,7 @@ type Lane struct {
 // together, and restores the state. If the directory is empty, it forms the lane. It returns
 // before a leader is known. After an error, nothing stays open.
 func Open(cfg Config) (*Lane, error) {
+	snapshotBytes := cfg.SnapshotBytes
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
@@ -69,6 +71,7 @@ func Open(cfg Config) (*Lane, error) {
 		cfg: cfg, store: cfg.Store,
 		wake: make(chan struct{}, 1), closed: make(chan struct{}), raftStopping: make(chan struct{}),
 	}
+	l.limits.Store(cfg.limitsOf(Limits{cfg.Retention, cfg.MaxBytes, cfg.MinFree, cfg.HardFree, cfg.ParkedMaxBytes, snapshotBytes}))
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.decoders.New = func() any { return &record.Decoder{} }
 	l.control = newSlots(controlSlots)
@@ -97,7 +100,8 @@ func (l *Lane) open() error {
 	l.snapshots.atDiskHook = l.cfg.AtDisk
 	l.machine = newMachine(l.store, l.snapshots, l.metrics)
 	l.machine.fatal, l.machine.wakeHousekeeping = l.fail, l.wakeHousekeeping
-	l.machine.snapshotBytes, l.machine.snapshotEntries = l.cfg.SnapshotBytes, l.cfg.SnapshotEntries
+	l.machine.snapshotBytes.Store(l.cfg.SnapshotBytes)
+	l.machine.snapshotEntries = l.cfg.SnapshotEntries
 	l.views = views{l.machine}
 	l.space.init(l)
 	if err := l.checkLog(); err != nil {

@@ -25,7 +25,8 @@ type machine struct {
 	// wakeHousekeeping never blocks.
 	wakeHousekeeping func()
 	// A snapshot is due after snapshotBytes or snapshotEntries.
-	snapshotBytes, snapshotEntries int64
+	snapshotBytes   atomic.Int64
+	snapshotEntries int64
 
 	mu sync.RWMutex
 	st *state.State
@@ -102,7 +103,7 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 	m.metrics.applied.Set(float64(last))
 	m.store.SetApplied(last)
 	m.moveFloor()
-	if m.bytes.Add(m.replayed.applied(last, size)) >= m.snapshotBytes || m.entries.Add(count) >= m.snapshotEntries {
+	if m.bytes.Add(m.replayed.applied(last, size)) >= m.snapshotBytes.Load() || m.entries.Add(count) >= m.snapshotEntries {
 		m.wakeHousekeeping()
 	}
 	return out

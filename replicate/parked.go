@@ -149,7 +149,7 @@ func (t *Term) recopyBelow() uint64 {
 		return 0
 	}
 	behind := t.lane.store.BytesBefore(below) - t.lane.store.BytesBefore(floor)
-	if behind > 2*t.ParkedBytes() && (behind > t.lane.cfg.SnapshotBytes || t.lane.space.lowOnRoom()) {
+	if behind > 2*t.ParkedBytes() && (behind > t.lane.limits.Load().SnapshotBytes || t.lane.space.lowOnRoom()) {
 		return below
 	}
 	return 0

@@ -88,7 +88,7 @@ func (t *Term) roomToPark(sink string, located []state.RefusedRecord, letters []
 		size += l.Bytes + state.ParkedOverhead + state.NotesBytes(l.Notes)
 	}
 	_, beside := t.lane.cfg.Beside()
-	held, limit := t.ParkedBytes()+beside, t.lane.cfg.ParkedMaxBytes
+	held, limit := t.ParkedBytes()+beside, t.lane.limits.Load().ParkedMaxBytes
 	if size > math.MaxInt64-held || held+size > limit {
 		return fmt.Errorf("%w: sink %q refuses %d records of %d bytes, %d bytes are parked, and the limit is %d (parked.maxBytes, and a quarter of wal.maxBytes): discard parked records, raise the limit, or mend the destination",
 			ErrParkedFull, sink, len(located)+len(letters), size, held, limit)

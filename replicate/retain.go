@@ -28,7 +28,7 @@ func (t *Term) retain() {
 	for {
 		moved := false
 		if !time.Now().Before(notBefore) {
-			byTime := time.Since(lastByTime) >= min(releaseInterval, max(t.lane.cfg.Retention/10, spaceInterval))
+			byTime := time.Since(lastByTime) >= min(releaseInterval, max(t.lane.limits.Load().Retention/10, spaceInterval))
 			due := uint64(0)
 			if time.Since(lastForOthers) >= othersInterval {
 				due, lastForOthers = t.dueByOthers(), time.Now()
@@ -75,10 +75,10 @@ func (t *Term) dueByOthers() uint64 {
 // age. It reports whether the oldest batch changed.
 func (t *Term) release(due uint64, byTime bool) (moved bool, err error) {
 	view := t.lane.batchView()
-	room := keep.DueByRoom(view, t.lane.space.limits, t.lane.space.usage())
+	room := keep.DueByRoom(view, t.lane.space.limits(), t.lane.space.usage())
 	due = max(due, room)
 	if byTime && !t.clockSkewed() {
-		due = max(due, keep.DueByTime(view, t.lane.cfg.Retention, t.now()))
+		due = max(due, keep.DueByTime(view, t.lane.limits.Load().Retention, t.now()))
 	}
 	if err := t.copyParked(due); err != nil {
 		t.lane.space.setStuck(room > 0)

@@ -123,7 +123,7 @@ func TestNothingGoesForWhatIsLeaving(t *testing.T) {
 			t.Fatalf("intake is held by %q", held)
 		}
 	}
-	if due := keep.DueByRoom(l.batchView(), l.space.limits, l.space.usage()); due != 0 || l.FirstSeq() != 1 {
+	if due := keep.DueByRoom(l.batchView(), l.space.limits(), l.space.usage()); due != 0 || l.FirstSeq() != 1 {
 		t.Errorf("batch %d is due, and %d is the first", due, l.FirstSeq())
 	}
 	if size := l.LogBytes(); size != store.Bytes()-limit {

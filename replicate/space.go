@@ -26,8 +26,7 @@ const HeldNoInodes = HeldMinFree + ": the disk has no inodes left"
 // space tracks whether there is room for blocks, on this node and on a majority. Only a leader
 // holds intake.
 type space struct {
-	lane   *Lane
-	limits keep.Limits
+	lane *Lane
 
 	mu      sync.Mutex
 	leading bool
@@ -48,11 +47,9 @@ func (s *space) init(l *Lane) {
 	s.lane = l
 	s.changed = make(chan struct{})
 	s.wake = make(chan struct{}, 1)
-	s.limits = keep.Limits{MaxBytes: l.cfg.MaxBytes, MaxBatches: l.cfg.MaxBatches}
-	if l.cfg.Free != nil {
-		s.limits.MinFree = max(l.cfg.MinFree, l.cfg.HardFree)
-	}
 }
+
+func (s *space) limits() keep.Limits { return s.lane.limits.Load().room }
 
 // open is called when a term begins, and close when it ends.
 func (s *space) open() {
@@ -94,7 +91,7 @@ func (s *space) admit(size int64) bool {
 func (s *space) measure() string {
 	u := s.usage()
 	view := s.lane.batchView()
-	due := keep.DueByRoom(view, s.limits, u)
+	due := keep.DueByRoom(view, s.limits(), u)
 	others := s.others()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,7 +104,7 @@ func (s *space) measure() string {
 	if !s.stuck {
 		expected = u.After(view, due)
 	}
-	reason := cmp.Or(keep.HeldBy(s.held, s.limits, expected), keep.HeldByOthers(s.held, others))
+	reason := cmp.Or(keep.HeldBy(s.held, s.limits(), expected), keep.HeldByOthers(s.held, others))
 	if u.NoInodes { // the bytes that a release will free say nothing about inodes
 		reason = HeldNoInodes
 	}
@@ -126,7 +123,7 @@ func (s *space) usage() keep.Usage {
 	beside, _ := s.lane.cfg.Beside()
 	leaving, own := s.lane.store.BytesBefore(0), s.lane.store.Bytes()
 	u := keep.Usage{Bytes: own + beside, Beside: beside, Leaving: leaving, Batches: s.lane.keptBatches()}
-	if s.limits.MinFree == 0 {
+	if s.limits().MinFree == 0 {
 		return u
 	}
 	free, err := s.lane.cfg.Free()
@@ -184,8 +181,8 @@ func (s *space) setStuck(stuck bool) {
 // lowOnRoom reports whether this node is close to MaxBytes or MinFree, whether it leads or not.
 func (s *space) lowOnRoom() bool {
 	u := s.usage()
-	return s.limits.MaxBytes > 0 && u.Bytes >= keep.EaseBytes(s.limits.MaxBytes) ||
-		s.limits.MinFree > 0 && u.Free < keep.EaseFree(s.limits.MinFree)
+	return s.limits().MaxBytes > 0 && u.Bytes >= keep.EaseBytes(s.limits().MaxBytes) ||
+		s.limits().MinFree > 0 && u.Free < keep.EaseFree(s.limits().MinFree)
 }
 
 // leastFree is the free space that copies of parked records must leave below HardFree.
@@ -195,11 +192,11 @@ const leastFree = 8 << 20
 // may go below HardFree if all of them fit, including those of other lanes. Without the copies the
 // log could not shrink at all.
 func (s *space) roomForCopies(left int64) bool {
-	if s.lane.cfg.Free == nil || s.lane.cfg.HardFree <= 0 {
+	if s.lane.cfg.Free == nil || s.lane.limits.Load().HardFree <= 0 {
 		return true
 	}
 	_, beside := s.lane.cfg.Beside()
-	least := min(s.lane.cfg.HardFree, leastFree+left+beside)
+	least := min(s.lane.limits.Load().HardFree, leastFree+left+beside)
 	// The bound for other nodes is the same percentage of their MinFree as least is of ours.
-	return s.usage().Free >= least && keep.Lacking(s.others(), (least*100+s.limits.MinFree-1)/s.limits.MinFree-100) == ""
+	return s.usage().Free >= least && keep.Lacking(s.others(), (least*100+s.limits().MinFree-1)/s.limits().MinFree-100) == ""
 }
