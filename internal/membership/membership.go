@@ -88,10 +88,13 @@ type Lead interface {
 	HandOver(ctx context.Context, to string) error
 }
 
-// Config holds what a manager needs. All fields are required.
+// Config holds what a manager needs. All fields but Sinks are required.
 type Config struct {
 	// File is the node's configuration.
 	File *config.Config
+	// Sinks names the sinks in force. changing is true around a reload, when the nodes differ for a
+	// moment. Without this function, the sinks are those of File.
+	Sinks func() (names []string, changing bool)
 	// Release is the version of this program, such as "0.3.0".
 	Release string
 	Node    Node
@@ -103,6 +106,7 @@ type Config struct {
 // concurrent use. Only Leader, Reset and MissingSink may be called without a hub.
 type Manager struct {
 	config  *config.Config
+	sinks   func() (names []string, changing bool)
 	release string
 	node    Node
 	storage Storage
@@ -127,7 +131,7 @@ type Manager struct {
 // New makes a manager. It calls nothing of the node yet.
 func New(c Config) *Manager {
 	return &Manager{
-		config: c.File, release: c.Release, node: c.Node, storage: c.Storage, logger: c.Logger,
+		config: c.File, sinks: c.Sinks, release: c.Release, node: c.Node, storage: c.Storage, logger: c.Logger,
 		waits: map[uint32]string{},
 	}
 }

@@ -41,6 +41,8 @@ type Report struct {
 	MaxLog int64 `json:"maxLog,omitempty"`
 	// Sinks names the configured sinks.
 	Sinks []string `json:"sinks"`
+	// Changing says that a reload is under way or has just ended. Sinks is then not compared.
+	Changing bool `json:"changing,omitempty"`
 	// Directories, Roster and Version describe the cluster. Only the leader of lane 0 sets them.
 	Directories directories `json:"directories,omitempty"`
 	Roster      roster      `json:"roster,omitempty"`
@@ -76,6 +78,9 @@ func (r Report) declines(lane uint32) string {
 // report makes this node's report.
 func (m *Manager) report() Report {
 	r := Report{Sinks: slices.Sorted(maps.Keys(m.config.Sinks)), Leaves: m.leaving.Load()}
+	if m.sinks != nil {
+		r.Sinks, r.Changing = m.sinks()
+	}
 	if m.node.Stopping() {
 		r.Declines, r.Stops = "it is stopping", true
 	} else if m.rests() {
@@ -202,6 +207,9 @@ func (m *Manager) MissingSink() string {
 
 func missingSink(self string, all Reports) string {
 	for _, node := range slices.Sorted(maps.Keys(all)) {
+		if r := all[node]; all[self].Changing || r.Declines != "" && !r.Rests && !r.Stops {
+			continue // a node that cannot lead keeps no other from it
+		}
 		for _, sink := range all[node].Sinks {
 			if !slices.Contains(all[self].Sinks, sink) {
 				return fmt.Sprintf("%s has a sink %q, which this node's configuration lacks: it leads nothing until the files agree", node, sink)
