@@ -28,6 +28,7 @@ var allowed = map[string][]string{
 	"internal/dryrun":     {"internal/record", "replicate", "sinks"},
 	"internal/forward":    {"internal/record", "internal/admin", "replicate"},
 	"internal/hint":       {"internal/config"},
+	"internal/reload":     {"internal/admin", "internal/config", "internal/forward", "internal/record"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
 	"internal/certs":     {},

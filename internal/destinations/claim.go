@@ -46,29 +46,49 @@ type claimer struct {
 // destination that is foreign, or ahead of the log. A refused new sink gets no cursor, because the
 // log would tie it to that destination and wait for it.
 func (r *Registry) Claim(ctx context.Context, lead Lead) ([]batcher.SinkConfig, error) {
+	return r.claimer(lead).claim(ctx, slices.Sorted(maps.Keys(r.config.Sinks)))
+}
+
+// ClaimSink is Claim for one sink, in a term that is at work. The sink must not be running.
+func (r *Registry) ClaimSink(ctx context.Context, lead Lead, name string) (batcher.SinkConfig, error) {
+	d := r.claimer(lead)
+	if known, there := d.lane.Sink(name); there {
+		if place, _ := d.places.Load(name); place != known.Destination {
+			d.opened.Delete(name) // this process has opened another place
+		}
+	} else {
+		d.opened.Delete(name) // a removed sink may have had the name
+	}
+	configured, err := d.claim(ctx, []string{name})
+	if err != nil {
+		return batcher.SinkConfig{}, err
+	}
+	return configured[0], nil
+}
+
+func (r *Registry) claimer(lead Lead) *claimer {
 	identity, _ := lead.Lane.Identity()
-	d := &claimer{
+	return &claimer{
 		Registry: r, LaneState: lead.State, lane: lead.Lane, term: lead.Term,
 		number: identity.Lane, logID: identity.LogID.String(), lastResort: lead.LastResort,
 	}
-	return d.claim(ctx)
 }
 
 // misrouted refuses a topic that a sink can never get: nobody reads it, and the log has nothing of
 // it. A topic that is merely no longer read is fine, because the sink gets what the log still has.
 func (d *claimer) misrouted(name string) error {
 	for _, topic := range d.config.Sinks[name].Topics {
-		if _, held := d.term.TopicID(topic); !held && !slices.Contains(d.config.Receiver.Kafka.Topics, topic) {
+		if _, held := d.lane.TopicID(topic); !held && !slices.Contains(d.config.Receiver.Kafka.Topics, topic) {
 			return fmt.Errorf("its topics name %q, which receiver.kafka.topics does not and of which the log holds nothing: it would get nothing of it, in silence. Correct the name in one of the two", topic)
 		}
 	}
 	return nil
 }
 
-func (d *claimer) claim(ctx context.Context) ([]batcher.SinkConfig, error) {
+func (d *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkConfig, error) {
 	var configured []batcher.SinkConfig
 	var made []sinks.Sink
-	for _, name := range slices.Sorted(maps.Keys(d.config.Sinks)) {
+	for _, name := range names {
 		c := d.config.Sinks[name]
 		if err := d.misrouted(name); err != nil {
 			return nil, errDestination(name, err)

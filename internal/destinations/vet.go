@@ -1,0 +1,147 @@
+package destinations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// A reload makes a new Registry. These methods check it while the old one is still in force.
+
+// Inherit takes over the places that another registry has found, except those of changed sinks.
+func (r *Registry) Inherit(from *Registry, changed []string) {
+	for name := range r.config.Sinks {
+		if place, found := from.places.Load(name); found && !slices.Contains(changed, name) {
+			r.places.Store(name, place)
+		}
+	}
+}
+
+// Vet refuses new and changed sinks that would stop a term. It reads this node's copies of the
+// lanes and the destinations, and changes neither. A dead destination passes, as at a start.
+func (r *Registry) Vet(ctx context.Context, changed []string) error {
+	var lanes []*claimer
+	for l, s := range r.node.OpenLanes() {
+		if _, formed := l.Identity(); formed {
+			lanes = append(lanes, r.claimer(Lead{Lane: l, State: s}))
+		}
+	}
+	return eachSink(ctx, slices.Sorted(maps.Keys(r.config.Sinks)), func(ctx context.Context, name string) error {
+		for _, d := range lanes {
+			if err := d.misrouted(name); err != nil { // the receivers' topics may have changed
+				return err
+			}
+		}
+		if !slices.Contains(changed, name) {
+			return nil
+		}
+		return r.vetSink(ctx, name, lanes)
+	})
+}
+
+// eachSink checks all sinks at once, within OpenTimeout.
+func eachSink(ctx context.Context, names []string, check func(context.Context, string) error) error {
+	ctx, cancel := context.WithTimeout(ctx, OpenTimeout)
+	defer cancel()
+	errs := make([]error, len(names))
+	var checking sync.WaitGroup
+	for i, name := range names {
+		checking.Go(func() {
+			if err := check(ctx, name); err != nil {
+				errs[i] = errDestination(name, err)
+			}
+		})
+	}
+	checking.Wait()
+	return errors.Join(errs...)
+}
+
+func (r *Registry) vetSink(ctx context.Context, name string, lanes []*claimer) error {
+	c := r.config.Sinks[name]
+	sink, err := r.sinks.Build(name, c)
+	if err != nil {
+		return err
+	}
+	if err := checkOverlap(&c, sink); err != nil {
+		return err
+	}
+	place, err := Find(ctx, sink)
+	if err != nil {
+		return err
+	}
+	r.places.Store(name, place)
+	for _, d := range lanes {
+		if err := d.vetPlace(ctx, name, sink, place); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// vetPlace compares a destination with one lane. A paused sink is not touched.
+func (d *claimer) vetPlace(ctx context.Context, name string, sink sinks.Sink, place string) error {
+	known, there := d.lane.Sink(name)
+	if there {
+		if err := d.checkLettersOnly(ctx, name); err != nil || known.Paused {
+			return err
+		}
+		if d.exactlyOnce(name) {
+			if err := d.checkMove(ctx, d.lane, known, sink, place); err != nil {
+				return err
+			}
+		}
+	}
+	claimant, ok := sink.(sinks.Claimant)
+	if !ok || d.formerName(ctx, name, sink) != "" {
+		return nil
+	}
+	claim, err := claimant.Claim(ctx)
+	if errors.Is(err, sinks.ErrForeign) {
+		return err
+	}
+	owner := sinks.Claim{Gateway: d.config.Node.Gateway, LogID: d.logID, Sink: name, Node: d.config.Node.ID}
+	if of := claim.Differs(owner, "set shared = true when all nodes have one and the same"); err == nil && of != "" {
+		return fmt.Errorf("%s: %w: it is of %s", place, sinks.ErrForeign, of)
+	}
+	return nil
+}
+
+// Try opens and closes the destinations of added sinks, as the start of a term does. That finds
+// what Vet cannot see, such as a destination that is ahead of the log. It writes nothing to the
+// log, but a destination may get its claim.
+func (r *Registry) Try(ctx context.Context, lead Lead, added []string) error {
+	d := r.claimer(lead)
+	return eachSink(ctx, added, func(ctx context.Context, name string) error {
+		sink, err := r.sinks.Build(name, r.config.Sinks[name])
+		if err != nil {
+			return err
+		}
+		found, _ := r.places.Load(name)
+		place, _ := found.(string)
+		if !d.mayTry(name, place) || d.formerName(ctx, name, sink) != "" {
+			return nil
+		}
+		err = sink.Open(ctx, d.identity(name, place, record.BatchID{Lane: d.number, Seq: d.next(name)}))
+		_ = sink.Close()
+		if errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAhead) {
+			return err
+		}
+		return nil
+	})
+}
+
+// mayTry is false if another sink may be writing there, or if the log must be changed first.
+func (d *claimer) mayTry(name, place string) bool {
+	return !slices.ContainsFunc(d.lane.Sinks(), func(s record.SinkState) bool {
+		if s.Name == name {
+			return s.Paused || s.Destination != place
+		}
+		return s.Destination == place
+	})
+}

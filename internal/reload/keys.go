@@ -1,0 +1,135 @@
+package reload
+
+import (
+	"cmp"
+	"path"
+	"strings"
+)
+
+// effect says how a changed key comes into force.
+type effect int
+
+const (
+	// needsRestart is the zero value, so a key that nobody has thought of is refused.
+	needsRestart effect = iota
+	// atOnce keys are read where they are used, or handed to the running parts.
+	atOnce
+	// reopensSink replaces the sink that the key belongs to.
+	reopensSink
+	// reconnects replaces the receivers that read Kafka.
+	reconnects
+)
+
+// rule classifies the keys that match its pattern. A "*" stands for one part of a key, and a final
+// "**" for one part or more. A table that may be absent is a key too.
+type rule struct {
+	pattern string
+	effect  effect
+	// own marks keys in which the nodes of a cluster may differ. Credentials are always own.
+	own bool
+	// why says what keeps the key from changing while the node runs.
+	why string
+}
+
+const (
+	whyIdentity = "the data directory and the destinations record it"
+	whyListener = "the listener is opened at the start"
+	whyLog      = "the log is opened with it"
+)
+
+// rules is the one table of what can change. The first rule that matches counts. The keys of
+// [receiver] also stand for those of [receivers.NAME]: see ruleOf.
+var rules = []rule{
+	{pattern: "node.logLevel", effect: atOnce, own: true},
+	{pattern: "node.token", effect: atOnce, own: true},
+	{pattern: "node.readToken", effect: atOnce, own: true},
+	{pattern: "node.tls.*", effect: atOnce, own: true},
+	{pattern: "node.tls", own: true, why: whyListener},
+	{pattern: "node.http", own: true, why: whyListener},
+	{pattern: "node.id", own: true, why: whyIdentity},
+	{pattern: "node.gateway", why: whyIdentity},
+	{pattern: "node.dataDir", own: true, why: "the node has its data directory open"},
+	{pattern: "node.memory", own: true, why: "the buffers get their sizes at the start"},
+	{pattern: "node.**", own: true},
+	{pattern: "cluster.peers.*", own: true, why: "members change with the command operator, and the list only serves a start"},
+	{pattern: "cluster.**", own: true, why: "the connections between the nodes are set up at the start"},
+	{pattern: "cluster", own: true, why: "the connections between the nodes are set up at the start"},
+
+	{pattern: "wal.retention", effect: atOnce},
+	{pattern: "wal.maxBytes", effect: atOnce, own: true},
+	{pattern: "wal.minFree", effect: atOnce, own: true},
+	{pattern: "wal.snapshotBytes", effect: atOnce, own: true},
+	{pattern: "wal.compression", own: true, why: "the receivers are built with it"},
+	{pattern: "wal.**", own: true, why: whyLog},
+	{pattern: "parked.maxBytes", effect: atOnce},
+	{pattern: "batch.interval", effect: atOnce},
+	{pattern: "batch.maxBytes", effect: atOnce},
+	{pattern: "batch.maxRecords", effect: atOnce},
+
+	{pattern: "receiver.maxRate", effect: atOnce},
+	{pattern: "receiver.maxBytesRate", effect: atOnce},
+	{pattern: "receiver.backpressure.*", effect: atOnce},
+	{pattern: "receiver.blockBytes", effect: reconnects},
+	{pattern: "receiver.blockInterval", effect: reconnects},
+	{pattern: "receiver.kafka.maxRatePerPartition", effect: atOnce},
+	{pattern: "receiver.kafka.group", why: "the lanes are members of the group, and it holds their offsets"},
+	{pattern: "receiver.kafka.brokers", effect: reconnects, own: true},
+	{pattern: "receiver.kafka.clientID", effect: reconnects, own: true},
+	{pattern: "receiver.kafka.tls", effect: reconnects, own: true},
+	{pattern: "receiver.kafka.tls.**", effect: reconnects, own: true},
+	{pattern: "receiver.kafka.sasl", effect: reconnects, own: true},
+	{pattern: "receiver.kafka.sasl.**", effect: reconnects, own: true},
+	{pattern: "receiver.kafka.topics", effect: reconnects},
+	{pattern: "receiver.kafka.startFrom", effect: reconnects},
+	{pattern: "receiver.kafka.offsetOutOfRange", effect: reconnects},
+	{pattern: "receiver.kafka.isolationLevel", effect: reconnects},
+	{pattern: "receiver.kafka.metadataRefresh", effect: reconnects},
+	{pattern: "receiver.kafka.sessionTimeout", effect: reconnects},
+	{pattern: "receiver.http.listen", own: true, why: whyListener},
+	{pattern: "receiver.*", why: "receivers are added and taken out at a start"},
+	{pattern: "receiver", why: "receivers are added and taken out at a start"},
+
+	// A sink is built anew from its table, so each of its keys can change.
+	{pattern: "sinks.*.backpressure", effect: atOnce},
+	{pattern: "sinks.*.*.tls", effect: reopensSink, own: true},
+	{pattern: "sinks.*.*.tls.**", effect: reopensSink, own: true},
+	{pattern: "sinks.*.*.sasl", effect: reopensSink, own: true},
+	{pattern: "sinks.*.*.sasl.**", effect: reopensSink, own: true},
+	{pattern: "sinks.*.*.brokers", effect: reopensSink, own: true},
+	{pattern: "sinks.**", effect: reopensSink},
+}
+
+// ruleOf finds the rule of a key. sink is the sink that the key belongs to, or "". It must be
+// given, because a sink's name may have dots.
+func ruleOf(key, sink string) rule {
+	parts := strings.Split(key, ".")
+	switch {
+	case sink != "":
+		parts = strings.Split("sinks.NAME"+strings.TrimPrefix(key, "sinks."+sink), ".")
+	case parts[0] == "receivers" && len(parts) > 1:
+		parts = append([]string{"receiver"}, parts[2:]...)
+	}
+	for _, r := range rules {
+		if matches(strings.Split(r.pattern, "."), parts) {
+			return r
+		}
+	}
+	return rule{}
+}
+
+func matches(pattern, parts []string) bool {
+	for i, want := range pattern {
+		if i == len(parts) {
+			return false
+		}
+		if want == "**" {
+			return true
+		}
+		if ok, _ := path.Match(want, parts[i]); !ok {
+			return false
+		}
+	}
+	return len(pattern) == len(parts)
+}
+
+func (r rule) reason() string { return cmp.Or(r.why, "it is read at the start") }

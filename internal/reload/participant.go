@@ -1,0 +1,159 @@
+package reload
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"forebay/internal/admin"
+)
+
+// The steps of a reload. Their names are part of the protocol.
+const (
+	stepRead = "read"
+	stepTry  = "try"
+	stepTake = "take"
+)
+
+// These bound the steps. Together they stay below the minute that a command waits.
+const (
+	readTimeout = 20 * time.Second
+	tryTimeout  = 15 * time.Second
+	takeTimeout = 15 * time.Second
+)
+
+// request is one step of a reload, for one node.
+type request struct {
+	Format  int    `json:"format"`
+	Step    string `json:"step"`
+	Attempt string `json:"attempt"`
+	// Agreed is the leader's agreement. The node's own copy of the log may lag.
+	Agreed agreement `json:"agreed"`
+}
+
+type answer struct {
+	Node string `json:"node"`
+	// Refusal says why the node cannot take its file.
+	Refusal     string            `json:"refusal,omitempty"`
+	File        string            `json:"file,omitempty"`
+	Fingerprint string            `json:"fingerprint,omitempty"`
+	Shared      map[string]string `json:"shared,omitempty"`
+	Changes     []admin.KeyChange `json:"changes,omitempty"`
+	// Pending lists what is not in force yet after the last step.
+	Pending []string `json:"pending,omitempty"`
+}
+
+// Answer runs one step of a reload on this node. A refusal is an answer, not an error.
+func (m *Manager) Answer(ctx context.Context, text []byte) ([]byte, error) {
+	var q request
+	if err := json.Unmarshal(text, &q); err != nil {
+		return nil, fmt.Errorf("reading the request: %w", err)
+	}
+	return json.Marshal(m.answer(ctx, q))
+}
+
+func (m *Manager) answer(ctx context.Context, q request) answer {
+	a := answer{Node: m.Self}
+	staged := m.stagedAs(q.Attempt)
+	var err error
+	if q.Format == format {
+		m.mu.Lock()
+		m.observe(q.Agreed)
+		m.mu.Unlock()
+	}
+	switch {
+	case q.Format != format:
+		err = errors.New("a newer version of Forebay asks: upgrade this node")
+	case q.Step == stepRead:
+		err = m.read(ctx, q.Attempt, &a)
+	case staged == nil:
+		err = errors.New("it was restarted or asked for another reload meanwhile: try again")
+	case q.Step == stepTry:
+		err = staged.Try(ctx)
+	case q.Step == stepTake:
+		a.Pending = staged.Await(ctx)
+	default:
+		err = fmt.Errorf("a reload has no step %q", q.Step)
+	}
+	if err != nil {
+		a.Refusal = err.Error()
+	}
+	return a
+}
+
+// read reads and checks the node's file, and keeps it for the attempt.
+func (m *Manager) read(ctx context.Context, id string, a *answer) error {
+	next, err := m.Node.Read(ctx)
+	if err != nil {
+		return err
+	}
+	a.File, a.Fingerprint, a.Shared = next.File.Path(), next.Fingerprint, next.shared()
+	a.Changes = Compare(m.Node.InForce(), next).Changes
+	staged, err := m.stage(ctx, next)
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.staged = append(m.staged[max(0, len(m.staged)-maxStaged+1):], attempt{id, staged})
+	m.touched = time.Now()
+	return nil
+}
+
+func (m *Manager) stage(ctx context.Context, next *Snapshot) (Staged, error) {
+	if refusal := Compare(m.Node.InForce(), next).Refusal; refusal != nil {
+		return nil, fmt.Errorf("%w; put that back in %s, or restart the node", refusal, next.File.Path())
+	}
+	return m.Node.Stage(ctx, next)
+}
+
+func (m *Manager) stagedAs(id string) Staged {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if at := slices.IndexFunc(m.staged, func(a attempt) bool { return a.id == id }); at >= 0 {
+		return m.staged[at].Staged
+	}
+	return nil
+}
+
+// observe follows an agreement that the log has committed, unless a newer one is known. A staged
+// configuration comes into force here and nowhere else. The caller holds mu.
+func (m *Manager) observe(a agreement) {
+	if a.Revision > m.agreed.Revision {
+		m.agreed = a.head()
+	}
+	at := slices.IndexFunc(m.staged, func(s attempt) bool { return s.id == m.agreed.Attempt })
+	if at >= 0 && m.taken < m.agreed.Reload {
+		m.take(m.staged[at], m.agreed.Reload)
+	}
+	if limits := inForce(m.agreed.Limits, time.Now()); !slices.EqualFunc(limits, m.limits, sameLimit) {
+		m.limits = limits
+		m.Node.Limit(limits)
+		m.Logger.Info("the limits that override the file have changed", "limits", describe(limits))
+	}
+}
+
+// take puts a reload in force. The caller holds mu.
+func (m *Manager) take(s Staged, revision uint64) {
+	before := m.Node.InForce()
+	s.Take()
+	m.taken, m.touched, m.unadopted = revision, time.Now(), ""
+	var keys []string
+	for _, c := range Compare(before, m.Node.InForce()).Changes {
+		keys = append(keys, c.Key)
+	}
+	m.Logger.Info("configuration reloaded", "revision", revision, "fingerprint", m.Node.InForce().Fingerprint, "keys", keys)
+}
+
+// settleTime is how long after a reload the reports of the nodes may still be older than it.
+const settleTime = 3 * time.Second
+
+// Changing tells whether a reload is under way or has just ended.
+func (m *Manager) Changing() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Since(m.touched) < settleTime
+}
