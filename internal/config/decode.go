@@ -29,16 +29,12 @@ type decoder struct {
 	expandedValues int
 }
 
-// plannedKeys matches keys that the design has and this version lacks.
-var plannedKeys = regexp.MustCompile(`^(receiver\.backpressure|receiver\.kafka\.topicPattern)$`)
-
 var sinkTable = regexp.MustCompile(`^sinks\.[^.]+$`)
 
-// planned tells whether a later version is meant to have this key or this kind of sink.
+// planned tells whether a later version is meant to have this kind of sink.
 func planned(key string) bool {
 	table := parent(key)
-	return plannedKeys.MatchString(key) ||
-		sinkTable.MatchString(table) && slices.Contains(kinds.Planned(), strings.TrimPrefix(key, table+"."))
+	return sinkTable.MatchString(table) && slices.Contains(kinds.Planned(), strings.TrimPrefix(key, table+"."))
 }
 
 // decode sets target, a part of the Config, from a TOML value.
@@ -63,6 +59,7 @@ func (d *decoder) decode(key string, value any, target reflect.Value) {
 	switch target.Kind() {
 	case reflect.Pointer:
 		fresh := reflect.New(target.Type().Elem())
+		setTableDefaults(fresh.Interface())
 		d.decode(key, value, fresh.Elem())
 		target.Set(fresh)
 	case reflect.Struct:
@@ -179,6 +176,8 @@ func (d *decoder) mismatch(key, want string, value any) {
 		hint = "; " + d.kinds.foreignAdvice(key[len(parent(key)):], value)
 	case list && key == "sinks":
 		hint = "; each sink has a name: write [sinks.NAME." + d.kinds[0].Name + "], not [[sinks]]"
+	case list && key == "receivers":
+		hint = "; each receiver has a name: write [receivers.NAME.kafka], not [[receivers]]"
 	case want == "a list" && found == "a string":
 		hint = `; write it in brackets, such as ["a", "b"]`
 	}
