@@ -29,6 +29,7 @@ var allowed = map[string][]string{
 	"internal/forward":    {"internal/record", "internal/admin", "replicate"},
 	"internal/hint":       {"internal/config"},
 	"internal/kafkaauth":  {"internal/setting"},
+	"internal/reload":     {"internal/admin", "internal/config", "internal/forward", "internal/record"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
 	"internal/backpressure": {},
