@@ -80,7 +80,7 @@ func New(cfg Config, log Log) (*Receiver, error) {
 	log = scope{log, cfg.Prefix}
 	r := &Receiver{
 		askingLag: make(chan struct{}, 1),
-		lead: log, blockLog: log, offsetLog: log, epochLog: log, topicLog: log, valueLog: log,
+		lead:      log, blockLog: log, offsetLog: log, epochLog: log, topicLog: log, valueLog: log,
 		cfg: cfg, metrics: m, huge: hugeRecord, limiter: newLimiter(Limits{}),
 		logger:  cfg.Logger.With("lane", cfg.Lane),
 		retired: make(map[record.TopicID]bool), wake: make(chan struct{}, 1),

@@ -17,7 +17,7 @@ type Kafka struct {
 	Topics  []string `toml:"topics"`
 	// TopicsPattern selects further topics, and TopicsExclude leaves some of those out. Each is a
 	// regular expression for a whole name.
-	TopicsPattern string `toml:"topicsPattern"`
+	TopicsPattern string   `toml:"topicsPattern"`
 	TopicsExclude []string `toml:"topicsExclude"`
 	// MaxRatePerPartition caps the records per second of each partition. 0 means no cap.
 	MaxRatePerPartition int64 `toml:"maxRatePerPartition"`

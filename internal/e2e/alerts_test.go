@@ -144,38 +144,27 @@ func (a *alerted) refusalsAndAFullLog() {
 	a.resolve(append(full, "SinkStopped")...)
 }
 
-// nodesDie kills one node after the other. Meanwhile Kafka deletes unread records.
+// nodesDie kills one node after the other. Meanwhile Kafka deletes unread records, and a disk
+// flips bits.
 func (a *alerted) nodesDie() {
 	a.nodes[2].kill9()
 	a.fire("NodeDown", "PeerUnreachable")
 	a.nodes[1].kill9()
 	a.fire("LaneWithoutLeader")
-	a.nodes[1].start()
-	a.nodes[2].start()
-	a.resolve("NodeDown", "PeerUnreachable", "LaneWithoutLeader")
-
-	for _, n := range a.nodes {
-		n.kill9()
-	}
+	a.nodes[0].kill9()
 	a.must(a.kafka.client.ProduceSync(a.t.Context(), &kgo.Record{Topic: a.odd, Value: []byte("unread")}).FirstErr())
 	a.kafka.deleteBelow(a.kafka.ends(a.odd))
+	for lane := range uint32(nodes) {
+		if segments := a.nodes[1].segments(lane); len(segments) > 1 {
+			flip(a.t, segments[len(segments)-2], 1<<10)
+		}
+	}
 	a.fire("GatewayDown")
 	for _, n := range a.nodes {
 		n.start()
 	}
-	a.resolve("GatewayDown")
+	a.fire("LogDamaged")
 	a.do("gaps", "skip", a.odd, "0")
 	a.fire("GapRecorded")
-
-	// The scrub finds the bit. Prometheus must have seen its counter at 0.
-	await(a.t, "a scrape of the scrub", time.Minute, func() bool {
-		return a.had(fmt.Sprintf("count(timestamp(forebay_scrub_rounds_total) > %d) == 3", time.Now().Unix()-2))
-	})
-	for lane := range uint32(nodes) {
-		if segments := a.nodes[1].segments(lane); len(segments) > 2 {
-			flip(a.t, segments[len(segments)-2], 1<<10)
-		}
-	}
-	a.fire("LogDamaged")
-	a.resolve("GapRecorded", "LogDamaged")
+	a.resolve("GatewayDown", "NodeDown", "PeerUnreachable", "LaneWithoutLeader", "GapRecorded", "LogDamaged")
 }

@@ -43,7 +43,7 @@ func opsFile(t *testing.T, name string) string {
 func hurried(rules string) string {
 	rules = regexp.MustCompile(`for: \d+m`).ReplaceAllString(rules, "for: 1s")
 	rules = regexp.MustCompile(`\[\d+[mh]\]`).ReplaceAllString(rules, "[5s]")
-	return strings.ReplaceAll(rules, "< 3600", "< 6")
+	return strings.ReplaceAll(rules, "< 3600", "< 10")
 }
 
 func newMonitoring(t *testing.T, nodes []*gateway) *monitoring {

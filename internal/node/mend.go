@@ -69,6 +69,7 @@ func (h *localLane) mend(ctx context.Context, damaged error) error {
 		return h.unmended(damaged)
 	}
 	h.logger.Error("the lane's log is damaged", "lane", h.number, "error", damaged)
+	h.damagedAt.Store(time.Now().Unix())
 	if beyond {
 		return h.leaveCluster(ctx, damaged)
 	}

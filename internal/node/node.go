@@ -87,6 +87,7 @@ type Node struct {
 	remaps       sync.Map     // of *remap, by sink
 	// handingOver is a semaphore of one: the node hands over one lane at a time.
 	handingOver chan struct{}
+	damagedAt   atomic.Int64 // Unix time of the last damage that closed a lane, or 0
 	// alone mirrors identity.Alone.
 	alone atomic.Bool
 

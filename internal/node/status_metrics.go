@@ -59,6 +59,7 @@ func (m statusMetrics) Collect(to chan<- prometheus.Metric) {
 	g.flag("forebay_ready", "1 while /-/ready answers 200.", len(m.n.Ready()) == 0)
 	g.set("forebay_batch_interval_seconds", "The value of batch.interval.", time.Duration(c.Batch.Interval).Seconds())
 	g.set("forebay_log_limit_bytes", "The value of wal.maxBytes.", float64(c.WAL.MaxBytes))
+	g.set("forebay_last_damage_timestamp_seconds", "Unix time at which this process last began to repair a lane, or 0.", float64(m.n.damagedAt.Load()))
 	if free, err := m.n.machine.free(c.Node.DataDir); err == nil {
 		g.set("forebay_disk_free_bytes", "Free space on the disk of the data directory.", float64(free))
 		g.set("forebay_disk_min_free_bytes", "The free space below which the intake is held.", float64(m.n.minFree()))

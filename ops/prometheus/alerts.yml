@@ -52,7 +52,7 @@ groups:
 
       - alert: ForebayLogDamaged
         expr: |
-          sum by (job, instance) (increase(forebay_scrub_found_total{kind!="elsewhere"}[1h])) > 0
+          time() - (forebay_last_damage_timestamp_seconds > 0) < 3600
           or max by (job, instance) (forebay_log_damaged) == 1
         labels: { severity: critical }
         annotations:

@@ -94,8 +94,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - series: 'forebay_scrub_found_total{job="forebay",instance="n1",kind="damage"}'
-        values: 0x9 1x129
+      - series: 'forebay_last_damage_timestamp_seconds{job="forebay",instance="n1"}'
+        values: 0x9 600x129
     alert_rule_test:
       - { alertname: ForebayLogDamaged, eval_time: 9m }
       - alertname: ForebayLogDamaged
