@@ -63,13 +63,14 @@ func (w *worker) measure(a *attempt, given int64) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.speed.add(now, w.b.cfg.Interval, a.info.Records, busy)
+	w.speed.add(now, w.b.limits.Load().Interval, a.info.Records, busy)
 }
 
 // Loads returns the load of each sink, in the order of the configuration.
 func (b *Batcher) Loads() []Load {
-	all := make([]Load, len(b.workers))
-	for i, w := range b.workers {
+	workers := b.sinks()
+	all := make([]Load, len(workers))
+	for i, w := range workers {
 		all[i] = w.load()
 	}
 	return all
@@ -99,7 +100,7 @@ func (w *worker) load() Load {
 	}
 	work := waiting/l.Speed - min(begun.Seconds(), float64(l.Next)/l.Speed)
 	// A sink that just keeps up has one interval of work before it for each batch in flight.
-	usual := w.b.cfg.Interval.Seconds() * float64(w.cfg.Concurrency)
+	usual := w.b.limits.Load().Interval.Seconds() * float64(w.cfg.Concurrency)
 	l.Delay = time.Duration(min(max(0, work-usual), maxCost.Seconds()) * float64(time.Second))
 	return l
 }

@@ -90,7 +90,7 @@ func eventHubs(brokers []string) string {
 }
 
 func (p *program) configCommand() *cobra.Command {
-	return group("config", "Show the configuration", p.configShowCommand(), p.configExampleCommand())
+	return group("config", "Show the configuration, and change it while the gateway runs", p.configReloadCommand(), p.configHistoryCommand(), p.configShowCommand(), p.configExampleCommand())
 }
 
 func (p *program) configExampleCommand() *cobra.Command {

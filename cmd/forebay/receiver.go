@@ -3,7 +3,7 @@ package main
 import "github.com/spf13/cobra"
 
 func (p *program) receiverCommand() *cobra.Command {
-	return group("receiver", "The Kafka cluster that records come from", p.acceptClusterCommand())
+	return group("receiver", "Where records come from, and how fast", p.receiverLimitCommand(), p.acceptClusterCommand())
 }
 
 func (p *program) acceptClusterCommand() *cobra.Command {

@@ -34,12 +34,13 @@ func (p *program) runCommand() *cobra.Command {
 			// A reader that hangs must not block the gateway either.
 			lines := logwriter.New(p.err, linesMissing(file.Node))
 			defer lines.Close()
-			logger := newLogger(lines, file.Node)
+			level := levelOf(file.Node)
+			logger := newLoggerAt(lines, file.Node, level)
 			if p.ownsProcess {
 				slog.SetDefault(logger) // for libraries that take no logger
 			}
 			err = node.Run(c.Context(), node.Options{
-				Config: file, Logger: logger, Stdout: p.out,
+				Config: file, Logger: logger, LogLevel: level, Stdout: p.out,
 				Collectors: []prometheus.Collector{prometheus.NewCounterFunc(prometheus.CounterOpts{
 					Name: "forebay_log_lines_dropped_total", Help: "Lines of the program's own log that were left out, since nobody took them.",
 				}, func() float64 { return float64(lines.LeftOut()) })},
@@ -64,9 +65,15 @@ func linesMissing(n config.Node) func(lines uint64) []byte {
 	}
 }
 
-func newLogger(w io.Writer, n config.Node) *slog.Logger {
-	var level slog.Level
+func newLogger(w io.Writer, n config.Node) *slog.Logger { return newLoggerAt(w, n, levelOf(n)) }
+
+func levelOf(n config.Node) *slog.LevelVar {
+	level := &slog.LevelVar{}
 	_ = level.UnmarshalText([]byte(n.LogLevel)) // the configuration is validated
+	return level
+}
+
+func newLoggerAt(w io.Writer, n config.Node, level slog.Leveler) *slog.Logger {
 	options := &slog.HandlerOptions{Level: level, ReplaceAttr: redacted}
 	if n.LogFormat == "json" {
 		return slog.New(slog.NewJSONHandler(w, options))

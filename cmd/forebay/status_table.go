@@ -26,6 +26,7 @@ func statusTable(t *terminal.Table, s admin.Status) {
 	default:
 		t.Line("not ready")
 	}
+	overrideLines(t, s.Config)
 	switch len(s.Lanes) {
 	case 0:
 		return

@@ -27,6 +27,8 @@ type Status struct {
 	// Problems lists what is wrong, worst first. The server fills it in with Diagnose.
 	Problems []Finding `json:"problems"`
 	Lanes    []Lane    `json:"lanes"`
+	// Config has the limits that override the file. A node of 0.2 leaves it out.
+	Config *ConfigStatus `json:"config,omitempty"`
 }
 
 // Lane is the status of one lane. Role and Closed describe the node that answers. All other fields

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"net/http/pprof"
 	"slices"
@@ -23,6 +24,8 @@ type Route struct {
 	// Answer is a value of the type that a success has, or a [Media], or a [OneOf].
 	Answer any
 	Serve  http.Handler
+	// nextToken, if not nil, returns one more token that may use the route.
+	nextToken func(context.Context) string
 }
 
 // Access says who may use a route.
@@ -58,6 +61,7 @@ func routes(o Options, g *guard) []Route {
 		listRoutes(o.Node),
 		changingRoutes(o.Node),
 		clusterRoutes(o.Node),
+		reloadRoutes(o.Node),
 		profileRoutes(),
 		o.Routes,
 	)

@@ -38,7 +38,7 @@ func New(o Options) *http.Server {
 	}))
 	mux := http.NewServeMux()
 	for _, route := range routes(o, g) {
-		mux.Handle(route.Pattern, g.protect(route.Who, route.Serve))
+		mux.Handle(route.Pattern, g.protectRoute(route))
 	}
 	return &http.Server{
 		Handler:           g.sameOrigin.Handler(g.redacting(asProblems(mux))),

@@ -56,7 +56,10 @@ func (h *localLane) declines() string {
 
 // localFault is the part of declines that can be checked without the lead.
 func (h *localLane) localFault(l *replicate.Lane) string {
-	if err := h.destinations.CheckPlaces(l, &h.sinkState); err != nil {
+	if why := h.reloads.Declines(); why != "" {
+		return why
+	}
+	if err := h.inForce().destinations.CheckPlaces(l, &h.sinkState); err != nil {
 		return err.Error()
 	}
 	unreadable, _ := h.unreadable.Load().(string)

@@ -64,9 +64,8 @@ func (p *place) fileSink(name, more string) string {
 	return fmt.Sprintf("[sinks.%s]\n%s\n[sinks.%s.file]\ndir = %q\nencoding = \"utf8\"\n", name, more, name, p.path(name))
 }
 
-func (p *place) config() *config.File {
-	p.t.Helper()
-	text := fmt.Sprintf(`[node]
+func (p *place) text() string {
+	return fmt.Sprintf(`[node]
 dataDir = %q
 http = "127.0.0.1:0"
 %s
@@ -83,7 +82,11 @@ metadataRefresh = "100ms"
 [batch]
 interval = %q
 %s`, p.path("data"), p.node, p.wal, quoted(p.brokers), quoted(p.topics), p.interval, p.sinks)
-	f, err := Parse(p.path("forebay.toml"), []byte(text))
+}
+
+func (p *place) config() *config.File {
+	p.t.Helper()
+	f, err := Parse(p.path("forebay.toml"), []byte(p.text()))
 	if err != nil {
 		p.t.Fatal(err)
 	}

@@ -46,6 +46,7 @@ func (n *Node) runLanes(ctx context.Context, dir *dataDir) error {
 		n.monitor(life, &running)
 	}
 	n.scrub(life, &running)
+	running.Go(func() { n.followLog(life) })
 	failed := n.waitForStop(ctx, done(&leading))
 	end()
 	if err := n.awaitLeads(n.machine.endGrace, done(&leading), failed); err != nil {
@@ -153,6 +154,7 @@ func (h *localLane) open() (*replicate.Lane, *wal.Log, error) {
 		return nil, nil, errors.Join(closeLane(l, err), log.Close())
 	}
 	h.setLane(l)
+	h.catchUp()
 	return l, log, nil
 }
 
@@ -175,14 +177,14 @@ func (h *localLane) openLog(path string) (*wal.Log, error) {
 }
 
 func (h *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
-	c, b := h.config, h.bootstrap
+	c, b, limits := h.config, h.bootstrap, h.laneLimits()
 	cfg := replicate.Config{
 		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: h.number, Lanes: b.lanes, Dir: path, Store: log, Incarnation: h.dir.incarnation,
 		LogID: b.logID, Voters: b.voters, Join: b.join,
-		InFlightBytes: int64(c.WAL.InFlightBytes), SnapshotBytes: int64(c.WAL.SnapshotBytes),
-		Retention: time.Duration(c.WAL.Retention), MaxBytes: int64(c.WAL.MaxBytes), MinFree: h.minFree(),
-		HardFree: h.hardFree(), Free: h.laneFree(path),
-		ParkedMaxBytes: int64(min(c.Parked.MaxBytes, c.WAL.MaxBytes/4)), Beside: h.otherLanesBytes, Logger: h.partLogger, Registerer: h.metrics, Lost: h.lost,
+		InFlightBytes: int64(c.WAL.InFlightBytes), SnapshotBytes: limits.SnapshotBytes,
+		Retention: limits.Retention, MaxBytes: limits.MaxBytes, MinFree: limits.MinFree,
+		HardFree: limits.HardFree, Free: h.laneFree(path),
+		ParkedMaxBytes: limits.ParkedMaxBytes, Beside: h.otherLanesBytes, Logger: h.partLogger, Registerer: h.metrics, Lost: h.lost,
 		AtDisk: func() func() { return h.watchDisk("keeping the term, the vote or a snapshot") },
 	}
 	if h.hub() != nil {

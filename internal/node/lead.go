@@ -17,11 +17,13 @@ import (
 	"forebay/replicate"
 )
 
-// lead holds the parts that receive, cut and deliver during one term.
+// lead holds the parts that receive, cut and deliver during one term. A reload that replaces the
+// receivers makes a copy: see with.
 type lead struct {
 	term     *replicate.Term
 	receiver *intake
 	batcher  *batcher.Batcher
+	changes  *leadChanges
 	// joined tells that the receiver has been seen in its group.
 	joined atomic.Bool
 }
@@ -162,8 +164,9 @@ func (h *localLane) work(stop, term context.Context, current *lead) (handover, e
 	work, endWork := context.WithCancel(term)
 	defer endWork()
 	received, delivered := make(chan error, 1), make(chan error, 1)
-	go func() { received <- current.receiver.Run(receiving) }()
+	go func() { received <- h.receive(receiving, current) }()
 	go func() { delivered <- current.batcher.Run(work) }()
+	defer h.followReloads(work, current)()
 
 	asked := handover{done: make(chan error, 1)}
 	var failure error
@@ -177,6 +180,9 @@ func (h *localLane) work(stop, term context.Context, current *lead) (handover, e
 		h.drain(term, current.batcher, time.Duration(h.config.Node.StopTimeout)*2/3)
 	case asked = <-h.handover:
 		h.drain(term, current.batcher, handOverDrain)
+	case <-current.changes.leave:
+		h.drain(term, current.batcher, handOverDrain)
+		asked = handover{} // the next attempt to work declines the lane
 	case <-term.Done():
 	case err := <-received:
 		failure = unexpectedEnd(term, "receiving", err)
@@ -228,28 +234,42 @@ func termEnded(term context.Context, err error) bool {
 
 // newLead builds a term's receiver and batcher, and gives new sinks their cursors.
 func (h *localLane) newLead(ctx context.Context, l *replicate.Lane, t *replicate.Term, lastResort bool) (*lead, error) {
-	identity, _ := l.Identity()
+	for {
+		if why := h.reloads.Declines(); why != "" {
+			return nil, errors.New(why)
+		}
+		s := h.inForce()
+		built, err := h.buildLead(ctx, s, destinations.Lead{Lane: l, Term: t, State: &h.sinkState, LastResort: lastResort})
+		// After a reload meanwhile, the receivers could read topics that no sink is routed yet.
+		if h.inForce() == s || ctx.Err() != nil {
+			return built, err
+		}
+	}
+}
+
+func (h *localLane) buildLead(ctx context.Context, s *setup, claim destinations.Lead) (*lead, error) {
+	identity, _ := claim.Lane.Identity()
+	t, changes := claim.Term, newLeadChanges(claim, s)
 	h.setStage("the destinations of the sinks are being looked at")
 	defer h.setStage("")
-	configured, err := h.destinations.Claim(ctx, destinations.Lead{
-		Lane: l, Term: t, State: &h.sinkState, LastResort: lastResort,
-	})
+	configured, err := s.destinations.Claim(ctx, claim)
 	if err != nil {
 		return nil, err
 	}
 	c := h.current()
-	var r *intake // it is built before the batcher runs
 	b, err := batcher.New(batcher.Config{
 		Lane: identity.Lane, Gateway: identity.Gateway, LogID: identity.LogID.String(), Term: t.Number(),
 		Interval: time.Duration(c.Batch.Interval), MaxBytes: int64(c.Batch.MaxBytes), MaxRecords: c.Batch.MaxRecords,
-		Share: func(topics []string) float64 { return r.ShareOf(topics) },
+		Share: func(topics []string) float64 { return changes.intake.Load().ShareOf(topics) },
 		Sinks: configured, Logger: h.partLogger, Registerer: h.metrics,
 	}, t)
 	if err != nil {
 		return nil, fmt.Errorf("building the batcher: %w", err)
 	}
-	if r, err = h.newIntake(identity, t); err != nil {
+	r, err := h.newIntake(identity, t)
+	if err != nil {
 		return nil, err
 	}
-	return &lead{term: t, receiver: r, batcher: b}, nil
+	changes.intake.Store(r)
+	return &lead{term: t, receiver: r, batcher: b, changes: changes}, nil
 }

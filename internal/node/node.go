@@ -37,9 +37,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"forebay/internal/config"
-	"forebay/internal/destinations"
 	"forebay/internal/membership"
 	"forebay/internal/record"
+	"forebay/internal/reload"
 	"forebay/receiver"
 	"forebay/replicate/peer"
 	"forebay/sinks"
@@ -49,12 +49,14 @@ import (
 // Version of this program.
 const Version = "0.3.0"
 
-// Options configures a node. All fields but Collectors are required.
+// Options configures a node. All fields but LogLevel and Collectors are required.
 type Options struct {
 	Config *config.File
 	// Logger gets all lines of the node. It must not wait for the log's reader, because rooms log
 	// while they hold locks.
 	Logger *slog.Logger
+	// LogLevel is the level of Logger. A reload sets it.
+	LogLevel *slog.LevelVar
 	// Stdout is where stdout sinks write.
 	Stdout io.Writer
 	// Collectors are exported beside the node's own metrics.
@@ -63,7 +65,8 @@ type Options struct {
 
 // Node is a running node, as the HTTP API sees it. Its methods are safe for concurrent use.
 type Node struct {
-	// config is the file that the node started with. reloaded is the last one taken since.
+	// config is the file that the node started with. reloaded is the last one taken since, with
+	// the limits that override it.
 	config   *config.File
 	reloaded atomic.Pointer[config.File]
 	logger   *slog.Logger
@@ -79,12 +82,13 @@ type Node struct {
 	fatal, hung  chan error
 	connections  connections
 	members      *membership.Manager
-	destinations *destinations.Registry
 	unpacking    *receiver.Unpacking // shared by all lanes
 	peerHub      atomic.Pointer[peer.Hub]
 	skewed       atomic.Bool  // the last answer of clockSkewed
 	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
-	remaps       sync.Map     // of *remap, by sink
+	reloads *reload.Manager
+	setups setups
+	fileToken fileToken
 	// handingOver is a semaphore of one: the node hands over one lane at a time.
 	handingOver chan struct{}
 	// alone mirrors identity.Alone.
@@ -146,11 +150,9 @@ func newNode(o Options, m machine) *Node {
 	n.logger = slog.New(commandHandler{o.Logger.Handler(), n, 0})
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
 	n.members = membership.New(membership.Config{
-		File: &o.Config.Config, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
+		File: &o.Config.Config, Sinks: n.sinksInForce, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
 	})
-	n.destinations = destinations.New(destinations.Config{
-		File: &o.Config.Config, Node: ports{n}, Sinks: ports{n}, Logger: n.logger, QuickOpenTimeout: m.quickOpen,
-	})
+	n.prepareReloads(o)
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
 	return n
@@ -208,10 +210,10 @@ func (n *Node) sinkList() string {
 
 // build sets up what the lanes need, runs them, and takes everything down.
 func (n *Node) build(ctx context.Context) error {
-	if err := n.destinations.Prepare(); err != nil {
+	if err := n.inForce().destinations.Prepare(); err != nil {
 		return err
 	}
-	n.destinations.Locate(ctx)
+	n.inForce().destinations.Locate(ctx)
 	if os.Getenv("GOMEMLIMIT") == "" {
 		// The rest is for the program's text, which Go does not count.
 		debug.SetMemoryLimit(int64(n.config.Node.Memory) * 5 / 6)

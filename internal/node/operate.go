@@ -40,6 +40,7 @@ func (n *Node) serveOperations(hub *peer.Hub) {
 		op.Serve(ports{n})
 	}
 	n.serveReread(hub)
+	n.serveReloads(hub)
 }
 
 // onAllLanes runs an operation on the leader of each lane in turn, and stops at the first error.

@@ -14,7 +14,7 @@ import (
 )
 
 // ports is the node as other rooms see it. It implements membership.Node, membership.Storage,
-// destinations.Node, destinations.Sinks and forward.Router, which document its methods.
+// destinations.Node and forward.Router, which document its methods.
 type ports struct{ n *Node }
 
 func (p ports) Hub() *peer.Hub         { return p.n.hub() }
@@ -85,11 +85,7 @@ func (p ports) OpenLanes() iter.Seq2[*replicate.Lane, *destinations.LaneState] {
 	}
 }
 
-func (p ports) Settings(name string) (*config.Sink, error) {
-	r := p.n.remapOf(name)
-	return r.settings, r.rejected
-}
-
+// Build makes a sink, and touches nothing outside the process.
 func (p ports) Build(name string, settings config.Sink) (sinks.Sink, error) {
 	sink, err := p.n.machine.sink(name, settings, p.n.stdout, p.n.partLogger)
 	if err == nil {

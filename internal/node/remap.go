@@ -19,7 +19,7 @@ import (
 )
 
 // `sinks resume` rereads three settings of the sink from the configuration file: mapping, and
-// sqlite's types and update. All others are read only at the start.
+// sqlite's types and update. All others take a reload.
 
 // remap is what the last resume of a sink found. It is never changed.
 type remap struct {
@@ -27,13 +27,6 @@ type remap struct {
 	settings *config.Sink
 	// rejected says why the file's mapping was not taken. It is nil if it was taken.
 	rejected error
-}
-
-// remapOf gives the settings of a sink that are in force.
-func (n *Node) remapOf(name string) *remap {
-	atStart := n.config.Sinks[name]
-	r, _ := n.remaps.LoadOrStore(name, &remap{settings: &atStart})
-	return r.(*remap)
 }
 
 // rereadKind is the call that makes a node reread a sink's mapping. Its body is the sink's name.
@@ -74,7 +67,9 @@ func (n *Node) rereadEverywhere(ctx context.Context, name string) {
 // rereadMapping takes the sink's mapping from the file. A bad file does not stop the resume. The
 // sink keeps its mapping, and shows the reason while it is blocked.
 func (n *Node) rereadMapping(ctx context.Context, name string) {
-	if _, configured := n.config.Sinks[name]; !configured {
+	s := n.inForce()
+	version := s.versions[name]
+	if version == nil {
 		return
 	}
 	path := n.config.Path()
@@ -84,7 +79,7 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 	defer cancel()
 	err := reading.Do(ctx, func() (err error) {
 		if info, missing := os.Stat(path); missing == nil && info.Mode().IsRegular() {
-			file, err = n.config.Reload()
+			file, err = s.File.Reload()
 		}
 		return err
 	})
@@ -92,7 +87,7 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 		return
 	}
 	for {
-		was := n.remapOf(name)
+		was := version.remap.Load()
 		now := &remap{settings: was.settings, rejected: err}
 		if err == nil {
 			now.settings, now.rejected = remapped(was.settings, file.Sinks[name])
@@ -101,7 +96,7 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 			first, _, _ := strings.Cut(now.rejected.Error(), "\n")
 			now.rejected = fmt.Errorf("the mapping in %s was not taken at the last resume: %s", path, first)
 		}
-		if !n.remaps.CompareAndSwap(name, was, now) { // two resumes at once
+		if !version.remap.CompareAndSwap(was, now) { // two resumes at once
 			continue
 		}
 		if now.rejected != nil {
@@ -121,9 +116,9 @@ func remapped(is *config.Sink, file config.Sink) (*config.Sink, error) {
 	case reflect.DeepEqual(&next, is):
 		return is, nil
 	case !reflect.DeepEqual(next.Tables, file.Tables) || !slices.Equal(next.Topics, file.Topics):
-		return is, errors.New("the sink's topics or destination changed too: restart the node")
+		return is, errors.New("the sink's topics or destination changed too: restart the node, or reload its configuration")
 	case is.Delivery == sinks.AtMostOnce.String(): // reopening it would cost a batch
-		return is, errors.New("an at-most-once sink takes a new mapping at a start only: restart the node")
+		return is, errors.New("an at-most-once sink takes a new mapping at a start or a reload only: restart the node, or reload its configuration")
 	}
 	mapper, err := newMapper(next.Mapping)
 	if err == nil {

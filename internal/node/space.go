@@ -9,13 +9,13 @@ import (
 // more if needed. It must hold the blocks that all lanes may have in flight, and the entries that
 // give space back.
 func (n *Node) hardFree() int64 {
-	c := &n.config.WAL
+	c := &n.current().WAL
 	return max(int64(c.MinFree)/2, 8<<20+int64(len(n.localLanes()))*int64(c.InFlightBytes))
 }
 
 // minFree is the free space below which the disk counts as full. The node then leads nothing, and
 // takes no blocks if others can.
-func (n *Node) minFree() int64 { return max(int64(n.config.WAL.MinFree), n.hardFree()) }
+func (n *Node) minFree() int64 { return max(int64(n.current().WAL.MinFree), n.hardFree()) }
 
 // keepReserve releases the reserve if the disk is nearly full, and makes it if there is space.
 func (n *Node) keepReserve(dir string) {

@@ -109,6 +109,7 @@ func (n *Node) Status() admin.Status {
 		Gateway: n.config.Node.Gateway, Node: n.config.Node.ID, Version: Version,
 		Ready: len(reasons) == 0, Reasons: append([]string{}, reasons...), Lanes: []admin.Lane{},
 	}
+	s.Config = n.reloads.Status()
 	for _, h := range n.localLanes() {
 		lane, _ := h.view()
 		if lane == nil && n.hub() == nil {

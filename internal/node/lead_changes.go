@@ -1,0 +1,231 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"forebay/batcher"
+	"forebay/internal/destinations"
+	"forebay/internal/reload"
+)
+
+// leadChanges brings reloads to the sinks and the receivers of a term that is at work. Limits do
+// not wait for it: see publish.
+type leadChanges struct {
+	claim destinations.Lead
+	// wake says that the setup may have changed. leave says that this node must stop leading.
+	wake, leave chan struct{}
+	// swap carries the next intake to receive. intake is the one that runs.
+	swap   chan *intake
+	intake atomic.Pointer[intake]
+	// receiving is what the intake was built from. Only the goroutine of followReloads uses it.
+	receiving *reload.Snapshot
+
+	mu       sync.Mutex
+	running  map[string]*sinkVersion // nil for a sink that is stopped, or could not be claimed
+	followed *setup                  // the last one that was worked through
+	failures []string                // of that round
+}
+
+func newLeadChanges(claim destinations.Lead, s *setup) *leadChanges {
+	return &leadChanges{
+		claim: claim, wake: make(chan struct{}, 1), leave: make(chan struct{}, 1), swap: make(chan *intake),
+		receiving: s.Snapshot, running: maps.Clone(s.versions), followed: s,
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// receive runs the term's intake, and each that replaces it, until ctx ends or one ends by itself.
+func (h *localLane) receive(ctx context.Context, current *lead) error {
+	for {
+		running, end := context.WithCancel(ctx)
+		ended := make(chan error, 1)
+		go func() { ended <- current.receiver.Run(running) }()
+		select {
+		case err := <-ended:
+			end()
+			return err
+		case next := <-current.changes.swap:
+			end()
+			if err := <-ended; err != nil || ctx.Err() != nil {
+				return err
+			}
+			current = current.with(next)
+			h.setLead(current)
+			h.catchUp()
+			h.logger.Info("the receivers connect again, with their new settings", "lane", h.number)
+		}
+	}
+}
+
+// with returns a copy of the lead that has another intake.
+func (l *lead) with(in *intake) *lead {
+	next := &lead{term: l.term, receiver: in, batcher: l.batcher, changes: l.changes}
+	next.joined.Store(l.joined.Load())
+	l.changes.intake.Store(in)
+	return next
+}
+
+// followReloads applies each new setup to the term, until stop is called or ctx ends. What fails is
+// tried again, and never ends the term.
+func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	c := current.changes
+	var following sync.WaitGroup
+	following.Go(func() {
+		var again <-chan time.Time
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-c.wake:
+			case <-again:
+			}
+			s := h.inForce()
+			errs := h.changeSinks(ctx, current, s)
+			errs = append(errs, h.changeIntake(ctx, current, s, len(errs) == 0))
+			err := errors.Join(errs...)
+			if ctx.Err() != nil || errors.Is(err, batcher.ErrStopped) {
+				return // the next term begins with the new setup
+			}
+			if c.noteRound(s, errs) {
+				h.logger.Error("a part of the reload is not in force, and is tried again", "lane", h.number, "error", err)
+			}
+			if again = nil; err != nil {
+				again = time.After(h.machine.retryLead)
+			}
+		}
+	})
+	h.catchUp()
+	return func() {
+		cancel()
+		following.Wait()
+	}
+}
+
+// changeSinks stops the sinks that are taken out, starts the added ones, and replaces the changed
+// ones. An added sink may be a renamed one, so it waits for the first step. A changed sink may send
+// dead letters to an added one, so it waits for the second.
+func (h *localLane) changeSinks(ctx context.Context, current *lead, s *setup) (errs []error) {
+	c := current.changes
+	gone, added, changed := c.behind(s)
+	atOnce := func(names []string, change func(name string) error) {
+		var changing sync.WaitGroup
+		for _, name := range names {
+			changing.Go(func() {
+				err := change(name)
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				switch version, configured := s.versions[name]; {
+				case err != nil:
+					errs, c.running[name] = append(errs, err), nil
+				case configured:
+					c.running[name] = version
+				default:
+					delete(c.running, name)
+				}
+			})
+		}
+		changing.Wait()
+	}
+	replace := func(name string) error {
+		return current.batcher.Replace(ctx, name, func() (batcher.SinkConfig, error) { return s.destinations.ClaimSink(ctx, c.claim, name) })
+	}
+	atOnce(gone, func(name string) error { return current.batcher.Remove(ctx, name) })
+	atOnce(added, replace)
+	atOnce(changed, replace)
+	return errs
+}
+
+// behind lists the sinks in which the term differs from a setup.
+func (c *leadChanges) behind(s *setup) (gone, added, changed []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name := range c.running {
+		if s.versions[name] == nil {
+			gone = append(gone, name)
+		}
+	}
+	for name, version := range s.versions {
+		if running, known := c.running[name]; !known {
+			added = append(added, name)
+		} else if running != version {
+			changed = append(changed, name)
+		}
+	}
+	return gone, added, changed
+}
+
+// changeIntake replaces the receivers if their keys have changed. Other topics wait until all sinks
+// have their new routes. Otherwise a sink could pass over a batch with records that it is to get.
+func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, sinksFollow bool) error {
+	c := current.changes
+	plan := reload.Compare(c.receiving, s.Snapshot)
+	switch {
+	case !plan.Reconnects:
+		return nil
+	case plan.Topics && !sinksFollow:
+		return errors.New("the receivers keep their topics until all sinks have changed")
+	}
+	identity, _ := c.claim.Lane.Identity()
+	next, err := h.newIntake(identity, current.term)
+	if err != nil || h.inForce() != s { // a later reload has overtaken s, and wakes the loop again
+		return err
+	}
+	select {
+	case c.swap <- next:
+		c.receiving = s.Snapshot
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// noteRound records how a setup was worked through. It tells whether there are new failures.
+func (c *leadChanges) noteRound(s *setup, errs []error) (news bool) {
+	var failures []string
+	for _, err := range errs {
+		if err != nil {
+			failures = append(failures, err.Error())
+		}
+	}
+	slices.Sort(failures)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	news = len(failures) > 0 && !slices.Equal(failures, c.failures)
+	c.followed, c.failures = s, failures
+	return news
+}
+
+// unfollowed says what of the setup in force is not at work in the lane. settled is false while the
+// term is still changing it.
+func (h *localLane) unfollowed() (open []string, settled bool) {
+	_, lead := h.view()
+	if lead == nil {
+		return nil, true
+	}
+	s, c := h.inForce(), lead.changes
+	gone, added, changed := c.behind(s)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.followed == s {
+		return c.failures, true
+	}
+	waiting := slices.Concat(gone, added, changed)
+	slices.Sort(waiting)
+	for _, name := range waiting {
+		open = append(open, fmt.Sprintf("sink %s changes once the attempts that are under way have ended", name))
+	}
+	return open, false
+}
