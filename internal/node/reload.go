@@ -198,7 +198,7 @@ func (p reloadPorts) Read(ctx context.Context) (*reload.Snapshot, error) {
 }
 
 func (p reloadPorts) Stage(ctx context.Context, next *reload.Snapshot) (reload.Staged, error) {
-	return p.n.stage(ctx, next)
+	return p.n.stageSetup(ctx, next)
 }
 
 func (p reloadPorts) Limit(limits []admin.RateLimit) {

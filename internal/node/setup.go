@@ -74,8 +74,8 @@ func (s *setup) Build(name string, settings config.Sink) (sinks.Sink, error) {
 	return ports{s.n}.Build(name, settings)
 }
 
-// stage builds the setup of a new configuration, and checks its destinations.
-func (n *Node) stage(ctx context.Context, next *reload.Snapshot) (*setup, error) {
+// stageSetup builds the setup of a new configuration, and checks its destinations.
+func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, error) {
 	before := n.inForce()
 	plan := reload.Compare(before.Snapshot, next)
 	kept := maps.Clone(before.versions)

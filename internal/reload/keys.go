@@ -35,6 +35,9 @@ const (
 	whyIdentity = "the data directory and the destinations record it"
 	whyListener = "the listener is opened at the start"
 	whyLog      = "the log is opened with it"
+	whyReceiver = "receivers are added and taken out at a start"
+	whyCluster  = "the connections between the nodes are set up at the start"
+	whyDefault  = "it is read at the start"
 )
 
 // rules is the one table of what can change. The first rule that matches counts. The keys of
@@ -52,8 +55,8 @@ var rules = []rule{
 	{pattern: "node.memory", own: true, why: "the buffers get their sizes at the start"},
 	{pattern: "node.**", own: true},
 	{pattern: "cluster.peers.*", own: true, why: "members change with the command operator, and the list only serves a start"},
-	{pattern: "cluster.**", own: true, why: "the connections between the nodes are set up at the start"},
-	{pattern: "cluster", own: true, why: "the connections between the nodes are set up at the start"},
+	{pattern: "cluster.**", own: true, why: whyCluster},
+	{pattern: "cluster", own: true, why: whyCluster},
 
 	{pattern: "wal.retention", effect: atOnce},
 	{pattern: "wal.maxBytes", effect: atOnce, own: true},
@@ -86,8 +89,9 @@ var rules = []rule{
 	{pattern: "receiver.kafka.metadataRefresh", effect: reconnects},
 	{pattern: "receiver.kafka.sessionTimeout", effect: reconnects},
 	{pattern: "receiver.http.listen", own: true, why: whyListener},
-	{pattern: "receiver.*", why: "receivers are added and taken out at a start"},
-	{pattern: "receiver", why: "receivers are added and taken out at a start"},
+	{pattern: "receiver.kafka", why: whyReceiver},
+	{pattern: "receiver.http", why: whyReceiver},
+	{pattern: "receiver", why: whyReceiver},
 
 	// A sink is built anew from its table, so each of its keys can change.
 	{pattern: "sinks.*.backpressure", effect: atOnce},
@@ -132,4 +136,4 @@ func matches(pattern, parts []string) bool {
 	return len(pattern) == len(parts)
 }
 
-func (r rule) reason() string { return cmp.Or(r.why, "it is read at the start") }
+func (r rule) reason() string { return cmp.Or(r.why, whyDefault) }
