@@ -172,7 +172,7 @@ func TestClusterFiftyReloadsWithANodeAway(t *testing.T) {
 		reasons, _ = away.client.Ready(t.Context())
 		return len(reasons) == 1 && strings.Contains(reasons[0], "missed the reload") && strings.Contains(reasons[0], away.path("forebay.toml"))
 	}, func() string { return lines(reasons) })
-	if out, errs, code := c.nodes[0].command("operator", "transfer", "--lane", "2", "--to", "n3"); code == 0 || !strings.Contains(errs, "missed the reload") {
+	if out, errs, code := c.nodes[0].command("operator", "transfer", "2", "n3"); code == 0 || !strings.Contains(errs, "missed the reload") {
 		t.Errorf("handing a lane to the node exits with %d: %s%s", code, out, errs)
 	}
 	write(2+reloads, away)

@@ -59,7 +59,7 @@ func (h *localLane) localFault(l *replicate.Lane) string {
 	if why := h.reloads.Declines(); why != "" {
 		return why
 	}
-	if err := h.inForce().destinations.CheckPlaces(l, &h.sinkState); err != nil {
+	if err := h.currentSetup().destinations.CheckPlaces(l, &h.sinkState); err != nil {
 		return err.Error()
 	}
 	unreadable, _ := h.unreadable.Load().(string)

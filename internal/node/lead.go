@@ -238,10 +238,10 @@ func (h *localLane) newLead(ctx context.Context, l *replicate.Lane, t *replicate
 		if why := h.reloads.Declines(); why != "" {
 			return nil, errors.New(why)
 		}
-		s := h.inForce()
+		s := h.currentSetup()
 		built, err := h.buildLead(ctx, s, destinations.Lead{Lane: l, Term: t, State: &h.sinkState, LastResort: lastResort})
 		// After a reload meanwhile, the receivers could read topics that no sink is routed yet.
-		if h.inForce() == s || ctx.Err() != nil {
+		if h.currentSetup() == s || ctx.Err() != nil {
 			return built, err
 		}
 	}

@@ -93,7 +93,7 @@ func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func
 			case <-c.wake:
 			case <-again:
 			}
-			s := h.inForce()
+			s := h.currentSetup()
 			errs := h.changeSinks(ctx, current, s)
 			errs = append(errs, h.changeIntake(ctx, current, s, len(errs) == 0))
 			err := errors.Join(errs...)
@@ -181,7 +181,7 @@ func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, s
 	}
 	identity, _ := c.claim.Lane.Identity()
 	next, err := h.newIntake(identity, current.term)
-	if err != nil || h.inForce() != s { // a later reload has overtaken s, and wakes the loop again
+	if err != nil || h.currentSetup() != s { // a later reload has overtaken s, and wakes the loop again
 		return err
 	}
 	select {
@@ -215,7 +215,7 @@ func (h *localLane) unfollowed() (open []string, settled bool) {
 	if lead == nil {
 		return nil, true
 	}
-	s, c := h.inForce(), lead.changes
+	s, c := h.currentSetup(), lead.changes
 	gone, added, changed := c.behind(s)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 // monitor keeps this node's picture of the cluster up to date, until life ends.
 func (n *Node) monitor(life context.Context, running *sync.WaitGroup) {
 	// Locate has its own goroutine, because it may have to wait for a file system.
-	running.Go(func() { every(life, membership.Interval, func() { n.inForce().destinations.Locate(life) }) })
+	running.Go(func() { every(life, membership.Interval, func() { n.currentSetup().destinations.Locate(life) }) })
 	running.Go(func() {
 		before := map[uint32]membership.LaneReport{}
 		every(life, membership.Interval, func() {

@@ -79,16 +79,16 @@ type Node struct {
 	machine    machine
 	// fatal receives the first reason to end the process; see fail. hung receives a reason that
 	// leaves no time to close anything; see stalled.
-	fatal, hung  chan error
-	connections  connections
-	members      *membership.Manager
-	unpacking    *receiver.Unpacking // shared by all lanes
-	peerHub      atomic.Pointer[peer.Hub]
-	skewed       atomic.Bool  // the last answer of clockSkewed
-	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
-	reloads *reload.Manager
-	setups setups
-	fileToken fileToken
+	fatal, hung chan error
+	connections connections
+	members     *membership.Manager
+	unpacking   *receiver.Unpacking // shared by all lanes
+	peerHub     atomic.Pointer[peer.Hub]
+	skewed      atomic.Bool  // the last answer of clockSkewed
+	unreadable  atomic.Value // string: which certificate for Kafka cannot be read, and why
+	reloads     *reload.Manager
+	setups      setups
+	fileToken   fileToken
 	// handingOver is a semaphore of one: the node hands over one lane at a time.
 	handingOver chan struct{}
 	// alone mirrors identity.Alone.
@@ -210,10 +210,10 @@ func (n *Node) sinkList() string {
 
 // build sets up what the lanes need, runs them, and takes everything down.
 func (n *Node) build(ctx context.Context) error {
-	if err := n.inForce().destinations.Prepare(); err != nil {
+	if err := n.currentSetup().destinations.Prepare(); err != nil {
 		return err
 	}
-	n.inForce().destinations.Locate(ctx)
+	n.currentSetup().destinations.Locate(ctx)
 	if os.Getenv("GOMEMLIMIT") == "" {
 		// The rest is for the program's text, which Go does not count.
 		debug.SetMemoryLimit(int64(n.config.Node.Memory) * 5 / 6)

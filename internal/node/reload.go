@@ -174,7 +174,7 @@ func (n *Node) FileToken(ctx context.Context) string {
 // reloadPorts implements reload.Node, reload.Log and reload.Peers, which document its methods.
 type reloadPorts struct{ n *Node }
 
-func (p reloadPorts) InForce() *reload.Snapshot { return p.n.inForce().Snapshot }
+func (p reloadPorts) InForce() *reload.Snapshot { return p.n.currentSetup().Snapshot }
 
 func (p reloadPorts) Read(ctx context.Context) (*reload.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, destinations.OpenTimeout/2)

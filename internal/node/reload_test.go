@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kfake"
 
 	"forebay/internal/admin"
 	"forebay/internal/record"
@@ -53,14 +54,14 @@ func (r *running) reload() admin.Reloaded {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	await(r.t, "the reload to be in force", func() bool { return len(r.inForce().Await(r.t.Context())) == 0 })
+	await(r.t, "the reload to be in force", func() bool { return len(r.currentSetup().Await(r.t.Context())) == 0 })
 	return result
 }
 
 // refusesReload checks that a reload is refused with these words, and changes nothing.
 func (r *running) refusesReload(words ...string) {
 	r.t.Helper()
-	before := r.inForce()
+	before := r.currentSetup()
 	_, err := r.tryReload()
 	if !errors.Is(err, admin.ErrConflict) {
 		r.t.Fatalf("the reload gave %v, want a refusal", err)
@@ -70,7 +71,7 @@ func (r *running) refusesReload(words ...string) {
 			r.t.Errorf("the refusal does not say %q: %v", w, err)
 		}
 	}
-	if r.inForce() != before {
+	if r.currentSetup() != before {
 		r.t.Error("a refused reload has changed the configuration")
 	}
 }
@@ -202,8 +203,47 @@ func TestAReloadChangesTheLimits(t *testing.T) {
 	p.save()
 	r.reload()
 	r.awaitDelivered("files", 505)
+	p.save(`retention = "1h"`, `retention = "1ms"`)
+	r.reload()
+	await(t, "wal.retention to release the batches", func() bool { return len(r.batches()) == 0 })
 	if _, now := r.view(); now != before {
 		t.Error("a limit has replaced the receiver")
+	}
+}
+
+func TestAReloadMakesRoomForParkedRecords(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 1, "clicks")
+	p := reloadablePlace(t, b, "clicks")
+	p.sinks = "[parked]\nmaxBytes = 0\n" + p.fileSink("files", "refused = \"park\"\nmapping.when = 'int(value) > 0'")
+	r := p.up()
+	b.produce("clicks", 0, "no number")
+	r.awaitSink("files", "blocked")
+	p.save("maxBytes = 0", `maxBytes = "1MiB"`)
+	r.reload()
+	if err := r.PauseSink(t.Context(), "files", false); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the record to be parked", func() bool { return len(r.parked()) == 1 })
+}
+
+func TestAReloadBringsNewCredentialsForKafka(t *testing.T) {
+	t.Parallel()
+	k, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "clicks"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "new", "hunter3"),
+		kfake.BrokerConfigs(map[string]string{"group.initial.rebalance.delay.ms": "0"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(k.Close)
+	p := reloadablePlace(t, &broker{k: k}, "clicks")
+	p.sinks += "[receiver.kafka.sasl]\nmechanism = \"PLAIN\"\nuser = \"old\"\npassword = \"hunter2\"\n"
+	r := p.start()
+	await(t, "Kafka to refuse the login", func() bool { return r.lane0().Intake.Problem != "" })
+	p.save(`"old"`, `"new"`, "hunter2", "hunter3")
+	result := r.reload()
+	await(t, "the receiver to read", func() bool { return len(r.Ready()) == 0 && len(r.lane0().Partitions) == 1 }, func() any { return r.Ready() })
+	if said := fmt.Sprint(result, r.logs); strings.Contains(said, "hunter") {
+		t.Errorf("a password shows: %s", said)
 	}
 }
 

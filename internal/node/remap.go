@@ -67,7 +67,7 @@ func (n *Node) rereadEverywhere(ctx context.Context, name string) {
 // rereadMapping takes the sink's mapping from the file. A bad file does not stop the resume. The
 // sink keeps its mapping, and shows the reason while it is blocked.
 func (n *Node) rereadMapping(ctx context.Context, name string) {
-	s := n.inForce()
+	s := n.currentSetup()
 	version := s.versions[name]
 	if version == nil {
 		return

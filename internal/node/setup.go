@@ -46,7 +46,7 @@ type setups struct {
 	level  *slog.LevelVar // may be nil
 }
 
-func (n *Node) inForce() *setup { return n.setups.now.Load() }
+func (n *Node) currentSetup() *setup { return n.setups.now.Load() }
 
 // newSetup touches nothing outside the process. kept holds the sinks that stay as they are.
 func (n *Node) newSetup(snapshot *reload.Snapshot, kept map[string]*sinkVersion) *setup {
@@ -76,7 +76,7 @@ func (s *setup) Build(name string, settings config.Sink) (sinks.Sink, error) {
 
 // stageSetup builds the setup of a new configuration, and checks its destinations.
 func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, error) {
-	before := n.inForce()
+	before := n.currentSetup()
 	plan := reload.Compare(before.Snapshot, next)
 	kept := maps.Clone(before.versions)
 	maps.DeleteFunc(kept, func(name string, v *sinkVersion) bool {
@@ -145,7 +145,7 @@ func (s *setup) Take() {
 
 // publish gives the setup and the limits to all that runs. The caller holds setups.mu.
 func (n *Node) publish() {
-	n.reloaded.Store(reload.File(n.inForce().File, n.setups.limits))
+	n.reloaded.Store(reload.File(n.currentSetup().File, n.setups.limits))
 	for _, h := range n.localLanes() {
 		h.publishLocked()
 	}
