@@ -85,22 +85,25 @@ func (n *Node) sinksInForce() (names []string, changing bool) {
 
 // onFirstLeader runs an operation that every node must be able to follow.
 func onFirstLeader[A, R any](ctx context.Context, n *Node, op forward.Op[*localLane, A, R], args A) (none R, err error) {
-	h, err := n.laneAt(0)
-	if err != nil {
+	if _, err := n.laneAt(0); err != nil {
 		return none, err
 	}
-	const since state.Version = 0<<16 | 3
-	_, err = forward.DuringElection(ctx, func() (struct{}, error) {
-		if l, _ := h.view(); n.hub() != nil && l != nil && l.ClusterVersion() < since {
-			return struct{}{}, forward.Refuse(admin.ErrNotLeader,
-				"this needs version %v on every node, and the cluster has recorded %v: start or upgrade the other nodes first", since, l.ClusterVersion())
-		}
-		return struct{}{}, nil
-	})
+	// A leader of 0.2 would not know the operation. A new cluster records its version in a moment.
+	_, err = forward.DuringElection(ctx, func() (struct{}, error) { return struct{}{}, n.allCanFollow() })
 	if err != nil {
 		return none, err
 	}
 	return op.Retry(ctx, ports{n}, 0, args)
+}
+
+// allCanFollow refuses while a node of 0.2 may be a member. It would ignore reloads and limits.
+func (n *Node) allCanFollow() error {
+	const since state.Version = 0<<16 | 3
+	if v := (ports{n}).ClusterVersion(); n.hub() != nil && v != 0 && v < since {
+		return forward.Refuse(admin.ErrNotLeader,
+			"this needs version %v on every node, and the cluster has recorded %v: start or upgrade the other nodes first", since, v)
+	}
+	return nil
 }
 
 // Reload implements admin.Reloader.
@@ -227,6 +230,9 @@ func (p reloadPorts) Store(ctx context.Context, lane uint32, text string) error 
 	_, lead := h.view()
 	if lead == nil {
 		return forward.Refuse(admin.ErrNotLeader, "this node does not lead lane %d at the moment", lane)
+	}
+	if err := h.allCanFollow(); err != nil && lane == 0 {
+		return err
 	}
 	return lead.term.Set(ctx, reload.Key, text)
 }
