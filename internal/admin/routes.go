@@ -60,6 +60,7 @@ func routes(o Options, g *guard) []Route {
 		readingRoutes(o, g),
 		listRoutes(o.Node),
 		changingRoutes(o.Node),
+		offsetRoutes(o.Node),
 		clusterRoutes(o.Node),
 		reloadRoutes(o.Node),
 		profileRoutes(),

@@ -79,16 +79,18 @@ type Node struct {
 	machine    machine
 	// fatal receives the first reason to end the process; see fail. hung receives a reason that
 	// leaves no time to close anything; see stalled.
-	fatal, hung chan error
-	connections connections
-	members     *membership.Manager
-	unpacking   *receiver.Unpacking // shared by all lanes
-	peerHub     atomic.Pointer[peer.Hub]
-	skewed      atomic.Bool  // the last answer of clockSkewed
-	unreadable  atomic.Value // string: which certificate for Kafka cannot be read, and why
-	reloads     *reload.Manager
-	setups      setups
-	fileToken   fileToken
+	fatal, hung  chan error
+	connections  connections
+	namedMetrics namedMetrics
+	posts        posts
+	members      *membership.Manager
+	unpacking    *receiver.Unpacking // shared by all lanes
+	peerHub      atomic.Pointer[peer.Hub]
+	skewed       atomic.Bool  // the last answer of clockSkewed
+	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
+	reloads      *reload.Manager
+	setups       setups
+	fileToken    fileToken
 	// handingOver is a semaphore of one: the node hands over one lane at a time.
 	handingOver chan struct{}
 	damagedAt   atomic.Int64 // Unix time of the last damage that closed a lane, or 0
@@ -156,6 +158,7 @@ func newNode(o Options, m machine) *Node {
 	n.prepareReloads(o)
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
+	n.preparePosts()
 	return n
 }
 
@@ -190,11 +193,9 @@ func (n *Node) run(ctx context.Context) error {
 // because the log may still hold records of such a topic.
 func (n *Node) warnUnreadTopics() {
 	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
-		for _, topic := range n.config.Sinks[name].Topics {
-			if !slices.Contains(n.config.Receiver.Kafka.Topics, topic) {
-				n.logger.Warn("a sink is routed a topic that receiver.kafka.topics does not name; it gets what the log still holds of it, and nothing else",
-					"sink", name, "topic", topic)
-			}
+		for _, topic := range n.config.UnreadTopics(name) {
+			n.logger.Warn("a sink is routed a topic that "+n.config.TopicsKey()+" does not name; it gets what the log still holds of it, and nothing else",
+				"sink", name, "topic", topic)
 		}
 	}
 }
@@ -242,6 +243,12 @@ func (n *Node) build(ctx context.Context) error {
 	n.logger.Info("serving HTTP", "address", n.address)
 	n.keepReserve(dir.path)
 	taken()
+	stopPosts, err := n.servePosts(ctx)
+	if err != nil {
+		dir.close()
+		return unlessStopped(ctx, err)
+	}
+	defer stopPosts()
 	for {
 		n.warnQuarantine(dir.path)
 		err = n.runLanes(ctx, dir)
