@@ -35,7 +35,7 @@ func TestTheUnitKeepsTryingAndKeepsFilesToItsGroup(t *testing.T) {
 	head, service, _ := strings.Cut(unit(t), "[Service]")
 	for section, settings := range map[string][]string{
 		head:    {"StartLimitIntervalSec=0", "Wants=network-online.target"},
-		service: {"Restart=always", "RestartPreventExitStatus=78", "UMask=0027", "StateDirectoryMode=0750"},
+		service: {"Type=notify", "WatchdogSec=60s", "Restart=always", "RestartPreventExitStatus=78", "UMask=0027", "StateDirectoryMode=0750"},
 	} {
 		for _, want := range settings {
 			if !slices.Contains(strings.Split(section, "\n"), want) {
@@ -58,7 +58,7 @@ func TestSystemdUnderstandsEveryLine(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "forebay.service")
-	if err := os.WriteFile(path, []byte(strings.Replace(unit(t), "/usr/bin/forebay", self, 1)), 0o644); err != nil {
+	if err := os.WriteFile(path, []byte(strings.ReplaceAll(unit(t), "/usr/bin/forebay", self)), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	// An unknown key is only a warning. Warnings about the machine's own units do not count.
