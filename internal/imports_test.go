@@ -38,6 +38,7 @@ var allowed = map[string][]string{
 	"internal/retry":     {},
 	"internal/setting":   {},
 	"internal/system":    {},
+	"internal/systemd":   {},
 	"internal/terminal":  {},
 }
 

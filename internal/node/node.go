@@ -40,6 +40,7 @@ import (
 	"forebay/internal/destinations"
 	"forebay/internal/membership"
 	"forebay/internal/record"
+	"forebay/internal/systemd"
 	"forebay/receiver"
 	"forebay/replicate/peer"
 	"forebay/sinks"
@@ -117,12 +118,15 @@ type machine struct {
 	files wal.Files
 	// sink makes a sink from its configuration.
 	sink func(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.Sink, error)
+	// manager is the service manager that started the process, if one did.
+	manager systemd.Manager
 }
 
 func thisMachine() machine {
 	return machine{
 		lockWait: 5 * time.Second, serveWait: 5 * time.Second, endGrace: 3 * time.Second,
 		retryLead: 10 * time.Second, quickOpen: time.Second, free: freeBytes, sink: newSink,
+		manager: systemd.FromEnvironment(),
 	}
 }
 
@@ -239,6 +243,7 @@ func (n *Node) build(ctx context.Context) error {
 	n.logger.Info("serving HTTP", "address", n.address)
 	n.keepReserve(dir.path)
 	taken()
+	defer n.supervised(ctx)()
 	for {
 		n.warnQuarantine(dir.path)
 		err = n.runLanes(ctx, dir)
