@@ -179,6 +179,7 @@ Data goes to stdout, logs and errors to stderr. Exit codes: 0 done, 1 failed,
 		p.sinksCommand(), p.parkedCommand(), p.gapsCommand(), p.receiverCommand(), p.operatorCommand(),
 		p.configCommand(), p.walCommand(), p.versionCommand(), p.mappingCommand(),
 	)
+	root.AddCommand(p.healthCommand(), manCommand())
 	return root
 }
 
