@@ -1,3 +1,6 @@
+# make install   the program, unit, man pages and completions into PREFIX; `make uninstall` removes them
+# make packages  .deb, .rpm, .tar.gz and a container image for each of ARCHES, with checksums, into dist/
+# make try-packages   installs, upgrades, runs and removes those on THIS machine (root, Debian, Java 17, Maven)
 # make test    what a user runs: needs Go alone, says what it skipped
 # make check   format, lint, vet, tests with the race detector, and make cross
 # make cross   builds and vets everything, tests included, for the other systems; runs nothing
@@ -18,11 +21,37 @@ GO       ?= go
 TOOLS    := $(CURDIR)/.tools
 GOFUMPT  := $(TOOLS)/gofumpt
 LINT     := $(TOOLS)/golangci-lint
+NFPM     := $(TOOLS)/nfpm
 
+.PHONY: install uninstall packages try-packages
 .PHONY: build test check cross fmt e2e sinks soak-sinks bench-sinks soak soak-cluster faults torture torture-quick seeds bench peers bench-cluster bench-log fuzz corpus tools clean
 
 build:
 	CGO_ENABLED=0 $(GO) build -o forebay ./cmd/forebay
+
+# The build runs as you. With SUDO=sudo, only the copying runs as root.
+PREFIX  ?= /usr/local
+DESTDIR ?=
+SUDO    ?=
+INSTALLER = set -e; tree=$$(mktemp -d); trap 'rm -rf "$$tree"' EXIT; \
+  $(GO) run ./ops/pack -go '$(GO)' -tree "$$tree"; \
+  $(SUDO) env PREFIX='$(PREFIX:~/%=$(HOME)/%)' DESTDIR='$(DESTDIR)' sh "$$tree/install.sh"
+install:
+	@$(INSTALLER)
+
+uninstall:
+	@$(INSTALLER) --uninstall
+
+ARCHES     ?= amd64 arm64
+MAINTAINER ?=
+packages: $(NFPM)
+	rm -rf dist
+	$(GO) run ./ops/pack -go '$(GO)' -nfpm '$(NFPM)' -arches '$(ARCHES)' $(if $(MAINTAINER),-maintainer '$(MAINTAINER)') -out dist
+
+# `.ci/install-packaging --all` installs the tools. A part: make try-packages ARCHES=amd64 ONLY=Deb
+try-packages: $(NFPM)
+	FOREBAY_E2E=1 FOREBAY_TRY_PACKAGES='$(ARCHES)' FOREBAY_NFPM='$(NFPM)' \
+	  $(GO) test -count 1 -timeout 60m -v -run '^TestPackages$$/$(ONLY)|^TestKubeconform' ./ops
 
 # Many tests wait for timers, so more packages run at once than a small machine has cores.
 test:
@@ -140,5 +169,8 @@ $(GOFUMPT):
 $(LINT):
 	GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
+$(NFPM):
+	GOBIN=$(TOOLS) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.0
+
 clean:
-	rm -rf forebay $(TOOLS)
+	rm -rf forebay dist $(TOOLS)

@@ -1,0 +1,219 @@
+# A cluster of three nodes. docs/installing.md has the steps, and makes the two Secrets.
+# Set the image, the brokers, the topics and the sink.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: forebay
+  labels:
+    app.kubernetes.io/name: forebay
+data:
+  forebay.toml: |
+    [node]
+    id        = "${env:POD_NAME}"
+    gateway   = "forebay"
+    dataDir   = "/var/lib/forebay/data"
+    http      = ":8420"
+    token     = "${file:/etc/forebay-token/token}"
+    memory    = "512MiB"                # half of the container's limit
+    logFormat = "json"
+
+    [node.tls]
+    cert = "/etc/forebay-tls/${env:POD_NAME}.crt"
+    key  = "/etc/forebay-tls/${env:POD_NAME}.key"
+
+    [cluster]
+    listen = ":8421"
+
+    [cluster.peers]
+    forebay-0 = "forebay-0.forebay:8421"
+    forebay-1 = "forebay-1.forebay:8421"
+    forebay-2 = "forebay-2.forebay:8421"
+
+    [cluster.tls]
+    cert = "/etc/forebay-tls/${env:POD_NAME}.crt"
+    key  = "/etc/forebay-tls/${env:POD_NAME}.key"
+    ca   = "/etc/forebay-tls/ca.crt"
+
+    [wal]
+    maxBytes = "40GiB"                  # below the size of the volume
+
+    [receiver.kafka]
+    brokers = ["kafka:9092"]
+    topics  = ["user-behavior-topic"]
+    group   = "forebay-kubernetes"      # used by no other gateway
+
+    [sinks.files.file]
+    dir       = "/mnt/forebay-out/files"
+    shared    = true
+    hideState = true
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: forebay
+  labels:
+    app.kubernetes.io/name: forebay
+spec:
+  clusterIP: None
+  # A node is ready only after it has found the others, so their names must resolve before that.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: forebay
+  ports:
+    - name: https
+      port: 8420
+      targetPort: https
+    - name: peers
+      port: 8421
+      targetPort: peers
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: forebay
+  labels:
+    app.kubernetes.io/name: forebay
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: forebay
+---
+# The file sink needs a directory that all nodes see. With another sink, take this claim out.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: forebay-out
+  labels:
+    app.kubernetes.io/name: forebay
+spec:
+  accessModes: [ReadWriteMany]
+  resources:
+    requests:
+      storage: 100Gi
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: forebay
+  labels:
+    app.kubernetes.io/name: forebay
+spec:
+  serviceName: forebay
+  # The number of nodes is changed with `forebay operator`, and not by scaling alone.
+  replicas: 3
+  # The cluster forms only when all three are up, so no pod may wait for another to be ready.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: forebay
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: forebay
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # This must be longer than node.stopTimeout.
+      terminationGracePeriodSeconds: 55
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          # Two nodes on one machine would be lost together.
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: forebay
+      containers:
+        - name: forebay
+          image: forebay:0.3.0
+          args: [run, --config, /etc/forebay/forebay.toml]
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            # The other variables are for the commands of `kubectl exec`.
+            - name: FOREBAY_ADDR
+              value: https://127.0.0.1:8420
+            - name: FOREBAY_CA
+              value: /etc/forebay-tls/ca.crt
+            - name: FOREBAY_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: forebay-token
+                  key: token
+          ports:
+            - name: https
+              containerPort: 8420
+            - name: peers
+              containerPort: 8421
+          # The port answers while a node replays its log or waits for the others.
+          startupProbe:
+            httpGet: {path: /-/healthy, port: https, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 60
+          livenessProbe:
+            httpGet: {path: /-/healthy, port: https, scheme: HTTPS}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /-/ready, port: https, scheme: HTTPS}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          resources:
+            requests:
+              cpu: "1"
+              memory: 1Gi
+            limits:
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/forebay}
+            - {name: out, mountPath: /mnt/forebay-out}
+            - {name: tmp, mountPath: /tmp}
+            - {name: config, mountPath: /etc/forebay, readOnly: true}
+            - {name: tls, mountPath: /etc/forebay-tls, readOnly: true}
+            - {name: token, mountPath: /etc/forebay-token, readOnly: true}
+      volumes:
+        - name: out
+          persistentVolumeClaim:
+            claimName: forebay-out
+        - name: tmp
+          emptyDir: {}
+        - name: config
+          configMap:
+            name: forebay
+        - name: tls
+          secret:
+            secretName: forebay-tls
+            defaultMode: 0440
+        - name: token
+          secret:
+            secretName: forebay-token
+            defaultMode: 0440
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 50Gi
