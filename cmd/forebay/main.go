@@ -180,6 +180,7 @@ Data goes to stdout, logs and errors to stderr. Exit codes: 0 done, 1 failed,
 		p.lagCommand(), p.offsetsCommand(),
 		p.configCommand(), p.walCommand(), p.versionCommand(), p.mappingCommand(),
 	)
+	root.AddCommand(p.healthCommand(), manCommand())
 	return root
 }
 
