@@ -1,0 +1,104 @@
+package mapping
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/expr-lang/expr/vm"
+
+	"forebay/sinks/registry"
+)
+
+// WithSchema asks the registry for the schema that Config.Schema names. It returns a Program that
+// has the columns of that schema. A Program of such a Config maps nothing before that.
+func (p *Program) WithSchema(ctx context.Context) (*Program, error) {
+	s := p.config.Schema
+	client, err := p.run.schemas.client("")
+	if err != nil {
+		return nil, err
+	}
+	schema, err := client.Version(ctx, s.Subject, s.Version)
+	if err != nil {
+		return nil, err
+	}
+	fields, err := schema.Columns(s.Message)
+	if err == nil {
+		fields, err = p.chosen(fields)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("version %d of subject %q gives no columns: %w", s.Version, s.Subject, err)
+	}
+	c := p.Clone()
+	c.addFields(fields)
+	return c, nil
+}
+
+// chosen leaves out the excluded fields, and checks the others.
+func (p *Program) chosen(all []*registry.Column) (fields []*registry.Column, err error) {
+	exclude, seen := p.config.Schema.Exclude, map[string]bool{}
+	for _, name := range exclude { // a misspelled name would let private data through
+		if !slices.ContainsFunc(all, func(f *registry.Column) bool { return f.Name == name }) {
+			return nil, fmt.Errorf("schema.exclude names %q, which is none of its fields", name)
+		}
+	}
+	for _, f := range all {
+		switch lower := strings.ToLower(f.Name); {
+		case slices.Contains(exclude, f.Name):
+		case seen[lower] || lower == "":
+			return nil, fmt.Errorf("the name of field %q is empty, or differs from another only in case: add it to schema.exclude", f.Name)
+		default:
+			seen[lower], fields = true, append(fields, f)
+		}
+	}
+	if len(fields) == 0 || len(fields)+len(p.names) > MaxColumns {
+		return nil, fmt.Errorf("it has %d fields, and a mapping may have 1 to %d columns", len(fields), MaxColumns)
+	}
+	return fields, nil
+}
+
+// addFields puts the fields before the columns of the source. A column of the source takes the
+// place of the field with its name.
+func (p *Program) addFields(fields []*registry.Column) {
+	names, cells := make([]string, len(fields)), make([]*vm.Program, len(fields))
+	for i, f := range fields {
+		names[i] = f.Name
+	}
+	for i, name := range p.names {
+		if at := slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, name) }); at >= 0 {
+			names[at], cells[at] = name, p.cells[i]
+		} else {
+			names, cells = append(names, name), append(cells, p.cells[i])
+		}
+	}
+	p.fields, p.names, p.cells = fields, names, cells
+}
+
+// column evaluates a column. One without an expression is a field of the schema.
+func (p *Program) column(i int) (any, error) {
+	if p.cells[i] != nil {
+		return p.vm.Run(p.cells[i], p.env)
+	}
+	r, field := &p.run, p.fields[i]
+	if r.rec.Value == nil {
+		return nil, errors.New("the value is nil, so it has no fields: leave such records out with when = 'value != nil'")
+	}
+	if r.fields == nil {
+		data, isText := p.env["value"].(string)
+		if !isText {
+			data = string(r.rec.Value)
+		}
+		d, err := r.decode(data, "", field.Format())
+		if err != nil {
+			return nil, err
+		}
+		r.fields = &d
+	}
+	v, err := field.Value(*r.fields)
+	if err == nil && v != nil && field.Kind == "json" {
+		return r.toJSON(v)
+	}
+	return v, err
+}

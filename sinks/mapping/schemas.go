@@ -1,0 +1,232 @@
+package mapping
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"forebay/sinks"
+	"forebay/sinks/registry"
+)
+
+// maxDecodings bounds the different keys, values and headers that are decoded for one record.
+// Their schemas fit a client's cache together.
+const maxDecodings = 8
+
+// schemas holds the registries of a mapping. A Program shares it with its clones.
+type schemas struct {
+	clients map[string]*registry.Client
+	// usual names the registry of calls that name none. It is "" if there are several to choose.
+	usual   string
+	refused []idRange
+}
+
+type idRange struct{ first, last int }
+
+func newSchemas(c *Config) (*schemas, error) {
+	s := &schemas{clients: map[string]*registry.Client{}, usual: c.Registry}
+	for name, settings := range c.Registries {
+		s.clients[name] = registry.New(name, settings)
+		if c.Registry == "" && len(c.Registries) == 1 {
+			s.usual = name
+		}
+	}
+	var errs []error
+	bad := func(key string, err error) { errs = append(errs, &sinks.SettingError{Key: key, Err: err}) }
+	switch _, err := s.client(""); {
+	case (c.Registry != "" || c.RefuseIDs != nil) && !c.Decodes():
+		bad("", errors.New("registry and refuseIDs have no effect: the mapping decodes nothing"))
+	case c.Registry != "" && err != nil:
+		bad("registry", err)
+	case c.Schema != nil && err != nil:
+		bad("schema", err)
+	}
+	for i, text := range c.RefuseIDs {
+		ids, ok := parseIDRange(text)
+		if !ok {
+			bad(fmt.Sprintf("refuseIDs[%d]", i), fmt.Errorf(`is %q: want an id or a range, such as "77", "100-199" or "5000-"`, text))
+		}
+		s.refused = append(s.refused, ids)
+	}
+	if c.Schema != nil && c.Schema.Subject == "" {
+		bad("schema.subject", errors.New(`is required, such as "orders-value"`))
+	}
+	if c.Schema != nil && c.Schema.Version < 1 {
+		bad("schema.version", errors.New("is required, such as 1: the registry lists the numbers at /subjects/SUBJECT/versions"))
+	}
+	return s, errors.Join(errs...)
+}
+
+func parseIDRange(text string) (r idRange, ok bool) {
+	first, last, isRange := strings.Cut(text, "-")
+	switch {
+	case !isRange:
+		last = first
+	case last == "":
+		last = strconv.Itoa(math.MaxInt32)
+	}
+	var err1, err2 error
+	r.first, err1 = strconv.Atoi(first)
+	r.last, err2 = strconv.Atoi(last)
+	return r, err1 == nil && err2 == nil && r.first <= r.last
+}
+
+// client returns the named registry, or the usual one for "".
+func (s *schemas) client(name string) (*registry.Client, error) {
+	if name == "" {
+		name = s.usual
+	}
+	if c := s.clients[name]; c != nil {
+		return c, nil
+	}
+	names := strings.Join(slices.Sorted(maps.Keys(s.clients)), ", ")
+	switch {
+	case len(s.clients) == 0:
+		return nil, errors.New("needs a schema registry: add [registries.NAME] with its urls. Only a sink's mapping can use it")
+	case name == "":
+		return nil, fmt.Errorf("needs to know its schema registry: set mapping.registry to one of %s", names)
+	}
+	return nil, fmt.Errorf("there is no such schema registry: the file has %s", names)
+}
+
+// missing is the [sinks.Missing] of a mapping.
+type missing struct {
+	what  string
+	fetch func(context.Context) error
+}
+
+func (m *missing) Error() string                   { return m.what }
+func (m *missing) Fetch(ctx context.Context) error { return m.fetch(ctx) }
+
+// lacking returns a Missing that only an operator can cure.
+func lacking(err error) *missing {
+	return &missing{err.Error(), func(context.Context) error { return err }}
+}
+
+func lackingID(c *registry.Client, id int) *missing {
+	return &missing{fmt.Sprintf("schema id %d is not fetched yet", id), func(ctx context.Context) error {
+		err := c.Fetch(ctx, id)
+		if errors.Is(err, registry.ErrUnknown) {
+			return fmt.Errorf(`%w: check that it is the producers' registry, and that it is complete. `+
+				`If the record is at fault, add "%d" to mapping.refuseIDs and resume the sink`, err, id)
+		}
+		return err
+	}}
+}
+
+// decoders returns the format that each decoding function wants. "" is any.
+func decoders() map[string]registry.Format {
+	return map[string]registry.Format{"avro": registry.Avro, "protobuf": registry.Protobuf, "jsonSchema": registry.JSON, "decode": ""}
+}
+
+func (r *run) schemaFunctions() []function {
+	fs := []function{fn("schemaID", r.schemaID, new(func(any) any))}
+	for name, format := range decoders() {
+		fs = append(fs, fn(name, func(a ...any) (any, error) { return r.decodeCall(name, format, a) },
+			new(func(any) any), new(func(any, string) any)))
+	}
+	return fs
+}
+
+// isSchemaFunction tells whether a function is one of schemaFunctions.
+func isSchemaFunction(name string) bool {
+	_, decodes := decoders()[name]
+	return decodes || name == "schemaID"
+}
+
+// schemaID implements schemaID(…). It needs no registry.
+func (r *run) schemaID(a ...any) (any, error) {
+	if a[0] == nil {
+		return nil, nil
+	}
+	data, err := r.asText("schemaID", a[0])
+	if id, _, malformed := registry.Split(data); err == nil && malformed == nil {
+		return id, nil
+	}
+	return nil, err
+}
+
+func (r *run) decodeCall(name string, format registry.Format, a []any) (any, error) {
+	if a[0] == nil {
+		return nil, nil
+	}
+	data, err := r.asText(name, a[0])
+	if err != nil {
+		return nil, err
+	}
+	from := ""
+	if len(a) == 2 {
+		from = a[1].(string)
+	}
+	d, err := r.decode(data, from, format)
+	if err != nil {
+		return nil, fmt.Errorf("%s(…): %w", name, err)
+	}
+	return d.Value, nil
+}
+
+// decoding is a key or value that was decoded for the current record.
+type decoding struct {
+	data, from string
+	schema     *registry.Schema
+	registry.Decoded
+}
+
+// decode decodes data with a schema of the registry from. If the schema is not at hand, it sets
+// r.missing, which outranks whatever the expression makes of the error.
+func (r *run) decode(data, from string, want registry.Format) (none registry.Decoded, err error) {
+	d := decoding{data: data, from: from}
+	done := slices.IndexFunc(r.decodings, func(d decoding) bool { return d.from == from && d.data == data })
+	id, payload, err := registry.Split(data)
+	switch {
+	case err != nil:
+		return none, err
+	case done >= 0:
+		d = r.decodings[done]
+	case len(r.decodings) == maxDecodings:
+		return none, fmt.Errorf("%w: more than %d values to decode", ErrBudget, maxDecodings)
+	default:
+		if d.schema, err = r.schema(from, id); err != nil {
+			return none, err
+		}
+	}
+	if want != "" && d.schema.Format != want {
+		return none, fmt.Errorf("schema id %d is %v, not %v", id, d.schema.Format, want)
+	}
+	if done < 0 {
+		if d.Decoded, err = d.schema.Decode(payload, host{r}); err != nil {
+			return none, err
+		}
+		r.decodings = append(r.decodings, d)
+	}
+	return d.Decoded, nil
+}
+
+func (r *run) schema(from string, id int) (*registry.Schema, error) {
+	if slices.ContainsFunc(r.schemas.refused, func(ids idRange) bool { return ids.first <= id && id <= ids.last }) {
+		return nil, fmt.Errorf("schema id %d is in mapping.refuseIDs", id)
+	}
+	client, err := r.schemas.client(from)
+	if err != nil {
+		r.missing = lacking(fmt.Errorf("the mapping names the registry %s, and %w", quoteBrief(from), err))
+		return nil, r.missing
+	}
+	schema := client.Cached(id)
+	if schema == nil {
+		r.missing = lackingID(client, id)
+		return nil, r.missing
+	}
+	return schema, nil
+}
+
+// host is the [registry.Host] of a run.
+type host struct{ run *run }
+
+func (h host) Pay(bytes int) error           { return h.run.payBytes(bytes) }
+func (h host) JSON(text string) (any, error) { return h.run.json(text) }
+func (host) BigInt(digits string) any        { return bigInt(digits) }

@@ -1,0 +1,232 @@
+package registry
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+)
+
+func (c *avroCodec) decode(payload string, host Host) (Decoded, error) {
+	if c.root.kind == "bytes" && c.root.logical == "" { // Confluent writes these without a length
+		v, err := bytesText(payload, host)
+		return Decoded{Value: v}, err
+	}
+	r := avroReader{data: payload, host: host}
+	v, err := r.value(c.root, 0)
+	if err == nil && r.data != "" { // a sign of the wrong schema
+		err = fmt.Errorf("%d bytes are left over", len(r.data))
+	}
+	return Decoded{Value: v, shape: c.record}, err
+}
+
+// avroReader reads Avro's binary encoding. Each value is paid for, even one of no bytes, so the
+// budget also bounds the time.
+type avroReader struct {
+	data string
+	host Host
+}
+
+func (r *avroReader) value(t *avroType, depth int) (any, error) {
+	if depth > maxDepth {
+		return nil, errTooDeep
+	}
+	if err := r.host.Pay(valueBytes); err != nil {
+		return nil, err
+	}
+	switch t.kind {
+	case "null":
+		return nil, nil
+	case "int", "long":
+		return r.number(t)
+	case "string":
+		return r.counted()
+	case "record":
+		return r.record(t, depth)
+	case "array":
+		return r.array(t.parts[0], depth)
+	case "map":
+		return r.dictionary(t.parts[0], depth)
+	case "enum":
+		i, err := r.index(len(t.names), "an enum has no such symbol")
+		if err != nil {
+			return nil, err
+		}
+		return t.names[i], nil
+	case "union":
+		i, err := r.index(len(t.parts), "a union has no such branch")
+		if err != nil {
+			return nil, err
+		}
+		return r.value(t.parts[i], depth) // a union holds no union
+	case "bytes", "fixed":
+		return r.binary(t)
+	}
+	return r.fixedWidth(t.kind)
+}
+
+func (r *avroReader) long() (int, error) {
+	n, size := binary.Varint([]byte(r.data[:min(len(r.data), binary.MaxVarintLen64+1)]))
+	switch {
+	case size == 0:
+		return 0, errEarlyEnd
+	case size < 0:
+		return 0, errors.New("a number has more than 64 bits")
+	}
+	r.data = r.data[size:]
+	return int(n), nil
+}
+
+func (r *avroReader) number(t *avroType) (any, error) {
+	n, err := r.long()
+	switch {
+	case err != nil:
+		return nil, err
+	case t.kind == "int" && n != int(int32(n)):
+		return nil, errors.New("an int has more than 32 bits")
+	case t.logical != "":
+		return timeText(t.logical, n), nil
+	}
+	return n, nil
+}
+
+func (r *avroReader) index(count int, otherwise string) (int, error) {
+	i, err := r.long()
+	if err == nil && (i < 0 || i >= count) {
+		err = errors.New(otherwise)
+	}
+	return i, err
+}
+
+func (r *avroReader) take(n int) (taken string, err error) {
+	switch {
+	case n < 0:
+		return "", errors.New("a length is negative")
+	case n > len(r.data):
+		return "", errEarlyEnd
+	}
+	taken, r.data = r.data[:n], r.data[n:]
+	return taken, nil
+}
+
+// counted reads a length, and as many bytes.
+func (r *avroReader) counted() (string, error) {
+	n, err := r.long()
+	if err != nil {
+		return "", err
+	}
+	return r.take(n)
+}
+
+func (r *avroReader) fixedWidth(kind string) (any, error) {
+	size := 1
+	switch kind {
+	case "float":
+		size = 4
+	case "double":
+		size = 8
+	}
+	raw, err := r.take(size)
+	switch {
+	case err != nil:
+		return nil, err
+	case size == 4:
+		return widen(math.Float32frombits(binary.LittleEndian.Uint32([]byte(raw)))), nil
+	case size == 8:
+		return math.Float64frombits(binary.LittleEndian.Uint64([]byte(raw))), nil
+	case raw[0] > 1:
+		return nil, errors.New("a boolean is neither 0 nor 1")
+	}
+	return raw[0] == 1, nil
+}
+
+func (r *avroReader) binary(t *avroType) (_ any, err error) {
+	var raw string
+	if t.kind == "fixed" {
+		raw, err = r.take(t.size)
+	} else {
+		raw, err = r.counted()
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case t.logical == "decimal":
+		return decimalText(raw, t.places, r.host)
+	case t.logical == "big-decimal":
+		inner := avroReader{data: raw}
+		unscaled, err1 := inner.counted()
+		places, err2 := inner.long()
+		if err1 != nil || err2 != nil {
+			return nil, errors.New("a big-decimal is malformed")
+		}
+		return decimalText(unscaled, places, r.host)
+	case t.logical == "uuid" && len(raw) == 16:
+		return uuidText(raw), nil
+	case t.logical == "duration" && len(raw) == 12:
+		part := func(i int) int { return int(binary.LittleEndian.Uint32([]byte(raw[4*i:]))) }
+		return map[string]any{"months": part(0), "days": part(1), "milliseconds": part(2)}, r.host.Pay(mapBytes)
+	}
+	return bytesText(raw, r.host)
+}
+
+func (r *avroReader) record(t *avroType, depth int) (any, error) {
+	if err := r.host.Pay(mapBytes); err != nil {
+		return nil, err
+	}
+	fields := make(map[string]any, len(t.names))
+	for i, name := range t.names {
+		v, err := r.value(t.parts[i], depth+1)
+		if err != nil {
+			return nil, inField(name, err)
+		}
+		fields[name] = v
+	}
+	return fields, nil
+}
+
+// blocks calls item for each item of an array or map. It allocates nothing by a count in the data.
+func (r *avroReader) blocks(item func() error) error {
+	for {
+		count, err := r.long()
+		if err != nil || count == 0 {
+			return err
+		}
+		if count < 0 { // the block's size in bytes follows
+			if count = -count; count < 0 {
+				return errors.New("a count has more than 63 bits")
+			}
+			if _, err := r.long(); err != nil {
+				return err
+			}
+		}
+		for range count {
+			if err := item(); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (r *avroReader) array(of *avroType, depth int) (any, error) {
+	list := []any{}
+	err := r.blocks(func() error {
+		v, err := r.value(of, depth+1)
+		list = append(list, v)
+		return err
+	})
+	return list, err
+}
+
+func (r *avroReader) dictionary(of *avroType, depth int) (any, error) {
+	if err := r.host.Pay(mapBytes); err != nil {
+		return nil, err
+	}
+	entries := map[string]any{}
+	return entries, r.blocks(func() error {
+		key, err := r.counted()
+		if err == nil {
+			entries[key], err = r.value(of, depth+1)
+		}
+		return err
+	})
+}

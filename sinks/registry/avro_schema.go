@@ -1,0 +1,263 @@
+package registry
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/avro"
+
+	"forebay/sinks"
+)
+
+// avroType is a node of a schema. References are resolved, so it may be a part of a cycle.
+type avroType struct {
+	kind, logical string
+	// size is that of a fixed. digits and places are those of a decimal.
+	size, digits, places int
+	// names are the fields of a record, or the symbols of an enum.
+	names []string
+	// parts are the types of the fields, the branches of a union, or the one type of the items.
+	parts []*avroType
+}
+
+type avroCodec struct {
+	root   *avroType
+	record *shape
+}
+
+// compileAvro lets the library parse and check the schema. The values are read by avroReader,
+// because the library cannot charge their memory to a budget.
+func compileAvro(sources []source) (*avroCodec, error) {
+	schema, err := parseAvro(sources, func(text string) string { return text })
+	if err != nil {
+		// Java accepts defaults that do not fit their types, so registries have such schemas.
+		var again error
+		if schema, again = parseAvro(sources, withoutDefaults); again != nil {
+			return nil, err
+		}
+	}
+	root := schema.Root()
+	named := avroNames{}
+	named.declare(root)
+	c := new(avroCodec)
+	if c.root, err = named.build(root, ""); err != nil {
+		return nil, err
+	}
+	if c.root.kind != "record" {
+		return c, nil
+	}
+	c.record = &shape{name: shortName(root.Name)}
+	for _, alias := range root.Aliases {
+		c.record.aliases = append(c.record.aliases, shortName(alias))
+	}
+	for i, f := range root.Fields {
+		t, nullable := c.root.parts[i].withoutNull()
+		column := field{name: f.Name, ids: append([]string{f.Name}, f.Aliases...), kind: t.columnKind(), logical: t.logical}
+		column.absent, column.optional = avroDefault(&f, c.root.parts[i])
+		column.optional = column.optional || nullable
+		c.record.fields = append(c.record.fields, column)
+	}
+	return c, nil
+}
+
+func parseAvro(sources []source, prepare func(string) string) (schema *avro.Schema, err error) {
+	var cache avro.SchemaCache
+	for _, s := range sources {
+		if schema, err = cache.Parse(prepare(s.Schema), avro.WithLaxNames(nil)); err != nil {
+			return nil, err
+		}
+	}
+	return schema, nil
+}
+
+func withoutDefaults(text string) string {
+	var tree any
+	if json.Unmarshal([]byte(text), &tree) != nil {
+		return text
+	}
+	var strip func(node any)
+	strip = func(node any) {
+		switch node := node.(type) {
+		case map[string]any:
+			delete(node, "default")
+			for _, child := range node {
+				strip(child)
+			}
+		case []any:
+			for _, child := range node {
+				strip(child)
+			}
+		}
+	}
+	strip(tree)
+	stripped, _ := json.Marshal(tree) // it came from JSON
+	return string(stripped)
+}
+
+// avroDefault returns a field's default as a decoded value. It lets the library encode it.
+func avroDefault(f *avro.SchemaField, t *avroType) (value any, ok bool) {
+	if !f.HasDefault || f.Default == nil {
+		return nil, f.HasDefault
+	}
+	schema, err := f.Type.Schema(avro.WithLaxNames(nil))
+	if err != nil {
+		return nil, false
+	}
+	encoded, err := schema.Encode(f.Default)
+	if err != nil {
+		return nil, false
+	}
+	r := avroReader{data: string(encoded), host: &defaultsHost{}}
+	value, err = r.value(t, 0)
+	return value, err == nil
+}
+
+// defaultsHost is the host for reading one default.
+type defaultsHost struct {
+	Host
+	paid int
+}
+
+func (h *defaultsHost) Pay(bytes int) error {
+	if h.paid += bytes; h.paid > maxText {
+		return errors.New("the default is too large")
+	}
+	return nil
+}
+
+func shortName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
+
+// avroNames holds the named types by their full names.
+type avroNames map[string]*avroType
+
+func fullName(name, namespace string) string {
+	if namespace == "" || strings.Contains(name, ".") {
+		return strings.TrimPrefix(name, ".")
+	}
+	return namespace + "." + name
+}
+
+// declare makes the named types first, because a reference may stand before its definition.
+func (names avroNames) declare(n *avro.SchemaNode) {
+	if slices.Contains([]string{"record", "error", "enum", "fixed"}, n.Type) {
+		names[fullName(n.Name, n.Namespace)] = new(avroType)
+	}
+	for _, child := range avroChildren(n) {
+		names.declare(child)
+	}
+}
+
+func avroChildren(n *avro.SchemaNode) (children []*avro.SchemaNode) {
+	switch n.Type {
+	case "record", "error":
+		for i := range n.Fields {
+			children = append(children, &n.Fields[i].Type)
+		}
+	case "union":
+		for i := range n.Branches {
+			children = append(children, &n.Branches[i])
+		}
+	case "array":
+		children = append(children, n.Items)
+	case "map":
+		children = append(children, n.Values)
+	}
+	return children
+}
+
+func (names avroNames) build(n *avro.SchemaNode, namespace string) (*avroType, error) {
+	t := new(avroType)
+	switch n.Type {
+	case "null", "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map", "union":
+	case "record", "error", "enum", "fixed":
+		full := fullName(n.Name, n.Namespace)
+		t, namespace = names[full], strings.TrimSuffix(strings.TrimSuffix(full, shortName(full)), ".")
+	default:
+		for _, name := range []string{fullName(n.Type, namespace), n.Type} {
+			if named := names[name]; named != nil {
+				return named, nil
+			}
+		}
+		return nil, fmt.Errorf("type %q is not defined", n.Type)
+	}
+	*t = avroType{kind: n.Type, size: n.Size, digits: n.Precision, places: n.Scale, names: n.Symbols}
+	if n.OkLogicalType() { // Avro says that an invalid one is ignored
+		t.logical = n.LogicalType
+	}
+	if n.Type == "record" || n.Type == "error" {
+		t.kind, t.names = "record", nil
+		for _, f := range n.Fields {
+			t.names = append(t.names, f.Name)
+		}
+	}
+	for _, child := range avroChildren(n) {
+		part, err := names.build(child, namespace)
+		if err != nil {
+			return nil, err
+		}
+		t.parts = append(t.parts, part)
+	}
+	return t, nil
+}
+
+// withoutNull returns T for the union of null and T.
+func (t *avroType) withoutNull() (_ *avroType, nullable bool) {
+	if t.kind != "union" {
+		return t, t.kind == "null"
+	}
+	others := slices.DeleteFunc(slices.Clone(t.parts), func(b *avroType) bool { return b.kind == "null" })
+	if len(others) == 1 {
+		return others[0], len(t.parts) > 1
+	}
+	return t, len(others) < len(t.parts)
+}
+
+func (t *avroType) columnKind() string {
+	switch t.logical {
+	case "decimal":
+		return sinks.DecimalKind(t.digits, t.places)
+	case "big-decimal":
+		return sinks.KindDecimal
+	case "uuid":
+		return sinks.KindUUID
+	case "date":
+		return sinks.KindDate
+	case "timestamp-millis":
+		return sinks.KindMillis
+	case "timestamp-micros", "timestamp-nanos":
+		return sinks.KindMicros
+	case "time-millis", "time-micros", "local-timestamp-millis", "local-timestamp-micros", "local-timestamp-nanos":
+		return kindString
+	case "duration":
+		return kindJSON
+	}
+	switch t.kind {
+	case "boolean":
+		return kindBool
+	case "int":
+		return kindInt32
+	case "long":
+		return kindInt
+	case "float", "double":
+		return kindFloat
+	case "string", "enum":
+		return kindString
+	case "bytes", "fixed":
+		return kindBytes
+	}
+	return kindJSON
+}
+
+func (c *avroCodec) shape(message string) (*shape, error) {
+	if message != "" {
+		return nil, errOnlyProtobuf
+	}
+	if c.record == nil {
+		return nil, fmt.Errorf("it is %s, and only a record has fields", strconv.Quote(c.root.kind))
+	}
+	return c.record, nil
+}

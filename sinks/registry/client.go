@@ -1,0 +1,203 @@
+// Package registry gets schemas from a registry with Confluent's API, and decodes records that are
+// in Confluent's wire format: Avro, Protobuf and JSON Schema.
+//
+// Only a [Client] touches the network, and its errors are never the fault of a record. A [Schema]
+// decodes without I/O. The same bytes give the same value or the same error, and no bytes make it
+// panic. Clients and schemas are safe for concurrent use. DESIGN.md argues the rules.
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/url"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"forebay/internal/retry"
+	"forebay/sinks"
+)
+
+// Bounds of one client.
+const (
+	// maxCached and maxCachedText bound the cache, in schemas and in bytes of their source.
+	maxCached     = 2000
+	maxCachedText = 16 << 20
+	// maxText bounds the source of one schema with all that it refers to.
+	maxText = 2 << 20
+	// maxReferences bounds the schemas that one schema refers to, directly or not.
+	maxReferences = 200
+	// requestsPerSecond caps the requests, and is also their burst.
+	requestsPerSecond = 100
+	// failurePause is the least time between a failed lookup and the next lookup.
+	failurePause = time.Second
+)
+
+// ErrUnknown means that the registry answers, and does not have what was asked for.
+var ErrUnknown = errors.New("does not know")
+
+// Client looks up schemas in one registry, and caches them by id. It starts no goroutine.
+type Client struct {
+	name string
+	// turn lets one lookup run at a time. Its holder owns server and failedAt.
+	turn     chan struct{}
+	server   server
+	failedAt time.Time
+
+	mu     sync.Mutex
+	cached map[int]*entry
+	text   int
+	uses   uint64
+}
+
+type entry struct {
+	schema *Schema
+	used   uint64
+}
+
+// New makes a client. It touches nothing outside the process.
+func New(name string, settings sinks.Registry) *Client {
+	return &Client{
+		name: name, turn: make(chan struct{}, 1), cached: map[int]*entry{},
+		server: server{settings: settings, pace: rate.NewLimiter(requestsPerSecond, requestsPerSecond)},
+	}
+}
+
+// Cached returns the schema of an id, or nil if it must be fetched. It does not block.
+func (c *Client) Cached(id int) *Schema {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.cached[id]
+	if e == nil {
+		return nil
+	}
+	c.uses++
+	e.used = c.uses
+	return e.schema
+}
+
+// keep caches a schema. It drops those that were not used for the longest time.
+func (c *Client) keep(s *Schema) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for len(c.cached) >= maxCached || c.text+s.text > maxCachedText {
+		oldest, used := 0, uint64(math.MaxUint64)
+		for id, e := range c.cached {
+			if e.used < used {
+				oldest, used = id, e.used
+			}
+		}
+		c.text -= c.cached[oldest].schema.text
+		delete(c.cached, oldest)
+	}
+	c.uses++
+	c.cached[s.ID], c.text = &entry{s, c.uses}, c.text+s.text
+}
+
+// Fetch puts the schema of an id into the cache.
+func (c *Client) Fetch(ctx context.Context, id int) error {
+	return c.lookUp(ctx, func() error {
+		if c.Cached(id) != nil { // another goroutine was first
+			return nil
+		}
+		s, err := c.load(ctx, fmt.Sprint("/schemas/ids/", id), fmt.Sprint("schema id ", id))
+		if err == nil {
+			s.ID = id
+			c.keep(s)
+		}
+		return err
+	})
+}
+
+// Version returns one version of a subject.
+func (c *Client) Version(ctx context.Context, subject string, version int) (s *Schema, err error) {
+	err = c.lookUp(ctx, func() error {
+		r := reference{Subject: subject, Version: version}
+		s, err = c.load(ctx, r.path(), r.String())
+		return err
+	})
+	return s, err
+}
+
+// lookUp runs one lookup when it is its turn.
+func (c *Client) lookUp(ctx context.Context, look func() error) (err error) {
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+	}
+	if ctx.Err() == nil {
+		_ = retry.Sleep(ctx, max(0, failurePause-time.Since(c.failedAt)))
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("waiting for schema registry %s: %w", c.name, context.Cause(ctx))
+	}
+	if err = look(); err != nil {
+		c.failedAt = time.Now()
+		return fmt.Errorf("schema registry %s %w", c.name, err)
+	}
+	return nil
+}
+
+// source is a schema as the registry gives it.
+type source struct {
+	ID         int         `json:"id"`
+	Schema     string      `json:"schema"`
+	Type       Format      `json:"schemaType"`
+	References []reference `json:"references"`
+	// name is the name under which another schema refers to this one.
+	name string
+}
+
+type reference struct {
+	Name    string `json:"name"`
+	Subject string `json:"subject"`
+	Version int    `json:"version"`
+}
+
+// path includes versions that were deleted softly. Old records still need them.
+func (r reference) path() string {
+	return fmt.Sprintf("/subjects/%s/versions/%d?deleted=true", url.PathEscape(r.Subject), r.Version)
+}
+
+func (r reference) String() string { return fmt.Sprintf("version %d of subject %q", r.Version, r.Subject) }
+
+// load fetches a schema with all that it refers to, and compiles it.
+func (c *Client) load(ctx context.Context, path, what string) (*Schema, error) {
+	var sources []source // each after those that it refers to
+	seen, text := map[string]bool{}, 0
+	var visit func(name, path, part string) error
+	visit = func(name, path, part string) error {
+		s, err := c.server.get(ctx, path, part)
+		if err != nil {
+			return err
+		}
+		if text += len(s.Schema); text > maxText || len(seen) > maxReferences {
+			return fmt.Errorf("has %s, which is too large: the limits are %d MiB and %d references", what, maxText>>20, maxReferences)
+		}
+		for _, r := range s.References {
+			if seen[r.Name] {
+				continue
+			}
+			seen[r.Name] = true
+			if err := visit(r.Name, r.path(), fmt.Sprintf("%v, which %s refers to", r, what)); err != nil {
+				return err
+			}
+		}
+		s.name = name
+		sources = append(sources, s)
+		return nil
+	}
+	if err := visit("", path, what); err != nil {
+		return nil, err
+	}
+	s, err := compile(sources)
+	if err != nil {
+		return nil, fmt.Errorf("has %s, which Forebay cannot read: %w", what, err)
+	}
+	s.text = text
+	return s, nil
+}

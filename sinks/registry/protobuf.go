@@ -1,0 +1,202 @@
+package registry
+
+import (
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/dynamicpb"
+)
+
+var errMalformed = errors.New("the data is malformed, or ends too early")
+
+func (c *protobufCodec) decode(payload string, host Host) (Decoded, error) {
+	r := avroReader{data: payload} // the indexes are zigzag numbers, as in Avro
+	m, err := c.message(&r)
+	if err != nil {
+		return Decoded{}, err
+	}
+	if err := host.Pay(len(r.data)); err != nil {
+		return Decoded{}, err
+	}
+	data := []byte(r.data)
+	if err := prepay(m, data, host, 0); err != nil {
+		return Decoded{}, err
+	}
+	message := dynamicpb.NewMessage(m)
+	options := proto.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: 2 * maxDepth, Resolver: new(protoregistry.Types)}
+	if options.Unmarshal(data, message) != nil { // the library's words change from build to build
+		return Decoded{}, errors.New("a text is not valid UTF-8, a required field is missing, or a list is malformed")
+	}
+	v, err := messageValue(message, host)
+	return Decoded{Value: v, shape: c.shapes[m.FullName()]}, err
+}
+
+// message reads the message indexes: their count, and a path through the nested messages. The
+// count 0 is short for the first message.
+func (c *protobufCodec) message(r *avroReader) (m protoreflect.MessageDescriptor, err error) {
+	const noSuch = "the message indexes name no message of the schema"
+	count, err := r.index(maxDepth, noSuch)
+	if err != nil {
+		return nil, err
+	}
+	messages := c.file.Messages()
+	if count == 0 && messages.Len() > 0 {
+		return messages.Get(0), nil
+	}
+	for range count {
+		i, err := r.index(messages.Len(), noSuch)
+		if err != nil {
+			return nil, err
+		}
+		m = messages.Get(i)
+		messages = m.Messages()
+	}
+	if m == nil {
+		return nil, errors.New(noSuch)
+	}
+	return m, nil
+}
+
+// prepay walks the encoded message, and pays for the memory that the library will take. It also
+// refuses a field of another wire type than its schema says, which the library would skip.
+func prepay(m protoreflect.MessageDescriptor, data []byte, host Host, depth int) error {
+	if depth > maxDepth {
+		return errTooDeep
+	}
+	if err := host.Pay(mapBytes); err != nil {
+		return err
+	}
+	for len(data) > 0 {
+		number, typ, tag := protowire.ConsumeTag(data)
+		if tag < 0 || !number.IsValid() {
+			return errMalformed
+		}
+		size := protowire.ConsumeFieldValue(number, typ, data[tag:])
+		if size < 0 {
+			return errMalformed
+		}
+		if f := m.Fields().ByNumber(number); f != nil {
+			if err := prepayField(f, typ, data[tag:tag+size], host, depth); err != nil {
+				return inField(string(f.Name()), err)
+			}
+		}
+		data = data[tag+size:]
+	}
+	return nil
+}
+
+func prepayField(f protoreflect.FieldDescriptor, typ protowire.Type, value []byte, host Host, depth int) error {
+	switch want := wireType(f.Kind()); {
+	case f.IsList() && typ == protowire.BytesType && want != typ && want != protowire.StartGroupType: // packed
+		width := map[protowire.Type]int{protowire.VarintType: 1, protowire.Fixed32Type: 4, protowire.Fixed64Type: 8}[want]
+		return host.Pay(len(value) / width * valueBytes)
+	case typ != want:
+		return errors.New("the data has another type than the schema")
+	case typ == protowire.StartGroupType:
+		value, _ = protowire.ConsumeGroup(f.Number(), value)
+	case f.Message() != nil:
+		value, _ = protowire.ConsumeBytes(value)
+	default:
+		return host.Pay(valueBytes + len(value))
+	}
+	return prepay(f.Message(), value, host, depth+1)
+}
+
+func wireType(kind protoreflect.Kind) protowire.Type {
+	switch kind {
+	case protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind, protoreflect.FloatKind:
+		return protowire.Fixed32Type
+	case protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind, protoreflect.DoubleKind:
+		return protowire.Fixed64Type
+	case protoreflect.StringKind, protoreflect.BytesKind, protoreflect.MessageKind:
+		return protowire.BytesType
+	case protoreflect.GroupKind:
+		return protowire.StartGroupType
+	default:
+		return protowire.VarintType
+	}
+}
+
+// messageValue gives every field of a message. One that is not set is nil if it can tell so, and
+// has its default otherwise.
+func messageValue(m protoreflect.Message, host Host) (any, error) {
+	all := m.Descriptor().Fields()
+	if err := host.Pay(mapBytes + all.Len()*valueBytes); err != nil {
+		return nil, err
+	}
+	fields := make(map[string]any, all.Len())
+	for i := range all.Len() {
+		f := all.Get(i)
+		v, err := fieldValue(m, f, host)
+		if err != nil {
+			return nil, inField(string(f.Name()), err)
+		}
+		fields[string(f.Name())] = v
+	}
+	return plain(m, fields, host)
+}
+
+func fieldValue(m protoreflect.Message, f protoreflect.FieldDescriptor, host Host) (_ any, err error) {
+	switch {
+	case f.HasPresence() && !m.Has(f) && !f.HasDefault():
+		return nil, nil
+	case f.IsList():
+		from := m.Get(f).List()
+		list := make([]any, from.Len())
+		for i := 0; i < len(list) && err == nil; i++ {
+			list[i], err = singleValue(f, from.Get(i), host)
+		}
+		return list, err
+	case f.IsMap():
+		return mapValue(f, m.Get(f).Map(), host)
+	}
+	return singleValue(f, m.Get(f), host)
+}
+
+// mapValue goes by the order of the keys, so that every attempt meets the same error first.
+func mapValue(f protoreflect.FieldDescriptor, from protoreflect.Map, host Host) (_ any, err error) {
+	values := make(map[string]protoreflect.Value, from.Len())
+	from.Range(func(k protoreflect.MapKey, v protoreflect.Value) bool {
+		values[k.String()] = v
+		return true
+	})
+	entries := make(map[string]any, len(values))
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if entries[key], err = singleValue(f.MapValue(), values[key], host); err != nil {
+			return nil, err
+		}
+	}
+	return entries, nil
+}
+
+func singleValue(f protoreflect.FieldDescriptor, v protoreflect.Value, host Host) (any, error) {
+	switch x := v.Interface().(type) {
+	case int32, int64:
+		return int(v.Int()), nil
+	case uint32, uint64:
+		if v.Uint() > math.MaxInt64 {
+			return host.BigInt(strconv.FormatUint(v.Uint(), 10)), nil
+		}
+		return int(v.Uint()), nil
+	case float32:
+		return widen(x), nil
+	case []byte:
+		return bytesText(string(x), host)
+	case protoreflect.EnumNumber:
+		if symbol := f.Enum().Values().ByNumber(x); symbol != nil {
+			return string(symbol.Name()), nil
+		}
+		return strconv.Itoa(int(x)), nil
+	case protoreflect.Message:
+		return messageValue(x, host)
+	default: // a bool, a float64 or a string
+		return x, nil
+	}
+}

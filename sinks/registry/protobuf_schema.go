@@ -1,0 +1,150 @@
+package registry
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/bufbuild/protocompile"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"forebay/sinks"
+)
+
+// builtIn has files that Confluent's serializers import without registering them.
+//
+//go:embed confluent google
+var builtIn embed.FS
+
+type protobufCodec struct {
+	file protoreflect.FileDescriptor
+	// shapes has every message of the file, by its full name.
+	shapes map[protoreflect.FullName]*shape
+}
+
+func compileProtobuf(sources []source) (*protobufCodec, error) {
+	const main = "(the schema)"
+	texts := map[string]string{main: sources[len(sources)-1].Schema}
+	for _, s := range sources[:len(sources)-1] {
+		texts[s.name] = s.Schema
+	}
+	// An import is looked for among the references and in the program, never on the disk.
+	open := func(name string) (io.ReadCloser, error) {
+		if text, ok := texts[name]; ok {
+			return io.NopCloser(strings.NewReader(text)), nil
+		}
+		if f, err := builtIn.Open(name); err == nil {
+			return f, nil
+		}
+		return nil, fmt.Errorf("it imports %q, which is not among its references", name)
+	}
+	compiler := protocompile.Compiler{
+		Resolver: protocompile.WithStandardImports(&protocompile.SourceResolver{Accessor: open}), MaxParallelism: 1,
+	}
+	files, err := compiler.Compile(context.Background(), main)
+	if err != nil {
+		return nil, err
+	}
+	c := &protobufCodec{file: files[0], shapes: map[protoreflect.FullName]*shape{}}
+	c.describe(c.file.Messages())
+	return c, nil
+}
+
+func (c *protobufCodec) describe(messages protoreflect.MessageDescriptors) {
+	for i := range messages.Len() {
+		m := messages.Get(i)
+		s := &shape{name: string(m.Name())}
+		for k := range m.Fields().Len() {
+			f := m.Fields().Get(k)
+			id := strconv.Itoa(int(f.Number()))
+			s.fields = append(s.fields, field{name: string(f.Name()), ids: []string{id}, kind: protobufKind(f), optional: true})
+		}
+		c.shapes[m.FullName()] = s
+		c.describe(m.Messages())
+	}
+}
+
+func (c *protobufCodec) shape(message string) (*shape, error) {
+	if message == "" {
+		if c.file.Messages().Len() == 0 {
+			return nil, errors.New("it has no message")
+		}
+		message = string(c.file.Messages().Get(0).FullName())
+	}
+	for _, name := range []string{message, string(c.file.Package()) + "." + message} {
+		if s := c.shapes[protoreflect.FullName(name)]; s != nil {
+			return s, nil
+		}
+	}
+	return nil, fmt.Errorf("it has no message %q", message)
+}
+
+func protobufKind(f protoreflect.FieldDescriptor) string {
+	if f.IsList() || f.IsMap() {
+		return kindJSON
+	}
+	switch f.Kind() {
+	case protoreflect.BoolKind:
+		return kindBool
+	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind:
+		return kindInt32
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+		return sinks.DecimalKind(20, 0)
+	case protoreflect.FloatKind, protoreflect.DoubleKind:
+		return kindFloat
+	case protoreflect.StringKind, protoreflect.EnumKind:
+		return kindString
+	case protoreflect.BytesKind:
+		return kindBytes
+	case protoreflect.MessageKind, protoreflect.GroupKind:
+		return messageKind(f)
+	default:
+		return kindInt
+	}
+}
+
+func messageKind(f protoreflect.FieldDescriptor) string {
+	switch wellKnown(f.Message()) {
+	case knownWrapper:
+		return protobufKind(f.Message().Fields().Get(0))
+	case knownTimestamp:
+		return sinks.KindMicros
+	case knownDuration:
+		return kindString
+	case knownDate:
+		return sinks.KindDate
+	case knownDecimal:
+		return decimalKind(f)
+	default:
+		return kindJSON
+	}
+}
+
+// decimalKind reads precision and scale from the option confluent.field_meta, where Kafka Connect
+// puts them.
+func decimalKind(f protoreflect.FieldDescriptor) string {
+	kind := sinks.KindDecimal
+	f.Options().ProtoReflect().Range(func(option protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+		if option.FullName() != "confluent.field_meta" || option.Message() == nil || option.IsList() {
+			return true
+		}
+		params := option.Message().Fields().ByName("params")
+		if params == nil || !params.IsMap() || params.MapKey().Kind() != protoreflect.StringKind {
+			return false
+		}
+		number := func(key string) (int, error) {
+			return strconv.Atoi(v.Message().Get(params).Map().Get(protoreflect.ValueOfString(key).MapKey()).String())
+		}
+		digits, err1 := number("precision")
+		places, err2 := number("scale")
+		if err1 == nil && err2 == nil && digits > 0 && places >= 0 && places <= digits {
+			kind = sinks.DecimalKind(digits, places)
+		}
+		return false
+	})
+	return kind
+}

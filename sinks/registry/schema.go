@@ -1,0 +1,135 @@
+package registry
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+)
+
+// Format is the language of a schema, as the registry names it.
+type Format string
+
+// The formats.
+const (
+	Avro     Format = "AVRO"
+	Protobuf Format = "PROTOBUF"
+	JSON     Format = "JSON"
+)
+
+// String returns the name for messages.
+func (f Format) String() string {
+	return cmp.Or(map[Format]string{Avro: "Avro", Protobuf: "Protobuf", JSON: "JSON Schema"}[f], string(f))
+}
+
+const (
+	// headerBytes are the byte 0 and the id.
+	headerBytes = 5
+	// maxDepth bounds the nesting of a decoded value.
+	maxDepth = 100
+	// valueBytes is the charge for one decoded value, and mapBytes that for a map besides. They
+	// are about the sizes in memory.
+	valueBytes, mapBytes = 48, 320
+)
+
+var (
+	errEarlyEnd = errors.New("the data ends too early")
+	errTooDeep  = fmt.Errorf("the data is nested deeper than %d", maxDepth)
+)
+
+// Host is the part of a mapping that a decoder needs.
+type Host interface {
+	// Pay is called before memory is taken. Its error ends the decoding.
+	Pay(bytes int) error
+	// JSON reads a document.
+	JSON(text string) (any, error)
+	// BigInt returns the value for a whole number that does not fit an int64.
+	BigInt(digits string) any
+}
+
+// Split returns the schema id of a key or value, and the bytes after it.
+func Split(data string) (id int, payload string, err error) {
+	switch {
+	case len(data) < headerBytes:
+		return 0, "", fmt.Errorf("not in the registry's wire format: %d bytes are too few for a schema id", len(data))
+	case data[0] != 0:
+		return 0, "", errors.New("not in the registry's wire format: the first byte is not 0")
+	case data[1] >= 0x80:
+		return 0, "", errors.New("not in the registry's wire format: the schema id is negative")
+	}
+	return int(binary.BigEndian.Uint32([]byte(data[1:headerBytes]))), data[headerBytes:], nil
+}
+
+// Schema is a compiled schema.
+type Schema struct {
+	ID     int
+	Format Format
+
+	codec codec
+	// text is the size of the sources, in bytes.
+	text int
+}
+
+// codec is the part of a schema that depends on its format.
+type codec interface {
+	decode(payload string, host Host) (Decoded, error)
+	// shape returns the shape of the named message, or of the default one for "".
+	shape(message string) (*shape, error)
+}
+
+// Decoded is a decoded key or value.
+type Decoded struct {
+	// Value is nil, a bool, an int, a float64, a string, a result of [Host.BigInt], or a []any or
+	// map[string]any of these.
+	Value any
+	// shape is nil if the value is no record.
+	shape *shape
+}
+
+// Decode reads the bytes after the schema id. An error is the reason to refuse the record. It
+// quotes nothing of the record.
+func (s *Schema) Decode(payload string, host Host) (Decoded, error) {
+	d, err := s.codec.decode(payload, host)
+	if err != nil {
+		return d, fmt.Errorf("no %v of schema id %d: %w", s.Format, s.ID, err)
+	}
+	return d, nil
+}
+
+// compile compiles the last of the sources. The others are those that it refers to.
+func compile(sources []source) (s *Schema, err error) {
+	defer func() { // the parsers are libraries, and a schema comes from outside
+		if p := recover(); p != nil {
+			s, err = nil, fmt.Errorf("the parser failed: %v", p)
+		}
+	}()
+	main := sources[len(sources)-1]
+	s = &Schema{ID: main.ID, Format: cmp.Or(main.Type, Avro)}
+	switch s.Format {
+	case Avro:
+		s.codec, err = compileAvro(sources)
+	case Protobuf:
+		s.codec, err = compileProtobuf(sources)
+	case JSON:
+		s.codec = compileJSON(sources)
+	default:
+		err = fmt.Errorf("its type is %.20q", string(s.Format))
+	}
+	return s, err
+}
+
+// fieldError names the innermost field in which decoding failed.
+type fieldError struct {
+	field string
+	err   error
+}
+
+func (e *fieldError) Error() string { return fmt.Sprintf("field %q: %v", e.field, e.err) }
+func (e *fieldError) Unwrap() error { return e.err }
+
+func inField(name string, err error) error {
+	if errors.As(err, new(*fieldError)) {
+		return err
+	}
+	return &fieldError{name, err}
+}

@@ -1,0 +1,145 @@
+package registry
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"forebay/internal/setting"
+	"forebay/sinks"
+)
+
+const (
+	// maxAnswer bounds one answer. JSON's escapes make it longer than its schema.
+	maxAnswer = 3 * maxText
+	// idleTime ends a connection that is not used, so a client needs no Close.
+	idleTime = 5 * time.Second
+)
+
+// server asks the servers of one registry. One goroutine uses it at a time.
+type server struct {
+	settings sinks.Registry
+	pace     *rate.Limiter
+	http     *http.Client
+	// first is the index of the URL that answered last.
+	first int
+}
+
+// errNotThere is an answer 404 from a registry, as opposed to one from any other web server.
+var errNotThere = errors.New("404")
+
+// get asks each server in turn, until one has the schema. A replica may lag, so "unknown" counts
+// only if all say so. The error continues a sentence that begins with the registry's name.
+func (s *server) get(ctx context.Context, path, what string) (source, error) {
+	if err := s.connect(); err != nil {
+		return source{}, fmt.Errorf("cannot be asked for %s: %w", what, err)
+	}
+	urls := s.settings.URLs
+	var failures []string
+	for i := range urls {
+		at := (s.first + i) % len(urls)
+		found, err := s.ask(ctx, strings.TrimRight(urls[at], "/")+path)
+		if err == nil {
+			s.first = at
+			return found, nil
+		}
+		if !errors.Is(err, errNotThere) {
+			failures = append(failures, urls[at]+": "+err.Error())
+		}
+	}
+	if len(failures) == 0 {
+		return source{}, fmt.Errorf("%w %s", ErrUnknown, what)
+	}
+	return source{}, fmt.Errorf("does not give %s: %s", what, strings.Join(failures, "; "))
+}
+
+func (s *server) connect() error {
+	if s.http != nil {
+		return nil
+	}
+	secure, err := s.settings.TLS.Load()
+	if err != nil {
+		return err
+	}
+	s.http = &http.Client{
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: secure, IdleConnTimeout: idleTime},
+		// Credentials go only to the configured addresses.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	return nil
+}
+
+func (s *server) ask(ctx context.Context, address string) (source, error) {
+	if err := s.pace.Wait(ctx); err != nil {
+		return source{}, err
+	}
+	timeout := s.settings.Timeout
+	ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(timeout), fmt.Errorf("no answer within %v", timeout))
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return source{}, err
+	}
+	request.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")
+	if s.settings.Token != "" {
+		request.Header.Set("Authorization", "Bearer "+s.secret("token", s.settings.Token))
+	} else if s.settings.User != "" {
+		request.SetBasicAuth(s.settings.User, s.secret("password", s.settings.Password))
+	}
+	answer, err := s.http.Do(request)
+	if err != nil {
+		if withURL, ok := errors.AsType[*url.Error](err); ok {
+			err = withURL.Err
+		}
+		return source{}, err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer+1))
+	if err != nil {
+		return source{}, err
+	}
+	return parseAnswer(answer.StatusCode, body)
+}
+
+func (s *server) secret(key string, loaded setting.Secret) string {
+	if s.settings.Secrets != nil {
+		if fresh, ok := s.settings.Secrets.Reread(key); ok {
+			return string(fresh)
+		}
+	}
+	return string(loaded)
+}
+
+// parseAnswer never quotes the body, because a proxy's error page may repeat the credentials.
+func parseAnswer(status int, body []byte) (source, error) {
+	var answer struct {
+		source
+		Code int `json:"error_code"`
+	}
+	valid := json.Unmarshal(body, &answer) == nil
+	const checkPath = "check the URL and its path, which is /apis/ccompat/v7 for Apicurio"
+	switch words := fmt.Sprint("answers ", status, " ", http.StatusText(status)); {
+	case len(body) > maxAnswer:
+		return source{}, fmt.Errorf("the answer is larger than %d MiB", maxAnswer>>20)
+	case status == http.StatusOK && valid && answer.Schema != "":
+		return answer.source, nil
+	case status == http.StatusOK:
+		return source{}, errors.New("the answer is no schema: " + checkPath)
+	case status == http.StatusNotFound && answer.Code/100 == http.StatusNotFound: // such as 40403
+		return source{}, errNotThere
+	case status == http.StatusNotFound, status/100 == 3:
+		return source{}, errors.New(words + ": " + checkPath)
+	case status == http.StatusUnauthorized, status == http.StatusForbidden:
+		return source{}, errors.New(words + ": check user and password, or token, and that they may read schemas")
+	default:
+		return source{}, errors.New(words)
+	}
+}

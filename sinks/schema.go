@@ -1,0 +1,107 @@
+package sinks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"forebay/internal/record"
+	"forebay/internal/setting"
+)
+
+// Registry is the table [registries.NAME]: a schema registry with Confluent's API.
+type Registry struct {
+	// URLs are servers of one registry. Each may have a path.
+	URLs []string `toml:"urls"`
+	// User and Password are for basic authentication. Token is a bearer token.
+	User     string         `toml:"user"`
+	Password setting.Secret `toml:"password"`
+	Token    setting.Secret `toml:"token"`
+	// Timeout bounds one request.
+	Timeout setting.Duration   `toml:"timeout"`
+	TLS     *setting.ClientTLS `toml:"tls"`
+
+	// Secrets reads "password" and "token" again from their files. It may be nil.
+	Secrets interface {
+		Reread(key string) (setting.Secret, bool)
+	} `toml:"-" json:"-"`
+}
+
+// SchemaColumns is the table [sinks.NAME.mapping.schema]. The fields of one version of a subject
+// become the first columns of the mapping.
+type SchemaColumns struct {
+	Subject string `toml:"subject"`
+	// Version is a number, so that all lanes, nodes and attempts have the same columns.
+	Version int `toml:"version"`
+	// Message names a message of a Protobuf schema. The default is the first.
+	Message string `toml:"message"`
+	// Exclude names fields that become no column.
+	Exclude []string `toml:"exclude"`
+}
+
+var decodingCall = regexp.MustCompile(`\b(avro|protobuf|jsonSchema|decode)\s*\(`)
+
+// Decodes tells whether the mapping may need a schema registry.
+func (m *Mapping) Decodes() bool {
+	return m.Schema != nil || decodingCall.MatchString(m.When) || decodingCall.MatchString(m.Value) ||
+		slices.ContainsFunc(m.Columns, func(c Column) bool { return decodingCall.MatchString(c.Value) })
+}
+
+// Kinds of column that only a schema gives. Their values are text.
+const (
+	// KindMillis and KindMicros are moments in RFC 3339, with this precision.
+	KindMillis = "millis"
+	KindMicros = "micros"
+	// KindDate is a day, such as 2024-02-29.
+	KindDate = "date"
+	KindUUID = "uuid"
+	// KindDecimal is an exact number of any size. See also [DecimalKind].
+	KindDecimal = "decimal"
+)
+
+// DecimalKind returns the kind of an exact number with so many digits and places.
+func DecimalKind(digits, places int) string { return fmt.Sprintf("decimal(%d,%d)", digits, places) }
+
+// ParseDecimalKind undoes [DecimalKind].
+func ParseDecimalKind(kind string) (digits, places int, ok bool) {
+	_, err := fmt.Sscanf(kind, "decimal(%d,%d)", &digits, &places)
+	return digits, places, err == nil
+}
+
+// Missing is an error of [Mapper.Map] that is no fault of the record. The mapper lacks something
+// from outside the process, such as a schema. Such an error never refuses a record.
+type Missing interface {
+	error
+	// Fetch gets what is missing, so that Map can be called again. Its error is temporary.
+	Fetch(ctx context.Context) error
+}
+
+// Apply fills row through m, and fetches what m lacks for that. A nil m keeps the record as it is.
+// refused is the reason to refuse the record. err ends the attempt, and says nothing about the
+// record.
+func Apply(ctx context.Context, m Mapper, rec *record.Record, row *Row) (keep bool, refused, err error) {
+	for {
+		keep, refused = Map(m, rec, row)
+		if refused == nil {
+			return keep, nil, nil
+		}
+		missing, ok := errors.AsType[Missing](refused)
+		if !ok {
+			return false, refused, nil
+		}
+		if err := missing.Fetch(ctx); err != nil {
+			return false, nil, fmt.Errorf("%s/%d offset %d waits: %w", rec.Topic, rec.Partition, rec.Offset, err)
+		}
+	}
+}
+
+type probeKey struct{}
+
+// AsProbe marks the context of an Open that the intake waits for. Such an Open must not wait for
+// anything but the destination.
+func AsProbe(ctx context.Context) context.Context { return context.WithValue(ctx, probeKey{}, true) }
+
+// IsProbe tells whether ctx comes from [AsProbe].
+func IsProbe(ctx context.Context) bool { return ctx.Value(probeKey{}) != nil }
