@@ -29,6 +29,9 @@ type Refusals struct {
 
 // Add refuses rec. It keeps no reference to rec's memory.
 func (r *Refusals) Add(rec *record.Record, reason error) error {
+	if errors.As(reason, new(Missing)) { // the sink has called Map, not Apply
+		return reason
+	}
 	if len(r.list) == MaxRefusals {
 		return fmt.Errorf("%w: more than %d in one batch, the last %s/%d offset %d: %w",
 			ErrTooManyRefusals, MaxRefusals, rec.Topic, rec.Partition, rec.Offset, reason)

@@ -28,6 +28,15 @@ type Mapping struct {
 	Value string `toml:"value"`
 	// Columns are evaluated in order.
 	Columns []Column `toml:"columns"`
+
+	// Registry names the schema registry. It may be left out if there is only one.
+	Registry string `toml:"registry,omitempty"`
+	// Schema adds a column for each field of a schema.
+	Schema *SchemaColumns `toml:"schema,omitempty"`
+	// RefuseIDs lists schema ids and ranges of them, whose records are refused without a lookup.
+	RefuseIDs []string `toml:"refuseIDs,omitempty"`
+	// Registries are those of the configuration, if the mapping decodes.
+	Registries map[string]Registry `toml:"-" json:"-"`
 }
 
 // Column is one column of a mapping: its name and the expression that gives it.
@@ -44,11 +53,11 @@ type Mapper interface {
 	Columns() []string
 	// Map fills every field of row for rec. It may reuse the slices of row. If keep is false, the
 	// mapping's "when" leaves the record out. That is no refusal. An error is the reason to refuse
-	// the record.
+	// the record, unless it is a [Missing].
 	Map(rec *record.Record, row *Row) (keep bool, err error)
 }
 
-// Map fills row through m. A nil m keeps the record as it is.
+// Map fills row through m. A nil m keeps the record as it is. Sinks call [Apply].
 func Map(m Mapper, rec *record.Record, row *Row) (keep bool, err error) {
 	if m != nil {
 		return m.Map(rec, row)
@@ -65,7 +74,7 @@ func Columns(m Mapper) []string {
 	return m.Columns()
 }
 
-// Preview shows what a sink would write. It touches nothing outside the process.
+// Preview shows what a sink would write. It touches no destination.
 type Preview struct {
 	// Mapper is the sink's mapper, or nil.
 	Mapper Mapper

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -37,6 +38,7 @@ type mappingFlags struct {
 	last       int
 	topic, key string
 	headers    []string
+	base64     bool
 }
 
 func (p *program) mappingTestCommand() *cobra.Command {
@@ -49,7 +51,7 @@ and nothing is created. The node may be running.
 
 Each line of stdin is the value of one record. With --last N the records are the
 newest N that the log holds for the sink. Without a pipe or file on stdin, they
-are the newest 10.
+are the newest 10. A mapping that decodes asks its schema registry.
 
 Rows go to stdout. Records that are refused or left out are named on stderr.
 The exit code is 1 if a record is refused, or if there is none to try.`,
@@ -64,6 +66,7 @@ The exit code is 1 if a record is refused, or if there is none to try.`,
 	c.Flags().StringVar(&f.topic, "topic", "", "the `TOPIC` of the records (stdin: the sink's first)")
 	c.Flags().StringVar(&f.key, "key", "", "the `KEY` of the records from stdin (default nil)")
 	c.Flags().StringArrayVar(&f.headers, "header", nil, "a header of the records from stdin, as `KEY=VALUE`")
+	c.Flags().BoolVar(&f.base64, "base64", false, "the lines of stdin and --key are in base64, for binary records")
 	return c
 }
 
@@ -92,7 +95,7 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 	for _, doubt := range node.MappingDoubts(file, f.sink) {
 		fmt.Fprintln(p.err, "forebay: warning: "+doubt)
 	}
-	run := &dryrun.Run{Preview: preview, Rows: p.out, Notes: p.err}
+	run := &dryrun.Run{Preview: preview, Rows: p.out, Notes: p.err, Base64: f.base64}
 	if given("last") || !given("key") && !given("header") && !piped(p.in) {
 		err = run.Newest(c.Context(), f.log(file))
 	} else {
@@ -119,6 +122,12 @@ func (f *mappingFlags) record(file *config.File, hasKey bool) (record.Record, er
 	}
 	if hasKey {
 		rec.Key = []byte(f.key)
+	}
+	if hasKey && f.base64 {
+		var err error
+		if rec.Key, err = base64.StdEncoding.DecodeString(f.key); err != nil {
+			return rec, usageError{fmt.Errorf("--key is not base64: %w", err)}
+		}
 	}
 	for _, header := range f.headers {
 		key, value, ok := strings.Cut(header, "=")

@@ -6,6 +6,8 @@
 package dryrun
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -20,6 +22,8 @@ type Run struct {
 	Rows io.Writer
 	// Notes gets a line for each record that is refused or left out.
 	Notes io.Writer
+	// Base64 says that each line of stdin is a value in base64.
+	Base64 bool
 
 	Written, LeftOut, Refused int
 
@@ -29,8 +33,11 @@ type Run struct {
 
 // try prints the row of one record, or the reason why there is none. The reason may quote the
 // record, because the caller can read the records anyway.
-func (r *Run) try(where string, rec *record.Record) error {
-	keep, err := sinks.Map(r.Preview.Mapper, rec, &r.row)
+func (r *Run) try(ctx context.Context, where string, rec *record.Record) error {
+	keep, err, held := sinks.Apply(ctx, r.Preview.Mapper, rec, &r.row)
+	if held != nil {
+		return fmt.Errorf("%s: the sink would be held: %s", where, record.Reveal(errors.Unwrap(held).Error()))
+	}
 	if keep && err == nil {
 		if r.line = r.line[:0]; r.Written == 0 {
 			r.line = append(r.line, r.Preview.Header...)

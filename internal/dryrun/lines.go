@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -25,7 +26,13 @@ func (r *Run) Lines(ctx context.Context, stdin io.Reader, rec record.Record) err
 	lines.Buffer(nil, maxLine)
 	for rec.Offset = 0; lines.Scan() && lines.Err() == nil; rec.Offset++ {
 		rec.Value = lines.Bytes()
-		if err := r.try(fmt.Sprint("line ", rec.Offset+1), &rec); err != nil {
+		if r.Base64 {
+			var err error
+			if rec.Value, err = base64.StdEncoding.DecodeString(lines.Text()); err != nil {
+				return fmt.Errorf("line %d of stdin is not base64: %w", rec.Offset+1, err)
+			}
+		}
+		if err := r.try(ctx, fmt.Sprint("line ", rec.Offset+1), &rec); err != nil {
 			return err
 		}
 	}

@@ -68,7 +68,7 @@ func (r *Run) Newest(ctx context.Context, log Log) error {
 	}
 	slices.SortStableFunc(all, func(a, b logged) int { return cmp.Compare(a.cutAt, b.cutAt) })
 	for _, rec := range all[max(0, len(all)-log.Last):] {
-		if err := r.try(fmt.Sprintf("%s/%d@%d", rec.Topic, rec.Partition, rec.Offset), &rec.Record); err != nil {
+		if err := r.try(ctx, fmt.Sprintf("%s/%d@%d", rec.Topic, rec.Partition, rec.Offset), &rec.Record); err != nil {
 			return err
 		}
 	}

@@ -85,7 +85,7 @@ func (p *Program) column(i int) (any, error) {
 	if r.rec.Value == nil {
 		return nil, errors.New("the value is nil, so it has no fields: leave such records out with when = 'value != nil'")
 	}
-	if r.fields == nil {
+	if r.value == nil {
 		data, isText := p.env["value"].(string)
 		if !isText {
 			data = string(r.rec.Value)
@@ -94,9 +94,9 @@ func (p *Program) column(i int) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		r.fields = &d
+		r.value = &d
 	}
-	v, err := field.Value(*r.fields)
+	v, err := field.Value(*r.value)
 	if err == nil && v != nil && field.Kind == "json" {
 		return r.toJSON(v)
 	}

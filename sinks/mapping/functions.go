@@ -84,7 +84,7 @@ func (r *run) functions() []function {
 			fn(intName(string(op)), f, new(func(int, int) int)),
 			fn(anyName(string(op)), f, new(func(any, any) any)))
 	}
-	return append(fs, r.numberFunctions()...)
+	return slices.Concat(fs, r.numberFunctions(), r.schemaFunctions())
 }
 
 func fn(name string, call func(...any) (any, error), types ...any) function {

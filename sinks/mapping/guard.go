@@ -77,6 +77,7 @@ func (g *guard) Visit(node *ast.Node) {
 		}
 		g.uncalled = slices.DeleteFunc(g.uncalled, func(n *ast.IdentifierNode) bool { return n == callee })
 		g.arguments(callee.Value, n.Arguments)
+		g.decoder(callee, n.Arguments)
 	case *ast.BuiltinNode:
 		g.builtin(node, n)
 	case *ast.PredicateNode:
@@ -122,6 +123,25 @@ func (g *guard) arguments(name string, args []ast.Node) {
 	}
 	if places, ok := constant(args[1]); ok && name == "scaled" && (places < 0 || places > maxPlaces) {
 		g.refuse(args[1], "%v", errPlaces())
+	}
+}
+
+// decoder refuses a call of avro and its like for which there is no registry.
+func (g *guard) decoder(callee *ast.IdentifierNode, args []ast.Node) {
+	if _, decodes := decoders()[callee.Value]; !decodes {
+		return
+	}
+	from := ""
+	if len(args) == 2 {
+		name, fixed := args[1].(*ast.StringNode)
+		if !fixed && len(g.run.schemas.clients) > 0 {
+			return
+		} else if fixed {
+			from = name.Value
+		}
+	}
+	if _, err := g.run.schemas.client(from); err != nil {
+		g.refuse(callee, "%s(…): %v", callee.Value, err)
 	}
 }
 

@@ -9,6 +9,8 @@
 // error refuses that one record. No record makes Map panic. The Max constants bound the time and
 // memory for one record.
 //
+// Map does no I/O. If it lacks a schema, its error is a [sinks.Missing], which refuses nothing.
+//
 // One goroutine uses a Program at a time. Clone makes one for another goroutine.
 package mapping
 
@@ -25,6 +27,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/registry"
 )
 
 // Bounds for one record. A record that exceeds one is refused with ErrBudget.
@@ -56,6 +59,9 @@ type Program struct {
 	when   *vm.Program
 	value  *vm.Program
 	cells  []*vm.Program
+	// fields are the first columns, if those come from a schema. Their cells are nil, unless the
+	// source has a column of that name.
+	fields []*registry.Column
 
 	uses map[string]bool
 	env  map[string]any
@@ -68,12 +74,21 @@ var _ sinks.Mapper = (*Program)(nil)
 // Compile checks and compiles all expressions. The error has one line for each problem, and names
 // the expression.
 func Compile(c Config) (*Program, error) {
+	s, invalid := newSchemas(&c)
+	p, err := compileWith(c, s)
+	if invalid != nil {
+		return nil, errors.Join(invalid, err)
+	}
+	return p, err
+}
+
+func compileWith(c Config, s *schemas) (*Program, error) {
 	if len(c.Columns) > MaxColumns {
 		return nil, &sinks.SettingError{Key: "columns", Err: fmt.Errorf("has %d columns, and a mapping may have %d", len(c.Columns), MaxColumns)}
 	}
 	c.Columns = slices.Clone(c.Columns)
 	p := &Program{config: c, uses: map[string]bool{}, env: make(map[string]any, 8)}
-	p.vm.MemoryBudget, p.run.literals = MaxElements, map[string]bool{}
+	p.vm.MemoryBudget, p.run.literals, p.run.schemas = MaxElements, map[string]bool{}, s
 	var errs []error
 	bad := func(key, format string, args ...any) {
 		errs = append(errs, &sinks.SettingError{Key: key, Err: fmt.Errorf(format, args...)})
@@ -108,7 +123,7 @@ func Compile(c Config) (*Program, error) {
 		}
 		p.names, p.cells = append(p.names, col.Name), append(p.cells, cell)
 	}
-	if c.When == "" && c.Value == "" && len(c.Columns) == 0 {
+	if c.When == "" && c.Value == "" && len(c.Columns) == 0 && c.Schema == nil {
 		errs = append(errs, errors.New("is empty: want when, value or columns"))
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -119,9 +134,12 @@ func Compile(c Config) (*Program, error) {
 
 // Clone returns an independent Program of the same source, for another goroutine.
 func (p *Program) Clone() *Program {
-	c, err := Compile(p.config)
+	c, err := compileWith(p.config, p.run.schemas)
 	if err != nil { // cannot happen: the same source has compiled before
 		panic("mapping: a compiled source does not compile: " + err.Error())
+	}
+	if p.fields != nil {
+		c.addFields(p.fields)
 	}
 	return c
 }
@@ -130,11 +148,14 @@ func (p *Program) Clone() *Program {
 func (p *Program) Columns() []string { return p.names }
 
 // Kinds returns the static type of each column: "int", "float", "string", "bool" or "bytes". It is
-// "any" if the type depends on the record.
+// "any" if the type depends on the record. The columns of a schema have further kinds: see
+// [registry.Column].
 func (p *Program) Kinds() []string {
 	kinds := make([]string, len(p.cells))
 	for i, c := range p.cells {
-		kinds[i] = kind(c)
+		if kinds[i] = kind(c); c == nil {
+			kinds[i] = p.fields[i].Kind
+		}
 	}
 	return kinds
 }
@@ -155,9 +176,9 @@ func (p *Program) compile(source string, opts ...expr.Option) (*vm.Program, erro
 		return nil, err
 	}
 	source = renameTextFinds(source)
-	// A mapping written for version 0.2 may declare variables with these two names.
+	// A mapping written for version 0.2 may declare variables with these names.
 	functions := slices.DeleteFunc(p.run.functions(), func(f function) bool {
-		return declared[f.name] && (f.name == "scaled" || f.name == "substring")
+		return declared[f.name] && (f.name == "scaled" || f.name == "substring" || isSchemaFunction(f.name))
 	})
 	g := &guard{run: &p.run, uses: p.uses, functions: functions}
 	opts = append(opts, expr.Env(environment()), expr.MaxNodes(maxNodes))
@@ -197,7 +218,18 @@ func (p *Program) Map(rec *record.Record, row *sinks.Row) (bool, error) {
 // columns are evaluated. The others are nil, because they would fail without a value.
 // A nil key turns this off.
 func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (bool, error) {
+	if p.config.Schema != nil && p.fields == nil {
+		return false, lacking(errors.New("the mapping has not got the columns of its schema"))
+	}
 	p.run.reset(rec)
+	keep, err := p.evaluate(rec, row, key)
+	if p.run.missing != nil {
+		return false, p.run.missing
+	}
+	return keep, err
+}
+
+func (p *Program) evaluate(rec *record.Record, row *sinks.Row, key []bool) (bool, error) {
 	p.fill(rec)
 	row.Record, row.Value, row.Columns = rec, rec.Value, row.Columns[:0]
 	if p.when != nil {
@@ -218,12 +250,12 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 			return false, fmt.Errorf("mapping value: %w", p.run.reason(err))
 		}
 	}
-	for i, cell := range p.cells {
+	for i := range p.cells {
 		if key != nil && row.Value == nil && !key[i] {
 			row.Columns = append(row.Columns, nil)
 			continue
 		}
-		v, err := p.vm.Run(cell, p.env)
+		v, err := p.column(i)
 		if err == nil {
 			v, err = scalar(v)
 		}

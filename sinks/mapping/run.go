@@ -9,6 +9,7 @@ import (
 	"github.com/expr-lang/expr/vm/runtime"
 
 	"forebay/internal/record"
+	"forebay/sinks/registry"
 )
 
 // run is the state of the functions for the current record. It holds the record and the budget
@@ -28,10 +29,18 @@ type run struct {
 	splitText string
 	splitSep  string
 	splitList []string
+
+	// schemas is kept across records.
+	schemas   *schemas
+	decodings []decoding
+	// value is the decoded value, once a column of a schema has needed it.
+	value *registry.Decoded
+	// missing is set if the record needs a schema that is not at hand.
+	missing *missing
 }
 
 func (r *run) reset(rec *record.Record) {
-	*r = run{rec: rec, literals: r.literals, layout: r.layout}
+	*r = run{rec: rec, literals: r.literals, layout: r.layout, schemas: r.schemas}
 }
 
 // readUnit is how many bytes of text one unit of work reads. Matching a pattern costs one unit for

@@ -39,8 +39,8 @@ func newSchemas(c *Config) (*schemas, error) {
 	var errs []error
 	bad := func(key string, err error) { errs = append(errs, &sinks.SettingError{Key: key, Err: err}) }
 	switch _, err := s.client(""); {
-	case (c.Registry != "" || c.RefuseIDs != nil) && !c.Decodes():
-		bad("", errors.New("registry and refuseIDs have no effect: the mapping decodes nothing"))
+	case c.Registry != "" && !c.Decodes():
+		bad("registry", errors.New("has no effect: the mapping decodes nothing"))
 	case c.Registry != "" && err != nil:
 		bad("registry", err)
 	case c.Schema != nil && err != nil:

@@ -163,7 +163,9 @@ func (r reference) path() string {
 	return fmt.Sprintf("/subjects/%s/versions/%d?deleted=true", url.PathEscape(r.Subject), r.Version)
 }
 
-func (r reference) String() string { return fmt.Sprintf("version %d of subject %q", r.Version, r.Subject) }
+func (r reference) String() string {
+	return fmt.Sprintf("version %d of subject %q", r.Version, r.Subject)
+}
 
 // load fetches a schema with all that it refers to, and compiles it.
 func (c *Client) load(ctx context.Context, path, what string) (*Schema, error) {

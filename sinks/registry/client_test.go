@@ -1,0 +1,158 @@
+package registry
+
+import (
+	"context"
+	"encoding/pem"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"forebay/internal/setting"
+	"forebay/sinks"
+	rt "forebay/sinks/registry/registrytest"
+)
+
+// inProcess is a transport without a network, for virtual time.
+type inProcess struct{ http.Handler }
+
+func (p inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	p.ServeHTTP(w, r)
+	return w.Result(), context.Cause(r.Context())
+}
+
+func clientOf(h http.Handler, urls ...string) *Client {
+	c := New("main", sinks.Registry{URLs: urls, Timeout: setting.Duration(10 * time.Second)})
+	c.server.http = &http.Client{Transport: inProcess{h}}
+	return c
+}
+
+func wantError(t *testing.T, err error, words string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), words) {
+		t.Errorf("got %v, want an error with %q", err, words)
+	}
+}
+
+func TestUnknownIDsDoNotFloodTheRegistry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := new(rt.Registry)
+		c := clientOf(r, "http://a")
+		ctx, cancel := context.WithTimeout(t.Context(), 9500*time.Millisecond)
+		defer cancel()
+		var asking sync.WaitGroup
+		for id := range 1000 {
+			asking.Go(func() { wantError(t, c.Fetch(ctx, id), "schema registry main") })
+		}
+		asking.Wait()
+		if got := r.Requests.Load(); got != 10 {
+			t.Errorf("%d requests in 10 s, want 10", got)
+		}
+	})
+}
+
+func TestTheCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := new(rt.Registry)
+		c := clientOf(r, "http://a")
+		for range maxCached + 10 {
+			id := r.Add("s", rt.Schema{Type: "JSON", Text: "{}"})
+			if err := errors.Join(c.Fetch(t.Context(), id), c.Fetch(t.Context(), 1)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(c.cached) != maxCached || r.Requests.Load() != maxCached+10 || c.Cached(2) != nil {
+			t.Errorf("%d schemas after %d requests", len(c.cached), r.Requests.Load())
+		}
+		for id := range 20 {
+			c.keep(&Schema{ID: -id, text: maxText})
+		}
+		if len(c.cached) != maxCachedText/maxText {
+			t.Errorf("%d of the largest schemas are cached", len(c.cached))
+		}
+	})
+}
+
+func TestSeveralServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		full, lagging, hung := new(rt.Registry), new(rt.Registry), 0
+		mux := http.NewServeMux()
+		mux.HandleFunc("hung/", func(_ http.ResponseWriter, r *http.Request) { hung++; <-r.Context().Done() })
+		mux.Handle("lagging/", lagging)
+		mux.Handle("full/api/", http.StripPrefix("/api", full))
+		c := clientOf(mux, "http://hung", "http://lagging", "http://full/api/")
+		for range 3 {
+			if err := c.Fetch(t.Context(), full.Add("s", rt.Schema{Text: `"int"`})); err != nil || hung != 1 {
+				t.Fatalf("%v, and the hung server was asked %d times", err, hung)
+			}
+		}
+		err := c.Fetch(t.Context(), 9)
+		if wantError(t, err, "http://hung: no answer within 10s"); errors.Is(err, ErrUnknown) {
+			t.Error("an id counts as unknown, although a server did not answer")
+		}
+		wantError(t, clientOf(mux, "http://full").Fetch(t.Context(), 1), "check the URL and its path")
+	})
+}
+
+func TestSchemasThatCannotBeUsed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := new(rt.Registry)
+		c := clientOf(r, "http://a")
+		onDisk := `syntax = "proto3"; import "registrytest/../confluent/meta.proto";`
+		for want, s := range map[string]rt.Schema{
+			"which Forebay cannot read":            {Text: `{"type":"nothing"}`},
+			`its type is "XML"`:                    {Type: "XML", Text: "<a/>"},
+			"which is not among its references":    {Type: "PROTOBUF", Text: onDisk},
+			"which is too large":                   {Type: "JSON", Text: strings.Repeat(" ", maxText+1)},
+			`know version 3 of subject "a/b", whi`: {Text: `"X"`, References: []rt.Reference{{Name: "X", Subject: "a/b", Version: 3}}},
+		} {
+			wantError(t, c.Fetch(t.Context(), r.Add("s", s)), want)
+		}
+		cycle := rt.Schema{Text: `"X"`, References: []rt.Reference{{Name: "X", Subject: "cycle", Version: 1}}}
+		wantError(t, c.Fetch(t.Context(), r.Add("cycle", cycle)), "cannot read")
+	})
+}
+
+type rotated struct{}
+
+func (rotated) Reread(string) (setting.Secret, bool) { return "rotated", true }
+
+func TestTLSAndCredentials(t *testing.T) {
+	r := new(rt.Registry)
+	id := r.Add("s", rt.Schema{Text: `"int"`})
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		sent := request.Header.Get("Authorization")
+		if user, password, _ := request.BasicAuth(); sent != "Bearer rotated" && user+password != "mesesame" {
+			http.Error(w, "you sent "+sent, http.StatusUnauthorized)
+			return
+		}
+		r.ServeHTTP(w, request)
+	}))
+	defer server.Close()
+	trust := &setting.ClientTLS{CA: filepath.Join(t.TempDir(), "ca.crt")}
+	if err := os.WriteFile(trust.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	fetch := func(s sinks.Registry) error {
+		s.URLs, s.Timeout = []string{server.URL}, setting.Duration(time.Minute)
+		return New("main", s).Fetch(t.Context(), id)
+	}
+	if err := errors.Join(
+		fetch(sinks.Registry{TLS: trust, User: "me", Password: "sesame"}),
+		fetch(sinks.Registry{TLS: trust, Token: "expired", Secrets: rotated{}}),
+	); err != nil {
+		t.Error(err)
+	}
+	wantError(t, fetch(sinks.Registry{Token: "rotated"}), "certificate")
+	err := fetch(sinks.Registry{TLS: trust, Token: "expired"})
+	if wantError(t, err, "401 Unauthorized: check user and password, or token"); strings.Contains(err.Error(), "expired") {
+		t.Errorf("the error shows the token: %v", err)
+	}
+}
