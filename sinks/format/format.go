@@ -91,7 +91,7 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 		setting.OneOf(report, "compression", c.Compression, None, Gzip, Zstd)
 	}
 	setting.OneOf(report, "encoding", c.Encoding, lines.Base64, lines.UTF8, lines.JSON)
-	if c.Format == lines.CSV && len(setup.Mapping.Columns) == 0 {
+	if c.Format == lines.CSV && len(setup.Mapping.Columns) == 0 && setup.Mapping.Schema == nil {
 		report("format", "csv writes the columns of a mapping: add mapping.columns")
 	}
 }

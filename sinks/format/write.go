@@ -35,7 +35,7 @@ func (f *Format) Write(ctx context.Context, b *record.Batch, create Create) ([]r
 	w := &writing{Format: f, tools: f.takeTools(), create: create, byFolder: map[string]*part{}}
 	defer f.giveTools(w.tools) // they hold nothing that an unfinished file uses
 	for w.pass = 1; ; w.pass++ {
-		if err := b.Read(ctx, w.take); err != nil {
+		if err := b.Read(ctx, func(rec *record.Record) error { return w.take(ctx, rec) }); err != nil {
 			return nil, err
 		}
 		done, err := w.endPass()
@@ -86,16 +86,19 @@ type writing struct {
 }
 
 // take handles one record.
-func (w *writing) take(rec *record.Record) error {
+func (w *writing) take(ctx context.Context, rec *record.Record) error {
 	if w.pass > 1 && !w.path.UsesColumns() { // skip the mapping for records of other passes
 		w.row.Record = rec
 		if p, _, err := w.find(); err != nil || p == nil || p.pass != w.pass {
 			return nil //nolint:nilerr // the first reading has refused it
 		}
 	}
-	keep, err := sinks.Map(w.mapper, rec, &w.row)
-	if err != nil || !keep {
-		return w.refuse(rec, err)
+	keep, refused, err := sinks.Apply(ctx, w.mapper, rec, &w.row)
+	if err != nil {
+		return err
+	}
+	if !keep {
+		return w.refuse(rec, refused)
 	}
 	p, overflows, err := w.find()
 	if err != nil {

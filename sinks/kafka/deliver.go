@@ -176,8 +176,8 @@ func (a *attempt) prepare(ctx context.Context, place int, rec *record.Record, ro
 	if reason := a.leftOut[place]; reason != nil {
 		return nil, reason, nil
 	}
-	if kept, reason := sinks.Map(s.env.Mapper, rec, row); !kept || reason != nil {
-		return nil, reason, nil
+	if kept, reason, err := sinks.Apply(ctx, s.env.Mapper, rec, row); !kept {
+		return nil, reason, err
 	}
 	if m, reason = s.builder.build(row); reason != nil {
 		return nil, reason, nil

@@ -58,8 +58,11 @@ func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error)
 	sql, known := map[string]string{
 		"int": "BIGINT", "int32": "INT", "float": "DOUBLE", "bool": "BOOLEAN",
 		"string": "LONGTEXT", "bytes": "LONGBLOB", "time": "DATETIME(3)", "json": "JSON",
+		sinks.KindMillis: "DATETIME(3)", sinks.KindMicros: "DATETIME(6)", sinks.KindDate: "DATE", sinks.KindUUID: "CHAR(36)",
 	}[c.Kind]
-	switch {
+	switch digits, places, decimal := sinks.ParseDecimalKind(c.Kind); {
+	case decimal && digits <= 65 && places <= 30:
+		return typeOf(fmt.Sprintf("DECIMAL(%d,%d)", digits, places)), nil
 	case known:
 		return typeOf(sql), nil
 	case c.Update != "":

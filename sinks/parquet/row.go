@@ -147,6 +147,8 @@ func (c *column) appendInt(dst []byte, n int64) ([]byte, error) {
 		c.typ == Int32 && n == int64(int32(n)),
 		c.typ == Timestamp && n >= -maxMilli && n <= maxMilli:
 		return appendNumber(dst, n), nil
+	case c.typ == TimestampMicros && n >= -maxMilli && n <= maxMilli:
+		return appendNumber(dst, n*1000), nil
 	case c.typ == Double && float64(n) < math.MaxInt64 && int64(float64(n)) == n:
 		return c.appendFloat(dst, float64(n))
 	case c.typ == decimal:
@@ -181,6 +183,10 @@ func (c *column) appendString(dst []byte, text string) ([]byte, error) {
 	case Timestamp:
 		if at, err := time.Parse(time.RFC3339, text); err == nil && at.Nanosecond()%1e6 == 0 {
 			return appendNumber(dst, at.UnixMilli()), nil
+		}
+	case TimestampMicros:
+		if at, err := time.Parse(time.RFC3339, text); err == nil && at.Nanosecond()%1e3 == 0 {
+			return appendNumber(dst, at.UnixMicro()), nil
 		}
 	}
 	return nil, misfit("the text", text)

@@ -37,6 +37,8 @@ const (
 	Timestamp Type = "TIMESTAMP"
 	Date      Type = "DATE"
 	decimal   Type = "DECIMAL"
+	// TimestampMicros takes the same values as Timestamp, and text with microseconds too.
+	TimestampMicros Type = "TIMESTAMP_MICROS"
 )
 
 // The most digits of a decimal that fit 4, 8 and 16 bytes.
@@ -101,11 +103,10 @@ func OfColumns(m sinks.Mapper, types map[string]string) (*Schema, error) {
 	if typed, ok := m.(interface{ Kinds() []string }); ok {
 		kinds = typed.Kinds()
 	}
-	ofKind := map[string]Type{"bool": Boolean, "int": Int64, "float": Double, "string": String, "bytes": Bytes}
 	for i, name := range m.Columns() {
 		c := column{name: name, advice: "; change the mapping, or the column's entry in types"}
 		if i < len(kinds) {
-			c.typ = ofKind[kinds[i]]
+			c.takeKind(kinds[i])
 		}
 		if stated, ok := types[name]; ok {
 			if err := c.parseType(stated); err != nil {
@@ -131,6 +132,20 @@ func OfColumns(m sinks.Mapper, types map[string]string) (*Schema, error) {
 	return &s, nil
 }
 
+// takeKind gives a column the type for a kind of value. The kind "any" has none.
+func (c *column) takeKind(kind string) {
+	c.typ = map[string]Type{
+		"bool": Boolean, "int32": Int32, "int": Int64, "float": Double, "string": String, "bytes": Bytes, "json": JSON,
+		sinks.KindMillis: Timestamp, sinks.KindMicros: TimestampMicros, sinks.KindDate: Date,
+		sinks.KindUUID: String, sinks.KindDecimal: String,
+	}[kind]
+	if digits, places, ok := sinks.ParseDecimalKind(kind); ok && digits <= digitsIn16 {
+		c.typ, c.digits, c.places = decimal, digits, places
+	} else if ok {
+		c.typ = String
+	}
+}
+
 // Guessed names the columns that are String because nothing says their type.
 func (s *Schema) Guessed() []string { return s.guessed }
 
@@ -138,12 +153,12 @@ var decimalType = regexp.MustCompile(`^DECIMAL\( *(\d\d?) *, *(\d\d?) *\)$`)
 
 func (c *column) parseType(text string) error {
 	c.typ = Type(strings.ToUpper(text))
-	if slices.Contains([]Type{Boolean, Int32, Int64, Double, String, Bytes, JSON, Timestamp, Date}, c.typ) {
+	if slices.Contains([]Type{Boolean, Int32, Int64, Double, String, Bytes, JSON, Timestamp, TimestampMicros, Date}, c.typ) {
 		return nil
 	}
 	parts := decimalType.FindStringSubmatch(string(c.typ))
 	if parts == nil {
-		return fmt.Errorf("is %q: want BOOLEAN, INT32, INT64, DOUBLE, DECIMAL(digits,places), STRING, BYTES, JSON, TIMESTAMP or DATE", text)
+		return fmt.Errorf("is %q: want BOOLEAN, INT32, INT64, DOUBLE, DECIMAL(digits,places), STRING, BYTES, JSON, TIMESTAMP, TIMESTAMP_MICROS or DATE", text)
 	}
 	c.typ = decimal
 	c.digits, _ = strconv.Atoi(parts[1])
@@ -170,6 +185,8 @@ func (c *column) node() pq.Node {
 		return pq.JSON()
 	case Timestamp:
 		return pq.Timestamp(pq.Millisecond)
+	case TimestampMicros:
+		return pq.Timestamp(pq.Microsecond)
 	case Date:
 		return pq.Date()
 	case decimal:

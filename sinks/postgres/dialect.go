@@ -66,8 +66,12 @@ func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error)
 	sql, known := map[string]string{
 		"int": "bigint", "int32": "integer", "float": "double precision", "bool": "boolean",
 		"string": "text", "bytes": "bytea", "time": "timestamptz", "json": "jsonb",
+		sinks.KindMillis: "timestamptz", sinks.KindMicros: "timestamptz", sinks.KindDate: "date",
+		sinks.KindUUID: "uuid", sinks.KindDecimal: "numeric",
 	}[c.Kind]
-	switch {
+	switch digits, places, decimal := sinks.ParseDecimalKind(c.Kind); {
+	case decimal && digits <= 1000:
+		return typeOf(fmt.Sprintf("numeric(%d,%d)", digits, places)), nil
 	case known:
 		return typeOf(sql), nil
 	case c.Update != "":

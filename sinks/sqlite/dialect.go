@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
 
@@ -38,10 +39,13 @@ func (dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error) {
 			name = "INTEGER"
 		case "float":
 			name = "REAL"
-		case "string", "json":
+		case "string", "json", sinks.KindMillis, sinks.KindMicros, sinks.KindDate, sinks.KindUUID:
 			name = "TEXT"
 		case "bytes":
 			name = "BLOB"
+		}
+		if strings.HasPrefix(c.Kind, sinks.KindDecimal) { // a REAL would round it
+			name = "TEXT"
 		}
 	}
 	class, known := map[string]sqlsink.Class{

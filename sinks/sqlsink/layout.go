@@ -14,7 +14,8 @@ import (
 type Column struct {
 	Name string
 	// Kind is what the column's values are known to be: "int", "float", "string", "bool", "bytes"
-	// or "any". A record without a mapping also has "int32", "time" and "json".
+	// or "any". A record without a mapping also has "int32", "time" and "json". A schema gives
+	// "int32", "json" and the kinds that package sinks names.
 	Kind string
 	Type
 	// Key is true if the column is a part of the key.

@@ -119,9 +119,9 @@ func (a *attempt) read(ctx context.Context, fn func(rec *record.Record, row *sin
 	}
 	var row sinks.Row
 	return a.batch.Read(ctx, func(rec *record.Record) error {
-		keep, refused := sinks.Map(n.mapper, rec, &row)
+		keep, refused, err := sinks.Apply(ctx, n.mapper, rec, &row)
 		if refused == nil && !keep {
-			return nil
+			return err
 		}
 		var name []byte
 		if refused == nil && a.fixed == "" {

@@ -65,7 +65,7 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	if t.Mode != Upsert && t.DeleteOnNil {
 		report("deleteOnNil", `goes with mode = "upsert"`)
 	}
-	if len(setup.Mapping.Columns) > 0 {
+	if len(setup.Mapping.Columns) > 0 && setup.Mapping.Schema == nil {
 		t.validateColumns(setup.Mapping.Columns, report)
 	}
 }

@@ -135,12 +135,12 @@ func (s *Sink) each(ctx context.Context, b *record.Batch, refuse func(*record.Re
 		s.buf = nil
 	}
 	return b.Read(ctx, func(rec *record.Record) error {
-		keep, err := sinks.Map(s.cfg.Mapper, rec, &row)
-		if err != nil {
-			return refuse(rec, err)
+		keep, refused, err := sinks.Apply(ctx, s.cfg.Mapper, rec, &row)
+		if refused != nil {
+			return refuse(rec, refused)
 		}
 		if !keep {
-			return nil
+			return err
 		}
 		buf, err := s.encoder.Append(s.buf, &row)
 		if err != nil {
