@@ -315,7 +315,7 @@ func unknownExampleKeys(key string, value any, known []string) (unknown []string
 		}
 	case map[string]any:
 		for name, inner := range value {
-			if key == "sinks" || key == "receivers" {
+			if key == "sinks" || key == "receivers" || key == "registries" {
 				name = "NAME"
 			}
 			innerKey := strings.TrimPrefix(key+"."+name, ".")

@@ -13,6 +13,7 @@
 //	batch.go     [batch] and [parked]
 //	sinks.go     the keys that all [sinks.NAME] have
 //	pace.go      of those, maxRate, concurrency and speculation
+//	registries.go  [registries.NAME]
 //
 // A new key is a field with a toml tag, a default and a rule in that file. Decoding, references,
 // suggestions, [File.Render] and [Keys] follow from the tag. Each rule has a file in testdata.
@@ -39,6 +40,8 @@ type Config struct {
 	Batch     Batch                    `toml:"batch"`
 	Parked    Parked                   `toml:"parked"`
 	Sinks     map[string]Sink          `toml:"sinks"`
+
+	Registries map[string]Registry `toml:"registries,omitempty"`
 }
 
 // These types are defined in package setting, so that sinks can use them too.
@@ -74,6 +77,7 @@ func (c *Config) fill(id string, kinds kindList) {
 	c.fillCluster(id)
 	c.fillWAL()
 	c.fillSinks(kinds)
+	c.fillRegistries()
 }
 
 // validate checks the rules that the types cannot express.
@@ -89,6 +93,7 @@ func (c *Config) validate(kinds kindList, s *source) {
 	c.WAL.validateRetention(c.Batch.Interval, report.Under("wal"))
 	c.Parked.validate(report.Under("parked"))
 	c.validateSinks(kinds, report)
+	c.validateRegistries(report)
 }
 
 // validName matches the name of a node, a gateway or a sink.

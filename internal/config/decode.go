@@ -46,6 +46,9 @@ func (d *decoder) decode(key string, value any, target reflect.Value) {
 	case Sink:
 		d.decodeSink(key, value, target.Addr().Interface().(*Sink))
 		return
+	case Registry:
+		d.decodeRegistry(key, value, target.Addr().Interface().(*Registry))
+		return
 	case Secret:
 		d.decodeSecret(key, value, target)
 		return
@@ -178,6 +181,8 @@ func (d *decoder) mismatch(key, want string, value any) {
 		hint = "; each sink has a name: write [sinks.NAME." + d.kinds[0].Name + "], not [[sinks]]"
 	case list && key == "receivers":
 		hint = "; each receiver has a name: write [receivers.NAME.kafka], not [[receivers]]"
+	case value == "latest" && strings.HasSuffix(key, ".mapping.schema.version"):
+		hint = `; "latest" would give other columns to a node that asks later: write the version's number`
 	case want == "a list" && found == "a string":
 		hint = `; write it in brackets, such as ["a", "b"]`
 	}

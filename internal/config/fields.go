@@ -63,7 +63,8 @@ func knownFields(kinds kindList, sink string) []field {
 	}
 	kafka, http := defaultKafka(), defaultHTTPReceiver()
 	receiver := allFields("receivers.NAME", reflect.ValueOf(&NamedReceiver{Kafka: &kafka, HTTP: &http}))
-	return slices.Concat(allFields("", reflect.ValueOf(&config)), everyKind.allFields(sink), receiver)
+	config.Registries = map[string]Registry{"NAME": defaultRegistry()}
+	return slices.Concat(allFields("", reflect.ValueOf(&config)), everyKind.allFields(sink), receiver, config.registryFields())
 }
 
 func join(table, name string) string {

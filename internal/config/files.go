@@ -116,7 +116,7 @@ func (c *Config) pemFiles() map[string][]*string {
 	for name, sink := range c.Sinks {
 		fields = append(fields, sink.allFields("sinks."+name)...)
 	}
-	return pemFilesIn(fields)
+	return pemFilesIn(append(fields, c.registryFields()...))
 }
 
 // pemFilesIn picks the fields that have the tag file:"pem".

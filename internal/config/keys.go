@@ -30,7 +30,7 @@ func keysOf(fields []field) []Key {
 	var keys []Key
 	for _, f := range fields {
 		name, t := join(f.table, f.key), f.value.Type()
-		if typeName(t) == "table" || name == "sinks" || name == "receivers" {
+		if typeName(t) == "table" || name == "sinks" || name == "registries" || name == "receivers" {
 			continue // its keys are among the fields
 		}
 		keys = append(keys, Key{name, typeName(t), literal(f.value)})

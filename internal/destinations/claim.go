@@ -252,7 +252,7 @@ func (d *claimer) probeTimeout(name string) time.Duration {
 }
 
 func (d *claimer) probe(ctx context.Context, c batcher.SinkConfig) error {
-	err := c.Open(ctx, record.BatchID{Lane: d.number, Seq: d.next(c.Name)})
+	err := c.Open(sinks.AsProbe(ctx), record.BatchID{Lane: d.number, Seq: d.next(c.Name)})
 	_ = c.Close()
 	notHere := errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAbsent) && d.node.Clustered()
 	if _, known := d.lane.Sink(c.Name); known && d.lastResort && notHere {

@@ -61,6 +61,7 @@ func checkCertificates(f *config.File, report config.Report) {
 	for _, from := range f.KafkaSources() {
 		try(from.Key("kafka.tls"), func() error { _, err := from.Kafka.TLS.Load(); return err })
 	}
+	checkRegistries(f, try)
 	if k := f.Cluster; k != nil && k.TLS != nil {
 		files := peer.TLSFiles{Cert: k.TLS.Cert, Key: k.TLS.Key, CA: k.TLS.CA}
 		try("cluster.tls", func() error { return files.Check(f.Node.Gateway, f.Node.ID) })
@@ -117,6 +118,9 @@ func checkSettings(c config.Sink, mapper sinks.Mapper) (destination string, err 
 	settings := c.Settings()
 	if settings == nil {
 		return "", nil // package config has reported that
+	}
+	if takesSchema(c) {
+		mapper = standInMapper(c)
 	}
 	env := sinks.Env{Mapper: mapper, Logger: slog.New(slog.DiscardHandler), Stdout: io.Discard}
 	return settings.Check(context.Background(), env)

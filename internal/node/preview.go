@@ -10,7 +10,7 @@ import (
 	"forebay/sinks"
 )
 
-// Preview shows what a configured sink would write. It touches nothing outside the process.
+// Preview shows what a configured sink would write. It touches no destination.
 func Preview(ctx context.Context, f *config.File, name string) (sinks.Preview, error) {
 	sink, err := quietSink(f, name)
 	if err != nil {

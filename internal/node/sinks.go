@@ -18,7 +18,7 @@ func newSink(name string, c config.Sink, out io.Writer, logger *slog.Logger) (si
 	if err != nil {
 		return nil, err
 	}
-	return c.Settings().New(sinks.Env{
+	return buildSink(c, sinks.Env{
 		Mapper: mapper, Logger: logger.With("sink", name), Stdout: out, Reread: c.Secrets.Reread,
 	})
 }
