@@ -19,18 +19,20 @@ import (
 
 // remote holds the flags of every command that asks a running node.
 type remote struct {
-	address, token string
-	output         output
+	target admin.Target
+	output output
 }
 
 func (r *remote) register(c *cobra.Command) {
 	r.registerAddress(c)
 	r.output.register(c)
-	r.token = os.Getenv("FOREBAY_TOKEN")
 }
 
 func (r *remote) registerAddress(c *cobra.Command) {
-	c.Flags().StringVar(&r.address, "addr", cmp.Or(os.Getenv("FOREBAY_ADDR"), "127.0.0.1:8420"), "`ADDRESS` of the node's HTTP API (FOREBAY_ADDR)")
+	c.Flags().StringVar(&r.target.Addresses, "addr", cmp.Or(os.Getenv("FOREBAY_ADDR"), "127.0.0.1:8420"),
+		"`ADDRESS` of a node's HTTP API, or several with commas (FOREBAY_ADDR)")
+	c.Flags().StringVar(&r.target.CA, "ca", os.Getenv("FOREBAY_CA"), "use HTTPS, and trust the authority in this `FILE` (FOREBAY_CA)")
+	r.target.Token = os.Getenv("FOREBAY_TOKEN")
 }
 
 // output is the flag --output. A wrong value is refused before anything is asked or changed.
@@ -63,7 +65,7 @@ func (o *output) String() string { return string(*o) }
 // Type implements pflag.Value.
 func (o *output) Type() string { return "table|json" }
 
-func (r *remote) client() *admin.Client { return admin.NewClient(r.address, r.token) }
+func (r *remote) client() *admin.Client { return admin.Connect(r.target) }
 
 // write prints data as JSON, or as the table that fill makes.
 func (o output) write(w io.Writer, data any, fill func(*terminal.Table)) error {

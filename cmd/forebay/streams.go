@@ -51,7 +51,7 @@ func (p *program) completeHints(c *cobra.Command) {
 // hintContext collects the flags with which a command found its node.
 func hintContext(c *cobra.Command) hint.Context {
 	hints := hint.Context{Flags: map[string]string{}, MayAskOutsider: c.Name() == "status" || c.Name() == "peers"}
-	for _, name := range []string{"addr", "config", "data-dir", "lane"} {
+	for _, name := range []string{"addr", "ca", "config", "data-dir", "lane"} {
 		if f := c.Flags().Lookup(name); f != nil && f.Changed {
 			hints.Flags[name] = f.Value.String()
 		}

@@ -7,11 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -26,6 +27,12 @@ type Client struct {
 	base  string
 	token string
 	http  *http.Client
+
+	// nodes has a client for each of several addresses, and chosen is the one in use. See Connect.
+	nodes  []*Client
+	chosen atomic.Pointer[Client]
+	// unusable, if not nil, is the error of every request.
+	unusable error
 }
 
 const (
@@ -182,6 +189,11 @@ func call[T any](ctx context.Context, c *Client, method, path string, body any) 
 		return result, err
 	}
 	defer answer.Body.Close()
+	return decode[T](c, answer)
+}
+
+// decode reads a JSON answer.
+func decode[T any](c *Client, answer *http.Response) (result T, _ error) {
 	if answer.StatusCode != http.StatusOK {
 		return result, c.refusal(answer)
 	}
@@ -234,6 +246,12 @@ func (c *Client) do(ctx context.Context, method, path string, body any) (*http.R
 
 // send makes a request. The timeout includes reading the body later. Zero means no timeout.
 func (c *Client) send(ctx context.Context, method, path string, body any, timeout time.Duration) (*http.Response, error) {
+	switch {
+	case c.unusable != nil:
+		return nil, c.unusable
+	case c.nodes != nil:
+		return c.sendToAny(ctx, method, path, body, timeout)
+	}
 	var reader io.Reader
 	if body != nil {
 		text, err := json.Marshal(body)
@@ -242,7 +260,10 @@ func (c *Client) send(ctx context.Context, method, path string, body any, timeou
 		}
 		reader = bytes.NewReader(text)
 	}
-	request, err := http.NewRequestWithContext(ctx, method, c.base+path, reader)
+	// No byte of a request leaves before it has a connection.
+	var connected atomic.Bool
+	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	request, err := http.NewRequestWithContext(traced, method, c.base+path, reader)
 	if err != nil {
 		return nil, err
 	}
@@ -255,30 +276,29 @@ func (c *Client) send(ctx context.Context, method, path string, body any, timeou
 	asking := *c.http
 	asking.Timeout = timeout
 	answer, err := asking.Do(request)
-	if errors.Is(err, syscall.ECONNREFUSED) {
-		return nil, fmt.Errorf("%w at %s: is `forebay run` up, and its node.http this address (--addr, FOREBAY_ADDR)?", ErrUnavailable, c.base)
+	if err == nil {
+		return answer, nil
+	}
+	sent, warning := connected.Load(), ""
+	if sent && method != http.MethodGet {
+		warning = ", and the change may have been done all the same"
 	}
 	var late interface{ Timeout() bool }
-	if errors.As(err, &late) && late.Timeout() && timeout > 0 && ctx.Err() == nil {
-		return nil, c.timeoutError(timeout, maybeApplied(method, err))
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		err = fmt.Errorf("%w at %s: is `forebay run` up, and its node.http this address (--addr, FOREBAY_ADDR)?", ErrUnavailable, c.base)
+	case errors.As(err, &late) && late.Timeout() && timeout > 0 && ctx.Err() == nil:
+		err = c.timeoutError(timeout, warning)
+	default:
+		err = fmt.Errorf("%w%s: %w%s", ErrUnavailable, warning, err, certificateAdvice(err))
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%w%s: %w", ErrUnavailable, maybeApplied(method, err), err)
+	if sent {
+		err = sentError{err}
 	}
-	return answer, nil
+	return nil, err
 }
 
 // timeoutError says that the node did not answer in time.
 func (c *Client) timeoutError(timeout time.Duration, more string) error {
 	return fmt.Errorf("%w at %s within %s%s: is `forebay run` there, and what does its log say?", ErrUnavailable, c.base, timeout, more)
-}
-
-// maybeApplied returns a warning for a change that was sent but not answered. It returns "" for a
-// read, and for a request that was never sent.
-func maybeApplied(method string, err error) string {
-	var dialing *net.OpError
-	if method == http.MethodGet || errors.As(err, &dialing) && dialing.Op == "dial" {
-		return ""
-	}
-	return ", and the change may have been done all the same"
 }

@@ -121,7 +121,7 @@ func (c *Client) Await(ctx context.Context, goal Goal, report func(progress stri
 		switch {
 		case ctx.Err() != nil:
 			return cluster, ErrWaitEnded
-		case errors.As(err, &refused) && refused.Status != http.StatusServiceUnavailable:
+		case errors.Is(err, ErrTarget), errors.As(err, &refused) && refused.Status != http.StatusServiceUnavailable:
 			return cluster, err
 		case err != nil:
 			stage, figures = err.Error(), ""

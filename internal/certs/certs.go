@@ -5,6 +5,8 @@
 //
 // Each file is replaced by a rename, so a running node never reads half a file. Only one
 // caller may work in a directory at a time.
+//
+// The HTTP API can use them too: [Renewing] serves a certificate, and [Trusting] verifies one.
 package certs
 
 import (
@@ -23,7 +25,11 @@ import (
 	"time"
 )
 
-const authorityLifetime = 3650 * 24 * time.Hour
+const (
+	authorityLifetime = 3650 * 24 * time.Hour
+	// authorityName must never change: clients know a cluster's own authority by it.
+	authorityName = "forebay cluster"
+)
 
 // ErrNodeID reports a node id that cannot name the files of a certificate.
 var ErrNodeID = errors.New("no id of a node")
@@ -66,7 +72,7 @@ func openAuthority(dir string) (*authority, error) {
 	keyText, err2 := os.ReadFile(filepath.Join(dir, "ca.key"))
 	if errors.Is(err1, fs.ErrNotExist) && errors.Is(err2, fs.ErrNotExist) {
 		template := &x509.Certificate{
-			Subject: pkix.Name{CommonName: "forebay cluster"}, KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true,
+			Subject: pkix.Name{CommonName: authorityName}, KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true,
 		}
 		return (&authority{}).issue(dir, "ca", template, authorityLifetime)
 	}

@@ -20,24 +20,39 @@ func (f *File) Flag() string {
 	return "-c " + Word(path)
 }
 
-// AddressFlag returns the --addr flag with which a command on this machine reaches the node. It
-// returns "" if the address is the default or is unknown.
+// AddressFlag returns the flags with which a command on this machine reaches the node. It returns
+// "" if the address is the default or is unknown.
 func (f *File) AddressFlag() string {
+	switch address, ca := f.Address(); {
+	case address == "" || address == Default().Node.HTTP:
+		return ""
+	case ca != "":
+		return "--addr " + Word(address) + " --ca " + Word(ca)
+	default:
+		return "--addr " + Word(address)
+	}
+}
+
+// Address returns the values of --addr and --ca for this machine. Each is "" if it is unknown.
+func (f *File) Address() (address, ca string) {
 	host, port, err := net.SplitHostPort(f.Node.HTTP)
 	if err != nil || port == "0" { // with port 0, only the log shows the real port
-		return ""
+		return "", ""
 	}
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	address := net.JoinHostPort(host, port)
-	if t := f.Node.TLS; t != nil {
-		address = "https://" + net.JoinHostPort(certified(host, t.Cert), port)
+	switch t := f.HTTPCertificate(); {
+	case t == nil:
+		return net.JoinHostPort(host, port), ""
+	case !f.Node.ClusterTLS:
+		return "https://" + net.JoinHostPort(certified(host, t.Cert), port), ""
 	}
-	if address == Default().Node.HTTP {
-		return ""
+	ca = f.Cluster.TLS.CA
+	if absolute, err := filepath.Abs(ca); err == nil {
+		ca = absolute
 	}
-	return "--addr " + Word(address)
+	return f.Node.ID + "=https://" + net.JoinHostPort(host, port), ca
 }
 
 // certified returns a host name that the certificate in file covers. It prefers host, and also

@@ -79,7 +79,7 @@ func (c *Config) fill(id string, kinds kindList) {
 // validate checks the rules that the types cannot express.
 func (c *Config) validate(kinds kindList, s *source) {
 	report := Report(s.add)
-	c.Node.validate(report.Under("node"))
+	c.Node.validate(c.Cluster, report.Under("node"))
 	if c.Cluster != nil {
 		c.validateCluster(s.lines["cluster.listen"] != 0, report.Under("cluster"))
 	}

@@ -25,7 +25,9 @@ type Node struct {
 	ReadToken Secret `toml:"readToken"`
 	// TLS serves HTTP with a certificate. An address beyond loopback requires TLS and Token.
 	TLS *ServerTLS `toml:"tls"`
-	// Insecure lifts that requirement.
+	// ClusterTLS serves HTTP with the certificate of cluster.tls, in place of TLS.
+	ClusterTLS bool `toml:"clusterTLS"`
+	// Insecure lifts the requirement of TLS and Token.
 	Insecure bool `toml:"insecure"`
 	// Memory is the budget for buffers and a soft limit of the process.
 	// The Go heap gets five sixths of it.
@@ -54,7 +56,27 @@ func defaultNode() Node {
 	}
 }
 
-func (n *Node) validate(report Report) {
+// HTTPCertificate returns the files with which HTTP is served. It is nil for plain HTTP.
+func (c *Config) HTTPCertificate() *ServerTLS {
+	if c.Node.ClusterTLS && c.Cluster != nil && c.Cluster.TLS != nil {
+		return &ServerTLS{Cert: c.Cluster.TLS.Cert, Key: c.Cluster.TLS.Key}
+	}
+	return c.Node.TLS
+}
+
+// validateClusterTLS checks node.clusterTLS. cluster is nil for a single node.
+func (n *Node) validateClusterTLS(cluster *Cluster, report Report) {
+	switch {
+	case !n.ClusterTLS:
+	case n.TLS != nil:
+		report("clusterTLS", "and node.tls both name a certificate for HTTP: keep one of them")
+	case cluster == nil || cluster.TLS == nil:
+		report("clusterTLS", "takes the certificate of [cluster.tls], and there is none: add it, or use node.tls")
+	}
+}
+
+func (n *Node) validate(cluster *Cluster, report Report) {
+	n.validateClusterTLS(cluster, report)
 	if !validName.MatchString(n.ID) {
 		report("id", nameRule)
 	}
@@ -81,7 +103,7 @@ func (n *Node) validate(report Report) {
 		report("http", `wants an address with its port, such as "127.0.0.1:8420"`)
 		return
 	}
-	if !isLoopback(host) && !n.Insecure && (n.Token == "" || n.TLS == nil) {
+	if !isLoopback(host) && !n.Insecure && (n.Token == "" || n.TLS == nil && !n.ClusterTLS) {
 		report("http", "listens beyond this machine, which takes node.token and node.tls (or node.insecure = true, if that is really wanted)")
 	}
 }

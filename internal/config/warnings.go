@@ -11,7 +11,7 @@ func (f *File) Warnings() []Problem {
 				"add [%s] (empty, it trusts the system's authorities), or use SCRAM-SHA-512", from.Key("kafka.tls"))
 		}
 	}
-	if host, _, err := net.SplitHostPort(f.Node.HTTP); err == nil && !isLoopback(host) && f.Node.Token != "" && f.Node.TLS == nil {
+	if host, _, err := net.SplitHostPort(f.Node.HTTP); err == nil && !isLoopback(host) && f.Node.Token != "" && f.HTTPCertificate() == nil {
 		s.add("node.token", "the token would travel in clear text, since node.http listens beyond this machine without TLS: add node.tls")
 	}
 	return s.problems

@@ -15,7 +15,7 @@ import (
 // Context is what the running command knows about its node.
 type Context struct {
 	// Flags holds the values of the flags that were typed, by long name. These are used:
-	// addr, config, data-dir and lane.
+	// addr, ca, config, data-dir and lane.
 	Flags map[string]string
 	// Config is the command's configuration file, typed or by default. It may be "".
 	Config string
@@ -45,9 +45,9 @@ func (c Context) missing(words []string) string {
 	return flags
 }
 
-// address returns --addr as it was typed, or else as the configuration implies it.
+// address returns --addr and --ca as they were typed, or else as the configuration implies them.
 func (c Context) address() string {
-	typed := c.flag("addr", "--addr")
+	typed := strings.TrimSpace(c.flag("addr", "--addr") + " " + c.flag("ca", "--ca"))
 	if typed == "" && c.Config != "" {
 		if file, err := config.Load(c.Config); err == nil {
 			return file.AddressFlag()

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"forebay/internal/admin"
+	"forebay/internal/certs"
 	"forebay/internal/config"
 	"forebay/internal/retry"
 )
@@ -24,7 +26,7 @@ func (n *Node) serve(ctx context.Context) (stop func(), err error) {
 	}
 	server := admin.New(admin.Options{Node: speaker, Tokens: n.tokens, Metrics: n.metrics})
 	server.ErrorLog = slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug)
-	if server.TLSConfig, err = serverTLS(n.config.Node.TLS); err != nil {
+	if server.TLSConfig, err = n.httpTLS(); err != nil {
 		return nil, fmt.Errorf("node.tls: %w", err)
 	}
 	listener, err := listen(ctx, "node.http", n.config.Node.HTTP, startWait{n.machine.serveWait, func(string) {
@@ -74,16 +76,32 @@ func serveOn(server *http.Server, listener net.Listener) error {
 	return server.Serve(listener)
 }
 
-// serverTLS reads a certificate and its key. A nil table means plain HTTP.
+// httpTLS serves the certificate of the configuration in force. It is nil for plain HTTP.
+func (n *Node) httpTLS() (*tls.Config, error) {
+	first := n.config.HTTPCertificate()
+	if first == nil {
+		return nil, nil
+	}
+	certificate, err := certs.NewRenewing(func() (cert, key string) {
+		files := cmp.Or(n.current().HTTPCertificate(), first)
+		return files.Cert, files.Key
+	}, n.logger)
+	if err != nil {
+		return nil, err
+	}
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate.Get}, nil
+}
+
+// serverTLS reads a certificate and its key once. A nil table means plain HTTP.
 func serverTLS(c *config.ServerTLS) (*tls.Config, error) {
 	if c == nil {
 		return nil, nil
 	}
-	pair, err := tls.LoadX509KeyPair(c.Cert, c.Key)
+	pair, err := certs.ReadPair(c.Cert, c.Key)
 	if err != nil {
-		return nil, fmt.Errorf("reading the certificate %s and its key %s: %w", c.Cert, c.Key, err)
+		return nil, err
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}}, nil
+	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*pair}}, nil
 }
 
 // listen listens on address, and waits a while if that is in use. key names the setting, for

@@ -1,0 +1,79 @@
+package certs
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+)
+
+// maxAuthorities bounds a file of authorities, in bytes.
+const maxAuthorities = 16 << 20
+
+// ReadAuthorities reads the certificates in a PEM file.
+func ReadAuthorities(path string) (*x509.CertPool, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxAuthorities))
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM([]byte(strings.TrimPrefix(string(text), "\ufeff"))) {
+		return nil, fmt.Errorf("%s has no certificate in PEM form: name the authority's, such as ca.crt", path)
+	}
+	return roots, nil
+}
+
+// Trusting returns the TLS settings of a client that asks a node at host. The node's certificate
+// must come from roots, or from the system's authorities if roots is nil.
+//
+// A cluster's certificate names a node and no host. So its name is checked like this:
+//   - If node is not "", the certificate must name that node.
+//   - Else, if [Make] made the authority, any name will do. It signs the nodes of one cluster only.
+//   - Else the certificate must name host, as usual.
+func Trusting(roots *x509.CertPool, host, node string) *tls.Config {
+	return &tls.Config{
+		MinVersion:         tls.VersionTLS12,
+		InsecureSkipVerify: true, // VerifyConnection replaces the library's check
+		VerifyConnection: func(s tls.ConnectionState) error {
+			return verify(s.PeerCertificates, roots, host, node)
+		},
+	}
+}
+
+func verify(chain []*x509.Certificate, roots *x509.CertPool, host, node string) error {
+	if len(chain) == 0 {
+		return errors.New("the server shows no certificate")
+	}
+	leaf, options := chain[0], x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, c := range chain[1:] {
+		options.Intermediates.AddCert(c)
+	}
+	paths, err := leaf.Verify(options)
+	if err != nil {
+		return err
+	}
+	fromMake := func(path []*x509.Certificate) bool { return path[len(path)-1].Subject.CommonName == authorityName }
+	switch {
+	case node != "" && !namesNode(leaf, node):
+		return fmt.Errorf("the server's certificate is not that of %s: it has the DNS names %v and the URIs %v", node, leaf.DNSNames, leaf.URIs)
+	case node != "" || roots != nil && slices.ContainsFunc(paths, fromMake):
+		return nil
+	}
+	return leaf.VerifyHostname(host)
+}
+
+// namesNode looks for the DNS name node, or the URI forebay://<gateway>/<node>.
+func namesNode(c *x509.Certificate, node string) bool {
+	return slices.ContainsFunc(c.DNSNames, func(name string) bool { return strings.EqualFold(name, node) }) ||
+		slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return u.Scheme == "forebay" && u.Path == "/"+node })
+}
