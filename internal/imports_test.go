@@ -20,7 +20,7 @@ var allowed = map[string][]string{
 	"internal/repair":      {"internal/logfile"},
 	"internal/repair/mend": {"internal/logfile", "internal/repair", "replicate"},
 
-	"internal/admin":  {"internal/record"},
+	"internal/admin":  {"internal/certs", "internal/record"},
 	"internal/config": {"internal/record", "internal/setting", "sinks"},
 	"internal/destinations": {
 		"internal/record", "internal/config", "internal/setting", "batcher", "replicate", "sinks",
@@ -28,6 +28,7 @@ var allowed = map[string][]string{
 	"internal/dryrun":     {"internal/record", "replicate", "sinks"},
 	"internal/forward":    {"internal/record", "internal/admin", "replicate"},
 	"internal/hint":       {"internal/config"},
+	"internal/support":    {"internal/record", "internal/admin"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
 	"internal/backpressure": {},

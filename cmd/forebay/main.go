@@ -123,7 +123,7 @@ func exitCode(err error) int {
 	switch {
 	case errors.As(err, &exit):
 		return exit.code
-	case errors.As(err, &usage):
+	case errors.As(err, &usage), errors.Is(err, admin.ErrTarget):
 		return exitUsage
 	case errors.Is(err, config.ErrInvalid):
 		return exitBadConfig
@@ -179,6 +179,7 @@ Data goes to stdout, logs and errors to stderr. Exit codes: 0 done, 1 failed,
 		p.sinksCommand(), p.parkedCommand(), p.gapsCommand(), p.receiverCommand(), p.operatorCommand(),
 		p.configCommand(), p.walCommand(), p.versionCommand(), p.mappingCommand(),
 	)
+	root.AddCommand(p.supportCommand())
 	return root
 }
 

@@ -79,6 +79,7 @@ func (n *Node) openHub(ctx context.Context, dir *dataDir) (*peer.Hub, error) {
 	n.connections.addHub(hub)
 	n.serveOperations(hub)
 	n.members.Serve()
+	n.serveSupport(hub)
 	mend.Serve(hub, n.copies, mendRate)
 	n.logger.Info("listening for the other nodes", "address", listener.Addr().String(), "peers", n.self.Listed)
 	return hub, nil

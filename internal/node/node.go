@@ -40,6 +40,7 @@ import (
 	"forebay/internal/destinations"
 	"forebay/internal/membership"
 	"forebay/internal/record"
+	"forebay/internal/support"
 	"forebay/receiver"
 	"forebay/replicate/peer"
 	"forebay/sinks"
@@ -89,6 +90,8 @@ type Node struct {
 	handingOver chan struct{}
 	// alone mirrors identity.Alone.
 	alone atomic.Bool
+	// recent keeps the newest lines of the logger, for a support bundle.
+	recent support.Recent
 
 	mu            sync.Mutex
 	address       string           // of HTTP, once it listens
@@ -143,7 +146,7 @@ func newNode(o Options, m machine) *Node {
 		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1), handingOver: make(chan struct{}, 1),
 		unpacking: receiver.NewUnpacking(min(record.MaxBody, availableMemory()/unpackShare)),
 	}
-	n.logger = slog.New(commandHandler{o.Logger.Handler(), n, 0})
+	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
 	n.members = membership.New(membership.Config{
 		File: &o.Config.Config, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,

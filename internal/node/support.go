@@ -1,0 +1,166 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/expfmt"
+
+	"forebay/internal/admin"
+	"forebay/internal/config"
+	"forebay/internal/forward"
+	"forebay/internal/support"
+	"forebay/replicate/peer"
+)
+
+const (
+	// supportCall asks a node for its report.
+	supportCall = "support"
+	// supportTimeout bounds a report's questions to other nodes.
+	supportTimeout = 10 * time.Second
+	// maxReport bounds another node's report, in bytes.
+	maxReport = 128 << 20
+	// supportItems is how many batches of each lane, gaps and parked records a report lists.
+	supportItems = 200
+)
+
+// serveSupport offers this node's report to the other nodes.
+func (n *Node) serveSupport(hub *peer.Hub) {
+	hub.Handle(supportCall, func(ctx context.Context, _ peer.Call, out io.Writer) error {
+		return json.NewEncoder(out).Encode(n.supportReport(ctx))
+	})
+}
+
+// Support implements admin.Supporter.
+func (n *Node) Support(ctx context.Context, node string) (r admin.SupportReport, err error) {
+	if node == "" || node == n.config.Node.ID {
+		return n.supportReport(ctx), nil
+	}
+	hub := n.hub()
+	if hub == nil || !slices.Contains(n.memberNames(), node) {
+		return r, forward.Refuse(admin.ErrNotFound, "this node knows no member %q", node)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*supportTimeout)
+	defer cancel()
+	answer, err := hub.Stream(ctx, node, supportCall, nil)
+	if err == nil {
+		err = json.NewDecoder(io.LimitReader(answer, maxReport)).Decode(&r)
+		_ = answer.Close()
+	}
+	switch {
+	case errors.Is(err, peer.ErrUnknownKind):
+		return r, forward.Refuse(admin.ErrConflict, "%s makes no report: it runs 0.2, or is still starting", node)
+	case err != nil:
+		return r, forward.Refuse(admin.ErrNotLeader, "%s does not answer: %w", node, err)
+	}
+	return r, nil
+}
+
+// memberNames lists the members of lane 0. While that is not known, it lists cluster.peers.
+func (n *Node) memberNames() []string {
+	self := n.describe()
+	if len(self.Members) == 0 {
+		return append([]string{}, self.Listed...)
+	}
+	var names []string
+	for _, m := range self.Members {
+		names = append(names, m.Node)
+	}
+	return names
+}
+
+// supportReport gathers what this node knows. A part that fails is noted in the report.
+func (n *Node) supportReport(ctx context.Context) admin.SupportReport {
+	ctx, cancel := context.WithTimeout(ctx, supportTimeout)
+	defer cancel()
+	r := support.NewReport(n.config.Node.ID, config.Scrubber(n.config, n.current()))
+	r.Profiles() // first, so that they do not show this work
+	r.Text("log.txt", n.recent.String())
+	r.Text("config.toml", n.Config())
+	r.JSON("system.json", DescribeSystem(n.config.Node.DataDir), nil)
+	own := n.Status()
+	if n.config.Cluster == nil {
+		r.JSON("status.json", admin.FullStatus(ctx, n), nil)
+	} else {
+		r.Members = n.memberNames()
+		r.JSON("status.json", admin.FullStatus(ctx, n.inCluster()), nil)
+		r.JSON("status-own.json", own, nil)
+		cluster, err := n.members.Cluster(ctx)
+		r.JSON("cluster.json", cluster, err)
+	}
+	for _, lane := range own.Lanes {
+		page, err := n.Batches(lane.Lane, 0, supportItems)
+		r.JSON(fmt.Sprintf("batches-%d.json", lane.Lane), page, err)
+	}
+	addList(ctx, r, "gaps.json", n.ListGaps)
+	addList(ctx, r, "parked.json", n.ListParked)
+	n.addMetrics(r)
+	r.Listing(n.config.Node.DataDir)
+	return r.SupportReport
+}
+
+// addList adds the first items of a long list.
+func addList[T any](ctx context.Context, r *support.Report, name string, open func(context.Context, admin.Part) (admin.List[T], error)) {
+	list, err := open(ctx, admin.Part{})
+	if err != nil {
+		r.Lacks(name, err)
+		return
+	}
+	items, lacks := []T{}, list.Lacks
+	for item, err := range list.Items {
+		if err == nil && len(items) == supportItems {
+			err = fmt.Errorf("only the first %d are listed", supportItems)
+		}
+		if err != nil {
+			lacks = errors.Join(lacks, err)
+			break
+		}
+		items = append(items, item.Item)
+	}
+	if r.JSON(name, items, nil); lacks != nil {
+		r.Lacks(name, lacks)
+	}
+}
+
+func (n *Node) addMetrics(r *support.Report) {
+	families, err := n.metrics.Gather()
+	if err != nil {
+		r.Lacks("metrics.txt", err)
+	}
+	var text strings.Builder
+	for _, family := range families {
+		_, _ = expfmt.MetricFamilyToText(&text, family) // a Builder does not fail
+	}
+	r.Text("metrics.txt", text.String())
+}
+
+// DescribeSystem tells the facts of this program and its machine, for a support bundle.
+func DescribeSystem(dataDir string) map[string]any {
+	facts := map[string]any{
+		"version": Version, "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH, "time": time.Now(),
+		"cpus": runtime.NumCPU(), "gomaxprocs": runtime.GOMAXPROCS(0), "memoryBytes": availableMemory(), "openFilesLimit": openFiles(),
+	}
+	if release, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
+		facts["kernel"] = strings.TrimSpace(string(release))
+	}
+	if free, err := freeBytes(dataDir); err == nil {
+		facts["diskFreeBytes"] = free
+	}
+	if build, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range build.Settings {
+			if strings.HasPrefix(s.Key, "vcs.") {
+				facts[s.Key] = s.Value
+			}
+		}
+	}
+	return facts
+}
