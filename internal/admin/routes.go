@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Route is one address of the server. Its entry is also the source of openapi.json: after a change,
-// run `make api`.
+// Route is one address of the server. Its entry is also the source of openapi.json. After a change,
+// run `go test ./cmd/forebay -run TestDocsGenerated -update`.
 type Route struct {
 	// Pattern is that of [http.ServeMux], with a method.
 	Pattern string
@@ -20,6 +20,8 @@ type Route struct {
 	Query []Parameter
 	// Body is an example of the request's body, or nil if there is none. Its type gives the schema.
 	Body any
+	// Needs names the fields that the body must have.
+	Needs []string
 	// Answer is a value of the type that a success has, or a [Media], or a [OneOf].
 	Answer any
 	Serve  http.Handler
@@ -59,6 +61,8 @@ func routes(o Options, g *guard) []Route {
 		changingRoutes(o.Node),
 		clusterRoutes(o.Node),
 		profileRoutes(),
+		supportRoutes(o.Node),
+		openAPIRoutes(),
 		o.Routes,
 	)
 }
@@ -119,7 +123,8 @@ func changingRoutes(node Node) []Route {
 		Body: SinkResumption{}, Answer: struct{}{}, Serve: serveResume(node),
 	}, {
 		Pattern: "POST /api/v1/sinks/{name}/remove", Summary: "Forgets a sink that is no longer configured, in one lane.",
-		Body: SinkRemoval{GivesUpFrom: "0-42"}, Answer: struct{}{}, Serve: serveRemoveSink(node),
+		Body: SinkRemoval{GivesUpFrom: "0-42"}, Needs: []string{"givesUpFrom"},
+		Answer: struct{}{}, Serve: serveRemoveSink(node),
 	}, {
 		Pattern: "POST /api/v1/parked/discard", Summary: "Forgets parked records of one lane for good.",
 		Body: Discard{IDs: []uint64{1}}, Answer: struct{}{}, Serve: serveDiscard(node),
@@ -128,10 +133,12 @@ func changingRoutes(node Node) []Route {
 		Body: Redrive{IDs: []uint64{1}}, Answer: Redriven{}, Serve: serveRedrive(node),
 	}, {
 		Pattern: "POST /api/v1/gaps/skip", Summary: "Lets a waiting partition go on, and records the gap.",
-		Body: Skip{Topic: "clicks", Partition: new(int32(0))}, Answer: Gap{}, Serve: serveSkip(node),
+		Body: Skip{Topic: "clicks", Partition: new(int32(0))}, Needs: []string{"topic", "partition"},
+		Answer: Gap{}, Serve: serveSkip(node),
 	}, {
 		Pattern: "POST /api/v1/receiver/accept-cluster", Summary: "Goes on with another Kafka cluster.",
-		Body: AcceptCluster{Cluster: "MkU3OEVBNTcwNTJENDM2Qk"}, Answer: struct{}{}, Serve: serveAcceptCluster(node),
+		Body: AcceptCluster{Cluster: "MkU3OEVBNTcwNTJENDM2Qk"}, Needs: []string{"cluster"},
+		Answer: struct{}{}, Serve: serveAcceptCluster(node),
 	}}
 }
 
@@ -143,19 +150,22 @@ func clusterRoutes(node Node) []Route {
 		Answer: Cluster{}, Serve: serveCluster(cluster),
 	}, {
 		Pattern: "POST /api/v1/cluster/add", Summary: "Takes a node into the cluster.",
-		Body: MemberAddition{"n4", "10.0.0.4:8421"}, Answer: Change{}, Serve: serveAdd(cluster),
+		Body: MemberAddition{"n4", "10.0.0.4:8421"}, Needs: []string{"node", "address"},
+		Answer: Change{}, Serve: serveAdd(cluster),
 	}, {
 		Pattern: "POST /api/v1/cluster/remove", Summary: "Takes a node out, unless a lane would lose its majority.",
-		Body: MemberName{"n3"}, Answer: Change{}, Serve: serveRemoveMember(cluster),
+		Body: MemberName{"n3"}, Needs: []string{"node"}, Answer: Change{}, Serve: serveRemoveMember(cluster),
 	}, {
 		Pattern: "POST /api/v1/cluster/replace", Summary: "Gives a node's place to another, or to itself with an empty disk.",
-		Body: MemberReplacement{"n3", "n4", "10.0.0.4:8421"}, Answer: Change{}, Serve: serveReplace(cluster),
+		Body: MemberReplacement{"n3", "n4", "10.0.0.4:8421"}, Needs: []string{"old", "node", "address"},
+		Answer: Change{}, Serve: serveReplace(cluster),
 	}, {
 		Pattern: "POST /api/v1/cluster/transfer", Summary: "Hands over the lead of a lane.",
-		Body: LeadTransfer{new(uint32(0)), "n1"}, Answer: Change{}, Serve: serveTransfer(cluster),
+		Body: LeadTransfer{new(uint32(0)), "n1"}, Needs: []string{"lane"},
+		Answer: Change{}, Serve: serveTransfer(cluster),
 	}, {
 		Pattern: "POST /api/v1/cluster/step-down", Summary: "Hands over all lanes of a node.",
-		Body: MemberName{"n3"}, Answer: Change{}, Serve: serveStepDown(cluster),
+		Body: MemberName{"n3"}, Needs: []string{"node"}, Answer: Change{}, Serve: serveStepDown(cluster),
 	}}
 	if !clustered {
 		for i := range all {

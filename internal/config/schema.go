@@ -1,0 +1,9 @@
+package config
+
+import _ "embed" // for Schema
+
+// Schema is the JSON schema of the file, for editors. A test derives it from [Keys] and from the
+// documents: docs/http-api.md has the command that writes it anew.
+//
+//go:embed schema.json
+var Schema string
