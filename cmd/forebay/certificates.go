@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -12,7 +11,10 @@ import (
 )
 
 func (p *program) certificatesCommand() *cobra.Command {
-	var days int
+	var (
+		days   int
+		output textOutput
+	)
 	c := &cobra.Command{
 		Use:   "certificates DIR NODE...",
 		Short: "Make the certificates that identify the nodes of a cluster",
@@ -41,10 +43,11 @@ Keep ca.key off the nodes: whoever has it can join the cluster.`,
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(p.out, "made in %s for %s; give each node its .crt and .key, and ca.crt\n", dir, strings.Join(nodes, ", "))
-			return err
+			return output.write(p.out, map[string]any{"dir": dir, "nodes": nodes},
+				"made in %s for %s; give each node its .crt and .key, and ca.crt\n", dir, strings.Join(nodes, ", "))
 		},
 	}
 	c.Flags().IntVar(&days, "days", 825, "how long the nodes' certificates are valid")
+	output.register(c)
 	return c
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net"
 	"runtime"
@@ -46,37 +45,54 @@ func configFlag(c *cobra.Command, path *string) {
 }
 
 func (p *program) validateCommand() *cobra.Command {
-	var path string
+	var (
+		path   string
+		output textOutput
+	)
 	c := &cobra.Command{
 		Use:   "validate",
 		Short: "Check a configuration, mappings included, and touch nothing",
 		Args:  exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			file, err := loadConfig(path)
-			if err != nil {
-				return err
+			if err == nil {
+				err = node.CheckPlaces(c.Context(), file)
 			}
-			if err := node.CheckPlaces(c.Context(), file); err != nil {
+			switch {
+			case err != nil && output.json:
+				return p.printValidation(path, nil, err)
+			case err != nil:
 				return err
+			case output.json:
+				return p.printValidation(path, warningsOf(file), nil)
 			}
 			if _, err = fmt.Fprintf(p.out, "%s is valid\n", path); err != nil {
 				return err
 			}
-			for _, warning := range file.Warnings() {
-				fmt.Fprintf(p.err, "forebay: warning: %s\n", warning)
-			}
-			if broker := eventHubs(file.Receiver.Kafka.Brokers); broker != "" {
-				fmt.Fprintf(p.err, "forebay: %s belongs to Azure Event Hubs, which speaks Kafka's protocol and is no Kafka: Forebay was never tried with it. "+
-					"Another program with the same client library was answered UNKNOWN_TOPIC_OR_PARTITION when it asked for its group's offsets, which a first start does\n", broker)
-			}
-			for _, doubt := range node.MappingDoubts(file) {
-				fmt.Fprintln(p.err, "forebay: warning: "+doubt)
+			for _, warning := range warningsOf(file) {
+				fmt.Fprintln(p.err, "forebay: "+warning)
 			}
 			return nil
 		},
 	}
 	configFlag(c, &path)
+	output.register(c)
 	return c
+}
+
+// warningsOf lists what is valid and yet may be a mistake.
+func warningsOf(file *config.File) (lines []string) {
+	for _, warning := range file.Warnings() {
+		lines = append(lines, "warning: "+warning.String())
+	}
+	if broker := eventHubs(file.Receiver.Kafka.Brokers); broker != "" {
+		lines = append(lines, broker+" belongs to Azure Event Hubs, which speaks Kafka's protocol and is no Kafka: Forebay was never tried with it. "+
+			"Another program with the same client library was answered UNKNOWN_TOPIC_OR_PARTITION when it asked for its group's offsets, which a first start does")
+	}
+	for _, doubt := range node.MappingDoubts(file) {
+		lines = append(lines, "warning: "+doubt)
+	}
+	return lines
 }
 
 // eventHubs returns the first broker that belongs to Azure Event Hubs, or "".
@@ -90,7 +106,7 @@ func eventHubs(brokers []string) string {
 }
 
 func (p *program) configCommand() *cobra.Command {
-	return group("config", "Show the configuration", p.configShowCommand(), p.configExampleCommand())
+	return group("config", "Show the configuration", p.configShowCommand(), p.configExampleCommand(), p.configSchemaCommand())
 }
 
 func (p *program) configExampleCommand() *cobra.Command {
@@ -98,7 +114,8 @@ func (p *program) configExampleCommand() *cobra.Command {
 	for _, kind := range kinds.All() {
 		names = append(names, kind.Name)
 	}
-	return &cobra.Command{
+	var output textOutput
+	c := &cobra.Command{
 		Use:   "example [KIND]",
 		Short: "A block to paste into a configuration, for one kind of sink; without KIND, the kinds",
 		Args: func(c *cobra.Command, args []string) error {
@@ -114,18 +131,18 @@ func (p *program) configExampleCommand() *cobra.Command {
 			return names, cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
-			text := strings.Join(names, "\n")
-			if len(args) == 1 {
-				kind, found := kindCalled(args[0])
-				if !found {
-					return usageError{fmt.Errorf("this version has no kind of sink %q: it has %s", args[0], strings.Join(names, ", "))}
-				}
-				text = strings.TrimSpace(kind.Example)
+			if len(args) == 0 {
+				return output.write(p.out, names, "%s\n", strings.Join(names, "\n"))
 			}
-			_, err := fmt.Fprintln(p.out, text)
-			return err
+			kind, found := kindCalled(args[0])
+			if !found {
+				return usageError{fmt.Errorf("this version has no kind of sink %q: it has %s", args[0], strings.Join(names, ", "))}
+			}
+			return output.writeTOML(p.out, strings.TrimSpace(kind.Example)+"\n")
 		},
 	}
+	output.register(c)
+	return c
 }
 
 // kindCalled finds a kind by its name, or else by the name that another tool has for it.
@@ -143,8 +160,9 @@ func kindCalled(name string) (sinks.Kind, bool) {
 
 func (p *program) configShowCommand() *cobra.Command {
 	var (
-		r    remote
-		path string
+		r      remote
+		path   string
+		output textOutput
 	)
 	c := &cobra.Command{
 		Use:   "show",
@@ -162,24 +180,28 @@ func (p *program) configShowCommand() *cobra.Command {
 				return file.Render()
 			}()
 			if err == nil {
-				_, err = io.WriteString(p.out, text)
+				err = output.writeTOML(p.out, text)
 			}
 			return err
 		},
 	}
 	r.registerAddress(c)
+	output.register(c)
 	c.Flags().StringVarP(&path, "config", "c", "", "show this configuration `FILE`, and ask no node")
 	return c
 }
 
 func (p *program) versionCommand() *cobra.Command {
-	return &cobra.Command{
+	var output textOutput
+	c := &cobra.Command{
 		Use:   "version",
 		Short: "The version of this program",
 		Args:  exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			_, err := fmt.Fprintf(p.out, "forebay %s (%s, %s/%s)\n", node.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-			return err
+			facts := map[string]string{"version": node.Version, "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH}
+			return output.write(p.out, facts, "forebay %s (%s, %s/%s)\n", node.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 		},
 	}
+	output.register(c)
+	return c
 }

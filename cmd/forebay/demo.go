@@ -15,6 +15,7 @@ func (p *program) demoCommand() *cobra.Command {
 	var (
 		config demo.Config
 		crash  bool
+		output textOutput
 	)
 	c := &cobra.Command{
 		Use:   "demo",
@@ -32,7 +33,7 @@ again, and started again: nothing may be missing, and nothing there twice. The n
 of a cluster are killed in turn, while the others go on.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			config.Out = p.out
+			config.Out = output.messages(p.out)
 			switch {
 			case !crash && c.Flags().Changed("crashes"):
 				return usageError{errors.New("--crashes says how often, and goes with --crash")}
@@ -64,5 +65,6 @@ of a cluster are killed in turn, while the others go on.`,
 	c.Flags().IntVar(&config.Rate, "rate", 3000, "lines produced per second")
 	c.Flags().IntVar(&config.MaxRate, "max-rate", 5000, "receiver.maxRate: records taken in per second")
 	c.Flags().StringVar(&config.Dir, "dir", "", "an empty directory to work in and to keep (default: a temporary one)")
+	output.register(c)
 	return c
 }

@@ -37,6 +37,7 @@ type mappingFlags struct {
 	last       int
 	topic, key string
 	headers    []string
+	output     textOutput
 }
 
 func (p *program) mappingTestCommand() *cobra.Command {
@@ -59,6 +60,7 @@ The exit code is 1 if a record is refused, or if there is none to try.`,
 		RunE: func(c *cobra.Command, _ []string) error { return p.testMapping(c, &f) },
 	}
 	configFlag(c, &f.path)
+	f.output.register(c)
 	c.Flags().StringVar(&f.sink, "sink", "", "the `NAME` of the sink")
 	c.Flags().IntVar(&f.last, "last", 0, "take the newest `N` records of the log, not stdin")
 	c.Flags().StringVar(&f.topic, "topic", "", "the `TOPIC` of the records (stdin: the sink's first)")
@@ -92,7 +94,7 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 	for _, doubt := range node.MappingDoubts(file, f.sink) {
 		fmt.Fprintln(p.err, "forebay: warning: "+doubt)
 	}
-	run := &dryrun.Run{Preview: preview, Rows: p.out, Notes: p.err}
+	run := &dryrun.Run{Preview: preview, Rows: p.out, Notes: p.err, JSON: f.output.json}
 	if given("last") || !given("key") && !given("header") && !piped(p.in) {
 		err = run.Newest(c.Context(), f.log(file))
 	} else {

@@ -57,6 +57,9 @@ func (p *program) recoverNode(ctx context.Context, path, yes string, has sinkHas
 			return p.render(output, r, func(t *terminal.Table) { recoveryTable(t, r) })
 		},
 	}
+	if output == outputJSON {
+		run.Out = jsonMessages{p.out}
+	}
 	if err := run.Run(ctx); err != nil {
 		return offlineError(err)
 	}

@@ -19,6 +19,7 @@ type fleet struct {
 	*harness
 	http, peers [4]string
 	more        [4]string // lines of [cluster]
+	node        [4]string // lines of [node]
 	wal         [4]string // lines of [wal]
 	running     [4]*process
 }
@@ -51,7 +52,7 @@ func (f *fleet) start(which ...int) {
 id = "n%d"
 dataDir = %q
 http = %q
-[wal]
+%s[wal]
 minFree = "1MiB"
 %s
 [cluster]
@@ -62,7 +63,7 @@ peers = { n1 = %q, n2 = %q, n3 = %q }
 brokers = [%q]
 topics = ["clicks"]
 [sinks.out.stdout]
-`, i+1, f.data(i), f.http[i], f.wal[i], f.peers[0], f.peers[1], f.peers[2], f.more[i], f.kafka.ListenAddrs()[0])
+`, i+1, f.data(i), f.http[i], f.node[i], f.wal[i], f.peers[0], f.peers[1], f.peers[2], f.more[i], f.kafka.ListenAddrs()[0])
 		log, err := os.OpenFile(f.log(i), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err := errors.Join(err, os.WriteFile(f.config(i), []byte(text), 0o600)); err != nil {
 			f.t.Fatal(err)

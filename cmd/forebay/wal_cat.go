@@ -20,9 +20,10 @@ import (
 
 func (p *program) walCatCommand() *cobra.Command {
 	var (
-		at   place
-		what selection
-		raw  bool
+		at     place
+		what   selection
+		raw    bool
+		output textOutput
 	)
 	c := &cobra.Command{
 		Use:   "cat",
@@ -44,6 +45,9 @@ records come again in a later entry.
 --topic, --partition and --offset A..B (also A.., ..B, A) leave out all other records.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
+			if raw && output.json {
+				return usageError{errors.New("--raw prints bare values, and -o json prints JSON: not both")}
+			}
 			what.ranges = c.Flags().Changed("from") || c.Flags().Changed("to")
 			what.OnePartition = c.Flags().Changed("partition")
 			if err := what.parse(at.lane, time.Now()); err != nil {
@@ -60,6 +64,7 @@ records come again in a later entry.
 	}
 	at.register(c)
 	what.register(c)
+	output.register(c) // without --raw, its text is JSON too
 	c.Flags().BoolVar(&raw, "raw", false, "print the values only, each followed by a newline")
 	return c
 }

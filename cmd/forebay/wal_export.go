@@ -8,13 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/internal/repair"
 	"forebay/internal/repair/offline"
 )
 
 func (p *program) walExportCommand() *cobra.Command {
 	var (
-		at   place
-		what offline.ExportRange
+		at     place
+		what   offline.ExportRange
+		output textOutput
 	)
 	c := &cobra.Command{
 		Use:   "export FILE",
@@ -26,17 +28,18 @@ whole are left out, and told; then it exits 1, and the FILE is good for what it 
 Without a range it is the whole log. To have the records as text: forebay wal cat.`,
 		Args: exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return p.walExport(c.Context(), &at, what, args[0])
+			return p.walExport(c.Context(), &at, what, args[0], output)
 		},
 	}
 	at.register(c)
+	output.register(c)
 	c.Flags().Uint64Var(&what.From, "from", 0, "the first `ENTRY`")
 	c.Flags().Uint64Var(&what.To, "to", 0, "the last `ENTRY` (0: to the end)")
 	c.Flags().StringVar(&what.Batch, "batch", "", "all entries of one batch, or a range of them: `ID` or ID..ID")
 	return c
 }
 
-func (p *program) walExport(ctx context.Context, at *place, what offline.ExportRange, file string) error {
+func (p *program) walExport(ctx context.Context, at *place, what offline.ExportRange, file string, output textOutput) error {
 	if what.Batch != "" && (what.From > 0 || what.To > 0) {
 		return usageError{errors.New("--from and --to, or --batch: not both")}
 	}
@@ -48,9 +51,12 @@ func (p *program) walExport(ctx context.Context, at *place, what offline.ExportR
 	if err != nil {
 		return offlineError(err)
 	}
-	fmt.Fprintf(p.out, "%d entries written to %s\n", entries, file)
+	text := fmt.Sprintf("%d entries written to %s\n", entries, file)
 	for _, r := range lacking {
-		fmt.Fprintf(p.out, "not whole, and not in it: %s\n", offline.EntriesText(r.First, r.Last))
+		text += fmt.Sprintf("not whole, and not in it: %s\n", offline.EntriesText(r.First, r.Last))
+	}
+	if err := output.write(p.out, map[string]any{"file": file, "entries": entries, "lacking": runsJSON(lacking)}, "%s", text); err != nil {
+		return err
 	}
 	if len(lacking) > 0 {
 		return &exitError{code: exitFailure}
@@ -59,7 +65,10 @@ func (p *program) walExport(ctx context.Context, at *place, what offline.ExportR
 }
 
 func (p *program) walImportCommand() *cobra.Command {
-	var at place
+	var (
+		at     place
+		output textOutput
+	)
 	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Put the entries of an export in the places of those that are damaged or missing (the node stopped)",
@@ -71,36 +80,53 @@ replaced, by rename; the bad ones lie in quarantine/ under the lane's directory.
 The FILE comes from 'forebay wal export' on a copy or backup of the data directory, however old, as long as it holds the
 entries. It is no way to move a log: for that, copy the whole data directory.`,
 		Args: exactly("FILE"),
-		RunE: func(_ *cobra.Command, args []string) error { return p.walImport(&at, args[0]) },
+		RunE: func(_ *cobra.Command, args []string) error { return p.walImport(&at, args[0], output) },
 	}
+	output.register(c)
 	at.register(c)
 	return c
 }
 
-func (p *program) walImport(at *place, file string) error {
+func (p *program) walImport(at *place, file string, output textOutput) error {
 	target, err := at.target()
 	if err != nil {
 		return err
 	}
-	done, err := offline.Import(target, p.console(""), file)
+	console := p.console("")
+	console.Out = output.messages(p.out)
+	done, err := offline.Import(target, console, file)
 	if err != nil {
 		return offlineError(err)
 	}
+	var text, quarantine string
 	switch {
 	case done.Quarantine != "":
-		fmt.Fprintf(p.out, "%d entries put in, in %d segments; what was replaced lies in %s\n",
-			done.Entries, len(done.Segments), filepath.Join(target.Dir, done.Quarantine))
+		quarantine = filepath.Join(target.Dir, done.Quarantine)
+		text = fmt.Sprintf("%d entries put in, in %d segments; what was replaced lies in %s\n",
+			done.Entries, len(done.Segments), quarantine)
 	case len(done.Lacking) == 0:
-		fmt.Fprintln(p.out, "nothing to put in: no entry is bad or missing")
+		text = "nothing to put in: no entry is bad or missing\n"
 	}
 	for _, r := range done.Lacking {
-		fmt.Fprintf(p.out, "bad or missing, and not in %s: %s\n",
+		text += fmt.Sprintf("bad or missing, and not in %s: %s\n",
 			filepath.Base(file), offline.EntriesText(r.First, r.Last))
 	}
-	if len(done.Lacking) > 0 {
-		return fmt.Errorf("the log is still damaged: import another export that has those, "+
-			"or see `forebay wal repair %s`", target.Flags)
+	if len(done.Lacking) == 0 {
+		text += fmt.Sprintf("next: `forebay wal verify %s`, then start the node\n", target.Flags)
 	}
-	fmt.Fprintf(p.out, "next: `forebay wal verify %s`, then start the node\n", target.Flags)
-	return nil
+	result := map[string]any{"entries": done.Entries, "segments": len(done.Segments), "quarantine": quarantine, "lacking": runsJSON(done.Lacking)}
+	if err := output.write(p.out, result, "%s", text); err != nil || len(done.Lacking) == 0 {
+		return err
+	}
+	return fmt.Errorf("the log is still damaged: import another export that has those, "+
+		"or see `forebay wal repair %s`", target.Flags)
+}
+
+// runsJSON gives ranges of entries the names that they have in JSON.
+func runsJSON(runs []repair.Run) []map[string]uint64 {
+	list := []map[string]uint64{}
+	for _, r := range runs {
+		list = append(list, map[string]uint64{"first": r.First, "last": r.Last})
+	}
+	return list
 }

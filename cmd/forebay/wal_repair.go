@@ -93,6 +93,9 @@ func (p *program) repair(ctx context.Context, r *repairFlags) error {
 			return p.render(r.output, loss, func(t *terminal.Table) { lossTable(t, loss) })
 		},
 	}
+	if r.output == outputJSON {
+		run.Out = jsonMessages{p.out}
+	}
 	return offlineError(run.Run(ctx))
 }
 

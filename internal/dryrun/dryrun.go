@@ -20,6 +20,8 @@ type Run struct {
 	Rows io.Writer
 	// Notes gets a line for each record that is refused or left out.
 	Notes io.Writer
+	// JSON gives Rows a line of JSON for each record, in place of rows and notes.
+	JSON bool
 
 	Written, LeftOut, Refused int
 
@@ -38,6 +40,8 @@ func (r *Run) try(where string, rec *record.Record) error {
 		r.line, err = r.Preview.Line(r.line, &r.row)
 	}
 	switch {
+	case r.JSON:
+		return r.printJSON(where, keep, err)
 	case err != nil:
 		r.Refused++
 		fmt.Fprintf(r.Notes, "%s: refused: %s\n", where, record.Reveal(err.Error()))
