@@ -20,7 +20,7 @@ var allowed = map[string][]string{
 	"internal/repair":      {"internal/logfile"},
 	"internal/repair/mend": {"internal/logfile", "internal/repair", "replicate"},
 
-	"internal/admin":  {"internal/record"},
+	"internal/admin":  {"internal/certs", "internal/record"},
 	"internal/config": {"internal/record", "internal/setting", "sinks"},
 	"internal/destinations": {
 		"internal/record", "internal/config", "internal/setting", "batcher", "replicate", "sinks",
@@ -30,6 +30,7 @@ var allowed = map[string][]string{
 	"internal/hint":       {"internal/config"},
 	"internal/kafkaauth":  {"internal/setting"},
 	"internal/reload":     {"internal/admin", "internal/config", "internal/forward", "internal/record"},
+	"internal/support":    {"internal/record", "internal/admin"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
 	"internal/backpressure": {},

@@ -39,6 +39,7 @@ type mappingFlags struct {
 	topic, key string
 	headers    []string
 	base64     bool
+	output     textOutput
 }
 
 func (p *program) mappingTestCommand() *cobra.Command {
@@ -61,6 +62,7 @@ The exit code is 1 if a record is refused, or if there is none to try.`,
 		RunE: func(c *cobra.Command, _ []string) error { return p.testMapping(c, &f) },
 	}
 	configFlag(c, &f.path)
+	f.output.register(c)
 	c.Flags().StringVar(&f.sink, "sink", "", "the `NAME` of the sink")
 	c.Flags().IntVar(&f.last, "last", 0, "take the newest `N` records of the log, not stdin")
 	c.Flags().StringVar(&f.topic, "topic", "", "the `TOPIC` of the records (stdin: the sink's first)")
@@ -95,7 +97,7 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 	for _, doubt := range node.MappingDoubts(file, f.sink) {
 		fmt.Fprintln(p.err, "forebay: warning: "+doubt)
 	}
-	run := &dryrun.Run{Preview: preview, Rows: p.out, Notes: p.err, Base64: f.base64}
+	run := &dryrun.Run{Preview: preview, Rows: p.out, Notes: p.err, Base64: f.base64, JSON: f.output.json}
 	if given("last") || !given("key") && !given("header") && !piped(p.in) {
 		err = run.Newest(c.Context(), f.log(file))
 	} else {

@@ -12,7 +12,7 @@ func (f *File) Warnings() []Problem {
 		}
 		from.Kafka.SASL.WarnOfTokens(from.Kafka.TLS != nil, Report(s.add).Under(from.Key("kafka.sasl")))
 	}
-	if host, _, err := net.SplitHostPort(f.Node.HTTP); err == nil && !isLoopback(host) && f.Node.Token != "" && f.Node.TLS == nil {
+	if host, _, err := net.SplitHostPort(f.Node.HTTP); err == nil && !isLoopback(host) && f.Node.Token != "" && f.HTTPCertificate() == nil {
 		s.add("node.token", "the token would travel in clear text, since node.http listens beyond this machine without TLS: add node.tls")
 	}
 	f.warnOfEqualOffsets(s.add)
