@@ -20,7 +20,7 @@ var allowed = map[string][]string{
 	"internal/repair":      {"internal/logfile"},
 	"internal/repair/mend": {"internal/logfile", "internal/repair", "replicate"},
 
-	"internal/admin":  {"internal/record"},
+	"internal/admin":  {"internal/certs", "internal/record"},
 	"internal/config": {"internal/record", "internal/setting", "sinks"},
 	"internal/destinations": {
 		"internal/record", "internal/config", "internal/setting", "batcher", "replicate", "sinks",
@@ -29,6 +29,8 @@ var allowed = map[string][]string{
 	"internal/forward":    {"internal/record", "internal/admin", "replicate"},
 	"internal/hint":       {"internal/config"},
 	"internal/kafkaauth":  {"internal/setting"},
+	"internal/reload":     {"internal/admin", "internal/config", "internal/forward", "internal/record"},
+	"internal/support":    {"internal/record", "internal/admin"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
 	"internal/backpressure": {},
@@ -40,6 +42,7 @@ var allowed = map[string][]string{
 	"internal/retry":        {},
 	"internal/setting":      {},
 	"internal/system":       {},
+	"internal/systemd":      {},
 	"internal/terminal":     {},
 }
 

@@ -116,7 +116,7 @@ func (c *Config) pemFiles() map[string][]*string {
 	for name, sink := range c.Sinks {
 		fields = append(fields, sink.allFields("sinks."+name)...)
 	}
-	return pemFilesIn(fields, "pem", "other")
+	return pemFilesIn(append(fields, c.registryFields()...), "pem", "other")
 }
 
 // pemFilesIn picks the fields whose tag file has one of these values. "other" marks a file of

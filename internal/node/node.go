@@ -37,9 +37,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"forebay/internal/config"
-	"forebay/internal/destinations"
 	"forebay/internal/membership"
 	"forebay/internal/record"
+	"forebay/internal/reload"
+	"forebay/internal/support"
+	"forebay/internal/systemd"
 	"forebay/receiver"
 	"forebay/replicate/peer"
 	"forebay/sinks"
@@ -49,12 +51,14 @@ import (
 // Version of this program.
 const Version = "0.3.0"
 
-// Options configures a node. All fields but Collectors are required.
+// Options configures a node. All fields but LogLevel and Collectors are required.
 type Options struct {
 	Config *config.File
 	// Logger gets all lines of the node. It must not wait for the log's reader, because rooms log
 	// while they hold locks.
 	Logger *slog.Logger
+	// LogLevel is the level of Logger. A reload sets it.
+	LogLevel *slog.LevelVar
 	// Stdout is where stdout sinks write.
 	Stdout io.Writer
 	// Collectors are exported beside the node's own metrics.
@@ -63,7 +67,8 @@ type Options struct {
 
 // Node is a running node, as the HTTP API sees it. Its methods are safe for concurrent use.
 type Node struct {
-	// config is the file that the node started with. reloaded is the last one taken since.
+	// config is the file that the node started with. reloaded is the last one taken since, with
+	// the limits that override it.
 	config   *config.File
 	reloaded atomic.Pointer[config.File]
 	logger   *slog.Logger
@@ -81,16 +86,20 @@ type Node struct {
 	namedMetrics namedMetrics
 	posts        posts
 	members      *membership.Manager
-	destinations *destinations.Registry
 	unpacking    *receiver.Unpacking // shared by all lanes
 	peerHub      atomic.Pointer[peer.Hub]
 	skewed       atomic.Bool  // the last answer of clockSkewed
 	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
-	remaps       sync.Map     // of *remap, by sink
+	reloads      *reload.Manager
+	setups       setups
+	fileToken    fileToken
 	// handingOver is a semaphore of one: the node hands over one lane at a time.
 	handingOver chan struct{}
+	damagedAt   atomic.Int64 // Unix time of the last damage that closed a lane, or 0
 	// alone mirrors identity.Alone.
 	alone atomic.Bool
+	// recent keeps the newest lines of the logger, for a support bundle.
+	recent support.Recent
 
 	mu            sync.Mutex
 	address       string           // of HTTP, once it listens
@@ -119,12 +128,15 @@ type machine struct {
 	files wal.Files
 	// sink makes a sink from its configuration.
 	sink func(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.Sink, error)
+	// manager is the service manager that started the process, if one did.
+	manager systemd.Manager
 }
 
 func thisMachine() machine {
 	return machine{
 		lockWait: 5 * time.Second, serveWait: 5 * time.Second, endGrace: 3 * time.Second,
 		retryLead: 10 * time.Second, quickOpen: time.Second, free: freeBytes, sink: newSink,
+		manager: systemd.FromEnvironment(),
 	}
 }
 
@@ -145,14 +157,12 @@ func newNode(o Options, m machine) *Node {
 		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1), handingOver: make(chan struct{}, 1),
 		unpacking: receiver.NewUnpacking(min(record.MaxBody, availableMemory()/unpackShare)),
 	}
-	n.logger = slog.New(commandHandler{o.Logger.Handler(), n, 0})
+	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
 	n.members = membership.New(membership.Config{
-		File: &o.Config.Config, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
+		File: &o.Config.Config, Sinks: n.sinksInForce, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
 	})
-	n.destinations = destinations.New(destinations.Config{
-		File: &o.Config.Config, Node: ports{n}, Sinks: ports{n}, Logger: n.logger, QuickOpenTimeout: m.quickOpen,
-	})
+	n.prepareReloads(o)
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
 	n.preparePosts()
@@ -209,10 +219,10 @@ func (n *Node) sinkList() string {
 
 // build sets up what the lanes need, runs them, and takes everything down.
 func (n *Node) build(ctx context.Context) error {
-	if err := n.destinations.Prepare(); err != nil {
+	if err := n.currentSetup().destinations.Prepare(); err != nil {
 		return err
 	}
-	n.destinations.Locate(ctx)
+	n.currentSetup().destinations.Locate(ctx)
 	if os.Getenv("GOMEMLIMIT") == "" {
 		// The rest is for the program's text, which Go does not count.
 		debug.SetMemoryLimit(int64(n.config.Node.Memory) * 5 / 6)
@@ -246,6 +256,7 @@ func (n *Node) build(ctx context.Context) error {
 		return unlessStopped(ctx, err)
 	}
 	defer stopPosts()
+	defer n.supervised(ctx)()
 	for {
 		n.warnQuarantine(dir.path)
 		err = n.runLanes(ctx, dir)
