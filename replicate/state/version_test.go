@@ -98,7 +98,7 @@ func TestClusterVersionOfTheState(t *testing.T) {
 // TestUnknownEntriesEndTheNode in words that say what to do.
 func TestUnknownEntriesEndTheNode(t *testing.T) {
 	blockOfTomorrow := small(t, from("t", 0, 100, 1))
-	blockOfTomorrow[1]++
+	blockOfTomorrow[1] = 3
 	for name, entry := range map[string][]byte{
 		"kind": {0x7f, 1}, "version": {tagCut, 2}, "block": blockOfTomorrow,
 	} {
