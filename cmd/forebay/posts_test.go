@@ -151,7 +151,7 @@ func TestPostsLeaveTheLogItsFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 	}
 	for i := range 3 { // the log begins a new segment
 		if a := n.post(fmt.Sprint(i), noiseText(2<<20, 1)); a.Code != http.StatusOK {

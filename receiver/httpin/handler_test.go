@@ -195,7 +195,7 @@ func TestABodyThatStopsStoresNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 		fmt.Fprint(conn, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\na whole line\n")
 		if hangsUp {
 			_ = conn.(*net.TCPConn).CloseWrite()

@@ -268,7 +268,7 @@ func (n rigNode) Dial(_ context.Context, node string) (net.Conn, error) {
 	}
 	near, far := net.Pipe()
 	n.serving.Go(func() {
-		defer far.Close()
+		defer func() { _ = far.Close() }()
 		for buffer := make([]byte, 4096); deaf; {
 			if _, err := far.Read(buffer); err != nil {
 				return

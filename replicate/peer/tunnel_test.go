@@ -22,7 +22,7 @@ func TestTunnel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	sent := bytes.Repeat([]byte("more than a call"), MaxRequest/8)
 	go func() { _, _ = conn.Write(sent) }()
 	got := make([]byte, len(sent))
