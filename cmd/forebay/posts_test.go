@@ -193,3 +193,21 @@ func TestPostsToAFullLog(t *testing.T) {
 	}
 	n.delivered(stored + 1)
 }
+
+func TestPostsFollowAReloadAndALimit(t *testing.T) {
+	t.Parallel()
+	n := newPostGateway(t, 1, "tokens = [\"old\"]\n"+postFiles).nodes[0]
+	post := func(token string) postAnswer {
+		return postTo(t.Context(), http.DefaultClient, "http://"+n.listen, strings.NewReader(strings.Repeat("a\n", 1000)), "Authorization", "Bearer "+token)
+	}
+	n.start()
+	n.await("a POST is stored", func() bool { return post("old").Code == http.StatusOK })
+	n.awaitReady()
+	n.edit(`["old"]`, `["new"]`)
+	n.command("config", "reload", "--addr", n.admin)
+	n.await("the old token is refused", func() bool { return post("old").Code == http.StatusUnauthorized })
+	n.command("receiver", "limit", "--max-rate", "1", "--for", "1h", "--addr", n.admin)
+	n.await("the limit holds", func() bool { return post("new").Code == http.StatusTooManyRequests })
+	n.command("receiver", "limit", "--clear", "--addr", n.admin)
+	n.await("the limit is lifted", func() bool { return post("new").Code == http.StatusOK })
+}
