@@ -1,9 +1,11 @@
 package node
 
 import (
+	"archive/zip"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -417,4 +419,29 @@ func TestAClusterAgreesOnAReload(t *testing.T) {
 			t.Errorf("lane %d holds %q", h.number, text)
 		}
 	}
+}
+
+// A node of 0.2 would neither adopt a reload nor decline its lanes.
+func TestAReloadWaitsForTheUpgradeOfAllNodes(t *testing.T) {
+	t.Parallel()
+	archive, err := zip.OpenReader(clusterData)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = archive.Close() }()
+	c := newReleaseTrio(t, nil)
+	for i, p := range c.places[:2] {
+		held, err := fs.Sub(archive, nodeName(i))
+		if err == nil {
+			err = os.CopyFS(p.path("data"), held)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.start(0, 1)
+	await(t, "the reload to be refused for the version", func() bool {
+		_, err = c.nodes[0].Reload(t.Context(), "ada", false)
+		return err != nil && strings.Contains(err.Error(), "needs version 0.3 on every node, and the cluster has recorded 0.2")
+	}, func() any { return err })
 }
