@@ -123,7 +123,7 @@ func exitCode(err error) int {
 	switch {
 	case errors.As(err, &exit):
 		return exit.code
-	case errors.As(err, &usage):
+	case errors.As(err, &usage), errors.Is(err, admin.ErrTarget):
 		return exitUsage
 	case errors.Is(err, config.ErrInvalid):
 		return exitBadConfig
@@ -177,8 +177,10 @@ Data goes to stdout, logs and errors to stderr. Exit codes: 0 done, 1 failed,
 	root.AddCommand(
 		p.runCommand(), p.validateCommand(), p.demoCommand(), p.statusCommand(), p.batchesCommand(),
 		p.sinksCommand(), p.parkedCommand(), p.gapsCommand(), p.receiverCommand(), p.operatorCommand(),
+		p.lagCommand(), p.offsetsCommand(),
 		p.configCommand(), p.walCommand(), p.versionCommand(), p.mappingCommand(),
 	)
+	root.AddCommand(p.supportCommand(), p.healthCommand(), manCommand())
 	return root
 }
 

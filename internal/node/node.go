@@ -40,6 +40,8 @@ import (
 	"forebay/internal/membership"
 	"forebay/internal/record"
 	"forebay/internal/reload"
+	"forebay/internal/support"
+	"forebay/internal/systemd"
 	"forebay/receiver"
 	"forebay/replicate/peer"
 	"forebay/sinks"
@@ -79,20 +81,25 @@ type Node struct {
 	machine    machine
 	// fatal receives the first reason to end the process; see fail. hung receives a reason that
 	// leaves no time to close anything; see stalled.
-	fatal, hung chan error
-	connections connections
-	members     *membership.Manager
-	unpacking   *receiver.Unpacking // shared by all lanes
-	peerHub     atomic.Pointer[peer.Hub]
-	skewed      atomic.Bool  // the last answer of clockSkewed
-	unreadable  atomic.Value // string: which certificate for Kafka cannot be read, and why
-	reloads     *reload.Manager
-	setups      setups
-	fileToken   fileToken
+	fatal, hung  chan error
+	connections  connections
+	namedMetrics namedMetrics
+	posts        posts
+	members      *membership.Manager
+	unpacking    *receiver.Unpacking // shared by all lanes
+	peerHub      atomic.Pointer[peer.Hub]
+	skewed       atomic.Bool  // the last answer of clockSkewed
+	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
+	reloads      *reload.Manager
+	setups       setups
+	fileToken    fileToken
 	// handingOver is a semaphore of one: the node hands over one lane at a time.
 	handingOver chan struct{}
+	damagedAt   atomic.Int64 // Unix time of the last damage that closed a lane, or 0
 	// alone mirrors identity.Alone.
 	alone atomic.Bool
+	// recent keeps the newest lines of the logger, for a support bundle.
+	recent support.Recent
 
 	mu            sync.Mutex
 	address       string           // of HTTP, once it listens
@@ -121,12 +128,15 @@ type machine struct {
 	files wal.Files
 	// sink makes a sink from its configuration.
 	sink func(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.Sink, error)
+	// manager is the service manager that started the process, if one did.
+	manager systemd.Manager
 }
 
 func thisMachine() machine {
 	return machine{
 		lockWait: 5 * time.Second, serveWait: 5 * time.Second, endGrace: 3 * time.Second,
 		retryLead: 10 * time.Second, quickOpen: time.Second, free: freeBytes, sink: newSink,
+		manager: systemd.FromEnvironment(),
 	}
 }
 
@@ -147,7 +157,7 @@ func newNode(o Options, m machine) *Node {
 		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1), handingOver: make(chan struct{}, 1),
 		unpacking: receiver.NewUnpacking(min(record.MaxBody, availableMemory()/unpackShare)),
 	}
-	n.logger = slog.New(commandHandler{o.Logger.Handler(), n, 0})
+	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
 	n.members = membership.New(membership.Config{
 		File: &o.Config.Config, Sinks: n.sinksInForce, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
@@ -155,6 +165,7 @@ func newNode(o Options, m machine) *Node {
 	n.prepareReloads(o)
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
+	n.preparePosts()
 	return n
 }
 
@@ -189,11 +200,9 @@ func (n *Node) run(ctx context.Context) error {
 // because the log may still hold records of such a topic.
 func (n *Node) warnUnreadTopics() {
 	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
-		for _, topic := range n.config.Sinks[name].Topics {
-			if !slices.Contains(n.config.Receiver.Kafka.Topics, topic) {
-				n.logger.Warn("a sink is routed a topic that receiver.kafka.topics does not name; it gets what the log still holds of it, and nothing else",
-					"sink", name, "topic", topic)
-			}
+		for _, topic := range n.config.UnreadTopics(name) {
+			n.logger.Warn("a sink is routed a topic that "+n.config.TopicsKey()+" does not name; it gets what the log still holds of it, and nothing else",
+				"sink", name, "topic", topic)
 		}
 	}
 }
@@ -241,6 +250,13 @@ func (n *Node) build(ctx context.Context) error {
 	n.logger.Info("serving HTTP", "address", n.address)
 	n.keepReserve(dir.path)
 	taken()
+	stopPosts, err := n.servePosts(ctx)
+	if err != nil {
+		dir.close()
+		return unlessStopped(ctx, err)
+	}
+	defer stopPosts()
+	defer n.supervised(ctx)()
 	for {
 		n.warnQuarantine(dir.path)
 		err = n.runLanes(ctx, dir)

@@ -9,6 +9,7 @@ package kafka
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -17,7 +18,9 @@ import (
 	"sync"
 	"time"
 
+	"forebay/internal/kafkaauth"
 	"forebay/internal/record"
+	"forebay/internal/setting"
 	"forebay/sinks"
 )
 
@@ -31,9 +34,11 @@ type Sink struct {
 	env     sinks.Env
 	builder *builder
 	slabs   sync.Pool // of *slab
-	// sourceTopics and sourceClusters say what the gateway reads. See SetSource.
-	sourceTopics   []string
-	sourceClusters func() []string
+	// login is nil without SASL. currentTLS gives nil without TLS.
+	login      *kafkaauth.Login
+	currentTLS func() (*tls.Config, error)
+	// readers says what the gateway reads, or is nil. See SetSource.
+	readers func(topic string) []sinks.Reader
 
 	open bool
 	id   sinks.Identity
@@ -63,6 +68,9 @@ var (
 	_ sinks.Watcher   = (*Sink)(nil)
 	_ sinks.Advancer  = (*Sink)(nil)
 	_ sinks.Previewer = (*Sink)(nil)
+	_ sinks.LoopGuard = (*Sink)(nil)
+
+	_ sinks.TopicSettings = (*Settings)(nil)
 )
 
 func newSink(cfg *Settings, env sinks.Env) (*Sink, error) {
@@ -77,17 +85,18 @@ func newSink(cfg *Settings, env sinks.Env) (*Sink, error) {
 		env.Logger = slog.New(slog.DiscardHandler)
 	}
 	timeout := time.Duration(cfg.TransactionTimeout)
-	return &Sink{
+	s := &Sink{
 		cfg: cfg, env: env, builder: b, timeout: timeout, granted: timeout,
 		dial: new(net.Dialer).DialContext, before: func(context.Context, string) error { return nil },
-	}, nil
+		currentTLS: kafkaauth.RenewingTLS(func() *setting.ClientTLS { return cfg.TLS }),
+	}
+	s.login = kafkaauth.NewLogin(s.currentSASL)
+	return s, nil
 }
 
-// SetSource says what the gateway reads, so that the sink refuses to write there. clusters gives
-// the ids of the Kafka clusters, or none while they are unknown. Call it before Open.
-func (s *Sink) SetSource(topics []string, clusters func() []string) {
-	s.sourceTopics, s.sourceClusters = topics, clusters
-}
+// SetSource says what the gateway reads, so that the sink refuses to write there. Call it before
+// Open.
+func (s *Sink) SetSource(readers func(topic string) []sinks.Reader) { s.readers = readers }
 
 // Destination implements [sinks.Sink].
 func (s *Sink) Destination() string { return s.cfg.destination() }
