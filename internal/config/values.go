@@ -44,7 +44,8 @@ func (f *File) Values() map[string]Value {
 		}
 		if tag.Get("file") != "" && v.Kind() == reflect.String {
 			value.Credential = true
-			if setting.IsRegular(v.String()) {
+			// A token file is renewed all the time, and is read at each login.
+			if setting.IsRegular(v.String()) && !strings.HasSuffix(key, ".tokenFile") {
 				text, _ := readFile(v.String(), maxPEM) // the checks report a file that cannot be read
 				value.content = sha256.Sum256(text)
 			}

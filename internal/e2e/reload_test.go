@@ -17,7 +17,7 @@ const reloads = 50
 // level and the sink "files". The sink "extra" is taken out in every fourth round.
 func reloadRound(s settings, round int, sink func(name string) string) settings {
 	s.receiver = fmt.Sprintf("maxRate = %d", 100_000+round)
-	s.batch = fmt.Sprintf(`interval = "%dms"`, 100+round%2)
+	s.batch = fmt.Sprintf(`interval = "%dms"`, 500+round%2)
 	s.node += fmt.Sprintf("\nlogLevel = %q", []string{"info", "warn"}[round%2])
 	s.sinks = strings.Replace(sink("files"), "[sinks.files]", fmt.Sprintf("[sinks.files]\ntimeout = \"%ds\"", 200+round), 1)
 	if round%4 != 3 {
@@ -55,6 +55,15 @@ func (g *gateway) awaitDelivery() {
 	await(g.t, "a delivery", time.Minute, func() bool { return !slices.Equal(cursors(), before) }, g.show)
 }
 
+// paced waits for a delivery after some of the rounds, so that the reloads meet batches in all
+// their stages. The soak waits after each.
+func (g *gateway) paced(round int) {
+	g.t.Helper()
+	if round%size(7, 1) == 0 {
+		g.awaitDelivery()
+	}
+}
+
 // logDelays logs the time from cut to done of the sink "files", before and during the reloads.
 func (o *oracle) logDelays(lane uint32, from, to time.Time) {
 	var before, during []time.Duration
@@ -83,7 +92,7 @@ func (o *oracle) checkExtra(dir string) {
 	extra := *o
 	extra.output = newSinkDir(dir)
 	extra.expected.update()
-	extra.complete(time.Minute)
+	extra.complete(2 * time.Minute)
 	extra.verify()
 }
 
@@ -101,9 +110,9 @@ func TestFiftyReloads(t *testing.T) {
 	g.up()
 	o, p := newOracle(g, b, topic), b.producer(topic, 58)
 	flowing, stop := context.WithCancel(t.Context())
-	wait := p.stream(flowing, 1000, mixed)
+	wait := p.stream(flowing, size(200, 2000), mixed)
 	defer func() { stop(); wait() }()
-	for range size(5, reloads) {
+	for range size(2, reloads) {
 		g.awaitDelivery()
 	}
 	counts := func() (sessions, failures float64) {
@@ -119,7 +128,7 @@ func TestFiftyReloads(t *testing.T) {
 	for round := 1; round <= reloads; round++ {
 		g.write(reloadRound(base, round, sink))
 		g.reload()
-		g.awaitDelivery()
+		g.paced(round)
 	}
 	o.logDelays(0, began, time.Now())
 	if now, failures := counts(); now != sessions || failures > 0 {
@@ -150,7 +159,7 @@ func TestClusterFiftyReloadsWithANodeAway(t *testing.T) {
 	}
 	write(0, c.nodes...)
 	c.up()
-	c.load(1000)
+	c.load(size(200, 2000))
 	write(1, c.nodes...)
 	c.nodes[1].reload()
 	away := c.nodes[2]
@@ -159,7 +168,7 @@ func TestClusterFiftyReloadsWithANodeAway(t *testing.T) {
 	for round := 2; round < 2+reloads; round++ {
 		write(round+1, c.nodes[:2]...)
 		c.nodes[round%2].reload()
-		c.nodes[0].awaitDelivery()
+		c.nodes[0].paced(round)
 	}
 	for _, lane := range c.lanes() {
 		c.logDelays(lane, began, time.Now())

@@ -143,6 +143,8 @@ func (h ledLane) canLead(to string, wanted roster, members []replicate.Member, a
 		return forward.Refuse(admin.ErrConflict, "%s has no vote in lane %d, so it cannot lead it (see `forebay operator peers`)", to, h.number)
 	case !answers:
 		return forward.Refuse(admin.ErrConflict, "%s does not answer, so it cannot lead lane %d (see `forebay operator peers`)", to, h.number)
+	case s.Missed != "":
+		return forward.Refuse(admin.ErrConflict, "%s cannot lead lane %d. It says: %s", to, h.number, s.Missed)
 	case int(h.number) >= len(s.Lanes) || s.Lanes[h.number].Role == "":
 		return forward.Refuse(admin.ErrConflict, "%s has lane %d closed, so it cannot lead it (see `forebay operator peers`)", to, h.number)
 	}

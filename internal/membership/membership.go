@@ -88,13 +88,15 @@ type Lead interface {
 	HandOver(ctx context.Context, to string) error
 }
 
-// Config holds what a manager needs. All fields but Sinks are required.
+// Config holds what a manager needs. All fields but Sinks and Missed are required.
 type Config struct {
 	// File is the node's configuration.
 	File *config.Config
 	// Sinks names the sinks in force. changing is true around a reload, when the nodes differ for a
 	// moment. Without this function, the sinks are those of File.
 	Sinks func() (names []string, changing bool)
+	// Missed says why the node must not lead after a reload that it has missed, or returns "".
+	Missed func() string
 	// Release is the version of this program, such as "0.3.0".
 	Release string
 	Node    Node
@@ -107,6 +109,7 @@ type Config struct {
 type Manager struct {
 	config  *config.Config
 	sinks   func() (names []string, changing bool)
+	missed  func() string
 	release string
 	node    Node
 	storage Storage
@@ -131,7 +134,7 @@ type Manager struct {
 // New makes a manager. It calls nothing of the node yet.
 func New(c Config) *Manager {
 	return &Manager{
-		config: c.File, sinks: c.Sinks, release: c.Release, node: c.Node, storage: c.Storage, logger: c.Logger,
+		config: c.File, sinks: c.Sinks, missed: c.Missed, release: c.Release, node: c.Node, storage: c.Storage, logger: c.Logger,
 		waits: map[uint32]string{},
 	}
 }

@@ -43,6 +43,8 @@ type Report struct {
 	Sinks []string `json:"sinks"`
 	// Changing says that a reload is under way or has just ended. Sinks is then not compared.
 	Changing bool `json:"changing,omitempty"`
+	// Missed says that the node has missed a reload, and runs with another configuration.
+	Missed string `json:"missed,omitempty"`
 	// Directories, Roster and Version describe the cluster. Only the leader of lane 0 sets them.
 	Directories directories `json:"directories,omitempty"`
 	Roster      roster      `json:"roster,omitempty"`
@@ -80,6 +82,9 @@ func (m *Manager) report() Report {
 	r := Report{Sinks: slices.Sorted(maps.Keys(m.config.Sinks)), Leaves: m.leaving.Load()}
 	if m.sinks != nil {
 		r.Sinks, r.Changing = m.sinks()
+	}
+	if m.missed != nil {
+		r.Missed = m.missed()
 	}
 	if m.node.Stopping() {
 		r.Declines, r.Stops = "it is stopping", true
@@ -207,8 +212,8 @@ func (m *Manager) MissingSink() string {
 
 func missingSink(self string, all Reports) string {
 	for _, node := range slices.Sorted(maps.Keys(all)) {
-		if r := all[node]; all[self].Changing || r.Declines != "" && !r.Rests && !r.Stops {
-			continue // a node that cannot lead keeps no other from it
+		if all[self].Changing || all[self].Missed != "" || all[node].Missed != "" {
+			continue // a reload explains the difference
 		}
 		for _, sink := range all[node].Sinks {
 			if !slices.Contains(all[self].Sinks, sink) {

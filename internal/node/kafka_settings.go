@@ -46,8 +46,9 @@ func (h *localLane) receiverConfig(from config.Source, lane, lanes uint32) (rece
 	})
 	if k.TopicsPattern != "" {
 		patterns := &topicPatterns{n: h.Node}
-		settings.Pattern = func(topic string) bool { return patterns.selects(from, topic) }
 		matches := k.Matcher()
+		// A wider pattern counts only for the next receiver, which waits for the sinks' new routes.
+		settings.Pattern = func(topic string) bool { return matches(topic) && patterns.selects(from, topic) }
 		if out := slices.DeleteFunc(file.SinkTopics(k), func(t string) bool { return !matches(t) }); len(out) > 0 {
 			h.logger.Info("the pattern leaves out topics that the gateway's sinks write, unless the log knows them",
 				"receiver", from.Name, "topics", out)

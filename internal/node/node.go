@@ -159,10 +159,10 @@ func newNode(o Options, m machine) *Node {
 	}
 	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
-	n.members = membership.New(membership.Config{
-		File: &o.Config.Config, Sinks: n.sinksInForce, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
-	})
 	n.prepareReloads(o)
+	n.members = membership.New(membership.Config{
+		File: &o.Config.Config, Sinks: n.sinksInForce, Missed: n.reloads.Declines, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
+	})
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
 	n.preparePosts()

@@ -81,7 +81,7 @@ func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, e
 	kept := maps.Clone(before.versions)
 	maps.DeleteFunc(kept, func(name string, v *sinkVersion) bool {
 		remapped := v.remap.Load().settings != v.first // the file decides again
-		return slices.Contains(plan.Sinks, name) || remapped || plan.Topics && before.knowsTopics(name)
+		return slices.Contains(plan.Sinks, name) || remapped
 	})
 	s := n.newSetup(next, kept)
 	var changed []string
@@ -98,13 +98,6 @@ func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, e
 	}
 	s.destinations.Inherit(before.destinations, changed)
 	return s, s.destinations.Vet(ctx, changed)
-}
-
-// knowsTopics tells whether a sink is built with the receivers' topics.
-func (s *setup) knowsTopics(name string) bool {
-	sink, _ := s.Build(name, s.File.Sinks[name])
-	_, guards := sink.(sinks.LoopGuard)
-	return guards
 }
 
 // Try implements reload.Staged.

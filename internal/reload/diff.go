@@ -95,6 +95,7 @@ func Compare(from, to *Snapshot) Plan {
 	names := slices.Concat(slices.Collect(maps.Keys(from.keys)), slices.Collect(maps.Keys(to.keys)))
 	slices.Sort(names)
 	var refused []error
+	decoders := false
 	whole := "" // a table that comes or goes, and stands for its keys
 	for _, name := range slices.Compact(names) {
 		was, had := from.keys[name]
@@ -119,6 +120,8 @@ func Compare(from, to *Snapshot) Plan {
 		case k.effect == reconnects:
 			p.Reconnects = true
 			p.Topics = p.Topics || strings.Contains(strings.ToLower(name[strings.LastIndex(name, ".")+1:]), "topic")
+		case k.effect == reopensDecoders:
+			decoders = true
 		case k.effect == needsRestart && !sameValue: // renewed certificates are read at each connection
 			refused = append(refused, fmt.Errorf("%s cannot change while the node runs: %s", name, k.reason()))
 			if had != has {
@@ -126,8 +129,8 @@ func Compare(from, to *Snapshot) Plan {
 			}
 		}
 	}
-	for name := range to.File.Sinks {
-		if from.File.LettersOnly(name) != to.File.LettersOnly(name) {
+	for name, c := range to.File.Sinks {
+		if from.File.LettersOnly(name) != to.File.LettersOnly(name) || decoders && c.Mapping != nil && c.Mapping.Decodes() {
 			p.Sinks = append(p.Sinks, name)
 		}
 	}

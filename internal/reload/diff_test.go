@@ -128,6 +128,17 @@ func TestCompare(t *testing.T) {
 	}
 }
 
+func TestARegistryChangesTheSinksThatDecode(t *testing.T) {
+	f := newFiles(t)
+	t.Setenv("RELOAD_TEST_VALUE", "toJSON(avro(value))")
+	with := func(token string) *Snapshot {
+		return f.snapshot("[node]", fmt.Sprintf("[registries.main]\nurls = [\"http://127.0.0.1:1\"]\ntoken = %q\n[node]", token))
+	}
+	if plan := Compare(with("one"), with("two")); !slices.Equal(plan.Sinks, []string{"rows"}) || plan.Refusal != nil {
+		t.Errorf("the plan is %+v", plan)
+	}
+}
+
 // A change of what a reference gives is taken. It reaches neither the fingerprint nor the history.
 func TestSecretsStayOnTheirNode(t *testing.T) {
 	f := newFiles(t)

@@ -16,6 +16,8 @@ const (
 	atOnce
 	// reopensSink replaces the sink that the key belongs to.
 	reopensSink
+	// reopensDecoders replaces the sinks whose mappings ask a schema registry.
+	reopensDecoders
 	// reconnects replaces the receivers that read Kafka.
 	reconnects
 )
@@ -83,15 +85,30 @@ var rules = []rule{
 	{pattern: "receiver.kafka.sasl", effect: reconnects, own: true},
 	{pattern: "receiver.kafka.sasl.**", effect: reconnects, own: true},
 	{pattern: "receiver.kafka.topics", effect: reconnects},
+	{pattern: "receiver.kafka.topicsPattern", effect: reconnects},
+	{pattern: "receiver.kafka.topicsExclude", effect: reconnects},
 	{pattern: "receiver.kafka.startFrom", effect: reconnects},
 	{pattern: "receiver.kafka.offsetOutOfRange", effect: reconnects},
 	{pattern: "receiver.kafka.isolationLevel", effect: reconnects},
 	{pattern: "receiver.kafka.metadataRefresh", effect: reconnects},
 	{pattern: "receiver.kafka.sessionTimeout", effect: reconnects},
 	{pattern: "receiver.http.listen", own: true, why: whyListener},
+	{pattern: "receiver.http.maxConnections", own: true, why: whyListener},
+	{pattern: "receiver.http.tls", own: true, why: whyListener},
+	{pattern: "receiver.http.topics", why: "records of a new topic could arrive before the sinks have their routes"},
+	{pattern: "receiver.http.tls.*", effect: atOnce, own: true},
+	{pattern: "receiver.http.tokens", effect: atOnce, own: true},
+	{pattern: "receiver.http.maxBodyBytes", effect: atOnce},
+	{pattern: "receiver.http.bodyTimeout", effect: atOnce},
+	{pattern: "receiver.http.keyWindow", effect: atOnce},
+	{pattern: "receiver.http.maxKeys", effect: atOnce},
 	{pattern: "receiver.kafka", why: whyReceiver},
 	{pattern: "receiver.http", why: whyReceiver},
 	{pattern: "receiver", why: whyReceiver},
+
+	// A registry's client is built with each sink that asks it. Nodes may reach it in their own ways.
+	{pattern: "registries.*", effect: reopensDecoders},
+	{pattern: "registries.**", effect: reopensDecoders, own: true},
 
 	// A sink is built anew from its table, so each of its keys can change.
 	{pattern: "sinks.*.backpressure", effect: atOnce},
