@@ -194,7 +194,8 @@ func certificateAdvice(err error) string {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return ": name the authority that signed the node's certificate (--ca, FOREBAY_CA)"
 	case errors.As(err, new(x509.HostnameError)):
-		return ": if the certificate names a node, write the address as NODE=HOST:PORT"
+		return ": for a cluster's certificate, name its authority (--ca, FOREBAY_CA); " +
+			"if Forebay did not make that, also write the address as NODE=HOST:PORT"
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return ": write the address with http://, or give the node node.tls or node.clusterTLS"
 	}
