@@ -10,11 +10,11 @@ import (
 // allowed lists the rooms that each room may import, besides those of anyRoom. The rooms of the
 // pipeline do not import one another: internal/node joins them.
 var allowed = map[string][]string{
-	"receiver":  {"internal/record"},
+	"receiver":  {"internal/kafkaauth", "internal/setting", "internal/record"},
 	"wal":       {"internal/logfile", "internal/repair"},
 	"replicate": {"internal/record"},
 	"batcher":   {"internal/record"},
-	"sinks":     {"internal/record", "internal/setting", "internal/testserver"},
+	"sinks":     {"internal/kafkaauth", "internal/record", "internal/setting", "internal/testserver"},
 
 	"internal/logfile":     {},
 	"internal/repair":      {"internal/logfile"},
@@ -28,6 +28,8 @@ var allowed = map[string][]string{
 	"internal/dryrun":     {"internal/record", "replicate", "sinks"},
 	"internal/forward":    {"internal/record", "internal/admin", "replicate"},
 	"internal/hint":       {"internal/config"},
+	"internal/kafkaauth":  {"internal/setting"},
+	"internal/reload":     {"internal/admin", "internal/config", "internal/forward", "internal/record"},
 	"internal/support":    {"internal/record", "internal/admin"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
@@ -40,6 +42,7 @@ var allowed = map[string][]string{
 	"internal/retry":        {},
 	"internal/setting":      {},
 	"internal/system":       {},
+	"internal/systemd":      {},
 	"internal/terminal":     {},
 }
 
@@ -48,6 +51,7 @@ var anyRoom = []string{"internal/dirs", "internal/metrics", "internal/retry", "i
 
 // allowedInTests lists the further rooms that a room's tests may import.
 var allowedInTests = map[string][]string{
+	"receiver":             {"replicate"},
 	"internal/repair":      {"wal"},
 	"internal/repair/mend": {"wal"},
 	"sinks":                {"internal/e2e"},

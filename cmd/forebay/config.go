@@ -106,7 +106,7 @@ func eventHubs(brokers []string) string {
 }
 
 func (p *program) configCommand() *cobra.Command {
-	return group("config", "Show the configuration", p.configShowCommand(), p.configExampleCommand(), p.configSchemaCommand())
+	return group("config", "Show the configuration, and change it while the gateway runs", p.configReloadCommand(), p.configHistoryCommand(), p.configShowCommand(), p.configExampleCommand(), p.configSchemaCommand())
 }
 
 func (p *program) configExampleCommand() *cobra.Command {

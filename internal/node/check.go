@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"forebay/internal/config"
+	"forebay/internal/kafkaauth"
 	"forebay/replicate/peer"
 	"forebay/sinks"
 )
@@ -60,7 +61,9 @@ func checkCertificates(f *config.File, report config.Report) {
 	try("node.tls", func() error { _, err := serverTLS(f.Node.TLS); return err })
 	for _, from := range f.KafkaSources() {
 		try(from.Key("kafka.tls"), func() error { _, err := from.Kafka.TLS.Load(); return err })
+		try(from.Key("kafka.sasl"), func() error { return kafkaauth.Check(from.Kafka.SASL) })
 	}
+	checkRegistries(f, try)
 	if k := f.Cluster; k != nil && k.TLS != nil {
 		files := peer.TLSFiles{Cert: k.TLS.Cert, Key: k.TLS.Key, CA: k.TLS.CA}
 		try("cluster.tls", func() error { return files.Check(f.Node.Gateway, f.Node.ID) })
@@ -117,6 +120,9 @@ func checkSettings(c config.Sink, mapper sinks.Mapper) (destination string, err 
 	settings := c.Settings()
 	if settings == nil {
 		return "", nil // package config has reported that
+	}
+	if takesSchema(c) {
+		mapper = standInMapper(c)
 	}
 	env := sinks.Env{Mapper: mapper, Logger: slog.New(slog.DiscardHandler), Stdout: io.Discard}
 	return settings.Check(context.Background(), env)
