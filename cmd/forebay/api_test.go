@@ -11,12 +11,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"forebay/internal/admin"
+	"forebay/internal/certs"
 )
 
 const (
@@ -310,6 +312,33 @@ func TestCommandsWithTheReadToken(t *testing.T) {
 			if code != codes[changes] || code != exitOK && !strings.Contains(errs, "token") || token != changeToken && strings.Contains(out, refusedValue) {
 				t.Errorf("%s with the token %q: exit code %d\n%s%s", line, token, code, out, errs)
 			}
+		}
+	}
+}
+
+func TestAReloadChangesTheTokensAndTheCertificate(t *testing.T) {
+	t.Parallel()
+	d := newHarness(t)
+	client := func(authority, token string) *admin.Client {
+		return admin.Connect(admin.Target{Addresses: d.address, CA: d.path(authority + "/ca.crt"), Token: token})
+	}
+	configure := func(authority, more string) {
+		if err := certs.Make(d.path(authority), []string{"n1"}, time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		d.configure("[sinks.out.stdout]\n")
+		d.withNode(fmt.Sprintf("token = %q\ntls = { cert = '%[2]s/n1.crt', key = '%[2]s/n1.key' }\n%s", changeToken, d.path(authority), more))
+	}
+	configure("old", "")
+	d.client = client("old", "")
+	d.start()
+	configure("new", fmt.Sprintf("readToken = %q\n", readToken))
+	wants(t, exitOK, fmt.Sprintf("FOREBAY_TOKEN=%s forebay config reload --addr %s --ca %s", changeToken, d.address, d.path("old/ca.crt")))
+	for _, c := range []struct{ authority, token, want string }{
+		{"old", readToken, "unknown authority"}, {"new", "", "node.readToken"}, {"new", readToken, "<nil>"},
+	} {
+		if _, err := client(c.authority, c.token).Status(t.Context()); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }

@@ -86,6 +86,9 @@ var refusals = map[string]string{
 	"503": "The request needs a lane's leader or another node, and that does not answer.",
 }
 
+// pathExamples has a value for each wildcard, by its name or with the word before it.
+var pathExamples = object{"lane": uint32(0), "id": uint64(1), "batch": "0-1", "sinks/{name}": "files", "assets/{name}": "main.js"}
+
 func deriveOpenAPI(t *testing.T) object {
 	t.Helper()
 	s := &schemas{t: t, named: object{}, types: map[string]reflect.Type{}, comments: map[string]map[string]string{}}
@@ -143,8 +146,11 @@ func (s *schemas) operation(route admin.Route, method, address string) object {
 		responses["503"] = object{"description": "The node is not ready.", "content": s.content(route.Answer)}
 	}
 	var parameters []object
-	for _, match := range regexp.MustCompile(`\{(\w+)\}`).FindAllStringSubmatch(address, -1) {
-		example := cmp.Or[any](object{"lane": uint32(0), "id": uint64(1), "seq": uint64(1)}[match[1]], "files")
+	for _, match := range regexp.MustCompile(`\w*/\{(\w+)\}`).FindAllStringSubmatch(address, -1) {
+		example := cmp.Or(pathExamples[match[0]], pathExamples[match[1]])
+		if example == nil {
+			s.t.Fatalf("%s: pathExamples has no value for {%s}", route.Pattern, match[1])
+		}
 		parameters = append(parameters, object{"in": "path", "name": match[1], "required": true, "schema": s.of(reflect.TypeOf(example)), "example": example})
 	}
 	for _, p := range route.Query {

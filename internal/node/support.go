@@ -132,7 +132,7 @@ func addList[T any](ctx context.Context, r *support.Report, name string, open fu
 }
 
 func (n *Node) addMetrics(r *support.Report) {
-	families, err := n.metrics.Gather()
+	families, err := n.scraped().Gather()
 	if err != nil {
 		r.Lacks("metrics.txt", err)
 	}
