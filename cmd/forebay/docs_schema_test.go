@@ -149,9 +149,10 @@ func allowedWords(key config.Key) []string {
 	return slices.Compact(words)
 }
 
-// refusedFor gives a key a wrong word, and returns the words that the message offers.
+// refusedFor gives a key a wrong word, and returns the words that the message offers. The word has
+// a digit, so that a key which also takes a time gives another message.
 func refusedFor(key, beside string) []string {
-	_, err := config.Parse("forebay.toml", fmt.Appendf(nil, "%s = \"?\"\n%s", key, beside))
+	_, err := config.Parse("forebay.toml", fmt.Appendf(nil, "%s = \"?1\"\n%s", key, beside))
 	var problems config.Problems
 	errors.As(err, &problems)
 	for _, problem := range problems {
@@ -163,7 +164,7 @@ func refusedFor(key, beside string) []string {
 	return nil
 }
 
-var closedList = regexp.MustCompile(`^"\?" is none of ([\w-]+(, [\w-]+)+)$`)
+var closedList = regexp.MustCompile(`^"\?1" is none of ([\w-]+(, [\w-]+)+)$`)
 
 // parseTOML reads a document as an editor passes it to a schema.
 func parseTOML(t *testing.T, text string) (document object) {
@@ -243,7 +244,7 @@ func TestDocsSchemaTakesEveryExample(t *testing.T) {
 		}
 	}
 	check(part, "references", `node = { memory = "${env:M}", insecure = "${env:I}", logLevel = "${file:l}" }
-receiver = { maxRate = "${env:R}", maxBytesRate = 0, kafka.brokers = "${env:B}" }
+receiver = { maxRate = "${env:R}", maxBytesRate = 0, kafka.brokers = "${env:B}", kafka.startFrom = "2026-03-01T12:00:00Z" }
 sinks.a.file = { format = "parquet", compression = "snappy" }`)
 }
 

@@ -8,7 +8,8 @@ import (
 
 // withoutJSON lists the commands that print no result.
 var withoutJSON = []string{
-	"forebay run", // stdout belongs to the stdout sinks
+	"forebay run",    // stdout belongs to the stdout sinks
+	"forebay health", // it prints nothing
 	"forebay help", "forebay completion",
 }
 
