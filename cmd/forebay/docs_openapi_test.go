@@ -28,8 +28,8 @@ import (
 // object is a JSON object.
 type object = map[string]any
 
-// TestDocsGeneratedFilesAreCurrent derives the OpenAPI file and the configuration's schema.
-func TestDocsGeneratedFilesAreCurrent(t *testing.T) {
+// TestDocsGenerated derives the OpenAPI file and the configuration's schema.
+func TestDocsGenerated(t *testing.T) {
 	for name, document := range map[string]object{
 		"internal/admin/openapi.json": deriveOpenAPI(t),
 		"internal/config/schema.json": deriveConfigSchema(t),

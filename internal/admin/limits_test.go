@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"runtime"
+	"runtime/metrics"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -54,11 +54,9 @@ func FuzzHandlers(f *testing.F) {
 			defer cancel()
 			node, w := &fakeMember{}, httptest.NewRecorder()
 			handler := admin.New(withTokens(node)).Handler
-			var before, after runtime.MemStats
-			runtime.ReadMemStats(&before)
+			before := allocated()
 			handler.ServeHTTP(w, r.WithContext(ctx))
-			runtime.ReadMemStats(&after)
-			if used := after.TotalAlloc - before.TotalAlloc; used > uint64(32<<20+200*len(text)) {
+			if used := allocated() - before; used > uint64(32<<20+200*len(text)) {
 				t.Errorf("%d bytes were allocated", used)
 			}
 			mayChange := w.Code == http.StatusOK && r.Method == http.MethodPost && strings.EqualFold(r.Header.Get("Authorization"), "Bearer change")
@@ -67,6 +65,13 @@ func FuzzHandlers(f *testing.F) {
 			}
 		})
 	})
+}
+
+// allocated returns the bytes that this process has allocated so far.
+func allocated() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
 }
 
 // pipes is a listener without a network, so that its server can run on a virtual clock.
