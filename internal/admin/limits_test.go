@@ -119,9 +119,9 @@ func TestSlowAndHugeRequestsEnd(t *testing.T) {
 				gate := admin.NewGate(listener, 10, func() {})
 				gate.Guard(server)
 				go func() { _ = server.Serve(gate) }()
-				defer server.Close()
+				defer func() { _ = server.Close() }()
 				client, served := net.Pipe()
-				defer client.Close()
+				defer func() { _ = client.Close() }()
 				listener.conns <- served
 				answer := make(chan []byte, 1)
 				if c.deaf {

@@ -3,8 +3,8 @@
 //
 // Anyone who reaches the listener may read, unless a read token is set. Changes, profiles and the
 // contents of records are guarded: they need the token, or a loopback client if no token is set.
-// All other clients get their answers with the quotes of records redacted. Long lists are streamed.
-// routes.go lists the routes.
+// All other clients get their answers with the quotes of records redacted. Long lists are
+// streamed. routes.go lists the routes.
 //
 // The server calls the interfaces in this file from many goroutines at once.
 package admin

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Route is one address of the server. Its entry is also the source of openapi.json. After a change,
-// run `go test ./cmd/forebay -run TestDocsGenerated -update`.
+// Route is one address of the server. Its entry is also the source of openapi.json. After a
+// change, run `go test ./cmd/forebay -run TestDocsGenerated -update`.
 type Route struct {
 	// Pattern is that of [http.ServeMux], with a method.
 	Pattern string
@@ -19,7 +19,8 @@ type Route struct {
 	Summary string
 	// Query lists the parameters of the URL. Those of the path come from Pattern.
 	Query []Parameter
-	// Body is an example of the request's body, or nil if there is none. Its type gives the schema.
+	// Body is an example of the request's body, or nil if there is none.
+	// Its type gives the schema.
 	Body any
 	// Needs names the fields that the body must have.
 	Needs []string

@@ -38,7 +38,7 @@ func ReadAuthorities(path string) (*x509.CertPool, error) {
 //
 // A cluster's certificate names a node and no host. So its name is checked like this:
 //   - If node is not "", the certificate must name that node.
-//   - Else, if [Make] made the authority, any name will do. It signs the nodes of one cluster only.
+//   - Else, if [Make] made the authority, any name will do. It signs for one cluster only.
 //   - Else the certificate must name host, as usual.
 func Trusting(roots *x509.CertPool, host, node string) *tls.Config {
 	return &tls.Config{
