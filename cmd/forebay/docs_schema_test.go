@@ -149,8 +149,8 @@ func allowedWords(key config.Key) []string {
 	return slices.Compact(words)
 }
 
-// refusedFor gives a key a wrong word, and returns the words that the message offers. The word
-// has a digit, so that a key which also takes a time gives another message.
+// refusedFor gives a key a wrong word, and returns the words that the message offers.
+// The word has a digit, so that a key which also takes a time gives another message.
 func refusedFor(key, beside string) []string {
 	_, err := config.Parse("forebay.toml", fmt.Appendf(nil, "%s = \"?1\"\n%s", key, beside))
 	var problems config.Problems

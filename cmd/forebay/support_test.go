@@ -109,7 +109,8 @@ mapping.columns = [{ name = "v", value = "value" }]
 		"nodes/n1/status.json": "no such key as [redacted]", "nodes/n1/parked.json": "int(‹…›): not a whole number",
 		"nodes/n1/log.txt": "forebay starts", "nodes/n1/config.toml": "readToken = '[redacted]'", "nodes/n1/gaps.json": `"pending": true`,
 		"nodes/n1/metrics.txt": "forebay_build_info", "nodes/n1/goroutine.txt": "supportReport(...)", "nodes/n1/heap.txt": "HeapAlloc",
-		"nodes/n1/batches-0.json": "clicks", "nodes/n1/files.txt": "node.json", "nodes/n1/system.json": "cpus", "disk/wal-0.json": "segments",
+		"nodes/n1/config-history.json": "[",
+		"nodes/n1/batches-0.json":      "clicks", "nodes/n1/files.txt": "node.json", "nodes/n1/system.json": "cpus", "disk/wal-0.json": "segments",
 	})
 	t.Setenv("FOREBAY_TOKEN", readToken)
 	if _, errs, code := d.command("support bundle " + d.path("none.tar.gz")); code != exitFailure || !strings.Contains(errs, "may only read") {

@@ -101,6 +101,8 @@ func (n *Node) supportReport(ctx context.Context) admin.SupportReport {
 		page, err := n.Batches(lane.Lane, 0, supportItems)
 		r.JSON(fmt.Sprintf("batches-%d.json", lane.Lane), page, err)
 	}
+	history, err := n.ConfigHistory(ctx)
+	r.JSON("config-history.json", history, err)
 	addList(ctx, r, "gaps.json", n.ListGaps)
 	addList(ctx, r, "parked.json", n.ListParked)
 	n.addMetrics(r)
