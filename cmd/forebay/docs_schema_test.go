@@ -227,7 +227,8 @@ func TestDocsSchemaTakesEveryExample(t *testing.T) {
 	}
 	files := []string{"internal/config/testdata/whole.toml", "internal/config/testdata/whole.txt", "internal/config/testdata/defaults.txt"}
 	for _, name := range append(projectFiles(t, ".toml"), files...) {
-		if text := projectFile(t, name); strings.Contains(text, "dataDir") && !strings.Contains(text, "{{") { // no template
+		// A file with "{{" is a template.
+		if text := projectFile(t, name); strings.Contains(text, "dataDir") && !strings.Contains(text, "{{") {
 			check(whole, name, text)
 		}
 	}
