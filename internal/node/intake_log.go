@@ -89,6 +89,10 @@ func (l *sourceLog) checkUnread(b record.Base, logged []string) error {
 		}
 		was := record.ReceiverOf(other)
 		if s := l.in.named(was); s != nil && s.Kafka.Selects(topic) {
+			if s.Kafka.Group == l.from.Kafka.Group {
+				return fmt.Errorf("the receiver %q reads topic %q of this Kafka cluster in the same group: set %s to another name",
+					was, topic, l.from.Key("kafka.group"))
+			}
 			// A receiver that has joined reads the cluster that the log knows. So both are meant to.
 			status := s.Status()
 			if status.Joined && slices.ContainsFunc(status.Partitions, func(p receiver.PartitionStatus) bool { return p.Topic == topic && p.Next >= 0 }) {
