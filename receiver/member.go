@@ -96,7 +96,9 @@ func (r *Receiver) noteGroupResult(err error) {
 		return
 	}
 	r.metrics.errors.Inc()
-	if !needsRejoin(err) {
+	// A pattern's topic may be deleted at any time. The watcher then ends the session.
+	deleted := r.cfg.Pattern != nil && errors.Is(err, sarama.ErrUnknownTopicOrPartition)
+	if !needsRejoin(err) && !deleted {
 		r.problem(problemGroup, fmt.Sprintf("the group's coordinator does not answer as it should, and reading goes on: %v", err))
 	}
 }

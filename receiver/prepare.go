@@ -136,6 +136,7 @@ func (r *Receiver) prepareWithRetry(ctx context.Context, k *kafka) (*plan, error
 		case len(p.topics) == 0:
 			r.problem(problemKafka, "")
 			r.problem(problemPrepare, "")
+			r.problem(problemGroup, "") // there is nothing to join for
 			attempt = 0
 			err = r.sleepOrWake(ctx, r.cfg.MetadataRefresh)
 		default:

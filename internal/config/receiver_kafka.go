@@ -17,8 +17,8 @@ type Kafka struct {
 	Topics  []string `toml:"topics"`
 	// TopicsPattern selects further topics, and TopicsExclude leaves some of those out. Each is a
 	// regular expression for a whole name.
-	TopicsPattern string `toml:"topicsPattern"`
-	TopicsExclude []string `toml:"topicsExclude"`
+	TopicsPattern string `toml:"topicsPattern,omitempty"`
+	TopicsExclude []string `toml:"topicsExclude,omitempty"`
 	// MaxRatePerPartition caps the records per second of each partition. 0 means no cap.
 	MaxRatePerPartition int64 `toml:"maxRatePerPartition"`
 	// OffsetOutOfRange says what happens when Kafka lacks a partition's next offset.
