@@ -23,14 +23,15 @@ func NewUnpacking(limit int64) *Unpacking {
 
 // open opens a batch in r, and returns a function that gives its memory back. The unpacked size is
 // not known in advance. The first try gets four times the packed size, which suffices for most
-// batches. The second try gets the whole limit.
+// batches. Each further try gets four times more. Asking for the whole limit at once would wait for
+// every open batch, also of a receiver with a low rate, and all others would queue behind that.
 func (u *Unpacking) open(
 	ctx context.Context, r *recordset.Reader, set []byte, h recordset.Header,
 ) (release func(), err error) {
 	if !h.Compressed() {
 		return func() {}, r.Open(set, h, 0)
 	}
-	for n := min(u.limit, 4*h.Size+64<<10); ; n = u.limit {
+	for n := min(u.limit, 4*h.Size+64<<10); ; n = min(u.limit, 4*n) {
 		if err := u.free.Acquire(ctx, int64(n)); err != nil {
 			return nil, err
 		}
