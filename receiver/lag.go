@@ -56,7 +56,7 @@ func (r *Receiver) Lag(ctx context.Context) ([]Lag, error) {
 			}
 		}
 	}
-	first := r.peek(ctx, k, from)
+	first := k.peek(ctx, from)
 	for i := range list {
 		if g, ok := first[key{list[i].Topic, list[i].Partition}]; ok && g.timestamp >= 0 && g.timestamp < year10000 {
 			list[i].Waiting = time.UnixMilli(g.timestamp).UTC()

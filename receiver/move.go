@@ -217,7 +217,7 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, 
 			targets[key{o.Topic, m.Partition}] = m.To
 		}
 	}
-	first := r.peek(ctx, k, targets)
+	first := k.peek(ctx, targets)
 	if err := r.markSetBack(ctx, o.Topic, moves); err != nil {
 		return nil, err
 	}

@@ -25,11 +25,14 @@ const (
 	peekAgainBytes = 1 << 20
 	// peekResponseBytes bounds one response.
 	peekResponseBytes = 8 << 20
+	// peekUnpackedBytes bounds one unpacked batch. It is apart from Config.Unpacking, so that a
+	// peek and the claims never wait for each other.
+	peekUnpackedBytes = 32 << 20
 )
 
 // peek reads one record of each partition, from the given offsets. It sees open transactions too.
 // Partitions without a record or an answer are left out. It ends with ctx at the latest.
-func (r *Receiver) peek(ctx context.Context, k *kafka, from map[key]int64) map[key]glimpse {
+func (k *kafka) peek(ctx context.Context, from map[key]int64) map[key]glimpse {
 	found, left := make(map[key]glimpse, len(from)), maps.Clone(from)
 	for each := int32(peekBytes); len(left) > 0 && ctx.Err() == nil; each = peekAgainBytes {
 		progress := each == peekBytes
@@ -39,7 +42,7 @@ func (r *Receiver) peek(ctx context.Context, k *kafka, from map[key]int64) map[k
 			if !asked {
 				return
 			}
-			g, next, ok := r.firstRecord(ctx, part.RecordBatches, at)
+			g, next, ok := firstRecord(ctx, part.RecordBatches, at)
 			switch {
 			case ok:
 				found[p] = g
@@ -92,7 +95,7 @@ func (k *kafka) fetchOnce(
 
 // firstRecord looks for the first record at or after an offset. If the set has none, next is
 // where to look on. A batch that cannot be unpacked has the timestamp -1.
-func (r *Receiver) firstRecord(ctx context.Context, set []byte, from int64) (g glimpse, next int64, ok bool) {
+func firstRecord(ctx context.Context, set []byte, from int64) (g glimpse, next int64, ok bool) {
 	var reader recordset.Reader
 	var rec record.Record
 	for next = from; len(set) > 0; {
@@ -101,7 +104,7 @@ func (r *Receiver) firstRecord(ctx context.Context, set []byte, from int64) (g g
 			break
 		}
 		if h.Last >= from && !h.Control {
-			release, err := r.cfg.Unpacking.open(ctx, &reader, set, h)
+			release, err := NewUnpacking(peekUnpackedBytes).open(ctx, &reader, set, h)
 			if err != nil {
 				return glimpse{-1, h.Epoch}, next, true
 			}
