@@ -9,8 +9,8 @@ import (
 type Lag struct {
 	// PartitionStatus has the End that Kafka has just answered, or -1.
 	PartitionStatus
-	// Waiting is the timestamp of the oldest record that Kafka has and the log lacks. It is zero if
-	// there is none, or if it is not known.
+	// Waiting is the timestamp of the oldest record that Kafka has and the log lacks. It is zero
+	// if there is none, or if it is not known.
 	Waiting time.Time
 }
 

@@ -18,10 +18,10 @@ type glimpse struct {
 }
 
 const (
-	// peekBytes is what a peek first asks of each partition. Most batches of producers are smaller.
+	// peekBytes is what a peek first asks of each partition. Most batches are smaller.
 	peekBytes = 32 << 10
-	// peekAgainBytes is what it asks of the partitions whose first batch was larger. A broker gives
-	// the first partition of a request a whole batch of any size.
+	// peekAgainBytes is what it asks of the partitions whose first batch was larger. A broker
+	// gives the first partition of a request a whole batch of any size.
 	peekAgainBytes = 1 << 20
 	// peekResponseBytes bounds one response.
 	peekResponseBytes = 8 << 20

@@ -23,8 +23,8 @@ func NewUnpacking(limit int64) *Unpacking {
 
 // open opens a batch in r, and returns a function that gives its memory back. The unpacked size is
 // not known in advance. The first try gets four times the packed size, which suffices for most
-// batches. Each further try gets four times more. Asking for the whole limit at once would wait for
-// every open batch, also of a receiver with a low rate, and all others would queue behind that.
+// batches. Each further try gets four times more. Asking for the whole limit at once would wait
+// for every open batch, also of a slow receiver, and all others would queue behind that.
 func (u *Unpacking) open(
 	ctx context.Context, r *recordset.Reader, set []byte, h recordset.Header,
 ) (release func(), err error) {

@@ -85,7 +85,11 @@ func warningsOf(file *config.File) (lines []string) {
 	for _, warning := range file.Warnings() {
 		lines = append(lines, "warning: "+warning.String())
 	}
-	if broker := eventHubs(file.Receiver.Kafka.Brokers); broker != "" {
+	var brokers []string
+	for _, from := range file.KafkaSources() {
+		brokers = append(brokers, from.Kafka.Brokers...)
+	}
+	if broker := eventHubs(brokers); broker != "" {
 		lines = append(lines, broker+" belongs to Azure Event Hubs, which speaks Kafka's protocol and is no Kafka: Forebay was never tried with it. "+
 			"Another program with the same client library was answered UNKNOWN_TOPIC_OR_PARTITION when it asked for its group's offsets, which a first start does")
 	}

@@ -93,7 +93,7 @@ func (l *sourceLog) checkUnread(b record.Base, logged []string) error {
 				return fmt.Errorf("the receiver %q reads topic %q of this Kafka cluster in the same group: set %s to another name",
 					was, topic, l.from.Key("kafka.group"))
 			}
-			// A receiver that has joined reads the cluster that the log knows. So both are meant to.
+			// Once it has joined, it reads the cluster that the log knows: both are meant to.
 			status := s.Status()
 			if status.Joined && slices.ContainsFunc(status.Partitions, func(p receiver.PartitionStatus) bool { return p.Topic == topic && p.Next >= 0 }) {
 				continue

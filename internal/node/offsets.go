@@ -118,7 +118,7 @@ func (n *Node) SetOffsets(ctx context.Context, order admin.OffsetsOrder) (admin.
 	}
 	for k, moves := range plans {
 		if !order.DryRun && len(moves) > 0 {
-			// Not repeated after an election, because a second move back would repeat records again.
+			// No retry after an election: a second move back would repeat records again.
 			moved, err := setOffsets.Call(ctx, ports{n}, uint32(k), order)
 			if err == nil && moved.Error != "" {
 				err = forward.Refuse(admin.ErrConflict, "%s", moved.Error)
