@@ -31,20 +31,18 @@ type claim struct {
 	tries      int   // how often the current batch has failed
 
 	mu    sync.Mutex
-	run   *record.Run
+	run   *record.Run // nil while the claim has no unsealed record
 	next  int64 // the offset after the last record in a run: the base of the next run
 	epoch int32 // the leader epoch of the run's records, or recordset.NoEpoch
 }
 
 // newClaim returns a claim that starts at pos.
 func newClaim(s *session, k key, pos record.Position, f *feed) *claim {
-	c := &claim{
+	return &claim{
 		key: k, s: s, id: pos.TopicID, feed: f, offsetLog: s.r.offsetLog, epochLog: s.r.epochLog,
-		run: new(record.Run), next: pos.Next, epoch: recordset.NoEpoch,
+		next: pos.Next, epoch: recordset.NoEpoch,
 		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch,
 	}
-	c.run.Reset(k.topic, c.id, k.partition, c.next)
-	return c
 }
 
 // loop takes records until the session ends, and then returns nil.
@@ -209,7 +207,12 @@ func (c *claim) fill(g grant) (records, bytes int, err error) {
 	share := max(minShare, c.s.r.cfg.BlockBytes/c.s.claimCount())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before, first := c.run.Size(), c.run.Empty()
+	first := c.run == nil
+	if first {
+		c.run = c.s.spares.get()
+		c.run.Reset(c.topic, c.id, c.partition, c.next)
+	}
+	before := c.run.Size()
 	for c.more {
 		size := int(c.rec.Size())
 		if records > 0 && (records >= g.records || float64(bytes) >= g.bytes ||
@@ -229,6 +232,8 @@ func (c *claim) fill(g grant) (records, bytes int, err error) {
 	}
 	if records > 0 {
 		c.s.runs.added(c, c.run.Size()-before, first, c.s.r.cfg.BlockBytes)
+	} else if first {
+		c.run = nil
 	}
 	return records, bytes, err
 }
@@ -237,25 +242,23 @@ func (c *claim) fill(g grant) (records, bytes int, err error) {
 func (c *claim) empty() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.run.Empty()
+	return c.run == nil
 }
 
-// swap exchanges the claim's run for an empty one. It returns the full run and its leader epoch.
-func (c *claim) swap(fresh *record.Run) (*record.Run, int32) {
+// takeRun empties a claim that has records. It returns their run and their leader epoch.
+func (c *claim) takeRun() (*record.Run, int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	full := c.run
-	c.run = fresh
-	c.run.Reset(c.topic, c.id, c.partition, c.next)
+	c.run = nil
 	return full, c.epoch
 }
 
-// rebase moves an empty run to the offset that an Advance has reached.
+// rebase moves an empty claim to the offset that an Advance has reached.
 func (c *claim) rebase(next int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.next = next
-	c.run.Reset(c.topic, c.id, c.partition, next)
 }
 
 // advanceOverHoles moves the log over the holes at the end of a quiet partition: transaction

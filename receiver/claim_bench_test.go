@@ -58,7 +58,7 @@ func BenchmarkClaim(b *testing.B) {
 		part.RecordBatches, part.HighWatermark = set, c.next+records
 		c.feed.next = c.next
 		c.feed.askedLeader = c.feed.leader
-		c.feed.add(&part, c.s.began)
+		c.feed.add(&part, nil, c.s.began)
 		in, ok := c.feed.take()
 		if !ok {
 			b.Fatal("no chunk")

@@ -41,7 +41,7 @@ func TestAQuietClaimKeepsNoAnswer(t *testing.T) {
 		runtime.AddCleanup(&set[0], func(struct{}) { close(freed) }, struct{}{})
 		part := kmsg.NewFetchResponseTopicPartition()
 		part.RecordBatches = set
-		c.feed.add(&part, c.s.began)
+		c.feed.add(&part, nil, c.s.began)
 		in, _ := c.feed.take()
 		if err := c.takeChunk(ctx, in); err != nil || c.next != 3 {
 			t.Fatalf("next is %d, %v", c.next, err)
@@ -70,7 +70,7 @@ func TestAnEndOfEmptiedBatches(t *testing.T) {
 	binary.BigEndian.PutUint32(set[17:], crc32.Checksum(set[21:], crc32.MakeTable(crc32.Castagnoli)))
 	part := kmsg.NewFetchResponseTopicPartition()
 	part.RecordBatches = set
-	c.feed.add(&part, c.s.began)
+	c.feed.add(&part, nil, c.s.began)
 	in, _ := c.feed.take()
 	if err := c.takeChunk(ctx, in); err != nil {
 		t.Fatal(err)

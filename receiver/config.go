@@ -230,7 +230,7 @@ const (
 	// supports.
 	defaultKafkaVersion = "2.8.0"
 	// maxFetch bounds one response whatever the budget. Only a single larger batch exceeds it.
-	maxFetch = 50 << 20
+	maxFetch = 16 << 20
 	// maxResponse is the largest response that is read at all.
 	maxResponse = 256 << 20
 )

@@ -42,6 +42,7 @@ type chunk struct {
 	set     []byte
 	aborted aborted
 	size    int // bytes that are freed with it
+	from *sharedResponse // or nil
 }
 
 func newFeed(k key, pos record.Position, epoch int32) *feed {
@@ -81,6 +82,7 @@ func (f *feed) done(c chunk) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.buffered -= c.size
+	c.from.release()
 }
 
 // restart drops the buffered chunks and returns their size. Fetching resumes at next, unless stop
@@ -90,6 +92,7 @@ func (f *feed) restart(next int64, stop bool) (dropped int) {
 	defer f.mu.Unlock()
 	for _, c := range f.chunks {
 		dropped += c.size
+		c.from.release()
 	}
 	f.buffered -= dropped
 	f.chunks, f.next, f.stopped = nil, next, stop
@@ -98,7 +101,7 @@ func (f *feed) restart(next int64, stop bool) (dropped int) {
 }
 
 // add buffers the whole batches of a response, and returns their size.
-func (f *feed) add(part *kmsg.FetchResponseTopicPartition, now time.Time) int {
+func (f *feed) add(part *kmsg.FetchResponseTopicPartition, from *sharedResponse, now time.Time) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.leader != f.askedLeader || f.stopped {
@@ -135,7 +138,7 @@ func (f *feed) add(part *kmsg.FetchResponseTopicPartition, now time.Time) int {
 	if size == 0 {
 		return 0
 	}
-	f.chunks = append(f.chunks, chunk{set: set[:size:size], aborted: abortedOf(part), size: size})
+	f.chunks = append(f.chunks, chunk{set: set[:size:size], aborted: abortedOf(part), size: size, from: from.hold()})
 	f.buffered += size
 	notify(f.wake)
 	return size

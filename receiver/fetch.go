@@ -211,6 +211,8 @@ func (in *intake) dispatch(b *fetcher, feeds []*feed, resp *kmsg.FetchResponse) 
 		}
 	}
 	now, served := time.Now(), 0
+	shared := in.budget.share(total)
+	defer shared.release()
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
@@ -223,11 +225,11 @@ func (in *intake) dispatch(b *fetcher, feeds []*feed, resp *kmsg.FetchResponse) 
 				in.partitionFailed(f, err)
 				continue
 			}
-			if small := len(part.RecordBatches); small < total/8 {
+			if small := len(part.RecordBatches); shared == nil && small < total/8 {
 				// A small slice would keep the whole response in memory while it waits.
 				part.RecordBatches = bytes.Clone(part.RecordBatches)
 			}
-			if n := f.add(part, now); n > 0 {
+			if n := f.add(part, shared, now); n > 0 {
 				in.budget.free(-int64(n))
 				served++
 			}

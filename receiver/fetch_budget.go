@@ -1,10 +1,15 @@
 package receiver
 
-import "sync"
+import (
+"sync"
+"sync/atomic"
+)
 
 // fetchBudget bounds the bytes that are fetched and not yet taken, over all brokers of a session.
 type fetchBudget struct {
 	limit int64
+	// shared is the size of all sharedResponses that still have a chunk. limit bounds it, too.
+	shared atomic.Int64
 
 	mu      sync.Mutex
 	used    int64         // buffered, or reserved for a request
@@ -49,4 +54,35 @@ func (r *fetchBudget) changed() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.more
+}
+
+// sharedResponse is a response whose chunks point into it, however small they are. That saves a
+// copy of every byte when there are many partitions. A nil one ignores all calls.
+type sharedResponse struct {
+	budget  *fetchBudget
+	size    int64
+	holders atomic.Int32
+}
+
+// share returns a response that the caller holds. It returns nil if the limit is reached, as when
+// slow partitions hold many responses. Small chunks must then be copied out.
+func (r *fetchBudget) share(size int) *sharedResponse {
+	if r.shared.Add(int64(size)) > r.limit {
+		r.shared.Add(-int64(size))
+		return nil
+	}
+	return (&sharedResponse{budget: r, size: int64(size)}).hold()
+}
+
+func (s *sharedResponse) hold() *sharedResponse {
+	if s != nil {
+		s.holders.Add(1)
+	}
+	return s
+}
+
+func (s *sharedResponse) release() {
+	if s != nil && s.holders.Add(-1) == 0 {
+		s.budget.shared.Add(-s.size)
+	}
 }

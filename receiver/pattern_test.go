@@ -60,12 +60,10 @@ func TestADeletedTopicOfAPatternIsNoProblem(t *testing.T) {
 	cfg.Pattern = prefixed("a")
 	r := start(t, cfg, l)
 	l.await("the records", func() bool { return l.total() == 10 })
-	l.hold("the test")
-	r.awaitStatus("the hold", func(s Status) bool { return s.HeldBy == "the test" })
-	// A fetch may be under way. The log must not take what it brings.
 	if err := r.stop(); err != nil {
 		t.Fatal(err)
 	}
+	l.hold("the test")
 	b.produce(numbered("a", 1, 10, 5)...)
 	r = start(t, cfg, l)
 	r.awaitStatus("the lag", func(s Status) bool { return s.partition("a", 0).End == 15 })
@@ -84,10 +82,7 @@ func TestADeletedTopicOfAPatternIsNoProblem(t *testing.T) {
 	r.awaitStatus("the next term to miss nothing", calm)
 
 	b.makeFilled("a", 1, 3)
-	l.await("the new incarnation", func() bool {
-		pos, _ := l.Position("a", 0)
-		return pos.Next == 3
-	})
+	r.awaitStatus("the new incarnation", func(s Status) bool { return s.partition("a", 0).Next == 3 })
 }
 
 // Latest is for the topics of the first start. The first topic that a pattern finds later is new.

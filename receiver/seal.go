@@ -14,7 +14,6 @@ import (
 type sealer struct {
 	s      *session
 	codec  *record.Sealer
-	spare  []*record.Run
 	epochs map[key]int32 // the newest epoch that the log knows, by partition
 
 	blockLog BlockLog
@@ -71,7 +70,7 @@ func (b *sealer) seal(ctx context.Context) error {
 	var epochs []record.Epoch
 	size := 0
 	for _, c := range claims {
-		run, epoch := c.swap(b.fresh())
+		run, epoch := c.takeRun()
 		size += run.Size()
 		runs = append(runs, run)
 		if epoch > b.epochs[c.key] {
@@ -149,12 +148,7 @@ func (b *sealer) append(ctx context.Context, runs []*record.Run) error {
 		f.spans = append(f.spans, run.Span())
 	}
 	block := b.codec.Seal(runs)
-	kept := b.maxSpareBytes()
-	for _, run := range runs {
-		if run.Size() <= kept {
-			b.spare = append(b.spare, run)
-		}
-	}
+	b.s.spares.put(runs)
 	r := b.s.r
 	r.inFlight.begin()
 	began := time.Now()
@@ -169,22 +163,6 @@ func (b *sealer) append(ctx context.Context, runs []*record.Run) error {
 		return fmt.Errorf("appending a block: %w", err)
 	}
 	return nil
-}
-
-// maxSpareBytes is the size of the largest run buffer that is reused. Each claim holds a buffer
-// for the whole session, so large buffers of many claims would add up.
-func (b *sealer) maxSpareBytes() int {
-	const most = (maxUnsealedBlocks + 1) * 4 // in blocks, for all claims together
-	return max(minShare, most*b.s.r.cfg.BlockBytes/max(4, b.s.claimCount()))
-}
-
-func (b *sealer) fresh() *record.Run {
-	if n := len(b.spare); n > 0 {
-		run := b.spare[n-1]
-		b.spare = b.spare[:n-1]
-		return run
-	}
-	return new(record.Run)
 }
 
 // appendedBlock is a block in flight.

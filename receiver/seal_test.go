@@ -87,34 +87,32 @@ func TestVeryManyPartitionsInOneBlock(t *testing.T) {
 }
 
 // TestBuffersOfRunsAreUsedAgain: that includes the large buffer that fills while the log is busy.
-// Large buffers are dropped if there are many claims.
+// All kept buffers together are bounded.
 func TestBuffersOfRunsAreUsedAgain(t *testing.T) {
 	const block = 1 << 20
 	r, err := New(Config{Brokers: []string{"x"}, Group: "g", Topics: []string{"a"}, BlockBytes: block}, swallow{newMemLog(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct{ claims, size, want int }{
-		{1, maxUnsealedBlocks*block + block/2, 1},
-		{1, 10 * block, 0},
-		{1000, block, 0},
-		{1000, minShare / 2, 1},
+	for _, c := range []struct{ runs, size, least, most int }{
+		{1, maxUnsealedBlocks*block + block/2, 1, 1},
+		{1, 10 * block, 0, 0},
+		{2 * spareBlocks, block, 1, spareBlocks},
+		{1000, minShare / 2, 1000, 1000},
 	} {
 		s := newSession(t.Context(), r, nil, nil, &plan{})
-		s.start = map[key]record.Position{}
-		for i := range c.claims {
-			s.start[key{"a", int32(i)}] = record.Position{}
+		runs := make([]*record.Run, c.runs)
+		for i := range runs {
+			runs[i] = s.spares.get()
+			runs[i].Reset("a", record.TopicID{}, int32(i), 0)
+			if err := runs[i].Append(&record.Record{Value: make([]byte, c.size)}); err != nil {
+				t.Fatal(err)
+			}
 		}
-		b := newSealer(s)
-		run := new(record.Run)
-		run.Reset("a", record.TopicID{}, 0, 0)
-		if err := run.Append(&record.Record{Value: make([]byte, c.size)}); err != nil {
+		if err := newSealer(s).append(t.Context(), runs); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.append(t.Context(), []*record.Run{run}); err != nil {
-			t.Fatal(err)
-		}
-		if got := len(b.spare); got != c.want {
+		if got := len(s.spares.runs); got < c.least || got > c.most {
 			t.Errorf("%+v: %d buffers are kept", c, got)
 		}
 	}

@@ -38,6 +38,7 @@ type session struct {
 	committed bool                    // records of aborted transactions are left out
 	intake    *intake
 	runs      *accumulator
+	spares spareRuns
 	began     time.Time
 	unread    []string // some topics that only other lanes read; fixed after setup
 
@@ -58,6 +59,7 @@ func newSession(ctx context.Context, r *Receiver, g *group, k *kafka, p *plan) *
 		start: make(map[key]record.Position),
 		marks: make(map[key]int64), committed: r.cfg.IsolationLevel == ReadCommitted,
 	}
+	s.spares.limit = spareBlocks * r.cfg.BlockBytes
 	s.stopping = func() bool { return ctx.Err() != nil }
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.intake = newIntake(s, r.cfg.MemoryBytes/2)

@@ -90,6 +90,9 @@ func (r *Run) Span() Span { return r.span }
 // Size is the encoded size so far, in bytes.
 func (r *Run) Size() int { return len(r.body) }
 
+// Cap is the size of the buffer that Reset keeps, in bytes.
+func (r *Run) Cap() int { return cap(r.body) }
+
 // Empty reports whether no record was appended since Reset.
 func (r *Run) Empty() bool { return r.span.Records == 0 }
 
