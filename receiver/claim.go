@@ -15,6 +15,7 @@ import (
 type claim struct {
 	key
 	s      *session
+	logged string // the log's name of the topic
 	id     record.TopicID
 	feed   *feed
 	bucket bucket // guarded by the limiter's lock
@@ -32,8 +33,8 @@ type claim struct {
 
 	mu    sync.Mutex
 	run   *record.Run // nil while the claim has no unsealed record
-	next  int64 // the offset after the last record in a run: the base of the next run
-	epoch int32 // the leader epoch of the run's records, or recordset.NoEpoch
+	next  int64       // the offset after the last record in a run: the base of the next run
+	epoch int32       // the leader epoch of the run's records, or recordset.NoEpoch
 }
 
 // newClaim returns a claim that starts at pos.
@@ -41,7 +42,7 @@ func newClaim(s *session, k key, pos record.Position, f *feed) *claim {
 	return &claim{
 		key: k, s: s, id: pos.TopicID, feed: f, offsetLog: s.r.offsetLog, epochLog: s.r.epochLog,
 		next: pos.Next, epoch: recordset.NoEpoch,
-		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch,
+		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch, logged: s.r.logTopic(k.topic),
 	}
 }
 
@@ -210,7 +211,7 @@ func (c *claim) fill(g grant) (records, bytes int, err error) {
 	first := c.run == nil
 	if first {
 		c.run = c.s.spares.get()
-		c.run.Reset(c.topic, c.id, c.partition, c.next)
+		c.run.Reset(c.logged, c.id, c.partition, c.next)
 	}
 	before := c.run.Size()
 	for c.more {

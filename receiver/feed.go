@@ -41,8 +41,8 @@ type feed struct {
 type chunk struct {
 	set     []byte
 	aborted aborted
-	size    int // bytes that are freed with it
-	from *sharedResponse // or nil
+	size    int             // bytes that are freed with it
+	from    *sharedResponse // or nil
 }
 
 func newFeed(k key, pos record.Position, epoch int32) *feed {

@@ -1,8 +1,8 @@
 package receiver
 
 import (
-"sync"
-"sync/atomic"
+	"sync"
+	"sync/atomic"
 )
 
 // fetchBudget bounds the bytes that are fetched and not yet taken, over all brokers of a session.

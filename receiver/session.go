@@ -38,7 +38,7 @@ type session struct {
 	committed bool                    // records of aborted transactions are left out
 	intake    *intake
 	runs      *accumulator
-	spares spareRuns
+	spares    spareRuns
 	began     time.Time
 	unread    []string // some topics that only other lanes read; fixed after setup
 
