@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"forebay/internal/setting"
 	"forebay/sinks"
 )
 
@@ -105,7 +104,7 @@ func (k *Kafka) validateStart(report Report) {
 		report("startFrom", `%q is before 1971: write "earliest"`, k.StartFrom)
 	case strings.ContainsAny(k.StartFrom, "0123456789"):
 		report("startFrom", `%q is no time: write a date, or a time with its zone, such as "2026-03-01T12:00:00Z"`, k.StartFrom)
-	default:
-		setting.OneOf(report, "startFrom", k.StartFrom, "earliest", "latest")
+	case k.StartFrom != "earliest" && k.StartFrom != "latest":
+		report("startFrom", `%q is none of earliest, latest, or a time such as "2026-03-01T12:00:00Z"`, k.StartFrom)
 	}
 }
