@@ -62,7 +62,7 @@ func TestAQuietClaimKeepsNoAnswer(t *testing.T) {
 // leave their headers. The log advances over them, and the lag falls to 0.
 func TestAnEndOfEmptiedBatches(t *testing.T) {
 	c, ctx := loneClaim(t)
-	l := c.offsetLog.(swallow).memLog
+	l := c.offsetLog.(scope).Log.(swallow).memLog
 	l.set(func() { l.positions[c.key] = record.Position{} })
 	emptied := kmsg.RecordBatch{Magic: 2, LastOffsetDelta: 41, ProducerID: -1, PartitionLeaderEpoch: 3}
 	set := emptied.AppendTo(nil)
