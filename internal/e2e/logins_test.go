@@ -41,6 +41,8 @@ func newLogins(t *testing.T) *logins {
 			"listener.name.tokens.sasl.enabled.mechanisms=OAUTHBEARER",
 			"listener.name.tokens.oauthbearer.sasl.jaas.config=" + oauth + "OAuthBearerLoginModule required;",
 			"listener.name.tokens.oauthbearer.sasl.server.callback.handler.class=" + oauth + "OAuthBearerValidatorCallbackHandler",
+			// With its default validator, this broker takes a token for any audience.
+			"sasl.oauthbearer.jwt.validator.class=" + oauth + "BrokerJwtValidator",
 			"sasl.oauthbearer.jwks.endpoint.url=" + keys,
 			"sasl.oauthbearer.expected.audience=kafka",
 			"sasl.oauthbearer.clock.skew.seconds=0",
