@@ -12,7 +12,7 @@ import (
 // partitions, and over more topics that a pattern selects. A bare sarama consumer reads the same
 // topics in turns with Forebay. These variables configure it:
 //
-//	FOREBAY_BENCH_SCALE   the share of a million records of 1 KiB (default 1)
+//	FOREBAY_BENCH_SCALE   the share of 800,000 records of 1 KiB (default 1)
 //	FOREBAY_BENCH_ROUNDS  the number of turns of each (default 2)
 //	FOREBAY_BENCH_CURVES  a regular expression that selects lines by name (default all)
 func TestSpread(t *testing.T) {
@@ -24,7 +24,7 @@ func TestSpread(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := newHarness(t)
-	records, rounds := int(1e6*setting(t, "FOREBAY_BENCH_SCALE", 1)), int(setting(t, "FOREBAY_BENCH_ROUNDS", 2))
+	records, rounds := int(800_000*setting(t, "FOREBAY_BENCH_SCALE", 1)), int(setting(t, "FOREBAY_BENCH_ROUNDS", 2))
 	var table strings.Builder
 	table.WriteString("| | Forebay, µs per record | sarama, µs per record | ratio | against the first of its kind | lost, repeated |\n|---|---|---|---|---|---|\n")
 	defer func() {
