@@ -216,7 +216,7 @@ func sameText[T any](t *testing.T, want, got T) {
 // linesIn returns the lines of the finished files of a file sink.
 func linesIn(t *testing.T, dir, sink string) (all []string) {
 	t.Helper()
-	names, err := filepath.Glob(filepath.Join(dir, sink, "[^._]*"))
+	names, err := filepath.Glob(filepath.Join(dir, sink, "batch-*"))
 	must(t, err)
 	for _, name := range names {
 		text, err := os.ReadFile(name)
