@@ -54,6 +54,8 @@ func (c *column) show(v pq.Value) string {
 		return strconv.FormatFloat(v.Double(), 'g', -1, 64)
 	case c.typ == Timestamp:
 		return time.UnixMilli(v.Int64()).UTC().Format(time.RFC3339Nano)
+	case c.typ == TimestampMicros:
+		return time.UnixMicro(v.Int64()).UTC().Format(time.RFC3339Nano)
 	case c.typ == Date:
 		return time.Unix(int64(v.Int32())*24*60*60, 0).UTC().Format(time.DateOnly)
 	case c.typ == decimal:
