@@ -39,6 +39,8 @@ type Receiver struct {
 	quota quota
 	owner ownership
 
+	askingLag chan struct{} // full while Lag asks Kafka
+
 	mu         sync.Mutex
 	kafka      *kafka
 	session    *session // nil while not joined
@@ -46,6 +48,7 @@ type Receiver struct {
 	lane       []key
 	partitions map[string]partitionCount // by topic; nil until brokers have answered
 	ends       map[key]end
+	lastEnds   map[key]int64    // like ends, but kept when a query fails
 	unanswered map[key]string   // why the last query gave no end; "": no leader
 	missing    map[string]error // topics that cannot be read
 	excluded   map[key]*outOfRange
@@ -61,6 +64,7 @@ type Receiver struct {
 	notes      []Note
 	nonce      uint64
 	incomplete int
+	move       *pendingMove
 }
 
 // New checks the configuration; it does not connect.
@@ -73,13 +77,15 @@ func New(cfg Config, log Log) (*Receiver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("registering the receiver's metrics: %w", err)
 	}
+	log = scope{log, cfg.Prefix}
 	r := &Receiver{
-		lead: log, blockLog: log, offsetLog: log, epochLog: log, topicLog: log, valueLog: log,
+		askingLag: make(chan struct{}, 1),
+		lead:      log, blockLog: log, offsetLog: log, epochLog: log, topicLog: log, valueLog: log,
 		cfg: cfg, metrics: m, huge: hugeRecord, limiter: newLimiter(Limits{}),
 		logger:  cfg.Logger.With("lane", cfg.Lane),
 		retired: make(map[record.TopicID]bool), wake: make(chan struct{}, 1),
 		ends: make(map[key]end), blocked: make(map[key]*blockage), lastErrors: make(map[key]loggedError),
-		lastSeen: make(map[string]sighting), problems: make(map[string]string),
+		lastEnds: make(map[key]int64), lastSeen: make(map[string]sighting), problems: make(map[string]string),
 	}
 	r.limiter.throttle = cfg.Throttle
 	r.caps = Limits{Records: cfg.MaxRate, Bytes: cfg.MaxBytesRate, PerPartition: cfg.MaxRatePerPartition}
@@ -220,6 +226,7 @@ func (r *Receiver) joined(s *session) {
 
 func (r *Receiver) left(s *session) {
 	r.metrics.joined.Set(0)
+	r.problem(problemLanes, "")
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.session == s {

@@ -26,6 +26,7 @@ func statusTable(t *terminal.Table, s admin.Status) {
 	default:
 		t.Line("not ready")
 	}
+	overrideLines(t, s.Config)
 	switch len(s.Lanes) {
 	case 0:
 		return
@@ -34,6 +35,7 @@ func statusTable(t *terminal.Table, s admin.Status) {
 	default:
 		lanesTable(t, s.Node, s.Lanes, repeatProblems)
 	}
+	receiversTable(t, s.Lanes)
 	t.Line("")
 	sinksTable(t, s.Lanes, repeatProblems)
 	t.Line("")

@@ -24,6 +24,8 @@ type Run struct {
 	Notes io.Writer
 	// Base64 says that each line of stdin is a value in base64.
 	Base64 bool
+	// JSON gives Rows a line of JSON for each record, in place of rows and notes.
+	JSON bool
 
 	Written, LeftOut, Refused int
 
@@ -45,6 +47,8 @@ func (r *Run) try(ctx context.Context, where string, rec *record.Record) error {
 		r.line, err = r.Preview.Line(r.line, &r.row)
 	}
 	switch {
+	case r.JSON:
+		return r.printJSON(where, keep, err)
 	case err != nil:
 		r.Refused++
 		fmt.Fprintf(r.Notes, "%s: refused: %s\n", where, record.Reveal(err.Error()))
