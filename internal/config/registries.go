@@ -36,15 +36,19 @@ func (c *Config) registryFields() (fields []field) {
 	return fields
 }
 
+// DecodingSinks names the sinks whose mappings may use a registry, in order.
+func (c *Config) DecodingSinks() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Sinks)), func(name string) bool {
+		m := c.Sinks[name].Mapping
+		return m == nil || !m.Decodes()
+	})
+}
+
 // fillRegistries gives the registries to each mapping that decodes. So a sink's settings are
 // complete, and a change of a registry is a change of just these sinks.
 func (c *Config) fillRegistries() {
-	for _, sink := range c.Sinks {
-		m := sink.Mapping
-		if m == nil || !m.Decodes() {
-			continue
-		}
-		m.Registries = c.Registries
+	for _, name := range c.DecodingSinks() {
+		c.Sinks[name].Mapping.Registries = c.Registries
 	}
 }
 
@@ -64,9 +68,8 @@ func (c *Config) validateRegistries(report Report) {
 		setting.Within(report, "timeout", r.Timeout, Duration(100*time.Millisecond), Duration(5*time.Minute), "100ms", "5m")
 		r.TLS.Validate(report.Under("tls"))
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
-		sink := c.Sinks[name]
-		if sink.Mapping != nil && len(sink.Mapping.Registries) > 0 && sink.Delivery == sinks.AtMostOnce.String() {
+	for _, name := range c.DecodingSinks() {
+		if len(c.Registries) > 0 && c.Sinks[name].Delivery == sinks.AtMostOnce.String() {
 			report("sinks."+name+".delivery", `"at-most-once" would lose each batch for which the schema registry is away: use "at-least-once"`)
 		}
 	}

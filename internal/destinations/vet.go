@@ -127,7 +127,7 @@ func (r *Registry) Try(ctx context.Context, lead Lead, added []string) error {
 		if !d.mayTry(name, place) || d.formerName(ctx, name, sink) != "" {
 			return nil
 		}
-		err = sink.Open(ctx, d.identity(name, place, record.BatchID{Lane: d.number, Seq: d.next(name)}))
+		err = sink.Open(sinks.AsProbe(ctx), d.identity(name, place, record.BatchID{Lane: d.number, Seq: d.next(name)}))
 		_ = sink.Close()
 		if errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAhead) {
 			return err

@@ -16,6 +16,8 @@ const (
 	atOnce
 	// reopensSink replaces the sink that the key belongs to.
 	reopensSink
+	// reopensDecoders replaces the sinks whose mappings use a schema registry.
+	reopensDecoders
 	// reconnects replaces the receivers that read Kafka.
 	reconnects
 )
@@ -92,6 +94,12 @@ var rules = []rule{
 	{pattern: "receiver.kafka", why: whyReceiver},
 	{pattern: "receiver.http", why: whyReceiver},
 	{pattern: "receiver", why: whyReceiver},
+
+	{pattern: "registries.*.urls", effect: reopensDecoders, own: true},
+	{pattern: "registries.*.user", effect: reopensDecoders, own: true},
+	{pattern: "registries.*.tls", effect: reopensDecoders, own: true},
+	{pattern: "registries.*.tls.**", effect: reopensDecoders, own: true},
+	{pattern: "registries.**", effect: reopensDecoders},
 
 	// A sink is built anew from its table, so each of its keys can change.
 	{pattern: "sinks.*.backpressure", effect: atOnce},

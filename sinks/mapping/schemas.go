@@ -113,7 +113,7 @@ func lackingID(c *registry.Client, id int) *missing {
 		err := c.Fetch(ctx, id)
 		if errors.Is(err, registry.ErrUnknown) {
 			return fmt.Errorf(`%w: check that it is the producers' registry, and that it is complete. `+
-				`If the record is at fault, add "%d" to mapping.refuseIDs and resume the sink`, err, id)
+				`If the record is at fault, add "%d" to mapping.refuseIDs and reload the configuration`, err, id)
 		}
 		return err
 	}}
