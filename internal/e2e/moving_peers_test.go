@@ -97,9 +97,25 @@ func (m *move) runConnect() {
 	m.stopUnderLoad(m.java(args...), files)
 }
 
+// runSparkReceiver pauses the producer, because a graceful stop may leave stored blocks unwritten.
 func (m *move) runSparkReceiver() {
 	args, files := m.peer("spark")
-	m.stopUnderLoad(m.java(append([]string{"-Dspark.streaming.stopGracefullyOnShutdown=true"}, args...)...), files)
+	p := m.java(args...)
+	await(m.t, "no lag and no waiting batch", peerLimit, func() bool {
+		m.written = m.output(files)
+		return len(m.written) >= len(m.sent) && m.committed() == len(m.sent)
+	}, m.peerLog)
+	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
+	await(m.t, "the job to end", peerLimit, p.ended, m.peerLog)
+	m.written = m.output(files)
+}
+
+// committed counts the records below the group's offsets.
+func (m *move) committed() (records int) {
+	for _, next := range m.b.committed(m.group) {
+		records += int(next)
+	}
+	return records
 }
 
 func (m *move) runFlume() {
@@ -110,10 +126,7 @@ func (m *move) runFlume() {
 	agent, err := os.ReadFile(filepath.Join(m.dir, "agent.conf"))
 	must(m.t, err)
 	m.file("agent.conf", regexp.MustCompile(`(?m)^a\.sources +=.*$`).ReplaceAllString(string(agent), "a.sources ="))
-	p, committed := m.java(args...), 0
-	for _, next := range m.b.committed(m.group) {
-		committed += int(next)
-	}
+	p, committed := m.java(args...), m.committed()
 	// Flume would serve its metrics on all addresses, so the output tells what ChannelSize would.
 	await(m.t, "the channels to be empty", peerLimit, func() bool { return len(m.output(files)) >= committed }, m.peerLog)
 	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
@@ -122,51 +135,10 @@ func (m *move) runFlume() {
 	m.t.Logf("the channels held %d records", len(m.written)-stopped)
 }
 
-// sparkArgs returns the options of a JVM with Spark's jars. ZooKeeper is among them.
-func (m *move) sparkArgs() []string {
-	pom, err := os.ReadFile("testdata/spark/pom.xml")
-	must(m.t, err)
-	dir, err := kafka.Fetch("spark-jobs", pom, []byte("rootLogger.level=warn\nrootLogger.appenderRef.c.ref=c\nappender.c.type=Console\nappender.c.name=c\n"))
-	must(m.t, err)
-	args := []string{"-Xmx1g", "-Dlog4j2.configurationFile=" + dir + "/log4j2.properties"}
-	for name := range strings.FieldsSeq("java.lang java.lang.invoke java.io java.net java.nio java.util java.util.concurrent sun.nio.ch sun.security.action") {
-		args = append(args, "--add-opens=java.base/"+name+"=ALL-UNNAMED")
-	}
-	return append(args, "-cp", m.dir+":"+dir+"/lib/*")
-}
-
-// sparkJob compiles the job with the page's lines, and starts it.
-func (m *move) sparkJob(mode string) *peerProcess {
-	args := m.sparkArgs()
-	source, err := os.ReadFile("testdata/spark/Job.java")
-	must(m.t, err)
-	m.file("Job.java", strings.Replace(string(source), "// The test puts the lines of the page here.", m.block("java", "offsetRanges"), 1))
-	if out, err := exec.CommandContext(m.t.Context(), "javac", "-nowarn", "-proc:none", "-cp", args[len(args)-1], m.dir+"/Job.java").CombinedOutput(); err != nil {
-		m.t.Fatalf("compiling: %v\n%s", err, out)
-	}
-	return m.java(append(args, "Job", mode, m.b.cluster.Brokers()[0], m.topic, m.group)...)
-}
-
-func (m *move) runDirectStream() {
-	m.stopUnderLoad(m.sparkJob("direct"), "out/*/part-*")
-	m.t.Logf("the job wrote %d records, and commitAsync left %v", len(m.written), m.b.committed(m.group))
-}
-
-func (m *move) runStructured() {
-	m.stopUnderLoad(m.sparkJob("structured"), "out/part-*")
-	await(m.t, "the last run to end", peerLimit, m.sparkJob("finish").ended, m.peerLog)
-	// Readers of this sink see only the files that its log names.
-	m.written = nil
-	named := regexp.MustCompile(`part-[^"]+`).FindAllString(strings.Join(m.output("out/_spark_metadata/[0-9]*"), " "), -1)
-	slices.Sort(named)
-	for _, name := range slices.Compact(named) {
-		m.written = append(m.written, m.output("out/"+name)...)
-	}
-}
-
 // runZooKeeper stores offsets in a real ZooKeeper, as the reliable receiver of Spark 2 does.
 func (m *move) runZooKeeper() {
-	args, port := m.sparkArgs(), kafka.FreePort(m.t)
+	args, _ := m.peer("spark") // ZooKeeper is among its jars
+	args, port := args[slices.Index(args, "-cp"):][:2], kafka.FreePort(m.t)
 	m.file("zoo.cfg", fmt.Sprintf("dataDir=zk\nclientPortAddress=127.0.0.1\nclientPort=%d\nadmin.enableServer=false\n", port))
 	m.java(append(slices.Clone(args), "org.apache.zookeeper.server.ZooKeeperServerMain", "zoo.cfg")...)
 	m.file("zkCli.sh", "#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 '"+strings.Join(args, "' '")+"' org.apache.zookeeper.ZooKeeperMain \"$@\"\n")

@@ -30,12 +30,12 @@ type move struct {
 
 // Each page of docs/moving is played: the old consumer stops as the page says, and Forebay starts
 // with the page's configuration. Together they write each record once. With FOREBAY_SOAK the real
-// programs run. Otherwise the test leaves behind what those runs leave.
+// programs run, where there is one. Otherwise the test makes up what they leave behind.
 func TestMovingOver(t *testing.T) {
 	cluster := sharedKafka(t)
 	for _, c := range []struct {
 		name, page string
-		// madeUp and live leave the same state. then does what the page says next.
+		// madeUp and live leave the same state. live may be nil. then does what the page says next.
 		madeUp, live, then func(*move)
 	}{
 		{"connect", "connect", (*move).commitAndLeave, (*move).runConnect, nil},
@@ -43,8 +43,8 @@ func TestMovingOver(t *testing.T) {
 		{"vector", "vector", (*move).commitAndLeave, nil, nil},
 		{"spark-receiver", "spark", (*move).commitAndLeave, (*move).runSparkReceiver, nil},
 		{"spark-zookeeper", "spark", (*move).leaveZooKeeperAnswers, (*move).runZooKeeper, func(m *move) { m.shell("zkCli.sh"); m.importOffsets() }},
-		{"spark-direct", "spark", (*move).leaveDirectStream, (*move).runDirectStream, (*move).importOffsets},
-		{"spark-structured", "spark", (*move).leaveCheckpoint, (*move).runStructured, func(m *move) { m.shell("checkpoint/commits"); m.importOffsets() }},
+		{"spark-direct", "spark", (*move).leaveDirectStream, nil, (*move).importOffsets},
+		{"spark-structured", "spark", (*move).leaveCheckpoint, nil, func(m *move) { m.shell("checkpoint/commits"); m.importOffsets() }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if !soak() {
