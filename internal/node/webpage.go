@@ -1,0 +1,116 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"forebay/internal/admin"
+	"forebay/internal/forward"
+	"forebay/internal/page"
+	"forebay/internal/record"
+	"forebay/replicate"
+)
+
+var oneBatch = forward.New("batch", (*localLane).oneBatch)
+
+// Page implements [admin.PageNode].
+func (n *Node) Page() admin.Page { return n.webPage }
+
+// runPage takes the samples of the web page until stop is called. A sample may wait for a disk
+// that hangs, so stop does not wait long for it.
+func (n *Node) runPage() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		n.webPage.Run(ctx)
+	}()
+	return func() {
+		cancel()
+		select {
+		case <-ended:
+		case <-time.After(shutdownTimeout):
+		}
+	}
+}
+
+// pagePorts is the node, as its web page sees it.
+type pagePorts struct{ n *Node }
+
+func (p pagePorts) Survey(ctx context.Context, watched bool) (admin.Status, *admin.Cluster) {
+	switch {
+	case p.n.config.Cluster == nil:
+		return admin.Survey(ctx, p.n)
+	case watched:
+		return admin.Survey(ctx, p.n.inCluster())
+	}
+	return p.n.inCluster().Overview(ctx), nil
+}
+
+func (p pagePorts) Logs() []page.Log {
+	lanes := p.n.localLanes()
+	logs := make([]page.Log, len(lanes))
+	for k, h := range lanes {
+		if l, _ := h.view(); l != nil {
+			logs[k] = l
+		}
+	}
+	return logs
+}
+
+func (p pagePorts) Room() admin.Room {
+	c, disk := p.n.current(), ports(p).Disk()
+	room := admin.Room{
+		Log: disk.Log, MaxLog: disk.MaxLog, Free: disk.Free, MinFree: disk.MinFree,
+		MaxParked: int64(min(c.Parked.MaxBytes, c.WAL.MaxBytes/4)), MaxBatches: replicate.MaxBatches,
+		RetentionSeconds: time.Duration(c.WAL.Retention).Seconds(),
+	}
+	for _, h := range p.n.localLanes() {
+		if l, _ := h.view(); l != nil {
+			room.Parked += l.ParkedBytes()
+			room.Batches = max(room.Batches, l.KeptBatches())
+			room.Gaps += l.GapsEver()
+		}
+	}
+	return room
+}
+
+// Batch asks the leader, which alone knows failed attempts. A leader of 0.2 cannot be asked.
+func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (admin.Batch, error) {
+	h, err := p.n.laneAt(lane)
+	if err != nil {
+		return admin.Batch{}, err
+	}
+	asking, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	defer cancel()
+	if b, err := oneBatch.Call(asking, ports(p), lane, seq); err == nil || errors.Is(err, admin.ErrNotFound) {
+		return b, err
+	}
+	return h.oneBatch(ctx, seq)
+}
+
+// oneBatch describes a batch. A delivery that succeeded keeps the error of its last failed attempt.
+func (h *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, error) {
+	l, lead, err := h.opened()
+	if err != nil {
+		return admin.Batch{}, err
+	}
+	found := l.Batches(seq, 1)
+	switch id := admin.ShortBatch(record.BatchID{Lane: h.number, Seq: seq}.String()); {
+	case seq > l.LastSeq():
+		return admin.Batch{}, forward.Refuse(admin.ErrNotFound, "batch %s has not been cut yet", id)
+	case len(found) == 0 || found[0].ID.Seq != seq:
+		return admin.Batch{}, forward.Refuse(admin.ErrNotFound, "batch %s is no longer in the log", id)
+	}
+	b := batchOf(l, lead, found[0])
+	if lead != nil {
+		for _, d := range lead.batcher.Deliveries(seq) {
+			if i := slices.IndexFunc(b.Sinks, func(s admin.BatchSink) bool { return s.Name == d.Sink }); i >= 0 {
+				b.Sinks[i].Error = h.completeCommands(d.Error, h.number)
+			}
+		}
+	}
+	return b, nil
+}

@@ -1,0 +1,113 @@
+// Active and completed batches, and the view of one batch.
+
+import { h } from './dom.js';
+import { UNKNOWN, batchName, between, bytes, count, plural, seconds, sum, time } from './format.js';
+import { polled } from './node.js';
+import { Pager, answered, badge, batchLink, card, dim, facts, link, search, sinkLink, table } from './parts.js';
+import { stateOf } from './sinks.js';
+
+const pagers = { active: new Pager(), completed: new Pager() };
+
+// The delays of a delivery. One that began before the cut has not waited.
+function delaysOf(batch, delivery) {
+  const total = between(batch.cutAt, delivery.doneAt);
+  const scheduling = between(batch.cutAt, delivery.startedAt);
+  return { scheduling, total, processing: total == null ? null : Math.max(total - scheduling, 0) };
+}
+
+const slowest = (batch, delay) => seconds(batch.sinks.length ? Math.max(...batch.sinks.map((s) => delaysOf(batch, s)[delay])) : null);
+
+// This node's log only knows that a sink lacks a batch. The status tells what the sink is doing.
+function waitsFor(update, batch) {
+  const sinks = update.status.lanes.find((l) => l.lane === batch.lane)?.sinks ?? [];
+  return batch.sinks.filter((s) => s.state !== 'done').map(({ name }) => {
+    const sink = sinks.find((s) => s.name === name && s.cursor === batch.id && s.state !== 'idle');
+    return h('span.pair', {}, name, ' ', badge(sink ? stateOf(sink) : 'waiting'));
+  });
+}
+
+const COLUMNS = [
+  ['Batch', (b) => batchLink(b.id)],
+  ['Cut at', (b) => time(b.cutAt)],
+  ['Records', (b) => count(b.records), 'number'],
+  ['Size', (b) => bytes(b.bytes), 'number'],
+];
+
+// With most, the list shows only so many batches and has no pages.
+function list(state, title, columns, { most, aside, none }) {
+  const pager = most ? new Pager() : pagers[state];
+  const answer = polled(state, `page/batches?state=${state}&from=${pager.place}`);
+  const order = state === 'active' ? ['Older', 'Newer'] : ['Newer', 'Older'];
+  return card(title, aside, answered(answer, ({ batches, next }) => [
+    table(title, [...COLUMNS, ...columns], batches.slice(0, most), { none }),
+    !most && pager.buttons(`${state} batches`, next, order),
+  ]));
+}
+
+export function activeBatches(update, most) {
+  const all = sum(update.status.lanes, (l) => l.batches.active);
+  return list('active', 'Active batches', [
+    ['Age', (b) => seconds(between(b.cutAt, update.at)), 'number'],
+    ['Waits for', (b) => waitsFor(update, b), 'wide'],
+  ], { most, aside: all > 0 && `${count(all)}, oldest first`, none: 'Every sink has every batch.' });
+}
+
+export function completedBatches(most) {
+  return list('completed', 'Completed batches', [
+    ['Scheduling delay', (b) => slowest(b, 'scheduling'), 'number'],
+    ['Processing time', (b) => slowest(b, 'processing'), 'number'],
+    ['Total delay', (b) => slowest(b, 'total'), 'number'],
+    ['Attempts', (b) => count(Math.max(0, ...b.sinks.map((s) => s.attempts))), 'number'],
+  ], { most, aside: most ? link('batches', 'All batches') : 'Newest first, each at its slowest sink', none: 'The log holds no completed batch.' });
+}
+
+const RANGES = 100;
+const ranges = { pager: new Pager(), match: '', of: '' };
+
+function rangesCard(batch) {
+  if (ranges.of !== batch.id) {
+    ranges.of = batch.id;
+    ranges.pager.reset();
+  }
+  const filters = batch.ranges.length > RANGES / 5;
+  const wanted = filters ? ranges.match.toLowerCase().split(/\s+/).filter(Boolean) : [];
+  const found = batch.ranges.filter((r) => wanted.every((w) => (/^\d+$/.test(w) ? r.partition === Number(w) : r.topic.toLowerCase().includes(w))));
+  const skip = Number(ranges.pager.place);
+  const field = filters && search('Topic or partition', ranges.match, (text) => { ranges.match = text; ranges.pager.reset(); });
+  return card('Offset ranges', [plural(found.length, 'partition'), field],
+    table('Offset ranges', [
+      ['Topic', (r) => r.topic],
+      ['Partition', (r) => r.partition, 'number'],
+      ['First offset', (r) => count(r.first), 'number'],
+      ['Last offset', (r) => count(r.last), 'number'],
+      ['Offsets', (r) => count(r.last - r.first + 1), 'number'],
+    ], found.slice(skip, skip + RANGES), { none: batch.records && !wanted.length ? 'The log no longer keeps the ranges of this batch.' : 'None.' }),
+    ranges.pager.buttons('ranges', skip + RANGES < found.length && skip + RANGES));
+}
+
+function batchView(update, id) {
+  const answer = polled(`batch ${id}`, `page/batches/${encodeURIComponent(id)}`, 2000);
+  if (!answer.data) return card(`Batch ${id}`, link('batches', 'All batches'), answered(answer));
+  const b = answer.data;
+  const newest = Number(update.status.lanes.find((l) => l.lane === b.lane)?.batches.lastCut.split('-')[1] ?? 0);
+  const neighbours = [b.seq > 1 && link(`batches/${b.lane}-${b.seq - 1}`, 'Previous batch'), b.seq < newest && link(`batches/${b.lane}-${b.seq + 1}`, 'Next batch')];
+  return [
+    card(`Batch ${batchName(b.id)}`, neighbours, answered(answer, () => facts([
+      ['Lane', b.lane], ['Cut at', time(b.cutAt, true)], ['Records', count(b.records)], ['Size', bytes(b.bytes)],
+      ...(b.letters ?? []).map((l) => [`Only for ${l.sink}`, `${plural(l.deadLetters, 'dead letter')}, ${count(l.redriven)} redriven`]),
+    ]))),
+    card('Deliveries', null, table('Deliveries', [
+      ['Sink', (s) => sinkLink(s.name)],
+      ['State', (s) => badge(s.state)],
+      ['Attempts', (s) => count(s.attempts), 'number'],
+      ['Started', (s) => time(s.startedAt, true), 'number'],
+      ['Done', (s) => (s.doneAt ? time(s.doneAt, true) : dim(UNKNOWN)), 'number'],
+      ['Scheduling delay', (s) => seconds(delaysOf(b, s).scheduling), 'number'],
+      ['Processing time', (s) => seconds(delaysOf(b, s).processing), 'number'],
+      ['Total delay', (s) => seconds(delaysOf(b, s).total), 'number'],
+    ], b.sinks, { key: (s) => s.name, note: (s) => s.error && `Last failed attempt: ${s.error}` })),
+    rangesCard(b),
+  ];
+}
+
+export const batchesView = (update, id) => (id ? batchView(update, id) : [activeBatches(update), completedBatches()]);

@@ -1,0 +1,135 @@
+// The log against its limits, the gaps, and the parked records.
+
+import { discard, redrive, redriveSink, showParked, skipGap } from './actions.js';
+import { UNITS, timelines } from './charts.js';
+import { h } from './dom.js';
+import { bytes, count, plural, seconds, time, words } from './format.js';
+import { polled } from './node.js';
+import { Pager, answered, badge, bar, batchLink, button, card, sinkLink, table } from './parts.js';
+import { sinksOf } from './sinks.js';
+
+const toneOfShare = (share) => (share >= 0.95 ? 'error' : share >= 0.8 ? 'warning' : '');
+
+/** Tells who keeps the oldest batch of some lanes from being deleted. */
+export function holder(update, lanes = update.status.lanes) {
+  const sinks = lanes.flatMap((l) => l.sinks.map((s) => ({ ...s, interval: l.batches.intervalSeconds })));
+  // A sink that works on the newest batch holds nothing worth telling.
+  const [last] = sinks.filter((s) => s.behind > 1 || s.behindSeconds > s.interval).sort((a, b) => b.behindSeconds - a.behindSeconds);
+  return last && { name: last.name, text: `${plural(last.behind, 'batch', 'batches')}, ${seconds(last.behindSeconds)}` };
+}
+
+function limits(update) {
+  const { room } = update;
+  const held = holder(update);
+  const rows = [
+    { name: 'Size', key: 'wal.maxBytes', now: bytes(room.log), limit: bytes(room.maxLog), share: room.log / room.maxLog },
+    room.free > 0 && { name: 'Free disk', key: 'wal.minFree', now: bytes(room.free), limit: `at least ${bytes(room.minFree)}`, share: room.minFree / room.free },
+    { name: 'Batches in a lane', key: '', now: count(room.batches), limit: count(room.maxBatches), share: room.batches / room.maxBatches },
+    { name: 'Parked records', key: 'parked.maxBytes', now: bytes(room.parked), limit: bytes(room.maxParked), share: room.parked / room.maxParked || 0 },
+  ];
+  return card(`The log on ${update.status.node}`, null,
+    h('p.lead', {}, held ? ['Sink ', sinkLink(held.name), ` holds the log: it is behind by ${held.text}. `] : 'No sink holds the log. ',
+      `Delivered batches stay for ${seconds(room.retentionSeconds)}, or until a limit is reached.`),
+    table('Limits', [
+      ['Limit', (r) => r.name],
+      ['Now', (r) => r.now, 'number'],
+      ['Allowed', (r) => r.limit, 'number'],
+      ['Used', (r) => h('span.share', {}, bar(r.share, toneOfShare(r.share)), `${Math.round(Math.min(r.share, 1) * 100)} %`), 'wide'],
+      ['Setting', (r) => (r.key ? h('code', {}, r.key) : 'fixed')],
+    ], rows.filter(Boolean)));
+}
+
+export function logView(update) {
+  return [
+    limits(update),
+    card('Lanes', 'As their leaders have them', table('The log of each lane', [
+      ['Lane', (l) => `Lane ${l.lane}`],
+      ['Size', (l) => bytes(l.log.bytes), 'number'],
+      ['First entry', (l) => count(l.log.first), 'number'],
+      ['Floor', (l) => count(l.log.floor), 'number'],
+      ['Last entry', (l) => count(l.log.last), 'number'],
+      ['Newest batch', (l) => batchLink(l.batches.lastCut), 'number'],
+      ['Held by', (l) => {
+        const held = holder(update, [l]);
+        return held ? [sinkLink(held.name), `: ${held.text}`] : 'no sink';
+      }, 'wide'],
+    ], update.status.lanes, { key: (l) => l.lane })),
+    timelines('Timelines', [{
+      title: 'Size of the log', name: 'log', unit: UNITS.bytes, mark: { value: update.room.maxLog, label: 'limit' }, about: 'All lanes together',
+    }]),
+  ];
+}
+
+const PAGE = 50;
+const pagers = { gaps: new Pager(), parked: new Pager() };
+
+// A list that lacks a lane comes as an error with the known items.
+function longList(name, path, show) {
+  const { data, error } = polled(name, path, 2000);
+  return answered({ data: error?.known ? { [name.split(' ')[0]]: error.known } : data, error }, show);
+}
+
+const paged = (name) => `${name}?limit=${PAGE}${pagers[name].place && `&after=${pagers[name].place}`}`;
+
+const gapColumns = [
+  ['Topic', (g) => g.topic],
+  ['Partition', (g) => g.partition, 'number'],
+  ['First offset', (g) => count(g.first), 'number'],
+  ['Last offset', (g) => count(g.last), 'number'],
+  ['Offsets', (g) => count(g.last - g.first + 1), 'number'],
+];
+const gapKey = (g) => `${g.topic} ${g.partition}`;
+
+// The list of a lane has the waiting partitions at its end, from this place on.
+const WAITING_AT = '2000000000000000';
+
+function waitingGaps(update) {
+  if (!update.total.waiting) return null;
+  const answers = update.status.lanes.map((l) => polled(`waiting ${l.lane}`, `gaps?lane=${l.lane}&limit=${PAGE}&after=${l.lane}-${WAITING_AT}`, 2000));
+  const gaps = answers.flatMap((a) => a.data?.gaps ?? []);
+  return card('Partitions that wait for you', plural(update.total.waiting, 'partition'),
+    answered({ data: answers.some((a) => a.data), error: answers.find((a) => a.error)?.error }, () => table('Waiting gaps', [
+      ...gapColumns,
+      ['Reason', (g) => badge(g.reason)],
+      ['Actions', (g) => button('Skip', `the gap in partition ${g.partition} of ${g.topic}`, () => skipGap(g)), 'actions'],
+    ], gaps, { key: gapKey })));
+}
+
+export function gapsView(update) {
+  return [
+    waitingGaps(update),
+    card('Recorded gaps', 'Offsets that Kafka no longer had', longList('gaps', paged('gaps'), ({ gaps, next }) => [
+      table('Recorded gaps', [...gapColumns, ['Reason', (g) => words(g.reason)], ['Recorded at', (g) => time(g.at), 'number']],
+        gaps.filter((g) => !g.pending), { none: 'No gap is recorded.', note: (g) => g.rewound && `The log has these records. ${g.reason === 'setBack' ? 'An operator had them read again.' : 'Kafka lost them later.'}` }),
+      pagers.gaps.buttons('gaps', next),
+    ])),
+  ];
+}
+
+export function parkedView(update) {
+  const sinks = sinksOf(update).filter((s) => s.parked > 0);
+  const name = (p) => `${p.lane}-${p.id}`;
+  const rowActions = (p) => [['Show', showParked], ['Redrive', redrive], ['Discard', discard]]
+    .map(([verb, act]) => button(verb, `parked record ${name(p)}`, () => act(p)));
+  return [
+    sinks.length > 0 && card('Sinks with parked records', `${bytes(update.room.parked)} of ${bytes(update.room.maxParked)}`, table('Sinks with parked records', [
+      ['Sink', (s) => sinkLink(s.name)],
+      ['Parked', (s) => count(s.parked), 'number'],
+      ['Actions', (s) => button('Redrive all', `of sink ${s.name}`, () => redriveSink(s.name, s.lanes.filter((l) => l.parked).map((l) => l.lane))), 'actions'],
+    ], sinks, { key: (s) => s.name })),
+    card('Parked records', 'Records that a sink refused', longList('parked', paged('parked'), ({ parked, next }) => [
+      table('Parked records', [
+        ['Record', name],
+        ['Sink', (p) => sinkLink(p.sink)],
+        ['Topic', (p) => p.topic],
+        ['Partition', (p) => p.partition, 'number'],
+        ['Offset', (p) => count(p.offset), 'number'],
+        ['Size', (p) => bytes(p.bytes), 'number'],
+        ['Batch', (p) => batchLink(p.batch), 'number'],
+        ['Parked at', (p) => time(p.at), 'number'],
+        ['Actions', rowActions, 'actions'],
+      ], parked, { key: name, note: (p) => p.reason, none: 'No record is parked.' }),
+      pagers.parked.buttons('parked records', next),
+    ])),
+  ];
+}

@@ -1,0 +1,123 @@
+// The frame of the page: the views, the state of the connection, the theme.
+
+import { editToken, tokenField } from './actions.js';
+import { batchesView } from './batches.js';
+import { clusterView } from './cluster.js';
+import { h, render } from './dom.js';
+import { plural, time } from './format.js';
+import { intakeView } from './intake.js';
+import { gapsView, logView, parkedView } from './log.js';
+import { follow, hasToken, setToken, state, stored, sweep } from './node.js';
+import { overview, problemList } from './overview.js';
+import { badge, card, empty, link } from './parts.js';
+import { sinksView } from './sinks.js';
+
+const VIEWS = [
+  ['', 'Overview', overview], ['intake', 'Intake', intakeView], ['batches', 'Batches', batchesView], ['sinks', 'Sinks', sinksView],
+  ['log', 'Log', logView], ['gaps', 'Gaps', gapsView], ['parked', 'Parked', parkedView], ['cluster', 'Cluster', clusterView],
+];
+
+const byId = (id) => document.getElementById(id);
+
+function route() {
+  const [, path = '', item = ''] = location.hash.split('/');
+  const [, name, view] = VIEWS.find(([p]) => p === path) ?? [];
+  try {
+    return { path, name, view, item: decodeURIComponent(item) };
+  } catch {
+    return { path };
+  }
+}
+
+function signIn() {
+  const onsubmit = (event) => {
+    event.preventDefault();
+    setToken(new FormData(event.target).get('token').trim());
+  };
+  return h('div.narrow', { key: 'sign in' }, card('This node needs a token', null, h('form', { onsubmit },
+    tokenField('Token', 'The value of node.readToken, or of node.token. It is kept until this tab is closed.'),
+    h('p.failure', { role: 'alert' }, hasToken() && 'The node does not take that token.'),
+    h('div.buttons', {}, h('button.primary', { type: 'submit' }, 'Open the page')))));
+}
+
+function lostNotice({ update, lost, heardAt }) {
+  if (!lost) return null;
+  const others = update?.cluster?.members.map((m) => m.node).filter((node) => node !== update.status.node) ?? [];
+  return h('p', {},
+    h('strong', {}, update ? `This page has lost node ${update.status.node}: ${lost}.` : `The node does not answer: ${lost}.`),
+    update && ` What you see is from ${time(heardAt)}.`, ' The page keeps trying.',
+    others.length > 0 && ` The page of ${others.join(' or ')} shows the same cluster.`);
+}
+
+function content({ path, view, item }) {
+  if (state.locked) return signIn();
+  if (!state.update) return !state.lost && empty('Asking the node…');
+  return h('div.stack', { key: `${path}/${item}` }, view ? view(state.update, item) : empty('There is no such view. ', link('', 'Go to the overview.')));
+}
+
+let announced = '';
+
+// Tells a screen reader when a problem comes or goes, and not when only its figures change.
+function announce(problems) {
+  const kinds = problems.map((p) => `${p.kind} ${p.subject}`).sort().join();
+  if (kinds === announced) return;
+  announced = kinds;
+  render(byId('said'), problems.length ? `${plural(problems.length, 'problem')}. ${problems[0].text}` : 'All is well again.');
+}
+
+function draw() {
+  const at = route();
+  const { update, lost, locked } = state;
+  const status = update?.status;
+  render(byId('nav'), VIEWS.map(([path, name]) => h('a', { href: `#/${path}`, 'aria-current': path === at.path && 'page' }, name)));
+  render(byId('gateway'), status?.gateway);
+  render(byId('link'), lost ? badge('no answer', 'error') : status && h('span.badge.good', {}, `live from ${status.node}`));
+  render(byId('lost'), lostNotice(state));
+  // An old "All is well" would mislead.
+  render(byId('problems'), update && (!lost || status.problems.length > 0) && problemList(update));
+  render(byId('view'), content(at));
+  render(byId('footer'), status && `Forebay ${status.version} on ${status.node}. Times are in ${ZONE}.`);
+  document.body.classList.toggle('stale', Boolean(lost));
+  const alarm = lost ? 'No answer' : locked ? 'Token needed' : status?.problems.length > 0 && plural(status.problems.length, 'problem');
+  const title = [alarm, at.item || at.name, status?.gateway, 'Forebay'].filter(Boolean).join(' · ');
+  if (document.title !== title) document.title = title;
+  if (status) announce(status.problems);
+  if (status && !performance.getEntriesByName('drawn').length) performance.mark('drawn');
+  sweep();
+}
+
+const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+// Changes that come within one frame are drawn together.
+let drawing = false;
+function drawSoon() {
+  if (drawing) return;
+  drawing = true;
+  requestAnimationFrame(() => {
+    drawing = false;
+    draw();
+  });
+}
+
+const THEMES = ['', 'light', 'dark'];
+
+function setTheme(theme) {
+  document.documentElement.dataset.theme = theme;
+  render(byId('theme'), `Theme: ${theme || 'auto'}`);
+  byId('theme').onclick = () => {
+    const next = THEMES[(THEMES.indexOf(theme) + 1) % THEMES.length];
+    stored('localStorage', 'forebay.theme', next);
+    setTheme(next);
+  };
+}
+
+setTheme(stored('localStorage', 'forebay.theme'));
+byId('token').onclick = editToken;
+byId('skip').onclick = () => byId('main').focus();
+window.addEventListener('hashchange', () => {
+  draw();
+  window.scrollTo(0, 0);
+  if (!byId('nav').contains(document.activeElement)) byId('main').focus({ preventScroll: true });
+});
+follow(drawSoon);
+draw();

@@ -1,0 +1,83 @@
+// The first screen: what is wrong, the main figures, and the timelines.
+
+import { activeBatches, completedBatches } from './batches.js';
+import { INPUT, delays, timelines } from './charts.js';
+import { nodeTable, nodesOf } from './cluster.js';
+import { h } from './dom.js';
+import { bytes, count, plural, rate, seconds, sum } from './format.js';
+import { intakeOf, receiverTable } from './intake.js';
+import { holder } from './log.js';
+import { redraw } from './node.js';
+import { card, link, prose } from './parts.js';
+import { sinkTable, sinksOf } from './sinks.js';
+
+// Where a problem is seen more closely, and acted on.
+function placeOf({ kind, subject }) {
+  if (kind.startsWith('sink') && subject) return [`sinks/${encodeURIComponent(subject)}`, `Sink ${subject}`];
+  if (kind === 'partitionOutOfRange' || kind === 'partitionBlocked') return ['gaps', 'Gaps'];
+  if (/^(partition|intake|receiver)/.test(kind)) return ['intake', 'Intake'];
+  return kind === 'logFull' ? ['log', 'Log'] : ['cluster', 'Cluster'];
+}
+
+const FIRST_PROBLEMS = 5;
+let allProblems = false;
+
+/** The problems of `forebay status`, worst first. Every view begins with them. */
+export function problemList({ status }) {
+  const { problems } = status;
+  if (!problems.length) {
+    return h('section.problems.good', { 'aria-label': 'Problems' },
+      h('p', {}, h('strong.badge.good', {}, 'All is well.'), ' The node reports no problem.'));
+  }
+  const more = problems.length - FIRST_PROBLEMS;
+  return h('section.problems', { 'aria-label': 'Problems' },
+    h('h2.unseen', {}, plural(problems.length, 'problem')),
+    h('ul', {}, problems.slice(0, allProblems ? undefined : FIRST_PROBLEMS).map((p) => {
+      const [path, name] = placeOf(p);
+      return h('li', { key: `${p.kind} ${p.subject}`, class: p.severity },
+        h('strong.badge', { class: p.severity }, p.severity === 'error' ? 'Error' : 'Warning'),
+        h('div', {}, h('p.what', {}, prose(p.text)), p.help && h('p.help', {}, prose(p.help))),
+        location.hash !== `#/${path}` && link(path, name));
+    })),
+    more > 0 && h('button.quiet', { 'aria-expanded': String(allProblems), onclick: () => { allProblems = !allProblems; redraw(); } },
+      allProblems ? 'Show fewer' : `Show ${more} more`));
+}
+
+const tile = (path, name, value, unit, below, tone) => h('a.tile', { href: `#/${path}`, class: tone },
+  h('span.name', {}, name), ' ', h('span.value', {}, value, h('small', {}, ` ${unit}`)), ' ', h('span.below', {}, below));
+
+function tiles(update) {
+  const { room, total, status } = update;
+  const intake = intakeOf(update);
+  const sinks = sinksOf(update);
+  const running = sinks.filter((s) => s.state === 'running').length;
+  const nodes = nodesOf(update);
+  const up = nodes.filter((n) => n.reachable).length;
+  const led = status.lanes.filter((l) => l.leader).length;
+  const held = holder(update);
+  const parked = sum(sinks, (s) => s.parked);
+  const worst = (kinds) => status.problems.find((p) => kinds.test(p.kind))?.severity;
+  return h('div.tiles', {},
+    tile('intake', 'Intake', rate(intake.rate), 'records/s', intake.brief, worst(/^(intake|logFull|receiver)/)),
+    tile('intake', 'Lag in Kafka', count(total.lag), 'records',
+      total.troubled ? `${count(total.troubled)} of ${plural(total.partitions, 'partition')} not read` : plural(total.partitions, 'partition'), worst(/^partition/)),
+    tile('sinks', 'Sinks', `${running} of ${sinks.length}`, 'running', held ? `up to ${seconds(Math.max(...sinks.map((s) => s.behindSeconds)))} behind` : 'up to date', worst(/^sink/)),
+    tile('log', 'Log', bytes(room.log), `of ${bytes(room.maxLog)}`, held ? `held by ${held.name}` : 'no sink holds it', worst(/^logFull/)),
+    tile(parked && !total.waiting ? 'parked' : 'gaps', 'Gaps and parked', count(room.gaps + total.waiting), room.gaps + total.waiting === 1 ? 'gap' : 'gaps',
+      plural(parked, 'parked record'), total.waiting ? 'error' : parked > 0 && 'warning'),
+    tile('cluster', 'Nodes', `${up} of ${nodes.length}`, 'up', `${led} of ${plural(status.lanes.length, 'lane')} led`, worst(/^(lane|node|cluster)/)));
+}
+
+export function overview(update) {
+  return [
+    tiles(update),
+    h('div.columns', {},
+      timelines('Timelines', [INPUT, ...delays(update)]),
+      h('div.side', {},
+        card('Sinks', null, sinkTable(update, true)),
+        card('Receivers', null, receiverTable(update, true)),
+        card('Nodes', null, nodeTable(update, true)))),
+    completedBatches(5),
+    activeBatches(update, 5),
+  ];
+}

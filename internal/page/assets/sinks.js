@@ -1,0 +1,89 @@
+// The sinks: a table of all, and a view of one.
+
+import { pauseSink, resumeSink } from './actions.js';
+import { UNITS, delays, timelines } from './charts.js';
+import { h } from './dom.js';
+import { count, plural, rate, seconds, sum, time } from './format.js';
+import { badge, batchLink, button, card, empty, facts, link, sinkLink, table } from './parts.js';
+
+const WORST_FIRST = ['failed', 'blocked', 'retrying', 'notConfigured', 'removed', 'paused', 'delivering', 'idle'];
+
+/** A sink's state in one lane. An attempt after a failure still counts as retrying. */
+export const stateOf = (s) => (s.state === 'delivering' && s.retries > 0 ? 'retrying' : s.state);
+
+/** Sums up each sink over the lanes. */
+export function sinksOf({ status, sinkRates }) {
+  const byName = new Map();
+  for (const lane of status.lanes) {
+    for (const s of lane.sinks) byName.set(s.name, [...byName.get(s.name) ?? [], { ...s, lane: lane.lane, state: stateOf(s) }]);
+  }
+  return [...byName.keys()].sort().map((name) => {
+    const lanes = byName.get(name);
+    const [worst] = lanes.toSorted((a, b) => WORST_FIRST.indexOf(a.state) - WORST_FIRST.indexOf(b.state));
+    const working = worst.state === 'idle' || worst.state === 'delivering';
+    const late = status.problems.some((p) => p.kind === 'sinkBehind' && p.subject === name);
+    const total = (field) => sum(lanes, (l) => l[field]);
+    return {
+      name, lanes, rate: sinkRates[name], state: working ? (late ? 'late' : 'running') : worst.state,
+      behind: total('behind'), behindSeconds: Math.max(...lanes.map((l) => l.behindSeconds)),
+      parked: total('parked'), dropped: total('dropped'), sent: total('sent'), redriven: total('redriven'),
+      lastError: worst.lastError || lanes.find((l) => l.lastError)?.lastError, heldBy: lanes.find((l) => l.heldBy)?.heldBy,
+      lastSuccess: Math.max(0, ...lanes.map((l) => Date.parse(l.lastSuccess) || 0)),
+    };
+  });
+}
+
+function actions(s) {
+  const subject = `sink ${s.name}`;
+  if (s.state === 'notConfigured' || s.state === 'removed') return null;
+  const stuck = ['failed', 'blocked', 'retrying'].includes(s.state);
+  return [
+    stuck && button('Retry', subject, () => resumeSink(s.name, 'Retry')),
+    s.state === 'paused' ? button('Resume', subject, () => resumeSink(s.name, 'Resume')) : button('Pause', subject, () => pauseSink(s.name)),
+  ];
+}
+
+const noteOf = (s) => s.lastError || (s.heldBy && `Its ${s.heldBy} holds it.`);
+
+/** The table of sinks. The brief one is for the overview. */
+export function sinkTable(update, brief) {
+  return table('Sinks', [
+    ['Sink', (s) => sinkLink(s.name)],
+    ['State', (s) => badge(s.state)],
+    ['Records/s', (s) => rate(s.rate), 'number'],
+    [brief ? 'Batches' : 'Batches behind', (s) => count(s.behind), 'number'],
+    [brief ? 'Behind' : 'Time behind', (s) => seconds(s.behindSeconds), 'number'],
+    !brief && ['Last success', (s) => time(s.lastSuccess), 'number'],
+    !brief && ['Parked', (s) => (s.parked ? link('parked', count(s.parked)) : '0'), 'number'],
+    !brief && ['Dropped', (s) => count(s.dropped), 'number'],
+    !brief && ['Actions', actions, 'actions'],
+  ], sinksOf(update), { key: (s) => s.name, note: noteOf, none: 'The log knows no sink yet.' });
+}
+
+const BEHIND = { title: 'Time behind', name: 'behind', unit: UNITS.seconds, about: 'The age of the oldest batch that waits' };
+const OUTPUT = { title: 'Output rate', name: 'output', unit: UNITS.rate, about: 'Records of the batches that the sink takes each second, before its filters' };
+
+export function sinksView(update, name) {
+  if (!name) return [card('Sinks', null, sinkTable(update)), timelines('All sinks', [BEHIND, ...delays(update)])];
+  const s = sinksOf(update).find((one) => one.name === name);
+  if (!s) return card(`Sink ${name}`, null, empty('There is no such sink. ', link('sinks', 'See all sinks.')));
+  return [
+    card(`Sink ${name}`, h('div.actions', {}, actions(s)),
+      facts([
+        ['State', badge(s.state)], ['Rate', `${rate(s.rate)} records/s`],
+        ['Behind', `${plural(s.behind, 'batch', 'batches')}, ${seconds(s.behindSeconds)}`],
+        ['Parked', s.parked ? link('parked', count(s.parked)) : '0'], ['Redriven', count(s.redriven)],
+        ['Dead letters sent', count(s.sent)], ['Dropped', count(s.dropped)],
+      ]),
+      table(`Lanes of sink ${name}`, [
+        ['Lane', (l) => `Lane ${l.lane}`],
+        ['State', (l) => badge(l.state)],
+        ['Next batch', (l) => (l.behind ? batchLink(l.cursor) : 'not cut yet')],
+        ['Batches behind', (l) => count(l.behind), 'number'],
+        ['Time behind', (l) => seconds(l.behindSeconds), 'number'],
+        ['Failures in a row', (l) => count(l.retries), 'number'],
+        ['Last success', (l) => time(l.lastSuccess), 'number'],
+      ], s.lanes, { key: (l) => l.lane, note: noteOf })),
+    timelines('Timelines', [OUTPUT, BEHIND, ...delays(update)], name),
+  ];
+}

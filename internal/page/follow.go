@@ -1,0 +1,121 @@
+package page
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"forebay/internal/record"
+)
+
+// readAtOnce bounds the batches that are read under one lock of the log's state.
+const readAtOnce = 256
+
+// laneProgress is how far the history has read a lane.
+type laneProgress struct {
+	cuts  progress
+	sinks map[string]progress
+}
+
+// progress is the next batch to read, and the time of the cut or delivery before it.
+type progress struct {
+	next uint64
+	at   int64
+}
+
+// follow adds the cuts and deliveries that the logs have gained. The first call reads all that
+// they keep, so a restart loses none of it.
+func (h *history) follow(ctx context.Context, at time.Time, logs []Log) {
+	if h.interval == 0 { // no lane was open at the sample; only this goroutine writes the field
+		return
+	}
+	for len(h.lanes) < len(logs) {
+		h.lanes = append(h.lanes, laneProgress{})
+	}
+	now := at.UnixMilli()
+	for k, log := range logs {
+		if log == nil {
+			continue
+		}
+		lane := &h.lanes[k]
+		for b := range batchesFrom(ctx, log, lane.cuts.next) {
+			h.addCut(now, b, lane.cuts)
+			lane.cuts = progress{b.ID.Seq + 1, b.CutAt}
+		}
+		sinks := map[string]progress{}
+		for _, s := range log.Sinks() {
+			sinks[s.Name] = h.followSink(ctx, now, log, s, lane.sinks[s.Name])
+		}
+		lane.sinks = sinks
+	}
+}
+
+// batchesFrom yields the kept batches from a number on.
+func batchesFrom(ctx context.Context, log Log, from uint64) iter.Seq[record.BatchInfo] {
+	return func(yield func(record.BatchInfo) bool) {
+		for ctx.Err() == nil {
+			page := log.Batches(from, readAtOnce)
+			for _, b := range page {
+				if !yield(b) {
+					return
+				}
+				from = b.ID.Seq + 1
+			}
+			if len(page) < readAtOnce {
+				return
+			}
+		}
+	}
+}
+
+// addCut spreads a batch's records over the time in which they came. Between two batches that
+// follow each other nothing else came, so that time is known, too.
+func (h *history) addCut(now int64, b record.BatchInfo, before progress) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	from := max(before.at, b.CutAt-h.interval)
+	h.records.spread(now, from, b.CutAt, b.Records)
+	if b.ID.Seq == before.next {
+		from = before.at
+	}
+	h.covered.add(now, from, b.CutAt, 1)
+}
+
+func (h *history) followSink(ctx context.Context, now int64, log Log, s record.SinkState, p progress) progress {
+	if p.next >= s.Cursor {
+		return progress{s.Cursor, p.at} // a cursor may go back
+	}
+	for b := range batchesFrom(ctx, log, p.next) {
+		if b.ID.Seq >= s.Cursor {
+			break
+		}
+		for _, d := range log.Dones(b.ID.Seq) {
+			if d.Sink == s.Name {
+				h.addDone(now, b, d, p.at)
+				p.at = d.DoneAt
+			}
+		}
+	}
+	return progress{s.Cursor, p.at}
+}
+
+// addDone adds a delivery. Its delays stand at the time of the batch, as in Spark. Its records
+// stand at the time in which the sink took them.
+func (h *history) addDone(now int64, b record.BatchInfo, d record.Done, doneBefore int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	total := max(d.DoneAt-b.CutAt, 0)
+	waited := min(max(d.StartedAt-b.CutAt, 0), total)
+	own := h.sinks[d.Sink]
+	for _, s := range []*sinkSeries{&h.all, own} {
+		if s != nil {
+			from := b.CutAt - h.interval
+			s.scheduling.add(now, from, b.CutAt, float64(waited)/1000)
+			s.processing.add(now, from, b.CutAt, float64(total-waited)/1000)
+			s.total.add(now, from, b.CutAt, float64(total)/1000)
+		}
+	}
+	if own != nil {
+		own.records.spread(now, max(doneBefore, min(d.StartedAt, d.DoneAt-h.interval)), d.DoneAt, b.Records)
+	}
+}
