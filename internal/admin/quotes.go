@@ -34,7 +34,7 @@ type quoteWriter struct {
 
 // Write implements http.ResponseWriter.
 func (q *quoteWriter) Write(p []byte) (int, error) {
-	if q.Header().Get("Content-Type") != jsonType {
+	if kind := q.Header().Get("Content-Type"); kind != jsonType && kind != eventType {
 		return q.ResponseWriter.Write(p)
 	}
 	q.out = q.out[:0]

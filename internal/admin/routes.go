@@ -59,6 +59,7 @@ func routes(o Options, g *guard) []Route {
 		changingRoutes(o.Node),
 		clusterRoutes(o.Node),
 		profileRoutes(),
+		pageRoutes(o.Node),
 		o.Routes,
 	)
 }

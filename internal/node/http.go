@@ -51,7 +51,9 @@ func (n *Node) serve(ctx context.Context) (stop func(), err error) {
 			n.fail(fmt.Errorf("serving HTTP: %w", err))
 		}
 	}()
+	stopPage := n.runPage()
 	return func() {
+		stopPage() // ends the event streams, for which Shutdown would wait
 		ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 		defer cancel()
 		if err := server.Shutdown(ctx); err != nil {

@@ -39,6 +39,7 @@ import (
 	"forebay/internal/config"
 	"forebay/internal/destinations"
 	"forebay/internal/membership"
+	"forebay/internal/page"
 	"forebay/internal/record"
 	"forebay/receiver"
 	"forebay/replicate/peer"
@@ -78,6 +79,7 @@ type Node struct {
 	// leaves no time to close anything; see stalled.
 	fatal, hung  chan error
 	connections  connections
+	webPage      *page.Page
 	members      *membership.Manager
 	destinations *destinations.Registry
 	unpacking    *receiver.Unpacking // shared by all lanes
@@ -151,6 +153,7 @@ func newNode(o Options, m machine) *Node {
 	n.destinations = destinations.New(destinations.Config{
 		File: &o.Config.Config, Node: ports{n}, Sinks: ports{n}, Logger: n.logger, QuickOpenTimeout: m.quickOpen,
 	})
+	n.webPage = page.New(pagePorts{n})
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
 	return n
