@@ -23,7 +23,7 @@ const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img
 
 // pageRoutes answer 404 for a node without a page.
 func pageRoutes(node Node) []Route {
-	var page Page
+	var page WebPage
 	if n, ok := node.(PageNode); ok {
 		page = n.Page()
 	}
@@ -77,7 +77,7 @@ var fileTypes = map[string]string{
 	".css": "text/css; charset=utf-8", ".svg": "image/svg+xml",
 }
 
-func servePageFile(page Page) http.HandlerFunc {
+func servePageFile(page WebPage) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		name := cmp.Or(r.PathValue("name"), "index.html")
 		content, err := fs.ReadFile(page.Files(), name)
@@ -96,7 +96,7 @@ func servePageFile(page Page) http.HandlerFunc {
 	}
 }
 
-func serveHistory(page Page) endpoint {
+func serveHistory(page WebPage) endpoint {
 	return func(r *http.Request) (any, error) {
 		query := r.URL.Query()
 		span, err := time.ParseDuration(cmp.Or(query.Get("span"), "5m"))
@@ -107,7 +107,7 @@ func serveHistory(page Page) endpoint {
 	}
 }
 
-func servePartitionRows(page Page) endpoint {
+func servePartitionRows(page WebPage) endpoint {
 	const maxMatch = 300 // bytes: the longest name of a topic, and a few words
 	return func(r *http.Request) (any, error) {
 		query := r.URL.Query()
@@ -124,7 +124,7 @@ func servePartitionRows(page Page) endpoint {
 	}
 }
 
-func serveBatchRows(page Page) endpoint {
+func serveBatchRows(page WebPage) endpoint {
 	return func(r *http.Request) (any, error) {
 		query := r.URL.Query()
 		state := cmp.Or(query.Get("state"), "completed")
@@ -143,7 +143,7 @@ func serveBatchRows(page Page) endpoint {
 	}
 }
 
-func serveOneBatch(page Page) endpoint {
+func serveOneBatch(page WebPage) endpoint {
 	return func(r *http.Request) (any, error) {
 		id, err := record.ParseBatchID(r.PathValue("batch"))
 		if err != nil {

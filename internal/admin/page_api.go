@@ -7,10 +7,10 @@ import (
 )
 
 // PageNode is what a [Node] with a web page implements in addition.
-type PageNode interface{ Page() Page }
+type PageNode interface{ Page() WebPage }
 
-// Page is what the routes of the web page show. Its methods change nothing.
-type Page interface {
+// WebPage is what the routes of the web page show. Its methods change nothing.
+type WebPage interface {
 	// Files holds index.html, and the files that it loads.
 	Files() fs.FS
 	// Next waits for an update that is newer than number after, and returns it as one line of

@@ -35,7 +35,7 @@ func (n *Node) serveOperations(hub *peer.Hub) {
 	}
 	for _, op := range []served{
 		pauseSink, removeSink, discardParked, redriveParked, skipGap, previewSkip, acceptCluster,
-		laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate,
+		oneBatch, laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate,
 	} {
 		op.Serve(ports{n})
 	}

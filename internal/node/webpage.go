@@ -16,7 +16,7 @@ import (
 var oneBatch = forward.New("batch", (*localLane).oneBatch)
 
 // Page implements [admin.PageNode].
-func (n *Node) Page() admin.Page { return n.webPage }
+func (n *Node) Page() admin.WebPage { return n.webPage }
 
 // runPage takes the samples of the web page until stop is called. A sample may wait for a disk
 // that hangs, so stop does not wait long for it.

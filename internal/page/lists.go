@@ -92,7 +92,7 @@ func sumTopics(rows []admin.PartitionRow) (topics []admin.TopicSum, total admin.
 	return topics[:min(len(topics), maxTopics)], total
 }
 
-// Partitions implements [admin.Page].
+// Partitions implements [admin.WebPage].
 func (p *Page) Partitions(ctx context.Context, words string, skip int) (admin.PartitionRows, error) {
 	found := admin.PartitionRows{Rows: []admin.PartitionRow{}}
 	s, err := p.await(ctx, 0)
@@ -119,7 +119,7 @@ func matches(p admin.Partition, word string) bool {
 	return strings.Contains(strings.ToLower(p.Topic+" "+p.State), word)
 }
 
-// Batches implements [admin.Page]. A batch is active while some sink lacks it. A page's place is
+// Batches implements [admin.WebPage]. A batch is active while some sink lacks it. A page's place is
 // one batch number for each lane: the first to list if active, and else the one after it.
 func (p *Page) Batches(active bool, from []uint64) admin.BatchRows {
 	logs := p.node.Logs()

@@ -57,7 +57,7 @@ const (
 
 var errStopped = fmt.Errorf("%w: the node stops", admin.ErrNotLeader)
 
-// Page implements [admin.Page].
+// Page implements [admin.WebPage].
 type Page struct {
 	node    Node
 	history *history
@@ -173,7 +173,7 @@ func (p *Page) await(ctx context.Context, after uint64) (*sample, error) {
 	}
 }
 
-// Next implements [admin.Page].
+// Next implements [admin.WebPage].
 func (p *Page) Next(ctx context.Context, after uint64) (uint64, []byte, error) {
 	s, err := p.await(ctx, after)
 	if err != nil {
@@ -182,21 +182,21 @@ func (p *Page) Next(ctx context.Context, after uint64) (uint64, []byte, error) {
 	return s.number, s.update, nil
 }
 
-// Stopped implements [admin.Page].
+// Stopped implements [admin.WebPage].
 func (p *Page) Stopped() <-chan struct{} { return p.stopped }
 
-// Files implements [admin.Page].
+// Files implements [admin.WebPage].
 func (*Page) Files() fs.FS {
 	files, _ := fs.Sub(assets, "assets") // fails only for a malformed name
 	return files
 }
 
-// History implements [admin.Page].
+// History implements [admin.WebPage].
 func (p *Page) History(span time.Duration, sink string) admin.History {
 	return p.history.read(time.Now(), span, sink)
 }
 
-// Batch implements [admin.Page].
+// Batch implements [admin.WebPage].
 func (p *Page) Batch(ctx context.Context, lane uint32, seq uint64) (admin.Batch, error) {
 	return p.node.Batch(ctx, lane, seq)
 }

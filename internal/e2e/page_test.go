@@ -1,0 +1,314 @@
+package e2e_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"forebay/internal/admin"
+)
+
+const (
+	pageToken     = "token-that-may-change"
+	pageReadToken = "token-that-may-only-read"
+	// markup is a record's key. The page must show it as text.
+	markup = "<img src=x><b>bold</b>"
+)
+
+// pageTrial is three nodes under load, and somebody who watches the first one in Chromium.
+type pageTrial struct {
+	*browser
+	c       *cluster
+	topic   string
+	archive string // the directory of the second sink
+}
+
+func click(random *rand.Rand) *kgo.Record {
+	return &kgo.Record{Key: fmt.Appendf(nil, "user-%d", random.IntN(1000)), Value: fmt.Appendf(nil, `{"page":"/p/%d"}`, random.IntN(100))}
+}
+
+func newPageTrial(t *testing.T) *pageTrial {
+	t.Helper()
+	archive := filepath.Join(t.TempDir(), "archive")
+	c := newCluster(t, 58, clusterOptions{
+		node: fmt.Sprintf("token = %q\nreadToken = %q", pageToken, pageReadToken),
+		settings: func(s *settings) {
+			s.batch = `interval = "1s"`
+			s.sinks += strings.Replace(fileSink("archive", archive, `refused = "park"`), "shared = false", "shared = true", 1) + "encoding = \"utf8\"\n"
+		},
+	})
+	for _, n := range c.nodes {
+		n.client = admin.NewClient(n.http, pageToken)
+	}
+	c.up()
+	c.loadOf(400, click)
+	return &pageTrial{browser: newBrowser(t), c: c, topic: c.p.topic, archive: archive}
+}
+
+// One cluster serves all parts, in this order. The page is used by keyboard alone.
+func TestThePageInChromium(t *testing.T) {
+	p := newPageTrial(t)
+	p.signsIn()
+	p.aGoodDay()
+	p.pausesAndResumes()
+	p.handlesParkedRecords()
+	p.aSinkIsDown()
+	p.transfersALane()
+	p.aNodeIsDead()
+	p.aPartitionIsOutOfRange()
+	p.c.stopLoad()
+	p.c.stop() // an open stream does not spoil the stop
+	p.aLongDay()
+}
+
+// quiet fails the test if the browser has complained of anything but the words.
+func (p *pageTrial) quiet(expected ...string) {
+	p.t.Helper()
+	if said := p.complained(expected...); len(said) > 0 {
+		p.t.Errorf("the browser complains:\n%s", lines(said))
+	}
+}
+
+// visit goes to a view through the navigation.
+func (p *pageTrial) visit(view string) {
+	p.t.Helper()
+	p.eval("document.getElementById('skip').focus()")
+	p.tabTo(view)
+	p.press("Enter")
+	p.shows("nav [aria-current]", view)
+}
+
+// inspect checks that all on the screen has a name, and that it fits into 360 px.
+func (p *pageTrial) inspect(name string) {
+	p.t.Helper()
+	p.until("!document.body.innerText.includes('Loading…')")
+	if roles := p.unnamed(); len(roles) > 0 {
+		p.t.Errorf("%s: without a name: %v", name, roles)
+	}
+	if odd := p.eval(`document.body.innerText.match(/.*\b(undefined|NaN|Infinity|object Object)\b.*/)?.[0]`); odd != nil {
+		p.t.Errorf("%s shows %q", name, odd)
+	}
+	p.screen(360, "dark")
+	wide := p.eval(`[document.documentElement, ...document.querySelectorAll('.card, .scroll, .tile, dialog[open]')]
+		.filter((e) => e.scrollWidth > e.clientWidth + 1).map((e) => e.innerText.slice(0, 80)).join()`)
+	if wide != "" {
+		p.t.Errorf("%s is wider than 360 px: %q", name, wide)
+	}
+	p.screen(1400, "light")
+	p.photograph(name)
+}
+
+// confirm presses a button, and then that of the dialog.
+func (p *pageTrial) confirm(button, verb string) {
+	p.t.Helper()
+	p.tabTo(button)
+	p.press("Enter")
+	p.shows("dialog[open] :focus", "Cancel")
+	p.insist(verb)
+}
+
+// insist presses a dialog's button until that works. An election may refuse it for a moment.
+func (p *pageTrial) insist(verb string) {
+	p.t.Helper()
+	await(p.t, verb+" to be done", browserWait, func() bool {
+		p.tabTo(verb)
+		p.press("Enter")
+		p.until("!document.querySelector('dialog[open] [aria-disabled=true]')")
+		return p.eval("!document.querySelector('dialog[open] [type=submit]')") == true
+	}, func() string { return fmt.Sprint(p.eval("document.querySelector('dialog').innerText")) })
+}
+
+// onFirstScreen waits for a problem that can be read without scrolling, on both screens.
+func (p *pageTrial) onFirstScreen(name, pattern string, since time.Time) {
+	p.t.Helper()
+	const found = `scrollTo(0, 0), [...document.querySelectorAll('.problems .what')]
+		.some((e) => RegExp(%q).test(e.innerText) && e.getBoundingClientRect().bottom <= innerHeight)`
+	p.until(found, pattern)
+	p.t.Logf("%s: on the first screen after %s", name, time.Since(since).Round(100*time.Millisecond))
+	p.screen(360, "light")
+	p.until(found, pattern)
+	p.screen(1400, "light")
+	p.until(`/^\d+ problem/.test(document.title) && /problem/.test(document.getElementById('said').textContent)`)
+	p.inspect(name)
+}
+
+func (p *pageTrial) allIsWell() { p.t.Helper(); p.shows("#problems", "All is well") }
+
+func (p *pageTrial) signsIn() {
+	p.open("http://" + p.c.nodes[0].http + "/")
+	p.shows("#view", "needs a token")
+	p.inspect("sign-in")
+	p.tabTo("token")
+	p.typeText(pageReadToken)
+	p.press("Enter")
+	p.allIsWell()
+	p.quiet("status of 401")
+	if kept := p.eval("JSON.stringify(localStorage) + document.cookie + location.href"); strings.Contains(fmt.Sprint(kept), pageReadToken) {
+		p.t.Errorf("the token outlives the tab: %s", kept)
+	}
+}
+
+func (p *pageTrial) aGoodDay() {
+	p.until("[...document.querySelectorAll('.chart .line')].filter((line) => line.getAttribute('d')).length === 4")
+	p.shows(`[aria-label="Processing time"]`, "interval 1 s")
+	p.shows(`table[aria-label="Sinks"]`, `archive\s+running\s+[1-9]`)
+	p.inspect("overview")
+	p.tabTo("Input rate over time")
+	p.press("Home")
+	p.until("document.activeElement.ariaValueText.endsWith('no data')") // before the first start
+
+	for _, view := range [][3]string{
+		{"Intake", `table[aria-label="Partitions"]`, p.topic + `\s+5\s+\d\s+consuming`},
+		{"Log", `table[aria-label="Limits"]`, `50 GiB`},
+		{"Gaps", "#view", "No gap is recorded"},
+		{"Parked", "#view", "No record is parked"},
+		{"Cluster", `table[aria-label="Lanes"]`, `Lane 2\s+n\d`},
+		{"Sinks", `table[aria-label="Sinks"]`, `files\s+running`},
+		{"Batches", `table[aria-label="Completed batches"]`, `(?=[^]*\n0-\d)(?=[^]*\n1-\d)(?=[^]*\n2-\d)`},
+	} {
+		p.visit(view[0])
+		p.shows(view[1], view[2])
+		p.inspect(strings.ToLower(view[0]))
+	}
+	p.eval(`document.querySelector('[aria-label="Completed batches"] a[href^="#/batches/1-"]').focus()`)
+	p.press("Enter")
+	p.shows(`table[aria-label="Offset ranges"]`, p.topic)
+	p.shows(`table[aria-label="Deliveries"]`, `archive\s+done\s+\d`)
+	p.inspect("batch")
+	p.quiet()
+}
+
+func (p *pageTrial) isPaused() bool {
+	status, err := p.c.nodes[0].client.Status(p.t.Context())
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return strings.Contains(fmt.Sprint(status.Problems), "sinkPaused")
+}
+
+func (p *pageTrial) pausesAndResumes() {
+	p.visit("Sinks")
+	p.tabTo("Pause sink files")
+	p.press("Enter")
+	p.shows("dialog[open]", "Pause sink files")
+	p.press("Escape")
+	p.until("!document.querySelector('dialog[open]') && document.activeElement.ariaLabel === 'Pause sink files'")
+	p.press("Enter")
+	p.tabTo("Pause")
+	p.press("Enter")
+	p.shows("dialog[open] .failure", "may only read")
+	if p.isPaused() {
+		p.t.Error("the sink was paused without a confirmation, or with the token that may only read")
+	}
+	p.inspect("dialog")
+	p.tabTo("token")
+	p.typeText(pageToken)
+	p.insist("Pause")
+	p.shows("#problems", "Sink files is paused")
+	if !p.isPaused() {
+		p.t.Error("the page shows a pause that the node does not know")
+	}
+	p.confirm("Resume sink files", "Resume")
+	p.allIsWell()
+	p.quiet("status of 403", "status of 503")
+}
+
+func (p *pageTrial) handlesParkedRecords() {
+	p.c.b.producer(p.topic, 1).send(p.t.Context(), 1, func(*rand.Rand) *kgo.Record {
+		return &kgo.Record{Key: []byte(markup), Value: []byte{0xff, 0xfe}}
+	})
+	const shownID = `document.querySelector('table[aria-label="Parked records"] tbody th').innerText`
+	p.visit("Parked")
+	p.until(shownID)
+	p.inspect("parked-record")
+	id := p.eval(shownID)
+	p.confirm(fmt.Sprint("Show parked record ", id), "Show")
+	p.shows("dialog[open]", markup+`[^]*hex: ff fe`)
+	p.press("Escape")
+	p.confirm(fmt.Sprint("Redrive parked record ", id), "Redrive")
+	p.until(shownID+" !== %q", id) // the sink refuses it again
+	p.confirm(fmt.Sprint("Discard parked record ", p.eval(shownID)), "Discard")
+	p.shows("#view", "No record is parked")
+	p.quiet("status of 503")
+}
+
+func (p *pageTrial) aSinkIsDown() {
+	p.visit("Overview")
+	if err := os.Rename(p.archive, p.archive+".away"); err != nil {
+		p.t.Fatal(err)
+	}
+	p.onFirstScreen("sink-down", "Sink archive (is failing|has failed)", time.Now())
+	p.tabTo("Sink archive")
+	p.press("Enter")
+	p.shows(`table[aria-label="Lanes of sink archive"]`, `Lane 0\s+(retrying|failed)[^]*Lane 1\s+(retrying|failed)[^]*Lane 2\s+(retrying|failed)`)
+	p.inspect("sink")
+	// Only a lane's leader knows the error, and another node usually leads lane 1.
+	p.eval(`document.querySelector('#view a[href^="#/batches/1-"]').focus()`)
+	p.press("Enter")
+	p.shows(`table[aria-label="Deliveries"]`, "Last failed attempt")
+	p.inspect("batch-failing")
+	p.visit("Batches")
+	p.shows(`table[aria-label="Active batches"]`, `archive\s+(retrying|failed)`)
+	p.inspect("batches-active")
+	p.visit("Log")
+	p.shows("#view", "Sink archive holds the log")
+	p.visit("Sinks")
+	p.tabTo("Retry sink archive")
+	p.press("Enter")
+	if err := os.Rename(p.archive+".away", p.archive); err != nil {
+		p.t.Fatal(err)
+	}
+	p.insist("Retry")
+	p.allIsWell()
+	p.quiet("status of 503")
+}
+
+func (p *pageTrial) transfersALane() {
+	p.visit("Cluster")
+	p.confirm("Transfer lane 0", "Transfer")
+	p.shows("#done", "[Ll]ane 0")
+	p.quiet("status of 503", "status of 409")
+}
+
+func (p *pageTrial) aNodeIsDead() {
+	p.visit("Overview")
+	p.c.nodes[2].kill9()
+	p.onFirstScreen("node-dead", `Node n3 .* is away`, time.Now())
+	p.visit("Cluster")
+	p.shows(`table[aria-label="Nodes"]`, `n3\s+away`)
+	p.inspect("cluster-node-dead")
+	p.quiet()
+}
+
+// Kafka deletes records while no node runs. The page outlives its node, and finds it again.
+func (p *pageTrial) aPartitionIsOutOfRange() {
+	p.visit("Overview")
+	p.c.nodes[0].kill9()
+	p.c.nodes[1].kill9()
+	p.shows("#lost", "lost node n1")
+	p.inspect("lost")
+	lost := partitionID{p.topic, 1}
+	read := p.c.b.ends(p.topic)[lost] // the log has no more than this
+	var end int64
+	await(p.t, "Kafka to get more records", browserWait, func() bool {
+		end = p.c.b.ends(p.topic)[lost]
+		return end > read+20
+	})
+	p.c.b.deleteBelow(map[partitionID]int64{lost: end})
+	p.c.up()
+	p.onFirstScreen("out-of-range", "Partition 1 of .* is out of range", time.Now())
+	p.until("document.getElementById('lost').innerText === ''")
+	p.visit("Gaps")
+	p.shows(`table[aria-label="Waiting gaps"]`, "expired")
+	p.inspect("gap-waiting")
+	p.confirm("Skip the gap in partition 1 of "+p.topic, "Skip")
+	p.shows(`table[aria-label="Recorded gaps"]`, p.topic)
+	p.allIsWell()
+	p.quiet("net::ERR_", "status of 503")
+}
