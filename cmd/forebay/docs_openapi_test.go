@@ -144,7 +144,7 @@ func (s *schemas) operation(route admin.Route, method, address string) object {
 	}
 	var parameters []object
 	for _, match := range regexp.MustCompile(`\{(\w+)\}`).FindAllStringSubmatch(address, -1) {
-		example := cmp.Or[any](object{"lane": uint32(0), "id": uint64(1), "seq": uint64(1)}[match[1]], "files")
+		example := cmp.Or[any](object{"lane": uint32(0), "id": uint64(1), "seq": uint64(1), "batch": "0-1"}[match[1]], "files")
 		parameters = append(parameters, object{"in": "path", "name": match[1], "required": true, "schema": s.of(reflect.TypeOf(example)), "example": example})
 	}
 	for _, p := range route.Query {

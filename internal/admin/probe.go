@@ -15,23 +15,7 @@ func ownStatus(n Reporter) Status {
 
 // fullStatus is the status with its problems. In a cluster it asks the other nodes.
 func fullStatus(ctx context.Context, n Reporter) Status {
-	node, clustered := n.(ClusterNode)
-	if !clustered {
-		return ownStatus(n)
-	}
-	var (
-		cluster *Cluster
-		asking  sync.WaitGroup
-	)
-	asking.Go(func() {
-		// The error is dropped: such a node is not ready, and its status gives the reason.
-		if c, err := node.Cluster(ctx); err == nil {
-			cluster = &c
-		}
-	})
-	status := node.Overview(ctx)
-	asking.Wait()
-	status.Problems = Diagnose(status, cluster)
+	status, _ := Survey(ctx, n)
 	return status
 }
 

@@ -203,6 +203,13 @@ func (b *browser) tabTo(name string) {
 	}, func() string { return fmt.Sprint(b.eval("document.body.innerText")) })
 }
 
+// focus waits for a control that Tab can reach, and takes the short way there.
+func (b *browser) focus(name string) {
+	b.t.Helper()
+	b.until(`[...document.querySelectorAll('a, button, input, [tabindex]')]
+		.some((e) => (e.ariaLabel ?? (e.name || e.textContent)) === %q && e.tabIndex >= 0 && (e.focus(), e === document.activeElement))`, name)
+}
+
 // unnamed lists the controls, tables, pictures and regions to which a screen reader gets no name.
 func (b *browser) unnamed() (roles []string) {
 	b.t.Helper()

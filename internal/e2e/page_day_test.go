@@ -24,8 +24,13 @@ func serveDay(t *testing.T, partitions int32) (url string) {
 		l.Waves = true
 	}
 	n.Change = func(s *admin.Status) {
+		s.Config = &admin.ConfigStatus{Limits: []admin.RateLimit{{Receiver: "shop", MaxRate: 20000, Who: "ada", Since: n.Lanes[0].Began}}}
 		for k := range s.Lanes {
 			l := &s.Lanes[k]
+			l.Receivers = []admin.Receiver{
+				{Name: "shop", Kind: admin.ReceiverKafka, RecordsPerSecond: l.Intake.RecordsPerSecond - 9, HeldBy: "backpressure"},
+				{Name: "hooks", Kind: admin.ReceiverHTTP, RecordsPerSecond: 9, Limit: 500},
+			}
 			l.Intake.HeldBy, l.Intake.Backpressure = "backpressure", &admin.Backpressure{Rate: 900, Sink: "files"}
 		}
 	}
@@ -40,7 +45,7 @@ func serveDay(t *testing.T, partitions int32) (url string) {
 
 func (b *browser) chooseSpan(span string) {
 	b.t.Helper()
-	b.tabTo(span)
+	b.focus(span)
 	b.press("Enter")
 	b.shows("[aria-pressed=true]", span)
 }
@@ -54,9 +59,11 @@ func (p *pageTrial) aLongDay() {
 	p.inspect("day")
 	p.visit("Intake")
 	p.shows("#view", "900 records/s, follows sink files")
+	p.shows("#view", "receiver shop is 20,000 records/s until it is cleared")
+	p.shows(`table[aria-label="Receivers"]`, `hooks\s+running\s+27\s+HTTP[^]*shop\s+held`)
 	p.shows("#view", "1 to 100 of 5,000")
 	p.inspect("day-intake")
-	p.tabTo("Topic, partition or state")
+	p.focus("Topic, partition or state")
 	p.typeText("clicks 4711")
 	p.shows(`table[aria-label="Partitions"] tbody`, `^clicks\s+4711\s[^c]*consuming[^c]*$`)
 	p.quiet("net::ERR_") // of the page before, whose nodes have stopped

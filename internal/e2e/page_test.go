@@ -78,8 +78,7 @@ func (p *pageTrial) quiet(expected ...string) {
 // visit goes to a view through the navigation.
 func (p *pageTrial) visit(view string) {
 	p.t.Helper()
-	p.eval("document.getElementById('skip').focus()")
-	p.tabTo(view)
+	p.focus(view)
 	p.press("Enter")
 	p.shows("nav [aria-current]", view)
 }
@@ -107,7 +106,7 @@ func (p *pageTrial) inspect(name string) {
 // confirm presses a button, and then that of the dialog.
 func (p *pageTrial) confirm(button, verb string) {
 	p.t.Helper()
-	p.tabTo(button)
+	p.focus(button)
 	p.press("Enter")
 	p.shows("dialog[open] :focus", "Cancel")
 	p.insist(verb)
@@ -117,7 +116,7 @@ func (p *pageTrial) confirm(button, verb string) {
 func (p *pageTrial) insist(verb string) {
 	p.t.Helper()
 	await(p.t, verb+" to be done", browserWait, func() bool {
-		p.tabTo(verb)
+		p.focus(verb)
 		p.press("Enter")
 		p.until("!document.querySelector('dialog[open] [aria-disabled=true]')")
 		return p.eval("!document.querySelector('dialog[open] [type=submit]')") == true
@@ -159,7 +158,7 @@ func (p *pageTrial) aGoodDay() {
 	p.shows(`[aria-label="Processing time"]`, "interval 1 s")
 	p.shows(`table[aria-label="Sinks"]`, `archive\s+running\s+[1-9]`)
 	p.inspect("overview")
-	p.tabTo("Input rate over time")
+	p.focus("Input rate over time")
 	p.press("Home")
 	p.until("document.activeElement.ariaValueText.endsWith('no data')") // before the first start
 
@@ -207,7 +206,7 @@ func (p *pageTrial) pausesAndResumes() {
 		p.t.Error("the sink was paused without a confirmation, or with the token that may only read")
 	}
 	p.inspect("dialog")
-	p.tabTo("token")
+	p.focus("token")
 	p.typeText(pageToken)
 	p.insist("Pause")
 	p.shows("#problems", "Sink files is paused")
@@ -244,7 +243,7 @@ func (p *pageTrial) aSinkIsDown() {
 		p.t.Fatal(err)
 	}
 	p.onFirstScreen("sink-down", "Sink archive (is failing|has failed)", time.Now())
-	p.tabTo("Sink archive")
+	p.focus("Sink archive")
 	p.press("Enter")
 	p.shows(`table[aria-label="Lanes of sink archive"]`, `Lane 0\s+(retrying|failed)[^]*Lane 1\s+(retrying|failed)[^]*Lane 2\s+(retrying|failed)`)
 	p.inspect("sink")
@@ -259,7 +258,7 @@ func (p *pageTrial) aSinkIsDown() {
 	p.visit("Log")
 	p.shows("#view", "Sink archive holds the log")
 	p.visit("Sinks")
-	p.tabTo("Retry sink archive")
+	p.focus("Retry sink archive")
 	p.press("Enter")
 	if err := os.Rename(p.archive+".away", p.archive); err != nil {
 		p.t.Fatal(err)

@@ -21,6 +21,9 @@ type laneProgress struct {
 type progress struct {
 	next uint64
 	at   int64
+	// reached is the highest next so far. A cursor goes back when a sink gets batches again, and
+	// when a copy of the log is rebuilt. Only the first makes new deliveries.
+	reached uint64
 }
 
 // follow adds the cuts and deliveries that the logs have gained. The first call reads all that
@@ -40,13 +43,15 @@ func (h *history) follow(ctx context.Context, at time.Time, logs []Log) {
 		lane := &h.lanes[k]
 		for b := range batchesFrom(ctx, log, lane.cuts.next) {
 			h.addCut(now, b, lane.cuts)
-			lane.cuts = progress{b.ID.Seq + 1, b.CutAt}
+			lane.cuts = progress{next: b.ID.Seq + 1, at: b.CutAt}
 		}
 		sinks := map[string]progress{}
 		for _, s := range log.Sinks() {
 			sinks[s.Name] = h.followSink(ctx, now, log, s, lane.sinks[s.Name])
 		}
-		lane.sinks = sinks
+		if len(sinks) > 0 { // a copy that is being rebuilt has none for a moment
+			lane.sinks = sinks
+		}
 	}
 }
 
@@ -82,21 +87,18 @@ func (h *history) addCut(now int64, b record.BatchInfo, before progress) {
 }
 
 func (h *history) followSink(ctx context.Context, now int64, log Log, s record.SinkState, p progress) progress {
-	if p.next >= s.Cursor {
-		return progress{s.Cursor, p.at} // a cursor may go back
-	}
 	for b := range batchesFrom(ctx, log, p.next) {
 		if b.ID.Seq >= s.Cursor {
 			break
 		}
 		for _, d := range log.Dones(b.ID.Seq) {
-			if d.Sink == s.Name {
+			if d.Sink == s.Name && (b.ID.Seq >= p.reached || d.DoneAt > p.at) {
 				h.addDone(now, b, d, p.at)
 				p.at = d.DoneAt
 			}
 		}
 	}
-	return progress{s.Cursor, p.at}
+	return progress{next: s.Cursor, at: p.at, reached: max(p.reached, s.Cursor)}
 }
 
 // addDone adds a delivery. Its delays stand at the time of the batch, as in Spark. Its records
@@ -106,7 +108,7 @@ func (h *history) addDone(now int64, b record.BatchInfo, d record.Done, doneBefo
 	defer h.mu.Unlock()
 	total := max(d.DoneAt-b.CutAt, 0)
 	waited := min(max(d.StartedAt-b.CutAt, 0), total)
-	own := h.sinks[d.Sink]
+	own := h.sink(d.Sink)
 	for _, s := range []*sinkSeries{&h.all, own} {
 		if s != nil {
 			from := b.CutAt - h.interval

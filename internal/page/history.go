@@ -105,10 +105,16 @@ func (h *history) keepSinks(names map[string]float64, complete bool) {
 		}
 	}
 	for name := range names {
-		if h.sinks[name] == nil && len(h.sinks) < maxSinks {
-			h.sinks[name] = &sinkSeries{}
-		}
+		h.sink(name)
 	}
+}
+
+// sink returns the timelines of a sink, or nil if too many others have them.
+func (h *history) sink(name string) *sinkSeries {
+	if h.sinks[name] == nil && len(h.sinks) < maxSinks {
+		h.sinks[name] = &sinkSeries{}
+	}
+	return h.sinks[name]
 }
 
 // sinkRates returns the records per second of each sink over some whole intervals. It leaves out

@@ -193,3 +193,19 @@ func TestPagesOfBatchesHaveEachOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestARebuiltLogCountsNoDeliveryTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := pagetest.Since(time.Hour)
+		var behind atomic.Uint64
+		n.Change = func(*admin.Status) { n.Lanes[0].Behind = behind.Load() }
+		p := running(t, n)
+		for _, batches := range []uint64{0, 40, 0} {
+			behind.Store(batches)
+			pass(10 * time.Second)
+		}
+		if got := shape(p.History(5*time.Minute, "files").Timelines["output"].Mean[:280]); got != "300" {
+			t.Errorf("the output rate is %q, want 300", got)
+		}
+	})
+}

@@ -110,4 +110,4 @@ function batchView(update, id) {
   ];
 }
 
-export const batchesView = (update, id) => (id ? batchView(update, id) : [activeBatches(update), completedBatches()]);
+export const batchesView = (update, id) => (id ? batchView(update, id) : [h('div.steady', {}, activeBatches(update)), completedBatches()]);

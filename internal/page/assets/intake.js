@@ -47,8 +47,8 @@ export function receiverTable(update, brief) {
   return table('Receivers', [
     ['Receiver', (r) => r.name],
     ['State', (r) => badge(r.state)],
-    ['Kind', (r) => r.kind],
     ['Records/s', (r) => rate(r.rate), 'number'],
+    ['Kind', (r) => r.kind, 'number'],
     !brief && ['Bytes/s', (r) => bytes(r.bytes), 'number'],
     ['Limit', (r) => (r.limit ? count(r.limit) : dim('none')), 'number'],
     !brief && ['Held by', (r) => r.heldBy || dim('nothing')],

@@ -6,15 +6,16 @@ import { h } from './dom.js';
 import { bytes, count, plural, seconds, time, words } from './format.js';
 import { polled } from './node.js';
 import { Pager, answered, badge, bar, batchLink, button, card, sinkLink, table } from './parts.js';
-import { sinksOf } from './sinks.js';
+import { sinksOf, stateOf } from './sinks.js';
 
 const toneOfShare = (share) => (share >= 0.95 ? 'error' : share >= 0.8 ? 'warning' : '');
 
 /** Tells who keeps the oldest batch of some lanes from being deleted. */
 export function holder(update, lanes = update.status.lanes) {
   const sinks = lanes.flatMap((l) => l.sinks.map((s) => ({ ...s, interval: l.batches.intervalSeconds })));
-  // A sink that works on the newest batch holds nothing worth telling.
-  const [last] = sinks.filter((s) => s.behind > 1 || s.behindSeconds > s.interval).sort((a, b) => b.behindSeconds - a.behindSeconds);
+  // A sink at work counts once `forebay status` calls it late.
+  const atWork = (s) => ['idle', 'delivering'].includes(stateOf(s));
+  const [last] = sinks.filter((s) => s.behind > 0 && (!atWork(s) || s.behindSeconds > Math.max(2 * s.interval, 10))).sort((a, b) => b.behindSeconds - a.behindSeconds);
   return last && { name: last.name, text: `${plural(last.behind, 'batch', 'batches')}, ${seconds(last.behindSeconds)}` };
 }
 

@@ -70,7 +70,8 @@ function draw() {
   const { update, lost, locked } = state;
   const status = update?.status;
   render(byId('nav'), VIEWS.map(([path, name]) => h('a', { href: `#/${path}`, 'aria-current': path === at.path && 'page' }, name)));
-  render(byId('gateway'), status?.gateway);
+  const gateway = status?.gateway !== 'forebay' && status?.gateway; // the default tells nothing
+  render(byId('gateway'), gateway);
   render(byId('link'), lost ? badge('no answer', 'error') : status && h('span.badge.good', {}, `live from ${status.node}`));
   render(byId('lost'), lostNotice(state));
   // An old "All is well" would mislead.
@@ -79,7 +80,7 @@ function draw() {
   render(byId('footer'), status && `Forebay ${status.version} on ${status.node}. Times are in ${ZONE}.`);
   document.body.classList.toggle('stale', Boolean(lost));
   const alarm = lost ? 'No answer' : locked ? 'Token needed' : status?.problems.length > 0 && plural(status.problems.length, 'problem');
-  const title = [alarm, at.item || at.name, status?.gateway, 'Forebay'].filter(Boolean).join(' · ');
+  const title = [alarm, at.item || at.name, gateway, 'Forebay'].filter(Boolean).join(' · ');
   if (document.title !== title) document.title = title;
   if (status) announce(status.problems);
   if (status && !performance.getEntriesByName('drawn').length) performance.mark('drawn');

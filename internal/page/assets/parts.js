@@ -67,7 +67,7 @@ export function bar(share, tone) {
 
 /** Shows the data of polled(), or why there is none. Old data stays below an error. */
 export function answered({ data, error }, show) {
-  return [error && h('p.failure', {}, prose(`The node answers: ${error.message}`)), data ? show(data) : !error && empty('Loading…')];
+  return [error && h('p.failure', {}, error.status ? prose(`The node answers: ${error.message}`) : 'The node does not answer.'), data ? show(data) : !error && empty('Loading…')];
 }
 
 /** Remembers the way through the pages of a list. */
