@@ -26,7 +26,7 @@ export function nodeTable(update, brief) {
     ['Version', (m) => m.release || UNKNOWN, 'number'],
     full && ['Address', (m) => m.address, 'number'],
     full && ['Since', (m) => time(m.since), 'number'],
-    full && ['Clock', (m) => (m.reachable ? `${m.clockSkewMs < 0 ? '−' : '+'}${seconds(Math.abs(m.clockSkewMs) / 1000)}` : UNKNOWN), 'number'],
+    full && ['Clock', (m) => (m.reachable && m.node !== update.status.node ? `${m.clockSkewMs < 0 ? '−' : '+'}${seconds(Math.abs(m.clockSkewMs) / 1000)}` : UNKNOWN), 'number'],
   ], nodesOf(update), { key: (m) => m.node, note: (m) => !brief && m.problem });
 }
 
@@ -34,7 +34,7 @@ function replica(member, lane) {
   const r = member.lanes.find((l) => l.lane === lane.lane);
   if (!member.reachable) return badge('away');
   if (!r) return UNKNOWN;
-  return [badge(r.role), r.behind > 0 && dim(` ${plural(r.behind, 'entry', 'entries')} behind`), !r.voter && dim(' no vote')];
+  return [badge(r.role), r.behind > 0 && dim(`, ${plural(r.behind, 'entry', 'entries')} behind`), !r.voter && dim(', no vote')];
 }
 
 export function clusterView(update) {

@@ -35,7 +35,7 @@ function limits(update) {
       ['Limit', (r) => r.name],
       ['Now', (r) => r.now, 'number'],
       ['Allowed', (r) => r.limit, 'number'],
-      ['Used', (r) => h('span.share', {}, bar(r.share, toneOfShare(r.share)), `${Math.round(Math.min(r.share, 1) * 100)} %`), 'wide'],
+      ['Towards the limit', (r) => h('span.share', {}, bar(r.share, toneOfShare(r.share)), `${Math.round(Math.min(r.share, 1) * 100)} %`), 'wide'],
       ['Setting', (r) => (r.key ? h('code', {}, r.key) : 'fixed')],
     ], rows.filter(Boolean)));
 }
