@@ -24,7 +24,7 @@ export function nodeTable(update, brief) {
     ['State', stateOf],
     ['Leads', (m) => (leads(m).length ? `${leads(m).length > 1 ? 'lanes' : 'lane'} ${leads(m).join(', ')}` : dim('nothing'))],
     ['Version', (m) => m.release || UNKNOWN, 'number'],
-    full && ['Address', (m) => m.address, 'number'],
+    full && ['Address', (m) => m.address, 'wide'],
     full && ['Since', (m) => time(m.since), 'number'],
     full && ['Clock', (m) => (m.reachable && m.node !== update.status.node ? `${m.clockSkewMs < 0 ? '−' : '+'}${seconds(Math.abs(m.clockSkewMs) / 1000)}` : UNKNOWN), 'number'],
   ], nodesOf(update), { key: (m) => m.node, note: (m) => !brief && m.problem });

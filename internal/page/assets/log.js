@@ -34,9 +34,9 @@ function limits(update) {
     table('Limits', [
       ['Limit', (r) => r.name],
       ['Now', (r) => r.now, 'number'],
-      ['Allowed', (r) => r.limit, 'number'],
+      ['Allowed', (r) => r.limit, 'number long'],
       ['Towards the limit', (r) => h('span.share', {}, bar(r.share, toneOfShare(r.share)), `${Math.round(Math.min(r.share, 1) * 100)} %`), 'wide'],
-      ['Setting', (r) => (r.key ? h('code', {}, r.key) : 'fixed')],
+      ['Setting', (r) => (r.key ? h('code', {}, r.key) : 'fixed'), 'wide'],
     ], rows.filter(Boolean)));
 }
 
