@@ -67,6 +67,7 @@ func routes(o Options, g *guard) []Route {
 		clusterRoutes(o.Node),
 		reloadRoutes(o.Node),
 		profileRoutes(),
+		pageRoutes(o.Node),
 		supportRoutes(o.Node),
 		openAPIRoutes(),
 		o.Routes,

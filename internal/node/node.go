@@ -38,6 +38,7 @@ import (
 
 	"forebay/internal/config"
 	"forebay/internal/membership"
+	"forebay/internal/page"
 	"forebay/internal/record"
 	"forebay/internal/reload"
 	"forebay/internal/support"
@@ -83,6 +84,7 @@ type Node struct {
 	// leaves no time to close anything; see stalled.
 	fatal, hung  chan error
 	connections  connections
+	webPage      *page.Page
 	namedMetrics namedMetrics
 	posts        posts
 	members      *membership.Manager
@@ -159,6 +161,7 @@ func newNode(o Options, m machine) *Node {
 	}
 	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
+	n.webPage = page.New(pagePorts{n})
 	n.prepareReloads(o)
 	n.members = membership.New(membership.Config{
 		File: &o.Config.Config, Sinks: n.sinksInForce, Missed: n.reloads.Declines, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
