@@ -10,17 +10,17 @@ import (
 // allowed lists the rooms that each room may import, besides those of anyRoom. The rooms of the
 // pipeline do not import one another: internal/node joins them.
 var allowed = map[string][]string{
-	"receiver":  {"internal/record"},
+	"receiver":  {"internal/kafkaauth", "internal/setting", "internal/record"},
 	"wal":       {"internal/logfile", "internal/repair"},
 	"replicate": {"internal/record"},
 	"batcher":   {"internal/record"},
-	"sinks":     {"internal/record", "internal/setting", "internal/testserver"},
+	"sinks":     {"internal/kafkaauth", "internal/record", "internal/setting", "internal/testserver"},
 
 	"internal/logfile":     {},
 	"internal/repair":      {"internal/logfile"},
 	"internal/repair/mend": {"internal/logfile", "internal/repair", "replicate"},
 
-	"internal/admin":  {"internal/record"},
+	"internal/admin":  {"internal/certs", "internal/record"},
 	"internal/config": {"internal/record", "internal/setting", "sinks"},
 	"internal/destinations": {
 		"internal/record", "internal/config", "internal/setting", "batcher", "replicate", "sinks",
@@ -28,6 +28,9 @@ var allowed = map[string][]string{
 	"internal/dryrun":     {"internal/record", "replicate", "sinks"},
 	"internal/forward":    {"internal/record", "internal/admin", "replicate"},
 	"internal/hint":       {"internal/config"},
+	"internal/kafkaauth":  {"internal/setting"},
+	"internal/reload":     {"internal/admin", "internal/config", "internal/forward", "internal/record"},
+	"internal/support":    {"internal/record", "internal/admin"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
 	"internal/backpressure": {},
@@ -48,6 +51,7 @@ var anyRoom = []string{"internal/dirs", "internal/metrics", "internal/retry", "i
 
 // allowedInTests lists the further rooms that a room's tests may import.
 var allowedInTests = map[string][]string{
+	"receiver":             {"replicate"},
 	"internal/repair":      {"wal"},
 	"internal/repair/mend": {"wal"},
 	"sinks":                {"internal/e2e"},

@@ -37,6 +37,7 @@ type place struct {
 	brokers, topics []string
 	sinks           string
 	node, wal       string
+	kafka           string // further lines of [receiver.kafka]
 	stopTimeout     time.Duration
 	interval        time.Duration // of batches
 	retention       time.Duration // 0: an hour
@@ -64,9 +65,8 @@ func (p *place) fileSink(name, more string) string {
 	return fmt.Sprintf("[sinks.%s]\n%s\n[sinks.%s.file]\ndir = %q\nencoding = \"utf8\"\n", name, more, name, p.path(name))
 }
 
-func (p *place) config() *config.File {
-	p.t.Helper()
-	text := fmt.Sprintf(`[node]
+func (p *place) text() string {
+	return fmt.Sprintf(`[node]
 dataDir = %q
 http = "127.0.0.1:0"
 %s
@@ -80,10 +80,15 @@ blockInterval = "2ms"
 brokers = [%s]
 topics = [%s]
 metadataRefresh = "100ms"
+%s
 [batch]
 interval = %q
-%s`, p.path("data"), p.node, p.wal, quoted(p.brokers), quoted(p.topics), p.interval, p.sinks)
-	f, err := Parse(p.path("forebay.toml"), []byte(text))
+%s`, p.path("data"), p.node, p.wal, quoted(p.brokers), quoted(p.topics), p.kafka, p.interval, p.sinks)
+}
+
+func (p *place) config() *config.File {
+	p.t.Helper()
+	f, err := Parse(p.path("forebay.toml"), []byte(p.text()))
 	if err != nil {
 		p.t.Fatal(err)
 	}

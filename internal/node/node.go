@@ -37,9 +37,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"forebay/internal/config"
-	"forebay/internal/destinations"
 	"forebay/internal/membership"
 	"forebay/internal/record"
+	"forebay/internal/reload"
+	"forebay/internal/support"
 	"forebay/internal/systemd"
 	"forebay/receiver"
 	"forebay/replicate/peer"
@@ -50,12 +51,14 @@ import (
 // Version of this program.
 const Version = "0.3.0"
 
-// Options configures a node. All fields but Collectors are required.
+// Options configures a node. All fields but LogLevel and Collectors are required.
 type Options struct {
 	Config *config.File
 	// Logger gets all lines of the node. It must not wait for the log's reader, because rooms log
 	// while they hold locks.
 	Logger *slog.Logger
+	// LogLevel is the level of Logger. A reload sets it.
+	LogLevel *slog.LevelVar
 	// Stdout is where stdout sinks write.
 	Stdout io.Writer
 	// Collectors are exported beside the node's own metrics.
@@ -64,7 +67,8 @@ type Options struct {
 
 // Node is a running node, as the HTTP API sees it. Its methods are safe for concurrent use.
 type Node struct {
-	// config is the file that the node started with. reloaded is the last one taken since.
+	// config is the file that the node started with. reloaded is the last one taken since, with
+	// the limits that override it.
 	config   *config.File
 	reloaded atomic.Pointer[config.File]
 	logger   *slog.Logger
@@ -79,17 +83,23 @@ type Node struct {
 	// leaves no time to close anything; see stalled.
 	fatal, hung  chan error
 	connections  connections
+	namedMetrics namedMetrics
+	posts        posts
 	members      *membership.Manager
-	destinations *destinations.Registry
 	unpacking    *receiver.Unpacking // shared by all lanes
 	peerHub      atomic.Pointer[peer.Hub]
 	skewed       atomic.Bool  // the last answer of clockSkewed
 	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
-	remaps       sync.Map     // of *remap, by sink
+	reloads      *reload.Manager
+	setups       setups
+	fileToken    fileToken
 	// handingOver is a semaphore of one: the node hands over one lane at a time.
 	handingOver chan struct{}
+	damagedAt   atomic.Int64 // Unix time of the last damage that closed a lane, or 0
 	// alone mirrors identity.Alone.
 	alone atomic.Bool
+	// recent keeps the newest lines of the logger, for a support bundle.
+	recent support.Recent
 
 	mu            sync.Mutex
 	address       string           // of HTTP, once it listens
@@ -147,16 +157,15 @@ func newNode(o Options, m machine) *Node {
 		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1), handingOver: make(chan struct{}, 1),
 		unpacking: receiver.NewUnpacking(min(record.MaxBody, availableMemory()/unpackShare)),
 	}
-	n.logger = slog.New(commandHandler{o.Logger.Handler(), n, 0})
+	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
 	n.members = membership.New(membership.Config{
-		File: &o.Config.Config, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
+		File: &o.Config.Config, Sinks: n.sinksInForce, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
 	})
-	n.destinations = destinations.New(destinations.Config{
-		File: &o.Config.Config, Node: ports{n}, Sinks: ports{n}, Logger: n.logger, QuickOpenTimeout: m.quickOpen,
-	})
+	n.prepareReloads(o)
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
+	n.preparePosts()
 	return n
 }
 
@@ -191,11 +200,9 @@ func (n *Node) run(ctx context.Context) error {
 // because the log may still hold records of such a topic.
 func (n *Node) warnUnreadTopics() {
 	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
-		for _, topic := range n.config.Sinks[name].Topics {
-			if !slices.Contains(n.config.Receiver.Kafka.Topics, topic) {
-				n.logger.Warn("a sink is routed a topic that receiver.kafka.topics does not name; it gets what the log still holds of it, and nothing else",
-					"sink", name, "topic", topic)
-			}
+		for _, topic := range n.config.UnreadTopics(name) {
+			n.logger.Warn("a sink is routed a topic that "+n.config.TopicsKey()+" does not name; it gets what the log still holds of it, and nothing else",
+				"sink", name, "topic", topic)
 		}
 	}
 }
@@ -212,10 +219,10 @@ func (n *Node) sinkList() string {
 
 // build sets up what the lanes need, runs them, and takes everything down.
 func (n *Node) build(ctx context.Context) error {
-	if err := n.destinations.Prepare(); err != nil {
+	if err := n.currentSetup().destinations.Prepare(); err != nil {
 		return err
 	}
-	n.destinations.Locate(ctx)
+	n.currentSetup().destinations.Locate(ctx)
 	if os.Getenv("GOMEMLIMIT") == "" {
 		// The rest is for the program's text, which Go does not count.
 		debug.SetMemoryLimit(int64(n.config.Node.Memory) * 5 / 6)
@@ -243,6 +250,12 @@ func (n *Node) build(ctx context.Context) error {
 	n.logger.Info("serving HTTP", "address", n.address)
 	n.keepReserve(dir.path)
 	taken()
+	stopPosts, err := n.servePosts(ctx)
+	if err != nil {
+		dir.close()
+		return unlessStopped(ctx, err)
+	}
+	defer stopPosts()
 	defer n.supervised(ctx)()
 	for {
 		n.warnQuarantine(dir.path)

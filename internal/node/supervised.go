@@ -27,7 +27,9 @@ func (n *Node) supervised(ctx context.Context) (stop func()) {
 	var warned sync.Once
 	sent := func(err error) {
 		if err != nil {
-			warned.Do(func() { n.logger.Warn("systemd cannot be told how the node does, and may end it for that", "error", err) })
+			warned.Do(func() {
+				n.logger.Warn("systemd cannot be told how the node does, and may end it for that", "error", err)
+			})
 		}
 	}
 	interval := statusInterval
