@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,7 +33,7 @@ func (r *remote) registerAddress(c *cobra.Command) {
 	c.Flags().StringVar(&r.target.Addresses, "addr", cmp.Or(os.Getenv("FOREBAY_ADDR"), "127.0.0.1:8420"),
 		"`ADDRESS` of a node's HTTP API, or several with commas (FOREBAY_ADDR)")
 	c.Flags().StringVar(&r.target.CA, "ca", os.Getenv("FOREBAY_CA"), "use HTTPS, and trust the authority in this `FILE` (FOREBAY_CA)")
-	r.target.Token = os.Getenv("FOREBAY_TOKEN")
+	r.target.Token = strings.TrimRight(os.Getenv("FOREBAY_TOKEN"), "\r\n") // as ${file:…} does
 }
 
 // output is the flag --output. A wrong value is refused before anything is asked or changed.
