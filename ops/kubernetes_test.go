@@ -168,7 +168,7 @@ func secrets(t *testing.T) map[string]map[string]string {
 	made := command(t, append([]string{program(t)}, strings.Fields(regexp.MustCompile(`(?m)^forebay (operator certificates .*)`).FindStringSubmatch(manual)[1])...)...)
 	made.Dir = dir
 	succeed(t, made)
-	write(t, dir+"/token", "a-token-for-this-test")
+	write(t, dir+"/token", "a-token-for-this-test\n")
 	all := map[string]map[string]string{}
 	for _, typed := range regexp.MustCompile(`kubectl create secret generic (\S+) (.*)`).FindAllStringSubmatch(manual, -1) {
 		all[typed[1]] = map[string]string{}

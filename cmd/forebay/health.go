@@ -48,7 +48,7 @@ func askHealth(ctx context.Context, c *config.Config) error {
 		host = "127.0.0.1"
 	}
 	url := "http://"
-	if c.Node.TLS != nil {
+	if c.HTTPCertificate() != nil {
 		url = "https://"
 	}
 	url += net.JoinHostPort(host, port) + "/-/healthy"

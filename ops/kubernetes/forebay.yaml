@@ -9,17 +9,14 @@ metadata:
 data:
   forebay.toml: |
     [node]
-    id        = "${env:POD_NAME}"
-    gateway   = "forebay"
-    dataDir   = "/var/lib/forebay/data"
-    http      = ":8420"
-    token     = "${file:/etc/forebay-token/token}"
-    memory    = "512MiB"                # half of the container's limit
-    logFormat = "json"
-
-    [node.tls]
-    cert = "/etc/forebay-tls/${env:POD_NAME}.crt"
-    key  = "/etc/forebay-tls/${env:POD_NAME}.key"
+    id         = "${env:POD_NAME}"
+    gateway    = "forebay"
+    dataDir    = "/var/lib/forebay/data"
+    http       = ":8420"
+    clusterTLS = true
+    token      = "${file:/etc/forebay-token/token}"
+    memory     = "512MiB"               # half of the container's limit
+    logFormat  = "json"
 
     [cluster]
     listen = ":8421"
