@@ -49,6 +49,8 @@ var copied = map[string][]string{
 	"share/doc/forebay/ops":        {"ops/*.md", "ops/*.toml", "ops/forebay.service"},
 
 	"share/doc/forebay/ops/kubernetes": {"ops/kubernetes/*.yaml"},
+	"share/doc/forebay/ops/prometheus": {"ops/prometheus/*.yml"},
+	"share/doc/forebay/ops/grafana":    {"ops/grafana/*.json"},
 }
 
 // completions says where each shell looks for its script.
