@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/systemd"
 	"forebay/internal/systemd/systemdtest"
+	"forebay/wal"
 )
 
 func supervise(t *testing.T, p *place) *systemdtest.Socket {
@@ -51,6 +52,29 @@ func TestSystemdHearsNothingOfAStartThatFails(t *testing.T) {
 	if socket.Count("READY=1") > 0 {
 		t.Error("a node without its data directory said that it is ready")
 	}
+}
+
+// slowToOpen keeps a log from opening until goOn is closed.
+type slowToOpen struct {
+	*files
+	goOn chan struct{}
+}
+
+func (f slowToOpen) Open(name string, flag int) (wal.File, error) {
+	<-f.goOn
+	return f.files.Open(name, flag)
+}
+
+func TestSystemdIsFedWhileALongLogOpens(t *testing.T) {
+	p := newPlace(t, nil, "clicks")
+	slow := slowToOpen{&files{}, make(chan struct{})}
+	p.wal, p.machine.files = `stallTimeout = "1h"`, slow
+	socket := supervise(t, p)
+	p.start()
+	defer close(slow.goOn)
+	socket.Await("READY=1", 1)
+	socket.Await("STATUS=not ready: the log is being opened", 3*feedsPerWatchdog)
+	socket.Await("WATCHDOG=1", 3*feedsPerWatchdog)
 }
 
 func TestANodeThatHangsStopsFeedingTheWatchdog(t *testing.T) {
