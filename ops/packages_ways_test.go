@@ -45,7 +45,7 @@ func (g gateway) configured(t *testing.T, sample string) string {
 	t.Helper()
 	sample = regexp.MustCompile(`(?m)^(http|group) *=.*\n`).ReplaceAllString(sample, "")
 	return replaced(t, sample, "[node]", fmt.Sprintf("[node]\nhttp = %q", g.http), "[receiver.kafka]", fmt.Sprintf("[receiver.kafka]\ngroup = %q", g.name),
-		"localhost:9092", g.broker, "user-behavior-topic", g.name, `"5s"`, `"200ms"`)
+		"localhost:9092", g.broker, "user-behavior-topic", g.name, `"5s"`, `"500ms"`)
 }
 
 // as puts in front of a command what runs it as a user, outside the checkout.
