@@ -117,8 +117,6 @@ func Compare(from, to *Snapshot) Plan {
 		}
 		p.Changes = append(p.Changes, change)
 		switch {
-		case k.effect == reopensDecoders:
-			p.Sinks = append(p.Sinks, to.File.DecodingSinks()...)
 		case k.effect == reconnects:
 			p.Reconnects = true
 			p.Topics = p.Topics || strings.Contains(strings.ToLower(name[strings.LastIndex(name, ".")+1:]), "topic")
