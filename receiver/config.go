@@ -53,7 +53,7 @@ type Config struct {
 	// Topics are read by exact name; see topics.go. A missing topic is reported in Status, and is
 	// read when it appears. Required without Pattern.
 	Topics []string
-	// Pattern selects further topics. It is asked about each of Kafka's topics, except the internal
+	// Pattern selects further topics. It is asked about each of Kafka's topics but the internal
 	// ones, at each refresh and from any goroutine. It must answer alike in all lanes. Optional.
 	Pattern func(topic string) bool
 	// InstanceID is the static member name, "<gateway>-lane-<k>". A member that joins under it
@@ -272,7 +272,7 @@ func (c Config) fetchSize(partitions int) int64 {
 	return min(4<<20, max(1<<20, c.MemoryBytes/8/int64(max(1, partitions))))
 }
 
-// sarama returns the configuration of a connection to the group's coordinator. The dialer does TLS.
+// sarama returns the configuration of a connection to the coordinator. The dialer does TLS.
 func (c Config) sarama(dialer *dialer) (*sarama.Config, error) {
 	s := sarama.NewConfig()
 	s.ClientID = c.ClientID

@@ -20,8 +20,8 @@ type scenario struct {
 	size       int // at least the size of a record's number
 	partitions int
 	fill       func(value []byte, random *rand.ChaCha8)
-	// topics spreads the records over this many topics, which a pattern selects. Each has that many
-	// partitions. 0 means one topic, read by its name.
+	// topics spreads the records over this many topics, which a pattern selects. Each has
+	// the full count of partitions. 0 means one topic, read by its name.
 	topics int
 }
 

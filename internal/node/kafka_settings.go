@@ -47,7 +47,7 @@ func (h *localLane) receiverConfig(from config.Source, lane, lanes uint32) (rece
 	if k.TopicsPattern != "" {
 		patterns := &topicPatterns{n: h.Node}
 		matches := k.Matcher()
-		// A wider pattern counts only for the next receiver, which waits for the sinks' new routes.
+		// A wider pattern counts only for the next receiver. That waits for the sinks' routes.
 		settings.Pattern = func(topic string) bool { return matches(topic) && patterns.selects(from, topic) }
 		if out := slices.DeleteFunc(file.SinkTopics(k), func(t string) bool { return !matches(t) }); len(out) > 0 {
 			h.logger.Info("the pattern leaves out topics that the gateway's sinks write, unless the log knows them",
@@ -57,8 +57,8 @@ func (h *localLane) receiverConfig(from config.Source, lane, lanes uint32) (rece
 	return settings, nil
 }
 
-// currentSource returns the configuration in force, and a Kafka receiver as it has it. If it has no
-// such receiver any more, it returns its arguments.
+// currentSource returns the configuration in force, and a Kafka receiver as it has it. If it
+// has no such receiver any more, it returns its arguments.
 func (n *Node) currentSource(file *config.File, from config.Source) (*config.File, config.Source) {
 	current := n.current()
 	if now, ok := current.Source(from.Name); ok && now.Kafka != nil {

@@ -21,8 +21,8 @@ const (
 //go:embed tokens.mjs
 var tokenScript []byte
 
-// Tokens starts oauth2-mock-server, which `.ci/install-logins` installs. It signs tokens for client
-// credentials at /token, for the audience that a request names. Its keys are at /jwks.
+// Tokens starts oauth2-mock-server, which `.ci/install-logins` installs. It signs tokens for
+// client credentials at /token, for the audience that a request names. Its keys are at /jwks.
 func Tokens(tb testing.TB, life time.Duration) *Server {
 	tb.Helper()
 	node := Program(tb, "node")
