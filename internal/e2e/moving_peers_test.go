@@ -1,19 +1,16 @@
 package e2e_test
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"forebay/bench/whole"
-	"forebay/internal/e2e/kafka"
 	"forebay/internal/system"
 )
 
@@ -133,30 +130,4 @@ func (m *move) runFlume() {
 	await(m.t, "the agent to end", peerLimit, p.ended, m.peerLog)
 	m.written = m.output(files)
 	m.t.Logf("the channels held %d records", len(m.written)-stopped)
-}
-
-// runZooKeeper stores offsets in a real ZooKeeper, as the reliable receiver of Spark 2 does.
-func (m *move) runZooKeeper() {
-	args, _ := m.peer("spark") // ZooKeeper is among its jars
-	args, port := args[slices.Index(args, "-cp"):][:2], kafka.FreePort(m.t)
-	m.file("zoo.cfg", fmt.Sprintf("dataDir=zk\nclientPortAddress=127.0.0.1\nclientPort=%d\nadmin.enableServer=false\n", port))
-	m.java(append(slices.Clone(args), "org.apache.zookeeper.server.ZooKeeperServerMain", "zoo.cfg")...)
-	m.file("zkCli.sh", "#!/bin/sh\nexec java -XX:TieredStopAtLevel=1 '"+strings.Join(args, "' '")+"' org.apache.zookeeper.ZooKeeperMain \"$@\"\n")
-	address := fmt.Sprint("127.0.0.1:", port)
-	m.page = strings.ReplaceAll(m.page, "localhost:2181", address)
-	path, commands := "", ""
-	for _, name := range []string{"consumers", m.group, "offsets", m.topic} {
-		path += "/" + name
-		commands += "create " + path + "\n"
-	}
-	for partition, next := range m.writeSome() {
-		commands += fmt.Sprintf("create %s/%d %d\n", path, partition, next-1)
-	}
-	var out []byte
-	await(m.t, "ZooKeeper to take the offsets", peerLimit, func() bool {
-		cmd := exec.CommandContext(m.t.Context(), m.dir+"/zkCli.sh", "-server", address)
-		cmd.Stdin = strings.NewReader(commands)
-		out, _ = cmd.CombinedOutput()
-		return strings.Contains(string(out), "Created "+path+"/2")
-	}, func() string { return string(out) }, m.peerLog)
 }

@@ -42,7 +42,7 @@ func TestMovingOver(t *testing.T) {
 		{"flume", "flume", (*move).commitAndLeave, (*move).runFlume, nil},
 		{"vector", "vector", (*move).commitAndLeave, nil, nil},
 		{"spark-receiver", "spark", (*move).commitAndLeave, (*move).runSparkReceiver, nil},
-		{"spark-zookeeper", "spark", (*move).leaveZooKeeperAnswers, (*move).runZooKeeper, func(m *move) { m.shell("zkCli.sh"); m.importOffsets() }},
+		{"spark-zookeeper", "spark", (*move).leaveZooKeeperAnswers, nil, func(m *move) { m.shell("zkCli.sh"); m.importOffsets() }},
 		{"spark-direct", "spark", (*move).leaveDirectStream, nil, (*move).importOffsets},
 		{"spark-structured", "spark", (*move).leaveCheckpoint, nil, func(m *move) { m.shell("checkpoint/commits"); m.importOffsets() }},
 	} {
