@@ -9,8 +9,8 @@ import (
 type Lag struct {
 	// PartitionStatus has the End that Kafka has just answered, or -1.
 	PartitionStatus
-	// Waiting is the timestamp of the oldest record that Kafka has and the log lacks. It is zero if
-	// there is none, or if it is not known.
+	// Waiting is the timestamp of the oldest record that Kafka has and the log lacks. It is zero
+	// if there is none, or if it is not known.
 	Waiting time.Time
 }
 
@@ -56,7 +56,7 @@ func (r *Receiver) Lag(ctx context.Context) ([]Lag, error) {
 			}
 		}
 	}
-	first := r.peek(ctx, k, from)
+	first := k.peek(ctx, from)
 	for i := range list {
 		if g, ok := first[key{list[i].Topic, list[i].Partition}]; ok && g.timestamp >= 0 && g.timestamp < year10000 {
 			list[i].Waiting = time.UnixMilli(g.timestamp).UTC()

@@ -151,7 +151,7 @@ func TestPostsLeaveTheLogItsFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 	}
 	for i := range 3 { // the log begins a new segment
 		if a := n.post(fmt.Sprint(i), noiseText(2<<20, 1)); a.Code != http.StatusOK {
@@ -163,4 +163,51 @@ func TestPostsLeaveTheLogItsFiles(t *testing.T) {
 	if log := n.log(); !strings.Contains(log, "fewer connections than its maxConnections") || strings.Contains(log, "too many open files") {
 		t.Error("the limit was not said, or not kept")
 	}
+}
+
+// TestPostsToAFullLog are refused until the sink has taken the backlog. No 200 is lost.
+func TestPostsToAFullLog(t *testing.T) {
+	needsE2E(t, "it fills a log of 64 MiB")
+	t.Parallel()
+	n := newPostGateway(t, 1, postFiles).nodes[0]
+	n.edit("[wal]\n", "[wal]\nmaxBytes = \"64MiB\"\n")
+	n.start()
+	n.post("first", "first")
+	n.command("sinks", "pause", "files", "--addr", n.admin)
+	body, stored := noiseText(4<<20, 1), 1
+	var a postAnswer
+	for ; stored < 100; stored++ {
+		if a = postTo(t.Context(), http.DefaultClient, "http://"+n.listen, strings.NewReader(body)); a.Code != http.StatusOK {
+			break
+		}
+	}
+	if a.Code != http.StatusServiceUnavailable || a.Stored != "no" || !strings.Contains(a.Error, "no room") {
+		t.Fatalf("after %d POSTs: %+v", stored, a)
+	}
+	if a := n.post("first", "first"); !a.Repeated {
+		t.Errorf("a repeat gets %+v", a)
+	}
+	n.command("sinks", "resume", "files", "--addr", n.admin)
+	if a := n.post("last", "last"); a.Offset != int64(stored) {
+		t.Errorf("after %d records, the next gets %+v", stored, a)
+	}
+	n.delivered(stored + 1)
+}
+
+func TestPostsFollowAReloadAndALimit(t *testing.T) {
+	t.Parallel()
+	n := newPostGateway(t, 1, "tokens = [\"old\"]\n"+postFiles).nodes[0]
+	post := func(token string) postAnswer {
+		return postTo(t.Context(), http.DefaultClient, "http://"+n.listen, strings.NewReader(strings.Repeat("a\n", 1000)), "Authorization", "Bearer "+token)
+	}
+	n.start()
+	n.await("a POST is stored", func() bool { return post("old").Code == http.StatusOK })
+	n.awaitReady()
+	n.edit(`["old"]`, `["new"]`)
+	n.command("config", "reload", "--addr", n.admin)
+	n.await("the old token is refused", func() bool { return post("old").Code == http.StatusUnauthorized })
+	n.command("receiver", "limit", "--max-rate", "1", "--for", "1h", "--addr", n.admin)
+	n.await("the limit holds", func() bool { return post("new").Code == http.StatusTooManyRequests })
+	n.command("receiver", "limit", "--clear", "--addr", n.admin)
+	n.await("the limit is lifted", func() bool { return post("new").Code == http.StatusOK })
 }

@@ -103,7 +103,9 @@ func (c *Cluster) Brokers() []string { return c.addresses(0) }
 func (c *Cluster) Internal() []string { return c.addresses(2) }
 
 // Listener returns the address of the i-th of Options.Listeners.
-func (c *Cluster) Listener(i int) string { return fmt.Sprintf("127.0.0.1:%d", c.ports[3*len(c.nodes)+i]) }
+func (c *Cluster) Listener(i int) string {
+	return fmt.Sprintf("127.0.0.1:%d", c.ports[3*len(c.nodes)+i])
+}
 
 // CA is the PEM file of the authority that signed a TLS cluster's certificates.
 func (c *Cluster) CA() string { return filepath.Join(c.tlsDir(), "ca.crt") }
