@@ -51,7 +51,7 @@ packages: $(NFPM)
 # `.ci/install-packaging --all` installs the tools. A part: make try-packages ARCHES=amd64 ONLY=Deb
 try-packages: $(NFPM)
 	FOREBAY_E2E=1 FOREBAY_TRY_PACKAGES='$(ARCHES)' FOREBAY_NFPM='$(NFPM)' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^TestPackages$$/$(ONLY)|^TestKubeconform' ./ops
+	  $(GO) test -count 1 -timeout 60m -v -run '^TestPackages$$/($(ONLY))|^TestKubeconform' ./ops
 
 # Many tests wait for timers, so more packages run at once than a small machine has cores.
 test:
