@@ -140,6 +140,7 @@ var machineName = map[string]string{"amd64": "x86_64", "arm64": "aarch64"}
 // place makes a directory that every user may read.
 func (tr *trial) place(t *testing.T) string {
 	t.Helper()
+	//nolint:usetesting // Other users cannot enter t.TempDir().
 	dir, err := os.MkdirTemp(tr.dir, "")
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })

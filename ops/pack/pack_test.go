@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -60,7 +61,7 @@ func TestTheImageIsWholeAndAlwaysTheSame(t *testing.T) {
 	layout := map[string][]byte{}
 	for archive := tar.NewReader(bytes.NewReader(image)); ; {
 		header, err := archive.Next()
-		if err == io.EOF {
+		if errors.Is(err, io.EOF) {
 			break
 		}
 		must(t, err)
