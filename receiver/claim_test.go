@@ -41,7 +41,7 @@ func TestAQuietClaimKeepsNoAnswer(t *testing.T) {
 		runtime.AddCleanup(&set[0], func(struct{}) { close(freed) }, struct{}{})
 		part := kmsg.NewFetchResponseTopicPartition()
 		part.RecordBatches = set
-		c.feed.add(&part, c.s.began)
+		c.feed.add(&part, nil, c.s.began)
 		in, _ := c.feed.take()
 		if err := c.takeChunk(ctx, in); err != nil || c.next != 3 {
 			t.Fatalf("next is %d, %v", c.next, err)
@@ -62,7 +62,7 @@ func TestAQuietClaimKeepsNoAnswer(t *testing.T) {
 // leave their headers. The log advances over them, and the lag falls to 0.
 func TestAnEndOfEmptiedBatches(t *testing.T) {
 	c, ctx := loneClaim(t)
-	l := c.offsetLog.(swallow).memLog
+	l := c.offsetLog.(scope).Log.(swallow).memLog
 	l.set(func() { l.positions[c.key] = record.Position{} })
 	emptied := kmsg.RecordBatch{Magic: 2, LastOffsetDelta: 41, ProducerID: -1, PartitionLeaderEpoch: 3}
 	set := emptied.AppendTo(nil)
@@ -70,7 +70,7 @@ func TestAnEndOfEmptiedBatches(t *testing.T) {
 	binary.BigEndian.PutUint32(set[17:], crc32.Checksum(set[21:], crc32.MakeTable(crc32.Castagnoli)))
 	part := kmsg.NewFetchResponseTopicPartition()
 	part.RecordBatches = set
-	c.feed.add(&part, c.s.began)
+	c.feed.add(&part, nil, c.s.began)
 	in, _ := c.feed.take()
 	if err := c.takeChunk(ctx, in); err != nil {
 		t.Fatal(err)

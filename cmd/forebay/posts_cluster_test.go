@@ -90,7 +90,8 @@ func (c *posters) attempt(ctx context.Context, client *http.Client, key string, 
 		c.repeats.Add(1)
 	case a.Code == 0:
 		c.hangUps.Add(1)
-	case !slices.Contains([]int{200, 400, 408, 429, 503}, a.Code): // 400 is for a body that was cut off
+	// 400 is for a body that was cut off.
+	case !slices.Contains([]int{200, 400, 408, 429, 503}, a.Code):
 		c.t.Errorf("%s: %+v", key, a)
 	}
 	return a
@@ -117,8 +118,8 @@ func (g *postGateway) leader(lane int) (leader *postNode) {
 	return leader
 }
 
-// TestPostsOfAThousandClientsThroughKills kills the leaders of a cluster under load. Each POST that
-// got 200 must arrive once, whole, and at the offsets of its answer. Nothing else may arrive.
+// TestPostsOfAThousandClientsThroughKills kills the leaders of a cluster under load. Each POST
+// that got 200 must arrive once, whole, and at the offsets of its answer. Nothing else may arrive.
 func TestPostsOfAThousandClientsThroughKills(t *testing.T) {
 	needsE2E(t, "it runs three nodes and 1,000 clients")
 	kills := 2
@@ -172,9 +173,24 @@ func TestPostsOfAThousandClientsThroughKills(t *testing.T) {
 	if c.repeats.Load() == 0 {
 		t.Error("no POST was repeated")
 	}
+	c.recoverAlone()
 }
 
-// TestPostFigures measures one node with a file sink. Each POST has a key and 100 records of 1 KiB.
+// recoverAlone goes on from the disk of one node. It must know the old keys, and must not use the
+// offsets that the lost nodes may have used.
+func (g *postGateway) recoverAlone() {
+	for _, n := range g.nodes {
+		n.kill()
+	}
+	n := g.nodes[0]
+	g.says(g.command("operator", "recover", "-c", n.config(), "--yes-recover", "forebay"), "over HTTP are LOST")
+	n.start()
+	if old, fresh := n.post("0-0", "other records"), n.post("fresh", "fresh"); old.Code != http.StatusUnprocessableEntity || fresh.Offset < 1e12 {
+		g.t.Errorf("after the recovery, an old key gets %+v and a new one %+v", old, fresh)
+	}
+}
+
+// TestPostFigures measures one node with a file sink. A POST has a key and 100 records of 1 KiB.
 // It measures the highest rate, and then the latency at half of that rate.
 func TestPostFigures(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
@@ -196,6 +212,7 @@ func TestPostFigures(t *testing.T) {
 		bodies = append(bodies, body.String())
 	}
 	n := newPostGateway(t, 1, postFiles).nodes[0]
+	n.edit(oftenSnapshots, "")
 	n.start()
 	n.awaitReady()
 	var sent atomic.Int64

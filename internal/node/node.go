@@ -38,6 +38,7 @@ import (
 
 	"forebay/internal/config"
 	"forebay/internal/membership"
+	"forebay/internal/page"
 	"forebay/internal/record"
 	"forebay/internal/reload"
 	"forebay/internal/support"
@@ -83,6 +84,7 @@ type Node struct {
 	// leaves no time to close anything; see stalled.
 	fatal, hung  chan error
 	connections  connections
+	webPage      *page.Page
 	namedMetrics namedMetrics
 	posts        posts
 	members      *membership.Manager
@@ -159,10 +161,11 @@ func newNode(o Options, m machine) *Node {
 	}
 	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
-	n.members = membership.New(membership.Config{
-		File: &o.Config.Config, Sinks: n.sinksInForce, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
-	})
+	n.webPage = page.New(pagePorts{n})
 	n.prepareReloads(o)
+	n.members = membership.New(membership.Config{
+		File: &o.Config.Config, Sinks: n.sinksInForce, Missed: n.reloads.Declines, Release: Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
+	})
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
 	n.preparePosts()

@@ -35,6 +35,7 @@ func (n *Node) serveOperations(hub *peer.Hub) {
 	}
 	for _, op := range []served{
 		pauseSink, removeSink, discardParked, redriveParked, skipGap, previewSkip, acceptCluster,
+		oneBatch,
 		laneLag, planOffsets, setOffsets,
 		laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate,
 	} {

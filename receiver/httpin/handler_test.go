@@ -120,7 +120,7 @@ func TestBadRequestsStoreNothing(t *testing.T) {
 		{events, "", much, 413, "maxBodyBytes"},
 		{events, "Transfer-Encoding: chunked", much, 413, "maxBodyBytes"},
 		{events, "Content-Encoding: gzip", gzipped(much), 413, "decompressed"},
-		{events, "Content-Encoding: zstd", strings.Repeat(zstded(much[1:]), 4000), 413, "decompressed"}, // 1 GB
+		{events, "Content-Encoding: zstd", strings.Repeat(zstded(much[1:]), 4000), 413, "decompressed"},
 		{events, "Content-Encoding: zstd", "\x28\xb5\x2f\xfd\x00\x88\x09\x00\x00a", 413, "window"},
 		{events, "", strings.Repeat("a\n", maxRecords+1), 413, "100000 records"},
 		{events + "?key=" + much[:1000], "", strings.Repeat("a\n", 1000), 413, "key in each record"},
@@ -195,7 +195,7 @@ func TestABodyThatStopsStoresNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 		fmt.Fprint(conn, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\na whole line\n")
 		if hangsUp {
 			_ = conn.(*net.TCPConn).CloseWrite()
