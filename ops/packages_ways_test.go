@@ -236,7 +236,7 @@ func (tr *trial) rpm(t *testing.T) {
 	t.Cleanup(func() { _ = exec.Command("rpm", "--dbpath", db, "--erase", "forebay").Run() })
 	run(t, rpm("--install", "--nodeps", tr.result("rpm", runtime.GOARCH))...)
 	run(t, rpm("--verify", "--nodeps", "forebay")...)
-	run(t, rpm("--reinstall", "--nodeps", tr.result("rpm", runtime.GOARCH))...) // as an upgrade does
+	run(t, rpm("--reinstall", "--nodeps", tr.result("rpm", runtime.GOARCH))...) // like an upgrade
 	tr.use(t, "/usr")
 	files := run(t, rpm("--query", "--list", "forebay")...)
 	run(t, rpm("--erase", "forebay")...)

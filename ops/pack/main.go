@@ -1,7 +1,7 @@
 // Command pack builds what is installed. The Makefile runs it from the top of the checkout.
 //
 //	pack -tree DIR    the files for this machine, with install.sh
-//	pack -out DIR     for each architecture a .deb, a .rpm, a .tar.gz and an image; and SHA256SUMS
+//	pack -out DIR     a .deb, .rpm, .tar.gz and image for each architecture, and SHA256SUMS
 //
 // The same sources and the same version of Go give the same bytes. No time, owner, permission or
 // path of the building machine gets into a result.
