@@ -74,6 +74,12 @@ func Run(ctx context.Context, c Config) error {
 		return fmt.Errorf("starting the embedded Kafka: %w", err)
 	}
 	defer cluster.Close()
+	if c.Listen == "" {
+		if release, ok := claim(DefaultListen); ok {
+			defer release()
+			c.Listen = DefaultListen
+		}
+	}
 	f, err := newFleet(c, cluster.ListenAddrs())
 	if err != nil {
 		return err

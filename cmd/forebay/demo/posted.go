@@ -23,15 +23,26 @@ const (
 	shownPosts = 10
 )
 
+// claim tells whether the demo may have a TCP address until release is called. The gateway does not
+// hold it before its start, or while it is killed. So each demo holds the same UDP port meanwhile,
+// which keeps other demos away.
+func claim(address string) (release func(), ok bool) {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, false
+	}
+	_ = l.Close()
+	token, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return nil, false
+	}
+	return func() { _ = token.Close() }, true
+}
+
 // listenAddress returns the address of a node's HTTP receiver.
 func (c Config) listenAddress(node int, taken []string) (string, error) {
 	if node == 0 && c.Listen != "" {
 		return c.Listen, nil
-	}
-	if node == 0 {
-		if l, err := net.Listen("tcp", DefaultListen); err == nil {
-			return DefaultListen, l.Close()
-		}
 	}
 	return loopback.Free(append(taken, c.Listen)...)
 }
