@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -47,6 +48,10 @@ func TestPostsOfTheCurlExamples(t *testing.T) {
 	_, own, _ := strings.Cut(said(), invitation)
 	own, _, _ = strings.Cut(own, "\n")
 	commands := []string{own}
+	// The files cannot take this record. It must not hold up the others.
+	if a := postTo(t.Context(), http.DefaultClient, "http://"+listen, strings.NewReader("no text: \xff")); a.Code != http.StatusOK {
+		t.Fatalf("%+v", a)
+	}
 	for _, page := range markdownPages(t) {
 		commands = append(commands, curlExamples(page)...)
 	}

@@ -88,6 +88,9 @@ topics = [%q]
 interval = "2s"
 
 # Every record, as it came: a file per batch, never written twice.
+[sinks.files]
+refused = "park" # a posted record that is not UTF-8: see forebay parked list
+
 [sinks.files.file]
 dir        = %q
 encoding   = "utf8"
