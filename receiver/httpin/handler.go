@@ -132,6 +132,9 @@ func (h *Handler) post(r *http.Request, settings *Settings) (*stored, *refusal) 
 	if refused != nil {
 		return nil, refused
 	}
+	// The post keeps its memory until it has an outcome, even if its client has gone. A client that
+	// has closed only its sending side ends the context too, and still waits for the answer.
+	r = r.WithContext(context.WithoutCancel(r.Context()))
 	memory := &share{of: h.Memory}
 	defer memory.release()
 	body, refused := memory.body(r, settings.MaxBodyBytes)
@@ -148,8 +151,7 @@ func (h *Handler) post(r *http.Request, settings *Settings) (*stored, *refusal) 
 	case key != "":
 		p.SetKey(key)
 	}
-	// The post keeps its memory until it has an outcome, even if its client has gone.
-	return result(p, h.Send(context.WithoutCancel(r.Context()), p))
+	return result(p, h.Send(r.Context(), p))
 }
 
 // result turns an outcome into the answer for the client.

@@ -212,6 +212,20 @@ func TestABodyThatStopsStoresNothing(t *testing.T) {
 	r.has()
 }
 
+// The server ends the context of a request whose client has closed only its sending side.
+func TestAClientThatHasFinishedSendingIsServed(t *testing.T) {
+	h, body := newRig(t).handler(), gzipped("a")
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 30 {
+		r, w := httptest.NewRequestWithContext(ctx, http.MethodPost, "/", strings.NewReader(body)), httptest.NewRecorder()
+		r.Header.Set("Content-Encoding", "gzip")
+		if h.ServeHTTP(w, r); w.Code != http.StatusOK {
+			t.Fatalf("%d %s", w.Code, w.Body)
+		}
+	}
+}
+
 // FuzzHandler wants 200 or 4xx, and an array split as encoding/json splits it.
 func FuzzHandler(f *testing.F) {
 	f.Add("", "application/json", "", `[1, "a\"]", {"b": [2]}]`)
