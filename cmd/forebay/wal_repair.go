@@ -32,7 +32,8 @@ quarantine/ under the lane's directory. There are two ways, and it takes the one
   - else the log is cut off in front of the damage, and Kafka is read again from there. What
     Kafka has not any more is lost, and 'forebay gaps list' shows it. Sinks that had
     batches from behind the cut get their records again, under new numbers: the old numbers are
-    given up, so that no sink takes a new batch for one that it has.
+    given up, so that no sink takes a new batch for one that it has. Records behind the cut that
+    came over HTTP are lost.
 
 Where the end of the log cannot be read, a sink may have more batches than the log can tell. It then refuses
 to start, "ahead of the log", and names the batch. --sink-has NAME=BATCH tells the log that the sink has all up to BATCH:
