@@ -12,3 +12,6 @@ func (v views) KeptBatches() uint64 {
 
 // GapsEver counts the lane's gaps, also those that it no longer lists.
 func (v views) GapsEver() uint64 { return query(v, (*state.State).GapsEver) }
+
+// ParkedBySink counts the records that are parked now.
+func (v views) ParkedBySink() map[string]int64 { return query(v, (*state.State).ParkedBySink) }

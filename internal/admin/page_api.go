@@ -66,6 +66,8 @@ type Room struct {
 	Batches          uint64  `json:"batches"`
 	MaxBatches       uint64  `json:"maxBatches"`
 	RetentionSeconds float64 `json:"retentionSeconds"`
+	// ParkedRecords counts, for each sink and lane, the records that are parked now.
+	ParkedRecords map[string][]int64 `json:"parkedRecords,omitempty"`
 	// Gaps counts the gaps that were ever recorded.
 	Gaps uint64 `json:"gaps"`
 }

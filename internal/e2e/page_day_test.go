@@ -66,7 +66,7 @@ func (p *pageTrial) aLongDay() {
 	p.focus("Topic, partition or state")
 	p.typeText("clicks 4711")
 	p.shows(`table[aria-label="Partitions"] tbody`, `^clicks\s+4711\s[^c]*consuming[^c]*$`)
-	p.quiet("net::ERR_") // of the page before, whose nodes have stopped
+	p.quiet(p.c.nodes[0].http) // of the page before, whose nodes have stopped
 }
 
 // cpuOf returns the processor time of the chosen processes.

@@ -243,6 +243,7 @@ func (p *pageTrial) handlesParkedRecords() {
 	const shownID = `document.querySelector('table[aria-label="Parked records"] tbody th').innerText`
 	p.visit("Parked")
 	p.until(shownID)
+	p.shows(`table[aria-label="Sinks with parked records"]`, `archive\s+1\s`)
 	p.inspect("parked-record")
 	id := p.eval(shownID)
 	p.confirm(fmt.Sprint("Show parked record ", id), "Show")
@@ -252,6 +253,7 @@ func (p *pageTrial) handlesParkedRecords() {
 	p.until(shownID+" !== %q", id) // the sink refuses it again
 	p.confirm(fmt.Sprint("Discard parked record ", p.eval(shownID)), "Discard")
 	p.shows("#view", "No record is parked")
+	p.until("!document.body.innerText.includes('Sinks with parked records')")
 	p.quiet("status of 503")
 }
 

@@ -65,13 +65,20 @@ func (p pagePorts) Room() admin.Room {
 	room := admin.Room{
 		Log: disk.Log, MaxLog: disk.MaxLog, Free: disk.Free, MinFree: disk.MinFree,
 		MaxParked: int64(min(c.Parked.MaxBytes, c.WAL.MaxBytes/4)), MaxBatches: replicate.MaxBatches,
-		RetentionSeconds: time.Duration(c.WAL.Retention).Seconds(),
+		RetentionSeconds: time.Duration(c.WAL.Retention).Seconds(), ParkedRecords: map[string][]int64{},
 	}
-	for _, h := range p.n.localLanes() {
+	lanes := p.n.localLanes()
+	for k, h := range lanes {
 		if l, _ := h.view(); l != nil {
 			room.Parked += l.ParkedBytes()
 			room.Batches = max(room.Batches, l.KeptBatches())
 			room.Gaps += l.GapsEver()
+			for sink, records := range l.ParkedBySink() {
+				if room.ParkedRecords[sink] == nil {
+					room.ParkedRecords[sink] = make([]int64, len(lanes))
+				}
+				room.ParkedRecords[sink][k] = records
+			}
 		}
 	}
 	return room

@@ -56,6 +56,7 @@ function tiles(update) {
   const led = status.lanes.filter((l) => l.leader).length;
   const held = holder(update);
   const parked = sum(sinks, (s) => s.parked);
+  const gaps = room.gaps + total.waiting;
   const worst = (kinds) => status.problems.find((p) => kinds.test(p.kind))?.severity;
   return h('div.tiles', {},
     tile('intake', 'Intake', rate(intake.rate), 'records/s', intake.brief, worst(/^(intake|logFull|receiver)/)),
@@ -63,8 +64,8 @@ function tiles(update) {
       total.troubled ? `${count(total.troubled)} of ${plural(total.partitions, 'partition')} not read` : plural(total.partitions, 'partition'), worst(/^partition/)),
     tile('sinks', 'Sinks', `${running} of ${sinks.length}`, 'running', held ? `up to ${seconds(Math.max(...sinks.map((s) => s.behindSeconds)))} behind` : 'up to date', worst(/^sink/)),
     tile('log', 'Log', bytes(room.log), `of ${bytes(room.maxLog)}`, held ? `held by ${held.name}` : 'no sink holds it', worst(/^logFull/)),
-    tile(parked && !total.waiting ? 'parked' : 'gaps', 'Gaps and parked', count(room.gaps + total.waiting), room.gaps + total.waiting === 1 ? 'gap' : 'gaps',
-      plural(parked, 'parked record'), total.waiting ? 'error' : parked > 0 && 'warning'),
+    parked > 0 && !total.waiting ? tile('parked', 'Gaps and parked', count(parked), 'parked', plural(gaps, 'gap'), 'warning')
+      : tile('gaps', 'Gaps and parked', count(gaps), gaps === 1 ? 'gap' : 'gaps', plural(parked, 'parked record'), total.waiting > 0 && 'error'),
     tile('cluster', 'Nodes', `${up} of ${nodes.length}`, 'up', `${led} of ${plural(status.lanes.length, 'lane')} led`, worst(/^(lane|node|cluster)/)));
 }
 

@@ -12,10 +12,13 @@ const WORST_FIRST = ['failed', 'blocked', 'retrying', 'notConfigured', 'removed'
 export const stateOf = (s) => (s.state === 'delivering' && s.retries > 0 ? 'retrying' : s.state);
 
 /** Sums up each sink over the lanes. */
-export function sinksOf({ status, sinkRates }) {
+export function sinksOf({ status, sinkRates, room }) {
   const byName = new Map();
   for (const lane of status.lanes) {
-    for (const s of lane.sinks) byName.set(s.name, [...byName.get(s.name) ?? [], { ...s, lane: lane.lane, state: stateOf(s) }]);
+    for (const s of lane.sinks) {
+      const parked = room.parkedRecords?.[s.name]?.[lane.lane] ?? 0; // s.parked counts all there ever were
+      byName.set(s.name, [...byName.get(s.name) ?? [], { ...s, parked, lane: lane.lane, state: stateOf(s) }]);
+    }
   }
   return [...byName.keys()].sort().map((name) => {
     const lanes = byName.get(name);
