@@ -98,7 +98,7 @@ func TestMeasureThePage(t *testing.T) {
 	cost := func(what string, server int) {
 		ofServer := func(pid, _ string) bool { return pid == strconv.Itoa(server) }
 		ofBrowser := func(_, group string) bool { return group == strconv.Itoa(p.pid) }
-		<-time.After(time.Duration(scale * float64(4*time.Second))) // until the change of view has settled
+		<-time.After(time.Duration(scale * float64(4*time.Second))) // the view settles
 		s, b, began := cpuOf(ofServer), cpuOf(ofBrowser), time.Now()
 		<-time.After(time.Duration(scale * float64(15*time.Second)))
 		share := func(used time.Duration) float64 { return 100 * used.Seconds() / time.Since(began).Seconds() }

@@ -98,7 +98,7 @@ func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (admin.Ba
 	return h.oneBatch(ctx, seq)
 }
 
-// oneBatch describes a batch. A delivery that succeeded keeps the error of its last failed attempt.
+// oneBatch describes a batch. A delivery keeps the error of its last failed attempt.
 func (h *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, error) {
 	l, lead, err := h.opened()
 	if err != nil {

@@ -119,7 +119,7 @@ func matches(p admin.Partition, word string) bool {
 	return strings.Contains(strings.ToLower(p.Topic+" "+p.State), word)
 }
 
-// Batches implements [admin.WebPage]. A batch is active while some sink lacks it. A page's place is
+// Batches implements [admin.WebPage]. A batch is active while some sink lacks it. A place is
 // one batch number for each lane: the first to list if active, and else the one after it.
 func (p *Page) Batches(active bool, from []uint64) admin.BatchRows {
 	logs := p.node.Logs()
