@@ -66,7 +66,7 @@ func (p *pageTrial) aLongDay() {
 	p.focus("Topic, partition or state")
 	p.typeText("clicks 4711")
 	p.shows(`table[aria-label="Partitions"] tbody`, `^clicks\s+4711\s[^c]*consuming[^c]*$`)
-	p.quiet("net::ERR_") // of the page before, whose nodes have stopped
+	p.quiet(p.c.nodes[0].http) // of the page before, whose nodes have stopped
 }
 
 // cpuOf returns the processor time of the chosen processes.
@@ -98,7 +98,7 @@ func TestMeasureThePage(t *testing.T) {
 	cost := func(what string, server int) {
 		ofServer := func(pid, _ string) bool { return pid == strconv.Itoa(server) }
 		ofBrowser := func(_, group string) bool { return group == strconv.Itoa(p.pid) }
-		<-time.After(time.Duration(scale * float64(4*time.Second))) // until the change of view has settled
+		<-time.After(time.Duration(scale * float64(4*time.Second))) // the view settles
 		s, b, began := cpuOf(ofServer), cpuOf(ofBrowser), time.Now()
 		<-time.After(time.Duration(scale * float64(15*time.Second)))
 		share := func(used time.Duration) float64 { return 100 * used.Seconds() / time.Since(began).Seconds() }

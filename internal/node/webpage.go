@@ -65,13 +65,20 @@ func (p pagePorts) Room() admin.Room {
 	room := admin.Room{
 		Log: disk.Log, MaxLog: disk.MaxLog, Free: disk.Free, MinFree: disk.MinFree,
 		MaxParked: int64(min(c.Parked.MaxBytes, c.WAL.MaxBytes/4)), MaxBatches: replicate.MaxBatches,
-		RetentionSeconds: time.Duration(c.WAL.Retention).Seconds(),
+		RetentionSeconds: time.Duration(c.WAL.Retention).Seconds(), ParkedRecords: map[string][]int64{},
 	}
-	for _, h := range p.n.localLanes() {
+	lanes := p.n.localLanes()
+	for k, h := range lanes {
 		if l, _ := h.view(); l != nil {
 			room.Parked += l.ParkedBytes()
 			room.Batches = max(room.Batches, l.KeptBatches())
 			room.Gaps += l.GapsEver()
+			for sink, records := range l.ParkedBySink() {
+				if room.ParkedRecords[sink] == nil {
+					room.ParkedRecords[sink] = make([]int64, len(lanes))
+				}
+				room.ParkedRecords[sink][k] = records
+			}
 		}
 	}
 	return room
@@ -91,7 +98,7 @@ func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (admin.Ba
 	return h.oneBatch(ctx, seq)
 }
 
-// oneBatch describes a batch. A delivery that succeeded keeps the error of its last failed attempt.
+// oneBatch describes a batch. A delivery keeps the error of its last failed attempt.
 func (h *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, error) {
 	l, lead, err := h.opened()
 	if err != nil {
