@@ -79,6 +79,7 @@ fmt: tools
 
 e2e:
 	FOREBAY_E2E=1 $(GO) test -count 1 ./ops
+	FOREBAY_E2E=1 $(GO) test -count 1 -run '^TestPosts' ./cmd/forebay
 	FOREBAY_E2E=1 $(GO) test -timeout 40m -p 1 ./internal/e2e/...
 
 # The rooms whose tests use a real server or a reader of others.
@@ -93,6 +94,7 @@ soak-sinks:
 # The long versions: 50 rounds of kill -9, a million records, …
 soak:
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -timeout 180m -p 1 -v ./internal/e2e/...
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 30m -v -run '^TestPostsOfAThousand' ./cmd/forebay
 
 # The scenarios of three nodes; then the tests of one gateway that internal/e2e/FAULTS.md names for three nodes, too.
 ON_THREE = $(shell awk -F'|' '/^\|/ { print $$5 }' internal/e2e/FAULTS.md | grep -o 'Test[A-Za-z]*' | grep -v '^TestCluster' | sort -u | paste -sd'|')
@@ -135,7 +137,7 @@ ONLY   ?=
 OUT    ?= bench/whole/results
 bench:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
-	  $(GO) test -count 1 -timeout 90m -v -run '^Test($(or $(ONLY),Curves|Recovery|Latency|Profile))$$' ./bench/whole
+	  $(GO) test -count 1 -timeout 90m -v -run '^Test($(or $(ONLY),Curves|Recovery|Latency|Profile|Backpressure|Spread))$$' ./bench/whole
 
 peers:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_PEERS_ROUNDS=$(ROUNDS) FOREBAY_PEERS_ONLY='$(ONLY)' FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
