@@ -100,7 +100,7 @@ func TestMeasureThePage(t *testing.T) {
 		ofBrowser := func(_, group string) bool { return group == strconv.Itoa(p.pid) }
 		<-time.After(time.Duration(scale * float64(4*time.Second))) // the view settles
 		s, b, began := cpuOf(ofServer), cpuOf(ofBrowser), time.Now()
-		<-time.After(time.Duration(scale * float64(15*time.Second)))
+		<-time.After(time.Duration(scale * float64(12*time.Second)))
 		share := func(used time.Duration) float64 { return 100 * used.Seconds() / time.Since(began).Seconds() }
 		t.Logf("%s: the server takes %.1f %% of a core, Chromium %.1f %%", what, share(cpuOf(ofServer)-s), share(cpuOf(ofBrowser)-b))
 	}
@@ -124,7 +124,11 @@ func TestMeasureThePage(t *testing.T) {
 	cost("the same node, not watched", p.c.nodes[0].run.cmd.Process.Pid)
 	p.c.stop()
 
-	p.open(serveDay(t, 5000))
-	p.chooseSpan("24 h")
-	cost("the page alone, with 24 hours of history and 5,000 partitions", os.Getpid())
+	for _, partitions := range []int32{64, 5000} {
+		url := serveDay(t, partitions)
+		p.open(url)
+		p.until("location.origin === %q", url)
+		p.chooseSpan("24 h")
+		cost(fmt.Sprintf("the page alone, with 24 hours of history and %d partitions", partitions), os.Getpid())
+	}
 }

@@ -41,9 +41,13 @@ func trouble(p admin.Partition) int {
 
 // takePartitions moves the partitions out of a status.
 func takePartitions(status *admin.Status) (rows []admin.PartitionRow) {
+	all := 0
+	for _, l := range status.Lanes {
+		all += len(l.Partitions)
+	}
+	rows = make([]admin.PartitionRow, 0, all)
 	for i := range status.Lanes {
 		l := &status.Lanes[i]
-		rows = slices.Grow(rows, len(l.Partitions))
 		for _, p := range l.Partitions {
 			rows = append(rows, admin.PartitionRow{Partition: p, Lane: l.Lane, Lag: lagOf(p)})
 		}

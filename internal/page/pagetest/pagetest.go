@@ -97,6 +97,7 @@ func (n *Node) Survey(context.Context, bool) (admin.Status, *admin.Cluster) {
 			Batches: admin.Batches{IntervalSeconds: Interval.Seconds(), Active: int(l.Behind)},
 			Sinks:   []admin.Sink{{Name: "files", State: "idle", Configured: true, Behind: l.Behind}},
 		}
+		lane.Partitions = make([]admin.Partition, 0, int(n.Partitions)/len(n.Lanes)+1)
 		for p := int32(l.Lane); p < n.Partitions; p += int32(len(n.Lanes)) {
 			lane.Partitions = append(lane.Partitions, admin.Partition{Topic: "clicks", Partition: p, End: int64(p), State: "consuming"})
 		}
