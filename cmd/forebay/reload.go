@@ -52,7 +52,7 @@ that file. The node still reads the file that it was started with.`,
 	return c
 }
 
-// findIn takes the address, the certificate and the token from a node's file. Flags that were typed
+// findIn takes the address, the certificate and the token from a node's file. Typed flags
 // come first. FOREBAY_TOKEN serves if the file has no token.
 func (r *remote) findIn(c *cobra.Command, path string) error {
 	file, err := readConfig(path)

@@ -46,7 +46,7 @@ func (f *File) Values() map[string]Value {
 			value.Credential = true
 			// A token file is renewed all the time, and is read at each login.
 			if setting.IsRegular(v.String()) && !strings.HasSuffix(key, ".tokenFile") {
-				text, _ := readFile(v.String(), maxPEM) // the checks report a file that cannot be read
+				text, _ := readFile(v.String(), maxPEM) // the checks report a failure
 				value.content = sha256.Sum256(text)
 			}
 		}

@@ -146,8 +146,8 @@ func TestFiftyReloads(t *testing.T) {
 	g.stop()
 }
 
-// HARD-CASES 58: fifty reloads while a node is dead. It comes back with its old file, takes no lead
-// and says why. Once its file agrees, it adopts the change and leads again.
+// HARD-CASES 58: fifty reloads while a node is dead. It comes back with its old file, takes no
+// lead and says why. Once its file agrees, it adopts the change and leads again.
 func TestClusterFiftyReloadsWithANodeAway(t *testing.T) {
 	c := newCluster(t, 158, clusterOptions{})
 	files := c.nodes[0].files()

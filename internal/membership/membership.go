@@ -92,8 +92,8 @@ type Lead interface {
 type Config struct {
 	// File is the node's configuration.
 	File *config.Config
-	// Sinks names the sinks in force. changing is true around a reload, when the nodes differ for a
-	// moment. Without this function, the sinks are those of File.
+	// Sinks names the sinks in force. changing is true around a reload, when the nodes differ
+	// briefly. Without this function, the sinks are those of File.
 	Sinks func() (names []string, changing bool)
 	// Missed says why the node must not lead after a reload that it has missed, or returns "".
 	Missed func() string

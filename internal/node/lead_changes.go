@@ -78,8 +78,8 @@ func (l *lead) with(in *intake) *lead {
 	return next
 }
 
-// followReloads applies each new setup to the term, until stop is called or ctx ends. What fails is
-// tried again, and never ends the term.
+// followReloads applies each new setup to the term, until stop is called or ctx ends. What fails
+// is tried again, and never ends the term.
 func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	c := current.changes
@@ -116,8 +116,8 @@ func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func
 }
 
 // changeSinks stops the sinks that are taken out, starts the added ones, and replaces the changed
-// ones. An added sink may be a renamed one, so it waits for the first step. A changed sink may send
-// dead letters to an added one, so it waits for the second.
+// ones. An added sink may be a renamed one, so it waits for the first step. A changed sink may
+// send dead letters to an added one, so it waits for the second.
 func (h *localLane) changeSinks(ctx context.Context, current *lead, s *setup) (errs []error) {
 	c := current.changes
 	gone, added, changed := c.behind(s)
@@ -168,8 +168,8 @@ func (c *leadChanges) behind(s *setup) (gone, added, changed []string) {
 	return gone, added, changed
 }
 
-// changeIntake replaces the receivers if their keys have changed. Other topics wait until all sinks
-// have their new routes. Otherwise a sink could pass over a batch with records that it is to get.
+// changeIntake replaces the receivers if their keys have changed. Other topics wait until all
+// sinks have their new routes. Otherwise a sink could pass over records that it is to get.
 func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, sinksFollow bool) error {
 	c := current.changes
 	plan := reload.Compare(c.receiving, s.Snapshot)
@@ -181,7 +181,7 @@ func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, s
 	}
 	identity, _ := c.claim.Lane.Identity()
 	next, err := h.newIntake(identity, current.term)
-	if err != nil || h.currentSetup() != s { // a later reload has overtaken s, and wakes the loop again
+	if err != nil || h.currentSetup() != s { // a later reload wakes the loop again
 		return err
 	}
 	select {
@@ -208,8 +208,8 @@ func (c *leadChanges) noteRound(s *setup, errs []error) (news bool) {
 	return news
 }
 
-// unfollowed says what of the setup in force is not at work in the lane. settled is false while the
-// term is still changing it.
+// unfollowed says what of the setup in force is not at work in the lane. settled is false while
+// the term is still changing it.
 func (h *localLane) unfollowed() (open []string, settled bool) {
 	_, lead := h.view()
 	if lead == nil {

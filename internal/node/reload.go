@@ -261,6 +261,6 @@ func (p reloadPorts) Ask(ctx context.Context, node string, request []byte) ([]by
 }
 
 func (p reloadPorts) Adopt(ctx context.Context, a reload.Adoption) error {
-	_, err := adoptReload.Call(ctx, ports{p.n}, 0, a)
+	_, err := adoptReload.Call(ctx, ports(p), 0, a)
 	return err
 }

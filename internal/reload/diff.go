@@ -122,7 +122,7 @@ func Compare(from, to *Snapshot) Plan {
 			p.Topics = p.Topics || strings.Contains(strings.ToLower(name[strings.LastIndex(name, ".")+1:]), "topic")
 		case k.effect == reopensDecoders:
 			decoders = true
-		case k.effect == needsRestart && !sameValue: // renewed certificates are read at each connection
+		case k.effect == needsRestart && !sameValue: // a renewed certificate needs none
 			refused = append(refused, fmt.Errorf("%s cannot change while the node runs: %s", name, k.reason()))
 			if had != has {
 				whole = name

@@ -73,13 +73,13 @@ func (m *Manager) mirror(ctx context.Context, a agreement) {
 	defer cancel()
 	for k, revision := range revisions {
 		if k > 0 && revision < a.Revision {
-			_ = m.Log.Store(ctx, uint32(k), a.encode()) // the lane's leader does it, now or at its next look
+			_ = m.Log.Store(ctx, uint32(k), a.encode()) // only the lane's leader succeeds
 		}
 	}
 }
 
-// Declines says why this node must not lead, or returns "". It also puts the log's limits in force,
-// so a term that asks first begins with them. It does not block.
+// Declines says why this node must not lead, or returns "". It also puts the log's limits in
+// force, so a term that asks first begins with them. It does not block.
 func (m *Manager) Declines() string {
 	a := m.sync()
 	running := m.Node.InForce()

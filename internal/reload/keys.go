@@ -106,7 +106,7 @@ var rules = []rule{
 	{pattern: "receiver.http", why: whyReceiver},
 	{pattern: "receiver", why: whyReceiver},
 
-	// A registry's client is built with each sink that asks it. Nodes may reach it in their own ways.
+	// A registry's client is built with each sink that asks it. Nodes may reach it differently.
 	{pattern: "registries.*", effect: reopensDecoders},
 	{pattern: "registries.**", effect: reopensDecoders, own: true},
 

@@ -24,8 +24,8 @@ type LimitOrder struct {
 	Who   string        `json:"who"`
 }
 
-// Limit sets or clears a limit, and returns all that are in force. It runs on the leader of lane 0.
-// The other nodes follow within a moment.
+// Limit sets or clears a limit, and returns all that are in force. It runs on the leader of
+// lane 0. The other nodes follow within a moment.
 func (m *Manager) Limit(ctx context.Context, o LimitOrder) ([]admin.RateLimit, error) {
 	a, done, err := m.decide(ctx)
 	if err != nil {
