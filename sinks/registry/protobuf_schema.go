@@ -35,7 +35,7 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 	// An import is looked for among the references and in the program, never on the disk.
 	open := func(name string) (io.ReadCloser, error) {
 		if text, ok := texts[name]; ok {
-			return io.NopCloser(strings.NewReader(text)), nil
+			return io.NopCloser(strings.NewReader(withMetaImport(text))), nil
 		}
 		if f, err := builtIn.Open(name); err == nil {
 			return f, nil
