@@ -5,9 +5,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
-	"strings"
 
 	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -33,17 +31,17 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 		texts[s.name] = s.Schema
 	}
 	// An import is looked for among the references and in the program, never on the disk.
-	open := func(name string) (io.ReadCloser, error) {
+	open := func(name string) (protocompile.SearchResult, error) {
 		if text, ok := texts[name]; ok {
-			return io.NopCloser(strings.NewReader(withMetaImport(text))), nil
+			return protobufSource(name, text), nil
 		}
 		if f, err := builtIn.Open(name); err == nil {
-			return f, nil
+			return protocompile.SearchResult{Source: f}, nil
 		}
-		return nil, fmt.Errorf("it imports %q, which is not among its references", name)
+		return protocompile.SearchResult{}, fmt.Errorf("it imports %q, which is not among its references", name)
 	}
 	compiler := protocompile.Compiler{
-		Resolver: protocompile.WithStandardImports(&protocompile.SourceResolver{Accessor: open}), MaxParallelism: 1,
+		Resolver: protocompile.WithStandardImports(protocompile.ResolverFunc(open)), MaxParallelism: 1,
 	}
 	files, err := compiler.Compile(context.Background(), main)
 	if err != nil {

@@ -2,7 +2,13 @@ package registry
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/bufbuild/protocompile"
+	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/reporter"
+	"google.golang.org/protobuf/types/descriptorpb"
 )
 
 const metaFile = `"confluent/meta.proto"`
@@ -16,4 +22,54 @@ func withMetaImport(text string) string {
 		return text
 	}
 	return text + "\nimport " + metaFile + ";"
+}
+
+// protobufSource prepares a text of the registry for the compiler.
+//
+// Confluent's serializer for Java has long registered a map as a list of messages that have the
+// option map_entry. The compiler refuses that option in a text, and takes it in a descriptor.
+func protobufSource(name, text string) protocompile.SearchResult {
+	text = withMetaImport(text)
+	if strings.Contains(text, "map_entry") {
+		problems := reporter.NewHandler(nil) // the compiler will report them
+		if tree, err := parser.Parse(name, strings.NewReader(text), problems); err == nil {
+			parsed, err := parser.ResultFromAST(tree, false, problems)
+			if err == nil && markMapEntries(parsed.FileDescriptorProto().GetMessageType()) {
+				return protocompile.SearchResult{Proto: parsed.FileDescriptorProto()}
+			}
+		}
+	}
+	return protocompile.SearchResult{Source: strings.NewReader(text)}
+}
+
+// markMapEntries interprets each option map_entry, and reports whether there was one. A message
+// that no map can hold stays an ordinary one.
+func markMapEntries(messages []*descriptorpb.DescriptorProto) (found bool) {
+	for _, m := range messages {
+		options := m.GetOptions().GetUninterpretedOption()
+		if i := slices.IndexFunc(options, isMapEntryOption); i >= 0 {
+			m.Options.MapEntry = new(options[i].GetIdentifierValue() == "true" && fitsMap(m))
+			m.Options.UninterpretedOption, found = slices.Delete(options, i, i+1), true
+		}
+		found = markMapEntries(m.GetNestedType()) || found
+	}
+	return found
+}
+
+func isMapEntryOption(o *descriptorpb.UninterpretedOption) bool {
+	name := o.GetName()
+	return len(name) == 1 && !name[0].GetIsExtension() && name[0].GetNamePart() == "map_entry"
+}
+
+// fitsMap tells whether a message has just a key and a value, as a map needs them.
+func fitsMap(m *descriptorpb.DescriptorProto) bool {
+	fields := m.GetField()
+	for i, f := range fields {
+		if int(f.GetNumber()) != i+1 || f.GetLabel() != descriptorpb.FieldDescriptorProto_LABEL_OPTIONAL {
+			return false
+		}
+	}
+	return len(fields) == 2 && fields[0].GetTypeName() == "" && !slices.Contains([]descriptorpb.FieldDescriptorProto_Type{
+		descriptorpb.FieldDescriptorProto_TYPE_FLOAT, descriptorpb.FieldDescriptorProto_TYPE_DOUBLE, descriptorpb.FieldDescriptorProto_TYPE_BYTES,
+	}, fields[0].GetType())
 }

@@ -37,3 +37,25 @@ func TestProtobufOptionsWithoutTheirImport(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// Confluent's serializer for Java has long registered a map as a list of entries.
+func TestProtobufMapsAsListsOfEntries(t *testing.T) {
+	const order = `import "confluent/meta.proto"; import "confluent/type/decimal.proto";
+		message Order {
+			repeated .shop.Order.ItemCountsEntry item_counts = 1;
+			confluent.type.Decimal price = 2 [(confluent.field_meta) = {
+				params: [{ key: "precision", value: "5" }, { key: "scale", value: "2" }] }];
+			message ItemCountsEntry { option map_entry = true; %s key = 1; int64 value = 2; }
+			message Note { repeated TagsEntry tags = 1; optional string text = 2;
+				message TagsEntry { option map_entry = true; int32 key = 1; Order value = 2; } }
+		}`
+	for _, c := range []struct{ key, payload, want string }{
+		{"string", "\x00\x0a\x05\x0a\x01a\x10\x07", "map[item_counts:map[a:7] price:<nil>]"},
+		{"string", "\x04\x00\x02\x12\x01b", "map[tags:map[] text:b]"}, // the entry counts in the indexes
+		{"bytes", "\x00\x0a\x05\x0a\x01a\x10\x07", "map[item_counts:[map[key:YQ== value:7]] price:<nil>]"},
+	} {
+		if got, want := decodeProtobuf(t, fmt.Sprintf(order, c.key), c.payload), "[json decimal(5,2)] "+c.want; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
