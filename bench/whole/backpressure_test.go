@@ -158,7 +158,7 @@ func (r *stepRun) wantAll(t *testing.T, database string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer db.Close(t.Context())
+	defer func() { _ = db.Close(t.Context()) }()
 	var rows, distinct, span int64
 	r.until(t, "the sink to catch up", func(ctx context.Context) bool {
 		err := db.QueryRow(ctx, `select sum(n)::bigint, sum(d)::bigint, sum(s)::bigint from (select count(*) n, count(distinct "offset") d, max("offset")+1 s from `+

@@ -16,7 +16,7 @@ func TestRemediesForRemovingASink(t *testing.T) {
 	d.produce(0, "one")
 	d.awaitSinks("idle", 2, "files", "old")
 	at := " --addr " + d.address
-	if said := wants(t, exitFailure, "forebay sinks remove old --gives-up-from 0-2"+at); !strings.Contains(said, "take it out of the configuration and restart, then remove it") {
+	if said := wants(t, exitFailure, "forebay sinks remove old --gives-up-from 0-2"+at); !strings.Contains(said, "take it out of the configuration and reload that, then remove it") {
 		t.Error(said)
 	}
 	stop()

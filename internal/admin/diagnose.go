@@ -239,7 +239,7 @@ func (d *diagnosis) logFull(heldBy string, lanes []uint32) {
 	why, room := "the disk of the data directory is nearly full", "Make room on it."
 	switch {
 	case heldBy == "wal.maxBytes":
-		why, room = "the log is full", "Or raise wal.maxBytes and restart."
+		why, room = "the log is full", "Or raise wal.maxBytes and reload the configuration."
 	case heldBy == "wal.maxBatches":
 		why, room = "the log has as many batches as it can keep", ""
 	case strings.HasPrefix(heldBy, "wal.minFree:"):

@@ -82,7 +82,7 @@ func (d *diagnosis) sink(t *sinkProblem) {
 	case "sinkBlocked":
 		is = "is blocked"
 		f.Help = "Mend the mapping in the file, or the destination, then " + resume + ". " +
-			`To go on without such records, set refused = "park" and restart.`
+			`To go on without such records, set refused = "park" and reload the configuration.`
 	case "sinkFailing":
 		is, f.Help = "is failing", "It tries again by itself. After a repair, "+resume+" tries at once."
 	case "sinkPaused":
@@ -94,7 +94,7 @@ func (d *diagnosis) sink(t *sinkProblem) {
 	case "sinkBehind":
 		is, why, f.Help = "is late", "", "`forebay batches` shows how long its deliveries take."
 		if t.held {
-			why, f.Help = ": its maxRate holds it.", "Wait, or raise sinks."+t.name+".maxRate and restart."
+			why, f.Help = ": its maxRate holds it.", "Wait, or raise sinks."+t.name+".maxRate and reload the configuration."
 		}
 	}
 	f.Text = "Sink " + t.name + " " + is + d.in(t.lanes)

@@ -43,7 +43,8 @@ const browserWait = 90 * time.Second
 
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
-	dir, err := os.MkdirTemp(shared.dir, "chromium-") // its children write a moment longer
+	//nolint:usetesting // Its children write a moment longer than the test lasts.
+	dir, err := os.MkdirTemp(shared.dir, "chromium-")
 	if err != nil {
 		t.Fatal(err)
 	}

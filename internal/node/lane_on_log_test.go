@@ -333,10 +333,14 @@ func TestParkedRecordsOutliveTheirBatches(t *testing.T) {
 	if err := j.term.Refuse(t.Context(), "files", seq, false, []record.Refusal{refusal}); err != nil {
 		t.Fatal(err)
 	}
-	j.done("files", seq)
+	// No batch is released before the end. An earlier copy of the record would hold the log.
+	last := seq
 	for range 40 {
 		j.append(4, 4000)
-		j.done("files", j.cut())
+		last = j.cut()
+	}
+	for done := seq; done <= last; done++ {
+		j.done("files", done)
 	}
 	await(t, "the log to begin later", func() bool { first, err := j.log.FirstIndex(); return err == nil && first > 10 }, func() any { return j.Status() })
 	check := func(j *laneOnLog) {

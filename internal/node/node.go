@@ -204,8 +204,8 @@ func (n *Node) run(ctx context.Context) error {
 func (n *Node) warnUnreadTopics() {
 	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
 		for _, topic := range n.config.UnreadTopics(name) {
-			n.logger.Warn("a sink is routed a topic that "+n.config.TopicsKey()+" does not name; it gets what the log still holds of it, and nothing else",
-				"sink", name, "topic", topic)
+			n.logger.Warn("a sink is routed a topic that no receiver reads; it gets what the log still holds of it, and nothing else",
+				"sink", name, "topic", topic, "see", n.config.TopicsKey())
 		}
 	}
 }

@@ -148,7 +148,7 @@ func (h *localLane) removeSink(ctx context.Context, r sinkRemoval) (none struct{
 		return none, unknownSink(lane, r.Name)
 	}
 	if _, configured := h.current().Sinks[r.Name]; configured {
-		return none, forward.Refuse(admin.ErrConflict, "sink %q is configured: take it out of the configuration and restart, then remove it", r.Name)
+		return none, forward.Refuse(admin.ErrConflict, "sink %q is configured: take it out of the configuration and reload that, then remove it", r.Name)
 	}
 	from := record.BatchID{Lane: h.number, Seq: r.From}
 	if state.Cursor != from.Seq {

@@ -90,7 +90,7 @@ func (n *Node) listenForPosts(ctx context.Context, from config.Source, memory *h
 	}
 	key := from.Key("http.listen")
 	listener, err := listen(ctx, key, from.HTTP.Listen, startWait{n.machine.serveWait, func(string) {
-		n.logger.Warn("waiting: another process has the address of "+key, "address", from.HTTP.Listen, "at_most", n.machine.serveWait)
+		n.logger.Warn("waiting: another process has the address of an HTTP receiver", "key", key, "address", from.HTTP.Listen, "at_most", n.machine.serveWait)
 	}})
 	if err != nil {
 		return nil, err

@@ -61,6 +61,7 @@ func shape(t *testing.T, v any) string {
 		`"(term|first|last|floor|bytes|bytesPerSecond|recordsPerSecond|seq|records|active|behind|behindSeconds)": [0-9.]+`: `"$1": "<number>"`,
 		`"(lastSuccess|cutAt|startedAt|doneAt)": "[0-9TZ:.-]+"`:                                                            `"$1": "<time>"`,
 		`"(lastCut|cursor|id)": "0-[0-9]{20}"`:                                                                             `"$1": "<batch>"`,
+		`"(fingerprint)": "[0-9a-f]{16}"`:                                                                                  `"$1": "<16 hex digits>"`,
 		`"(text|help)": ".*"`:                                                                                              `"$1": "<words>"`,
 		`"(version)": "[0-9.]+"`:                                                                                           `"$1": "<version>"`,
 	} {

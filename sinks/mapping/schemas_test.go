@@ -343,7 +343,7 @@ func FuzzDecode(f *testing.F) {
 				if err != nil && (errors.As(err, new(sinks.Missing)) || strings.Contains(err.Error(), "an operation cannot take")) {
 					t.Fatal(err)
 				}
-				return fmt.Sprint(row.Value, row.Columns, err)
+				return fmt.Sprint(string(row.Value), row.Columns, err)
 			}
 			if first, second := once(), once(); first != second {
 				t.Fatalf("%s, then %s", first, second)
