@@ -194,8 +194,9 @@ func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
 	}
 }
 
-// applyMove carries out a waiting order. No session runs, and no block is in flight.
-func (r *Receiver) applyMove(ctx context.Context, k *kafka) {
+// applyMove carries out a waiting order, and reports whether there was one. No session runs, and
+// no block is in flight.
+func (r *Receiver) applyMove(ctx context.Context, k *kafka) bool {
 	r.mu.Lock()
 	pending := r.move
 	r.move = nil
@@ -204,6 +205,7 @@ func (r *Receiver) applyMove(ctx context.Context, k *kafka) {
 		pending.moves, pending.err = r.moveAll(ctx, k, pending.MoveOrder)
 		close(pending.done)
 	}
+	return pending != nil
 }
 
 func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, error) {

@@ -75,7 +75,9 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	if err := r.rewind(ctx, k, present); err != nil {
 		return nil, err
 	}
-	r.applyMove(ctx, k)
+	if r.applyMove(ctx, k) {
+		return r.prepare(ctx, k) // a new offset may be beyond newest, and would look out of range
+	}
 	excluded, err := r.applyPolicy(ctx, present, oldest, newest)
 	if err != nil {
 		return nil, err
