@@ -50,7 +50,7 @@ func (r *Receiver) awaited() map[string][]int32 {
 }
 
 // recordAwaited adds the leaderless partitions of new topics to that list. It must run before the
-// log learns of those topics.
+// log learns of those topics. It drops the partitions that have begun, because a value is bounded.
 func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map[key]bool) error {
 	list, more := r.awaited(), false
 	for _, p := range lane {
@@ -61,6 +61,15 @@ func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map
 	}
 	if !more {
 		return nil
+	}
+	for topic, partitions := range list {
+		list[topic] = slices.DeleteFunc(partitions, func(p int32) bool {
+			_, begun := r.offsetLog.Position(topic, p)
+			return begun
+		})
+		if len(list[topic]) == 0 {
+			delete(list, topic)
+		}
 	}
 	text, err := json.Marshal(list)
 	if err == nil {

@@ -1,6 +1,7 @@
 package receiver
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -182,5 +183,32 @@ func TestTheLeaderOfARecreatedTopicIsNotTakenForStale(t *testing.T) {
 		if got, _ := k.leader(p); got != step.want {
 			t.Errorf("told %v of incarnation %d, the leader is %v, want %v", step.told, step.id, got, step.want)
 		}
+	}
+}
+
+// A new topic often has no leader yet. A pattern finds topics for years, and a value is bounded.
+func TestAwaitedPartitionsThatHaveBegunAreForgotten(t *testing.T) {
+	t.Parallel()
+	l := newMemLog(t)
+	r, err := New(Config{Brokers: []string{"127.0.0.1:1"}, Group: "g", Pattern: prefixed("a")}, l)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for topic, begin := range map[string]int32{"a1": 2, "a2": 1, "a3": 2} {
+		lane := []key{{topic, 0}, {topic, 1}}
+		err := r.recordAwaited(t.Context(), lane, map[key]bool{lane[0]: true, lane[1]: true})
+		for p := range begin {
+			err = errors.Join(err, l.SetBases(t.Context(), []record.Base{{Topic: topic, Partition: p}}))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	last := key{"a4", 0}
+	if err := r.recordAwaited(t.Context(), []key{last}, map[key]bool{last: true}); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := l.Value(awaitedKey); got != `{"a2":[1],"a4":[0]}` {
+		t.Errorf("awaited are %s", got)
 	}
 }
