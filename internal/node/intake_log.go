@@ -103,7 +103,8 @@ func (l *sourceLog) checkUnread(b record.Base, logged []string) error {
 		}
 		return fmt.Errorf("the log has read topic %q of this Kafka cluster with the receiver %q, and this one would repeat or miss records. "+
 			"To go on where the log ends, read the topic in [receivers.%s.kafka]. "+
-			"To begin anew, at the group's offsets or at startFrom, `forebay receiver accept-cluster %s`", topic, was, was, cluster)
+			"To begin anew, `forebay receiver accept-cluster %s`. A new receiver then begins at its group's offsets or at startFrom. "+
+			"One that has read other topics begins at the oldest record, or at the time in startFrom", topic, was, was, cluster)
 	}
 	return nil
 }
