@@ -129,6 +129,9 @@ func Compare(from, to *Snapshot) Plan {
 			}
 		}
 	}
+	if hasShortForm(from.File) != hasShortForm(to.File) { // its table has no key of its own
+		refused = append(refused, errors.New("receiver.kafka cannot change while the node runs: "+whyReceiver))
+	}
 	for name, c := range to.File.Sinks {
 		if from.File.LettersOnly(name) != to.File.LettersOnly(name) || decoders && c.Mapping != nil && c.Mapping.Decodes() {
 			p.Sinks = append(p.Sinks, name)
@@ -137,6 +140,10 @@ func Compare(from, to *Snapshot) Plan {
 	slices.Sort(p.Sinks)
 	p.Sinks, p.Refusal = slices.Compact(p.Sinks), errors.Join(refused...)
 	return p
+}
+
+func hasShortForm(f *config.File) bool {
+	return slices.ContainsFunc(f.Sources(), func(s config.Source) bool { return s.Table == "receiver" })
 }
 
 // noteSink notes a changed key of a sink. Of a sink that comes or goes only the name is listed.

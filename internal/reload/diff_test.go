@@ -186,3 +186,15 @@ func TestEveryRuleHasAKey(t *testing.T) {
 		}
 	}
 }
+
+func TestTheShortFormNeitherComesNorGoes(t *testing.T) {
+	f := newFiles(t)
+	const web = "[receivers.web.http]\nlisten = \"127.0.0.1:1\"\n[node]"
+	short := base[strings.Index(base, "[receiver.kafka]"):strings.Index(base, "[sinks.")]
+	with, without := f.snapshot("[node]", web), f.snapshot("[node]", web, short, "")
+	for _, p := range []Plan{Compare(with, without), Compare(without, with)} {
+		if p.Refusal == nil || !strings.Contains(p.Refusal.Error(), "receiver.kafka cannot change while the node runs: "+whyReceiver) {
+			t.Errorf("the refusal is %v", p.Refusal)
+		}
+	}
+}
