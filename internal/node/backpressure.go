@@ -70,6 +70,26 @@ func gatewayMaxRate(c *config.File) (sum float64) {
 	return sum
 }
 
+// laneMaxRate is the lane's part of gatewayMaxRate, as its receivers enforce it. lead may be nil.
+func (h *localLane) laneMaxRate(c *config.File, lead *lead) (sum float64) {
+	for _, from := range c.Sources() {
+		share := 1 / float64(h.bootstrap.lanes)
+		if lead != nil {
+			if s := lead.receiver.named(from.Name); s != nil {
+				if own, all := s.CountPartitions(nil); all > 0 {
+					share = float64(own) / float64(all)
+				}
+			}
+		}
+		sum += float64(from.MaxRate) * share
+	}
+	return sum
+}
+
+// capRoom is how far above the receivers' caps the throttle stays while the sinks can take more.
+// At the same rate it would be the one that holds, and the status would blame a sink.
+const capRoom = 2
+
 // follower sets a lane's throttle during one term.
 type follower struct {
 	h        *localLane
@@ -126,6 +146,8 @@ func (f *follower) follow(ctx context.Context) time.Duration {
 		f.apply(s.Initial())
 	case lead != nil:
 		f.apply(f.ask(ctx, s, f.report(c, lead)))
+	default:
+		f.apply(f.decision) // the caps may have changed
 	}
 	return s.Period()
 }
@@ -170,11 +192,19 @@ func (f *follower) turnOff() {
 	f.h.pressure.forget()
 }
 
-// apply puts a decision in force, and shows it.
+// apply puts a decision in force, and shows it. What it shows is never above the caps.
 func (f *follower) apply(d backpressure.Decision) {
 	lane, before := strconv.FormatUint(uint64(f.h.number), 10), f.decision
 	f.decision = d
-	f.h.throttle.SetRate(d.LaneRate)
+	shown, throttle := admin.Backpressure{Rate: d.Rate, LaneRate: d.LaneRate, Sink: d.Sink, Measured: d.Measured}, d.LaneRate
+	if c := f.h.current(); d.LaneRate > 0 && gatewayMaxRate(c) > 0 {
+		_, lead := f.h.view()
+		shown.Rate = min(d.Rate, gatewayMaxRate(c))
+		if most := f.h.laneMaxRate(c, lead); d.LaneRate >= most {
+			shown.LaneRate, throttle = most, max(d.LaneRate, capRoom*most)
+		}
+	}
+	f.h.throttle.SetRate(throttle)
 	if d.Sink != before.Sink || d.LaneRate == 0 {
 		f.limit.DeleteLabelValues(lane, before.Sink)
 	}
@@ -183,8 +213,8 @@ func (f *follower) apply(d backpressure.Decision) {
 		f.holds.DeleteLabelValues(lane)
 		return
 	}
-	f.h.pressure.shown.Store(&admin.Backpressure{Rate: d.Rate, LaneRate: d.LaneRate, Sink: d.Sink, Measured: d.Measured})
-	f.limit.WithLabelValues(lane, d.Sink).Set(d.LaneRate)
+	f.h.pressure.shown.Store(&shown)
+	f.limit.WithLabelValues(lane, d.Sink).Set(shown.LaneRate)
 	holds := 0.0
 	if f.h.throttle.Holds() {
 		holds = 1

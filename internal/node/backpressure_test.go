@@ -97,3 +97,48 @@ func TestOneDecisionForAllLanes(t *testing.T) {
 		t.Error("nothing was delivered")
 	}
 }
+
+// allowed adds up the lanes' rates on a node, as the dashboard does.
+func (r *running) allowed() (sum float64) {
+	families, err := r.metrics.Gather()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	for _, family := range families {
+		for _, series := range family.GetMetric() {
+			if family.GetName() == "forebay_backpressure_limit_records_per_second" {
+				sum += series.GetGauge().GetValue()
+			}
+		}
+	}
+	return sum
+}
+
+func TestBackpressureStaysBelowAnOperatorsLimit(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")
+	for _, p := range c.places {
+		p.sinks = "[receiver.backpressure]\nenabled = true\ninitialRate = 300\n" + p.sinks
+	}
+	c.start()
+	c.awaitReady()
+	await(t, "a limit to be set", func() bool {
+		_, err := c.nodes[0].LimitRate(t.Context(), "ada", "", new(int64(30)), 0)
+		return err == nil
+	})
+	c.produce(0, 6000)
+	var sum float64
+	await(t, "the limit to hold all lanes, and to bound their rates", func() bool {
+		lanes := 0
+		sum = 0
+		for _, n := range c.nodes {
+			sum += n.allowed()
+			for k := range 3 {
+				if s := n.backpressure(k); s.Measured && s.Rate <= 30 && n.Status().Lanes[k].Intake.HeldBy == "maxRate" {
+					lanes++
+				}
+			}
+		}
+		return lanes == 3 && sum < 30.01
+	}, func() any { return sum })
+}
