@@ -35,8 +35,11 @@ type source struct {
 
 // newIntake builds the receivers of a term. It does not connect.
 func (h *localLane) newIntake(identity state.Form, t *replicate.Term) (*intake, error) {
+	return h.newIntakeOf(h.current().KafkaSources(), identity, t)
+}
+
+func (h *localLane) newIntakeOf(all []config.Source, identity state.Form, t *replicate.Term) (*intake, error) {
 	in := &intake{lanes: identity.Lanes}
-	all := h.current().KafkaSources()
 	for _, from := range all {
 		settings, err := h.receiverConfig(from, identity.Lane, identity.Lanes)
 		if err != nil {

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"forebay/batcher"
+	"forebay/internal/config"
 	"forebay/internal/destinations"
 	"forebay/internal/reload"
+	"forebay/internal/retry"
 )
 
 // leadChanges brings reloads to the sinks and the receivers of a term that is at work. Limits do
@@ -24,8 +26,10 @@ type leadChanges struct {
 	// swap carries the next intake to receive. intake is the one that runs.
 	swap   chan *intake
 	intake atomic.Pointer[intake]
-	// receiving is what the intake was built from. Only the goroutine of followReloads uses it.
+	// receiving is what the intake was built from. Only the goroutine of followReloads uses these.
+	// narrowed says that it reads fewer topics than that, until all sinks have changed.
 	receiving *reload.Snapshot
+	narrowed  bool
 
 	mu       sync.Mutex
 	running  map[string]*sinkVersion // nil for a sink that is stopped, or could not be claimed
@@ -94,7 +98,11 @@ func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func
 			case <-again:
 			}
 			s := h.currentSetup()
-			errs := h.changeSinks(ctx, current, s)
+			var errs []error
+			if err := h.narrowIntake(ctx, current, s); err != nil {
+				errs = append(errs, err)
+			}
+			errs = append(errs, h.changeSinks(ctx, current, s)...)
 			errs = append(errs, h.changeIntake(ctx, current, s, len(errs) == 0))
 			err := errors.Join(errs...)
 			if ctx.Err() != nil || errors.Is(err, batcher.ErrStopped) {
@@ -168,28 +176,79 @@ func (c *leadChanges) behind(s *setup) (gone, added, changed []string) {
 	return gone, added, changed
 }
 
+// narrowIntake stops reading the topics that a reload drops, before a sink changes. A sink that
+// drops them too would pass over what is read meanwhile, and lack it if the topic comes back.
+func (h *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) error {
+	c := current.changes
+	if _, added, changed := c.behind(s); len(added)+len(changed) == 0 { // an added one may be renamed
+		return nil
+	}
+	var kept []config.Source
+	drops := false
+	for _, running := range c.intake.Load().sources {
+		next, _ := s.File.Source(running.Name) // a reload takes no receiver out
+		var fewer bool
+		next.Kafka, fewer = commonTopics(running.Kafka, *next.Kafka)
+		if drops = drops || fewer; len(next.Kafka.Topics) > 0 || next.Kafka.TopicsPattern != "" {
+			kept = append(kept, next)
+		}
+	}
+	if !drops {
+		return nil
+	}
+	identity, _ := c.claim.Lane.Identity()
+	next, err := h.newIntakeOf(kept, identity, current.term)
+	if err != nil {
+		return err
+	}
+	c.narrowed = true
+	return c.swapIn(ctx, next)
+}
+
+// swapIn replaces the intake, and waits until the old one has ended. It fails only if ctx ends.
+func (c *leadChanges) swapIn(ctx context.Context, next *intake) error {
+	select {
+	case c.swap <- next:
+	case <-ctx.Done():
+	}
+	for c.intake.Load() != next {
+		if err := retry.Sleep(ctx, 5*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// commonTopics returns the settings next, with only those topics that was reads for certain. fewer
+// tells that was may read more than these.
+func commonTopics(was *config.Kafka, next config.Kafka) (_ *config.Kafka, fewer bool) {
+	next.Topics = slices.DeleteFunc(slices.Clone(next.Topics), func(topic string) bool { return !slices.Contains(was.Topics, topic) })
+	fewer = len(next.Topics) < len(was.Topics)
+	if next.TopicsPattern != was.TopicsPattern || !slices.Equal(next.TopicsExclude, was.TopicsExclude) {
+		next.TopicsPattern, next.TopicsExclude = "", nil
+		fewer = fewer || was.TopicsPattern != ""
+	}
+	return &next, fewer
+}
+
 // changeIntake replaces the receivers if their keys have changed. Other topics wait until all sinks
 // have their new routes. Otherwise a sink could pass over a batch with records that it is to get.
 func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, sinksFollow bool) error {
 	c := current.changes
 	plan := reload.Compare(c.receiving, s.Snapshot)
 	switch {
-	case !plan.Reconnects:
+	case !plan.Reconnects && !c.narrowed:
 		return nil
-	case plan.Topics && !sinksFollow:
-		return errors.New("the receivers keep their topics until all sinks have changed")
+	case (plan.Topics || c.narrowed) && !sinksFollow:
+		return errors.New("the receivers get their new topics once all sinks have changed")
 	}
 	identity, _ := c.claim.Lane.Identity()
 	next, err := h.newIntake(identity, current.term)
 	if err != nil || h.currentSetup() != s { // a later reload has overtaken s, and wakes the loop again
 		return err
 	}
-	select {
-	case c.swap <- next:
-		c.receiving = s.Snapshot
-	case <-ctx.Done():
-	}
-	return nil
+	c.receiving, c.narrowed = s.Snapshot, false
+	return c.swapIn(ctx, next)
 }
 
 // noteRound records how a setup was worked through. It tells whether there are new failures.
