@@ -31,7 +31,9 @@ const (
 	maxOwed = time.Second
 	// minWait keeps a claim from waking for every single record at high rates.
 	minWait = time.Millisecond
-	// maxChunk bounds the records taken under one grant.
+	// recheck bounds one sleep of a claim, so that it notices a higher limit.
+	recheck = time.Second
+	// maxGrant bounds the records taken under one grant.
 	maxGrant = 512
 )
 
@@ -72,6 +74,13 @@ func (b *bucket) wait(now float64) time.Duration {
 	}
 	b.wanted = true
 	return time.Duration(math.Ceil(b.ready - now))
+}
+
+func (b *bucket) setRate(now, rate float64) {
+	if b.rate > 0 && rate > b.rate && b.ready > now {
+		b.ready = now + (b.ready-now)*b.rate/rate
+	}
+	b.rate = rate
 }
 
 // credit returns how many units can be taken without debt.
@@ -186,14 +195,18 @@ func newLimiter(limits Limits) *limiter {
 	return l
 }
 
-// set changes the limits. Time that is owed stays owed.
+// set changes the limits. A debt gets shorter at a higher rate, and stays at a lower one.
 func (l *limiter) set(limits Limits) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.limits = limits
 	l.free.Store(limits == Limits{})
-	l.records.rate = limits.Records
-	l.bytes.rate = limits.Bytes
+	now := l.now()
+	l.records.setRate(now, limits.Records)
+	l.bytes.setRate(now, limits.Bytes)
+	for i := range l.binding { // claims that wait ask again within recheck
+		l.binding[i].until = min(l.binding[i].until, now+float64(recheck))
+	}
 }
 
 // now is the monotonic time since the limiter was made.
@@ -272,7 +285,7 @@ func (l *limiter) acquire(ctx context.Context, part *bucket, want, size int) (gr
 		if wait == 0 {
 			return g, nil
 		}
-		if err := retry.Sleep(ctx, wait); err != nil {
+		if err := retry.Sleep(ctx, min(wait, recheck)); err != nil {
 			return grant{}, err
 		}
 	}

@@ -115,3 +115,22 @@ func TestADebtIsPaidAtTheNewRate(t *testing.T) {
 		}
 	})
 }
+
+// One large record leaves a debt of 17 minutes at the first rate.
+func TestARaisedLimitEndsALongWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, began := newLimiter(Limits{Bytes: 1 << 10}), time.Now()
+		time.AfterFunc(time.Second, func() { l.set(Limits{Bytes: 1 << 20}) })
+		var part bucket
+		for range 2 {
+			g, err := l.acquire(t.Context(), &part, 1, 1<<20)
+			if err != nil {
+				t.Fatal(err)
+			}
+			l.reconcile(l.now(), &part, g, 1, 1<<20)
+		}
+		if took := time.Since(began); took < 1900*time.Millisecond || took > 3100*time.Millisecond {
+			t.Errorf("the second record came after %v", took)
+		}
+	})
+}

@@ -96,7 +96,8 @@ func manOption(f *pflag.Flag) string {
 	return ".TP\n" + name + "\n" + roff(usage)
 }
 
-// roffParagraphs lets man fill the paragraphs of a text. One with an indented line keeps its shape.
+// roffParagraphs lets man fill the paragraphs of a text. One with an indented line keeps its
+// shape.
 func roffParagraphs(text string) string {
 	var paragraphs []string
 	for paragraph := range strings.SplitSeq(strings.Trim(text, "\n"), "\n\n") {

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Report is what a lane's leader knows of its sinks. It travels as JSON, and fields are only added.
+// Report is what a lane's leader knows of its sinks. It travels as JSON, and fields are only
+// added.
 type Report struct {
 	Lane uint32 `json:"lane"`
 	// Rate is the lane's present limit, or 0. A new governor starts from it.

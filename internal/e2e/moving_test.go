@@ -35,7 +35,8 @@ func TestMovingOver(t *testing.T) {
 	cluster := sharedKafka(t)
 	for _, c := range []struct {
 		name, page string
-		// madeUp and live leave the same state. live may be nil. then does what the page says next.
+		// madeUp and live leave the same state. live may be nil. then does what the page says
+		// next.
 		madeUp, live, then func(*move)
 	}{
 		{"connect", "connect", (*move).commitAndLeave, (*move).runConnect, nil},

@@ -231,8 +231,9 @@ func commonTopics(was *config.Kafka, next config.Kafka) (_ *config.Kafka, fewer 
 	return &next, fewer
 }
 
-// changeIntake replaces the receivers if their keys have changed. Other topics wait until all sinks
-// have their new routes. Otherwise a sink could pass over a batch with records that it is to get.
+// changeIntake replaces the receivers if their keys have changed. Other topics wait until all
+// sinks have their new routes. Otherwise a sink could pass over a batch with records that it is to
+// get.
 func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, sinksFollow bool) error {
 	c := current.changes
 	plan := reload.Compare(c.receiving, s.Snapshot)

@@ -132,8 +132,8 @@ func (h *Handler) post(r *http.Request, settings *Settings) (*stored, *refusal) 
 	if refused != nil {
 		return nil, refused
 	}
-	// The post keeps its memory until it has an outcome, even if its client has gone. A client that
-	// has closed only its sending side ends the context too, and still waits for the answer.
+	// The post keeps its memory until it has an outcome, even if its client has gone. A client
+	// that has closed only its sending side ends the context too, and still waits for the answer.
 	r = r.WithContext(context.WithoutCancel(r.Context()))
 	memory := &share{of: h.Memory}
 	defer memory.release()

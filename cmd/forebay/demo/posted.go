@@ -23,9 +23,9 @@ const (
 	shownPosts = 10
 )
 
-// claim tells whether the demo may have a TCP address until release is called. The gateway does not
-// hold it before its start, or while it is killed. So each demo holds the same UDP port meanwhile,
-// which keeps other demos away.
+// claim tells whether the demo may have a TCP address until release is called. The gateway does
+// not hold it before its start, or while it is killed. So each demo holds the same UDP port
+// meanwhile, which keeps other demos away.
 func claim(address string) (release func(), ok bool) {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
