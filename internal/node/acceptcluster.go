@@ -26,7 +26,7 @@ func (n *Node) AcceptCluster(ctx context.Context, id string) error {
 	case slices.Contains(accepted, true):
 		return nil
 	case len(n.current().KafkaSources()) != 1:
-		return forward.Refuse(admin.ErrConflict, "no receiver waits for the Kafka cluster %s: there is nothing to accept (`forebay status` shows those that wait)", id)
+		return forward.Refuse(admin.ErrConflict, "no receiver waits for the Kafka cluster %s, or its brokers do not answer: `forebay status` shows which", id)
 	}
 	return forward.Refuse(admin.ErrConflict, "%w: there is nothing to accept", receiver.ErrNoOtherCluster)
 }

@@ -180,7 +180,8 @@ func (c *leadChanges) behind(s *setup) (gone, added, changed []string) {
 // drops them too would pass over what is read meanwhile, and lack it if the topic comes back.
 func (h *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) error {
 	c := current.changes
-	if _, added, changed := c.behind(s); len(added)+len(changed) == 0 { // an added one may be renamed
+	if _, added, changed := c.behind(s); len(added)+len(changed) == 0 {
+		// An added one may be renamed.
 		return nil
 	}
 	var kept []config.Source

@@ -225,7 +225,8 @@ func TestEachCallNamesItsRegistry(t *testing.T) {
 	defer server.Close()
 	second := s.settings
 	second.URLs = []string{server.URL}
-	value := rt.Frame(other.Add("n", rt.Schema{Text: `"long"`}), 14) // the same id as the shop's key
+	// The same id as the shop's key.
+	value := rt.Frame(other.Add("n", rt.Schema{Text: `"long"`}), 14)
 	both := map[string]sinks.Registry{"main": s.settings, "t": second}
 	p := s.program(mapping.Config{Registries: both, Registry: "main", Value: `avro(key) + string(avro(value, topic))`})
 	if got := s.outcome(p, value); got != "customer-77" {

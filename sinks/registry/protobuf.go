@@ -94,7 +94,8 @@ func prepay(m protoreflect.MessageDescriptor, data []byte, host Host, depth int)
 
 func prepayField(f protoreflect.FieldDescriptor, typ protowire.Type, value []byte, host Host, depth int) error {
 	switch want := wireType(f.Kind()); {
-	case f.IsList() && typ == protowire.BytesType && want != typ && want != protowire.StartGroupType: // packed
+	case f.IsList() && typ == protowire.BytesType && want != typ && want != protowire.StartGroupType:
+		// Packed.
 		width := map[protowire.Type]int{protowire.VarintType: 1, protowire.Fixed32Type: 4, protowire.Fixed64Type: 8}[want]
 		return host.Pay(len(value) / width * valueBytes)
 	case typ != want:

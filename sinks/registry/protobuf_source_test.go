@@ -51,7 +51,8 @@ func TestProtobufMapsAsListsOfEntries(t *testing.T) {
 		}`
 	for _, c := range []struct{ key, payload, want string }{
 		{"string", "\x00\x0a\x05\x0a\x01a\x10\x07", "map[item_counts:map[a:7] price:<nil>]"},
-		{"string", "\x04\x00\x02\x12\x01b", "map[tags:map[] text:b]"}, // the entry counts in the indexes
+		// The entry counts in the indexes.
+		{"string", "\x04\x00\x02\x12\x01b", "map[tags:map[] text:b]"},
 		{"bytes", "\x00\x0a\x05\x0a\x01a\x10\x07", "map[item_counts:[map[key:YQ== value:7]] price:<nil>]"},
 	} {
 		if got, want := decodeProtobuf(t, fmt.Sprintf(order, c.key), c.payload), "[json decimal(5,2)] "+c.want; got != want {
