@@ -85,10 +85,11 @@ func (h *localLane) collect(g gauges) {
 		lastGap = gap.At
 	}
 	g.set("forebay_last_gap_timestamp_seconds", "Unix time at which the last gap was recorded, or 0.", float64(lastGap)/1e3)
+	parked := lane.ParkedBySink()
 	for _, s := range status.Sinks {
 		sink := g.with("sink", s.Name)
 		sink.set("forebay_sink_behind_seconds", "Age of the oldest batch that the sink lacks.", s.BehindSeconds)
-		sink.set("forebay_sink_parked_records", "Records of the sink that are parked now.", float64(s.Parked))
+		sink.set("forebay_sink_parked_records", "Records of the sink that are parked now.", float64(parked[s.Name]))
 		sink.set("forebay_sink_dropped_records", "Records that the sink has ever dropped, as the log counts them.", float64(s.Dropped))
 		if lead != nil {
 			sink.set("forebay_sink_retries", "Failed attempts in a row.", float64(s.Retries))
