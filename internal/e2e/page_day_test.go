@@ -95,14 +95,23 @@ func TestMeasureThePage(t *testing.T) {
 	}
 	p := newPageTrial(t)
 	p.signsIn()
-	cost := func(what string, server int) {
-		ofServer := func(pid, _ string) bool { return pid == strconv.Itoa(server) }
-		ofBrowser := func(_, group string) bool { return group == strconv.Itoa(p.pid) }
+	// The test polls the nodes, and an empty browser works too. So each cost is the difference to
+	// the same processes with no page open.
+	shares := func(server int) (ofServer, ofBrowser float64) {
+		isServer := func(pid, _ string) bool { return pid == strconv.Itoa(server) }
+		isBrowser := func(_, group string) bool { return group == strconv.Itoa(p.pid) }
 		<-time.After(time.Duration(scale * float64(4*time.Second))) // the view settles
-		s, b, began := cpuOf(ofServer), cpuOf(ofBrowser), time.Now()
+		s, b, began := cpuOf(isServer), cpuOf(isBrowser), time.Now()
 		<-time.After(time.Duration(scale * float64(12*time.Second)))
 		share := func(used time.Duration) float64 { return 100 * used.Seconds() / time.Since(began).Seconds() }
-		t.Logf("%s: the server takes %.1f %% of a core, Chromium %.1f %%", what, share(cpuOf(ofServer)-s), share(cpuOf(ofBrowser)-b))
+		return share(cpuOf(isServer) - s), share(cpuOf(isBrowser) - b)
+	}
+	cost := func(what string, server int) {
+		s, b := shares(server)
+		p.open("about:blank")
+		idleServer, idleBrowser := shares(server)
+		t.Logf("%s: the updates take %.1f %% of a core in the server (%.1f less %.1f), and %.1f %% in Chromium (%.1f less %.1f)",
+			what, s-idleServer, s, idleServer, b-idleBrowser, b, idleBrowser)
 	}
 	p.call("Network.enable", nil, nil)
 	p.call("Network.setCacheDisabled", object{"cacheDisabled": true}, nil)
@@ -119,9 +128,7 @@ func TestMeasureThePage(t *testing.T) {
 	t.Logf("first paint without a cache, in ms: %.0f; with the status: %.0f", painted, drawn)
 
 	p.c.stopLoad()
-	cost("a real node without intake, watched", p.c.nodes[0].run.cmd.Process.Pid)
-	p.open("about:blank")
-	cost("the same node, not watched", p.c.nodes[0].run.cmd.Process.Pid)
+	cost("a real node without intake, five minutes shown", p.c.nodes[0].run.cmd.Process.Pid)
 	p.c.stop()
 
 	for _, partitions := range []int32{64, 5000} {
