@@ -2,7 +2,7 @@
 
 import { h } from './dom.js';
 import { UNKNOWN, batchName, between, bytes, count, plural, seconds, sum, time } from './format.js';
-import { polled } from './node.js';
+import { polled, state as known } from './node.js';
 import { Pager, answered, badge, batchLink, card, dim, facts, link, search, sinkLink, table } from './parts.js';
 import { stateOf } from './sinks.js';
 
@@ -33,10 +33,22 @@ const COLUMNS = [
   ['Size', (b) => bytes(b.bytes), 'number'],
 ];
 
+const QUIET_MS = 10000;
+let progress = '';
+let progressAt = 0;
+
+// The lists change only with a cut or a delivery. This node's copy of a lane may be a moment behind
+// its leader's status, so they are asked for once more after that.
+function listsChange() {
+  const now = known.update.status.lanes.map((l) => [l.batches.lastCut, l.sinks.map((s) => `${s.name} ${s.cursor}`)]).join();
+  if (now !== progress) [progress, progressAt] = [now, known.heardAt];
+  return known.heardAt - progressAt < 1500;
+}
+
 // With most, the list shows only so many batches and has no pages.
 function list(state, title, columns, { most, aside, none }) {
   const pager = most ? new Pager() : pagers[state];
-  const answer = polled(state, `page/batches?state=${state}&from=${pager.place}`);
+  const answer = polled(state, `page/batches?state=${state}&from=${pager.place}`, listsChange() ? 0 : QUIET_MS);
   const order = state === 'active' ? ['Older', 'Newer'] : ['Newer', 'Older'];
   return card(title, aside, answered(answer, ({ batches, next }) => [
     table(title, [...COLUMNS, ...columns], batches.slice(0, most), { none }),
