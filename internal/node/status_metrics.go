@@ -13,7 +13,7 @@ import (
 // lagSeries bounds a lane's series of lag.
 const lagSeries = 1000
 
-// scraped returns the metrics for /metrics. It is called once.
+// scraped returns the metrics for /metrics.
 func (n *Node) scraped() prometheus.Gatherer {
 	status := prometheus.NewRegistry()
 	status.MustRegister(statusMetrics{n})
