@@ -22,6 +22,7 @@ type blockage struct {
 	next   int64 // the log's next offset once all earlier records are written
 	offset int64 // the first offset that cannot be taken
 	last   int64 // the last one
+	epoch  int32 // the leader epoch of the batch
 	why    string
 }
 
@@ -114,7 +115,7 @@ func (c *claim) handleError(ctx context.Context, err error) error {
 		return nil
 	case errors.As(err, &beyond):
 		return c.block(ctx, blockage{
-			id: c.id, next: c.next, offset: beyond.Offset, last: beyond.Offset, why: beyond.Error(),
+			id: c.id, next: c.next, offset: beyond.Offset, last: beyond.Offset, epoch: c.batch.Epoch, why: beyond.Error(),
 		}, 0)
 	case errors.As(err, &bad):
 		if c.tries++; c.tries < maxBatchTries && errors.Is(err, recordset.ErrCorrupt) {
@@ -129,11 +130,20 @@ func (c *claim) handleError(ctx context.Context, err error) error {
 			again = 0
 		}
 		return c.block(ctx, blockage{
-			id: c.id, next: c.next, offset: first, last: max(first, bad.h.Last),
+			id: c.id, next: c.next, offset: first, last: max(first, bad.h.Last), epoch: c.plausibleEpoch(bad.h.Epoch),
 			why: fmt.Sprintf("%s: %v", c.key, bad.err),
 		}, again)
 	}
 	return err
+}
+
+// plausibleEpoch returns the epoch that a damaged batch names. If that is missing or too high, it
+// returns the epoch of the partition's leader.
+func (c *claim) plausibleEpoch(epoch int32) int32 {
+	if newest := c.s.kafka.leaderEpoch(c.key); epoch < 0 || epoch > newest {
+		return newest
+	}
+	return epoch
 }
 
 const (

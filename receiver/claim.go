@@ -2,7 +2,6 @@ package receiver
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -21,7 +20,6 @@ type claim struct {
 	bucket bucket // guarded by the limiter's lock
 
 	offsetLog OffsetLog
-	epochLog  EpochLog
 
 	batch      recordset.Header // the batch being read
 	reader     recordset.Reader
@@ -40,7 +38,7 @@ type claim struct {
 // newClaim returns a claim that starts at pos.
 func newClaim(s *session, k key, pos record.Position, f *feed) *claim {
 	return &claim{
-		key: k, s: s, id: pos.TopicID, feed: f, offsetLog: s.r.offsetLog, epochLog: s.r.epochLog,
+		key: k, s: s, id: pos.TopicID, feed: f, offsetLog: s.r.offsetLog,
 		next: pos.Next, epoch: recordset.NoEpoch,
 		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch, logged: s.r.logTopic(k.topic),
 	}
@@ -274,11 +272,8 @@ func (c *claim) advanceOverHoles(ctx context.Context) error {
 		Topic: c.topic, TopicID: c.id, Partition: c.partition, Base: c.next, Next: c.batchEnd,
 		Reason: record.AdvanceControl,
 	}
-	err := c.recordHoleEpoch(ctx)
-	if err == nil {
-		err = c.offsetLog.Advance(ctx, a)
-	}
-	if err != nil {
+	// A marker may be the first thing that a new leader writes.
+	if err := c.s.r.advance(ctx, a, c.batchEpoch); err != nil {
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // the session is over
 		}
@@ -287,20 +282,4 @@ func (c *claim) advanceOverHoles(ctx context.Context) error {
 	c.rebase(c.batchEnd)
 	c.s.mark(c.key, c.batchEnd)
 	return nil
-}
-
-// recordHoleEpoch records the leader epoch of the holes. A marker may be the first thing that a
-// new leader writes.
-func (c *claim) recordHoleEpoch(ctx context.Context) error {
-	known := c.epochLog.Epochs(c.topic, c.partition)
-	if c.batchEpoch == recordset.NoEpoch || len(known) > 0 && known[len(known)-1].Epoch >= c.batchEpoch {
-		return nil
-	}
-	err := c.epochLog.SetEpochs(ctx, []record.Epoch{{
-		Topic: c.topic, TopicID: c.id, Partition: c.partition, Epoch: c.batchEpoch, From: c.next,
-	}})
-	if errors.Is(err, record.ErrTooNew) {
-		return nil
-	}
-	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
+	"forebay/receiver/recordset"
 )
 
 // Kafka numbers the leader elections of each partition. These numbers are the leader epochs. A
@@ -81,6 +82,44 @@ func (k *kafka) epochEnds(ctx context.Context, asks []epochQuery) (map[key]epoch
 		}
 	})
 	return found, errors.Join(err, refused)
+}
+
+// leaderEpoch returns the epoch of a partition's leader, or recordset.NoEpoch if it has none.
+func (k *kafka) leaderEpoch(p key) int32 {
+	if l, ok := k.leader(p); ok {
+		return l.epoch
+	}
+	return recordset.NoEpoch
+}
+
+// epochsAt returns the epoch of the first record at or after each offset. If no record follows, it
+// is the epoch of the partition's leader.
+func (k *kafka) epochsAt(ctx context.Context, offsets map[key]int64) map[key]int32 {
+	first := k.peek(ctx, offsets)
+	epochs := make(map[key]int32, len(offsets))
+	for p := range offsets {
+		epochs[p] = k.leaderEpoch(p)
+		if g, ok := first[p]; ok {
+			epochs[p] = g.epoch
+		}
+	}
+	return epochs
+}
+
+// advance moves a partition over offsets that are not read. epoch is the leader epoch at their end,
+// and is recorded first. Otherwise the last known epoch could end before the next offset, which
+// would look as if Kafka had lost records.
+func (r *Receiver) advance(ctx context.Context, a record.Advance, epoch int32) error {
+	known := r.epochLog.Epochs(a.Topic, a.Partition)
+	if a.Next > a.Base && epoch >= 0 && (len(known) == 0 || known[len(known)-1].Epoch < epoch) {
+		err := r.epochLog.SetEpochs(ctx, []record.Epoch{{
+			Topic: a.Topic, TopicID: a.TopicID, Partition: a.Partition, Epoch: epoch, From: a.Base,
+		}})
+		if err != nil && !errors.Is(err, record.ErrTooNew) {
+			return err
+		}
+	}
+	return r.offsetLog.Advance(ctx, a)
 }
 
 // divergenceSearch finds where one partition's log in Kafka diverges from the records that were

@@ -219,7 +219,7 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, 
 			targets[key{o.Topic, m.Partition}] = m.To
 		}
 	}
-	first := k.peek(ctx, targets)
+	epochs := k.epochsAt(ctx, targets)
 	if err := r.markSetBack(ctx, o.Topic, moves); err != nil {
 		return nil, err
 	}
@@ -228,12 +228,7 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, 
 			continue
 		}
 		p := key{o.Topic, m.Partition}
-		l, _ := k.leader(p)
-		epoch := l.epoch // if no record follows
-		if g, ok := first[p]; ok {
-			epoch = g.epoch
-		}
-		if err := r.moveOne(ctx, p, m, epoch); err != nil {
+		if err := r.moveOne(ctx, p, m, epochs[p]); err != nil {
 			return moves[:i], fmt.Errorf("setting %s to %d: %w", p, m.To, err)
 		}
 	}
@@ -243,13 +238,10 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, 
 // moveOne writes one move. epoch is the leader epoch at the new offset.
 func (r *Receiver) moveOne(ctx context.Context, p key, m Move, epoch int32) error {
 	if m.To > m.From {
-		if err := r.recordSkippedEpoch(ctx, p, m, epoch); err != nil {
-			return err
-		}
 		a := record.Advance{
 			Topic: p.topic, TopicID: m.id, Partition: p.partition, Base: m.From, Next: m.To, Reason: record.AdvanceSkipped,
 		}
-		if err := r.offsetLog.Advance(ctx, a); err != nil {
+		if err := r.advance(ctx, a, epoch); err != nil {
 			return err
 		}
 		r.reportGap(p, a)
@@ -264,18 +256,6 @@ func (r *Receiver) moveOne(ctx context.Context, p key, m Move, epoch int32) erro
 	r.mu.Unlock()
 	r.logger.Warn("offset set by an operator", "topic", p.topic, "partition", p.partition, "from", m.From, "to", m.To)
 	return nil
-}
-
-// recordSkippedEpoch gives skipped offsets the epoch of their end. Otherwise the last known epoch
-// could end before the next offset, which would look as if Kafka had lost records.
-func (r *Receiver) recordSkippedEpoch(ctx context.Context, p key, m Move, epoch int32) error {
-	known := r.epochLog.Epochs(p.topic, p.partition)
-	if len(known) == 0 || known[len(known)-1].Epoch >= epoch {
-		return nil
-	}
-	return r.epochLog.SetEpochs(ctx, []record.Epoch{{
-		Topic: p.topic, TopicID: m.id, Partition: p.partition, Epoch: epoch, From: m.From,
-	}})
 }
 
 // setBackKey names the value that tells an operator's rewinds from those after a loss in Kafka.

@@ -104,12 +104,13 @@ func reasonText(r record.AdvanceReason) string {
 // applyPolicy compares each partition's next offset with Kafka's range. It advances those that are
 // out of range if the policy allows that. It returns the others that are out of range.
 func (r *Receiver) applyPolicy(
-	ctx context.Context, present []key, oldest, newest map[key]int64,
+	ctx context.Context, k *kafka, present []key, oldest, newest map[key]int64,
 ) (map[key]*outOfRange, error) {
 	r.mu.Lock()
 	seen := r.excluded
 	r.mu.Unlock()
 	excluded := make(map[key]*outOfRange)
+	var gaps []record.Advance
 	for _, p := range present {
 		pos, ok := r.offsetLog.Position(p.topic, p.partition)
 		if !ok {
@@ -129,24 +130,27 @@ func (r *Receiver) applyPolicy(
 			}
 			continue
 		}
-		if _, err := r.advancePast(ctx, p, pos, o, r.cfg.OffsetOutOfRange); err != nil {
-			return nil, err
-		}
+		gaps = append(gaps, o.advance(p, pos, r.cfg.OffsetOutOfRange))
 	}
-	return excluded, nil
+	return excluded, r.advancePast(ctx, k, gaps...)
 }
 
-// advancePast records a gap and moves the partition past it.
-func (r *Receiver) advancePast(
-	ctx context.Context, p key, pos record.Position, o *outOfRange, policy string,
-) (record.Advance, error) {
-	a := o.advance(p, pos, policy)
-	if err := r.offsetLog.Advance(ctx, a); err != nil {
-		return a, fmt.Errorf("recording the gap in %s: %w", p, err)
+// advancePast records gaps, and moves their partitions past them.
+func (r *Receiver) advancePast(ctx context.Context, k *kafka, gaps ...record.Advance) error {
+	ends := make(map[key]int64, len(gaps))
+	for _, a := range gaps {
+		ends[key{a.Topic, a.Partition}] = a.Next
 	}
-	r.reportGap(p, a)
-	r.note(fmt.Sprintf("gap in %s: %s, from offset %d on to %d", p, reasonText(a.Reason), a.Base, a.Next))
-	return a, nil
+	epochs := k.epochsAt(ctx, ends)
+	for _, a := range gaps {
+		p := key{a.Topic, a.Partition}
+		if err := r.advance(ctx, a, epochs[p]); err != nil {
+			return fmt.Errorf("recording the gap in %s: %w", p, err)
+		}
+		r.reportGap(p, a)
+		r.note(fmt.Sprintf("gap in %s: %s, from offset %d on to %d", p, reasonText(a.Reason), a.Base, a.Next))
+	}
+	return nil
 }
 
 // reportGap counts and logs a recorded gap.

@@ -78,7 +78,7 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	if r.applyMove(ctx, k) {
 		return r.prepare(ctx, k) // a new offset may be beyond newest, and would look out of range
 	}
-	excluded, err := r.applyPolicy(ctx, present, oldest, newest)
+	excluded, err := r.applyPolicy(ctx, k, present, oldest, newest)
 	if err != nil {
 		return nil, err
 	}

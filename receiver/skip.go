@@ -53,11 +53,11 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 	if !ok || now == nil || !now.certain(r.cfg.TruncationWait) {
 		return record.Advance{}, fmt.Errorf("%s: %w", p, ErrNotOutOfRange)
 	}
+	a := now.advance(p, pos, Earliest)
 	if preview {
-		return now.advance(p, pos, Earliest), nil
+		return a, nil
 	}
-	a, err := r.advancePast(ctx, p, pos, now, Earliest)
-	if err != nil {
+	if err := r.advancePast(ctx, k, a); err != nil {
 		return record.Advance{}, err
 	}
 	r.rejoin(session, fmt.Sprintf("%s was skipped on", p))
@@ -79,12 +79,12 @@ func (r *Receiver) skipBlockage(ctx context.Context, k key, b *blockage) (record
 		Reason: record.AdvanceControl,
 	}
 	if a.Base < a.Next {
-		if err := r.offsetLog.Advance(ctx, a); err != nil {
+		if err := r.advance(ctx, a, b.epoch); err != nil {
 			return a, fmt.Errorf("passing the holes before offset %d of %s: %w", b.offset, k, err)
 		}
 	}
 	a.Base, a.Next, a.Reason = first, b.last+1, record.AdvanceSkipped
-	if err := r.offsetLog.Advance(ctx, a); err != nil {
+	if err := r.advance(ctx, a, b.epoch); err != nil {
 		return a, fmt.Errorf("recording the gap in %s: %w", k, err)
 	}
 	r.reportGap(k, a)
