@@ -36,6 +36,8 @@ type Node struct {
 	StopTimeout Duration `toml:"stopTimeout"`
 	LogLevel    string   `toml:"logLevel"`
 	LogFormat   string   `toml:"logFormat"`
+	// LagSeries is the most series of lag that a lane exports. 0 means one for each partition.
+	LagSeries int `toml:"lagSeries"`
 }
 
 // ServerTLS names the PEM files of a certificate and its key.
@@ -53,6 +55,7 @@ func defaultNode() Node {
 		StopTimeout: Duration(30 * time.Second),
 		LogLevel:    "info",
 		LogFormat:   "text",
+		LagSeries:   1000,
 	}
 }
 
@@ -88,6 +91,7 @@ func (n *Node) validate(cluster *Cluster, report Report) {
 	setting.OneOf(report, "logFormat", n.LogFormat, "text", "json")
 	setting.Within(report, "memory", n.Memory, 64<<20, math.MaxInt64, "64MiB", "")
 	setting.Within(report, "stopTimeout", n.StopTimeout, Duration(time.Second), Duration(time.Hour), "1s", "1h")
+	setting.Within(report, "lagSeries", n.LagSeries, 0, math.MaxInt, "0", "")
 	switch {
 	case n.ReadToken != "" && n.Token == "":
 		report("readToken", "needs node.token too: without it, every user of this machine may change things and see records")

@@ -11,14 +11,15 @@ import (
 // All is the value of a label in a series that sums all its values. No topic has this name.
 const All = "(all)"
 
-// Bounded bounds the series of one gauge. A lane that has more than limit series gets sums over
-// the first of the labels instead. If those are still too many, it gets sums over the next label
-// too. The sum of all series stays the same.
-func Bounded(from prometheus.Gatherer, gauge string, limit int, labels ...string) prometheus.Gatherer {
+// Bounded bounds the series of one gauge. A lane that has more series than most returns gets sums
+// over the first of the labels instead. If those are still too many, it gets sums over the next
+// label too. The sum of all series stays the same. A limit of 0 bounds nothing.
+func Bounded(from prometheus.Gatherer, gauge string, most func() int, labels ...string) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		families, err := from.Gather()
+		limit := most()
 		for _, family := range families {
-			if family.GetName() != gauge || len(family.GetMetric()) <= limit {
+			if family.GetName() != gauge || limit == 0 || len(family.GetMetric()) <= limit {
 				continue
 			}
 			var kept []*dto.Metric

@@ -19,7 +19,7 @@ func TestBoundedSumsOnlyWhereThereAreTooMany(t *testing.T) {
 	}
 	want := []string{"0 0 a 10", "0 1 b 10", "1 (all) a 20", "1 (all) b 10", "2 (all) (all) 30"}
 	for range 2 { // a scrape must not change the gauge
-		families, err := Bounded(registry, "lag", 2, "partition", "topic").Gather()
+		families, err := Bounded(registry, "lag", func() int { return 2 }, "partition", "topic").Gather()
 		if err != nil {
 			t.Fatal(err)
 		}

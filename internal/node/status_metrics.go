@@ -10,13 +10,11 @@ import (
 	"forebay/internal/metrics"
 )
 
-// lagSeries bounds a lane's series of lag.
-const lagSeries = 1000
-
 // scraped returns the metrics for /metrics.
 func (n *Node) scraped() prometheus.Gatherer {
 	status := prometheus.NewRegistry()
 	status.MustRegister(statusMetrics{n})
+	lagSeries := func() int { return n.current().Node.LagSeries }
 	return prometheus.Gatherers{metrics.Bounded(n.metrics, "forebay_receiver_lag_records", lagSeries, "partition", "topic"), status}
 }
 

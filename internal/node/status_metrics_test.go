@@ -6,9 +6,11 @@ import (
 
 func TestSeriesStayBoundedWithManyPartitions(t *testing.T) {
 	t.Parallel()
-	count := func(partitions int32) (series int) {
+	count := func(partitions int32, node string) (series int) {
 		b := newBroker(t, partitions, "clicks")
-		r := newPlace(t, b, "clicks").up()
+		p := newPlace(t, b, "clicks")
+		p.node = node
+		r := p.up()
 		b.produce("clicks", 0, "a")
 		r.awaitDelivered("files", 1)
 		await(t, "the lag of all partitions", func() bool {
@@ -25,7 +27,11 @@ func TestSeriesStayBoundedWithManyPartitions(t *testing.T) {
 		return series
 	}
 	// The margin is for series that appear with their first event.
-	if few, many := count(1), count(5000); many > few+20 {
+	few := count(1, "")
+	if many := count(5000, ""); many > few+20 {
 		t.Errorf("%d series with 5,000 partitions, and %d with one", many, few)
+	}
+	if all := count(1001, "lagSeries = 0"); all < few+1000-20 {
+		t.Errorf("%d series with 1,001 partitions and no bound, and %d with one", all, few)
 	}
 }
