@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -305,22 +303,6 @@ func eachLeader[Q kmsg.Request, R kmsg.Response](
 		}
 	}
 	return failed
-}
-
-// coordinator returns the address of the group's coordinator.
-func (k *kafka) coordinator(ctx context.Context) (string, error) {
-	resp, err := askAnyBroker[*kmsg.FindCoordinatorResponse](ctx, k, queryTimeout, func() kmsg.Request {
-		req := kmsg.NewPtrFindCoordinatorRequest()
-		req.CoordinatorKey = k.group
-		return req
-	})
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	if err != nil {
-		return "", fmt.Errorf("finding the group's coordinator: %w", err)
-	}
-	return net.JoinHostPort(resp.Host, strconv.Itoa(int(resp.Port))), nil
 }
 
 func compareKeys(a, b key) int {

@@ -61,19 +61,17 @@ func (k *kafka) offsets(ctx context.Context, keys []key, at int64) (map[key]int6
 
 // committed queries the group's committed offsets. Partitions without one are left out.
 func (k *kafka) committed(ctx context.Context, keys []key) (map[key]int64, error) {
-	resp, err := askAnyBroker[*kmsg.OffsetFetchResponse](ctx, k, queryTimeout, func() kmsg.Request {
-		req := kmsg.NewPtrOffsetFetchRequest()
-		// RequireStable is not sent to brokers before 2.5.
-		req.Group, req.RequireStable = k.group, true
-		for _, p := range keys {
-			if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
-				req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: p.topic})
-			}
-			last := &req.Topics[len(req.Topics)-1]
-			last.Partitions = append(last.Partitions, p.partition)
+	req := kmsg.NewPtrOffsetFetchRequest()
+	// RequireStable is not sent to brokers before 2.5.
+	req.Group, req.RequireStable = k.group, true
+	for _, p := range keys {
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
+			req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: p.topic})
 		}
-		return req
-	})
+		last := &req.Topics[len(req.Topics)-1]
+		last.Partitions = append(last.Partitions, p.partition)
+	}
+	resp, err := askCoordinator[*kmsg.OffsetFetchResponse](ctx, k, queryTimeout, offsetsOfOneGroup{req})
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}

@@ -111,11 +111,9 @@ const groupQueryTimeout = 2 * time.Second
 
 // describe queries the group's members. It does not disturb them.
 func (k *kafka) describe(ctx context.Context) (groupView, error) {
-	resp, err := askAnyBroker[*kmsg.DescribeGroupsResponse](ctx, k, groupQueryTimeout, func() kmsg.Request {
-		req := kmsg.NewPtrDescribeGroupsRequest()
-		req.Groups = []string{k.group}
-		return req
-	})
+	req := kmsg.NewPtrDescribeGroupsRequest()
+	req.Groups = []string{k.group}
+	resp, err := askCoordinator[*kmsg.DescribeGroupsResponse](ctx, k, groupQueryTimeout, req)
 	if err != nil {
 		return groupView{}, err
 	}
@@ -144,11 +142,9 @@ func (k *kafka) describe(ctx context.Context) (groupView, error) {
 
 // pulses returns the newest pulse by log and lane. It returns nil if Kafka does not answer.
 func (k *kafka) pulses(ctx context.Context) map[string]map[uint32]pulse {
-	resp, err := askAnyBroker[*kmsg.OffsetFetchResponse](ctx, k, groupQueryTimeout, func() kmsg.Request {
-		req := kmsg.NewPtrOffsetFetchRequest()
-		req.Group = k.group // naming no topic asks for all
-		return req
-	})
+	req := kmsg.NewPtrOffsetFetchRequest()
+	req.Group = k.group // naming no topic asks for all
+	resp, err := askCoordinator[*kmsg.OffsetFetchResponse](ctx, k, groupQueryTimeout, offsetsOfOneGroup{req})
 	if err != nil {
 		return nil
 	}

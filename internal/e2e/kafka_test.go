@@ -110,11 +110,23 @@ func (b *broker) stableEnds(topics ...string) (ends map[partitionID]int64) {
 func (b *broker) committed(group string) map[partitionID]int64 {
 	b.t.Helper()
 	var fetched kadm.OffsetResponses
-	b.retry("the group's offsets", func() (err error) {
-		if fetched, err = b.admin.FetchOffsets(b.t.Context(), group); err == nil {
+	fetch := func(admin *kadm.Client) (err error) {
+		if fetched, err = admin.FetchOffsets(b.t.Context(), group); err == nil {
 			err = fetched.Error()
 		}
 		return err
+	}
+	b.retry("the group's offsets", func() error {
+		if fetch(b.admin) == nil {
+			return nil
+		}
+		// franz-go keeps asking a coordinator that is dead. A new client finds the next one.
+		fresh, err := kadm.NewOptClient(kgo.SeedBrokers(b.cluster.Internal()...))
+		if err != nil {
+			return err
+		}
+		defer fresh.Close()
+		return fetch(fresh)
 	})
 	out := map[partitionID]int64{}
 	fetched.Each(func(o kadm.OffsetResponse) { out[partitionID{o.Topic, o.Partition}] = o.At })
