@@ -181,32 +181,33 @@ func (s *divergenceSearch) older(i int) {
 }
 
 // compareHistories finds the partitions in which Kafka has lost records that were read. It returns
-// the offset at which each diverges.
-func (r *Receiver) compareHistories(ctx context.Context, k *kafka, present []key) (map[key]int64, error) {
+// the offset at which each diverges, and the partitions whose leader did not answer.
+func (r *Receiver) compareHistories(
+	ctx context.Context, k *kafka, topo topology, present []key,
+) (diverged map[key]int64, unchecked map[key]bool, err error) {
 	searches := make(map[key]*divergenceSearch)
 	for _, p := range present {
-		pos, ok := r.offsetLog.Position(p.topic, p.partition)
-		if l, led := k.leader(p); ok && led && l.epoch >= 0 {
+		if pos, ok := r.offsetLog.Position(p.topic, p.partition); ok && topo.leaders[p].epoch >= 0 {
 			if s := newDivergenceSearch(r.epochLog.Epochs(p.topic, p.partition), pos.Next); !s.done {
 				searches[p] = s
 			}
 		}
 	}
-	diverged := make(map[key]int64)
+	diverged, unchecked = make(map[key]int64), make(map[key]bool)
 	for len(searches) > 0 {
 		asks := make([]epochQuery, 0, len(searches))
 		for p, s := range searches {
-			l, _ := k.leader(p)
-			asks = append(asks, epochQuery{key: p, epoch: s.known[s.current].Epoch, leader: l})
+			asks = append(asks, epochQuery{key: p, epoch: s.known[s.current].Epoch, leader: topo.leaders[p]})
 		}
 		ends, err := k.epochEnds(ctx, asks)
 		if err != nil && len(ends) == 0 {
-			return nil, fmt.Errorf("comparing Kafka's history with what was read: %w", err)
+			return nil, nil, fmt.Errorf("comparing Kafka's history with what was read: %w", err)
 		}
 		for p, s := range searches {
 			end, answered := ends[p]
 			if !answered {
-				delete(searches, p) // the leader is changing; the intake asks the new one
+				delete(searches, p)
+				unchecked[p] = true
 				continue
 			}
 			if s.answer(end); s.done {
@@ -217,16 +218,12 @@ func (r *Receiver) compareHistories(ctx context.Context, k *kafka, present []key
 			}
 		}
 	}
-	return diverged, nil
+	return diverged, unchecked, nil
 }
 
 // rewind moves diverged partitions back to where they diverge. The lost records are in the log, so
 // they are no gap.
-func (r *Receiver) rewind(ctx context.Context, k *kafka, present []key) error {
-	diverged, err := r.compareHistories(ctx, k, present)
-	if err != nil {
-		return err
-	}
+func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]int64) error {
 	for _, p := range present {
 		at, ok := diverged[p]
 		pos, known := r.offsetLog.Position(p.topic, p.partition)

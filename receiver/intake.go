@@ -124,12 +124,17 @@ func (in *intake) followLeaders(ctx context.Context) {
 	if err != nil {
 		notify(in.leaderLost)
 	}
-	for _, f := range in.feeds {
+	for _, asked := range moved {
+		f := in.feed(asked.key)
 		end, answered := ends[f.key]
+		f.mu.Lock()
 		if !answered {
+			if err != nil && !f.hasLeader {
+				f.failure = fmt.Errorf("comparing Kafka's history with what was read: %w", err)
+			}
+			f.mu.Unlock()
 			continue
 		}
-		f.mu.Lock()
 		diverged := end.diverged(f.epoch, f.next)
 		if !diverged {
 			in.move(f, end.leader)

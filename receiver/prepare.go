@@ -19,6 +19,8 @@ type plan struct {
 	topics []string // to subscribe to
 	// want holds the partitions that the lane should be assigned.
 	want map[key]bool
+	// unchecked holds the partitions whose leader has not said whether it has what was read.
+	unchecked map[key]bool
 }
 
 // prepare reconciles the log with Kafka before a join. It handles recreated topics, first offsets,
@@ -72,17 +74,28 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	if err := r.recordBases(ctx, k, topo, lane, leaderless, oldest, newest); err != nil {
 		return nil, err
 	}
-	if err := r.rewind(ctx, k, present); err != nil {
+	diverged, unchecked, err := r.compareHistories(ctx, k, topo, present)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.rewind(ctx, present, diverged); err != nil {
 		return nil, err
 	}
 	if r.applyMove(ctx, k) {
 		return r.prepare(ctx, k) // a new offset may be beyond newest, and would look out of range
 	}
+	// An unchecked partition that is out of range may need a rewind instead of a gap. It waits for
+	// the next prepare.
+	present = slices.DeleteFunc(present, func(p key) bool {
+		pos, _ := r.offsetLog.Position(p.topic, p.partition)
+		leaderless[p] = unchecked[p] && (pos.Next < oldest[p] || pos.Next > newest[p])
+		return leaderless[p]
+	})
 	excluded, err := r.applyPolicy(ctx, k, present, oldest, newest)
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{topo: topo, topics: sortedKeys(topo.topics), want: make(map[key]bool)}
+	p := &plan{topo: topo, topics: sortedKeys(topo.topics), want: make(map[key]bool), unchecked: unchecked}
 	for _, part := range present {
 		if excluded[part] == nil {
 			p.want[part] = true

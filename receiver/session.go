@@ -124,8 +124,13 @@ func (s *session) setup(assigned map[string][]int32) error {
 				epoch = known[len(known)-1].Epoch
 			}
 			f := newFeed(k, pos, epoch)
-			// prepare has compared this leader's log with the records that were read.
-			f.leader, f.hasLeader = s.plan.topo.leaders[k], true
+			if s.plan.unchecked[k] {
+				f.leader = leader{broker: -1, epoch: recordset.NoEpoch} // the intake asks before it fetches
+				notify(s.intake.leaderLost)
+			} else {
+				// prepare has compared this leader's log with the records that were read.
+				f.leader, f.hasLeader = s.plan.topo.leaders[k], true
+			}
 			s.intake.feeds = append(s.intake.feeds, f)
 		}
 	}

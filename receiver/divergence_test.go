@@ -1,0 +1,96 @@
+package receiver
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"forebay/internal/record"
+)
+
+// writeEpochs writes so many records to a/0 in each leader epoch. An election lies between two
+// counts.
+func (b *broker) writeEpochs(counts ...int) {
+	b.t.Helper()
+	for i, n := range counts {
+		if i > 0 {
+			b.k.ShufflePartitionLeaders()
+		}
+		b.produce(numbered("a", 1, 0, n)...)
+	}
+}
+
+// hasRead makes the log look as if it had read a partition of topic a up to next.
+func (l *memLog) hasRead(b *broker, partition int32, next int64, known []record.Epoch) {
+	l.set(func() {
+		l.ids["a"] = b.k.TopicInfo("a").TopicID
+		l.positions[key{"a", partition}] = record.Position{TopicID: l.ids["a"], Next: next}
+		l.epochs[key{"a", partition}] = known
+	})
+}
+
+// awaitRewind waits until a/0 is read up to end. It must have gone back once, to the given offset.
+func (l *memLog) awaitRewind(to, end int64) {
+	l.t.Helper()
+	l.await("the end of the partition", func() bool { return l.positions[key{"a", 0}].Next == end })
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.rewinds) != 1 || l.rewinds[0].Next != to || len(l.advances) > 0 {
+		l.t.Errorf("rewinds %+v and advances %+v, want one rewind to %d", l.rewinds, l.advances, to)
+	}
+}
+
+// The log has read 15 records of epoch 0. An unclean election has kept 10 of them.
+func TestAnUnansweredComparisonIsRepeated(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ written, failures int }{
+		"Kafka has refilled the offsets": {10, 1},
+		"Kafka ends before the position": {2, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, l := newBroker(t, 2, "a"), newMemLog(t)
+			b.produce(numbered("a", 2, 1, 1)...)
+			b.writeEpochs(10, c.written)
+			l.hasRead(b, 0, 15, epochsFrom(0, 0))
+			l.hasRead(b, 1, 1, epochsFrom(0, 0))
+			b.k.Fault(kfake.Fault{
+				Keys: []kmsg.Key{kmsg.OffsetForLeaderEpoch}, Topic: "a", Partitions: []int32{0},
+				Err: kerr.NotLeaderForPartition, Count: c.failures,
+			})
+			cfg := b.config("a")
+			cfg.OffsetOutOfRange = Earliest
+			start(t, cfg, l)
+			l.awaitRewind(10, int64(10+c.written))
+		})
+	}
+}
+
+func TestAPartitionThatCannotBeComparedSaysSo(t *testing.T) {
+	t.Parallel()
+	b, l := newBroker(t, 2, "a"), newMemLog(t)
+	b.produce(numbered("a", 2, 0, 20)...)
+	l.hasRead(b, 0, 5, epochsFrom(0, 0))
+	l.hasRead(b, 1, 5, epochsFrom(0, 0))
+	fault := b.k.Fault(kfake.Fault{
+		Keys: []kmsg.Key{kmsg.OffsetForLeaderEpoch}, Topic: "a", Partitions: []int32{0}, Count: -1,
+	})
+	r := start(t, b.config("a"), l)
+	l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) == 5 })
+	r.awaitStatus("the failure", func(s Status) bool { return s.partition("a", 0).State == StateFailing })
+	if n := len(recordsOf(l, "a", 0)); n > 0 {
+		t.Errorf("%d records were read", n)
+	}
+	fault.Remove()
+	l.await("the rest", func() bool { return l.total() == 10 })
+}
+
+// epochsFrom takes pairs of an epoch and its first offset.
+func epochsFrom(pairs ...int64) (out []record.Epoch) {
+	for i := 0; i < len(pairs); i += 2 {
+		out = append(out, record.Epoch{Epoch: int32(pairs[i]), From: pairs[i+1]})
+	}
+	return out
+}
