@@ -39,7 +39,8 @@ func (e epochEnd) diverged(epoch int32, next int64) bool {
 	if e.offset < 0 {
 		return e.leader.epoch < epoch
 	}
-	return e.offset < next
+	// An older epoch in the answer means that the leader lacks the given one.
+	return e.epoch < epoch || e.offset < next
 }
 
 // epochEnds queries all leaders concurrently. Unanswered partitions are left out.

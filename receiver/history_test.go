@@ -92,6 +92,12 @@ func TestWhereHistoriesPart(t *testing.T) {
 			replicas[now].lead(epoch)
 
 			want := common(read, replicas[now].entries)
+			if n := len(read); n > 0 {
+				last := read[n-1].epoch
+				if got := replicas[now].endOf(last, epoch).diverged(last, int64(n)); got != (want < n) {
+					t.Fatalf("seed %d: a session finds diverged = %v; read %v, the leader has %+v", seed, got, read, replicas[now])
+				}
+			}
 			s := newDivergenceSearch(known, int64(len(read)))
 			for !s.done {
 				s.answer(replicas[now].endOf(s.known[s.current].Epoch, epoch))

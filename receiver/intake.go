@@ -141,8 +141,7 @@ func (in *intake) followLeaders(ctx context.Context) {
 		}
 		f.mu.Unlock()
 		if diverged {
-			in.s.cancel(fmt.Errorf("%w: Kafka has lost the end of %s, which was read: it goes on from offset %d with other records",
-				errRejoin, f.key, end.offset))
+			in.s.cancel(fmt.Errorf("%w: Kafka has lost the end of %s, which was read", errRejoin, f.key))
 			return
 		}
 	}
