@@ -1,6 +1,8 @@
 package receiver
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -93,4 +95,33 @@ func epochsFrom(pairs ...int64) (out []record.Epoch) {
 		out = append(out, record.Epoch{Epoch: int32(pairs[i]), From: pairs[i+1]})
 	}
 	return out
+}
+
+func (s Status) hasNote(text string) bool {
+	return slices.ContainsFunc(s.Notes, func(n Note) bool { return strings.Contains(n.Text, text) })
+}
+
+// The log has begun at offset 20, in epoch 2, and has read up to offset 25.
+func TestKafkaDivergesBelowTheOldestKnownEpoch(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		kafka []int
+		want  int64
+		says  string
+	}{
+		"more elections than the log knows":  {[]int{10, 0, 0, 20}, 10, "offsets 0 to 9 cannot be compared"},
+		"fewer elections than the log knows": {[]int{10, 20}, 0, "offsets 0 to 19 may come twice"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, l := newBroker(t, 1, "a"), newMemLog(t)
+			b.writeEpochs(c.kafka...)
+			l.hasRead(b, 0, 25, epochsFrom(2, 20))
+			r := start(t, b.config("a"), l)
+			l.awaitRewind(c.want, 30)
+			if s := r.Status(); !s.hasNote(c.says) {
+				t.Errorf("notes %+v", s.Notes)
+			}
+		})
+	}
 }

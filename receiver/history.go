@@ -128,13 +128,15 @@ func (r *Receiver) advance(ctx context.Context, a record.Advance, epoch int32) e
 type divergenceSearch struct {
 	known   []record.Epoch // oldest first
 	next    int64
-	current int // index in known of the epoch to query
+	oldest  int64 // Kafka's oldest offset
+	current int   // index in known of the epoch to query
 	end     int64
 	done    bool
+	doubt   string // what the operator must know if Kafka has none of the known epochs
 }
 
-func newDivergenceSearch(known []record.Epoch, next int64) *divergenceSearch {
-	return &divergenceSearch{known: known, next: next, current: len(known) - 1, done: len(known) == 0, end: next}
+func newDivergenceSearch(known []record.Epoch, next, oldest int64) *divergenceSearch {
+	return &divergenceSearch{known: known, next: next, oldest: oldest, current: len(known) - 1, done: len(known) == 0, end: next}
 }
 
 // endOf returns the offset after the last record that was read in epoch known[i].
@@ -149,7 +151,7 @@ func (s *divergenceSearch) endOf(i int) int64 {
 func (s *divergenceSearch) answer(e epochEnd) {
 	asked := s.known[s.current].Epoch
 	switch {
-	case e.offset < 0 && e.leader.epoch >= asked:
+	case e.offset < 0 && e.leader.epoch >= asked, e.epoch > asked:
 		s.found(s.next) // the leader does not know, which proves nothing
 	case e.offset < 0:
 		s.older(s.current - 1) // fewer elections than we saw: Kafka was restored from a copy
@@ -162,39 +164,51 @@ func (s *divergenceSearch) answer(e epochEnd) {
 		for i >= 0 && s.known[i].Epoch > e.epoch {
 			i--
 		}
-		if i >= 0 && s.known[i].Epoch == e.epoch {
+		switch {
+		case i < 0:
+			// From e.offset on, Kafka's records are of newer epochs than any that was read there.
+			s.found(min(e.offset, s.known[0].From))
+			if s.oldest < s.end {
+				s.doubt = fmt.Sprintf("offsets %d to %d cannot be compared, and may hold records that were never read", s.oldest, s.end-1)
+			}
+		case s.known[i].Epoch == e.epoch:
 			s.found(min(e.offset, s.endOf(i)))
-			return
+		default:
+			s.older(i)
 		}
-		s.older(i)
 	}
 }
 
 func (s *divergenceSearch) found(end int64) { s.end, s.done = end, true }
 
-// older moves on to an earlier epoch. If there is none, the logs diverge at the oldest known one.
+// older moves on to an earlier epoch. If there is none, Kafka's epochs have begun anew. Any of its
+// records may then be new, so all of them are read.
 func (s *divergenceSearch) older(i int) {
-	if i < 0 {
-		s.found(s.known[0].From)
+	if i >= 0 {
+		s.current = i
 		return
 	}
-	s.current = i
+	from := s.known[0].From
+	s.found(min(s.oldest, from))
+	if s.oldest < from {
+		s.doubt = fmt.Sprintf("offsets %d to %d may come twice, because they cannot be compared", s.oldest, from-1)
+	}
 }
 
 // compareHistories finds the partitions in which Kafka has lost records that were read. It returns
-// the offset at which each diverges, and the partitions whose leader did not answer.
+// the finished search of each, and the partitions whose leader did not answer.
 func (r *Receiver) compareHistories(
-	ctx context.Context, k *kafka, topo topology, present []key,
-) (diverged map[key]int64, unchecked map[key]bool, err error) {
+	ctx context.Context, k *kafka, topo topology, present []key, oldest map[key]int64,
+) (diverged map[key]*divergenceSearch, unchecked map[key]bool, err error) {
 	searches := make(map[key]*divergenceSearch)
 	for _, p := range present {
 		if pos, ok := r.offsetLog.Position(p.topic, p.partition); ok && topo.leaders[p].epoch >= 0 {
-			if s := newDivergenceSearch(r.epochLog.Epochs(p.topic, p.partition), pos.Next); !s.done {
+			if s := newDivergenceSearch(r.epochLog.Epochs(p.topic, p.partition), pos.Next, oldest[p]); !s.done {
 				searches[p] = s
 			}
 		}
 	}
-	diverged, unchecked = make(map[key]int64), make(map[key]bool)
+	diverged, unchecked = make(map[key]*divergenceSearch), make(map[key]bool)
 	for len(searches) > 0 {
 		asks := make([]epochQuery, 0, len(searches))
 		for p, s := range searches {
@@ -214,7 +228,7 @@ func (r *Receiver) compareHistories(
 			if s.answer(end); s.done {
 				delete(searches, p)
 				if s.end < s.next {
-					diverged[p] = s.end
+					diverged[p] = s
 				}
 			}
 		}
@@ -224,13 +238,14 @@ func (r *Receiver) compareHistories(
 
 // rewind moves diverged partitions back to where they diverge. The lost records are in the log, so
 // they are no gap.
-func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]int64) error {
+func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]*divergenceSearch) error {
 	for _, p := range present {
-		at, ok := diverged[p]
+		s, ok := diverged[p]
 		pos, known := r.offsetLog.Position(p.topic, p.partition)
 		if !ok || !known {
 			continue
 		}
+		at := s.end
 		err := r.epochLog.Rewind(ctx, record.Rewind{
 			Topic: p.topic, TopicID: pos.TopicID, Partition: p.partition, Base: pos.Next, Next: at,
 		})
@@ -246,6 +261,20 @@ func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]i
 			"topic", p.topic, "partition", p.partition, "from", at, "read_up_to", pos.Next-1)
 		r.note(fmt.Sprintf("Kafka lost offsets %d to %d of %s, which had been read and delivered (an unclean election, or a disk put back from a copy); reading went on at %d",
 			at, pos.Next-1, p, at))
+		if s.doubt != "" {
+			r.warnOfDoubt(p, "Kafka has none of the leader epochs that the log knows: "+s.doubt)
+		}
 	}
 	return nil
+}
+
+// warnOfDoubt tells the operator that reading may have gone on at the wrong offset.
+func (r *Receiver) warnOfDoubt(p key, doubt string) {
+	r.logger.Warn("it is not certain where Kafka's new records begin",
+		"topic", p.topic, "partition", p.partition, "doubt", doubt, "way_out", setOffsetCommand(p))
+	r.note(fmt.Sprintf("%s: %s. `%s` reads from another offset", p, doubt, setOffsetCommand(p)))
+}
+
+func setOffsetCommand(p key) string {
+	return fmt.Sprintf("forebay offsets set %s --partition %d --to OFFSET", p.topic, p.partition)
 }

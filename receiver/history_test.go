@@ -43,6 +43,15 @@ func (r *replica) endOf(epoch, current int32) epochEnd {
 	return e
 }
 
+// search compares the replica, as the leader of the epoch current, with a log.
+func (r *replica) search(known []record.Epoch, next int, current int32) *divergenceSearch {
+	s := newDivergenceSearch(known, int64(next), r.epochs[0].From)
+	for !s.done {
+		s.answer(r.endOf(s.known[s.current].Epoch, current))
+	}
+	return s
+}
+
 // follow copies a leader's log as followers do: it truncates where the logs diverge, and copies
 // the rest.
 func (r *replica) follow(l *replica) {
@@ -98,12 +107,18 @@ func TestWhereHistoriesPart(t *testing.T) {
 					t.Fatalf("seed %d: a session finds diverged = %v; read %v, the leader has %+v", seed, got, read, replicas[now])
 				}
 			}
-			s := newDivergenceSearch(known, int64(len(read)))
-			for !s.done {
-				s.answer(replicas[now].endOf(s.known[s.current].Epoch, epoch))
-			}
-			if s.end != int64(want) {
+			if s := replicas[now].search(known, len(read), epoch); s.end != int64(want) {
 				t.Fatalf("seed %d: the histories part at %d, found %d; read %v, known %v, the leader has %+v", seed, want, s.end, read, known, replicas[now])
+			}
+			// A log may know only the newest epochs, and only the end of the oldest of those.
+			if len(known) > 0 {
+				from := rng.Int64N(int64(len(read)))
+				late := slices.DeleteFunc(slices.Clone(known), func(e record.Epoch) bool { return e.From <= from })
+				late = slices.Insert(late, 0, record.Epoch{Epoch: read[from].epoch, From: from})
+				s := replicas[now].search(late, len(read), epoch)
+				if s.end < int64(want) || s.end > int64(want) && s.doubt == "" {
+					t.Fatalf("seed %d: the histories part at %d, found %d; read %v, known %v, the leader has %+v", seed, want, s.end, read, late, replicas[now])
+				}
 			}
 			read = read[:want]
 			known = slices.DeleteFunc(known, func(e record.Epoch) bool { return e.From >= int64(want) })
@@ -114,18 +129,13 @@ func TestWhereHistoriesPart(t *testing.T) {
 // TestHistoriesThatKafkaForgot covers disks restored from a copy, and recreated topics without
 // ids. Epochs restart there, so equal numbers mean different epochs.
 func TestHistoriesThatKafkaForgot(t *testing.T) {
-	epochs := func(pairs ...int64) (out []record.Epoch) {
-		for i := 0; i < len(pairs); i += 2 {
-			out = append(out, record.Epoch{Epoch: int32(pairs[i]), From: pairs[i+1]})
-		}
-		return out
-	}
+	epochs := epochsFrom
 	log := func(end int, pairs ...int64) *replica {
 		return &replica{entries: make([]entry, end), epochs: epochs(pairs...)}
 	}
 	for name, c := range map[string]struct {
 		known []record.Epoch
-		next  int64
+		next  int
 		kafka *replica
 		want  int64
 	}{
@@ -136,16 +146,13 @@ func TestHistoriesThatKafkaForgot(t *testing.T) {
 		"a copy, and fewer elections since":          {epochs(0, 0, 9, 100), 150, log(200, 0, 0, 4, 100), 100},
 		"made again, shorter":                        {epochs(0, 0), 100, log(20, 0, 0), 0},
 		"old records have expired":                   {epochs(2, 40, 3, 50), 100, log(120, 7, 110), 100},
+		"a copy from before the first known epoch":   {epochs(3, 1000), 1100, log(1200, 2, 0, 4, 500), 500},
+		"made again, after a late start":             {epochs(0, 1000), 1100, log(20, 0, 0), 0},
+		"made again, with a lower epoch":             {epochs(3, 1000), 1100, log(2000, 0, 0), 0},
+		"a late start, and nothing lost":             {epochs(3, 1000), 1100, log(1200, 2, 0, 3, 500, 4, 1100), 1100},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newDivergenceSearch(c.known, c.next)
-			current := int32(0)
-			if n := len(c.kafka.epochs); n > 0 {
-				current = c.kafka.epochs[n-1].Epoch
-			}
-			for !s.done {
-				s.answer(c.kafka.endOf(s.known[s.current].Epoch, current))
-			}
+			s := c.kafka.search(c.known, c.next, c.kafka.epochs[len(c.kafka.epochs)-1].Epoch)
 			if s.end != c.want {
 				t.Errorf("goes on at %d, want %d", s.end, c.want)
 			}
