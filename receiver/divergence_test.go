@@ -1,13 +1,18 @@
 package receiver
 
 import (
+	"context"
+	"errors"
+	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"forebay/internal/record"
 )
@@ -124,4 +129,73 @@ func TestKafkaDivergesBelowTheOldestKnownEpoch(t *testing.T) {
 			}
 		})
 	}
+}
+
+// newBrokerWithoutIDs is a Kafka 2.7 with topic a. It has leader epochs, but no topic ids.
+func newBrokerWithoutIDs(t *testing.T) *broker {
+	t.Helper()
+	k, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "a"), kfake.MaxVersions(kversion.V2_7_0()),
+		kfake.BrokerConfigs(map[string]string{"group.initial.rebalance.delay.ms": "0"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := &broker{t: t, k: k}
+	b.cl = b.client()
+	t.Cleanup(func() { b.cl.Close(); k.Close() })
+	return b
+}
+
+func TestKafkaIsRestoredUnderARunningReceiver(t *testing.T) {
+	t.Parallel()
+	b, restored, l := newBrokerWithoutIDs(t), newBrokerWithoutIDs(t), newMemLog(t)
+	b.writeEpochs(10, 0, 0, 5)
+	restored.writeEpochs(10, 20)
+	var current atomic.Pointer[broker]
+	current.Store(b)
+	cfg := b.config("a")
+	cfg.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, current.Load().k.ListenAddrs()[0])
+	}
+	start(t, cfg, l)
+	l.await("the records", func() bool { return l.total() == 15 })
+	current.Store(restored)
+	b.k.Close()
+	l.awaitRewind(10, 30)
+}
+
+func TestATopicWithoutIDIsMadeAgainUnderARunningReceiver(t *testing.T) {
+	t.Parallel()
+	b, l := newBrokerWithoutIDs(t), newMemLog(t)
+	b.writeEpochs(0, 0, 15)
+	start(t, b.config("a"), l)
+	l.await("the records", func() bool { return l.total() == 15 })
+	if err := errors.Join(b.k.DeleteTopic("a"), b.k.CreateTopic("a", 1, nil)); err != nil {
+		t.Fatal(err)
+	}
+	b.cl.Close()
+	b.cl = b.client()
+	b.writeEpochs(20)
+	l.awaitRewind(0, 20)
+}
+
+func TestALowerEpochCountsOnlyWhenAllAnswersAgree(t *testing.T) {
+	k, p := &kafka{leaders: map[key]leader{}, ids: map[string]record.TopicID{}}, key{"a", 0}
+	tell := func(epoch int32, times int, want int32) {
+		t.Helper()
+		for range times {
+			k.mergeLeaders(topology{
+				topics:  map[string]topicMeta{"a": {partitions: []int32{0}}},
+				leaders: map[key]leader{p: {1, epoch}},
+			})
+		}
+		if got := k.leaderEpoch(p); got != want {
+			t.Fatalf("told epoch %d %d times, the epoch is %d, want %d", epoch, times, got, want)
+		}
+	}
+	for range 3 {
+		tell(7, 1, 7)
+		tell(6, 4, 7)
+	}
+	tell(6, 1, 6)
+	tell(5, 1, 6)
 }

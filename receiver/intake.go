@@ -110,6 +110,8 @@ func (in *intake) followLeaders(ctx context.Context) {
 		f.mu.Lock()
 		switch {
 		case !known || f.hasLeader && now == f.leader:
+		case f.hasLeader && now.epoch >= 0 && now.epoch < f.leader.epoch:
+			// The feed's leader still serves its epoch, so the metadata lags behind.
 		case now.epoch == f.leader.epoch || now.epoch < 0 || f.epoch < 0:
 			in.move(f, now)
 		default:
@@ -136,6 +138,7 @@ func (in *intake) followLeaders(ctx context.Context) {
 			continue
 		}
 		diverged := end.diverged(f.epoch, f.next)
+		before := f.leader.epoch
 		if !diverged {
 			in.move(f, end.leader)
 		}
@@ -143,6 +146,10 @@ func (in *intake) followLeaders(ctx context.Context) {
 		if diverged {
 			in.s.cancel(fmt.Errorf("%w: Kafka has lost the end of %s, which was read", errRejoin, f.key))
 			return
+		}
+		if end.leader.epoch < before {
+			in.s.r.warnOfDoubt(f.key, fmt.Sprintf("the leader epoch has gone back from %d to %d. If Kafka was restored, or the topic was made again, offsets that were read may hold new records",
+				before, end.leader.epoch))
 		}
 	}
 }

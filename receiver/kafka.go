@@ -94,6 +94,7 @@ type kafka struct {
 	mu      sync.Mutex
 	leaders map[key]leader            // the last known leaders
 	ids     map[string]record.TopicID // the incarnations that those leaders belong to
+	lower   map[key]int               // how many answers in a row have named a lower epoch than the known one
 }
 
 // connect returns a client. It opens no connection yet.
@@ -211,22 +212,32 @@ func (k *kafka) metadata(
 	return t, nil
 }
 
+// lowerEpochAnswers is how many answers in a row must name a lower epoch before it counts. Queries
+// go to the brokers in turn, so one that lags behind does not give that many. A Kafka that was
+// restored from a copy does, and so does a recreated topic without an id.
+const lowerEpochAnswers = 5
+
 // mergeLeaders remembers the leaders of t. It corrects those of t that are older than the known
 // ones. The epochs of a recreated topic begin anew, so they are not compared with the old ones.
 func (k *kafka) mergeLeaders(t topology) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.lower == nil {
+		k.lower = make(map[key]int)
+	}
 	for name, m := range t.topics {
 		same := k.ids[name] == m.id
 		k.ids[name] = m.id
 		for _, p := range m.partitions {
 			at := key{name, p}
 			is, led := t.leaders[at]
+			lower := k.lower[at] + 1
+			delete(k.lower, at)
 			switch was, known := k.leaders[at]; {
 			case !led:
 				delete(k.leaders, at)
-			case known && same && is.epoch < was.epoch && is.epoch >= 0:
-				t.leaders[at] = was // that broker lags behind
+			case known && same && is.epoch < was.epoch && is.epoch >= 0 && lower < lowerEpochAnswers:
+				t.leaders[at], k.lower[at] = was, lower // that broker lags behind
 			default:
 				k.leaders[at] = is
 			}
@@ -240,6 +251,7 @@ func (k *kafka) forgetOthers(t topology) {
 	defer k.mu.Unlock()
 	maps.DeleteFunc(k.ids, func(name string, _ record.TopicID) bool { return !t.has(name) })
 	maps.DeleteFunc(k.leaders, func(p key, _ leader) bool { return !t.has(p.topic) })
+	maps.DeleteFunc(k.lower, func(p key, _ int) bool { return !t.has(p.topic) })
 }
 
 // leader returns the last known leader of a partition.
