@@ -199,3 +199,39 @@ func TestALowerEpochCountsOnlyWhenAllAnswersAgree(t *testing.T) {
 	tell(6, 1, 6)
 	tell(5, 1, 6)
 }
+
+// Epoch 1 has no record when the partition is set to its end. It never gets one.
+func TestAMoveToTheEndSurvivesACleanElection(t *testing.T) {
+	t.Parallel()
+	b, l := newBroker(t, 1, "a"), newMemLog(t)
+	b.writeEpochs(20, 0)
+	l.hasRead(b, 0, 10, epochsFrom(0, 0))
+	l.hold("the test")
+	r := start(t, b.config("a"), l)
+	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, atEnd}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.stop(); err != nil {
+		t.Fatal(err)
+	}
+	l.hold("")
+	b.writeEpochs(0, 1)
+	start(t, b.config("a"), l)
+	l.await("the new record", func() bool { return l.positions[key{"a", 0}].Next == 21 })
+	if n := len(recordsOf(l, "a", 0)); n != 1 {
+		t.Errorf("%d records were read, want 1", n)
+	}
+}
+
+func TestAMoveDoesNotGuessTheEpoch(t *testing.T) {
+	t.Parallel()
+	b, l := newBroker(t, 1, "a"), newMemLog(t)
+	b.writeEpochs(20, 5)
+	l.hold("the test")
+	b.k.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetForLeaderEpoch, kmsg.Fetch}, Topic: "a", Count: -1})
+	r := start(t, b.config("a"), l)
+	_, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{offset: 15}})
+	if pos, _ := l.Position("a", 0); err == nil || pos.Next != 0 || len(l.Epochs("a", 0)) > 0 {
+		t.Errorf("error %v, position %d, epochs %+v", err, pos.Next, l.Epochs("a", 0))
+	}
+}

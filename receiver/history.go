@@ -1,6 +1,7 @@
 package receiver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,18 +94,83 @@ func (k *kafka) leaderEpoch(p key) int32 {
 	return recordset.NoEpoch
 }
 
-// epochsAt returns the epoch of the first record at or after each offset. If no record follows, it
-// is the epoch of the partition's leader.
-func (k *kafka) epochsAt(ctx context.Context, offsets map[key]int64) map[key]int32 {
-	first := k.peek(ctx, offsets)
+// epochBisection finds the leader epoch of the offset before next. That is the lowest epoch that
+// ends at next or later. It is low once low has reached high.
+type epochBisection struct {
+	next      int64
+	low, high int32
+}
+
+// middle is the epoch to query.
+func (b *epochBisection) middle() int32 { return b.low + (b.high-b.low)/2 }
+
+// answer handles the leader's answer for the middle epoch. A leader that does not know the end
+// counts as in divergenceSearch.
+func (b *epochBisection) answer(e epochEnd) {
+	if asked := b.middle(); e.offset < 0 || e.epoch > asked || e.offset >= b.next {
+		b.high = asked
+	} else {
+		b.low = asked + 1
+	}
+}
+
+// epochsBefore returns the leader epoch of the last offset before each given one. It is never lower
+// than the epoch of the records that were read. It fails if a leader does not answer.
+//
+// The leader's own epoch would not do. If it has no record yet, the next leader never learns of it.
+// That would look as if Kafka had lost records.
+func (r *Receiver) epochsBefore(ctx context.Context, k *kafka, offsets map[key]int64) (map[key]int32, error) {
+	searches, leaders := make(map[key]*epochBisection), make(map[key]leader)
 	epochs := make(map[key]int32, len(offsets))
-	for p := range offsets {
-		epochs[p] = k.leaderEpoch(p)
-		if g, ok := first[p]; ok {
-			epochs[p] = g.epoch
+	for p, next := range offsets {
+		l, led := k.leader(p)
+		if !led {
+			return nil, fmt.Errorf("%s has no leader", p)
+		}
+		if epochs[p] = recordset.NoEpoch; l.epoch >= 0 {
+			pos, _ := r.offsetLog.Position(p.topic, p.partition)
+			read, _ := r.newestEpoch(p, pos.Next)
+			searches[p], leaders[p] = &epochBisection{next: next, low: max(0, read), high: l.epoch}, l
 		}
 	}
-	return epochs
+	for {
+		var asks []epochQuery
+		for p, b := range searches {
+			if epochs[p] = b.low; b.low < b.high {
+				asks = append(asks, epochQuery{key: p, epoch: b.middle(), leader: leaders[p]})
+			}
+		}
+		if len(asks) == 0 {
+			return epochs, nil
+		}
+		ends, err := k.epochEnds(ctx, asks)
+		for _, a := range asks {
+			end, answered := ends[a.key]
+			if !answered {
+				return nil, fmt.Errorf("asking the leader of %s for its epochs: %w", a.key, cmp.Or[error](err, kerr.LeaderNotAvailable))
+			}
+			searches[a.key].answer(end)
+		}
+	}
+}
+
+// usedEpochs returns the known epochs of the offsets below next. unused reports whether another one
+// begins at next. A crash leaves such an epoch between SetEpochs and the entry that follows it.
+func (r *Receiver) usedEpochs(p key, next int64) (known []record.Epoch, unused bool) {
+	known = r.epochLog.Epochs(p.topic, p.partition)
+	if n := len(known); n > 0 && known[n-1].From >= next {
+		return known[:n-1], true
+	}
+	return known, false
+}
+
+// newestEpoch returns the last of usedEpochs, or recordset.NoEpoch.
+func (r *Receiver) newestEpoch(p key, next int64) (epoch int32, unused bool) {
+	known, unused := r.usedEpochs(p, next)
+	if len(known) == 0 {
+		return recordset.NoEpoch, unused
+	}
+	return known[len(known)-1].Epoch, unused
 }
 
 // advance moves a partition over offsets that are not read. epoch is the leader epoch at their end,

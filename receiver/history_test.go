@@ -159,3 +159,50 @@ func TestHistoriesThatKafkaForgot(t *testing.T) {
 		})
 	}
 }
+
+// TestSkipsAndElections reads some records and skips others. A clean election must not rewind.
+// An unclean one must not pass over a new record, and must not repeat one that was read.
+func TestSkipsAndElections(t *testing.T) {
+	for seed := range uint64(1000) {
+		rng := rand.New(rand.NewPCG(seed, 8))
+		var old replica
+		epoch := int32(-1)
+		for range 1 + rng.IntN(6) {
+			epoch += 1 + rng.Int32N(2)
+			old.lead(epoch)
+			for range rng.IntN(4) {
+				old.entries = append(old.entries, entry{epoch, len(old.entries)})
+			}
+		}
+		if len(old.entries) == 0 {
+			continue
+		}
+		next := 1 + rng.IntN(len(old.entries))
+		b := epochBisection{next: int64(next), high: epoch}
+		for b.low < b.high {
+			b.answer(old.endOf(b.middle(), epoch))
+		}
+		if want := old.entries[next-1].epoch; b.low != want {
+			t.Fatalf("seed %d: offset %d has epoch %d, found %d", seed, next-1, want, b.low)
+		}
+		read := rng.IntN(next)
+		known := epochsOf(append(slices.Clone(old.entries[:read]), entry{epoch: b.low}))
+		for kept := range len(old.entries) + 1 {
+			// A follower learns epochs only from records.
+			now := replica{entries: old.entries[:kept], epochs: epochsOf(old.entries[:kept])}
+			now.lead(epoch + 1)
+			if end := int(now.search(known, next, epoch+1).end); end > kept || end < min(kept, read) || kept >= next && end != next {
+				t.Fatalf("seed %d: read %d, skipped to %d, Kafka kept %d of %+v; goes on at %d", seed, read, next, kept, old, end)
+			}
+		}
+	}
+}
+
+func epochsOf(entries []entry) (known []record.Epoch) {
+	for i, e := range entries {
+		if i == 0 || entries[i-1].epoch != e.epoch {
+			known = append(known, record.Epoch{Epoch: e.epoch, From: int64(i)})
+		}
+	}
+	return known
+}

@@ -219,7 +219,10 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, 
 			targets[key{o.Topic, m.Partition}] = m.To
 		}
 	}
-	epochs := k.epochsAt(ctx, targets)
+	epochs, err := r.epochsBefore(ctx, k, targets)
+	if err != nil {
+		return nil, err
+	}
 	if err := r.markSetBack(ctx, o.Topic, moves); err != nil {
 		return nil, err
 	}
@@ -235,7 +238,7 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, 
 	return moves, nil
 }
 
-// moveOne writes one move. epoch is the leader epoch at the new offset.
+// moveOne writes one move. epoch is the leader epoch of the last skipped offset.
 func (r *Receiver) moveOne(ctx context.Context, p key, m Move, epoch int32) error {
 	if m.To > m.From {
 		a := record.Advance{

@@ -139,9 +139,14 @@ func (r *Receiver) applyPolicy(
 func (r *Receiver) advancePast(ctx context.Context, k *kafka, gaps ...record.Advance) error {
 	ends := make(map[key]int64, len(gaps))
 	for _, a := range gaps {
-		ends[key{a.Topic, a.Partition}] = a.Next
+		if a.Next > a.Base {
+			ends[key{a.Topic, a.Partition}] = a.Next
+		}
 	}
-	epochs := k.epochsAt(ctx, ends)
+	epochs, err := r.epochsBefore(ctx, k, ends)
+	if err != nil {
+		return err
+	}
 	for _, a := range gaps {
 		p := key{a.Topic, a.Partition}
 		if err := r.advance(ctx, a, epochs[p]); err != nil {
