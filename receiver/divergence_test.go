@@ -235,3 +235,24 @@ func TestAMoveDoesNotGuessTheEpoch(t *testing.T) {
 		t.Errorf("error %v, position %d, epochs %+v", err, pos.Next, l.Epochs("a", 0))
 	}
 }
+
+// A crash has come between the two entries of a forward move. The log has epoch 1 at its position.
+func TestAnEpochWithoutRecordsIsReplaced(t *testing.T) {
+	t.Parallel()
+	for name, known := range map[string][]record.Epoch{
+		"after another epoch": epochsFrom(0, 0, 1, 10),
+		"as the only epoch":   epochsFrom(1, 10),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, l := newBroker(t, 1, "a"), newMemLog(t)
+			b.writeEpochs(20, 0, 5) // an unclean election has dropped epoch 1
+			l.hasRead(b, 0, 10, known)
+			start(t, b.config("a"), l)
+			l.await("the records", func() bool { return l.total() == 15 })
+			if got := l.Epochs("a", 0); len(got) != 2 || got[0].Epoch != 0 || got[1].Epoch != 2 || got[1].From != 20 {
+				t.Errorf("epochs %+v", got)
+			}
+		})
+	}
+}

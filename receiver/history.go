@@ -177,8 +177,8 @@ func (r *Receiver) newestEpoch(p key, next int64) (epoch int32, unused bool) {
 // and is recorded first. Otherwise the last known epoch could end before the next offset, which
 // would look as if Kafka had lost records.
 func (r *Receiver) advance(ctx context.Context, a record.Advance, epoch int32) error {
-	known := r.epochLog.Epochs(a.Topic, a.Partition)
-	if a.Next > a.Base && epoch >= 0 && (len(known) == 0 || known[len(known)-1].Epoch < epoch) {
+	newest, unused := r.newestEpoch(key{a.Topic, a.Partition}, a.Base)
+	if epoch = max(epoch, newest); a.Next > a.Base && epoch >= 0 && (epoch > newest || unused) {
 		err := r.epochLog.SetEpochs(ctx, []record.Epoch{{
 			Topic: a.Topic, TopicID: a.TopicID, Partition: a.Partition, Epoch: epoch, From: a.Base,
 		}})
@@ -269,7 +269,8 @@ func (r *Receiver) compareHistories(
 	searches := make(map[key]*divergenceSearch)
 	for _, p := range present {
 		if pos, ok := r.offsetLog.Position(p.topic, p.partition); ok && topo.leaders[p].epoch >= 0 {
-			if s := newDivergenceSearch(r.epochLog.Epochs(p.topic, p.partition), pos.Next, oldest[p]); !s.done {
+			known, _ := r.usedEpochs(p, pos.Next)
+			if s := newDivergenceSearch(known, pos.Next, oldest[p]); !s.done {
 				searches[p] = s
 			}
 		}

@@ -243,13 +243,15 @@ func (l *memLog) SetEpochs(_ context.Context, epochs []record.Epoch) error {
 	defer l.touch()
 	for _, e := range epochs {
 		k := key{e.Topic, e.Partition}
-		known := l.epochs[k]
+		// An epoch without records is replaced, even by a lower one.
+		known := slices.DeleteFunc(slices.Clone(l.epochs[k]), func(was record.Epoch) bool { return was.From >= e.From })
 		if pos, ok := l.positions[k]; !ok || pos.TopicID != e.TopicID || pos.Next != e.From || len(known) > 0 && known[len(known)-1].Epoch > e.Epoch {
 			return fmt.Errorf("%w: epoch %d of %s from %d, the log is at %d", record.ErrRefused, e.Epoch, k, e.From, pos.Next)
 		}
 		if len(known) == 0 || known[len(known)-1].Epoch < e.Epoch {
-			l.epochs[k] = append(known, e)
+			known = append(known, e)
 		}
+		l.epochs[k] = known
 	}
 	return nil
 }

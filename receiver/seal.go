@@ -15,14 +15,16 @@ type sealer struct {
 	s      *session
 	codec  *record.Sealer
 	epochs map[key]int32 // the newest epoch that the log knows, by partition
+	unused map[key]bool  // the log has an epoch without records, which the next run replaces
 
 	blockLog BlockLog
 	epochLog EpochLog
 }
 
 func newSealer(s *session) *sealer {
+	epochs, unused := s.epochs()
 	return &sealer{
-		s: s, codec: record.NewSealer(s.r.cfg.Compression), epochs: s.epochs(),
+		s: s, codec: record.NewSealer(s.r.cfg.Compression), epochs: epochs, unused: unused,
 		blockLog: s.r.blockLog, epochLog: s.r.epochLog,
 	}
 }
@@ -73,7 +75,7 @@ func (b *sealer) seal(ctx context.Context) error {
 		run, epoch := c.takeRun()
 		size += run.Size()
 		runs = append(runs, run)
-		if epoch > b.epochs[c.key] {
+		if epoch = max(epoch, b.epochs[c.key]); epoch > b.epochs[c.key] || epoch >= 0 && b.unused[c.key] {
 			epochs = append(epochs, record.Epoch{
 				Topic: c.topic, TopicID: c.id, Partition: c.partition, Epoch: epoch,
 				From: run.Span().Base,
@@ -110,6 +112,7 @@ func (b *sealer) recordEpochs(ctx context.Context, epochs []record.Epoch) error 
 	for _, e := range epochs {
 		// After ErrTooNew, the next session tries again.
 		b.epochs[key{e.Topic, e.Partition}] = e.Epoch
+		delete(b.unused, key{e.Topic, e.Partition})
 	}
 	return nil
 }

@@ -79,7 +79,7 @@ func (s *session) run(assigned map[string][]int32) error {
 	s.r.joined(s)
 	defer s.r.left(s)
 	var working, claims sync.WaitGroup
-	sealer := newSealer(s) // It reads the feeds, so it comes before all that change them.
+	sealer := newSealer(s) // It reads the epochs, so it comes before the claims, which change them.
 	for _, f := range s.intake.feeds {
 		c := newClaim(s, f.key, s.start[f.key], f)
 		claims.Go(func() {
@@ -119,10 +119,7 @@ func (s *session) setup(assigned map[string][]int32) error {
 			s.start[k] = pos
 			s.marks[k] = pos.Next
 			s.pulsePartition, s.pulseOffset = k, pos.Next
-			epoch := int32(recordset.NoEpoch)
-			if known := s.r.epochLog.Epochs(topic, p); len(known) > 0 {
-				epoch = known[len(known)-1].Epoch
-			}
+			epoch, _ := s.r.newestEpoch(k, pos.Next)
 			f := newFeed(k, pos, epoch)
 			if s.plan.unchecked[k] {
 				f.leader = leader{broker: -1, epoch: recordset.NoEpoch} // the intake asks before it fetches
@@ -137,13 +134,14 @@ func (s *session) setup(assigned map[string][]int32) error {
 	return nil
 }
 
-// epochs returns the newest epoch that the log knows of each partition.
-func (s *session) epochs() map[key]int32 {
-	known := make(map[key]int32, len(s.intake.feeds))
-	for _, f := range s.intake.feeds {
-		known[f.key] = f.epoch
+// epochs returns the newest epoch of the records that were read, by partition. unused holds the
+// partitions for which the log also has an epoch without records.
+func (s *session) epochs() (newest map[key]int32, unused map[key]bool) {
+	newest, unused = make(map[key]int32, len(s.start)), make(map[key]bool)
+	for k, pos := range s.start {
+		newest[k], unused[k] = s.r.newestEpoch(k, pos.Next)
 	}
-	return known
+	return newest, unused
 }
 
 // rejoinIfIncomplete schedules a rejoin if the lane got fewer partitions than planned. The
