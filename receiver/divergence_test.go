@@ -256,3 +256,65 @@ func TestAnEpochWithoutRecordsIsReplaced(t *testing.T) {
 		})
 	}
 }
+
+// truncated starts a receiver whose log wants offset 15 and knows no epochs. Kafka ends at 10. It
+// returns when the partition can be skipped.
+func truncated(t *testing.T) (*broker, *memLog, *running) {
+	t.Helper()
+	b, l := newBroker(t, 1, "a"), newMemLog(t)
+	b.writeEpochs(10)
+	l.hasRead(b, 0, 15, nil)
+	r := start(t, b.config("a"), l)
+	r.awaitStatus("the truncation", func(s Status) bool { return strings.Contains(s.partition("a", 0).Detail, "gaps skip") })
+	return b, l, r
+}
+
+func TestSkipNeedsALeader(t *testing.T) {
+	t.Parallel()
+	b, l, r := truncated(t)
+	b.k.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		b.k.KeepControl()
+		resp := req.ResponseKind().(*kmsg.MetadataResponse)
+		id, _ := l.TopicID("a")
+		resp.Topics = []kmsg.MetadataResponseTopic{{
+			Topic: kmsg.StringPtr("a"), TopicID: id, Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: -1}},
+		}}
+		return resp, nil, true
+	})
+	_, session := r.current()
+	for session == nil {
+		r.awaitStatus("the join", func(s Status) bool { return s.Joined })
+		_, session = r.current()
+	}
+	poll(t, "the leader to be gone", func() int32 { return session.kafka.leaderEpoch(key{"a", 0}) }, func(e int32) bool { return e < 0 })
+	if a, err := r.Skip(t.Context(), "a", 0); err == nil || !strings.Contains(err.Error(), "leader") {
+		t.Errorf("skipped %+v, error %v", a, err)
+	}
+}
+
+func TestPreviewSkipChangesNothing(t *testing.T) {
+	t.Parallel()
+	for name, waiting := range map[string]func(*testing.T) (*broker, *memLog, *running){
+		"truncated": truncated,
+		"blocked": func(t *testing.T) (*broker, *memLog, *running) {
+			t.Helper()
+			b, l := newBroker(t, 1, "a"), newMemLog(t)
+			b.produce(beyond("a", 0))
+			r := start(t, b.config("a"), l)
+			r.awaitStatus("the record", func(s Status) bool { return s.partition("a", 0).State == StateBlocked })
+			return b, l, r
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, l, r := waiting(t)
+			preview, err := r.PreviewSkip(t.Context(), "a", 0)
+			if pos, _ := l.Position("a", 0); err != nil || pos.Next != preview.Base {
+				t.Fatalf("preview %+v, error %v, position %d", preview, err, pos.Next)
+			}
+			if done := r.skip(t, "a", 0); done != preview {
+				t.Errorf("skipped %+v after the preview %+v", done, preview)
+			}
+		})
+	}
+}

@@ -48,6 +48,11 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 	if err != nil {
 		return record.Advance{}, err
 	}
+	_, ok1 := oldest[p]
+	_, ok2 := newest[p]
+	if !ok1 || !ok2 {
+		return record.Advance{}, fmt.Errorf("%s has no leader, so nothing was skipped: try again when it has one", p)
+	}
 	pos, ok := r.offsetLog.Position(p.topic, p.partition)
 	now := examine(seen, pos.Next, oldest[p], newest[p], time.Now(), r.cfg.TruncationWait)
 	if !ok || now == nil || !now.certain(r.cfg.TruncationWait) {
