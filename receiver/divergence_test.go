@@ -318,3 +318,21 @@ func TestPreviewSkipChangesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestATruncationNamesWhatMayBeUnread(t *testing.T) {
+	t.Parallel()
+	const says = "records below offset 10 may never have been read"
+	_, l, r := truncated(t)
+	if detail := r.Status().partition("a", 0).Detail; !strings.Contains(detail, says) {
+		t.Errorf("the status says %q", detail)
+	}
+	r.skip(t, "a", 0)
+	if s := r.Status(); !s.hasNote(says) {
+		t.Errorf("notes %+v", s.Notes)
+	}
+	// The way out that both name.
+	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{offset: 4}}); err != nil {
+		t.Fatal(err)
+	}
+	l.await("the records", func() bool { return l.total() == 6 })
+}

@@ -54,7 +54,7 @@ func (o *outOfRange) certain(wait time.Duration) bool {
 }
 
 // resume returns the offset at which a policy resumes. A truncated partition always resumes at its
-// end, because the log already has the earlier offsets.
+// end, because the log already has records with the earlier offsets.
 func (o *outOfRange) resume(policy string) int64 {
 	if o.reason == record.AdvanceTruncated || policy == Latest {
 		return o.newest
@@ -81,9 +81,15 @@ func (o *outOfRange) detail(p key, certain bool) string {
 		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d; checking again before that is believed",
 			o.next, o.newest)
 	default:
-		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d: Kafka has lost its end, as after an unclean election. %s goes on at %d and records it",
-			o.next, o.newest, skip, o.newest)
+		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d: Kafka has lost its end, as after an unclean election. %s goes on at %d and records it. But %s. `%s` reads from an earlier offset",
+			o.next, o.newest, skip, o.newest, truncationDoubt(o.newest), setOffsetCommand(p))
 	}
+}
+
+// truncationDoubt says what a truncated partition may pass over when it resumes at its end. Leader
+// epochs have not shown where Kafka's new records begin, or there would have been a rewind.
+func truncationDoubt(end int64) string {
+	return fmt.Sprintf("Kafka may have written new records since it lost its end, so records below offset %d may never have been read", end)
 }
 
 func reasonText(r record.AdvanceReason) string {
@@ -154,6 +160,9 @@ func (r *Receiver) advancePast(ctx context.Context, k *kafka, gaps ...record.Adv
 		}
 		r.reportGap(p, a)
 		r.note(fmt.Sprintf("gap in %s: %s, from offset %d on to %d", p, reasonText(a.Reason), a.Base, a.Next))
+		if a.Reason == record.AdvanceTruncated && a.Next > 0 {
+			r.warnOfDoubt(p, truncationDoubt(a.Next))
+		}
 	}
 	return nil
 }
