@@ -51,7 +51,10 @@ func (r *Receiver) otherCluster(topo topology) *clusterError {
 			same++
 		}
 	}
-	if changed := r.changedTopics(topo); same == 0 && len(changed) > 1 {
+	changed := slices.DeleteFunc(r.changedTopics(topo), func(c record.TopicChange) bool {
+		return c.Old == pendingID()
+	})
+	if same == 0 && len(changed) > 1 {
 		return &clusterError{known: topo.cluster, found: topo.cluster}
 	}
 	return nil
@@ -69,6 +72,11 @@ func (r *Receiver) checkCluster(ctx context.Context, k *kafka, topo *topology) e
 		return other
 	}
 	r.problem(problemCluster, "")
+	if accepted != "" { // left unused, it would let a mistyped address through later
+		if err := r.valueLog.Set(ctx, acceptKey, ""); err != nil {
+			return fmt.Errorf("recording Kafka's cluster: %w", err)
+		}
+	}
 	if known, _ := r.valueLog.Value(clusterKey); known == "" && topo.cluster != "" {
 		if err := r.valueLog.Set(ctx, clusterKey, topo.cluster); err != nil {
 			return fmt.Errorf("recording Kafka's cluster: %w", err)
@@ -77,16 +85,77 @@ func (r *Receiver) checkCluster(ctx context.Context, k *kafka, topo *topology) e
 	return nil
 }
 
-// adoptCluster switches to a cluster that an operator has accepted. Topics with a new id start as
-// at the formation: at the group's committed offset, or else at StartFrom. Each step can be
-// repeated, so a crash between two steps does no harm.
+// adoptCluster switches to a cluster that an operator has accepted. A topic goes on where it was
+// only if both clusters give it the same id. The others start as at the formation: at the group's
+// committed offset, or else at StartFrom.
+//
+// Each step can be repeated after a crash. The log names the new cluster before it takes any
+// offset of it, so such an offset is never used in the old cluster.
 func (r *Receiver) adoptCluster(ctx context.Context, k *kafka, topo *topology) error {
+	id := topo.cluster
+	if known, _ := r.valueLog.Value(clusterKey); known != id {
+		if err := r.resetTopicsWithoutID(ctx, *topo); err != nil {
+			return err
+		}
+		if err := r.valueLog.Set(ctx, clusterKey, id); err != nil {
+			return fmt.Errorf("recording Kafka's cluster: %w", err)
+		}
+	}
+	r.problem(problemCluster, "")
+	// topo may be older than the consent, and then lacks topics and leaders.
+	again, err := r.queryTopics(ctx, k)
+	if err != nil {
+		return fmt.Errorf("asking for topics: %w", err)
+	}
+	if again.cluster != id {
+		return fmt.Errorf("the brokers belong to Kafka cluster %s and to %s in turn", id, again.cluster)
+	}
+	*topo = again
 	for _, c := range r.changedTopics(*topo) {
-		if err := r.topicLog.ReplaceTopic(ctx, c, 0); err != nil && !errors.Is(err, record.ErrRefused) {
+		if err := r.topicLog.ReplaceTopic(ctx, c, 0); err != nil {
 			return fmt.Errorf("taking up topic %s of the other cluster: %w", c.Topic, err)
 		}
-		r.reportReplaced(c)
+		r.retire(c)
+		r.logger.Warn("topic begins anew in the accepted Kafka cluster", "topic", c.Topic, "cluster", id)
+		r.note(fmt.Sprintf("topic %s begins anew in Kafka cluster %s, at the group's offsets or else at startFrom; records that were read before may come again",
+			c.Topic, id))
 	}
+	if err := r.beginInCluster(ctx, k, *topo); err != nil {
+		return err
+	}
+	if err := r.valueLog.Set(ctx, acceptKey, ""); err != nil {
+		return fmt.Errorf("recording Kafka's cluster: %w", err)
+	}
+	r.note("reading goes on in Kafka cluster " + id)
+	return nil
+}
+
+// resetTopicsWithoutID sets the topics to offset 0 that have no id in the log or in the new
+// cluster. No later check could tell them from the old cluster's. That includes the topics which
+// the new cluster does not have yet.
+func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) error {
+	none, hasIDs := record.TopicID{}, false
+	for _, m := range topo.topics {
+		hasIDs = hasIDs || m.id != none
+	}
+	for _, name := range r.topicLog.Topics() {
+		old, _ := r.topicLog.TopicID(name)
+		m, listed := topo.topics[name]
+		if old == pendingID() || old != none && (m.id != none || !listed && hasIDs) {
+			continue
+		}
+		c := record.TopicChange{Topic: name, Old: old, New: pendingID()}
+		if err := r.topicLog.ReplaceTopic(ctx, c, 0); err != nil {
+			return fmt.Errorf("giving up the old cluster's offsets of topic %s: %w", name, err)
+		}
+		r.retire(c)
+	}
+	r.countBlocked() // drops what blocked those topics, while their ids differ
+	return nil
+}
+
+// beginInCluster sets the first offsets in an accepted cluster.
+func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) error {
 	var begin []key // partitions of which nothing was read
 	for _, p := range topo.lane(r.cfg.Lane, r.cfg.Lanes) {
 		if pos, known := r.offsetLog.Position(p.topic, p.partition); known && pos.Next == 0 {
@@ -132,14 +201,6 @@ func (r *Receiver) adoptCluster(ctx context.Context, k *kafka, topo *topology) e
 			return fmt.Errorf("beginning %s in the other cluster: %w", p, err)
 		}
 	}
-	if err := r.valueLog.Set(ctx, clusterKey, topo.cluster); err != nil {
-		return fmt.Errorf("recording Kafka's cluster: %w", err)
-	}
-	if err := r.valueLog.Set(ctx, acceptKey, ""); err != nil {
-		return fmt.Errorf("recording Kafka's cluster: %w", err)
-	}
-	r.problem(problemCluster, "")
-	r.note("reading goes on in Kafka cluster " + topo.cluster)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package receiver
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,12 @@ func (r *Receiver) replaceTopics(ctx context.Context, k *kafka, topo *topology) 
 	}
 }
 
+// pendingID stands in the log for the id of a topic whose offsets were reset for another cluster.
+// Kafka never gives this id. It is replaced by whatever Kafka tells next, even by no id.
+func pendingID() record.TopicID {
+	return record.TopicID(bytes.Repeat([]byte{0xff}, len(record.TopicID{})))
+}
+
 // changedTopics lists the topics whose id in Kafka differs from the log's.
 func (r *Receiver) changedTopics(topo topology) []record.TopicChange {
 	var changed []record.TopicChange
@@ -48,7 +55,7 @@ func (r *Receiver) changedTopics(topo topology) []record.TopicChange {
 		now := topo.topics[name].id
 		old, ok := r.topicLog.TopicID(name)
 		none := record.TopicID{}
-		if !ok || old == now || old == none || now == none {
+		if !ok || old == now || old == none || now == none && old != pendingID() {
 			continue // unknown to the log, unchanged, or without an id (before Kafka 2.8)
 		}
 		changed = append(changed, record.TopicChange{Topic: name, Old: old, New: now})
@@ -67,10 +74,24 @@ func (r *Receiver) suspect(topic string) uint64 {
 	return 0
 }
 
-func (r *Receiver) reportReplaced(c record.TopicChange) {
-	r.metrics.topicChanges.Inc()
+// retire counts a topic's change, and remembers the id that it replaced.
+func (r *Receiver) retire(c record.TopicChange) {
+	if c.New != pendingID() {
+		r.metrics.topicChanges.Inc()
+	}
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.retired[c.Old] = true
+}
+
+func (r *Receiver) reportReplaced(c record.TopicChange) {
+	r.retire(c)
+	if c.Old == pendingID() {
+		r.logger.Warn("topic was reset for another Kafka cluster; starting its partitions at 0", "topic", c.Topic)
+		r.note(fmt.Sprintf("topic %s was reset for another Kafka cluster; its partitions start at 0, and records that were read before may come again", c.Topic))
+		return
+	}
+	r.mu.Lock()
 	seen := r.lastSeen[c.Topic]
 	r.mu.Unlock()
 	doubt := "this process has read nothing of it"

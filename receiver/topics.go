@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"forebay/internal/record"
 )
 
 // This file chooses the topics that are read. Config.Topics names them exactly, Config.Pattern
@@ -29,11 +31,16 @@ func (r *Receiver) queryTopics(ctx context.Context, k *kafka) (topology, error) 
 	if err != nil {
 		return topo, err
 	}
-	accepted, _ := r.valueLog.Value(acceptKey)
+	if known, _ := r.valueLog.Value(clusterKey); known != "" && known != topo.cluster {
+		k.forgetOthers(topology{}) // the leader epochs of two clusters cannot be compared
+	}
+	if accepted, _ := r.valueLog.Value(acceptKey); accepted != "" && accepted == topo.cluster {
+		return topo, nil
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for name, m := range topo.topics {
-		if now, _ := r.topicLog.TopicID(name); r.retired[m.id] && m.id != now && accepted == "" {
+		if now, _ := r.topicLog.TopicID(name); r.retired[m.id] && m.id != now && m.id != (record.TopicID{}) {
 			delete(topo.topics, name)
 			topo.missing[name] = errors.New("a broker still tells of the incarnation that was deleted")
 		}
