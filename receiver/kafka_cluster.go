@@ -31,8 +31,10 @@ func (e *clusterError) Error() string {
 		what = fmt.Sprintf("all topics have other ids than those in the log, as in another Kafka cluster with the same id, %s",
 			e.found)
 	}
-	return what + ": nothing is taken in. Set receiver.kafka.brokers to the right cluster; or, to go on with this one, `forebay receiver accept-cluster " + e.found + "`"
+	return what + ": nothing is taken in. Set receiver.kafka.brokers to the right cluster; or, to go on with this one, " + acceptCommand(e.found)
 }
+
+func acceptCommand(id string) string { return "`forebay receiver accept-cluster " + id + "`" }
 
 // otherCluster returns an error if the brokers are of another cluster than the log's records. Two
 // clusters can share an id that was copied from a sample file. So it also counts as another
@@ -205,7 +207,8 @@ func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) 
 }
 
 // AcceptCluster lets this lane switch to the Kafka cluster that its brokers belong to. id must
-// name that cluster. If the log already knows it, the error is ErrNoOtherCluster.
+// name that cluster. If the log already knows it, and no topic has an id that the log has
+// replaced, the error is ErrNoOtherCluster.
 func (r *Receiver) AcceptCluster(ctx context.Context, id string) error {
 	r.mu.Lock()
 	k := r.kafka
@@ -219,15 +222,16 @@ func (r *Receiver) AcceptCluster(ctx context.Context, id string) error {
 	case errors.As(err, &other):
 	case err != nil:
 		return err
-	default:
+	case !topo.hasRetired():
 		return fmt.Errorf("%w, %s", ErrNoOtherCluster, topo.cluster)
 	}
-	if other.found != id {
-		return fmt.Errorf("the brokers belong to cluster %s and not to %s", other.found, id)
+	if topo.cluster != id {
+		return fmt.Errorf("the brokers belong to cluster %s and not to %s", topo.cluster, id)
 	}
 	if err := r.valueLog.Set(ctx, acceptKey, id); err != nil {
 		return err
 	}
-	r.rejoin(nil, "")
+	_, session := r.current() // other topics may be read meanwhile
+	r.rejoin(session, "an operator accepted Kafka cluster "+id)
 	return nil
 }

@@ -42,10 +42,29 @@ func (r *Receiver) queryTopics(ctx context.Context, k *kafka) (topology, error) 
 	for name, m := range topo.topics {
 		if now, _ := r.topicLog.TopicID(name); r.retired[m.id] && m.id != now && m.id != (record.TopicID{}) {
 			delete(topo.topics, name)
-			topo.missing[name] = errors.New("a broker still tells of the incarnation that was deleted")
+			topo.missing[name] = &retiredError{cluster: topo.cluster}
 		}
 	}
 	return topo, nil
+}
+
+// retiredError means that Kafka reports a topic under an id that the log has replaced. Either a
+// broker lags behind, or the brokers are of an earlier cluster with the same cluster id.
+type retiredError struct{ cluster string }
+
+func (e *retiredError) Error() string {
+	return "a broker still tells of the incarnation that was deleted. If that lasts, these brokers are of a Kafka cluster that was read earlier. " +
+		"To go back to it, at its group's offsets, " + acceptCommand(e.cluster)
+}
+
+// hasRetired reports whether a topic is missing because of a retiredError.
+func (t topology) hasRetired() bool {
+	for _, why := range t.missing {
+		if retired := (*retiredError)(nil); errors.As(why, &retired) {
+			return true
+		}
+	}
+	return false
 }
 
 // checkedTopics is queryTopics, but fails if the brokers are of another cluster than the log's.
