@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -121,6 +122,34 @@ func (g *group) call(ctx context.Context, limit time.Duration, request func(*sar
 	return err
 }
 
+// beatsPerLookup is the time between two lookups of callWatched, in heartbeats.
+const beatsPerLookup = 4
+
+// callWatched is call for a request that waits for other members. A coordinator that hangs looks
+// the same, so the request is given up as soon as Kafka names another coordinator.
+func (g *group) callWatched(ctx context.Context, limit time.Duration, request func(*sarama.Broker) error) error {
+	if err := g.connect(ctx); err != nil {
+		return err
+	}
+	asked := g.address
+	watched, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel(nil)
+	watcher.Go(func() {
+		for retry.Sleep(watched, beatsPerLookup*g.r.cfg.Heartbeat) == nil {
+			if now, err := g.kafka.coordinator(watched); err == nil && now != asked {
+				cancel(sarama.ErrNotCoordinatorForConsumer)
+			}
+		}
+	})
+	err := g.call(watched, limit, request)
+	if err != nil && ctx.Err() == nil && watched.Err() != nil {
+		return context.Cause(watched)
+	}
+	return err
+}
+
 // coordinatorMoved reports whether the coordinator must be looked up again.
 func coordinatorMoved(err error) bool {
 	return errors.Is(err, sarama.ErrNotCoordinatorForConsumer) ||
@@ -184,7 +213,7 @@ func (g *group) joinOnce(ctx context.Context, topics []string) (map[string][]int
 		return nil, err
 	}
 	var joined *sarama.JoinGroupResponse
-	err = g.call(ctx, rebalanceTimeout+cfg.RequestTimeout, func(b *sarama.Broker) (err error) {
+	err = g.callWatched(ctx, rebalanceTimeout+cfg.RequestTimeout, func(b *sarama.Broker) (err error) {
 		joined, err = b.JoinGroup(req)
 		return err
 	})
@@ -216,7 +245,7 @@ func (g *group) sync(ctx context.Context, joined *sarama.JoinGroupResponse) (map
 		}
 	}
 	var synced *sarama.SyncGroupResponse
-	err := g.call(ctx, cfg.RequestTimeout, func(b *sarama.Broker) (err error) {
+	err := g.callWatched(ctx, cfg.RequestTimeout, func(b *sarama.Broker) (err error) {
 		synced, err = b.SyncGroup(req)
 		return err
 	})
