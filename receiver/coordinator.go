@@ -2,13 +2,18 @@ package receiver
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"forebay/internal/retry"
 )
 
 func (k *kafka) findCoordinator(ctx context.Context) (*kmsg.FindCoordinatorResponse, error) {
@@ -35,19 +40,50 @@ func (k *kafka) coordinator(ctx context.Context) (string, error) {
 	return net.JoinHostPort(found.Host, strconv.Itoa(int(found.Port))), nil
 }
 
+// coordinatorPause is the wait before a query about the group is repeated. It is short and does
+// not grow, because a first start waits for Kafka's first coordinator here.
+const coordinatorPause = 50 * time.Millisecond
+
 // askCoordinator looks the group's coordinator up, and sends it a request. franz-go's own routing
 // is not used, because it keeps sending these requests to a coordinator that is dead.
-func askCoordinator[R kmsg.Response](ctx context.Context, k *kafka, limit time.Duration, req kmsg.Request) (R, error) {
+//
+// code returns a response's error code. An error that may pass is retried for groupQueryTimeout.
+// A lookup that no broker answers is not, because the client has retried it already.
+func askCoordinator[R kmsg.Response](
+	ctx context.Context, k *kafka, limit time.Duration, req kmsg.Request, code func(R) int16,
+) (R, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var typed R
-	found, err := k.findCoordinator(ctx)
-	if err != nil {
-		return typed, err
+	for began := time.Now(); ; {
+		var typed R
+		found, err := k.findCoordinator(ctx)
+		again := kerr.IsRetriable(err)
+		if err == nil {
+			var resp kmsg.Response
+			resp, err = k.client.Broker(int(found.NodeID)).Request(ctx, req)
+			if typed, _ = resp.(R); err == nil {
+				err = kerr.ErrorForCode(code(typed))
+			}
+			again = mayPass(err)
+		}
+		if !again || time.Since(began) > groupQueryTimeout || retry.Sleep(ctx, coordinatorPause) != nil {
+			return typed, err
+		}
 	}
-	resp, err := k.client.Broker(int(found.NodeID)).Request(ctx, req)
-	typed, _ = resp.(R)
-	return typed, err
+}
+
+// mayPass reports whether a query that failed is worth repeating.
+func mayPass(err error) bool {
+	var network net.Error
+	return kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err) || errors.Is(err, io.EOF) ||
+		errors.As(err, &network)
+}
+
+// fetchOffsets sends a query of the group's offsets.
+func (k *kafka) fetchOffsets(ctx context.Context, limit time.Duration, req *kmsg.OffsetFetchRequest) (*kmsg.OffsetFetchResponse, error) {
+	return askCoordinator(ctx, k, limit, offsetsOfOneGroup{req}, func(resp *kmsg.OffsetFetchResponse) int16 {
+		return resp.ErrorCode
+	})
 }
 
 // offsetsOfOneGroup caps a request at the last version that names a single group.

@@ -71,10 +71,7 @@ func (k *kafka) committed(ctx context.Context, keys []key) (map[key]int64, error
 		last := &req.Topics[len(req.Topics)-1]
 		last.Partitions = append(last.Partitions, p.partition)
 	}
-	resp, err := askCoordinator[*kmsg.OffsetFetchResponse](ctx, k, queryTimeout, offsetsOfOneGroup{req})
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
+	resp, err := k.fetchOffsets(ctx, queryTimeout, req)
 	found := make(map[key]int64, len(keys))
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return found, nil // nobody has joined it yet

@@ -315,10 +315,14 @@ func (r *Receiver) checkOwner(ctx context.Context, k *kafka, view groupView, fai
 }
 
 // verifyOwner ends the session if an older gateway is in the group. That happens when two gateways
-// start at once, because both get in. It returns as soon as no rival is left.
+// start at once, because both get in. It returns as soon as no rival is left, or if Kafka refuses
+// to describe the group.
 func (s *session) verifyOwner(ctx context.Context) {
 	for s.r.owner.self.Log != "" {
 		view, err := s.kafka.describe(ctx)
+		if mayPass(err) && retry.Sleep(ctx, groupQueryTimeout) == nil {
+			continue
+		}
 		if err != nil {
 			return
 		}

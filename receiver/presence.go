@@ -113,7 +113,15 @@ const groupQueryTimeout = 2 * time.Second
 func (k *kafka) describe(ctx context.Context) (groupView, error) {
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Groups = []string{k.group}
-	resp, err := askCoordinator[*kmsg.DescribeGroupsResponse](ctx, k, groupQueryTimeout, req)
+	resp, err := askCoordinator(ctx, k, groupQueryTimeout, req, func(resp *kmsg.DescribeGroupsResponse) int16 {
+		if len(resp.Groups) == 0 {
+			return 0
+		}
+		return resp.Groups[0].ErrorCode
+	})
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return groupView{}, nil // nobody has joined it yet
+	}
 	if err != nil {
 		return groupView{}, err
 	}
@@ -121,9 +129,6 @@ func (k *kafka) describe(ctx context.Context) (groupView, error) {
 		return groupView{}, fmt.Errorf("%d groups were described instead of one", len(resp.Groups))
 	}
 	g := resp.Groups[0]
-	if err := kerr.ErrorForCode(g.ErrorCode); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return groupView{}, err
-	}
 	view := groupView{stable: g.State == "Stable", protocol: g.Protocol}
 	for _, m := range g.Members {
 		is := groupMember{id: m.MemberID, client: m.ClientID, address: strings.TrimPrefix(m.ClientHost, "/")}
@@ -144,7 +149,7 @@ func (k *kafka) describe(ctx context.Context) (groupView, error) {
 func (k *kafka) pulses(ctx context.Context) map[string]map[uint32]pulse {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group = k.group // naming no topic asks for all
-	resp, err := askCoordinator[*kmsg.OffsetFetchResponse](ctx, k, groupQueryTimeout, offsetsOfOneGroup{req})
+	resp, err := k.fetchOffsets(ctx, groupQueryTimeout, req)
 	if err != nil {
 		return nil
 	}
