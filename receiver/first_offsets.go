@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -40,26 +41,50 @@ const (
 // start at 0.
 const awaitedKey = "receiver.awaited"
 
-// awaited returns the list stored under awaitedKey.
-func (r *Receiver) awaited() map[string][]int32 {
+// unplacedKey lists the partitions that had no leader when another cluster was accepted. The log
+// has them at offset 0. They move to their oldest record once they have a leader.
+const unplacedKey = "receiver.unplaced"
+
+// partitionList returns the partitions that a value lists, by topic.
+func (r *Receiver) partitionList(name string) map[string][]int32 {
 	list := make(map[string][]int32)
-	if text, ok := r.valueLog.Value(awaitedKey); ok {
+	if text, ok := r.valueLog.Value(name); ok {
 		_ = json.Unmarshal([]byte(text), &list) // we wrote it
 	}
 	return list
 }
 
+// setPartitionList stores such a list. An empty one removes the value.
+func (r *Receiver) setPartitionList(ctx context.Context, name string, list map[string][]int32) error {
+	maps.DeleteFunc(list, func(_ string, partitions []int32) bool { return len(partitions) == 0 })
+	var text []byte
+	if len(list) > 0 {
+		text, _ = json.Marshal(list) // cannot fail for this type
+	}
+	if was, _ := r.valueLog.Value(name); was == string(text) {
+		return nil
+	}
+	if err := r.valueLog.Set(ctx, name, string(text)); err != nil {
+		return fmt.Errorf("recording which partitions have no leader yet: %w", err)
+	}
+	return nil
+}
+
+// awaited returns the list stored under awaitedKey.
+func (r *Receiver) awaited() map[string][]int32 { return r.partitionList(awaitedKey) }
+
 // recordAwaited adds the leaderless partitions of new topics to that list. It must run before the
 // log learns of those topics. It drops the partitions that have begun, because a value is bounded.
 func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map[key]bool) error {
-	list, more := r.awaited(), false
+	list := r.awaited()
+	var more []key
 	for _, p := range lane {
 		if _, known := r.topicLog.TopicID(p.topic); !known && leaderless[p] &&
 			!slices.Contains(list[p.topic], p.partition) {
-			list[p.topic], more = append(list[p.topic], p.partition), true
+			list[p.topic], more = append(list[p.topic], p.partition), append(more, p)
 		}
 	}
-	if !more {
+	if len(more) == 0 {
 		return nil
 	}
 	for topic, partitions := range list {
@@ -67,25 +92,69 @@ func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map
 			_, begun := r.offsetLog.Position(topic, p)
 			return begun
 		})
-		if len(list[topic]) == 0 {
-			delete(list, topic)
+	}
+	if err := r.setPartitionList(ctx, awaitedKey, list); err != nil {
+		return err
+	}
+	r.reportLeaderless(more)
+	return nil
+}
+
+// reportLeaderless says where partitions will begin that have no leader yet.
+func (r *Receiver) reportLeaderless(keys []key) {
+	if len(keys) == 0 {
+		return
+	}
+	var names []string
+	for _, p := range keys {
+		names = append(names, p.String())
+	}
+	where := "its oldest record"
+	switch {
+	case !r.cfg.StartAt.IsZero():
+		where = "the time in startFrom"
+	case r.cfg.StartFrom == Latest:
+		where += `, although startFrom is "latest"`
+	}
+	r.logger.Warn("partitions without a leader begin when they have one; the others go on",
+		"partitions", shortList(names), "begin_at", where)
+	r.note(fmt.Sprintf("no broker leads %s; when it has a leader, each begins at %s", shortList(names), where))
+}
+
+// placeUnplaced begins the partitions of unplacedKey that have a leader. They leave the list before
+// their first fetch, so that offsets which expire later count as a gap.
+func (r *Receiver) placeUnplaced(
+	ctx context.Context, k *kafka, lane []key, leaderless map[key]bool, oldest, newest map[key]int64,
+) error {
+	list := r.partitionList(unplacedKey)
+	var back []key
+	for _, p := range lane {
+		if i := slices.Index(list[p.topic], p.partition); i >= 0 && !leaderless[p] {
+			list[p.topic], back = slices.Delete(list[p.topic], i, i+1), append(back, p)
 		}
 	}
-	text, err := json.Marshal(list)
-	if err == nil {
-		err = r.valueLog.Set(ctx, awaitedKey, string(text))
-	}
+	timed, err := r.offsetsAtStart(ctx, k, newest, back)
 	if err != nil {
-		return fmt.Errorf("recording which partitions have no leader yet: %w", err)
+		return err
 	}
-	return nil
+	for _, p := range back {
+		next, ok := timed[p]
+		if !ok {
+			next = oldest[p]
+		}
+		if err := r.beginAt(ctx, p, next); err != nil {
+			return err
+		}
+	}
+	return r.setPartitionList(ctx, unplacedKey, list)
 }
 
 // recordBases records the first offsets of partitions that the log does not know. It runs before
 // their first fetch, because retention could otherwise move the start unnoticed.
 //
-// At the formation this includes partitions without a leader. The group's offset needs no leader,
-// but the end offset does. So with Latest the formation waits for all leaders.
+// At the formation this includes partitions without a leader, if the group has their offsets. Any
+// other such partition starts at its oldest record later, even with Latest. Its end would by then
+// include records that were written after the gateway began.
 func (r *Receiver) recordBases(
 	ctx context.Context, k *kafka, topo topology, lane []key, leaderless map[key]bool,
 	oldest, newest map[key]int64,
@@ -94,14 +163,13 @@ func (r *Receiver) recordBases(
 	if len(lane) == 0 {
 		return r.recordEmptyLane(ctx, topo, formation)
 	}
+	if err := r.placeUnplaced(ctx, k, lane, leaderless, oldest, newest); err != nil {
+		return err
+	}
 	fresh := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
 		_, known := r.offsetLog.Position(p.topic, p.partition)
 		return known || leaderless[p] && !formation
 	})
-	if err := r.recordAwaited(ctx, lane, leaderless); err != nil || len(fresh) == 0 {
-		return err
-	}
-	awaited := r.awaited()
 	var committed map[key]int64
 	if formation {
 		var err error
@@ -109,6 +177,14 @@ func (r *Receiver) recordBases(
 			return err
 		}
 	}
+	uncommitted := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
+		_, ok := committed[p]
+		return ok
+	})
+	if err := r.recordAwaited(ctx, uncommitted, leaderless); err != nil || len(fresh) == 0 {
+		return err
+	}
+	awaited := r.awaited()
 	added := func(p key) bool {
 		_, known := r.topicLog.TopicID(p.topic)
 		return known && !slices.Contains(awaited[p.topic], p.partition)
@@ -129,10 +205,10 @@ func (r *Receiver) recordBases(
 		at, ok := committed[p]
 		switch {
 		case ok:
-		case leaderless[p] && r.cfg.StartFrom == Latest:
-			return fmt.Errorf("no broker leads %s: where it ends must be known before the log begins", p)
 		case leaderless[p]:
 			continue // it starts at its oldest record once it has a leader
+		case slices.Contains(awaited[p.topic], p.partition):
+			at = oldest[p] // the formation goes on while no partition has a leader
 		default:
 			at = -1
 		}

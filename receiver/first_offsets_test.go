@@ -1,9 +1,11 @@
 package receiver
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -42,22 +44,26 @@ func (b *broker) hideOffsets(partition int32, end int64) (show func()) {
 	return func() { close(hidden) }
 }
 
-// TestPartitionWithoutLeaderAtTheFormation: once the partition has a leader, it starts where it
-// would have started at the formation. It does not start at 0 like an added one.
+// TestPartitionWithoutLeaderAtTheFormation: the other partition is read meanwhile. Once it has a
+// leader, the partition starts at the group's offset, or else at its oldest record.
 func TestPartitionWithoutLeaderAtTheFormation(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		startFrom string
 		committed int64
-		want      int
+		want      [2]int // the older records that are read of each partition
 	}{
-		"at the group's offset": {Earliest, 40, 10},
-		"at the end":            {Latest, -1, 0},
+		"the group has offsets": {Latest, 40, [2]int{10, 10}},
+		"earliest":              {Earliest, -1, [2]int{50, 20}},
+		"latest":                {Latest, -1, [2]int{0, 20}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := newBroker(t, 2, "a")
 			b.produce(numbered("a", 2, 0, 100)...)
+			if err := b.k.DeleteRecords("a", 1, 30); err != nil {
+				t.Fatal(err)
+			}
 			if c.committed >= 0 {
 				b.commit("g", "a", 0, c.committed)
 				b.commit("g", "a", 1, c.committed)
@@ -67,9 +73,12 @@ func TestPartitionWithoutLeaderAtTheFormation(t *testing.T) {
 			cfg := b.config("a")
 			cfg.StartFrom = c.startFrom
 			r := start(t, cfg, l)
-			r.awaitStatus("the partition without a leader", func(s Status) bool {
-				return s.partition("a", 1).State == StateNoLeader || s.Problem != ""
+			s := r.awaitStatus("the partition with a leader", func(s Status) bool {
+				return s.partition("a", 0).State == StateConsuming && s.partition("a", 1).State == StateNoLeader
 			})
+			if said := len(s.Notes) == 1 && strings.Contains(s.Notes[0].Text, "a/1"); said != (c.committed < 0) {
+				t.Errorf("notes %+v", s.Notes)
+			}
 			show()
 			r.awaitStatus("both partitions", func(s Status) bool {
 				return s.partition("a", 0).State == StateConsuming && s.partition("a", 1).State == StateConsuming
@@ -78,13 +87,40 @@ func TestPartitionWithoutLeaderAtTheFormation(t *testing.T) {
 			l.await("the newest of both", func() bool {
 				return l.positions[key{"a", 0}].Next == 51 && l.positions[key{"a", 1}].Next == 51
 			})
-			for p := range int32(2) {
-				recs := recordsOf(l, "a", p)
-				if len(recs) != c.want+1 {
-					t.Errorf("partition %d: %d records, want %d", p, len(recs), c.want+1)
+			for p, want := range c.want {
+				if n := len(recordsOf(l, "a", int32(p))); n != want+1 {
+					t.Errorf("partition %d: %d records, want %d", p, n, want+1)
 				}
 			}
 		})
+	}
+}
+
+// TestPartitionWithoutLeaderInAnAcceptedCluster: it neither delays the switch nor has a gap.
+func TestPartitionWithoutLeaderInAnAcceptedCluster(t *testing.T) {
+	t.Parallel()
+	first := newBroker(t, 2, "a")
+	first.produce(numbered("a", 2, 0, 20)...)
+	l := newSwitchLog(t)
+	r := start(t, first.config("a"), l)
+	l.await("the first cluster", func() bool { return l.total() == 20 })
+	if err := r.stop(); err != nil {
+		t.Fatal(err)
+	}
+	standby := newCluster(t, kfake.ClusterID("new"), kfake.SeedTopics(2, "a"))
+	standby.produce(numbered("a", 2, 100, 100)...)
+	if err := standby.k.DeleteRecords("a", 1, 30); err != nil {
+		t.Fatal(err)
+	}
+	show := standby.hideOffsets(1, 50)
+	cfg := standby.config("a")
+	cfg.StartFrom = Latest
+	r = start(t, cfg, l).accept("new")
+	r.awaitStatus("the partition with a leader", func(s Status) bool { return s.partition("a", 0).State == StateConsuming })
+	show()
+	l.await("the other one, from its oldest record", func() bool { return l.total() == 40 })
+	if list, _ := l.Value(unplacedKey); list != "" {
+		t.Errorf("%s still waits for its first offset", list)
 	}
 }
 

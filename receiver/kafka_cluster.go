@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"forebay/internal/record"
@@ -156,15 +157,15 @@ func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) erro
 	return nil
 }
 
-// beginInCluster sets the first offsets in an accepted cluster.
+// beginInCluster sets the first offsets in an accepted cluster. A partition with neither a leader
+// nor a committed offset is left to placeUnplaced.
 func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) error {
-	var begin []key // partitions of which nothing was read
-	for _, p := range topo.lane(r.cfg.Lane, r.cfg.Lanes) {
-		if pos, known := r.offsetLog.Position(p.topic, p.partition); known && pos.Next == 0 {
-			begin = append(begin, p)
-		}
-	}
-	oldest, newest, err := r.ranges(ctx, k, begin)
+	lane := topo.lane(r.cfg.Lane, r.cfg.Lanes)
+	begin := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
+		pos, known := r.offsetLog.Position(p.topic, p.partition)
+		return !known || pos.Next > 0
+	})
+	oldest, newest, err := r.ranges(ctx, k, lane)
 	if err != nil {
 		return err
 	}
@@ -172,36 +173,51 @@ func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) 
 	if err != nil {
 		return err
 	}
-	timed, err := r.offsetsAtStart(ctx, k, newest, slices.DeleteFunc(slices.Clone(begin), func(p key) bool {
-		_, ok := committed[p]
-		return ok
-	}))
+	first := make(map[key]int64, len(begin))
+	var led, leaderless []key // those without a committed offset
+	unplaced := make(map[string][]int32)
+	for _, p := range begin {
+		at, ok := committed[p]
+		_, hasOldest := oldest[p]
+		_, hasNewest := newest[p]
+		switch {
+		case ok:
+			first[p] = at
+		case hasOldest && hasNewest:
+			first[p], led = firstOffset(true, false, -1, oldest[p], newest[p], r.cfg.StartFrom), append(led, p)
+		default:
+			unplaced[p.topic], leaderless = append(unplaced[p.topic], p.partition), append(leaderless, p)
+		}
+	}
+	timed, err := r.offsetsAtStart(ctx, k, newest, led)
 	if err != nil {
 		return err
 	}
+	maps.Copy(first, timed)
 	for _, p := range begin {
-		at, ok := committed[p]
-		if !ok {
-			at = -1
+		if err := r.beginAt(ctx, p, first[p]); err != nil {
+			return err
 		}
-		if _, led := oldest[p]; !led && !ok {
-			return fmt.Errorf("no broker leads %s: where it begins must be known before the other cluster is gone on with", p)
-		}
-		pos, _ := r.offsetLog.Position(p.topic, p.partition)
-		next, ok := timed[p]
-		if !ok {
-			next = firstOffset(true, false, at, oldest[p], newest[p], r.cfg.StartFrom)
-		}
-		if next == 0 {
-			continue
-		}
-		a := record.Advance{
-			Topic: p.topic, TopicID: pos.TopicID, Partition: p.partition, Base: 0, Next: next,
-			Reason: record.AdvanceControl,
-		}
-		if err := r.offsetLog.Advance(ctx, a); err != nil {
-			return fmt.Errorf("beginning %s in the other cluster: %w", p, err)
-		}
+	}
+	if err := r.setPartitionList(ctx, unplacedKey, unplaced); err != nil {
+		return err
+	}
+	r.reportLeaderless(leaderless)
+	return nil
+}
+
+// beginAt moves a partition from offset 0 to its first offset. It leaves one that has moved alone.
+func (r *Receiver) beginAt(ctx context.Context, p key, next int64) error {
+	pos, known := r.offsetLog.Position(p.topic, p.partition)
+	if !known || pos.Next > 0 || next == 0 {
+		return nil
+	}
+	a := record.Advance{
+		Topic: p.topic, TopicID: pos.TopicID, Partition: p.partition, Base: 0, Next: next,
+		Reason: record.AdvanceControl,
+	}
+	if err := r.offsetLog.Advance(ctx, a); err != nil {
+		return fmt.Errorf("beginning %s in the other cluster: %w", p, err)
 	}
 	return nil
 }
