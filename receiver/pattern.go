@@ -46,6 +46,11 @@ const noMatchText = "no topic matches topicsPattern: it must match a whole name,
 // matchesNothing reports whether the pattern has never found a topic. It is no problem that all
 // the topics which it found were deleted.
 func (r *Receiver) matchesNothing(topo topology) bool {
+	for name := range topo.missing {
+		if !slices.Contains(r.cfg.Topics, name) {
+			return false // it matches, and cannot be read
+		}
+	}
 	formed, _ := r.valueLog.Value(formedKey)
 	return r.cfg.Pattern != nil && len(topo.topics) == 0 && len(r.topicLog.Topics()) == 0 && formed != withoutPartition
 }

@@ -22,14 +22,23 @@ func (c *Config) readsTopic(name string) bool {
 	return slices.Contains(c.Topics, name) || c.Pattern != nil && !internalName(name) && c.Pattern(name)
 }
 
+var errNameTooLong = fmt.Errorf("with the receiver's name it is longer than %d characters. List it in receiver.kafka.topicsExclude, and read it with the receiver %q",
+	record.MaxTopic, record.DefaultReceiver)
+
 // queryTopics queries the topics that this receiver reads. A lagging broker may report a topic
-// under a replaced id. Such a topic counts as missing.
+// under a replaced id. Such a topic counts as missing. So does one whose name the log cannot hold.
 func (r *Receiver) queryTopics(ctx context.Context, k *kafka) (topology, error) {
 	applied := r.topicLog.AppliedIndex()
 	topo, err := r.selectedTopics(ctx, k)
 	topo.applied = applied
 	if err != nil {
 		return topo, err
+	}
+	for name := range topo.topics {
+		if len(r.logTopic(name)) > record.MaxTopic {
+			delete(topo.topics, name)
+			topo.missing[name] = errNameTooLong
+		}
 	}
 	if known, _ := r.valueLog.Value(clusterKey); known != "" && known != topo.cluster {
 		k.forgetOthers(topology{}) // the leader epochs of two clusters cannot be compared
@@ -141,5 +150,15 @@ func difference(before, now topology) (why string, lost bool) {
 			why, lost = fmt.Sprintf("topic %s is gone", name), true
 		}
 	}
+	if why == "" && !slices.Equal(before.tooLong(), now.tooLong()) {
+		why = "a topic whose name is too long appeared or is gone" // prepare reports those
+	}
 	return why, lost
+}
+
+// tooLong lists the topics that are missing because of errNameTooLong, sorted.
+func (t topology) tooLong() []string {
+	return slices.DeleteFunc(sortedKeys(t.missing), func(name string) bool {
+		return !errors.Is(t.missing[name], errNameTooLong)
+	})
 }
