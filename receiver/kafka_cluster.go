@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"forebay/internal/record"
 )
@@ -250,4 +251,12 @@ func (r *Receiver) AcceptCluster(ctx context.Context, id string) error {
 	_, session := r.current() // other topics may be read meanwhile
 	r.rejoin(session, "an operator accepted Kafka cluster "+id)
 	return nil
+}
+
+// WaitsForCluster reports whether the receiver has asked an operator to accept this cluster. That
+// stays true while its brokers do not answer.
+func (r *Receiver) WaitsForCluster(id string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return strings.Contains(r.problems[problemCluster]+r.problems[problemTopics], acceptCommand(id))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"forebay/internal/admin"
 	"forebay/internal/forward"
@@ -12,53 +13,84 @@ import (
 	"forebay/receiver"
 )
 
-// acceptCluster returns whether the lane had another Kafka cluster to accept.
 var acceptCluster = forward.New("acceptCluster", (*localLane).acceptCluster)
+
+// acceptance is the answer of one receiver in one lane. A receiver that has the cluster already
+// gives none.
+type acceptance struct {
+	Lane     uint32 `json:"lane"`
+	Receiver string `json:"receiver"`
+	// Error says why the receiver did not accept, and is "" if it did.
+	Error string `json:"error,omitempty"`
+	// Waits says that the receiver has asked for this cluster.
+	Waits bool `json:"waits,omitempty"`
+}
 
 // AcceptCluster lets all lanes go on with a Kafka cluster other than the one that the log's
 // records came from. It may be repeated.
 func (n *Node) AcceptCluster(ctx context.Context, id string) error {
-	accepted, err := onAllLanes(ctx, n, acceptCluster, id)
-	if err != nil {
+	lanes, err := onAllLanes(ctx, n, acceptCluster, id)
+	switch {
+	case err != nil && len(lanes) > 0:
+		return fmt.Errorf("lane %d and the lanes after it did not accept the Kafka cluster %s: %w", len(lanes), id, err)
+	case err != nil:
 		return err
 	}
+	return judgeAcceptances(id, slices.Concat(lanes...), len(n.current().KafkaSources()) == 1)
+}
+
+// judgeAcceptances fails unless a receiver has accepted, and no receiver that is meant has failed.
+// A receiver is meant if it is the only one, or if it has accepted or waits in any lane. So an
+// unrelated receiver may be down.
+func judgeAcceptances(id string, answers []acceptance, onlyOne bool) error {
+	meant, accepted := make(map[string]bool), false
+	for _, a := range answers {
+		accepted = accepted || a.Error == ""
+		meant[a.Receiver] = meant[a.Receiver] || onlyOne || a.Waits || a.Error == ""
+	}
+	var failed []string
+	for _, a := range answers {
+		if a.Error != "" && meant[a.Receiver] {
+			failed = append(failed, fmt.Sprintf("lane %d, receiver %s: %s", a.Lane, a.Receiver, a.Error))
+		}
+	}
 	switch {
-	case slices.Contains(accepted, true):
+	case len(failed) > 0 && accepted:
+		return forward.Refuse(admin.ErrConflict, "the Kafka cluster %s was accepted, except by %s. Repeat the command when that is mended",
+			id, strings.Join(failed, "; "))
+	case len(failed) > 0:
+		return forward.Refuse(admin.ErrConflict, "the Kafka cluster %s was not accepted by %s", id, strings.Join(failed, "; "))
+	case accepted:
 		return nil
-	case len(n.current().KafkaSources()) != 1:
+	case !onlyOne:
 		return forward.Refuse(admin.ErrConflict, "no receiver waits for the Kafka cluster %s, or its brokers do not answer: `forebay status` shows which", id)
 	}
 	return forward.Refuse(admin.ErrConflict, "%w: there is nothing to accept", receiver.ErrNoOtherCluster)
 }
 
-func (h *localLane) acceptCluster(ctx context.Context, id string) (bool, error) {
+func (h *localLane) acceptCluster(ctx context.Context, id string) ([]acceptance, error) {
 	_, lead, err := h.leading()
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	// The id says which receivers are meant. One that is down must not keep the id from the other
-	// lanes, so its error is only logged.
-	accepted, trouble := false, error(nil)
+	var answers []acceptance
 	for _, s := range lead.receiver.sources {
 		again, err := s.log.acceptAgain(ctx, id)
 		if !again {
 			err = s.AcceptCluster(ctx, id)
 		}
+		a := acceptance{Lane: h.number, Receiver: s.Name}
 		switch {
 		case err == nil:
-			accepted = true
 			h.logger.Warn("another Kafka cluster was accepted by an operator", "cluster", id, "receiver", s.Name)
 		case errors.Is(err, record.ErrLeadLost):
-			return false, err
-		case errors.Is(err, receiver.ErrNoOtherCluster):
-		case len(lead.receiver.sources) == 1:
-			return false, forward.Refuse(admin.ErrConflict, "%w", err)
+			return nil, err
+		case errors.Is(err, receiver.ErrNoOtherCluster) && s.log.cluster(s.Prefix()) == id:
+			continue
 		default:
-			trouble = errors.Join(trouble, fmt.Errorf("receiver %s: %w", s.Name, err))
+			a.Error, a.Waits = err.Error(), again || s.WaitsForCluster(id)
 		}
+		answers = append(answers, a)
 	}
-	if !accepted && trouble != nil {
-		h.logger.Warn("a Kafka cluster could not be accepted", "cluster", id, "error", trouble)
-	}
-	return accepted, nil
+	return answers, nil
 }
