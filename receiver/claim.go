@@ -125,9 +125,7 @@ func (c *claim) takeBatch(ctx context.Context, set []byte, h recordset.Header) e
 	defer func() {
 		c.reader.Drop(c.s.keptUnpacked())
 		c.rec, c.more = record.Record{Headers: c.rec.Headers}, false
-		if clear(c.rec.Headers[:cap(c.rec.Headers)]); cap(c.rec.Headers) > maxKeptHeaders {
-			c.rec.Headers = nil
-		}
+		clear(c.rec.Headers[:cap(c.rec.Headers)])
 		release()
 	}()
 	if err := c.nextRecord(); err != nil {
@@ -169,12 +167,12 @@ func (c *claim) takeGrant(ctx context.Context) error {
 	if err := c.s.runs.waitForSpace(ctx, maxUnsealedBlocks*r.cfg.BlockBytes); err != nil {
 		return err
 	}
-	if int(c.rec.Size()) >= r.huge {
+	if c.recordSize() >= r.huge {
 		if err := c.s.runs.waitUntil(ctx, c.empty); err != nil {
 			return err
 		}
 	}
-	g, err := r.limiter.acquire(ctx, &c.bucket, 1+c.reader.Left(), int(c.rec.Size()))
+	g, err := r.limiter.acquire(ctx, &c.bucket, 1+c.reader.Left(), c.recordSize())
 	if err != nil {
 		return err
 	}
@@ -193,8 +191,6 @@ const (
 	// minShare is the least that a claim may put into its run at once, in bytes, however many
 	// claims there are.
 	minShare = 16 << 10
-	// maxKeptHeaders bounds the slice of headers that a claim reuses.
-	maxKeptHeaders = 1024
 	// hugeRecord is the size from which a record starts a new run, in bytes. Such a record may fit
 	// a block alone, but not after other records.
 	hugeRecord = record.MaxBody / 4
@@ -213,12 +209,17 @@ func (c *claim) fill(g grant) (records, bytes int, err error) {
 	}
 	before := c.run.Size()
 	for c.more {
-		size := int(c.rec.Size())
+		size := c.recordSize()
 		if records > 0 && (records >= g.records || float64(bytes) >= g.bytes ||
 			c.run.Size()-before >= share || size >= c.s.r.huge) {
 			break
 		}
-		if err = c.run.Append(&c.rec); err != nil {
+		if headers, _ := c.reader.Deferred(); headers == 0 {
+			err = c.run.Append(&c.rec)
+		} else {
+			err = c.appendWithDeferred(headers)
+		}
+		if err != nil {
 			err = fmt.Errorf("taking %s offset %d: %w", c.key, c.rec.Offset, err)
 			break
 		}
@@ -235,6 +236,27 @@ func (c *claim) fill(g grant) (records, bytes int, err error) {
 		c.run = nil
 	}
 	return records, bytes, err
+}
+
+// recordSize returns the size of the next record, with all its headers.
+func (c *claim) recordSize() int {
+	_, deferred := c.reader.Deferred()
+	return int(c.rec.Size()) + deferred
+}
+
+// appendWithDeferred appends a record that has very many headers. They may take 48 MiB once they
+// are decoded. So only one claim at a time decodes them, and it does not keep them.
+func (c *claim) appendWithDeferred(headers int) error {
+	if headers > record.MaxHeaders {
+		id := record.RecordID{Topic: c.logged, Partition: c.partition, Offset: c.rec.Offset}
+		return &record.LimitError{RecordID: id, What: "too many headers"}
+	}
+	u := c.s.r.cfg.Unpacking
+	u.manyHeaders.Lock()
+	defer u.manyHeaders.Unlock()
+	rec := c.rec
+	rec.Headers = c.reader.DeferredHeaders()
+	return c.run.Append(&rec)
 }
 
 // empty reports whether the sealer has taken all records of this claim.

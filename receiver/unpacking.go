@@ -3,6 +3,7 @@ package receiver
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"golang.org/x/sync/semaphore"
 
@@ -14,6 +15,8 @@ import (
 type Unpacking struct {
 	limit int // for one batch
 	free  *semaphore.Weighted
+
+	manyHeaders sync.Mutex // held while a record's deferred headers are in memory
 }
 
 // NewUnpacking returns an Unpacking of limit bytes.

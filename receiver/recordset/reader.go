@@ -20,7 +20,20 @@ type Reader struct {
 	last  int64  // offset of the previous record
 	space []byte // buffer for the unpacked batch
 
+	deferred deferredHeaders // of the record that Next has read
+
 	old []*kgo.Record // records of a batch in a format before Kafka 0.11
+}
+
+// MaxEagerHeaders is the most headers of a record that Next decodes. A header takes as few as 2
+// bytes in a batch, but 48 in memory. So the limit on unpacking does not bound them well enough.
+const MaxEagerHeaders = 1024
+
+// deferredHeaders are headers that are checked but not decoded.
+type deferredHeaders struct {
+	count   int
+	size    int // bytes of their keys and values
+	encoded []byte
 }
 
 // Open starts reading the batch that h was read from. The bytes must not change until the next
@@ -77,6 +90,8 @@ func (r *Reader) Drop(keep int) {
 
 // Next reads the next record, or returns false at the end. Key, value and headers point into the
 // batch. The slice rec.Headers is reused. Topic and partition are not set.
+//
+// If the record has more than MaxEagerHeaders headers, rec.Headers is empty. See Deferred.
 func (r *Reader) Next(rec *record.Record) (bool, error) {
 	if r.left == 0 {
 		return r.nextOld(rec), nil
@@ -100,15 +115,35 @@ func (r *Reader) Next(rec *record.Record) (bool, error) {
 	if n < 0 || n > len(f.b) { // a header takes two bytes at least
 		return false, r.broken()
 	}
-	rec.Headers = rec.Headers[:0]
-	for range n {
-		rec.Headers = append(rec.Headers, record.Header{Key: f.bytes(), Value: f.bytes()})
+	rec.Headers, r.deferred.count, r.deferred.size = rec.Headers[:0], 0, 0
+	if n > MaxEagerHeaders {
+		r.deferred.count, r.deferred.encoded = n, f.b
+		for ; n > 0 && !f.bad; n-- {
+			r.deferred.size += len(f.bytes()) + len(f.bytes())
+		}
+	} else {
+		for range n {
+			rec.Headers = append(rec.Headers, record.Header{Key: f.bytes(), Value: f.bytes()})
+		}
 	}
 	if f.bad || rec.Offset <= r.last || rec.Offset > r.h.Last {
 		return false, r.broken()
 	}
 	r.left, r.last = r.left-1, rec.Offset
 	return true, nil
+}
+
+// Deferred returns how many headers Next has left out of its last record, and the bytes of their
+// keys and values.
+func (r *Reader) Deferred() (count, size int) { return r.deferred.count, r.deferred.size }
+
+// DeferredHeaders decodes those headers into a new slice. The caller bounds their count first.
+func (r *Reader) DeferredHeaders() []record.Header {
+	f, headers := fields{b: r.deferred.encoded}, make([]record.Header, r.deferred.count)
+	for i := range headers {
+		headers[i] = record.Header{Key: f.bytes(), Value: f.bytes()}
+	}
+	return headers
 }
 
 func (r *Reader) broken() error {
