@@ -125,13 +125,17 @@ func (c *claim) handleError(ctx context.Context, err error) error {
 			}
 			return nil
 		}
-		first, again := max(c.next, bad.h.First), corruptBatchRetry
+		again := corruptBatchRetry
 		if large := (*recordset.LargeError)(nil); errors.As(err, &large) {
 			again = 0
 		}
+		why := fmt.Sprintf("%s: %v", c.key, bad.err)
+		if bad.lost.Open {
+			why += ". Its end is not known, so it may take several skips"
+		}
 		return c.block(ctx, blockage{
-			id: c.id, next: c.next, offset: first, last: max(first, bad.h.Last), epoch: c.plausibleEpoch(bad.h.Epoch),
-			why: fmt.Sprintf("%s: %v", c.key, bad.err),
+			id: c.id, next: c.next, offset: bad.lost.First, last: bad.lost.Last,
+			epoch: c.plausibleEpoch(bad.h.Epoch), why: why,
 		}, again)
 	}
 	return err
@@ -157,7 +161,12 @@ const (
 // refetch drops the fetched data. Fetching restarts at the claim's next offset, unless stop is
 // set.
 func (c *claim) refetch(stop bool) {
-	c.s.intake.budget.free(int64(c.feed.restart(c.next, stop)))
 	c.batchEnd = c.next
+	c.fetchFrom(c.next, stop)
+}
+
+// fetchFrom is refetch at a given offset.
+func (c *claim) fetchFrom(offset int64, stop bool) {
+	c.s.intake.budget.free(int64(c.feed.restart(offset, stop)))
 	c.s.intake.wakeFetcher(c.feed)
 }

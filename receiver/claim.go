@@ -2,6 +2,7 @@ package receiver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -82,27 +83,58 @@ func (c *claim) loop(ctx context.Context) error {
 	}
 }
 
-// takeChunk takes the batches of a chunk. It skips markers and aborted transactions.
+// takeChunk takes the batches of a chunk.
 func (c *claim) takeChunk(ctx context.Context, in chunk) error {
+	var passed *batchError // a damaged batch that lies before the claim's offset
+	began := c.reached()
 	for set := in.set; len(set) > 0; {
 		h, err := recordset.Next(set)
-		if err != nil {
-			return &batchError{h: h, err: err}
+		if err == nil {
+			err = c.takeOrDrop(ctx, set, h, in.aborted)
+		} else if passed != nil && errors.Is(err, recordset.ErrPartial) {
+			break
+		} else {
+			err = &batchError{h: h, err: err}
 		}
-		switch {
-		case h.Last < c.next:
-		case h.Control:
-			if h.Aborts(set) {
-				in.aborted.ended(h.Producer)
-			}
-		case c.s.committed && in.aborted.covers(&h):
-		default:
-			if err := c.takeBatch(ctx, set, h); err != nil {
+		if err == nil {
+			c.batchEnd, c.batchEpoch = max(c.batchEnd, h.Last+1), max(c.batchEpoch, h.Epoch)
+		} else {
+			var bad *batchError
+			if !errors.As(err, &bad) {
 				return err
 			}
+			if bad.lost = recordset.ExtentOf(set, c.reached()); bad.lost.Last >= bad.lost.First {
+				return err
+			}
+			passed = bad // a broker sends a skipped batch again if its header names too high an end
 		}
-		c.batchEnd, c.batchEpoch = max(c.batchEnd, h.Last+1), max(c.batchEpoch, h.Epoch)
 		set = set[h.Size:]
+	}
+	if passed == nil {
+		return nil
+	}
+	if c.reached() == began { // the same fetch would bring the same chunk
+		passed.lost = recordset.Extent{First: began, Last: began, Open: true}
+		return passed
+	}
+	c.fetchFrom(c.reached(), false) // the feed stops at a damaged header
+	return nil
+}
+
+// reached returns the offset after the last one that the claim has taken or dropped.
+func (c *claim) reached() int64 { return max(c.next, c.batchEnd) }
+
+// takeOrDrop takes a batch, unless it is taken already, or a marker, or of an aborted transaction.
+// Damage can make a batch look like one of those, so it is checked before it is dropped.
+func (c *claim) takeOrDrop(ctx context.Context, set []byte, h recordset.Header, aborts aborted) error {
+	if drop := h.Last < c.next || h.Control || c.s.committed && aborts.covers(&h); !drop {
+		return c.takeBatch(ctx, set, h)
+	}
+	if err := h.Check(set); err != nil {
+		return &batchError{h: h, err: err}
+	}
+	if h.Last >= c.next && h.Control && h.Aborts(set) {
+		aborts.ended(h.Producer)
 	}
 	return nil
 }
@@ -142,8 +174,9 @@ func (c *claim) takeBatch(ctx context.Context, set []byte, h recordset.Header) e
 
 // batchError means that a whole batch cannot be taken.
 type batchError struct {
-	h   recordset.Header
-	err error
+	h    recordset.Header
+	lost recordset.Extent // what a skip passes; takeChunk sets it
+	err  error
 }
 
 func (e *batchError) Error() string { return e.err.Error() }

@@ -2,6 +2,7 @@ package receiver
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -100,10 +101,18 @@ func firstRecord(ctx context.Context, set []byte, from int64) (g glimpse, next i
 	var rec record.Record
 	for next = from; len(set) > 0; {
 		h, err := recordset.Next(set)
+		wanted := h.Last >= from && !h.Control
+		if err == nil && !wanted {
+			err = h.Check(set)
+		}
+		if errors.Is(err, recordset.ErrCorrupt) && recordset.ExtentOf(set, from).Last < from {
+			set = set[h.Size:]
+			continue
+		}
 		if err != nil {
 			break
 		}
-		if h.Last >= from && !h.Control {
+		if wanted {
 			release, err := NewUnpacking(peekUnpackedBytes).open(ctx, &reader, set, h)
 			if err != nil {
 				return glimpse{-1, h.Epoch}, next, true

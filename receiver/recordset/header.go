@@ -34,6 +34,8 @@ const (
 	atCount      = 57
 	atRecords    = 61
 
+	atOldCRC = 12 // in the older formats
+
 	frame = atEpoch // the bytes that the length field does not count
 )
 
@@ -71,7 +73,7 @@ type Header struct {
 }
 
 // Next reads the header of the first batch in a record set. The error is ErrPartial, or wraps
-// ErrCorrupt.
+// ErrCorrupt. The fields may be damaged even without an error, until Check has passed.
 func Next(set []byte) (Header, error) {
 	if len(set) <= atMagic {
 		return Header{}, ErrPartial
@@ -106,18 +108,28 @@ func Next(set []byte) (Header, error) {
 		return h, fmt.Errorf("%w: at offset %d it says that it has %d records up to %d", ErrCorrupt,
 			h.First, h.Records, h.Last)
 	}
+	if !h.dense() {
+		// Compaction or damage. Callers fetch on from Last, so they need to know which.
+		return h, h.Check(set)
+	}
 	return h, nil
 }
 
-// check verifies a batch's checksum. Batches of old formats are verified when they are read.
-func (h *Header) check(batch []byte) error {
+// dense reports whether the batch declares a record for each of its offsets. The count and the last
+// offset then confirm each other.
+func (h *Header) dense() bool { return h.magic == 2 && int64(h.Records) == h.Last-h.First+1 }
+
+// Check verifies the checksum of the batch that h was read from. The error wraps ErrCorrupt.
+// Kafka's checksum does not cover First and Epoch.
+func (h *Header) Check(batch []byte) error {
+	var want, got uint32
 	if h.magic < 2 {
-		return nil
+		want, got = binary.BigEndian.Uint32(batch[atOldCRC:]), crc32.ChecksumIEEE(batch[atMagic:h.Size])
+	} else {
+		want, got = binary.BigEndian.Uint32(batch[atCRC:]), crc32.Checksum(batch[atAttributes:h.Size], castagnoli)
 	}
-	want := binary.BigEndian.Uint32(batch[atCRC:])
-	if got := crc32.Checksum(batch[atAttributes:], castagnoli); want != got {
-		return fmt.Errorf("%w: the checksum of offsets %d to %d is %08x and not %08x", ErrCorrupt,
-			h.First, h.Last, got, want)
+	if want != got {
+		return fmt.Errorf("%w: its checksum at offset %d is %08x and not %08x", ErrCorrupt, h.First, got, want)
 	}
 	return nil
 }

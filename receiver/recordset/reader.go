@@ -43,7 +43,7 @@ type deferredHeaders struct {
 func (r *Reader) Open(batch []byte, h Header, limit int) error {
 	*r = Reader{h: h, last: h.First - 1, space: r.space}
 	batch = batch[:h.Size]
-	if err := h.check(batch); err != nil {
+	if err := h.Check(batch); err != nil {
 		return err
 	}
 	switch {
