@@ -7,7 +7,6 @@ import (
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
 )
@@ -22,7 +21,7 @@ type Reader struct {
 
 	deferred deferredHeaders // of the record that Next has read
 
-	old []*kgo.Record // records of a batch in a format before Kafka 0.11
+	base int64 // what to add to the offsets of messages in a format before Kafka 0.11
 }
 
 // MaxEagerHeaders is the most headers of a record that Next decodes. A header takes as few as 2
@@ -68,7 +67,7 @@ func (r *Reader) Open(batch []byte, h Header, limit int) error {
 
 // failed converts an error of unpacking to the error that Open returns.
 func (h *Header) failed(err error, limit int) error {
-	if errors.Is(err, errLarge) || errors.Is(err, kgo.ErrMaxDecompress) {
+	if errors.Is(err, errLarge) {
 		return &LargeError{First: h.First, Last: h.Last, Limit: limit}
 	}
 	return fmt.Errorf("%w: offsets %d to %d cannot be unpacked: %w", ErrCorrupt, h.First, h.Last, err)
@@ -78,7 +77,7 @@ func (h *Header) failed(err error, limit int) error {
 func (r *Reader) Unpacked() int { return cap(r.space) }
 
 // Left returns the number of unread records, according to the batch's header.
-func (r *Reader) Left() int { return r.left + len(r.old) }
+func (r *Reader) Left() int { return r.left }
 
 // Drop releases the batch. It also frees the unpack buffer if that is larger than keep.
 func (r *Reader) Drop(keep int) {
@@ -94,7 +93,11 @@ func (r *Reader) Drop(keep int) {
 // If the record has more than MaxEagerHeaders headers, rec.Headers is empty. See Deferred.
 func (r *Reader) Next(rec *record.Record) (bool, error) {
 	if r.left == 0 {
-		return r.nextOld(rec), nil
+		return false, nil
+	}
+	if r.h.magic < 2 {
+		r.nextOld(rec)
+		return true, nil
 	}
 	f := fields{b: r.rest}
 	size := f.length()
@@ -203,32 +206,3 @@ func (f *fields) bytes() []byte {
 	f.b = f.b[n:]
 	return v
 }
-
-// openOld reads a message set, the format before Kafka 0.11. A compressed message holds many
-// records, and carries the offset of the last.
-func (r *Reader) openOld(batch []byte, limit int) error {
-	part := kmsg.NewFetchResponseTopicPartition()
-	part.RecordBatches = batch
-	read, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, &part, &bounded{limit: limit}, nil)
-	if read.Err != nil {
-		return r.h.failed(read.Err, limit)
-	}
-	r.old = read.Records
-	return nil
-}
-
-func (r *Reader) nextOld(rec *record.Record) bool {
-	if len(r.old) == 0 {
-		return false
-	}
-	o := r.old[0]
-	r.old = r.old[1:]
-	rec.Offset, rec.Timestamp, rec.Key, rec.Value, rec.Headers = o.Offset, o.Timestamp.UnixMilli(), o.Key, o.Value, rec.Headers[:0]
-	if o.Attrs.TimestampType() < 0 { // format 0 has none
-		rec.Timestamp = noTimestamp
-	}
-	return true
-}
-
-// noTimestamp is Kafka's value for a record without a timestamp.
-const noTimestamp = -1

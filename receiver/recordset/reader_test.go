@@ -244,6 +244,16 @@ func TestOldFormats(t *testing.T) {
 	}
 }
 
+// bounded adapts unpack to franz-go.
+type bounded struct{ limit int }
+
+func (b *bounded) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if codec == kgo.CodecNone {
+		return src, nil
+	}
+	return unpack(nil, src, codec, b.limit)
+}
+
 // FuzzAgainstTheLibrary reads arbitrary record sets. The reader must not panic. Where franz-go's
 // decoder can read a set too, both must give the same records.
 func FuzzAgainstTheLibrary(f *testing.F) {

@@ -144,17 +144,3 @@ func snappySize(src []byte) (size int, err error) {
 	}
 	return size, nil
 }
-
-// bounded adapts unpack to franz-go, which reads the old formats.
-type bounded struct{ limit int }
-
-func (b *bounded) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if codec == kgo.CodecNone {
-		return src, nil
-	}
-	out, err := unpack(nil, src, codec, b.limit)
-	if errors.Is(err, errLarge) {
-		return nil, fmt.Errorf("%w: %w", err, kgo.ErrMaxDecompress)
-	}
-	return out, err
-}

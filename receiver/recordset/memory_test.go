@@ -1,0 +1,85 @@
+package recordset
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"runtime"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"forebay/internal/record"
+)
+
+// allocatedBy counts for the whole process, so its test cannot be parallel.
+func allocatedBy(f func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
+}
+
+// oldMessage is a message in format 0 or 1.
+func oldMessage(magic int8, offset int64, codec kgo.CompressionCodecType, key, value []byte) []byte {
+	out := (&kmsg.MessageV0{Offset: offset, Attributes: int8(codec), Key: key, Value: value}).AppendTo(nil)
+	if magic == 1 {
+		out = (&kmsg.MessageV1{Offset: offset, Magic: 1, Attributes: int8(codec), Timestamp: 5, Key: key, Value: value}).AppendTo(nil)
+	}
+	binary.BigEndian.PutUint32(out[atLength:], uint32(len(out)-frame))
+	binary.BigEndian.PutUint32(out[atOldCRC:], crc32.ChecksumIEEE(out[atMagic:]))
+	return out
+}
+
+func TestOldMessagesTakeOnlyTheirBuffer(t *testing.T) {
+	const messages = 50_000
+	var inner []byte
+	for i := range int64(messages) {
+		inner = append(inner, oldMessage(1, i, kgo.CodecNone, nil, nil)...)
+	}
+	set := oldMessage(1, messages-1, kgo.CodecSnappy, nil, pack(t, kgo.CodecSnappy, inner))
+	h, _ := Next(set)
+	var r Reader
+	used := allocatedBy(func() {
+		if err := r.Open(set, h, len(inner)); err != nil || r.Left() != messages {
+			t.Errorf("%d records, %v", r.Left(), err)
+		}
+	})
+	if used > 2*uint64(len(inner)) || r.Unpacked() < len(inner) {
+		t.Errorf("for %d bytes it took %d, and reports %d", len(inner), used, r.Unpacked())
+	}
+}
+
+// FuzzOldFormats reads arbitrary messages inside a compressed one. What the reader accepts,
+// franz-go must read alike.
+func FuzzOldFormats(f *testing.F) {
+	for magic := range int8(2) {
+		inner := slices.Concat(oldMessage(magic, 0, 0, nil, []byte{}), oldMessage(magic, 2, 0, []byte("k"), nil))
+		f.Add(magic == 1, uint8(2), inner)
+		f.Add(magic == 1, uint8(9), inner)
+		f.Add(magic == 1, uint8(2), inner[:len(inner)-1])
+	}
+	f.Fuzz(func(t *testing.T, v1 bool, offset uint8, inner []byte) {
+		magic := map[bool]int8{true: 1}[v1]
+		set := oldMessage(magic, int64(offset), kgo.CodecSnappy, nil, pack(t, kgo.CodecSnappy, inner))
+		h, _ := Next(set)
+		if err := new(Reader).Open(set, h, 1<<30); errors.Is(err, ErrCorrupt) {
+			return
+		}
+		part := kmsg.NewFetchResponseTopicPartition()
+		part.RecordBatches = set
+		want, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, &part, &bounded{limit: 1 << 30}, nil)
+		same := func(g record.Record, w *kgo.Record) bool {
+			return g.Offset == w.Offset && bytes.Equal(g.Key, w.Key) && bytes.Equal(g.Value, w.Value) &&
+				(g.Key == nil) == (w.Key == nil) && (g.Value == nil) == (w.Value == nil) &&
+				(g.Timestamp == w.Timestamp.UnixMilli() || w.Attrs.TimestampType() < 0 && g.Timestamp == noTimestamp)
+		}
+		if got := all(t, set, 1<<30); want.Err == nil && !slices.EqualFunc(got, want.Records, same) {
+			t.Errorf("%+v, the library has %+v", got, want.Records)
+		}
+	})
+}
