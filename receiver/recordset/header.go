@@ -2,7 +2,7 @@
 // batches, as producers wrote them into Kafka's log. A batch is unpacked only on request, and
 // within a limit. So one message never takes more memory than the caller allows.
 //
-// A Reader is for one goroutine. The functions keep no state.
+// A Reader is for one goroutine. The functions may be called concurrently.
 package recordset
 
 import (

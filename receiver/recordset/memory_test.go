@@ -6,7 +6,9 @@ import (
 	"errors"
 	"hash/crc32"
 	"runtime"
+	"runtime/debug"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,6 +24,34 @@ func allocatedBy(f func()) uint64 {
 	f()
 	runtime.ReadMemStats(&after)
 	return after.TotalAlloc - before.TotalAlloc
+}
+
+// A zstd frame of a few bytes can ask for a large window. Many claims may unpack one at once.
+func TestLargeWindowsShareTheirMemory(t *testing.T) {
+	const window = 32 << 20
+	// The magic number, no flags, the window, and 64 blocks that each repeat x 128 Ki times.
+	frame := append([]byte("\x28\xb5\x2f\xfd\x00\x78"), bytes.Repeat([]byte("\x02\x00\x10x"), 64)...)
+	frame[len(frame)-4] |= 1 // the last block
+	buffers := make([][]byte, 4)
+	for i := range buffers {
+		buffers[i] = make([]byte, 0, 9<<20)
+	}
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(len(buffers)))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection frees an idle window
+	used := allocatedBy(func() {
+		var wg sync.WaitGroup
+		for _, dst := range buffers {
+			wg.Go(func() {
+				if out, err := unpack(dst, frame, kgo.CodecZstd, 9<<20); err != nil || len(out) != 8<<20 {
+					t.Errorf("%d bytes, %v", len(out), err)
+				}
+			})
+		}
+		wg.Wait()
+	})
+	if used > 2*window {
+		t.Errorf("it took %d MiB", used>>20)
+	}
 }
 
 // oldMessage is a message in format 0 or 1.

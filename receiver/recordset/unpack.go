@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"sync"
+	"weak"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/s2"
@@ -29,48 +31,96 @@ func (e *LargeError) Error() string {
 var errLarge = errors.New("it unpacks to more than the limit")
 
 // unpack decompresses src into dst, up to limit bytes.
-func unpack(dst, src []byte, codec kgo.CompressionCodecType, limit int) ([]byte, error) {
+func unpack(dst, src []byte, codec kgo.CompressionCodecType, limit int) (out []byte, err error) {
+	if codec == kgo.CodecSnappy {
+		return unpackSnappy(dst, src, limit)
+	}
+	err = stream(src, codec, func(r io.Reader) (err error) {
+		out, err = drain(dst, r, len(src), limit)
+		return err
+	})
+	return out, err
+}
+
+// A zstd decoder allocates the window that a frame asks for, however small the frame is.
+const (
+	// usualWindow is the most that producers ask for up to compression level 19.
+	usualWindow = 8 << 20
+	// largestWindow is what they ask for at the highest level.
+	largestWindow = 128 << 20
+)
+
+// Decompressors are pooled, because each holds from several hundred KiB to a usualWindow.
+var (
+	gzips = sync.Pool{New: func() any { return new(gzip.Reader) }}
+	lz4s  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
+	zstds = sync.Pool{New: func() any { return newZstd(usualWindow) }}
+
+	// inUse bounds the pooled decompressors at work. They only compute, so more would not be faster.
+	inUse = make(chan struct{}, max(4, runtime.GOMAXPROCS(0)))
+
+	// wide is the only decoder for windows above usualWindow. It is freed when it is idle.
+	wide struct {
+		sync.Mutex
+		decoder weak.Pointer[zstd.Decoder]
+	}
+)
+
+// newZstd returns a decoder that works on the caller's goroutine.
+func newZstd(window uint64) *zstd.Decoder {
+	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
+		zstd.WithDecoderMaxWindow(window))
+	if err != nil {
+		panic(err) // the options are constants
+	}
+	return z
+}
+
+// stream calls read with the decompressed bytes of src. It may call read again, from the start.
+func stream(src []byte, codec kgo.CompressionCodecType, read func(io.Reader) error) error {
+	err := streamPooled(src, codec, read)
+	if !errors.Is(err, zstd.ErrWindowSizeExceeded) && !errors.Is(err, zstd.ErrDecoderSizeExceeded) {
+		return err
+	}
+	wide.Lock()
+	defer wide.Unlock()
+	z := wide.decoder.Value()
+	if z == nil {
+		z = newZstd(largestWindow)
+		wide.decoder = weak.Make(z)
+	}
+	if err := z.Reset(bytes.NewReader(src)); err != nil {
+		return err
+	}
+	return read(z)
+}
+
+func streamPooled(src []byte, codec kgo.CompressionCodecType, read func(io.Reader) error) error {
+	inUse <- struct{}{}
+	defer func() { <-inUse }()
 	switch codec {
 	case kgo.CodecGzip:
 		z, _ := gzips.Get().(*gzip.Reader)
 		defer gzips.Put(z)
 		if err := z.Reset(bytes.NewReader(src)); err != nil {
-			return nil, err
+			return err
 		}
-		return drain(dst, z, len(src), limit)
-	case kgo.CodecSnappy:
-		return unpackSnappy(dst, src, limit)
+		return read(z)
 	case kgo.CodecLz4:
 		z, _ := lz4s.Get().(*lz4.Reader)
 		defer lz4s.Put(z)
 		z.Reset(bytes.NewReader(src))
-		return drain(dst, z, len(src), limit)
+		return read(z)
 	case kgo.CodecZstd:
 		z, _ := zstds.Get().(*zstd.Decoder)
 		defer zstds.Put(z)
 		if err := z.Reset(bytes.NewReader(src)); err != nil {
-			return nil, err
+			return err
 		}
-		return drain(dst, z, len(src), limit)
+		return read(z)
 	}
-	return nil, fmt.Errorf("codec %d is not known", codec)
+	return fmt.Errorf("codec %d is not known", codec)
 }
-
-// Decompressors are pooled, because each holds several hundred KiB.
-var (
-	gzips = sync.Pool{New: func() any { return new(gzip.Reader) }}
-	lz4s  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
-	zstds = sync.Pool{New: func() any {
-		// Decode on the caller's goroutine. A frame's window takes memory too, so it is bounded.
-		// Kafka's producers use at most 8 MiB.
-		z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
-			zstd.WithDecoderMaxWindow(128<<20))
-		if err != nil {
-			panic(err) // the options are constants
-		}
-		return z
-	}}
-)
 
 // drain reads all of r into dst, up to limit bytes.
 func drain(dst []byte, r io.Reader, packed, limit int) ([]byte, error) {
