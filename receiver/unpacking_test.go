@@ -5,8 +5,10 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,4 +40,63 @@ func TestAWellPackedBatchDoesNotWaitForOthers(t *testing.T) {
 		}
 		defer release()
 	}
+}
+
+// opening is a batch that is being opened, or is open.
+type opening struct {
+	done    bool
+	release func()
+	err     error
+}
+
+// beginOpening opens a batch of size zeros, and returns when that is done or has to wait.
+func beginOpening(ctx context.Context, u *Unpacking, size int) *opening {
+	set, o := gzipBatch(make([]byte, size)), new(opening)
+	h, _ := recordset.Next(set)
+	go func() {
+		o.release, o.err = u.open(ctx, new(recordset.Reader), set, h)
+		o.done = true
+	}()
+	synctest.Wait()
+	return o
+}
+
+func TestAnOversizedBatchIsRefusedWithoutAWait(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		u := NewUnpacking(2 << 20)
+		slow := beginOpening(t.Context(), u, 1000)
+		defer slow.release()
+		var large *recordset.LargeError
+		if o := beginOpening(t.Context(), u, 3<<20); !o.done || !errors.As(o.err, &large) || large.Limit != 2<<20 {
+			t.Errorf("%+v", o)
+		}
+	})
+}
+
+// A batch that needs nearly all memory waits only for the batches that were open before it.
+func TestALargeBatchNeitherBlocksSmallOnesNorStarves(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const nearlyAll = 2<<20 - 100
+		u := NewUnpacking(2 << 20)
+		slow := beginOpening(t.Context(), u, 1000)
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := beginOpening(ctx, u, nearlyAll)
+		large := beginOpening(t.Context(), u, nearlyAll)
+		cancel()
+		small := beginOpening(t.Context(), u, 1000)
+		if !errors.Is(ended.err, context.Canceled) || large.done || !small.done || small.err != nil {
+			t.Fatalf("ended %+v, large %+v, small %+v", ended, large, small)
+		}
+		slow.release()
+		if synctest.Wait(); !large.done || large.err != nil {
+			t.Fatalf("large %+v", large)
+		}
+		small.release()
+		large.release()
+		if again := beginOpening(t.Context(), u, nearlyAll); !again.done || again.err != nil {
+			t.Errorf("after all have ended: %+v", again)
+		}
+	})
 }

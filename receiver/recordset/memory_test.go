@@ -84,6 +84,28 @@ func TestOldMessagesTakeOnlyTheirBuffer(t *testing.T) {
 	}
 }
 
+func TestMeasureGivesTheLeastLimit(t *testing.T) {
+	t.Parallel()
+	value := make([]byte, 300_000)
+	for name, codec := range codecs {
+		old := oldMessage(1, 0, codec, nil, pack(t, codec, oldMessage(1, 0, kgo.CodecNone, nil, value)))
+		for _, set := range [][]byte{old, batch(t, 0, 0, codec, 0, record.Record{Value: value})} {
+			h, _ := Next(set)
+			size, err := Measure(set, h, 1<<20)
+			if err = errors.Join(err, new(Reader).Open(set, h, size)); err != nil {
+				t.Errorf("%s, format %d: %d bytes, %v", name, h.magic, size, err)
+			}
+			if codec == kgo.CodecNone {
+				continue
+			}
+			var large *LargeError
+			if _, err := Measure(set, h, size-1); !errors.As(err, &large) || !errors.As(new(Reader).Open(set, h, size-1), &large) {
+				t.Errorf("%s, format %d: a byte less than %d is enough: %v", name, h.magic, size, err)
+			}
+		}
+	}
+}
+
 // FuzzOldFormats reads arbitrary messages inside a compressed one. What the reader accepts,
 // franz-go must read alike.
 func FuzzOldFormats(f *testing.F) {

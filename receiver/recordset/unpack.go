@@ -30,6 +30,39 @@ func (e *LargeError) Error() string {
 
 var errLarge = errors.New("it unpacks to more than the limit")
 
+// Measure returns the least limit with which Reader.Open opens a batch. It keeps none of the
+// unpacked bytes. Its errors are those of Open.
+func Measure(batch []byte, h Header, limit int) (size int, err error) {
+	if err := h.Check(batch); err != nil {
+		return 0, err
+	}
+	var src []byte
+	codec := kgo.CodecNone
+	if h.magic == 2 && !h.Control {
+		src, codec = batch[atRecords:h.Size], kgo.CompressionCodecType(h.attributes&codecBits)
+	} else if m, ok := readMessage(batch); ok {
+		src, codec = m.value, m.codec
+	}
+	switch codec {
+	case kgo.CodecNone:
+	case kgo.CodecSnappy:
+		size, err = snappySize(src)
+	default:
+		err = stream(src, codec, func(r io.Reader) error {
+			n, err := io.Copy(io.Discard, io.LimitReader(r, int64(limit)+1))
+			size = int(n)
+			return err
+		})
+	}
+	if err == nil && size > limit {
+		err = errLarge
+	}
+	if err != nil {
+		return 0, h.failed(err, limit)
+	}
+	return size, nil
+}
+
 // unpack decompresses src into dst, up to limit bytes.
 func unpack(dst, src []byte, codec kgo.CompressionCodecType, limit int) (out []byte, err error) {
 	if codec == kgo.CodecSnappy {
