@@ -2,6 +2,7 @@ package registry
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -39,29 +40,58 @@ func (c *protobufCodec) decode(payload string, host Host) (Decoded, error) {
 }
 
 // message reads the message indexes: their count, and a path through the nested messages. The
-// count 0 is short for the first message.
-func (c *protobufCodec) message(r *avroReader) (m protoreflect.MessageDescriptor, err error) {
+// count 0 is short for the first message. The path must lead to exactly one message.
+func (c *protobufCodec) message(r *avroReader) (protoreflect.MessageDescriptor, error) {
 	const noSuch = "the message indexes name no message of the schema"
 	count, err := r.index(maxDepth, noSuch)
 	if err != nil {
 		return nil, err
 	}
-	messages := c.file.Messages()
-	if count == 0 && messages.Len() > 0 {
-		return messages.Get(0), nil
-	}
-	for range count {
-		i, err := r.index(messages.Len(), noSuch)
-		if err != nil {
+	top, i := c.file.Messages(), 0
+	if count > 0 {
+		if i, err = r.index(top.Len(), noSuch); err != nil {
 			return nil, err
 		}
-		m = messages.Get(i)
-		messages = m.Messages()
 	}
-	if m == nil {
+	if top.Len() == 0 {
 		return nil, errors.New(noSuch)
 	}
-	return m, nil
+	if count <= 1 {
+		return top.Get(i), nil
+	}
+	found := []protoreflect.MessageDescriptor{top.Get(i)}
+	for range count - 1 {
+		if i, err = r.index(math.MaxInt32, noSuch); err != nil {
+			return nil, err
+		}
+		if found = c.nested(found, i); len(found) == 0 {
+			return nil, errors.New(noSuch)
+		}
+	}
+	if len(found) > 1 {
+		return nil, fmt.Errorf("the message indexes may name %s or %s, because producers count map fields "+
+			"differently; make it a top-level message", found[0].FullName(), found[1].FullName())
+	}
+	return found[0], nil
+}
+
+// nested returns the messages inside parents that a producer may give the index i. A map field has
+// a hidden nested message for its entries. A producer may have counted any number of the hidden
+// messages before its own.
+func (c *protobufCodec) nested(parents []protoreflect.MessageDescriptor, i int) (found []protoreflect.MessageDescriptor) {
+	for _, parent := range parents {
+		messages, declared := parent.Messages(), 0
+		for k := 0; k < messages.Len() && declared <= i; k++ {
+			m := messages.Get(k)
+			if m.IsMapEntry() && !c.spellsOutEntries {
+				continue
+			}
+			if declared++; k >= i {
+				found = append(found, m)
+			}
+		}
+	}
+	return found
 }
 
 // prepay walks the encoded message, and pays for the memory that the library will take. It also

@@ -22,6 +22,9 @@ type protobufCodec struct {
 	file protoreflect.FileDescriptor
 	// shapes has every message of the file, by its full name.
 	shapes map[protoreflect.FullName]*shape
+	// spellsOutEntries means that the text declares the entries of maps as messages. All producers
+	// count those in the message indexes.
+	spellsOutEntries bool
 }
 
 func compileProtobuf(sources []source) (*protobufCodec, error) {
@@ -30,10 +33,15 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 	for _, s := range sources[:len(sources)-1] {
 		texts[s.name] = s.Schema
 	}
+	c := &protobufCodec{shapes: map[protoreflect.FullName]*shape{}}
 	// An import is looked for among the references and in the program, never on the disk.
 	open := func(name string) (protocompile.SearchResult, error) {
 		if text, ok := texts[name]; ok {
-			return protobufSource(name, text), nil
+			found := protobufSource(name, text)
+			if name == main {
+				c.spellsOutEntries = found.Proto != nil
+			}
+			return found, nil
 		}
 		if f, err := builtIn.Open(name); err == nil {
 			return protocompile.SearchResult{Source: f}, nil
@@ -47,7 +55,7 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &protobufCodec{file: files[0], shapes: map[protoreflect.FullName]*shape{}}
+	c.file = files[0]
 	c.describe(c.file.Messages())
 	return c, nil
 }

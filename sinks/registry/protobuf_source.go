@@ -27,7 +27,8 @@ func withMetaImport(text string) string {
 // protobufSource prepares a text of the registry for the compiler.
 //
 // Confluent's serializer for Java has long registered a map as a list of messages that have the
-// option map_entry. The compiler refuses that option in a text, and takes it in a descriptor.
+// option map_entry. The compiler refuses that option in a text, and takes it in a descriptor. So
+// the result has a Proto exactly if the text has that option.
 func protobufSource(name, text string) protocompile.SearchResult {
 	text = withMetaImport(text)
 	if strings.Contains(text, "map_entry") {
