@@ -34,7 +34,8 @@ type feed struct {
 	failure     error  // of the last fetch
 
 	high, stable int64     // high watermark and last stable offset in the last response
-	openSince    time.Time // since when an open transaction holds reading back, or zero
+	answered     time.Time // when that response came
+	openSince    time.Time // since when reading waits at that stable offset, or zero
 }
 
 // chunk is one partition's data from one response.
@@ -108,7 +109,8 @@ func (f *feed) add(part *kmsg.FetchResponseTopicPartition, from *sharedResponse,
 		return 0 // the leader changed, or the feed restarted, since the request
 	}
 	f.alone, f.failure = false, nil
-	f.high, f.stable = part.HighWatermark, part.LastStableOffset
+	wasStable := f.stable
+	f.high, f.stable, f.answered = part.HighWatermark, part.LastStableOffset, now
 	if f.stable < 0 {
 		f.stable = f.high
 	}
@@ -132,7 +134,7 @@ func (f *feed) add(part *kmsg.FetchResponseTopicPartition, from *sharedResponse,
 	switch held := next >= f.stable && f.stable < f.high; {
 	case !held:
 		f.openSince = time.Time{}
-	case f.openSince.IsZero():
+	case f.openSince.IsZero(), f.stable != wasStable:
 		f.openSince = now
 	}
 	if size == 0 {
@@ -149,6 +151,17 @@ func (f *feed) openTransaction() (behind int64, since time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.high - f.stable, f.openSince
+}
+
+// openFor returns for how long responses have shown the same open transaction. It does not count
+// the time since the last response, because a full feed is not fetched.
+func (f *feed) openFor() time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.openSince.IsZero() {
+		return 0
+	}
+	return f.answered.Sub(f.openSince)
 }
 
 // aborted lists the aborted transactions of a response: their first offsets by producer, sorted.

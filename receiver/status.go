@@ -144,8 +144,9 @@ func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 		f := r.session.intake.feed(k)
 		if err := f.failing(); err != nil {
 			p.State, p.Detail = StateFailing, "fetching fails: "+err.Error()
-		} else if behind, since := f.openTransaction(); !since.IsZero() && time.Since(since) > longTransaction {
-			p.Detail = fmt.Sprintf("an open transaction has held back %d offsets since %s: they are read when it is committed or aborted",
+		} else if behind, since := f.openTransaction(); r.session.committed && !since.IsZero() && f.openFor() > longTransaction {
+			// An earlier session may have seen the transaction, too.
+			p.Detail = fmt.Sprintf("an open transaction has held back %d offsets since at least %s: they are read when it is committed or aborted",
 				behind, since.UTC().Format(time.RFC3339))
 		}
 	}
