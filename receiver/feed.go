@@ -66,6 +66,13 @@ func (f *feed) failing() error {
 	return f.failure
 }
 
+// nextOffset returns the offset that is fetched next.
+func (f *feed) nextOffset() int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.next
+}
+
 // take returns the next chunk, or false if there is none.
 func (f *feed) take() (chunk, bool) {
 	f.mu.Lock()

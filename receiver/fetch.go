@@ -251,6 +251,11 @@ func (in *intake) partitionFailed(f *feed, err error) {
 		errors.Is(err, kerr.UnknownLeaderEpoch), errors.Is(err, kerr.LeaderNotAvailable),
 		errors.Is(err, kerr.ReplicaNotAvailable), errors.Is(err, kerr.OffsetNotAvailable):
 		in.dropLeader(f)
+	case errors.Is(err, kerr.CorruptMessage), errors.Is(err, kerr.InvalidRecord),
+		errors.Is(err, kerr.UnknownServerError):
+		f.fail(&unreadableError{offset: f.nextOffset(), why: "the broker cannot read it: " + err.Error()})
+		in.s.r.logFetchError(f.key, err)
+		in.dropLeader(f)
 	default:
 		f.fail(err)
 		in.s.r.logFetchError(f.key, err)

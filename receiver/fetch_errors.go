@@ -1,10 +1,33 @@
 package receiver
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 )
+
+// unreadableError means that the broker does not deliver a batch. The batch's last offset is
+// unknown, so Skip cannot pass it.
+type unreadableError struct {
+	offset int64
+	why    string
+}
+
+func (e *unreadableError) Error() string {
+	return fmt.Sprintf("the batch at offset %d does not arrive: %s", e.offset, strings.TrimSuffix(e.why, "."))
+}
+
+// failureDetail explains a failed fetch to the operator.
+func (r *Receiver) failureDetail(k key, err error) string {
+	text := "fetching fails: " + err.Error()
+	if unreadable := (*unreadableError)(nil); errors.As(err, &unreadable) {
+		text += fmt.Sprintf(". If that lasts, `forebay offsets set %s --partition %d --to OFFSET` goes on at OFFSET and records the gap. "+
+			"OFFSET must be after that batch; Kafka's kafka-dump-log.sh shows where batches end", r.logTopic(k.topic), k.partition)
+	}
+	return text
+}
 
 // loggedError is the last error that was logged for a partition.
 type loggedError struct {

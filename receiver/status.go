@@ -143,7 +143,7 @@ func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 		p.State = StateConsuming
 		f := r.session.intake.feed(k)
 		if err := f.failing(); err != nil {
-			p.State, p.Detail = StateFailing, "fetching fails: "+err.Error()
+			p.State, p.Detail = StateFailing, r.failureDetail(k, err)
 		} else if behind, since := f.openTransaction(); r.session.committed && !since.IsZero() && f.openFor() > longTransaction {
 			// An earlier session may have seen the transaction, too.
 			p.Detail = fmt.Sprintf("an open transaction has held back %d offsets since at least %s: they are read when it is committed or aborted",

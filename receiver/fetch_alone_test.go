@@ -1,0 +1,71 @@
+package receiver
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// fetched is one partition of a fetch response.
+type fetched = kmsg.FetchResponseTopicPartition
+
+// answerFetches takes over the fetches of topic a. Partition 1 always has one more record.
+// Partition 0 has one record at every offset from 10 to 19. Below those, first fills the response.
+func (b *broker) answerFetches(first func(*kmsg.FetchRequest, *fetched)) {
+	b.produce(numbered("a", 2, 0, 40)...)
+	b.k.ControlKey(int16(kmsg.Fetch), func(kreq kmsg.Request) (kmsg.Response, error, bool) {
+		b.k.KeepControl()
+		req := kreq.(*kmsg.FetchRequest)
+		resp := req.ResponseKind().(*kmsg.FetchResponse)
+		for _, topic := range req.Topics {
+			out := kmsg.FetchResponseTopic{Topic: topic.Topic, TopicID: topic.TopicID}
+			for _, asked := range topic.Partitions {
+				part := kmsg.NewFetchResponseTopicPartition()
+				part.Partition, part.HighWatermark = asked.Partition, 20
+				switch {
+				case asked.Partition == 0 && asked.FetchOffset < 10:
+					first(req, &part)
+				case asked.Partition == 1 || asked.FetchOffset < 20:
+					part.HighWatermark = max(20, asked.FetchOffset+1)
+					part.RecordBatches = plainBatch(1, 10)
+					renumber(part.RecordBatches, asked.FetchOffset)
+				}
+				out.Partitions = append(out.Partitions, part)
+			}
+			resp.Topics = append(resp.Topics, out)
+		}
+		return resp, nil, true
+	})
+}
+
+// awaitMore waits until partition 1 of topic a has 100 more records in the log.
+func awaitMore(l *memLog) {
+	want := len(recordsOf(l, "a", 1)) + 100
+	l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) >= want })
+}
+
+// checkWayOut checks that partition 0 fails alone and says why. Then it does what the status says.
+func checkWayOut(t *testing.T, cfg Config, says string) {
+	t.Helper()
+	l := newMemLog(t)
+	r := start(t, cfg, l)
+	s := r.awaitStatus("the failure", func(s Status) bool { return s.partition("a", 0).State == StateFailing })
+	awaitMore(l)
+	detail := s.partition("a", 0).Detail
+	if !strings.Contains(detail, says) || !strings.Contains(detail, "`forebay offsets set a --partition 0 --to OFFSET`") {
+		t.Fatalf("the detail is %q", detail)
+	}
+	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", Partitions: []int32{0}, To: Target{offset: 10}}); err != nil {
+		t.Fatal(err)
+	}
+	l.await("the records after the batch", func() bool { return len(l.records[key{"a", 0}]) == 10 })
+}
+
+func TestDamageThatTheBrokerFindsHasAWayOut(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 2, "a")
+	b.answerFetches(func(_ *kmsg.FetchRequest, part *fetched) { part.ErrorCode = kerr.CorruptMessage.Code })
+	checkWayOut(t, b.config("a"), "CORRUPT_MESSAGE")
+}
