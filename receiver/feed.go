@@ -2,6 +2,7 @@ package receiver
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -32,11 +33,21 @@ type feed struct {
 	partial     bool   // the broker sent only part of a batch: ask for this partition first
 	alone       bool   // a response was too large: ask for this partition alone
 	failure     error  // of the last fetch
+	refusal     refusal
 
 	high, stable int64     // high watermark and last stable offset in the last response
 	answered     time.Time // when that response came
 	openSince    time.Time // since when reading waits at that stable offset, or zero
 }
+
+// refusal is a series of errors that are usual while a partition's leader changes.
+type refusal struct {
+	err         error // the last one; nil if the last response had none
+	first, last time.Time
+}
+
+// longRefusal is the duration from which a refusal counts as a failure.
+const longRefusal = 5 * time.Second
 
 // chunk is one partition's data from one response.
 type chunk struct {
@@ -57,13 +68,36 @@ func newFeed(k key, pos record.Position, epoch int32) *feed {
 func (f *feed) fail(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.failure = err
+	f.failure, f.refusal = err, refusal{}
 }
 
+// refused records an error of a refusal, and reports whether the refusal is long.
+func (f *feed) refused(err error, now time.Time) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.refusal.err == nil {
+		f.refusal.first = now
+	}
+	f.refusal.err, f.refusal.last = err, now
+	return now.Sub(f.refusal.first) > longRefusal
+}
+
+// failing returns why the partition is not fetched, or nil.
 func (f *feed) failing() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.failure
+	if f.refusal.err == nil {
+		return f.failure
+	}
+	until := f.refusal.last
+	if !f.hasLeader {
+		until = time.Now() // no fetch is sent while the search for a leader lasts
+	}
+	if until.Sub(f.refusal.first) <= longRefusal {
+		return f.failure
+	}
+	return fmt.Errorf("no broker has accepted a fetch since %s; broker %d was asked with leader epoch %d: %w",
+		f.refusal.first.UTC().Format(time.RFC3339), f.leader.broker, f.leader.epoch, f.refusal.err)
 }
 
 // nextOffset returns the offset that is fetched next.
@@ -115,7 +149,7 @@ func (f *feed) add(part *kmsg.FetchResponseTopicPartition, from *sharedResponse,
 	if f.leader != f.askedLeader || f.stopped {
 		return 0 // the leader changed, or the feed restarted, since the request
 	}
-	f.alone, f.failure = false, nil
+	f.alone, f.failure, f.refusal.err = false, nil, nil
 	wasStable := f.stable
 	f.high, f.stable, f.answered = part.HighWatermark, part.LastStableOffset, now
 	if f.stable < 0 {

@@ -245,11 +245,13 @@ func (in *intake) partitionFailed(f *feed, err error) {
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		in.s.cancel(fmt.Errorf("%w: %s is out of range", errClaimEnded, f.key))
 	case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition),
-		errors.Is(err, kerr.InconsistentTopicID):
-		in.dropLeader(f) // the watcher reports what happened to the topic
-	case errors.Is(err, kerr.NotLeaderForPartition), errors.Is(err, kerr.FencedLeaderEpoch),
+		errors.Is(err, kerr.InconsistentTopicID), // the watcher reports what happened to the topic
+		errors.Is(err, kerr.NotLeaderForPartition), errors.Is(err, kerr.FencedLeaderEpoch),
 		errors.Is(err, kerr.UnknownLeaderEpoch), errors.Is(err, kerr.LeaderNotAvailable),
 		errors.Is(err, kerr.ReplicaNotAvailable), errors.Is(err, kerr.OffsetNotAvailable):
+		if f.refused(err, time.Now()) {
+			in.s.r.logFetchError(f.key, err)
+		}
 		in.dropLeader(f)
 	case errors.Is(err, kerr.CorruptMessage), errors.Is(err, kerr.InvalidRecord),
 		errors.Is(err, kerr.UnknownServerError):

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -68,4 +69,31 @@ func TestDamageThatTheBrokerFindsHasAWayOut(t *testing.T) {
 	b := newBroker(t, 2, "a")
 	b.answerFetches(func(_ *kmsg.FetchRequest, part *fetched) { part.ErrorCode = kerr.CorruptMessage.Code })
 	checkWayOut(t, b.config("a"), "CORRUPT_MESSAGE")
+}
+
+func TestALastingRefusalOfTheLeaderIsSaid(t *testing.T) {
+	t.Parallel()
+	for _, code := range []*kerr.Error{kerr.UnknownLeaderEpoch, kerr.FencedLeaderEpoch} {
+		t.Run(code.Message, func(t *testing.T) {
+			t.Parallel()
+			b := newBroker(t, 2, "a")
+			fault := b.k.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "a", Partitions: []int32{1}, Err: code, Count: -1})
+			r := start(t, b.config("a"), newMemLog(t))
+			r.awaitPartition("a", 1, StateConsuming, "", 0)
+			_, session := r.current()
+			f := session.intake.feed(key{"a", 1})
+			poll(t, "the refusal", func() bool {
+				f.mu.Lock()
+				defer f.mu.Unlock()
+				if f.refusal.err != nil {
+					f.refusal.first = f.refusal.first.Add(-longRefusal)
+				}
+				return f.refusal.err != nil
+			}, func(refused bool) bool { return refused })
+			r.awaitPartition("a", 1, StateFailing, code.Message, 0)
+			r.awaitPartition("a", 0, StateConsuming, "", 0)
+			fault.Remove()
+			r.awaitPartition("a", 1, StateConsuming, "", 0)
+		})
+	}
 }
