@@ -31,9 +31,12 @@ type feed struct {
 	requested   bool   // a request is under way
 	stopped     bool   // fetch nothing until the claim calls restart
 	partial     bool   // the broker sent only part of a batch: ask for this partition first
-	alone       bool   // a response was too large: ask for this partition alone
 	failure     error  // of the last fetch
 	refusal     refusal
+
+	alone    bool      // ask for this partition in requests of its own
+	retryAt  time.Time // the earliest time for the next such request
+	failures int       // how many of them in a row have failed
 
 	high, stable int64     // high watermark and last stable offset in the last response
 	answered     time.Time // when that response came
@@ -63,6 +66,15 @@ func newFeed(k key, pos record.Position, epoch int32) *feed {
 		high: -1, stable: -1,
 	}
 }
+
+// fetchedFrom reports whether b fetches this partition. The caller holds the lock.
+func (f *feed) fetchedFrom(b *fetcher) bool {
+	return f.hasLeader && f.leader.broker == b.id && !f.stopped
+}
+
+// outdated reports whether the leader changed, or the feed restarted, since the last request. The
+// caller holds the lock.
+func (f *feed) outdated() bool { return f.leader != f.askedLeader || f.stopped }
 
 // fail records why a fetch failed. The next response clears it.
 func (f *feed) fail(err error) {
@@ -146,10 +158,13 @@ func (f *feed) restart(next int64, stop bool) (dropped int) {
 func (f *feed) add(part *kmsg.FetchResponseTopicPartition, from *sharedResponse, now time.Time) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.leader != f.askedLeader || f.stopped {
-		return 0 // the leader changed, or the feed restarted, since the request
+	if f.outdated() {
+		return 0
 	}
-	f.alone, f.failure, f.refusal.err = false, nil, nil
+	f.refusal.err = nil
+	if !f.alone { // otherwise answeredAlone decides
+		f.failure = nil
+	}
 	wasStable := f.stable
 	f.high, f.stable, f.answered = part.HighWatermark, part.LastStableOffset, now
 	if f.stable < 0 {

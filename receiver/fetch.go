@@ -11,24 +11,45 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
 	"forebay/internal/retry"
 )
 
-// fetcher is the state of the goroutine that fetches from one broker.
+// fetcher is the state of the fetching from one broker. Most partitions share their requests. A
+// partition that would hold those up is fetched alone, on a second connection.
 type fetcher struct {
-	id       int32
-	wake     chan struct{} // a partition may be ready for more; capacity 1
-	turn     int           // index of the feed that comes first in the next request
-	loggedAt time.Time     // when a failure was logged last
+	id   int32
+	wake chan struct{} // a partition may be ready for more; capacity 1
+	turn int           // index of the feed that comes first in the next shared request
+	wait time.Duration // how long the broker may wait for records
+
+	wakeAlone chan struct{} // like wake, for the partitions that are fetched alone
 
 	mu     sync.Mutex
-	cancel context.CancelFunc // ends the request under way; nil if there is none
+	cancel context.CancelFunc // ends the requests under way; nil before the first
+	period context.Context    //nolint:containedctx // cancel ends it
+}
 
-	wait     time.Duration // how long the broker may wait for records
-	maxBytes int64         // bytes per second of a slow link; 0 if it is not slow
+// requestContext returns the context for a request. It ends with ctx, or by cancel.
+func (b *fetcher) requestContext(ctx context.Context) context.Context {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.period == nil || b.period.Err() != nil {
+		b.period, b.cancel = context.WithCancel(ctx)
+	}
+	return b.period
+}
+
+// link is one connection to a broker. One goroutine uses it.
+type link struct {
+	*fetcher
+	client   *kgo.Client
+	alone    bool      // it serves the partitions that are fetched alone
+	loggedAt time.Time // when a failure was logged last
+	maxBytes int64     // bytes per second of a slow link; 0 if it is not slow
 }
 
 const (
@@ -45,6 +66,11 @@ const (
 
 // fetchLoop fetches from one broker until ctx ends.
 func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
+	b.wakeAlone = make(chan struct{}, 1)
+	var alone sync.WaitGroup
+	defer alone.Wait()
+	alone.Go(func() { in.fetchAloneLoop(ctx, b) })
+	l := &link{fetcher: b, client: in.s.kafka.client}
 	for failed := 0; ctx.Err() == nil; {
 		more := in.budget.changed()
 		feeds, all := in.chooseFeeds(b)
@@ -61,20 +87,30 @@ func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
 			}
 			continue
 		}
-		err := in.fetch(ctx, b, feeds, most, all)
+		wait := shortPoll
+		if all {
+			wait = max(longPoll, b.wait)
+		}
+		err := in.fetch(ctx, l, feeds, most, wait)
 		if in.clearRequested(feeds); err == nil || ctx.Err() != nil {
 			failed = 0
 			continue
 		}
-		in.requestFailed(b, feeds, err)
+		if tooLarge(err) {
+			for _, f := range feeds {
+				f.setAlone() // to find the partition that has the oversized batch
+			}
+			continue
+		}
+		in.requestFailed(l, feeds, err)
 		failed++
 		_ = retry.Sleep(ctx, backoff(failed))
 	}
 }
 
-// chooseFeeds lists the partitions for a broker's next request, and reports whether those are all
-// that it leads. A response can fill up, so partitions take turns in front. Partitions that got
-// only part of a batch come before all others.
+// chooseFeeds lists the partitions for a broker's next shared request. all is false if one that is
+// left out may soon be ready. A response can fill up, so partitions take turns in front.
+// Partitions that got only part of a batch come before all others.
 func (in *intake) chooseFeeds(b *fetcher) (feeds []*feed, all bool) {
 	if in.s.heldBy() != "" {
 		return nil, false // the data might wait in memory for hours
@@ -85,16 +121,15 @@ func (in *intake) chooseFeeds(b *fetcher) (feeds []*feed, all bool) {
 	for i := range in.feeds {
 		f := in.feeds[(i+b.turn)%len(in.feeds)]
 		f.mu.Lock()
-		mine := f.hasLeader && f.leader.broker == b.id && !f.stopped && !f.requested
 		switch {
-		case !mine:
-		case f.buffered >= int(most):
-			all = false
+		case !f.fetchedFrom(b):
 		case f.alone:
-			f.requested = true
-			f.mu.Unlock()
-			in.clearRequested(append(feeds, partial...))
-			return []*feed{f}, false
+			all = all && f.failure != nil
+			if !f.requested && f.buffered < int(most) && !time.Now().Before(f.retryAt) {
+				notify(b.wakeAlone)
+			}
+		case f.requested, f.buffered >= int(most):
+			all = false
 		case f.partial:
 			f.requested = true
 			partial = append(partial, f)
@@ -117,31 +152,21 @@ func (in *intake) clearRequested(feeds []*feed) {
 }
 
 // fetch sends one request and dispatches its response.
-func (in *intake) fetch(ctx context.Context, b *fetcher, feeds []*feed, reserved int64, all bool) error {
+func (in *intake) fetch(ctx context.Context, l *link, feeds []*feed, reserved int64, wait time.Duration) error {
 	defer in.budget.free(reserved)
 	most := reserved
-	if b.maxBytes > 0 {
-		most = min(most, b.maxBytes)
+	if l.maxBytes > 0 {
+		most = min(most, l.maxBytes)
 	}
 	req, byID := in.request(feeds, most)
-	req.MaxWaitMillis = int32(shortPoll / time.Millisecond)
-	if all {
-		req.MaxWaitMillis = int32(max(longPoll, b.wait) / time.Millisecond)
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	b.mu.Lock()
-	b.cancel = cancel
-	b.mu.Unlock()
+	req.MaxWaitMillis = int32(wait / time.Millisecond)
+	ctx = l.requestContext(ctx)
 	began := time.Now()
 	var ask kmsg.Request = req
 	if !byID {
 		ask = fetchByName{req}
 	}
-	answer, err := in.s.kafka.client.Broker(int(b.id)).Request(ctx, ask)
-	b.mu.Lock()
-	b.cancel = nil
-	b.mu.Unlock()
+	answer, err := l.client.Broker(int(l.id)).Request(ctx, ask)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // cancelled, because a partition has a new leader
@@ -150,14 +175,14 @@ func (in *intake) fetch(ctx context.Context, b *fetcher, feeds []*feed, reserved
 	}
 	resp, ok := answer.(*kmsg.FetchResponse)
 	if !ok {
-		return fmt.Errorf("broker %d gave a %T to a fetch", b.id, answer)
+		return fmt.Errorf("broker %d gave a %T to a fetch", l.id, answer)
 	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return err
 	}
 	in.s.r.throttled(time.Duration(resp.ThrottleMillis) * time.Millisecond)
-	total := in.dispatch(b, feeds, resp)
-	b.adapt(total, time.Since(began), feeds)
+	total := in.dispatch(l, feeds, resp)
+	l.adapt(total, time.Since(began), feeds)
 	return nil
 }
 
@@ -194,7 +219,7 @@ func (in *intake) request(feeds []*feed, most int64) (req *kmsg.FetchRequest, by
 }
 
 // dispatch hands each partition's part of a response to its feed. It returns the total size.
-func (in *intake) dispatch(b *fetcher, feeds []*feed, resp *kmsg.FetchResponse) (total int) {
+func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse) (total int) {
 	type place struct {
 		topic     string
 		id        record.TopicID
@@ -233,9 +258,14 @@ func (in *intake) dispatch(b *fetcher, feeds []*feed, resp *kmsg.FetchResponse) 
 				in.budget.free(-int64(n))
 				served++
 			}
+			if l.alone {
+				f.answeredAlone()
+			}
 		}
 	}
-	b.turn = (b.turn + served) % len(in.feeds)
+	if !l.alone {
+		l.turn = (l.turn + served) % len(in.feeds)
+	}
 	return total
 }
 
@@ -266,19 +296,11 @@ func (in *intake) partitionFailed(f *feed, err error) {
 }
 
 // requestFailed handles a request that failed as a whole.
-func (in *intake) requestFailed(b *fetcher, feeds []*feed, err error) {
-	if tooLarge(err) && len(feeds) > 1 {
-		for _, f := range feeds {
-			f.mu.Lock()
-			f.alone = true // so the oversized batch holds up only its own partition
-			f.mu.Unlock()
-		}
-		return
-	}
-	if time.Since(b.loggedAt) > logAgainAfter {
-		b.loggedAt = time.Now()
+func (in *intake) requestFailed(l *link, feeds []*feed, err error) {
+	if time.Since(l.loggedAt) > logAgainAfter {
+		l.loggedAt = time.Now()
 		in.s.r.logger.Warn("a broker does not answer; its partitions are asked for anew",
-			"broker", b.id, "partitions", len(feeds), "error", err)
+			"broker", l.id, "partitions", len(feeds), "error", err)
 	}
 	for _, f := range feeds {
 		f.fail(err)
@@ -287,8 +309,8 @@ func (in *intake) requestFailed(b *fetcher, feeds []*feed, err error) {
 	}
 }
 
-// tooLarge recognises a response beyond maxResponse. franz-go has no typed error for it.
-func tooLarge(err error) bool { return strings.Contains(err.Error(), "invalid large response size") }
+// tooLarge recognises a response beyond maxResponse. franz-go exports no error for it.
+func tooLarge(err error) bool { return strings.Contains(err.Error(), "exceeds BrokerMaxReadBytes") }
 
 // dropLeader forgets a partition's leader and starts the search for the current one.
 func (in *intake) dropLeader(f *feed) {
@@ -300,10 +322,14 @@ func (in *intake) dropLeader(f *feed) {
 
 // adapt tunes the next request. On a slow link it asks for one second's worth of data. It doubles
 // the wait when records exist and none came, as with tiered storage.
-func (b *fetcher) adapt(total int, took time.Duration, feeds []*feed) {
-	if b.maxBytes = 0; took > 2*time.Second && total > smallestFetch {
-		b.maxBytes = max(smallestFetch, int64(float64(total)/took.Seconds()))
+func (l *link) adapt(total int, took time.Duration, feeds []*feed) {
+	if l.maxBytes = 0; took > 2*time.Second && total > smallestFetch {
+		l.maxBytes = max(smallestFetch, int64(float64(total)/took.Seconds()))
 	}
+	if l.alone {
+		return
+	}
+	b := l.fetcher
 	behind := func(f *feed) bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()

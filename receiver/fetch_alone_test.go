@@ -1,6 +1,11 @@
 package receiver
 
 import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"io"
+	"net"
 	"strings"
 	"testing"
 
@@ -96,4 +101,40 @@ func TestALastingRefusalOfTheLeaderIsSaid(t *testing.T) {
 			r.awaitPartition("a", 1, StateConsuming, "", 0)
 		})
 	}
+}
+
+// oversized marks a response that inflating announces as too large.
+const oversized = "a batch of 300 MiB"
+
+// inflating is a connection that gives marked responses a size beyond maxResponse.
+type inflating struct {
+	net.Conn
+	rest bytes.Buffer
+}
+
+func (c *inflating) Read(p []byte) (int, error) {
+	if c.rest.Len() == 0 {
+		if _, err := io.CopyN(&c.rest, c.Conn, 4); err != nil {
+			return 0, err
+		}
+		if _, err := io.CopyN(&c.rest, c.Conn, int64(binary.BigEndian.Uint32(c.rest.Bytes()))); err != nil {
+			return 0, err
+		}
+		if bytes.Contains(c.rest.Bytes(), []byte(oversized)) {
+			binary.BigEndian.PutUint32(c.rest.Bytes(), 300<<20)
+		}
+	}
+	return c.rest.Read(p)
+}
+
+func TestAnOversizedBatchHoldsItsPartitionAlone(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 2, "a")
+	b.answerFetches(func(_ *kmsg.FetchRequest, part *fetched) { part.RecordBatches = []byte(oversized) })
+	cfg := b.config("a")
+	cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, address)
+		return &inflating{Conn: c}, err
+	}
+	checkWayOut(t, cfg, "256 MiB")
 }

@@ -1,0 +1,153 @@
+package receiver
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// fetchAloneLoop fetches those partitions of a broker that need a request of their own, one at a
+// time, until ctx ends. It has its own connection, because a broker answers a connection's
+// requests in order.
+func (in *intake) fetchAloneLoop(ctx context.Context, b *fetcher) {
+	l := &link{fetcher: b, alone: true}
+	defer l.disconnect()
+	for ctx.Err() == nil {
+		var more <-chan struct{}
+		f, due := in.chooseAlone(b)
+		if f != nil {
+			more = in.budget.changed()
+			if reserved := in.budget.reserve(); reserved > 0 {
+				in.fetchAlone(ctx, l, f, reserved)
+				continue
+			}
+			in.clearRequested([]*feed{f})
+		}
+		select {
+		case <-b.wakeAlone:
+		case <-due:
+		case <-more:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// chooseAlone returns the feed whose retry time is the oldest. If that time has not come yet, it
+// returns a channel that fires then. Both are nil if no feed needs a request.
+func (in *intake) chooseAlone(b *fetcher) (chosen *feed, due <-chan time.Time) {
+	if in.s.heldBy() != "" {
+		return nil, nil
+	}
+	most := int(in.s.r.cfg.fetchSize(len(in.feeds)))
+	ready := func(f *feed) bool { return f.alone && f.fetchedFrom(b) && !f.requested && f.buffered < most }
+	var at time.Time
+	for _, f := range in.feeds {
+		f.mu.Lock()
+		if ready(f) && (chosen == nil || f.retryAt.Before(at)) {
+			chosen, at = f, f.retryAt
+		}
+		f.mu.Unlock()
+	}
+	if chosen == nil {
+		return nil, nil
+	}
+	chosen.mu.Lock()
+	defer chosen.mu.Unlock()
+	if wait := time.Until(at); wait > 0 || !ready(chosen) {
+		return nil, time.After(wait)
+	}
+	chosen.requested = true
+	return chosen, nil
+}
+
+// fetchAlone fetches one partition. A failure delays only that partition's next request.
+func (in *intake) fetchAlone(ctx context.Context, l *link, f *feed, reserved int64) {
+	// The request may take long, so it leaves most of the budget to the shared requests.
+	most := min(reserved, in.s.r.cfg.fetchSize(len(in.feeds)), max(1, in.budget.limit/16))
+	in.budget.free(reserved - most)
+	feeds := []*feed{f}
+	err := l.connect(ctx, in.s.kafka)
+	if err == nil {
+		err = in.fetch(ctx, l, feeds, most, 0)
+	} else {
+		in.budget.free(most)
+	}
+	switch {
+	case err == nil, ctx.Err() != nil:
+	case tooLarge(err):
+		err = &unreadableError{offset: f.nextOffset(), why: fmt.Sprintf("it has more than %d MiB", maxResponse>>20)}
+		f.fail(err)
+		in.s.r.logFetchError(f.key, err)
+	default:
+		l.disconnect() // the broker may have a new address
+		in.requestFailed(l, feeds, err)
+	}
+	f.endAlone()
+	notify(l.wake)
+}
+
+// connect gives the link a client of its own, unless it has one. The client starts from the
+// broker's address, because the configured brokers may be gone.
+func (l *link) connect(ctx context.Context, k *kafka) error {
+	if l.client != nil {
+		return nil
+	}
+	resp, err := askAnyBroker[*kmsg.MetadataResponse](ctx, k, queryTimeout, func() kmsg.Request {
+		req := kmsg.NewPtrMetadataRequest()
+		req.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all topics
+		return req
+	})
+	if err != nil {
+		return fmt.Errorf("asking for the address of broker %d: %w", l.id, err)
+	}
+	for _, b := range resp.Brokers {
+		if b.NodeID == l.id {
+			seed := kgo.SeedBrokers(net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+			l.client, err = kgo.NewClient(append(slices.Clone(k.client.Opts()), seed)...)
+			return err
+		}
+	}
+	return fmt.Errorf("broker %d has no address", l.id)
+}
+
+func (l *link) disconnect() {
+	if l.client != nil {
+		l.client.Close()
+		l.client = nil
+	}
+}
+
+// setAlone takes the partition out of the shared requests.
+func (f *feed) setAlone() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.alone = true
+}
+
+// answeredAlone follows add, after a request for this partition alone.
+func (f *feed) answeredAlone() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.outdated() {
+		f.alone, f.failure = false, nil
+	}
+}
+
+// endAlone ends a request for this partition alone, and sets the time for the next one.
+func (f *feed) endAlone() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.requested, f.retryAt = false, time.Now()
+	if f.failure == nil {
+		f.failures = 0
+		return
+	}
+	f.failures++
+	f.retryAt = f.retryAt.Add(backoff(f.failures))
+}
