@@ -30,13 +30,14 @@ type feed struct {
 	askedLeader leader // the leader that the last request went to
 	requested   bool   // a request is under way
 	stopped     bool   // fetch nothing until the claim calls restart
-	partial     bool   // the broker sent only part of a batch: ask for this partition first
+	partial     bool   // a whole batch was due and did not come: ask for this partition first
 	failure     error  // of the last fetch
 	refusal     refusal
 
-	alone    bool      // ask for this partition in requests of its own
-	retryAt  time.Time // the earliest time for the next such request
-	failures int       // how many of them in a row have failed
+	alone    bool          // ask for this partition in requests of its own
+	wait     time.Duration // how long the broker may take for such a request
+	retryAt  time.Time     // the earliest time for the next such request
+	failures int           // how many of them in a row have failed
 
 	high, stable int64     // high watermark and last stable offset in the last response
 	answered     time.Time // when that response came

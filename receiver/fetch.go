@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,7 +23,6 @@ type fetcher struct {
 	id   int32
 	wake chan struct{} // a partition may be ready for more; capacity 1
 	turn int           // index of the feed that comes first in the next shared request
-	wait time.Duration // how long the broker may wait for records
 
 	wakeAlone chan struct{} // like wake, for the partitions that are fetched alone
 
@@ -89,7 +87,7 @@ func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
 		}
 		wait := shortPoll
 		if all {
-			wait = max(longPoll, b.wait)
+			wait = longPoll
 		}
 		err := in.fetch(ctx, l, feeds, most, wait)
 		if in.clearRequested(feeds); err == nil || ctx.Err() != nil {
@@ -110,7 +108,7 @@ func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
 
 // chooseFeeds lists the partitions for a broker's next shared request. all is false if one that is
 // left out may soon be ready. A response can fill up, so partitions take turns in front.
-// Partitions that got only part of a batch come before all others.
+// Partitions that got no whole batch come before all others.
 func (in *intake) chooseFeeds(b *fetcher) (feeds []*feed, all bool) {
 	if in.s.heldBy() != "" {
 		return nil, false // the data might wait in memory for hours
@@ -181,8 +179,8 @@ func (in *intake) fetch(ctx context.Context, l *link, feeds []*feed, reserved in
 		return err
 	}
 	in.s.r.throttled(time.Duration(resp.ThrottleMillis) * time.Millisecond)
-	total := in.dispatch(l, feeds, resp)
-	l.adapt(total, time.Since(began), feeds)
+	took := time.Since(began)
+	l.adapt(in.dispatch(l, feeds, resp, most, took), took)
 	return nil
 }
 
@@ -218,24 +216,29 @@ func (in *intake) request(feeds []*feed, most int64) (req *kmsg.FetchRequest, by
 	return req, byID
 }
 
-// dispatch hands each partition's part of a response to its feed. It returns the total size.
-func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse) (total int) {
+// dispatch hands each partition's part of a response to its feed. It returns the total size. most
+// is the size that the request allowed, and took is how long the broker needed.
+func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse, most int64, took time.Duration) (total int) {
 	type place struct {
 		topic     string
 		id        record.TopicID
 		partition int32
 	}
-	asked := make(map[place]*feed, 2*len(feeds))
+	byName := len(resp.Topics) > 0 && resp.Topics[0].Topic != ""
+	asked := make(map[place]*feed, len(feeds))
 	for _, f := range feeds {
-		asked[place{topic: f.topic, partition: f.partition}] = f
-		asked[place{id: f.id, partition: f.partition}] = f
+		if byName {
+			asked[place{topic: f.topic, partition: f.partition}] = f
+		} else {
+			asked[place{id: f.id, partition: f.partition}] = f
+		}
 	}
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
 			total += len(resp.Topics[i].Partitions[j].RecordBatches)
 		}
 	}
-	now, served := time.Now(), 0
+	now, served, before := time.Now(), 0, 0
 	shared := in.budget.share(total)
 	defer shared.release()
 	for i := range resp.Topics {
@@ -254,13 +257,20 @@ func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse) (to
 				// A small slice would keep the whole response in memory while it waits.
 				part.RecordBatches = bytes.Clone(part.RecordBatches)
 			}
-			if n := f.add(part, shared, now); n > 0 {
+			n := f.add(part, shared, now)
+			if n > 0 {
 				in.budget.free(-int64(n))
 				served++
 			}
-			if l.alone {
-				f.answeredAlone()
+			switch {
+			case l.alone:
+				if err := f.answeredAlone(n > 0, in.s.committed, took); err != nil {
+					in.s.r.logFetchError(f.key, err)
+				}
+			case n == 0 && int64(before) <= most/2: // the response had space for it
+				f.gotNothing(before == 0, in.s.committed)
 			}
+			before += len(part.RecordBatches)
 		}
 	}
 	if !l.alone {
@@ -320,24 +330,9 @@ func (in *intake) dropLeader(f *feed) {
 	notify(in.leaderLost)
 }
 
-// adapt tunes the next request. On a slow link it asks for one second's worth of data. It doubles
-// the wait when records exist and none came, as with tiered storage.
-func (l *link) adapt(total int, took time.Duration, feeds []*feed) {
+// adapt tunes the next request. On a slow link it asks for one second's worth of data.
+func (l *link) adapt(total int, took time.Duration) {
 	if l.maxBytes = 0; took > 2*time.Second && total > smallestFetch {
 		l.maxBytes = max(smallestFetch, int64(float64(total)/took.Seconds()))
 	}
-	if l.alone {
-		return
-	}
-	b := l.fetcher
-	behind := func(f *feed) bool {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		return f.next < min(f.high, f.stable)
-	}
-	if total > 0 || !slices.ContainsFunc(feeds, behind) {
-		b.wait = longPoll
-		return
-	}
-	b.wait = min(longestPoll, 2*max(longPoll, b.wait))
 }

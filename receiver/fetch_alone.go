@@ -71,10 +71,12 @@ func (in *intake) fetchAlone(ctx context.Context, l *link, f *feed, reserved int
 	// The request may take long, so it leaves most of the budget to the shared requests.
 	most := min(reserved, in.s.r.cfg.fetchSize(len(in.feeds)), max(1, in.budget.limit/16))
 	in.budget.free(reserved - most)
-	feeds := []*feed{f}
+	f.mu.Lock()
+	feeds, wait := []*feed{f}, f.wait
+	f.mu.Unlock()
 	err := l.connect(ctx, in.s.kafka)
 	if err == nil {
-		err = in.fetch(ctx, l, feeds, most, 0)
+		err = in.fetch(ctx, l, feeds, most, wait)
 	} else {
 		in.budget.free(most)
 	}
@@ -130,13 +132,52 @@ func (f *feed) setAlone() {
 	f.alone = true
 }
 
-// answeredAlone follows add, after a request for this partition alone.
-func (f *feed) answeredAlone() {
+// behind reports whether the broker has records that may be read. The caller holds the lock.
+func (f *feed) behind(committed bool) bool {
+	return f.next < f.high && (!committed || f.next < f.stable)
+}
+
+// gotNothing follows add, if a shared response had space but no whole batch for this partition.
+// first means that no partition before it got any bytes. A broker sends such a partition one batch
+// of any size, unless the batch is in tiered storage and takes longer than the request's wait.
+func (f *feed) gotNothing(first, committed bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.outdated() {
-		f.alone, f.failure = false, nil
+	switch {
+	case f.outdated() || !f.behind(committed):
+	case first:
+		f.alone, f.wait = true, max(f.wait, 2*longPoll)
+	default:
+		f.partial = true
 	}
+}
+
+// slowRead is the response time from which a partition that is behind stays alone. It would delay
+// each shared request by that time.
+const slowRead = 100 * time.Millisecond
+
+// answeredAlone follows add, after a request for this partition alone. got means that a whole batch
+// came. It returns the partition's failure, or nil.
+func (f *feed) answeredAlone(got, committed bool, took time.Duration) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.outdated() {
+		return nil
+	}
+	f.failure = nil
+	switch {
+	case !f.behind(committed), got && (f.wait == 0 || took < slowRead):
+		f.alone, f.wait = false, 0
+	case got:
+	case f.wait < longestPoll:
+		f.wait = min(longestPoll, 2*max(longPoll, f.wait))
+	default:
+		f.failure = &unreadableError{
+			offset: f.next,
+			why:    fmt.Sprintf("the broker has records and sends none within %v; its tiered storage may be slow or down", longestPoll),
+		}
+	}
+	return f.failure
 }
 
 // endAlone ends a request for this partition alone, and sets the time for the next one.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -137,4 +138,34 @@ func TestAnOversizedBatchHoldsItsPartitionAlone(t *testing.T) {
 		return &inflating{Conn: c}, err
 	}
 	checkWayOut(t, cfg, "256 MiB")
+}
+
+// TestTieredStorageBesideABusyPartition: the old records need a long wait. The other partition is
+// read during that wait.
+func TestTieredStorageBesideABusyPartition(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 2, "a")
+	var loading atomic.Bool
+	loaded, load := context.WithCancel(t.Context())
+	defer load()
+	b.answerFetches(func(req *kmsg.FetchRequest, part *fetched) {
+		if req.MaxWaitMillis > 1500 {
+			loading.Store(true)
+			b.k.SleepControl(func() { <-loaded.Done() })
+			part.RecordBatches = plainBatch(10, 10)
+		}
+	})
+	l := newMemLog(t)
+	start(t, b.config("a"), l)
+	poll(t, "a long wait", loading.Load, func(is bool) bool { return is })
+	awaitMore(l)
+	load()
+	l.await("the old records", func() bool { return len(l.records[key{"a", 0}]) == 20 })
+}
+
+func TestRecordsThatNeverComeAreSaid(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 2, "a")
+	b.answerFetches(func(*kmsg.FetchRequest, *fetched) {})
+	checkWayOut(t, b.config("a"), "sends none")
 }
