@@ -169,6 +169,8 @@ func (f *feed) answeredAlone(got, committed bool, took time.Duration) error {
 	case !f.behind(committed), got && (f.wait == 0 || took < slowRead):
 		f.alone, f.wait = false, 0
 	case got:
+	case f.partial: // a broker sends the first batch of a response whole
+		f.failure = &unreadableError{offset: f.next, why: "it is damaged: it states more bytes than the broker sends"}
 	case f.wait < longestPoll:
 		f.wait = min(longestPoll, 2*max(longPoll, f.wait))
 	default:

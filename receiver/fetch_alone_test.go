@@ -169,3 +169,13 @@ func TestRecordsThatNeverComeAreSaid(t *testing.T) {
 	b.answerFetches(func(*kmsg.FetchRequest, *fetched) {})
 	checkWayOut(t, b.config("a"), "sends none")
 }
+
+func TestALengthThatIsTooLargeHoldsItsPartitionAlone(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 2, "a")
+	b.answerFetches(func(_ *kmsg.FetchRequest, part *fetched) {
+		part.RecordBatches = plainBatch(10, 10)
+		part.RecordBatches[9] = 0x7f // in the length
+	})
+	checkWayOut(t, b.config("a"), "damaged")
+}
