@@ -115,10 +115,8 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 			return err
 		}
 		return n.conn.Step(ctx, "look", func(ctx context.Context, tx Tx) (err error) {
-			if file, ok := tx.(FileTx); ok {
-				if err := file.CheckFile(); err != nil {
-					return err
-				}
+			if err := checkFile(tx); err != nil {
+				return err
 			}
 			if lane, err = g.checkLane(ctx, tx, known, locked); err != nil {
 				return err
@@ -145,6 +143,15 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 		a.sink.saw(seq)
 	}
 	return true, err
+}
+
+// checkFile fails if the database is a file that was moved or replaced. The lane's row cannot show
+// that, because the transaction still reads the old file.
+func checkFile(tx Tx) error {
+	if file, ok := tx.(FileTx); ok {
+		return file.CheckFile()
+	}
+	return nil
 }
 
 // prepare writes the rows into a transaction and leaves it open. On a server, it begins again if
@@ -184,6 +191,9 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 func (a *attempt) commit(ctx context.Context, rows int64) error {
 	g, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
 	err := a.step(ctx, "ledger", func(ctx context.Context, tx Tx) error {
+		if err := checkFile(tx); err != nil {
+			return err
+		}
 		lane, err := g.checkLane(ctx, tx, known, locked)
 		if err != nil {
 			return err
