@@ -33,6 +33,7 @@ func (s *Sink) otherCursorName() string { return cursorFile(s.id.Lane, !s.cfg.Hi
 // the log's is an error.
 func (s *Sink) readCursors(ctx context.Context) (next uint64, hasOther bool, err error) {
 	var ahead []string
+	s.storedCursor = 0
 	for _, name := range []string{s.cursorName(), s.otherCursorName()} {
 		var content []byte
 		err := s.do(ctx, func() (err error) {
@@ -50,6 +51,9 @@ func (s *Sink) readCursors(ctx context.Context) (next uint64, hasOther bool, err
 			return 0, false, err
 		}
 		next, hasOther = max(next, cursor.Seq), name != s.cursorName()
+		if !hasOther {
+			s.storedCursor = cursor.Seq
+		}
 		if cursor.Seq > s.id.Next.Seq {
 			ahead = append(ahead, s.relativePath(name))
 		}
@@ -59,8 +63,12 @@ func (s *Sink) readCursors(ctx context.Context) (next uint64, hasOther bool, err
 	return next, hasOther, s.id.CheckNext(next, advice)
 }
 
+func decodeCursor(content []byte) (record.BatchID, error) {
+	return record.ParseBatchID(strings.TrimSuffix(string(content), "\n"))
+}
+
 func (s *Sink) parseCursor(content []byte, name string) (record.BatchID, error) {
-	id, err := record.ParseBatchID(strings.TrimSuffix(string(content), "\n"))
+	id, err := decodeCursor(content)
 	if err != nil || id.Lane != s.id.Lane {
 		// The content is private, because somebody may have copied a batch over the file.
 		return record.BatchID{}, sinks.Permanent(fmt.Errorf("%s is not readable (%s): remove it, and it is written anew from the log",

@@ -49,6 +49,11 @@ func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle
 		d.discard()
 		return fmt.Errorf("writing batch %v: %w", b.ID, explain(err))
 	}
+	// An open batch takes a whole interval, so the check at its start says little.
+	if err := s.verifyDir(ctx); err != nil {
+		d.discard()
+		return err
+	}
 	if err := settle(ctx, refusals); err != nil {
 		d.discard()
 		return err
@@ -83,27 +88,48 @@ func (s *Sink) makeDurable(ctx context.Context, id record.BatchID) error {
 func (s *Sink) publish(ctx context.Context, out *output, id record.BatchID) error {
 	fsys, tmp, final := s.fs, s.path(out.Tmp), s.path(out.Name)
 	// If the outcome stays unknown, the next attempt must list the directory.
+	before := s.mustRescan
 	s.mustRescan = true
 	if err := s.asHolder(ctx, func() error { return fsys.Publish(tmp, final) }); err != nil {
 		return err
 	}
-	s.mustRescan = false
+	s.mustRescan = before
 	s.published[id.Seq] = struct{}{}
 	return nil
 }
 
 // asHolder runs op under the lane's lock, if our term holds the lane in the opened directory.
 func (s *Sink) asHolder(ctx context.Context, op func() error) error {
-	fsys, lane, term, opened := s.fs, s.lane, s.id.Term, s.dirID
+	holds := s.holderCheck()
 	return s.locked(ctx, func() error {
-		if err := checkTerm(lane, term); err != nil {
+		if err := holds(); err != nil {
 			return err
-		}
-		if now, err := fsys.DirID(s.cfg.Dir); err != nil || now != opened {
-			return s.dirChanged(err)
 		}
 		return op()
 	})
+}
+
+// holderCheck returns the check that runs under the lane's lock before each change. It fails if
+// the directory is another one, if its cursor has gone back, or if our term does not hold the lane.
+// The term comes last, because a restore may also bring back an older term.
+func (s *Sink) holderCheck() func() error {
+	fsys, lane, term, opened := s.fs, s.lane, s.id.Term, s.dirID
+	path, stored := s.path(s.cursorName()), s.storedCursor
+	return func() error {
+		if now, err := fsys.DirID(s.cfg.Dir); err != nil || now != opened {
+			return s.dirChanged(err)
+		}
+		cursor, err := s.readIfThere(path)
+		if err != nil {
+			return err
+		}
+		if cursor != nil {
+			if now, err := decodeCursor(cursor); err != nil || now.Seq < stored {
+				return s.errReplaced()
+			}
+		}
+		return checkTerm(lane, term)
+	}
 }
 
 // sync makes the names in a directory durable.
@@ -122,7 +148,14 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 	if next.Lane != s.id.Lane {
 		return fmt.Errorf("cursor %v came to the sink of lane %d", next, s.id.Lane)
 	}
-	if err := s.advance(ctx, next); err != nil {
+	if next.Seq <= s.next {
+		return nil
+	}
+	err := s.verifyDir(ctx) // not even a temporary file goes into another directory
+	if err == nil {
+		err = s.advance(ctx, next)
+	}
+	if err != nil {
 		return fmt.Errorf("moving the cursor of lane %d to %v: %w", next.Lane, next, explain(err))
 	}
 	return nil
@@ -147,12 +180,13 @@ func (s *Sink) advance(ctx context.Context, next record.BatchID) error {
 	return nil
 }
 
-// writeCursor replaces the lane's cursor and copies it into the mark.
+// writeCursor replaces the lane's cursor and copies it into the mark. It never replaces a cursor
+// from a backup, which is the only evidence of the batches that the backup lacks.
 func (s *Sink) writeCursor(ctx context.Context, next record.BatchID) error {
-	lane, term := s.lane, s.id.Term
+	holds := s.holderCheck()
 	err := s.writeSmall(ctx, s.tmpName(tmpCursor), s.cursorName(),
 		[]byte(next.String()+"\n"), func(tmp, final string) error {
-			if err := checkTerm(lane, term); err != nil {
+			if err := holds(); err != nil {
 				return err
 			}
 			return s.fs.Replace(tmp, final)
@@ -160,6 +194,7 @@ func (s *Sink) writeCursor(ctx context.Context, next record.BatchID) error {
 	if err != nil {
 		return err
 	}
+	s.storedCursor = next.Seq
 	return s.writeMark(ctx, mark{next: next.Seq, delivered: s.mark.delivered}, false)
 }
 

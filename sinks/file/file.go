@@ -108,6 +108,9 @@ type Sink struct {
 	lane    laneFile
 	// next is the cursor. All batches below it are delivered.
 	next uint64
+	// storedCursor is the value that was last read or written under this sink's name for the
+	// cursor. It is below next while Open finds a higher one under the other name.
+	storedCursor uint64
 	// published holds the batches at or above next that have a file. Lower terms are fenced, so
 	// nobody else adds one. mustRescan marks the exception: a publication whose outcome is
 	// unknown.

@@ -55,15 +55,10 @@ func (s *Sink) readMark(ctx context.Context) error {
 	return nil
 }
 
-// writeMark writes a mark, unless a higher term holds the lane.
+// writeMark writes a mark, if our term holds the lane in the opened directory.
 func (s *Sink) writeMark(ctx context.Context, m mark, durable bool) error {
-	lane, term := s.lane, s.id.Term
-	err := s.locked(ctx, func() error {
-		if err := checkTerm(lane, term); err != nil {
-			return err
-		}
-		return lane.WriteMark(m.encode(), durable)
-	})
+	lane := s.lane
+	err := s.asHolder(ctx, func() error { return lane.WriteMark(m.encode(), durable) })
 	if err == nil {
 		s.mark = m
 	}
@@ -191,7 +186,7 @@ func (s *Sink) restoreOwnFiles(ctx context.Context, identity, cursor, lane bool)
 	return nil
 }
 
-// Watch checks the directory while nothing is delivered.
+// Watch checks the directory while nothing is delivered, and while an open batch is read.
 func (s *Sink) Watch(ctx context.Context) error {
 	if !s.open {
 		return sinks.ErrNotOpen

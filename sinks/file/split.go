@@ -44,10 +44,10 @@ func (s *Sink) publishSplit(ctx context.Context, d *draft) error {
 		d.discard()
 		return err
 	}
-	fsys, lane, term := s.fs, s.lane, s.id.Term
+	fsys, holds := s.fs, s.holderCheck()
 	s.listed = true
 	err = s.writeSmall(ctx, s.tmpName(tmpList), s.listName(), append(content, '\n'), func(tmp, final string) error {
-		if err := checkTerm(lane, term); err != nil {
+		if err := holds(); err != nil {
 			return err
 		}
 		return fsys.Publish(tmp, final)

@@ -1,7 +1,9 @@
 package sinktest
 
 import (
+	"context"
 	"errors"
+	"sync"
 	"testing"
 
 	"forebay/internal/record"
@@ -13,10 +15,13 @@ func changeCases() []testCase {
 	return []testCase{
 		{"PutBack", putBack},
 		{"PutBackWhileOpen", putBackWhileOpen},
+		{"PutBackDuringABatch", putBackDuringABatch},
+		{"PutBackBeforeAdvanced", putBackBeforeAdvanced},
 		{"PutBackAndAccepted", putBackAndAccepted},
 		{"QuietIsWhole", quietIsWhole},
 		{"TakenAway", takenAway},
 		{"TakenAwayWhileOpen", takenAwayWhileOpen},
+		{"TakenAwayBeforeAdvanced", takenAwayBeforeAdvanced},
 		{"EmptyOneAccepted", emptyOneAccepted},
 		{"Moved", moved},
 		{"Renamed", renamed},
@@ -105,6 +110,59 @@ func putBackWhileOpen(t *testing.T, s *suite) {
 	closed(t, sink)
 }
 
+// putBackDuringABatch: the restore comes after the first check of a delivery. The batch is not
+// delivered after the missing ones, whether or not it has records.
+func putBackDuringABatch(t *testing.T, s *suite) {
+	s.copied(t)
+	if !s.ChecksAtCommit {
+		t.Skip("the sink checks its destination only at the start of a delivery")
+	}
+	for _, recs := range [][]record.Record{recordsOf(6), nil} {
+		s := s.again(t)
+		s.fill(t, 1, 1, 2, false)
+		back := s.Copy(t)
+		sink := s.fill(t, 2, 3, 5, true)
+		b := NewBatch(2, 6, recs)
+		read, once := b.Read, sync.OnceFunc(func() { back(t) })
+		b.Read = func(ctx context.Context, fn func(*record.Record) error) error {
+			once()
+			return read(ctx, fn)
+		}
+		if err := sink.Deliver(t.Context(), b, Accept); err == nil || sinks.IsPermanent(err) {
+			t.Errorf("delivering %d records: got %v, want a temporary error", len(recs), err)
+		}
+		closed(t, sink)
+		lacks(t, sink.Open(t.Context(), delivered(2, 6)), 3, 5)
+		closed(t, sink)
+		s.sees(t, recordsOf(1), recordsOf(2))
+	}
+}
+
+// putBackBeforeAdvanced: the new cursor does not hide the missing batches.
+func putBackBeforeAdvanced(t *testing.T, s *suite) {
+	s.copied(t)
+	s.fill(t, 1, 1, 2, false)
+	back := s.Copy(t)
+	sink := s.fill(t, 2, 3, 5, true)
+	s.deliver(t, sink, NewBatch(2, 6, recordsOf(6)))
+	back(t)
+	advanceOrReopen(t, sink, 7)
+	closed(t, sink)
+	lacks(t, sink.Open(t.Context(), delivered(2, 7)), 3, 6)
+	closed(t, sink)
+}
+
+// advanceOrReopen is advance for a changed destination. A sink that keeps the cursor only in
+// memory notices nothing.
+func advanceOrReopen(t testing.TB, sink sinks.Sink, seq uint64) {
+	t.Helper()
+	if a, ok := sink.(sinks.Advancer); ok {
+		if err := a.Advanced(t.Context(), record.BatchID{Seq: seq}, record.BatchID{Seq: 1}); err != nil {
+			reopens(t, err)
+		}
+	}
+}
+
 // reopens expects a temporary error that asks for the sink to be closed and opened again.
 func reopens(t testing.TB, err error) {
 	t.Helper()
@@ -180,6 +238,21 @@ func takenAwayWhileOpen(t *testing.T, s *suite) {
 	}
 	closed(t, sink)
 	absent(t, sink.Open(t.Context(), delivered(1, 3)))
+	closed(t, sink)
+	giveBack(t)
+	s.fill(t, 2, 3, 3, false)
+	s.sees(t, recordsOf(1), recordsOf(2), recordsOf(3))
+}
+
+// takenAwayBeforeAdvanced: the sink writes no cursor in the place of a missing destination.
+func takenAwayBeforeAdvanced(t *testing.T, s *suite) {
+	if s.TakeAway == nil {
+		t.Skip("the destination cannot be taken away")
+	}
+	sink := s.fill(t, 1, 1, 1, true)
+	s.deliver(t, sink, NewBatch(1, 2, recordsOf(2)))
+	giveBack := s.TakeAway(t)
+	advanceOrReopen(t, sink, 3)
 	closed(t, sink)
 	giveBack(t)
 	s.fill(t, 2, 3, 3, false)
