@@ -76,7 +76,8 @@ func dial(cfg *Config, create bool) (_ *session, err error) {
 	if err := n.keepSideFiles(); err != nil {
 		return nil, err
 	}
-	n.file, err = os.Stat(path)
+	n.files.path = realPath(path)
+	n.files.db, err = os.Stat(path)
 	return n, err
 }
 
@@ -99,6 +100,7 @@ func (n *session) close() {
 	n.unprepare()
 	if n.conn != nil {
 		_, _ = n.conn.ExecContext(uncancelled(), "ROLLBACK")
+		n.clearStrayWAL()
 		_ = n.conn.Close()
 	}
 	_ = n.db.Close()
@@ -118,7 +120,7 @@ func (n *session) exec(query string, args ...any) error {
 // removed file are lost.
 func (n *session) CheckFile() error {
 	now, err := os.Stat(n.cfg.Path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(now, n.file) {
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(now, n.files.db) {
 		return errMoved
 	}
 	return err
@@ -134,6 +136,7 @@ func (s *Sink) connect(ctx context.Context) error {
 	}
 	gone := s.id.Unclaimed("there is no database at " + s.cfg.Path)
 	path, create, reopen, dialed := s.cfg.Path, s.cfg.Create && !s.open && gone == nil, s.open, s.dialed
+	last := s.lastFiles
 	err := s.retryWhileBusy(ctx, "connect", func() error {
 		if _, err := os.Stat(path); !create && errors.Is(err, fs.ErrNotExist) {
 			if reopen {
@@ -143,6 +146,9 @@ func (s *Sink) connect(ctx context.Context) error {
 				return gone
 			}
 			return fmt.Errorf("there is no database at %s, and create = false", path)
+		}
+		if err := last.refuseStrayWAL(); err != nil {
+			return err
 		}
 		n, err := dial(&s.cfg, create)
 		if err == nil {
@@ -173,6 +179,9 @@ func (s *Sink) disconnect(ctx context.Context) error {
 	if n == nil {
 		return nil
 	}
+	if n.files.wal != nil {
+		s.lastFiles = n.files
+	}
 	return s.do(ctx, "", func() error { n.close(); return nil })
 }
 
@@ -191,7 +200,10 @@ func (s *Sink) drop(ctx context.Context) {
 // begin starts a write transaction.
 func (s *Sink) begin(ctx context.Context) error {
 	n := s.session
-	return s.retryWhileBusy(ctx, "begin", func() error { return n.exec("BEGIN IMMEDIATE") })
+	return s.retryWhileBusy(ctx, "begin", func() error {
+		defer n.files.noteWAL()
+		return n.exec("BEGIN IMMEDIATE")
+	})
 }
 
 // retryWhileBusy is do for a step that needs a lock of the database. It retries for at most

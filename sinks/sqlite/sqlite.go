@@ -108,6 +108,8 @@ type Sink struct {
 	session *session
 	broken  bool
 	dialed  chan *session
+	// lastFiles are the files of the last session. They outlast Close.
+	lastFiles filePair
 }
 
 // session is one connection. It is a [sqlsink.FileTx].
@@ -115,7 +117,8 @@ type session struct {
 	cfg  *Config
 	db   *sql.DB
 	conn *sql.Conn
-	file os.FileInfo
+	// files are the files that the connection has open.
+	files filePair
 	// prepared holds the tables of the open transaction.
 	prepared []*table
 	// tried holds the tables and columns for which widen was called.
