@@ -110,6 +110,7 @@ func (w *worker) finish(ctx context.Context, a *attempt, outcome error) (deliver
 		return false, err
 	}
 	w.reportDelivered(a)
+	w.watchAt = time.Now().Add(watchInterval) // the delivery has checked the destination
 	w.job = nil
 	return true, nil
 }

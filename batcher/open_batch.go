@@ -53,7 +53,7 @@ func (w *worker) deliverOpen(ctx context.Context, seq uint64) error {
 }
 
 // readUntilCut streams the open batch to fn as it grows. The sink's timeout runs only while there
-// are records to write.
+// are records to write. The attempt may last for hours, so it also has the destination checked.
 func (a *attempt) readUntilCut(
 	ctx context.Context, fn func(*record.Record) error,
 ) (soFar record.ReadSoFar, err error) {
@@ -70,6 +70,9 @@ func (a *attempt) readUntilCut(
 		if state, known := w.log.Sink(w.cfg.Name); !known || state.Paused || closed(w.stop) {
 			return soFar, a.giveUp()
 		}
+		if err := w.watchIfDue(ctx); err != nil {
+			return soFar, err
+		}
 		before := soFar.Next
 		if soFar, err = a.reader.ReadOpen(ctx, a.info.ID.Seq, soFar, a.want, fn); err != nil {
 			return soFar, err
@@ -81,6 +84,7 @@ func (a *attempt) readUntilCut(
 		idle := time.Now()
 		select {
 		case <-changed:
+		case <-w.watchTimer():
 		case <-w.stop:
 		case <-ctx.Done():
 			return soFar, context.Cause(ctx)

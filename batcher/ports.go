@@ -120,8 +120,8 @@ type Advancer interface {
 
 // Watcher is implemented by sinks whose destination people can empty, replace or unmount.
 type Watcher interface {
-	// Watch is called periodically while there is nothing to deliver. Its errors are handled
-	// like those of Deliver.
+	// Watch is called periodically while there is no cut batch to deliver. The Read of an open
+	// batch calls it too, between two records. Its errors are handled like those of Deliver.
 	Watch(ctx context.Context) error
 }
 

@@ -11,7 +11,7 @@ import (
 	"forebay/internal/record"
 )
 
-// watchInterval is how often the destination of an idle sink is checked.
+// watchInterval is how often a destination is checked between two deliveries.
 const watchInterval = 10 * time.Second
 
 // workerLog is the part of the log that a worker uses. Only attempts read records.
@@ -37,6 +37,8 @@ type worker struct {
 	window *window
 	// awaitCut is a batch that must not be started again before its cut.
 	awaitCut uint64
+	// watchAt is when the destination is checked next. Changes of the log do not postpone it.
+	watchAt time.Time
 	// loggedFailure and loggedAdvance are the errors that were logged last, or "".
 	loggedFailure, loggedAdvance string
 
@@ -114,7 +116,7 @@ func (w *worker) open(ctx context.Context, next uint64) error {
 	err := w.callWithTimeout(ctx, "open", func(ctx context.Context) error {
 		return w.cfg.Open(ctx, w.b.id(next))
 	})
-	w.opened = err == nil
+	w.opened, w.watchAt = err == nil, time.Now().Add(watchInterval)
 	if err == nil && w.job == nil {
 		w.clearFailure()
 	}
@@ -136,33 +138,45 @@ func (w *worker) close() {
 }
 
 // waitIn shows a state, and waits until the log changes, the timer fires or the batcher stops.
-// It reports whether the timer fired. The timer may be nil.
+// The timer may be nil.
 func (w *worker) waitIn(
 	ctx context.Context, state State, changed <-chan struct{}, timer <-chan time.Time,
-) bool {
+) {
 	w.showState(state)
 	select {
 	case <-changed:
 	case <-w.stop:
 	case <-ctx.Done():
 	case <-timer:
-		return true
 	}
-	return false
 }
 
-// idle waits for the log to change. After watchInterval it checks the destination of a Watcher.
+// idle checks the destination if that is due. Then it waits for the log to change, or for the next
+// check.
 func (w *worker) idle(ctx context.Context, changed <-chan struct{}) error {
+	w.showState(StateIdle)
+	if err := w.watchIfDue(ctx); err != nil {
+		return err
+	}
+	w.waitIn(ctx, StateIdle, changed, w.watchTimer())
+	return nil
+}
+
+// watchTimer fires when the destination must be checked. It is nil unless the sink is a Watcher.
+func (w *worker) watchTimer() <-chan time.Time {
+	if _, ok := w.cfg.Sink.(Watcher); !ok {
+		return nil
+	}
+	return time.After(time.Until(w.watchAt))
+}
+
+// watchIfDue checks the destination of a Watcher, at most once in watchInterval.
+func (w *worker) watchIfDue(ctx context.Context) error {
 	sink, ok := w.cfg.Sink.(Watcher)
-	if !ok {
-		w.waitIn(ctx, StateIdle, changed, nil)
+	if !ok || time.Now().Before(w.watchAt) {
 		return nil
 	}
-	timer := time.NewTimer(watchInterval)
-	defer timer.Stop()
-	if !w.waitIn(ctx, StateIdle, changed, timer.C) {
-		return nil
-	}
+	defer func() { w.watchAt = time.Now().Add(watchInterval) }()
 	return w.callWithTimeout(ctx, "watch", sink.Watch)
 }
 
