@@ -114,7 +114,9 @@ func (s *Sink) verifyDir(ctx context.Context) error {
 		if cursor, err = s.readIfThere(cursorName); err != nil {
 			return err
 		}
-		named, err = lane.HasItsName()
+		if lane != nil { // nil if restoreOwnFiles has failed
+			named, err = lane.HasItsName()
+		}
 		return err
 	})
 	if otherLayout(err) {
@@ -172,6 +174,7 @@ func (s *Sink) restoreOwnFiles(ctx context.Context, identity, cursor, lane bool)
 	}
 	if lane {
 		if err := errors.Join(s.closeLane(), s.openLane(ctx)); err != nil {
+			_ = s.closeLane() // the file may lack our term, so the next check starts over
 			return fmt.Errorf("locking the lane in the emptied directory: %w", explain(err))
 		}
 		if err := s.writeMark(ctx, s.mark, true); err != nil {

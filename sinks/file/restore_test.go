@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"forebay/internal/record"
@@ -103,4 +104,28 @@ func TestPutBackWhileTheCursorIsWritten(t *testing.T) {
 	if got, err := os.ReadFile(cursor); err != nil || string(got) != old {
 		t.Errorf("the cursor is %q, %v", got, err)
 	}
+}
+
+// fullDisk cannot make a lock file.
+type fullDisk struct{ fsys }
+
+func (fullDisk) OpenLane(string) (laneFile, error) { return nil, syscall.ENOSPC }
+
+// The lock file of an emptied directory cannot be made at first. A later check makes it.
+func TestEmptiedOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := opened(t, Config{Dir: dir}, deliveredBelow(1, 1))
+	advanced(t, s, 1, 1)
+	remove(t, dir, "*")
+	s.fs = fullDisk{s.fs}
+	for range 2 {
+		if err := s.Watch(t.Context()); !errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("got %v, want %v", err, syscall.ENOSPC)
+		}
+	}
+	s.fs = osFS{}
+	advanced(t, s, 1, 2)
+	closeSink(t, s)
+	closeSink(t, opened(t, Config{Dir: dir}, deliveredBelow(2, 3)))
 }
