@@ -82,9 +82,10 @@ func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move,
 	}
 	// Positions come before ends, so that no record of the meantime puts one beyond its end.
 	moves := make([]Move, len(keys))
+	recreated := slices.ContainsFunc(r.changedTopics(topo), func(c record.TopicChange) bool { return c.Topic == o.Topic })
 	for i, p := range keys {
 		pos, ok := r.offsetLog.Position(p.topic, p.partition)
-		if !ok || pos.TopicID != topo.topics[p.topic].id {
+		if !ok || recreated {
 			return nil, fmt.Errorf("the log has no offset of %s yet: try again when `forebay status` shows one", p)
 		}
 		moves[i] = Move{Partition: p.partition, From: pos.Next, id: pos.TopicID}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"forebay/internal/record"
 )
 
 // The end that a move finds is newer than the one that prepare has queried.
@@ -38,4 +40,19 @@ func TestABusyPartitionSetToItsEndIsInRange(t *testing.T) {
 		}
 		return p.Next > moves[0].To
 	})
+}
+
+// The log keeps the zero id of a topic that it first read before Kafka 2.8.
+func TestAMoveAfterKafkaHasLearnedTopicIDs(t *testing.T) {
+	t.Parallel()
+	b, l := newBroker(t, 1, "a"), newMemLog(t)
+	b.produce(numbered("a", 1, 0, 3)...)
+	l.ids["a"], l.positions[key{"a", 0}] = record.TopicID{}, record.Position{Next: 2}
+	r := start(t, b.config("a"), l)
+	l.await("the last record", func() bool { return l.total() == 1 })
+	moves, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, atStart}})
+	if err != nil || len(moves) != 1 || moves[0].To != 0 {
+		t.Fatalf("%+v, %v", moves, err)
+	}
+	l.await("all records", func() bool { return l.total() == 3 })
 }
