@@ -66,9 +66,11 @@ func (p *program) gapsSkipCommand() *cobra.Command {
 				return err
 			}
 			if preview {
-				return r.done(p.out, gap, "it would record the gap %s/%d offsets %d to %d (%s); nothing was changed", gap.Topic, gap.Partition, gap.First, gap.Last, gap.Reason)
+				return r.done(p.out, gap, "it would record the gap %s/%d offsets %d to %d (%s); nothing was changed%s",
+					gap.Topic, gap.Partition, gap.First, gap.Last, gap.Reason, unreadBelow(gap))
 			}
-			return r.done(p.out, gap, "recorded the gap %s/%d offsets %d to %d (%s); the partition goes on", gap.Topic, gap.Partition, gap.First, gap.Last, gap.Reason)
+			return r.done(p.out, gap, "recorded the gap %s/%d offsets %d to %d (%s); the partition goes on%s",
+				gap.Topic, gap.Partition, gap.First, gap.Last, gap.Reason, unreadBelow(gap))
 		},
 	}
 	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
@@ -80,6 +82,16 @@ func (p *program) gapsSkipCommand() *cobra.Command {
 	c.Flags().BoolVar(&preview, "dry-run", false, "show the gap that would be skipped, and change nothing")
 	r.register(c)
 	return c
+}
+
+// unreadBelow warns of records that Kafka has written since it lost its end. The gap does not
+// include them.
+func unreadBelow(gap admin.Gap) string {
+	if gap.Reason != "truncated" || gap.First == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". Records below offset %d may never have been read: `forebay offsets set %s --partition %d --to OFFSET` reads from an earlier offset",
+		gap.First, gap.Topic, gap.Partition)
 }
 
 // negativeNumber returns the argument, such as "-1", that the flag parser took for unknown flags.
