@@ -13,10 +13,7 @@ import (
 )
 
 // glimpse describes the first record at or after an offset.
-type glimpse struct {
-	timestamp int64
-	epoch     int32
-}
+type glimpse struct{ timestamp int64 }
 
 const (
 	// peekBytes is what a peek first asks of each partition. Most batches are smaller.
@@ -115,7 +112,7 @@ func firstRecord(ctx context.Context, set []byte, from int64) (g glimpse, next i
 		if wanted {
 			release, err := NewUnpacking(peekUnpackedBytes).open(ctx, &reader, set, h)
 			if err != nil {
-				return glimpse{-1, h.Epoch}, next, true
+				return glimpse{-1}, next, true
 			}
 			more := true
 			for rec.Offset = -1; more && err == nil && rec.Offset < from; {
@@ -124,10 +121,10 @@ func firstRecord(ctx context.Context, set []byte, from int64) (g glimpse, next i
 			reader.Drop(0)
 			release()
 			if err != nil {
-				return glimpse{-1, h.Epoch}, next, true
+				return glimpse{-1}, next, true
 			}
 			if more {
-				return glimpse{rec.Timestamp, h.Epoch}, next, true
+				return glimpse{rec.Timestamp}, next, true
 			}
 		}
 		next, set = max(next, h.Last+1), set[h.Size:]
