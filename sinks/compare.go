@@ -101,7 +101,8 @@ type Claimant interface {
 // Watcher is an optional part of a Sink whose destination can be emptied, replaced or unmounted.
 type Watcher interface {
 	// Watch checks that the destination is still the one that was opened. It is called now and
-	// then while nothing is delivered. Its errors mean the same as those of Deliver.
+	// then while nothing is delivered. For an [OpenBatchTaker], the Read of an open batch also
+	// calls it, between two records. Its errors mean the same as those of Deliver.
 	Watch(ctx context.Context) error
 }
 

@@ -65,10 +65,9 @@ func harness(t testing.TB, base Config, variants []Config) *sinktest.Harness {
 			s.fs = &faultFS{fsys: osFS{}, faults: f, process: f.start()}
 			return s
 		},
-		Variants:       len(configs),
-		Read:           func(t testing.TB) []sinktest.Seen { return readDir(t, dir, base.Encoding) },
-		Leftovers:      func(t testing.TB) []string { return leftovers(t, dir) },
-		ChecksAtCommit: true,
+		Variants:  len(configs),
+		Read:      func(t testing.TB) []sinktest.Seen { return readDir(t, dir, base.Encoding) },
+		Leftovers: func(t testing.TB) []string { return leftovers(t, dir) },
 		Copy: func(t testing.TB) func(testing.TB) {
 			must(t, os.CopyFS(dir+".copy", os.DirFS(dir)))
 			return func(t testing.TB) {

@@ -96,6 +96,11 @@ func (a *attempt) write(ctx context.Context) error {
 		} else if len(a.places) != len(a.leftOut) {
 			return errors.New("more records were refused after the refusals were settled: the next attempt settles them")
 		}
+		// The new mark would hide a restore that came while the batch was written. A fenced leader
+		// goes on to its commit, which fails.
+		if err := s.ready(ctx); err != nil && !errors.Is(err, sinks.ErrFenced) {
+			return err
+		}
 		next := s.mark
 		next.seq = seq
 		return s.commit(ctx, next)

@@ -114,9 +114,6 @@ func putBackWhileOpen(t *testing.T, s *suite) {
 // delivered after the missing ones, whether or not it has records.
 func putBackDuringABatch(t *testing.T, s *suite) {
 	s.copied(t)
-	if !s.ChecksAtCommit {
-		t.Skip("the sink checks its destination only at the start of a delivery")
-	}
 	for _, recs := range [][]record.Record{recordsOf(6), nil} {
 		s := s.again(t)
 		s.fill(t, 1, 1, 2, false)

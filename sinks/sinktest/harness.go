@@ -48,8 +48,6 @@ type Harness struct {
 	// Copy makes a backup of the destination while no sink is open. putBack restores it, perhaps
 	// while a sink is open. Copy is nil if the destination cannot be restored.
 	Copy func(t testing.TB) (putBack func(t testing.TB))
-	// ChecksAtCommit is true if the sink notices a restore that comes while it reads a batch.
-	ChecksAtCommit bool
 	// TakeAway removes the destination as an unmount does, perhaps while a sink is open. giveBack
 	// returns it, and fails the test if anything was written in its place. TakeAway is nil if that
 	// cannot happen.

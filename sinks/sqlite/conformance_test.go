@@ -71,8 +71,7 @@ func harness(t testing.TB) *sinktest.Harness {
 			s.point = w.point(&life)
 			return s
 		},
-		Read:           func(t testing.TB) []sinktest.Seen { return readRaw(t, path) },
-		ChecksAtCommit: true,
+		Read: func(t testing.TB) []sinktest.Seen { return readRaw(t, path) },
 		Copy: func(t testing.TB) func(testing.TB) {
 			kept := path + ".copy"
 			rename(t, path, kept, copyFile)

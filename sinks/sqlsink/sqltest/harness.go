@@ -35,7 +35,6 @@ func (f *Flavor) Conformance(t *testing.T) {
 				return d.Sink(t, target, `topic=topic`, `partition=partition`, `offset=offset`, `timestamp=timestamp`,
 					`key=key`, `value=value`, `headers=toJSON(headers)`)
 			},
-			ChecksAtCommit: true,
 			Copy: func(t testing.TB) func(testing.TB) {
 				each(t, func(n string) []string { return []string{"CREATE TABLE copy_" + n + " AS SELECT * FROM " + n} })
 				return func(t testing.TB) {

@@ -117,7 +117,6 @@ func Harness(kind sinks.Kind, s store.Store, variants ...format.Config) *sinktes
 			return (!far || variants[0].Format != format.Parquet) &&
 				!slices.ContainsFunc(r.Headers, func(h record.Header) bool { return !utf8.Valid(h.Key) })
 		},
-		ChecksAtCommit: true,
 		Copy: func(t testing.TB) func(testing.TB) {
 			backup := Objects(t, s)
 			return func(t testing.TB) { Replace(t, s, backup) }
