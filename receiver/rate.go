@@ -76,8 +76,13 @@ func (b *bucket) wait(now float64) time.Duration {
 	return time.Duration(math.Ceil(b.ready - now))
 }
 
+// setRate changes the rate. The units of the debt are paid for at the new rate. Without a rate
+// there is no debt.
 func (b *bucket) setRate(now, rate float64) {
-	if b.rate > 0 && rate > b.rate && b.ready > now {
+	switch {
+	case rate <= 0 || b.rate <= 0:
+		*b = bucket{}
+	case b.ready > now:
 		b.ready = now + (b.ready-now)*b.rate/rate
 	}
 	b.rate = rate
@@ -202,8 +207,10 @@ func (l *limiter) set(limits Limits) {
 	l.limits = limits
 	l.free.Store(limits == Limits{})
 	now := l.now()
+	records, bytes := l.records.ready, l.bytes.ready
 	l.records.setRate(now, limits.Records)
 	l.bytes.setRate(now, limits.Bytes)
+	l.records.ready, l.bytes.ready = min(l.records.ready, records), min(l.bytes.ready, bytes)
 	for i := range l.binding { // claims that wait ask again within recheck
 		l.binding[i].until = min(l.binding[i].until, now+float64(recheck))
 	}

@@ -34,14 +34,8 @@ type Throttle struct {
 func (t *Throttle) SetRate(rate float64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	now, b := t.now(), &t.records
-	switch {
-	case rate <= 0 || b.rate <= 0:
-		*b = bucket{}
-	case b.ready > now:
-		b.ready = now + (b.ready-now)*b.rate/rate
-	}
-	b.rate = rate
+	now := t.now()
+	t.records.setRate(now, rate)
 	t.on.Store(rate > 0)
 }
 
