@@ -36,6 +36,8 @@ func (t *Throttle) SetRate(rate float64) {
 	defer t.mu.Unlock()
 	now := t.now()
 	t.records.setRate(now, rate)
+	// No wait outlasts the debt, which may have become shorter.
+	t.binding.until = min(t.binding.until, max(t.records.ready, now+float64(throttleRecheck)))
 	t.on.Store(rate > 0)
 }
 
@@ -54,6 +56,16 @@ func (t *Throttle) Admit(records int) (retryAfter time.Duration) {
 	}
 	t.records.take(now, float64(records))
 	return 0
+}
+
+// Debt returns how long it takes, at the present rate, to pay for the records that were taken.
+func (t *Throttle) Debt() time.Duration {
+	if !t.limited() {
+		return 0
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Duration(max(0, t.records.ready-t.now()))
 }
 
 // Holds reports whether receivers have waited for the rate during much of the last second.

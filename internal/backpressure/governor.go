@@ -16,6 +16,8 @@ type Report struct {
 	// Rate is the lane's present limit, or 0. A new governor starts from it.
 	Rate  float64 `json:"rate"`
 	Sinks []Load  `json:"sinks"`
+	// DebtSeconds is how long the intake must wait at that rate for records that it has taken.
+	DebtSeconds float64 `json:"debtSeconds"`
 }
 
 // Load is one sink in one lane. batcher.Load explains the fields.
@@ -92,14 +94,15 @@ type load struct {
 // estimate is the rate that one sink can take from all lanes.
 type estimate struct {
 	pid
-	fresh bool // the sink has delivered a batch since the last step
+	// fresh says that a step is due: the sink has delivered a batch, or is idle during a debt.
+	fresh bool
 }
 
 // Decide takes a lane's report and returns the lane's rate.
 func (g *Governor) Decide(s Settings, now time.Time, r Report) Decision {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	l := g.note(now, r)
+	l := g.note(s, now, r)
 	for name := range l.loads {
 		g.step(s, now, name)
 	}
@@ -124,7 +127,7 @@ func (g *Governor) Decide(s Settings, now time.Time, r Report) Decision {
 }
 
 // note stores a report.
-func (g *Governor) note(now time.Time, r Report) *lane {
+func (g *Governor) note(s Settings, now time.Time, r Report) *lane {
 	if g.lanes == nil {
 		g.lanes, g.sinks = map[uint32]*lane{}, map[string]*estimate{}
 	}
@@ -139,7 +142,9 @@ func (g *Governor) note(now time.Time, r Report) *lane {
 		if g.sinks[told.Sink] == nil {
 			g.sinks[told.Sink] = &estimate{}
 		}
-		if told.Speed > 0 && (told.Delivered != known.Delivered || known.weight == 0) {
+		// No batch comes during a long debt, so no delivery would raise the rate that pays it.
+		starved := told.AtWork && told.Next == 0 && r.DebtSeconds > s.Interval.Seconds()
+		if told.Speed > 0 && (told.Delivered != known.Delivered || known.weight == 0 || starved) {
 			g.sinks[told.Sink].fresh = true
 		}
 		if told.Speed == 0 { // a new leader has measured nothing yet
@@ -155,7 +160,7 @@ func (g *Governor) note(now time.Time, r Report) *lane {
 }
 
 // step updates a sink's rate, and divides it among the lanes. It does so about once in an
-// interval, and only after a delivery. So a sink that hangs keeps the rate that it had.
+// interval, and only if the estimate is fresh. So a sink that hangs keeps the rate that it had.
 func (g *Governor) step(s Settings, now time.Time, name string) {
 	e := g.sinks[name]
 	if !e.fresh || now.Sub(e.at) < s.Interval*3/4 {

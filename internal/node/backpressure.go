@@ -59,6 +59,15 @@ func (h *localLane) pressureSettings(c *config.File) backpressure.Settings {
 	}
 }
 
+// admitPost books the records of a POST with the throttle, or returns how long its client waits.
+// That is at most an interval, because the rate may have risen by then.
+func (h *localLane) admitPost(records int) (retryAfter time.Duration) {
+	if wait := h.throttle.Admit(records); wait > 0 {
+		return min(wait, time.Duration(h.current().Batch.Interval))
+	}
+	return 0
+}
+
 // gatewayMaxRate is the sum of the receivers' caps, or 0 if one has none.
 func gatewayMaxRate(c *config.File) (sum float64) {
 	for _, from := range c.Sources() {
@@ -153,7 +162,7 @@ func (f *follower) follow(ctx context.Context) time.Duration {
 }
 
 func (f *follower) report(c *config.File, lead *lead) backpressure.Report {
-	r := backpressure.Report{Lane: f.h.number, Rate: f.decision.LaneRate}
+	r := backpressure.Report{Lane: f.h.number, Rate: f.decision.LaneRate, DebtSeconds: f.h.throttle.Debt().Seconds()}
 	for _, l := range lead.batcher.Loads() {
 		if c.Sinks[l.Sink].Backpressure {
 			r.Sinks = append(r.Sinks, backpressure.Load{

@@ -26,7 +26,7 @@ func (h *localLane) takePosts(ctx context.Context, t *replicate.Term) (wait func
 	compression, _ := record.ParseCompression(h.current().WAL.Compression) // it is validated
 	w := httpin.NewWriter(httpin.WriterConfig{
 		Lane: identity.Lane, Lanes: identity.Lanes, Compression: compression,
-		Limits: h.postLimits, Admit: h.throttle.Admit, Metrics: h.posts.metrics,
+		Limits: h.postLimits, Admit: h.admitPost, Metrics: h.posts.metrics,
 	}, t)
 	h.posts.writers.Store(h.number, w)
 	var running sync.WaitGroup
