@@ -23,8 +23,8 @@ const (
 // intake is what the writer knows of one receiver.
 type intake struct {
 	records, bytes bucket
-	// flying holds the posts with a key that are in a block without an outcome.
-	flying map[record.PostKey]*waiter
+	// flying holds the keys that are in a block without an outcome.
+	flying map[record.PostKey]bool
 }
 
 // bucket is a rate with a burst of one second. A post may overdraw it, so that none is too large
@@ -55,7 +55,7 @@ func (b *bucket) wait(now time.Time, rate float64) time.Duration {
 func (w *Writer) admit(ctx context.Context, posts []*waiter, limits Limits, at *record.Posted) []*waiter {
 	in := w.receivers[at.Receiver]
 	if in == nil {
-		in = &intake{flying: map[record.PostKey]*waiter{}}
+		in = &intake{flying: map[record.PostKey]bool{}}
 		w.receivers[at.Receiver] = in
 	}
 	closed := w.whyClosed()
@@ -65,8 +65,8 @@ func (w *Writer) admit(ctx context.Context, posts []*waiter, limits Limits, at *
 			q.answer <- w.tooSlow()
 			continue
 		}
-		if original := in.flying[q.Key]; q.Keyed && original != nil {
-			original.repeats = append(original.repeats, q)
+		if w.keyInFlight(q) { // the original is in this block
+			w.again = append(w.again, q)
 			continue
 		}
 		a, ok := w.isNew(q, at)
@@ -87,7 +87,7 @@ func (w *Writer) admit(ctx context.Context, posts []*waiter, limits Limits, at *
 			continue
 		}
 		if q.Keyed {
-			in.flying[q.Key] = q
+			in.flying[q.Key] = true
 		}
 		admitted = append(admitted, q)
 	}

@@ -91,8 +91,6 @@ type waiter struct {
 	// booked says that the rates have counted the post.
 	booked bool
 	first  int64
-	// repeats wait for this post's outcome, because they have its key.
-	repeats []*waiter
 }
 
 // flight is a block on its way into the log.
@@ -180,7 +178,8 @@ func (w *Writer) Run(ctx context.Context) {
 	w.closed, w.again, w.queue = true, nil, nil
 }
 
-// take removes the posts of the next block from the queue. They all have one receiver.
+// take removes the posts of the next block from the queue. They all have one receiver. A repeat
+// stays in the queue while its original is in flight, so that Submit can remove it.
 func (w *Writer) take() []*waiter {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -190,7 +189,7 @@ func (w *Writer) take() []*waiter {
 	var posts []*waiter
 	size, full := 0, false
 	w.queue = slices.DeleteFunc(w.queue, func(q *waiter) bool {
-		if full || len(posts) > 0 && q.Receiver != posts[0].Receiver {
+		if full || len(posts) > 0 && q.Receiver != posts[0].Receiver || w.keyInFlight(q) {
 			return false
 		}
 		size += q.size + recordOverhead*len(q.Values)
@@ -200,6 +199,12 @@ func (w *Writer) take() []*waiter {
 		return !full
 	})
 	return posts
+}
+
+// keyInFlight reports whether a block without an outcome has the post's key.
+func (w *Writer) keyInFlight(q *waiter) bool {
+	in := w.receivers[q.Receiver]
+	return q.Keyed && in != nil && in.flying[q.Key]
 }
 
 // settle answers the posts of a block, or queues them again if the block was refused.
@@ -235,10 +240,9 @@ func (w *Writer) giveBack(posts []*waiter) {
 	}
 }
 
-// release ends a post's flight, and queues its repeats again.
+// release ends a post's flight.
 func (w *Writer) release(q *waiter) {
 	if q.Keyed {
 		delete(w.receivers[q.Receiver].flying, q.Key)
-		w.again, q.repeats = append(w.again, q.repeats...), nil
 	}
 }
