@@ -62,7 +62,7 @@ func (w *Writer) admit(ctx context.Context, posts []*waiter, limits Limits, at *
 	admitted := posts[:0]
 	for _, q := range posts {
 		if q.ctx.Err() != nil {
-			q.answer <- w.tooSlow()
+			q.answer <- w.tooSlow(q)
 			continue
 		}
 		if w.keyInFlight(q) { // the original is in this block

@@ -80,6 +80,8 @@ type Writer struct {
 	refused bool
 	// again holds the posts that go back to the front of the queue.
 	again []*waiter
+	// doubted holds the keys of the blocks that were in flight when the lead was lost.
+	doubted map[record.PostKey]bool
 }
 
 // waiter is a post that waits for its answer.
@@ -106,6 +108,7 @@ func NewWriter(cfg WriterConfig, log Log) *Writer {
 		cfg: cfg, log: log, began: time.Now(), clockBase: log.KeyClock(),
 		wake: make(chan struct{}, 1), outcomes: make(chan *flight, maxInFlight),
 		meters: map[string]*meter{}, next: map[string]int64{}, receivers: map[string]*intake{},
+		doubted: map[record.PostKey]bool{},
 	}
 }
 
@@ -132,14 +135,27 @@ func (w *Writer) Submit(ctx context.Context, p *Post) Answer {
 	defer w.mu.Unlock()
 	if i := slices.Index(w.queue, q); i >= 0 {
 		w.queue = slices.Delete(w.queue, i, i+1)
-		return w.tooSlow()
+		return w.tooSlow(q)
 	}
+	return w.unconfirmed()
+}
+
+func (w *Writer) unconfirmed() Answer {
 	return failure(Unknown, 0, "lane %d has not confirmed the records in time", w.cfg.Lane)
+}
+
+func (w *Writer) leadLost() Answer {
+	return failure(Unknown, 0, "lane %d lost its leader before the records were confirmed", w.cfg.Lane)
 }
 
 func (w *Writer) notLeading() Answer { return noLeader(w.cfg.Lane) }
 
-func (w *Writer) tooSlow() Answer {
+// tooSlow answers a post whose time ended in the queue. A post with a key may be a repeat, and
+// the log may have its original or may still get it.
+func (w *Writer) tooSlow(q *waiter) Answer {
+	if q.Keyed {
+		return w.unconfirmed()
+	}
 	return failure(Unavailable, 0, "the log of lane %d is too slow to take the records in time", w.cfg.Lane)
 }
 
@@ -173,7 +189,11 @@ func (w *Writer) Run(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, q := range append(w.again, w.queue...) {
-		q.answer <- w.notLeading()
+		if q.Keyed && w.doubted[q.Key] {
+			q.answer <- w.leadLost()
+		} else {
+			q.answer <- w.notLeading()
+		}
 	}
 	w.closed, w.again, w.queue = true, nil, nil
 }
@@ -226,7 +246,8 @@ func (w *Writer) settle(f *flight) {
 		if f.err == nil {
 			q.answer <- Answer{Outcome: Stored, Partition: int32(w.cfg.Lane), First: q.first}
 		} else {
-			q.answer <- failure(Unknown, 0, "lane %d lost its leader before the records were confirmed", w.cfg.Lane)
+			q.answer <- w.leadLost()
+			w.doubted[q.Key] = true
 		}
 		w.release(q)
 	}
