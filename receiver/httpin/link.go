@@ -26,8 +26,9 @@ const (
 // link is one stream to another node. The router makes a new one when it has ended.
 type link struct {
 	node string
-	// frames has no buffer. So a post that was not taken from it has not left this node.
-	frames chan []byte
+	// frames has no buffer. So a post that was not taken from it has not left this node. A frame
+	// is a copy outside the memory budget, so it is built only when the link can write it.
+	frames chan func() []byte
 	ended  chan struct{}
 
 	mu      sync.Mutex
@@ -42,7 +43,7 @@ func (r *Router) linkTo(node string) *link {
 	if l := r.links[node]; l != nil {
 		return l
 	}
-	l := &link{node: node, frames: make(chan []byte), ended: make(chan struct{}), waiting: map[uint64]chan Answer{}}
+	l := &link{node: node, frames: make(chan func() []byte), ended: make(chan struct{}), waiting: map[uint64]chan Answer{}}
 	if r.life.Err() != nil {
 		close(l.ended)
 		return l
@@ -74,7 +75,7 @@ func (l *link) run(ctx context.Context, conn net.Conn) {
 			select {
 			case frame := <-l.frames:
 				_ = conn.SetWriteDeadline(time.Now().Add(AnswerTimeout))
-				if _, err := conn.Write(frame); err != nil {
+				if _, err := conn.Write(frame()); err != nil {
 					return
 				}
 			case <-ctx.Done():
@@ -118,13 +119,14 @@ func (l *link) send(ctx context.Context, lane uint32, p *Post, deposed func() bo
 	l.mu.Unlock()
 	defer l.forget(id)
 	deadline, _ := ctx.Deadline()
-	frames, frame := l.frames, postFrame(request{id: id, lane: lane, timeout: time.Until(deadline), post: p})
+	frames := l.frames
+	frame := func() []byte { return postFrame(request{id: id, lane: lane, timeout: time.Until(deadline), post: p}) }
 	poll := time.NewTicker(deposedPoll)
 	defer poll.Stop()
 	for outcome := NoLeader; ; {
 		select {
 		case frames <- frame:
-			frames, frame, outcome = nil, nil, Unknown
+			frames, outcome = nil, Unknown
 			continue
 		case a := <-answer:
 			return a
