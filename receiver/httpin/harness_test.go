@@ -138,6 +138,16 @@ func (l *memLog) KeyClock() (clock int64) {
 	return clock
 }
 
+func (l *memLog) SetKeyClock(_ context.Context, clock int64) (err error) {
+	l.with(func() { err = l.apply(state.Encode(state.SetKeyClock(clock))) })
+	return err
+}
+
+func (l *memLog) KeyReceivers() (names []string) {
+	l.with(func() { names = l.st.KeyReceivers() })
+	return names
+}
+
 func (l *memLog) Receipt(at *record.Posted, key record.PostKey) (r record.Receipt, ok bool) {
 	l.with(func() { r, ok = l.st.Receipt(at, key) })
 	return r, ok

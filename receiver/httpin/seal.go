@@ -56,7 +56,7 @@ func (w *Writer) write(ctx context.Context, posts []*waiter) {
 // posted describes a block of a receiver that is sealed now.
 func (w *Writer) posted(receiver string, limits Limits) *record.Posted {
 	return &record.Posted{
-		Receiver: receiver, Clock: w.clockBase + time.Since(w.began).Milliseconds(), Window: limits.Window.Milliseconds(),
+		Receiver: receiver, Clock: w.clock(), Window: limits.Window.Milliseconds(),
 	}
 }
 

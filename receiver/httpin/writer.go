@@ -23,6 +23,8 @@ type Log interface {
 	SetBases(ctx context.Context, bases []record.Base) error
 
 	KeyClock() int64
+	SetKeyClock(ctx context.Context, clock int64) error
+	KeyReceivers() []string
 	Receipt(at *record.Posted, key record.PostKey) (record.Receipt, bool)
 	Receipts(at *record.Posted) (count int, next int64)
 }
@@ -161,6 +163,8 @@ func (w *Writer) tooSlow(q *waiter) Answer {
 
 // Run appends posts until ctx ends. Every post has its answer when Run returns.
 func (w *Writer) Run(ctx context.Context) {
+	tick := time.NewTicker(clockPeriod)
+	defer tick.Stop()
 	for ctx.Err() == nil {
 		for len(w.outcomes) > 0 { // first, so that a full queue delays no answer
 			w.settle(<-w.outcomes)
@@ -180,6 +184,8 @@ func (w *Writer) Run(ctx context.Context) {
 		case f := <-w.outcomes:
 			w.settle(f)
 		case <-w.wake:
+		case <-tick.C:
+			w.storeClock(ctx)
 		case <-ctx.Done():
 		}
 	}

@@ -2,8 +2,10 @@ package state
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"sort"
+	"strconv"
 
 	"forebay/internal/record"
 )
@@ -15,6 +17,8 @@ const (
 	// postedLeap is how far a Skip moves the offsets of posted records. The lost end of a log
 	// cannot have held that many.
 	postedLeap = 1_000_000_000_000
+	// keyClockKey names the administrative value that holds a reading of the key clock.
+	keyClockKey = "posted.clock"
 )
 
 // receipts holds the idempotency keys that still count. ../../receiver/httpin/DESIGN.md explains
@@ -50,7 +54,25 @@ func (w *keyWindow) expired(now, length int64) int {
 }
 
 // KeyClock is the clock by which idempotency keys age, in milliseconds.
-func (s *State) KeyClock() int64 { return s.receipts.clock }
+// It is the highest reading that a block or [SetKeyClock] has stored.
+func (s *State) KeyClock() int64 {
+	return max(s.receipts.clock, s.number(keyClockKey, record.MaxKeyClock))
+}
+
+// SetKeyClock returns the entry that stores a reading of the key clock without a block.
+func SetKeyClock(clock int64) Set { return Set{Key: keyClockKey, Value: strconv.FormatInt(clock, 10)} }
+
+// number reads an administrative value. It is 0 unless the value is a number from 0 to most.
+func (s *State) number(key string, most int64) int64 {
+	n, err := strconv.ParseInt(s.values[key], 10, 64)
+	if err != nil || n < 0 || n > most {
+		return 0
+	}
+	return n
+}
+
+// KeyReceivers lists the receivers that have receipts, including expired ones.
+func (s *State) KeyReceivers() []string { return slices.Sorted(maps.Keys(s.receipts.windows)) }
 
 // Receipt returns the receipt of a key, if a block with the receiver, clock and window of at would
 // be refused for that key.
