@@ -13,3 +13,6 @@ func (v views) KeyReceivers() []string { return query(v, (*state.State).KeyRecei
 func (t *Term) SetKeyClock(ctx context.Context, clock int64) error {
 	return t.propose(ctx, state.SetKeyClock(clock))
 }
+
+// PostedFloor is [state.State.PostedFloor].
+func (v views) PostedFloor() int64 { return query(v, (*state.State).PostedFloor) }

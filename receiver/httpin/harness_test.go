@@ -133,6 +133,11 @@ func (l *memLog) SetBases(_ context.Context, bases []record.Base) (err error) {
 	return err
 }
 
+func (l *memLog) PostedFloor() (floor int64) {
+	l.with(func() { floor = l.st.PostedFloor() })
+	return floor
+}
+
 func (l *memLog) KeyClock() (clock int64) {
 	l.with(func() { clock = l.st.KeyClock() })
 	return clock

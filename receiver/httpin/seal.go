@@ -110,8 +110,8 @@ func (w *Writer) locate(ctx context.Context, q *waiter) (Answer, bool) {
 	}
 	at, known := w.log.Position(topic, partition)
 	if !known {
-		at.TopicID = record.PostedTopicID()
-		err := w.log.SetBases(ctx, []record.Base{{Topic: topic, TopicID: at.TopicID, Partition: partition}})
+		at.TopicID, at.Next = record.PostedTopicID(), w.log.PostedFloor()
+		err := w.log.SetBases(ctx, []record.Base{{Topic: topic, TopicID: at.TopicID, Partition: partition, Next: at.Next}})
 		if errors.Is(err, record.ErrRefused) {
 			return failure(NoLeader, 0, "lane %d does not take the new topic %q: %v", w.cfg.Lane, q.Topic, err), false
 		} else if err != nil {

@@ -21,6 +21,7 @@ type Log interface {
 
 	Position(topic string, partition int32) (record.Position, bool)
 	SetBases(ctx context.Context, bases []record.Base) error
+	PostedFloor() int64
 
 	KeyClock() int64
 	SetKeyClock(ctx context.Context, clock int64) error

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/replicate/state"
 )
 
 // everywhere runs a test in virtual time: with posts at the leader, and with forwarded posts.
@@ -231,6 +232,18 @@ func TestATopicThatKafkaHadIsRefused(t *testing.T) {
 		r.want(r.send(node, post("", "a")), Unavailable, 0)
 		r.want(r.send(node, &Post{Receiver: "unknown", Values: [][]byte{{}}}), Unavailable, 0)
 		r.has()
+	})
+}
+
+func TestANewTopicBeginsAtTheFloor(t *testing.T) {
+	everywhere(t, func(t *testing.T, r *rig, node string) {
+		r.log.with(func() {
+			floor, _ := r.log.st.RaisePostedFloor(time.Now(), 0)
+			if err := r.log.apply(state.Encode(floor)); err != nil {
+				t.Fatal(err)
+			}
+		})
+		r.want(r.send(node, post("", "a")), Stored, time.Now().UnixMicro())
 	})
 }
 

@@ -14,8 +14,8 @@ const (
 	// MaxReceipts bounds the idempotency keys of one receiver in a lane. The leader keeps to the
 	// configured bound, which is lower. A block beyond this one is refused.
 	MaxReceipts = 1 << 24
-	// postedLeap is how far a Skip moves the offsets of posted records. The lost end of a log
-	// cannot have held that many.
+	// postedLeap is how far the offsets of posted records move if no floor or clock says where.
+	// The lost end of a log cannot have held that many.
 	postedLeap = 1_000_000_000_000
 	// keyClockKey names the administrative value that holds a reading of the key clock.
 	keyClockKey = "posted.clock"
@@ -176,6 +176,7 @@ func stampOf(sum *record.Summary) uint64 {
 
 // leapPosted moves the offsets of posted records far ahead, after the end of the log was lost.
 // Sinks may hold lost records under the next offsets, and new records must not share their names.
+// A partition moves to the posted floor. If it has reached that already, it moves by postedLeap.
 func (s *State) leapPosted() {
 	var moved []*partition
 	for _, t := range s.topics {
@@ -187,11 +188,15 @@ func (s *State) leapPosted() {
 		}
 	}
 	slices.SortFunc(moved, byTopicPartition)
+	floor := s.PostedFloor()
 	for _, p := range moved {
 		if p.unfinished != nil {
 			s.abandon(p.unfinished)
 		}
-		if p.next < record.MaxOffset/2 {
+		switch {
+		case p.next < floor:
+			p.next, p.split = floor, len(p.runs) > 0
+		case p.next < record.MaxOffset/2:
 			p.next, p.split = p.next+postedLeap, len(p.runs) > 0
 		}
 	}

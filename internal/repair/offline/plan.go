@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -288,7 +289,16 @@ func (p *repairPlan) amend(term uint64) error {
 	}
 	whole := p.after.LastSeq()
 	if p.last < p.end || p.endUnknown {
-		if p.void = p.highest(); p.void > whole {
+		p.void = p.highest()
+		if seen := p.postedEnd(); seen > 0 {
+			p.void = max(p.void, whole+1) // only a Skip moves the posted offsets
+			if floor, ok := p.after.RaisePostedFloor(time.Now(), seen); ok {
+				if err := add(floor); err != nil {
+					return err
+				}
+			}
+		}
+		if p.void > whole {
 			if err := add(state.Skip{Term: mine, Seq: p.void, At: at}); err != nil {
 				return err
 			}
