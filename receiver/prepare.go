@@ -31,6 +31,9 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	if err := r.inFlight.wait(ctx); err != nil {
 		return nil, err
 	}
+	if err := r.checkName(); err != nil {
+		return nil, err
+	}
 	var looking sync.WaitGroup
 	var view groupView
 	var unseen error
