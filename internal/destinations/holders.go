@@ -21,6 +21,11 @@ type holders struct {
 	Below uint64 `json:"below,omitempty"`
 	// Others holds the same for earlier holders.
 	Others map[string]uint64 `json:"others,omitempty"`
+	// Reached is the highest cursor that was set back. This log has delivered all batches below it.
+	Reached uint64 `json:"reached,omitempty"`
+	// Lacked names the holders for which the cursor was set back. Each lacked batches below its
+	// number.
+	Lacked map[string]uint64 `json:"lacked,omitempty"`
 }
 
 // maxHolders bounds Others. The holder with the oldest delivery is dropped first.
@@ -94,15 +99,23 @@ func (d *claimer) expected(name, place string) (claimed bool, held uint64) {
 	return claimed && known.Cursor > 1, held
 }
 
-// mustHave records that the destination at place must have all batches before below.
-func (d *claimer) mustHave(ctx context.Context, name, place string, below uint64) error {
+// noteSetBack records what a cursor no longer says once it is set back to the batch to. The
+// destination at place must have all earlier batches, and lacks batches up to last.
+func (d *claimer) noteSetBack(ctx context.Context, name, place string, to, last uint64) error {
+	known, _ := d.lane.Sink(name)
 	h, _ := d.holders(name)
-	if who := d.holder(name, place); h.Others[who] > 0 && h.By != who {
-		h.Others = maps.Clone(h.Others)
-		h.Others[who] = below
+	who := d.holder(name, place)
+	if h.Others[who] > 0 && h.By != who {
+		h.Others[who] = to
 	} else {
-		h.Below = below
+		h.Below = to
 	}
+	h.Reached = max(h.Reached, known.Cursor)
+	maps.DeleteFunc(h.Lacked, func(_ string, below uint64) bool { return below <= known.Cursor })
+	if h.Lacked == nil {
+		h.Lacked = map[string]uint64{}
+	}
+	h.Lacked[who] = max(h.Lacked[who], last+1)
 	return d.setHolders(ctx, name, h)
 }
 

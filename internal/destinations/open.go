@@ -90,7 +90,7 @@ func (d *claimer) setBack(ctx context.Context, name, place string, lacks *sinks.
 	if !there || lacks.From.Seq == 0 || to >= known.Cursor {
 		return known.Cursor, nil
 	}
-	if err := d.mustHave(ctx, name, place, to); err != nil {
+	if err := d.noteSetBack(ctx, name, place, to, lacks.To.Seq); err != nil {
 		return 0, err
 	}
 	err := d.term.SetSinkBack(ctx, name, known.Cursor, to)
