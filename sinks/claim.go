@@ -32,9 +32,21 @@ func (id Identity) CheckNext(next uint64, advice string) error {
 	if id.Lane > 0 {
 		lane = fmt.Sprintf(" --lane %d", id.Lane)
 	}
-	return Permanent(fmt.Errorf("%w: its next batch is %v, the log's is %v: stop the node, and tell the log that the sink has those before, `forebay wal repair -c FILE%s --sink-has %s=%v`; or %s",
-		ErrAhead, record.BatchID{Lane: id.Lane, Seq: next}, id.Next, lane, id.Sink, last, advice))
+	return Permanent(fmt.Errorf("%w, the log's is %v: stop the node, and tell the log that the sink has those before, `forebay wal repair -c FILE%s --sink-has %s=%v`; or %s",
+		&AheadError{Next: record.BatchID{Lane: id.Lane, Seq: next}}, id.Next, lane, id.Sink, last, advice))
 }
+
+// AheadError is ErrAhead for a destination that is beyond the cursor, but has only batch numbers
+// that the log has cut.
+type AheadError struct {
+	// Next is the destination's next batch.
+	Next record.BatchID
+}
+
+func (e *AheadError) Error() string { return fmt.Sprintf("%v: its next batch is %v", ErrAhead, e.Next) }
+
+// Unwrap returns ErrAhead.
+func (e *AheadError) Unwrap() error { return ErrAhead }
 
 // CheckBatch returns a permanent error for a batch that does not match the identity. Such a batch
 // is a bug of the node, never a mistake of the operator.

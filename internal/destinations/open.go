@@ -45,11 +45,17 @@ func (d *claimer) opener(name string, sink sinks.Sink) func(context.Context, rec
 }
 
 // open opens the sink. It sets the cursor back if the destination lacks batches that the log still
-// has.
+// has. It moves the cursor forward again if the destination turns out to have them.
 func (d *claimer) open(ctx context.Context, name string, sink sinks.Sink, place string, next record.BatchID) error {
 	for {
 		id := d.identity(name, place, next)
 		err := sink.Open(ctx, id)
+		if to, ok := d.deliveredBefore(name, err); ok && to > next.Seq {
+			if next.Seq, err = d.setForward(ctx, name, place, to); err != nil {
+				return err
+			}
+			continue
+		}
 		lacks := new(sinks.LacksError)
 		if !errors.As(err, &lacks) && !errors.Is(err, sinks.ErrAbsent) {
 			if err == nil {

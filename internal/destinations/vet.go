@@ -129,6 +129,9 @@ func (r *Registry) Try(ctx context.Context, lead Lead, added []string) error {
 		}
 		err = sink.Open(sinks.AsProbe(ctx), d.identity(name, place, record.BatchID{Lane: d.number, Seq: d.next(name)}))
 		_ = sink.Close()
+		if _, ok := d.deliveredBefore(name, err); ok {
+			return nil
+		}
 		if errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAhead) {
 			return err
 		}
