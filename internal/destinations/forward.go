@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"forebay/internal/record"
@@ -25,6 +28,16 @@ func (d *claimer) deliveredBefore(name string, err error) (next uint64, ok bool)
 // setForward moves a cursor that was set back up to the destination's next batch, and returns the
 // cursor.
 func (d *claimer) setForward(ctx context.Context, name, place string, to uint64) (uint64, error) {
+	if err := d.owedElsewhere(name, place, to); err != nil {
+		if !d.shortages.accepted(name, err) {
+			return 0, err
+		}
+		d.logger.Warn("what a destination lacks is given up, as an operator has said", "sink", name, "lane", d.number, "reason", err)
+	}
+	// The previous holder must have only the batches below the present cursor.
+	if err := d.noteHolder(ctx, name, place); err != nil {
+		return 0, err
+	}
 	known, _ := d.lane.Sink(name)
 	d.logger.Info("the destination has batches for which the cursor was set back: they are not delivered again", "sink", name,
 		"lane", d.number, "from", d.batch(known.Cursor).String(), "next", d.batch(to).String())
@@ -36,6 +49,29 @@ func (d *claimer) setForward(ctx context.Context, name, place string, to uint64)
 		known, _ = d.lane.Sink(name)
 	}
 	return known.Cursor, nil
+}
+
+// owedElsewhere returns an error if another holder may still lack batches between the cursor and
+// the batch to. The destination at place cannot take them, because it is past their numbers.
+func (d *claimer) owedElsewhere(name, place string, to uint64) error {
+	if d.exactlyOnce(name) { // it has only one destination
+		return nil
+	}
+	known, _ := d.lane.Sink(name)
+	h, _ := d.holders(name)
+	for _, who := range slices.Sorted(maps.Keys(h.Lacked)) {
+		if who == d.holder(name, place) || h.Lacked[who] <= known.Cursor {
+			continue
+		}
+		whose, way := who, "Point the sink at that destination again"
+		if node, _, _ := strings.Cut(who, " "); !d.shared(name) && node != d.config.Node.ID {
+			whose = "the destination of node " + node
+			way = fmt.Sprintf("Let that node lead until it has them: `forebay operator transfer %d %s`, and again if the lead moves away too early", d.number, node)
+		}
+		return sinks.Permanent(fmt.Errorf("%s was put back from a copy, and may still lack %v to %v. This destination is past those batches, and cannot take them. %s. Or go on without them: `%s`",
+			whose, d.batch(known.Cursor), d.batch(min(to, h.Lacked[who])-1), way, sinks.Identity{Sink: name}.AcceptCommand()))
+	}
+	return nil
 }
 
 // batch names a batch of the lane.
