@@ -120,7 +120,16 @@ type shortages struct {
 
 type shortage struct {
 	reason   string
+	absent   bool // the destination is not there at all
 	accepted bool // an operator has seen the reason, and gives those batches up
+}
+
+// covers tells whether err reports the loss that the operator has seen. All lanes share a
+// destination. When the first has begun an absent one anew, the others find it without their marks.
+func (s *shortage) covers(err error) bool {
+	lacks, ok := errors.AsType[*sinks.LacksError](err)
+	empty := errors.Is(err, sinks.ErrAbsent) || ok && lacks.From.Seq == 0
+	return s.reason == err.Error() || s.absent && empty
 }
 
 // accepted notes what a destination lacks, and tells whether an operator has given up exactly
@@ -128,13 +137,13 @@ type shortage struct {
 func (s *shortages) accepted(name string, err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now := s.of[name]; now != nil && now.reason == err.Error() {
-		return now.accepted
+	if now := s.of[name]; now != nil && now.accepted && now.covers(err) {
+		return true
 	}
 	if s.of == nil {
 		s.of = map[string]*shortage{}
 	}
-	s.of[name] = &shortage{reason: err.Error()}
+	s.of[name] = &shortage{reason: err.Error(), absent: errors.Is(err, sinks.ErrAbsent)}
 	return false
 }
 
