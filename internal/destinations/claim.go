@@ -13,6 +13,7 @@ import (
 	"forebay/batcher"
 	"forebay/internal/record"
 	"forebay/replicate"
+	"forebay/replicate/state"
 	"forebay/sinks"
 )
 
@@ -29,12 +30,25 @@ type Lead struct {
 	LastResort bool
 }
 
+// logState is what a lane's log says. An open lane has it, and so has a state read from files.
+type logState interface {
+	Identity() (state.Form, bool)
+	Sink(name string) (record.SinkState, bool)
+	Sinks() []record.SinkState
+	Excluded(sink string, seq uint64) []record.RecordID
+	Value(key string) (string, bool)
+	Topics() []string
+	Open() record.OpenBatch
+	FirstSeq() uint64
+	LastSeq() uint64
+}
+
 // claimer joins the configured sinks with the cursors of one lane, for one term.
 type claimer struct {
 	*Registry
 	*LaneState
-	lane       *replicate.Lane
-	term       *replicate.Term
+	lane       logState
+	term       *replicate.Term // nil if the claimer only reads
 	number     uint32
 	logID      string
 	lastResort bool
@@ -192,11 +206,15 @@ func (d *claimer) identity(name, place string, next record.BatchID) sinks.Identi
 	claimed, held := d.expected(name, place)
 	known, _ := d.lane.Sink(name)
 	was, _ := d.lane.Value(formerKey(name))
-	return sinks.Identity{
+	id := sinks.Identity{
 		Gateway: d.config.Node.Gateway, LogID: d.logID, Sink: name, Node: d.config.Node.ID,
-		Lane: next.Lane, Term: d.term.Number(), Next: next, Newest: record.BatchID{Lane: next.Lane, Seq: d.newest(name)},
+		Lane: next.Lane, Next: next, Newest: record.BatchID{Lane: next.Lane, Seq: d.newest(name)},
 		Claimed: claimed, Held: held, Generation: known.Generation, Was: was,
 	}
+	if d.term != nil {
+		id.Term = d.term.Number()
+	}
+	return id
 }
 
 // unseenKey names the log's last batch at the time when a leader began without opening the sink.
@@ -286,10 +304,10 @@ func (d *claimer) probe(ctx context.Context, c batcher.SinkConfig) error {
 
 // next is the batch that a sink needs next, or will need once it is added.
 func (d *claimer) next(name string) uint64 {
-	state, known := d.lane.Sink(name)
+	sink, known := d.lane.Sink(name)
 	switch {
 	case known:
-		return state.Cursor
+		return sink.Cursor
 	case d.config.Sinks[name].StartFrom == "newest":
 		return d.lane.LastSeq() + 1
 	}

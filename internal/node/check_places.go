@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,66 +27,91 @@ import (
 // placesTimeout bounds the check of all destinations together.
 const placesTimeout = 10 * time.Second
 
-// CheckPlaces finds destinations that would keep a node from starting. Such a destination has
-// another owner, or is not the one that the log has recorded. The configuration alone cannot show
-// that.
+// CheckPlaces finds what would keep a node from starting, and what the configuration alone cannot
+// show. It compares the configuration with the data directory, and each sink with the log.
 //
 // CheckPlaces changes nothing, and may run while the node runs. It skips whatever it cannot read.
 func CheckPlaces(ctx context.Context, f *config.File) error {
 	ctx, cancel := context.WithTimeout(ctx, placesTimeout)
 	defer cancel()
-	var lanes []*state.State
+	review := destinations.Review{File: &f.Config}
+	var refused error
 	var stubborn sinks.Stubborn // a disk that hangs must not block the command
-	if err := stubborn.Do(ctx, func() error { lanes = statesIn(f.Node.DataDir); return nil }); err != nil {
+	if err := stubborn.Do(ctx, func() error {
+		stopped := dataDirHolder(f.Node.DataDir) == ""
+		review.Stopped = func() bool { return stopped && dataDirHolder(f.Node.DataDir) == "" }
+		if review.Unused, refused = checkDataDir(&f.Config); refused == nil {
+			review.Lanes = statesIn(f.Node.DataDir)
+		}
+		return nil
+	}); err != nil {
 		return nil
 	}
 	return f.Check(nil, func(report config.Report) {
+		if refused != nil { // its log says nothing about the sinks of this configuration
+			report("node.dataDir", "%v", WithRepair(refused, f))
+			return
+		}
 		for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
 			sink, err := quietSink(f, name)
 			if err != nil {
 				continue // Load has reported it
 			}
-			if err := checkDestination(ctx, f, name, sink, lanes); err != nil {
+			if err := review.Topics(ctx, name); err != nil {
+				report("sinks."+name+".topics", "%v", err)
+			}
+			if err := review.Destination(ctx, name, sink); err != nil {
 				report(destinationKey(name, f.Sinks[name]), "%v", err)
 			}
 		}
 	})
 }
 
-// checkDestination compares a sink's destination with the state of each lane.
-func checkDestination(ctx context.Context, f *config.File, name string, sink sinks.Sink, lanes []*state.State) error {
-	claimant, ok := sink.(sinks.Claimant)
-	if !ok {
-		return nil
-	}
-	place, err := destinations.Find(ctx, sink)
+// checkDataDir returns the error with which a start would refuse the data directory. unused is
+// true if the directory certainly has never had a log.
+func checkDataDir(c *config.Config) (unused bool, refused error) {
+	d := dataDir{path: c.Node.DataDir}
+	// A first start writes node.json before any lane, so the lanes are listed first here.
+	lanes, err := lanesIn(d.path)
 	if err != nil {
-		return nil
+		return false, nil
 	}
-	for _, st := range lanes {
-		identity, _ := st.Identity()
-		owner := sinks.Claim{Gateway: f.Node.Gateway, LogID: identity.LogID.String(), Sink: name, Node: f.Node.ID}
-		known, inLog := st.Sink(name)
-		if inLog && known.Paused {
-			continue
+	id, err := wholeIdentity(d.path, identityName)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && len(lanes) > 0:
+		return false, d.errNoIdentity()
+	case errors.Is(err, fs.ErrNotExist):
+		return true, nil
+	case errors.Is(err, ErrForeignData):
+		return false, err
+	case err != nil:
+		return false, nil
+	}
+	if err := cmp.Or(id.belongs(d.path, c.Node.ID, c.Node.Gateway), checkMembership(c, &id)); err != nil {
+		return false, err
+	}
+	for _, k := range id.Lanes {
+		// A node of a cluster gets a lost lane from the others.
+		if held, err := os.ReadDir(d.lanePath(k)); c.Cluster == nil && len(held) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist)) {
+			return false, d.errGone(k)
 		}
-		if inLog && f.Sinks[name].Delivery == sinks.ExactlyOnce.String() {
-			if err := destinations.Same(ctx, owner, known, sink, place); err != nil {
-				return err
-			}
-		}
-		claim, err := claimant.Claim(ctx)
-		if err != nil {
-			continue // it is missing, or Open will report the problem
-		}
-		if _, still := f.Sinks[claim.Sink]; !still {
-			if _, had := st.Sink(claim.Sink); had {
-				owner.Sink = claim.Sink // the same sink under a new name
-			}
-		}
-		if of := claim.Differs(owner, "set shared = true when all nodes have one and the same"); of != "" {
-			return fmt.Errorf("%w: it is of %s", sinks.ErrForeign, of)
-		}
+	}
+	return len(lanes) == 0 && len(id.Lanes) == 0, nil
+}
+
+// checkMembership compares the table [cluster] with node.json, as run and join do.
+func checkMembership(c *config.Config, id *identity) error {
+	lanes := id.Cluster
+	if lanes == 0 && len(id.Lanes) > 0 {
+		lanes = 1 // a single node
+	}
+	switch {
+	case id.Recovering:
+		return fmt.Errorf("%w: type `forebay operator recover -c FILE` again, with the same --sink-has if there was one", ErrRecovering)
+	case c.Cluster == nil && id.Cluster > 0 && !id.Alone:
+		return fmt.Errorf("%w: it belongs to a node of a cluster, and the configuration has no [cluster]: give it that of the other nodes", ErrForeignData)
+	case c.Cluster != nil && c.Cluster.Lanes > 0 && lanes > 0 && uint32(c.Cluster.Lanes) != lanes:
+		return fmt.Errorf("%w: its log has %d lanes, for ever, and cluster.lanes says %d: leave it out, or set it to %d", ErrForeignData, lanes, c.Cluster.Lanes, lanes)
 	}
 	return nil
 }

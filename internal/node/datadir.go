@@ -167,7 +167,7 @@ func (d *dataDir) claim(node, gateway string) error {
 		return err
 	}
 	if len(lanes) > 0 {
-		return &IdentityError{d.path, "holds a log but no node.json"}
+		return d.errNoIdentity()
 	}
 	d.identity = identity{Version: dataVersion, Node: node, Gateway: gateway}
 	d.reincarnate()
@@ -181,6 +181,10 @@ func (d *dataDir) claim(node, gateway string) error {
 		return fmt.Errorf("claiming the data directory: %w", err)
 	}
 	return nil
+}
+
+func (d *dataDir) errNoIdentity() error {
+	return &IdentityError{d.path, "holds a log but no node.json"}
 }
 
 func (d *dataDir) write() error { return d.identity.write(d.path) }
@@ -198,12 +202,17 @@ func (d *dataDir) lane(k uint32) (string, error) {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("looking into the lane's directory: %w", err)
 	case len(held) == 0 && slices.Contains(d.identity.Lanes, k):
-		return "", fmt.Errorf("%w: %s is gone or empty, and with it the log of lane %d: %s; or, if what it held is given up, begin anew without %s, and with new destinations%w", ErrForeignData, path, k, replicate.WayBack, d.path, silent{errLaneGone})
+		return "", d.errGone(k)
 	}
 	if err := os.MkdirAll(path, 0o750); err != nil {
 		return "", fmt.Errorf("making the lane's directory: %w", err)
 	}
 	return path, nil
+}
+
+// errGone says that a recorded lane has lost its directory.
+func (d *dataDir) errGone(k uint32) error {
+	return fmt.Errorf("%w: %s is gone or empty, and with it the log of lane %d: %s; or, if what it held is given up, begin anew without %s, and with new destinations%w", ErrForeignData, d.lanePath(k), k, replicate.WayBack, d.path, silent{errLaneGone})
 }
 
 // recordLane records that a lane has its log in this directory.
