@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"forebay/internal/node"
 	"forebay/internal/repair"
 	"forebay/replicate"
 )
@@ -27,7 +28,8 @@ type Repair struct {
 }
 
 // Run repairs node.json, the log, and Raft's term and vote, as far as each needs it.
-func (r *Repair) Run(ctx context.Context) error {
+func (r *Repair) Run(ctx context.Context) (err error) {
+	defer func() { err = errors.Join(err, node.GiveBack(r.dataDir())) }()
 	unread := r.restoreIdentity(ctx)
 	if unread != nil && !errors.Is(unread, errUnreadLane) {
 		return unread
