@@ -1,0 +1,37 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+
+	"forebay/sinks"
+)
+
+// Inspect implements [sinks.Inspector]. It goes by the cursor and the names of the files. It does
+// not read the lane's mark, because opening the lock file would make it.
+func (s *Sink) Inspect(ctx context.Context, id sinks.Identity) error {
+	look := &Sink{cfg: s.cfg, format: s.format, fs: s.fs, id: id}
+	_, err := look.adoptIdentity(ctx)
+	if errors.Is(err, fs.ErrNotExist) {
+		if id.Claimed {
+			return nil // Open waits for the directory
+		}
+		foreign := look.checkNoBatches(ctx)
+		// The files may belong to a lane that has claimed the directory meanwhile.
+		if _, err = look.adoptIdentity(ctx); errors.Is(err, fs.ErrNotExist) {
+			return foreign
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if look.next, _, err = look.readCursors(ctx); err != nil {
+		return err
+	}
+	if err := look.scan(ctx, func(string) {}); err != nil {
+		return err
+	}
+	look.id.Held = 0 // missing batches do not keep a node from starting
+	return look.compareWithLog()
+}
