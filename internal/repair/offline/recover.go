@@ -28,8 +28,9 @@ type Recover struct {
 
 // Run makes this node the only voter of every lane, once the operator has approved the cost.
 // After an error or a crash the node does not start until Run has succeeded.
-func (r *Recover) Run(ctx context.Context) error {
+func (r *Recover) Run(ctx context.Context) (err error) {
 	own := &r.Config.Node
+	defer func() { err = errors.Join(err, node.GiveBack(own.DataDir)) }()
 	held, err := node.HoldOffline(ctx, &r.Config.Config)
 	if err != nil {
 		return node.WithRepair(err, r.Config)
