@@ -104,6 +104,7 @@ func (n *session) close() {
 		_ = n.conn.Close()
 	}
 	_ = n.db.Close()
+	n.files.holdStrayWAL()
 }
 
 // raw calls f with the driver's own connection.
@@ -180,7 +181,7 @@ func (s *Sink) disconnect(ctx context.Context) error {
 		return nil
 	}
 	if n.files.wal != nil {
-		s.lastFiles = n.files
+		s.lastFiles = &n.files
 	}
 	return s.do(ctx, "", func() error { n.close(); return nil })
 }

@@ -16,6 +16,8 @@ type filePair struct {
 	path string
 	// wal is nil if the session has seen none.
 	db, wal os.FileInfo
+	// held keeps a stray WAL open after its session, so that no new WAL gets its inode number.
+	held *os.File
 }
 
 // noteWAL remembers the WAL. SQLite has made it when a transaction has begun.
@@ -55,10 +57,24 @@ func (n *session) clearStrayWAL() {
 	}
 }
 
+// holdStrayWAL follows the end of a session. It keeps the WAL in mind only if it is stray.
+func (p *filePair) holdStrayWAL() {
+	if p.strayWAL() == nil {
+		p.wal = nil
+		return
+	}
+	p.held, _ = os.Open(p.path + "-wal") // without it the check still works, but is less sure
+}
+
 // refuseStrayWAL fails if SQLite would apply the WAL of an earlier session to another database.
 // The error is temporary, because another sink of the old file may still clear the WAL.
 func (p *filePair) refuseStrayWAL() error {
+	if p == nil {
+		return nil
+	}
 	if wal := p.strayWAL(); wal == nil || wal.Size() == 0 {
+		_ = p.held.Close() // a nil file only returns an error
+		p.wal, p.held = nil, nil
 		return nil
 	}
 	return fmt.Errorf("the database file was replaced, but %[1]s-wal and %[1]s-shm belong to the old file and would damage the new one: "+

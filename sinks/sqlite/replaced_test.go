@@ -108,3 +108,22 @@ func TestAWALThatCannotBeEmptiedIsNamed(t *testing.T) {
 	must(t, os.Rename(path+"-shm", path+".old-shm"))
 	lacksBatch2(t, s, path)
 }
+
+// Two sinks close the replaced file, and the first opens the backup. Its new WAL may get the inode
+// number of the old one. The second sink must not take it for the old WAL.
+func TestANewWALWithTheOldInodeIsNoStray(t *testing.T) {
+	t.Parallel()
+	path := dbPath(t)
+	cfg := totals(t, path)
+	cfg.Table = "others"
+	other := newSink(t, cfg)
+	open(t, other, deliveredBelow(1, 1))
+	s := withBackup(t, path)
+	must(t, os.Link(path+"-wal", path+".inode"))
+	must(t, os.Rename(path+".night", path))
+	must(t, s.Close())
+	must(t, other.Close())
+	must(t, os.Rename(path+".inode", path+"-wal")) // empty by now
+	lacksBatch2(t, s, path)
+	open(t, other, deliveredBelow(1, 1))
+}

@@ -108,8 +108,8 @@ type Sink struct {
 	session *session
 	broken  bool
 	dialed  chan *session
-	// lastFiles are the files of the last session. They outlast Close.
-	lastFiles filePair
+	// lastFiles are the files of the last session, or nil. They outlast Close.
+	lastFiles *filePair
 }
 
 // session is one connection. It is a [sqlsink.FileTx].
