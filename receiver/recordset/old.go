@@ -16,6 +16,7 @@ const noTimestamp = -1
 type message struct {
 	offset, timestamp int64
 	codec             kgo.CompressionCodecType
+	appendTime        bool // the broker has set the timestamp
 	key, value        []byte
 	size              int
 }
@@ -28,9 +29,10 @@ func readMessage(set []byte) (m message, ok bool) {
 	}
 	m = message{offset: h.First, timestamp: noTimestamp, size: h.Size}
 	f := fields{b: set[atMagic+1 : h.Size]}
-	m.codec = kgo.CompressionCodecType(f.fixed(1) & codecBits)
+	attributes := f.fixed(1)
+	m.codec = kgo.CompressionCodecType(attributes & codecBits)
 	if h.magic == 1 {
-		m.timestamp = f.fixed(8)
+		m.timestamp, m.appendTime = f.fixed(8), attributes&appendTimeBit != 0
 	}
 	m.key = f.take(int(int32(f.fixed(4))))
 	m.value = f.take(int(int32(f.fixed(4))))
@@ -81,7 +83,7 @@ func (r *Reader) openOld(batch []byte, limit int) error {
 		last, set = m.offset, set[h.Size:]
 	}
 	if r.h.magic == 1 { // its inner offsets are relative
-		r.base = outer.offset - last
+		r.base, r.stamped, r.stamp = outer.offset-last, outer.appendTime, outer.timestamp
 	}
 	return nil
 }
@@ -91,5 +93,8 @@ func (r *Reader) nextOld(rec *record.Record) {
 	m, _ := readMessage(r.rest)
 	r.rest, r.left = r.rest[m.size:], r.left-1
 	rec.Offset, rec.Timestamp = r.base+m.offset, m.timestamp
+	if r.stamped {
+		rec.Timestamp = r.stamp
+	}
 	rec.Key, rec.Value, rec.Headers = m.key, m.value, rec.Headers[:0]
 }

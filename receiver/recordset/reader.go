@@ -21,7 +21,10 @@ type Reader struct {
 
 	deferred deferredHeaders // of the record that Next has read
 
-	base int64 // what to add to the offsets of messages in a format before Kafka 0.11
+	// These are for messages in a format before Kafka 0.11.
+	base    int64 // what to add to their offsets
+	stamped bool  // stamp replaces their timestamps
+	stamp   int64
 }
 
 // MaxEagerHeaders is the most headers of a record that Next decodes. A header takes as few as 2
