@@ -33,6 +33,9 @@ const (
 // ReasonNoLeader is the reason that a lane without a leader gives for not being ready.
 const ReasonNoLeader = "there is no leader yet"
 
+// ReasonNarrowed begins the last part of Intake.Problem while a reload holds topics back.
+const ReasonNarrowed = "the intake is narrowed to the topics that it also read before the reload, until all sinks have changed"
+
 // Kinds of findings, worst first.
 var kinds = []struct{ kind, severity string }{
 	{"notReady", SeverityError},
@@ -187,11 +190,22 @@ func (d *diagnosis) intake() {
 		if len(l.Receivers) > 0 {
 			return ""
 		}
-		return l.Intake.Problem
+		return l.problemOf("")
 	}, func(text string, lanes []uint32) {
 		d.add(Finding{
 			Kind: "intake", Lanes: lanes, Text: "Trouble with Kafka" + d.in(lanes) + ": " + d.quote(text),
 			Help: "`forebay config show` prints receiver.kafka as it is in force.",
+		})
+	})
+	d.groupLanes(func(l Lane) string {
+		if _, why, narrowed := strings.Cut(l.Intake.Problem, ReasonNarrowed); narrowed {
+			return ReasonNarrowed + why
+		}
+		return ""
+	}, func(text string, lanes []uint32) {
+		d.add(Finding{
+			Kind: "intake", Lanes: lanes, Text: lanesText(lanes) + ": " + d.quote(text),
+			Help: "The other topics wait in Kafka. If a sink keeps failing, mend it, or undo its change in the file and run `forebay config reload`.",
 		})
 	})
 	d.groupLanes(func(l Lane) string {
@@ -230,7 +244,8 @@ func (l Lane) problemOf(receiver string) string {
 		}
 	}
 	if receiver == "" {
-		return l.Intake.Problem
+		own, _, _ := strings.Cut(l.Intake.Problem, ReasonNarrowed)
+		return strings.TrimSuffix(own, "; ")
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"forebay/internal/admin"
@@ -24,26 +25,34 @@ type intake struct {
 	lanes   uint32
 	// beginning is held while a receiver records first offsets, so that each sees the others'.
 	beginning sync.Mutex
+	// narrowed says that it reads fewer topics than are configured, until all sinks have changed.
+	narrowed bool
+	// waits says why some of the configured topics are not read yet. It is nil if all are.
+	waits atomic.Pointer[string]
 }
 
 // source is the receiver of one Kafka cluster, with the settings that it was built from.
 type source struct {
-	config.Source
+	selection
 	*receiver.Receiver
 	log *sourceLog
 }
 
 // newIntake builds the receivers of a term. It does not connect.
 func (h *localLane) newIntake(identity state.Form, t *replicate.Term) (*intake, error) {
-	return h.newIntakeOf(h.current().KafkaSources(), identity, t)
+	return h.newIntakeOf(selectionsOf(h.current()), identity, t)
 }
 
-func (h *localLane) newIntakeOf(all []config.Source, identity state.Form, t *replicate.Term) (*intake, error) {
+func (h *localLane) newIntakeOf(all []selection, identity state.Form, t *replicate.Term) (*intake, error) {
 	in := &intake{lanes: identity.Lanes}
-	for _, from := range all {
+	for _, chosen := range all {
+		from := chosen.Source
 		settings, err := h.receiverConfig(from, identity.Lane, identity.Lanes)
 		if err != nil {
 			return nil, err
+		}
+		if matches := settings.Pattern; matches != nil && chosen.within != nil {
+			settings.Pattern = func(topic string) bool { return matches(topic) && chosen.within(topic) }
 		}
 		settings.LogID, settings.Formed = identity.LogID.String(), time.UnixMilli(identity.At)
 		settings.Throttle = &h.throttle
@@ -54,7 +63,7 @@ func (h *localLane) newIntakeOf(all []config.Source, identity state.Form, t *rep
 		if err != nil {
 			return nil, fmt.Errorf("building the receiver of [%s]: %w", from.Key("kafka"), err)
 		}
-		in.sources = append(in.sources, &source{from, r, log})
+		in.sources = append(in.sources, &source{chosen, r, log})
 	}
 	return in, nil
 }
@@ -131,6 +140,19 @@ func (in *intake) Status() receiver.Status {
 
 // statuses returns Status, and the status of each of in.sources.
 func (in *intake) statuses() (all receiver.Status, each []receiver.Status) {
+	all, each = in.receiverStatuses()
+	if waits := in.waits.Load(); waits != nil {
+		all.Problem = strings.TrimPrefix(all.Problem+"; "+*waits, "; ") // Diagnose expects it last
+	}
+	return all, each
+}
+
+// showWait puts into the intake's problem that topics wait for the sinks, and why.
+func (in *intake) showWait(reasons []string) {
+	in.waits.Store(new(admin.ReasonNarrowed + ": " + strings.Join(reasons, "; ")))
+}
+
+func (in *intake) receiverStatuses() (all receiver.Status, each []receiver.Status) {
 	all.Joined = true
 	var problems []string
 	for _, s := range in.sources {

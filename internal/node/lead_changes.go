@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"forebay/batcher"
-	"forebay/internal/config"
 	"forebay/internal/destinations"
 	"forebay/internal/reload"
 	"forebay/internal/retry"
@@ -26,10 +25,8 @@ type leadChanges struct {
 	// swap carries the next intake to receive. intake is the one that runs.
 	swap   chan *intake
 	intake atomic.Pointer[intake]
-	// receiving is what the intake was built from. Only the goroutine of followReloads uses these.
-	// narrowed says that it reads fewer topics than that, until all sinks have changed.
+	// receiving is what the intake was built from. Only the goroutine of followReloads uses it.
 	receiving *reload.Snapshot
-	narrowed  bool
 
 	mu       sync.Mutex
 	running  map[string]*sinkVersion // nil for a sink that is stopped, or could not be claimed
@@ -102,6 +99,7 @@ func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func
 			if err := h.narrowIntake(ctx, current, s); err != nil {
 				errs = append(errs, err)
 			}
+			c.showWait(s)
 			errs = append(errs, h.changeSinks(ctx, current, s)...)
 			errs = append(errs, h.changeIntake(ctx, current, s, len(errs) == 0))
 			err := errors.Join(errs...)
@@ -111,6 +109,7 @@ func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func
 			if c.noteRound(s, errs) {
 				h.logger.Error("a part of the reload is not in force, and is tried again", "lane", h.number, "error", err)
 			}
+			c.showWait(s)
 			if again = nil; err != nil {
 				again = time.After(h.machine.retryLead)
 			}
@@ -184,16 +183,11 @@ func (h *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) e
 		// An added one may be renamed.
 		return nil
 	}
-	var kept []config.Source
-	drops := false
-	for _, running := range c.intake.Load().sources {
-		next, _ := s.File.Source(running.Name) // a reload takes no receiver out
-		var fewer bool
-		next.Kafka, fewer = commonTopics(running.Kafka, *next.Kafka)
-		if drops = drops || fewer; len(next.Kafka.Topics) > 0 || next.Kafka.TopicsPattern != "" {
-			kept = append(kept, next)
-		}
+	var running []selection
+	for _, source := range c.intake.Load().sources {
+		running = append(running, source.selection)
 	}
+	kept, drops := commonTopics(running, selectionsOf(s.File), c.claim.Lane)
 	if !drops {
 		return nil
 	}
@@ -202,7 +196,7 @@ func (h *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) e
 	if err != nil {
 		return err
 	}
-	c.narrowed = true
+	next.narrowed = true
 	return c.swapIn(ctx, next)
 }
 
@@ -220,17 +214,28 @@ func (c *leadChanges) swapIn(ctx context.Context, next *intake) error {
 	return nil
 }
 
-// commonTopics returns the settings next, with only those topics that was reads for certain. fewer
-// tells that was may read more than these.
-func commonTopics(was *config.Kafka, next config.Kafka) (_ *config.Kafka, fewer bool) {
-	next.Topics = slices.DeleteFunc(slices.Clone(next.Topics), func(topic string) bool { return !slices.Contains(was.Topics, topic) })
-	fewer = len(next.Topics) < len(was.Topics)
-	if next.TopicsPattern != was.TopicsPattern || !slices.Equal(next.TopicsExclude, was.TopicsExclude) {
-		next.TopicsPattern, next.TopicsExclude = "", nil
-		fewer = fewer || was.TopicsPattern != ""
-	}
-	return &next, fewer
+// topicsWait tells whether the intake reads other topics than those of a setup.
+func (c *leadChanges) topicsWait(s *setup) bool {
+	return c.intake.Load().narrowed || reload.Compare(c.receiving, s.Snapshot).Topics
 }
+
+// showWait keeps the intake's problem up to date. It names the failures of the last round, or
+// else the sinks that have yet to change.
+func (c *leadChanges) showWait(s *setup) {
+	reasons := c.waiting(s)
+	c.mu.Lock()
+	if c.followed == s && len(c.failures) > 0 {
+		reasons = slices.DeleteFunc(slices.Clone(c.failures), func(text string) bool { return text == errTopicsWait.Error() })
+	}
+	c.mu.Unlock()
+	if in := c.intake.Load(); len(reasons) > 0 && c.topicsWait(s) {
+		in.showWait(reasons)
+	} else {
+		in.waits.Store(nil)
+	}
+}
+
+var errTopicsWait = errors.New("the receivers get their new topics once all sinks have changed")
 
 // changeIntake replaces the receivers if their keys have changed. Other topics wait until all
 // sinks have their new routes. Otherwise a sink could pass over a batch with records that it is to
@@ -239,17 +244,17 @@ func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, s
 	c := current.changes
 	plan := reload.Compare(c.receiving, s.Snapshot)
 	switch {
-	case !plan.Reconnects && !c.narrowed:
+	case !plan.Reconnects && !c.topicsWait(s):
 		return nil
-	case (plan.Topics || c.narrowed) && !sinksFollow:
-		return errors.New("the receivers get their new topics once all sinks have changed")
+	case c.topicsWait(s) && !sinksFollow:
+		return errTopicsWait
 	}
 	identity, _ := c.claim.Lane.Identity()
 	next, err := h.newIntake(identity, current.term)
 	if err != nil || h.currentSetup() != s { // a later reload wakes the loop again
 		return err
 	}
-	c.receiving, c.narrowed = s.Snapshot, false
+	c.receiving = s.Snapshot
 	return c.swapIn(ctx, next)
 }
 
@@ -277,16 +282,20 @@ func (h *localLane) unfollowed() (open []string, settled bool) {
 		return nil, true
 	}
 	s, c := h.currentSetup(), lead.changes
-	gone, added, changed := c.behind(s)
+	open = c.waiting(s)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.followed == s {
 		return c.failures, true
 	}
-	waiting := slices.Concat(gone, added, changed)
-	slices.Sort(waiting)
-	for _, name := range waiting {
+	return open, false
+}
+
+// waiting has a sentence for each sink in which the term differs from a setup.
+func (c *leadChanges) waiting(s *setup) (open []string) {
+	gone, added, changed := c.behind(s)
+	for _, name := range slices.Sorted(slices.Values(slices.Concat(gone, added, changed))) {
 		open = append(open, fmt.Sprintf("sink %s changes once the attempts that are under way have ended", name))
 	}
-	return open, false
+	return open
 }
