@@ -59,8 +59,24 @@ type claimer struct {
 // It refuses an exactly-once sink that points to another destination. It also refuses a
 // destination that is foreign, or ahead of the log. A refused new sink gets no cursor, because the
 // log would tie it to that destination and wait for it.
+//
+// A sink that a reload has added does not fail the term for getting no cursor. It is left out of
+// the result, and the caller claims it again with ClaimSink.
 func (r *Registry) Claim(ctx context.Context, lead Lead) ([]batcher.SinkConfig, error) {
-	return r.claimer(lead).claim(ctx, slices.Sorted(maps.Keys(r.config.Sinks)))
+	d := r.claimer(lead)
+	_, _ = d.claim(ctx, r.Unclaimed(lead.Lane)) // ClaimSink reports what fails here
+	left := r.Unclaimed(lead.Lane)
+	names := slices.Sorted(maps.Keys(r.config.Sinks))
+	return d.claim(ctx, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(left, name) }))
+}
+
+// Unclaimed lists the sinks that a reload has added, and that have no cursor in a lane. It lists
+// none for a lane without any cursor, because nothing would keep that lane's batches.
+func (r *Registry) Unclaimed(l *replicate.Lane) []string {
+	return slices.DeleteFunc(slices.Clone(r.added), func(name string) bool {
+		_, known := l.Sink(name)
+		return known || len(l.Sinks()) == 0
+	})
 }
 
 // ClaimSink is Claim for one sink, in a term that is at work. The sink must not be running.

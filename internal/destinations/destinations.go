@@ -55,6 +55,8 @@ type Config struct {
 	// QuickOpenTimeout replaces OpenTimeout for a known sink in a cluster. It is short, because
 	// the lane may have just lost its leader, and takes nothing in meanwhile.
 	QuickOpenTimeout time.Duration
+	// Added names the sinks that reloads have added since the process began. It may be empty.
+	Added []string
 }
 
 // Registry knows where the sinks of one process write. Call Prepare first. After that, Locate is
@@ -65,6 +67,7 @@ type Registry struct {
 	sinks     Sinks
 	logger    *slog.Logger
 	quickOpen time.Duration
+	added     []string
 
 	locators map[string]*locator // by sink
 	places   sync.Map            // by sink: the place that Locate found last, a string
@@ -72,7 +75,7 @@ type Registry struct {
 
 // New makes a registry. It calls nothing of the node yet.
 func New(c Config) *Registry {
-	return &Registry{config: c.File, node: c.Node, sinks: c.Sinks, logger: c.Logger, quickOpen: c.QuickOpenTimeout}
+	return &Registry{config: c.File, node: c.Node, sinks: c.Sinks, logger: c.Logger, quickOpen: c.QuickOpenTimeout, added: c.Added}
 }
 
 // LaneState is what this process has learned about one lane's destinations. It outlasts terms, and
