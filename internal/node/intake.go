@@ -14,6 +14,7 @@ import (
 	"forebay/internal/config"
 	"forebay/internal/forward"
 	"forebay/internal/record"
+	"forebay/internal/reload"
 	"forebay/receiver"
 	"forebay/replicate"
 	"forebay/replicate/state"
@@ -38,9 +39,23 @@ type source struct {
 	log *sourceLog
 }
 
-// newIntake builds the receivers of a term. It does not connect.
+// newIntake builds the receivers that a term begins with. It does not connect. While a sink that a
+// reload has added lacks its cursor, the topics that came with or after that reload wait for it.
 func (h *localLane) newIntake(identity state.Form, t *replicate.Term) (*intake, error) {
-	return h.newIntakeOf(selectionsOf(h.current()), identity, t)
+	l, _ := h.view()
+	s, chosen, narrowed := h.currentSetup(), selectionsOf(h.current()), false
+	for _, name := range s.destinations.Unclaimed(l) {
+		if before := s.addedTo[name]; reload.Compare(before, s.Snapshot).Topics {
+			chosen, _ = commonTopics(selectionsOf(before.File), chosen, l)
+			narrowed = true
+		}
+	}
+	in, err := h.newIntakeOf(chosen, identity, t)
+	if err != nil {
+		return nil, err
+	}
+	in.narrowed = narrowed
+	return in, nil
 }
 
 func (h *localLane) newIntakeOf(all []selection, identity state.Form, t *replicate.Term) (*intake, error) {

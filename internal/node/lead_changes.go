@@ -14,6 +14,7 @@ import (
 	"forebay/internal/destinations"
 	"forebay/internal/reload"
 	"forebay/internal/retry"
+	"forebay/replicate"
 )
 
 // leadChanges brings reloads to the sinks and the receivers of a term that is at work. Limits do
@@ -35,10 +36,24 @@ type leadChanges struct {
 }
 
 func newLeadChanges(claim destinations.Lead, s *setup) *leadChanges {
-	return &leadChanges{
+	c := &leadChanges{
 		claim: claim, wake: make(chan struct{}, 1), leave: make(chan struct{}, 1), swap: make(chan *intake),
 		receiving: s.Snapshot, running: maps.Clone(s.versions), followed: s,
 	}
+	if len(s.destinations.Unclaimed(claim.Lane)) > 0 {
+		c.followed = nil // the term may begin without them
+	}
+	return c
+}
+
+// forgetUnclaimed drops the sinks that the term has begun without, so that they count as added.
+func (c *leadChanges) forgetUnclaimed(b *batcher.Batcher) {
+	begun := b.Status()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.running, func(name string, _ *sinkVersion) bool {
+		return !slices.ContainsFunc(begun, func(s batcher.SinkStatus) bool { return s.Name == name })
+	})
 }
 
 func signal(c chan<- struct{}) {
@@ -84,6 +99,7 @@ func (l *lead) with(in *intake) *lead {
 func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	c := current.changes
+	c.forgetUnclaimed(current.batcher)
 	var following sync.WaitGroup
 	following.Go(func() {
 		var again <-chan time.Time
@@ -250,7 +266,7 @@ func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, s
 		return errTopicsWait
 	}
 	identity, _ := c.claim.Lane.Identity()
-	next, err := h.newIntake(identity, current.term)
+	next, err := h.newIntakeOf(selectionsOf(h.current()), identity, current.term)
 	if err != nil || h.currentSetup() != s { // a later reload wakes the loop again
 		return err
 	}
@@ -277,9 +293,9 @@ func (c *leadChanges) noteRound(s *setup, errs []error) (news bool) {
 // unfollowed says what of the setup in force is not at work in the lane. settled is false while
 // the term is still changing it.
 func (h *localLane) unfollowed() (open []string, settled bool) {
-	_, lead := h.view()
+	l, lead := h.view()
 	if lead == nil {
-		return nil, true
+		return h.awaitsTerm(l)
 	}
 	s, c := h.currentSetup(), lead.changes
 	open = c.waiting(s)
@@ -289,6 +305,21 @@ func (h *localLane) unfollowed() (open []string, settled bool) {
 		return c.failures, true
 	}
 	return open, false
+}
+
+// awaitsTerm is unfollowed for a lane in which this node is not at work.
+func (h *localLane) awaitsTerm(l *replicate.Lane) (open []string, settled bool) {
+	if l == nil || h.isStopping() {
+		return nil, true
+	}
+	leader := l.Status().Leader
+	if leader != "" && leader != h.config.Node.ID {
+		return nil, true // that node answers for the lane
+	}
+	if why := h.declines(); why != "" && leader != "" {
+		return []string{"this node cannot lead it: " + why}, true
+	}
+	return []string{"no leader is at work; the next one begins with the new configuration"}, false
 }
 
 // waiting has a sentence for each sink in which the term differs from a setup.

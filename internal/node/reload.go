@@ -44,7 +44,7 @@ var _ admin.Reloader = (*Node)(nil)
 
 func (n *Node) prepareReloads(o Options) {
 	n.setups.level = o.LogLevel
-	n.setups.now.Store(n.newSetup(reload.NewSnapshot(o.Config), nil))
+	n.setups.now.Store(n.newSetup(reload.NewSnapshot(o.Config), nil, nil))
 	n.fileToken.turn = make(chan struct{}, 1)
 	p := reloadPorts{n}
 	n.reloads = reload.New(reload.Config{Self: o.Config.Node.ID, Node: p, Log: p, Peers: p, Logger: n.logger})

@@ -29,6 +29,8 @@ type setup struct {
 	// versions has an entry for each sink. An unchanged sink keeps its pointer through a reload.
 	versions map[string]*sinkVersion
 	added    []string // the sinks that the setup before did not have
+	// addedTo maps each sink that some reload has added to the configuration before that reload.
+	addedTo map[string]*reload.Snapshot
 }
 
 // sinkVersion is a sink's settings from one reload that changes them to the next.
@@ -48,10 +50,18 @@ type setups struct {
 
 func (n *Node) currentSetup() *setup { return n.setups.now.Load() }
 
-// newSetup touches nothing outside the process. kept holds the sinks that stay as they are.
-func (n *Node) newSetup(snapshot *reload.Snapshot, kept map[string]*sinkVersion) *setup {
-	s := &setup{Snapshot: snapshot, n: n, versions: map[string]*sinkVersion{}}
+// newSetup touches nothing outside the process. before is nil at a start. kept holds the sinks
+// that stay as they are.
+func (n *Node) newSetup(snapshot *reload.Snapshot, before *setup, kept map[string]*sinkVersion) *setup {
+	s := &setup{Snapshot: snapshot, n: n, versions: map[string]*sinkVersion{}, addedTo: map[string]*reload.Snapshot{}}
 	for name, c := range snapshot.File.Sinks {
+		switch {
+		case before == nil:
+		case before.versions[name] == nil:
+			s.addedTo[name] = before.Snapshot
+		case before.addedTo[name] != nil:
+			s.addedTo[name] = before.addedTo[name]
+		}
 		if s.versions[name] = kept[name]; kept[name] == nil {
 			s.versions[name] = &sinkVersion{first: &c}
 			s.versions[name].remap.Store(&remap{settings: &c})
@@ -59,6 +69,7 @@ func (n *Node) newSetup(snapshot *reload.Snapshot, kept map[string]*sinkVersion)
 	}
 	s.destinations = destinations.New(destinations.Config{
 		File: &snapshot.File.Config, Node: ports{n}, Sinks: s, Logger: n.logger, QuickOpenTimeout: n.machine.quickOpen,
+		Added: slices.Sorted(maps.Keys(s.addedTo)),
 	})
 	return s
 }
@@ -83,7 +94,7 @@ func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, e
 		remapped := v.remap.Load().settings != v.first // the file decides again
 		return slices.Contains(plan.Sinks, name) || remapped
 	})
-	s := n.newSetup(next, kept)
+	s := n.newSetup(next, before, kept)
 	var changed []string
 	for _, name := range slices.Sorted(maps.Keys(s.versions)) {
 		if before.versions[name] == nil {
@@ -100,7 +111,8 @@ func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, e
 	return s, s.destinations.Vet(ctx, changed)
 }
 
-// Try implements reload.Staged.
+// Try implements reload.Staged. A lane between two terms is not tried. A sink that it refuses
+// later fails alone.
 func (s *setup) Try(ctx context.Context) error {
 	lanes := s.n.localLanes()
 	errs := make([]error, len(lanes))
