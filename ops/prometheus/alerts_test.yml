@@ -329,9 +329,38 @@ tests:
               runbook: ops/RUNBOOK.md#records-are-lost
       - { alertname: ForebayRecordsDropped, eval_time: 80m }
 
+  # n2 is cut off. Its copy has no batch that the sink lacks, and a record that is long discarded.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_lane_leading{job="forebay",instance="n1",lane="0"}'
+        values: 1x39
+      - series: 'forebay_lane_leading{job="forebay",instance="n2",lane="0"}'
+        values: 0x39
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n1",lane="0",sink="a"}'
+        values: 90x39
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n2",lane="0",sink="a"}'
+        values: 0x39
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n1",lane="0",sink="a"}'
+        values: 0x39
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n2",lane="0",sink="a"}'
+        values: 1x39
+      - series: 'forebay_batch_interval_seconds{job="forebay",instance="n1"}'
+        values: 5x39
+    alert_rule_test:
+      - { alertname: ForebayRecordsParked, eval_time: 35m }
+      - alertname: ForebaySinkBehind
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", severity: "warning" }
+            exp_annotations:
+              summary: "Sink a is 1m 30s behind."
+              runbook: ops/RUNBOOK.md#a-sink-is-behind
+
   # Two nodes have a copy of one lane, and one of them lags.
   - interval: 1m
     input_series:
+      - series: 'forebay_lane_leading{job="forebay",instance="n1",lane="0"}'
+        values: 1x9
       - series: 'forebay_sink_parked_records{job="forebay",instance="n1",lane="0",sink="a"}'
         values: 2x9
       - series: 'forebay_sink_parked_records{job="forebay",instance="n2",lane="0",sink="a"}'

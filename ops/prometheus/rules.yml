@@ -9,11 +9,20 @@ groups:
         expr: sum by (job) (forebay_receiver_lag_records)
       - record: job_sink:forebay_sink_delivered_records:rate5m
         expr: sum by (job, sink) (rate(forebay_sink_delivered_records_total[5m]))
-      # The node that is furthest ahead knows best how far a sink is behind.
+      # A follower's copy may be stale, so the leader's value counts. Without it, the worst one does.
       - record: job_sink:forebay_sink_behind_seconds:max
-        expr: max by (job, sink) (min by (job, sink, lane) (forebay_sink_behind_seconds))
+        expr: |
+          max by (job, sink) (
+            max by (job, sink, lane) (forebay_sink_behind_seconds and on (job, instance, lane) forebay_lane_leading == 1)
+            or max by (job, sink, lane) (forebay_sink_behind_seconds)
+          )
       - record: job_sink:forebay_sink_parked_records:sum
-        expr: sum by (job, sink) (max by (job, sink, lane) (forebay_sink_parked_records))
+        expr: |
+          sum by (job, sink) (
+            max by (job, sink, lane) (forebay_sink_parked_records and on (job, instance, lane) forebay_lane_leading == 1)
+            or max by (job, sink, lane) (forebay_sink_parked_records)
+          )
+      # This value only grows, so the highest one is the newest.
       - record: job_sink_lane:forebay_sink_dropped_records:max
         expr: max by (job, sink, lane) (forebay_sink_dropped_records)
       - record: job_sink:forebay_batch_total_delay_seconds:p99_5m
