@@ -72,7 +72,9 @@ func (h *localLane) collect(g gauges) {
 	lane, lead, rot := h.lane, h.lead, h.rot
 	h.mu.Unlock()
 	status := h.rawStatus()
-	g.flag("forebay_lane_has_leader", "1 while this node knows a leader of the lane.", status.Leader != "")
+	// A node that declines the lane stays Raft's leader until another one takes over.
+	idle := status.Leader == h.config.Node.ID && lead == nil
+	g.flag("forebay_lane_has_leader", "1 while this node knows a leader of the lane. On the leader, 1 only while it is at work.", status.Leader != "" && !idle)
 	g.flag("forebay_log_damaged", "1 while a single node goes on with a damaged log.", rot != "")
 	if lane == nil {
 		return

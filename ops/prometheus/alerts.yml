@@ -35,7 +35,7 @@ groups:
           runbook: ops/RUNBOOK.md#a-node-is-down
 
       - alert: ForebayLaneWithoutLeader
-        expr: max by (job, lane) (forebay_lane_has_leader) == 0
+        expr: job_lane:forebay_lane_has_leader:max == 0
         for: 1m
         labels: { severity: critical }
         annotations:

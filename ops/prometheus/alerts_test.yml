@@ -329,6 +329,30 @@ tests:
               runbook: ops/RUNBOOK.md#records-are-lost
       - { alertname: ForebayRecordsDropped, eval_time: 80m }
 
+  # n1 is Raft's leader, and n2 knows that. n1 declines the lane. From minute 60 on, n1 is at work
+  # and Prometheus cannot reach it.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_lane_leading{job="forebay",instance="n1",lane="0"}'
+        values: 1x59 stale
+      - series: 'forebay_lane_has_leader{job="forebay",instance="n1",lane="0"}'
+        values: 1x9 0x29 1x19 stale
+      - series: 'forebay_lane_leading{job="forebay",instance="n2",lane="0"}'
+        values: 0x99
+      - series: 'forebay_lane_has_leader{job="forebay",instance="n2",lane="0"}'
+        values: 1x99
+    alert_rule_test:
+      - { alertname: ForebayLaneWithoutLeader, eval_time: 10m }
+      - alertname: ForebayLaneWithoutLeader
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", lane: "0", severity: "critical" }
+            exp_annotations:
+              summary: "Lane 0 has no leader. Nothing is taken in or delivered there."
+              runbook: ops/RUNBOOK.md#a-lane-has-no-leader
+      - { alertname: ForebayLaneWithoutLeader, eval_time: 50m }
+      - { alertname: ForebayLaneWithoutLeader, eval_time: 80m }
+
   # n2 is cut off. Its copy has no batch that the sink lacks, and a record that is long discarded.
   - interval: 1m
     input_series:

@@ -9,6 +9,11 @@ groups:
         expr: sum by (job) (forebay_receiver_lag_records)
       - record: job_sink:forebay_sink_delivered_records:rate5m
         expr: sum by (job, sink) (rate(forebay_sink_delivered_records_total[5m]))
+      # Only the leader knows whether it is at work. Without its value, the followers' count.
+      - record: job_lane:forebay_lane_has_leader:max
+        expr: |
+          max by (job, lane) (forebay_lane_has_leader and on (job, instance, lane) forebay_lane_leading == 1)
+          or max by (job, lane) (forebay_lane_has_leader)
       # A follower's copy may be stale, so the leader's value counts. Without it, the worst one does.
       - record: job_sink:forebay_sink_behind_seconds:max
         expr: |
