@@ -103,7 +103,11 @@ func (m *Manager) adopt(ctx context.Context, a agreement) {
 	taken := m.taken >= a.Reload
 	m.mu.Unlock()
 	if !taken {
-		m.noteUnadopted(m.takeFile(ctx, a))
+		err := m.takeFile(ctx, a)
+		m.noteUnadopted(err)
+		if err != nil && m.Node.InForce().Fingerprint == a.Fingerprint {
+			return // the leader would accept the fingerprint, but this node's own keys may be old
+		}
 	}
 	// The leader also accepts a file that the others have been restarted with since.
 	_ = m.Peers.Adopt(ctx, Adoption{Node: m.Self, Reload: a.Reload, Fingerprint: m.Node.InForce().Fingerprint})
