@@ -53,6 +53,7 @@ var kinds = []struct{ kind, severity string }{
 	{"nodeAway", SeverityWarning},
 	{"node", SeverityWarning},
 	{"cluster", SeverityWarning},
+	{"config", SeverityWarning},
 	{"sinkNotConfigured", SeverityWarning},
 	{"sinkPaused", SeverityWarning},
 	{"sinkBehind", SeverityWarning},
@@ -72,6 +73,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 		d.sinks()
 		d.partitions()
 		d.members()
+		d.configs()
 	}
 	d.reasons()
 	for i := range d.found {
@@ -319,6 +321,35 @@ func (d *diagnosis) members() {
 	}
 	for _, text := range d.cluster.Problems {
 		d.add(Finding{Kind: "cluster", Text: "The cluster: " + d.quote(text), Help: d.lookHelp()})
+	}
+}
+
+// configs reports the members that run with other settings than this node.
+func (d *diagnosis) configs() {
+	c := d.status.Config
+	if c == nil || d.cluster == nil {
+		return
+	}
+	var others []string
+	for _, m := range d.cluster.Members {
+		switch fingerprint, differs := c.Differing[m.Node]; {
+		case !slices.Contains(c.Away, m.Node):
+			if differs {
+				others = append(others, m.Node+" has "+fingerprint)
+			}
+		case m.Reachable && m.Problem == "": // otherwise members has reported it
+			d.add(Finding{
+				Kind: "config", Subject: m.Node, Help: "Its log says why. It reads its file again every second.",
+				Text: fmt.Sprintf("Node %s has not adopted the reload of revision %d. It may run with old tokens or passwords.", m.Node, c.Revision),
+			})
+		}
+	}
+	if len(others) > 0 && !slices.Contains(c.Away, d.status.Node) {
+		d.add(Finding{
+			Kind: "config",
+			Text: fmt.Sprintf("The nodes run with different shared settings: %s has the fingerprint %s, %s.", d.status.Node, c.Fingerprint, strings.Join(others, ", ")),
+			Help: "That is normal during a rolling restart. Otherwise `forebay config reload --dry-run` names the keys. Make the files agree, and reload.",
+		})
 	}
 }
 

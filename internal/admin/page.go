@@ -167,8 +167,18 @@ func Survey(ctx context.Context, n Reporter) (Status, *Cluster) {
 		}
 		close(members)
 	}()
+	differing := make(chan map[string]string, 1)
+	go func() {
+		if comparer, ok := n.(ConfigComparer); ok {
+			differing <- comparer.DifferingConfigs(ctx)
+		}
+		close(differing)
+	}()
 	status := node.Overview(ctx)
 	cluster := <-members
+	if others := <-differing; status.Config != nil && len(others) > 0 {
+		status.Config.Differing = others
+	}
 	status.Problems = Diagnose(status, cluster)
 	return status, cluster
 }

@@ -100,6 +100,15 @@ type ConfigStatus struct {
 	// Away lists the nodes that have yet to adopt that reload.
 	Away   []string    `json:"away,omitempty"`
 	Limits []RateLimit `json:"limits"`
+	// Differing maps other nodes to their fingerprints, if those differ from this node's. It is
+	// left out around a reload, and in a node's own view.
+	Differing map[string]string `json:"differing,omitempty"`
+}
+
+// ConfigComparer is a [ClusterNode] that compares its shared keys with those of the other nodes.
+type ConfigComparer interface {
+	// DifferingConfigs returns ConfigStatus.Differing. It leaves out nodes that do not answer.
+	DifferingConfigs(ctx context.Context) map[string]string
 }
 
 // RateLimit overrides the maxRate of a receiver. A rate of 0 is no cap. The log stores it in this

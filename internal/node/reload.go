@@ -55,6 +55,7 @@ func (n *Node) serveReloads(hub *peer.Hub) {
 	limitRate.Serve(ports{n})
 	adoptReload.Serve(ports{n})
 	configHistory.Serve(ports{n})
+	n.serveFingerprint(hub)
 	hub.Handle(reloadStepKind, func(ctx context.Context, call peer.Call, out io.Writer) error {
 		if len(n.localLanes()) == 0 {
 			return errors.New("the node is starting") // it counts as away, and adopts the reload
