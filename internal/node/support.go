@@ -27,6 +27,8 @@ const (
 	supportCall = "support"
 	// supportTimeout bounds a report's questions to other nodes.
 	supportTimeout = 10 * time.Second
+	// supportGrace is how much longer a report waits for its parts. Some cannot be interrupted.
+	supportGrace = 2 * time.Second
 	// maxReport bounds another node's report, in bytes.
 	maxReport = 128 << 20
 	// supportItems is how many batches of each lane, gaps and parked records a report lists.
@@ -78,36 +80,54 @@ func (n *Node) memberNames() []string {
 	return names
 }
 
-// supportReport gathers what this node knows. A part that fails is noted in the report.
+// supportReport gathers what this node knows. A part that fails or hangs is noted in the report.
 func (n *Node) supportReport(ctx context.Context) admin.SupportReport {
+	patience, giveUp := context.WithTimeout(ctx, supportTimeout+supportGrace)
+	defer giveUp()
 	ctx, cancel := context.WithTimeout(ctx, supportTimeout)
 	defer cancel()
 	r := support.NewReport(n.config.Node.ID, config.Scrubber(n.config, n.current()))
 	r.Profiles() // first, so that they do not show this work
 	r.Text("log.txt", n.recent.String())
 	r.Text("config.toml", n.Config())
-	r.JSON("system.json", DescribeSystem(n.config.Node.DataDir), nil)
-	own := n.Status()
-	if n.config.Cluster == nil {
-		r.JSON("status.json", admin.FullStatus(ctx, n), nil)
-	} else {
-		r.Members = n.memberNames()
-		r.JSON("status.json", admin.FullStatus(ctx, n.inCluster()), nil)
-		r.JSON("status-own.json", own, nil)
-		cluster, err := n.members.Cluster(ctx)
-		r.JSON("cluster.json", cluster, err)
-	}
-	for _, lane := range own.Lanes {
-		page, err := n.Batches(lane.Lane, 0, supportItems)
-		r.JSON(fmt.Sprintf("batches-%d.json", lane.Lane), page, err)
-	}
-	history, err := n.ConfigHistory(ctx)
-	r.JSON("config-history.json", history, err)
-	addList(ctx, r, "gaps.json", n.ListGaps)
-	addList(ctx, r, "parked.json", n.ListParked)
-	n.addMetrics(r)
-	r.Listing(n.config.Node.DataDir)
+	r.Gather(patience, append(n.statusParts(ctx),
+		support.Part{Name: "system.json", Add: func(r *support.Report) { r.JSON("system.json", DescribeSystem(n.config.Node.DataDir), nil) }},
+		support.Part{Name: "config-history.json", Add: func(r *support.Report) {
+			history, err := n.ConfigHistory(ctx)
+			r.JSON("config-history.json", history, err)
+		}},
+		support.Part{Name: "gaps.json", Add: func(r *support.Report) { addList(ctx, r, "gaps.json", n.ListGaps) }},
+		support.Part{Name: "parked.json", Add: func(r *support.Report) { addList(ctx, r, "parked.json", n.ListParked) }},
+		support.Part{Name: "metrics.txt", Add: n.addMetrics},
+		support.Part{Name: "files.txt", Add: func(r *support.Report) { r.Listing(n.config.Node.DataDir) }},
+	)...)
 	return r.SupportReport
+}
+
+// statusParts lists the parts of a report that describe the lanes and the cluster.
+func (n *Node) statusParts(ctx context.Context) []support.Part {
+	batches := support.Part{Name: "batches-*.json", Add: func(r *support.Report) {
+		for _, lane := range n.Status().Lanes {
+			page, err := n.Batches(lane.Lane, 0, supportItems)
+			r.JSON(fmt.Sprintf("batches-%d.json", lane.Lane), page, err)
+		}
+	}}
+	status := func(of admin.Reporter) support.Part {
+		return support.Part{Name: "status.json", Add: func(r *support.Report) { r.JSON("status.json", admin.FullStatus(ctx, of), nil) }}
+	}
+	if n.config.Cluster == nil {
+		return []support.Part{status(n), batches}
+	}
+	return []support.Part{
+		status(n.inCluster()),
+		{Name: "the list of members", Add: func(r *support.Report) { r.Members = n.memberNames() }},
+		{Name: "status-own.json", Add: func(r *support.Report) { r.JSON("status-own.json", n.Status(), nil) }},
+		{Name: "cluster.json", Add: func(r *support.Report) {
+			cluster, err := n.members.Cluster(ctx)
+			r.JSON("cluster.json", cluster, err)
+		}},
+		batches,
+	}
 }
 
 // addList adds the first items of a long list.

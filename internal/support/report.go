@@ -7,9 +7,12 @@ package support
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"regexp"
 	"runtime/pprof"
@@ -33,9 +36,44 @@ type Report struct {
 	scrub func(string) string
 }
 
-// NewReport begins a report. scrub takes the secrets out of a text.
+// NewReport begins a report. scrub takes the secrets out of a text, and is called concurrently.
 func NewReport(node string, scrub func(string) string) *Report {
 	return &Report{admin.SupportReport{Node: node, Members: []string{}, Files: map[string]string{}, Missing: []string{}}, scrub}
+}
+
+// Part adds some files to a report. Name says which, for the note that they are missing.
+type Part struct {
+	Name string
+	Add  func(*Report)
+}
+
+// Gather runs all parts at once, each on a report of its own, and adds what they have gathered.
+// It gives up on those that have not returned when ctx ends. They may be stuck on a lock or a
+// disk, so their goroutines stay until that ends.
+func (r *Report) Gather(ctx context.Context, parts ...Part) {
+	gathered := make([]chan *Report, len(parts))
+	for i, part := range parts {
+		gathered[i] = make(chan *Report, 1)
+		own := NewReport(r.Node, r.scrub)
+		go func() {
+			part.Add(own)
+			gathered[i] <- own
+		}()
+	}
+	for i, part := range parts {
+		var own *Report
+		select {
+		case own = <-gathered[i]:
+		case <-ctx.Done():
+			if len(gathered[i]) == 0 {
+				r.Lacks(part.Name, errors.New("the node did not gather it in time; goroutine.txt may show why"))
+				continue
+			}
+			own = <-gathered[i]
+		}
+		maps.Copy(r.Files, own.Files)
+		r.Members, r.Missing = append(r.Members, own.Members...), append(r.Missing, own.Missing...)
+	}
 }
 
 // clean takes out the quotes of records and the secrets.

@@ -1,0 +1,27 @@
+package node
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"forebay/internal/admin"
+)
+
+func TestAStuckNodeStillGivesItsGoroutines(t *testing.T) {
+	t.Parallel()
+	r := newPlace(t, newBroker(t, 1, "clicks"), "clicks").up()
+	h := r.localLanes()[0]
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	made := make(chan admin.SupportReport, 1)
+	go func() { made <- r.supportReport(ctx) }()
+	await(t, "the report", func() bool { return len(made) > 0 })
+	report := <-made
+	if report.Files["goroutine.txt"] == "" || !strings.Contains(strings.Join(report.Missing, "\n"), "status.json") {
+		t.Errorf("the report has %d files, and lacks %q", len(report.Files), report.Missing)
+	}
+}
