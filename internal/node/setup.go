@@ -46,6 +46,8 @@ type setups struct {
 	mu     sync.Mutex
 	limits []admin.RateLimit
 	level  *slog.LevelVar // may be nil
+
+	staged stagedFiles
 }
 
 func (n *Node) currentSetup() *setup { return n.setups.now.Load() }
@@ -87,6 +89,7 @@ func (s *setup) Build(name string, settings config.Sink) (sinks.Sink, error) {
 
 // stageSetup builds the setup of a new configuration, and checks its destinations.
 func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, error) {
+	n.rememberSecrets(next.File)
 	before := n.currentSetup()
 	plan := reload.Compare(before.Snapshot, next)
 	kept := maps.Clone(before.versions)

@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
@@ -80,13 +81,49 @@ func (n *Node) memberNames() []string {
 	return names
 }
 
+// maxStagedFiles bounds the configurations that a node keeps for their secrets.
+const maxStagedFiles = 16
+
+// stagedFiles holds the configurations of the last reloads, oldest first. It includes the refused
+// ones, because their secrets may have reached the log too.
+type stagedFiles struct {
+	mu    sync.Mutex
+	files []*config.File
+}
+
+// rememberSecrets keeps a configuration for scrubber. Before it forgets the oldest one, it takes
+// that one's secrets out of the kept lines of the log.
+func (n *Node) rememberSecrets(file *config.File) {
+	s := &n.setups.staged
+	s.mu.Lock()
+	s.files = append(s.files, file)
+	oldest, full := s.files[0], len(s.files) > maxStagedFiles
+	s.mu.Unlock()
+	if !full {
+		return
+	}
+	n.recent.Scrub(config.Scrubber(oldest)) // it reads files, so the lock is not held
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.files = slices.DeleteFunc(s.files, func(f *config.File) bool { return f == oldest })
+}
+
+// scrubber returns a function that takes the secrets of all known configurations out of a text.
+func (n *Node) scrubber() func(string) string {
+	s := &n.setups.staged
+	s.mu.Lock()
+	files := append(slices.Clone(s.files), n.config, n.current())
+	s.mu.Unlock()
+	return config.Scrubber(files...)
+}
+
 // supportReport gathers what this node knows. A part that fails or hangs is noted in the report.
 func (n *Node) supportReport(ctx context.Context) admin.SupportReport {
 	patience, giveUp := context.WithTimeout(ctx, supportTimeout+supportGrace)
 	defer giveUp()
 	ctx, cancel := context.WithTimeout(ctx, supportTimeout)
 	defer cancel()
-	r := support.NewReport(n.config.Node.ID, config.Scrubber(n.config, n.current()))
+	r := support.NewReport(n.config.Node.ID, n.scrubber())
 	r.Profiles() // first, so that they do not show this work
 	r.Text("log.txt", n.recent.String())
 	r.Text("config.toml", n.Config())

@@ -45,6 +45,16 @@ func (r *Recent) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// Scrub rewrites the lines that are kept. It is for secrets that the caller is about to forget.
+func (r *Recent) Scrub(scrub func(string) string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i, line := range r.lines {
+		r.lines[i] = scrub(line)
+		r.bytes += len(r.lines[i]) - len(line)
+	}
+}
+
 // String returns the lines, oldest first.
 func (r *Recent) String() string {
 	r.mu.Lock()
