@@ -50,7 +50,7 @@ func (m *Manager) first() (agreement, error) {
 
 // record writes the next agreement, and follows it. The write goes on if the operator hangs up.
 func (m *Manager) record(ctx context.Context, a agreement) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
 	if err := m.Log.Store(ctx, 0, a.encode()); err != nil {
 		return fmt.Errorf("recording the change, which `forebay config history` lists if it was made all the same: %w", err)

@@ -18,11 +18,13 @@ const (
 	stepTake = "take"
 )
 
-// These bound the steps. Together they stay below the minute that a command waits.
+// These bound the steps. Together they stay below the minute that a command waits. A node's own
+// limits for its steps are a little shorter: 15 s to read, 10 s to try, and 12 s to take.
 const (
-	readTimeout = 20 * time.Second
-	tryTimeout  = 15 * time.Second
-	takeTimeout = 15 * time.Second
+	readTimeout   = 17 * time.Second
+	tryTimeout    = 12 * time.Second
+	recordTimeout = 10 * time.Second
+	takeTimeout   = 14 * time.Second
 )
 
 // request is one step of a reload, for one node.
