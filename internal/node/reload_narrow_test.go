@@ -114,6 +114,7 @@ func TestAnIntakeThatWaitsForASinkSaysWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.awaitProblem("intake", "narrowed", "sink ahead", sinks.ErrAhead.Error())
+	r.awaitProblem("sinkFailed", sinks.ErrAhead.Error())
 
 	p.save()
 	r.reload()

@@ -201,7 +201,7 @@ func (h *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []admin.Sink {
 		delete(doing, s.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(doing)) {
-		list = append(list, admin.Sink{Name: name, State: string(doing[name].State), Configured: true})
+		list = append(list, admin.Sink{Name: name, State: string(doing[name].State), LastError: doing[name].LastError, Configured: true})
 	}
 	return list
 }
