@@ -49,8 +49,7 @@ func filled(t *testing.T, id string, topicIDs bool, first, n int, topics ...stri
 	return b
 }
 
-// switchLog replaces topics as the state machine does: their partitions stay, at offset 0. It can
-// also lose the lead at a chosen write.
+// switchLog can lose the lead at a chosen write.
 type switchLog struct {
 	*memLog
 	crashIn atomic.Int32 // the write that fails, counted from 1; 0: none
@@ -60,23 +59,11 @@ func newSwitchLog(t *testing.T) *switchLog { return &switchLog{memLog: newMemLog
 
 func (l *switchLog) crashes() bool { return l.crashIn.Add(-1) == 0 }
 
-func (l *switchLog) ReplaceTopic(_ context.Context, c record.TopicChange, _ uint64) error {
+func (l *switchLog) ReplaceTopic(ctx context.Context, c record.TopicChange, suspect uint64) error {
 	if l.crashes() {
 		return record.ErrLeadLost
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	defer l.touch()
-	if l.ids[c.Topic] != c.Old || c.Old == c.New {
-		return record.ErrRefused
-	}
-	l.ids[c.Topic], l.changes = c.New, append(l.changes, c)
-	for p := range l.positions {
-		if p.topic == c.Topic {
-			l.positions[p], l.epochs[p] = record.Position{TopicID: c.New}, nil
-		}
-	}
-	return nil
+	return l.memLog.ReplaceTopic(ctx, c, suspect)
 }
 
 func (l *switchLog) Advance(ctx context.Context, a record.Advance) error {

@@ -227,6 +227,9 @@ func (l *memLog) Advance(_ context.Context, a record.Advance) error {
 		return fmt.Errorf("%w: advance of %s from %d, the log is at %d", record.ErrRefused, k, a.Base, pos.Next)
 	}
 	l.positions[k] = record.Position{TopicID: a.TopicID, Next: a.Next}
+	if a.Next < a.Base {
+		l.epochs[k] = slices.DeleteFunc(l.epochs[k], func(e record.Epoch) bool { return e.From >= a.Next })
+	}
 	l.advances = append(l.advances, a)
 	return nil
 }
@@ -245,13 +248,13 @@ func (l *memLog) SetEpochs(_ context.Context, epochs []record.Epoch) error {
 		k := key{e.Topic, e.Partition}
 		// An epoch without records is replaced, even by a lower one.
 		known := slices.DeleteFunc(slices.Clone(l.epochs[k]), func(was record.Epoch) bool { return was.From >= e.From })
-		if pos, ok := l.positions[k]; !ok || pos.TopicID != e.TopicID || pos.Next != e.From || len(known) > 0 && known[len(known)-1].Epoch > e.Epoch {
+		if pos, ok := l.positions[k]; !ok || pos.TopicID != e.TopicID || pos.Next != e.From || e.Epoch < 0 || len(known) > 0 && known[len(known)-1].Epoch > e.Epoch {
 			return fmt.Errorf("%w: epoch %d of %s from %d, the log is at %d", record.ErrRefused, e.Epoch, k, e.From, pos.Next)
 		}
 		if len(known) == 0 || known[len(known)-1].Epoch < e.Epoch {
 			known = append(known, e)
 		}
-		l.epochs[k] = known
+		l.epochs[k] = known[max(0, len(known)-16):] // the state machine keeps the newest 16
 	}
 	return nil
 }
@@ -293,11 +296,15 @@ func (l *memLog) ReplaceTopic(_ context.Context, c record.TopicChange, suspect u
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.touch()
-	if l.ids[c.Topic] != c.Old {
+	if id, ok := l.ids[c.Topic]; !ok || id != c.Old || c.Old == c.New {
 		return record.ErrRefused
 	}
 	l.ids[c.Topic] = c.New
-	maps.DeleteFunc(l.positions, func(k key, _ record.Position) bool { return k.topic == c.Topic })
+	for p := range l.positions {
+		if p.topic == c.Topic {
+			l.positions[p], l.epochs[p] = record.Position{TopicID: c.New}, nil
+		}
+	}
 	l.changes = append(l.changes, c)
 	l.suspects = append(l.suspects, suspect)
 	return nil
@@ -315,6 +322,9 @@ func (l *memLog) Set(_ context.Context, key, value string) error {
 	defer l.mu.Unlock()
 	if l.lost {
 		return record.ErrLeadLost
+	}
+	if len(value) > 64<<10 {
+		return fmt.Errorf("%w: a value of %d bytes", record.ErrRefused, len(value))
 	}
 	l.values[key] = value
 	return nil
