@@ -22,7 +22,6 @@ type blockage struct {
 	next   int64 // the log's next offset once all earlier records are written
 	offset int64 // the first offset that cannot be taken
 	last   int64 // the last one
-	epoch  int32 // the leader epoch of the batch
 	why    string
 }
 
@@ -115,7 +114,7 @@ func (c *claim) handleError(ctx context.Context, err error) error {
 		return nil
 	case errors.As(err, &beyond):
 		return c.block(ctx, blockage{
-			id: c.id, next: c.next, offset: beyond.Offset, last: beyond.Offset, epoch: c.batch.Epoch, why: beyond.Error(),
+			id: c.id, next: c.next, offset: beyond.Offset, last: beyond.Offset, why: beyond.Error(),
 		}, 0)
 	case errors.As(err, &bad):
 		if c.tries++; c.tries < maxBatchTries && errors.Is(err, recordset.ErrCorrupt) {
@@ -134,20 +133,10 @@ func (c *claim) handleError(ctx context.Context, err error) error {
 			why += ". Its end is not known, so it may take several skips"
 		}
 		return c.block(ctx, blockage{
-			id: c.id, next: c.next, offset: bad.lost.First, last: bad.lost.Last,
-			epoch: c.plausibleEpoch(bad.h.Epoch), why: why,
+			id: c.id, next: c.next, offset: bad.lost.First, last: bad.lost.Last, why: why,
 		}, again)
 	}
 	return err
-}
-
-// plausibleEpoch returns the epoch that a damaged batch names. If that is missing or too high, it
-// returns the epoch of the partition's leader.
-func (c *claim) plausibleEpoch(epoch int32) int32 {
-	if newest := c.s.kafka.leaderEpoch(c.key); epoch < 0 || epoch > newest {
-		return newest
-	}
-	return epoch
 }
 
 const (

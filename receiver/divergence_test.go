@@ -29,6 +29,14 @@ func (b *broker) writeEpochs(counts ...int) {
 	}
 }
 
+// leaderEpoch returns the epoch of a partition's leader, or -1 if it has none.
+func (k *kafka) leaderEpoch(p key) int32 {
+	if l, ok := k.leader(p); ok {
+		return l.epoch
+	}
+	return -1
+}
+
 // hasRead makes the log look as if it had read a partition of topic a up to next.
 func (l *memLog) hasRead(b *broker, partition int32, next int64, known []record.Epoch) {
 	l.set(func() {

@@ -86,14 +86,6 @@ func (k *kafka) epochEnds(ctx context.Context, asks []epochQuery) (map[key]epoch
 	return found, errors.Join(err, refused)
 }
 
-// leaderEpoch returns the epoch of a partition's leader, or recordset.NoEpoch if it has none.
-func (k *kafka) leaderEpoch(p key) int32 {
-	if l, ok := k.leader(p); ok {
-		return l.epoch
-	}
-	return recordset.NoEpoch
-}
-
 // epochBisection finds the leader epoch of the offset before next. That is the lowest epoch that
 // ends at next or later. It is low once low has reached high.
 type epochBisection struct {

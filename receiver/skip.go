@@ -34,7 +34,7 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 				Next: blocked.last + 1, Reason: record.AdvanceSkipped,
 			}, nil
 		}
-		a, err := r.skipBlockage(ctx, p, blocked)
+		a, err := r.skipBlockage(ctx, k, p, blocked)
 		if err == nil {
 			_, session = r.current() // a claim of any later session notices the skip itself
 			r.rejoin(session, fmt.Sprintf("%s was skipped on", p))
@@ -70,7 +70,7 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 }
 
 // skipBlockage skips exactly the blocking offsets. Holes before them do not count as a gap.
-func (r *Receiver) skipBlockage(ctx context.Context, k key, b *blockage) (record.Advance, error) {
+func (r *Receiver) skipBlockage(ctx context.Context, client *kafka, k key, b *blockage) (record.Advance, error) {
 	pos, ok := r.offsetLog.Position(k.topic, k.partition)
 	if !ok || !b.applies(pos) {
 		return record.Advance{}, fmt.Errorf("%s: %w", k, ErrNotOutOfRange)
@@ -78,18 +78,26 @@ func (r *Receiver) skipBlockage(ctx context.Context, k key, b *blockage) (record
 	if pos.Next < b.next {
 		return record.Advance{}, fmt.Errorf("%s offset %d: %w", k, b.offset, ErrNotYet)
 	}
+	if client == nil {
+		return record.Advance{}, fmt.Errorf("no broker answers, so nothing of %s was skipped", k)
+	}
+	// The header of a damaged batch may name a wrong epoch, or none.
+	epochs, err := r.epochsBefore(ctx, client, map[key]int64{k: b.last + 1})
+	if err != nil {
+		return record.Advance{}, err
+	}
 	first := max(b.offset, pos.Next)
 	a := record.Advance{
 		Topic: k.topic, TopicID: b.id, Partition: k.partition, Base: pos.Next, Next: first,
 		Reason: record.AdvanceControl,
 	}
 	if a.Base < a.Next {
-		if err := r.advance(ctx, a, b.epoch); err != nil {
+		if err := r.advance(ctx, a, epochs[k]); err != nil {
 			return a, fmt.Errorf("passing the holes before offset %d of %s: %w", b.offset, k, err)
 		}
 	}
 	a.Base, a.Next, a.Reason = first, b.last+1, record.AdvanceSkipped
-	if err := r.advance(ctx, a, b.epoch); err != nil {
+	if err := r.advance(ctx, a, epochs[k]); err != nil {
 		return a, fmt.Errorf("recording the gap in %s: %w", k, err)
 	}
 	r.reportGap(k, a)
