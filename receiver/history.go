@@ -44,8 +44,10 @@ func (e epochEnd) diverged(epoch int32, next int64) bool {
 	return e.epoch < epoch || e.offset < next
 }
 
-// epochEnds queries all leaders concurrently. Unanswered partitions are left out.
+// epochEnds queries all leaders concurrently. Unanswered partitions are left out. So are those
+// whose leader may be out of date.
 func (k *kafka) epochEnds(ctx context.Context, asks []epochQuery) (map[key]epochEnd, error) {
+	asks, doubted := k.withoutStaleLeaders(ctx, asks)
 	of := make(map[key]epochQuery, len(asks))
 	keys := make([]key, 0, len(asks))
 	for _, a := range asks {
@@ -83,7 +85,7 @@ func (k *kafka) epochEnds(ctx context.Context, asks []epochQuery) (map[key]epoch
 			}
 		}
 	})
-	return found, errors.Join(err, refused)
+	return found, errors.Join(err, refused, doubted)
 }
 
 // epochBisection finds the leader epoch of the offset before next. That is the lowest epoch that

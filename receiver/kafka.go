@@ -166,6 +166,16 @@ func (k *kafka) topology(ctx context.Context, topics []string) (topology, error)
 	return k.metadata(ctx, topics, func(*kmsg.MetadataResponseTopic) bool { return true })
 }
 
+func metadataRequest(topics []string) *kmsg.MetadataRequest {
+	req := kmsg.NewPtrMetadataRequest()
+	for _, name := range topics {
+		topic := kmsg.NewMetadataRequestTopic()
+		topic.Topic = kmsg.StringPtr(name)
+		req.Topics = append(req.Topics, topic)
+	}
+	return req
+}
+
 // metadata queries the named topics, or all topics if none is named. It keeps the wanted ones.
 func (k *kafka) metadata(
 	ctx context.Context, topics []string, wanted func(*kmsg.MetadataResponseTopic) bool,
@@ -175,13 +185,7 @@ func (k *kafka) metadata(
 		leaders: make(map[key]leader), asked: time.Now(),
 	}
 	resp, err := askAnyBroker[*kmsg.MetadataResponse](ctx, k, queryTimeout, func() kmsg.Request {
-		req := kmsg.NewPtrMetadataRequest()
-		for _, name := range topics {
-			topic := kmsg.NewMetadataRequestTopic()
-			topic.Topic = kmsg.StringPtr(name)
-			req.Topics = append(req.Topics, topic)
-		}
-		return req
+		return metadataRequest(topics)
 	})
 	if err != nil {
 		return t, &unreachableError{err}

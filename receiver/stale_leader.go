@@ -1,0 +1,101 @@
+package receiver
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A leader may be in a lower epoch than the records that were read. Either Kafka was restored from
+// a copy, or that broker is cut off from the controller. The first needs a rewind, and the second
+// must not cause one. Only the other brokers can tell which it is.
+
+// everyBrokerTimeout bounds the wait for the answers of all brokers.
+const everyBrokerTimeout = 2 * time.Second
+
+// withoutStaleLeaders drops the queries whose leader is in a lower epoch than the queried one,
+// unless the brokers confirm that epoch. The error says why a query was dropped.
+func (k *kafka) withoutStaleLeaders(ctx context.Context, asks []epochQuery) (kept []epochQuery, why error) {
+	behind := func(a epochQuery) bool { return a.leader.epoch < a.epoch }
+	var topics []string
+	for _, a := range asks {
+		if behind(a) {
+			topics = append(topics, a.topic)
+		}
+	}
+	if len(topics) == 0 {
+		return asks, nil
+	}
+	slices.Sort(topics)
+	told, brokers := k.leadersByEveryBroker(ctx, slices.Compact(topics))
+	for _, a := range asks {
+		if behind(a) {
+			if err := k.confirm(a, told[a.key], brokers); err != nil {
+				why = fmt.Errorf("%s was read in leader epoch %d, and broker %d says that it leads in epoch %d: %w",
+					a.key, a.epoch, a.leader.broker, a.leader.epoch, err)
+				continue
+			}
+		}
+		kept = append(kept, a)
+	}
+	return kept, why
+}
+
+// confirm fails if a broker has told a higher epoch than that of the query's leader. It then
+// remembers the newer leader. It also fails if only one of several brokers has answered.
+func (k *kafka) confirm(a epochQuery, told []leader, brokers int) error {
+	newest := a.leader
+	for _, l := range told {
+		if l.epoch > newest.epoch {
+			newest = l
+		}
+	}
+	if newest != a.leader {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		if newest.broker >= 0 && newest.epoch > k.leaders[a.key].epoch {
+			k.leaders[a.key] = newest
+		}
+		return fmt.Errorf("another broker knows epoch %d", newest.epoch)
+	}
+	if len(told) == 0 || len(told) == 1 && brokers > 1 {
+		return fmt.Errorf("%d of %d brokers answer, and the partition waits until another confirms that", len(told), brokers)
+	}
+	return nil
+}
+
+// leadersByEveryBroker asks each broker for the leaders of the topics. It returns one leader per
+// answer, and the number of brokers that it asked. A partition without a leader has broker -1.
+func (k *kafka) leadersByEveryBroker(ctx context.Context, topics []string) (told map[key][]leader, asked int) {
+	ctx, cancel := context.WithTimeout(ctx, everyBrokerTimeout)
+	defer cancel()
+	told = make(map[key][]leader)
+	brokers := k.client.DiscoveredBrokers()
+	var all sync.WaitGroup
+	for _, b := range brokers {
+		all.Go(func() {
+			resp, err := b.Request(ctx, metadataRequest(topics))
+			meta, ok := resp.(*kmsg.MetadataResponse)
+			if err != nil || !ok {
+				return
+			}
+			k.mu.Lock() // it also guards told
+			defer k.mu.Unlock()
+			for _, t := range meta.Topics {
+				if t.Topic == nil || k.ids[*t.Topic] != t.TopicID {
+					continue
+				}
+				for _, p := range t.Partitions {
+					at := key{*t.Topic, p.Partition}
+					told[at] = append(told[at], leader{p.Leader, p.LeaderEpoch})
+				}
+			}
+		})
+	}
+	all.Wait()
+	return told, len(brokers)
+}
