@@ -40,7 +40,7 @@ func (r *Receiver) queryTopics(ctx context.Context, k *kafka) (topology, error) 
 			topo.missing[name] = errNameTooLong
 		}
 	}
-	if known, _ := r.valueLog.Value(clusterKey); known != "" && known != topo.cluster {
+	if known, _ := r.valueLog.Value(clusterKey); known != "" && topo.cluster != "" && known != topo.cluster {
 		k.forgetOthers(topology{}) // the leader epochs of two clusters cannot be compared
 	}
 	if accepted, _ := r.valueLog.Value(acceptKey); accepted != "" && accepted == topo.cluster {
