@@ -54,9 +54,28 @@ func (r *Receiver) partitionList(name string) map[string][]int32 {
 	return list
 }
 
-// setPartitionList stores such a list. An empty one removes the value.
-func (r *Receiver) setPartitionList(ctx context.Context, name string, list map[string][]int32) error {
+// maxValue is the size of the largest value that the log takes.
+const maxValue = 64 << 10
+
+// setPartitionList stores such a list. An empty one removes the value. Topics that do not fit are
+// left out, because a refused value would stop the lane. otherwise says what becomes of them.
+func (r *Receiver) setPartitionList(ctx context.Context, name string, list map[string][]int32, otherwise string) error {
 	maps.DeleteFunc(list, func(_ string, partitions []int32) bool { return len(partitions) == 0 })
+	var unlisted []string
+	size := len("{}")
+	for _, topic := range sortedKeys(list) {
+		entry, _ := json.Marshal(map[string][]int32{topic: list[topic]})
+		if size+len(entry) > maxValue {
+			delete(list, topic)
+			unlisted = append(unlisted, topic)
+			continue
+		}
+		size += len(entry)
+	}
+	if len(unlisted) > 0 {
+		r.logger.Warn("the log cannot list so many partitions", "topics", shortList(unlisted), "result", otherwise)
+		r.note(fmt.Sprintf("the log cannot list so many partitions. In the topics %s, %s", shortList(unlisted), otherwise))
+	}
 	var text []byte
 	if len(list) > 0 {
 		text, _ = json.Marshal(list) // cannot fail for this type
@@ -69,6 +88,9 @@ func (r *Receiver) setPartitionList(ctx context.Context, name string, list map[s
 	}
 	return nil
 }
+
+// unlistedLeaderless says what becomes of partitions that do not fit into their list.
+const unlistedLeaderless = "those without a leader may begin at offset 0. Offsets that have expired then count as a gap"
 
 // awaited returns the list stored under awaitedKey.
 func (r *Receiver) awaited() map[string][]int32 { return r.partitionList(awaitedKey) }
@@ -93,7 +115,7 @@ func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map
 			return begun
 		})
 	}
-	if err := r.setPartitionList(ctx, awaitedKey, list); err != nil {
+	if err := r.setPartitionList(ctx, awaitedKey, list, unlistedLeaderless); err != nil {
 		return err
 	}
 	r.reportLeaderless(more)
@@ -146,7 +168,7 @@ func (r *Receiver) placeUnplaced(
 			return err
 		}
 	}
-	return r.setPartitionList(ctx, unplacedKey, list)
+	return r.setPartitionList(ctx, unplacedKey, list, unlistedLeaderless)
 }
 
 // recordBases records the first offsets of partitions that the log does not know. It runs before

@@ -200,7 +200,7 @@ func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) 
 			return err
 		}
 	}
-	if err := r.setPartitionList(ctx, unplacedKey, unplaced); err != nil {
+	if err := r.setPartitionList(ctx, unplacedKey, unplaced, unlistedLeaderless); err != nil {
 		return err
 	}
 	r.reportLeaderless(leaderless)

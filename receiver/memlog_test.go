@@ -323,7 +323,7 @@ func (l *memLog) Set(_ context.Context, key, value string) error {
 	if l.lost {
 		return record.ErrLeadLost
 	}
-	if len(value) > 64<<10 {
+	if len(value) > maxValue {
 		return fmt.Errorf("%w: a value of %d bytes", record.ErrRefused, len(value))
 	}
 	l.values[key] = value
