@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/internal/retry"
 )
 
 // firstOffset decides where a partition starts that the log does not know. committed is -1 if the
@@ -293,6 +294,40 @@ func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka, newest map[key]
 		}
 	}
 	return found, nil
+}
+
+// An election is waited for in steps of electionPause, for up to electionWait.
+const (
+	electionWait  = 1500 * time.Millisecond
+	electionPause = 50 * time.Millisecond
+)
+
+// firstRanges is ranges for partitions that begin as StartFrom says. With Latest, a partition
+// without an answer would be read whole. So the query is repeated for those that have a leader. A
+// leader refuses it for a moment during an election.
+func (r *Receiver) firstRanges(ctx context.Context, k *kafka, lane []key) (oldest, newest map[key]int64, err error) {
+	if oldest, newest, err = r.ranges(ctx, k, lane); err != nil || r.cfg.StartFrom != Latest {
+		return oldest, newest, err
+	}
+	wait, cancel := context.WithTimeout(ctx, electionWait)
+	defer cancel()
+	for open := slices.Clone(lane); ; {
+		open = slices.DeleteFunc(open, func(p key) bool {
+			_, hasOldest := oldest[p]
+			_, hasNewest := newest[p]
+			_, led := k.leader(p)
+			return hasOldest && hasNewest || !led
+		})
+		if len(open) == 0 || retry.Sleep(wait, electionPause) != nil {
+			return oldest, newest, ctx.Err()
+		}
+		if _, err := r.checkedTopics(wait, k); err != nil { // the leader may have changed
+			continue
+		}
+		first, end, _ := r.ranges(wait, k, open) // after a failure they stay open
+		maps.Copy(oldest, first)
+		maps.Copy(newest, end)
+	}
 }
 
 // forming reports whether the log has yet to record its first offsets.

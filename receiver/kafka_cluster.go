@@ -166,7 +166,7 @@ func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) 
 		pos, known := r.offsetLog.Position(p.topic, p.partition)
 		return !known || pos.Next > 0
 	})
-	oldest, newest, err := r.ranges(ctx, k, lane)
+	oldest, newest, err := r.firstRanges(ctx, k, lane)
 	if err != nil {
 		return err
 	}

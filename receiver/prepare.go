@@ -62,7 +62,11 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 			return nil, err
 		}
 	}
-	oldest, newest, err := r.ranges(ctx, k, lane)
+	ranges := r.ranges
+	if r.forming() {
+		ranges = r.firstRanges
+	}
+	oldest, newest, err := ranges(ctx, k, lane)
 	if err != nil {
 		return nil, err
 	}
