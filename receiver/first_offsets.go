@@ -85,7 +85,7 @@ func (r *Receiver) setPartitionList(ctx context.Context, name string, list map[s
 		return nil
 	}
 	if err := r.valueLog.Set(ctx, name, string(text)); err != nil {
-		return fmt.Errorf("recording which partitions have no leader yet: %w", err)
+		return fmt.Errorf("recording where partitions will begin: %w", err)
 	}
 	return nil
 }

@@ -17,6 +17,11 @@ const (
 	acceptKey  = "receiver.kafka.accept"  // the id of another cluster that an operator accepted
 )
 
+// unchangedKey lists the partitions at offset 0 whose topic has the same id in an accepted cluster.
+// They stay at 0. Each AcceptCluster writes the list anew, before any topic is replaced. Afterwards
+// the ids no longer tell which topics were.
+const unchangedKey = "receiver.kafka.unchanged"
+
 // ClusterKey names the log's value with the id of the Kafka cluster that the records come from.
 const ClusterKey = clusterKey
 
@@ -162,9 +167,10 @@ func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) erro
 // nor a committed offset is left to placeUnplaced.
 func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) error {
 	lane := topo.lane(r.cfg.Lane, r.cfg.Lanes)
+	unchanged := r.partitionList(unchangedKey)
 	begin := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
 		pos, known := r.offsetLog.Position(p.topic, p.partition)
-		return !known || pos.Next > 0
+		return !known || pos.Next > 0 || slices.Contains(unchanged[p.topic], p.partition)
 	})
 	oldest, newest, err := r.firstRanges(ctx, k, lane)
 	if err != nil {
@@ -245,12 +251,29 @@ func (r *Receiver) AcceptCluster(ctx context.Context, id string) error {
 	if topo.cluster != id {
 		return fmt.Errorf("the brokers belong to cluster %s and not to %s", topo.cluster, id)
 	}
+	if err := r.recordUnchanged(ctx, topo); err != nil {
+		return err
+	}
 	if err := r.valueLog.Set(ctx, acceptKey, id); err != nil {
 		return err
 	}
 	_, session := r.current() // other topics may be read meanwhile
 	r.rejoin(session, "an operator accepted Kafka cluster "+id)
 	return nil
+}
+
+// recordUnchanged writes the list of unchangedKey.
+func (r *Receiver) recordUnchanged(ctx context.Context, topo topology) error {
+	list := make(map[string][]int32)
+	for _, p := range topo.lane(r.cfg.Lane, r.cfg.Lanes) {
+		id, _ := r.topicLog.TopicID(p.topic)
+		pos, _ := r.offsetLog.Position(p.topic, p.partition)
+		if id != (record.TopicID{}) && id == topo.topics[p.topic].id && pos.Next == 0 {
+			list[p.topic] = append(list[p.topic], p.partition)
+		}
+	}
+	return r.setPartitionList(ctx, unchangedKey, list,
+		"those at offset 0 begin at the group's offsets or else at startFrom. Older records are then not read")
 }
 
 // WaitsForCluster reports whether the receiver has asked an operator to accept this cluster. That
