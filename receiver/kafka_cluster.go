@@ -168,6 +168,9 @@ func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) erro
 func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) error {
 	lane := topo.lane(r.cfg.Lane, r.cfg.Lanes)
 	unchanged := r.partitionList(unchangedKey)
+	if err := r.addPartitions(ctx, topo, lane, unchanged); err != nil {
+		return err
+	}
 	begin := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
 		pos, known := r.offsetLog.Position(p.topic, p.partition)
 		return !known || pos.Next > 0 || slices.Contains(unchanged[p.topic], p.partition)
@@ -210,6 +213,34 @@ func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) 
 		return err
 	}
 	r.reportLeaderless(leaderless)
+	return nil
+}
+
+// addPartitions records the partitions that only the accepted cluster has, at offset 0. They then
+// begin like those of a replaced topic. A log without topics leaves that to recordBases.
+func (r *Receiver) addPartitions(ctx context.Context, topo topology, lane []key, unchanged map[string][]int32) error {
+	var bases []record.Base
+	var names []string
+	for _, p := range lane {
+		if _, known := r.offsetLog.Position(p.topic, p.partition); known || slices.Contains(unchanged[p.topic], p.partition) {
+			continue
+		}
+		id, known := r.topicLog.TopicID(p.topic)
+		if !known {
+			id = topo.topics[p.topic].id
+		}
+		bases, names = append(bases, record.Base{Topic: p.topic, TopicID: id, Partition: p.partition}), append(names, p.String())
+	}
+	if len(bases) == 0 || len(r.topicLog.Topics()) == 0 {
+		return nil
+	}
+	if err := r.offsetLog.SetBases(ctx, bases); err != nil {
+		return fmt.Errorf("recording the partitions of the other cluster: %w", err)
+	}
+	r.logger.Warn("new partitions begin at the group's offsets or else at startFrom",
+		"partitions", shortList(names), "cluster", topo.cluster)
+	r.note(fmt.Sprintf("Kafka cluster %s also has %s; each begins at the group's offset or else at startFrom",
+		topo.cluster, shortList(names)))
 	return nil
 }
 
