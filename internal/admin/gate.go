@@ -73,7 +73,11 @@ func (g *Gate) Guard(s *http.Server) {
 	}
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if conn, ok := r.Context().Value(connKey{}).(*gatedConn); ok {
-			conn.answering(1)
+			if !conn.answering(1) {
+				// The connection is being closed. A handler would act, and its answer would be lost.
+				http.Error(w, "too many connections: try again", http.StatusServiceUnavailable)
+				return
+			}
 			defer conn.answering(-1)
 		}
 		next.ServeHTTP(w, r)
@@ -120,8 +124,8 @@ func (g *Gate) isClosed() bool {
 	return g.closed
 }
 
-// admit takes a connection in if there is a free slot. Otherwise it returns the connection to
-// evict, or nil if none is idle.
+// admit takes a connection in if there is a free slot. Otherwise it marks and returns the
+// connection to evict, or nil if none is idle.
 func (g *Gate) admit(conn *gatedConn) (in bool, out *gatedConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -134,6 +138,9 @@ func (g *Gate) admit(conn *gatedConn) (in bool, out *gatedConn) {
 			out = other
 		}
 	}
+	if out != nil {
+		out.evicted = true
+	}
 	return false, out
 }
 
@@ -142,19 +149,25 @@ type gatedConn struct {
 	net.Conn
 	gate *Gate
 	// since is when it connected, or when its last answer began or ended. requests counts those
-	// being answered. The gate's lock protects both.
+	// being answered. No request begins once evicted is set. The gate's lock protects all three.
 	since    time.Time
 	requests int
+	evicted  bool
 	spoke    atomic.Bool
 	// writeTimeout is the time that the server last allowed for writing. Zero means no limit.
 	writeTimeout atomic.Int64
 }
 
-func (conn *gatedConn) answering(n int) {
+// answering counts a request that begins or ends. It returns false for an evicted connection.
+func (conn *gatedConn) answering(n int) bool {
 	conn.gate.mu.Lock()
 	defer conn.gate.mu.Unlock()
+	if conn.evicted {
+		return false
+	}
 	conn.requests += n
 	conn.since = time.Now()
+	return true
 }
 
 // idle tells whether the connection may be evicted.
