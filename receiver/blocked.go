@@ -38,7 +38,7 @@ func (b *blockage) describe() string {
 	return fmt.Sprintf("offsets %d to %d", b.offset, b.last)
 }
 
-// detail explains the blockage to the operator.
+// detail explains the blockage to the operator. k is a logKey.
 func (b *blockage) detail(k key) string {
 	return fmt.Sprintf("%s. The partition waits before it; `forebay gaps skip %s %d` passes %s and records the gap",
 		b.why, k.topic, k.partition, b.describe())
@@ -76,7 +76,7 @@ func (r *Receiver) noteBlockage(k key, b blockage) {
 	r.metrics.unkeepable.Inc()
 	r.logger.Error("a record cannot be taken; its partition waits before it, the others go on",
 		"topic", k.topic, "partition", k.partition,
-		"offset", b.offset, "why", b.why, "way_out", fmt.Sprintf("forebay gaps skip %s %d", k.topic, k.partition))
+		"offset", b.offset, "why", b.why, "way_out", fmt.Sprintf("`forebay gaps skip %s %d`", r.logTopic(k.topic), k.partition))
 }
 
 // blockageOf returns the partition's current blockage, or nil. The caller holds the lock.

@@ -331,11 +331,13 @@ func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]*
 
 // warnOfDoubt tells the operator that reading may have gone on at the wrong offset.
 func (r *Receiver) warnOfDoubt(p key, doubt string) {
+	set := setOffsetCommand(r.logKey(p))
 	r.logger.Warn("it is not certain where Kafka's new records begin",
-		"topic", p.topic, "partition", p.partition, "doubt", doubt, "way_out", setOffsetCommand(p))
-	r.note(fmt.Sprintf("%s: %s. `%s` reads from another offset", p, doubt, setOffsetCommand(p)))
+		"topic", p.topic, "partition", p.partition, "doubt", doubt, "way_out", set)
+	r.note(fmt.Sprintf("%s: %s. %s reads from another offset", p, doubt, set))
 }
 
+// setOffsetCommand takes a logKey. The node completes only commands in backquotes.
 func setOffsetCommand(p key) string {
-	return fmt.Sprintf("forebay offsets set %s --partition %d --to OFFSET", p.topic, p.partition)
+	return fmt.Sprintf("`forebay offsets set %s --partition %d --to OFFSET`", p.topic, p.partition)
 }

@@ -70,7 +70,7 @@ func (o *outOfRange) advance(p key, pos record.Position, policy string) record.A
 	}
 }
 
-// detail explains the state to the operator.
+// detail explains the state to the operator. p is a logKey.
 func (o *outOfRange) detail(p key, certain bool) string {
 	skip := fmt.Sprintf("`forebay gaps skip %s %d`", p.topic, p.partition)
 	switch {
@@ -81,7 +81,7 @@ func (o *outOfRange) detail(p key, certain bool) string {
 		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d; checking again before that is believed",
 			o.next, o.newest)
 	default:
-		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d: Kafka has lost its end, as after an unclean election. %s goes on at %d and records it. But %s. `%s` reads from an earlier offset",
+		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d: Kafka has lost its end, as after an unclean election. %s goes on at %d and records it. But %s. %s reads from an earlier offset",
 			o.next, o.newest, skip, o.newest, truncationDoubt(o.newest), setOffsetCommand(p))
 	}
 }

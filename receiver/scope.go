@@ -26,6 +26,9 @@ func ValueKey(prefix, key string) string {
 // logTopic returns the log's name for one of the receiver's topics.
 func (r *Receiver) logTopic(topic string) string { return record.LogTopic(r.cfg.Prefix, topic) }
 
+// logKey returns a partition under the name that commands take.
+func (r *Receiver) logKey(k key) key { return key{r.logTopic(k.topic), k.partition} }
+
 // keyOf returns the partition of a span of this receiver.
 func keyOf(span record.Span) key {
 	_, topic := record.SplitTopic(span.Topic)

@@ -126,11 +126,11 @@ func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 	switch {
 	case r.excluded[k] != nil:
 		is := r.excluded[k]
-		p.State, p.Detail = StateOutOfRange, is.detail(k, is.certain(r.cfg.TruncationWait))
+		p.State, p.Detail = StateOutOfRange, is.detail(r.logKey(k), is.certain(r.cfg.TruncationWait))
 		p.Oldest, p.End = is.oldest, is.newest
 	case r.blockageOf(k) != nil:
 		is := r.blocked[k]
-		p.State, p.Detail, p.Blocking, p.BlockingLast = StateBlocked, is.detail(k), is.offset, is.last
+		p.State, p.Detail, p.Blocking, p.BlockingLast = StateBlocked, is.detail(r.logKey(k)), is.offset, is.last
 	case r.unanswered[k] != "":
 		p.State, p.Detail = StateUnreachable, r.unanswered[k]
 	case silent || r.leaderless[k]:

@@ -50,17 +50,12 @@ func (*namedMetrics) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (m *namedMetrics) Collect(out chan<- prometheus.Metric) { m.registry.Collect(out) }
 
-// spell adapts a text of package receiver, which knows only the short form, to one receiver.
+// spell adapts the keys in a text of package receiver, which knows only their short form.
 func spell(from config.Source, text string) string {
 	if from.Table == "receiver" {
 		return text
 	}
-	text = strings.ReplaceAll(text, "receiver.kafka", from.Key("kafka"))
-	if from.Prefix() != "" {
-		const skip = "`forebay gaps skip "
-		text = strings.ReplaceAll(text, skip, skip+from.Prefix()+":")
-	}
-	return text
+	return strings.ReplaceAll(text, "receiver.kafka", from.Key("kafka"))
 }
 
 // spellingHandler applies spell to log lines.
