@@ -23,6 +23,8 @@ const (
 	minHTTPConns = 2
 	// leastFiles is what a single node with one sink has open.
 	leastFiles = 26
+	// brokerFiles is what one Kafka client has open for each broker.
+	brokerFiles = 4
 	// maxHandshakes and minHandshakes bound the connections to cluster.listen that have not
 	// finished the handshake.
 	maxHandshakes = 64
@@ -50,17 +52,33 @@ func handshakes(files int) int { return min(max(files/16, minHandshakes), maxHan
 // filesNeeded estimates the open files of a healthy node, without clients of node.http. It needs
 // more with unlisted brokers, or with many readers of old segments.
 func filesNeeded(c *config.Config) int {
-	const process, lane, sink, broker, peer = 16, 16, 4, 4, 16
+	const process, lane, peer = 16, 16, 16
 	lanes, others := 1, 0
 	if c.Cluster != nil {
 		others = len(c.Cluster.Peers) - 1
 		lanes = max(int(c.Cluster.Lanes), len(c.Cluster.Peers))
 	}
-	brokers := 0
+	perLane := lane + peer*others
 	for _, from := range c.KafkaSources() {
-		brokers += len(from.Kafka.Brokers)
+		perLane += brokerFiles * len(from.Kafka.Brokers)
 	}
-	return process + lanes*(lane+sink*len(c.Sinks)+broker*brokers+peer*others)
+	for _, s := range c.Sinks {
+		perLane += sinkFiles(s)
+	}
+	return process + lanes*perLane
+}
+
+// sinkFiles estimates the open files of one sink in one lane. Each attempt has a connection.
+func sinkFiles(s config.Sink) int {
+	const besides = 3
+	attempts := max(s.Concurrency, 1)
+	if s.Speculation.Enabled {
+		attempts *= 2
+	}
+	if kafka, ok := s.Settings().(interface{ ListedBrokers() int }); ok {
+		return besides + attempts + brokerFiles*kafka.ListedBrokers()
+	}
+	return besides + attempts
 }
 
 // warnFewFiles warns if the limit of open files is below what the node will need.
