@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/admin"
+	"forebay/internal/config"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 )
@@ -67,7 +68,10 @@ func (v view) votesEverywhere(node string) bool {
 // explain describes a node outside the cluster, and names the command that helps. It returns ""
 // for a node inside. subject is the node's id or "this node", and dir is its data directory.
 func (v view) explain(s status, subject, node, address, dir string) string {
-	add := fmt.Sprintf("`forebay operator add %s %s`", node, cmp.Or(address, "ADDRESS"))
+	if config.CheckPeer(node, address) != nil { // unknown, or a wildcard such as 0.0.0.0
+		address = "ADDRESS"
+	}
+	add := fmt.Sprintf("`forebay operator add %s %s`", node, address)
 	members := JoinNames(slices.Sorted(maps.Keys(v.roster)))
 	again := fmt.Sprintf("stop it. To take it in again, move %s away, start it, and type %s on a member", dir, add)
 	switch s {

@@ -19,7 +19,11 @@ import (
 // completeCommands completes the commands in a text about a lane.
 func (n *Node) completeCommands(text string, lane uint32) string {
 	if c := n.config.Cluster; c != nil {
-		text = strings.ReplaceAll(text, " "+n.config.Node.ID+" ADDRESS`", " "+n.config.Node.ID+" "+c.Listen+"`")
+		// A wildcard such as 0.0.0.0 does not say where the others reach this node.
+		id := n.config.Node.ID
+		if address := cmp.Or(c.Peers[id], c.Listen); config.CheckPeer(id, address) == nil {
+			text = strings.ReplaceAll(text, " "+id+" ADDRESS`", " "+id+" "+address+"`")
+		}
 	}
 	return config.Complete(text, func(words []string) string {
 		switch {

@@ -52,7 +52,7 @@ func TestAdmission(t *testing.T) {
 		},
 		{
 			name: "an unknown id", them: them(func(h *hello) { h.id.Node = "n9" }),
-			want: &Refusal{CodeUnknown, "\"n9\" is neither in cluster.peers of n1 nor a member of the cluster: add it there, or take it in, by `forebay operator add n9 ADDRESS` on n1, with its cluster.listen as ADDRESS", "n1"},
+			want: &Refusal{CodeUnknown, "\"n9\" is neither in cluster.peers of n1 nor a member of the cluster: add it there, or take it in, by `forebay operator add n9 ADDRESS` on n1, with the address at which the others reach its cluster.listen", "n1"},
 		},
 		{
 			name: "a certificate of somebody else", them: them(func(*hello) {}),
