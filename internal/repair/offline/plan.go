@@ -3,6 +3,7 @@ package offline
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"path/filepath"
 	"slices"
@@ -53,12 +54,15 @@ type repairPlan struct {
 	voters []string
 }
 
-// planRepair decides how a damaged log can go on. If it cannot, the error wraps ErrNotRepairable
-// and says what else to do.
+// planRepair decides how a damaged log can go on. If it cannot, the error says what else to do.
+// For damage, it wraps ErrNotRepairable.
 func planRepair(lane *Lane, report *repair.Report, facts *facts, told SinkHas) (*repairPlan, error) {
 	p := &repairPlan{dir: lane.Dir, lane: lane, report: report, snapshots: facts.snapshots, facts: facts, told: told}
 	p.findEnd()
 	if others := p.others(); others != "" {
+		if len(report.Damage) == 0 && len(told) > 0 {
+			return nil, told.refuseInCluster(others, filepath.Base(lane.Dir))
+		}
 		return nil, fmt.Errorf("%w: %s, and each must hold the same: put the entries in from another node, "+
 			"by `forebay wal export --config FILE --lane %s entries.fbx` there "+
 			"and `forebay wal import entries.fbx` here, "+
@@ -373,6 +377,21 @@ func stateOf(lane *Lane, runs []repair.Run) (*state.State, error) {
 
 // SinkHas maps the name of a sink to the last batch that it has, as the operator says.
 type SinkHas map[string]uint64
+
+// refuseInCluster refuses to move cursors in one copy of a whole log. A recovery can move them,
+// because it makes that copy the only one.
+func (d SinkHas) refuseInCluster(others, lane string) error {
+	var flags strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(d)) {
+		fmt.Fprintf(&flags, " --sink-has %s=%s-%d", name, lane, d[name])
+	}
+	return fmt.Errorf("%s, and --sink-has would change only this copy: nothing was changed. "+
+		"Stop all nodes, and go on from the disk that knows most: `forebay operator recover -c FILE%s`. "+
+		"It shows how far a disk knows each lane, and asks. Posted records that only other disks have are lost. "+
+		"Add a --sink-has for each other sink or lane that is ahead. "+
+		"Then start that node, move the data directories of the others away, and start them",
+		others, flags.String())
+}
 
 // knownTo refuses the name of a sink that the log does not know.
 func (d SinkHas) knownTo(st *state.State) error {
