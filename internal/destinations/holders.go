@@ -104,19 +104,38 @@ func (d *claimer) expected(name, place string) (claimed bool, held uint64) {
 func (d *claimer) noteSetBack(ctx context.Context, name, place string, to, last uint64) error {
 	known, _ := d.lane.Sink(name)
 	h, _ := d.holders(name)
-	who := d.holder(name, place)
+	h.setBack(d.holder(name, place), known.Cursor, to, last)
+	return d.setHolders(ctx, name, h)
+}
+
+// setBack notes that the cursor goes back to the batch to, because who lacks batches up to last.
+func (h *holders) setBack(who string, cursor, to, last uint64) {
 	if h.Others[who] > 0 && h.By != who {
 		h.Others[who] = to
+		h.Others[h.By] = max(h.Others[h.By], cursor) // handTo will see only the lower cursor
 	} else {
 		h.Below = to
+		delete(h.Others, h.By)
 	}
-	h.Reached = max(h.Reached, known.Cursor)
-	maps.DeleteFunc(h.Lacked, func(_ string, below uint64) bool { return below <= known.Cursor })
+	h.Reached = max(h.Reached, cursor)
+	maps.DeleteFunc(h.Lacked, func(_ string, below uint64) bool { return below <= cursor })
 	if h.Lacked == nil {
 		h.Lacked = map[string]uint64{}
 	}
 	h.Lacked[who] = max(h.Lacked[who], last+1)
-	return d.setHolders(ctx, name, h)
+}
+
+// handTo notes that who takes over from the present holder, at the cursor.
+func (h *holders) handTo(who string, cursor uint64) {
+	if h.Others == nil {
+		h.Others = map[string]uint64{}
+	}
+	if len(h.Others) >= maxHolders {
+		delete(h.Others, slices.MinFunc(slices.Collect(maps.Keys(h.Others)), func(a, b string) int { return int(h.Others[a]) - int(h.Others[b]) }))
+	}
+	h.Others[h.By] = max(h.Others[h.By], cursor)
+	delete(h.Others, who)
+	h.By, h.Below = who, 0
 }
 
 // noteHolder records this node's destination as the present holder, once it is open.
@@ -131,16 +150,7 @@ func (d *claimer) noteHolder(ctx context.Context, name, place string) error {
 		return nil
 	case h.By == "" || d.exactlyOnce(name):
 	case d.allRun03():
-		h.Others = maps.Clone(h.Others)
-		if h.Others == nil {
-			h.Others = map[string]uint64{}
-		}
-		if len(h.Others) >= maxHolders {
-			delete(h.Others, slices.MinFunc(slices.Collect(maps.Keys(h.Others)), func(a, b string) int { return int(h.Others[a]) - int(h.Others[b]) }))
-		}
-		h.Others[h.By] = known.Cursor
-		delete(h.Others, who)
-		h.Below = 0
+		h.handTo(who, known.Cursor)
 	default: // a node of 0.2 may have delivered since, without recording it
 		h.Others, h.Below = nil, 0
 	}
