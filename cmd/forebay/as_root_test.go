@@ -57,3 +57,23 @@ func TestARepairAsRootKeepsTheOwner(t *testing.T) {
 	ofService(t, data)
 	wants(t, exitOK, "forebay wal repair -c "+d.path("forebay.toml"))
 }
+
+// A node that runs as root may have its data in another user's directory.
+func TestARepairGivesNothingAwayThatRootsNodeMade(t *testing.T) {
+	t.Parallel()
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give files away")
+	}
+	d, _ := withLog(t)
+	if err := os.Chown(d.path("data"), serviceUser, serviceUser); err != nil {
+		t.Fatal(err)
+	}
+	wants(t, exitOK, "forebay wal repair -c "+d.path("forebay.toml"))
+	info, err := os.Stat(d.path("data/lanes/0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if owner := info.Sys().(*syscall.Stat_t).Uid; owner != 0 {
+		t.Errorf("the log belongs to %d", owner)
+	}
+}

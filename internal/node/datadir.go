@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -136,7 +137,7 @@ func dataDirHolder(path string) string {
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); !errors.Is(err, syscall.EWOULDBLOCK) {
 		return ""
 	}
-	return lockHolder(f)
+	return cmp.Or(lockHolder(f), "unknown") // a full disk may have taken no process id
 }
 
 // identify reads node.json, or writes it if there is none. A directory with a log and no node.json

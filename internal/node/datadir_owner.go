@@ -32,9 +32,9 @@ func GiveBack(dir string) error {
 		switch {
 		case err != nil || name == ".":
 			return err
-		case filepath.Dir(name) == "." && !isOwnName(name):
+		case filepath.Dir(name) == "." && !isOwnName(name), entry.Name() == "lost+found":
 			if entry.IsDir() {
-				return fs.SkipDir // such as lost+found
+				return fs.SkipDir
 			}
 		case entry.IsDir() || entry.Type().IsRegular():
 			return giveTo(root, name, user)
@@ -47,16 +47,20 @@ func GiveBack(dir string) error {
 	return nil
 }
 
-// nodeUser returns the owner of a data directory, or nil if that is root. It asks the folder of
-// the lanes first, because the node has made that one itself.
+// nodeUser returns the user that runs the node, or nil if that is root. Only a running node makes
+// the reserves, so their owner decides. Without them, the lanes or the directory itself tell.
 func nodeUser(root *os.Root) *syscall.Stat_t {
-	for _, name := range []string{"lanes", "."} {
+	for _, name := range []string{spareName, "reserve", "lanes", "."} {
 		info, err := root.Lstat(name)
-		if err != nil {
+		reserve := name == spareName || name == "reserve"
+		switch {
+		case err != nil && reserve:
+		case err != nil:
 			return nil // it is no data directory
-		}
-		if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 0 {
-			return owner
+		case info.Sys().(*syscall.Stat_t).Uid != 0:
+			return info.Sys().(*syscall.Stat_t)
+		case reserve:
+			return nil
 		}
 	}
 	return nil
