@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"forebay/internal/repair/mend"
 	"forebay/replicate"
-	"forebay/wal"
 )
 
 const (
@@ -44,17 +42,10 @@ func (n *Node) unmended(err error) error {
 	return fmt.Errorf("%w; or start the node with wal.onCorruption = \"repair\": it then takes what is bad from the other nodes", err)
 }
 
-// damage classifies an error. log is damage that mend.Mend can repair. beyond is damage that needs
-// a new copy of the lane.
+// damage is mend.Classify, and knows that a lane whose directory is gone needs a new copy.
 func damage(err error) (log, beyond bool) {
-	var corrupt *wal.CorruptError
-	var different *mend.DifferentError
-	var stable *replicate.StableError
-	var snapshot *replicate.SnapshotError
-	log = errors.As(err, &corrupt) || errors.As(err, &different) || errors.Is(err, wal.ErrUnfinished)
-	beyond = errors.As(err, &stable) || errors.As(err, &snapshot) && !snapshot.Newer || errors.Is(err, errLaneGone) ||
-		errors.Is(err, replicate.ErrLogLost) || errors.Is(err, replicate.ErrDiverged)
-	return log, beyond
+	log, beyond = mend.Classify(err)
+	return log, beyond || errors.Is(err, errLaneGone)
 }
 
 // mend prepares a lane that has failed for being opened again. It returns a *rebuild if the lane
@@ -73,7 +64,7 @@ func (h *localLane) mend(ctx context.Context, damaged error) error {
 	if beyond {
 		return h.leaveCluster(ctx, damaged)
 	}
-	h.setStage("the log is damaged, and is being mended from the other nodes: " + what(damaged))
+	h.setStage("the log is damaged, and is being mended from the other nodes: " + mend.Summary(damaged))
 	defer h.setStage("")
 	path := h.dir.lanePath(h.number)
 	newest, err := replicate.NewestSnapshot(path)
@@ -99,24 +90,6 @@ func (h *localLane) mend(ctx context.Context, damaged error) error {
 		return err // a new copy would fail in the same way
 	}
 	return h.leaveCluster(ctx, err)
-}
-
-// advised is an error whose text ends with advice for the operator of a node that has stopped.
-type advised interface {
-	error
-	// Summary is the text without the advice.
-	Summary() string
-}
-
-// what describes damage for the status of a node that repairs it, and so needs no advice. It keeps
-// the context that other errors have put in front.
-func what(damaged error) string {
-	cause, ok := errors.AsType[advised](damaged)
-	if !ok {
-		return damaged.Error()
-	}
-	prefix, _, _ := strings.Cut(damaged.Error(), cause.Error())
-	return prefix + cause.Summary()
 }
 
 // logFailed handles the first failure of the lane's log. Damage that can be mended closes the

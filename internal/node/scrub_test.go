@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,7 +12,6 @@ import (
 	"testing"
 
 	"forebay/internal/repair/mend"
-	"forebay/replicate"
 	"forebay/replicate/peer"
 	"forebay/wal"
 )
@@ -149,20 +147,5 @@ func TestAFileThatWasNotLookedAtIsNotBad(t *testing.T) {
 	var anew *rebuild
 	if err := h.mend(t.Context(), &wal.CorruptError{}); !errors.Is(err, syscall.ELOOP) || errors.As(err, &anew) {
 		t.Errorf("a snapshot: %v", err)
-	}
-}
-
-// TestTheStatusOfARepairGivesNoAdvice: the advice in an error is for a node that has stopped.
-func TestTheStatusOfARepairGivesNoAdvice(t *testing.T) {
-	corrupt := &wal.CorruptError{Dir: "d", Segment: "log/1", Offset: -1, Expected: "a", Found: "b"}
-	stable := &replicate.StableError{Path: "stable.db", What: "it is empty"}
-	for want, err := range map[string]error{
-		"opening: log is damaged: d/log/1: expected a, found b":                    fmt.Errorf("opening: %w", corrupt),
-		"stable.db, which holds Raft's term and vote, cannot be used: it is empty": stable,
-		"no advice": errors.New("no advice"),
-	} {
-		if got := what(err); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
 	}
 }
