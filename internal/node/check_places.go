@@ -99,19 +99,16 @@ func checkDataDir(c *config.Config) (unused bool, refused error) {
 	return len(lanes) == 0 && len(id.Lanes) == 0, nil
 }
 
-// checkMembership compares the table [cluster] with node.json, as run and join do.
+// checkMembership compares the table [cluster] with node.json. Its messages are shorter than those
+// of a start.
 func checkMembership(c *config.Config, id *identity) error {
-	lanes := id.Cluster
-	if lanes == 0 && len(id.Lanes) > 0 {
-		lanes = 1 // a single node
-	}
 	switch {
 	case id.Recovering:
-		return fmt.Errorf("%w: type `forebay operator recover -c FILE` again, with the same --sink-has if there was one", ErrRecovering)
-	case c.Cluster == nil && id.Cluster > 0 && !id.Alone:
+		return errRecoverAgain
+	case c.Cluster == nil && id.member():
 		return fmt.Errorf("%w: it belongs to a node of a cluster, and the configuration has no [cluster]: give it that of the other nodes", ErrForeignData)
-	case c.Cluster != nil && c.Cluster.Lanes > 0 && lanes > 0 && uint32(c.Cluster.Lanes) != lanes:
-		return fmt.Errorf("%w: its log has %d lanes, for ever, and cluster.lanes says %d: leave it out, or set it to %d", ErrForeignData, lanes, c.Cluster.Lanes, lanes)
+	case c.Cluster != nil:
+		return id.checkLanes(uint32(c.Cluster.Lanes))
 	}
 	return nil
 }

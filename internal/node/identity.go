@@ -44,6 +44,26 @@ type identity struct {
 	Recovering bool `json:"recovering,omitempty"`
 }
 
+// member tells whether the node belongs to a cluster that has, or may have, other nodes. Such a
+// node does not run without [cluster].
+func (i *identity) member() bool { return i.Cluster > 0 && !i.Alone }
+
+// laneCount is the number of lanes of the node's log. It is 0 if there is no log yet.
+func (i *identity) laneCount() uint32 {
+	if i.Cluster == 0 && len(i.Lanes) > 0 {
+		return 1 // a single node
+	}
+	return i.Cluster
+}
+
+// checkLanes compares cluster.lanes with the log. configured is 0 if the key is left out.
+func (i *identity) checkLanes(configured uint32) error {
+	if lanes := i.laneCount(); lanes > 0 && configured > 0 && configured != lanes {
+		return fmt.Errorf("%w: its log has %d lanes, for ever, and cluster.lanes says %d: leave it out, or set it to %d", ErrForeignData, lanes, configured, lanes)
+	}
+	return nil
+}
+
 // IdentityError says that a data directory has a log, and that its node.json is lost or damaged.
 // [RestoreIdentity] rebuilds the file. The error matches ErrForeignData.
 type IdentityError struct {

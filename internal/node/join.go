@@ -23,22 +23,19 @@ import (
 // join finds out how many lanes there are and how to create them. With [cluster] it asks the other
 // nodes. Call leave after the lanes have ended.
 func (n *Node) join(ctx context.Context, dir *dataDir) (boot bootstrap, leave func(), err error) {
-	recorded := dir.identity.Cluster
 	n.alone.Store(dir.identity.Alone)
 	if n.config.Cluster == nil {
-		if recorded > 0 && !dir.identity.Alone {
+		if dir.identity.member() {
 			return bootstrap{}, nil, fmt.Errorf("%w: %s belongs to a node of a cluster with %d lanes, and the configuration has no [cluster]: give it that of the other nodes. "+
-				"A node runs without [cluster] only after it has run as the cluster's only member: `forebay operator remove NODE` takes the others out", ErrForeignData, dir.path, recorded)
+				"A node runs without [cluster] only after it has run as the cluster's only member: `forebay operator remove NODE` takes the others out", ErrForeignData, dir.path, dir.identity.Cluster)
 		}
-		return bootstrap{lanes: max(recorded, 1)}, func() {}, nil
+		return bootstrap{lanes: max(dir.identity.Cluster, 1)}, func() {}, nil
 	}
 	n.setStage("the other nodes are being asked what there is")
-	if recorded == 0 && len(dir.identity.Lanes) > 0 {
-		recorded = 1 // a former single node
+	if err := dir.identity.checkLanes(uint32(n.config.Cluster.Lanes)); err != nil {
+		return bootstrap{}, nil, err
 	}
-	if own := uint32(n.config.Cluster.Lanes); recorded > 0 && own > 0 && own != recorded {
-		return bootstrap{}, nil, fmt.Errorf("%w: its log has %d lanes, for ever, and cluster.lanes says %d: leave it out, or set it to %d", ErrForeignData, recorded, own, recorded)
-	}
+	recorded := dir.identity.laneCount()
 	empty, err := dir.emptyLanes()
 	if err != nil {
 		return bootstrap{}, nil, err

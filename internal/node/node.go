@@ -247,8 +247,8 @@ func (n *Node) build(ctx context.Context) error {
 	}
 	if dir.identity.Recovering {
 		dir.close()
-		return fmt.Errorf("starting on %s: %w: type `forebay operator recover -c FILE` again, with the same --sink-has if there was one; "+
-			"or, if the other nodes are back and go on without this one, start it with an empty data directory", dir.path, ErrRecovering)
+		return fmt.Errorf("starting on %s: %w; "+
+			"or, if the other nodes are back and go on without this one, start it with an empty data directory", dir.path, errRecoverAgain)
 	}
 	n.logger.Info("serving HTTP", "address", n.address)
 	n.keepReserve(dir.path)

@@ -28,10 +28,13 @@ type Owner struct {
 // recovery is complete.
 var ErrRecovering = errors.New("a recovery of this disk was begun and has not ended")
 
+// errRecoverAgain is ErrRecovering with the way out.
+var errRecoverAgain = fmt.Errorf("%w: type `forebay operator recover -c FILE` again, with the same --sink-has if there was one", ErrRecovering)
+
 // OwnerOf reads the owner of a data directory, without locking it.
 func OwnerOf(dir string) (Owner, error) {
 	found, err := readIdentity(dir, identityName)
-	return Owner{found.Node, found.Gateway, found.Cluster > 0 && !found.Alone, found.Alone, found.Recovering}, err
+	return Owner{found.Node, found.Gateway, found.member(), found.Alone, found.Recovering}, err
 }
 
 // Offline is the locked data directory of a stopped node. The node cannot start meanwhile.
