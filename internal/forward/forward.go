@@ -196,3 +196,12 @@ type refusal struct{ kind, message error }
 
 func (r *refusal) Error() string   { return r.message.Error() }
 func (r *refusal) Unwrap() []error { return []error{r.kind, r.message} }
+
+// LaneError is a sentence whose subject is a lane.
+type LaneError struct {
+	Lane uint32
+	// What is the rest of the sentence, such as "has no leader".
+	What string
+}
+
+func (e *LaneError) Error() string { return fmt.Sprintf("lane %d %s", e.Lane, e.What) }

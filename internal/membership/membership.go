@@ -180,7 +180,9 @@ func (m *Manager) Leader(ctx context.Context, number uint32) (string, error) {
 		leader = leaderOf(number, m.reports(ctx))
 	}
 	if leader == "" || leader == m.config.Node.ID {
-		return "", forward.Refuse(admin.ErrNotLeader, "lane %d has no leader at the moment: try again, and see `forebay operator peers` if that lasts", number)
+		return "", forward.Refuse(admin.ErrNotLeader, "%w", &forward.LaneError{
+			Lane: number, What: "has no leader at the moment: try again, and see `forebay operator peers` if that lasts",
+		})
 	}
 	return leader, nil
 }

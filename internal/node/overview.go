@@ -2,9 +2,8 @@ package node
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"slices"
-	"strings"
 	"sync"
 
 	"forebay/internal/admin"
@@ -36,7 +35,10 @@ func (n clusterNode) Overview(ctx context.Context) admin.Status {
 		asking.Go(func() {
 			l, err := laneStatus.Call(ctx, ports{n.Node}, own.Lane, struct{}{})
 			if err != nil {
-				own.Problem = strings.TrimPrefix(err.Error(), fmt.Sprintf("lane %d ", own.Lane))
+				own.Problem = err.Error()
+				if about, ok := errors.AsType[*forward.LaneError](err); ok {
+					own.Problem = about.What // the status names the lane already
+				}
 				return
 			}
 			l.Role, l.Closed = own.Role, own.Closed
