@@ -95,6 +95,16 @@ type Intake struct {
 	Backpressure *Backpressure `json:"backpressure,omitempty"`
 	// Problem tells why the lane's receiver cannot work. It is "" when it can.
 	Problem string `json:"problem,omitempty"`
+	// Narrowed has the parts of Problem while a reload holds topics back. Otherwise it is left out.
+	Narrowed *Narrowed `json:"narrowed,omitempty"`
+}
+
+// Narrowed describes an intake that reads fewer topics than are configured.
+type Narrowed struct {
+	// Reason says what the other topics wait for.
+	Reason string `json:"reason"`
+	// Trouble says what else hinders the receivers. It is left out if nothing does.
+	Trouble string `json:"trouble,omitempty"`
 }
 
 // Backpressure is the limit that the sinks put on the intake, in records per second.

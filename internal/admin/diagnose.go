@@ -33,9 +33,6 @@ const (
 // ReasonNoLeader is the reason that a lane without a leader gives for not being ready.
 const ReasonNoLeader = "there is no leader yet"
 
-// ReasonNarrowed begins the last part of Intake.Problem while a reload holds topics back.
-const ReasonNarrowed = "the intake is narrowed to the topics that it also read before the reload, until all sinks have changed"
-
 // Kinds of findings, worst first.
 var kinds = []struct{ kind, severity string }{
 	{"notReady", SeverityError},
@@ -200,8 +197,8 @@ func (d *diagnosis) intake() {
 		})
 	})
 	d.groupLanes(func(l Lane) string {
-		if _, why, narrowed := strings.Cut(l.Intake.Problem, ReasonNarrowed); narrowed {
-			return ReasonNarrowed + why
+		if narrowed := l.Intake.Narrowed; narrowed != nil {
+			return narrowed.Reason
 		}
 		return ""
 	}, func(text string, lanes []uint32) {
@@ -245,11 +242,13 @@ func (l Lane) problemOf(receiver string) string {
 			return r.Problem
 		}
 	}
-	if receiver == "" {
-		own, _, _ := strings.Cut(l.Intake.Problem, ReasonNarrowed)
-		return strings.TrimSuffix(own, "; ")
+	switch {
+	case receiver != "":
+		return ""
+	case l.Intake.Narrowed != nil:
+		return l.Intake.Narrowed.Trouble
 	}
-	return ""
+	return l.Intake.Problem
 }
 
 func (d *diagnosis) logFull(heldBy string, lanes []uint32) {

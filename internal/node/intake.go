@@ -149,24 +149,29 @@ func (s *source) status() receiver.Status {
 
 // Status is that of all receivers together. Joined is true if all have joined.
 func (in *intake) Status() receiver.Status {
-	all, _ := in.statuses()
+	all, _ := in.receiverStatuses()
+	all.Problem = withWait(all.Problem, in.waits.Load())
 	return all
 }
 
-// statuses returns Status, and the status of each of in.sources.
-func (in *intake) statuses() (all receiver.Status, each []receiver.Status) {
-	all, each = in.receiverStatuses()
-	if waits := in.waits.Load(); waits != nil {
-		all.Problem = strings.TrimPrefix(all.Problem+"; "+*waits, "; ") // Diagnose expects it last
+// withWait adds to the receivers' problem why topics wait, if any do.
+func withWait(problem string, waits *string) string {
+	switch {
+	case waits == nil:
+		return problem
+	case problem == "":
+		return *waits
 	}
-	return all, each
+	return problem + "; " + *waits
 }
 
 // showWait puts into the intake's problem that topics wait for the sinks, and why.
 func (in *intake) showWait(reasons []string) {
-	in.waits.Store(new(admin.ReasonNarrowed + ": " + strings.Join(reasons, "; ")))
+	const narrowed = "the intake is narrowed to the topics that it also read before the reload, until all sinks have changed: "
+	in.waits.Store(new(narrowed + strings.Join(reasons, "; ")))
 }
 
+// receiverStatuses returns the status of all of in.sources together, and that of each.
 func (in *intake) receiverStatuses() (all receiver.Status, each []receiver.Status) {
 	all.Joined = true
 	var problems []string

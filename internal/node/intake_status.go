@@ -10,10 +10,14 @@ import (
 
 // showIntake adds what the receivers of a term are doing to a lane's status.
 func (h *localLane) showIntake(l *admin.Lane, in *intake) {
-	all, each := in.statuses()
+	all, each := in.receiverStatuses()
 	l.Intake.RecordsPerSecond, l.Intake.BytesPerSecond = all.RecordsPerSecond, all.BytesPerSecond
 	l.Intake.Share, l.Intake.HeldBy = all.Share, cmp.Or(l.Intake.HeldBy, all.HeldBy)
-	l.Intake.Problem = h.completeCommands(all.Problem, h.number)
+	waits := in.waits.Load()
+	l.Intake.Problem = h.completeCommands(withWait(all.Problem, waits), h.number)
+	if waits != nil {
+		l.Intake.Narrowed = &admin.Narrowed{Reason: h.completeCommands(*waits, h.number), Trouble: h.completeCommands(all.Problem, h.number)}
+	}
 	for _, p := range all.Partitions {
 		l.Partitions = append(l.Partitions, admin.Partition{
 			Topic: p.Topic, Partition: p.Partition, Next: p.Next, End: p.End, State: string(p.State), Detail: p.Detail,
