@@ -12,7 +12,7 @@ import (
 var allowed = map[string][]string{
 	"receiver":  {"internal/kafkaauth", "internal/setting", "internal/record"},
 	"wal":       {"internal/logfile", "internal/repair"},
-	"replicate": {"internal/record"},
+	"replicate": {"internal/hold", "internal/record"},
 	"batcher":   {"internal/record"},
 	"sinks":     {"internal/kafkaauth", "internal/record", "internal/setting", "internal/testserver"},
 
@@ -20,7 +20,7 @@ var allowed = map[string][]string{
 	"internal/repair":      {"internal/logfile"},
 	"internal/repair/mend": {"internal/logfile", "internal/repair", "replicate"},
 
-	"internal/admin":  {"internal/certs", "internal/record"},
+	"internal/admin":  {"internal/certs", "internal/hold", "internal/record"},
 	"internal/config": {"internal/record", "internal/setting", "sinks"},
 	"internal/destinations": {
 		"internal/record", "internal/config", "internal/setting", "batcher", "replicate", "sinks",
@@ -37,6 +37,7 @@ var allowed = map[string][]string{
 	"internal/backpressure": {},
 	"internal/certs":        {},
 	"internal/dirs":         {},
+	"internal/hold":         {},
 	"internal/logwriter":    {},
 	"internal/metrics":      {},
 	"internal/record":       {},

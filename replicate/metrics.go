@@ -3,10 +3,10 @@ package replicate
 import (
 	"errors"
 	"strconv"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"forebay/internal/hold"
 	"forebay/internal/metrics"
 	"forebay/replicate/keep"
 )
@@ -93,7 +93,7 @@ func indexOrZero(fn func() (uint64, error)) float64 {
 
 // setHeld shows why intake is held. "" means that it is open.
 func (m *laneMetrics) setHeld(reason string) {
-	label, _, _ := strings.Cut(reason, ":")
+	label := hold.Parse(reason).Limit
 	for _, r := range heldReasons {
 		v := 0.0
 		if r == label {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"forebay/internal/hold"
 	"forebay/replicate/keep"
 )
 
@@ -21,7 +22,7 @@ const (
 var ErrNoInodes = errors.New("the disk has no inodes left")
 
 // HeldNoInodes is HeldMinFree with the cause ErrNoInodes.
-const HeldNoInodes = HeldMinFree + ": the disk has no inodes left"
+const HeldNoInodes = hold.NoInodes
 
 // space tracks whether there is room for blocks, on this node and on a majority. Only a leader
 // holds intake.

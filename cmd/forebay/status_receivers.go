@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"forebay/internal/admin"
+	"forebay/internal/hold"
 	"forebay/internal/terminal"
 )
 
@@ -46,7 +46,7 @@ func receiversTable(t *terminal.Table, lanes []admin.Lane) {
 		if r.Limit > 0 {
 			limit = fmt.Sprintf("%d/s", r.Limit)
 		}
-		held, _, _ := strings.Cut(r.HeldBy, " ")
+		held := hold.Short(r.HeldBy)
 		g.Row(r.Name, r.Kind, state, fmt.Sprintf("%.0f", r.RecordsPerSecond), bytesText(int64(r.BytesPerSecond)), limit, terminal.Brief{Full: r.HeldBy, Short: held})
 	}
 	t.Line("")

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"forebay/internal/admin"
+	"forebay/internal/hold"
 	"forebay/internal/terminal"
 )
 
@@ -94,7 +95,7 @@ func lanesTable(t *terminal.Table, node string, lanes []admin.Lane, repeatProble
 		if l.Preferred != "" && l.Preferred != l.Leader {
 			leader += " for " + l.Preferred
 		}
-		held, _, _ := strings.Cut(l.Intake.HeldBy, " ")
+		held := hold.Short(l.Intake.HeldBy)
 		g.Row(l.Lane, leader, fmt.Sprintf("%.0f", l.Intake.RecordsPerSecond), bytesText(int64(l.Intake.BytesPerSecond)), terminal.Brief{Full: l.Intake.HeldBy, Short: held},
 			lagText(l), bytesText(l.Log.Bytes), admin.ShortBatch(l.Batches.LastCut), l.Batches.Active)
 		total.Intake.RecordsPerSecond += l.Intake.RecordsPerSecond

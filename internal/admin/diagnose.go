@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"forebay/internal/hold"
 	"forebay/internal/record"
 )
 
@@ -208,7 +209,7 @@ func (d *diagnosis) intake() {
 		})
 	})
 	d.groupLanes(func(l Lane) string {
-		if !strings.HasPrefix(l.Intake.HeldBy, "wal.") { // a cap on the rate is no problem
+		if !hold.Parse(l.Intake.HeldBy).ByLog() { // a cap on the rate is no problem
 			return ""
 		}
 		return l.Intake.HeldBy
@@ -253,14 +254,14 @@ func (l Lane) problemOf(receiver string) string {
 
 func (d *diagnosis) logFull(heldBy string, lanes []uint32) {
 	why, room := "the disk of the data directory is nearly full", "Make room on it."
-	switch {
-	case heldBy == "wal.maxBytes":
+	switch reason := hold.Parse(heldBy); {
+	case reason.Limit == hold.MaxBytes:
 		why, room = "the log is full", "Or raise wal.maxBytes and reload the configuration."
-	case heldBy == "wal.maxBatches":
+	case reason.Limit == hold.MaxBatches:
 		why, room = "the log has as many batches as it can keep", ""
-	case strings.HasPrefix(heldBy, "wal.minFree:"):
+	case reason.Limit == hold.MinFree && reason.Detail != "": // hold.NoInodes
 		why, room = "the disk of the data directory is full", "Delete files on it: `df -i` counts them."
-	case strings.HasPrefix(heldBy, "wal.minFree of others"):
+	case reason.Limit == hold.Others:
 		why, room = "too few of the other nodes have room on their disks", "Make room on one of them."
 	}
 	f := Finding{Kind: "logFull", Lanes: lanes}

@@ -1,12 +1,16 @@
 package keep
 
-import "sort"
+import (
+	"sort"
+
+	"forebay/internal/hold"
+)
 
 // The reasons for holding intake. Each names the limit that was reached.
 const (
-	HeldMaxBytes   = "wal.maxBytes"
-	HeldMinFree    = "wal.minFree"
-	HeldMaxBatches = "wal.maxBatches"
+	HeldMaxBytes   = hold.MaxBytes
+	HeldMinFree    = hold.MinFree
+	HeldMaxBatches = hold.MaxBatches
 )
 
 // View describes the kept batches. Numbers between First and Last may have been given up. For such

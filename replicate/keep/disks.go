@@ -5,11 +5,13 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"forebay/internal/hold"
 )
 
 // HeldOthers is the reason for holding intake while the leader has room but a majority has none. A
 // colon and the names of the nodes follow it.
-const HeldOthers = "wal.minFree of others"
+const HeldOthers = hold.Others
 
 // Disk is the state of another voter's disk, as that node last reported it. The zero value means
 // that nothing is known, and counts as having room.
@@ -27,11 +29,11 @@ type Disk struct {
 // Nothing is held while no disk is full, because Raft itself detects a missing majority.
 func HeldByOthers(now string, others map[string]Disk) string {
 	more := int64(0)
-	if strings.HasPrefix(now, HeldOthers) {
+	if hold.Parse(now).Limit == HeldOthers {
 		more = 2
 	}
 	if lacking := Lacking(others, more); lacking != "" {
-		return HeldOthers + ": " + lacking
+		return hold.Reason{Limit: HeldOthers, Detail: lacking}.String()
 	}
 	return ""
 }
