@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/config"
+	"forebay/internal/hint"
 	"forebay/internal/repair/offline"
 	"forebay/internal/terminal"
 )
@@ -64,6 +64,6 @@ func (p *program) recoverNode(ctx context.Context, path, yes string, has sinkHas
 		return offlineError(err)
 	}
 	fmt.Fprintf(p.err, "next: start the node (`forebay run -c %s`); then empty the data directories "+
-		"of the other nodes and start them: they get the log from this one\n", config.Word(path))
+		"of the other nodes and start them: they get the log from this one\n", hint.Word(path))
 	return nil
 }

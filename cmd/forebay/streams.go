@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/internal/config"
 	"forebay/internal/hint"
 	"forebay/internal/terminal"
 )
@@ -56,8 +57,15 @@ func hintContext(c *cobra.Command) hint.Context {
 			hints.Flags[name] = f.Value.String()
 		}
 	}
-	if f := c.Flags().Lookup("config"); f != nil {
-		hints.Config = f.Value.String()
+	if f := c.Flags().Lookup("config"); f != nil && f.Value.String() != "" {
+		path := f.Value.String()
+		hints.Address = func() string {
+			file, err := config.Load(path)
+			if err != nil {
+				return ""
+			}
+			return file.AddressFlag()
+		}
 	}
 	return hints
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/config"
+	"forebay/internal/hint"
 	"forebay/internal/logfile"
 	"forebay/internal/node"
 	"forebay/internal/repair/offline"
@@ -58,9 +58,9 @@ func (w *place) target() (offline.Target, error) {
 
 // flags returns the flags that lead another command to the same log.
 func (w *place) flags() string {
-	words := "--data-dir " + config.Word(w.dataDir)
+	words := "--data-dir " + hint.Word(w.dataDir)
 	if w.config != "" {
-		words = "-c " + config.Word(w.config)
+		words = "-c " + hint.Word(w.config)
 	}
 	if w.lane != 0 {
 		words += fmt.Sprintf(" --lane %d", w.lane)
@@ -73,7 +73,7 @@ func (w *place) configFlag() string {
 	if w.config == "" {
 		return "-c FILE"
 	}
-	return "-c " + config.Word(w.config)
+	return "-c " + hint.Word(w.config)
 }
 
 func (w *place) open() (*offline.Lane, error) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"forebay/internal/hint"
 	"forebay/internal/hold"
 	"forebay/internal/record"
 )
@@ -91,7 +92,7 @@ type diagnosis struct {
 
 // add appends a finding. It drops the help if the text already names a command.
 func (d *diagnosis) add(f Finding) {
-	if strings.Contains(record.Redact(f.Text), "`forebay ") {
+	if hint.NamesCommand(record.Redact(f.Text)) {
 		f.Help = ""
 	}
 	d.found = append(d.found, f)

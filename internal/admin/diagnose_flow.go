@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/internal/hint"
 	"forebay/internal/record"
 )
 
@@ -190,7 +191,7 @@ func (d *diagnosis) partitionFinding(t *partitionProblem) Finding {
 		f.Text += "."
 	case n == 1:
 		f.Text += ": " + detail
-		if strings.Contains(detail, "`forebay ") {
+		if hint.NamesCommand(detail) {
 			f.Help = ""
 		}
 	default:

@@ -5,9 +5,9 @@ import (
 	"encoding/pem"
 	"net"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
+
+	"forebay/internal/hint"
 )
 
 // Flag returns the -c flag for this configuration. The path is absolute, so that a command in a
@@ -17,7 +17,7 @@ func (f *File) Flag() string {
 	if absolute, err := filepath.Abs(path); err == nil {
 		path = absolute
 	}
-	return "-c " + Word(path)
+	return "-c " + hint.Word(path)
 }
 
 // AddressFlag returns the flags with which a command on this machine reaches the node. It returns
@@ -27,9 +27,9 @@ func (f *File) AddressFlag() string {
 	case address == "" || address == Default().Node.HTTP:
 		return ""
 	case ca != "":
-		return "--addr " + Word(address) + " --ca " + Word(ca)
+		return "--addr " + hint.Word(address) + " --ca " + hint.Word(ca)
 	default:
-		return "--addr " + Word(address)
+		return "--addr " + hint.Word(address)
 	}
 }
 
@@ -75,51 +75,13 @@ func certified(host, file string) string {
 	return host
 }
 
-// Word quotes text so that a shell passes it on unchanged, as one argument.
-func Word(text string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+=:,@%", r)
-	}
-	if text != "" && strings.IndexFunc(text, func(r rune) bool { return !plain(r) }) < 0 {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
-
-// command matches a command that a message names in backquotes. The package that writes such a
-// message knows neither the configuration's path nor the node's address. The code that shows the
-// message adds them with Complete.
-var command = regexp.MustCompile("`forebay [^`]+`")
-
-// Complete adds missing flags to each command that a text names. lacks gets the words of a command
-// and returns its missing flags, or "". They replace the placeholder "-c FILE", if any.
+// Complete is hint.Complete.
 func Complete(text string, lacks func(words []string) string) string {
-	if !strings.Contains(text, "`forebay ") {
-		return text
-	}
-	return command.ReplaceAllStringFunc(text, func(found string) string {
-		line := strings.ReplaceAll(strings.Trim(found, "`"), " -c FILE", "")
-		words := strings.Fields(line)[1:]
-		if len(words) == 0 { // the text came from a quoted record
-			return found
-		}
-		more := lacks(words)
-		if more == "" {
-			return found
-		}
-		return "`" + line + " " + more + "`"
-	})
+	return hint.Complete(text, lacks)
 }
 
-// Offline tells whether a command works on a node's disk. Such a command needs the configuration.
-func Offline(words []string) bool {
-	return words[0] == "wal" || len(words) > 1 && words[0] == "operator" && words[1] == "recover"
-}
+// Offline is hint.Offline.
+func Offline(words []string) bool { return hint.Offline(words) }
 
-// Places tells whether a command already has a flag that locates the node or its data directory.
-func Places(words []string) bool {
-	return slices.ContainsFunc(words, func(word string) bool {
-		name, _, _ := strings.Cut(word, "=")
-		return slices.Contains([]string{"-c", "--config", "--data-dir", "--addr"}, name)
-	})
-}
+// Places is hint.Places.
+func Places(words []string) bool { return hint.Places(words) }

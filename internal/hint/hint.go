@@ -8,8 +8,6 @@ package hint
 import (
 	"io"
 	"strings"
-
-	"forebay/internal/config"
 )
 
 // Context is what the running command knows about its node.
@@ -17,23 +15,24 @@ type Context struct {
 	// Flags holds the values of the flags that were typed, by long name. These are used:
 	// addr, ca, config, data-dir and lane.
 	Flags map[string]string
-	// Config is the command's configuration file, typed or by default. It may be "".
-	Config string
+	// Address returns --addr and --ca as the command's configuration implies them, or "". It is nil
+	// if the command has no configuration.
+	Address func() string
 	// MayAskOutsider is true if the command also answers on a node that is not a member.
 	MayAskOutsider bool
 }
 
 // Complete adds the missing flags to each command that a text names.
-func (c Context) Complete(text string) string { return config.Complete(text, c.missing) }
+func (c Context) Complete(text string) string { return Complete(text, c.missing) }
 
 // missing returns the flags that a named command needs to find the same node.
 func (c Context) missing(words []string) string {
 	switch {
-	case config.Places(words) || words[0] == "run":
+	case Places(words) || words[0] == "run":
 		return ""
 	case c.MayAskOutsider && len(words) > 1 && words[1] == "add":
 		return "" // `operator add` must go to a member
-	case !config.Offline(words):
+	case !Offline(words):
 		return c.address()
 	case words[0] != "wal":
 		return c.flag("config", "-c")
@@ -48,10 +47,8 @@ func (c Context) missing(words []string) string {
 // address returns --addr and --ca as they were typed, or else as the configuration implies them.
 func (c Context) address() string {
 	typed := strings.TrimSpace(c.flag("addr", "--addr") + " " + c.flag("ca", "--ca"))
-	if typed == "" && c.Config != "" {
-		if file, err := config.Load(c.Config); err == nil {
-			return file.AddressFlag()
-		}
+	if typed == "" && c.Address != nil {
+		return c.Address()
 	}
 	return typed
 }
@@ -62,7 +59,7 @@ func (c Context) flag(name, spelling string) string {
 	if !typed {
 		return ""
 	}
-	return spelling + " " + config.Word(value)
+	return spelling + " " + Word(value)
 }
 
 // Writer completes the commands in each Write. A Write must hold whole messages, because a
