@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"forebay/internal/retry"
@@ -73,14 +72,12 @@ func (g Goal) remaining(c Cluster) (stage, figures string) {
 	return "", ""
 }
 
-// problemsWith returns the cluster's problems that begin with a node's name, each after "; ". They
-// tell why a leaving node has to stay for now.
+// problemsWith returns the cluster's problems about a node, each after "; ". They tell why a
+// leaving node has to stay for now.
 func problemsWith(c Cluster, node string) string {
 	words := ""
-	for _, problem := range c.Problems {
-		if strings.HasPrefix(problem, node+" ") {
-			words += "; " + problem
-		}
+	for _, problem := range c.ProblemsOf(node) {
+		words += "; " + problem
 	}
 	return words
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"errors"
+	"strings"
 	"time"
 )
 
@@ -19,10 +20,25 @@ type Cluster struct {
 	Node    string   `json:"node"`
 	Lanes   uint32   `json:"lanes"`
 	Members []Member `json:"members"`
-	// Problems holds sentences for an operator. It is empty when all is well.
+	// Problems holds sentences for an operator. It is empty when all is well. A sentence about one
+	// node begins with its name.
 	Problems []string `json:"problems"`
 	// Outside is true if Node is not a member: it waits to be added, or was removed or replaced.
 	Outside bool `json:"outside,omitempty"`
+}
+
+// AboutNode makes an entry of Cluster.Problems that ProblemsOf finds. what follows the node's name.
+func AboutNode(node, what string) string { return node + " " + what }
+
+// ProblemsOf returns the problems that are about one node. It goes by the text, because that is all
+// that a node of 0.2 sends.
+func (c Cluster) ProblemsOf(node string) (problems []string) {
+	for _, problem := range c.Problems {
+		if strings.HasPrefix(problem, AboutNode(node, "")) {
+			problems = append(problems, problem)
+		}
+	}
+	return problems
 }
 
 // Member is one node of the cluster.

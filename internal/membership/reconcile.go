@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"forebay/internal/admin"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
@@ -134,7 +135,8 @@ func (r *reconciler) needs(node string, members []replicate.Member, all Reports)
 		err = c.Sparable(r.number, node)
 	}
 	if err != nil {
-		return &stillNeeded{fmt.Errorf("%s stays in lane %d for now: %w", node, r.number, err)}
+		stays := admin.AboutNode(node, fmt.Sprintf("stays in lane %d for now", r.number))
+		return &stillNeeded{fmt.Errorf("%s: %w", stays, err)}
 	}
 	return nil
 }
