@@ -73,6 +73,8 @@ type Setup struct {
 	Delivery Guarantee
 	// Brokers and Topics are those that the receiver reads from.
 	Brokers, Topics []string
+	// Table is that receiver's table in the configuration, such as "receiver.kafka".
+	Table string
 	// Cluster is true if another node may deliver a batch of this node's log.
 	Cluster bool
 }

@@ -156,9 +156,9 @@ func (c *Config) validateTable(table Table, setup sinks.Setup, report Report) {
 	}
 	said := map[[2]string]bool{}
 	for _, from := range sources {
-		setup.Brokers, setup.Topics = from.Kafka.Brokers, from.Kafka.Topics
+		setup.Brokers, setup.Topics, setup.Table = from.Kafka.Brokers, from.Kafka.Topics, from.Key("kafka")
 		table.Settings.Validate(setup, func(key, format string, args ...any) {
-			text := strings.ReplaceAll(fmt.Sprintf(format, args...), "receiver.kafka", from.Key("kafka"))
+			text := fmt.Sprintf(format, args...)
 			if !said[[2]string{key, text}] {
 				said[[2]string{key, text}] = true
 				report(key, "%s", text)

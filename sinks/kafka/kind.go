@@ -137,13 +137,13 @@ func (s *Settings) validateLoop(setup sinks.Setup, report setting.Report) {
 	}
 	const loop = "each record would come back for ever"
 	if slices.Contains(setup.Topics, s.Topic) {
-		report("topic", "%q is among receiver.kafka.topics, on the same brokers: %s. Write to another topic", s.Topic, loop)
+		report("topic", "%q is among %s.topics, on the same brokers: %s. Write to another topic", s.Topic, setup.Table, loop)
 	}
 	for _, column := range setup.Mapping.Columns {
 		source := strings.TrimSpace(column.Value)
 		quotes := func(topic string) bool { return source == `"`+topic+`"` || source == `'`+topic+`'` }
 		if column.Name == "topic" && (source == "topic" || slices.ContainsFunc(setup.Topics, quotes)) {
-			report("topic", `the mapping's column "topic" gives one of receiver.kafka.topics, on the same brokers: %s. Give it another name, such as topic + ".clean"`, loop)
+			report("topic", `the mapping's column "topic" gives one of %s.topics, on the same brokers: %s. Give it another name, such as topic + ".clean"`, setup.Table, loop)
 		}
 	}
 }
