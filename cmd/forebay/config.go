@@ -70,7 +70,7 @@ func (p *program) validateCommand() *cobra.Command {
 				return err
 			}
 			for _, warning := range warningsOf(file) {
-				fmt.Fprintln(p.err, "forebay: "+warning)
+				fmt.Fprintln(p.err, "forebay: "+warning.label+warning.text)
 			}
 			return nil
 		},
@@ -80,21 +80,25 @@ func (p *program) validateCommand() *cobra.Command {
 	return c
 }
 
+// configWarning is a warning of validate. JSON has only its text.
+type configWarning struct{ label, text string }
+
 // warningsOf lists what is valid and yet may be a mistake.
-func warningsOf(file *config.File) (lines []string) {
+func warningsOf(file *config.File) (lines []configWarning) {
+	const label = "warning: "
 	for _, warning := range file.Warnings() {
-		lines = append(lines, "warning: "+warning.String())
+		lines = append(lines, configWarning{label, warning.String()})
 	}
 	var brokers []string
 	for _, from := range file.KafkaSources() {
 		brokers = append(brokers, from.Kafka.Brokers...)
 	}
 	if broker := eventHubs(brokers); broker != "" {
-		lines = append(lines, broker+" belongs to Azure Event Hubs, which speaks Kafka's protocol and is no Kafka: Forebay was never tried with it. "+
-			"Another program with the same client library was answered UNKNOWN_TOPIC_OR_PARTITION when it asked for its group's offsets, which a first start does")
+		lines = append(lines, configWarning{text: broker + " belongs to Azure Event Hubs, which speaks Kafka's protocol and is no Kafka: Forebay was never tried with it. " +
+			"Another program with the same client library was answered UNKNOWN_TOPIC_OR_PARTITION when it asked for its group's offsets, which a first start does"})
 	}
 	for _, doubt := range node.MappingDoubts(file) {
-		lines = append(lines, "warning: "+doubt)
+		lines = append(lines, configWarning{label, doubt})
 	}
 	return lines
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"io"
-	"strings"
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
@@ -60,10 +59,10 @@ type validationProblem struct {
 }
 
 // printValidation prints the result of validate as JSON. It returns the exit code as an error.
-func (p *program) printValidation(path string, warnings []string, failure error) error {
+func (p *program) printValidation(path string, warnings []configWarning, failure error) error {
 	v := validation{path, failure == nil, []validationProblem{}, []string{}}
 	for _, warning := range warnings {
-		v.Warnings = append(v.Warnings, strings.TrimPrefix(warning, "warning: "))
+		v.Warnings = append(v.Warnings, warning.text)
 	}
 	var problems config.Problems
 	if failure != nil && !errors.As(failure, &problems) {
