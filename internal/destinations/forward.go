@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"forebay/internal/record"
@@ -64,7 +63,7 @@ func (d *claimer) owedElsewhere(name, place string, to uint64) error {
 			continue
 		}
 		whose, way := who, "Point the sink at that destination again"
-		if node, _, _ := strings.Cut(who, " "); !d.shared(name) && node != d.config.Node.ID {
+		if node := nodeOfHolder(who); !d.shared(name) && node != d.config.Node.ID {
 			whose = "the destination of node " + node
 			way = fmt.Sprintf("Let that node lead until it has them: `forebay operator transfer %d %s`, and again if the lead moves away too early", d.number, node)
 		}

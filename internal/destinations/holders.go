@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	"forebay/replicate"
 )
@@ -68,6 +69,12 @@ func (d *claimer) holder(name, place string) string {
 		return place
 	}
 	return d.config.Node.ID + " " + place
+}
+
+// nodeOfHolder returns the node in a name that holder made for a destination that is not shared.
+func nodeOfHolder(who string) string {
+	node, _, _ := strings.Cut(who, " ")
+	return node
 }
 
 // expected says what to demand of a destination. claimed means that it must name the sink as its
