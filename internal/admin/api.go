@@ -95,7 +95,7 @@ type Intake struct {
 	Backpressure *Backpressure `json:"backpressure,omitempty"`
 	// Problem tells why the lane's receiver cannot work. It is "" when it can.
 	Problem string `json:"problem,omitempty"`
-	// Narrowed has the parts of Problem while a reload holds topics back. Otherwise it is left out.
+	// Narrowed has the parts of Problem. It is left out unless a reload holds topics back.
 	Narrowed *Narrowed `json:"narrowed,omitempty"`
 }
 

@@ -15,8 +15,8 @@ type Context struct {
 	// Flags holds the values of the flags that were typed, by long name. These are used:
 	// addr, ca, config, data-dir and lane.
 	Flags map[string]string
-	// Address returns --addr and --ca as the command's configuration implies them, or "". It is nil
-	// if the command has no configuration.
+	// Address returns --addr and --ca as the command's configuration implies them, or "".
+	// It is nil if the command has no configuration.
 	Address func() string
 	// MayAskOutsider is true if the command also answers on a node that is not a member.
 	MayAskOutsider bool

@@ -1,7 +1,8 @@
 // Package hold defines the texts that say why an intake is held, and is the only one to read them.
 //
 // The status shows such a text as heldBy. It is the name of a limit, perhaps followed by a colon
-// and a detail. The texts are released, and a node of 0.2 sends nothing else, so they never change.
+// and a detail. The texts are released, and a node of 0.2 sends nothing else.
+// So they never change.
 package hold
 
 import "strings"
