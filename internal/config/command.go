@@ -74,14 +74,3 @@ func certified(host, file string) string {
 	}
 	return host
 }
-
-// Complete is hint.Complete.
-func Complete(text string, lacks func(words []string) string) string {
-	return hint.Complete(text, lacks)
-}
-
-// Offline is hint.Offline.
-func Offline(words []string) bool { return hint.Offline(words) }
-
-// Places is hint.Places.
-func Places(words []string) bool { return hint.Places(words) }

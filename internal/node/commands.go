@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/admin"
 	"forebay/internal/config"
+	"forebay/internal/hint"
 )
 
 // Errors name the commands that help. They come from rooms that know neither the node's
@@ -25,11 +26,11 @@ func (n *Node) completeCommands(text string, lane uint32) string {
 			text = strings.ReplaceAll(text, " "+id+" ADDRESS`", " "+id+" "+address+"`")
 		}
 	}
-	return config.Complete(text, func(words []string) string {
+	return hint.Complete(text, func(words []string) string {
 		switch {
-		case !config.Offline(words):
+		case !hint.Offline(words):
 			return "" // the caller already knows this node's address
-		case config.Places(words):
+		case hint.Places(words):
 			return ""
 		case words[0] == "wal" && lane > 0:
 			return fmt.Sprintf("%s --lane %d", n.config.Flag(), lane)
@@ -40,10 +41,10 @@ func (n *Node) completeCommands(text string, lane uint32) string {
 
 // completeForLog also adds the node's address, which a reader of the log may not know.
 func (n *Node) completeForLog(text string, lane uint32) string {
-	return config.Complete(n.completeCommands(text, lane), func(words []string) string {
+	return hint.Complete(n.completeCommands(text, lane), func(words []string) string {
 		// A command that adds this node must go to another one.
 		elsewhere := words[0] == "operator" && slices.Contains(words, n.config.Node.ID)
-		if config.Offline(words) || config.Places(words) || words[0] == "run" || elsewhere {
+		if hint.Offline(words) || hint.Places(words) || words[0] == "run" || elsewhere {
 			return ""
 		}
 		return n.config.AddressFlag()
