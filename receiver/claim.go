@@ -106,7 +106,8 @@ func (c *claim) takeChunk(ctx context.Context, in chunk) error {
 			if bad.lost = recordset.ExtentOf(set, c.reached()); bad.lost.Last >= bad.lost.First {
 				return err
 			}
-			passed = bad // a broker sends a skipped batch again if its header names too high an end
+			// A broker sends a skipped batch again if its header names too high an end.
+			passed = bad
 		}
 		set = set[h.Size:]
 	}

@@ -156,8 +156,8 @@ func (f *feed) gotNothing(first, committed bool) {
 // each shared request by that time.
 const slowRead = 100 * time.Millisecond
 
-// answeredAlone follows add, after a request for this partition alone. got means that a whole batch
-// came. It returns the partition's failure, or nil.
+// answeredAlone follows add, after a request for this partition alone. got means that a whole
+// batch came. It returns the partition's failure, or nil.
 func (f *feed) answeredAlone(got, committed bool, took time.Duration) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -144,8 +144,8 @@ func (r *Receiver) reportLeaderless(keys []key) {
 	r.note(fmt.Sprintf("no broker leads %s; when it has a leader, each begins at %s", shortList(names), where))
 }
 
-// placeUnplaced begins the partitions of unplacedKey that have a leader. They leave the list before
-// their first fetch, so that offsets which expire later count as a gap.
+// placeUnplaced begins the partitions of unplacedKey that have a leader. They leave the list
+// before their first fetch, so that offsets which expire later count as a gap.
 func (r *Receiver) placeUnplaced(
 	ctx context.Context, k *kafka, lane []key, leaderless map[key]bool, oldest, newest map[key]int64,
 ) error {

@@ -108,11 +108,11 @@ func (b *epochBisection) answer(e epochEnd) {
 	}
 }
 
-// epochsBefore returns the leader epoch of the last offset before each given one. It is never lower
-// than the epoch of the records that were read. It fails if a leader does not answer.
+// epochsBefore returns the leader epoch of the last offset before each given one. It is never
+// lower than the epoch of the records that were read. It fails if a leader does not answer.
 //
-// The leader's own epoch would not do. If it has no record yet, the next leader never learns of it.
-// That would look as if Kafka had lost records.
+// The leader's own epoch would not do. If it has no record yet, the next leader never learns of
+// it. That would look as if Kafka had lost records.
 func (r *Receiver) epochsBefore(ctx context.Context, k *kafka, offsets map[key]int64) (map[key]int32, error) {
 	searches, leaders := make(map[key]*epochBisection), make(map[key]leader)
 	epochs := make(map[key]int32, len(offsets))
@@ -148,8 +148,9 @@ func (r *Receiver) epochsBefore(ctx context.Context, k *kafka, offsets map[key]i
 	}
 }
 
-// usedEpochs returns the known epochs of the offsets below next. unused reports whether another one
-// begins at next. A crash leaves such an epoch between SetEpochs and the entry that follows it.
+// usedEpochs returns the known epochs of the offsets below next. unused reports whether another
+// one begins at next. A crash leaves such an epoch between SetEpochs and the entry that follows
+// it.
 func (r *Receiver) usedEpochs(p key, next int64) (known []record.Epoch, unused bool) {
 	known = r.epochLog.Epochs(p.topic, p.partition)
 	if n := len(known); n > 0 && known[n-1].From >= next {
@@ -167,9 +168,9 @@ func (r *Receiver) newestEpoch(p key, next int64) (epoch int32, unused bool) {
 	return known[len(known)-1].Epoch, unused
 }
 
-// advance moves a partition over offsets that are not read. epoch is the leader epoch at their end,
-// and is recorded first. Otherwise the last known epoch could end before the next offset, which
-// would look as if Kafka had lost records.
+// advance moves a partition over offsets that are not read. epoch is the leader epoch at their
+// end, and is recorded first. Otherwise the last known epoch could end before the next offset,
+// which would look as if Kafka had lost records.
 func (r *Receiver) advance(ctx context.Context, a record.Advance, epoch int32) error {
 	newest, unused := r.newestEpoch(key{a.Topic, a.Partition}, a.Base)
 	if epoch = max(epoch, newest); a.Next > a.Base && epoch >= 0 && (epoch > newest || unused) {

@@ -94,7 +94,7 @@ type kafka struct {
 	mu      sync.Mutex
 	leaders map[key]leader            // the last known leaders
 	ids     map[string]record.TopicID // the incarnations that those leaders belong to
-	lower   map[key]int               // how many answers in a row have named a lower epoch than the known one
+	lower   map[key]int               // answers in a row with a lower epoch than the known one
 }
 
 // connect returns a client. It opens no connection yet.

@@ -17,9 +17,9 @@ const (
 	acceptKey  = "receiver.kafka.accept"  // the id of another cluster that an operator accepted
 )
 
-// unchangedKey lists the partitions at offset 0 whose topic has the same id in an accepted cluster.
-// They stay at 0. Each AcceptCluster writes the list anew, before any topic is replaced. Afterwards
-// the ids no longer tell which topics were.
+// unchangedKey lists the partitions at offset 0 whose topic has the same id in an accepted
+// cluster. They stay at 0. Each AcceptCluster writes the list anew, before any topic is replaced.
+// Afterwards the ids no longer tell which topics were.
 const unchangedKey = "receiver.kafka.unchanged"
 
 // ClusterKey names the log's value with the id of the Kafka cluster that the records come from.

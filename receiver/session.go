@@ -79,7 +79,8 @@ func (s *session) run(assigned map[string][]int32) error {
 	s.r.joined(s)
 	defer s.r.left(s)
 	var working, claims sync.WaitGroup
-	sealer := newSealer(s) // It reads the epochs, so it comes before the claims, which change them.
+	// It reads the epochs, so it comes before the claims, which change them.
+	sealer := newSealer(s)
 	for _, f := range s.intake.feeds {
 		c := newClaim(s, f.key, s.start[f.key], f)
 		claims.Go(func() {
@@ -122,7 +123,8 @@ func (s *session) setup(assigned map[string][]int32) error {
 			epoch, _ := s.r.newestEpoch(k, pos.Next)
 			f := newFeed(k, pos, epoch)
 			if s.plan.unchecked[k] {
-				f.leader = leader{broker: -1, epoch: recordset.NoEpoch} // the intake asks before it fetches
+				// The intake asks before it fetches.
+				f.leader = leader{broker: -1, epoch: recordset.NoEpoch}
 				notify(s.intake.leaderLost)
 			} else {
 				// prepare has compared this leader's log with the records that were read.

@@ -78,7 +78,8 @@ func Recover(c RecoverConfig) (Recovered, error) {
 		l := put(raft.LogCommand, state.Encode(e))
 		return st.Apply(l.Index, l.Data).Err
 	}
-	// The lost nodes may have given out posted offsets, even of topics that this disk does not know.
+	// The lost nodes may have given out posted offsets, even of topics that this disk does not
+	// know.
 	if floor, ok := st.RaisePostedFloor(c.At, 0); ok {
 		if err := add(floor); err != nil {
 			return Recovered{}, fmt.Errorf("giving up posted offsets: %w", err)

@@ -74,7 +74,8 @@ func (g *Gate) Guard(s *http.Server) {
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if conn, ok := r.Context().Value(connKey{}).(*gatedConn); ok {
 			if !conn.answering(1) {
-				// The connection is being closed. A handler would act, and its answer would be lost.
+				// The connection is being closed. A handler would act, and its answer would be
+				// lost.
 				http.Error(w, "too many connections: try again", http.StatusServiceUnavailable)
 				return
 			}

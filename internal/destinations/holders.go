@@ -22,7 +22,8 @@ type holders struct {
 	Below uint64 `json:"below,omitempty"`
 	// Others holds the same for earlier holders.
 	Others map[string]uint64 `json:"others,omitempty"`
-	// Reached is the highest cursor that was set back. This log has delivered all batches below it.
+	// Reached is the highest cursor that was set back. This log has delivered all batches below
+	// it.
 	Reached uint64 `json:"reached,omitempty"`
 	// Lacked names the holders for which the cursor was set back. Each lacked batches below its
 	// number.

@@ -125,7 +125,8 @@ type shortage struct {
 }
 
 // covers tells whether err reports the loss that the operator has seen. All lanes share a
-// destination. When the first has begun an absent one anew, the others find it without their marks.
+// destination. When the first has begun an absent one anew, the others find it without their
+// marks.
 //
 // Otherwise the whole text must be the same. It is what the operator has agreed to, and it can
 // name more than the error's fields do.

@@ -66,7 +66,8 @@ func TestTheLeadMovesDuringARedelivery(t *testing.T) {
 			for _, n := range c.nodes {
 				await(t, "all nodes to record what is delivered", func() bool { return (ports{n.Node}).ClusterVersion() >= 3 })
 			}
-			leads := func(i int) bool { // it asks each time, because the lead returns to n1 by itself
+			// It asks each time, because the lead returns to n1 by itself.
+			leads := func(i int) bool {
 				if c.leaders()[0] != i {
 					_, _ = c.nodes[i].inCluster().TransferLead(t.Context(), 0, c.nodes[i].config.Node.ID)
 				}

@@ -28,5 +28,6 @@ func (w *Writer) storeClock(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, appendPatience)
 	defer cancel()
-	_ = w.log.SetKeyClock(ctx, now) // a failure only lengthens the window, and the next call tries again
+	// A failure only lengthens the window, and the next call tries again.
+	_ = w.log.SetKeyClock(ctx, now)
 }

@@ -7,9 +7,9 @@ type Extent struct {
 	Open bool
 }
 
-// ExtentOf returns the extent of the first batch in a set, which may be damaged. All offsets before
-// from are accounted for, so First is at least from. Last is below First if the batch ends before
-// from. The extent includes no offset of a later batch, unless it is Open.
+// ExtentOf returns the extent of the first batch in a set, which may be damaged. All offsets
+// before from are accounted for, so First is at least from. Last is below First if the batch ends
+// before from. The extent includes no offset of a later batch, unless it is Open.
 func ExtentOf(set []byte, from int64) Extent {
 	h, intact := nextIntact(set)
 	if intact && h.magic < 2 {
@@ -35,7 +35,8 @@ func ExtentOf(set []byte, from int64) Extent {
 	return Extent{First: from, Last: from, Open: true}
 }
 
-// nextIntact reads the first header of a set, and reports whether its batch is whole and undamaged.
+// nextIntact reads the first header of a set, and reports whether its batch is whole and
+// undamaged.
 func nextIntact(set []byte) (Header, bool) {
 	h, err := Next(set)
 	return h, err == nil && h.Check(set) == nil

@@ -115,8 +115,8 @@ func Next(set []byte) (Header, error) {
 	return h, nil
 }
 
-// dense reports whether the batch declares a record for each of its offsets. The count and the last
-// offset then confirm each other.
+// dense reports whether the batch declares a record for each of its offsets. The count and the
+// last offset then confirm each other.
 func (h *Header) dense() bool { return h.magic == 2 && int64(h.Records) == h.Last-h.First+1 }
 
 // Check verifies the checksum of the batch that h was read from. The error wraps ErrCorrupt.

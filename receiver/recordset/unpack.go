@@ -89,7 +89,8 @@ var (
 	lz4s  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
 	zstds = sync.Pool{New: func() any { return newZstd(usualWindow) }}
 
-	// inUse bounds the pooled decompressors at work. They only compute, so more would not be faster.
+	// inUse bounds the pooled decompressors at work. They only compute, so more would not be
+	// faster.
 	inUse = make(chan struct{}, max(4, runtime.GOMAXPROCS(0)))
 
 	// wide is the only decoder for windows above usualWindow. It is freed when it is idle.

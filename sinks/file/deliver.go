@@ -110,8 +110,8 @@ func (s *Sink) asHolder(ctx context.Context, op func() error) error {
 }
 
 // holderCheck returns the check that runs under the lane's lock before each change. It fails if
-// the directory is another one, if its cursor has gone back, or if our term does not hold the lane.
-// The term comes last, because a restore may also bring back an older term.
+// the directory is another one, if its cursor has gone back, or if our term does not hold the
+// lane. The term comes last, because a restore may also bring back an older term.
 func (s *Sink) holderCheck() func() error {
 	fsys, lane, term, opened := s.fs, s.lane, s.id.Term, s.dirID
 	path, stored := s.path(s.cursorName()), s.storedCursor

@@ -43,8 +43,8 @@ func lacksBatch2(t *testing.T, s *Sink, path string) {
 	expect(t, path, `PRAGMA integrity_check`, "ok")
 }
 
-// A rename replaces only the database file. The WAL of the old file does not reach the backup, even
-// if another process opens it next.
+// A rename replaces only the database file. The WAL of the old file does not reach the backup,
+// even if another process opens it next.
 func TestABackupRenamedOverTheOpenFile(t *testing.T) {
 	t.Parallel()
 	for _, how := range []string{"replaced", "moved first", "behind a link"} {
