@@ -156,6 +156,6 @@ func (c *claim) refetch(stop bool) {
 
 // fetchFrom is refetch at a given offset.
 func (c *claim) fetchFrom(offset int64, stop bool) {
-	c.s.intake.budget.free(int64(c.feed.restart(offset, stop)))
+	c.s.intake.budget.buffer(-c.feed.restart(offset, stop))
 	c.s.intake.wakeFetcher(c.feed)
 }

@@ -55,7 +55,7 @@ func (c *claim) loop(ctx context.Context) error {
 			quiet = false
 			err := c.takeChunk(ctx, chunk)
 			c.feed.done(chunk)
-			c.s.intake.budget.free(int64(chunk.size))
+			c.s.intake.budget.buffer(-chunk.size)
 			c.s.intake.wakeFetcher(c.feed)
 			if err != nil {
 				err = c.handleError(ctx, err)

@@ -239,6 +239,7 @@ func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse, mos
 		}
 	}
 	now, served, before := time.Now(), 0, 0
+	in.budget.adapt(int64(total) >= most/2, in.s.r.capsPartitions())
 	shared := in.budget.share(total)
 	defer shared.release()
 	for i := range resp.Topics {
@@ -259,7 +260,7 @@ func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse, mos
 			}
 			n := f.add(part, shared, now)
 			if n > 0 {
-				in.budget.free(-int64(n))
+				in.budget.buffer(n)
 				served++
 			}
 			switch {

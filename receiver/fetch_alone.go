@@ -69,7 +69,7 @@ func (in *intake) chooseAlone(b *fetcher) (chosen *feed, due <-chan time.Time) {
 // fetchAlone fetches one partition. A failure delays only that partition's next request.
 func (in *intake) fetchAlone(ctx context.Context, l *link, f *feed, reserved int64) {
 	// The request may take long, so it leaves most of the budget to the shared requests.
-	most := min(reserved, in.s.r.cfg.fetchSize(len(in.feeds)), max(1, in.budget.limit/16))
+	most := min(reserved, in.s.r.cfg.fetchSize(len(in.feeds)), max(1, in.budget.size()/16))
 	in.budget.free(reserved - most)
 	f.mu.Lock()
 	feeds, wait := []*feed{f}, f.wait

@@ -11,14 +11,19 @@ type fetchBudget struct {
 	// shared is the size of all sharedResponses that still have a chunk. limit bounds it, too.
 	shared atomic.Int64
 
-	mu      sync.Mutex
-	used    int64         // buffered, or reserved for a request
-	more    chan struct{} // closed and replaced when there is space again
-	waiting bool          // a fetcher waits on more
+	mu       sync.Mutex
+	window   int64         // the part of limit that is in use; see adapt
+	used     int64         // buffered, or reserved for a request
+	buffered int64         // fetched, and not yet taken
+	more     chan struct{} // closed and replaced when there is space again
+	waiting  bool          // a fetcher waits on more
 }
 
+// smallestWindow is how far a session reads ahead while that keeps its claims busy, in bytes.
+const smallestWindow = 8 << 20
+
 func newFetchBudget(limit int64) *fetchBudget {
-	return &fetchBudget{limit: limit, more: make(chan struct{})}
+	return &fetchBudget{limit: limit, window: min(limit, smallestWindow), more: make(chan struct{})}
 }
 
 // reserve returns the size allowed for the next response, or 0 if less than an eighth is free. A
@@ -26,23 +31,61 @@ func newFetchBudget(limit int64) *fetchBudget {
 func (r *fetchBudget) reserve() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	free := r.limit - r.used
-	if free < r.limit/8 {
+	free := r.window - r.used
+	if free < r.window/8 {
 		r.waiting = true
 		return 0
 	}
-	n := min(maxFetch, max(free/2, r.limit/8))
+	n := min(maxFetch, max(free/2, r.window/8))
 	r.used += n
 	return n
 }
 
-// free gives n bytes back. A negative n takes bytes, even beyond the limit, because a response may
-// exceed its reservation.
+// free gives n reserved bytes back.
 func (r *fetchBudget) free(n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.used -= n
-	if n > 0 && r.waiting && r.limit-r.used >= r.limit/8 {
+	r.wakeIfFree()
+}
+
+// buffer counts n fetched bytes, even beyond the limit, because a response may exceed its
+// reservation. A negative n means that they were taken or dropped.
+func (r *fetchBudget) buffer(n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.used, r.buffered = r.used+int64(n), r.buffered+int64(n)
+	r.wakeIfFree()
+}
+
+// adapt sizes the window before a response is buffered. full means that the broker had more.
+//
+// Data that only waits costs memory, and is out of the processor's cache when its turn comes. So
+// the window grows only if the claims have run dry, as on a link with a long round trip. With
+// uneven set, some partitions are slower than others, and their data would fill a small window.
+func (r *fetchBudget) adapt(full, uneven bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case uneven:
+		r.window = r.limit
+	case full && r.buffered == 0:
+		r.window = min(r.limit, 2*r.window)
+	case r.buffered > r.window/4:
+		r.window = max(min(r.limit, smallestWindow), r.window-r.window/4)
+	}
+	r.wakeIfFree()
+}
+
+// size returns the present window, in bytes.
+func (r *fetchBudget) size() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.window
+}
+
+func (r *fetchBudget) wakeIfFree() {
+	if r.waiting && r.window-r.used >= r.window/8 {
 		r.waiting = false
 		close(r.more)
 		r.more = make(chan struct{})

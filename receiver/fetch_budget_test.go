@@ -29,3 +29,41 @@ func TestAResponseIsSharedUntilItsLastChunkIsGone(t *testing.T) {
 		t.Error("the response still counts after its last chunk")
 	}
 }
+
+func TestTheWindowGrowsOnlyForClaimsThatRunDry(t *testing.T) {
+	const limit = 4 * smallestWindow
+	budget := newFetchBudget(limit)
+	allowed := func() int64 {
+		n := budget.reserve()
+		budget.free(n)
+		return n
+	}
+	want := func(when string, window, buffered int64) {
+		t.Helper()
+		if got := allowed(); got != (window-buffered)/2 {
+			t.Errorf("%s, a response may have %d bytes, want %d", when, got, (window-buffered)/2)
+		}
+	}
+	budget.adapt(false, false)
+	want("while the broker has little", smallestWindow, 0)
+	for range 3 {
+		budget.adapt(true, false)
+	}
+	want("after the claims ran dry", limit, 0)
+
+	budget.buffer(limit / 2)
+	for range 10 {
+		budget.adapt(true, false)
+	}
+	more := budget.changed()
+	if allowed() != 0 {
+		t.Error("it reads further ahead of claims that are busy")
+	}
+	budget.adapt(true, true)
+	select {
+	case <-more:
+	default:
+		t.Error("a larger window wakes no fetcher")
+	}
+	want("with a cap on each partition", limit, limit/2)
+}

@@ -58,3 +58,10 @@ func (r *Receiver) applyLimits() {
 	r.limiter.set(r.limits)
 	r.metrics.limit.Set(r.limits.Records)
 }
+
+// capsPartitions reports whether each partition has a rate limit of its own.
+func (r *Receiver) capsPartitions() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.caps.PerPartition > 0
+}
