@@ -36,7 +36,8 @@ func (bare) plan(j job) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(self, j.Brokers, strings.Join(j.names(j.Topic), ","), j.Group, strconv.Itoa(j.records), filepath.Join(out, "done"))
+	cmd := exec.Command(self, j.Brokers, strings.Join(j.names(j.Topic), ","), j.Group, strconv.Itoa(j.records), filepath.Join(out, "done"),
+		strconv.Itoa(j.partitions*max(1, j.topics)))
 	cmd.Env = append(os.Environ(), bareEnv+"=1")
 	return &plan{
 		commands: []*exec.Cmd{cmd}, files: []string{"out/done"}, bytes: int64(len(bareDone)),
@@ -46,7 +47,11 @@ func (bare) plan(j job) (*plan, error) {
 
 // consumeBare is the bare consumer's process. It reads the records as the only member of a group,
 // writes bareDone to file, and runs until it is killed.
-func consumeBare(broker, topics, group, records, file string) error {
+func consumeBare(broker, topics, group, records, file, partitions string) error {
+	count, err := strconv.Atoi(partitions)
+	if err != nil {
+		return err
+	}
 	want, err := strconv.ParseInt(records, 10, 64)
 	if err != nil {
 		return err
@@ -55,7 +60,9 @@ func consumeBare(broker, topics, group, records, file string) error {
 	conf.Version = sarama.V2_8_0_0
 	conf.Consumer.Offsets.Initial = sarama.OffsetOldest
 	conf.Consumer.Offsets.AutoCommit.Enable = false
-	conf.Consumer.Fetch.Default = 1 << 20 // the same as Forebay
+	// These are Forebay's bounds for one partition and for one response, at its default memory.
+	conf.Consumer.Fetch.Default = int32(min(4<<20, max(1<<20, 8<<20/count)))
+	conf.Consumer.Fetch.MaxBytes = 16 << 20
 	member, err := sarama.NewConsumerGroup([]string{broker}, group, conf)
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if os.Getenv(bareEnv) != "" { // this process is a bare consumer: see bare.plan
-		fmt.Fprintln(os.Stderr, consumeBare(os.Args[1], os.Args[2], os.Args[3], os.Args[4], os.Args[5]))
+		fmt.Fprintln(os.Stderr, consumeBare(os.Args[1], os.Args[2], os.Args[3], os.Args[4], os.Args[5], os.Args[6]))
 		os.Exit(1)
 	}
 	os.Exit(m.Run())

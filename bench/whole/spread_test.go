@@ -13,7 +13,7 @@ import (
 // topics in turns with Forebay. These variables configure it:
 //
 //	FOREBAY_BENCH_SCALE   the share of 800,000 records of 1 KiB (default 1)
-//	FOREBAY_BENCH_ROUNDS  the number of turns of each (default 2)
+//	FOREBAY_BENCH_ROUNDS  the number of turns of each (default 5)
 //	FOREBAY_BENCH_CURVES  a regular expression that selects lines by name (default all)
 func TestSpread(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
@@ -24,7 +24,7 @@ func TestSpread(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := newHarness(t)
-	records, rounds := int(800_000*setting(t, "FOREBAY_BENCH_SCALE", 1)), int(setting(t, "FOREBAY_BENCH_ROUNDS", 2))
+	records, rounds := int(800_000*setting(t, "FOREBAY_BENCH_SCALE", 1)), int(setting(t, "FOREBAY_BENCH_ROUNDS", 5))
 	var table strings.Builder
 	table.WriteString("| | Forebay, µs per record | sarama, µs per record | ratio | against the first of its kind | lost, repeated |\n|---|---|---|---|---|---|\n")
 	defer func() {
@@ -52,7 +52,8 @@ func TestSpread(t *testing.T) {
 }
 
 // besideBare returns the median CPU time per record of Forebay and of the bare consumer, in µs.
-// wrong sums up what Forebay lost and repeated.
+// It counts the whole process, because much of a large first response is handled before the clock
+// starts. wrong sums up what Forebay lost and repeated.
 func (h *harness) besideBare(t *testing.T, s scenario, rounds int) (ours, theirs float64, wrong figures) {
 	t.Helper()
 	topic := h.fill(t, s)
@@ -64,7 +65,7 @@ func (h *harness) besideBare(t *testing.T, s scenario, rounds int) (ours, theirs
 			if err != nil {
 				t.Fatalf("%s: %T: %v", s.name, p, err)
 			}
-			used[i] = append(used[i], f.CPU/float64(s.records)*1e6)
+			used[i] = append(used[i], (f.StartCPU+f.CPU)/float64(s.records)*1e6)
 			wrong.Lost, wrong.Repeated = wrong.Lost+f.Lost, wrong.Repeated+f.Repeated
 			t.Logf("%s: %T: %.2f CPU s in %.1f s, and %.2f CPU s before the first record", s.name, p, f.CPU, f.Seconds, f.StartCPU)
 		}
