@@ -47,6 +47,7 @@ type link struct {
 	client   *kgo.Client
 	alone    bool      // it serves the partitions that are fetched alone
 	loggedAt time.Time // when a failure was logged last
+	last     int64     // bytes of the last response
 	maxBytes int64     // bytes per second of a slow link; 0 if it is not slow
 }
 
@@ -60,6 +61,8 @@ const (
 	longestPoll = 10 * time.Second
 	// smallestFetch is the response size for the slowest link.
 	smallestFetch = 64 << 10
+	// quietFetch is the response size for a broker that has just had nothing.
+	quietFetch = 32 << 10
 )
 
 // fetchLoop fetches from one broker until ctx ends.
@@ -74,7 +77,7 @@ func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
 		feeds, all := in.chooseFeeds(b)
 		most := int64(0)
 		if len(feeds) > 0 {
-			most = in.budget.reserve()
+			most = in.budget.reserve(l.want())
 		}
 		if most == 0 {
 			in.clearRequested(feeds)
@@ -239,7 +242,7 @@ func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse, mos
 		}
 	}
 	now, served, before := time.Now(), 0, 0
-	in.budget.adapt(int64(total) >= most/2, in.s.r.capsPartitions())
+	in.budget.adapt(int64(total), most, in.s.r.capsPartitions())
 	shared := in.budget.share(total)
 	defer shared.release()
 	for i := range resp.Topics {
@@ -333,7 +336,12 @@ func (in *intake) dropLeader(f *feed) {
 
 // adapt tunes the next request. On a slow link it asks for one second's worth of data.
 func (l *link) adapt(total int, took time.Duration) {
+	l.last = int64(total)
 	if l.maxBytes = 0; took > 2*time.Second && total > smallestFetch {
 		l.maxBytes = max(smallestFetch, int64(float64(total)/took.Seconds()))
 	}
 }
+
+// want returns how much of the budget the next request needs. A quiet broker holds its part for a
+// whole long poll, so it gets little. It still sends one batch of any size.
+func (l *link) want() int64 { return max(quietFetch, 8*l.last) }

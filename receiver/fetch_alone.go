@@ -23,7 +23,7 @@ func (in *intake) fetchAloneLoop(ctx context.Context, b *fetcher) {
 		f, due := in.chooseAlone(b)
 		if f != nil {
 			more = in.budget.changed()
-			if reserved := in.budget.reserve(); reserved > 0 {
+			if reserved := in.budget.reserve(maxFetch); reserved > 0 {
 				in.fetchAlone(ctx, l, f, reserved)
 				continue
 			}
@@ -69,7 +69,7 @@ func (in *intake) chooseAlone(b *fetcher) (chosen *feed, due <-chan time.Time) {
 // fetchAlone fetches one partition. A failure delays only that partition's next request.
 func (in *intake) fetchAlone(ctx context.Context, l *link, f *feed, reserved int64) {
 	// The request may take long, so it leaves most of the budget to the shared requests.
-	most := min(reserved, in.s.r.cfg.fetchSize(len(in.feeds)), max(1, in.budget.size()/16))
+	most := min(reserved, in.s.r.cfg.fetchSize(len(in.feeds)), max(1, min(in.budget.limit/16, in.budget.size()/4)))
 	in.budget.free(reserved - most)
 	f.mu.Lock()
 	feeds, wait := []*feed{f}, f.wait

@@ -27,8 +27,9 @@ func newFetchBudget(limit int64) *fetchBudget {
 }
 
 // reserve returns the size allowed for the next response, or 0 if less than an eighth is free. A
-// request gets half of the free bytes, so that the next broker finds some too.
-func (r *fetchBudget) reserve() int64 {
+// request gets at most half of the free bytes, so that the next broker finds some too. It gets no
+// more than it wants.
+func (r *fetchBudget) reserve(want int64) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	free := r.window - r.used
@@ -36,7 +37,7 @@ func (r *fetchBudget) reserve() int64 {
 		r.waiting = true
 		return 0
 	}
-	n := min(maxFetch, max(free/2, r.window/8))
+	n := min(want, maxFetch, max(free/2, r.window/8))
 	r.used += n
 	return n
 }
@@ -58,18 +59,18 @@ func (r *fetchBudget) buffer(n int) {
 	r.wakeIfFree()
 }
 
-// adapt sizes the window before a response is buffered. full means that the broker had more.
+// adapt sizes the window before a response of total bytes is buffered. Its request allowed most.
 //
 // Data that only waits costs memory, and is out of the processor's cache when its turn comes. So
 // the window grows only if the claims have run dry, as on a link with a long round trip. With
 // uneven set, some partitions are slower than others, and their data would fill a small window.
-func (r *fetchBudget) adapt(full, uneven bool) {
+func (r *fetchBudget) adapt(total, most int64, uneven bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
 	case uneven:
 		r.window = r.limit
-	case full && r.buffered == 0:
+	case total >= most/2 && most >= r.window/8 && r.buffered == 0:
 		r.window = min(r.limit, 2*r.window)
 	case r.buffered > r.window/4:
 		r.window = max(min(r.limit, smallestWindow), r.window-r.window/4)

@@ -34,7 +34,7 @@ func TestTheWindowGrowsOnlyForClaimsThatRunDry(t *testing.T) {
 	const limit = 4 * smallestWindow
 	budget := newFetchBudget(limit)
 	allowed := func() int64 {
-		n := budget.reserve()
+		n := budget.reserve(maxFetch)
 		budget.free(n)
 		return n
 	}
@@ -44,22 +44,23 @@ func TestTheWindowGrowsOnlyForClaimsThatRunDry(t *testing.T) {
 			t.Errorf("%s, a response may have %d bytes, want %d", when, got, (window-buffered)/2)
 		}
 	}
-	budget.adapt(false, false)
+	budget.adapt(100, maxFetch, false)
+	budget.adapt(quietFetch, quietFetch, false)
 	want("while the broker has little", smallestWindow, 0)
 	for range 3 {
-		budget.adapt(true, false)
+		budget.adapt(maxFetch, maxFetch, false)
 	}
 	want("after the claims ran dry", limit, 0)
 
 	budget.buffer(limit / 2)
 	for range 10 {
-		budget.adapt(true, false)
+		budget.adapt(maxFetch, maxFetch, false)
 	}
 	more := budget.changed()
 	if allowed() != 0 {
 		t.Error("it reads further ahead of claims that are busy")
 	}
-	budget.adapt(true, true)
+	budget.adapt(maxFetch, maxFetch, true)
 	select {
 	case <-more:
 	default:
