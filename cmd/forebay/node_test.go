@@ -267,6 +267,9 @@ func TestCommandsAgainstANode(t *testing.T) {
 	d.produce(1, "b|2")
 	d.awaitSinks("idle", 4, "files", "strict")
 	d.transcript("status", "status", "sinks list", "batches", "batches --limit 1", "batches --before 2", "batches --lane 1")
+	// A sink shows its pause a moment after the command, when its worker has stopped.
+	wants(t, exitOK, "forebay sinks pause strict --addr "+d.address)
+	d.awaitSinks("paused", 4, "strict")
 	d.transcript("sinks",
 		"sinks pause strict", "sinks list", "sinks pause strict -o json", "sinks resume strict", "sinks resume strict -o json",
 		"sinks pause none", "sinks remove files --gives-up-from 0-4", "sinks remove old --gives-up-from 0-2",
