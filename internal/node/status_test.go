@@ -161,6 +161,7 @@ func TestParkedRecords(t *testing.T) {
 	}
 	b.produce("clicks", 0, "a|1", "bad", "b|2", "worse")
 	r.awaitDelivered("strict", 4)
+	r.awaitDelivered("files", 4)
 	p.wantValues("strict", []string{"1", "2"})
 	p.wantValues("files", []string{"a|1", "bad", "b|2", "worse"})
 	parked := r.parked()
