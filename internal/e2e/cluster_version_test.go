@@ -2,6 +2,8 @@ package e2e_test
 
 import (
 	"fmt"
+	"go/parser"
+	"go/token"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -13,16 +15,28 @@ import (
 // nextRelease builds the program as the next minor version, which knows that version's entries.
 func nextRelease(t *testing.T) (program string, version state.Version) {
 	t.Helper()
-	version = state.Newest + 1
+	return variant(t, "next", nextSources(t)), state.Newest + 1
+}
+
+func nextSources(t *testing.T) map[string]string {
+	t.Helper()
 	root := filepath.Dir(answer(t, "go", "env", "GOMOD"))
 	release := filepath.Join(root, "internal", "node", "node.go")
 	known := filepath.Join(root, "replicate", "state", "version.go")
-	return variant(t, "next", map[string]string{
+	return map[string]string{
 		release: changed(t, release, fmt.Sprintf("Version = %q", node.Version),
-			fmt.Sprintf("Version = %q", version.String()+".0")),
-		known: changed(t, known, fmt.Sprintf("Newest Version = %d<<16 | %d", state.Newest>>16, state.Newest&0xffff),
-			fmt.Sprintf("Newest Version = %d<<16 | %d", version>>16, version&0xffff)),
-	}), version
+			fmt.Sprintf("Version = %q", (state.Newest+1).String()+".0")),
+		known: changed(t, known, "\tNewest = ", "\tNewest = 1 + "),
+	}
+}
+
+// TestClusterOfTwoVersions runs only in `make faults`. This fails sooner if it cannot be built.
+func TestTheNextReleaseFitsTheSources(t *testing.T) {
+	for path, text := range nextSources(t) {
+		if _, err := parser.ParseFile(token.NewFileSet(), path, text, 0); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 // TestClusterOfTwoVersions upgrades node by node under load, and downgrades one. The cluster's
