@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,27 +33,43 @@ func TestOldRecordsFromATieredStorage(t *testing.T) {
 	l.await("the old records", func() bool { return l.total() == 10 })
 }
 
-// TestAQuotaIsSaid: throttling shows in the status, and reading goes on after it.
+// TestAQuotaIsSaid: a throttle that outlasts the session timeout shows in the status, and does not
+// cost the membership. Reading goes on after it.
 func TestAQuotaIsSaid(t *testing.T) {
 	t.Parallel()
+	const session, throttle = 2 * time.Second, 3 * time.Second
 	b := newBroker(t, 1, "a")
-	var throttled atomic.Bool
-	throttled.Store(true)
+	b.produce(numbered("a", 1, 0, 10)...)
+	joins := b.countRequests(kmsg.JoinGroup)
+	type moment struct {
+		at    time.Time
+		joins int64
+	}
+	throttled := make(chan moment, 1)
+	// Like Kafka from 2.0 on, the broker answers the first fetch at once, without records. The
+	// client holds the next one back.
 	b.k.ControlKey(int16(kmsg.Fetch), func(kreq kmsg.Request) (kmsg.Response, error, bool) {
-		b.k.KeepControl()
-		if !throttled.Load() {
-			return nil, nil, false
-		}
 		resp := kreq.(*kmsg.FetchRequest).ResponseKind().(*kmsg.FetchResponse)
-		resp.ThrottleMillis = 20
+		resp.ThrottleMillis = int32(throttle.Milliseconds())
+		throttled <- moment{time.Now(), joins.Load()}
 		return resp, nil, true
 	})
 	l := newMemLog(t)
-	r := start(t, b.config("a"), l)
+	cfg := b.config("a")
+	cfg.SessionTimeout = session
+	r := start(t, cfg, l)
 	r.awaitStatus("the quota", func(s Status) bool { return strings.Contains(s.Problem, "quota") && s.Joined })
-	throttled.Store(false)
-	b.produce(numbered("a", 1, 0, 10)...)
+	began := <-throttled
 	l.await("the records", func() bool { return l.total() == 10 })
+	if waited := time.Since(began.at); waited < throttle {
+		t.Errorf("the records came after %v of a throttle of %v", waited, throttle)
+	}
+	// Kafka takes a commit only from a member.
+	poll(t, "the commit", func() int64 { return b.committed("g", "a", 0) }, func(o int64) bool { return o == 10 })
+	if n := joins.Load(); began.joins == 0 || n != began.joins {
+		t.Errorf("%d requests to join, and %d before the throttle", n, began.joins)
+	}
+	onceInOrder(t, l, "a", 10)
 }
 
 // slowLine lets a few bytes through at a time.
