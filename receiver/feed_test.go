@@ -1,7 +1,7 @@
 package receiver
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 	"time"
 
@@ -13,29 +13,36 @@ func TestOnlyALongTransactionIsSaid(t *testing.T) {
 	for name, c := range map[string]struct {
 		committed bool
 		stable    []int64 // in responses that are 20 s apart; the last one is a minute old
-		says      string
+		held      int     // the offsets that the status counts; 0 if it says nothing
+		since     int     // the response whose time it names
 	}{
-		"one stays open":            {true, []int64{0, 0}, "at least"},
-		"short ones overlap":        {true, []int64{0, 1, 2}, ""},
-		"not fetched since":         {true, []int64{0}, ""},
-		"uncommitted ones are read": {false, []int64{0, 0}, ""},
+		"one stays open":            {true, []int64{0, 0, 0}, 11, 0},
+		"a second one stays open":   {true, []int64{0, 4, 4}, 7, 1},
+		"short ones overlap":        {true, []int64{0, 1, 2}, 0, 0},
+		"not fetched since":         {true, []int64{0}, 0, 0},
+		"uncommitted ones are read": {false, []int64{0, 0}, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			claim, _ := loneClaim(t)
 			s, f := claim.s, claim.feed
 			s.committed = c.committed
+			want, now := "", time.Now()
 			for i, stable := range c.stable {
 				f.next = stable
-				at := time.Now().Add(-time.Minute - time.Duration(len(c.stable)-1-i)*20*time.Second)
-				f.add(&kmsg.FetchResponseTopicPartition{HighWatermark: 9, LastStableOffset: stable}, nil, at)
+				at := now.Add(-time.Minute - time.Duration(len(c.stable)-1-i)*20*time.Second)
+				// The partition ends at 9, and grows by one offset with each response.
+				f.add(&kmsg.FetchResponseTopicPartition{HighWatermark: int64(9 + i), LastStableOffset: stable}, nil, at)
+				if c.held > 0 && i == c.since {
+					want = fmt.Sprintf("an open transaction has held back %d offsets since at least %s: they are read when it is committed or aborted",
+						c.held, at.UTC().Format(time.RFC3339))
+				}
 			}
 			s.r.mu.Lock()
 			defer s.r.mu.Unlock()
 			s.r.session = s
-			got := s.r.partitionStatus(f.key, "").Detail
-			if !strings.Contains(got, c.says) || c.says == "" && got != "" {
-				t.Errorf("the detail is %q, want %q", got, c.says)
+			if got := s.r.partitionStatus(f.key, "").Detail; got != want {
+				t.Errorf("the detail is %q, want %q", got, want)
 			}
 		})
 	}
