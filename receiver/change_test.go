@@ -152,31 +152,6 @@ func TestRetentionOvertakesARunningClaim(t *testing.T) {
 	l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) == 111 })
 }
 
-func TestTruncatedPartition(t *testing.T) {
-	t.Parallel()
-	b := newBroker(t, 2, "a")
-	b.produce(numbered("a", 2, 0, 20)...)
-	l := newMemLog(t)
-	info := b.k.TopicInfo("a")
-	// The log has been further than Kafka now is, as after an unclean election.
-	if err := l.SetBases(t.Context(), []record.Base{
-		{Topic: "a", TopicID: record.TopicID(info.TopicID), Next: 15},
-		{Topic: "a", TopicID: record.TopicID(info.TopicID), Partition: 1},
-	}); err != nil {
-		t.Fatal(err)
-	}
-	cfg := b.config("a")
-	cfg.OffsetOutOfRange = Earliest
-	start(t, cfg, l)
-	l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) == 10 })
-	l.await("the move back", func() bool { return len(l.advances) == 1 })
-	if a := l.advances[0]; a.Reason != record.AdvanceTruncated || a.Base != 15 || a.Next != 10 {
-		t.Errorf("advance %+v", a)
-	}
-	b.produce(numbered("a", 2, 20, 20)...)
-	l.await("what came after", func() bool { return l.total() == 30 })
-}
-
 func TestTopicMadeAgain(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "a", "b")

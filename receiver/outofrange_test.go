@@ -1,6 +1,10 @@
 package receiver
 
 import (
+	"bytes"
+	"log/slog"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,6 +60,53 @@ func TestFirstOffset(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			if got := firstOffset(c.formation, c.known, c.committed, c.oldest, c.newest, c.from); got != c.want {
 				t.Errorf("got %d, want %d", got, c.want)
+			}
+		})
+	}
+}
+
+// TestTruncatedPartition: both policies go on at Kafka's end, and warn of what they may pass over.
+func TestTruncatedPartition(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{Earliest, Latest} {
+		t.Run(policy, func(t *testing.T) {
+			t.Parallel()
+			b := newBroker(t, 2, "a")
+			b.produce(numbered("a", 2, 0, 20)...)
+			l := newMemLog(t)
+			info := b.k.TopicInfo("a")
+			// The log has been further than Kafka now is, as after an unclean election.
+			if err := l.SetBases(t.Context(), []record.Base{
+				{Topic: "a", TopicID: record.TopicID(info.TopicID), Next: 15},
+				{Topic: "a", TopicID: record.TopicID(info.TopicID), Partition: 1},
+			}); err != nil {
+				t.Fatal(err)
+			}
+			cfg := b.config("a")
+			cfg.OffsetOutOfRange = policy
+			var logged bytes.Buffer
+			cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+			r := start(t, cfg, l)
+			l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) == 10 })
+			l.await("the move back", func() bool { return len(l.advances) == 1 })
+			if a := l.advances[0]; a.Reason != record.AdvanceTruncated || a.Base != 15 || a.Next != 10 {
+				t.Errorf("advance %+v", a)
+			}
+			b.produce(numbered("a", 2, 20, 20)...)
+			l.await("what came after", func() bool { return l.total() == 30 })
+			if err := r.stop(); err != nil {
+				t.Fatal(err)
+			}
+			const doubt = "records below offset 10 may never have been read"
+			const wayOut = "`forebay offsets set a --partition 0 --to OFFSET`"
+			if s := r.Status(); !s.hasNote(doubt + ". " + wayOut) {
+				t.Errorf("notes %+v", s.Notes)
+			}
+			warns := func(line string) bool {
+				return strings.Contains(line, "level=WARN") && strings.Contains(line, doubt) && strings.Contains(line, wayOut)
+			}
+			if !slices.ContainsFunc(strings.Split(logged.String(), "\n"), warns) {
+				t.Errorf("no warning names the records:\n%s", &logged)
 			}
 		})
 	}
