@@ -72,6 +72,31 @@ func TestAWrongChecksumBlocksExactlyItsBatch(t *testing.T) {
 	l.await("what comes later", func() bool { return l.total() == 8 })
 }
 
+// TestAWrongChecksumHoldsItsPartitionAlone: one broker leads both partitions.
+func TestAWrongChecksumHoldsItsPartitionAlone(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 2, "a")
+	damaged := plainBatch(10, 10)
+	damaged[len(damaged)-2] ^= 1 // in the last value
+	b.answerFetches(func(_ *kmsg.FetchRequest, part *fetched) { part.RecordBatches = damaged })
+	l := newMemLog(t)
+	r := start(t, b.config("a"), l)
+	r.awaitStatus("the batch to be found", func(s Status) bool { return s.partition("a", 0).State == StateBlocked })
+	awaitMore(l)
+	s := r.Status()
+	if p := s.partition("a", 0); p.State != StateBlocked || !strings.Contains(p.Detail, "checksum") || p.Next != 0 {
+		t.Errorf("the damaged partition: %+v", p)
+	}
+	if p := s.partition("a", 1); p.State != StateConsuming {
+		t.Errorf("the other partition: %+v", p)
+	}
+	if a := r.skip(t, "a", 0); a.Base != 0 || a.Next != 10 {
+		t.Fatalf("the skip passed %+v", a)
+	}
+	l.await("what lies behind it", func() bool { return len(l.records[key{"a", 0}]) == 10 })
+	awaitMore(l)
+}
+
 // TestNoBatchIsDroppedOnADamagedHeader: each of these fields can make a claim drop a batch unread.
 func TestNoBatchIsDroppedOnADamagedHeader(t *testing.T) {
 	t.Parallel()
