@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -51,7 +52,8 @@ func (s *ownStore) change(do func()) {
 // destination is then beyond the cursor (HARD-CASES 43).
 func TestTheLeadMovesDuringARedelivery(t *testing.T) {
 	t.Parallel()
-	for name, stuckAt := range map[string]uint64{"a batch is still missing": 2, "nothing is missing any more": 3} {
+	const leadsAgain = "the node that lacks a batch leads again"
+	for name, stuckAt := range map[string]uint64{"a batch is still missing": 2, leadsAgain: 2, "nothing is missing any more": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newTrio(t, newBroker(t, 1, "clicks"), "clicks")
@@ -95,11 +97,31 @@ func TestTheLeadMovesDuringARedelivery(t *testing.T) {
 			awaitCursor(0, stuckAt)
 			lead(1)
 			if stuckAt == 2 {
+				var said string
 				await(t, "n2 to say what it waits for", func() bool {
-					return leads(1) && strings.Contains(strings.Join(c.nodes[1].Ready(), "\n"), "`forebay operator transfer 0 n1`")
+					said = strings.Join(c.nodes[1].Ready(), "\n")
+					return leads(1) && strings.Contains(said, "`forebay operator transfer 0 n1`")
 				}, func() any { return c.nodes[1].sink("files") })
 				awaitCursor(1, 2)
-				if err := c.nodes[1].AcceptMissing(t.Context(), "files"); err != nil {
+				if name == leadsAgain {
+					stores[0].change(func() { stores[0].refuses, stores[0].got = 0, nil })
+					_, words, _ := strings.Cut(said, "`forebay operator transfer ")
+					words, _, _ = strings.Cut(words, "`")
+					var lane uint32
+					var to string
+					if _, err := fmt.Sscan(words, &lane, &to); err != nil {
+						t.Fatal(err)
+					}
+					await(t, "the transfer to succeed", func() bool {
+						_, err := c.nodes[1].inCluster().TransferLead(t.Context(), lane, to)
+						return err == nil
+					})
+					await(t, "n1 to get the batch that it lacks", func() (has bool) {
+						stores[0].change(func() { has = slices.Contains(stores[0].got, 2) })
+						return has
+					})
+					awaitCursor(0, 4)
+				} else if err := c.nodes[1].AcceptMissing(t.Context(), "files"); err != nil {
 					t.Fatal(err)
 				}
 			}
