@@ -12,9 +12,9 @@ func TestRemediesForRemovingASink(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)
 	sink := func(name string) string { return fmt.Sprintf("[sinks.%s.file]\ndir = %q\n", name, d.path(name)) }
-	stop := d.run(sink("files") + sink("old"))
+	stop := d.run(sink("files") + sink("old") + sink("older"))
 	d.produce(0, "one")
-	d.awaitSinks("idle", 2, "files", "old")
+	d.awaitSinks("idle", 2, "files", "old", "older")
 	at := " --addr " + d.address
 	if said := wants(t, exitFailure, "forebay sinks remove old --gives-up-from 0-2"+at); !strings.Contains(said, "take it out of the configuration and reload that, then remove it") {
 		t.Error(said)
@@ -27,6 +27,13 @@ func TestRemediesForRemovingASink(t *testing.T) {
 	}
 	listed := wants(t, exitOK, only(t, said, "forebay sinks list"))
 	wants(t, exitOK, "forebay sinks remove old --gives-up-from "+rowOf(t, listed, "old")[1]+at)
+	// Status names the whole command, here for a sink that is a batch behind.
+	d.produce(0, "two")
+	d.awaitSinks("idle", 3, "files")
+	d.types(d.statusNames("forebay sinks remove older"))
+	if listed := wants(t, exitOK, "forebay sinks list"+at); strings.Contains(listed, "\nold") {
+		t.Errorf("a removed sink is listed:\n%s", listed)
+	}
 	stop()
 }
 

@@ -119,3 +119,55 @@ func (d *harness) next(partition int32) int64 {
 	}
 	return -1
 }
+
+// statusNames waits until status names a command with that beginning, and returns it.
+func (d *harness) statusNames(begins string) string {
+	d.t.Helper()
+	var status string
+	defer func() {
+		if d.t.Failed() {
+			d.t.Log(status)
+		}
+	}()
+	d.await("status to name "+begins, func() bool {
+		status, _, _ = d.command("status")
+		return strings.Contains(status, "`"+begins)
+	})
+	return only(d.t, status, begins)
+}
+
+// types runs a command that must name this node, and must succeed. Without the address it would
+// go to whatever listens at the default one.
+func (d *harness) types(command string) string {
+	d.t.Helper()
+	if !strings.Contains(command, " --addr "+d.address) {
+		d.t.Fatalf("the command does not name the node at %s: %s", d.address, command)
+	}
+	return wants(d.t, exitOK, command)
+}
+
+// logged starts the configured gateway as a process, whose log goes to a file.
+func (d *harness) logged() *process {
+	d.t.Helper()
+	log, err := os.Create(d.path("forebay.log"))
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	defer log.Close()
+	return d.process(nil, log)
+}
+
+// logLine returns the first whole line with these words in the log of logged, or "".
+func (d *harness) logLine(words string) string {
+	d.t.Helper()
+	text, err := os.ReadFile(d.path("forebay.log"))
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if strings.Contains(line, words) && strings.HasSuffix(line, "\n") {
+			return line
+		}
+	}
+	return ""
+}

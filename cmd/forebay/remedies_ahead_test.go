@@ -1,0 +1,109 @@
+package main
+
+import (
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// pagesSink is a SQLite sink that appends each value as a row.
+func (d *harness) pagesSink() string {
+	return fmt.Sprintf(`[sinks.pages.mapping]
+columns = [{ name = "page", value = 'value' }]
+[sinks.pages.sqlite]
+path = %q
+table = "pages"
+mode = "insert"
+`, d.path("pages.db"))
+}
+
+// pages runs statements in the database of pagesSink, and returns the rows that it then has.
+func (d *harness) pages(statements ...string) (rows string) {
+	d.t.Helper()
+	db, err := sql.Open("sqlite", "file:"+d.path("pages.db")+"?_pragma=busy_timeout(30000)")
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	for _, statement := range statements {
+		_, failed := db.ExecContext(d.t.Context(), statement)
+		err = errors.Join(err, failed)
+	}
+	row := db.QueryRowContext(d.t.Context(), `SELECT group_concat(page, ' ' ORDER BY rowid) FROM pages`)
+	if err := errors.Join(err, row.Scan(&rows), db.Close()); err != nil {
+		d.t.Fatal(err)
+	}
+	return rows
+}
+
+// TestRemediesForASinkAheadOfTheLog: the data directory is a copy from before two deliveries.
+// After the repair, the sink gets neither of them again.
+func TestRemediesForASinkAheadOfTheLog(t *testing.T) {
+	t.Parallel()
+	d := newHarness(t)
+	stop := d.run(d.pagesSink())
+	d.types("forebay sinks pause pages --addr " + d.address)
+	for i, value := range []string{"one", "two"} {
+		d.produce(0, value)
+		d.await("the batch to be cut", func() bool {
+			status, err := d.client.Status(t.Context())
+			return err == nil && int(status.Lanes[0].Sinks[0].Behind) == i+1
+		})
+	}
+	stop()
+	older := copyData(t, d.path("data"))
+	d.move()
+	stop = d.run(d.pagesSink())
+	d.types("forebay sinks resume pages --addr " + d.address)
+	d.awaitSinks("idle", 3, "pages")
+	stop()
+	if err := errors.Join(os.RemoveAll(d.path("data")), os.Rename(older, d.path("data"))); err != nil {
+		t.Fatal(err)
+	}
+	d.move()
+	stop = d.run(d.pagesSink())
+	d.types("forebay sinks resume pages --addr " + d.address) // the copy has it paused
+	repair := d.statusNames("forebay wal repair")
+	if status, _, _ := d.command("status"); !strings.Contains(status, "tell the log that the sink has those before") {
+		t.Fatal(status)
+	}
+	stop()
+	wants(t, exitOK, "echo forebay | "+repair)
+	d.move()
+	stop = d.run(d.pagesSink())
+	d.produce(0, "three")
+	d.awaitSinks("idle", 4, "pages")
+	stop()
+	if rows := d.pages(); rows != "one two three" {
+		t.Errorf("the table has %q", rows)
+	}
+}
+
+// TestRemediesForAPrunedLedger: the database changes under an open sink. It has the next batch,
+// and has pruned its ledger beyond it.
+func TestRemediesForAPrunedLedger(t *testing.T) {
+	t.Parallel()
+	d := newHarness(t)
+	stop := d.run(d.pagesSink())
+	d.produce(0, "one")
+	d.awaitSinks("idle", 2, "pages")
+	d.pages(`INSERT INTO pages (page) VALUES ('two')`, `DELETE FROM forebay_ledger`,
+		`UPDATE forebay_lanes SET had = 2, next = 3, pruned_below = 3`)
+	d.produce(0, "two")
+	repair := d.statusNames("forebay wal repair")
+	if status, _, _ := d.command("status"); !strings.Contains(status, "the ledger was pruned") {
+		t.Fatal(status)
+	}
+	stop()
+	wants(t, exitOK, "echo forebay | "+repair)
+	d.move()
+	stop = d.run(d.pagesSink())
+	d.produce(0, "three")
+	d.awaitSinks("idle", 4, "pages")
+	stop()
+	if rows := d.pages(); rows != "one two three" {
+		t.Errorf("the table has %q", rows)
+	}
+}
