@@ -1,9 +1,15 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
+	"fmt"
 	"io"
+	"net/http"
+	"os"
 	"os/exec"
+	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -72,6 +78,90 @@ func TestAReaderOfTheLogThatHangs(t *testing.T) {
 	if paused := strings.Count(text, "sink paused"); paused != 30 || !strings.Contains(text, "forebay ends") {
 		t.Errorf("%d lines say that the sink was paused:\n%s", paused, text)
 	}
+}
+
+// TestLinesThatNobodyReadsAreCounted: the log leaves lines out, and the gateway goes on. The metric
+// counts them, and the reader gets the same count when it comes back.
+func TestLinesThatNobodyReadsAreCounted(t *testing.T) {
+	t.Parallel()
+	read, write := narrowPipe(t)
+	d := newHarness(t)
+	d.dir += strings.Repeat("/"+strings.Repeat("x", 200), 15)
+	if err := os.MkdirAll(d.dir, 0o750); err != nil {
+		t.Fatal(err)
+	}
+	d.configure(d.textSink())
+	gateway := d.process(nil, write)
+	write.Close()
+	d.awaitReady()
+	if n := d.droppedLines(); n != 0 {
+		t.Fatalf("%d lines are left out of a log that has room", n)
+	}
+	// A refused reload logs each unknown key with the long path. Few such lines fill the log.
+	var unknown strings.Builder
+	for i := range 30 {
+		fmt.Fprintf(&unknown, "unknown%d = 1\n", i)
+	}
+	d.withNode(unknown.String())
+	refused := 0
+	for ; d.droppedLines() < 3; refused++ {
+		if _, _, code := d.command("config reload"); code == exitOK || refused > 100 {
+			t.Fatalf("reload %d: exit code %d, and too few lines are left out", refused, code)
+		}
+	}
+	d.produce(0, "one")
+	d.awaitSinks("idle", 2, "files")
+	if err := read.SetReadDeadline(time.Now().Add(patience)); err != nil {
+		t.Fatal(err)
+	}
+	log, kept, missing := bufio.NewReader(read), 0, 0
+	for missing == 0 {
+		line, err := log.ReadString('\n')
+		if err != nil {
+			t.Fatalf("no line says that lines are missing: %v", err)
+		}
+		kept += strings.Count(line, "a reload was refused")
+		missing = numberIn(t, `lines of this log are missing here.* lines=(\d+)`, line)
+	}
+	if counted := d.droppedLines(); missing != counted || kept >= refused || kept+missing < refused {
+		t.Errorf("the log has %d of %d refusals, and says that %d lines are missing; the metric says %d", kept, refused, missing, counted)
+	}
+	if _, err := gateway.stop(); err != nil {
+		t.Error(err)
+	}
+}
+
+// droppedLines is the node's count of the lines that its log has left out.
+func (d *harness) droppedLines() int {
+	d.t.Helper()
+	request, err := http.NewRequestWithContext(d.t.Context(), http.MethodGet, "http://"+d.address+"/metrics", nil)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return numberIn(d.t, `\nforebay_log_lines_dropped_total (\d+)`, string(text))
+}
+
+// numberIn returns the number that the pattern's group matches, or 0 without a match.
+func numberIn(t *testing.T, pattern, text string) int {
+	t.Helper()
+	found := regexp.MustCompile(pattern).FindStringSubmatch(text)
+	if found == nil {
+		return 0
+	}
+	n, err := strconv.Atoi(found[1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
 }
 
 // TestTheStopDoesNotWaitForReaders of the log or of a stdout sink, not even for the last line.
