@@ -80,8 +80,8 @@ func TestAReaderOfTheLogThatHangs(t *testing.T) {
 	}
 }
 
-// TestLinesThatNobodyReadsAreCounted: the log leaves lines out, and the gateway goes on. The metric
-// counts them, and the reader gets the same count when it comes back.
+// TestLinesThatNobodyReadsAreCounted: the log leaves lines out, and the gateway goes on. The
+// metric counts them, and the reader gets the same count when it comes back.
 func TestLinesThatNobodyReadsAreCounted(t *testing.T) {
 	t.Parallel()
 	read, write := narrowPipe(t)
