@@ -2,10 +2,14 @@ package e2e_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,21 +21,17 @@ import (
 // A record of one letter, a thousand million times, compresses to some hundred KiB, so Kafka takes
 // it. A gateway with 3 GiB of memory cannot. That partition blocks and names the reason, the
 // others continue, and `gaps skip` passes the record. A record below the documented limit arrives.
+//
+// The gateway also has only 1,024 descriptors. It is killed, and meets the record again. From then
+// on nobody reads its output, and silent connections crowd its port.
 func TestOneMessageStopsNobody(t *testing.T) {
-	if clusterMode() {
-		t.Skip("three nodes of 3 GiB have no room on this machine")
-	}
 	const memory = 3 << 30
 	const limit = memory / 16
 	b := newBroker(t, sharedKafka(t))
 	topic := b.topic("letters", 2)
 	g := newGateway(t, b.settings(topic))
-	g.prepare = func(c *exec.Cmd) { // prlimit execs the program, which keeps the limit
-		c.Args = append([]string{"prlimit", fmt.Sprintf("--as=%d", memory), c.Path}, c.Args[1:]...)
-		c.Path = "/usr/bin/prlimit"
-		// This build links glibc, which reserves 64 MiB of addresses for each thread. The static
-		// program of `make build` does not.
-		c.Env = append(os.Environ(), "MALLOC_ARENA_MAX=1")
+	for _, n := range g.all() {
+		n.prepare = limited(memory, "")
 	}
 	g.up()
 	letter := func(partition int32, size int) {
@@ -61,8 +61,22 @@ func TestOneMessageStopsNobody(t *testing.T) {
 	await(t, "the largest record that is always taken", 2*time.Minute,
 		func() bool {
 			g.alive()
-			return g.sink("files").LastSuccess != nil && g.partition(topic, 1).Next == 1
+			return len(linesIn(t, g.dir, "files")) == 1
 		}, g.show)
+	t.Logf("peak memory %d MiB", g.peakMemory()>>20)
+
+	g.kill9()
+	for _, n := range g.all() {
+		n.prepare = limited(memory, fullPipe(t))
+	}
+	g.start()
+	await(t, "the record to be found again", time.Minute, func() bool {
+		g.alive()
+		return g.partition(topic, 0).State == "blocked"
+	}, g.show)
+	for _, n := range g.all() {
+		connectSilently(t, n.http, 2*fewDescriptors)
+	}
 	letter(0, 10)
 	letter(1, 10)
 	await(t, "the other partition to go on", time.Minute,
@@ -73,6 +87,54 @@ func TestOneMessageStopsNobody(t *testing.T) {
 		t.Errorf("skipped %+v", gap)
 	}
 	await(t, "what lies behind it", time.Minute, func() bool { return g.partition(topic, 0).Next == 2 }, g.show)
-	t.Logf("peak memory %d MiB", g.peakMemory()>>20)
+	await(t, "the sink to have everything", time.Minute,
+		func() bool { return len(linesIn(t, g.dir, "files")) == 3 }, g.show)
 	g.stop()
+}
+
+const fewDescriptors = 1024
+
+// limited starts the program with that much memory and with few descriptors. Its output goes to
+// the named file, if there is one.
+func limited(memory int, output string) func(*exec.Cmd) {
+	return func(c *exec.Cmd) {
+		script := fmt.Sprintf(`exec prlimit --as=%d --nofile=%d "$@"`, memory, fewDescriptors)
+		if output != "" {
+			script += ` >"$0" 2>&1`
+		}
+		c.Args = append([]string{"sh", "-c", script, output, c.Path}, c.Args[1:]...)
+		c.Path = "/bin/sh"
+		// This build links glibc, which reserves 64 MiB of addresses for each thread. The static
+		// program of `make build` does not.
+		c.Env = append(os.Environ(), "MALLOC_ARENA_MAX=1")
+	}
+}
+
+// fullPipe returns the path of a named pipe that is full, and whose reader never reads.
+func fullPipe(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "pipe")
+	must(t, syscall.Mkfifo(path, 0o600))
+	fd, err := syscall.Open(path, syscall.O_RDWR|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
+	must(t, err)
+	t.Cleanup(func() { _ = syscall.Close(fd) })
+	for page := make([]byte, os.Getpagesize()); err == nil; {
+		_, err = syscall.Write(fd, page)
+	}
+	if !errors.Is(err, syscall.EAGAIN) {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// connectSilently opens connections that send nothing. They stay open until the test ends.
+func connectSilently(t *testing.T, address string, count int) {
+	t.Helper()
+	for i := range count {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			t.Fatalf("connection %d: %v", i, err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+	}
 }
