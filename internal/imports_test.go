@@ -33,6 +33,10 @@ var allowed = map[string][]string{
 	"internal/support":    {"internal/record", "internal/admin"},
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
+	"internal/support/gather": {
+		"internal/admin", "internal/config", "internal/node", "internal/repair/offline", "internal/support",
+	},
+
 	"internal/backpressure": {},
 	"internal/certs":        {},
 	"internal/dirs":         {},
@@ -106,6 +110,9 @@ func roomOf(path string) string {
 	parts := strings.Split(path, "/")
 	if strings.HasPrefix(path, "internal/repair/") {
 		return path // These know more than package repair, which wal imports.
+	}
+	if strings.HasPrefix(path, "internal/support/") {
+		return path // These know more than package support, which internal/node imports.
 	}
 	if parts[0] == "internal" && len(parts) > 1 {
 		return parts[0] + "/" + parts[1]

@@ -1,19 +1,14 @@
 package main
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
+	"io"
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
 	"forebay/internal/config"
-	"forebay/internal/node"
-	"forebay/internal/repair/offline"
 	"forebay/internal/support"
+	"forebay/internal/support/gather"
 	"forebay/internal/terminal"
 )
 
@@ -50,13 +45,17 @@ addresses and mappings. Nothing is sent anywhere: read it before you pass it on.
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			b, err := p.gather(c, &f)
+			from, err := f.sources(c, p.in)
+			if err != nil {
+				return err
+			}
+			b, err := gather.Bundle(c.Context(), from)
 			if err != nil {
 				return err
 			}
 			folder := "forebay-support-" + b.Made.Format("20060102-150405")
 			path := append(args, folder+".tar.gz")[0]
-			if err := writeBundle(b, path, folder); err != nil {
+			if err := b.WriteFile(path, folder); err != nil {
 				return err
 			}
 			result := struct {
@@ -78,122 +77,17 @@ addresses and mappings. Nothing is sent anywhere: read it before you pass it on.
 	return c
 }
 
-// gather reads this machine's disk and asks the nodes. It fails only if it finds nothing at all.
-func (p *program) gather(c *cobra.Command, f *bundleFlags) (*support.Bundle, error) {
-	var (
-		file    *config.File
-		invalid error
-	)
-	if f.config != "" {
-		if file, invalid = readConfig(f.config); invalid != nil && !errors.Is(invalid, config.ErrInvalid) {
-			return nil, invalid
-		}
-	}
-	scrub := config.Scrubber(file)
-	b, disk := support.NewBundle(node.Version, scrub), support.NewReport("", scrub)
-	if file != nil {
-		f.dataDir = cmp.Or(f.dataDir, file.Node.DataDir)
+// sources returns what the flags name. An invalid configuration is no error: the bundle notes it.
+func (f *bundleFlags) sources(c *cobra.Command, stdin io.Reader) (gather.Sources, error) {
+	from := gather.Sources{
+		DataDir: f.dataDir, Log: f.log, Stdin: stdin,
+		Target: f.target, Addressed: c.Flags().Changed("addr"),
 	}
 	if f.config != "" {
-		addConfig(disk, file, invalid)
+		from.Config, from.Invalid = readConfig(f.config)
 	}
-	if f.dataDir != "" {
-		addDataDir(disk, f.dataDir)
+	if from.Invalid != nil && !errors.Is(from.Invalid, config.ErrInvalid) {
+		return from, from.Invalid
 	}
-	if err := p.addLog(disk, f.log); err != nil {
-		return nil, err
-	}
-	b.Add("disk", disk.SupportReport)
-	if !c.Flags().Changed("addr") && (f.config != "" || f.dataDir != "") {
-		// The default address may be that of another gateway on this machine.
-		if f.target.Addresses = ""; file != nil {
-			address, ca := file.Address()
-			f.target = admin.Target{Addresses: address, CA: cmp.Or(f.target.CA, ca), Token: cmp.Or(string(file.Node.Token), f.target.Token)}
-		}
-		if f.target.Addresses == "" {
-			b.Missing = append(b.Missing, "running nodes: none was asked: name one with --addr")
-			return b, nil
-		}
-	}
-	err := b.Ask(c.Context(), f.client())
-	switch {
-	case c.Context().Err() != nil:
-		return nil, errors.New("interrupted: no bundle was written")
-	case errors.Is(err, admin.ErrTarget):
-		return nil, err
-	case err != nil && len(b.Files) == 0:
-		return nil, fmt.Errorf("%w\nno bundle was written; for a node that is down, run this on its machine with --config FILE", err)
-	}
-	return b, nil
-}
-
-// addConfig adds a configuration. Of an invalid one it adds only the places of the problems,
-// because it is not known which parts of such a file are secret.
-func addConfig(r *support.Report, file *config.File, invalid error) {
-	var problems config.Problems
-	if errors.As(invalid, &problems) {
-		for _, problem := range problems {
-			r.Lacks("config.toml", fmt.Errorf("line %d is not valid; forebay validate says why", problem.Line))
-		}
-		return
-	}
-	if invalid != nil {
-		r.Lacks("config.toml", errors.New("it is not valid; forebay validate says why"))
-		return
-	}
-	if text, err := file.Render(); err != nil {
-		r.Lacks("config.toml", err)
-	} else {
-		r.Text("config.toml", text)
-	}
-}
-
-// addDataDir adds what `wal ls` shows of each lane. The node may be running.
-func addDataDir(r *support.Report, dir string) {
-	r.JSON("system.json", node.DescribeSystem(dir), nil)
-	r.Listing(dir)
-	owner, err := node.OwnerOf(dir)
-	r.JSON("owner.json", owner, err)
-	lanes, _ := os.ReadDir(filepath.Join(dir, "lanes")) // the listing tells why there are none
-	for _, entry := range lanes {
-		name := "wal-" + entry.Name() + ".json"
-		lane, err := offline.OpenLane(filepath.Join(dir, "lanes", entry.Name()))
-		if err != nil {
-			r.Lacks(name, err)
-			continue
-		}
-		listing, err := offline.List(lane, offline.ListOptions{})
-		r.JSON(name, listing, err)
-		for _, damage := range lane.Reader.Damage() {
-			r.Lacks(name, damage)
-		}
-	}
-}
-
-func (p *program) addLog(r *support.Report, path string) error {
-	switch path {
-	case "":
-	case "-":
-		r.Log("log.txt", p.in)
-	default:
-		log, err := os.Open(path)
-		if err != nil {
-			return fmt.Errorf("--log: %w", err)
-		}
-		defer log.Close()
-		r.Log("log.txt", log)
-	}
-	return nil
-}
-
-// writeBundle writes a new file that only its owner may read.
-func writeBundle(b *support.Bundle, path, folder string) error {
-	out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("%w: name a new file in a directory that you may write to", err)
-	}
-	if err := errors.Join(b.Write(out, folder), out.Close()); err != nil {
-		return errors.Join(fmt.Errorf("writing %s: %w", path, err), os.Remove(path))
-	}
-	return nil
+	return from, nil
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -140,4 +141,16 @@ func (b *Bundle) Write(w io.Writer, folder string) error {
 		}
 	}
 	return errors.Join(archive.Close(), packed.Close())
+}
+
+// WriteFile is Write to a new file that only its owner may read.
+func (b *Bundle) WriteFile(path, folder string) error {
+	out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return fmt.Errorf("%w: name a new file in a directory that you may write to", err)
+	}
+	if err := errors.Join(b.Write(out, folder), out.Close()); err != nil {
+		return errors.Join(fmt.Errorf("writing %s: %w", path, err), os.Remove(path))
+	}
+	return nil
 }
