@@ -55,16 +55,9 @@ The tables fit the terminal, or COLUMNS. A pipe gets every column in full.`,
 
 // askStatus returns the status of the selected lanes, with their problems.
 func askStatus(ctx context.Context, client *admin.Client, only *laneFlag) (admin.Status, error) {
-	status, err := client.Status(ctx)
+	status, err := client.DiagnosedStatus(ctx)
 	if err != nil {
 		return status, err
-	}
-	if status.Problems == nil { // a node of 0.2
-		var cluster *admin.Cluster
-		if c, err := client.Cluster(ctx); err == nil {
-			cluster = &c
-		}
-		status.Problems = admin.Diagnose(status, cluster)
 	}
 	status.Problems = slices.DeleteFunc(status.Problems, func(f admin.Finding) bool {
 		return len(f.Lanes) > 0 && !slices.ContainsFunc(f.Lanes, only.wants)

@@ -1,0 +1,18 @@
+package admin
+
+import "context"
+
+// DiagnosedStatus is Status with the problems of any version. A node of 0.2 lists none, so the
+// client finds them itself. It does without the cluster's state if that cannot be read.
+func (c *Client) DiagnosedStatus(ctx context.Context) (Status, error) {
+	status, err := c.Status(ctx)
+	if err != nil || status.Problems != nil {
+		return status, err
+	}
+	var cluster *Cluster
+	if known, err := c.Cluster(ctx); err == nil {
+		cluster = &known
+	}
+	status.Problems = Diagnose(status, cluster)
+	return status, nil
+}
