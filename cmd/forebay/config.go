@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"runtime"
 	"slices"
 	"strings"
@@ -89,28 +88,13 @@ func warningsOf(file *config.File) (lines []configWarning) {
 	for _, warning := range file.Warnings() {
 		lines = append(lines, configWarning{label, warning.String()})
 	}
-	var brokers []string
-	for _, from := range file.KafkaSources() {
-		brokers = append(brokers, from.Kafka.Brokers...)
-	}
-	if broker := eventHubs(brokers); broker != "" {
-		lines = append(lines, configWarning{text: broker + " belongs to Azure Event Hubs, which speaks Kafka's protocol and is no Kafka: Forebay was never tried with it. " +
-			"Another program with the same client library was answered UNKNOWN_TOPIC_OR_PARTITION when it asked for its group's offsets, which a first start does"})
+	if doubt := file.EventHubsDoubt(); doubt != "" {
+		lines = append(lines, configWarning{text: doubt})
 	}
 	for _, doubt := range node.MappingDoubts(file) {
 		lines = append(lines, configWarning{label, doubt})
 	}
 	return lines
-}
-
-// eventHubs returns the first broker that belongs to Azure Event Hubs, or "".
-func eventHubs(brokers []string) string {
-	for _, b := range brokers {
-		if host, _, err := net.SplitHostPort(b); err == nil && strings.HasSuffix(strings.ToLower(host), ".servicebus.windows.net") {
-			return b
-		}
-	}
-	return ""
 }
 
 func (p *program) configCommand() *cobra.Command {

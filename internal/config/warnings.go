@@ -1,6 +1,9 @@
 package config
 
-import "net"
+import (
+	"net"
+	"strings"
+)
 
 // Warnings lists the valid settings that send a secret in clear text.
 func (f *File) Warnings() []Problem {
@@ -17,4 +20,23 @@ func (f *File) Warnings() []Problem {
 	}
 	f.warnOfEqualOffsets(s.add)
 	return append(s.problems, f.ListenerWarnings()...)
+}
+
+// EventHubsDoubt warns of the first broker that belongs to Azure Event Hubs. It returns "" if
+// there is none.
+func (f *File) EventHubsDoubt() string {
+	for _, from := range f.KafkaSources() {
+		for _, broker := range from.Kafka.Brokers {
+			if isEventHubs(broker) {
+				return broker + " belongs to Azure Event Hubs, which speaks Kafka's protocol and is no Kafka: Forebay was never tried with it. " +
+					"Another program with the same client library was answered UNKNOWN_TOPIC_OR_PARTITION when it asked for its group's offsets, which a first start does"
+			}
+		}
+	}
+	return ""
+}
+
+func isEventHubs(broker string) bool {
+	host, _, err := net.SplitHostPort(broker)
+	return err == nil && strings.HasSuffix(strings.ToLower(host), ".servicebus.windows.net")
 }
