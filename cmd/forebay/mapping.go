@@ -18,7 +18,6 @@ import (
 	"forebay/internal/dryrun"
 	"forebay/internal/node"
 	"forebay/internal/record"
-	"forebay/internal/repair/offline"
 )
 
 const (
@@ -143,26 +142,10 @@ func (f *mappingFlags) record(file *config.File, hasKey bool) (record.Record, er
 
 // log selects the newest records that the sink would get.
 func (f *mappingFlags) log(file *config.File) dryrun.Log {
-	routed, chosen := record.SelectTopics(file.Sinks[f.sink].Selectors()), record.SelectTopics([]string{f.topic})
 	return dryrun.Log{
-		DataDir: file.Node.DataDir, Sink: f.sink, Last: cmp.Or(f.last, defaultNewest), Open: openForDryRun,
-		Wants: func(topic string) bool {
-			return (f.topic == "" || chosen(topic)) && (routed == nil || routed(topic))
-		},
+		DataDir: file.Node.DataDir, Sink: f.sink, Routed: file.Sinks[f.sink].Selectors(),
+		Topic: f.topic, Last: cmp.Or(f.last, defaultNewest),
 	}
-}
-
-func openForDryRun(dir string) (dryrun.Lane, error) {
-	lane, err := offline.OpenLane(dir)
-	if err != nil {
-		return dryrun.Lane{}, err
-	}
-	st, err := lane.State()
-	if err != nil {
-		return dryrun.Lane{}, err
-	}
-	walk := offline.NewWalk(lane.Reader)
-	return dryrun.Lane{State: st, Fetch: walk.Fetch, Close: walk.Close}, nil
 }
 
 // piped tells whether stdin is a pipe or a file, and not a terminal or /dev/null.

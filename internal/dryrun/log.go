@@ -14,7 +14,7 @@ import (
 	"strconv"
 
 	"forebay/internal/record"
-	"forebay/replicate/state"
+	"forebay/internal/repair/offline"
 )
 
 // Log selects the newest records of a node's log.
@@ -23,19 +23,20 @@ type Log struct {
 	DataDir string
 	// Sink names the sink in errors.
 	Sink string
-	// Wants tells whether the records of a topic count.
-	Wants func(topic string) bool
+	// Routed holds the selectors of the sink's topics. None means all topics.
+	Routed []string
+	// Topic narrows the records to one selector. "" means all that are routed.
+	Topic string
 	// Last is the number of records. They are held in memory.
 	Last int
-	// Open opens the directory of one lane for reading.
-	Open func(dir string) (Lane, error)
 }
 
-// Lane is the log of one lane, open for reading.
-type Lane struct {
-	State *state.State
-	Fetch state.Fetch
-	Close func()
+// selector returns a function that tells whether the records of a topic count.
+func (l Log) selector() func(topic string) bool {
+	routed, chosen := record.SelectTopics(l.Routed), record.SelectTopics([]string{l.Topic})
+	return func(topic string) bool {
+		return (l.Topic == "" || chosen(topic)) && (routed == nil || routed(topic))
+	}
 }
 
 // logged is a copy of a record of the log, with the time at which its batch was cut.
@@ -46,7 +47,7 @@ type logged struct {
 
 // Newest tries the newest records of all lanes, oldest first. It is an error if there are none.
 func (r *Run) Newest(ctx context.Context, log Log) error {
-	search := logSearch{Log: log}
+	search := logSearch{Log: log, wants: log.selector()}
 	dir := filepath.Join(log.DataDir, "lanes")
 	lanes, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -78,21 +79,26 @@ func (r *Run) Newest(ctx context.Context, log Log) error {
 // logSearch finds the records that a Log selects.
 type logSearch struct {
 	Log
+	wants   func(topic string) bool
 	decoder record.Decoder
 }
 
 // ofLane goes backwards from the open batch until it has enough records.
 func (s *logSearch) ofLane(ctx context.Context, dir string) ([]logged, error) {
-	lane, err := s.Open(dir)
+	lane, err := offline.OpenLane(dir)
 	if err != nil {
 		return nil, err
 	}
-	defer lane.Close()
-	st := lane.State
+	st, err := lane.State()
+	if err != nil {
+		return nil, err
+	}
+	walk := offline.NewWalk(lane.Reader)
+	defer walk.Close()
 	var found []logged
 	open, _ := st.Growing(st.LastSeq()+1, 0)
 	read := func(each func([]byte) error) error {
-		_, _, err := open.WholeBlocks(lane.Fetch, each)
+		_, _, err := open.WholeBlocks(walk.Fetch, each)
 		return err
 	}
 	cutAt := int64(math.MaxInt64) // the open batch is the newest
@@ -109,7 +115,7 @@ func (s *logSearch) ofLane(ctx context.Context, dir string) ([]logged, error) {
 		before, cutAt = older[0].ID.Seq, older[0].CutAt
 		layout, _ := st.Layout(before)
 		read = func(each func([]byte) error) error {
-			return layout.Blocks(lane.Fetch, func(_ []uint64, block []byte) error { return each(block) })
+			return layout.Blocks(walk.Fetch, func(_ []uint64, block []byte) error { return each(block) })
 		}
 	}
 	return nil, context.Cause(ctx)
@@ -119,7 +125,7 @@ func (s *logSearch) ofLane(ctx context.Context, dir string) ([]logged, error) {
 func (s *logSearch) lastOf(read func(each func(block []byte) error) error, want int, cutAt int64) ([]logged, error) {
 	var last []logged
 	err := read(func(block []byte) error {
-		if err := s.decoder.Open(block, s.Wants); err != nil {
+		if err := s.decoder.Open(block, s.wants); err != nil {
 			return err
 		}
 		for {
