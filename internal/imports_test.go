@@ -19,6 +19,9 @@ var allowed = map[string][]string{
 	"internal/logfile":     {},
 	"internal/repair":      {"internal/logfile"},
 	"internal/repair/mend": {"internal/logfile", "internal/repair", "replicate"},
+	"internal/repair/offline": {
+		"internal/config", "internal/logfile", "internal/node", "internal/record", "internal/repair", "replicate",
+	},
 
 	"internal/admin":  {"internal/certs", "internal/hint", "internal/hold", "internal/record"},
 	"internal/config": {"internal/hint", "internal/record", "internal/setting", "sinks"},
@@ -57,10 +60,11 @@ var anyRoom = []string{"internal/dirs", "internal/metrics", "internal/retry", "i
 
 // allowedInTests lists the further rooms that a room's tests may import.
 var allowedInTests = map[string][]string{
-	"receiver":             {"replicate"},
-	"internal/repair":      {"wal"},
-	"internal/repair/mend": {"wal"},
-	"sinks":                {"internal/e2e"},
+	"receiver":                {"replicate"},
+	"internal/repair":         {"wal"},
+	"internal/repair/mend":    {"wal"},
+	"internal/repair/offline": {"wal"},
+	"sinks":                   {"internal/e2e"},
 }
 
 func TestImportsGoOneWay(t *testing.T) {

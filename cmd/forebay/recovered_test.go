@@ -14,8 +14,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/node"
 	"forebay/internal/record"
-	"forebay/internal/repair/offline"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
@@ -177,7 +177,7 @@ func TestASinkKnowsMoreThanTheLastDisk(t *testing.T) {
 // forgetDones cuts a log off in front of the first entry that says that a sink has a batch.
 func forgetDones(t *testing.T, dir string) {
 	t.Helper()
-	log, err := offline.OpenLog(dir)
+	log, err := node.OpenStoppedLog(dir, time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}

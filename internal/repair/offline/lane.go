@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
-	"log/slog"
 	"math"
 	"path/filepath"
 	"time"
@@ -17,7 +16,6 @@ import (
 	"forebay/internal/repair"
 	"forebay/replicate"
 	"forebay/replicate/state"
-	"forebay/wal"
 )
 
 // Target is the lane that a command works on.
@@ -120,18 +118,6 @@ func (l *Lane) State() (*state.State, error) {
 		err = nil
 	}
 	return st, err
-}
-
-// OpenLog opens a stopped node's log for writing, which recovers it from a crash.
-func OpenLog(dir string) (*wal.Log, error) {
-	newest, err := replicate.NewestSnapshot(dir)
-	if err != nil {
-		return nil, err
-	}
-	return wal.Open(wal.Config{
-		Dir: dir, SnapshotIndex: newest.Index, SnapshotTerm: newest.Term, SnapshotTaken: newest.TakenHere,
-		LockWait: lockWait, Logger: slog.New(slog.DiscardHandler),
-	})
 }
 
 // holdLog takes the lock of a stopped node's log.

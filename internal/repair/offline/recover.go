@@ -147,7 +147,7 @@ func lacksLane(k uint32) error {
 // recoverLane makes this node the only voter of a lane.
 func recoverLane(held *node.Offline, own *config.Node, lane uint32, has SinkHas, at time.Time) (done replicate.Recovered, err error) {
 	dir := held.Lane(lane)
-	log, err := OpenLog(dir)
+	log, err := node.OpenStoppedLog(dir, lockWait)
 	if err != nil {
 		return done, err
 	}

@@ -117,7 +117,7 @@ func (r *Repair) lossless(held *repair.Held, lane *Lane, report *repair.Report, 
 
 // cutTorn opens and closes the log. That cuts a torn tail, as a start does.
 func (r *Repair) cutTorn(report *repair.Report) error {
-	log, err := OpenLog(r.Dir)
+	log, err := node.OpenStoppedLog(r.Dir, lockWait)
 	if err != nil {
 		return fmt.Errorf("%w: `forebay wal repair` mends the log only: %s", err, replicate.WayBack)
 	}
