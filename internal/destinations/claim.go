@@ -13,7 +13,6 @@ import (
 	"forebay/batcher"
 	"forebay/internal/record"
 	"forebay/replicate"
-	"forebay/replicate/state"
 	"forebay/sinks"
 )
 
@@ -28,19 +27,6 @@ type Lead struct {
 	// LastResort says that this node declined the lane, and that no other node took it. A known
 	// sink whose destination is foreign or absent then fails alone.
 	LastResort bool
-}
-
-// logState is what a lane's log says. An open lane has it, and so has a state read from files.
-type logState interface {
-	Identity() (state.Form, bool)
-	Sink(name string) (record.SinkState, bool)
-	Sinks() []record.SinkState
-	Excluded(sink string, seq uint64) []record.RecordID
-	Value(key string) (string, bool)
-	Topics() []string
-	Open() record.OpenBatch
-	FirstSeq() uint64
-	LastSeq() uint64
 }
 
 // claimer joins the configured sinks with the cursors of one lane, for one term.

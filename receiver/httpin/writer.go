@@ -11,25 +11,6 @@ import (
 	"forebay/internal/retry"
 )
 
-// Log is one term of a lane that this node leads. *replicate.Term documents the methods.
-type Log interface {
-	// Append proposes nothing if it returns an error. Otherwise it calls done once, in the order
-	// of the calls. done(nil) means synced on a majority, and visible to the other methods.
-	Append(ctx context.Context, block []byte, done func(error)) error
-	Held() (reason string, changed <-chan struct{})
-	TakesPosts() error
-
-	Position(topic string, partition int32) (record.Position, bool)
-	SetBases(ctx context.Context, bases []record.Base) error
-	PostedFloor() int64
-
-	KeyClock() int64
-	SetKeyClock(ctx context.Context, clock int64) error
-	KeyReceivers() []string
-	Receipt(at *record.Posted, key record.PostKey) (record.Receipt, bool)
-	Receipts(at *record.Posted) (count int, next int64)
-}
-
 // Limits are those of one receiver, for the whole gateway.
 type Limits struct {
 	// Records and Bytes are per second. 0 means no limit.

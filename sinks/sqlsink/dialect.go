@@ -65,14 +65,29 @@ type Conn interface {
 	Close()
 }
 
-// Tx is a connection during a step. Queries write ? for each argument, which is a string, an
-// int64 or nil.
+// Tx is a connection during a step. One goroutine uses it, and its calls take effect in their
+// order. What a transaction writes is durable when Commit returns nil.
 type Tx interface {
+	Querier
+	Definer
+	RowWriter
+}
+
+// Querier runs statements, and commits them. Queries write ? for each argument, which is a string,
+// an int64 or nil. A query sees the earlier writes of its own transaction.
+type Querier interface {
+	// Exec runs a statement that returns no rows.
 	Exec(ctx context.Context, query string, args ...any) error
 	// Query returns each value as text, and NULL as "".
 	Query(ctx context.Context, query string, args ...any) ([][]string, error)
+	// Commit ends the transaction, and returns when all its writes are durable. After [Lost]
+	// either all of them or none have taken effect.
 	Commit(ctx context.Context) error
+}
 
+// Definer reads and changes the definitions of tables. In a file, a change is durable with the
+// transaction's commit. At a server it does not wait for a commit, and no rollback undoes it.
+type Definer interface {
 	// Describe reads a table's definition, or returns nil if there is no such table. In a
 	// transaction, the definition then stays as it is.
 	Describe(ctx context.Context, table string) (*Stored, error)
@@ -82,6 +97,11 @@ type Tx interface {
 	// Define runs such a statement. A server gets it outside any transaction. There it succeeds
 	// if another lane was faster.
 	Define(ctx context.Context, statement string) error
+}
+
+// RowWriter writes rows in a transaction, in their order. A table's Prepare must come before its
+// first Write. No row is durable before the commit.
+type RowWriter interface {
 	// Prepare readies a table for Write, until the transaction ends. It may fail with [Misfit].
 	Prepare(ctx context.Context, t *Table) error
 	// Write is the bulk path. It applies the first n rows as if one by one, and n is at least 1.
