@@ -10,15 +10,13 @@ import (
 )
 
 // This file decides how long a sink waits after a failed delivery. Operators set Initial and Max
-// with a sink's key backoff, whose defaults are in internal/config.
+// with a sink's key backoff, whose defaults are in internal/retry.
 
 const (
 	// DefaultBlockedRetry is the default of SinkConfig.BlockedRetry.
 	DefaultBlockedRetry = time.Minute
 
 	// Defaults of Backoff.
-	defaultInitial    = 200 * time.Millisecond
-	defaultMax        = 30 * time.Second
 	defaultMultiplier = 2
 	defaultJitter     = 0.5
 
@@ -48,8 +46,8 @@ func logBackoff() Backoff {
 }
 
 func (b Backoff) withDefaults() Backoff {
-	b.Initial = cmp.Or(b.Initial, defaultInitial)
-	b.Max = cmp.Or(b.Max, max(defaultMax, b.Initial))
+	b.Initial = cmp.Or(b.Initial, retry.SinkInitial)
+	b.Max = cmp.Or(b.Max, max(retry.SinkMax, b.Initial))
 	b.Multiplier = cmp.Or(b.Multiplier, defaultMultiplier)
 	b.Jitter = max(0, cmp.Or(b.Jitter, defaultJitter))
 	return b
@@ -69,8 +67,7 @@ func (b Backoff) validate() []error {
 // delay is the wait after the n-th failure in a row, from n = 1. Jitter only shortens it, so the
 // operator's Max always holds. chance is in [0, 1), and comes from Config.Rand.
 func (b Backoff) delay(n int, chance float64) time.Duration {
-	full := retry.Schedule{Initial: b.Initial, Max: b.Max, Multiplier: b.Multiplier}.Delay(n)
-	return time.Duration(float64(full) * (1 - b.Jitter*chance))
+	return retry.Schedule(b).DelayWith(n, chance)
 }
 
 // retryWait returns the sink's state after an error, and the wait until its next attempt.

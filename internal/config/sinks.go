@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/internal/retry"
 	"forebay/internal/setting"
 	"forebay/sinks"
 )
@@ -59,7 +60,7 @@ func defaultSink() Sink {
 		Refused:   "block",
 		StartFrom: "oldest",
 		Timeout:   Duration(5 * time.Minute),
-		Backoff:   Backoff{Initial: Duration(200 * time.Millisecond), Max: Duration(30 * time.Second)},
+		Backoff:   Backoff{Initial: Duration(retry.SinkInitial), Max: Duration(retry.SinkMax)},
 
 		Backpressure: true,
 		Concurrency:  1,

@@ -8,6 +8,15 @@ import (
 	"time"
 )
 
+// The default waits of a sink after a failed delivery. The configuration and the batcher both
+// need them, and neither imports the other.
+const (
+	// SinkInitial is the wait after the first failure.
+	SinkInitial = 200 * time.Millisecond
+	// SinkMax caps every wait.
+	SinkMax = 30 * time.Second
+)
+
 // Schedule says how long to wait after failures in a row.
 type Schedule struct {
 	// Initial is the wait after the first failure.
@@ -22,10 +31,10 @@ type Schedule struct {
 }
 
 // Delay is the wait after the n-th failure in a row. The first failure has n = 1.
-func (s Schedule) Delay(n int) time.Duration { return s.delay(n, rand.Float64()) }
+func (s Schedule) Delay(n int) time.Duration { return s.DelayWith(n, rand.Float64()) }
 
-// delay takes its random number, in [0, 1), from the caller.
-func (s Schedule) delay(n int, chance float64) time.Duration {
+// DelayWith is Delay with a random number from the caller. chance is in [0, 1).
+func (s Schedule) DelayWith(n int, chance float64) time.Duration {
 	multiplier := s.Multiplier
 	if multiplier == 0 {
 		multiplier = 2

@@ -24,7 +24,7 @@ func TestDelay(t *testing.T) {
 		"another multiplier":     {jittered, 3, 0, 9 * time.Second},
 		"jitter shortens a wait": {jittered, 100, 0.5, 45 * time.Second},
 	} {
-		if got := c.schedule.delay(c.n, c.chance); got != c.want {
+		if got := c.schedule.DelayWith(c.n, c.chance); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}

@@ -61,7 +61,8 @@ func Scrub(ctx context.Context, cfg ScrubConfig) error {
 		return err
 	}
 	defer s.metrics.unregister()
-	soon := againAfter
+	soon := retry.Schedule{Initial: againAfter, Max: cfg.Every}
+	failed := 0 // rounds in a row
 	for ctx.Err() == nil {
 		began := time.Now()
 		whole := s.round(ctx)
@@ -70,10 +71,11 @@ func Scrub(ctx context.Context, cfg ScrubConfig) error {
 		}
 		wait := cfg.Every - time.Since(began)
 		if whole {
-			soon = againAfter
+			failed = 0
 		} else {
 			// Back off, so that lasting damage is not reported every second.
-			wait, soon = min(wait, soon), min(2*soon, cfg.Every)
+			failed++
+			wait = min(wait, soon.Delay(failed))
 		}
 		_ = retry.Sleep(ctx, wait) // the loop checks ctx
 	}
