@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"forebay/internal/admin"
+	"forebay/internal/record"
 )
 
 // Key names the administrative value in which a lane's log holds the agreement.
@@ -86,5 +86,5 @@ func shorten(text string) string {
 	if len(text) <= maxText {
 		return text
 	}
-	return strings.ToValidUTF8(text[:maxText], "") + "…"
+	return record.Clip(text, maxText) + "…"
 }

@@ -89,7 +89,7 @@ func (r *Report) Text(name, text string) { r.add(name, r.clean(text)) }
 
 func (r *Report) add(name, text string) {
 	if len(text) > maxFile {
-		text = strings.ToValidUTF8(text[:maxFile], "")
+		text = record.Clip(text, maxFile)
 		r.Lacks(name, fmt.Errorf("only its first %d bytes are here", maxFile))
 	}
 	r.Files[name] = text

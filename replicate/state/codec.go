@@ -4,7 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"strings"
+
+	"forebay/internal/record"
 )
 
 // ErrVersion says that an entry or a snapshot was written by a version of
@@ -151,12 +152,7 @@ func (c *coder) reason(v *string) {
 	c.str(&s)
 }
 
-func clip(s string) string {
-	if len(s) <= maxReason {
-		return s
-	}
-	return strings.ToValidUTF8(s[:maxReason], "")
-}
+func clip(s string) string { return record.Clip(s, maxReason) }
 
 func (c *coder) bytes(v *[]byte) {
 	n := uint64(len(*v))
