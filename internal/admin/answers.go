@@ -50,9 +50,10 @@ func withBody[T any](serve func(r *http.Request, body T) (any, error)) endpoint 
 
 func invalid(words string) error { return fmt.Errorf("%w: %s", ErrInvalid, words) }
 
-func fail(w http.ResponseWriter, err error) { answer(w, statusOf(err), Problem{Error: oneLine(err)}) }
+func fail(w http.ResponseWriter, err error) { answer(w, statusOf(err), Problem{Error: OneLine(err)}) }
 
-func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
+// OneLine returns the text of an error with "; " for each line break, as between joined errors.
+func OneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
 func statusOf(err error) int {
 	status := http.StatusInternalServerError

@@ -122,7 +122,7 @@ func serveList[T any](name string, open func(context.Context, Part) (List[T], er
 		switch {
 		case list.Lacks != nil:
 			w.WriteHeader(statusOf(list.Lacks))
-			out.value(`{"error":`, oneLine(list.Lacks))
+			out.value(`{"error":`, OneLine(list.Lacks))
 			out.text(`,"known":`)
 		case limit > 0:
 			out.text(`{"` + name + `":`)

@@ -38,7 +38,7 @@ func (s *eventStreams) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	number, update, err := s.next(r.Context(), 0)
 	if err != nil {
-		answer(w, http.StatusServiceUnavailable, Problem{Error: "the node cannot tell its state: " + oneLine(err)})
+		answer(w, http.StatusServiceUnavailable, Problem{Error: "the node cannot tell its state: " + OneLine(err)})
 		return
 	}
 	w.Header().Set("Content-Type", eventType)

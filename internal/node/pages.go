@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"math"
-	"strings"
 	"sync"
 
 	"forebay/internal/admin"
@@ -59,7 +58,7 @@ func (l longList[T]) open(ctx context.Context, n *Node, part admin.Part) (admin.
 	asking.Wait()
 	list := admin.List[T]{Items: itemsOf(ctx, lanes)}
 	if err := errors.Join(unasked...); err != nil {
-		list.Lacks = forward.Refuse(admin.ErrNotLeader, "this is not all that there may be: %s", strings.ReplaceAll(err.Error(), "\n", "; "))
+		list.Lacks = forward.Refuse(admin.ErrNotLeader, "this is not all that there may be: %s", admin.OneLine(err))
 	}
 	return list, nil
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync/atomic"
 
+	"forebay/internal/admin"
 	"forebay/internal/config"
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -99,7 +99,7 @@ func (s *schemaSink) build(ctx context.Context) error {
 	}
 	if err != nil {
 		// This is not permanent: the registry may be the wrong one for now.
-		return fmt.Errorf("the settings do not fit the columns of the schema: %s", strings.ReplaceAll(err.Error(), "\n", "; "))
+		return fmt.Errorf("the settings do not fit the columns of the schema: %s", admin.OneLine(err))
 	}
 	s.real.Store(&sink)
 	return nil
