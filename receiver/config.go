@@ -46,6 +46,9 @@ type Config struct {
 	// Prefix keeps the topics and values of this receiver apart from those of others in the same
 	// log. See record.LogTopic.
 	Prefix string
+	// KeyPrefix is the receiver's table in the configuration file; default "receiver.kafka".
+	// Messages put it before the keys that they name.
+	KeyPrefix string
 	// Brokers are addresses host:port to start from. Required.
 	Brokers []string
 	// Group is the gateway's consumer group. Required.
@@ -218,6 +221,11 @@ func (c Config) validate() error {
 		check(false, "SASL mechanism %q: want PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", c.SASL.Mechanism)
 	}
 	return errors.Join(errs...)
+}
+
+// fullKey returns the name that a key such as "group" has in the configuration file.
+func (c Config) fullKey(name string) string {
+	return cmp.Or(c.KeyPrefix, "receiver.kafka") + "." + name
 }
 
 // forQueries shortens the timeouts for the client that queries brokers. A dead or hanging broker

@@ -338,8 +338,11 @@ func (r *Receiver) forming() bool {
 
 // readAllAgain tells the operator how to read the records before a group's committed offsets. The
 // sinks need new destinations because the old ones belong to this log.
-const readAllAgain = `stop the gateway, set receiver.kafka.group to a new name and receiver.kafka.startFrom to "earliest", ` +
-	`give node.dataDir and each sink's dir or path a new, empty place, and start it`
+func (c Config) readAllAgain() string {
+	return fmt.Sprintf(`stop the gateway, set %s to a new name and %s to "earliest", `+
+		`give node.dataDir and each sink's dir or path a new, empty place, and start it`,
+		c.fullKey("group"), c.fullKey("startFrom"))
+}
 
 // logInherited warns, in one line, that a new log does not start at Kafka's oldest records.
 func (r *Receiver) logInherited(bases []record.Base, committed, oldest map[key]int64) {
@@ -354,6 +357,6 @@ func (r *Receiver) logInherited(bases []record.Base, committed, oldest map[key]i
 	}
 	if len(first) > 0 {
 		r.logger.Warn("this new data directory begins at offsets that an earlier gateway or consumer committed; older records are not read",
-			"group", r.cfg.Group, "begins", shortList(first), "offsets_not_read", passed, "to_read_all", readAllAgain)
+			"group", r.cfg.Group, "begins", shortList(first), "offsets_not_read", passed, "to_read_all", r.cfg.readAllAgain())
 	}
 }

@@ -29,7 +29,11 @@ const ClusterKey = clusterKey
 var ErrNoOtherCluster = errors.New("the brokers belong to the cluster that the log knows")
 
 // clusterError means that the brokers are of another Kafka cluster than the log's records.
-type clusterError struct{ known, found string }
+type clusterError struct {
+	known, found string
+	// brokersKey is the key of the configuration that names the brokers.
+	brokersKey string
+}
 
 func (e *clusterError) Error() string {
 	what := fmt.Sprintf("the brokers belong to Kafka cluster %s, and the log holds records of cluster %s",
@@ -38,7 +42,7 @@ func (e *clusterError) Error() string {
 		what = fmt.Sprintf("all topics have other ids than those in the log, as in another Kafka cluster with the same id, %s",
 			e.found)
 	}
-	return what + ": nothing is taken in. Set receiver.kafka.brokers to the right cluster; or, to go on with this one, " + acceptCommand(e.found)
+	return what + ": nothing is taken in. Set " + e.brokersKey + " to the right cluster; or, to go on with this one, " + acceptCommand(e.found)
 }
 
 func acceptCommand(id string) string { return "`forebay receiver accept-cluster " + id + "`" }
@@ -52,7 +56,7 @@ func (r *Receiver) otherCluster(topo topology) *clusterError {
 		return nil
 	}
 	if known != "" && known != topo.cluster {
-		return &clusterError{known: known, found: topo.cluster}
+		return &clusterError{known: known, found: topo.cluster, brokersKey: r.cfg.fullKey("brokers")}
 	}
 	same := 0
 	for name, m := range topo.topics {
@@ -64,7 +68,7 @@ func (r *Receiver) otherCluster(topo topology) *clusterError {
 		return c.Old == pendingID()
 	})
 	if same == 0 && len(changed) > 1 {
-		return &clusterError{known: topo.cluster, found: topo.cluster}
+		return &clusterError{known: topo.cluster, found: topo.cluster, brokersKey: r.cfg.fullKey("brokers")}
 	}
 	return nil
 }

@@ -74,7 +74,7 @@ func (r *Receiver) sessionEnded(ctx context.Context, err error, joined bool) err
 		r.logger.Warn("session ended; partitions are taken up again from the log", "reason", fmt.Sprint(err))
 	case errors.Is(err, sarama.ErrInconsistentGroupProtocol):
 		r.problem(problemGroup, fmt.Sprintf("joining group %q: it belongs to consumers that are no Forebay gateway (%v): %s",
-			r.cfg.Group, err, ownGroupHint))
+			r.cfg.Group, err, r.cfg.ownGroupHint()))
 	default:
 		r.problem(problemGroup, fmt.Sprintf("joining group %q: %v", r.cfg.Group, err))
 	}

@@ -210,7 +210,7 @@ func (o *ownership) judgeRival(r *rival, members, own []groupMember, e evidence)
 		return &groupTakenError{}
 	}
 	return &groupTakenError{fmt.Sprintf("consumer group %q still lists %s (%s). If that has stopped, this gateway goes on by itself within %v. If it runs, %s",
-		o.cfg.Group, whose, describeMembers(members), timeout, ownGroupHint)}
+		o.cfg.Group, whose, describeMembers(members), timeout, o.cfg.ownGroupHint())}
 }
 
 // oldestIdentity returns the identity with the oldest log. It is zero if no member names a log.
@@ -246,11 +246,13 @@ func (r *rival) stopped(now time.Time, silence time.Duration) bool {
 	return len(r.pulses) > 0
 }
 
-const ownGroupHint = "set receiver.kafka.group to a name that only this gateway uses, and restart it"
+func (c Config) ownGroupHint() string {
+	return "set " + c.fullKey("group") + " to a name that only this gateway uses, and restart it"
+}
 
 func (o *ownership) takenText(whose string, members []groupMember) string {
 	return fmt.Sprintf("consumer group %q belongs to %s (%s). This gateway reads nothing while the group is in use: %s",
-		o.cfg.Group, whose, describeMembers(members), ownGroupHint)
+		o.cfg.Group, whose, describeMembers(members), o.cfg.ownGroupHint())
 }
 
 // describeMembers lists hosts, client ids and topics, so that an operator can find the members.

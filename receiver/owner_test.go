@@ -333,9 +333,10 @@ func TestAMemberThatOutlastsItsSessionRuns(t *testing.T) {
 	e := evidence{now: time.Unix(0, 0), view: groupView{stable: true, protocol: strategyName, members: []groupMember{
 		{id: "m", instance: "old-lane-0", address: "10.0.0.1", topics: []string{"a\x1b"}, data: memberData{Lanes: 1}},
 	}}}
+	const hint = "set receiver.kafka.group to a name that only this gateway uses, and restart it"
 	for _, want := range []string{
-		`consumer group "g" still lists another gateway, "old" (host 10.0.0.1; topics a\x1b). If that has stopped, this gateway goes on by itself within 30s. If it runs, ` + ownGroupHint,
-		`consumer group "g" belongs to another gateway, "old" (host 10.0.0.1; topics a\x1b). This gateway reads nothing while the group is in use: ` + ownGroupHint,
+		`consumer group "g" still lists another gateway, "old" (host 10.0.0.1; topics a\x1b). If that has stopped, this gateway goes on by itself within 30s. If it runs, ` + hint,
+		`consumer group "g" belongs to another gateway, "old" (host 10.0.0.1; topics a\x1b). This gateway reads nothing while the group is in use: ` + hint,
 	} {
 		if got := o.judge(e); got == nil || got.text != want {
 			t.Errorf("got  %v\nwant %s", got, want)

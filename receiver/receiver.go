@@ -118,7 +118,7 @@ func (r *Receiver) Run(ctx context.Context) error {
 			// single fencing is a late join of a deposed leader. Repeated fencing means another
 			// gateway with our name.
 			r.problem(problemGroup, fmt.Sprintf("another process joined group %q as %q; this one takes its place back, and waits before it does so again. If that is another gateway, %s",
-				r.cfg.Group, r.cfg.InstanceID, ownGroupHint))
+				r.cfg.Group, r.cfg.InstanceID, r.cfg.ownGroupHint()))
 			wait := r.cfg.FencedWait
 			if fenced.IsZero() || time.Since(fenced) > fencedWindow {
 				wait, r.owner.fencings = backoff(0), 0

@@ -100,7 +100,7 @@ func (r *Receiver) Status() Status {
 			s.Partitions = append(s.Partitions, PartitionStatus{
 				Topic: name, Partition: -1, Next: -1, End: -1, Oldest: -1, Blocking: -1, BlockingLast: -1,
 				State:  StateNoTopic,
-				Detail: missingText(name, why) + ": see to it in Kafka, or correct receiver.kafka.topics",
+				Detail: missingText(name, why) + ": see to it in Kafka, or correct " + r.cfg.fullKey("topics"),
 			})
 		}
 	}
@@ -158,7 +158,7 @@ func (r *Receiver) whyUnassigned() string {
 	switch {
 	case r.session != nil:
 		return fmt.Sprintf("consumer group %q has not assigned it to this lane, which asks again. If that lasts, another gateway uses the group: %s",
-			r.cfg.Group, ownGroupHint)
+			r.cfg.Group, r.cfg.ownGroupHint())
 	case r.problems[problemOwner] != "":
 		return fmt.Sprintf("consumer group %q is in use by others", r.cfg.Group)
 	}

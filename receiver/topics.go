@@ -22,8 +22,7 @@ func (c *Config) readsTopic(name string) bool {
 	return slices.Contains(c.Topics, name) || c.Pattern != nil && !internalName(name) && c.Pattern(name)
 }
 
-var errNameTooLong = fmt.Errorf("with the receiver's name it is longer than %d characters. List it in receiver.kafka.topicsExclude, and read it with the receiver %q",
-	record.MaxTopic, record.DefaultReceiver)
+var errNameTooLong = fmt.Errorf("with the receiver's name it is longer than %d characters", record.MaxTopic)
 
 // queryTopics queries the topics that this receiver reads. A lagging broker may report a topic
 // under a replaced id. Such a topic counts as missing. So does one whose name the log cannot hold.
@@ -37,7 +36,8 @@ func (r *Receiver) queryTopics(ctx context.Context, k *kafka) (topology, error) 
 	for name := range topo.topics {
 		if len(r.logTopic(name)) > record.MaxTopic {
 			delete(topo.topics, name)
-			topo.missing[name] = errNameTooLong
+			topo.missing[name] = fmt.Errorf("%w. List it in %s, and read it with the receiver %q",
+				errNameTooLong, r.cfg.fullKey("topicsExclude"), record.DefaultReceiver)
 		}
 	}
 	if known, _ := r.valueLog.Value(clusterKey); known != "" && topo.cluster != "" && known != topo.cluster {

@@ -136,13 +136,12 @@ func (in *intake) readerOf(named string) (*source, string, error) {
 	return nil, "", forward.Refuse(admin.ErrNotFound, "%s names no receiver that reads Kafka: write %s", named, strings.Join(names, " or "))
 }
 
-// status is the receiver's status, with the log's names of its topics and its own keys.
+// status is the receiver's status, with the log's names of its topics.
 func (s *source) status() receiver.Status {
 	status := s.Status()
-	status.Problem = spell(s.Source, status.Problem)
 	for i := range status.Partitions {
 		p := &status.Partitions[i]
-		p.Topic, p.Detail = record.LogTopic(s.Prefix(), p.Topic), spell(s.Source, p.Detail)
+		p.Topic = record.LogTopic(s.Prefix(), p.Topic)
 	}
 	return status
 }

@@ -1,10 +1,7 @@
 package node
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
-	"strings"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,10 +11,11 @@ import (
 )
 
 // nameReceiver sets a receiver apart from the others: in the log, in its group, in metrics and in
-// log lines. The default receiver keeps the names that it had in 0.2.
+// messages. The default receiver keeps the names that it had in 0.2.
 func (h *localLane) nameReceiver(from config.Source, settings *receiver.Config) {
+	settings.KeyPrefix = from.Key("kafka")
 	if from.Table != "receiver" {
-		settings.Logger = slog.New(spellingHandler{settings.Logger.Handler(), from}).With("receiver", from.Name)
+		settings.Logger = settings.Logger.With("receiver", from.Name)
 	}
 	if settings.Prefix = from.Prefix(); settings.Prefix == "" {
 		return
@@ -49,40 +47,3 @@ func (*namedMetrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (m *namedMetrics) Collect(out chan<- prometheus.Metric) { m.registry.Collect(out) }
-
-// spell adapts the keys in a text of package receiver, which knows only their short form.
-func spell(from config.Source, text string) string {
-	if from.Table == "receiver" {
-		return text
-	}
-	return strings.ReplaceAll(text, "receiver.kafka", from.Key("kafka"))
-}
-
-// spellingHandler applies spell to log lines.
-type spellingHandler struct {
-	slog.Handler
-	from config.Source
-}
-
-// Handle implements slog.Handler.
-func (s spellingHandler) Handle(ctx context.Context, r slog.Record) error {
-	said := slog.NewRecord(r.Time, r.Level, spell(s.from, r.Message), r.PC)
-	r.Attrs(func(a slog.Attr) bool {
-		if a.Value.Kind() == slog.KindString {
-			a = slog.String(a.Key, spell(s.from, a.Value.String()))
-		}
-		said.AddAttrs(a)
-		return true
-	})
-	return s.Handler.Handle(ctx, said)
-}
-
-// WithAttrs implements slog.Handler.
-func (s spellingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return spellingHandler{s.Handler.WithAttrs(attrs), s.from}
-}
-
-// WithGroup implements slog.Handler.
-func (s spellingHandler) WithGroup(name string) slog.Handler {
-	return spellingHandler{s.Handler.WithGroup(name), s.from}
-}

@@ -84,7 +84,7 @@ func (h *localLane) lag(ctx context.Context, _ struct{}) (admin.Lag, error) {
 func (s *source) lag(ctx context.Context, lane uint32) (part admin.Lag) {
 	list, err := s.Lag(ctx)
 	if err != nil {
-		part.Problems = []string{fmt.Sprintf("the lag of receiver %s is not known: %s", s.Name, spell(s.Source, err.Error()))}
+		part.Problems = []string{fmt.Sprintf("the lag of receiver %s is not known: %v", s.Name, err)}
 	}
 	for _, l := range list {
 		p := admin.PartitionLag{
@@ -200,5 +200,5 @@ func (h *localLane) moveOffsets(
 	case errors.Is(err, receiver.ErrBadTarget):
 		return shown, forward.Refuse(admin.ErrInvalid, "%w", err)
 	}
-	return shown, forward.Refuse(admin.ErrConflict, "%s", spell(from.Source, err.Error()))
+	return shown, forward.Refuse(admin.ErrConflict, "%s", err.Error())
 }
