@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"forebay/internal/record"
 )
@@ -81,7 +80,7 @@ func (r *Receiver) checkCluster(ctx context.Context, k *kafka, topo *topology) e
 		return r.adoptCluster(ctx, k, topo)
 	}
 	if other != nil {
-		r.problem(problemCluster, other.Error())
+		r.problemAsking(problemCluster, other.Error(), other.found)
 		return other
 	}
 	r.problem(problemCluster, "")
@@ -316,5 +315,5 @@ func (r *Receiver) recordUnchanged(ctx context.Context, topo topology) error {
 func (r *Receiver) WaitsForCluster(id string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return strings.Contains(r.problems[problemCluster]+r.problems[problemTopics], acceptCommand(id))
+	return slices.Contains(slices.Collect(maps.Values(r.toAccept)), id)
 }

@@ -61,6 +61,7 @@ type Receiver struct {
 	caps       Limits                  // the gateway's limits
 	limits     Limits                  // this lane's part of them
 	problems   map[string]string
+	toAccept   map[string]string // by kind of problem: the cluster that it asks to accept
 	notes      []Note
 	nonce      uint64
 	incomplete int
@@ -86,6 +87,7 @@ func New(cfg Config, log Log) (*Receiver, error) {
 		retired: make(map[record.TopicID]bool), wake: make(chan struct{}, 1),
 		ends: make(map[key]end), blocked: make(map[key]*blockage), lastErrors: make(map[key]loggedError),
 		lastEnds: make(map[key]int64), lastSeen: make(map[string]sighting), problems: make(map[string]string),
+		toAccept: make(map[string]string),
 	}
 	r.limiter.throttle = cfg.Throttle
 	r.caps = Limits{Records: cfg.MaxRate, Bytes: cfg.MaxBytesRate, PerPartition: cfg.MaxRatePerPartition}

@@ -194,8 +194,16 @@ const (
 )
 
 // problem sets the text of a problem; "" clears it. It logs only changes, not every retry.
-func (r *Receiver) problem(kind, text string) {
+func (r *Receiver) problem(kind, text string) { r.problemAsking(kind, text, "") }
+
+// problemAsking is problem for a text that asks an operator to accept a cluster. "" means none.
+func (r *Receiver) problemAsking(kind, text, cluster string) {
 	r.mu.Lock()
+	if cluster == "" {
+		delete(r.toAccept, kind)
+	} else {
+		r.toAccept[kind] = cluster
+	}
 	before := r.problems[kind]
 	if text == "" {
 		delete(r.problems, kind)

@@ -96,7 +96,11 @@ func (r *Receiver) reportMissing(topo topology) {
 	if r.matchesNothing(topo) {
 		texts = append(texts, noMatchText)
 	}
-	r.problem(problemTopics, strings.Join(texts, "; "))
+	toAccept := ""
+	if topo.hasRetired() {
+		toAccept = topo.cluster
+	}
+	r.problemAsking(problemTopics, strings.Join(texts, "; "), toAccept)
 }
 
 func missingText(topic string, why error) string {
