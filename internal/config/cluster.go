@@ -69,7 +69,7 @@ func (c *Config) validateCluster(listenGiven bool, report Report) {
 		setting.Required(report, "tls.ca", k.TLS.CA, `"ca.crt"`)
 	}
 	if len(k.Peers) == 0 {
-		report("peers", `is required, such as { n1 = "10.0.0.1:8421", n2 = "10.0.0.2:8421", n3 = "10.0.0.3:8421" }`)
+		report("peers", `%v, such as { n1 = "10.0.0.1:8421", n2 = "10.0.0.2:8421", n3 = "10.0.0.3:8421" }`, setting.ErrRequired)
 		return
 	}
 	validatePeers(k.Peers, report)

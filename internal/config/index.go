@@ -69,7 +69,7 @@ func (x *indexer) admit(key string, depth int) bool {
 	default:
 		return true
 	}
-	x.problems = Problems{{x.file, x.last, "", words}}
+	x.problems = Problems{{File: x.file, Line: x.last, Message: words}}
 	return false
 }
 

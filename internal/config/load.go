@@ -67,7 +67,7 @@ func parse(list []sinks.Kind, path string, text []byte, known map[string]fileTex
 	var document map[string]any
 	src := &source{file: path}
 	if len(text) > int(maxFile) {
-		return nil, Problems{{path, 0, "", "is larger than the limit of " + maxFile.String()}}
+		return nil, Problems{{File: path, Message: "is larger than the limit of " + maxFile.String()}}
 	}
 	text = asUTF8(text)
 	src.index(text)
@@ -80,7 +80,7 @@ func parse(list []sinks.Kind, path string, text []byte, known map[string]fileTex
 			return nil, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 		}
 		line, _ := syntax.Position()
-		return nil, Problems{{path, line, "", syntaxMessage(list, path, text, line, syntax.Error()[len("toml: "):])}}
+		return nil, Problems{{File: path, Line: line, Message: syntaxMessage(list, path, text, line, syntax.Error()[len("toml: "):])}}
 	}
 	d := &decoder{source: src, kinds: list, expand: true, dir: filepath.Dir(path), files: known, secrets: FileSecrets{}}
 	f := &File{Config: Default(), source: src, loaded: &loaded{list, d.files, d.secrets}}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"forebay/internal/setting"
 )
 
 // ErrInvalid is wrapped by every error about the content of a configuration.
@@ -18,6 +20,8 @@ type Problem struct {
 	Line    int
 	Key     string
 	Message string
+	// missing says that the file lacks a required key.
+	missing bool
 }
 
 // String returns "file:line: key: message".
@@ -75,7 +79,15 @@ func (s *source) add(key, format string, args ...any) {
 		line = s.lines[at]
 		at = parent(at)
 	}
-	s.problems = append(s.problems, Problem{s.file, line, key, fmt.Sprintf(format, args...)})
+	s.problems = append(s.problems, Problem{
+		File: s.file, Line: line, Key: key, Message: fmt.Sprintf(format, args...),
+		missing: slices.ContainsFunc(args, isErrRequired),
+	})
+}
+
+func isErrRequired(arg any) bool {
+	err, ok := arg.(error)
+	return ok && errors.Is(err, setting.ErrRequired)
 }
 
 func (s *source) full() bool { return len(s.problems) > maxProblems }
@@ -91,7 +103,7 @@ func (s *source) addUnlessFollows(found Problems) {
 	follows := func(p Problem) bool {
 		return slices.ContainsFunc(noted, func(n Problem) bool {
 			return n.Key == p.Key || beneath(n.Key, p.Key) || beneath(p.Key, n.Key) ||
-				parent(n.Key) == parent(p.Key) && strings.HasPrefix(n.Message, unknownKey) && strings.HasPrefix(p.Message, "is required")
+				parent(n.Key) == parent(p.Key) && strings.HasPrefix(n.Message, unknownKey) && p.missing
 		})
 	}
 	for _, p := range found {

@@ -54,7 +54,7 @@ var postedTopic = regexp.MustCompile(`^[A-Za-z0-9._-]{1,200}$`)
 // validate reports keys relative to the table.
 func (h *HTTPReceiver) validate(report Report) {
 	if _, port, err := net.SplitHostPort(h.Listen); h.Listen == "" {
-		report("listen", `is required, such as "127.0.0.1:8080"`)
+		report("listen", `%v, such as "127.0.0.1:8080"`, setting.ErrRequired)
 	} else if err != nil || !isPort(port) {
 		report("listen", `wants an address with its port, such as "127.0.0.1:8080"`)
 	}

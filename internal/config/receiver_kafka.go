@@ -52,7 +52,7 @@ func defaultKafka() Kafka {
 
 func (k *Kafka) validate(report Report) {
 	if len(k.Brokers) == 0 {
-		report("brokers", `is required, such as ["localhost:9092"]`)
+		report("brokers", `%v, such as ["localhost:9092"]`, setting.ErrRequired)
 	}
 	for _, broker := range k.Brokers {
 		if host, port, err := net.SplitHostPort(broker); err != nil || host == "" || !isPort(port) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/internal/setting"
 	"forebay/sinks"
 )
 
@@ -58,7 +59,7 @@ func (c *Config) SinkTopics(k *Kafka) []string {
 
 func (k *Kafka) validateSelection(report Report) {
 	if len(k.Topics) == 0 && k.TopicsPattern == "" {
-		report("topics", `is required, such as ["user-behavior-topic"]`)
+		report("topics", `%v, such as ["user-behavior-topic"]`, setting.ErrRequired)
 	}
 	validateTopics(k.Topics, report)
 	validatePattern("topicsPattern", k.TopicsPattern, report)

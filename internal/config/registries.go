@@ -78,7 +78,7 @@ func (c *Config) validateRegistries(report Report) {
 // validateRegistryURLs quotes no URL, because a wrong one may hold a password.
 func validateRegistryURLs(r Registry, report Report) {
 	if len(r.URLs) == 0 {
-		report("urls", `is required, such as ["http://localhost:8081"]`)
+		report("urls", `%v, such as ["http://localhost:8081"]`, setting.ErrRequired)
 	}
 	for i, text := range r.URLs {
 		switch u, err := url.Parse(text); {

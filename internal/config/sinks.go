@@ -162,7 +162,7 @@ func (c *Config) validateTable(table Table, setup sinks.Setup, report Report) {
 			text := fmt.Sprintf(format, args...)
 			if !said[[2]string{key, text}] {
 				said[[2]string{key, text}] = true
-				report(key, "%s", text)
+				report(key, format, args...)
 			}
 		})
 	}

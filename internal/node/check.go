@@ -12,6 +12,7 @@ import (
 
 	"forebay/internal/config"
 	"forebay/internal/kafkaauth"
+	"forebay/internal/setting"
 	"forebay/replicate/peer"
 	"forebay/sinks"
 )
@@ -166,6 +167,11 @@ func placeholderMapper(c config.Sink) sinks.Mapper {
 // reportSettings reports each line of each error that err joins, under the key of its setting.
 func reportSettings(err error, report config.Report) {
 	sinks.EachSetting(err, func(key string, reason error) {
+		// Such a reason has one line, and the report needs the error itself.
+		if errors.Is(reason, setting.ErrRequired) {
+			report(key, "%v", reason)
+			return
+		}
 		for line := range strings.Lines(reason.Error()) {
 			report(key, "%s", strings.TrimSpace(line))
 		}

@@ -3,6 +3,7 @@
 package setting
 
 import (
+	"errors"
 	"slices"
 	"strings"
 )
@@ -21,10 +22,14 @@ func (r Report) Under(table string) Report {
 	}
 }
 
+// ErrRequired begins the message about a key that is missing. A [Report] gets it as an argument,
+// alone or wrapped. The configuration then knows the kind of the problem.
+var ErrRequired = errors.New("is required")
+
 // Required reports an empty value. The example is TOML, with its quotes.
 func Required[T ~string](report Report, key string, value T, example string) {
 	if value == "" {
-		report(key, "is required, such as %s", example)
+		report(key, "%v, such as %s", ErrRequired, example)
 	}
 }
 

@@ -75,7 +75,7 @@ var (
 
 func newSink(cfg *Settings, env sinks.Env) (*Sink, error) {
 	if len(cfg.Brokers) == 0 { // the library would fall back to an address of its own
-		return nil, &sinks.SettingError{Key: "brokers", Err: errors.New("is required")}
+		return nil, &sinks.SettingError{Key: "brokers", Err: setting.ErrRequired}
 	}
 	b, err := newBuilder(cfg, env.Mapper)
 	if err != nil {

@@ -86,7 +86,7 @@ const maxName = 255
 // Validate implements [sinks.Settings].
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	if len(s.Brokers) == 0 {
-		report("brokers", `is required, such as ["localhost:9092"]`)
+		report("brokers", `%v, such as ["localhost:9092"]`, setting.ErrRequired)
 	}
 	for _, broker := range s.Brokers {
 		host, port, err := net.SplitHostPort(broker)

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"forebay/internal/setting"
 	"forebay/sinks"
 	"forebay/sinks/registry"
 )
@@ -54,10 +55,10 @@ func newSchemas(c *Config) (*schemas, error) {
 		s.refused = append(s.refused, ids)
 	}
 	if c.Schema != nil && c.Schema.Subject == "" {
-		bad("schema.subject", errors.New(`is required, such as "orders-value"`))
+		bad("schema.subject", fmt.Errorf(`%w, such as "orders-value"`, setting.ErrRequired))
 	}
 	if c.Schema != nil && c.Schema.Version < 1 {
-		bad("schema.version", errors.New("is required, such as 1: the registry lists the numbers at /subjects/SUBJECT/versions"))
+		bad("schema.version", fmt.Errorf("%w, such as 1: the registry lists the numbers at /subjects/SUBJECT/versions", setting.ErrRequired))
 	}
 	return s, errors.Join(errs...)
 }

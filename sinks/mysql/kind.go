@@ -65,7 +65,7 @@ func defaults() *Settings { return &Settings{Port: defaultPort, Target: sqlsink.
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	switch {
 	case s.DSN == "" && s.Host == "":
-		report("dsn", `is required, such as "forebay@tcp(db:3306)/shop"; or give host, user and database`)
+		report("dsn", `%v, such as "forebay@tcp(db:3306)/shop"; or give host, user and database`, setting.ErrRequired)
 	case s.DSN == "":
 		setting.Required(report, "user", s.User, `"forebay"`)
 		setting.Required(report, "database", s.Database, `"shop"`)

@@ -76,7 +76,7 @@ func defaults() *Settings {
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	switch {
 	case s.DSN == "" && s.Host == "":
-		report("dsn", `is required, such as "postgres://forebay@db:5432/shop"; or give host, user and database`)
+		report("dsn", `%v, such as "postgres://forebay@db:5432/shop"; or give host, user and database`, setting.ErrRequired)
 	case s.DSN == "":
 		setting.Required(report, "user", s.User, `"forebay"`)
 		setting.Required(report, "database", s.Database, `"shop"`)

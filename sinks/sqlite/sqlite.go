@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/internal/setting"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
@@ -141,7 +142,7 @@ func build(cfg Config) (*Sink, error) {
 	var errs []error
 	cfg.Mode = cmp.Or(cfg.Mode, Insert)
 	if cfg.Path == "" {
-		errs = append(errs, sqlsink.Bad("path", "is required"))
+		errs = append(errs, sqlsink.Bad("path", "%w", setting.ErrRequired))
 	} else if strings.ContainsRune(cfg.Path, 0) || strings.HasPrefix(cfg.Path, ":") || strings.HasPrefix(cfg.Path, "file:") {
 		errs = append(errs, sqlsink.Bad("path", "%q: want the path of a file", cfg.Path))
 	} else if path, err := filepath.Abs(cfg.Path); err != nil {

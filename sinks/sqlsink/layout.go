@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/setting"
 	"forebay/sinks"
 )
 
@@ -114,7 +115,7 @@ func (t *Target) checkMode() (errs []error) {
 		}
 	case Upsert, Accumulate:
 		if len(t.Key) == 0 {
-			errs = append(errs, Bad("key", `is required with mode = %q, such as ["page"]`, t.Mode))
+			errs = append(errs, Bad("key", `%w with mode = %q, such as ["page"]`, setting.ErrRequired, t.Mode))
 		}
 	default:
 		return append(errs, Bad("mode", `%q: want "insert", "upsert" or "accumulate"`, t.Mode))

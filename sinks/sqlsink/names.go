@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"forebay/internal/record"
+	"forebay/internal/setting"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
 )
@@ -28,7 +29,7 @@ type names struct {
 func (l *layout) parseTable() error {
 	table := l.target.Table
 	if table == "" {
-		return errors.New("is required")
+		return setting.ErrRequired
 	}
 	if strings.Contains(table, "{") {
 		var err error

@@ -51,13 +51,13 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "table", t.Table, `"pages"`)
 	setting.OneOf(report, "mode", t.Mode, Insert, Upsert, Accumulate)
 	if (t.Mode == Upsert || t.Mode == Accumulate) && len(t.Key) == 0 {
-		report("key", `is required with mode = %q, such as ["page"]`, t.Mode)
+		report("key", `%v with mode = %q, such as ["page"]`, setting.ErrRequired, t.Mode)
 	}
 	if t.Mode == Insert && len(t.Key) > 0 {
 		report("key", `has no meaning with mode = "insert"`)
 	}
 	if t.Mode == Accumulate && len(t.Update) == 0 {
-		report("update", `is required with mode = "accumulate", such as { score = "score + excluded.score" }`)
+		report("update", `%v with mode = "accumulate", such as { score = "score + excluded.score" }`, setting.ErrRequired)
 	}
 	if t.Mode != Accumulate && len(t.Update) > 0 {
 		report("update", `goes with mode = "accumulate"`)
