@@ -251,7 +251,7 @@ func (l *limiter) try(now float64, part *bucket, want, size int) (grant, time.Du
 // reconcile corrects the booking of a grant to what was really taken.
 func (l *limiter) reconcile(now float64, part *bucket, g grant, records, bytes int) {
 	if g.throttled > 0 {
-		l.throttle.settle(g.throttled, records, g.more)
+		l.throttle.correctBooking(g.throttled, records, g.more)
 	}
 	if g.free {
 		return
@@ -311,7 +311,7 @@ func (l *limiter) tryAll(part *bucket, want, size int) (g grant, wait time.Durat
 		g = grant{records: allowed, bytes: math.Inf(1), free: true}
 	} else if g, wait = l.try(l.now(), part, allowed, size); wait > 0 {
 		if booked > 0 {
-			l.throttle.settle(booked, 0, false)
+			l.throttle.correctBooking(booked, 0, false)
 		}
 		return grant{}, wait
 	}

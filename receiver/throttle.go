@@ -103,8 +103,8 @@ func (t *Throttle) reserve(want int) (records int, wait time.Duration) {
 	return records, 0
 }
 
-// settle corrects a booking to what was really taken.
-func (t *Throttle) settle(booked, taken int, more bool) {
+// correctBooking changes a booking to what was really taken.
+func (t *Throttle) correctBooking(booked, taken int, more bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.records.take(t.now(), float64(taken-booked))

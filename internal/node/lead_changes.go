@@ -290,9 +290,9 @@ func (c *leadChanges) noteRound(s *setup, errs []error) (news bool) {
 	return news
 }
 
-// unfollowed says what of the setup in force is not at work in the lane. settled is false while
+// unfollowed says what of the setup in force is not at work in the lane. final is false while
 // the term is still changing it.
-func (h *localLane) unfollowed() (open []string, settled bool) {
+func (h *localLane) unfollowed() (open []string, final bool) {
 	l, lead := h.view()
 	if lead == nil {
 		return h.awaitsTerm(l)
@@ -308,7 +308,7 @@ func (h *localLane) unfollowed() (open []string, settled bool) {
 }
 
 // awaitsTerm is unfollowed for a lane in which this node is not at work.
-func (h *localLane) awaitsTerm(l *replicate.Lane) (open []string, settled bool) {
+func (h *localLane) awaitsTerm(l *replicate.Lane) (open []string, final bool) {
 	if l == nil || h.isStopping() {
 		return nil, true
 	}

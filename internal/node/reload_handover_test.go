@@ -51,7 +51,7 @@ func TestASinkThatIsAddedDuringAHandOverFailsAlone(t *testing.T) {
 			t.Error(err)
 		}
 		staged.Take()
-		if _, settled := h.unfollowed(); settled {
+		if _, final := h.unfollowed(); final {
 			t.Error("a lane between two terms counts as having followed the reload")
 		}
 	})

@@ -198,9 +198,9 @@ func (s *setup) Await(ctx context.Context) (left []string) {
 	ctx, cancel := context.WithTimeout(ctx, awaitLimit)
 	defer cancel()
 	for _, h := range s.n.localLanes() {
-		open, settled := h.unfollowed()
-		for !settled && retry.Sleep(ctx, 5*time.Millisecond) == nil {
-			open, settled = h.unfollowed()
+		open, final := h.unfollowed()
+		for !final && retry.Sleep(ctx, 5*time.Millisecond) == nil {
+			open, final = h.unfollowed()
 		}
 		for _, text := range open {
 			left = append(left, fmt.Sprintf("lane %d: %s", h.number, text))

@@ -168,10 +168,10 @@ func (h *history) read(at time.Time, span time.Duration, sink string) admin.Hist
 		"behind": w.both(&of.behind),
 	}
 	if sink != "" {
-		settled := (at.UnixMilli() - h.interval) / step
+		firstIncomplete := (at.UnixMilli() - h.interval) / step
 		lines["output"] = admin.Timeline{Mean: w.line(func(slot int64) (float32, bool) {
 			known := covered(slot) || h.rate.at(w.tier, slot).weight > 0
-			return of.records.at(w.tier, slot).sum / seconds, known && slot < settled && h.sinks[sink] != nil
+			return of.records.at(w.tier, slot).sum / seconds, known && slot < firstIncomplete && h.sinks[sink] != nil
 		})}
 	}
 	return admin.History{Start: time.UnixMilli(w.first * step).UTC(), StepSeconds: float64(seconds), Timelines: lines}

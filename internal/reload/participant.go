@@ -150,12 +150,12 @@ func (m *Manager) take(s Staged, revision uint64) {
 	m.Logger.Info("configuration reloaded", "revision", revision, "fingerprint", m.Node.InForce().Fingerprint, "keys", keys)
 }
 
-// settleTime is how long after a reload the reports of the nodes may still be older than it.
-const settleTime = 3 * time.Second
+// staleReportTime is how long after a reload the reports of the nodes may still be older than it.
+const staleReportTime = 3 * time.Second
 
 // Changing tells whether a reload is under way or has just ended.
 func (m *Manager) Changing() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return time.Since(m.touched) < settleTime
+	return time.Since(m.touched) < staleReportTime
 }

@@ -22,7 +22,7 @@ type memLog struct {
 	t  testing.TB
 	mu sync.Mutex
 	st *state.State
-	// slow makes blocks wait in pending until the test settles them.
+	// slow makes blocks wait in pending until the test ends them.
 	slow    bool
 	pending []pendingBlock
 	blocks  int
@@ -70,9 +70,9 @@ func (l *memLog) commit(block []byte) error {
 	}
 }
 
-// settle ends the oldest pending block. If err is not nil, the writer hears that instead of the
+// endOldest ends the oldest pending block. If err is not nil, the writer hears that instead of the
 // state's answer.
-func (l *memLog) settle(commit bool, err error) {
+func (l *memLog) endOldest(commit bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.pending[0]

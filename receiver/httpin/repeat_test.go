@@ -47,7 +47,7 @@ func TestARepeatDoesNotDenyItsOriginal(t *testing.T) {
 			synctest.Wait()
 			go r.endTerm()
 			synctest.Wait()
-			r.log.settle(true, record.ErrLeadLost)
+			r.log.endOldest(true, record.ErrLeadLost)
 			r.want(repeat, Unknown, 0)
 		})
 	})

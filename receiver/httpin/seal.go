@@ -37,12 +37,12 @@ func (w *Writer) write(ctx context.Context, posts []*waiter) {
 		return
 	}
 	block, next := w.seal(posts, posted)
-	f := &flight{receiver: receiver, posts: posts}
+	b := &appendedBlock{receiver: receiver, posts: posts}
 	waiting, cancel := context.WithTimeout(ctx, appendPatience)
 	defer cancel()
 	err := w.log.Append(waiting, block, func(err error) {
-		f.err = err
-		w.outcomes <- f
+		b.err = err
+		w.outcomes <- b
 	})
 	if err != nil {
 		w.giveBack(posts)

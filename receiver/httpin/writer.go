@@ -46,7 +46,7 @@ type Writer struct {
 	began     time.Time
 	clockBase int64
 	wake      chan struct{}
-	outcomes  chan *flight
+	outcomes  chan *appendedBlock
 
 	mu     sync.Mutex
 	queue  []*waiter
@@ -79,8 +79,8 @@ type waiter struct {
 	first  int64
 }
 
-// flight is a block on its way into the log.
-type flight struct {
+// appendedBlock is a block on its way into the log.
+type appendedBlock struct {
 	receiver string
 	posts    []*waiter
 	err      error
@@ -90,7 +90,7 @@ type flight struct {
 func NewWriter(cfg WriterConfig, log Log) *Writer {
 	return &Writer{
 		cfg: cfg, log: log, began: time.Now(), clockBase: log.KeyClock(),
-		wake: make(chan struct{}, 1), outcomes: make(chan *flight, maxInFlight),
+		wake: make(chan struct{}, 1), outcomes: make(chan *appendedBlock, maxInFlight),
 		meters: map[string]*meter{}, next: map[string]int64{}, receivers: map[string]*intake{},
 		doubted: map[record.PostKey]bool{},
 	}
@@ -149,7 +149,7 @@ func (w *Writer) Run(ctx context.Context) {
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		for len(w.outcomes) > 0 { // first, so that a full queue delays no answer
-			w.settle(<-w.outcomes)
+			w.takeOutcome(<-w.outcomes)
 		}
 		if w.refused && w.inFlight == 0 {
 			clear(w.next)
@@ -163,8 +163,8 @@ func (w *Writer) Run(ctx context.Context) {
 			}
 		}
 		select {
-		case f := <-w.outcomes:
-			w.settle(f)
+		case b := <-w.outcomes:
+			w.takeOutcome(b)
 		case <-w.wake:
 		case <-tick.C:
 			w.storeClock(ctx)
@@ -172,7 +172,7 @@ func (w *Writer) Run(ctx context.Context) {
 		}
 	}
 	for w.inFlight > 0 {
-		w.settle(<-w.outcomes)
+		w.takeOutcome(<-w.outcomes)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -215,23 +215,23 @@ func (w *Writer) keyInFlight(q *waiter) bool {
 	return q.Keyed && in != nil && in.flying[q.Key]
 }
 
-// settle answers the posts of a block, or queues them again if the block was refused.
-func (w *Writer) settle(f *flight) {
+// takeOutcome answers the posts of a block, or queues them again if the block was refused.
+func (w *Writer) takeOutcome(b *appendedBlock) {
 	w.inFlight--
-	w.refused = w.refused || f.err != nil
-	if errors.Is(f.err, record.ErrRefused) {
-		w.giveBack(f.posts)
+	w.refused = w.refused || b.err != nil
+	if errors.Is(b.err, record.ErrRefused) {
+		w.giveBack(b.posts)
 		return
 	}
 	records, bytes := 0, 0
-	for _, q := range f.posts {
+	for _, q := range b.posts {
 		records, bytes = records+len(q.Values), bytes+q.size
 	}
-	if f.err == nil {
-		w.count(f.receiver, records, bytes)
+	if b.err == nil {
+		w.count(b.receiver, records, bytes)
 	}
-	for _, q := range f.posts {
-		if f.err == nil {
+	for _, q := range b.posts {
+		if b.err == nil {
 			q.answer <- Answer{Outcome: Stored, Partition: int32(w.cfg.Lane), First: q.first}
 		} else {
 			q.answer <- w.leadLost()
@@ -249,7 +249,7 @@ func (w *Writer) giveBack(posts []*waiter) {
 	}
 }
 
-// release ends a post's flight.
+// release ends a post's time in flight.
 func (w *Writer) release(q *waiter) {
 	if q.Keyed {
 		delete(w.receivers[q.Receiver].flying, q.Key)

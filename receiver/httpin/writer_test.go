@@ -62,8 +62,8 @@ func TestAFailOverLosesAndRepeatsNothing(t *testing.T) {
 			synctest.Wait()
 			plain := r.send(node, post("", "b"))
 			synctest.Wait()
-			r.log.settle(committed, record.ErrLeadLost)
-			r.log.settle(committed, record.ErrLeadLost)
+			r.log.endOldest(committed, record.ErrLeadLost)
+			r.log.endOldest(committed, record.ErrLeadLost)
 			r.log.hurry()
 			r.elect("heir")
 			r.want(plain, Unknown, 0) // and it is not tried again
@@ -85,7 +85,7 @@ func TestPostsOutlastARefusedBlock(t *testing.T) {
 		synctest.Wait()
 		second := r.send(node, post("", "b"))
 		synctest.Wait()
-		r.log.settle(false, record.ErrRefused) // as in a hand-over that fails
+		r.log.endOldest(false, record.ErrRefused) // as in a hand-over that fails
 		r.log.hurry()
 		r.want(first, Stored, 0)
 		r.want(second, Stored, 1)

@@ -216,8 +216,8 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 	return nil
 }
 
-// askLedger settles a commit whose connection broke. It asks on another connection, which may
-// lead to another server by now. Without an answer, the next attempt asks.
+// askLedger finds the outcome of a commit whose connection broke. It asks on another connection,
+// which may lead to another server by now. Without an answer, the next attempt asks.
 func (a *attempt) askLedger(ctx context.Context, lost error) error {
 	a.abandon()
 	applied, err := a.look(ctx)
