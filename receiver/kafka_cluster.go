@@ -64,7 +64,7 @@ func (r *Receiver) otherCluster(topo topology) *clusterError {
 		}
 	}
 	changed := slices.DeleteFunc(r.changedTopics(topo), func(c record.TopicChange) bool {
-		return c.Old == pendingID()
+		return c.Old == placeholderID()
 	})
 	if same == 0 && len(changed) > 1 {
 		return &clusterError{known: topo.cluster, found: topo.cluster, brokersKey: r.cfg.fullKey("brokers")}
@@ -153,10 +153,10 @@ func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) erro
 	for _, name := range r.topicLog.Topics() {
 		old, _ := r.topicLog.TopicID(name)
 		m, listed := topo.topics[name]
-		if old == pendingID() || old != none && (m.id != none || !listed && hasIDs) {
+		if old == placeholderID() || old != none && (m.id != none || !listed && hasIDs) {
 			continue
 		}
-		c := record.TopicChange{Topic: name, Old: old, New: pendingID()}
+		c := record.TopicChange{Topic: name, Old: old, New: placeholderID()}
 		if err := r.topicLog.ReplaceTopic(ctx, c, 0); err != nil {
 			return fmt.Errorf("giving up the old cluster's offsets of topic %s: %w", name, err)
 		}

@@ -42,9 +42,9 @@ func (r *Receiver) replaceTopics(ctx context.Context, k *kafka, topo *topology) 
 	}
 }
 
-// pendingID stands in the log for the id of a topic whose offsets were reset for another cluster.
-// Kafka never gives this id. It is replaced by whatever Kafka tells next, even by no id.
-func pendingID() record.TopicID {
+// placeholderID stands in the log for the id of a topic whose offsets were reset for another
+// cluster. Kafka never gives this id. It is replaced by whatever Kafka tells next, even by no id.
+func placeholderID() record.TopicID {
 	return record.TopicID(bytes.Repeat([]byte{0xff}, len(record.TopicID{})))
 }
 
@@ -55,7 +55,7 @@ func (r *Receiver) changedTopics(topo topology) []record.TopicChange {
 		now := topo.topics[name].id
 		old, ok := r.topicLog.TopicID(name)
 		none := record.TopicID{}
-		if !ok || old == now || old == none || now == none && old != pendingID() {
+		if !ok || old == now || old == none || now == none && old != placeholderID() {
 			continue // unknown to the log, unchanged, or without an id (before Kafka 2.8)
 		}
 		changed = append(changed, record.TopicChange{Topic: name, Old: old, New: now})
@@ -76,7 +76,7 @@ func (r *Receiver) suspect(topic string) uint64 {
 
 // retire counts a topic's change, and remembers the id that it replaced.
 func (r *Receiver) retire(c record.TopicChange) {
-	if c.New != pendingID() {
+	if c.New != placeholderID() {
 		r.metrics.topicChanges.Inc()
 	}
 	r.mu.Lock()
@@ -86,7 +86,7 @@ func (r *Receiver) retire(c record.TopicChange) {
 
 func (r *Receiver) reportReplaced(c record.TopicChange) {
 	r.retire(c)
-	if c.Old == pendingID() {
+	if c.Old == placeholderID() {
 		r.logger.Warn("topic was reset for another Kafka cluster; starting its partitions at 0", "topic", c.Topic)
 		r.note(fmt.Sprintf("topic %s was reset for another Kafka cluster; its partitions start at 0, and records that were read before may come again", c.Topic))
 		return

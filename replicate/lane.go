@@ -253,9 +253,9 @@ func (l *Lane) connect() (raft.Transport, raft.LogStore, error) {
 // ErrLogLost says that the directory once had a log, and has none now.
 var ErrLogLost = errors.New("the log of this directory is lost")
 
-// WayBack is the advice for an operator whose data directory has lost data. DESIGN.md, "Not
+// RestoreAdvice is for an operator whose data directory has lost data. DESIGN.md, "Not
 // protected against", explains why an old copy endangers a cluster.
-const WayBack = "where other nodes keep this log, move the data directory away and start: they bring this node up, " +
+const RestoreAdvice = "where other nodes keep this log, move the data directory away and start: they bring this node up, " +
 	"and an old copy in its place could vote away what was acknowledged since; where none does, restore the whole directory from a copy"
 
 // currentTermKey is where Raft keeps its term in the stable store.

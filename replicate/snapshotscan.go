@@ -115,7 +115,7 @@ func (s *snapshotStore) check(first, last uint64) (emptyAfter raft.SnapshotMeta,
 		s.sawDamage = true
 		bad := s.damaged[0]
 		if !covered {
-			return none, fmt.Errorf("%w; the log begins at entry %d and cannot replace it: %s", bad, first, WayBack)
+			return none, fmt.Errorf("%w; the log begins at entry %d and cannot replace it: %s", bad, first, RestoreAdvice)
 		}
 		for _, d := range s.damaged {
 			if err := os.Rename(d.Path, d.Path+damagedSuffix); err != nil {
@@ -128,16 +128,16 @@ func (s *snapshotStore) check(first, last uint64) (emptyAfter raft.SnapshotMeta,
 	}
 	switch {
 	case !ok && last > 0 && first > 1:
-		return none, fmt.Errorf("the log begins at entry %d and there is no snapshot in %s of what came before: %s", first, s.dir, WayBack)
+		return none, fmt.Errorf("the log begins at entry %d and there is no snapshot in %s of what came before: %s", first, s.dir, RestoreAdvice)
 	case !ok:
 		return none, nil
 	case last < base.meta.Index && base.takenHere:
-		return none, fmt.Errorf("the log ends at entry %d, but snapshot %s was taken here from a log that held entry %d: entries are lost: %s", last, base.path, base.meta.Index, WayBack)
+		return none, fmt.Errorf("the log ends at entry %d, but snapshot %s was taken here from a log that held entry %d: entries are lost: %s", last, base.path, base.meta.Index, RestoreAdvice)
 	case last < base.meta.Index:
 		// A crash came after a snapshot was installed and before the old log was removed.
 		return base.meta, nil
 	case !covered:
-		return none, fmt.Errorf("the log begins at entry %d, but the newest snapshot is %s: entries between are lost: %s", first, base.path, WayBack)
+		return none, fmt.Errorf("the log begins at entry %d, but the newest snapshot is %s: entries between are lost: %s", first, base.path, RestoreAdvice)
 	}
 	return none, nil
 }

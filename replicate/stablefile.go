@@ -180,7 +180,7 @@ func (e *LogLostError) Describe() string {
 }
 
 // Error names the loss and what to do about it.
-func (e *LogLostError) Error() string { return e.Describe() + ": " + WayBack }
+func (e *LogLostError) Error() string { return e.Describe() + ": " + RestoreAdvice }
 
 // Unwrap returns ErrLogLost.
 func (e *LogLostError) Unwrap() error { return ErrLogLost }

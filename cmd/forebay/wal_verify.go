@@ -67,8 +67,8 @@ func verificationTable(t *terminal.Table, v *offline.Verification) {
 	switch {
 	case len(v.Damage) > 0:
 		t.Line("nothing was changed; what to do next, the node stopped:")
-		for _, way := range v.Next {
-			t.Line("  %s", way)
+		for _, advice := range v.Next {
+			t.Line("  %s", advice)
 		}
 	case v.Torn != "":
 		t.Line("%s", v.Torn)

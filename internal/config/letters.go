@@ -44,13 +44,13 @@ func (c *Config) validateRefused(name string, report Report) {
 		report("refused", "a sink cannot send refused records to itself: name another sink")
 		return
 	}
-	way := []string{name}
-	for sends && !slices.Contains(way, target) {
-		way = append(way, target)
+	chain := []string{name}
+	for sends && !slices.Contains(chain, target) {
+		chain = append(chain, target)
 		target, sends = c.Sinks[target].target()
 	}
 	if sends && target == name {
 		report("refused", "refused records would go round for ever (%s): let one of these sinks block, park or drop",
-			strings.Join(append(way, name), " to "))
+			strings.Join(append(chain, name), " to "))
 	}
 }

@@ -62,13 +62,13 @@ func (d *claimer) owedElsewhere(name, place string, to uint64) error {
 		if who == d.holder(name, place) || h.Lacked[who] <= known.Cursor {
 			continue
 		}
-		whose, way := who, "Point the sink at that destination again"
+		whose, advice := who, "Point the sink at that destination again"
 		if node := nodeOfHolder(who); !d.shared(name) && node != d.config.Node.ID {
 			whose = "the destination of node " + node
-			way = fmt.Sprintf("Let that node lead until it has them: `forebay operator transfer %d %s`, and again if the lead moves away too early", d.number, node)
+			advice = fmt.Sprintf("Let that node lead until it has them: `forebay operator transfer %d %s`, and again if the lead moves away too early", d.number, node)
 		}
 		return sinks.Permanent(fmt.Errorf("%s was put back from a copy, and may still lack %v to %v. This destination is past those batches, and cannot take them. %s. Or go on without them: `%s`",
-			whose, d.batch(known.Cursor), d.batch(min(to, h.Lacked[who])-1), way, sinks.Identity{Sink: name}.AcceptCommand()))
+			whose, d.batch(known.Cursor), d.batch(min(to, h.Lacked[who])-1), advice, sinks.Identity{Sink: name}.AcceptCommand()))
 	}
 	return nil
 }

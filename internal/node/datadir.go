@@ -213,7 +213,7 @@ func (d *dataDir) lane(k uint32) (string, error) {
 
 // errGone says that a recorded lane has lost its directory.
 func (d *dataDir) errGone(k uint32) error {
-	return fmt.Errorf("%w: %s is gone or empty, and with it the log of lane %d: %s; or, if what it held is given up, begin anew without %s, and with new destinations%w", ErrForeignData, d.lanePath(k), k, replicate.WayBack, d.path, silent{errLaneGone})
+	return fmt.Errorf("%w: %s is gone or empty, and with it the log of lane %d: %s; or, if what it held is given up, begin anew without %s, and with new destinations%w", ErrForeignData, d.lanePath(k), k, replicate.RestoreAdvice, d.path, silent{errLaneGone})
 }
 
 // recordLane records that a lane has its log in this directory.

@@ -185,7 +185,7 @@ func TestALanesDirectoryThatIsGone(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err = d.lane(0)
-			if !errors.Is(err, ErrForeignData) || !strings.Contains(err.Error(), lane) || !strings.Contains(err.Error(), replicate.WayBack) {
+			if !errors.Is(err, ErrForeignData) || !strings.Contains(err.Error(), lane) || !strings.Contains(err.Error(), replicate.RestoreAdvice) {
 				t.Errorf("got %v, want ErrForeignData with the path and the way out", err)
 			}
 			if _, err := d.lane(1); err != nil {

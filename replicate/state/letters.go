@@ -181,10 +181,10 @@ func (s *State) takeParcels() (taken []Parcel) {
 	var records, bytes int64
 	var rest []waitingParcel
 	for _, p := range s.waiting {
-		way := [2]string{p.From, p.To}
-		if records >= batchLetters || bytes >= batchLetterBytes || late[way] ||
+		route := [2]string{p.From, p.To}
+		if records >= batchLetters || bytes >= batchLetterBytes || late[route] ||
 			slices.ContainsFunc(p.ids, func(id record.RecordID) bool { return names[addressed{p.To, id}] || s.openHas(id) }) {
-			late[way], rest = true, append(rest, p)
+			late[route], rest = true, append(rest, p)
 			continue
 		}
 		for _, id := range p.ids {

@@ -74,11 +74,11 @@ func planRepair(lane *Lane, report *repair.Report, facts *facts, told SinkHas) (
 	p.known, err = stateOf(lane, report.Runs)
 	if errors.Is(err, replicate.ErrNoBase) || p.known == nil {
 		return nil, fmt.Errorf("%w: %w: restore the snapshots from a copy; or %s; "+
-			"or start over with an empty data directory", ErrNotRepairable, err, replicate.WayBack)
+			"or start over with an empty data directory", ErrNotRepairable, err, replicate.RestoreAdvice)
 	}
 	if _, formed := p.known.Identity(); !formed {
 		return nil, fmt.Errorf("%w: what is whole ends before the log got its identity: %s; "+
-			"or start over with an empty one", ErrNotRepairable, replicate.WayBack)
+			"or start over with an empty one", ErrNotRepairable, replicate.RestoreAdvice)
 	}
 	if err := told.knownTo(p.known); err != nil {
 		return nil, err
@@ -214,7 +214,7 @@ func (p *repairPlan) choose() error {
 		}
 		if front == 0 {
 			return fmt.Errorf("%w: %w: put the entries in from a copy, by `forebay wal import FILE`; or %s; "+
-				"or start over with an empty data directory", ErrNotRepairable, why, replicate.WayBack)
+				"or start over with an empty data directory", ErrNotRepairable, why, replicate.RestoreAdvice)
 		}
 		front--
 		last = gaps[front].First - 1

@@ -94,7 +94,7 @@ func (r *Repair) lossless(held *repair.Held, lane *Lane, report *repair.Report, 
 	_, err := lane.State()
 	if errors.Is(err, replicate.ErrNoBase) {
 		return fmt.Errorf("%w: %w: restore the snapshots from a copy; or %s",
-			ErrNotRepairable, err, replicate.WayBack)
+			ErrNotRepairable, err, replicate.RestoreAdvice)
 	}
 	if err = cmp.Or(err, vote.refused()); err != nil {
 		return err
@@ -119,7 +119,7 @@ func (r *Repair) lossless(held *repair.Held, lane *Lane, report *repair.Report, 
 func (r *Repair) cutTorn(report *repair.Report) error {
 	log, err := node.OpenStoppedLog(r.Dir, lockWait)
 	if err != nil {
-		return fmt.Errorf("%w: `forebay wal repair` mends the log only: %s", err, replicate.WayBack)
+		return fmt.Errorf("%w: `forebay wal repair` mends the log only: %s", err, replicate.RestoreAdvice)
 	}
 	if err := log.Close(); err != nil {
 		return err

@@ -166,7 +166,7 @@ func (v *Verification) batches(lane *Lane, blocks blockNotes) {
 	// A running node may have removed the snapshots since they were listed, so this is damage only
 	// on a stopped node.
 	case errors.Is(err, replicate.ErrNoBase) && len(v.report.Damage) == 0 && !v.running():
-		v.Damage = append(v.Damage, fmt.Sprintf("%s/snapshots: %v: restore the snapshots from a copy; or %s", v.Dir, err, replicate.WayBack))
+		v.Damage = append(v.Damage, fmt.Sprintf("%s/snapshots: %v: restore the snapshots from a copy; or %s", v.Dir, err, replicate.RestoreAdvice))
 		return
 	default:
 		v.Unread = append(v.Unread, "the state, and so the batches: "+err.Error())

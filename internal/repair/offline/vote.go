@@ -47,7 +47,7 @@ func judgeVote(f *replicate.StableFile, ownerErr error) *vote {
 		v.advice = "put the lane's own stable.db in its place; if that is lost, move this one away, and `forebay wal repair` makes a new one"
 	case errors.As(err, &lost):
 		// The advice is printed once, apart from the damage.
-		v.bad, v.advice = lost.Describe(), replicate.WayBack
+		v.bad, v.advice = lost.Describe(), replicate.RestoreAdvice
 	default:
 		v.unread = err
 	}
@@ -66,7 +66,7 @@ func (v *vote) renewal(ownerErr error) {
 			"the default in a cluster, and the others bring the lane up anew; "+
 			"`forebay operator peers --wait` tells when. If they are lost for good: `forebay operator recover -c FILE` needs no stable.db", err)
 	default:
-		v.advice = fmt.Sprintf("%v: %s", err, replicate.WayBack)
+		v.advice = fmt.Sprintf("%v: %s", err, replicate.RestoreAdvice)
 	}
 }
 
