@@ -73,9 +73,9 @@ func TestRaftHazard2GroupsHaveNoLimitInBytes(t *testing.T) {
 	}
 }
 
-// TestRaftHazard8RestoringCommittedLogs: with it, opening with more entries behind the
+// TestRaftHazard7RestoringCommittedLogs: with it, opening with more entries behind the
 // snapshot than raft's channels hold can wait for ever.
-func TestRaftHazard8RestoringCommittedLogs(t *testing.T) {
+func TestRaftHazard7RestoringCommittedLogs(t *testing.T) {
 	const entries = 128*maxAppendEntries + 500
 	cfg := testConfig(t, t.TempDir(), newMemStore())
 	cfg.SnapshotEntries = 4 * entries

@@ -16,8 +16,7 @@ import (
 )
 
 // These tests cover the hazards of raft 1.8.0 that concern the log, numbered as in DESIGN.md.
-// Hazards 1, 2 and 8 are tested in package replicate. Hazard 3 needs a store that fails
-// repeatedly, which TestFailStop rules out.
+// Hazards 1, 2 and 7 are tested in package replicate, and hazard 3 in replicate/peer.
 
 // TestRaftHazard4AWriteThatLandsLate: after a store that was given up, raft asks for the same
 // index again. A bare log in which the write has landed answers "out of order" for ever.
