@@ -59,8 +59,8 @@ type Config struct {
 	// MaxBytes limits the logs of all lanes of the node together. Intake is held at this size. 0
 	// means no limit.
 	MaxBytes int64
-	// Intake is held while the disk has fewer than MinFree bytes free. Below HardFree, only cuts,
-	// dones and entries that free space are written. Both need Free.
+	// Intake is held while the disk has fewer bytes free than MinFree or HardFree. Below HardFree,
+	// parked records are copied only if all pending copies leave 8 MiB free. Both need Free.
 	MinFree, HardFree int64
 	// MaxBatches is the number of kept batches at which intake is held. Default 200,000.
 	MaxBatches uint64
