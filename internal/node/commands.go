@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 
 	"forebay/internal/admin"
-	"forebay/internal/config"
 	"forebay/internal/hint"
 )
 
@@ -19,13 +17,6 @@ import (
 
 // completeCommands completes the commands in a text about a lane.
 func (n *Node) completeCommands(text string, lane uint32) string {
-	if c := n.config.Cluster; c != nil {
-		// A wildcard such as 0.0.0.0 does not say where the others reach this node.
-		id := n.config.Node.ID
-		if address := cmp.Or(c.Peers[id], c.Listen); config.CheckPeer(id, address) == nil {
-			text = strings.ReplaceAll(text, " "+id+" ADDRESS`", " "+id+" "+address+"`")
-		}
-	}
 	return hint.Complete(text, func(words []string) string {
 		switch {
 		case !hint.Offline(words):

@@ -66,7 +66,7 @@ func (n *Node) openHub(ctx context.Context, dir *dataDir) (*peer.Hub, error) {
 	}
 	hub, err := peer.Open(peer.Config{
 		ID: peer.Identity{Node: n.config.Node.ID, Incarnation: dir.incarnation}, Gateway: n.config.Node.Gateway, Lanes: n.self.Lanes,
-		Release: Version, Listener: listener, Peers: c.Peers, TLS: peerTLS(c.TLS), Describe: n.describe, Gone: n.peerGone,
+		Release: Version, Listener: listener, Address: n.peerAddress(), Peers: c.Peers, TLS: peerTLS(c.TLS), Describe: n.describe, Gone: n.peerGone,
 		Former: n.members.Former, Waits: n.setFormationWait,
 		MaxGreetings: handshakes(openFiles()), Logger: n.partLogger, Registerer: n.metrics,
 	})
@@ -82,6 +82,16 @@ func (n *Node) openHub(ctx context.Context, dir *dataDir) (*peer.Hub, error) {
 	mend.Serve(hub, n.copies, mendRate)
 	n.logger.Info("listening for the other nodes", "address", listener.Addr().String(), "peers", n.self.Listed)
 	return hub, nil
+}
+
+// peerAddress returns where the other nodes reach this one. It is "" for a wildcard such as
+// 0.0.0.0, which does not say that.
+func (n *Node) peerAddress() string {
+	c, id := n.config.Cluster, n.config.Node.ID
+	if address := cmp.Or(c.Peers[id], c.Listen); config.CheckPeer(id, address) == nil {
+		return address
+	}
+	return ""
 }
 
 func peerTLS(c *config.ClusterTLS) *peer.TLSFiles {

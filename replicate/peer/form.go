@@ -14,7 +14,7 @@ func (h *Hub) Formation(ctx context.Context, self func() Description) (Decision,
 	var before map[string]Answer
 	said := ""
 	for {
-		me := Self{Member{h.cfg.ID.Node, h.cfg.ID.Incarnation}, self()}
+		me := Self{Member{h.cfg.ID.Node, h.cfg.ID.Incarnation}, self(), h.cfg.Address}
 		now := map[string]Answer{}
 		if !me.Formed() {
 			now = h.Survey(ctx, me.Listed)

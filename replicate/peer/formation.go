@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -68,7 +69,12 @@ type Decision struct {
 type Self struct {
 	Member
 	Description
+	// Address is Config.Address.
+	Address string
 }
+
+// arguments names this node in a command that takes it in.
+func (s Self) arguments() string { return s.Node + " " + cmp.Or(s.Address, unknownAddress) }
 
 // Decide says what a node does at its start. It is pure.
 //
@@ -88,8 +94,8 @@ func Decide(self Self, before, now map[string]Answer) Decision {
 	listed := listOf(self)
 	if !slices.Contains(self.Listed, self.Node) && len(self.Listed) > 0 {
 		return Decision{Action: Wait, For: self.Listed, Words: fmt.Sprintf(
-			"this node, %s, is none of %s, which cluster.peers lists: it waits until it is taken in, by `forebay operator add %s ADDRESS` on one of them, or `forebay operator replace OLD %s ADDRESS`",
-			self.Node, strings.Join(self.Listed, ", "), self.Node, self.Node)}
+			"this node, %s, is none of %s, which cluster.peers lists: it waits until it is taken in, by `forebay operator add %s` on one of them, or `forebay operator replace OLD %s`",
+			self.Node, strings.Join(self.Listed, ", "), self.arguments(), self.arguments())}
 	}
 	if d, wait := waitForAll(self, listed, now); wait {
 		return d
@@ -194,7 +200,7 @@ func joinOrFollow(self Self, formed []Answer) Decision {
 	}
 	words := fmt.Sprintf("%s has a cluster: its leader brings this node up", formed[0].Node)
 	if !knownToAny(self.Node, formed) {
-		words = fmt.Sprintf("%s has a cluster in which %s is no member: waiting for `forebay operator add %s ADDRESS` there", formed[0].Node, self.Node, self.Node)
+		words = fmt.Sprintf("%s has a cluster in which %s is no member: waiting for `forebay operator add %s` there", formed[0].Node, self.Node, self.arguments())
 	}
 	return Decision{Action: Join, Lanes: lanes, Words: words}
 }

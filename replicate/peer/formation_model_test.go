@@ -40,7 +40,7 @@ func newModel(size int, oneRound bool) *model {
 		m.listed = append(m.listed, fmt.Sprint("n", i+1))
 	}
 	for _, node := range m.listed {
-		m.nodes = append(m.nodes, &modelNode{self: Self{memberOf(node, 1), Description{Listed: m.listed}}})
+		m.nodes = append(m.nodes, &modelNode{self: Self{Member: memberOf(node, 1), Description: Description{Listed: m.listed}}})
 	}
 	return m
 }
@@ -66,7 +66,7 @@ func (m *model) wipe(n *modelNode) {
 	}
 	m.wipes--
 	m.fresh++
-	*n = modelNode{self: Self{memberOf(n.self.Node, m.fresh), Description{Listed: m.listed}}}
+	*n = modelNode{self: Self{Member: memberOf(n.self.Node, m.fresh), Description: Description{Listed: m.listed}}}
 }
 
 // ask asks one peer. After the last peer of a round it decides.

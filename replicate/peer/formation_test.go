@@ -20,7 +20,7 @@ func TestDecide(t *testing.T) {
 	three := []string{"n3", "n1", "n2"} // unsorted, as in a configuration file
 	plan := planOf(3, memberOf("n1", 1), memberOf("n2", 1), memberOf("n3", 1))
 	self := func(change func(*Self)) Self {
-		s := Self{memberOf("n1", 1), Description{Listed: three}}
+		s := Self{Member: memberOf("n1", 1), Description: Description{Listed: three}}
 		if change != nil {
 			change(&s)
 		}

@@ -125,7 +125,7 @@ func (h *Hub) serverHandshake(ch channel) (them hello, err error) {
 	}
 	if confirm.refusal != nil {
 		confirm.refusal.By = them.id.Node
-		return them, confirm.refusal
+		return them, confirm.refusal.withAddress(h.cfg.ID.Node, h.cfg.Address)
 	}
 	return them, nil
 }
@@ -151,7 +151,7 @@ func (h *Hub) clientHandshake(
 	// The acceptor's refusal comes first. This side checks only if the acceptor has no objection.
 	if them.refusal != nil {
 		them.refusal.By = node
-		return them, skew, them.refusal
+		return them, skew, them.refusal.withAddress(h.cfg.ID.Node, h.cfg.Address)
 	}
 	rules := admission{self: me, known: h.addresses.known, certNames: ch.certNames, target: node}
 	if refusal := rules.check(them); refusal != nil {

@@ -25,6 +25,9 @@ type Config struct {
 	Release string
 	// Listener accepts the streams of all peers. The hub closes it.
 	Listener net.Listener
+	// Address is where the others reach this node, or "" if that is unknown. It is only displayed,
+	// in the commands that take this node in.
+	Address string
 	// Peers maps node ids to host:port. This node's own entry is ignored.
 	Peers map[string]string
 	// TLS enables mutual TLS. Nil means plain TCP.

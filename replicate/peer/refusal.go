@@ -59,6 +59,19 @@ func (r *Refusal) Error() string {
 	return fmt.Sprintf("%s refuses (%s): %s", by, r.Code, r.Words)
 }
 
+// unknownAddress stands in a command for a node's address. It is part of the protocol: a refusing
+// node does not know the address of the refused one, which fills it in.
+const unknownAddress = "ADDRESS"
+
+// withAddress fills this node's address into a refusal that it has received. Words without the
+// placeholder, such as those of release 0.2, stay as they are.
+func (r *Refusal) withAddress(node, address string) *Refusal {
+	if address != "" {
+		r.Words = strings.ReplaceAll(r.Words, " "+node+" "+unknownAddress+"`", " "+node+" "+address+"`")
+	}
+	return r
+}
+
 var (
 	// ErrClosed means that the hub or the transport is closed.
 	ErrClosed = errors.New("the peer hub is closed")
