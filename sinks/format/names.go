@@ -39,6 +39,9 @@ func (f *Format) Name(id record.BatchID, revision int, file File) string {
 	return name + map[Compression]string{Gzip: ".gz", Zstd: ".zst"}[f.cfg.Compression]
 }
 
+// NamesFolder tells whether a text from outside Forebay names a batch's file with its folder.
+func NamesFolder(text string) bool { return strings.Contains(text, "/"+batchPrefix) }
+
 // BatchOf tells which batch a file belongs to, whatever its folder and its format.
 func BatchOf(name string) (record.BatchID, bool) {
 	rest, ok := strings.CutPrefix(path.Base(name), batchPrefix)

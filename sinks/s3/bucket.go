@@ -21,6 +21,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"forebay/sinks"
+	"forebay/sinks/format"
 	"forebay/sinks/store"
 )
 
@@ -209,9 +210,18 @@ func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Upload, error] 
 // Close implements [store.Store].
 func (b *bucket) Close() { b.transport.CloseIdleConnections() }
 
-// explain turns an answer into an error of package store, or adds advice. No error is permanent.
-// Credentials are read anew and policies change, so a retry can cure even a refusal.
+// explain prepares an error of the client for package store. Whether the client or the server
+// quotes the object's name shows only in their text.
 func (b *bucket) explain(err error) error {
+	if err = b.translate(err); err == nil || format.NamesFolder(err.Error()) {
+		return err
+	}
+	return &store.NamelessError{Err: err}
+}
+
+// translate turns an answer into an error of package store, or adds advice. No error is permanent.
+// Credentials are read anew and policies change, so a retry can cure even a refusal.
+func (b *bucket) translate(err error) error {
 	var answer minio.ErrorResponse
 	if !errors.As(err, &answer) {
 		return err

@@ -112,7 +112,7 @@ func (s *Sink) sweep(ctx context.Context, cursor uint64, opening bool) {
 	for u, err := range s.store.Unfinished(ctx) {
 		switch id, ok := format.BatchOf(u.Name); {
 		case err != nil:
-			failed = err
+			failed = s.discreet(err)
 		case !ok || id.Lane != s.id.Lane:
 		case id.Seq < cursor:
 			stale = append(stale, u)
@@ -121,12 +121,14 @@ func (s *Sink) sweep(ctx context.Context, cursor uint64, opening bool) {
 		}
 	}
 	if failed == nil {
-		failed = each(ctx, stale, s.store.Abort)
+		failed = each(ctx, stale, func(ctx context.Context, u Upload) error {
+			return s.discreet(s.store.Abort(ctx, u))
+		})
 	}
 	switch {
 	case failed != nil:
 		s.cfg.Logger.WarnContext(ctx, "abandoned uploads could not be removed: allow the sink to list and abort uploads, or let the store expire them",
-			"lane", s.id.Lane, "error", s.discreet(failed))
+			"lane", s.id.Lane, "error", failed)
 	case len(stale) > 0:
 		s.cfg.Logger.InfoContext(ctx, "removed what unfinished attempts left behind", "lane", s.id.Lane, "files", len(stale))
 	}

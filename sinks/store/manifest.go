@@ -63,15 +63,15 @@ var errLost = errors.New("the store has lost an upload of the batch, so it is wr
 func (s *Sink) complete(ctx context.Context, m *manifest) error {
 	err := each(ctx, m.Replaces, func(ctx context.Context, u Upload) error {
 		if err := s.store.Abort(ctx, u); err != nil {
-			return err
+			return s.discreet(err)
 		}
-		return s.store.Delete(ctx, u.Name)
+		return s.discreet(s.store.Delete(ctx, u.Name))
 	})
 	if err == nil {
 		err = each(ctx, m.Files, s.completeFile)
 	}
 	if !errors.Is(err, errLost) {
-		return s.discreet(err)
+		return err
 	}
 	// Somebody else may have completed the batch, and a consumer may have taken the file.
 	if v, err := s.verify(ctx, 0); err != nil || s.passed(v, m.seq) {
@@ -90,11 +90,11 @@ func (s *Sink) completeFile(ctx context.Context, u Upload) error {
 		return nil
 	}
 	if !errors.Is(err, ErrNotFound) {
-		return err
+		return s.discreet(err)
 	}
 	for name, err := range s.store.List(ctx, u.Name) {
 		if err != nil || name == u.Name {
-			return err
+			return s.discreet(err)
 		}
 	}
 	return errLost

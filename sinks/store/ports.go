@@ -11,6 +11,9 @@ import (
 // It is safe for concurrent use. Each call returns soon after its context ends. A write is durable
 // when it returns nil, and every later read and listing sees it. A write that returns an error may
 // have taken effect, or may still do so at any later time.
+//
+// The name of a batch's file may quote a record. So the error of a call about such files counts as
+// private, unless it is a [NamelessError].
 type Store interface {
 	Objects
 	Uploads
@@ -56,6 +59,15 @@ type Upload struct {
 	// Tags holds the tag of each part, in order.
 	Tags []string `json:"parts,omitempty"`
 }
+
+// NamelessError is an error of a [Store] whose text names no file of a batch.
+type NamelessError struct{ Err error }
+
+// Error returns the text of Err.
+func (e *NamelessError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *NamelessError) Unwrap() error { return e.Err }
 
 // Errors of a [Store].
 var (

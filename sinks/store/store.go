@@ -23,7 +23,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 
 	"forebay/internal/record"
@@ -164,9 +163,10 @@ func (s *Sink) Watch(ctx context.Context) error {
 // batchID names a batch of the lane.
 func (s *Sink) batchID(seq uint64) record.BatchID { return record.BatchID{Lane: s.id.Lane, Seq: seq} }
 
-// discreet marks an error as private if it names a file whose folder quotes a record.
+// discreet takes the store's error from a call about the files of batches. It marks the error as
+// private if it may name a file whose folder quotes a record.
 func (s *Sink) discreet(err error) error {
-	if err == nil || !strings.Contains(err.Error(), "/batch-") {
+	if _, nameless := err.(*NamelessError); nameless { //nolint:errorlint // a wrapper may add a name
 		return err
 	}
 	return s.cfg.Format.Discreet(err)
