@@ -10,7 +10,7 @@ import (
 // allowed lists the rooms that each room may import, besides those of anyRoom. The rooms of the
 // pipeline do not import one another: internal/node joins them.
 var allowed = map[string][]string{
-	"receiver":  {"internal/kafkaauth", "internal/setting", "internal/record"},
+	"receiver":  {"internal/hint", "internal/kafkaauth", "internal/setting", "internal/record"},
 	"wal":       {"internal/logfile", "internal/repair"},
 	"replicate": {"internal/hold", "internal/record"},
 	"batcher":   {"internal/record"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"forebay/internal/hint"
 	"forebay/internal/record"
 	"forebay/internal/retry"
 	"forebay/receiver/recordset"
@@ -40,8 +41,13 @@ func (b *blockage) describe() string {
 
 // detail explains the blockage to the operator. k is a logKey.
 func (b *blockage) detail(k key) string {
-	return fmt.Sprintf("%s. The partition waits before it; `forebay gaps skip %s %d` passes %s and records the gap",
-		b.why, k.topic, k.partition, b.describe())
+	return fmt.Sprintf("%s. The partition waits before it; %s passes %s and records the gap",
+		b.why, skipCommand(k), b.describe())
+}
+
+// skipCommand takes a logKey.
+func skipCommand(p key) string {
+	return hint.Command("gaps skip", []string{p.topic, fmt.Sprint(p.partition)})
 }
 
 // block stops a claim before a blockage. The claim fetches again after the time again. If that is
@@ -76,7 +82,7 @@ func (r *Receiver) noteBlockage(k key, b blockage) {
 	r.metrics.unkeepable.Inc()
 	r.logger.Error("a record cannot be taken; its partition waits before it, the others go on",
 		"topic", k.topic, "partition", k.partition,
-		"offset", b.offset, "why", b.why, "way_out", fmt.Sprintf("`forebay gaps skip %s %d`", r.logTopic(k.topic), k.partition))
+		"offset", b.offset, "why", b.why, "way_out", skipCommand(r.logKey(k)))
 }
 
 // blockageOf returns the partition's current blockage, or nil. The caller holds the lock.

@@ -23,8 +23,8 @@ func (e *unreadableError) Error() string {
 func (r *Receiver) failureDetail(k key, err error) string {
 	text := "fetching fails: " + err.Error()
 	if unreadable := (*unreadableError)(nil); errors.As(err, &unreadable) {
-		text += fmt.Sprintf(". If that lasts, `forebay offsets set %s --partition %d --to OFFSET` goes on at OFFSET and records the gap. "+
-			"OFFSET must be after that batch; Kafka's kafka-dump-log.sh shows where batches end", r.logTopic(k.topic), k.partition)
+		text += fmt.Sprintf(". If that lasts, %s goes on at OFFSET and records the gap. "+
+			"OFFSET must be after that batch; Kafka's kafka-dump-log.sh shows where batches end", setOffsetCommand(r.logKey(k)))
 	}
 	return text
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"forebay/internal/hint"
 	"forebay/internal/record"
 	"forebay/receiver/recordset"
 )
@@ -340,5 +341,6 @@ func (r *Receiver) warnOfDoubt(p key, doubt string) {
 
 // setOffsetCommand takes a logKey. The node completes only commands in backquotes.
 func setOffsetCommand(p key) string {
-	return fmt.Sprintf("`forebay offsets set %s --partition %d --to OFFSET`", p.topic, p.partition)
+	return hint.Command("offsets set", []string{p.topic},
+		"--partition", fmt.Sprint(p.partition), "--to", "OFFSET")
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"forebay/internal/hint"
 	"forebay/internal/record"
 )
 
@@ -44,7 +45,7 @@ func (e *clusterError) Error() string {
 	return what + ": nothing is taken in. Set " + e.brokersKey + " to the right cluster; or, to go on with this one, " + acceptCommand(e.found)
 }
 
-func acceptCommand(id string) string { return "`forebay receiver accept-cluster " + id + "`" }
+func acceptCommand(id string) string { return hint.Command("receiver accept-cluster", []string{id}) }
 
 // otherCluster returns an error if the brokers are of another cluster than the log's records. Two
 // clusters can share an id that was copied from a sample file. So it also counts as another

@@ -72,7 +72,7 @@ func (o *outOfRange) advance(p key, pos record.Position, policy string) record.A
 
 // detail explains the state to the operator. p is a logKey.
 func (o *outOfRange) detail(p key, certain bool) string {
-	skip := fmt.Sprintf("`forebay gaps skip %s %d`", p.topic, p.partition)
+	skip := skipCommand(p)
 	switch {
 	case o.reason == record.AdvanceExpired:
 		return fmt.Sprintf("Kafka has deleted offsets %d to %d before they were read; it has %d to %d. %s goes on at %d and records the gap",

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/internal/admin"
+	"forebay/internal/hint"
 )
 
 func (p *program) gapsCommand() *cobra.Command {
@@ -36,7 +37,8 @@ func gapRows(gaps []admin.Gap) (rows [][]any) {
 		state := "passed"
 		switch {
 		case g.Pending:
-			state = fmt.Sprintf("pending: the partition waits for `forebay gaps skip %s %d`", g.Topic, g.Partition)
+			state = "pending: the partition waits for " +
+				hint.Command("gaps skip", []string{g.Topic, fmt.Sprint(g.Partition)})
 		case g.Reason == admin.ReasonSetBack:
 			state = "no gap: an operator had it read again"
 		case g.Rewound:
@@ -90,8 +92,10 @@ func unreadBelow(gap admin.Gap) string {
 	if gap.Reason != "truncated" || gap.First == 0 {
 		return ""
 	}
-	return fmt.Sprintf(". Records below offset %d may never have been read: `forebay offsets set %s --partition %d --to OFFSET` reads from an earlier offset",
-		gap.First, gap.Topic, gap.Partition)
+	set := hint.Command("offsets set", []string{gap.Topic},
+		"--partition", fmt.Sprint(gap.Partition), "--to", "OFFSET")
+	return fmt.Sprintf(". Records below offset %d may never have been read: %s reads from an earlier offset",
+		gap.First, set)
 }
 
 // negativeNumber returns the argument, such as "-1", that the flag parser took for unknown flags.

@@ -17,6 +17,21 @@ func Word(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
+// Command writes a command for a message, in backquotes. If an argument begins with a dash, the
+// arguments come last, after "--". Otherwise the program would take it for a flag.
+func Command(name string, args []string, flags ...string) string {
+	var words []string
+	for _, arg := range args {
+		words = append(words, Word(arg))
+	}
+	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+		words = slices.Concat(flags, []string{"--"}, words)
+	} else {
+		words = append(words, flags...)
+	}
+	return "`forebay " + name + " " + strings.Join(words, " ") + "`"
+}
+
 // command matches a command that a message names in backquotes. The package that writes such a
 // message knows neither the configuration's path nor the node's address. The code that shows the
 // message adds them with Complete.
@@ -26,13 +41,15 @@ var command = regexp.MustCompile("`forebay [^`]+`")
 func NamesCommand(text string) bool { return strings.Contains(text, "`forebay ") }
 
 // Complete adds missing flags to each command that a text names. lacks gets the words of a command
-// and returns its missing flags, or "". They replace the placeholder "-c FILE", if any.
+// and returns its missing flags, or "". They replace the placeholder "-c FILE", if any. They go
+// before a "--", and lacks does not get the arguments after it.
 func Complete(text string, lacks func(words []string) string) string {
 	if !NamesCommand(text) {
 		return text
 	}
 	return command.ReplaceAllStringFunc(text, func(found string) string {
 		line := strings.ReplaceAll(strings.Trim(found, "`"), " -c FILE", "")
+		line, args, dashed := strings.Cut(line, " -- ")
 		words := strings.Fields(line)[1:]
 		if len(words) == 0 { // the text came from a quoted record
 			return found
@@ -40,6 +57,9 @@ func Complete(text string, lacks func(words []string) string) string {
 		more := lacks(words)
 		if more == "" {
 			return found
+		}
+		if dashed {
+			more += " -- " + args
 		}
 		return "`" + line + " " + more + "`"
 	})

@@ -40,6 +40,20 @@ func TestCommandsAreCompleted(t *testing.T) {
 	}
 }
 
+func TestAnArgumentWithADashComesAfterAllFlags(t *testing.T) {
+	for topic, want := range map[string]string{
+		"a-b": "`forebay offsets set a-b --to OFFSET --addr x`",
+		"-ab": "`forebay offsets set --to OFFSET --addr x -- -ab`",
+		"-c":  "`forebay offsets set --to OFFSET --addr x -- -c`",
+	} {
+		c := hint.Context{Flags: map[string]string{"addr": "x"}}
+		got := c.Complete(hint.Command("offsets set", []string{topic}, "--to", "OFFSET"))
+		if got != want || c.Complete(got) != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 // FuzzComplete: a text may quote a record, so it can hold anything that looks like a command.
 func FuzzComplete(f *testing.F) {
 	for _, text := range []string{"`forebay  `", "`forebay -c FILE`", "`forebay \u00a0`", "`forebay wal verify -c FILE`"} {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"forebay/internal/config"
+	"forebay/internal/hint"
 	"forebay/internal/record"
 	"forebay/receiver"
 	"forebay/replicate"
@@ -78,6 +79,7 @@ func (l *sourceLog) SetBases(ctx context.Context, bases []record.Base) error {
 func (l *sourceLog) checkUnread(b record.Base, logged []string) error {
 	_, topic := record.SplitTopic(b.Topic)
 	cluster := l.cluster(l.from.Prefix())
+	accept := hint.Command("receiver accept-cluster", []string{cluster})
 	for _, other := range logged {
 		prefix, name := record.SplitTopic(other)
 		if name != topic {
@@ -99,12 +101,12 @@ func (l *sourceLog) checkUnread(b record.Base, logged []string) error {
 				continue
 			}
 			return fmt.Errorf("topic %q of this Kafka cluster is read by the receiver %q too, and this one waits until that one is at work. "+
-				"To begin without it, `forebay receiver accept-cluster %s`", topic, was, cluster)
+				"To begin without it, %s", topic, was, accept)
 		}
 		return fmt.Errorf("the log has read topic %q of this Kafka cluster with the receiver %q, and this one would repeat or miss records. "+
 			"To go on where the log ends, read the topic in [receivers.%s.kafka]. "+
-			"To begin anew, `forebay receiver accept-cluster %s`. A new receiver then begins at its group's offsets or at startFrom. "+
-			"One that has read other topics begins at the oldest record, or at the time in startFrom", topic, was, was, cluster)
+			"To begin anew, %s. A new receiver then begins at its group's offsets or at startFrom. "+
+			"One that has read other topics begins at the oldest record, or at the time in startFrom", topic, was, was, accept)
 	}
 	return nil
 }
