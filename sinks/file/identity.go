@@ -147,6 +147,9 @@ func (s *Sink) readIdentity(ctx context.Context) (got identityFile, nested bool,
 
 func (s *Sink) parseIdentity(content []byte, path string) (got identityFile, err error) {
 	if err := json.Unmarshal(content, &got); err != nil {
+		if s.id.Sink == "" { // Claim runs before Open, and needs the file to recognize a move
+			return got, sinks.Permanent(fmt.Errorf("%s is not readable (%w): restore it", path, err))
+		}
 		return got, sinks.Permanent(fmt.Errorf("%s is not readable (%w): restore it; or remove it and `forebay sinks resume %s`, which says how to go on",
 			path, err, s.id.Sink))
 	}
