@@ -55,8 +55,14 @@ func (h *localLane) complete(l admin.Lane) admin.Lane {
 }
 
 // fail ends the node with a reason that is about this lane.
-func (h *localLane) fail(err error) {
-	h.Node.fail(completedError{err, h.completeCommands(err.Error(), h.number)})
+func (h *localLane) fail(err error) { h.Node.fail(h.completed(err)) }
+
+// completed completes the commands in an error about this lane. It returns nil for nil.
+func (h *localLane) completed(err error) error {
+	if err == nil {
+		return nil
+	}
+	return completedError{err, h.completeCommands(err.Error(), h.number)}
 }
 
 // completedError is an error whose commands are complete.

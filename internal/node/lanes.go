@@ -39,7 +39,7 @@ func (n *Node) runLanes(ctx context.Context, dir *dataDir) error {
 		running.Go(func() {
 			led := sync.OnceFunc(leading.Done)
 			defer led()
-			endings[k] = h.run(ctx, life, led)
+			endings[k] = h.completed(h.run(ctx, life, led))
 		})
 	}
 	if n.hub() != nil {

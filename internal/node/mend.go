@@ -99,7 +99,7 @@ func (h *localLane) logFailed(err error) {
 		h.closeForRepair(err)
 		return
 	}
-	h.Node.logFailed(h.unmended(err))
+	h.Node.logFailed(h.completed(h.unmended(err)))
 }
 
 // lost handles an error that keeps this node from going on with the lane.

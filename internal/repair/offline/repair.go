@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"forebay/internal/node"
@@ -82,10 +84,14 @@ func (r *Repair) refuse(report *repair.Report, vote *vote) error {
 	if vote.bad != "" {
 		fmt.Fprintf(r.Out, "damaged: %s\n", vote.bad)
 	}
+	typed := r.Has.flags(fmt.Sprint(r.Lane))
+	if r.OthersLost {
+		typed += " --others-lost"
+	}
 	return fmt.Errorf("acknowledged entries are damaged, and nothing was changed: "+
 		"put them in from a copy, by `forebay wal import %s FILE`; "+
 		"or see what it costs to go on without them, and decide: "+
-		"`forebay wal repair %s --lose-acknowledged`", r.Flags, r.Flags)
+		"`forebay wal repair %s --lose-acknowledged%s`", r.Flags, r.Flags, typed)
 }
 
 // lossless repairs what costs nothing: a torn tail, and Raft's term and vote.
