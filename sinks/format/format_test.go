@@ -254,3 +254,15 @@ print(time.process_time() - start)`, name, string(codec)), &seconds)
 			codec, float64(rounds*n)/ours.Wall.Seconds(), ours.Processor.Seconds(), theirs, ours.Processor.Seconds()/theirs, peak>>20, 4*n>>10)
 	}
 }
+
+func TestAFolderIsFoundInTheTextsOfOthers(t *testing.T) {
+	for text, want := range map[string]bool{
+		`Put "http://s3/b/user=ada/batch-0-1.jsonl": EOF`:              true,
+		`Get "http://s3/b/?prefix=user%3Dada%2Fbatch-0-1.jsonl": EOF`: true,
+		`Get "http://s3/b/?uploads=": EOF`:                             false,
+	} {
+		if got := format.NamesFolder(text); got != want {
+			t.Errorf("%s: got %v", text, got)
+		}
+	}
+}

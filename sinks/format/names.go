@@ -40,7 +40,10 @@ func (f *Format) Name(id record.BatchID, revision int, file File) string {
 }
 
 // NamesFolder tells whether a text from outside Forebay names a batch's file with its folder.
-func NamesFolder(text string) bool { return strings.Contains(text, "/"+batchPrefix) }
+// The name may stand in the query of a URL, where the slash is escaped.
+func NamesFolder(text string) bool {
+	return strings.Contains(text, "/"+batchPrefix) || strings.Contains(text, "%2F"+batchPrefix)
+}
 
 // BatchOf tells which batch a file belongs to, whatever its folder and its format.
 func BatchOf(name string) (record.BatchID, bool) {
