@@ -258,6 +258,11 @@ var ErrLogLost = errors.New("the log of this directory is lost")
 const RestoreAdvice = "where other nodes keep this log, move the data directory away and start: they bring this node up, " +
 	"and an old copy in its place could vote away what was acknowledged since; where none does, restore the whole directory from a copy"
 
+// WayBack is the name that release 0.2 has for [RestoreAdvice].
+//
+// Deprecated: use [RestoreAdvice].
+const WayBack = RestoreAdvice
+
 // currentTermKey is where Raft keeps its term in the stable store.
 var currentTermKey = []byte("CurrentTerm")
 
