@@ -36,7 +36,8 @@ func (b *broker) hideLeaders() (show func()) {
 	return func() { shown.Store(true) }
 }
 
-// countRequests counts the requests of some kinds. It misses those that an earlier control answers.
+// countRequests counts the requests of some kinds. It misses those that an earlier control
+// answers.
 func (b *broker) countRequests(kinds ...kmsg.Key) *atomic.Int64 {
 	var n atomic.Int64
 	for _, kind := range kinds {
@@ -48,8 +49,8 @@ func (b *broker) countRequests(kinds ...kmsg.Key) *atomic.Int64 {
 	return &n
 }
 
-// TestAStartWhileTheMetadataNamesNoLeader: the other partition is read meanwhile. Kafka has offsets
-// 30 to 49 of the one without a leader.
+// TestAStartWhileTheMetadataNamesNoLeader: the other partition is read meanwhile. Kafka has
+// offsets 30 to 49 of the one without a leader.
 func TestAStartWhileTheMetadataNamesNoLeader(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
