@@ -54,6 +54,9 @@ func (p *program) clusterCommand(k clusterChange) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if done.Warning != "" { // before the wait, which may not end without it
+				fmt.Fprintln(p.err, "warning: "+terminal.Plain(done.Warning))
+			}
 			if wait {
 				if _, err := client.Await(c.Context(), k.goal(args), p.sayProgress); err != nil {
 					return fmt.Errorf("%s; but then: %w", done.Did, err)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -64,19 +63,28 @@ brokers = [%q]
 topics = ["clicks"]
 [sinks.out.stdout]
 `, i+1, f.data(i), f.http[i], f.node[i], f.wal[i], f.peers[0], f.peers[1], f.peers[2], f.more[i], f.kafka.ListenAddrs()[0])
-		log, err := os.OpenFile(f.log(i), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-		if err := errors.Join(err, os.WriteFile(f.config(i), []byte(text), 0o600)); err != nil {
+		if err := os.WriteFile(f.config(i), []byte(text), 0o600); err != nil {
 			f.t.Fatal(err)
 		}
-		p := &process{exec.Command("forebay", "run", "-c", f.config(i)), f.t, make(chan error, 1)}
-		p.Stderr = log
-		if err := p.Start(); err != nil {
-			f.t.Fatal(err)
-		}
-		go func() { p.ended <- p.Wait() }()
-		f.t.Cleanup(func() { _ = p.Process.Kill() })
-		f.running[i] = p
+		f.launch(i)
 	}
+}
+
+// launch starts a node with its file as it is.
+func (f *fleet) launch(i int) {
+	f.t.Helper()
+	log, err := os.OpenFile(f.log(i), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	p := &process{exec.Command("forebay", "run", "-c", f.config(i)), f.t, make(chan error, 1)}
+	p.Stderr = log
+	if err := p.Start(); err != nil {
+		f.t.Fatal(err)
+	}
+	go func() { p.ended <- p.Wait() }()
+	f.t.Cleanup(func() { _ = p.Process.Kill() })
+	f.running[i] = p
 }
 
 func (f *fleet) log(i int) string { return f.data(i) + ".log" }

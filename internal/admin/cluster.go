@@ -92,6 +92,8 @@ type MemberLane struct {
 type Change struct {
 	Did  string   `json:"did"`
 	Then []string `json:"then"`
+	// Warning says why the change may not have the effect that was meant, and what to do then.
+	Warning string `json:"warning,omitempty"`
 }
 
 // MemberAddition is the body of cluster/add.

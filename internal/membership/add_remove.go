@@ -19,20 +19,20 @@ func (m *Manager) AddMember(ctx context.Context, node, address string) (admin.Ch
 	if err != nil {
 		return admin.Change{}, err
 	}
-	if e, ok := now[node]; ok && e.Address == address && e.Until == "" {
-		return admin.Change{Did: fmt.Sprintf("%s at %s is a member already", node, address)}, nil
-	} else if ok && e.Until == "" {
-		return admin.Change{}, forward.Refuse(admin.ErrConflict, "%s is a member already, at %s: if its address is to change, `forebay operator replace %s %s %s`", node, e.Address, node, node, address)
+	listed := m.listed()
+	if e, ok := now[node]; ok && e.Until == "" {
+		return listed.addAgain(now, node, address)
 	}
-	if err := now.admits(node, address); err != nil {
+	if err := listed.admits(now, node, address); err != nil {
 		return admin.Change{}, err
 	}
 	if _, err := changeRoster.Retry(ctx, router{m}, 0, roster{node: {Address: address}}); err != nil {
 		return admin.Change{}, err
 	}
 	return admin.Change{
-		Did:  fmt.Sprintf("%s at %s is recorded as a member", node, address),
-		Then: []string{"each lane's leader sends it the log as soon as it answers", "it has a vote once it has caught up"},
+		Did:     fmt.Sprintf("%s at %s is recorded as a member", node, address),
+		Then:    []string{"each lane's leader sends it the log as soon as it answers", "it has a vote once it has caught up"},
+		Warning: listed.warning(node, address),
 	}, nil
 }
 
@@ -84,7 +84,7 @@ func (m *Manager) ReplaceMember(ctx context.Context, old, node, address string) 
 		return admin.Change{}, forward.Refuse(admin.ErrConflict, "%s is a member already, and has a place of its own: to go on without %s, `forebay operator remove %s`", node, old, old)
 	}
 	change := now.replacing(old, node, address)
-	if err := now.with(change).admits(node, address); err != nil {
+	if err := m.listed().admits(now.with(change), node, address); err != nil {
 		return admin.Change{}, err
 	}
 	if now[old].Until != node { // otherwise it was checked when it was recorded
@@ -101,7 +101,10 @@ func (m *Manager) ReplaceMember(ctx context.Context, old, node, address string) 
 	if _, err := changeRoster.Retry(ctx, router{m}, 0, change); err != nil {
 		return admin.Change{}, err
 	}
-	return admin.Change{Did: fmt.Sprintf("%s at %s takes the place of %s", node, address, old), Then: then}, nil
+	return admin.Change{
+		Did: fmt.Sprintf("%s at %s takes the place of %s", node, address, old), Then: then,
+		Warning: m.listed().warning(node, address),
+	}, nil
 }
 
 // moveLead has a lane's leader hand over, and returns the new leader. An empty argument lets the

@@ -117,7 +117,8 @@ func (m *Manager) cluster(all Reports) (admin.Cluster, error) {
 		e, wanted := recorded[node]
 		member := m.member(node, peers[node], all)
 		member.Wanted = (wanted || recorded == nil) && e.Until == ""
-		member.Address = cmp.Or(member.Address, e.Address)
+		// The roster comes before cluster.listen, which need not be where the others reach a node.
+		member.Address = cmp.Or(m.listed()[node], e.Address, member.Address)
 		for _, g := range groups {
 			member.Lanes = append(member.Lanes, g.replicaOf(node, member.Incarnation, all))
 			member.Lanes[g.lane].Preferred = recorded.preferredOf(g.lane) == node

@@ -68,15 +68,18 @@ func (v view) votesEverywhere(node string) bool {
 // explain describes a node outside the cluster, and names the command that helps. It returns ""
 // for a node inside. subject is the node's id or "this node", and dir is its data directory.
 func (v view) explain(s status, subject, node, address, dir string) string {
+	taken := ""
 	if config.CheckPeer(node, address) != nil { // unknown, or a wildcard such as 0.0.0.0
 		address = "ADDRESS"
+	} else if err := v.roster.admits(node, address); err != nil {
+		address, taken = "ADDRESS", fmt.Sprintf(" (%v)", err)
 	}
-	add := fmt.Sprintf("`forebay operator add %s %s`", node, address)
+	add := fmt.Sprintf("`forebay operator add %s %s` on a member%s", node, address, taken)
 	members := JoinNames(slices.Sorted(maps.Keys(v.roster)))
-	again := fmt.Sprintf("stop it. To take it in again, move %s away, start it, and type %s on a member", dir, add)
+	again := fmt.Sprintf("stop it. To take it in again, move %s away, start it, and type %s", dir, add)
 	switch s {
 	case notAdded:
-		return fmt.Sprintf("%s waits to be added to the cluster of %s: type %s on a member", subject, members, add)
+		return fmt.Sprintf("%s waits to be added to the cluster of %s: type %s", subject, members, add)
 	case removed:
 		return fmt.Sprintf("%s was removed from the cluster of %s, and does no work: %s", subject, members, again)
 	case replaced:

@@ -13,3 +13,13 @@ func TestAWildcardIsNoAddressToAdd(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherMembersAddressIsNoAddressToAdd(t *testing.T) {
+	t.Parallel()
+	v := view{roster: roster{"n4": {Address: "10.0.0.3:8421"}}}
+	for _, s := range []status{notAdded, removed, replaced} {
+		if got := v.explain(s, "n3", "n3", "10.0.0.3:8421", "data"); !strings.Contains(got, "add n3 ADDRESS`") {
+			t.Error(got)
+		}
+	}
+}
