@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/hint"
 	"forebay/internal/logfile"
 	"forebay/internal/node"
 	"forebay/replicate"
@@ -20,31 +19,13 @@ import (
 // errUnreadLane says that a lane cannot be read to its end, so its voters are unknown.
 var errUnreadLane = errors.New("the lane's log cannot be read to its end")
 
-// laneError is an error of a lane that need not be the lane of the running command. Its commands
-// name that lane.
-type laneError struct {
-	err  error
-	lane uint32
-}
-
-func (e laneError) Error() string {
-	return hint.Complete(e.err.Error(), func(words []string) string {
-		if words[0] != "wal" {
-			return ""
-		}
-		return fmt.Sprintf("--lane %d", e.lane)
-	})
-}
-
-func (e laneError) Unwrap() error { return e.err }
-
 // restoreIdentity makes a new node.json if it is lost or damaged, and prints the next steps.
 func (r *Repair) restoreIdentity(ctx context.Context) error {
 	dir, whose := r.dataDir(), *cmp.Or(r.Whose, &node.Whose{})
 	done, err := node.RestoreIdentity(ctx, dir, whose, func(k uint32) (replicate.Belonging, error) {
 		b, err := belongingOf(filepath.Join(dir, "lanes", fmt.Sprint(k)))
 		if err != nil {
-			err = fmt.Errorf("%w: %w", errUnreadLane, laneError{err, k})
+			err = fmt.Errorf("%w: %w", errUnreadLane, inLane(err, k))
 		}
 		return b, err
 	})

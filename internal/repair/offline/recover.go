@@ -56,7 +56,7 @@ func (r *Recover) Run(ctx context.Context) (err error) {
 		done, err := recoverLane(held, own, lane, r.Has[lane], now)
 		if err != nil {
 			return fmt.Errorf("recovering lane %d: %w (once that is mended, the same command does it all)",
-				lane, err)
+				lane, inLane(err, lane))
 		}
 		fmt.Fprintf(r.Err, "lane %d goes on behind entry %d, with batch %d-%d\n",
 			lane, done.Last, lane, done.SkippedTo+1)
@@ -106,13 +106,13 @@ func recoveryLoss(held *node.Offline, own *config.Node, at time.Time, has map[ui
 	for _, k := range held.Lanes() {
 		lane, err := OpenLane(held.Lane(k))
 		if err != nil {
-			return nil, err
+			return nil, inLane(err, k)
 		}
 		st, err := lane.State()
 		if err != nil {
 			return nil, fmt.Errorf("lane %d: what this disk has cannot be read to its end: %w: "+
 				"take another disk; or see how bad it is, by `forebay wal verify --lane %d`, "+
-				"and repair it first", k, err, k)
+				"and repair it first", k, inLane(withoutAdvice(err), k), k)
 		}
 		if _, formed := st.Identity(); !formed {
 			return nil, lacksLane(k)
