@@ -89,7 +89,7 @@ func (h *localLane) parkedRecord(ctx context.Context, id uint64) (record.Record,
 	}
 	_, found, err := l.ReadParked(ctx, id)
 	if err != nil {
-		return record.Record{}, err
+		return record.Record{}, h.completed(err)
 	}
 	return *found, nil
 }

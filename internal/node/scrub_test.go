@@ -126,6 +126,17 @@ func TestDamageStopsANodeThatIsToldTo(t *testing.T) {
 	}
 }
 
+// TestDamageThatAReaderFindsNamesItsLane: without --lane, the command would check lane 0.
+func TestDamageThatAReaderFindsNamesItsLane(t *testing.T) {
+	h := bareHost(t, "stop", true)
+	h.number = 1
+	h.logFailed(&wal.CorruptError{Dir: "d", Segment: "log/1", Index: 7})
+	want := "`forebay wal verify " + h.config.Flag() + " --lane 1`"
+	if err := <-h.fatal; !strings.Contains(err.Error(), want) {
+		t.Errorf("it ends with: %v", err)
+	}
+}
+
 // TestAFileThatWasNotLookedAtIsNotBad: a node with too many open files ends with that reason, and
 // mends nothing.
 func TestAFileThatWasNotLookedAtIsNotBad(t *testing.T) {
