@@ -33,7 +33,8 @@ func (id Identity) CheckNext(next uint64, advice string) error {
 	if id.Lane > 0 {
 		lane = fmt.Sprintf(" --lane %d", id.Lane)
 	}
-	return Permanent(fmt.Errorf("%w, the log's is %v: stop the node, and tell the log that the sink has those before, `forebay wal repair -c FILE%s --sink-has %s=%v`; or %s",
+	return Permanent(fmt.Errorf("%w, the log's is %v: stop the node, and tell the log that the sink has those before, `forebay wal repair -c FILE%s --sink-has %s=%v` "+
+		"(where several nodes vote, it changes nothing and says how to go on); or %s",
 		&AheadError{Next: record.BatchID{Lane: id.Lane, Seq: next}}, id.Next, lane, id.Sink, last, advice))
 }
 

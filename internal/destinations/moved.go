@@ -116,26 +116,26 @@ func Same(ctx context.Context, owner sinks.Claim, known record.SinkState, sink s
 	}
 	claimant, ok := sink.(sinks.Claimant)
 	if !ok {
-		return errMoved(known.Destination, place)
+		return errMoved(known, place)
 	}
 	claim, err := claimant.Claim(ctx)
 	switch {
 	case errors.Is(err, sinks.ErrAbsent):
-		return errMoved(known.Destination, place)
+		return errMoved(known, place)
 	case err != nil:
-		return fmt.Errorf("%w. Whether it was moved there cannot be told: %w", errMoved(known.Destination, place), err)
+		return fmt.Errorf("%w. Whether it was moved there cannot be told: %w", errMoved(known, place), err)
 	case claim.Differs(owner, "") != "":
-		return errMoved(known.Destination, place)
+		return errMoved(known, place)
 	case claim.Generation < known.Generation:
 		return fmt.Errorf("%s is a copy that was left behind when its destination went to %s, and lacks what came since: set that one again", place, known.Destination)
 	}
 	return nil
 }
 
-func errMoved(before, now string) error {
+func errMoved(known record.SinkState, now string) error {
 	return fmt.Errorf("its destination was %s and is now %s, which is not the same one, moved: batches that the old one has would be missing in the new one. "+
-		"Give the new destination a new sink name (the old sink keeps its place in the log until `forebay sinks remove`), or set the old destination again",
-		before, now)
+		"Give the new destination a new sink name (the old sink keeps its place in the log until `forebay sinks remove %s`), or set the old destination again",
+		known.Destination, now, known.Name)
 }
 
 // followMove records the new place of a moved destination, before anything is changed there. The

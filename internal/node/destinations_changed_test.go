@@ -357,7 +357,7 @@ func TestAnotherDestinationTakesAnotherName(t *testing.T) {
 	p := newPlace(t, b, "clicks")
 	next := p.run(b, 0, 10)
 	p.sinks = strings.ReplaceAll(p.sinks, p.path("files"), p.path("new"))
-	_ = p.mustFail("Give the new destination a new sink name", "`forebay sinks remove`")
+	_ = p.mustFail("Give the new destination a new sink name", "`forebay sinks remove files")
 	p.sinks = p.fileSink("new", `startFrom = "newest"`)
 	r := p.up()
 	p.take(r, b, 10, 10)

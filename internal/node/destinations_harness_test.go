@@ -2,6 +2,7 @@ package node
 
 import (
 	"database/sql"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -53,10 +54,17 @@ func (p *place) move(from, to string) {
 	}
 }
 
-// copied copies a directory.
+// copied copies a directory. It starts again if a running sink has renamed a file meanwhile.
 func (p *place) copied(from, to string) {
 	p.t.Helper()
-	if err := os.CopyFS(p.path(to), os.DirFS(p.path(from))); err != nil {
+	if _, err := os.Stat(p.path(from)); err != nil {
+		p.t.Fatal(err)
+	}
+	err := os.CopyFS(p.path(to), os.DirFS(p.path(from)))
+	for errors.Is(err, os.ErrNotExist) && os.RemoveAll(p.path(to)) == nil {
+		err = os.CopyFS(p.path(to), os.DirFS(p.path(from)))
+	}
+	if err != nil {
 		p.t.Fatal(err)
 	}
 }

@@ -257,9 +257,9 @@ print(time.process_time() - start)`, name, string(codec)), &seconds)
 
 func TestAFolderIsFoundInTheTextsOfOthers(t *testing.T) {
 	for text, want := range map[string]bool{
-		`Put "http://s3/b/user=ada/batch-0-1.jsonl": EOF`:              true,
+		`Put "http://s3/b/user=ada/batch-0-1.jsonl": EOF`:             true,
 		`Get "http://s3/b/?prefix=user%3Dada%2Fbatch-0-1.jsonl": EOF`: true,
-		`Get "http://s3/b/?uploads=": EOF`:                             false,
+		`Get "http://s3/b/?uploads=": EOF`:                            false,
 	} {
 		if got := format.NamesFolder(text); got != want {
 			t.Errorf("%s: got %v", text, got)

@@ -28,7 +28,7 @@ type advised interface {
 	Summary() string
 }
 
-// Summary describes damage for the status of a node that repairs it, and so needs no advice.
+// Summary describes damage without its advice, for a caller that repairs it or has its own advice.
 //
 // It keeps the context that other errors have put in front. fmt.Errorf has no field for that, so
 // the context is whatever precedes the whole text of the cause. No wording matters here.

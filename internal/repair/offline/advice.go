@@ -1,13 +1,11 @@
 package offline
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"forebay/internal/hint"
-	"forebay/internal/logfile"
+	"forebay/internal/repair/mend"
 )
 
 // inLane adds --lane to the `forebay wal` commands that an error names. A command that reads all
@@ -22,13 +20,7 @@ func inLane(err error, lane uint32) error {
 }
 
 // withoutAdvice leaves the log's advice out of damage, for a caller that gives its own.
-func withoutAdvice(err error) error {
-	damage, ok := errors.AsType[*logfile.CorruptError](err)
-	if !ok {
-		return err
-	}
-	return reworded{err, strings.Replace(err.Error(), damage.Error(), damage.Summary(), 1)}
-}
+func withoutAdvice(err error) error { return reworded{err, mend.Summary(err)} }
 
 // reworded is an error with another text.
 type reworded struct {
