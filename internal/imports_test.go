@@ -20,8 +20,8 @@ var allowed = map[string][]string{
 	"internal/repair":      {"internal/logfile"},
 	"internal/repair/mend": {"internal/logfile", "internal/repair", "replicate"},
 	"internal/repair/offline": {
-		"internal/config", "internal/logfile", "internal/node", "internal/record", "internal/repair",
-		"internal/repair/mend", "replicate",
+		"internal/config", "internal/hint", "internal/logfile", "internal/node", "internal/record",
+		"internal/repair", "internal/repair/mend", "replicate",
 	},
 
 	"internal/admin":  {"internal/certs", "internal/hint", "internal/hold", "internal/record"},
