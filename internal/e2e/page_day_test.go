@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http/httptest"
 	"os"
 	"slices"
@@ -84,6 +85,35 @@ func cpuOf(chosen func(pid, group string) bool) (used time.Duration) {
 	return used
 }
 
+// firstPaints loads the page of the first node ten times without a cache. It returns the sorted
+// times to the first paint and to the first status, in ms.
+func (p *pageTrial) firstPaints(pause func(seconds float64)) (painted, drawn []float64) {
+	const paint, draw = "performance.getEntriesByName('first-contentful-paint')[0]", "performance.getEntriesByName('drawn')[0]"
+	p.call("Network.enable", nil, nil)
+	p.call("Network.setCacheDisabled", object{"cacheDisabled": true}, nil)
+	for i := range 10 {
+		pause(1)
+		p.open(fmt.Sprintf("http://%s/?%d", p.c.nodes[0].http, i))
+		p.until("location.search === '?%d' && %s && %s", i, paint, draw)
+		painted, drawn = append(painted, p.eval(paint+".startTime").(float64)), append(drawn, p.eval(draw+".startTime").(float64))
+	}
+	p.call("Network.disable", nil, nil)
+	slices.Sort(painted)
+	slices.Sort(drawn)
+	return painted, drawn
+}
+
+// meter returns a function that tells the share of a core, in %, that the chosen processes have
+// used since the call of meter.
+func meter(chosen func(pid, group string) bool) func() float64 {
+	before, began := cpuOf(chosen), time.Now()
+	return func() float64 { return 100 * (cpuOf(chosen) - before).Seconds() / time.Since(began).Seconds() }
+}
+
+func processMeter(of int) func() float64 {
+	return meter(func(pid, _ string) bool { return pid == strconv.Itoa(of) })
+}
+
 // Measures the first paint on three real nodes, and what an update a second costs. Linux only.
 func TestMeasureThePage(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
@@ -93,49 +123,46 @@ func TestMeasureThePage(t *testing.T) {
 	if err != nil {
 		scale = 1
 	}
+	pause := func(seconds float64) { <-time.After(time.Duration(scale * seconds * float64(time.Second))) }
 	p := newPageTrial(t)
 	p.signsIn()
-	// The test polls the nodes, and an empty browser works too. So each cost is the difference to
-	// the same processes with no page open.
-	shares := func(server int) (ofServer, ofBrowser float64) {
-		isServer := func(pid, _ string) bool { return pid == strconv.Itoa(server) }
-		isBrowser := func(_, group string) bool { return group == strconv.Itoa(p.pid) }
-		<-time.After(time.Duration(scale * float64(4*time.Second))) // the view settles
-		s, b, began := cpuOf(isServer), cpuOf(isBrowser), time.Now()
-		<-time.After(time.Duration(scale * float64(12*time.Second)))
-		share := func(used time.Duration) float64 { return 100 * used.Seconds() / time.Since(began).Seconds() }
-		return share(cpuOf(isServer) - s), share(cpuOf(isBrowser) - b)
-	}
-	cost := func(what string, server int) {
-		s, b := shares(server)
-		p.open("about:blank")
-		idleServer, idleBrowser := shares(server)
-		t.Logf("%s: the updates take %.1f %% of a core in the server (%.1f less %.1f), and %.1f %% in Chromium (%.1f less %.1f)",
-			what, s-idleServer, s, idleServer, b-idleBrowser, b, idleBrowser)
-	}
-	p.call("Network.enable", nil, nil)
-	p.call("Network.setCacheDisabled", object{"cacheDisabled": true}, nil)
-	var painted, drawn []float64
-	for i := range 5 {
-		p.open(fmt.Sprintf("http://%s/?%d", p.c.nodes[0].http, i))
-		const paint, draw = "performance.getEntriesByName('first-contentful-paint')[0]", "performance.getEntriesByName('drawn')[0]"
-		p.until("location.search === '?%d' && %s && %s", i, paint, draw)
-		painted, drawn = append(painted, p.eval(paint+".startTime").(float64)), append(drawn, p.eval(draw+".startTime").(float64))
-	}
-	p.call("Network.disable", nil, nil)
-	slices.Sort(painted)
-	slices.Sort(drawn)
-	t.Logf("first paint without a cache, in ms: %.0f; with the status: %.0f", painted, drawn)
-
+	pause(10) // the broker and the browser have just started, and still compile their code
+	painted, drawn := p.firstPaints(pause)
+	t.Logf("first paint without a cache, under load, in ms: %.0f; with the status: %.0f", painted, drawn)
 	p.c.stopLoad()
-	cost("a real node without intake, five minutes shown", p.c.nodes[0].run.cmd.Process.Pid)
-	p.c.stop()
+	painted, drawn = p.firstPaints(pause)
+	t.Logf("first paint without a cache or load, in ms: %.0f; with the status: %.0f", painted, drawn)
 
+	// Each view has a browser of its own, so one span of time measures them all.
+	browsers := map[string]*browser{"a real node without intake, 5 min shown": p.browser, "no page": newBrowser(t)}
 	for _, partitions := range []int32{64, 5000} {
 		url := serveDay(t, partitions)
-		p.open(url)
-		p.until("location.origin === %q", url)
-		p.chooseSpan("24 h")
-		cost(fmt.Sprintf("the page alone, with 24 hours of history and %d partitions", partitions), os.Getpid())
+		for _, span := range []string{"5 min", "24 h"} {
+			b := newBrowser(t)
+			b.open(url)
+			b.until("location.origin === %q", url)
+			b.chooseSpan(span)
+			browsers[fmt.Sprintf("24 hours of history, %d partitions, %s shown", partitions, span)] = b
+		}
 	}
+	pause(45) // a browser collects the garbage of its start
+	node := p.c.nodes[0].run.cmd.Process.Pid
+	meters, ofNode, ofDays := map[string]func() float64{}, processMeter(node), processMeter(os.Getpid())
+	for name, b := range browsers {
+		meters[name] = meter(func(_, group string) bool { return group == strconv.Itoa(b.pid) })
+	}
+	pause(60)
+	for _, name := range slices.Sorted(maps.Keys(meters)) {
+		t.Logf("%s: Chromium takes %.1f %% of a core", name, meters[name]())
+	}
+
+	// The servers work without a page too, so their cost is a difference.
+	watchedNode, watchedDays := ofNode(), ofDays()
+	for _, b := range browsers {
+		b.open("about:blank")
+	}
+	ofNode, ofDays = processMeter(node), processMeter(os.Getpid())
+	pause(20)
+	t.Logf("the real node takes %.1f %% with its page, and %.1f %% without", watchedNode, ofNode())
+	t.Logf("the servers of 24 hours take %.1f %% with their four pages, and %.1f %% without", watchedDays, ofDays())
 }

@@ -6,9 +6,10 @@ import { bytes, clock, count, rate, seconds, short, sum, time } from './format.j
 import { polled, redraw } from './node.js';
 import { answered, card } from './parts.js';
 
-// tick is the distance of the labels of the time axis, in minutes.
+// tick is the distance of the labels of the time axis, in minutes. everyMs is the time between two
+// drawings, which are the dearest part of an update.
 const SPANS = [
-  { name: '5m', label: '5 min', tick: 1, everyMs: 1000 },
+  { name: '5m', label: '5 min', tick: 1, everyMs: 3000 },
   { name: '30m', label: '30 min', tick: 5, everyMs: 5000 },
   { name: '1h', label: '1 h', tick: 10, everyMs: 5000 },
   { name: '6h', label: '6 h', tick: 60, everyMs: 15000 },
@@ -41,15 +42,16 @@ export const UNITS = {
 const largest = (values) => values.reduce((a, b) => Math.max(a, b ?? 0), 0);
 const percent = (share) => `${(share * 100).toFixed(2)}%`;
 
-// Splits values at their holes, and draws each run. A point is one unit wide, and the top is 0.
+// Splits values at their holes, and draws each run. A point is 2 units wide. The top is 0, and the
+// bottom is 1000. Whole numbers are quicker to write and to parse.
 function path(values, top, closed) {
   let d = '';
   values.forEach((value, i) => {
     if (value == null) return;
-    const y = (100 - Math.min(value / top, 1) * 100).toFixed(1);
-    if (values[i - 1] == null) d += closed ? `M${i} 100V${y}` : `M${i} ${y}`;
-    d += `L${i + 0.5} ${y}`;
-    if (values[i + 1] == null) d += `H${i + 1}${closed ? 'V100Z' : ''}`;
+    const y = 1000 - Math.round(Math.min(value / top, 1) * 1000);
+    if (values[i - 1] == null) d += closed ? `M${2 * i} 1000V${y}` : `M${2 * i} ${y}`;
+    if (value !== values[i - 1] || value !== values[i + 1]) d += `L${2 * i + 1} ${y}`; // a level stretch needs only its ends
+    if (values[i + 1] == null) d += `H${2 * i + 2}${closed ? 'V1000Z' : ''}`;
   });
   return d;
 }
@@ -101,7 +103,7 @@ function drawing(history, { title, name, unit, mark }) {
         h('line', { class: y === 1 ? 'axis' : 'grid', x2: '100%', y1: percent(y), y2: percent(y) }),
         h('text.y', { x: -7, y: percent(y), dy: 3.5 }, y === 1 ? '0' : unit.axis(top * (1 - y)))]),
       timeAxis(Date.parse(history.start), line.mean.length * history.stepSeconds * 1000),
-      h('svg', { viewBox: `0 0 ${line.mean.length} 100`, preserveAspectRatio: 'none' },
+      h('svg', { viewBox: `0 0 ${2 * line.mean.length} 1000`, preserveAspectRatio: 'none' },
         h('path.area', { d: path(line.max ?? line.mean, top, true) }),
         inReach && h('path.mark', { d: path(marks, top) }),
         h('path.line', { d: path(line.mean, top) })),

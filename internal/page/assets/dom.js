@@ -3,18 +3,29 @@
 
 const SVG = 'http://www.w3.org/2000/svg';
 
+const NO_ATTRIBUTES = {};
+const parsed = new Map(); // the tag and the classes of each name
+
 /** Describes an element. A tag may have classes, as in "td.number". */
 export function h(name, attributes, ...children) {
-  const [tag, ...classes] = name.split('.');
-  const all = { ...attributes };
-  if (all.class) classes.push(all.class);
-  if (classes.length) all.class = classes.join(' ');
-  return { tag, attributes: all, children: flatten(children) };
+  if (!parsed.has(name)) {
+    const [tag, ...classes] = name.split('.');
+    parsed.set(name, { tag, classes: classes.join(' ') });
+  }
+  const { tag, classes } = parsed.get(name);
+  const more = attributes?.class;
+  return {
+    tag, classes: (more && classes ? `${classes} ${more}` : more || classes) || null,
+    attributes: attributes ?? NO_ATTRIBUTES, children: flatten(children),
+  };
 }
 
-function flatten(children) {
-  return children.flat(Infinity).filter((c) => c != null && c !== false && c !== '')
-    .map((c) => (typeof c === 'object' ? c : String(c)));
+function flatten(children, flat = []) {
+  for (const c of children) {
+    if (Array.isArray(c)) flatten(c, flat);
+    else if (c != null && c !== false && c !== '') flat.push(typeof c === 'object' ? c : String(c));
+  }
+  return flat;
 }
 
 /** Makes the trees the children of parent. */
@@ -59,17 +70,37 @@ function create(parent, tree) {
   return drawn ? document.createElementNS(SVG, tree.tag) : document.createElement(tree.tag);
 }
 
+const EMPTY = h('empty');
+
+const sameKind = (a, b) => typeof a === typeof b && (typeof a !== 'object' || (a.tag === b.tag && a.attributes.key === b.attributes.key));
+
+function setAttribute(element, name, value) {
+  if (name.startsWith('on')) element[name] = value ?? null;
+  else if (value == null || value === false) element.removeAttribute(name);
+  else element.setAttribute(name, value === true ? '' : value);
+}
+
 function patch(element, tree) {
-  const before = shown.get(element);
+  const before = shown.get(element) ?? EMPTY;
   if (before === tree) return;
-  const had = before?.attributes ?? {};
-  for (const name of Object.keys({ ...had, ...tree.attributes })) {
-    const value = tree.attributes[name];
-    if (name === 'key' || value === had[name]) continue;
-    if (name.startsWith('on')) element[name] = value ?? null;
-    else if (value == null || value === false) element.removeAttribute(name);
-    else element.setAttribute(name, value === true ? '' : value);
-  }
   shown.set(element, tree);
-  patchChildren(element, tree.children);
+  const { attributes, children } = tree;
+  if (tree.classes !== before.classes) setAttribute(element, 'class', tree.classes);
+  for (const name in before.attributes) {
+    if (name !== 'class' && !(name in attributes)) setAttribute(element, name, null);
+  }
+  for (const name in attributes) {
+    if (name !== 'class' && name !== 'key' && attributes[name] !== before.attributes[name]) setAttribute(element, name, attributes[name]);
+  }
+  // Most updates change only texts and attributes. The children then need no names. A translator
+  // or another extension of the browser may have changed the children, so they are counted.
+  const had = before.children;
+  if (had.length !== children.length || element.childNodes.length !== had.length || !children.every((c, i) => sameKind(c, had[i]))) {
+    patchChildren(element, children);
+    return;
+  }
+  for (let i = 0, node = element.firstChild; node; i++, node = node.nextSibling) {
+    if (typeof children[i] === 'object') patch(node, children[i]);
+    else if (children[i] !== had[i]) node.textContent = children[i];
+  }
 }

@@ -3,6 +3,7 @@
 const RETRY_MS = 1000;
 const SILENCE_MS = 7000; // an update takes up to 3 s while another node hangs
 const REQUEST_MS = 30000;
+const ANSWERS_MS = 150;
 
 /** What the page knows. lost tells why the node does not answer, and locked why it may not be read. */
 export const state = { update: null, heardAt: 0, lost: '', locked: '' };
@@ -54,25 +55,34 @@ export async function ask(path, options = {}) {
 
 const answers = new Map();
 
+const isDue = (a) => !a.busy && !state.lost && a.heardAt !== state.heardAt && performance.now() - a.askedAt >= a.everyMs - 200;
+
+// Asks for an answer. The result is dropped if a later request has taken its place.
+async function load(a, path) {
+  const turn = {};
+  Object.assign(a, { path, busy: turn, heardAt: state.heardAt, askedAt: performance.now() });
+  const result = await ask(path).then((data) => ({ data, error: null }), (error) => ({ error }));
+  if (a.busy === turn) Object.assign(a, result, { busy: null });
+}
+
 /**
  * Returns the last answer to a path as {data, error}, and asks again if it is older than everyMs.
  * While a new path is on its way, the data of the old one under that name stays.
  */
 export function polled(name, path, everyMs = 0) {
   if (!answers.has(name)) answers.set(name, {});
-  const a = answers.get(name);
-  a.used = true;
-  const due = !a.busy && a.heardAt !== state.heardAt && performance.now() - a.askedAt >= everyMs - 200;
-  if (a.path !== path || (due && !state.lost)) {
-    const turn = {};
-    Object.assign(a, { path, busy: turn, heardAt: state.heardAt, askedAt: performance.now() });
-    ask(path).then((data) => ({ data, error: null }), (error) => ({ error })).then((result) => {
-      if (a.busy !== turn) return;
-      Object.assign(a, result, { busy: null });
-      redraw();
-    });
-  }
+  const a = Object.assign(answers.get(name), { used: true, everyMs });
+  if (a.path !== path || isDue(a)) load(a, path).then(redraw);
   return a;
+}
+
+// Draws an update together with the answers that it makes due, because each frame costs the
+// browser more than a request does. A slow answer holds the update back only for a moment.
+async function drawWithAnswers() {
+  const late = setTimeout(redraw, ANSWERS_MS);
+  await Promise.all([...answers.values()].filter((a) => a.path && isDue(a)).map((a) => load(a, a.path)));
+  clearTimeout(late);
+  redraw();
 }
 
 /** Forgets the answers that the last drawing did not use. */
@@ -133,7 +143,7 @@ export async function follow(onChange) {
       await readStream(abort, (update) => {
         updates++;
         Object.assign(state, { update, heardAt: Date.now(), lost: '', locked: '' });
-        redraw();
+        drawWithAnswers();
       });
     } catch (error) {
       if (ended) continue;
