@@ -121,6 +121,7 @@ type Manager struct {
 	// another node holds it for reading.
 	aloneMu sync.RWMutex
 	disks   disks
+	newer   newerRosters
 	// leaving is set while the node wants to be taken out of all lanes.
 	leaving atomic.Bool
 
@@ -155,6 +156,7 @@ func (m *Manager) Serve() {
 func (m *Manager) Refresh(ctx context.Context) Reports {
 	m.updatePeers()
 	all := m.reports(ctx)
+	m.newer.hear(all)
 	m.checkSelf(all)
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -45,6 +45,8 @@ type Report struct {
 	Changing bool `json:"changing,omitempty"`
 	// Missed says that the node has missed a reload, and runs with another configuration.
 	Missed string `json:"missed,omitempty"`
+	// Applied is the roster that the node has applied. Release 0.2 does not report it.
+	Applied *rosterAt `json:"applied,omitempty"`
 	// Directories, Roster and Version describe the cluster. Only the leader of lane 0 sets them.
 	Directories directories `json:"directories,omitempty"`
 	Roster      roster      `json:"roster,omitempty"`
@@ -98,9 +100,11 @@ func (m *Manager) report() Report {
 	if len(r.Lanes) > 0 && r.Declines == "" && !slices.ContainsFunc(r.Lanes, able) {
 		r.Declines = r.Lanes[0].Declines // version 0.2 reads only this field
 	}
-	if len(r.Lanes) > 0 && r.Lanes[0].Role == admin.RoleLeader {
-		if l := m.firstLane(); l != nil {
-			r.Roster, _ = readRoster(l) // the reconciler reports an unreadable roster
+	if l := m.firstLane(); l != nil {
+		applied, _ := appliedRoster(l) // the reconciler reports an unreadable roster
+		r.Applied = &applied
+		if len(r.Lanes) > 0 && r.Lanes[0].Role == admin.RoleLeader {
+			r.Roster = applied.Roster
 			r.Directories = readDirectories(l)
 			r.Version = l.ClusterVersion().String()
 		}

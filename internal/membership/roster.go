@@ -122,29 +122,6 @@ func (m *Manager) addressOf(node string) string {
 	return ""
 }
 
-// updatePeers gives the hub the nodes of the configuration, the roster and lane 0, and no others.
-func (m *Manager) updatePeers() {
-	known := maps.Clone(m.config.Cluster.Peers)
-	if l := m.firstLane(); l != nil {
-		recorded, err := readRoster(l)
-		if err != nil {
-			return // the leader of lane 0 reports this
-		}
-		for node, e := range recorded {
-			if known[node] == "" {
-				known[node] = e.Address
-			}
-		}
-		// A removed node must stay reachable until it is out of its lanes.
-		for _, member := range l.Members() {
-			if a := m.addressOf(member.Node); known[member.Node] == "" && a != "" {
-				known[member.Node] = a
-			}
-		}
-	}
-	m.node.Hub().SetPeers(known)
-}
-
 // only tells whether the roster has this node and no other.
 func (r roster) only(node string) bool {
 	_, in := r[node]
