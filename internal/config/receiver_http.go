@@ -2,7 +2,6 @@ package config
 
 import (
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -47,9 +46,9 @@ func (s Source) PostedTopics() []string {
 	return s.HTTP.Topics
 }
 
-// postedTopic is Kafka's rule, so that every sink can use the name. Its length leaves room for
-// the receiver's name within record.MaxTopic.
-var postedTopic = regexp.MustCompile(`^[A-Za-z0-9._-]{1,200}$`)
+// maxPostedTopic leaves room for the receiver's name within record.MaxTopic. Otherwise a posted
+// topic follows Kafka's rule, so that every sink can use the name.
+const maxPostedTopic = 200
 
 // validate reports keys relative to the table.
 func (h *HTTPReceiver) validate(report Report) {
@@ -59,7 +58,7 @@ func (h *HTTPReceiver) validate(report Report) {
 		report("listen", `wants an address with its port, such as "127.0.0.1:8080"`)
 	}
 	for i, topic := range h.Topics {
-		if !postedTopic.MatchString(topic) || topic == "." || topic == ".." {
+		if !isTopicName(topic) || len(topic) > maxPostedTopic {
 			report("topics", "%q is no name for a topic: use letters, digits, '.', '-' or '_', at most 200", topic)
 		} else if slices.Contains(h.Topics[:i], topic) {
 			report("topics", "%q is there twice", topic)

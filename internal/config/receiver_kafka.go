@@ -71,14 +71,19 @@ func (k *Kafka) validate(report Report) {
 	k.SASL.Validate(report.Under("sasl"))
 }
 
-var topicName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}$`)
+var topicCharacters = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
+
+// isTopicName tells whether Kafka allows a topic of this name.
+func isTopicName(name string) bool {
+	return topicCharacters.MatchString(name) && len(name) <= 249 && name != "." && name != ".."
+}
 
 // validateTopics checks the key topics against Kafka's rule for names. A topic with another name
 // can never exist.
 func validateTopics(topics []string, report Report) {
 	for i, topic := range topics {
 		switch {
-		case !topicName.MatchString(topic) || topic == "." || topic == "..":
+		case !isTopicName(topic):
 			report("topics", "%q is no name of a topic: Kafka wants letters, digits, '-', '_' or '.', at most 249, and neither \".\" nor \"..\"", topic)
 		case slices.Contains(topics[:i], topic):
 			report("topics", "%q is there twice", topic)

@@ -7,6 +7,7 @@ import (
 	"math"
 	"regexp"
 	"strconv"
+	"sync"
 	"time"
 	"unicode/utf8"
 )
@@ -131,8 +132,11 @@ func (v *Value) toInt() (err error) {
 	return nil
 }
 
-// decimal matches a number. Its bounds keep it inside the range of every server's parser.
-var decimal = regexp.MustCompile(`^[-+]?(\d{1,1000}(\.\d{0,1000})?|\.\d{1,1000})([eE][-+]?\d{1,3})?$`)
+// decimal matches a number. Its bounds keep it inside the range of every server's parser. They also
+// make it slow to compile, which would delay the start of every command.
+var decimal = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[-+]?(\d{1,1000}(\.\d{0,1000})?|\.\d{1,1000})([eE][-+]?\d{1,3})?$`)
+})
 
 var errNoNumber = errors.New("the value is no decimal number")
 
@@ -140,7 +144,7 @@ func (v *Value) toFloat() (err error) {
 	switch {
 	case v.Class == Int:
 		v.Float = float64(v.Int)
-	case v.isString() && decimal.Match(v.Bytes):
+	case v.isString() && decimal().Match(v.Bytes):
 		if v.Float, err = strconv.ParseFloat(string(v.Bytes), 64); err != nil {
 			return errors.New("the number is too large")
 		}
@@ -157,7 +161,7 @@ func (v *Value) toDecimal() error {
 		v.Bytes = strconv.AppendInt(nil, v.Int, 10)
 	case v.Class == Float:
 		v.Bytes = strconv.AppendFloat(nil, v.Float, 'f', -1, 64)
-	case !v.isString() || !decimal.Match(v.Bytes):
+	case !v.isString() || !decimal().Match(v.Bytes):
 		return errNoNumber
 	}
 	v.Class = Decimal
