@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,6 +26,10 @@ var update = flag.Bool("update", false, "write the golden texts of the scripts a
 
 // TestMain lets the scripts run this binary as the program.
 func TestMain(m *testing.M) {
+	// Most tests wait for timers. The command line is parsed later, so it still wins.
+	if err := flag.Set("test.parallel", strconv.Itoa(max(6, runtime.GOMAXPROCS(0)))); err != nil {
+		panic(err)
+	}
 	testscript.Main(m, map[string]func(){"forebay": main})
 }
 

@@ -149,12 +149,11 @@ interval = "100ms"
 
 func (d *harness) await(what string, ok func() bool) {
 	d.t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
 	deadline := time.After(patience)
-	for !ok() {
+	// A check may start a process or ask every node, so a long wait checks less often.
+	for pause := 10 * time.Millisecond; !ok(); pause = min(pause*5/4, 100*time.Millisecond) {
 		select {
-		case <-tick.C:
+		case <-time.After(pause):
 		case <-deadline:
 			d.t.Fatalf("waited in vain: %s", what)
 		}

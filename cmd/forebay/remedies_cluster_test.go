@@ -37,6 +37,13 @@ func newFleet(t *testing.T) *fleet {
 		}
 	}
 	f.more[3] = fmt.Sprintf("listen = %q\n", f.peers[3])
+	t.Cleanup(func() {
+		for i := range f.running {
+			if text, err := os.ReadFile(f.log(i)); t.Failed() && err == nil {
+				t.Logf("log of n%d:\n%s", i+1, text[max(0, len(text)-6000):])
+			}
+		}
+	})
 	return f
 }
 

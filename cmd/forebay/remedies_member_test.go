@@ -91,7 +91,7 @@ func (f *fleet) correctFiles(said string, nodes ...int) {
 	for _, i := range nodes {
 		f.stop(i)
 		f.start(i)
-		f.await("leaders after a restart", func() bool {
+		f.await(fmt.Sprintf("leaders after the restart of n%d", i+1), func() bool {
 			c, err := admin.NewClient(f.http[i], "").Cluster(f.t.Context())
 			return err == nil && c.Leader(0) != "" && c.Leader(1) != "" && c.Leader(2) != ""
 		})

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 )
 
 // Two nodes each have a different lane that cannot be mended. If both left at once, no lane would
@@ -73,6 +74,8 @@ func TestTwoLanesAreForgottenTogether(t *testing.T) {
 	if _, err := d.lane(0); err != nil {
 		t.Fatal(err)
 	}
+	forgotten := time.Now()
+	await(t, "another name for a quarantine", func() bool { return time.Since(forgotten) > time.Millisecond })
 	n.fail(errDamaged)
 	if err := n.beginAnew(d, &rebuild{0, nil}); !errors.Is(err, errDamaged) {
 		t.Errorf("a node whose disk fails goes on: %v", err)
