@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/admin"
 	"forebay/internal/loopback"
+	"forebay/replicate/state"
 )
 
 // awaitVoter waits until a node sees another as a voter of every lane, at its present address.
@@ -68,6 +69,10 @@ func formedFleet(t *testing.T) *fleet {
 	f.start(0, 1, 2)
 	f.awaitVoter(0, 2)
 	f.on(0, "forebay operator peers --wait")
+	f.await("the roster, which is recorded before the version", func() bool {
+		c, err := admin.NewClient(f.http[0], "").Cluster(t.Context())
+		return err == nil && c.Version == state.Newest.String()
+	})
 	return f
 }
 

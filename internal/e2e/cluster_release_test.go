@@ -52,8 +52,8 @@ func lastRelease(t *testing.T) (program string) {
 // cannot read are written only after its last node is gone. A node of that release that starts
 // later exits and says why. HARD-CASES 59.
 func TestClusterOfTheLastRelease(t *testing.T) {
+	c := newCluster(t, 182, clusterOptions{}) // without Kafka this skips, before a long build
 	old := lastRelease(t)
-	c := newCluster(t, 182, clusterOptions{})
 	older := func(cmd *exec.Cmd) { cmd.Path = old }
 	for _, n := range c.nodes {
 		n.prepare = older

@@ -132,8 +132,8 @@ func (v *Value) toInt() (err error) {
 	return nil
 }
 
-// decimal matches a number. Its bounds keep it inside the range of every server's parser. They also
-// make it slow to compile, which would delay the start of every command.
+// decimal matches a number. Its bounds keep it inside the range of every server's parser. They
+// also make it slow to compile, which would delay the start of every command.
 var decimal = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^[-+]?(\d{1,1000}(\.\d{0,1000})?|\.\d{1,1000})([eE][-+]?\d{1,3})?$`)
 })
