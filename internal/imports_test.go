@@ -62,6 +62,7 @@ var anyRoom = []string{"internal/dirs", "internal/metrics", "internal/retry", "i
 // allowedInTests lists the further rooms that a room's tests may import.
 var allowedInTests = map[string][]string{
 	"receiver":                {"replicate"},
+	"internal/admin":          {"internal/page"},
 	"internal/repair":         {"wal"},
 	"internal/repair/mend":    {"wal"},
 	"internal/repair/offline": {"wal"},

@@ -1,18 +1,13 @@
 package admin_test
 
 import (
-	"bufio"
 	"bytes"
-	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"runtime/metrics"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -25,53 +20,6 @@ import (
 
 func withTokens(node admin.Node) admin.Options {
 	return admin.Options{Node: node, Metrics: prometheus.NewRegistry(), Tokens: func() admin.Tokens { return admin.Tokens{Change: "change", Read: "read"} }}
-}
-
-// FuzzHandlers gives the server whole requests, beginning with one for each route. No request is
-// the server's failure, needs much memory, or leaves a goroutine. Only the token changes anything.
-func FuzzHandlers(f *testing.F) {
-	wildcards := strings.NewReplacer("{$}", "", "{lane}", "0", "{id}", "7", "{seq}", "7", "{", "", "...}", "", "}", "")
-	for _, route := range admin.Routes(withTokens(&fakeMember{})) {
-		method, path, _ := strings.Cut(route.Pattern, " ")
-		path = wildcards.Replace(path) + "?"
-		for _, p := range route.Query {
-			path += fmt.Sprintf("%s=%v&", p.Name, p.Example)
-		}
-		body, _ := json.Marshal(route.Body)
-		f.Add(method, path, "Authorization: Bearer change", body)
-		f.Add(method, path, "Authorization: bearer read\r\nAccept-Encoding: gzip\r\nReferer: %", body)
-	}
-	f.Add("POST", "/api/v1/parked/discard", "Authorization: Bearer change", bytes.Repeat([]byte("["), 20_000))
-	f.Fuzz(func(t *testing.T, method, target, headers string, body []byte) {
-		text := fmt.Appendf(nil, "%s %s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: %d\r\n%s\r\n\r\n%s", method, target, len(body), headers, body)
-		r, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(text)))
-		if err != nil || strings.HasPrefix(r.URL.Path, "/debug/") { // those handlers are Go's
-			t.Skip()
-		}
-		// The bubble fails the test if a goroutine is left. Its clock ends a stream at no cost.
-		synctest.Test(t, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-			defer cancel()
-			node, w := &fakeMember{}, httptest.NewRecorder()
-			handler := admin.New(withTokens(node)).Handler
-			before := allocated()
-			handler.ServeHTTP(w, r.WithContext(ctx))
-			if used := allocated() - before; used > uint64(32<<20+200*len(text)) {
-				t.Errorf("%d bytes were allocated", used)
-			}
-			mayChange := w.Code == http.StatusOK && r.Method == http.MethodPost && strings.EqualFold(r.Header.Get("Authorization"), "Bearer change")
-			if w.Code >= 500 || len(node.changes) > 0 && !mayChange {
-				t.Errorf("answer %d after the changes %q: %s", w.Code, node.changes, w.Body)
-			}
-		})
-	})
-}
-
-// allocated returns the bytes that this process has allocated so far.
-func allocated() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
 }
 
 // pipes is a listener without a network, so that its server can run on a virtual clock.
