@@ -67,11 +67,11 @@ func (v view) votesEverywhere(node string) bool {
 
 // explain describes a node outside the cluster, and names the command that helps. It returns ""
 // for a node inside. subject is the node's id or "this node", and dir is its data directory.
-func (v view) explain(s status, subject, node, address, dir string) string {
+func (v view) explain(s status, file listed, subject, node, address, dir string) string {
 	taken := ""
 	if config.CheckPeer(node, address) != nil { // unknown, or a wildcard such as 0.0.0.0
 		address = "ADDRESS"
-	} else if err := v.roster.admits(node, address); err != nil {
+	} else if err := file.admits(v.roster, node, address); err != nil {
 		address, taken = "ADDRESS", fmt.Sprintf(" (%v)", err)
 	}
 	add := fmt.Sprintf("`forebay operator add %s %s` on a member%s", node, address, taken)
@@ -113,7 +113,7 @@ func (m *Manager) classify(who peer.Identity) (status, string) {
 	if s == inside {
 		return s, ""
 	}
-	return s, v.explain(s, who.Node, who.Node, m.config.Cluster.Peers[who.Node], "its data directory")
+	return s, v.explain(s, m.listed(), who.Node, who.Node, m.listed()[who.Node], "its data directory")
 }
 
 // whyOutside says why another node is outside the cluster. It returns "" for a node inside.
@@ -190,7 +190,7 @@ func (m *Manager) classifySelf(all Reports, before finding) finding {
 	self := m.node.Hub().ID()
 	address := cmp.Or(m.config.Cluster.Peers[self.Node], m.config.Cluster.Listen)
 	say := func(v view, s status) string {
-		return v.explain(s, "this node", self.Node, address, m.config.Node.DataDir)
+		return v.explain(s, m.listed(), "this node", self.Node, address, m.config.Node.DataDir)
 	}
 	own, led := m.ownView()
 	hasLog := slices.ContainsFunc(own.lanes, func(members []replicate.Member) bool { return len(members) > 0 })
