@@ -92,15 +92,23 @@ function patch(element, tree) {
   for (const name in attributes) {
     if (name !== 'class' && name !== 'key' && attributes[name] !== before.attributes[name]) setAttribute(element, name, attributes[name]);
   }
-  // Most updates change only texts and attributes. The children then need no names. A translator
-  // or another extension of the browser may have changed the children, so they are counted.
-  const had = before.children;
-  if (had.length !== children.length || element.childNodes.length !== had.length || !children.every((c, i) => sameKind(c, had[i]))) {
-    patchChildren(element, children);
-    return;
+  if (!patchInPlace(element, before.children, children)) patchChildren(element, children);
+}
+
+// Most updates change only texts and attributes, so the children need no names. This returns false
+// if the children differ in kind, or if an extension of the browser has exchanged one.
+function patchInPlace(element, had, trees) {
+  if (had.length !== trees.length || !trees.every((tree, i) => sameKind(tree, had[i]))) return false;
+  let node = element.firstChild;
+  for (let i = 0; i < trees.length; i++, node = node.nextSibling) {
+    if (typeof trees[i] === 'object') {
+      if (shown.get(node) !== had[i]) return false;
+      patch(node, trees[i]);
+    } else if (node?.nodeType !== Node.TEXT_NODE) {
+      return false;
+    } else if (trees[i] !== had[i]) {
+      node.data = trees[i];
+    }
   }
-  for (let i = 0, node = element.firstChild; node; i++, node = node.nextSibling) {
-    if (typeof children[i] === 'object') patch(node, children[i]);
-    else if (children[i] !== had[i]) node.textContent = children[i];
-  }
+  return node === null;
 }
