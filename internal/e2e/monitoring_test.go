@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/e2e/kafka"
 	"forebay/internal/testserver"
 )
 
@@ -146,6 +147,10 @@ func (m *monitoring) checkDashboard() {
 	if err := json.Unmarshal([]byte(opsFile(m.t, "grafana/forebay.json")), &dashboard); err != nil || len(dashboard.Panels) == 0 {
 		m.t.Fatalf("the dashboard has no panels: %v", err)
 	}
+	asked := regexp.MustCompile(`label_values\((\w+), (\w+)\)`).FindStringSubmatch(opsFile(m.t, "grafana/forebay.json"))
+	if asked == nil || !m.had(fmt.Sprintf(`%s{%s="forebay"}`, asked[1], asked[2])) {
+		m.t.Errorf("the variable of the dashboard has no value: %q", asked)
+	}
 	variables := strings.NewReplacer("$job", "forebay", "$__rate_interval", "20s")
 	for _, panel := range dashboard.Panels {
 		if len(panel.Targets) == 0 && panel.Type != "row" {
@@ -167,4 +172,26 @@ func (m *monitoring) lint(n *gateway) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		m.t.Errorf("promtool check metrics: %v\n%s", err, out)
 	}
+}
+
+// The cluster of TestAlerts has no HTTP receiver.
+func TestTheMetricsOfPostsAreClean(t *testing.T) {
+	b := newBroker(t, sharedKafka(t))
+	g := newNode(t, b.settings(b.topic("t", 1)))
+	listen := fmt.Sprintf("127.0.0.1:%d", kafka.FreePort(t))
+	g.settings.sinks += fmt.Sprintf("[receivers.web.http]\nlisten = %q\n", listen)
+	g.configure()
+	g.up()
+	for topic, want := range map[string]int{"web": http.StatusOK, "unknown": http.StatusNotFound} {
+		post, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+			"http://"+listen+"/topics/"+topic, strings.NewReader("hello"))
+		must(t, err)
+		answer, err := http.DefaultClient.Do(post)
+		must(t, err)
+		if must(t, answer.Body.Close()); answer.StatusCode != want {
+			t.Fatalf("a post to %s: %s", topic, answer.Status)
+		}
+	}
+	(&monitoring{t: t}).lint(g)
+	g.stop()
 }

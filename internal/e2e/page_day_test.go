@@ -125,7 +125,7 @@ func TestMeasureThePage(t *testing.T) {
 	}
 	pause := func(seconds float64) { <-time.After(time.Duration(scale * seconds * float64(time.Second))) }
 	p := newPageTrial(t)
-	p.signsIn()
+	p.signsIn(0)
 	pause(10) // the broker and the browser have just started, and still compile their code
 	painted, drawn := p.firstPaints(pause)
 	t.Logf("first paint without a cache, under load, in ms: %.0f; with the status: %.0f", painted, drawn)

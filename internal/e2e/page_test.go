@@ -67,7 +67,9 @@ func (p *pageTrial) remount(target string) {
 // One cluster serves all parts, in this order. The page is used by keyboard alone.
 func TestThePageInChromium(t *testing.T) {
 	p := newPageTrial(t)
-	p.signsIn()
+	p.signsIn(1)
+	p.showsTheWholeCluster("n2")
+	p.signsIn(0)
 	p.aGoodDay()
 	p.pausesAndResumes()
 	p.handlesParkedRecords()
@@ -157,8 +159,9 @@ func (p *pageTrial) allIsWell() {
 		[...document.querySelectorAll('.problems .what')].every((e) => e.innerText.includes(' is late'))`)
 }
 
-func (p *pageTrial) signsIn() {
-	p.open("http://" + p.c.nodes[0].http + "/")
+func (p *pageTrial) signsIn(node int) {
+	p.open("http://" + p.c.nodes[node].http + "/")
+	p.until("location.host === %q", p.c.nodes[node].http)
 	p.shows("#view", "needs a token")
 	p.inspect("sign-in")
 	p.tabTo("token")
@@ -169,6 +172,14 @@ func (p *pageTrial) signsIn() {
 	if kept := p.eval("JSON.stringify(localStorage) + document.cookie + location.href"); strings.Contains(fmt.Sprint(kept), pageReadToken) {
 		p.t.Errorf("the token outlives the tab: %s", kept)
 	}
+}
+
+// showsTheWholeCluster checks the page of a node that does not lead lane 0.
+func (p *pageTrial) showsTheWholeCluster(node string) {
+	p.shows("#link", "live from "+node)
+	p.shows(".tiles", `3 of 3\s+up\s+3 of 3 lanes led`)
+	p.visit("Batches")
+	p.shows(`table[aria-label="Completed batches"]`, `(?=[^]*\n0-\d)(?=[^]*\n1-\d)(?=[^]*\n2-\d)`)
 }
 
 func (p *pageTrial) aGoodDay() {
