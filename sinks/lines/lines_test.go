@@ -216,6 +216,9 @@ func FuzzJSONLines(f *testing.F) {
 		}
 		f.Add(r.Topic, r.Partition, r.Offset, r.Timestamp, r.Key, r.Value, hk, hv)
 	}
+	for _, topic := range []string{"eu:orders", ":"} {
+		f.Add(topic, int32(0), int64(7), int64(0), []byte{}, []byte("0"), []byte{}, []byte("0"))
+	}
 	f.Fuzz(func(t *testing.T, topic string, partition int32, offset, timestamp int64, key, value, hk, hv []byte) {
 		rec := record.Record{
 			Topic: topic, Partition: partition, Offset: offset, Timestamp: timestamp, Key: key, Value: value,
@@ -263,7 +266,7 @@ func beside(e Encoding, b []byte) Encoding {
 func compare(t *testing.T, e Encoding, line []byte, r *record.Record) {
 	t.Helper()
 	var got struct {
-		Topic             string
+		Receiver, Topic   string
 		Partition         int32
 		Offset, Timestamp int64
 		Key, Value        json.RawMessage
@@ -274,7 +277,8 @@ func compare(t *testing.T, e Encoding, line []byte, r *record.Record) {
 	if err := d.Decode(&got); err != nil {
 		t.Fatalf("%s: %v: %q", e, err, line)
 	}
-	if got.Topic != r.Topic || got.Partition != r.Partition || got.Offset != r.Offset || got.Timestamp != r.Timestamp || len(got.Headers) != 1 {
+	receiver, topic := record.SplitTopic(r.Topic)
+	if got.Receiver != receiver || got.Topic != topic || got.Partition != r.Partition || got.Offset != r.Offset || got.Timestamp != r.Timestamp || len(got.Headers) != 1 {
 		t.Fatalf("%s: %q reads as %+v", e, line, got)
 	}
 	for _, p := range [][2][]byte{{got.Key, r.Key}, {got.Value, r.Value}, {got.Headers[0][1], r.Headers[0].Value}} {
