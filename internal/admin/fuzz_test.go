@@ -144,7 +144,7 @@ func FuzzHandlers(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, method, target, headers string, body []byte) {
 		if serveChecked(t, method, target, headers, body) == nil {
-			t.Skip()
+			t.Skip("this input reaches no handler of ours")
 		}
 	})
 }
