@@ -64,7 +64,21 @@ func incarnationOf(node string, n byte) [16]byte {
 // testHub is a hub with its log.
 type testHub struct {
 	*Hub
-	log *lines
+	log      *lines
+	listener *pausableListener
+}
+
+// pausableListener holds accepted connections back while paused is locked.
+type pausableListener struct {
+	net.Listener
+	paused sync.RWMutex
+}
+
+func (l *pausableListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	l.paused.RLock()
+	defer l.paused.RUnlock()
+	return conn, err
 }
 
 func listen(t testing.TB) net.Listener {
@@ -89,6 +103,8 @@ func openHub(t testing.TB, node string, change func(*Config)) *testHub {
 	if change != nil {
 		change(&cfg)
 	}
+	listener := &pausableListener{Listener: cfg.Listener}
+	cfg.Listener = listener
 	h, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -98,11 +114,16 @@ func openHub(t testing.TB, node string, change func(*Config)) *testHub {
 			t.Error(err)
 		}
 	})
-	return &testHub{h, log}
+	return &testHub{h, log, listener}
 }
 
-// connectAll gives each hub the addresses of all.
+// connectAll gives each hub the addresses of all. A hub dials a new peer at once, so no hub accepts
+// until all know each other. Otherwise the first dial could be refused as unknown.
 func connectAll(hubs ...*testHub) {
+	for _, h := range hubs {
+		h.listener.paused.Lock()
+		defer h.listener.paused.Unlock()
+	}
 	for _, h := range hubs {
 		for _, other := range hubs {
 			h.SetPeer(other.ID().Node, other.Addr().String())

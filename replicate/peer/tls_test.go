@@ -162,8 +162,8 @@ func TestCertificatesThatAreNoGood(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			n1 := openHub(t, "n1", withTLS(ca.issue(t, t.TempDir(), named("n1"))))
 			n2 := openHub(t, "n2", withTLS(tc.files(t)))
+			n1.SetPeer("n2", "127.0.0.1:1") // before n2 dials, or n1 refuses it as unknown
 			n2.SetPeer("n1", n1.Addr().String())
-			n1.SetPeer("n2", "127.0.0.1:1") // so that n2 is known
 			await(t, "n2 knows why", func() bool { r := n2.status("n1").Refusal; return r != nil })
 			await(t, "n1 says why", func() bool { return n1.log.count("peer refused", "reason="+tc.code.String()) > 0 })
 			if r := n2.status("n1").Refusal; r.Code != tc.code {
