@@ -15,8 +15,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"forebay/internal/loopback"
 )
 
 // TestThousandsOfSilentConnections to a gateway with a limit on open files. It keeps taking in,
@@ -63,14 +61,7 @@ func TestSilentConnectionsToThePortOfTheOtherNodes(t *testing.T) {
 	const silent, few = 2000, 100
 	raiseFiles(t, silent+200)
 	d := newHarness(t)
-	var peers []string
-	for range 3 {
-		address, err := loopback.Free(append(peers, d.address)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		peers = append(peers, address)
-	}
+	peers := freeAddresses(t, 3)
 	d.configure(fmt.Sprintf("[sinks.out.stdout]\n[cluster]\ninsecure = true\npeers = { n1 = %q, n2 = %q, n3 = %q }\n", peers[0], peers[1], peers[2]))
 	gateway := d.process(nil, os.Stderr)
 	reaches := func(address string) bool {

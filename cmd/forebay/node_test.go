@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -56,13 +57,34 @@ func newHarness(t *testing.T) *harness {
 	return d
 }
 
+// reserved holds the addresses of the running tests. Their nodes do not listen all the time.
+var reserved struct {
+	sync.Mutex
+	addresses []string
+}
+
+// freeAddress returns an address on which nobody listens. No other test gets it while t runs.
+func freeAddress(t *testing.T) string {
+	t.Helper()
+	reserved.Lock()
+	defer reserved.Unlock()
+	address, err := loopback.Free(reserved.addresses...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	reserved.addresses = append(reserved.addresses, address)
+	t.Cleanup(func() {
+		reserved.Lock()
+		defer reserved.Unlock()
+		reserved.addresses = slices.DeleteFunc(reserved.addresses, func(a string) bool { return a == address })
+	})
+	return address
+}
+
 // move gives the node a free address, because its old one may be taken after a long stop.
 func (d *harness) move() {
 	d.t.Helper()
-	var err error
-	if d.address, err = loopback.Free(); err != nil {
-		d.t.Fatal(err)
-	}
+	d.address = freeAddress(d.t)
 	d.client = admin.NewClient(d.address, "")
 }
 

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"forebay/internal/admin"
-	"forebay/internal/loopback"
 	"forebay/internal/system"
 )
 
@@ -27,11 +26,7 @@ const postPatience = 2 * time.Minute
 func freeAddresses(t *testing.T, n int) (addresses []string) {
 	t.Helper()
 	for range n {
-		address, err := loopback.Free(addresses...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		addresses = append(addresses, address)
+		addresses = append(addresses, freeAddress(t))
 	}
 	return addresses
 }

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"forebay/internal/loopback"
 )
 
 // fleet is the processes of one cluster. n1 to n3 form it, and n4 may join.
@@ -26,15 +24,8 @@ type fleet struct {
 func newFleet(t *testing.T) *fleet {
 	t.Helper()
 	f := &fleet{harness: newHarness(t)}
-	var taken []string
 	for i := range f.http {
-		for _, address := range []*string{&f.http[i], &f.peers[i]} {
-			var err error
-			if *address, err = loopback.Free(taken...); err != nil {
-				t.Fatal(err)
-			}
-			taken = append(taken, *address)
-		}
+		f.http[i], f.peers[i] = freeAddress(t), freeAddress(t)
 	}
 	f.more[3] = fmt.Sprintf("listen = %q\n", f.peers[3])
 	t.Cleanup(func() {
@@ -104,7 +95,7 @@ func (f *fleet) stop(i int) {
 	}
 }
 
-// says waits until the log of a node has a line with these words, and gives it.
+// says waits until the log of a node has a whole line with these words, and gives it.
 func (f *fleet) says(i int, words string) (line string) {
 	f.t.Helper()
 	f.await(fmt.Sprintf("n%d to say %q", i+1, words), func() bool {
@@ -113,7 +104,7 @@ func (f *fleet) says(i int, words string) (line string) {
 			f.t.Fatal(err)
 		}
 		for said := range strings.Lines(string(text)) {
-			if strings.Contains(said, words) {
+			if strings.Contains(said, words) && strings.HasSuffix(said, "\n") {
 				line = said
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"forebay/internal/admin"
-	"forebay/internal/loopback"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -23,11 +22,7 @@ type twoLanes struct {
 
 func newTwoLanes(t *testing.T) *twoLanes {
 	t.Helper()
-	d := newHarness(t)
-	peer, err := loopback.Free(d.address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	d, peer := newHarness(t), freeAddress(t)
 	return &twoLanes{d, fmt.Sprintf("[cluster]\ninsecure = true\nlanes = 2\npeers = { n1 = %q }\n", peer)}
 }
 

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"forebay/internal/admin"
-	"forebay/internal/loopback"
 	"forebay/replicate/state"
 )
 
@@ -33,27 +32,17 @@ func (f *fleet) awaitVoter(asked, i int) {
 }
 
 // led types a command again while it meets an election, and then wants this exit code.
-func (f *fleet) led(want int, command string) (said string) {
-	f.t.Helper()
+func (d *harness) led(want int, command string) (said string) {
+	d.t.Helper()
 	var code int
-	f.await("a leader for "+command, func() bool {
-		said, code = shell(f.t, command)
+	d.await("a leader for "+command, func() bool {
+		said, code = shell(d.t, command)
 		return code != exitTryAgain
 	})
 	if code != want {
-		f.t.Fatalf("$ %s\nexit code %d, want %d\n%s", command, code, want, said)
+		d.t.Fatalf("$ %s\nexit code %d, want %d\n%s", command, code, want, said)
 	}
 	return said
-}
-
-// freeAddress returns an address that no node of the fleet has.
-func (f *fleet) freeAddress() string {
-	f.t.Helper()
-	address, err := loopback.Free(slices.Concat(f.http[:], f.peers[:])...)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return address
 }
 
 // ask types a command of `forebay operator` for a node, and wants this exit code.
@@ -131,7 +120,7 @@ func TestAMemberGetsAnotherAddress(t *testing.T) {
 	t.Run("named in the files", func(t *testing.T) {
 		t.Parallel()
 		f := formedFleet(t)
-		old, address, disk := f.peers[2], f.freeAddress(), f.incarnation("n3")
+		old, address, disk := f.peers[2], freeAddress(t), f.incarnation("n3")
 		said := f.ask(0, exitFailure, "add n3", address)
 		if len(commandsIn(said)) > 0 {
 			t.Errorf("no command moves n3: %s", said)
@@ -159,7 +148,7 @@ func TestAMemberGetsAnotherAddress(t *testing.T) {
 				t.Errorf("%s: exit code %d: %s", address, code, said)
 			}
 		}
-		f.peers[3] = f.freeAddress()
+		f.peers[3] = freeAddress(t)
 		f.more[3] = fmt.Sprintf("listen = %q\n", f.peers[3])
 		said := f.ask(0, exitFailure, "add n4", f.peers[3])
 		f.led(exitOK, only(t, said, "forebay operator replace"))
@@ -177,7 +166,7 @@ func TestAMemberGetsAnotherAddress(t *testing.T) {
 			f.stop(i)
 		}
 		old := f.peers[3]
-		f.peers[3] = f.freeAddress()
+		f.peers[3] = freeAddress(t)
 		said := f.ask(3, exitFailure, "add n4", f.peers[3])
 		peers := regexp.MustCompile(`peers = {.*}`)
 		if !peers.MatchString(said) || len(commandsIn(said)) > 0 {

@@ -7,12 +7,27 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"forebay/internal/admin"
 )
 
-// stoppedFleet returns three nodes that have formed a cluster and are stopped.
+// stoppedFleet returns three nodes that have formed a cluster and are stopped. Each log of n1
+// goes beyond the entry that forms its lane.
 func stoppedFleet(t *testing.T) *fleet {
 	t.Helper()
 	f := formedFleet(t)
+	client := admin.NewClient(f.http[0], "")
+	f.await("each lane to know the sink", func() bool {
+		s, err := client.Status(t.Context())
+		return err == nil && !slices.ContainsFunc(s.Lanes, func(l admin.Lane) bool { return len(l.Sinks) == 0 })
+	})
+	f.await("n1 to have all entries", func() bool {
+		c, err := client.Cluster(t.Context())
+		n1, missing := c.Member("n1")
+		return err == nil && missing == nil && !slices.ContainsFunc(n1.Lanes, func(l admin.MemberLane) bool {
+			return l.Behind > 0 || c.Leader(l.Lane) == ""
+		})
+	})
 	for i := range 3 {
 		f.stop(i)
 	}

@@ -136,14 +136,20 @@ func (d *harness) statusNames(begins string) string {
 	return only(d.t, status, begins)
 }
 
-// types runs a command that must name this node, and must succeed. Without the address it would
-// go to whatever listens at the default one.
+// types runs a command that must name this node, and must succeed.
 func (d *harness) types(command string) string {
+	d.t.Helper()
+	return wants(d.t, exitOK, d.addressed(command))
+}
+
+// addressed returns a command that must name this node. Without the address it would go to
+// whatever listens at the default one.
+func (d *harness) addressed(command string) string {
 	d.t.Helper()
 	if !strings.Contains(command, " --addr "+d.address) {
 		d.t.Fatalf("the command does not name the node at %s: %s", d.address, command)
 	}
-	return wants(d.t, exitOK, command)
+	return command
 }
 
 // logged starts the configured gateway as a process, whose log goes to a file.

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/admin"
-	"forebay/internal/loopback"
 	"forebay/replicate/state"
 	"forebay/wal"
 )
@@ -69,7 +68,9 @@ func TestRemediesForRecordsParkedBeforeAnUpgrade(t *testing.T) {
 		_, _, code := teller.command("parked redrive --all --sink files") // it has none parked
 		return code == exitOK
 	})
-	if out := teller.types(only(t, said, "forebay parked redrive")); !strings.Contains(out, "parked records redriven: 1") {
+	// The lead may be on its way back to the preferred node.
+	redrive := teller.addressed(only(t, said, "forebay parked redrive"))
+	if out := teller.led(exitOK, redrive); !strings.Contains(out, "parked records redriven: 1") {
 		t.Error(out)
 	}
 	teller.await("the dead letter", func() bool { // the lead may have moved
@@ -83,14 +84,7 @@ func TestRemediesForRecordsParkedBeforeAnUpgrade(t *testing.T) {
 func withDeadLetters(t *testing.T) []*harness {
 	t.Helper()
 	first := newHarness(t)
-	var taken []string
-	for range 6 {
-		address, err := loopback.Free(taken...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		taken = append(taken, address)
-	}
+	taken := freeAddresses(t, 6)
 	var nodes []*harness
 	for i, address := range taken[3:] {
 		d := &harness{t: t, dir: t.TempDir(), address: address, client: admin.NewClient(address, ""), kafka: first.kafka, cl: first.cl}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"forebay/internal/admin"
-	"forebay/internal/loopback"
 )
 
 // TestTheGatewayOutlivesTheReadersOfItsLog: a dead log shipper or a closed pipe does not end it.
@@ -114,11 +113,7 @@ func TestASecondSignalEndsWhatDoesNotStop(t *testing.T) {
 // unjoined returns the command for a gateway whose Kafka is not there, and a client for it.
 func unjoined(t *testing.T) (*exec.Cmd, *admin.Client) {
 	t.Helper()
-	address, err := loopback.Free()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
+	address, dir := freeAddress(t), t.TempDir()
 	text := fmt.Sprintf("[node]\ndataDir = %q\nhttp = %q\n[wal]\nminFree = \"1MiB\"\n[receiver.kafka]\nbrokers = [\"127.0.0.1:1\"]\ntopics = [\"clicks\"]\n[sinks.files.file]\ndir = %q\n",
 		filepath.Join(dir, "data"), address, filepath.Join(dir, "files"))
 	path := filepath.Join(dir, "forebay.toml")
