@@ -84,7 +84,7 @@ func TestALeadThatNobodyTakesGoesOnWithoutTheForeignSink(t *testing.T) {
 	p.sinks += p.fileSink("late", "")
 	p.up().stop()
 	_ = p.overwrite("late/.forebay.json", foreign)
-	p.machine.retryLead = time.Hour
+	p.machine.retryLead, p.machine.quickOpen = time.Hour, patience
 	r := p.start()
 	await(t, "the lead to be declined", func() bool {
 		return strings.Contains(strings.Join(r.Ready(), "\n"), p.path("late"))

@@ -40,9 +40,9 @@ func TestASharedDestinationIsMovedNodeByNode(t *testing.T) {
 	c.awaitReady()
 	c.awaitDelivered(50)
 
-	if err := os.CopyFS(before, os.DirFS(after)); err != nil {
-		t.Fatal(err)
-	}
+	// The sinks may still be renaming the files of their cursors.
+	shared := &place{t: t, dir: filepath.Dir(after)}
+	shared.copied(filepath.Base(after), filepath.Base(before))
 	older := fmt.Sprintf("%s/.forebay.json", before)
 	text, err := os.ReadFile(older)
 	if err != nil || !strings.Contains(string(text), `"generation":`) {
@@ -76,6 +76,7 @@ func TestADiskThatOneNodeHasNotMounted(t *testing.T) {
 	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")
 	var away atomic.Bool
 	for i, p := range c.places {
+		p.machine.quickOpen = patience // a probe that runs out of time declines nothing
 		p.with(&fakeSink{name: "disk", open: func(_ context.Context, id sinks.Identity) error {
 			if i == 0 && away.Load() {
 				return id.Unclaimed("there is nothing")

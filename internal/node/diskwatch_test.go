@@ -27,10 +27,10 @@ func TestAStartThatHangsAtTheDisk(t *testing.T) {
 		"node.json": "taking the data directory", "lanes/0/segments": "opening the log", "lanes/0/mark": "opening the log",
 	} {
 		p := newPlace(t, nil, "clicks")
-		p.wal = `stallTimeout = "1s"`
 		r := p.start()
 		r.awaitLead()
 		r.stop()
+		p.wal = `stallTimeout = "1s"` // not for the first start, which a busy disk must not end
 		path := filepath.Join(p.path("data"), name)
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)

@@ -342,6 +342,8 @@ func TestParkedRecordsOutliveTheirBatches(t *testing.T) {
 	for done := seq; done <= last; done++ {
 		j.done("files", done)
 	}
+	// A release that is appended during copyOf would leave a mark beyond the copied log.
+	await(t, "all batches to be released", func() bool { return j.FirstSeq() > last })
 	await(t, "the log to begin later", func() bool { first, err := j.log.FirstIndex(); return err == nil && first > 10 }, func() any { return j.Status() })
 	check := func(j *laneOnLog) {
 		t.Helper()

@@ -91,6 +91,7 @@ func TestAStopFinishesWhatIsBeingDelivered(t *testing.T) {
 	<-entered
 	r.cancel()
 	await(t, "the stop to begin", func() bool { return len(r.logs.lines("stopping")) > 0 })
+	await(t, "the node to be stopping", r.isStopping) // the line comes first
 	if got := r.Ready(); len(got) != 1 || got[0] != "the node is stopping" {
 		t.Errorf("reasons against being ready: %q", got)
 	}

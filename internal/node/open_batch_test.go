@@ -13,7 +13,11 @@ func TestAFileIsWrittenWhileItsBatchIsOpen(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
 	p := newPlace(t, b, "clicks")
+	// Cuts fall on the multiples of the interval since 1970. The next must be an hour away.
 	p.interval = 24 * time.Hour
+	for time.Duration(time.Now().UnixNano())%p.interval > p.interval-time.Hour {
+		p.interval -= time.Minute
+	}
 	r := p.up()
 	all := numbers(0, 20_000)
 	b.produce("clicks", 0, all...)

@@ -17,9 +17,7 @@ func TestTheDataOfTheLastRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := p.up()
-	if state := r.sink("files").State; state != "paused" {
-		t.Errorf("the sink was paused, and is %s", state)
-	}
+	r.awaitSink("files", "paused")
 	if err := r.PauseSink(t.Context(), "files", false); err != nil {
 		t.Fatal(err)
 	}
