@@ -43,7 +43,10 @@ func TestRecordBeyondTheLimitsHoldsItsPartitionAlone(t *testing.T) {
 	if n := testutil.ToFloat64(r.metrics.sessions); n != 1 {
 		t.Errorf("%v sessions: the other partition was disturbed", n)
 	}
-	if found, now := testutil.ToFloat64(r.metrics.unkeepable), testutil.ToFloat64(r.metrics.blocked); found != 1 || now != 1 {
+	// The status shows the record before the metrics do.
+	counted := func() float64 { return testutil.ToFloat64(r.metrics.unkeepable) }
+	found := poll(t, "the record to be counted", counted, func(n float64) bool { return n > 0 })
+	if now := testutil.ToFloat64(r.metrics.blocked); found != 1 || now != 1 {
 		t.Errorf("counted %v records, %v partitions; want 1 and 1", found, now)
 	}
 	if err := r.stop(); err != nil {

@@ -140,6 +140,13 @@ func TestRetentionOvertakesARunningClaim(t *testing.T) {
 	r.awaitStatus("the pause", func(s Status) bool { return s.partition("a", 0).State == StatePaused })
 	// A fetch that was already waiting when the pause came may still bring one batch.
 	b.produce(numbered("a", 2, 20, 2)...)
+	_, session := r.current()
+	f := session.intake.feed(key{"a", 0})
+	poll(t, "that fetch to end", func() bool {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		return f.requested
+	}, func(underWay bool) bool { return !underWay })
 	for i := range 10 {
 		b.produce(numbered("a", 2, 22+i*10, 10)...)
 	}

@@ -158,15 +158,16 @@ func TestKafkaIsRestoredUnderARunningReceiver(t *testing.T) {
 	b, restored, l := newBrokerWithoutIDs(t), newBrokerWithoutIDs(t), newMemLog(t)
 	b.writeEpochs(10, 0, 0, 5)
 	restored.writeEpochs(10, 20)
-	var current atomic.Pointer[broker]
-	current.Store(b)
 	cfg := b.config("a")
+	// The dialer gets an address, because ListenAddrs of a closed cluster never returns.
+	var current atomic.Pointer[string]
+	current.Store(&cfg.Brokers[0])
 	cfg.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, current.Load().k.ListenAddrs()[0])
+		return new(net.Dialer).DialContext(ctx, network, *current.Load())
 	}
 	start(t, cfg, l)
 	l.await("the records", func() bool { return l.total() == 15 })
-	current.Store(restored)
+	current.Store(&restored.k.ListenAddrs()[0])
 	b.k.Close()
 	l.awaitRewind(10, 30)
 }

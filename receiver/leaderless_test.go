@@ -118,6 +118,8 @@ func TestPartitionsWithoutLeaderCostNoQueryEach(t *testing.T) {
 					l.hasRead(b, p, 1, []record.Epoch{{Epoch: 0, From: 0}})
 				}
 			}
+			// A producer that knows the topic asks for its missing leaders every 10 ms.
+			b.cl.PurgeTopicsFromClient("a")
 			queries := b.countRequests(kmsg.Metadata, kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch, kmsg.OffsetFetch, kmsg.JoinGroup)
 			b.hideLeaders()
 			cfg := b.config("a")
@@ -125,7 +127,7 @@ func TestPartitionsWithoutLeaderCostNoQueryEach(t *testing.T) {
 			cfg.MetadataRefresh = time.Hour // so the count does not grow with time
 			r := start(t, cfg, l)
 			r.awaitPartition("a", 0, StateConsuming, "", 1)
-			b.produce(numbered("a", 1, 100, 1)...)
+			b.write("a", 0, plainBatch(1, 10))
 			l.await("the partition with a leader", func() bool { return l.positions[key{"a", 0}].Next == 2 })
 			if n := queries.Load(); n > leaderless/2 {
 				t.Errorf("%d queries for %d partitions without a leader", n, leaderless)

@@ -10,9 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 func TestMain(m *testing.M) { goleakMain(m) }
@@ -74,7 +74,6 @@ func TestLogsOffsetWinsOverTheGroups(t *testing.T) {
 	b.commit("g", "a", 0, 40)
 	l := newMemLog(t)
 	cfg := b.config("a")
-	cfg.SessionTimeout = 700 * time.Millisecond // until a static member that stopped is forgotten
 	r := start(t, cfg, l)
 	l.await("60 records", func() bool { return l.total() == 60 })
 	if err := r.stop(); err != nil {
@@ -85,6 +84,7 @@ func TestLogsOffsetWinsOverTheGroups(t *testing.T) {
 			t.Fatalf("began at %d, the group was at 40", recs[0].Offset)
 		}
 		before := len(recordsOf(l, "a", 0))
+		b.expire(cfg.InstanceID)
 		poll(t, "an empty group", func() string { return b.k.GroupInfo("g").State }, func(s string) bool { return s == "Empty" })
 		b.commit("g", "a", 0, groups)
 		b.produce(numbered("a", 1, 40+before, 100)...)
@@ -260,9 +260,7 @@ func TestHeldIntakePausesWithoutRebalance(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "a")
 	l := newMemLog(t)
-	cfg := b.config("a")
-	cfg.SessionTimeout = 500 * time.Millisecond
-	r := start(t, cfg, l)
+	r := start(t, b.config("a"), l)
 	b.produce(numbered("a", 2, 0, 100)...)
 	l.await("records", func() bool { return l.total() == 100 })
 	generation := b.k.GroupInfo("g").Epoch
@@ -271,10 +269,9 @@ func TestHeldIntakePausesWithoutRebalance(t *testing.T) {
 		return s.HeldBy == "wal.maxBytes" && s.partition("a", 0).State == StatePaused && s.partition("a", 1).State == StatePaused
 	})
 	b.produce(numbered("a", 2, 100, 1000)...)
-	// Twice the session's timeout: without heartbeats the member would be gone.
-	if err := retry.Sleep(t.Context(), 2*cfg.SessionTimeout); err != nil {
-		t.Fatal(err)
-	}
+	// Without heartbeats, Kafka drops the member after its session timeout.
+	beats := b.countRequests(kmsg.Heartbeat)
+	poll(t, "heartbeats during the pause", beats.Load, func(n int64) bool { return n >= 10 })
 	l.set(func() {
 		if l.total() > 100 {
 			t.Errorf("%d records came while the intake was held", l.total()-100)
@@ -296,9 +293,16 @@ func TestRateHoldsFromTheFirstSecond(t *testing.T) {
 	l := newMemLog(t)
 	cfg := b.config("a")
 	cfg.MaxRate = 1000
+	// The time counts from the first fetch, because the test may see the first record late.
+	firstFetch := make(chan time.Time, 1)
+	b.k.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+		b.k.DropControl()
+		firstFetch <- time.Now()
+		return nil, nil, false
+	})
 	r := start(t, cfg, l)
 	l.await("the first", func() bool { return l.total() > 0 })
-	began := time.Now()
+	began := <-firstFetch
 	s := r.awaitStatus("what holds it", func(s Status) bool { return s.HeldBy == "maxRate" })
 	if s.Limits.Records != 1000 {
 		t.Errorf("limits %+v", s.Limits)

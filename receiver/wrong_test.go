@@ -211,7 +211,8 @@ func TestAnOpenTransactionIsSaid(t *testing.T) {
 	}
 	b.produce(numbered("a", 1, 3, 4)...)
 	r.awaitStatus("the end", func(s Status) bool { return s.partition("a", 0).End == 7 })
-	behind := poll(t, "the transaction", func() int64 {
+	// An earlier response may show the transaction without the records that follow it.
+	poll(t, "the transaction to hold back 7 offsets", func() int64 {
 		_, session := r.current()
 		if session == nil {
 			return -1
@@ -221,9 +222,9 @@ func TestAnOpenTransactionIsSaid(t *testing.T) {
 			return -1
 		}
 		return behind
-	}, func(n int64) bool { return n >= 0 })
-	if behind != 7 || l.total() != 0 {
-		t.Errorf("%d offsets are held back, %d records were read", behind, l.total())
+	}, func(n int64) bool { return n == 7 })
+	if n := len(recordsOf(l, "a", 0)); n != 0 {
+		t.Errorf("%d records were read", n)
 	}
 	if err := cl.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
 		t.Fatal(err)
