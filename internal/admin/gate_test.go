@@ -47,12 +47,19 @@ func dial(t *testing.T, address string) net.Conn {
 	return c
 }
 
+const plainRequest = "GET / HTTP/1.1\r\nHost: x\r\n\r\n"
+
 // ask sends a request, and gives what comes back.
 func ask(t *testing.T, c net.Conn) string {
 	t.Helper()
-	if _, err := io.WriteString(c, "GET / HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
+	if _, err := io.WriteString(c, plainRequest); err != nil {
 		return err.Error()
 	}
+	return answerOn(c)
+}
+
+// answerOn reads one answer, and gives its body and the error.
+func answerOn(c net.Conn) string {
 	answer, err := http.ReadResponse(bufio.NewReader(c), nil)
 	if err != nil {
 		return err.Error()
@@ -65,16 +72,22 @@ func ask(t *testing.T, c net.Conn) string {
 // TestSilentConnectionsGiveWay to those with a request. One that is being answered always stays.
 func TestSilentConnectionsGiveWay(t *testing.T) {
 	const most = 8
-	release := make(chan struct{})
+	begun, release := make(chan struct{}), make(chan struct{})
 	var asked atomic.Int32
 	gate, _, address := guarded(t, most, func(w http.ResponseWriter, _ *http.Request) {
 		if asked.Add(1) == 1 {
+			close(begun)
 			<-release
 		}
 		_, _ = io.WriteString(w, "here")
 	})
 	long, answer := dial(t, address), make(chan string, 1)
 	go func() { answer <- ask(t, long) }()
+	select {
+	case <-begun: // until then, the gate may close that connection too
+	case got := <-answer:
+		t.Fatalf("the first request got %q", got)
+	}
 	for range 10 * most {
 		dial(t, address)
 	}
@@ -103,9 +116,14 @@ func TestManyWhoAskAtOnceAreAllAnswered(t *testing.T) {
 	var clients sync.WaitGroup
 	for range 200 {
 		c := dial(t, address)
+		// The request goes out before the next client comes, so no connection counts as silent.
+		if _, err := io.WriteString(c, plainRequest); err != nil {
+			t.Error(err)
+			break
+		}
 		clients.Go(func() {
 			defer func() { _ = c.Close() }()
-			if got := ask(t, c); got != "here<nil>" {
+			if got := answerOn(c); got != "here<nil>" {
 				t.Errorf("got %q", got)
 			}
 		})
