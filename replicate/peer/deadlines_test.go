@@ -150,6 +150,7 @@ func TestStreamsOfAPeerAreBounded(t *testing.T) {
 	}
 	other := open(n3)
 	first := open(n2)
+	await(t, "n1 has both", func() bool { return count("n3") == 1 && count("n2") == 1 })
 	for i := range maxRaftStreams + 5 {
 		open(n2)
 		await(t, "n1 has it", func() bool { return count("n2") == min(i+2, maxRaftStreams) })

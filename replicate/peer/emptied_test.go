@@ -45,10 +45,9 @@ func emptied(t *testing.T, atB Elects, bare ...raft.ServerAddress) (c, b *raftNo
 // a dangerous sequence.
 func TestWithoutTheGateAnEmptiedNodeElects(t *testing.T) {
 	t.Parallel()
-	c, _, _ := emptied(t, everybody, "n1", "n2", "n3")
-	leader := awaitLeader(t, c)
-	commit(t, leader, "after")
-	if leader.fsm.has("E") {
+	c, b, _ := emptied(t, everybody, "n1", "n2", "n3")
+	commitOn(t, "after", c, b) // B has no configuration, so C leads first
+	if c.fsm.has("E") || b.fsm.has("E") {
 		t.Error("E is there: the sequence is not the one that loses it")
 	}
 }

@@ -92,6 +92,7 @@ func TestBothSidesSayWhyOnce(t *testing.T) {
 				return nil
 			}
 			await(t, "n1 has refused it several times", func() bool { s := refused(); return s != nil && s.Times > 3 })
+			await(t, "n1 says so", func() bool { return n1.log.count("peer refused", "remote=") > 0 })
 			var seen *Refusal
 			for _, s := range n2.Peers() {
 				seen = s.Refusal
@@ -113,6 +114,8 @@ func TestAnAddressThatLeadsBack(t *testing.T) {
 	n1 := openHub(t, "n1", nil)
 	n1.SetPeer("n2", n1.Addr().String())
 	await(t, "it is said", func() bool { return n1.log.count("n1 has connected to itself") > 0 })
+	// The accepting end may log before the dialling end records the refusal.
+	await(t, "it is recorded", func() bool { return n1.status("n2").LastError != "" })
 	if s := n1.status("n2"); s.Reachable || s.Refusal == nil || s.Refusal.Code != CodeSelf {
 		t.Errorf("status %+v", s)
 	}
@@ -127,22 +130,22 @@ func TestARefusalThatIsOverIsSaid(t *testing.T) {
 	await(t, "both say so", func() bool {
 		return n2.log.count("peer is back", "peer=n1") == 1 && n1.log.count("peer welcome now", "peer=n2") == 1
 	})
-	if n := len(n1.Rejections()); n != 0 {
-		t.Errorf("rejections: %+v", n1.Rejections())
-	}
+	// A refusal may be recorded after the next handshake. The one after that clears it.
+	await(t, "no rejection is left", func() bool { return len(n1.Rejections()) == 0 })
 	n1.Forget("n2")
 	await(t, "n2 is refused again", func() bool { return n2.status("n1").Refusal != nil })
 }
 
 func TestAPeerThatIsAway(t *testing.T) {
 	n1 := openHub(t, "n1", nil)
-	gone := listen(t)
-	n1.SetPeer("n2", gone.Addr().String())
-	_ = gone.Close()
-	await(t, "it is noticed", func() bool { return n1.status("n2").LastError != "" })
+	gone := refusingAddress(t)
+	n1.SetPeer("n2", gone)
+	await(t, "it is noticed and said", func() bool {
+		return n1.status("n2").LastError != "" && n1.log.count("peer is away") > 0
+	})
 	start := time.Now()
 	_, err := n1.Call(awaitCtx(t), "n2", "anything", nil)
-	mustFail(t, err, "node n2", gone.Addr().String(), "connecting", "refused")
+	mustFail(t, err, "node n2", gone, "connecting", "refused")
 	if took := time.Since(start); took > time.Second {
 		t.Errorf("it took %s", took)
 	}
@@ -229,6 +232,7 @@ func TestGarbageIsAnsweredAndSaidOnce(t *testing.T) {
 		}
 	}
 	await(t, "all were noticed", func() bool { s := n1.Rejections(); return len(s) == 1 && s[0].Times == 5 })
+	await(t, "it is said", func() bool { return n1.log.count("came to nothing") > 0 })
 	if n := n1.log.count("came to nothing"); n != 1 {
 		t.Errorf("said %d times:\n%s", n, n1.log)
 	}
@@ -276,7 +280,8 @@ func TestTwinsAreSaid(t *testing.T) {
 		close(held)
 		return err
 	})
-	twin.SetPeer("n1", n1.Addr().String())
+	// The twin gets no watcher. Its ping would be a short appearance with a log line of its own.
+	twin.addresses.set("n1", n1.Addr().String(), func() {})
 	answer, err := twin.Stream(awaitCtx(t), "n1", "hold", nil)
 	if err != nil {
 		t.Fatal(err)

@@ -66,6 +66,8 @@ type testHub struct {
 	*Hub
 	log      *lines
 	listener *pausableListener
+	// raftTimeout is the heartbeat, election and lease timeout that startRaft uses.
+	raftTimeout time.Duration
 }
 
 // pausableListener holds accepted connections back while paused is locked.
@@ -88,6 +90,20 @@ func listen(t testing.TB) net.Listener {
 		t.Fatal(err)
 	}
 	return l
+}
+
+// refusingAddress returns an address that refuses connections. It is the dialling end of an open
+// connection, so no other process can listen there.
+func refusingAddress(t testing.TB) string {
+	t.Helper()
+	l := listen(t)
+	t.Cleanup(func() { _ = l.Close() })
+	c, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	return c.LocalAddr().String()
 }
 
 // openHub opens a hub on loopback that pings often. change may edit the configuration.
@@ -114,7 +130,7 @@ func openHub(t testing.TB, node string, change func(*Config)) *testHub {
 			t.Error(err)
 		}
 	})
-	return &testHub{h, log, listener}
+	return &testHub{Hub: h, log: log, listener: listener, raftTimeout: 400 * time.Millisecond}
 }
 
 // connectAll gives each hub the addresses of all. A hub dials a new peer at once, so no hub accepts

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -133,7 +134,7 @@ func startRaft(t testing.TB, h *testHub, d *disk, elects Elects, padding int, vo
 	}
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(h.ID().Node)
-	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = 400*time.Millisecond, 400*time.Millisecond, 400*time.Millisecond
+	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = h.raftTimeout, h.raftTimeout, h.raftTimeout
 	rc.CommitTimeout = 5 * time.Millisecond
 	rc.Logger = hclog.New(&hclog.LoggerOptions{Output: h.log, Level: hclog.Debug})
 	rc.ShutdownOnRemove = false
@@ -205,8 +206,31 @@ func others(of *raftNode, nodes ...*raftNode) []*raftNode {
 // addresses are given.
 func threeNodes(t testing.TB, change func(*Config), bare ...raft.ServerAddress) []*raftNode {
 	t.Helper()
+	return startVoters(t, threeHubs(t, change), bare...)
+}
+
+// steadyNodes starts three voters, and makes the first one campaign. Their timeouts are so long
+// that a busy machine causes no other election.
+func steadyNodes(t testing.TB, change func(*Config)) []*raftNode {
+	t.Helper()
+	hubs := threeHubs(t, change)
+	for _, h := range hubs {
+		h.raftTimeout = testTimeout
+	}
+	nodes := startVoters(t, hubs)
+	nodes[0].transport.Campaign()
+	return nodes
+}
+
+func threeHubs(t testing.TB, change func(*Config)) []*testHub {
+	t.Helper()
 	hubs := []*testHub{openHub(t, "n1", change), openHub(t, "n2", change), openHub(t, "n3", change)}
 	connectAll(hubs...)
+	return hubs
+}
+
+func startVoters(t testing.TB, hubs []*testHub, bare ...raft.ServerAddress) []*raftNode {
+	t.Helper()
 	voters := bare
 	for _, h := range hubs {
 		if len(bare) == 0 {
@@ -251,7 +275,7 @@ func TestThreeNodesReplicate(t *testing.T) {
 		"TLS": func(c *Config) { c.TLS = ca.issue(t, t.TempDir(), named(c.ID.Node)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			nodes := threeNodes(t, change)
+			nodes := steadyNodes(t, change)
 			leader := awaitLeader(t, nodes...)
 			for i := range 50 {
 				commit(t, leader, fmt.Sprint("e", i))
@@ -278,8 +302,8 @@ func TestLeadersDieAndComeBack(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t, nil)
 	for round := range 5 {
+		commitOn(t, fmt.Sprint("before", round), nodes...)
 		leader := awaitLeader(t, nodes...)
-		commit(t, leader, fmt.Sprint("before", round))
 		address := leader.Addr().String()
 		leader.crash(t)
 		rest := others(leader, nodes...)
@@ -305,8 +329,7 @@ func TestHalfOpenConnections(t *testing.T) {
 	n2.SetPeer("n1", to1.Addr().String())
 	a := startRaft(t, n1, newDisk(), everybody, 0, "n1", "n2")
 	b := startRaft(t, n2, newDisk(), everybody, 0, "n1", "n2")
-	leader := awaitLeader(t, a, b)
-	commit(t, leader, "before")
+	commitOn(t, "before", a, b)
 	to1.stall()
 	to2.stall()
 	await(t, "nobody leads", func() bool { return a.State() != raft.Leader && b.State() != raft.Leader })
@@ -355,7 +378,7 @@ func TestASnapshotIsInstalled(t *testing.T) {
 // A lane is closed while others send to it, and is opened again.
 func TestALaneIsClosedAndOpened(t *testing.T) {
 	t.Parallel()
-	nodes := threeNodes(t, nil)
+	nodes := steadyNodes(t, nil)
 	leader := awaitLeader(t, nodes...)
 	follower := others(leader, nodes...)[0]
 	if _, err := follower.Transport(0, everybody); err == nil {
@@ -376,12 +399,16 @@ func TestAForgottenPeerIsCutOff(t *testing.T) {
 	nodes := threeNodes(t, nil)
 	leader := awaitLeader(t, nodes...)
 	gone := others(leader, nodes...)[0]
+	ofGone := func(s *stream) bool { return s.who.Node == gone.ID().Node }
+	open := leader.streams.matching(ofGone)
 	for _, n := range others(gone, nodes...) {
 		n.Forget(gone.ID().Node)
 	}
-	if n := len(leader.streams.matching(func(s *stream) bool { return s.who.Node == gone.ID().Node })); n != 0 {
+	if n := len(leader.streams.matching(func(s *stream) bool { return slices.Contains(open, s) })); n != 0 {
 		t.Errorf("%d streams are left", n)
 	}
+	// A handshake that was under way registers its stream, and then closes it.
+	await(t, "no stream is left", func() bool { return len(leader.streams.matching(ofGone)) == 0 })
 	commitOn(t, "without it", others(gone, nodes...)...)
 	await(t, "it learns why", func() bool {
 		r := gone.status(leader.ID().Node).Refusal
