@@ -123,7 +123,10 @@ func handOverNeverFinishes(t *testing.T, wonAgain bool) {
 		next += 10
 		<-old.term.ctx.Done()
 		for old.Status().Role != "leader" {
-			_ = now.HandOver(t.Context(), id) // it may have to be caught up first
+			// It may have to be caught up first. If its election is slow, another node wins.
+			for _, n := range others {
+				_ = n.HandOver(t.Context(), id)
+			}
 			old.eventually("an election to end", func() bool { return old.Status().Role != "candidate" })
 		}
 	} else if err := old.append(seal(t, "a", 10, 10, 10)); !errors.Is(err, record.ErrRefused) {
@@ -147,6 +150,9 @@ func handOverNeverFinishes(t *testing.T, wonAgain bool) {
 	nodes[slices.Index(nodes, old)] = g.open(id)
 
 	now := g.leader(nodes...)
+	for now.term.ctx.Err() != nil { // a term from the hand-overs above
+		now = g.leader(nodes...)
+	}
 	if got := now.next("a"); got != next {
 		t.Errorf("the log goes on at %d, want %d", got, next)
 	}

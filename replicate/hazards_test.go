@@ -52,7 +52,11 @@ func TestRaftHazard2GroupsHaveNoLimitInBytes(t *testing.T) {
 	outcomes := make(chan error, maxAppendEntries)
 	handed := int64(0)
 	for ; handed < maxAppendEntries; handed++ {
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		wait := 50 * time.Millisecond
+		if (handed+2)*size <= defaultInFlightBytes { // this block surely fits
+			wait = patience
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), wait)
 		err := l.term.Append(ctx, seal(t, "a", handed, 1, size), func(err error) { outcomes <- err })
 		cancel()
 		if errors.Is(err, context.DeadlineExceeded) {

@@ -13,9 +13,12 @@ import (
 )
 
 // killed copies what a kill at this moment leaves of a running lane: its directory and its log.
-func killed(t *testing.T, cfg Config) Config {
+func killed(t *testing.T, l *lane, cfg Config) Config {
 	t.Helper()
 	dir := t.TempDir()
+	// Housekeeping must not remove an old snapshot that the copy has already listed.
+	l.snapshots.mu.Lock()
+	defer l.snapshots.mu.Unlock()
 	// Snapshots come by rename, and stable.db is written by nobody while the lead is steady.
 	if err := os.CopyFS(dir, os.DirFS(cfg.Dir)); err != nil {
 		t.Fatal(err)
@@ -84,7 +87,7 @@ func TestReplayIsBounded(t *testing.T) {
 			if first, _ := cfg.Store.FirstIndex(); first != 1 {
 				t.Errorf("the log begins at %d although nothing was delivered", first)
 			}
-			after := killed(t, cfg)
+			after := killed(t, l, cfg)
 			if entries, bytes := replayed(t, after); tt.entries > 0 && entries > tt.entries || tt.bytes > 0 && bytes > tt.bytes+block {
 				t.Errorf("a start replays %d entries of %d bytes", entries, bytes)
 			}
@@ -109,7 +112,7 @@ func TestRestartsAloneAreReplayedNoFurther(t *testing.T) {
 	for range 25 {
 		l := start(t, cfg)
 		l.eventually("the snapshot that is due", func() bool { return !l.snapshotDue() })
-		after := killed(t, cfg)
+		after := killed(t, l, cfg)
 		// What follows the last command of a start is seen with the next one's.
 		if entries, _ := replayed(t, after); entries > cfg.SnapshotEntries+3 {
 			t.Fatalf("a start replays %d entries, want at most %d", entries, cfg.SnapshotEntries)

@@ -28,6 +28,12 @@ func (l *lane) awaitHeld(want string) {
 	l.eventually("intake held by \""+want+"\"", func() bool { got, _ := l.term.Held(); return got == want })
 }
 
+// awaitRelease waits until the first batch is released. Intake opens as soon as that is due.
+func (l *lane) awaitRelease() {
+	l.t.Helper()
+	l.eventually("a release", func() bool { return l.FirstSeq() > 1 })
+}
+
 // TestIntakeIsHeldAtMaxBytes: undelivered batches hold intake, cuts and dones
 // still go, and intake resumes by itself when there is room.
 func TestIntakeIsHeldAtMaxBytes(t *testing.T) {
@@ -42,7 +48,11 @@ func TestIntakeIsHeldAtMaxBytes(t *testing.T) {
 	next := int64(0)
 	var err error
 	for range 40 {
-		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		wait := patience
+		if l.space.measure() != "" { // only a held block is given up
+			wait = 300 * time.Millisecond
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), wait)
 		outcomes := make(chan error, 1)
 		err = l.term.Append(ctx, seal(t, "a", next, 1, 5_000), func(err error) { outcomes <- err })
 		cancel()
@@ -56,7 +66,6 @@ func TestIntakeIsHeldAtMaxBytes(t *testing.T) {
 		if next%3 == 0 {
 			l.cut()
 		}
-		l.space.measure()
 	}
 	if !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("a full log gave %v", err)
@@ -74,9 +83,7 @@ func TestIntakeIsHeldAtMaxBytes(t *testing.T) {
 	}
 	l.awaitHeld("")
 	l.mustAppend(seal(t, "a", next, 1, 5_000))
-	if l.FirstSeq() == 1 {
-		t.Error("nothing was released")
-	}
+	l.awaitRelease()
 	if _, err := l.offsets(1); !errors.Is(err, record.ErrReleased) {
 		t.Errorf("a released batch gave %v", err)
 	}
@@ -146,9 +153,7 @@ func TestSteadyFlowIsNotHeld(t *testing.T) {
 		l.done("files", l.cut())
 		l.space.measure()
 	}
-	if l.FirstSeq() == 1 {
-		t.Error("nothing was released")
-	}
+	l.awaitRelease()
 	if kept := l.keptBatches(); kept < 10 {
 		t.Errorf("only %d batches are kept", kept)
 	}
@@ -164,8 +169,8 @@ func TestIntakeIsHeldBelowMinFree(t *testing.T) {
 	l := start(t, cfg)
 	l.bases("a")
 	l.mustAppend(seal(t, "a", 0, 1, 10))
-	free.Store(900)
 	_, changed := l.term.Held()
+	free.Store(900)
 	<-changed
 	l.awaitHeld(HeldMinFree)
 	l.cut() // still goes
@@ -237,7 +242,7 @@ func TestDeliveredBatchesGoForAnotherNodesDisk(t *testing.T) {
 		t.Fatalf("batch %d is the first, and there is room everywhere", got)
 	}
 	free.Store(minFree)
-	l.eventually("a release", func() bool { return l.FirstSeq() > 1 })
+	l.awaitRelease()
 }
 
 // TestDrainedLogGivesTheDiskBack: with less in the log than a snapshot is
@@ -309,6 +314,7 @@ func TestIntakeIsHeldByTooManyBatches(t *testing.T) {
 	l.awaitHeld(HeldMaxBatches)
 	l.done("files", 1)
 	l.awaitHeld("")
+	l.awaitRelease()
 	if got := l.FirstSeq(); got != 2 {
 		t.Errorf("first batch is %d", got)
 	}
@@ -318,7 +324,8 @@ func TestIntakeIsHeldByTooManyBatches(t *testing.T) {
 func TestRetentionReleasesDeliveredBatches(t *testing.T) {
 	var ahead atomic.Int64
 	cfg := testConfig(t, t.TempDir(), newMemStore())
-	cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	began := time.Now() // the clock stands, so only the test ends the retention
+	cfg.Clock = func() time.Time { return began.Add(time.Duration(ahead.Load())) }
 	cfg.Retention = 2 * time.Second
 	l := start(t, cfg)
 	l.bases("a")

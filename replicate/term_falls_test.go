@@ -66,7 +66,8 @@ func TestAHeartbeatThatIsOvertakenByAVote(t *testing.T) {
 		return func() {}
 	}
 	l := launch(t, cfg)
-	_, other := raft.NewInmemTransport(addressOf("n3"))
+	// The vote is answered only after its syncs, which may take long.
+	_, other := raft.NewInmemTransportWithTimeout(addressOf("n3"), patience)
 	other.Connect(addressOf("n1"), net.InmemTransport)
 
 	from := func(id string) raft.RPCHeader {
