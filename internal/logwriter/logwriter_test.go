@@ -40,31 +40,34 @@ func (r *reader) lines() []string {
 func missing(n uint64) []byte { return fmt.Appendf(nil, "%d missing\n", n) }
 
 // Nothing is dropped while somebody reads, not even the lines right before Close.
+// Time is virtual, because Close takes a goroutine that stalls for a reader that hangs.
 func TestNothingIsLeftOutWhileSomebodyReads(t *testing.T) {
-	var r reader
-	w := New(&r, missing)
-	var writers sync.WaitGroup
-	const each = 2000
-	for who := range 4 {
-		writers.Go(func() {
-			for i := range each {
-				fmt.Fprintf(w, "%d %d\n", who, i)
-			}
-		})
-	}
-	writers.Wait()
-	w.Close()
-	next := [4]int{}
-	for _, line := range r.lines() {
-		var who, i int
-		if _, err := fmt.Sscanf(line, "%d %d", &who, &i); err != nil || i != next[who] {
-			t.Fatalf("line %q, where %d was to come: %v", line, next[who], err)
+	synctest.Test(t, func(t *testing.T) {
+		var r reader
+		w := New(&r, missing)
+		var writers sync.WaitGroup
+		const each = 2000
+		for who := range 4 {
+			writers.Go(func() {
+				for i := range each {
+					fmt.Fprintf(w, "%d %d\n", who, i)
+				}
+			})
 		}
-		next[who]++
-	}
-	if next != [4]int{each, each, each, each} || w.LeftOut() != 0 {
-		t.Errorf("%v lines came, %d were left out", next, w.LeftOut())
-	}
+		writers.Wait()
+		w.Close()
+		next := [4]int{}
+		for _, line := range r.lines() {
+			var who, i int
+			if _, err := fmt.Sscanf(line, "%d %d", &who, &i); err != nil || i != next[who] {
+				t.Fatalf("line %q, where %d was to come: %v", line, next[who], err)
+			}
+			next[who]++
+		}
+		if next != [4]int{each, each, each, each} || w.LeftOut() != 0 {
+			t.Errorf("%v lines came, %d were left out", next, w.LeftOut())
+		}
+	})
 }
 
 // A hanging reader blocks nobody. It costs lines, and their number appears in their place.
