@@ -120,6 +120,7 @@ func TestStreamsLeaveConnectionsForOthers(t *testing.T) {
 			if all, err := io.ReadAll(body); err != nil || strings.Count(string(all), "data: ") != 1 {
 				t.Fatalf("a further viewer must get one event, but got %.200s: %v", all, err)
 			}
+			synctest.Wait() // the server frees the slot only after its last write
 		}
 		if status, _ := s.get("/-/healthy", ""); status != http.StatusOK || time.Since(began) > 0 {
 			t.Errorf("a probe got status %d after %s", status, time.Since(began))
