@@ -252,9 +252,13 @@ func (c *cluster) allVote() bool {
 	return true
 }
 
-// await waits for a condition, in virtual time.
+// await waits for a condition, in virtual time. It looks only while the nodes are at rest, because
+// a leader's timer may fire at the same instant.
 func (c *cluster) await(what string, ok func() bool) {
-	for begun := time.Now(); !ok(); time.Sleep(50 * time.Millisecond) {
+	for begun := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		if synctest.Wait(); ok() {
+			return
+		}
 		if c.reap(); time.Since(begun) > waitLimit {
 			for _, n := range c.nodes {
 				c.note("%s %+v", n.id, n.lane.Status())
