@@ -382,10 +382,12 @@ func FuzzNames(f *testing.F) {
 	for _, s := range []string{"batch-0-00000000000000000001.jsonl", "batch-4294967295-18446744073709551615.csv.gz", "batch-0-1.x", "batch-", ".tmp-0-00000000000000000001-3-n-1", ".tmp-0-cursor-1-n", ".tmp--", "batch-0-00000000000000000000.x"} {
 		f.Add(s)
 	}
+	f.Add("a.b/batch-0-00000000000000000001.jsonl")
 	f.Fuzz(func(t *testing.T, name string) {
 		if id, ok := parseFinal(name); ok {
-			_, suffix, _ := strings.Cut(name, ".")
-			if got := finalName(id, "."+suffix); got != name {
+			base := filepath.Base(name) // the file of a batch may lie in a folder
+			_, suffix, _ := strings.Cut(base, ".")
+			if got := finalName(id, "."+suffix); got != base {
 				t.Errorf("%q is read as %v, which is written %q", name, id, got)
 			}
 		}
