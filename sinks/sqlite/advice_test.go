@@ -43,7 +43,7 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 			s := newSink(t, totals(t, path))
 			open(t, s, deliveredBelow(1, 1))
 			deliver(t, s, batch(1, 1, lines(1, "a|1")...))
-			if err := s.Close(); err != nil {
+			if err := closeAndWait(s); err != nil {
 				t.Fatal(err)
 			}
 			if c.before != nil {

@@ -44,7 +44,7 @@ func TestADatabaseOf02(t *testing.T) {
 	id.Held = 0
 	open(t, s, id)
 	deliver(t, s, batch(8, 9))
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Fatal(err)
 	}
 	open(t, newSink(t, totals(t, path)), deliveredBelow(9, 10))
@@ -59,7 +59,7 @@ func TestPutBackInPlace(t *testing.T) {
 	s := newSink(t, totals(t, path))
 	open(t, s, deliveredBelow(1, 1))
 	deliver(t, s, batch(1, 1, lines(1, "a|1")...))
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Fatal(err)
 	}
 	night, err := os.ReadFile(path)
@@ -78,7 +78,7 @@ func TestPutBackInPlace(t *testing.T) {
 	if err := s.Deliver(t.Context(), batch(2, 3, lines(3, "a|1")...), r.settle); !errors.As(err, &again) || r.calls != 0 {
 		t.Errorf("got %v, want the database to be opened again", err)
 	}
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Fatal(err)
 	}
 	var lacks *sinks.LacksError
@@ -97,7 +97,7 @@ func TestALedgerThatWasCleared(t *testing.T) {
 	run(t, path, `DELETE FROM forebay_ledger`)
 	deliver(t, s, batch(1, 2, lines(2, "a|1")...))
 	run(t, path, `DELETE FROM forebay_ledger`)
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Fatal(err)
 	}
 	s = newSink(t, totals(t, path))
@@ -118,7 +118,7 @@ func TestATableThatIsGone(t *testing.T) {
 	if err := s.Deliver(t.Context(), batch(1, 2, lines(2, "a|1")...), new(recorder).settle); !errors.As(err, &again) {
 		t.Errorf("got %v, want the database to be opened again", err)
 	}
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Open(t.Context(), deliveredBelow(1, 1)); !errors.Is(err, sinks.ErrAbsent) {

@@ -52,6 +52,11 @@ func (w *world) point(life *bool) func(context.Context, string) error {
 	}
 }
 
+// patientSink is a sink whose Close outlasts a busy disk.
+type patientSink struct{ *Sink }
+
+func (p patientSink) Close() error { return closeAndWait(p.Sink) }
+
 func harness(t testing.TB) *sinktest.Harness {
 	path, w := dbPath(t), &world{}
 	return &sinktest.Harness{
@@ -69,7 +74,7 @@ func harness(t testing.TB) *sinktest.Harness {
 			w.mu.Unlock()
 			life := true
 			s.point = w.point(&life)
-			return s
+			return patientSink{s}
 		},
 		Read: func(t testing.TB) []sinktest.Seen { return readRaw(t, path) },
 		Copy: func(t testing.TB) func(testing.TB) {

@@ -77,7 +77,7 @@ func crashChild() error {
 			return err
 		}
 	}
-	return s.Close()
+	return closeAndWait(s)
 }
 
 // child runs a child process. It returns the last batch that the child reported, or from-1.
@@ -131,7 +131,7 @@ func TestKilledAtEachStep(t *testing.T) {
 			open(t, s, identity(1, 1))
 			deliver(t, s, crashBatch(1, 1))
 			deliver(t, s, crashBatch(1, 2))
-			if err := s.Close(); err != nil {
+			if err := closeAndWait(s); err != nil {
 				t.Fatal(err)
 			}
 			if last := child(t, path, 2, 3, step, nil); last != 2 {

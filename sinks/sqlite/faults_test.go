@@ -94,7 +94,7 @@ func TestErrorsAreToldApart(t *testing.T) {
 			if err == nil || sinks.IsPermanent(err) != tc.permanent || !strings.Contains(err.Error(), tc.want) {
 				t.Errorf("error %v (permanent %v), want %q (%v)", err, sinks.IsPermanent(err), tc.want, tc.permanent)
 			}
-			if err := s.Close(); err != nil {
+			if err := closeAndWait(s); err != nil {
 				t.Error(err)
 			}
 		})
@@ -178,7 +178,7 @@ func TestCorruptDatabaseIsPermanent(t *testing.T) {
 		recs = append(recs, lines(int64(i), strings.Repeat("x", 40)+string(rune('a'+i%26))+strings.Repeat("y", i%50)+"|1")...)
 	}
 	deliver(t, s, batch(1, 1, recs...))
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(path)

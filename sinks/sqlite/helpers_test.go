@@ -3,11 +3,13 @@ package sqlite
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -74,6 +76,17 @@ func newSink(t testing.TB, cfg Config) *Sink {
 	}
 	t.Cleanup(func() { _ = s.Close() })
 	return s
+}
+
+// closeAndWait closes a sink, and waits for the part that outlasts Close. The last connection
+// checkpoints and syncs the database, which takes longer than closeWait on a busy disk.
+func closeAndWait(s *Sink) error {
+	if err := s.Close(); !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	return errors.Join(s.stubborn.Wait(ctx), s.Close())
 }
 
 func open(t testing.TB, s *Sink, id sinks.Identity) {

@@ -151,7 +151,7 @@ func TestSideFilesStayForReaders(t *testing.T) {
 	s := newSink(t, totals(t, path))
 	open(t, s, identity(1, 1))
 	deliver(t, s, batch(1, 1, lines(0, "a|1")...))
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Fatal(err)
 	}
 	if wal, err := os.Stat(path + "-wal"); err != nil || wal.Size() != 0 {
@@ -200,7 +200,7 @@ func TestAnOldSQLiteReadsIt(t *testing.T) {
 	open(t, s, identity(1, 1))
 	deliver(t, s, batch(1, 1, lines(0, "a|1.5", "a|2")...))
 	read("while the sink is open")
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Fatal(err)
 	}
 	read("after it was closed")

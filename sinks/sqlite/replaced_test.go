@@ -58,11 +58,11 @@ func TestABackupRenamedOverTheOpenFile(t *testing.T) {
 			s := withBackup(t, path)
 			if how == "moved first" {
 				must(t, os.Rename(path, path+".old"))
-				must(t, s.Close())
+				must(t, closeAndWait(s))
 				expect(t, path+".old", `SELECT score FROM pages`, "2")
 			}
 			must(t, os.Rename(path+".night", real))
-			must(t, s.Close())
+			must(t, closeAndWait(s))
 			lacksBatch2(t, newSink(t, totals(t, path)), path)
 		})
 	}
@@ -78,9 +78,9 @@ func TestABackupRenamedOverASharedFile(t *testing.T) {
 	open(t, other, deliveredBelow(1, 1))
 	s := withBackup(t, path)
 	must(t, os.Rename(path+".night", path))
-	must(t, s.Close())
+	must(t, closeAndWait(s))
 	lacksBatch2(t, s, path)
-	must(t, other.Close())
+	must(t, closeAndWait(other))
 	expect(t, path, `SELECT score FROM pages`, "2")
 }
 
@@ -99,7 +99,7 @@ func TestAWALThatCannotBeEmptiedIsNamed(t *testing.T) {
 	must(t, reading.QueryRowContext(t.Context(), `SELECT score FROM pages`).Scan(new(int)))
 	must(t, os.Rename(path+".night", path))
 	for range 2 {
-		must(t, s.Close())
+		must(t, closeAndWait(s))
 		if err := s.Open(t.Context(), deliveredBelow(1, 3)); err == nil || sinks.IsPermanent(err) || !strings.Contains(err.Error(), path+"-wal") {
 			t.Fatalf("got %v, want a temporary error that names the WAL", err)
 		}
@@ -121,8 +121,8 @@ func TestANewWALWithTheOldInodeIsNoStray(t *testing.T) {
 	s := withBackup(t, path)
 	must(t, os.Link(path+"-wal", path+".inode"))
 	must(t, os.Rename(path+".night", path))
-	must(t, s.Close())
-	must(t, other.Close())
+	must(t, closeAndWait(s))
+	must(t, closeAndWait(other))
 	must(t, os.Rename(path+".inode", path+"-wal")) // empty by now
 	lacksBatch2(t, s, path)
 	open(t, other, deliveredBelow(1, 1))

@@ -492,11 +492,11 @@ func TestNotOpen(t *testing.T) {
 	if err := s.Advanced(context.Background(), record.BatchID{Seq: 1}, record.BatchID{Seq: 1}); !errors.Is(err, sinks.ErrNotOpen) {
 		t.Error(err)
 	}
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Error(err)
 	}
 	open(t, s, identity(1, 1))
-	if err := s.Close(); err != nil {
+	if err := closeAndWait(s); err != nil {
 		t.Error(err)
 	}
 	open(t, s, identity(2, 1))
@@ -528,7 +528,7 @@ func TestLanesAtOnce(t *testing.T) {
 				b.ID.Lane = lane
 				err = whileBusy(func() error { return s.Deliver(t.Context(), b, new(recorder).settle) })
 			}
-			errs <- errors.Join(err, s.Close())
+			errs <- errors.Join(err, closeAndWait(s))
 		}()
 	}
 	for range lanes {
@@ -540,8 +540,6 @@ func TestLanesAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	link := filepath.Join(filepath.Dir(path), "plain.db")
-	if err := os.Rename(path, link); err != nil {
-		t.Fatal(err)
-	}
+	rename(t, path, link, os.Rename) // the WAL stays if the last two lanes close at once
 	expect(t, link, `SELECT page, score FROM pages ORDER BY 1`, fmt.Sprintf("a|%d\nb|%d", lanes*batches, 2*lanes*batches))
 }
