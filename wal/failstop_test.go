@@ -161,6 +161,10 @@ func TestFailStopAtEachOperation(t *testing.T) {
 		l, err := Open(cfg)
 		if err == nil {
 			err = v.run(l, what)
+			// The log's own goroutine may fail in a trim, and say so only after the steps.
+			if late := new(FailedError); err == nil && errors.As(l.Err(), &late) && late.Op == "trimming" {
+				err = late
+			}
 		} else if !errors.Is(err, syscall.EIO) {
 			t.Fatalf("%s: %v", what, err)
 		}
