@@ -133,8 +133,8 @@ func openHub(t testing.TB, node string, change func(*Config)) *testHub {
 	return &testHub{Hub: h, log: log, listener: listener, raftTimeout: 400 * time.Millisecond}
 }
 
-// connectAll gives each hub the addresses of all. A hub dials a new peer at once, so no hub accepts
-// until all know each other. Otherwise the first dial could be refused as unknown.
+// connectAll gives each hub the addresses of all. A hub dials a new peer at once, so no hub
+// accepts until all know each other. Otherwise the first dial could be refused as unknown.
 func connectAll(hubs ...*testHub) {
 	for _, h := range hubs {
 		h.listener.paused.Lock()
