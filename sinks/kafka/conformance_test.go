@@ -22,8 +22,12 @@ func TestConformance(t *testing.T) {
 // harness leaves it to the sink to make the topic.
 func (c *cluster) harness(_ testing.TB, topic string) *sinktest.Harness {
 	var armed atomic.Pointer[sinktest.Fault]
+	var memory uint64
+	if c.fake != nil {
+		memory = 96 << 20 // the broker's requests and its log lie in the same heap
+	}
 	return &sinktest.Harness{
-		Kind: Kind(), Variants: 2, Fences: true,
+		Kind: Kind(), Variants: 2, Fences: true, MemoryBytes: memory,
 		Make: func(t testing.TB, variant int) sinks.Sink {
 			cfg := c.settings(topic)
 			cfg.Create, cfg.Partitions, cfg.OriginHeaders = true, 1, true
