@@ -58,12 +58,12 @@ func TestRemediesForASinkAheadOfTheLog(t *testing.T) {
 	stop = d.run(d.pagesSink())
 	d.types("forebay sinks resume pages --addr " + d.address)
 	d.awaitSinks("idle", 3, "pages")
+	fence := d.term(0)
 	stop()
 	if err := errors.Join(os.RemoveAll(d.path("data")), os.Rename(older, d.path("data"))); err != nil {
 		t.Fatal(err)
 	}
-	d.move()
-	stop = d.run(d.pagesSink())
+	stop = d.startAtTerm(0, fence, func() func() { d.move(); return d.run(d.pagesSink()) })
 	d.types("forebay sinks resume pages --addr " + d.address) // the copy has it paused
 	repair := d.statusNames("forebay wal repair")
 	if status, _, _ := d.command("status"); !strings.Contains(status, "tell the log that the sink has those before") {
@@ -106,4 +106,28 @@ func TestRemediesForAPrunedLedger(t *testing.T) {
 	if rows := d.pages(); rows != "one two three" {
 		t.Errorf("the table has %q", rows)
 	}
+}
+
+// term waits until the node leads a lane, and returns its Raft term.
+func (d *harness) term(lane int) (term uint64) {
+	d.t.Helper()
+	d.await("the lead", func() bool {
+		status, err := d.client.Status(d.t.Context())
+		if err != nil || len(status.Lanes) <= lane {
+			return false
+		}
+		term = status.Lanes[lane].Term
+		return status.Lanes[lane].Role == "leader"
+	})
+	return term
+}
+
+// startAtTerm starts an older copy of the data until a lane has reached a term. A slow start may
+// take several elections, and the destination fences a copy that had fewer.
+func (d *harness) startAtTerm(lane int, term uint64, start func() (stop func())) (stop func()) {
+	d.t.Helper()
+	for stop = start(); d.term(lane) < term; stop = start() {
+		stop()
+	}
+	return stop
 }

@@ -84,11 +84,12 @@ func TestRemediesForASinkAheadInLaneOne(t *testing.T) {
 	stop = d.start()
 	d.types("forebay sinks resume pages" + at)
 	d.awaitCursor(1, "pages", 3)
+	fence := d.term(1)
 	stop()
 	if err := errors.Join(os.RemoveAll(d.path("data")), os.Rename(older, d.path("data"))); err != nil {
 		t.Fatal(err)
 	}
-	stop = d.start()
+	stop = d.startAtTerm(1, fence, d.start)
 	d.types("forebay sinks resume pages" + at) // the copy has it paused
 	repair := d.statusNames("forebay wal repair")
 	stop()
