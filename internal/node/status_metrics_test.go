@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
+// This test is not parallel. Its thousands of partitions would starve the nodes of other tests.
 func TestSeriesStayBoundedWithManyPartitions(t *testing.T) {
-	t.Parallel()
 	count := func(partitions int32, node string) (series int) {
 		b := newBroker(t, partitions, "clicks")
 		p := newPlace(t, b, "clicks")
