@@ -8,7 +8,16 @@ import (
 // Dialect is what one kind of database brings. It must be safe for concurrent use if
 // [Traits.Server] is true.
 type Dialect interface {
+	Syntax
+	Converter
 	Traits() Traits
+	// Dial makes a connection.
+	Dial(ctx context.Context, mark Mark) (Conn, error)
+}
+
+// Syntax puts the operator's names and expressions into statements. It does no I/O, so its methods
+// may be called in any order, also before Dial.
+type Syntax interface {
 	// Quote turns any name into an identifier. Qualify does so for a table, with its schema.
 	Quote(name string) string
 	Qualify(table string) string
@@ -16,13 +25,16 @@ type Dialect interface {
 	CheckName(name string) error
 	// CheckUpdate refuses an expression that could escape from its place in a statement.
 	CheckUpdate(expression string) error
+}
+
+// Converter turns kinds and values into those of the database. It does no I/O. A column has its
+// type before Fit gets any of its values.
+type Converter interface {
 	// Type returns the type that the operator has declared. Without one, it returns the type for
 	// the column's kind.
 	Type(c *Column, declared string) (Type, error)
 	// Fit converts a value that is not NULL for its column. An error refuses the record.
 	Fit(c *Column, v *Value) error
-	// Dial makes a connection.
-	Dial(ctx context.Context, mark Mark) (Conn, error)
 }
 
 // Traits are the facts in which databases differ.
@@ -129,6 +141,7 @@ type ServerTx interface {
 	Tx
 	// OwnTables lists the sink's own tables. The first is forebay_sinks.
 	OwnTables() []OwnTable
+	// Rollback ends the transaction, and undoes its rows.
 	Rollback(ctx context.Context) error
 	// Lock takes a named lock of this database, until the transaction ends.
 	Lock(ctx context.Context, name string, shared bool) error
