@@ -1,6 +1,10 @@
 package receiver
 
-import "testing"
+import (
+	"testing"
+
+	"forebay/internal/record"
+)
 
 func TestTheLanesSharesOfASinksTopics(t *testing.T) {
 	topo := topology{topics: map[string]topicMeta{
@@ -11,15 +15,19 @@ func TestTheLanesSharesOfASinksTopics(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := r.ShareOf(nil); got != 1.0/3 {
+		count := func(topics ...string) [2]int {
+			own, all := r.CountPartitions(record.SelectTopics(topics))
+			return [2]int{own, all}
+		}
+		if got := count(); got != [2]int{} {
 			t.Errorf("before brokers answer, lane %d has %v", lane, got)
 		}
 		r.setPartitions(topo.lane(lane, 3), topo)
-		want := [3]float64{0.25, 1.0 / 3, 1.0 / 3}
+		want := [3][2]int{{1, 4}, {0, 1}, {1, 3}}
 		if Lane("one", 0, 3) == lane {
-			want = [3]float64{0.5, 1, 1.0 / 3}
+			want = [3][2]int{{2, 4}, {1, 1}, {1, 3}}
 		}
-		if got := [3]float64{r.ShareOf(nil), r.ShareOf([]string{"one"}), r.ShareOf([]string{"three"})}; got != want {
+		if got := [3][2]int{count(), count("one"), count("three")}; got != want {
 			t.Errorf("lane %d has %v, want %v", lane, got, want)
 		}
 	}
