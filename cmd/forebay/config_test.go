@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -21,7 +23,11 @@ topics = ["clicks"]
 		if code := p.run(t.Context(), []string{"config", "example", kind.Name}); code != exitOK {
 			t.Fatalf("%s: exit code %d: %s", kind.Name, code, &stderr)
 		}
-		f, err := node.Parse("forebay.toml", []byte(before+out.String()))
+		path := filepath.Join(t.TempDir(), "forebay.toml")
+		if err := os.WriteFile(path, []byte(before+out.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		f, err := node.Load(path)
 		if err != nil {
 			t.Errorf("%s: %v", kind.Name, err)
 			continue

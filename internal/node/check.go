@@ -28,9 +28,6 @@ import (
 // error is that of the operating system.
 func Load(path string) (*config.File, error) { return check(config.Load(path)) }
 
-// Parse is Load for a text.
-func Parse(path string, text []byte) (*config.File, error) { return check(config.Parse(path, text)) }
-
 // check adds this package's findings to the known problems. f is nil if the file did not parse.
 func check(f *config.File, known error) (*config.File, error) {
 	if f == nil {
