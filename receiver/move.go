@@ -148,8 +148,8 @@ func (r *Receiver) orderedPartitions(topo topology, o MoveOrder) ([]key, error) 
 	return keys, nil
 }
 
-// pendingMove is an order that waits for the pause between two sessions.
-type pendingMove struct {
+// queuedMove is an order that waits for the pause between two sessions.
+type queuedMove struct {
 	MoveOrder
 	done  chan struct{}
 	moves []Move
@@ -163,11 +163,11 @@ const moveNudge = 100 * time.Millisecond
 // exact. Skipped offsets are recorded as a gap. With an error, the result holds the moves that are
 // durable. If ctx ends before reading has stopped, nothing changes.
 func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
-	pending := &pendingMove{MoveOrder: o, done: make(chan struct{})}
+	queued := &queuedMove{MoveOrder: o, done: make(chan struct{})}
 	r.mu.Lock()
 	taken := r.move != nil
 	if !taken {
-		r.move = pending
+		r.move = queued
 	}
 	r.mu.Unlock()
 	if taken {
@@ -177,7 +177,7 @@ func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
 	defer tick.Stop()
 	for {
 		r.mu.Lock()
-		waits, session := r.move == pending, r.session
+		waits, session := r.move == queued, r.session
 		if waits && ctx.Err() != nil {
 			r.move = nil
 			r.mu.Unlock()
@@ -188,8 +188,8 @@ func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
 			r.rejoin(session, "an operator sets offsets")
 		}
 		select {
-		case <-pending.done:
-			return pending.moves, pending.err
+		case <-queued.done:
+			return queued.moves, queued.err
 		case <-tick.C:
 		}
 	}
@@ -199,14 +199,14 @@ func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
 // no block is in flight.
 func (r *Receiver) applyMove(ctx context.Context, k *kafka) bool {
 	r.mu.Lock()
-	pending := r.move
+	queued := r.move
 	r.move = nil
 	r.mu.Unlock()
-	if pending != nil {
-		pending.moves, pending.err = r.moveAll(ctx, k, pending.MoveOrder)
-		close(pending.done)
+	if queued != nil {
+		queued.moves, queued.err = r.moveAll(ctx, k, queued.MoveOrder)
+		close(queued.done)
 	}
-	return pending != nil
+	return queued != nil
 }
 
 func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, error) {

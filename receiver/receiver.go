@@ -65,7 +65,7 @@ type Receiver struct {
 	notes      []Note
 	nonce      uint64
 	incomplete int
-	move       *pendingMove
+	move       *queuedMove
 }
 
 // New checks the configuration; it does not connect.

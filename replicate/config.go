@@ -60,7 +60,7 @@ type Config struct {
 	// means no limit.
 	MaxBytes int64
 	// Intake is held while the disk has fewer bytes free than MinFree or HardFree. Below HardFree,
-	// parked records are copied only if all pending copies leave 8 MiB free. Both need Free.
+	// parked records are copied only if all their copies leave 8 MiB free. Both need Free.
 	MinFree, HardFree int64
 	// MaxBatches is the number of kept batches at which intake is held. Default 200,000.
 	MaxBatches uint64

@@ -31,8 +31,8 @@ func (l listed) admits(r roster, node, address string) error {
 	return l.over(r).admits(node, address)
 }
 
-// addAgain answers `operator add` for a member. It changes nothing. For another address, it names
-// the way that moves this member.
+// addAgain answers `operator add` for a member. It changes nothing. For another address, it says
+// how to move this member.
 func (l listed) addAgain(r roster, node, address string) (admin.Change, error) {
 	dialled := l.over(r)
 	at := dialled[node].Address
@@ -43,16 +43,16 @@ func (l listed) addAgain(r roster, node, address string) (admin.Change, error) {
 	if err := dialled.admits(node, address); err != nil {
 		return admin.Change{}, err
 	}
-	way := fmt.Sprintf("`forebay operator replace %s %s %s`", node, node, address)
+	advice := fmt.Sprintf("`forebay operator replace %s %s %s`", node, node, address)
 	switch {
 	case l[node] != "":
-		way = byFile(node, address)
+		advice = byFile(node, address)
 	case r.only(node): // nobody can replace the only node
-		way = fmt.Sprintf("set peers = { %q = %q } under [cluster] in its file, and restart it. %s",
+		advice = fmt.Sprintf("set peers = { %q = %q } under [cluster] in its file, and restart it. %s",
 			node, address, keepsData(node))
 	}
 	return admin.Change{}, forward.Refuse(admin.ErrConflict,
-		"%s is a member already, at %s: if its address is to change, %s", node, at, way)
+		"%s is a member already, at %s: if its address is to change, %s", node, at, advice)
 }
 
 // warning says that the file overrules an address. It returns "" if the file does not. That is no

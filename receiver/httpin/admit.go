@@ -23,8 +23,8 @@ const (
 // intake is what the writer knows of one receiver.
 type intake struct {
 	records, bytes bucket
-	// flying holds the keys that are in a block without an outcome.
-	flying map[record.PostKey]bool
+	// keysInFlight holds the keys that are in a block without an outcome.
+	keysInFlight map[record.PostKey]bool
 }
 
 // bucket is a rate with a burst of one second. A post may overdraw it, so that none is too large
@@ -55,7 +55,7 @@ func (b *bucket) wait(now time.Time, rate float64) time.Duration {
 func (w *Writer) admit(ctx context.Context, posts []*waiter, limits Limits, at *record.Posted) []*waiter {
 	in := w.receivers[at.Receiver]
 	if in == nil {
-		in = &intake{flying: map[record.PostKey]bool{}}
+		in = &intake{keysInFlight: map[record.PostKey]bool{}}
 		w.receivers[at.Receiver] = in
 	}
 	closed := w.whyClosed()
@@ -87,7 +87,7 @@ func (w *Writer) admit(ctx context.Context, posts []*waiter, limits Limits, at *
 			continue
 		}
 		if q.Keyed {
-			in.flying[q.Key] = true
+			in.keysInFlight[q.Key] = true
 		}
 		admitted = append(admitted, q)
 	}
@@ -124,7 +124,7 @@ func (w *Writer) isNew(q *waiter, at *record.Posted) (Answer, bool) {
 func (w *Writer) roomForKey(in *intake, limits Limits, at *record.Posted) (Answer, bool) {
 	share := (limits.Keys + int(w.cfg.Lanes) - 1) / int(w.cfg.Lanes)
 	count, next := w.log.Receipts(at)
-	if count+len(in.flying) < share {
+	if count+len(in.keysInFlight) < share {
 		return Answer{}, true
 	}
 	w.hold(at.Receiver, HeldByKeys)

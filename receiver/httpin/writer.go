@@ -212,7 +212,7 @@ func (w *Writer) take() []*waiter {
 // keyInFlight reports whether a block without an outcome has the post's key.
 func (w *Writer) keyInFlight(q *waiter) bool {
 	in := w.receivers[q.Receiver]
-	return q.Keyed && in != nil && in.flying[q.Key]
+	return q.Keyed && in != nil && in.keysInFlight[q.Key]
 }
 
 // takeOutcome answers the posts of a block, or queues them again if the block was refused.
@@ -252,6 +252,6 @@ func (w *Writer) giveBack(posts []*waiter) {
 // release ends a post's time in flight.
 func (w *Writer) release(q *waiter) {
 	if q.Keyed {
-		delete(w.receivers[q.Receiver].flying, q.Key)
+		delete(w.receivers[q.Receiver].keysInFlight, q.Key)
 	}
 }

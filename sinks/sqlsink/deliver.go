@@ -43,8 +43,8 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 		return nil
 	case a.settleErr != nil:
 		return a.settleErr
-	case errors.Is(context.Cause(ctx), errGaveWay):
-		err = errGaveWay
+	case errors.Is(context.Cause(ctx), errPreempted):
+		err = errPreempted
 	case LockWait.Is(err):
 		s.endLater(f)
 	}

@@ -10,8 +10,8 @@ import (
 // one may be about to start, or may never come, as with at-most-once.
 const turnGrace = time.Second
 
-// errGaveWay ends an attempt that may hold a lock which an earlier batch needs.
-var errGaveWay = errors.New("an earlier batch needs the table first")
+// errPreempted ends an attempt that may hold a lock which an earlier batch needs.
+var errPreempted = errors.New("an earlier batch needs the table first")
 
 // call is one running call of Deliver. Sink.mu guards hasTurn.
 type call struct {
@@ -45,7 +45,7 @@ func (s *Sink) endLater(f *call) {
 	defer s.mu.Unlock()
 	for other := range s.calls {
 		if other.seq > f.seq {
-			other.cancel(errGaveWay)
+			other.cancel(errPreempted)
 		}
 	}
 }
@@ -83,7 +83,7 @@ func (s *Sink) takeTurn(f *call, waited bool) <-chan struct{} {
 			ready = false
 		}
 		if other.seq > f.seq && other.hasTurn {
-			other.cancel(errGaveWay)
+			other.cancel(errPreempted)
 		}
 	}
 	if f.hasTurn = ready; ready {
