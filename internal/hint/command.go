@@ -34,16 +34,16 @@ func Command(name string, args []string, flags ...string) string {
 
 // command matches a command that a message names in backquotes. The package that writes such a
 // message knows neither the configuration's path nor the node's address. The code that shows the
-// message adds them with Complete.
+// message has this package add them.
 var command = regexp.MustCompile("`forebay [^`]+`")
 
 // NamesCommand tells whether a text names a command.
 func NamesCommand(text string) bool { return strings.Contains(text, "`forebay ") }
 
-// Complete adds missing flags to each command that a text names. lacks gets the words of a command
+// complete adds missing flags to each command that a text names. lacks gets the words of a command
 // and returns its missing flags, or "". They replace the placeholder "-c FILE", if any. They go
 // before a "--", and lacks does not get the arguments after it.
-func Complete(text string, lacks func(words []string) string) string {
+func complete(text string, lacks func(words []string) string) string {
 	if !NamesCommand(text) {
 		return text
 	}
@@ -65,13 +65,13 @@ func Complete(text string, lacks func(words []string) string) string {
 	})
 }
 
-// Offline tells whether a command works on a node's disk. Such a command needs the configuration.
-func Offline(words []string) bool {
+// offline tells whether a command works on a node's disk. Such a command needs the configuration.
+func offline(words []string) bool {
 	return words[0] == "wal" || len(words) > 1 && words[0] == "operator" && words[1] == "recover"
 }
 
-// Places tells whether a command already has a flag that locates the node or its data directory.
-func Places(words []string) bool {
+// places tells whether a command already has a flag that locates the node or its data directory.
+func places(words []string) bool {
 	return slices.ContainsFunc(words, func(word string) bool {
 		name, _, _ := strings.Cut(word, "=")
 		return slices.Contains([]string{"-c", "--config", "--data-dir", "--addr"}, name)

@@ -1,15 +1,13 @@
-package hint_test
+package hint
 
 import (
 	"os/exec"
 	"testing"
-
-	"forebay/internal/hint"
 )
 
 func TestAShellTakesAWordAsItIs(t *testing.T) {
 	for text, want := range map[string]string{"/etc/forebay/n-1.toml": "/etc/forebay/n-1.toml", "a b": "'a b'", "": "''", "it's $HOME": `'it'\''s $HOME'`, "é~;": "'é~;'"} {
-		word := hint.Word(text)
+		word := Word(text)
 		if word != want {
 			t.Errorf("%q is written %s, want %s", text, word, want)
 		}
@@ -22,7 +20,7 @@ func TestAShellTakesAWordAsItIs(t *testing.T) {
 // Each command is completed once.
 func TestCommandsAreCompleted(t *testing.T) {
 	lacks := func(words []string) string {
-		if hint.Places(words) || !hint.Offline(words) {
+		if places(words) || !offline(words) {
 			return ""
 		}
 		return "-c x.toml"
@@ -33,8 +31,8 @@ func TestCommandsAreCompleted(t *testing.T) {
 		"`forebay wal verify --data-dir=/d` and forebay wal verify":          "`forebay wal verify --data-dir=/d` and forebay wal verify",
 		"`forebay gaps skip t 0 -c FILE`":                                    "`forebay gaps skip t 0 -c FILE`",
 	} {
-		got := hint.Complete(text, lacks)
-		if got != want || hint.Complete(got, lacks) != want {
+		got := complete(text, lacks)
+		if got != want || complete(got, lacks) != want {
 			t.Errorf("%s\nbecame %s\nwant   %s", text, got, want)
 		}
 	}
@@ -46,8 +44,8 @@ func TestAnArgumentWithADashComesAfterAllFlags(t *testing.T) {
 		"-ab": "`forebay offsets set --to OFFSET --addr x -- -ab`",
 		"-c":  "`forebay offsets set --to OFFSET --addr x -- -c`",
 	} {
-		c := hint.Context{Flags: map[string]string{"addr": "x"}}
-		got := c.Complete(hint.Command("offsets set", []string{topic}, "--to", "OFFSET"))
+		c := Context{Flags: map[string]string{"addr": "x"}}
+		got := c.Complete(Command("offsets set", []string{topic}, "--to", "OFFSET"))
 		if got != want || c.Complete(got) != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
@@ -60,7 +58,7 @@ func FuzzComplete(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		hint.Complete(text, func(words []string) string {
+		complete(text, func(words []string) string {
 			if len(words) == 0 {
 				t.Fatalf("a command without a word in %q", text)
 			}

@@ -3,6 +3,8 @@
 // A message names a command in backquotes, such as `forebay sinks list`. Its author knows neither
 // the node's address nor its data directory. The running command does, from its own flags. This
 // package adds those flags, so that the named command can be typed as it is printed.
+//
+// No other package reads the words of a named command. The text around it does not matter here.
 package hint
 
 import (
@@ -23,16 +25,16 @@ type Context struct {
 }
 
 // Complete adds the missing flags to each command that a text names.
-func (c Context) Complete(text string) string { return Complete(text, c.missing) }
+func (c Context) Complete(text string) string { return complete(text, c.missing) }
 
 // missing returns the flags that a named command needs to find the same node.
 func (c Context) missing(words []string) string {
 	switch {
-	case Places(words) || words[0] == "run":
+	case places(words) || words[0] == "run":
 		return ""
 	case c.MayAskOutsider && len(words) > 1 && words[1] == "add":
 		return "" // `operator add` must go to a member
-	case !Offline(words):
+	case !offline(words):
 		return c.address()
 	case words[0] != "wal":
 		return c.flag("config", "-c")

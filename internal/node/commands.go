@@ -3,9 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
-	"slices"
 
 	"forebay/internal/admin"
 	"forebay/internal/hint"
@@ -17,29 +15,12 @@ import (
 
 // completeCommands completes the commands in a text about a lane.
 func (n *Node) completeCommands(text string, lane uint32) string {
-	return hint.Complete(text, func(words []string) string {
-		switch {
-		case !hint.Offline(words):
-			return "" // the caller already knows this node's address
-		case hint.Places(words):
-			return ""
-		case words[0] == "wal" && lane > 0:
-			return fmt.Sprintf("%s --lane %d", n.config.Flag(), lane)
-		}
-		return n.config.Flag()
-	})
+	return hint.WithConfig(text, n.config, lane)
 }
 
 // completeForLog also adds the node's address, which a reader of the log may not know.
 func (n *Node) completeForLog(text string, lane uint32) string {
-	return hint.Complete(n.completeCommands(text, lane), func(words []string) string {
-		// A command that adds this node must go to another one.
-		elsewhere := words[0] == "operator" && slices.Contains(words, n.config.Node.ID)
-		if hint.Offline(words) || hint.Places(words) || words[0] == "run" || elsewhere {
-			return ""
-		}
-		return n.config.AddressFlag()
-	})
+	return hint.WithAddress(n.completeCommands(text, lane), n.config, n.config.Node.ID)
 }
 
 // complete completes the commands in a lane's status.
@@ -62,17 +43,8 @@ func (h *localLane) completed(err error) error {
 	if err == nil {
 		return nil
 	}
-	return completedError{err, h.completeCommands(err.Error(), h.number)}
+	return hint.Reword(err, h.completeCommands(err.Error(), h.number))
 }
-
-// completedError is an error whose commands are complete.
-type completedError struct {
-	error
-	text string
-}
-
-func (e completedError) Error() string { return e.text }
-func (e completedError) Unwrap() error { return e.error }
 
 // commandHandler completes the commands in log lines.
 type commandHandler struct {
