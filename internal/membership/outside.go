@@ -70,23 +70,24 @@ func (v view) votesEverywhere(node string) bool {
 func (v view) explain(s status, file listed, subject, node, address, dir string) string {
 	taken := ""
 	if config.CheckPeer(node, address) != nil { // unknown, or a wildcard such as 0.0.0.0
-		address = "ADDRESS"
+		address = ""
 	} else if err := file.admits(v.roster, node, address); err != nil {
-		address, taken = "ADDRESS", fmt.Sprintf(" (%v)", err)
+		address, taken = "", fmt.Sprintf(" (%v)", err)
 	}
-	add := fmt.Sprintf("`forebay operator add %s %s` on a member%s", node, address, taken)
+	add := fmt.Sprintf("`forebay operator add %s` on a member%s", peer.Arguments(node, address), taken)
 	members := JoinNames(slices.Sorted(maps.Keys(v.roster)))
 	again := fmt.Sprintf("stop it. To take it in again, move %s away, start it, and type %s", dir, add)
+	say := func(format string, args ...any) string { return admin.AboutNode(subject, fmt.Sprintf(format, args...)) }
 	switch s {
 	case notAdded:
-		return fmt.Sprintf("%s waits to be added to the cluster of %s: type %s", subject, members, add)
+		return say("waits to be added to the cluster of %s: type %s", members, add)
 	case removed:
-		return fmt.Sprintf("%s was removed from the cluster of %s, and does no work: %s", subject, members, again)
+		return say("was removed from the cluster of %s, and does no work: %s", members, again)
 	case replaced:
-		return fmt.Sprintf("%s was replaced by %s, and does no work: %s", subject, v.directories[node].By, again)
+		return say("was replaced by %s, and does no work: %s", v.directories[node].By, again)
 	case superseded:
-		return fmt.Sprintf("%s runs on a data directory that was replaced by a newer one of %s, and does no work: stop it. "+
-			"If the newer one is lost, move %s away and start it again; `forebay operator peers --wait` returns when it has the log", subject, node, dir)
+		return say("runs on a data directory that was replaced by a newer one of %s, and does no work: stop it. "+
+			"If the newer one is lost, move %s away and start it again; `forebay operator peers --wait` returns when it has the log", node, dir)
 	}
 	return ""
 }

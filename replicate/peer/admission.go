@@ -49,8 +49,8 @@ func (p *admission) check(them hello) *Refusal {
 		if r := p.refuseFormer(them.id); r != nil {
 			return r
 		}
-		return refuse(CodeUnknown, "%q is neither in cluster.peers of %s nor a member of the cluster: add it there, or take it in, by `forebay operator add %s %s` on %s, with the address at which the others reach its cluster.listen",
-			them.id.Node, me.id.Node, them.id.Node, unknownAddress, me.id.Node)
+		return refuse(CodeUnknown, "%q is neither in cluster.peers of %s nor a member of the cluster: add it there, or take it in, by `forebay operator add %s` on %s, with the address at which the others reach its cluster.listen",
+			them.id.Node, me.id.Node, Arguments(them.id.Node, ""), me.id.Node)
 	}
 	if p.certNames != nil {
 		if err := p.certNames(them.id.Node); err != nil {

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -74,7 +73,7 @@ type Self struct {
 }
 
 // arguments names this node in a command that takes it in.
-func (s Self) arguments() string { return s.Node + " " + cmp.Or(s.Address, unknownAddress) }
+func (s Self) arguments() string { return Arguments(s.Node, s.Address) }
 
 // Decide says what a node does at its start. It is pure.
 //

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -63,11 +64,15 @@ func (r *Refusal) Error() string {
 // node does not know the address of the refused one, which fills it in.
 const unknownAddress = "ADDRESS"
 
+// Arguments writes a node and its address, as the end of a command in backquotes that takes the
+// node in. An address of "" becomes a placeholder, which that node fills in if it is refused.
+func Arguments(node, address string) string { return node + " " + cmp.Or(address, unknownAddress) }
+
 // withAddress fills this node's address into a refusal that it has received. Words without the
 // placeholder, such as those of release 0.2, stay as they are.
 func (r *Refusal) withAddress(node, address string) *Refusal {
 	if address != "" {
-		r.Words = strings.ReplaceAll(r.Words, " "+node+" "+unknownAddress+"`", " "+node+" "+address+"`")
+		r.Words = strings.ReplaceAll(r.Words, " "+Arguments(node, "")+"`", " "+Arguments(node, address)+"`")
 	}
 	return r
 }
