@@ -124,8 +124,8 @@ func (c *Client) Await(ctx context.Context, goal Goal, report func(progress stri
 			stage, figures = err.Error(), ""
 		case stage == "":
 			return cluster, nil
-		default:
-			stage += problemsWith(cluster, "this node") // the answering node may be an outsider
+		case cluster.Outside && len(cluster.Problems) > 0: // the first says why it is outside
+			stage += "; " + cluster.Problems[0]
 		}
 		if stage != lastStage || figures != lastFigures && time.Since(reportedAt) >= repeatInterval {
 			report(stage + figures)

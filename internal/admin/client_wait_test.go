@@ -1,7 +1,11 @@
 package admin
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -40,5 +44,24 @@ func TestWhatIsStillToHappen(t *testing.T) {
 		if got := stage + figures; !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestAWaitSaysWhyTheNodeIsOutside(t *testing.T) {
+	cluster := wellCluster()
+	cluster.Outside, cluster.Problems = true, []string{"it was removed", "lane 0 has no leader"}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, http.StatusOK, cluster)
+	}))
+	defer server.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	said := ""
+	_, err := NewClient(server.URL, "").Await(ctx, Goal{Out: "n3"}, func(progress string) {
+		said = progress
+		cancel()
+	})
+	if want := "n3 is leaving; it was removed"; said != want || !errors.Is(err, ErrWaitEnded) {
+		t.Errorf("got %q and %v, want %q", said, err, want)
 	}
 }

@@ -107,6 +107,8 @@ func (d *diagnosis) quote(text string) string {
 	return strings.TrimRight(text, ". ") + "."
 }
 
+// reported tells whether a text repeats one that a finding quotes. A node may put the lane or the
+// sink in front of it, so the two need not be equal. No wording matters here.
 func (d *diagnosis) reported(text string) bool {
 	return slices.ContainsFunc(d.quoted, func(q string) bool { return strings.Contains(text, q) })
 }
@@ -260,7 +262,7 @@ func (d *diagnosis) logFull(heldBy string, lanes []uint32) {
 		why, room = "the log is full", "Or raise wal.maxBytes and reload the configuration."
 	case reason.Limit == hold.MaxBatches:
 		why, room = "the log has as many batches as it can keep", ""
-	case reason.Limit == hold.MinFree && reason.Detail != "": // hold.NoInodes
+	case heldBy == hold.NoInodes:
 		why, room = "the disk of the data directory is full", "Delete files on it: `df -i` counts them."
 	case reason.Limit == hold.Others:
 		why, room = "too few of the other nodes have room on their disks", "Make room on one of them."

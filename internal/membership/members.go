@@ -131,6 +131,7 @@ func (m *Manager) cluster(all Reports) (admin.Cluster, error) {
 			c.Problems = nil
 			c.Members = slices.DeleteFunc(c.Members, func(member admin.Member) bool { return member.Node == c.Node })
 		}
+		// A waiting client shows the first problem as the reason.
 		c.Problems, c.Outside = append([]string{reason}, c.Problems...), true
 	}
 	return c, nil
