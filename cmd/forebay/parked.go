@@ -33,7 +33,7 @@ func (p *program) parkedListCommand() *cobra.Command {
 				if several {
 					id = admin.Place{Lane: q.Lane, At: q.ID}.String()
 				}
-				redacted = redacted || strings.Contains(q.Reason, record.Redacted)
+				redacted = redacted || record.IsRedacted(q.Reason)
 				rows = append(rows, []any{id, q.Sink, q.Batch, q.Topic, q.Partition, q.Offset, q.Bytes, timeText(&q.At), q.Reason})
 			}
 			return rows

@@ -38,6 +38,9 @@ func Redact(text string) string {
 	}
 }
 
+// IsRedacted reports whether Redact has removed a quote from text.
+func IsRedacted(text string) bool { return strings.Contains(text, Redacted) }
+
 var withoutMarks = strings.NewReplacer(Redacted, Redacted, privateOpen, "", privateClose, "")
 
 // Reveal removes the marks and keeps the quotes. It is for readers who may see records.
