@@ -62,6 +62,7 @@ type ColumnSettings interface {
 // OverlapSettings is an optional part of Settings, for a kind whose sink is an [Overlapper].
 type OverlapSettings interface {
 	// NoOverlap says why these settings allow only one batch at a time, or returns "".
+	// The reason goes into the middle of a sentence, so it has no full stop.
 	NoOverlap() string
 }
 

@@ -2,7 +2,6 @@ package config
 
 import (
 	"math"
-	"strings"
 	"time"
 
 	"forebay/internal/setting"
@@ -44,21 +43,18 @@ func (s Sink) validatePace(kinds kindList, report Report) {
 	case !overlaps && !kind.Speculates:
 		report("concurrency", "a %s sink works on one batch at a time: leave the key out", kind.Name)
 	case why != "":
-		report("concurrency", "this sink must work on one batch at a time: %s; leave the key out", clause(why))
+		report("concurrency", "this sink must work on one batch at a time: %s; leave the key out", why)
 	}
 	switch {
 	case !s.Speculation.Enabled:
 	case !kind.Speculates:
 		report("speculation.enabled", "a %s sink cannot make two attempts at one batch at a time: turn it off", kind.Name)
 	case why != "":
-		report("speculation.enabled", "this sink must make one attempt at a time: %s; turn it off", clause(why))
+		report("speculation.enabled", "this sink must make one attempt at a time: %s; turn it off", why)
 	case s.Delivery == sinks.AtMostOnce.String():
 		report("speculation.enabled", "a second attempt may repeat a batch, and delivery is at-most-once: turn it off, or change delivery")
 	}
 }
-
-// clause prepares a kind's reason for the middle of a sentence.
-func clause(reason string) string { return strings.TrimSuffix(reason, ".") }
 
 func (s Speculation) validate(report Report) {
 	setting.Within(report, "interval", s.Interval, Duration(time.Millisecond), Duration(time.Hour), "1ms", "1h")
