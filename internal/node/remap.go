@@ -93,6 +93,7 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 			now.settings, now.rejected = remapped(was.settings, file.Sinks[name])
 		}
 		if now.rejected != nil {
+			// The status has room for one line. An error of several problems has a line for each.
 			first, _, _ := strings.Cut(now.rejected.Error(), "\n")
 			now.rejected = fmt.Errorf("the mapping in %s was not taken at the last resume: %s", path, first)
 		}
