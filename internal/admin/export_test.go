@@ -4,7 +4,14 @@ import (
 	"context"
 	"net"
 	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
 )
+
+// NewServer serves a node with one fixed token, and with open reading.
+func NewServer(node Node, token string, metrics prometheus.Gatherer) *http.Server {
+	return New(Options{Node: node, Tokens: func() Tokens { return Tokens{Change: token} }, Metrics: metrics})
+}
 
 // NewClientOver makes a client that connects as a test wants.
 func NewClientOver(address string, dial func() (net.Conn, error)) *Client {

@@ -11,8 +11,14 @@ type PageNode interface{ Page() WebPage }
 
 // WebPage is what the routes of the web page show. Its methods change nothing.
 type WebPage interface {
+	PageUpdates
+	PageLists
 	// Files holds index.html, and the files that it loads.
 	Files() fs.FS
+}
+
+// PageUpdates gives the page's live data, oldest update first. It is kept in memory only.
+type PageUpdates interface {
 	// Next waits for an update that is newer than number after, and returns it as one line of
 	// JSON. All viewers share the bytes. It fails when ctx ends or the node stops.
 	Next(ctx context.Context, after uint64) (number uint64, update []byte, err error)
@@ -20,6 +26,10 @@ type WebPage interface {
 	Stopped() <-chan struct{}
 	// History returns the timelines of the last span of time. A sink of "" stands for all sinks.
 	History(span time.Duration, sink string) History
+}
+
+// PageLists gives the page's tables, one page of rows per call. Rows may change between two calls.
+type PageLists interface {
 	// Partitions lists the partitions whose topic, number or state match the words, worst first.
 	Partitions(ctx context.Context, words string, skip int) (PartitionRows, error)
 	// Batches lists batches of all lanes. from is the Next of the page before, or empty.

@@ -25,11 +25,6 @@ type Tokens struct {
 	Read string
 }
 
-// NewServer serves a node with one fixed token, and with open reading.
-func NewServer(node Node, token string, metrics prometheus.Gatherer) *http.Server {
-	return New(Options{Node: node, Tokens: func() Tokens { return Tokens{Change: token} }, Metrics: metrics})
-}
-
 // New serves a node.
 func New(o Options) *http.Server {
 	g := &guard{tokens: o.Tokens, sameOrigin: http.NewCrossOriginProtection()}
