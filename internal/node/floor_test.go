@@ -133,6 +133,19 @@ func (r *floorLane) deliver(sink string, n int) {
 	}
 }
 
+// awaitSnapshot waits for a snapshot that is due. On a fast disk the test would outrun the
+// snapshots, and they would lie further apart than the interval. starts has the applied index
+// before each batch.
+func (r *floorLane) awaitSnapshot(starts []uint64) {
+	r.t.Helper()
+	const perInterval = floorSnapshot/floorBlock + 1
+	if len(starts) < perInterval {
+		return
+	}
+	oldest := starts[len(starts)-perInterval]
+	await(r.t, "a snapshot", func() bool { return r.lane.Status().Snapshot > oldest }, func() any { return r.lane.Status() })
+}
+
 // onDisk is what the segments take, asked of the file system.
 func (r *floorLane) onDisk() int64 {
 	r.t.Helper()
@@ -170,10 +183,13 @@ func TestSpaceComesBackWithinASegmentAndASnapshotInterval(t *testing.T) {
 	r := newFloorLane(t, func(*replicate.Config) {})
 	r.sink("fast")
 	r.sink("slow")
+	var starts []uint64
 	for round := range 2 {
 		for range lag {
+			starts = append(starts, r.lane.AppliedIndex())
 			r.batch()
 			r.deliver("fast", 1)
+			r.awaitSnapshot(starts)
 		}
 		if held := r.onDisk(); held < lag*floorBlock {
 			t.Fatalf("round %d: the log has %d bytes, and the slow sink needs %d", round, held, lag*floorBlock)
