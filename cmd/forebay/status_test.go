@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,15 +26,13 @@ func (d *harness) awaitProblems(address string, code int, words ...string) []str
 	}()
 	d.await(fmt.Sprintf("status to begin with %q", words), func() bool {
 		var got int
+		if got, last = d.statusHere(address); got != code || !containsAll(last, words) {
+			return false
+		}
 		last, got = shell(d.t, "COLUMNS=80 forebay status --check --addr "+address)
 		top, _, _ = strings.Cut(last, "\n\ngateway ")
 		top = strings.Join(strings.Fields(top), " ")
-		for _, w := range words {
-			if !strings.Contains(top, w) {
-				return false
-			}
-		}
-		return got == code && strings.HasPrefix(top, words[0])
+		return got == code && containsAll(top, words) && strings.HasPrefix(top, words[0])
 	})
 	for line := range strings.Lines(last) {
 		if terminal.Width(line) > 81 && !strings.HasPrefix(strings.TrimSpace(line), "`") && len(strings.Fields(line)) > 1 {
@@ -47,9 +46,25 @@ func (d *harness) awaitProblems(address string, code int, words ...string) []str
 	return commands
 }
 
+// statusHere runs `status --check` in this process. A wait starts the program only once this looks
+// right, because each start costs tens of milliseconds.
+func (d *harness) statusHere(address string) (code int, text string) {
+	code, out, said := forebay(d.t, "", "status", "--check", "--addr", address)
+	return code, out + said
+}
+
+// containsAll tells whether a text contains each phrase, wherever its lines are broken.
+func containsAll(text string, phrases []string) bool {
+	text = strings.Join(strings.Fields(text), " ")
+	return !slices.ContainsFunc(phrases, func(p string) bool { return !strings.Contains(text, p) })
+}
+
 func (d *harness) allIsWell(address string) {
 	d.t.Helper()
 	d.await("status to find nothing wrong", func() bool {
+		if code, _ := d.statusHere(address); code != exitOK {
+			return false
+		}
 		out, code := shell(d.t, "forebay status --check --addr "+address)
 		return code == exitOK && strings.HasPrefix(out, "gateway ")
 	})

@@ -33,9 +33,10 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// build makes the program as a user would, or with the race detector.
+// build makes the program as a user would, or with the race detector. It leaves out the data for
+// debuggers, which takes half of the linker's time.
 func build() error {
-	args := []string{"build", "-o", shared.dir}
+	args := []string{"build", "-ldflags=-w", "-o", shared.dir}
 	if os.Getenv("FOREBAY_E2E_RACE") != "" {
 		args = append(args, "-race")
 	}
