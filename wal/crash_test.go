@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -307,16 +306,6 @@ func TestCopyOfARunningLog(t *testing.T) {
 	l := mustOpen(t, cfg)
 	logtest.MustStore(t, l, logtest.Entries(1, 10, 1, 300)...)
 	stop, stopped := make(chan struct{}), make(chan error, 1)
-	// A listing is no snapshot: of two new segments it may show only the second. Every third
-	// store waits for a listing. The two others fill less than one segment.
-	var listing sync.Mutex
-	store := func(next uint64) error {
-		if next/3%3 == 0 {
-			listing.Lock()
-			defer listing.Unlock()
-		}
-		return l.StoreLogs(logtest.Entries(next, next+2, 1, 300))
-	}
 	go func() {
 		for next := uint64(11); ; next += 3 {
 			select {
@@ -325,7 +314,7 @@ func TestCopyOfARunningLog(t *testing.T) {
 				return
 			default:
 			}
-			if err := store(next); err != nil {
+			if err := l.StoreLogs(logtest.Entries(next, next+2, 1, 300)); err != nil {
 				stopped <- err
 				return
 			}
@@ -336,9 +325,7 @@ func TestCopyOfARunningLog(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		listing.Lock()
 		r, err := Inspect(cfg.Dir)
-		listing.Unlock()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -353,10 +340,12 @@ func TestCopyOfARunningLog(t *testing.T) {
 		}
 		logtest.PutFile(t, logfile.PathsOf(to).Mark, logtest.ReadFile(t, p.Mark))
 		logtest.PutFile(t, logfile.PathsOf(to).Manifest, logtest.ReadFile(t, p.Manifest))
-		listing.Lock()
-		segments := logtest.SegmentFiles(t, cfg.Dir)
-		listing.Unlock()
-		for _, s := range segments {
+		// A plain listing may miss a new segment. The survey does not.
+		survey, err := logfile.TakeSurvey(logfile.OS{}, p)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range surveyedFiles(survey) {
 			logtest.PutFile(t, filepath.Join(logfile.PathsOf(to).Segments, filepath.Base(s)), logtest.ReadFile(t, s))
 		}
 		copied := cfg

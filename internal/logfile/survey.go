@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // Survey describes a log's directory by its names, sizes, manifest and mark. No entry is read for
@@ -51,7 +52,7 @@ func TakeSurvey(files Files, p Paths) (*Survey, error) {
 	if err != nil {
 		return nil, err
 	}
-	names, err := files.List(p.Segments)
+	names, err := s.listSegments()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		// This ends the survey: without the names nobody can say what is missing.
 		return nil, p.ReadError(SegmentsDir, -1, 0, err)
@@ -74,6 +75,37 @@ func TakeSurvey(files Files, p Paths) (*Survey, error) {
 	}
 	s.checkNames()
 	return s, nil
+}
+
+// listSegments lists the segments, at most twice. A listing is no snapshot: of two segments that a
+// running log makes meanwhile, it may show only the second. Segments are made in order, so a
+// second listing is whole up to the last segment of the first. Later segments are left out.
+func (s *Survey) listSegments() ([]fs.DirEntry, error) {
+	names, err := s.Files.List(s.Paths.Segments)
+	if err != nil {
+		return names, err
+	}
+	var last uint64
+	mayHaveHole := false
+	for _, e := range names {
+		first, ok := ParseSegment(e.Name())
+		if !ok || first < s.Manifest.First {
+			continue
+		}
+		// Only a seal says where a segment ends. Without one, the names cannot rule out a hole.
+		if seal, sealed := s.Seals[last]; last > 0 && (!sealed || seal.Last+1 != first) {
+			mayHaveHole = true
+		}
+		last = first
+	}
+	if !mayHaveHole {
+		return names, nil
+	}
+	names, err = s.Files.List(s.Paths.Segments)
+	return slices.DeleteFunc(names, func(e fs.DirEntry) bool {
+		first, ok := ParseSegment(e.Name())
+		return ok && first > last
+	}), err
 }
 
 // unreadable records a failed read as damage. It returns the error instead if it is not damage.
