@@ -103,7 +103,9 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 	m.metrics.applied.Set(float64(last))
 	m.store.SetApplied(last)
 	m.moveFloor()
-	if m.bytes.Add(m.replayed.applied(last, size)) >= m.snapshotBytes.Load() || m.entries.Add(count) >= m.snapshotEntries {
+	bytes := m.bytes.Add(m.replayed.applied(last, size))
+	entries := m.entries.Add(count)
+	if bytes >= m.snapshotBytes.Load() || entries >= m.snapshotEntries {
 		m.wakeHousekeeping()
 	}
 	return out
