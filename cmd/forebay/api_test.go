@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -257,7 +256,7 @@ var examplesRefused = map[string]int{
 func checkExample(c *apiClient, base string, op apiOperation) {
 	c.t.Helper()
 	if strings.HasPrefix(op.path, "/api/v1/cluster") { // a single node refuses these
-		server := httptest.NewServer(admin.NewServer(newFakeCluster(false), changeToken, prometheus.NewRegistry()).Handler)
+		server := httptest.NewServer(apiOf(newFakeCluster(false), changeToken))
 		defer server.Close()
 		base = server.URL
 	}

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"forebay/internal/admin"
 )
 
@@ -62,7 +60,7 @@ func TestALongListIsPrintedInChunksAndPages(t *testing.T) {
 	for id := range uint64(2*listChunk + 1) {
 		node.parked = append(node.parked, admin.Parked{ID: id + 1, Reason: "a < b"})
 	}
-	server := httptest.NewServer(admin.NewServer(node, "", prometheus.NewRegistry()).Handler)
+	server := httptest.NewServer(apiOf(node, ""))
 	defer server.Close()
 	list := func(flags string) *countedWrites {
 		var out, errs countedWrites

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -31,7 +32,7 @@ func clusterCommand(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: cluster [away]")
 	}
 	f := newFakeCluster(len(args) > 0)
-	server := httptest.NewServer(admin.NewServer(f, "", prometheus.NewRegistry()).Handler)
+	server := httptest.NewServer(apiOf(f, ""))
 	ts.Defer(server.Close)
 	ts.Setenv("FOREBAY_ADDR", strings.TrimPrefix(server.URL, "http://"))
 }
@@ -194,4 +195,10 @@ func manyLanes() admin.Status {
 	}
 	s.Lanes[0].Role = admin.RoleLeader
 	return s
+}
+
+// apiOf serves a node's API with one fixed token, and with open reading.
+func apiOf(node admin.Node, token string) http.Handler {
+	tokens := func() admin.Tokens { return admin.Tokens{Change: token} }
+	return admin.New(admin.Options{Node: node, Tokens: tokens, Metrics: prometheus.NewRegistry()}).Handler
 }

@@ -18,8 +18,8 @@ import (
 	"forebay/sinks"
 )
 
-// `sinks resume` rereads the sink's mapping from the configuration file, and the keys that belong to
-// its columns (see sinks.ColumnSettings). All other settings take a reload.
+// `sinks resume` rereads the sink's mapping from the configuration file, and the keys that belong
+// to its columns (see sinks.ColumnSettings). All other settings take a reload.
 
 // remap is what the last resume of a sink found. It is never changed.
 type remap struct {
