@@ -23,6 +23,12 @@ GOFUMPT  := $(TOOLS)/gofumpt
 LINT     := $(TOOLS)/golangci-lint
 NFPM     := $(TOOLS)/nfpm
 
+# Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
+# and linking takes a quarter less. What is built for users keeps the plain flags.
+TESTING = test check cross e2e sinks soak-sinks soak faults soak-cluster torture torture-quick seeds fuzz \
+  bench peers bench-cluster bench-sinks bench-log
+$(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
+
 .PHONY: install uninstall packages try-packages
 .PHONY: build test check cross fmt e2e sinks soak-sinks bench-sinks soak soak-cluster faults torture torture-quick seeds bench peers bench-cluster bench-log fuzz corpus tools clean
 
@@ -53,9 +59,14 @@ try-packages: $(NFPM)
 	FOREBAY_E2E=1 FOREBAY_TRY_PACKAGES='$(ARCHES)' FOREBAY_NFPM='$(NFPM)' \
 	  $(GO) test -count 1 -timeout 60m -v -run '^TestPackages$$/($(ONLY))|^TestKubeconform' ./ops
 
-# Many tests wait for timers, so more packages run at once than a small machine has cores.
+# Many tests wait for timers. So more packages run at once than a small machine has cores, and the
+# slowest start first. A higher GOGC saves the linker and the tests some work.
+# The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. `make check` uses the disk.
+SLOWEST   = ./internal/node ./cmd/forebay ./receiver
+IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
+  df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
 test:
-	$(GO) test -p 4 ./...
+	GOGC=$${GOGC:-300} $(IN_MEMORY) $(GO) test -p 4 $(SLOWEST) ./...
 	@echo "skipped: the program on a real Kafka (make e2e: Java 17, Maven), the sinks on real servers (make sinks) and the figures (make bench)"
 	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), and the packages (make try-packages)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
