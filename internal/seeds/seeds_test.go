@@ -392,6 +392,9 @@ func TestRuns(t *testing.T) {
 				dir := t.TempDir()
 				synctest.Test(t, func(t *testing.T) {
 					log, what := play(seed, dir)
+					// Raft's shutdown does not wait for the call that hands the lead over.
+					// This virtual minute lets such a call time out.
+					time.Sleep(time.Minute)
 					if what != nil {
 						t.Errorf("seed %d: %v\n%s", seed, what, log)
 					}
