@@ -19,14 +19,23 @@ func (p *partition) electLeader(w *World) {
 			keep--
 		}
 		p.records = slices.Clone(p.records[:keep])
-		// A block is never proposed again after later blocks of its partition.
-		w.pool = slices.DeleteFunc(w.pool, func(e entry) bool {
-			return e.serials != nil && w.source.records[e.serials[0]].partition == p
-		})
+		// After a rewind, an old block or advance could fit the partition's offset again. The
+		// receiver proposes each only once, and rewinds only when none is in flight.
+		w.pool = slices.DeleteFunc(w.pool, func(e entry) bool { return p.isMovedBy(w, e) })
 	}
 	p.begins = slices.DeleteFunc(p.begins, func(e record.Epoch) bool { return e.From >= p.end })
 	p.begins = append(p.begins, record.Epoch{Epoch: p.epoch, From: p.end})
 	w.note("%s/%d has leader epoch %d from %d on", p.topic.name, p.number, p.epoch, p.end)
+}
+
+// isMovedBy tells whether an entry is a block or an advance of the partition.
+func (p *partition) isMovedBy(w *World, e entry) bool {
+	if e.serials != nil {
+		return w.source.records[e.serials[0]].partition == p
+	}
+	decoded, _ := state.Decode(e.data)
+	a, ok := decoded.(state.Advance)
+	return ok && a.Topic == p.topic.name && a.Partition == p.number
 }
 
 // endOf answers OffsetForLeaderEpoch: the newest epoch not above the given one, and its end.

@@ -46,6 +46,13 @@ func TestASeedIsOneRun(t *testing.T) {
 	}
 }
 
+// In this run an advance is followed by a rewind. A repeat of the advance would skip a record.
+func TestAnAdvanceIsNotRepeatedAfterARewind(t *testing.T) {
+	if v := Run(3899, None); v != nil {
+		t.Error(v)
+	}
+}
+
 // TestSeeds checks invariants 2 to 7 of ARCHITECTURE.md at every step of many runs. FOREBAY_SEEDS
 // is the number of runs. FOREBAY_SEED is the first seed, which replays a failure.
 func TestSeeds(t *testing.T) {
