@@ -25,6 +25,7 @@ import (
 	"forebay/internal/loopback"
 	"forebay/internal/node"
 	"forebay/internal/record"
+	"forebay/internal/testserver/fakekafka"
 )
 
 // patience bounds every wait of these tests.
@@ -47,6 +48,7 @@ func newHarness(t *testing.T) *harness {
 	if err != nil {
 		t.Fatal(err)
 	}
+	fakekafka.LimitRebalances(cluster, patience/3)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"forebay/internal/testserver/fakekafka"
 )
 
 // broker is an in-process Kafka with a producer and an admin client.
@@ -28,6 +30,7 @@ func newBroker(t testing.TB, partitions int32, topics ...string) *broker {
 	if err != nil {
 		t.Fatal(err)
 	}
+	fakekafka.LimitRebalances(k, patience/4)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(k.ListenAddrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerLinger(0), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
