@@ -13,6 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// This file asks Kafka which topics a pattern selects. readsTopic in topics.go does the matching,
+// and internal/config/receiver_topics.go checks the pattern.
+
 // internalName reports whether a name is reserved for Kafka and its tools. The brokers mark only
 // some of those topics as internal.
 func internalName(name string) bool { return strings.HasPrefix(name, "__") }

@@ -25,7 +25,7 @@ const (
 	// 3 % and 1 %. The rest is a margin for records that are counted late.
 	catchUpShare = 0.005
 	// catchUpFrom is the rate per second below which stalls are not recovered. Below it, one extra
-	// record would break the promise.
+	// record could break the promise.
 	catchUpFrom = 500
 	// maxOwed bounds the time owed.
 	maxOwed = time.Second

@@ -110,8 +110,8 @@ func (s *snapshotStore) add(sink *snapshotSink) error {
 }
 
 // List implements raft.SnapshotStore. After serve it leaves out the snapshots newer than the
-// floor's. The list is empty if none lies below the floor. The log then begins at entry 1, so no
-// follower needs a snapshot.
+// floor's. The list is empty if none lies below the floor. The log then normally begins at
+// entry 1, so no follower needs a snapshot.
 func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
