@@ -217,17 +217,15 @@ func (w *World) finalLetters() {
 	}
 }
 
-// neverRepeated names the entries that a world with letters does not propose once more. The state
-// accepts a stale one, so it relies on their proposers to wait for the outcome:
+// neverRepeated names the entries that are not proposed once more. The state accepts a stale one,
+// so it relies on their proposers to wait for the outcome:
 //
 //   - A refusal for a restored sink. After the set-back it could fit the running batch.
 //   - Epochs. It could replace a later epoch that has no records yet, and cause a needless rewind.
+//   - A rewind. The partition may have reached the same offset again.
 func (w *World) neverRepeated(data []byte) bool {
-	if !w.withLetters {
-		return false
-	}
 	switch e, _ := state.Decode(data); e := e.(type) {
-	case state.Epochs:
+	case state.Epochs, state.Rewind:
 		return true
 	case state.Refuse:
 		return w.sinkNamed(e.Sink).restored

@@ -24,7 +24,7 @@ func TestMistakesAreFound(t *testing.T) {
 		OtherHistory:   {"another history is read on", "enters the log behind|not read to its end", 0},
 		ForgetsRefused: {"refusals are forgotten", "which is recorded as refused", 0},
 		NoSpare:        {"no snapshot after a start", "cannot bring up node", 90},
-		OwnOffsets:     {"the receiver trusts its own offsets", "passed over in silence|not read to its end", 0},
+		OwnOffsets:     {"the receiver trusts its own offsets", "passed over in silence|not read to its end", 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()

@@ -46,10 +46,12 @@ func TestASeedIsOneRun(t *testing.T) {
 	}
 }
 
-// In this run an advance is followed by a rewind. A repeat of the advance would skip a record.
-func TestAnAdvanceIsNotRepeatedAfterARewind(t *testing.T) {
-	if v := Run(3899, None); v != nil {
-		t.Error(v)
+// In each of these runs, a stale entry would skip or repeat a record.
+func TestStaleEntriesAreNotRepeated(t *testing.T) {
+	for _, seed := range []uint64{3899, 13464, 13694, 20852, 26516} {
+		if v := Run(seed, None); v != nil {
+			t.Error(v)
+		}
 	}
 }
 
