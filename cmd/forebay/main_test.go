@@ -58,7 +58,8 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	command := args[1:]
 	// exits CODE locked DIR COMMAND... holds the lock of the log in DIR meanwhile.
 	if command[0] == "locked" {
-		held, err := wal.Hold(ts.MkAbs(command[1]), -1)
+		// It waits, because a child of another test shares an earlier lock between fork and exec.
+		held, err := wal.Hold(ts.MkAbs(command[1]), patience)
 		ts.Check(err)
 		defer func() { _ = held.Close() }()
 		command = command[2:]
