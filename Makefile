@@ -66,7 +66,7 @@ SLOWEST   = ./internal/node ./cmd/forebay ./receiver
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
 test:
-	GOGC=$${GOGC:-200} $(IN_MEMORY) $(GO) test -p 4 $(SLOWEST) ./...
+	GOGC=$${GOGC:-400} $(IN_MEMORY) $(GO) test -p 4 $(SLOWEST) ./...
 	@echo "skipped: the program on a real Kafka (make e2e: Java 17, Maven), the sinks on real servers (make sinks) and the figures (make bench)"
 	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), and the packages (make try-packages)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
