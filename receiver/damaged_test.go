@@ -80,7 +80,7 @@ func TestAWrongChecksumHoldsItsPartitionAlone(t *testing.T) {
 	damaged[len(damaged)-2] ^= 1 // in the last value
 	b.answerFetches(func(_ *kmsg.FetchRequest, part *fetched) { part.RecordBatches = damaged })
 	l, cfg := newMemLog(t), b.config("a")
-	cfg.MaxRate = 1000 // partition 1 never ends, and would keep a core busy
+	cfg.MaxRate = 200 // partition 1 never ends, and would keep a core busy
 	r := start(t, cfg, l)
 	r.awaitStatus("the batch to be found", func(s Status) bool { return s.partition("a", 0).State == StateBlocked })
 	awaitMore(l)

@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 }
 
 // build makes the program as a user would, or with the race detector. It leaves out the data for
-// debuggers, which takes half of the linker's time.
+// debuggers, because the program then links faster.
 func build() error {
 	args := []string{"build", "-ldflags=-w", "-o", shared.dir}
 	if os.Getenv("FOREBAY_E2E_RACE") != "" {

@@ -118,13 +118,18 @@ func TestADataDirectoryThatIsNotThisNodes(t *testing.T) {
 	}
 }
 
-// contents lists files with their text.
+// contents lists files with their text. The reserve holds only zeros, so its size and time stand
+// for it.
 func contents(t *testing.T, path string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	err := filepath.WalkDir(path, func(name string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() || d.Name() == "lock" {
 			return err
+		}
+		if info, err := d.Info(); err == nil && d.Name() == "reserve" {
+			all[name] = fmt.Sprint(info.Size(), info.ModTime())
+			return nil
 		}
 		text, err := os.ReadFile(name)
 		all[name] = string(text)

@@ -50,6 +50,8 @@ func newPlace(t testing.TB, b *broker, topics ...string) *place {
 	t.Helper()
 	p := &place{t: t, dir: t.TempDir(), topics: topics, stopTimeout: 20 * time.Second, interval: 100 * time.Millisecond, machine: thisMachine(), stdout: io.Discard}
 	p.machine.lockWait, p.machine.serveWait = 0, 0
+	// The reserve is a sparse file here. Hundreds of real ones would cost seconds.
+	p.machine.allocate = (*os.File).Truncate
 	p.brokers = []string{"127.0.0.1:1"} // nobody
 	if b != nil {
 		p.brokers = b.k.ListenAddrs()

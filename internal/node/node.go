@@ -42,6 +42,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/reload"
 	"forebay/internal/support"
+	"forebay/internal/system"
 	"forebay/internal/systemd"
 	"forebay/receiver"
 	"forebay/replicate/peer"
@@ -126,6 +127,8 @@ type machine struct {
 	quickOpen time.Duration
 	// free gives the disk space that may still be written at a path, in bytes.
 	free func(path string) (int64, error)
+	// allocate extends an empty file to a size, and takes the disk space for it.
+	allocate func(f *os.File, size int64) error
 	// files is the log's file layer, nil for the operating system.
 	files wal.Files
 	// sink makes a sink from its configuration.
@@ -138,7 +141,7 @@ func thisMachine() machine {
 	return machine{
 		lockWait: 5 * time.Second, serveWait: 5 * time.Second, endGrace: 3 * time.Second,
 		retryLead: 10 * time.Second, quickOpen: time.Second, free: freeBytes, sink: newSink,
-		manager: systemd.FromEnvironment(),
+		allocate: system.Allocate, manager: systemd.FromEnvironment(),
 	}
 }
 

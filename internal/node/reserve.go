@@ -18,13 +18,14 @@ const reserveBytes = 16 << 20
 // finds less than reserveBytes free removes them. A later start with enough space makes them
 // again.
 type reserve struct {
-	path  string
-	free  func(path string) (int64, error)
-	space func(path string) (diskSpace, error)
+	path     string
+	free     func(path string) (int64, error)
+	space    func(path string) (diskSpace, error)
+	allocate func(f *os.File, size int64) error
 }
 
 func newReserve(dataDir string, free func(string) (int64, error)) *reserve {
-	return &reserve{filepath.Join(dataDir, "reserve"), free, spaceAt}
+	return &reserve{filepath.Join(dataDir, "reserve"), free, spaceAt, system.Allocate}
 }
 
 // take makes the file, and tells whether it exists. It needs twice the file's size free, so that
@@ -41,7 +42,7 @@ func (r *reserve) take() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	err = system.Allocate(f, reserveBytes)
+	err = r.allocate(f, reserveBytes)
 	if errors.Is(err, syscall.EOPNOTSUPP) {
 		err = fill(f)
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
+	"encoding/base64"
 	"encoding/json"
 	"io"
 	"os"
@@ -239,11 +240,11 @@ func parseLine(t testing.TB, line []byte, encoding lines.Encoding) record.Record
 		if s == nil {
 			return nil
 		}
-		b := []byte{}
 		if encoding == lines.UTF8 {
-			return append(b, *s...)
+			return append([]byte{}, *s...)
 		}
-		if err := json.Unmarshal([]byte(`"`+*s+`"`), &b); err != nil {
+		b, err := base64.StdEncoding.DecodeString(*s)
+		if err != nil {
 			t.Fatal(err)
 		}
 		return b
