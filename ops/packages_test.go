@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/node"
 )
 
@@ -21,7 +21,7 @@ type trial struct {
 	arches []string
 	dir    string // every user may read it
 	clone  string // in which the packages were built
-	kafka  *kafka.Cluster
+	kafka  *realkafka.Cluster
 	topics int
 }
 
@@ -61,7 +61,7 @@ func TestPackages(t *testing.T) {
 		}
 		run(t, "env", "-C", tr.clone+"/dist", "sha256sum", "--strict", "--check", "SHA256SUMS")
 	})
-	tr.kafka = kafka.Start(t, kafka.Options{})
+	tr.kafka = realkafka.Start(t, realkafka.Options{})
 	for _, arch := range tr.arches {
 		t.Run("Contents-"+arch, func(t *testing.T) { tr.contents(t, arch) })
 		if arch != runtime.GOARCH {

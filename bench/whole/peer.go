@@ -10,7 +10,7 @@ import (
 	"text/template"
 	"time"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 // A peer is one line of the table.
@@ -101,7 +101,7 @@ func jars(name string) (classes, log4j string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	dir, err := kafka.Fetch(name, pom, properties)
+	dir, err := realkafka.Fetch(name, pom, properties)
 	if err != nil {
 		return "", "", err
 	}

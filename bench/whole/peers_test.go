@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 func TestMain(m *testing.M) {
@@ -77,7 +77,7 @@ func setting(t *testing.T, name string, otherwise float64) float64 {
 
 // harness holds a real broker and the built program.
 type harness struct {
-	cluster *kafka.Cluster
+	cluster *realkafka.Cluster
 	program string
 	runs    int
 	topics  int
@@ -86,7 +86,7 @@ type harness struct {
 func newHarness(t *testing.T, set ...string) *harness {
 	t.Helper()
 	// The delay lets members that start together join together. Kafka's default is 3 s.
-	h := &harness{cluster: kafka.Start(t, kafka.Options{Set: append(set, "group.initial.rebalance.delay.ms=1000")})}
+	h := &harness{cluster: realkafka.Start(t, realkafka.Options{Set: append(set, "group.initial.rebalance.delay.ms=1000")})}
 	h.program = filepath.Join(t.TempDir(), "forebay")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", h.program,
 		"forebay/cmd/forebay").CombinedOutput(); err != nil {
@@ -192,7 +192,7 @@ func (h *harness) job(t *testing.T, s scenario, topic string) job {
 	return job{
 		Dir: t.TempDir(), Brokers: h.cluster.Brokers()[0], Topic: topic, Group: fmt.Sprintf("run%d", h.runs),
 		Forebay: h.program,
-		Ports:   kafka.FreePorts(t, 6), scenario: s,
+		Ports:   realkafka.FreePorts(t, 6), scenario: s,
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 // endless writes records until ctx ends. It uses no transactions, because a broker's death could
@@ -31,7 +31,7 @@ func (p *producer) endless(ctx context.Context) (wait func()) {
 // FAULTS row 29: the only broker, which is also the coordinator, is killed, stopped and restarted.
 // Commits fail meanwhile. Intake continues at the log's offset within 10 s of each recovery.
 func TestTheBrokerDies(t *testing.T) {
-	cluster := kafka.Start(t, kafka.Options{})
+	cluster := realkafka.Start(t, realkafka.Options{})
 	b := newBroker(t, cluster)
 	topic := b.topic("t", 3)
 	s := b.settings(topic)
@@ -82,7 +82,7 @@ func TestTheBrokerDies(t *testing.T) {
 // FAULTS row 29 with three brokers: the group's coordinator is killed and comes back. Then the
 // same happens to a partition's leader.
 func TestTheCoordinatorDies(t *testing.T) {
-	cluster := kafka.Start(t, kafka.Options{Nodes: 3})
+	cluster := realkafka.Start(t, realkafka.Options{Nodes: 3})
 	b := newBroker(t, cluster)
 	topic := b.topic("t", 3, "min.insync.replicas=2")
 	g := newGateway(t, b.settings(topic))

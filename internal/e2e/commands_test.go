@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/admin"
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 // The operator's commands work against a running gateway, and on its log.
@@ -111,7 +111,7 @@ func (g *gateway) checkWalCat(o *oracle) {
 // A bad configuration does not start. All its errors are reported, with their lines.
 func TestBadConfigurationDoesNotStart(t *testing.T) {
 	g := newGateway(t, settings{
-		brokers: []string{fmt.Sprintf("127.0.0.1:%d", kafka.FreePort(t))}, group: "", topics: []string{},
+		brokers: []string{fmt.Sprintf("127.0.0.1:%d", realkafka.FreePort(t))}, group: "", topics: []string{},
 		receiver: `maxRaet = 5`, batch: `interval = "5"`,
 	})
 	g.fails(78, "maxRaet", "maxRate", "receiver.kafka.group", "receiver.kafka.topics", "batch.interval",

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/system"
 )
 
@@ -22,7 +22,7 @@ import (
 // asked for.
 func skipOrFail(t *testing.T, format string, args ...any) {
 	t.Helper()
-	if os.Getenv(kafka.Require) != "" {
+	if os.Getenv(realkafka.Require) != "" {
 		t.Fatalf(format, args...)
 	}
 	t.Skipf("skipped: "+format, args...)

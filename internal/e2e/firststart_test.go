@@ -9,15 +9,15 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/faultfs"
 )
 
 // The disk or the power fails at each change of a first start, before anything is acknowledged.
 // The process says why it exits. The next start uses the directory as if it were new.
 func TestAFirstStartThatFailsAnywhere(t *testing.T) {
-	if os.Getenv(kafka.Require) == "" {
-		t.Skipf("skipped: a disk that fails needs FUSE and root: %s=1", kafka.Require)
+	if os.Getenv(realkafka.Require) == "" {
+		t.Skipf("skipped: a disk that fails needs FUSE and root: %s=1", realkafka.Require)
 	}
 	random := newRandom(t)
 	disk, dir := faultyDisk(t)
@@ -94,8 +94,8 @@ func TestAFirstStartThatFailsAnywhere(t *testing.T) {
 // A first start fails to make the data directory's name durable. The next start does it, so a
 // later power cut loses nothing.
 func TestAFirstStartThatCannotKeepItsName(t *testing.T) {
-	if os.Getenv(kafka.Require) == "" {
-		t.Skipf("skipped: a disk that fails needs FUSE and root: %s=1", kafka.Require)
+	if os.Getenv(realkafka.Require) == "" {
+		t.Skipf("skipped: a disk that fails needs FUSE and root: %s=1", realkafka.Require)
 	}
 	disk, dir := faultyDisk(t)
 	s := noBroker(t)

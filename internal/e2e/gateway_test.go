@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"forebay/internal/admin"
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/system"
 )
 
@@ -81,7 +81,7 @@ func clusterMode() bool { return os.Getenv("FOREBAY_NODES") == fmt.Sprint(nodes)
 func peersTable(t *testing.T, host func(node int) string) string {
 	t.Helper()
 	var entries []string
-	for i, port := range kafka.FreePorts(t, nodes) {
+	for i, port := range realkafka.FreePorts(t, nodes) {
 		entries = append(entries, fmt.Sprintf("%s = \"%s:%d\"", nodeID(i), host(i), port))
 	}
 	return "peers = { " + strings.Join(entries, ", ") + " }"
@@ -94,7 +94,7 @@ func (g *gateway) all() []*gateway { return append([]*gateway{g}, g.others...) }
 func newNode(t *testing.T, s settings) *gateway {
 	t.Helper()
 	program(t)
-	g := &gateway{t: t, dir: t.TempDir(), settings: s, http: fmt.Sprintf("127.0.0.1:%d", kafka.FreePort(t))}
+	g := &gateway{t: t, dir: t.TempDir(), settings: s, http: fmt.Sprintf("127.0.0.1:%d", realkafka.FreePort(t))}
 	g.client = admin.NewClient(g.http, "")
 	g.configure()
 	t.Cleanup(g.cleanup)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 // wordsIn counts the delivered records whose value begins with a word.
@@ -36,7 +36,7 @@ func (g *gateway) wordsIn(word string) int {
 // An unclean election drops records that were already delivered, and reuses their offsets. All the
 // new records are read. The dropped range is listed as rewound, not as a gap.
 func TestKafkaLosesItsEnd(t *testing.T) {
-	cluster := kafka.Start(t, kafka.Options{Nodes: 3})
+	cluster := realkafka.Start(t, realkafka.Options{Nodes: 3})
 	b := newBroker(t, cluster)
 	topic := b.prefix + "-t"
 	yes, one := "true", "1"
@@ -136,7 +136,7 @@ func (b *broker) trickle(topic string, partitions int32) (stop func()) {
 // connections and answers nothing. The partitions get new leaders within seconds, and are read
 // from those.
 func TestTheCoordinatorHangs(t *testing.T) {
-	cluster := kafka.Start(t, kafka.Options{Nodes: 3})
+	cluster := realkafka.Start(t, realkafka.Options{Nodes: 3})
 	b := newBroker(t, cluster)
 	topic := b.topic("t", 6, "min.insync.replicas=2")
 	g := newGateway(t, b.settings(topic))

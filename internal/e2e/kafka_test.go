@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 func millis(ms int64) time.Time { return time.UnixMilli(ms) }
@@ -19,13 +19,13 @@ func millis(ms int64) time.Time { return time.UnixMilli(ms) }
 // broker administers and reads a Kafka cluster, with a library that the program does not use.
 type broker struct {
 	t       *testing.T
-	cluster *kafka.Cluster
+	cluster *realkafka.Cluster
 	client  *kgo.Client
 	admin   *kadm.Client
 	prefix  string // for the names of this test's topics
 }
 
-func newBroker(t *testing.T, c *kafka.Cluster) *broker {
+func newBroker(t *testing.T, c *realkafka.Cluster) *broker {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Internal()...))
 	if err != nil {

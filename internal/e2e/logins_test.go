@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/oauth2/clientcredentials"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/retry"
 	"forebay/internal/testserver"
 )
@@ -22,7 +22,7 @@ const tokenLife = 5 * time.Second
 
 // logins is one broker with a listener for mutual TLS, one for tokens and one for Kerberos.
 type logins struct {
-	cluster *kafka.Cluster
+	cluster *realkafka.Cluster
 	tokens  *testserver.Server
 	kdc     *testserver.KDC
 }
@@ -33,7 +33,7 @@ func newLogins(t *testing.T) *logins {
 	const service, oauth = "kafka/127.0.0.1", "org.apache.kafka.common.security.oauthbearer."
 	l.kdc.AddUser(service, "unused")
 	keys := "http://" + l.tokens.Addr + "/jwks"
-	l.cluster = kafka.Start(t, kafka.Options{
+	l.cluster = realkafka.Start(t, realkafka.Options{
 		MutualTLS: true, Listeners: []string{"TOKENS:SASL_PLAINTEXT", "KERBEROS:SASL_PLAINTEXT"},
 		Java: []string{"-Djava.security.krb5.conf=" + l.kdc.Config, "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + keys},
 		Set: []string{
@@ -207,7 +207,7 @@ func (l *logins) kerberosPassword(t *testing.T, file string) login {
 
 // mutualTLS begins with the files of another authority. All three have to be read again.
 func (l *logins) mutualTLS(t *testing.T, dir string) login {
-	kafka.MakeCertificates(t, dir)
+	realkafka.MakeCertificates(t, dir)
 	ca, cert, key := filepath.Join(dir, "ca.crt"), filepath.Join(dir, "client.crt"), filepath.Join(dir, "client.key")
 	return login{
 		address: l.cluster.Brokers()[0], refusal: "certificate signed by unknown authority",

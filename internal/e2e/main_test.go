@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 // shared holds the one program and the one Kafka that all tests use.
 var shared struct {
-	kafka kafka.Shared
+	kafka realkafka.Shared
 	dir   string
 	build func() error
 }
@@ -57,9 +57,9 @@ func program(t *testing.T) string {
 }
 
 // sharedKafka is the cluster for tests that leave its nodes alone.
-func sharedKafka(t *testing.T) *kafka.Cluster {
+func sharedKafka(t *testing.T) *realkafka.Cluster {
 	t.Helper()
-	return shared.kafka.Get(t, kafka.Options{})
+	return shared.kafka.Get(t, realkafka.Options{})
 }
 
 // soak reports whether the long versions were asked for.

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/testserver"
 )
 
@@ -178,7 +178,7 @@ func (m *monitoring) lint(n *gateway) {
 func TestTheMetricsOfPostsAreClean(t *testing.T) {
 	b := newBroker(t, sharedKafka(t))
 	g := newNode(t, b.settings(b.topic("t", 1)))
-	listen := fmt.Sprintf("127.0.0.1:%d", kafka.FreePort(t))
+	listen := fmt.Sprintf("127.0.0.1:%d", realkafka.FreePort(t))
 	g.settings.sinks += fmt.Sprintf("[receivers.web.http]\nlisten = %q\n", listen)
 	g.configure()
 	g.up()

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/admin"
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 // putNumbered writes records with these offsets to a partition. Record i has the value word+i,
@@ -81,7 +81,7 @@ func awaitOrigins(t *testing.T, dir string, want []string) {
 
 // Two clusters have a topic orders, with the same partitions and offsets (HARD-CASES 40).
 func TestTwoClustersWithTheSameTopic(t *testing.T) {
-	second := kafka.Start(t, kafka.Options{})
+	second := realkafka.Start(t, realkafka.Options{})
 	home, us := newBroker(t, sharedKafka(t)), newBroker(t, second)
 	begin := time.Now().Add(-5 * time.Hour)
 	put := func(b *broker, word string, from, to int) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 // site holds the machines of ops/RUNBOOK.md: n1 to n4, at 10.0.0.1 to 10.0.0.4. Each has its own
@@ -40,7 +40,7 @@ func newSite(t *testing.T, seed uint64) *site {
 		t.Fatal("the unit does not say how to start the program")
 	}
 	// Its own Kafka, because the sample fixes the topic's name.
-	b := newBroker(t, kafka.Start(t, kafka.Options{}))
+	b := newBroker(t, realkafka.Start(t, realkafka.Options{}))
 	const topic = "user-behavior-topic"
 	b.create(topic, 6)
 	network := newNetwork(t, 4)

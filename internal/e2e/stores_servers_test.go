@@ -14,7 +14,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/testserver"
 	"forebay/sinks/format/formattest"
 )
@@ -104,7 +104,7 @@ update = { n = "n + excluded.n" }
 
 // kafkaStore is a second cluster, so that its death does not stop the intake.
 func kafkaStore(t *testing.T) store {
-	server := kafka.Start(t, kafka.Options{})
+	server := realkafka.Start(t, realkafka.Options{})
 	sinks := fmt.Sprintf(`
 [sinks.kafka]
 %s

@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 // noBroker returns settings whose broker does not exist. Tests that use them need no Kafka.
 func noBroker(t *testing.T) settings {
 	return settings{
-		brokers: []string{fmt.Sprintf("127.0.0.1:%d", kafka.FreePort(t))}, group: "g",
+		brokers: []string{fmt.Sprintf("127.0.0.1:%d", realkafka.FreePort(t))}, group: "g",
 		topics: []string{"t"},
 	}
 }
@@ -66,7 +66,7 @@ func TestABrokerThatIsNotThereIsSaid(t *testing.T) {
 }
 
 func TestABrokerThatComesLateIsTakenUp(t *testing.T) {
-	cluster := kafka.Start(t, kafka.Options{})
+	cluster := realkafka.Start(t, realkafka.Options{})
 	b := newBroker(t, cluster)
 	topic := b.topic("t", 1)
 	b.producer(topic, 9).send(t.Context(), 100, mixed)

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	apache "forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/record"
 	"forebay/internal/retry"
 	"forebay/sinks"
@@ -27,7 +27,7 @@ import (
 )
 
 var (
-	shared     apache.Shared
+	shared     realkafka.Shared
 	topicCount atomic.Int64
 )
 
@@ -43,7 +43,7 @@ type cluster struct {
 	client  *kgo.Client
 	admin   *kadm.Client
 	// One of these two is nil.
-	real *apache.Cluster
+	real *realkafka.Cluster
 	fake *kfake.Cluster
 }
 
@@ -51,12 +51,12 @@ type cluster struct {
 func realCluster(t testing.TB) *cluster {
 	t.Helper()
 	const listener, modules = "listener.name.client.", "org.apache.kafka.common.security."
-	return connected(t, shared.Get(t, apache.Options{
+	return connected(t, shared.Get(t, realkafka.Options{
 		MutualTLS: true, SASL: "SCRAM-SHA-512", DiskBytes: 512 << 20,
 		Set: []string{
 			listener + "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
 			listener + "scram-sha-256.sasl.jaas.config=" + modules + "scram.ScramLoginModule required;",
-			fmt.Sprintf("%splain.sasl.jaas.config=%splain.PlainLoginModule required user_%s=%q;", listener, modules, apache.User, apache.Password),
+			fmt.Sprintf("%splain.sasl.jaas.config=%splain.PlainLoginModule required user_%s=%q;", listener, modules, realkafka.User, realkafka.Password),
 			"transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
 			"group.coordinator.append.linger.ms=0", "log.index.size.max.bytes=65536",
 			"log.retention.ms=-1", // the records of the tests are years old
@@ -72,7 +72,7 @@ func fakeCluster(t testing.TB, options ...kfake.Opt) *cluster {
 	return connected(t, nil, fake)
 }
 
-func connected(t testing.TB, broker *apache.Cluster, fake *kfake.Cluster) *cluster {
+func connected(t testing.TB, broker *realkafka.Cluster, fake *kfake.Cluster) *cluster {
 	t.Helper()
 	c := &cluster{real: broker, fake: fake}
 	if fake != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	apache "forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/record"
 	"forebay/internal/setting"
 	"forebay/sinks"
@@ -173,14 +173,14 @@ func TestEachCompression(t *testing.T) {
 func TestTLSAndSASL(t *testing.T) {
 	c := realCluster(t)
 	_, err := c.admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{
-		{User: apache.User, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: apache.Password},
+		{User: realkafka.User, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: realkafka.Password},
 	})
 	check(t, err)
 	secured := func(mechanism string) *Settings {
 		cfg := c.settings(c.makeTopic(t, newName(), 1)) // by now the broker has the new user
 		cfg.Brokers = c.real.Brokers()
 		cfg.TLS = &setting.ClientTLS{CA: c.real.CA(), Cert: c.real.ClientCert(), Key: c.real.ClientKey()}
-		cfg.SASL = &setting.SASL{Mechanism: mechanism, User: apache.User, Password: "outdated-secret"}
+		cfg.SASL = &setting.SASL{Mechanism: mechanism, User: realkafka.User, Password: "outdated-secret"}
 		return cfg
 	}
 	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-512", "SCRAM-SHA-256"} {
@@ -189,7 +189,7 @@ func TestTLSAndSASL(t *testing.T) {
 			s := made(t, cfg)
 			var rotated atomic.Bool
 			s.env.Reread = func(key string) (setting.Secret, bool) {
-				return apache.Password, key == "sasl.password" && rotated.Load()
+				return realkafka.Password, key == "sasl.password" && rotated.Load()
 			}
 			err := s.Open(t.Context(), sinktest.Identity(1, 1))
 			if !sinks.IsPermanent(err) || strings.Contains(err.Error(), "outdated-secret") {

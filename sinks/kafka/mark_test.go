@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	apache "forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sinktest"
@@ -110,7 +110,7 @@ func TestKafkaKeepsTheMarkOfAnIdleSink(t *testing.T) {
 	if os.Getenv("FOREBAY_SOAK") == "" {
 		t.Skip("takes more than a minute; run it with FOREBAY_SOAK=1")
 	}
-	c := connected(t, apache.Start(t, apache.Options{
+	c := connected(t, realkafka.Start(t, realkafka.Options{
 		Set: []string{"offsets.retention.minutes=1", "offsets.retention.check.interval.ms=500"},
 	}), nil)
 	idle := opened(t, made(t, c.settings(c.makeTopic(t, "idle", 1))))

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	apache "forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 	"forebay/internal/record"
 	"forebay/sinks/sinktest"
 )
@@ -88,7 +88,7 @@ func TestSpeed(t *testing.T) {
 		scale, err = strconv.ParseFloat(text, 64)
 		check(t, err)
 	}
-	c, l, n := connected(t, apache.Start(t, apache.Options{}), nil), newLoad(), int(speedRecords*scale)
+	c, l, n := connected(t, realkafka.Start(t, realkafka.Options{}), nil), newLoad(), int(speedRecords*scale)
 	s := opened(t, made(t, c.settings(c.makeTopic(t, "sink", 4))))
 	client, bareTopic := c.newClient(t, kgo.TransactionalID("bare"), kgo.TransactionTimeout(10*time.Minute)), c.makeTopic(t, "bare", 4)
 	var ratios []float64

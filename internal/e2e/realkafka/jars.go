@@ -1,4 +1,4 @@
-package kafka
+package realkafka
 
 import (
 	"crypto/sha256"

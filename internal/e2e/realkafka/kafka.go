@@ -1,7 +1,7 @@
-// Package kafka starts a real Apache Kafka for tests: KRaft, with one node or three. It uses Maven
-// Central's jars, free ports of 127.0.0.1, and the test's own directory. The brokers die with the
-// test process, however that ends.
-package kafka
+// Package realkafka starts a real Apache Kafka for tests: KRaft, with one node or three. It uses
+// Maven Central's jars, free ports of 127.0.0.1, and the test's own directory. The brokers die
+// with the test process, however that ends.
+package realkafka
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package kafka_test
+package realkafka_test
 
 import (
 	"testing"
@@ -6,11 +6,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/e2e/kafka"
+	"forebay/internal/e2e/realkafka"
 )
 
 func TestANodeServesAndComesBackAfterKill(t *testing.T) {
-	c := kafka.Start(t, kafka.Options{})
+	c := realkafka.Start(t, realkafka.Options{})
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Brokers()...))
 	if err != nil {
 		t.Fatal(err)
