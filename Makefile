@@ -61,12 +61,16 @@ try-packages: $(NFPM)
 
 # Many tests wait for timers. So more packages run at once than a small machine has cores, and the
 # slowest start first. A higher GOGC saves the linker and the tests some work.
+# `-count 1` turns off Go's cache of results. That cache looks at every file that a test has
+# opened, which costs a tenth of the run.
+# The test programs stay in .tools/tests, so Go links only those whose code has changed. Each is
+# named after its folder, so two folders with tests cannot have the same name.
 # The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. `make check` uses the disk.
 SLOWEST   = ./internal/node ./cmd/forebay ./receiver
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
 test:
-	GOGC=$${GOGC:-400} $(IN_MEMORY) $(GO) test -p 4 $(SLOWEST) ./...
+	GOGC=$${GOGC:-400} $(IN_MEMORY) $(GO) test -count 1 -p 4 -ldflags='-s -w' -o '$(TOOLS)/tests/' $(SLOWEST) ./...
 	@echo "skipped: the program on a real Kafka (make e2e: Java 17, Maven), the sinks on real servers (make sinks) and the figures (make bench)"
 	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), and the packages (make try-packages)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
