@@ -16,11 +16,12 @@ var allowed = map[string][]string{
 	"batcher":   {"internal/record"},
 	"sinks":     {"internal/kafkaauth", "internal/record", "internal/setting", "internal/testserver"},
 
+	"internal/datadir":     {"replicate"},
 	"internal/logfile":     {},
 	"internal/repair":      {"internal/logfile"},
 	"internal/repair/mend": {"internal/logfile", "internal/repair", "replicate"},
 	"internal/repair/offline": {
-		"internal/config", "internal/hint", "internal/logfile", "internal/node", "internal/record",
+		"internal/config", "internal/datadir", "internal/hint", "internal/logfile", "internal/record",
 		"internal/repair", "internal/repair/mend", "replicate",
 	},
 
@@ -38,7 +39,8 @@ var allowed = map[string][]string{
 	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
 
 	"internal/support/gather": {
-		"internal/admin", "internal/config", "internal/node", "internal/repair/offline", "internal/support",
+		"internal/admin", "internal/config", "internal/datadir", "internal/node",
+		"internal/repair/offline", "internal/support",
 	},
 
 	"internal/backpressure": {},
@@ -72,6 +74,26 @@ var allowedInTests = map[string][]string{
 func TestImportsGoOneWay(t *testing.T) {
 	checkImports(t, `{{join .Imports " "}}`, nil)
 	checkImports(t, `{{join .TestImports " "}} {{join .XTestImports " "}}`, allowedInTests)
+}
+
+// TestRepairNeedsNeitherNodeNorLiveLog also follows the imports through other rooms.
+func TestRepairNeedsNeitherNodeNorLiveLog(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-f",
+		`{{.ImportPath}}: {{join .Deps " "}}`, "forebay/internal/repair/...").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(out) == 0 {
+		t.Fatal("no package was looked at")
+	}
+	for line := range strings.Lines(string(out)) {
+		path, deps, _ := strings.Cut(line, ":")
+		for dep := range strings.FieldsSeq(deps) {
+			if room := roomOf(dep); room == "wal" || room == "internal/node" {
+				t.Errorf("%s depends on %s", path, dep)
+			}
+		}
+	}
 }
 
 // checkImports checks the imports that a template of `go list` prints.

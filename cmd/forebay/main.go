@@ -18,7 +18,7 @@ import (
 
 	"forebay/internal/admin"
 	"forebay/internal/config"
-	"forebay/internal/node"
+	"forebay/internal/datadir"
 )
 
 // Exit codes. Those from 69 on are from sysexits.h.
@@ -127,7 +127,7 @@ func exitCode(err error) int {
 		return exitUsage
 	case errors.Is(err, config.ErrInvalid):
 		return exitBadConfig
-	case errors.Is(err, node.ErrInUse), errors.Is(err, admin.ErrWaitEnded):
+	case errors.Is(err, datadir.ErrInUse), errors.Is(err, admin.ErrWaitEnded):
 		return exitTryAgain
 	case errors.Is(err, admin.ErrUnavailable):
 		return exitUnavailable

@@ -22,8 +22,8 @@ import (
 
 	"forebay/internal/admin"
 	"forebay/internal/config"
+	"forebay/internal/datadir"
 	"forebay/internal/loopback"
-	"forebay/internal/node"
 	"forebay/internal/record"
 	"forebay/internal/testserver/fakekafka"
 )
@@ -379,7 +379,7 @@ func TestExitCodes(t *testing.T) {
 		{&exitError{code: exitTorn}, exitTorn},
 		{usageError{fmt.Errorf("what")}, exitUsage},
 		{fmt.Errorf("loading: %w", config.Problems{{}}), exitBadConfig},
-		{fmt.Errorf("starting: %w", node.ErrInUse), exitTryAgain},
+		{fmt.Errorf("starting: %w", datadir.ErrInUse), exitTryAgain},
 		{fmt.Errorf("asking: %w", admin.ErrUnavailable), exitUnavailable},
 		{&admin.AnswerError{Status: 503}, exitTryAgain},
 		{&admin.AnswerError{Status: 409}, exitFailure},

@@ -52,7 +52,7 @@ func (p *program) recoverNode(ctx context.Context, path, yes string, has sinkHas
 		return err
 	}
 	run := offline.Recover{
-		Console: p.console(yes), Config: file, Has: lanes,
+		Console: p.console(yes), Config: file, Has: lanes, OpenLog: openStoppedLog,
 		Render: func(r *offline.Recovery) ([]byte, error) {
 			return p.render(output, r, func(t *terminal.Table) { recoveryTable(t, r) })
 		},

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -50,7 +51,7 @@ func (w *place) target() (offline.Target, error) {
 			return t, err
 		}
 		dir = file.Node.DataDir
-		t.Whose = &node.Whose{Node: file.Node.ID, Gateway: file.Node.Gateway, Member: file.Cluster != nil}
+		t.Whose = &offline.Whose{Node: file.Node.ID, Gateway: file.Node.Gateway, Member: file.Cluster != nil}
 	}
 	t.Dir = filepath.Join(dir, "lanes", fmt.Sprint(w.lane))
 	return t, nil
@@ -82,6 +83,15 @@ func (w *place) open() (*offline.Lane, error) {
 		return nil, err
 	}
 	return offline.OpenLane(t.Dir)
+}
+
+// openStoppedLog is the offline.LogOpener of the commands that change a log.
+func openStoppedLog(dir string, lockWait time.Duration) (offline.Log, error) {
+	log, err := node.OpenStoppedLog(dir, lockWait)
+	if err != nil {
+		return nil, err
+	}
+	return log, nil
 }
 
 // damageIsFailure gives a torn tail its own exit code. Such a tail was never acknowledged, and the

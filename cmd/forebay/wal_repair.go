@@ -90,6 +90,7 @@ func (p *program) repair(ctx context.Context, r *repairFlags) error {
 	}
 	run := offline.Repair{
 		Target: target, Console: p.console(r.yes), Lose: r.lose, OthersLost: r.othersLost, Has: has,
+		OpenLog: openStoppedLog,
 		Render: func(loss *offline.Loss) ([]byte, error) {
 			return p.render(r.output, loss, func(t *terminal.Table) { lossTable(t, loss) })
 		},

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 
+	"forebay/internal/datadir"
 	"forebay/internal/membership"
 	"forebay/replicate"
 	"forebay/replicate/peer"
@@ -13,26 +14,20 @@ func (n *Node) standalone() bool { return n.hub() == nil || n.alone.Load() }
 
 // setAlone changes the mark "alone" in node.json. The change is durable when it returns nil.
 func (h *localLane) setAlone(is bool) error {
-	d := h.dir
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !is && !d.identity.Alone {
+	return h.dir.SetAlone(is, func(write func() error) error {
+		defer h.watchDisk("keeping node.json")()
+		if err := write(); err != nil {
+			return err
+		}
+		h.alone.Store(is)
 		return nil
-	}
-	defer h.watchDisk("keeping node.json")()
-	d.identity.Alone = is
-	if err := d.write(); err != nil {
-		d.identity.Alone = true // the file may have the mark, so the next call must write it again
-		return fmt.Errorf("recording in node.json whether this node is the only member: %w", err)
-	}
-	h.alone.Store(is)
-	return nil
+	})
 }
 
 // checkAlone compares the mark with a lane that was just opened. They differ if a repair cut the
 // log before the entries that removed the other nodes.
 func (h *localLane) checkAlone(l *replicate.Lane) error {
-	if !h.alone.Load() || membership.OnlyMember(l, peer.Identity{Node: h.config.Node.ID, Incarnation: h.dir.incarnation}) {
+	if !h.alone.Load() || membership.OnlyMember(l, peer.Identity{Node: h.config.Node.ID, Incarnation: h.dir.Incarnation()}) {
 		return nil
 	}
 	if h.hub() != nil {
@@ -43,5 +38,5 @@ func (h *localLane) checkAlone(l *replicate.Lane) error {
 		nodes = append(nodes, m.Node)
 	}
 	return fmt.Errorf("%w: the log of lane %d has the members %s, and the configuration has no [cluster]: put that back; "+
-		"or, if the other nodes are gone for good, type `forebay operator recover -c FILE`", ErrForeignData, h.number, membership.JoinNames(nodes))
+		"or, if the other nodes are gone for good, type `forebay operator recover -c FILE`", datadir.ErrForeignData, h.number, membership.JoinNames(nodes))
 }

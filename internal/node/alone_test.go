@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"forebay/internal/admin"
+	"forebay/internal/datadir"
 	"forebay/wal"
 )
 
 func (p *place) wantMember(want bool) {
 	p.t.Helper()
-	if own, err := OwnerOf(p.path("data")); err != nil || own.Member != want {
+	if own, err := datadir.OwnerOf(p.path("data")); err != nil || own.Member != want {
 		p.t.Fatalf("the data directory says %+v, %v; want a member: %v", own, err, want)
 	}
 }
@@ -43,7 +44,7 @@ func TestANodeRunsAloneAgain(t *testing.T) {
 	n1.stop()
 	for _, removed := range c.places[1:] {
 		removed.wantMember(true)
-		if err := removed.withoutCluster().mustFail("has no [cluster]"); !errors.Is(err, ErrForeignData) {
+		if err := removed.withoutCluster().mustFail("has no [cluster]"); !errors.Is(err, datadir.ErrForeignData) {
 			t.Errorf("a node that was removed ends with: %v", err)
 		}
 	}
@@ -107,5 +108,5 @@ func TestAloneIsCheckedAgainstTheLog(t *testing.T) {
 	}
 	_ = p.withoutCluster().mustFail("n1, n2 and n3", "`forebay operator recover -c ")
 	p.start()
-	await(t, "node.json to be corrected", func() bool { own, _ := OwnerOf(p.path("data")); return own.Member })
+	await(t, "node.json to be corrected", func() bool { own, _ := datadir.OwnerOf(p.path("data")); return own.Member })
 }

@@ -1,10 +1,8 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"iter"
 	"maps"
@@ -17,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/config"
+	"forebay/internal/datadir"
 	"forebay/internal/destinations"
 	"forebay/replicate"
 	"forebay/replicate/state"
@@ -38,8 +37,8 @@ func CheckPlaces(ctx context.Context, f *config.File) error {
 	var refused error
 	var stubborn sinks.Stubborn // a disk that hangs must not block the command
 	if err := stubborn.Do(ctx, func() error {
-		stopped := dataDirHolder(f.Node.DataDir) == ""
-		review.Stopped = func() bool { return stopped && dataDirHolder(f.Node.DataDir) == "" }
+		stopped := datadir.Holder(f.Node.DataDir) == ""
+		review.Stopped = func() bool { return stopped && datadir.Holder(f.Node.DataDir) == "" }
 		if review.Unused, refused = checkDataDir(&f.Config); refused == nil {
 			review.Lanes = statesIn(f.Node.DataDir)
 		}
@@ -49,7 +48,7 @@ func CheckPlaces(ctx context.Context, f *config.File) error {
 	}
 	return f.Check(nil, func(report config.Report) {
 		if refused != nil { // its log says nothing about the sinks of this configuration
-			report("node.dataDir", "%v", WithRepair(refused, f))
+			report("node.dataDir", "%v", datadir.WithRepair(refused, f.Flag()))
 			return
 		}
 		for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
@@ -67,50 +66,13 @@ func CheckPlaces(ctx context.Context, f *config.File) error {
 	})
 }
 
-// checkDataDir returns the error with which a start would refuse the data directory. unused is
-// true if the directory certainly has never had a log.
+// checkDataDir compares the configuration with the data directory. See [datadir.Check].
 func checkDataDir(c *config.Config) (unused bool, refused error) {
-	d := dataDir{path: c.Node.DataDir}
-	// A first start writes node.json before any lane, so the lanes are listed first here.
-	lanes, err := lanesIn(d.path)
-	if err != nil {
-		return false, nil
+	want := datadir.Configured{Node: c.Node.ID, Gateway: c.Node.Gateway}
+	if c.Cluster != nil {
+		want.Cluster, want.Lanes = true, uint32(c.Cluster.Lanes)
 	}
-	id, err := wholeIdentity(d.path, identityName)
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && len(lanes) > 0:
-		return false, d.errNoIdentity()
-	case errors.Is(err, fs.ErrNotExist):
-		return true, nil
-	case errors.Is(err, ErrForeignData):
-		return false, err
-	case err != nil:
-		return false, nil
-	}
-	if err := cmp.Or(id.belongs(d.path, c.Node.ID, c.Node.Gateway), checkMembership(c, &id)); err != nil {
-		return false, err
-	}
-	for _, k := range id.Lanes {
-		// A node of a cluster gets a lost lane from the others.
-		if held, err := os.ReadDir(d.lanePath(k)); c.Cluster == nil && len(held) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist)) {
-			return false, d.errGone(k)
-		}
-	}
-	return len(lanes) == 0 && len(id.Lanes) == 0, nil
-}
-
-// checkMembership compares the table [cluster] with node.json. Its messages are shorter than those
-// of a start.
-func checkMembership(c *config.Config, id *identity) error {
-	switch {
-	case id.Recovering:
-		return errRecoverAgain
-	case c.Cluster == nil && id.member():
-		return fmt.Errorf("%w: it belongs to a node of a cluster, and the configuration has no [cluster]: give it that of the other nodes", ErrForeignData)
-	case c.Cluster != nil:
-		return id.checkLanes(uint32(c.Cluster.Lanes))
-	}
-	return nil
+	return datadir.Check(c.Node.DataDir, want)
 }
 
 // statesIn returns the states of the formed lanes in a data directory. It skips those that it

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"forebay/internal/datadir"
 )
 
 // wantRefused checks that validate changes nothing, and says the same words as a start.
@@ -51,7 +53,7 @@ func TestValidateRefusesWhatAStartRefuses(t *testing.T) {
 		"node.json is damaged": {func(p *place) { p.overwrite("data/node.json", "{") }, "node.json is damaged"},
 		"another node":         {func(p *place) { p.node = `id = "n2"` }, `belongs to node "n1"`},
 		"a lane is gone":       {func(p *place) { p.move("data/lanes/0", "gone") }, "is gone or empty"},
-		"a recovery is open":   {func(p *place) { edit(p, `"recovering":true`) }, ErrRecovering.Error()},
+		"a recovery is open":   {func(p *place) { edit(p, `"recovering":true`) }, datadir.ErrRecovering.Error()},
 		"no cluster":           {func(p *place) { edit(p, `"cluster":1`) }, "the configuration has no [cluster]"},
 		"other lanes": {func(p *place) {
 			p.node = newClusterOfOne(p.t.(*testing.T), nil).node + "\nlanes = 2"

@@ -9,12 +9,14 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"syscall"
 	"time"
 
 	"forebay/internal/admin"
 	"forebay/internal/certs"
 	"forebay/internal/config"
+	"forebay/internal/datadir"
 	"forebay/internal/retry"
 )
 
@@ -29,11 +31,11 @@ func (n *Node) serve(ctx context.Context) (stop func(), err error) {
 	if server.TLSConfig, err = n.httpTLS(); err != nil {
 		return nil, fmt.Errorf("node.tls: %w", err)
 	}
-	listener, err := listen(ctx, "node.http", n.config.Node.HTTP, startWait{n.machine.serveWait, func(string) {
+	listener, err := listen(ctx, "node.http", n.config.Node.HTTP, n.machine.serveWait, func() {
 		n.logger.Warn("waiting: another process has the address of node.http", "address", n.config.Node.HTTP, "at_most", n.machine.serveWait)
-	}})
-	if errors.Is(err, ErrInUse) {
-		if holder := dataDirHolder(n.config.Node.DataDir); holder != "" {
+	})
+	if errors.Is(err, datadir.ErrInUse) {
+		if holder := datadir.Holder(n.config.Node.DataDir); holder != "" {
 			return nil, fmt.Errorf("%w; the data directory %s is in use, too (%q): this node runs already", err, n.config.Node.DataDir, holder)
 		}
 	}
@@ -106,10 +108,11 @@ func serverTLS(c *config.ServerTLS) (*tls.Config, error) {
 	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*pair}}, nil
 }
 
-// listen listens on address, and waits a while if that is in use. key names the setting, for
-// errors.
-func listen(ctx context.Context, key, address string, wait startWait) (net.Listener, error) {
-	deadline := time.Now().Add(wait.limit)
+// listen listens on address, and waits up to limit if that is in use. It calls notify once, when
+// the wait begins. key names the setting, for errors.
+func listen(ctx context.Context, key, address string, limit time.Duration, notify func()) (net.Listener, error) {
+	deadline := time.Now().Add(limit)
+	notify = sync.OnceFunc(notify)
 	for {
 		l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
 		switch {
@@ -120,9 +123,9 @@ func listen(ctx context.Context, key, address string, wait startWait) (net.Liste
 		case !errors.Is(err, syscall.EADDRINUSE):
 			return nil, fmt.Errorf("listening on %s: %w", key, err)
 		case !time.Now().Before(deadline):
-			return nil, fmt.Errorf("%s %s is %w: end that one (another node runs already?), or set another address", key, address, ErrInUse)
+			return nil, fmt.Errorf("%s %s is %w: end that one (another node runs already?), or set another address", key, address, datadir.ErrInUse)
 		}
-		wait.begins("")
+		notify()
 		if retry.Sleep(ctx, 100*time.Millisecond) != nil {
 			return nil, context.Cause(ctx)
 		}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"forebay/internal/datadir"
 	"forebay/replicate"
 )
 
@@ -20,8 +21,6 @@ const (
 	spareInodes = 32
 	// inodesAtOnce is how many of them a running node releases when fewer are free.
 	inodesAtOnce = 8
-	// spareName is the folder of the spare files, in the data directory.
-	spareName = "reserve-inodes"
 )
 
 // diskSpace is what a file system has left for an ordinary user.
@@ -97,7 +96,7 @@ func (r *reserve) checkInodes() error {
 }
 
 func (r *reserve) spare(i int) string {
-	return filepath.Join(filepath.Dir(r.path), spareName, strconv.Itoa(i))
+	return filepath.Join(filepath.Dir(r.path), datadir.SpareInodesName, strconv.Itoa(i))
 }
 
 // takeInodes makes the spare files, if the disk counts inodes and has enough of them.

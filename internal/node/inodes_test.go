@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"forebay/internal/datadir"
 	"forebay/replicate"
 )
 
@@ -45,7 +46,7 @@ func TestSpareInodes(t *testing.T) {
 	t.Parallel()
 	dir, others := t.TempDir(), uint64(0)
 	spare := func() uint64 {
-		files, _ := os.ReadDir(filepath.Join(dir, spareName))
+		files, _ := os.ReadDir(filepath.Join(dir, datadir.SpareInodesName))
 		return uint64(len(files))
 	}
 	ask := func(string) (diskSpace, error) { return diskSpace{1 << 30, 300, 300 - others - spare()}, nil }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/config"
+	"forebay/internal/datadir"
 	"forebay/internal/repair/mend"
 	"forebay/internal/retry"
 	"forebay/receiver/httpin"
@@ -22,26 +23,27 @@ import (
 
 // join finds out how many lanes there are and how to create them. With [cluster] it asks the other
 // nodes. Call leave after the lanes have ended.
-func (n *Node) join(ctx context.Context, dir *dataDir) (boot bootstrap, leave func(), err error) {
-	n.alone.Store(dir.identity.Alone)
+func (n *Node) join(ctx context.Context, dir *datadir.Dir) (boot bootstrap, leave func(), err error) {
+	id := dir.Identity()
+	n.alone.Store(id.Alone)
 	if n.config.Cluster == nil {
-		if dir.identity.member() {
+		if id.Member() {
 			return bootstrap{}, nil, fmt.Errorf("%w: %s belongs to a node of a cluster with %d lanes, and the configuration has no [cluster]: give it that of the other nodes. "+
-				"A node runs without [cluster] only after it has run as the cluster's only member: `forebay operator remove NODE` takes the others out", ErrForeignData, dir.path, dir.identity.Cluster)
+				"A node runs without [cluster] only after it has run as the cluster's only member: `forebay operator remove NODE` takes the others out", datadir.ErrForeignData, dir.Path(), id.Cluster)
 		}
-		return bootstrap{lanes: max(dir.identity.Cluster, 1)}, func() {}, nil
+		return bootstrap{lanes: max(id.Cluster, 1)}, func() {}, nil
 	}
 	n.setStage("the other nodes are being asked what there is")
-	if err := dir.identity.checkLanes(uint32(n.config.Cluster.Lanes)); err != nil {
+	if err := id.CheckLanes(uint32(n.config.Cluster.Lanes)); err != nil {
 		return bootstrap{}, nil, err
 	}
-	recorded := dir.identity.laneCount()
-	empty, err := dir.emptyLanes()
+	recorded := id.LaneCount()
+	empty, err := dir.EmptyLanes()
 	if err != nil {
 		return bootstrap{}, nil, err
 	}
 	n.self = peer.Description{
-		Listed: slices.Sorted(maps.Keys(n.config.Cluster.Peers)), Lanes: cmp.Or(recorded, uint32(n.config.Cluster.Lanes)), Empty: empty, Plan: dir.identity.Plan,
+		Listed: slices.Sorted(maps.Keys(n.config.Cluster.Peers)), Lanes: cmp.Or(recorded, uint32(n.config.Cluster.Lanes)), Empty: empty, Plan: id.Plan,
 	}
 	hub, err := n.openHub(ctx, dir)
 	if err != nil {
@@ -56,16 +58,16 @@ func (n *Node) join(ctx context.Context, dir *dataDir) (boot bootstrap, leave fu
 }
 
 // openHub listens for the other nodes.
-func (n *Node) openHub(ctx context.Context, dir *dataDir) (*peer.Hub, error) {
+func (n *Node) openHub(ctx context.Context, dir *datadir.Dir) (*peer.Hub, error) {
 	c := n.config.Cluster
-	listener, err := listen(ctx, "cluster.listen", c.Listen, startWait{n.machine.serveWait, func(string) {
+	listener, err := listen(ctx, "cluster.listen", c.Listen, n.machine.serveWait, func() {
 		n.logger.Warn("waiting: another process has the address of cluster.listen", "address", c.Listen, "at_most", n.machine.serveWait)
-	}})
+	})
 	if err != nil {
 		return nil, err
 	}
 	hub, err := peer.Open(peer.Config{
-		ID: peer.Identity{Node: n.config.Node.ID, Incarnation: dir.incarnation}, Gateway: n.config.Node.Gateway, Lanes: n.self.Lanes,
+		ID: peer.Identity{Node: n.config.Node.ID, Incarnation: dir.Incarnation()}, Gateway: n.config.Node.Gateway, Lanes: n.self.Lanes,
 		Release: Version, Listener: listener, Address: n.peerAddress(), Peers: c.Peers, TLS: peerTLS(c.TLS), Describe: n.describe, Gone: n.peerGone,
 		Former: n.members.Former, Waits: n.setFormationWait,
 		MaxGreetings: handshakes(openFiles()), Logger: n.partLogger, Registerer: n.metrics,
@@ -102,14 +104,14 @@ func peerTLS(c *config.ClusterTLS) *peer.TLSFiles {
 }
 
 // decide forms a new cluster, joins an existing one, or resumes this node's part in it.
-func (n *Node) decide(ctx context.Context, dir *dataDir, hub *peer.Hub) (bootstrap, error) {
+func (n *Node) decide(ctx context.Context, dir *datadir.Dir, hub *peer.Hub) (bootstrap, error) {
 	for {
 		d, err := hub.Formation(ctx, n.describe)
 		switch {
 		case err != nil:
 			return bootstrap{}, err
 		case d.Action == peer.Refuse:
-			return bootstrap{}, fmt.Errorf("%w: %s", ErrForeignData, d.Words)
+			return bootstrap{}, fmt.Errorf("%w: %s", datadir.ErrForeignData, d.Words)
 		case d.Lanes == 0: // the others do not know the number yet
 			if retry.Sleep(ctx, lanesPause) != nil {
 				return bootstrap{}, context.Cause(ctx)
@@ -123,7 +125,7 @@ func (n *Node) decide(ctx context.Context, dir *dataDir, hub *peer.Hub) (bootstr
 		if d.Action == peer.Form {
 			plan = d.Plan
 		}
-		if err := dir.recordCluster(d.Lanes, plan); err != nil {
+		if err := dir.RecordCluster(d.Lanes, plan); err != nil {
 			return bootstrap{}, err
 		}
 		if plan != nil {
@@ -178,7 +180,7 @@ func (n *Node) describe() peer.Description {
 			continue // a closed lane may have content
 		}
 		at := l.Status()
-		// Found comes from dataDir.emptyLanes.
+		// Found comes from datadir.Dir.EmptyLanes.
 		self.Empty[k] = at.Last == 0 && at.Snapshot == 0 && (k >= len(found) || found[k])
 		if k > 0 {
 			continue

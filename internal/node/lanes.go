@@ -8,13 +8,14 @@ import (
 	"sync"
 	"time"
 
+	"forebay/internal/datadir"
 	"forebay/replicate"
 	"forebay/wal"
 )
 
 // runLanes runs all lanes until ctx ends or the node fails. All lanes have ended when it returns,
 // unless the error is abandoned.
-func (n *Node) runLanes(ctx context.Context, dir *dataDir) error {
+func (n *Node) runLanes(ctx context.Context, dir *datadir.Dir) error {
 	boot, leave, err := n.join(ctx, dir)
 	if err != nil {
 		return unlessStopped(ctx, err)
@@ -132,7 +133,7 @@ func (h *localLane) open() (*replicate.Lane, *wal.Log, error) {
 	h.setStage("the log is being opened")
 	defer h.setStage("")
 	defer h.watchDisk("opening the log")()
-	path, err := h.dir.lane(h.number)
+	path, err := h.dir.MakeLane(h.number)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -148,7 +149,7 @@ func (h *localLane) open() (*replicate.Lane, *wal.Log, error) {
 		return nil, nil, errors.Join(err, log.Close())
 	}
 	if err = h.checkAlone(l); err == nil {
-		err = h.dir.recordLane(h.number)
+		err = h.dir.RecordLane(h.number)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(closeLane(l, err), log.Close())
@@ -171,7 +172,7 @@ func (h *localLane) openLog(path string) (*wal.Log, error) {
 		Logger: h.partLogger, Registerer: h.metrics, Lane: fmt.Sprint(h.number),
 	})
 	if errors.Is(err, wal.ErrInUse) {
-		err = fmt.Errorf("%w: %w", ErrInUse, err)
+		err = fmt.Errorf("%w: %w", datadir.ErrInUse, err)
 	}
 	return log, err
 }
@@ -179,7 +180,7 @@ func (h *localLane) openLog(path string) (*wal.Log, error) {
 func (h *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
 	c, b, limits := h.config, h.bootstrap, h.laneLimits()
 	cfg := replicate.Config{
-		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: h.number, Lanes: b.lanes, Dir: path, Store: log, Incarnation: h.dir.incarnation,
+		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: h.number, Lanes: b.lanes, Dir: path, Store: log, Incarnation: h.dir.Incarnation(),
 		LogID: b.logID, Voters: b.voters, Join: b.join,
 		InFlightBytes: int64(c.WAL.InFlightBytes), SnapshotBytes: limits.SnapshotBytes,
 		Retention: limits.Retention, MaxBytes: limits.MaxBytes, MinFree: limits.MinFree,

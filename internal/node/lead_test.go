@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"forebay/internal/config"
+	"forebay/internal/datadir"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -151,7 +152,7 @@ func TestAStopEndsAlthoughASinkHangs(t *testing.T) {
 		!strings.Contains(err.Error(), "stays in the log") {
 		t.Errorf("the stop ended with %v", err)
 	}
-	if _, err := openDataDir(t.Context(), p.path("data"), "n1", "forebay", startWait{}); !errors.Is(err, ErrInUse) {
+	if _, err := datadir.Open(t.Context(), p.path("data"), "n1", "forebay", datadir.Wait{}); !errors.Is(err, datadir.ErrInUse) {
 		t.Errorf("the directory was let go of while parts of the node still run: %v", err)
 	}
 }
@@ -180,11 +181,11 @@ func TestAStopWhileTheDirectoryIsInUse(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
 	p.machine.lockWait = time.Hour
-	holder, err := openDataDir(t.Context(), p.path("data"), "n1", "forebay", startWait{})
+	holder, err := datadir.Open(t.Context(), p.path("data"), "n1", "forebay", datadir.Wait{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer holder.close()
+	defer holder.Close()
 	r := p.start()
 	await(t, "the wait to be said", func() bool {
 		return len(r.logs.lines("waiting: another process has the data directory", p.path("data"), fmt.Sprint("pid ", os.Getpid()), "at_most=1h")) == 1

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"forebay/internal/admin"
+	"forebay/internal/datadir"
 	"forebay/internal/destinations"
 	"forebay/internal/forward"
 	"forebay/receiver"
@@ -20,7 +21,7 @@ import (
 type localLane struct {
 	*Node
 	number    uint32
-	dir       *dataDir
+	dir       *datadir.Dir
 	bootstrap bootstrap
 	// handover carries requests to the running term, to give its lead away.
 	handover  chan handover

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"forebay/internal/datadir"
 	"forebay/internal/repair/mend"
 	"forebay/replicate"
 )
@@ -45,7 +46,7 @@ func (n *Node) unmended(err error) error {
 // damage is mend.Classify, and knows that a lane whose directory is gone needs a new copy.
 func damage(err error) (log, beyond bool) {
 	log, beyond = mend.Classify(err)
-	return log, beyond || errors.Is(err, errLaneGone)
+	return log, beyond || errors.Is(err, datadir.ErrLaneGone)
 }
 
 // mend prepares a lane that has failed for being opened again. It returns a *rebuild if the lane
@@ -66,7 +67,7 @@ func (h *localLane) mend(ctx context.Context, damaged error) error {
 	}
 	h.setStage("the log is damaged, and is being mended from the other nodes: " + mend.Summary(damaged))
 	defer h.setStage("")
-	path := h.dir.lanePath(h.number)
+	path := h.dir.LanePath(h.number)
 	newest, err := replicate.NewestSnapshot(path)
 	if _, lost := damage(err); lost {
 		return h.leaveCluster(ctx, errors.Join(damaged, err))
@@ -122,14 +123,14 @@ func (h *localLane) closeForRepair(err error) {
 // anew takes a new incarnation, and puts a lane that could not be mended into quarantine. The node
 // has then forgotten what it acknowledged there. So it votes in no lane until the leaders have
 // added it again. Only an operator removes the quarantine, because it may hold the only copy.
-func (d *dataDir) anew(r *rebuild) error {
-	if err := d.dropLane(r.lane); err != nil {
+func anew(d *datadir.Dir, r *rebuild) error {
+	if err := d.DropLane(r.lane); err != nil {
 		return err
 	}
-	if errors.Is(r.cause, errLaneGone) {
+	if errors.Is(r.cause, datadir.ErrLaneGone) {
 		return nil
 	}
-	if _, err := mend.Quarantine(d.lanePath(r.lane), time.Now()); err != nil {
+	if _, err := mend.Quarantine(d.LanePath(r.lane), time.Now()); err != nil {
 		return fmt.Errorf("putting the damaged lane aside: %w", err)
 	}
 	return nil
@@ -138,9 +139,9 @@ func (d *dataDir) anew(r *rebuild) error {
 // beginAnew puts every lane that could not be mended into quarantine, in one step. If it restarted
 // after the first lane, the leaders would add the node again. The second lane would then make it
 // forget that, without having left.
-func (n *Node) beginAnew(dir *dataDir, lost *rebuild) error {
+func (n *Node) beginAnew(dir *datadir.Dir, lost *rebuild) error {
 	for {
-		if err := dir.anew(lost); err != nil {
+		if err := anew(dir, lost); err != nil {
 			return err
 		}
 		n.logger.Warn("the node comes back without what it had of a lane", "lane", lost.lane, "reason", lost.cause)
@@ -161,7 +162,7 @@ func (n *Node) copies(lane uint32) (mend.Copy, bool) {
 	if err != nil {
 		return mend.Copy{}, false
 	}
-	c := mend.Copy{Dir: h.dir.lanePath(lane)}
+	c := mend.Copy{Dir: h.dir.LanePath(lane)}
 	l, lead := h.view()
 	if l == nil {
 		newest, err := replicate.NewestSnapshot(c.Dir)

@@ -13,7 +13,7 @@
 //     why. A destination that is merely dead does not.
 //
 // Package membership decides who belongs to the cluster. Package destinations ties sinks to their
-// destinations. DESIGN.md draws the data directory and argues its crash points.
+// destinations. Package datadir owns the data directory, and argues its crash points.
 package node
 
 import (
@@ -37,6 +37,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"forebay/internal/config"
+	"forebay/internal/datadir"
 	"forebay/internal/membership"
 	"forebay/internal/page"
 	"forebay/internal/record"
@@ -99,7 +100,7 @@ type Node struct {
 	// handingOver is a semaphore of one: the node hands over one lane at a time.
 	handingOver chan struct{}
 	damagedAt   atomic.Int64 // Unix time of the last damage that closed a lane, or 0
-	// alone mirrors identity.Alone.
+	// alone mirrors datadir.Identity.Alone.
 	alone atomic.Bool
 	// recent keeps the newest lines of the logger, for a support bundle.
 	recent support.Recent
@@ -242,29 +243,29 @@ func (n *Node) build(ctx context.Context) error {
 	defer stopServing()
 	taken := n.watchDisk("taking the data directory")
 	defer taken()
-	dir, err := openDataDir(ctx, n.config.Node.DataDir, n.config.Node.ID, n.config.Node.Gateway, startWait{n.machine.lockWait, func(holder string) {
+	dir, err := datadir.Open(ctx, n.config.Node.DataDir, n.config.Node.ID, n.config.Node.Gateway, datadir.Wait{Limit: n.machine.lockWait, Notify: func(holder string) {
 		n.logger.Warn("waiting: another process has the data directory", "data_dir", n.config.Node.DataDir, "holder", holder, "at_most", n.machine.lockWait)
 	}})
 	if err != nil {
-		return unlessStopped(ctx, WithRepair(err, n.config))
+		return unlessStopped(ctx, datadir.WithRepair(err, n.config.Flag()))
 	}
-	if dir.identity.Recovering {
-		dir.close()
+	if dir.Identity().Recovering {
+		dir.Close()
 		return fmt.Errorf("starting on %s: %w; "+
-			"or, if the other nodes are back and go on without this one, start it with an empty data directory", dir.path, errRecoverAgain)
+			"or, if the other nodes are back and go on without this one, start it with an empty data directory", dir.Path(), datadir.ErrRecoverAgain)
 	}
 	n.logger.Info("serving HTTP", "address", n.address)
-	n.keepReserve(dir.path)
+	n.keepReserve(dir.Path())
 	taken()
 	stopPosts, err := n.servePosts(ctx)
 	if err != nil {
-		dir.close()
+		dir.Close()
 		return unlessStopped(ctx, err)
 	}
 	defer stopPosts()
 	defer n.supervised(ctx)()
 	for {
-		n.warnQuarantine(dir.path)
+		n.warnQuarantine(dir.Path())
 		err = n.runLanes(ctx, dir)
 		var lost *rebuild
 		if isAbandoned(err) || !errors.As(err, &lost) || ctx.Err() != nil {
@@ -277,7 +278,7 @@ func (n *Node) build(ctx context.Context) error {
 		n.members.Rejoin()
 	}
 	if !isAbandoned(err) {
-		dir.close()
+		dir.Close()
 	}
 	return err
 }

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/datadir"
 	"forebay/wal"
 )
 
@@ -60,18 +61,18 @@ func TestAnAddressInUse(t *testing.T) {
 	var said logs
 	n := newNode(Options{Config: f, Logger: slog.New(slog.NewTextHandler(&said, nil)), Stdout: p.stdout}, p.machine)
 	err = n.run(t.Context())
-	if !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), l.Addr().String()) || strings.Contains(err.Error(), "data directory") {
+	if !errors.Is(err, datadir.ErrInUse) || !strings.Contains(err.Error(), l.Addr().String()) || strings.Contains(err.Error(), "data directory") {
 		t.Errorf("got %v, want ErrInUse with the address alone", err)
 	}
 	if got := said.lines("level=WARN", "waiting: another process has the address", l.Addr().String(), "at_most=150ms"); len(got) != 1 {
 		t.Errorf("the wait is said %d times in %s", len(got), &said)
 	}
-	holder, err := openDataDir(t.Context(), p.path("data"), "n1", "forebay", startWait{})
+	holder, err := datadir.Open(t.Context(), p.path("data"), "n1", "forebay", datadir.Wait{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer holder.close()
-	if err := n.run(t.Context()); !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), p.path("data")+" is in use, too") {
+	defer holder.Close()
+	if err := n.run(t.Context()); !errors.Is(err, datadir.ErrInUse) || !strings.Contains(err.Error(), p.path("data")+" is in use, too") {
 		t.Errorf("got %v, want ErrInUse with the data directory", err)
 	}
 }
@@ -87,7 +88,7 @@ func TestALogInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = log.Close() }()
-	if err := p.mustFail("in use", p.path("data/lanes/0")); !errors.Is(err, ErrInUse) {
+	if err := p.mustFail("in use", p.path("data/lanes/0")); !errors.Is(err, datadir.ErrInUse) {
 		t.Errorf("got %v, want ErrInUse", err)
 	}
 }

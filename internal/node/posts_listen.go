@@ -89,9 +89,9 @@ func (n *Node) listenForPosts(ctx context.Context, from config.Source, memory *h
 		return nil, fmt.Errorf("%s: %w", from.Key("http.tls"), err)
 	}
 	key := from.Key("http.listen")
-	listener, err := listen(ctx, key, from.HTTP.Listen, startWait{n.machine.serveWait, func(string) {
+	listener, err := listen(ctx, key, from.HTTP.Listen, n.machine.serveWait, func() {
 		n.logger.Warn("waiting: another process has the address of an HTTP receiver", "key", key, "address", from.HTTP.Listen, "at_most", n.machine.serveWait)
-	}})
+	})
 	if err != nil {
 		return nil, err
 	}

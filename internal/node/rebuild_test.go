@@ -50,10 +50,10 @@ func TestTwoLanesAreForgottenTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	for k := range uint32(2) {
-		if _, err := d.lane(k); err != nil {
+		if _, err := d.MakeLane(k); err != nil {
 			t.Fatal(err)
 		}
-		if err := d.recordLane(k); err != nil {
+		if err := d.RecordLane(k); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -63,15 +63,15 @@ func TestTwoLanesAreForgottenTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	for k := range uint32(2) {
-		if _, err := os.Stat(d.lanePath(k)); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(d.LanePath(k)); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("lane %d is still there: %v", k, err)
 		}
 	}
-	if len(d.identity.Lanes) > 0 {
-		t.Errorf("lanes %d are said to be there", d.identity.Lanes)
+	if len(d.Identity().Lanes) > 0 {
+		t.Errorf("lanes %d are said to be there", d.Identity().Lanes)
 	}
 	// Any other failure ends the node as ever.
-	if _, err := d.lane(0); err != nil {
+	if _, err := d.MakeLane(0); err != nil {
 		t.Fatal(err)
 	}
 	forgotten := time.Now()

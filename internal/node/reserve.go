@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"forebay/internal/datadir"
 	"forebay/internal/system"
 )
 
@@ -25,7 +26,7 @@ type reserve struct {
 }
 
 func newReserve(dataDir string, free func(string) (int64, error)) *reserve {
-	return &reserve{filepath.Join(dataDir, "reserve"), free, spaceAt, system.Allocate}
+	return &reserve{filepath.Join(dataDir, datadir.ReserveName), free, spaceAt, system.Allocate}
 }
 
 // take makes the file, and tells whether it exists. It needs twice the file's size free, so that

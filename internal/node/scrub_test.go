@@ -26,7 +26,11 @@ func bareHost(t *testing.T, onCorruption string, cluster bool) *localLane {
 	if cluster {
 		n.peerHub.Store(new(peer.Hub))
 	}
-	h := &localLane{Node: n, dir: &dataDir{path: t.TempDir()}, bootstrap: bootstrap{lanes: 1}, damaged: make(chan error, 1)}
+	dir, err := openNow(t, t.TempDir(), "n1", "g")
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &localLane{Node: n, dir: dir, bootstrap: bootstrap{lanes: 1}, damaged: make(chan error, 1)}
 	n.lanes = []*localLane{h}
 	return h
 }
@@ -58,11 +62,11 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 	r.stop()
 
 	h := bareHost(t, "stop", false)
-	j := openJoint(t, h.dir.lanePath(0), nil)
+	j := openJoint(t, h.dir.LanePath(0), nil)
 	for range 12 {
 		j.append(4, 4000)
 	}
-	names, err := filepath.Glob(h.dir.lanePath(0) + "/log/*")
+	names, err := filepath.Glob(h.dir.LanePath(0) + "/log/*")
 	if err != nil || len(names) < 4 {
 		t.Fatalf("%q, %v", names, err)
 	}
@@ -147,7 +151,7 @@ func TestAFileThatWasNotLookedAtIsNotBad(t *testing.T) {
 		t.Error("the log is mended")
 	}
 	// The log is damaged, and the system refuses to read its snapshot.
-	dir := filepath.Join(h.dir.lanePath(0), "snapshots")
+	dir := filepath.Join(h.dir.LanePath(0), "snapshots")
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		t.Fatal(err)
 	}

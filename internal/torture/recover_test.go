@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/node"
+	"forebay/internal/datadir"
 	"forebay/wal"
 )
 
@@ -58,7 +58,7 @@ func (w *recoveryWitness) command(data string) *exec.Cmd {
 }
 
 func (w *recoveryWitness) judge(data string) error {
-	own, err := node.OwnerOf(data)
+	own, err := datadir.OwnerOf(data)
 	if err != nil {
 		return err
 	}

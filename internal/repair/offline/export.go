@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"forebay/internal/node"
+	"forebay/internal/datadir"
 	"forebay/internal/repair"
 	"forebay/replicate/state"
 )
@@ -123,7 +123,7 @@ func writeExport(ctx context.Context, f *os.File, lane *Lane, st *state.State, f
 // Import replaces damaged and missing entries with those of the export in file. It first completes
 // a repair that was interrupted, and refuses an export of another log.
 func Import(t Target, c Console, file string) (_ *repair.Patched, err error) {
-	defer func() { err = errors.Join(err, node.GiveBack(t.dataDir())) }()
+	defer func() { err = errors.Join(err, datadir.GiveBack(t.dataDir())) }()
 	held, err := holdLog(t.Dir)
 	if err != nil {
 		return nil, err

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/datadir"
 	"forebay/internal/logfile"
-	"forebay/internal/node"
 	"forebay/replicate"
 )
 
@@ -21,20 +21,20 @@ var errUnreadLane = errors.New("the lane's log cannot be read to its end")
 
 // restoreIdentity makes a new node.json if it is lost or damaged, and prints the next steps.
 func (r *Repair) restoreIdentity(ctx context.Context) error {
-	dir, whose := r.dataDir(), *cmp.Or(r.Whose, &node.Whose{})
-	done, err := node.RestoreIdentity(ctx, dir, whose, func(k uint32) (replicate.Belonging, error) {
+	dir, whose := r.dataDir(), *cmp.Or(r.Whose, &Whose{})
+	done, err := restore(ctx, dir, whose, func(k uint32) (replicate.Belonging, error) {
 		b, err := belongingOf(filepath.Join(dir, "lanes", fmt.Sprint(k)))
 		if err != nil {
 			err = fmt.Errorf("%w: %w", errUnreadLane, inLane(err, k))
 		}
 		return b, err
 	})
-	if errors.Is(err, node.ErrForeignData) && r.Whose == nil {
+	if errors.Is(err, datadir.ErrForeignData) && r.Whose == nil {
 		// The lane can be repaired without node.json, for example in a copied directory.
 		fmt.Fprintf(r.Err, "not made anew: %v\n", err)
 		return nil
 	}
-	if errors.Is(err, node.ErrForeignData) {
+	if errors.Is(err, datadir.ErrForeignData) {
 		return fmt.Errorf("%w: %w", ErrNotRepairable, err)
 	}
 	if err != nil || done == nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/logfile"
-	"forebay/internal/node"
 	"forebay/internal/repair"
 	"forebay/replicate"
 	"forebay/replicate/state"
@@ -24,7 +23,7 @@ type Target struct {
 	Dir  string
 	Lane uint32
 	// Whose says whom the data directory must belong to. It is nil if no configuration was named.
-	Whose *node.Whose
+	Whose *Whose
 	// Flags lead another `forebay wal` command to the same lane. Messages quote them.
 	Flags string
 	// ConfigFlag leads another command to the node's configuration.
@@ -48,6 +47,16 @@ var (
 
 // lockWait is how long a command waits for the log of a node that is stopping.
 const lockWait = time.Second
+
+// Log is a lane's log, open for writing.
+type Log interface {
+	raft.LogStore
+	Close() error
+}
+
+// LogOpener opens the log in a lane's directory for writing, which recovers it from a crash. It
+// waits up to lockWait for a node that is stopping. The caller closes the log.
+type LogOpener func(dir string, lockWait time.Duration) (Log, error)
 
 // Lane is a lane's directory, open for reading.
 type Lane struct {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/config"
-	"forebay/internal/node"
+	"forebay/internal/datadir"
 	"forebay/internal/record"
 	"forebay/internal/repair"
 	"forebay/replicate"
@@ -22,6 +22,8 @@ type Recover struct {
 	Config *config.File
 	// Has is what the operator says that the sinks have, by lane.
 	Has map[uint32]SinkHas
+	// OpenLog opens the log, to append the entries of the recovery.
+	OpenLog LogOpener
 	// Render returns the text of a Recovery, which is printed and written to a file.
 	Render func(*Recovery) ([]byte, error)
 }
@@ -30,10 +32,10 @@ type Recover struct {
 // After an error or a crash the node does not start until Run has succeeded.
 func (r *Recover) Run(ctx context.Context) (err error) {
 	own := &r.Config.Node
-	defer func() { err = errors.Join(err, node.GiveBack(own.DataDir)) }()
-	held, err := node.HoldOffline(ctx, &r.Config.Config)
+	defer func() { err = errors.Join(err, datadir.GiveBack(own.DataDir)) }()
+	held, err := datadir.OpenStopped(ctx, own.DataDir, own.ID, own.Gateway)
 	if err != nil {
-		return node.WithRepair(err, r.Config)
+		return datadir.WithRepair(err, r.Config.Flag())
 	}
 	defer held.Close()
 	now := time.Now()
@@ -49,11 +51,11 @@ func (r *Recover) Run(ctx context.Context) (err error) {
 	if err := r.approve(file, text, own.Gateway); err != nil {
 		return err
 	}
-	if err := held.Recovering(true); err != nil {
+	if err := held.SetRecovering(true); err != nil {
 		return fmt.Errorf("%w: no lane was changed", err)
 	}
 	for _, lane := range held.Lanes() {
-		done, err := recoverLane(held, own, lane, r.Has[lane], now)
+		done, err := r.recoverLane(held, own, lane, r.Has[lane], now)
 		if err != nil {
 			return fmt.Errorf("recovering lane %d: %w (once that is mended, the same command does it all)",
 				lane, inLane(err, lane))
@@ -61,7 +63,7 @@ func (r *Recover) Run(ctx context.Context) (err error) {
 		fmt.Fprintf(r.Err, "lane %d goes on behind entry %d, with batch %d-%d\n",
 			lane, done.Last, lane, done.SkippedTo+1)
 	}
-	if err := held.Recovering(false); err != nil {
+	if err := held.SetRecovering(false); err != nil {
 		return fmt.Errorf("%w (once that is mended, type the same command again)", err)
 	}
 	return nil
@@ -93,7 +95,7 @@ type RecoveryLane struct {
 }
 
 // recoveryLoss reads what the disk knows. It accepts the operator's word for what the sinks have.
-func recoveryLoss(held *node.Offline, own *config.Node, at time.Time, has map[uint32]SinkHas) (*Recovery, error) {
+func recoveryLoss(held *datadir.Dir, own *config.Node, at time.Time, has map[uint32]SinkHas) (*Recovery, error) {
 	r := &Recovery{Node: own.ID, Gateway: own.Gateway, At: at.UTC(), Lanes: []RecoveryLane{}}
 	if lacks := held.Lacks(); len(lacks) > 0 {
 		return nil, lacksLane(lacks[0])
@@ -104,7 +106,7 @@ func recoveryLoss(held *node.Offline, own *config.Node, at time.Time, has map[ui
 		}
 	}
 	for _, k := range held.Lanes() {
-		lane, err := OpenLane(held.Lane(k))
+		lane, err := OpenLane(held.LanePath(k))
 		if err != nil {
 			return nil, inLane(err, k)
 		}
@@ -145,9 +147,9 @@ func lacksLane(k uint32) error {
 }
 
 // recoverLane makes this node the only voter of a lane.
-func recoverLane(held *node.Offline, own *config.Node, lane uint32, has SinkHas, at time.Time) (done replicate.Recovered, err error) {
-	dir := held.Lane(lane)
-	log, err := node.OpenStoppedLog(dir, lockWait)
+func (r *Recover) recoverLane(held *datadir.Dir, own *config.Node, lane uint32, has SinkHas, at time.Time) (done replicate.Recovered, err error) {
+	dir := held.LanePath(lane)
+	log, err := r.OpenLog(dir, lockWait)
 	if err != nil {
 		return done, err
 	}

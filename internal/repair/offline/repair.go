@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"forebay/internal/node"
+	"forebay/internal/datadir"
 	"forebay/internal/repair"
 	"forebay/replicate"
 )
@@ -23,13 +23,15 @@ type Repair struct {
 	OthersLost bool
 	// Has is what the operator says that the sinks have of this lane.
 	Has SinkHas
+	// OpenLog opens the log, to cut a torn tail.
+	OpenLog LogOpener
 	// Render returns the text of a Loss, which is printed and written to a file.
 	Render func(*Loss) ([]byte, error)
 }
 
 // Run repairs node.json, the log, and Raft's term and vote, as far as each needs it.
 func (r *Repair) Run(ctx context.Context) (err error) {
-	defer func() { err = errors.Join(err, node.GiveBack(r.dataDir())) }()
+	defer func() { err = errors.Join(err, datadir.GiveBack(r.dataDir())) }()
 	unread := r.restoreIdentity(ctx)
 	if unread != nil && !errors.Is(unread, errUnreadLane) {
 		return unread
@@ -121,7 +123,7 @@ func (r *Repair) lossless(held *repair.Held, lane *Lane, report *repair.Report, 
 
 // cutTorn opens and closes the log. That cuts a torn tail, as a start does.
 func (r *Repair) cutTorn(report *repair.Report) error {
-	log, err := node.OpenStoppedLog(r.Dir, lockWait)
+	log, err := r.OpenLog(r.Dir, lockWait)
 	if err != nil {
 		return fmt.Errorf("%w: `forebay wal repair` mends the log only: %s", err, replicate.RestoreAdvice)
 	}

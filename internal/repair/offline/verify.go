@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/datadir"
 	"forebay/internal/logfile"
-	"forebay/internal/node"
 	"forebay/internal/record"
 	"forebay/internal/repair"
 	"forebay/replicate"
@@ -92,8 +92,8 @@ func Verify(ctx context.Context, at Target, m Meter) (*Verification, error) {
 		v.Torn = "" // the node is writing this frame; its start cut any torn tail
 	}
 	v.next(at.Flags, inLog)
-	if own, _ := node.OwnerOf(at.dataDir()); own.Recovering {
-		v.Damage = append(v.Damage, node.ErrRecovering.Error())
+	if own, _ := datadir.OwnerOf(at.dataDir()); own.Recovering {
+		v.Damage = append(v.Damage, datadir.ErrRecovering.Error())
 		v.Next = append(v.Next, "forebay operator recover "+at.ConfigFlag+"    ends what was begun, with the same --sink-has if there was one")
 	}
 	v.Seconds = time.Since(begun).Seconds()
@@ -117,7 +117,7 @@ func (v *Verification) snapshots(files []replicate.SnapshotFile, stable *replica
 }
 
 func (v *Verification) stable(ownerErr error, flags string) {
-	var damaged *node.IdentityError
+	var damaged *datadir.IdentityError
 	switch {
 	case errors.Is(ownerErr, fs.ErrNotExist) || errors.As(ownerErr, &damaged):
 		v.Unread = append(v.Unread, fmt.Sprintf("whose directory this is: %v: no node starts on it; "+

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"forebay/internal/node"
+	"forebay/internal/datadir"
 	"forebay/replicate"
 )
 
@@ -24,7 +24,7 @@ type vote struct {
 
 // stable returns the file of the lane's term and vote. The error says why its owner is unknown.
 func (t *Target) stable() (replicate.StableFile, error) {
-	own, err := node.OwnerOf(t.dataDir())
+	own, err := datadir.OwnerOf(t.dataDir())
 	return replicate.StableFile{
 		Dir: t.Dir, Node: own.Node, Gateway: own.Gateway, Lane: t.Lane,
 		Member: own.Member, OthersLost: own.Alone,

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"forebay/internal/config"
+	"forebay/internal/datadir"
 	"forebay/internal/node"
 	"forebay/internal/repair/offline"
 	"forebay/internal/support"
@@ -38,7 +39,7 @@ func addConfig(r *support.Report, file *config.File, invalid error) {
 func addDataDir(r *support.Report, dir string) {
 	r.JSON("system.json", node.DescribeSystem(dir), nil)
 	r.Listing(dir)
-	owner, err := node.OwnerOf(dir)
+	owner, err := datadir.OwnerOf(dir)
 	r.JSON("owner.json", owner, err)
 	lanes, _ := os.ReadDir(filepath.Join(dir, "lanes")) // the listing tells why there are none
 	for _, entry := range lanes {

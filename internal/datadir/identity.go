@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"crypto/rand"
@@ -6,25 +6,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strconv"
 
-	"forebay/internal/config"
 	"forebay/replicate/peer"
 )
 
-// A data directory stores its identity twice. A start reads node.json. RestoreIdentity rebuilds
-// node.json from the copy.
+// A data directory stores its identity twice. A start reads node.json. A repair rebuilds node.json
+// from the copy.
 const (
 	identityName = "node.json"
 	identityCopy = "owner"
 )
 
-// identity is the content of node.json: the owner of the directory.
-type identity struct {
+// Identity is the content of node.json: the owner of the directory.
+type Identity struct {
 	Version int    `json:"version"`
 	Node    string `json:"node"`
 	Gateway string `json:"gateway"`
@@ -44,28 +40,28 @@ type identity struct {
 	Recovering bool `json:"recovering,omitempty"`
 }
 
-// member tells whether the node belongs to a cluster that has, or may have, other nodes. Such a
+// Member tells whether the node belongs to a cluster that has, or may have, other nodes. Such a
 // node does not run without [cluster].
-func (i *identity) member() bool { return i.Cluster > 0 && !i.Alone }
+func (i *Identity) Member() bool { return i.Cluster > 0 && !i.Alone }
 
-// laneCount is the number of lanes of the node's log. It is 0 if there is no log yet.
-func (i *identity) laneCount() uint32 {
+// LaneCount is the number of lanes of the node's log. It is 0 if there is no log yet.
+func (i *Identity) LaneCount() uint32 {
 	if i.Cluster == 0 && len(i.Lanes) > 0 {
 		return 1 // a single node
 	}
 	return i.Cluster
 }
 
-// checkLanes compares cluster.lanes with the log. configured is 0 if the key is left out.
-func (i *identity) checkLanes(configured uint32) error {
-	if lanes := i.laneCount(); lanes > 0 && configured > 0 && configured != lanes {
+// CheckLanes compares cluster.lanes with the log. configured is 0 if the key is left out.
+func (i *Identity) CheckLanes(configured uint32) error {
+	if lanes := i.LaneCount(); lanes > 0 && configured > 0 && configured != lanes {
 		return fmt.Errorf("%w: its log has %d lanes, for ever, and cluster.lanes says %d: leave it out, or set it to %d", ErrForeignData, lanes, configured, lanes)
 	}
 	return nil
 }
 
 // IdentityError says that a data directory has a log, and that its node.json is lost or damaged.
-// [RestoreIdentity] rebuilds the file. The error matches ErrForeignData.
+// `forebay wal repair` rebuilds the file. The error matches ErrForeignData.
 type IdentityError struct {
 	Dir string
 	// What says what is wrong with node.json.
@@ -78,17 +74,18 @@ func (e *IdentityError) Error() string {
 func (e *IdentityError) Unwrap() error { return ErrForeignData }
 
 // WithRepair adds the repair command to an IdentityError. It leaves other errors unchanged.
-func WithRepair(err error, c *config.File) error {
+// configFlag leads that command to the node's configuration.
+func WithRepair(err error, configFlag string) error {
 	var lost *IdentityError
 	if !errors.As(err, &lost) {
 		return err
 	}
-	return fmt.Errorf("%w: `forebay wal repair %s` makes it anew, and the node goes on with its log", err, c.Flag())
+	return fmt.Errorf("%w: `forebay wal repair %s` makes it anew, and the node goes on with its log", err, configFlag)
 }
 
 // readIdentity reads node.json or its copy. A missing file gives fs.ErrNotExist, and a damaged one
 // an *IdentityError.
-func readIdentity(dir, name string) (found identity, err error) {
+func readIdentity(dir, name string) (found Identity, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, name))
 	if err != nil {
 		return found, fmt.Errorf("reading the data directory's identity: %w", err)
@@ -103,10 +100,11 @@ func readIdentity(dir, name string) (found identity, err error) {
 	switch {
 	case version.Version == 0:
 		return found, damagedIdentity(dir, name, errors.New("it has no version"))
-	case version.Version != dataVersion:
-		return found, fmt.Errorf("%w: %s has format version %d, this program reads version %d: run the version of Forebay that wrote it; nothing was touched", ErrForeignData, dir, version.Version, dataVersion)
+	case version.Version != Version:
+		return found, fmt.Errorf("%w: %s has format version %d, this program reads version %d: run the version of Forebay that wrote it; nothing was touched", ErrForeignData, dir, version.Version, Version)
 	}
-	if err := json.Unmarshal(text, &found); err != nil {
+	type identity Identity // the decoder's errors show this name to the operator
+	if err := json.Unmarshal(text, (*identity)(&found)); err != nil {
 		return found, damagedIdentity(dir, name, err)
 	}
 	return found, nil
@@ -117,7 +115,7 @@ func damagedIdentity(dir, name string, err error) error {
 }
 
 // wholeIdentity is readIdentity that also checks the incarnation.
-func wholeIdentity(dir, name string) (identity, error) {
+func wholeIdentity(dir, name string) (Identity, error) {
 	found, err := readIdentity(dir, name)
 	if err == nil {
 		if _, bad := found.incarnation(); bad != nil {
@@ -128,7 +126,7 @@ func wholeIdentity(dir, name string) (identity, error) {
 }
 
 // incarnation decodes Incarnation.
-func (i *identity) incarnation() (in [16]byte, err error) {
+func (i *Identity) incarnation() (in [16]byte, err error) {
 	bytes, err := hex.DecodeString(i.Incarnation)
 	if err != nil || len(bytes) != len(in) {
 		return in, fmt.Errorf("incarnation %q", i.Incarnation)
@@ -136,8 +134,8 @@ func (i *identity) incarnation() (in [16]byte, err error) {
 	return [16]byte(bytes), nil
 }
 
-// belongs checks that the directory belongs to the configured node and gateway.
-func (i *identity) belongs(dir, node, gateway string) error {
+// Belongs checks that the directory belongs to the configured node and gateway.
+func (i *Identity) Belongs(dir, node, gateway string) error {
 	switch {
 	case i.Node != node:
 		return fmt.Errorf("%w: %s belongs to node %q, this is node %q: correct node.id or node.dataDir", ErrForeignData, dir, i.Node, node)
@@ -149,7 +147,7 @@ func (i *identity) belongs(dir, node, gateway string) error {
 
 // write makes the identity durable. It writes the copy first, so the copy is never older than
 // node.json. A restore therefore never brings back an abandoned incarnation.
-func (i *identity) write(dir string) error {
+func (i *Identity) write(dir string) error {
 	text, err := i.text()
 	if err != nil {
 		return err
@@ -160,7 +158,7 @@ func (i *identity) write(dir string) error {
 	return writeSynced(filepath.Join(dir, identityName), text)
 }
 
-func (i *identity) text() ([]byte, error) {
+func (i *Identity) text() ([]byte, error) {
 	text, err := json.MarshalIndent(i, "", "  ")
 	return append(text, '\n'), err
 }
@@ -168,7 +166,7 @@ func (i *identity) text() ([]byte, error) {
 // syncCopy makes the copy equal to node.json. They differ after a crash between the two writes, or
 // after an earlier release has run. If the copy cannot be written it is removed, because an old
 // copy is worse than none.
-func (i *identity) syncCopy(dir string) {
+func (i *Identity) syncCopy(dir string) {
 	text, err := i.text()
 	path := filepath.Join(dir, identityCopy)
 	if err != nil {
@@ -182,32 +180,8 @@ func (i *identity) syncCopy(dir string) {
 	}
 }
 
-// newIncarnation draws a random incarnation.
-func newIncarnation() (in [16]byte) {
+// NewIncarnation draws a random incarnation.
+func NewIncarnation() (in [16]byte) {
 	_, _ = rand.Read(in[:]) // never fails
 	return in
-}
-
-// lanesIn lists the lanes whose directories are not empty, in order.
-func lanesIn(dir string) ([]uint32, error) {
-	entries, err := os.ReadDir(filepath.Join(dir, "lanes"))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("looking for a log in the data directory: %w", err)
-	}
-	var lanes []uint32
-	for _, e := range entries {
-		k, err := strconv.ParseUint(e.Name(), 10, 32)
-		if err != nil {
-			continue
-		}
-		held, err := os.ReadDir(filepath.Join(dir, "lanes", e.Name()))
-		if err != nil {
-			return nil, fmt.Errorf("looking into the lane's directory: %w", err)
-		}
-		if len(held) > 0 {
-			lanes = append(lanes, uint32(k))
-		}
-	}
-	slices.Sort(lanes)
-	return lanes, nil
 }

@@ -1,31 +1,29 @@
-package node
+package datadir
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/hashicorp/raft"
 
 	"forebay/replicate"
-	"forebay/replicate/peer"
-	"forebay/wal"
 )
 
+// patience bounds a wait that must succeed.
+const patience = time.Minute
+
 // openNow opens a data directory without waiting for anybody.
-func openNow(t *testing.T, path, node, gateway string) (*dataDir, error) {
+func openNow(t *testing.T, path, node, gateway string) (*Dir, error) {
 	t.Helper()
-	d, err := openDataDir(t.Context(), path, node, gateway, startWait{})
+	d, err := Open(t.Context(), path, node, gateway, Wait{})
 	if err == nil {
-		t.Cleanup(d.close)
+		t.Cleanup(d.Close)
 	}
 	return d, err
 }
@@ -38,10 +36,10 @@ func claimed(t *testing.T) (path string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.lane(0); err != nil {
+	if _, err := d.MakeLane(0); err != nil {
 		t.Fatal(err)
 	}
-	d.close()
+	d.Close()
 	return path
 }
 
@@ -93,6 +91,7 @@ func TestADataDirectoryThatIsNotThisNodes(t *testing.T) {
 		"of no version":                                 {write(`{}`), "node.json is damaged (it has no version)"},
 		"torn":                                          {write(`{"version": 1, "no`), "node.json is damaged"},
 		"emptied":                                       {write(""), "node.json is damaged"},
+		"with a number for a name":                      {set("node", 7), "Go struct field identity.node of type string"},
 		"with no incarnation":                           {set("incarnation", ""), `node.json is damaged (incarnation "")`},
 		"with a short incarnation":                      {set("incarnation", "00ff"), `node.json is damaged (incarnation "00ff")`},
 		"with a long incarnation":                       {set("incarnation", strings.Repeat("0", 34)), "node.json is damaged"},
@@ -118,18 +117,13 @@ func TestADataDirectoryThatIsNotThisNodes(t *testing.T) {
 	}
 }
 
-// contents lists files with their text. The reserve holds only zeros, so its size and time stand
-// for it.
+// contents lists files with their text.
 func contents(t *testing.T, path string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	err := filepath.WalkDir(path, func(name string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() || d.Name() == "lock" {
 			return err
-		}
-		if info, err := d.Info(); err == nil && d.Name() == "reserve" {
-			all[name] = fmt.Sprint(info.Size(), info.ModTime())
-			return nil
 		}
 		text, err := os.ReadFile(name)
 		all[name] = string(text)
@@ -148,7 +142,7 @@ func TestADataDirectoryKeepsItsIncarnation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first.close()
+	first.Close()
 	again, err := openNow(t, path, "n1", "g")
 	if err != nil {
 		t.Fatal(err)
@@ -175,123 +169,28 @@ func TestALanesDirectoryThatIsGone(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			lane, err := d.lane(0)
+			lane, err := d.MakeLane(0)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := d.recordLane(0); err != nil {
+			if err := d.RecordLane(0); err != nil {
 				t.Fatal(err)
 			}
-			d.close()
+			d.Close()
 			if err := remove(lane); err != nil {
 				t.Fatal(err)
 			}
 			if d, err = openNow(t, path, "n1", "g"); err != nil {
 				t.Fatal(err)
 			}
-			_, err = d.lane(0)
+			_, err = d.MakeLane(0)
 			if !errors.Is(err, ErrForeignData) || !strings.Contains(err.Error(), lane) || !strings.Contains(err.Error(), replicate.RestoreAdvice) {
 				t.Errorf("got %v, want ErrForeignData with the path and the way out", err)
 			}
-			if _, err := d.lane(1); err != nil {
+			if _, err := d.MakeLane(1); err != nil {
 				t.Errorf("a lane that was never here: %v", err)
 			}
 		})
-	}
-}
-
-// TestWhatANodeHolds: a new cluster is formed over nodes that hold nothing. One that has lost a
-// part is none of them (HARD-CASES 11).
-func TestWhatANodeHolds(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		lanes uint32
-		lose  func(d *dataDir) error
-		holds bool
-	}{
-		"one that joined, and has got nothing yet": {lanes: 2, lose: func(d *dataDir) error {
-			return errors.Join(os.Truncate(d.lanePath(0)+"/log/1", 0), os.Truncate(d.lanePath(1)+"/log/1", 0))
-		}},
-		"all lanes":                         {lanes: 3, lose: func(*dataDir) error { return nil }, holds: true},
-		"the first lane was put aside":      {lanes: 3, lose: func(d *dataDir) error { return d.anew(&rebuild{0, errDamaged}) }, holds: true},
-		"its only lane was put aside":       {lanes: 1, lose: func(d *dataDir) error { return d.anew(&rebuild{0, errDamaged}) }, holds: true},
-		"the directory of its lane is gone": {lanes: 1, lose: func(d *dataDir) error { return os.RemoveAll(d.lanePath(0)) }, holds: true},
-		"nothing is left in it":             {lanes: 1, lose: func(d *dataDir) error { return os.RemoveAll(d.lanePath(0) + "/log") }, holds: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			d, err := openNow(t, filepath.Join(t.TempDir(), "data"), "n1", "g")
-			if err != nil {
-				t.Fatal(err)
-			}
-			if empty, err := d.emptyLanes(); err != nil || len(empty) > 0 {
-				t.Fatalf("a new directory: %t, %v", empty, err)
-			}
-			errs := []error{d.recordCluster(c.lanes, nil)}
-			for k := range c.lanes {
-				path, err := d.lane(k)
-				errs = append(errs, err, os.Mkdir(path+"/log", 0o750), os.WriteFile(path+"/log/1", []byte("entries"), 0o600), d.recordLane(k))
-			}
-			if err := errors.Join(append(errs, c.lose(d))...); err != nil {
-				t.Fatal(err)
-			}
-			empty, err := d.emptyLanes()
-			if says := (peer.Description{Empty: empty}); err != nil || says.Formed() != c.holds {
-				t.Errorf("it says %t, %v", empty, err)
-			}
-		})
-	}
-}
-
-// Quarantined lanes stay, however many there are. After a recovery on another disk, they may hold
-// the only copy of some records.
-func TestLanesThatWerePutAsideStay(t *testing.T) {
-	t.Parallel()
-	d, err := openNow(t, filepath.Join(t.TempDir(), "data"), "n1", "g")
-	if err != nil {
-		t.Fatal(err)
-	}
-	path, err := d.lane(0)
-	errs := []error{err, os.WriteFile(filepath.Join(path, "stable.db"), []byte("votes"), 0o600)}
-	const before = 9
-	for i := range before {
-		errs = append(errs, os.MkdirAll(filepath.Join(d.path, "quarantine", fmt.Sprintf("0-2026010%dT000000.000Z", i+1)), 0o750))
-	}
-	if err := errors.Join(append(errs, d.anew(&rebuild{0, errDamaged}))...); err != nil {
-		t.Fatal(err)
-	}
-	if left, err := os.ReadDir(filepath.Join(d.path, "quarantine")); err != nil || len(left) != before+1 {
-		t.Errorf("left: %v, %v", left, err)
-	}
-}
-
-// After a quarantine the lane is open and empty. The node must still not describe itself as empty.
-func TestWhatANodeSaysOfALaneThatWasPutAside(t *testing.T) {
-	h := bareHost(t, "repair", true)
-	log, err := wal.Open(wal.Config{Dir: h.dir.lanePath(0), Logger: discard()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := replicate.Open(replicate.Config{
-		NodeID: "n1", Gateway: "g", Lanes: 1, Dir: h.dir.lanePath(0), Store: log, Join: true, Logger: discard(),
-		Connect: func(peer.Elects) (raft.Transport, error) {
-			_, nowhere := raft.NewInmemTransport("n1")
-			return nowhere, nil
-		},
-	})
-	if err != nil {
-		t.Fatal(errors.Join(err, log.Close()))
-	}
-	defer func() {
-		if err := errors.Join(l.Close(context.Background()), log.Close()); err != nil {
-			t.Error(err)
-		}
-	}()
-	h.setLane(l)
-	for _, c := range []struct{ found, want []bool }{{nil, []bool{true}}, {[]bool{true}, []bool{true}}, {[]bool{false}, []bool{false}}} {
-		h.self.Empty = c.found
-		if got := h.describe().Empty; !slices.Equal(got, c.want) {
-			t.Errorf("the start found %t, and it says %t", c.found, got)
-		}
 	}
 }
 
@@ -308,13 +207,13 @@ func TestADataDirectoryInUse(t *testing.T) {
 	// A start waits for a predecessor that is about to end …
 	got := make(chan error, 1)
 	go func() {
-		d, err := openDataDir(context.Background(), path, "n1", "g", startWait{limit: patience})
+		d, err := Open(context.Background(), path, "n1", "g", Wait{Limit: patience})
 		if err == nil {
-			d.close()
+			d.Close()
 		}
 		got <- err
 	}()
-	holder.close()
+	holder.Close()
 	if err := <-got; err != nil {
 		t.Errorf("the successor got %v", err)
 	}
@@ -325,7 +224,7 @@ func TestADataDirectoryInUse(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	told := errors.New("told")
 	cancel(told)
-	if _, err := openDataDir(ctx, path, "n1", "g", startWait{limit: time.Hour}); !errors.Is(err, told) {
+	if _, err := Open(ctx, path, "n1", "g", Wait{Limit: time.Hour}); !errors.Is(err, told) {
 		t.Errorf("told to stop while waiting: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"errors"
@@ -50,9 +50,9 @@ func GiveBack(dir string) error {
 // nodeUser returns the user that runs the node, or nil if that is root. Only a running node makes
 // the reserves, so their owner decides. Without them, the lanes or the directory itself tell.
 func nodeUser(root *os.Root) *syscall.Stat_t {
-	for _, name := range []string{spareName, "reserve", "lanes", "."} {
+	for _, name := range []string{SpareInodesName, ReserveName, "lanes", "."} {
 		info, err := root.Lstat(name)
-		reserve := name == spareName || name == "reserve"
+		reserve := name == SpareInodesName || name == ReserveName
 		switch {
 		case err != nil && reserve:
 		case err != nil:

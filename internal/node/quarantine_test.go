@@ -1,0 +1,161 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"forebay/internal/datadir"
+	"forebay/replicate"
+	"forebay/replicate/peer"
+	"forebay/wal"
+)
+
+// TestWhatANodeHolds: a new cluster is formed over nodes that hold nothing. One that has lost a
+// part is none of them (HARD-CASES 11).
+func TestWhatANodeHolds(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		lanes uint32
+		lose  func(d *datadir.Dir) error
+		holds bool
+	}{
+		"one that joined, and has got nothing yet": {lanes: 2, lose: func(d *datadir.Dir) error {
+			return errors.Join(os.Truncate(d.LanePath(0)+"/log/1", 0), os.Truncate(d.LanePath(1)+"/log/1", 0))
+		}},
+		"all lanes":                         {lanes: 3, lose: func(*datadir.Dir) error { return nil }, holds: true},
+		"the first lane was put aside":      {lanes: 3, lose: func(d *datadir.Dir) error { return anew(d, &rebuild{0, errDamaged}) }, holds: true},
+		"its only lane was put aside":       {lanes: 1, lose: func(d *datadir.Dir) error { return anew(d, &rebuild{0, errDamaged}) }, holds: true},
+		"the directory of its lane is gone": {lanes: 1, lose: func(d *datadir.Dir) error { return os.RemoveAll(d.LanePath(0)) }, holds: true},
+		"nothing is left in it":             {lanes: 1, lose: func(d *datadir.Dir) error { return os.RemoveAll(d.LanePath(0) + "/log") }, holds: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, err := openNow(t, filepath.Join(t.TempDir(), "data"), "n1", "g")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if empty, err := d.EmptyLanes(); err != nil || len(empty) > 0 {
+				t.Fatalf("a new directory: %t, %v", empty, err)
+			}
+			errs := []error{d.RecordCluster(c.lanes, nil)}
+			for k := range c.lanes {
+				path, err := d.MakeLane(k)
+				errs = append(errs, err, os.Mkdir(path+"/log", 0o750), os.WriteFile(path+"/log/1", []byte("entries"), 0o600), d.RecordLane(k))
+			}
+			if err := errors.Join(append(errs, c.lose(d))...); err != nil {
+				t.Fatal(err)
+			}
+			empty, err := d.EmptyLanes()
+			if says := (peer.Description{Empty: empty}); err != nil || says.Formed() != c.holds {
+				t.Errorf("it says %t, %v", empty, err)
+			}
+		})
+	}
+}
+
+// Quarantined lanes stay, however many there are. After a recovery on another disk, they may hold
+// the only copy of some records.
+func TestLanesThatWerePutAsideStay(t *testing.T) {
+	t.Parallel()
+	d, err := openNow(t, filepath.Join(t.TempDir(), "data"), "n1", "g")
+	if err != nil {
+		t.Fatal(err)
+	}
+	path, err := d.MakeLane(0)
+	errs := []error{err, os.WriteFile(filepath.Join(path, "stable.db"), []byte("votes"), 0o600)}
+	const before = 9
+	for i := range before {
+		errs = append(errs, os.MkdirAll(filepath.Join(d.Path(), "quarantine", fmt.Sprintf("0-2026010%dT000000.000Z", i+1)), 0o750))
+	}
+	if err := errors.Join(append(errs, anew(d, &rebuild{0, errDamaged}))...); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := os.ReadDir(filepath.Join(d.Path(), "quarantine")); err != nil || len(left) != before+1 {
+		t.Errorf("left: %v, %v", left, err)
+	}
+}
+
+// After a quarantine the lane is open and empty. The node must still not describe itself as empty.
+func TestWhatANodeSaysOfALaneThatWasPutAside(t *testing.T) {
+	h := bareHost(t, "repair", true)
+	log, err := wal.Open(wal.Config{Dir: h.dir.LanePath(0), Logger: discard()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := replicate.Open(replicate.Config{
+		NodeID: "n1", Gateway: "g", Lanes: 1, Dir: h.dir.LanePath(0), Store: log, Join: true, Logger: discard(),
+		Connect: func(peer.Elects) (raft.Transport, error) {
+			_, nowhere := raft.NewInmemTransport("n1")
+			return nowhere, nil
+		},
+	})
+	if err != nil {
+		t.Fatal(errors.Join(err, log.Close()))
+	}
+	defer func() {
+		if err := errors.Join(l.Close(context.Background()), log.Close()); err != nil {
+			t.Error(err)
+		}
+	}()
+	h.setLane(l)
+	for _, c := range []struct{ found, want []bool }{{nil, []bool{true}}, {[]bool{true}, []bool{true}}, {[]bool{false}, []bool{false}}} {
+		h.self.Empty = c.found
+		if got := h.describe().Empty; !slices.Equal(got, c.want) {
+			t.Errorf("the start found %t, and it says %t", c.found, got)
+		}
+	}
+}
+
+// openNow opens a data directory without waiting for anybody.
+func openNow(t *testing.T, path, node, gateway string) (*datadir.Dir, error) {
+	t.Helper()
+	d, err := datadir.Open(t.Context(), path, node, gateway, datadir.Wait{})
+	if err == nil {
+		t.Cleanup(d.Close)
+	}
+	return d, err
+}
+
+// claimed is a data directory of node n1 of gateway g, let go of again.
+func claimed(t *testing.T) (path string) {
+	t.Helper()
+	path = filepath.Join(t.TempDir(), "data")
+	d, err := openNow(t, path, "n1", "g")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := d.MakeLane(0); err != nil {
+		t.Fatal(err)
+	}
+	d.Close()
+	return path
+}
+
+// contents lists files with their text. The reserve holds only zeros, so its size and time stand
+// for it.
+func contents(t *testing.T, path string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	err := filepath.WalkDir(path, func(name string, d os.DirEntry, err error) error {
+		if err != nil || d.IsDir() || d.Name() == "lock" {
+			return err
+		}
+		if info, err := d.Info(); err == nil && d.Name() == "reserve" {
+			all[name] = fmt.Sprint(info.Size(), info.ModTime())
+			return nil
+		}
+		text, err := os.ReadFile(name)
+		all[name] = string(text)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}

@@ -1,0 +1,79 @@
+package offline
+
+import (
+	"encoding/hex"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"forebay/internal/datadir"
+	"forebay/replicate"
+	"forebay/replicate/peer"
+)
+
+// TestWhatTheLanesSayOfTheirNode: node.json and its copy are both lost.
+func TestWhatTheLanesSayOfTheirNode(t *testing.T) {
+	ours, theirs := [16]byte{1}, [16]byte{2}
+	voter := func(node string, in [16]byte) replicate.Member {
+		return replicate.Member{Identity: peer.Identity{Node: node, Incarnation: in}, Voter: true}
+	}
+	lane := func(lanes uint32, members ...replicate.Member) replicate.Belonging {
+		return replicate.Belonging{Node: "n1", Gateway: "g", Lanes: lanes, Members: members}
+	}
+	alone, three := lane(1, voter("n1", ours)), lane(3, voter("n1", ours), voter("n2", theirs), voter("n3", theirs))
+	all := Whose{Node: "n1", Gateway: "g"}
+	for name, c := range map[string]struct {
+		whose      Whose
+		lanes      []replicate.Belonging
+		same       bool // the incarnation is that of the log
+		cluster    uint32
+		has        []uint32
+		others     string
+		recovering bool
+		fails      string
+	}{
+		"a node by itself":              {all, []replicate.Belonging{alone}, true, 0, []uint32{0}, "", false, ""},
+		"one that is to get others":     {Whose{"n1", "g", true}, []replicate.Belonging{alone}, true, 1, []uint32{0}, "", false, ""},
+		"with no configuration":         {Whose{}, []replicate.Belonging{alone}, true, 0, []uint32{0}, "", false, ""},
+		"of 0.1, without incarnations":  {all, []replicate.Belonging{lane(1, voter("n1", [16]byte{}))}, false, 0, []uint32{0}, "", false, ""},
+		"killed before it had a log":    {all, []replicate.Belonging{{Node: "n1"}}, false, 0, []uint32{0}, "", false, ""},
+		"one of three":                  {all, []replicate.Belonging{three, three, three}, false, 3, []uint32{0, 1, 2}, "n2 n3", false, ""},
+		"which lacks a lane":            {all, []replicate.Belonging{three, three}, false, 3, []uint32{0, 1}, "n2 n3", false, ""},
+		"which was taken out":           {all, []replicate.Belonging{lane(1, voter("n2", theirs))}, false, 1, []uint32{0}, "n2", false, ""},
+		"the last of three":             {all, []replicate.Belonging{lane(2, voter("n1", ours)), lane(2, voter("n1", ours))}, true, 2, []uint32{0, 1}, "", false, ""},
+		"the last, which lacks a lane":  {all, []replicate.Belonging{lane(2, voter("n1", ours))}, true, 2, []uint32{0, 1}, "", false, ""},
+		"a recovery that did not end":   {all, []replicate.Belonging{lane(3, voter("n1", ours)), three, three}, true, 3, []uint32{0, 1, 2}, "n2 n3", true, ""},
+		"of another node":               {Whose{"n2", "g", false}, []replicate.Belonging{alone}, false, 0, nil, "", false, `belongs to node "n1", this is node "n2"`},
+		"of another gateway":            {Whose{"n1", "h", false}, []replicate.Belonging{alone}, false, 0, nil, "", false, `belongs to gateway "g", this is gateway "h"`},
+		"put together from two nodes'":  {Whose{}, []replicate.Belonging{alone, {Node: "n2", Gateway: "g"}}, false, 0, nil, "", false, `belongs to node "n2", this is node "n1"`},
+		"with nothing that tells whose": {Whose{}, []replicate.Belonging{{Gateway: "g"}}, false, 0, nil, "", false, "name the node's configuration, with -c"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := map[uint32]replicate.Belonging{}
+			for k, b := range c.lanes {
+				found[uint32(k)] = b
+			}
+			id, others, err := identityBy("data", c.whose, found)
+			if c.fails != "" {
+				if !errors.Is(err, datadir.ErrForeignData) || !strings.Contains(err.Error(), c.fails) {
+					t.Errorf("got %v, want %q", err, c.fails)
+				}
+				return
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			in, err := hex.DecodeString(id.Incarnation)
+			if err != nil || len(in) != 16 || ([16]byte(in) == ours) != c.same || [16]byte(in) == [16]byte{} {
+				t.Errorf("incarnation %x, %v", in, err)
+			}
+			if id.Version != datadir.Version || id.Node != "n1" || id.Gateway != "g" || id.Cluster != c.cluster || !slices.Equal(id.Lanes, c.has) || id.Recovering != c.recovering {
+				t.Errorf("got %+v", id)
+			}
+			if got := strings.Join(others, " "); got != c.others {
+				t.Errorf("others %q, want %q", got, c.others)
+			}
+		})
+	}
+}
