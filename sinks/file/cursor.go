@@ -11,7 +11,7 @@ import (
 )
 
 // A lane's cursor has one of two names, depending on hideState. Nodes may differ in that setting.
-// So Open reads both names and leaves only its own. sinks/DESIGN.md argues the crash points.
+// So Open reads both names and leaves only its own. DESIGN.md argues the crash points.
 
 func isCursor(name string) bool {
 	return strings.HasPrefix(name, cursorPrefix) || strings.HasPrefix(name, hiddenCursorPrefix)
@@ -36,7 +36,7 @@ func (s *Sink) readCursors(ctx context.Context) (next uint64, hasOther bool, err
 	s.storedCursor = 0
 	for _, name := range []string{s.cursorName(), s.otherCursorName()} {
 		var content []byte
-		err := s.do(ctx, func() (err error) {
+		err := s.stubborn.Do(ctx, func() (err error) {
 			content, err = s.readIfThere(s.path(name))
 			return err
 		})

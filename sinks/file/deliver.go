@@ -134,7 +134,7 @@ func (s *Sink) holderCheck() func() error {
 
 // sync makes the names in a directory durable.
 func (s *Sink) sync(ctx context.Context, dir string) error {
-	if err := s.do(ctx, func() error { return s.fs.SyncDir(dir) }); err != nil {
+	if err := s.stubborn.Do(ctx, func() error { return s.fs.SyncDir(dir) }); err != nil {
 		return fmt.Errorf("syncing %s: %w", dir, explain(err))
 	}
 	return nil
@@ -203,7 +203,7 @@ func (s *Sink) writeCursor(ctx context.Context, next record.BatchID) error {
 func (s *Sink) writeSmall(ctx context.Context, tmp, final string, content []byte, rename func(tmp, final string) error) error {
 	fsys := s.fs
 	tmp, final = s.path(tmp), s.path(final)
-	err := s.do(ctx, func() error {
+	err := s.stubborn.Do(ctx, func() error {
 		if err := removeIfThere(fsys, tmp); err != nil {
 			return err
 		}
@@ -215,7 +215,7 @@ func (s *Sink) writeSmall(ctx context.Context, tmp, final string, content []byte
 		return errors.Join(err, f.Sync(), f.Close())
 	})
 	if err == nil {
-		under := s.do
+		under := s.stubborn.Do
 		if s.lane != nil {
 			under = s.locked
 		}
@@ -225,7 +225,7 @@ func (s *Sink) writeSmall(ctx context.Context, tmp, final string, content []byte
 		s.undo(ctx, func() error { return removeIfThere(fsys, tmp) })
 		return err
 	}
-	return s.do(ctx, func() error { return fsys.SyncDir(filepath.Dir(final)) })
+	return s.stubborn.Do(ctx, func() error { return fsys.SyncDir(filepath.Dir(final)) })
 }
 
 // undo cleans up after a failed call, even if the context has ended. It drops its own error: the
@@ -236,7 +236,7 @@ func (s *Sink) undo(ctx context.Context, op func() error) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
-	_ = s.do(ctx, op)
+	_ = s.stubborn.Do(ctx, op)
 }
 
 // readIfThere returns nil for a missing file.

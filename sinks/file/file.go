@@ -29,7 +29,7 @@
 // A batch counts as delivered if it has a file, whatever the suffix. A batch without records makes
 // no file.
 //
-// Terms fence: once a term has opened the sink, no lower term publishes. sinks/DESIGN.md argues
+// Terms fence: once a term has opened the sink, no lower term publishes. DESIGN.md argues
 // each crash point.
 //
 // The file system must have exclusive rename or hard links, flock, and a working fsync. The usual
@@ -187,7 +187,7 @@ func (s *Sink) openDir(ctx context.Context) error {
 	if err := s.claim(ctx, id); err != nil {
 		return err
 	}
-	err := s.do(ctx, func() (err error) {
+	err := s.stubborn.Do(ctx, func() (err error) {
 		s.dirID, err = s.fs.DirID(s.cfg.Dir)
 		return err
 	})
@@ -235,7 +235,7 @@ func (s *Sink) openDir(ctx context.Context) error {
 func (s *Sink) openLane(ctx context.Context) error {
 	path := s.path(fmt.Sprintf("%s%d", lanePrefix, s.id.Lane))
 	var lane laneFile
-	err := s.do(ctx, func() (err error) {
+	err := s.stubborn.Do(ctx, func() (err error) {
 		lane, err = s.fs.OpenLane(path)
 		return err
 	})
@@ -280,7 +280,7 @@ func (s *Sink) removeStale(ctx context.Context) error {
 	}
 	if s.nested { // list this first: a file that is published meanwhile shows in the next listing
 		own := s.ownDir()
-		err := s.do(ctx, func() error { return s.fs.List(own, func(name string) { note("." + name) }) })
+		err := s.stubborn.Do(ctx, func() error { return s.fs.List(own, func(name string) { note("." + name) }) })
 		if err != nil {
 			return fmt.Errorf("listing %s: %w", own, err)
 		}
@@ -289,7 +289,7 @@ func (s *Sink) removeStale(ctx context.Context) error {
 		return err
 	}
 	for _, name := range leftovers {
-		if err := s.do(ctx, func() error { return removeIfThere(s.fs, s.path(name)) }); err != nil {
+		if err := s.stubborn.Do(ctx, func() error { return removeIfThere(s.fs, s.path(name)) }); err != nil {
 			return fmt.Errorf("removing what an attempt left behind: %w", err)
 		}
 	}
@@ -309,7 +309,7 @@ func (s *Sink) scan(ctx context.Context, fn func(name string)) error {
 	if known := s.firstUnmarked(); !s.open && known > 0 {
 		from = min(from, known) // Open compares these batches with the log
 	}
-	err := s.do(ctx, func() error {
+	err := s.stubborn.Do(ctx, func() error {
 		return s.fs.List(s.cfg.Dir, func(name string) {
 			if id, ok := parseFinal(name); !ok {
 				fn(name)
@@ -347,10 +347,5 @@ func (s *Sink) closeLane() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), undoTimeout)
 	defer cancel()
-	return s.do(ctx, lane.Close)
-}
-
-// do runs a call of the file system. It returns when ctx ends, even if the call hangs.
-func (s *Sink) do(ctx context.Context, op func() error) error {
-	return s.stubborn.Do(ctx, op)
+	return s.stubborn.Do(ctx, lane.Close)
 }

@@ -146,8 +146,6 @@ func (osFS) Create(path string) (file, error) {
 	return &writeBackFile{File: f}, nil
 }
 
-func (osFS) Publish(tmp, final string) error { return publish(tmp, final) }
-
 // publishByLink serves file systems without an exclusive rename. A crash between its two steps
 // leaves the temporary name behind. Open removes it.
 func publishByLink(tmp, final string) error {

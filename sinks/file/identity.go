@@ -63,7 +63,7 @@ func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
 	} else if err != nil {
 		return err
 	}
-	if err := s.do(ctx, func() error { return s.fs.MakeDir(s.cfg.Dir) }); err != nil {
+	if err := s.stubborn.Do(ctx, func() error { return s.fs.MakeDir(s.cfg.Dir) }); err != nil {
 		return err
 	}
 	if fresh {
@@ -125,7 +125,7 @@ func (s *Sink) writeIdentity(ctx context.Context, id *identityFile, rename func(
 		return fmt.Errorf("encoding the identity: %w", err)
 	}
 	if own := s.ownDir(); s.nested {
-		if err := s.do(ctx, func() error { return s.fs.MakeDir(own) }); err != nil {
+		if err := s.stubborn.Do(ctx, func() error { return s.fs.MakeDir(own) }); err != nil {
 			return err
 		}
 	}
@@ -163,7 +163,7 @@ func (s *Sink) parseIdentity(content []byte, path string) (got identityFile, err
 // checkNoBatches refuses a directory that has no owner but holds a batch or a cursor.
 func (s *Sink) checkNoBatches(ctx context.Context) error {
 	var found string
-	err := s.do(ctx, func() error {
+	err := s.stubborn.Do(ctx, func() error {
 		return s.fs.List(s.cfg.Dir, func(name string) {
 			if _, ok := parseFinal(name); ok || isCursor(name) {
 				found = name

@@ -21,7 +21,7 @@ func (s *Sink) locked(ctx context.Context, op func() error) error {
 	for {
 		var got bool
 		lane := s.lane
-		err := s.do(ctx, func() (err error) {
+		err := s.stubborn.Do(ctx, func() (err error) {
 			if got, err = lane.TryLock(); err != nil || !got {
 				return err
 			}

@@ -50,7 +50,7 @@ func (s *Sink) findIdentity(ctx context.Context) (content []byte, nested bool, e
 		err     error
 	}
 	fsys, path := s.fs, filepath.Join(s.cfg.Dir, identityName)
-	err = s.do(ctx, func() error {
+	err = s.stubborn.Do(ctx, func() error {
 		found.content, found.err = fsys.ReadFile(path)
 		if found.nested = errors.Is(found.err, syscall.EISDIR); found.nested {
 			found.content, found.err = fsys.ReadFile(filepath.Join(path, nestedIdentity))

@@ -44,7 +44,7 @@ func parseMark(b []byte) (m mark) {
 func (s *Sink) readMark(ctx context.Context) error {
 	lane := s.lane
 	var content []byte
-	err := s.do(ctx, func() (err error) {
+	err := s.stubborn.Do(ctx, func() (err error) {
 		content, err = lane.ReadMark()
 		return err
 	})
@@ -104,7 +104,7 @@ func (s *Sink) verifyDir(ctx context.Context) error {
 		named            bool
 	)
 	lane, cursorName := s.lane, s.path(s.cursorName())
-	err := s.do(ctx, func() (err error) {
+	err := s.stubborn.Do(ctx, func() (err error) {
 		if dir, err = s.fs.DirID(s.cfg.Dir); err != nil || dir != s.dirID {
 			return s.dirChanged(err)
 		}

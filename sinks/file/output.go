@@ -43,7 +43,7 @@ func (d *draft) create(of format.File) (io.WriteCloser, error) {
 	d.outputs = append(d.outputs, o)
 	fsys, path := s.fs, s.path(o.Tmp)
 	var f file
-	err := s.do(d.ctx, func() (err error) {
+	err := s.stubborn.Do(d.ctx, func() (err error) {
 		if err := removeIfThere(fsys, path); err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func (d *draft) create(of format.File) (io.WriteCloser, error) {
 
 func (o *output) Write(b []byte) (int, error) {
 	f := o.file
-	err := o.draft.sink.do(o.draft.ctx, func() error {
+	err := o.draft.sink.stubborn.Do(o.draft.ctx, func() error {
 		_, err := f.Write(b)
 		return err
 	})
@@ -73,7 +73,7 @@ func (o *output) Write(b []byte) (int, error) {
 func (o *output) Close() error {
 	f := o.file
 	o.file = nil
-	return o.draft.sink.do(o.draft.ctx, func() error { return errors.Join(f.Sync(), f.Close()) })
+	return o.draft.sink.stubborn.Do(o.draft.ctx, func() error { return errors.Join(f.Sync(), f.Close()) })
 }
 
 // discard removes the attempt's files, if the file system still answers. Otherwise the next

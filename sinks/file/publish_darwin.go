@@ -11,9 +11,9 @@ import (
 func startWriteBack(*os.File, int64, int64)      {}
 func dropFromCache(*os.File, int64, int64) error { return nil }
 
-// publish renames without replacing, in one step. It uses a link on file systems that cannot do
+// Publish renames without replacing, in one step. It uses a link on file systems that cannot do
 // that, such as NFS and SMB.
-func publish(tmp, final string) error {
+func (osFS) Publish(tmp, final string) error {
 	err := unix.RenamexNp(tmp, final, unix.RENAME_EXCL)
 	switch {
 	case err == nil:

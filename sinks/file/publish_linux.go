@@ -27,9 +27,9 @@ func dropFromCache(f *os.File, from, n int64) error {
 	return nil
 }
 
-// publish renames without replacing, in one step. It uses a link on file systems that cannot do
+// Publish renames without replacing, in one step. It uses a link on file systems that cannot do
 // that, such as NFS and some FUSE mounts.
-func publish(tmp, final string) error {
+func (osFS) Publish(tmp, final string) error {
 	err := unix.Renameat2(unix.AT_FDCWD, tmp, unix.AT_FDCWD, final, unix.RENAME_NOREPLACE)
 	switch {
 	case err == nil:

@@ -16,7 +16,7 @@ import (
 
 // A split batch has several files, and no call names them all at once. So the list of its files
 // is published first, and decides the batch. Whoever finds the list gives the remaining names.
-// DESIGN.md argues the crash points.
+// sinks/format/DESIGN.md argues the crash points.
 
 // listFormat is the version of fileList.
 const listFormat = 1
@@ -86,7 +86,7 @@ func (s *Sink) completeList(ctx context.Context) error {
 	}
 	fsys, path := s.fs, s.path(s.listName())
 	var content []byte
-	err := s.do(ctx, func() (err error) {
+	err := s.stubborn.Do(ctx, func() (err error) {
 		content, err = s.readIfThere(path)
 		return err
 	})
@@ -187,7 +187,7 @@ func (s *Sink) nameFile(ctx context.Context, n names) error {
 func (s *Sink) syncFolders(ctx context.Context, list *fileList) error {
 	for _, n := range list.Files {
 		fsys, folder := s.fs, filepath.Dir(s.path(n.Name))
-		err := s.do(ctx, func() error { return fsys.SyncDir(folder) })
+		err := s.stubborn.Do(ctx, func() error { return fsys.SyncDir(folder) })
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return s.format.Discreet(err)
 		}
