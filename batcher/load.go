@@ -99,7 +99,7 @@ func (w *worker) load() Load {
 		begun = min(begun, sinceCut)
 	}
 	work := waiting/l.Speed - min(begun.Seconds(), float64(l.Next)/l.Speed)
-	// A sink that just keeps up has one interval of work before it for each batch in flight.
+	// A sink that just keeps up needs one interval for each of its concurrent batches.
 	usual := w.b.limits.Load().Interval.Seconds() * float64(w.cfg.Concurrency)
 	l.Delay = time.Duration(min(max(0, work-usual), maxCost.Seconds()) * float64(time.Second))
 	return l

@@ -24,7 +24,7 @@ type laneMetrics struct {
 
 	// These have series only for the sinks that use the feature.
 	speculated, speculationWon, held *prometheus.CounterVec // lane, sink
-	inFlight, rateLimit              *prometheus.GaugeVec
+	concurrent, rateLimit            *prometheus.GaugeVec
 }
 
 func newLaneMetrics(reg prometheus.Registerer, lane string) (*laneMetrics, error) {
@@ -70,7 +70,7 @@ func newLaneMetrics(reg prometheus.Registerer, lane string) (*laneMetrics, error
 		speculated:     counter("forebay_sink_speculative_attempts_total", "Second attempts that were started beside a slow one.", "lane", "sink"),
 		speculationWon: counter("forebay_sink_speculative_wins_total", "Batches that the second attempt delivered first.", "lane", "sink"),
 		held:           counter("forebay_sink_rate_held_seconds_total", "Time during which a batch waited for the sink's maxRate.", "lane", "sink"),
-		inFlight:       gauge("forebay_sink_in_flight_batches", "Batches that a sink with concurrency works on.", "lane", "sink"),
+		concurrent:     gauge("forebay_sink_in_flight_batches", "Batches that a sink with concurrency works on.", "lane", "sink"),
 		rateLimit:      gauge("forebay_sink_rate_limit_records_per_second", "This lane's share of the sink's maxRate.", "lane", "sink"),
 	}
 	return m, shared.Err()
@@ -132,6 +132,6 @@ func (s *sinkMetrics) end() {
 	s.all.state.DeletePartialMatch(prometheus.Labels{"lane": s.lane, "sink": s.sink})
 	s.all.cursor.DeleteLabelValues(s.lane, s.sink)
 	s.all.lag.DeleteLabelValues(s.lane, s.sink)
-	s.all.inFlight.DeleteLabelValues(s.lane, s.sink)
+	s.all.concurrent.DeleteLabelValues(s.lane, s.sink)
 	s.all.rateLimit.DeleteLabelValues(s.lane, s.sink)
 }

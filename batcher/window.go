@@ -340,6 +340,6 @@ func (p *window) show(held time.Duration) {
 		p.w.showHeld(held)
 	}
 	if p.w.cfg.Concurrency > 1 {
-		p.w.metrics.set(p.w.metrics.all.inFlight, float64(len(p.slots)))
+		p.w.metrics.set(p.w.metrics.all.concurrent, float64(len(p.slots)))
 	}
 }

@@ -196,6 +196,6 @@ func (f *appendedBlock) done(err error) {
 		r.metrics.refused.Inc()
 		f.s.cancel(fmt.Errorf("the log refused a block: %w", err))
 	default:
-		f.s.cancel(fmt.Errorf("settling a block: %w", err))
+		f.s.cancel(fmt.Errorf("appending a block: %w", err))
 	}
 }

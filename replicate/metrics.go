@@ -54,7 +54,7 @@ func newMetrics(reg prometheus.Registerer, lane uint32, store Store) (*laneMetri
 			Name: "forebay_log_append_seconds", Help: "From the proposal of a block to its outcome.", ConstLabels: labels,
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
 		}),
-		inFlight: gauge("forebay_log_in_flight_bytes", "Blocks proposed and not yet settled."),
+		inFlight: gauge("forebay_log_in_flight_bytes", "Bytes of blocks that are proposed and have no outcome yet."),
 		refused:  counter("forebay_log_refused_entries_total", "Entries that the state machine refused."),
 		applied:  gauge("forebay_log_applied_index", "Last entry applied to the state."),
 		floor:    gauge("forebay_log_floor_index", "First entry that anything still needs."),

@@ -106,7 +106,7 @@ func reloadedLines(t *terminal.Table, r admin.Reloaded) {
 	for _, node := range r.Away {
 		t.Wrapped("away: ", node+" did not answer. After a reload it leads nothing until its file agrees")
 	}
-	for _, text := range r.Pending {
+	for _, text := range r.NotInForce {
 		t.Wrapped("not in force yet: ", text)
 	}
 	overrideLines(t, &admin.ConfigStatus{Limits: r.Limits})

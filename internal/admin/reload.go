@@ -47,8 +47,8 @@ type Reloaded struct {
 	// Nodes have read their files. Away are the members that did not answer.
 	Nodes []NodeFile `json:"nodes"`
 	Away  []string   `json:"away,omitempty"`
-	// Pending lists what is decided and not in force yet, such as a sink that is still delivering.
-	Pending []string `json:"pending,omitempty"`
+	// NotInForce lists changes that are decided and still wait, such as for a running delivery.
+	NotInForce []string `json:"pending,omitempty"`
 	// Limits still override the files.
 	Limits []RateLimit `json:"limits,omitempty"`
 }

@@ -21,7 +21,7 @@ func defaultSpeculation() Speculation {
 	return Speculation{Interval: Duration(100 * time.Millisecond), Quantile: 0.9, Multiplier: 1.5}
 }
 
-// maxConcurrency bounds a sink's batches in flight. Each has its own buffers and connection.
+// maxConcurrency bounds a sink's concurrent batches. Each has its own buffers and connection.
 const maxConcurrency = 64
 
 // validatePace checks maxRate, concurrency and speculation.

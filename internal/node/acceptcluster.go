@@ -56,7 +56,7 @@ func judgeAcceptances(id string, answers []acceptance, onlyOne bool) error {
 	}
 	switch {
 	case len(failed) > 0 && accepted:
-		return forward.Refuse(admin.ErrConflict, "the Kafka cluster %s was accepted, except by %s. Repeat the command when that is mended",
+		return forward.Refuse(admin.ErrConflict, "the Kafka cluster %s was accepted, except by %s. Repeat the command when that is fixed",
 			id, strings.Join(failed, "; "))
 	case len(failed) > 0:
 		return forward.Refuse(admin.ErrConflict, "the Kafka cluster %s was not accepted by %s", id, strings.Join(failed, "; "))

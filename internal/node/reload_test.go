@@ -298,7 +298,7 @@ func TestAReloadWaitsForTheAttemptAndAStopEndsIt(t *testing.T) {
 	b.produce("clicks", 0, "second")
 	r.awaitDelivered("files", 2)
 	hangUp()
-	if result := <-answered; len(result.Pending) != 1 || !strings.Contains(result.Pending[0], "sink slow changes once") {
+	if result := <-answered; len(result.NotInForce) != 1 || !strings.Contains(result.NotInForce[0], "sink slow changes once") {
 		t.Errorf("the answer is %+v", result)
 	}
 	r.cancel()

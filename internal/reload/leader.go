@@ -95,7 +95,7 @@ func (m *Manager) Reload(ctx context.Context, o Order) (admin.Reloaded, error) {
 		return admin.Reloaded{}, err
 	}
 	q.Step, q.Agreed = stepTake, next.head()
-	result.Revision, result.Recorded, result.Pending = next.Reload, true, pending(m.askAll(ctx, present, q, takeTimeout))
+	result.Revision, result.Recorded, result.NotInForce = next.Reload, true, notInForce(m.askAll(ctx, present, q, takeTimeout))
 	return result, nil
 }
 
@@ -192,13 +192,13 @@ func summarize(answers []answer, away []string) admin.Reloaded {
 	return r
 }
 
-// pending lists what the last step has left open.
-func pending(answers []answer, silent []string) (all []string) {
+// notInForce lists what the last step has left open.
+func notInForce(answers []answer, silent []string) (all []string) {
 	for _, a := range answers {
 		if a.Refusal != "" {
-			a.Pending = append(a.Pending, "it was restarted meanwhile, and follows its file")
+			a.NotInForce = append(a.NotInForce, "it was restarted meanwhile, and follows its file")
 		}
-		for _, text := range a.Pending {
+		for _, text := range a.NotInForce {
 			all = append(all, a.Node+": "+text)
 		}
 	}

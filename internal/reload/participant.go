@@ -44,8 +44,8 @@ type answer struct {
 	Fingerprint string            `json:"fingerprint,omitempty"`
 	Shared      map[string]string `json:"shared,omitempty"`
 	Changes     []admin.KeyChange `json:"changes,omitempty"`
-	// Pending lists what is not in force yet after the last step.
-	Pending []string `json:"pending,omitempty"`
+	// NotInForce lists what is not in force yet after the last step.
+	NotInForce []string `json:"pending,omitempty"`
 }
 
 // Answer runs one step of a reload on this node. A refusal is an answer, not an error.
@@ -76,7 +76,7 @@ func (m *Manager) answer(ctx context.Context, q request) answer {
 	case q.Step == stepTry:
 		err = staged.Try(ctx)
 	case q.Step == stepTake:
-		a.Pending = staged.Await(ctx)
+		a.NotInForce = staged.Await(ctx)
 	default:
 		err = fmt.Errorf("a reload has no step %q", q.Step)
 	}

@@ -26,6 +26,7 @@ type Lost struct {
 	// Bytes is 0 if the whole run is lost. Otherwise the log has lost that many bytes at its end,
 	// and the run is the most that they can have held. Entries up to Sure are lost in any case. A
 	// later entry is lost only if the entries before it in the run take fewer than Bytes.
+	// The name Sure is released through package wal, and so stays.
 	Bytes int64
 	Sure  uint64
 }

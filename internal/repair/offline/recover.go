@@ -57,14 +57,14 @@ func (r *Recover) Run(ctx context.Context) (err error) {
 	for _, lane := range held.Lanes() {
 		done, err := r.recoverLane(held, own, lane, r.Has[lane], now)
 		if err != nil {
-			return fmt.Errorf("recovering lane %d: %w (once that is mended, the same command does it all)",
+			return fmt.Errorf("recovering lane %d: %w (once that is fixed, the same command does it all)",
 				lane, inLane(err, lane))
 		}
 		fmt.Fprintf(r.Err, "lane %d goes on behind entry %d, with batch %d-%d\n",
 			lane, done.Last, lane, done.SkippedTo+1)
 	}
 	if err := held.SetRecovering(false); err != nil {
-		return fmt.Errorf("%w (once that is mended, type the same command again)", err)
+		return fmt.Errorf("%w (once that is fixed, type the same command again)", err)
 	}
 	return nil
 }
