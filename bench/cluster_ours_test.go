@@ -137,7 +137,7 @@ func (o *ours) prepare(count int) {
 				}
 				o.next[lane]++
 			}
-			o.ready[lane] = append(o.ready[lane], sealer.Seal([]*record.Run{&run}))
+			o.ready[lane] = append(o.ready[lane], sealer.Seal([]*record.Run{&run}, nil))
 		}
 	}
 }

@@ -138,7 +138,7 @@ func (w *blockWriter) append(count int) {
 			}
 			w.next++
 		}
-		if err := w.term.Append(w.ctx, w.sealer.Seal([]*record.Run{&run}),
+		if err := w.term.Append(w.ctx, w.sealer.Seal([]*record.Run{&run}, nil),
 			func(err error) { results <- err }); err != nil {
 			w.t.Error(err)
 			return

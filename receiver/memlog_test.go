@@ -396,7 +396,7 @@ func TestMemLogRefusesWhatDoesNotContinue(t *testing.T) {
 		if err := run.Append(&record.Record{Offset: 9}); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.apply(record.NewSealer(0).Seal([]*record.Run{&run})); !errors.Is(err, want) {
+		if err := l.apply(record.NewSealer(0).Seal([]*record.Run{&run}, nil)); !errors.Is(err, want) {
 			t.Errorf("base %d: %v, want %v", base, err, want)
 		}
 		l.positions[key{"t", 0}] = record.Position{Next: 5}

@@ -150,7 +150,7 @@ func (b *sealer) append(ctx context.Context, runs []*record.Run) error {
 	for _, run := range runs {
 		f.spans = append(f.spans, run.Span())
 	}
-	block := b.codec.Seal(runs)
+	block := b.codec.Seal(runs, nil)
 	b.s.spares.put(runs)
 	r := b.s.r
 	r.inFlight.begin()

@@ -70,7 +70,7 @@ func TestVeryManyPartitionsInOneBlock(t *testing.T) {
 	codec, records := record.NewSealer(record.None), int64(0)
 	for len(runs) > 0 {
 		n := runsPerBlock(runs, record.MaxBody, maxSummary)
-		for _, part := range record.Split(codec.Seal(runs[:n])) {
+		for _, part := range record.Split(codec.Seal(runs[:n], nil)) {
 			sum, err := record.ParseSummary(part)
 			if err != nil {
 				t.Fatal(err)

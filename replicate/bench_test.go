@@ -51,7 +51,7 @@ func benchBlock(b *testing.B, base int64) []byte {
 			b.Fatal(err)
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run})
+	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
 }
 
 // BenchmarkAppend proposes blocks of 256 KiB through Raft into memory.

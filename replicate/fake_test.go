@@ -104,7 +104,7 @@ func seal(t *testing.T, topic string, base int64, n, size int) []byte {
 			t.Fatal(err)
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run})
+	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
 }
 
 // payload is a value that tells its offset and does not compress.

@@ -100,5 +100,5 @@ func values(t *testing.T, id record.TopicID, values ...string) []byte {
 			t.Fatal(err)
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run})
+	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
 }

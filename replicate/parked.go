@@ -74,7 +74,7 @@ func (l *Lane) parkedBlock(ctx context.Context, ref state.ParkedRef) ([]byte, er
 	if err := run.Append(rec); err != nil {
 		return nil, fmt.Errorf("copying parked record %d: %w", ref.ID, err)
 	}
-	return record.NewSealer(record.Zstd).Seal([]*record.Run{&run}), nil
+	return record.NewSealer(record.Zstd).Seal([]*record.Run{&run}, nil), nil
 }
 
 // clone copies a record out of a decoder's buffers. A nil key or value stays nil.

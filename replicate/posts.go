@@ -23,7 +23,7 @@ var samplePosted = sync.OnceValue(func() []byte {
 	var run record.Run
 	run.Reset("posted", record.PostedTopicID(), 0, 0)
 	_ = run.Append(&record.Record{}) // an empty record is within every limit
-	return record.NewSealer(record.None).SealPosted([]*record.Run{&run}, &record.Posted{})
+	return record.NewSealer(record.None).Seal([]*record.Run{&run}, &record.Posted{})
 })
 
 // KeyClock is the clock by which idempotency keys age, in milliseconds.

@@ -185,7 +185,7 @@ func (k *smallLog) write(dir string) error {
 	if err := big.Append(&record.Record{Offset: 104, Timestamp: at, Value: []byte(strings.Repeat("x", 5000))}); err != nil {
 		return err
 	}
-	seal := func(r *record.Run) []byte { return record.NewSealer(record.None).Seal([]*record.Run{r}) }
+	seal := func(r *record.Run) []byte { return record.NewSealer(record.None).Seal([]*record.Run{r}, nil) }
 	entries := [][]byte{
 		state.Encode(state.Form{LogID: k.id, Gateway: "forebay", Lanes: 1, Node: "n1", At: at}),
 		state.Encode(state.Begin{Term: 2, Node: "n1", At: at}),

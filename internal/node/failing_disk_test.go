@@ -190,7 +190,7 @@ func (v *reopenedLane) block(p int32, base int64) ([]byte, []record.RecordID) {
 		}
 		ids = append(ids, record.RecordID{Topic: "a", Partition: p, Offset: base + i})
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}), ids
+	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil), ids
 }
 
 func (v *reopenedLane) cut(ctx context.Context, term *replicate.Term) {

@@ -95,7 +95,7 @@ func (r *floorLane) batchWithin(ctx context.Context) {
 		r.t.Fatal(err)
 	}
 	acked := make(chan error, 1)
-	err := r.term.Append(ctx, record.NewSealer(record.None).Seal([]*record.Run{&run}), func(err error) { acked <- err })
+	err := r.term.Append(ctx, record.NewSealer(record.None).Seal([]*record.Run{&run}, nil), func(err error) { acked <- err })
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return
 	}

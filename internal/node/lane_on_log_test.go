@@ -119,7 +119,7 @@ func (j *laneOnLog) append(n, size int) {
 		j.next++
 	}
 	acked := make(chan error, 1)
-	block := record.NewSealer(record.None).Seal([]*record.Run{&run})
+	block := record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
 	if err := j.term.Append(j.t.Context(), block, func(err error) { acked <- err }); err != nil {
 		j.t.Fatal(err)
 	}

@@ -69,7 +69,7 @@ func BenchmarkSeal(b *testing.B) {
 				b.ReportAllocs()
 				var block []byte
 				for b.Loop() {
-					block = sealer.Seal([]*record.Run{&run})
+					block = sealer.Seal([]*record.Run{&run}, nil)
 				}
 				b.ReportMetric(float64(len(block))/float64(run.Size()), "ratio")
 			})
@@ -83,7 +83,7 @@ func BenchmarkDecode(b *testing.B) {
 			b.Run(name+"/"+method.String(), func(b *testing.B) {
 				var run record.Run
 				fill(b, &run, records)
-				block := record.NewSealer(method).Seal([]*record.Run{&run})
+				block := record.NewSealer(method).Seal([]*record.Run{&run}, nil)
 				b.SetBytes(int64(run.Size()))
 				b.ReportAllocs()
 				var d record.Decoder
@@ -110,7 +110,7 @@ func BenchmarkDecode(b *testing.B) {
 func BenchmarkParseSummary(b *testing.B) {
 	for _, spans := range []int{1, 40} {
 		b.Run(fmt.Sprint(spans), func(b *testing.B) {
-			block := record.NewSealer(record.S2).Seal(manyRuns(b)[:spans])
+			block := record.NewSealer(record.S2).Seal(manyRuns(b)[:spans], nil)
 			b.ReportAllocs()
 			for b.Loop() {
 				if _, err := record.ParseSummary(block); err != nil {

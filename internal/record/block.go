@@ -74,11 +74,10 @@ func NewSealer(c Compression) *Sealer {
 // exactly its length, or nil if all runs are empty. The runs are not changed.
 //
 // No two runs may be of the same partition. Together they may hold at most MaxBody bytes.
-func (s *Sealer) Seal(runs []*Run) []byte { return s.SealPosted(runs, nil) }
-
-// SealPosted is Seal for records that came over HTTP. The block needs Forebay 0.3, unless posted
-// is nil.
-func (s *Sealer) SealPosted(runs []*Run, posted *Posted) []byte {
+//
+// posted is nil for records from Kafka. Records that came over HTTP have it, and their block needs
+// Forebay 0.3.
+func (s *Sealer) Seal(runs []*Run, posted *Posted) []byte {
 	length := 0
 	s.runs = s.runs[:0]
 	for _, r := range runs {

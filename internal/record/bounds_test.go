@@ -49,18 +49,18 @@ func TestSealAllocatesItsResultOnly(t *testing.T) {
 	runs := manyRuns(t)
 	for _, method := range methods {
 		sealer := record.NewSealer(method)
-		block := sealer.Seal(runs)
+		block := sealer.Seal(runs, nil)
 		if cap(block) != len(block) {
 			t.Errorf("%s: %d bytes in %d", method, len(block), cap(block))
 		}
-		if n := testing.AllocsPerRun(20, func() { sealer.Seal(runs) }); n != 1 {
+		if n := testing.AllocsPerRun(20, func() { sealer.Seal(runs, nil) }); n != 1 {
 			t.Errorf("%s: %v allocations a block", method, n)
 		}
 	}
 }
 
 func TestNextAllocatesNothing(t *testing.T) {
-	block := record.NewSealer(record.S2).Seal(manyRuns(t))
+	block := record.NewSealer(record.S2).Seal(manyRuns(t), nil)
 	var d record.Decoder
 	var rec record.Record
 	if err := d.Open(block, nil); err != nil {
@@ -90,7 +90,7 @@ func TestParseSummaryDoesNotLookAtTheBody(t *testing.T) {
 		}
 	}
 	runs := manyRuns(t)
-	small := record.NewSealer(record.None).Seal(runs)
+	small := record.NewSealer(record.None).Seal(runs, nil)
 	one := allocated(func() { _, _ = record.ParseSummary(small) })
 	if one > 16<<10 {
 		t.Errorf("%d bytes for 40 spans", one)
@@ -106,7 +106,7 @@ func TestLostPredecessorLooksLikeAHole(t *testing.T) {
 		if err := run.Append(&record.Record{Offset: 205}); err != nil {
 			t.Fatal(err)
 		}
-		sum, err := record.ParseSummary(record.NewSealer(record.None).Seal([]*record.Run{&run}))
+		sum, err := record.ParseSummary(record.NewSealer(record.None).Seal([]*record.Run{&run}, nil))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -134,7 +134,7 @@ func TestBigRecords(t *testing.T) {
 	if err := run.Append(&record.Record{Offset: 7, Value: value}); err != nil {
 		t.Fatal(err)
 	}
-	block := record.NewSealer(record.S2).Seal([]*record.Run{&run})
+	block := record.NewSealer(record.S2).Seal([]*record.Run{&run}, nil)
 	if len(block) > 51<<20 {
 		t.Errorf("the block has %d bytes", len(block))
 	}
@@ -194,7 +194,7 @@ func seal(t testing.TB, value []byte) []byte {
 	if err := run.Append(&record.Record{Value: value}); err != nil {
 		t.Fatal(err)
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run})
+	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
 }
 
 // Every reader accepts what Append accepts. Append rejects the rest, because in the log it would
@@ -242,7 +242,7 @@ func TestLimits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := decode(record.NewSealer(record.S2).Seal([]*record.Run{&run}), nil)
+			got, err := decode(record.NewSealer(record.S2).Seal([]*record.Run{&run}, nil), nil)
 			if err != nil || len(got) != 1 || got[0].Offset != c.rec.Offset || len(got[0].Headers) != len(c.rec.Headers) || got[0].Topic != c.topic {
 				t.Errorf("it does not come back: %d records, %v", len(got), err)
 			}
@@ -293,8 +293,8 @@ func TestReusedIsAsNew(t *testing.T) {
 		for i, runs := range [][]*record.Run{
 			manyRuns(t), runsOf(t, payloads()["json"]), {new(record.Run)}, manyRuns(t)[3:7], manyRuns(t)[:2],
 		} {
-			block := sealer.Seal(runs)
-			if !bytes.Equal(block, record.NewSealer(method).Seal(runs)) {
+			block := sealer.Seal(runs, nil)
+			if !bytes.Equal(block, record.NewSealer(method).Seal(runs, nil)) {
 				t.Fatalf("%s: block %d is another from a new Sealer", method, i)
 			}
 			if block == nil {
@@ -333,7 +333,7 @@ func TestASummaryThatFillsParts(t *testing.T) {
 		}
 		return runs
 	}
-	for _, part := range record.Split(record.NewSealer(record.None).Seal(runs(2500))) {
+	for _, part := range record.Split(record.NewSealer(record.None).Seal(runs(2500), nil)) {
 		if len(part) > record.MaxEntry {
 			t.Fatalf("a part of %d bytes", len(part))
 		}
@@ -343,5 +343,5 @@ func TestASummaryThatFillsParts(t *testing.T) {
 			t.Error("2900 names were repeated in every part")
 		}
 	}()
-	record.Split(record.NewSealer(record.None).Seal(runs(2900)))
+	record.Split(record.NewSealer(record.None).Seal(runs(2900), nil))
 }

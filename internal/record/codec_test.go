@@ -38,18 +38,18 @@ func clone(r record.Record) record.Record {
 func TestWhatGainsNothingIsTriedLessOften(t *testing.T) {
 	sealer := record.NewSealer(record.S2)
 	random, text := runsOf(t, payloads()["random"]), runsOf(t, payloads()["json"])
-	plain := len(record.NewSealer(record.None).Seal(text))
+	plain := len(record.NewSealer(record.None).Seal(text, nil))
 	for range 10 {
-		sealer.Seal(random)
+		sealer.Seal(random, nil)
 	}
 	untried := 0
-	for len(sealer.Seal(text)) >= plain {
+	for len(sealer.Seal(text, nil)) >= plain {
 		untried++
 	}
 	if untried == 0 || untried > 15 {
 		t.Errorf("%d blocks that compress well were stored plain, want 1 to 15", untried)
 	}
-	if len(sealer.Seal(text)) >= plain {
+	if len(sealer.Seal(text, nil)) >= plain {
 		t.Error("the next one, too")
 	}
 }
@@ -152,7 +152,7 @@ func TestWhatIsSealedIsDecoded(t *testing.T) {
 		}
 		method := rapid.SampledFrom(methods).Draw(t, "compression")
 		var sealing testing.T
-		block := record.NewSealer(method).Seal(runsOf(&sealing, records))
+		block := record.NewSealer(method).Seal(runsOf(&sealing, records), nil)
 		got, err := decode(block, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -197,7 +197,7 @@ func TestPoisonGoesThrough(t *testing.T) {
 	}
 	for _, method := range methods {
 		t.Run(method.String(), func(t *testing.T) {
-			block := record.NewSealer(method).Seal(runsOf(t, records))
+			block := record.NewSealer(method).Seal(runsOf(t, records), nil)
 			if method != record.None && len(block) > 40<<20 {
 				t.Errorf("30 MiB of zeros did not shrink: the block has %d bytes", len(block))
 			}
@@ -250,7 +250,7 @@ func TestAppendKeepsOrder(t *testing.T) {
 	if diff := cmp.Diff(want, run.Span()); diff != "" {
 		t.Errorf("span (-want +got):\n%s", diff)
 	}
-	if block := record.NewSealer(record.None).Seal([]*record.Run{new(record.Run)}); block != nil {
+	if block := record.NewSealer(record.None).Seal([]*record.Run{new(record.Run)}, nil); block != nil {
 		t.Errorf("nothing was sealed as %x", block)
 	}
 }
@@ -259,7 +259,7 @@ func TestPartsThatDoNotBelongTogether(t *testing.T) {
 	value := make([]byte, 3<<20)
 	_, _ = rand.NewChaCha8([32]byte{2}).Read(value)
 	seal := func(offset int64) [][]byte {
-		return record.Split(record.NewSealer(record.None).Seal(runsOf(t, []record.Record{{Topic: "t", Offset: offset, Value: value}})))
+		return record.Split(record.NewSealer(record.None).Seal(runsOf(t, []record.Record{{Topic: "t", Offset: offset, Value: value}}), nil))
 	}
 	a, b := seal(1), seal(2)
 	flipped := bytes.Clone(a[1])
@@ -294,7 +294,7 @@ func TestPartsThatDoNotBelongTogether(t *testing.T) {
 }
 
 func TestAnotherVersionIsRefused(t *testing.T) {
-	block := record.NewSealer(record.None).Seal(runsOf(t, []record.Record{{Topic: "t"}}))
+	block := record.NewSealer(record.None).Seal(runsOf(t, []record.Record{{Topic: "t"}}), nil)
 	block[1] = 3
 	if _, err := record.ParseSummary(block); !errors.Is(err, record.ErrVersion) {
 		t.Errorf("got %v, want ErrVersion", err)
@@ -309,7 +309,7 @@ func TestGolden(t *testing.T) {
 	}
 	for _, method := range methods {
 		path := filepath.Join("testdata", "block-v1-"+method.String()+".golden")
-		block := record.NewSealer(method).Seal(runsOf(t, records))
+		block := record.NewSealer(method).Seal(runsOf(t, records), nil)
 		if *update {
 			if err := os.WriteFile(path, block, 0o644); err != nil {
 				t.Fatal(err)

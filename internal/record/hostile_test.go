@@ -212,7 +212,7 @@ func TestBytesAsDrawn(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if sealed := record.NewSealer(record.S2).Seal([]*record.Run{&run}); !bytes.Equal(sealed, block) {
+	if sealed := record.NewSealer(record.S2).Seal([]*record.Run{&run}, nil); !bytes.Equal(sealed, block) {
 		t.Errorf("sealed %x\n want %x", sealed, block)
 	}
 }
@@ -277,7 +277,7 @@ func TestErrorsSayWhereInTheBody(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	block := record.NewSealer(record.None).Seal([]*record.Run{first, second})
+	block := record.NewSealer(record.None).Seal([]*record.Run{first, second}, nil)
 	block[len(block)-second.Size()] = 1 // the offset of the first record
 	_, err := decode(block, nil)
 	var format *record.FormatError

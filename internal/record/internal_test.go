@@ -38,5 +38,5 @@ func TestABlockNobodyCouldReadIsNotSealed(t *testing.T) {
 			t.Error("it was sealed")
 		}
 	}()
-	NewSealer(None).Seal(runs)
+	NewSealer(None).Seal(runs, nil)
 }

@@ -168,7 +168,7 @@ func seal(from, to int64) []byte {
 			panic(err)
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run})
+	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
 }
 
 // reconcileMembers adds emptied nodes again, as the real node does.

@@ -148,7 +148,7 @@ func block(base, next int64) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}), nil
+	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil), nil
 }
 
 // digest adds a record to the sum of a batch.

@@ -89,7 +89,7 @@ func (w *Writer) seal(posts []*waiter, posted *record.Posted) (block []byte, nex
 	if w.sealer == nil { // most gateways never get a post
 		w.sealer = record.NewSealer(w.cfg.Compression)
 	}
-	block, next = w.sealer.SealPosted(w.runs[:len(runs)], posted), map[string]int64{}
+	block, next = w.sealer.Seal(w.runs[:len(runs)], posted), map[string]int64{}
 	for topic, run := range runs {
 		next[topic] = run.Span().Last + 1
 	}

@@ -255,7 +255,7 @@ func (w *World) block(serials []int32, base int64) []byte {
 			w.fail("block: %v", err)
 		}
 	}
-	return w.sealer.Seal([]*record.Run{&run})
+	return w.sealer.Seal([]*record.Run{&run}, nil)
 }
 
 // ack commits offsets to Kafka.

@@ -52,7 +52,7 @@ func (n *node) post() {
 			w.fail("post: %v", err)
 		}
 	}
-	n.propose(w.sealer.SealPosted([]*record.Run{&run}, posted), serials, nil)
+	n.propose(w.sealer.Seal([]*record.Run{&run}, posted), serials, nil)
 }
 
 // posted checks that the log takes each key once.

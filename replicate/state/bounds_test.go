@@ -242,7 +242,7 @@ func BenchmarkApplyBlock(b *testing.B) {
 			}
 		}
 		next += 32
-		block := sealer.Seal(runs)
+		block := sealer.Seal(runs, nil)
 		b.StartTimer()
 		l.index++
 		if out := l.s.Apply(l.index, block); out.Err != nil {

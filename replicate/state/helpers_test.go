@@ -206,7 +206,7 @@ func block(t testing.TB, size int, claims ...claim) []byte {
 		}
 		runs = append(runs, r)
 	}
-	return record.NewSealer(record.None).Seal(runs)
+	return record.NewSealer(record.None).Seal(runs, nil)
 }
 
 func small(t testing.TB, claims ...claim) []byte {

@@ -31,7 +31,7 @@ func (l *log) post(receiver string, clock int64, value []byte, keys ...byte) []b
 		}
 		posted.Receipts = append(posted.Receipts, record.Receipt{Key: record.PostKey{key}, Digest: 1<<63 + uint64(key), First: at.Next + int64(i)})
 	}
-	return record.NewSealer(record.None).SealPosted([]*record.Run{&run}, posted)
+	return record.NewSealer(record.None).Seal([]*record.Run{&run}, posted)
 }
 
 func TestAKeyCountsOnceWithinItsWindow(t *testing.T) {

@@ -24,7 +24,7 @@ func TestFactsOfEntriesThatGoBack(t *testing.T) {
 		if err := run.Append(&record.Record{Offset: from}); err != nil {
 			t.Fatal(err)
 		}
-		return record.NewSealer(record.None).Seal([]*record.Run{&run})
+		return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
 	}
 	truncated := at
 	truncated.Base, truncated.Next, truncated.Reason = 71, 60, record.AdvanceTruncated

@@ -25,7 +25,7 @@ func postedState(t *testing.T, entries int, offset int64) *state.State {
 	for i, entry := range [][]byte{
 		state.Encode(state.Form{LogID: state.LogID{1}, Gateway: "g", Node: "n", Lanes: 1}),
 		state.Encode(state.Bases{Bases: []record.Base{{Topic: postedTopic, TopicID: record.PostedTopicID(), Next: offset}}}),
-		record.NewSealer(record.None).SealPosted([]*record.Run{&run}, &record.Posted{Receiver: "web"}),
+		record.NewSealer(record.None).Seal([]*record.Run{&run}, &record.Posted{Receiver: "web"}),
 	}[:entries] {
 		err = errors.Join(err, st.Apply(uint64(i+1), entry).Err)
 	}
