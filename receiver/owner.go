@@ -32,8 +32,8 @@ const (
 	ownerPause = 200 * time.Millisecond
 )
 
-// ownership decides who owns the consumer group, by the rules in DESIGN.md. It does no I/O except
-// through its arguments. One goroutine uses it at a time.
+// ownership decides who owns the consumer group, by the rules in OWNERSHIP.md. It does no I/O
+// except through its arguments. One goroutine uses it at a time.
 type ownership struct {
 	cfg     *Config
 	self    identity
