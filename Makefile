@@ -176,7 +176,7 @@ fuzz:
 # Keeps, of what fuzzing has found interesting in the formats, the small inputs: `go test` tries them all.
 corpus:
 	@cache=$$($(GO) env GOCACHE)/fuzz/forebay; \
-	for at in $$(cd $$cache && find wal internal/logfile internal/repair internal/record replicate -type d -name 'Fuzz*'); do \
+	for at in $$(cd $$cache && find wal internal/logfile internal/lanefile internal/repair internal/record replicate -type d -name 'Fuzz*'); do \
 	  to=$$(dirname $$at)/testdata/fuzz/$$(basename $$at); mkdir -p $$to; \
 	  ls -Sr $$cache/$$at | head -24 | while read -r name; do cp -n $$cache/$$at/$$name $$to/; done; done
 

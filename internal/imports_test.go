@@ -12,17 +12,19 @@ import (
 var allowed = map[string][]string{
 	"receiver":  {"internal/hint", "internal/kafkaauth", "internal/setting", "internal/record"},
 	"wal":       {"internal/logfile", "internal/repair"},
-	"replicate": {"internal/hold", "internal/record"},
+	"replicate": {"internal/hold", "internal/lanefile", "internal/record", "internal/repair/stopped"},
 	"batcher":   {"internal/record"},
 	"sinks":     {"internal/kafkaauth", "internal/record", "internal/setting", "internal/testserver"},
 
-	"internal/datadir":     {"replicate"},
-	"internal/logfile":     {},
-	"internal/repair":      {"internal/logfile"},
-	"internal/repair/mend": {"internal/logfile", "internal/repair", "replicate"},
+	"internal/datadir":        {"internal/lanefile", "replicate"},
+	"internal/lanefile":       {"replicate"},
+	"internal/logfile":        {},
+	"internal/repair":         {"internal/logfile"},
+	"internal/repair/stopped": {"internal/lanefile", "replicate"},
+	"internal/repair/mend":    {"internal/lanefile", "internal/logfile", "internal/repair", "replicate"},
 	"internal/repair/offline": {
-		"internal/config", "internal/datadir", "internal/hint", "internal/logfile", "internal/record",
-		"internal/repair", "internal/repair/mend", "replicate",
+		"internal/config", "internal/datadir", "internal/hint", "internal/lanefile", "internal/logfile",
+		"internal/record", "internal/repair", "internal/repair/mend", "internal/repair/stopped", "replicate",
 	},
 
 	"internal/admin":  {"internal/certs", "internal/hint", "internal/hold", "internal/record"},

@@ -177,7 +177,7 @@ func installedNodeHasTheUndeliveredTail(t *testing.T) {
 	installed := false
 	n3.snapshots.mu.Lock()
 	for _, info := range n3.snapshots.list {
-		installed = installed || !info.takenHere
+		installed = installed || !info.TakenHere
 	}
 	n3.snapshots.mu.Unlock()
 	if !installed {

@@ -53,8 +53,12 @@ func TestRebuild(t *testing.T) {
 	l.stop()
 
 	files, err := SnapshotFiles(dir)
-	if err != nil || len(files) != 1 || files[0].Err != nil || len(votersOf(files[0].configuration)) != 1 || !files[0].TakenHere || files[0].Index < at {
+	if err != nil || len(files) != 1 || files[0].Err != nil || !files[0].TakenHere || files[0].Index < at {
 		t.Fatalf("%+v, %v", files, err)
+	}
+	var noted StableFile
+	if noted.NoteSnapshot(&files[0]); len(noted.Voters()) != 1 {
+		t.Errorf("the snapshot's voters are %v", noted.Voters())
 	}
 	same := func(what string, want []byte, last uint64) {
 		t.Helper()

@@ -3,6 +3,8 @@ package replicate
 import (
 	"fmt"
 	"io"
+
+	"forebay/internal/lanefile"
 )
 
 // installer is the state machine that the running Raft uses. Open restores the local snapshot
@@ -23,7 +25,7 @@ type installer struct{ *machine }
 //
 // Snapshots of entries that this node already has normally never get here: see stale.go.
 func (i installer) Restore(r io.ReadCloser) error {
-	st, index, term, err := decodePayload(r)
+	st, index, term, err := lanefile.DecodePayload(r)
 	if err != nil {
 		return err
 	}

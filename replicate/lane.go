@@ -12,7 +12,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/internal/record"
+	"forebay/replicate/peer"
 )
 
 // ErrClosed ends operations on a lane that is closed.
@@ -24,7 +26,7 @@ type Lane struct {
 	cfg       Config
 	limits    atomic.Pointer[laneLimits] // in force; cfg has those of the start
 	store     Store
-	stable    *stableStore
+	stable    *lanefile.Stable
 	snapshots *snapshotStore
 	machine   *machine
 	metrics   *laneMetrics
@@ -91,7 +93,7 @@ func (l *Lane) open() error {
 	if err := l.checkStableExists(); err != nil {
 		return err
 	}
-	if l.stable, err = openStable(l.cfg.Dir, owner{l.cfg.NodeID, l.cfg.Gateway, l.cfg.Lane}); err != nil {
+	if l.stable, err = lanefile.OpenStable(l.cfg.Dir, lanefile.Owner{Node: l.cfg.NodeID, Gateway: l.cfg.Gateway, Lane: l.cfg.Lane}); err != nil {
 		return err
 	}
 	if l.snapshots, err = openSnapshots(l.cfg.Dir, l.cfg.Logger); err != nil {
@@ -118,9 +120,9 @@ func (l *Lane) open() error {
 
 // checkStableExists refuses a log whose stable.db is missing.
 func (l *Lane) checkStableExists() error {
-	path := filepath.Join(l.cfg.Dir, stableName)
+	path := filepath.Join(l.cfg.Dir, lanefile.StableName)
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
-		return nil // openStable reports any other error
+		return nil // lanefile.OpenStable reports any other error
 	}
 	snapshot, err := NewestSnapshot(l.cfg.Dir) // a new lane has none
 	if err != nil {
@@ -130,29 +132,29 @@ func (l *Lane) checkStableExists() error {
 	if err != nil {
 		return err
 	}
-	return newest.checkMissingFile(path)
+	return newest.CheckMissingFile(path)
 }
 
 // checkTerm refuses a stored term that is older than the log or the snapshots.
 func (l *Lane) checkTerm() error {
-	term, err := l.stable.GetUint64(currentTermKey)
+	term, err := l.stable.Term()
 	if err != nil {
 		return err
 	}
 	var snapshot raft.SnapshotMeta
 	if s, ok := l.snapshots.newest(); ok {
-		snapshot = s.meta
+		snapshot = s.Meta
 	}
 	newest, err := l.findLogEnd(snapshot.Index, snapshot.Term)
 	if err != nil {
 		return err
 	}
-	return newest.checkStoredTerm(filepath.Join(l.cfg.Dir, stableName), term)
+	return newest.CheckStoredTerm(filepath.Join(l.cfg.Dir, lanefile.StableName), term)
 }
 
 // findLogEnd returns the newer of the log's last entry and the snapshot at index and term.
-func (l *Lane) findLogEnd(index, term uint64) (logEnd, error) {
-	newest := logEnd{index, term}
+func (l *Lane) findLogEnd(index, term uint64) (lanefile.LogEnd, error) {
+	newest := lanefile.LogEnd{Index: index, Term: term}
 	_, last, err := bounds(l.store)
 	if err != nil || last == 0 {
 		return newest, err
@@ -161,7 +163,7 @@ func (l *Lane) findLogEnd(index, term uint64) (logEnd, error) {
 	if err := l.store.ReadStart(last, &e); err != nil {
 		return newest, fmt.Errorf("reading the log's last entry: %w", err)
 	}
-	newest.observe(last, e.Term)
+	newest.Observe(last, e.Term)
 	return newest, nil
 }
 
@@ -190,13 +192,13 @@ func (l *Lane) restoreNewest() error {
 	if !ok {
 		return nil
 	}
-	_, data, err := l.snapshots.Open(newest.meta.ID)
+	_, data, err := l.snapshots.Open(newest.Meta.ID)
 	if err != nil {
 		return err
 	}
 	defer data.Close()
 	if err := l.machine.Restore(data); err != nil {
-		return fmt.Errorf("snapshot %s: %w", newest.path, err)
+		return fmt.Errorf("snapshot %s: %w", newest.Path, err)
 	}
 	l.snapshots.setFloor(l.Floor())
 	return nil
@@ -250,22 +252,6 @@ func (l *Lane) connect() (raft.Transport, raft.LogStore, error) {
 	return transport, replayed, nil
 }
 
-// ErrLogLost says that the directory once had a log, and has none now.
-var ErrLogLost = errors.New("the log of this directory is lost")
-
-// RestoreAdvice is for an operator whose data directory has lost data. DESIGN.md, "Not
-// protected against", explains why an old copy endangers a cluster.
-const RestoreAdvice = "where other nodes keep this log, move the data directory away and start: they bring this node up, " +
-	"and an old copy in its place could vote away what was acknowledged since; where none does, restore the whole directory from a copy"
-
-// WayBack is the name that release 0.2 has for [RestoreAdvice].
-//
-// Deprecated: use [RestoreAdvice].
-const WayBack = RestoreAdvice
-
-// currentTermKey is where Raft keeps its term in the stable store.
-var currentTermKey = []byte("CurrentTerm")
-
 // form writes the first entry of an empty log, which names the voters. Unlike
 // raft.BootstrapCluster, it accepts a stored term of 1, which an interrupted attempt leaves
 // behind. A later term means that a log was lost.
@@ -277,15 +263,15 @@ func (l *Lane) form() error {
 	if _, ok := l.snapshots.newest(); ok || last > 0 || l.cfg.Join {
 		return nil
 	}
-	term, err := l.stable.GetUint64(currentTermKey)
+	term, err := l.stable.Term()
 	if err != nil {
 		return err
 	}
-	if err := checkEmptyLog(l.cfg.Dir, term); err != nil {
+	if err := lanefile.CheckEmptyLog(l.cfg.Dir, term); err != nil {
 		return err
 	}
-	conf := configurationOf(l.cfg.Voters)
-	if err := l.stable.SetUint64(currentTermKey, 1); err != nil {
+	conf := peer.ConfigurationOf(l.cfg.Voters)
+	if err := l.stable.SetTerm(1); err != nil {
 		return fmt.Errorf("forming the lane: %w", err)
 	}
 	entry := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(conf)}

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/internal/record"
 	"forebay/replicate/state"
 )
@@ -98,7 +99,7 @@ func TestSnapshotAndReplayAgree(t *testing.T) {
 	}
 	m := newMachine(store, opened, l.metrics)
 	newest, _ := opened.newest()
-	_, r, err := opened.Open(newest.meta.ID)
+	_, r, err := opened.Open(newest.Meta.ID)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +108,7 @@ func TestSnapshotAndReplayAgree(t *testing.T) {
 	}
 	n := 0
 	for i := range store.entries {
-		if e := &store.entries[i]; e.Type == raft.LogCommand && e.Index > newest.meta.Index && e.Index <= last {
+		if e := &store.entries[i]; e.Type == raft.LogCommand && e.Index > newest.Meta.Index && e.Index <= last {
 			m.st.Apply(e.Index, e.Data)
 			n++
 		}
@@ -131,7 +132,7 @@ func TestSnapshotsByBytes(t *testing.T) {
 	l.mustAppend(seal(t, "a", 0, 1, 9_000))
 	l.mustAppend(seal(t, "a", 1, 1, 9_000))
 	l.eventually("a snapshot", func() bool { _, ok := l.snapshots.newest(); return ok })
-	if newest, _ := l.snapshots.newest(); !newest.takenHere {
+	if newest, _ := l.snapshots.newest(); !newest.TakenHere {
 		t.Error("the snapshot does not say that it was taken here")
 	}
 	l.eventually("counting anew", func() bool { return l.machine.bytes.Load() < 10_000 })
@@ -263,7 +264,7 @@ func TestFailedSnapshotIsTriedAgain(t *testing.T) {
 	l := start(t, testConfig(t, dir, newMemStore()))
 	l.bases("a")
 	work(t, l, 0)
-	if err := os.Rename(filepath.Join(dir, snapshotDir), filepath.Join(dir, "away")); err != nil {
+	if err := os.Rename(filepath.Join(dir, lanefile.SnapshotDir), filepath.Join(dir, "away")); err != nil {
 		t.Fatal(err)
 	}
 	before := l.machine.entries.Load()
@@ -273,7 +274,7 @@ func TestFailedSnapshotIsTriedAgain(t *testing.T) {
 	if got := l.machine.entries.Load(); got < before {
 		t.Errorf("%d entries are left to cover, of %d", got, before)
 	}
-	if err := os.Rename(filepath.Join(dir, "away"), filepath.Join(dir, snapshotDir)); err != nil {
+	if err := os.Rename(filepath.Join(dir, "away"), filepath.Join(dir, lanefile.SnapshotDir)); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.snapshot(); err != nil {

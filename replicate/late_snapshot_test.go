@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"forebay/internal/lanefile"
 )
 
 // TestOlderSnapshotIsInstalled: Restore gets a snapshot that is older than the state. If the log
@@ -30,7 +32,7 @@ func testOlderSnapshot(t *testing.T, otherTerm bool) {
 		t.Fatal(err)
 	}
 	older, _ := l.snapshots.newest()
-	content := contentOf(t, l, older.meta.ID)
+	content := contentOf(t, l, older.Meta.ID)
 	l.mustAppend(seal(t, "a", 1, 1, 10))
 	if err := l.snapshot(); err != nil {
 		t.Fatal(err)
@@ -41,18 +43,18 @@ func testOlderSnapshot(t *testing.T, otherTerm bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lateSink, err := l.snapshots.Create(raft.SnapshotVersionMax, l.AppliedIndex(), older.meta.Term, older.meta.Configuration, 1, nil)
+	lateSink, err := l.snapshots.Create(raft.SnapshotVersionMax, l.AppliedIndex(), older.Meta.Term, older.Meta.Configuration, 1, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	l.stop()
 
 	if otherTerm {
-		older.meta.Term++
-		setTerm(t, cfg, older.meta.Term)
-		binary.LittleEndian.PutUint64(content[9:], older.meta.Term)
+		older.Meta.Term++
+		setTerm(t, cfg, older.Meta.Term)
+		binary.LittleEndian.PutUint64(content[9:], older.Meta.Term)
 	}
-	sink, err := l.snapshots.Create(raft.SnapshotVersionMax, older.meta.Index, older.meta.Term, older.meta.Configuration, older.meta.ConfigurationIndex, nil)
+	sink, err := l.snapshots.Create(raft.SnapshotVersionMax, older.Meta.Index, older.Meta.Term, older.Meta.Configuration, older.Meta.ConfigurationIndex, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,8 +75,8 @@ func testOlderSnapshot(t *testing.T, otherTerm bool) {
 	}
 	_, last, err := bounds(cfg.Store)
 	kept, _ := l.snapshots.newest()
-	if err != nil || otherTerm && (last != 0 || kept.meta.Index != older.meta.Index) || !otherTerm && (last < newer.meta.Index || kept.meta.Index != newer.meta.Index) {
-		t.Errorf("the log ends at %d (%v), the newest snapshot is %d", last, err, kept.meta.Index)
+	if err != nil || otherTerm && (last != 0 || kept.Meta.Index != older.Meta.Index) || !otherTerm && (last < newer.Meta.Index || kept.Meta.Index != newer.Meta.Index) {
+		t.Errorf("the log ends at %d (%v), the newest snapshot is %d", last, err, kept.Meta.Index)
 	}
 	if err := late.Persist(lateSink); err != nil {
 		t.Fatal(err)
@@ -90,11 +92,11 @@ func testOlderSnapshot(t *testing.T, otherTerm bool) {
 // setTerm says that a stopped lane has seen a term.
 func setTerm(t *testing.T, cfg Config, term uint64) {
 	t.Helper()
-	stable, err := openStable(cfg.Dir, owner{cfg.NodeID, cfg.Gateway, cfg.Lane})
+	stable, err := lanefile.OpenStable(cfg.Dir, lanefile.Owner{Node: cfg.NodeID, Gateway: cfg.Gateway, Lane: cfg.Lane})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(stable.SetUint64(currentTermKey, term), stable.Close()); err != nil {
+	if err := errors.Join(stable.SetTerm(term), stable.Close()); err != nil {
 		t.Fatal(err)
 	}
 }

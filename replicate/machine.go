@@ -1,7 +1,6 @@
 package replicate
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/internal/record"
 	"forebay/replicate/state"
 )
@@ -56,13 +56,6 @@ type response struct {
 	// term is the one that the entry was proposed in.
 	term uint64
 }
-
-// A snapshot's data begins with the byte payloadFormat. Raft's index and term follow, each a
-// little-endian u64. The marshalled state comes last.
-const (
-	payloadFormat = 1
-	payloadHeader = 1 + 2*8
-)
 
 func newMachine(store Store, snapshots *snapshotStore, m *laneMetrics) *machine {
 	return &machine{store: store, snapshots: snapshots, metrics: m, st: state.New(), changed: make(chan struct{})}
@@ -177,7 +170,7 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	if m.broken != nil {
 		return nil, m.broken
 	}
-	data := m.st.Marshal(make([]byte, payloadHeader))
+	data := lanefile.NewPayload(m.st)
 	m.takenBytes, m.takenEntries = m.bytes.Load(), m.entries.Load()
 	return &machineSnapshot{data: data, installs: m.snapshots.installCount()}, nil
 }
@@ -185,7 +178,7 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 // machineSnapshot implements raft.FSMSnapshot. installs is the number of snapshots that had been
 // installed when this one was taken.
 type machineSnapshot struct {
-	data     []byte
+	data     lanefile.Payload
 	installs uint64
 }
 
@@ -195,14 +188,11 @@ func (s *machineSnapshot) Persist(sink raft.SnapshotSink) error {
 	if !ok {
 		return fmt.Errorf("persisting a snapshot: unexpected sink %T", sink)
 	}
-	s.data[0] = payloadFormat
-	binary.LittleEndian.PutUint64(s.data[1:], own.info.meta.Index)
-	binary.LittleEndian.PutUint64(s.data[9:], own.info.meta.Term)
 	own.takenAfter(s.installs)
-	if err := own.begin(own.store.logged(own.info.meta.Index)); err != nil {
+	if err := own.begin(own.store.logged(own.info.Meta.Index)); err != nil {
 		return err
 	}
-	_, err := own.Write(s.data)
+	_, err := own.Write(s.data.At(own.info.Meta.Index, own.info.Meta.Term))
 	return err
 }
 
@@ -211,27 +201,11 @@ func (s *machineSnapshot) Release() {}
 
 // Restore implements raft.FSM. It loads the state from a snapshot's data.
 func (m *machine) Restore(r io.ReadCloser) error {
-	st, index, _, err := decodePayload(r)
+	st, index, _, err := lanefile.DecodePayload(r)
 	if err == nil {
 		m.restored(st, index)
 	}
 	return err
-}
-
-// decodePayload reads a snapshot's data.
-func decodePayload(r io.Reader) (st *state.State, index, term uint64, err error) {
-	data, err := io.ReadAll(r)
-	if err != nil {
-		return nil, 0, 0, fmt.Errorf("restoring a snapshot: %w", err)
-	}
-	if len(data) < payloadHeader || data[0] != payloadFormat {
-		return nil, 0, 0, errors.New("restoring a snapshot: its data is of a format that this program does not know")
-	}
-	index, term = binary.LittleEndian.Uint64(data[1:]), binary.LittleEndian.Uint64(data[9:])
-	if st, err = state.Unmarshal(data[payloadHeader:]); err != nil {
-		return nil, 0, 0, fmt.Errorf("restoring a snapshot: %w", err)
-	}
-	return st, index, term, nil
 }
 
 // restored replaces the state with that of a snapshot.

@@ -11,24 +11,11 @@ import (
 )
 
 // Member is a node in a lane's configuration, together with its data directory.
-type Member struct {
-	peer.Identity
-	// Voter is set if the node votes and counts for a majority. Other members are catching up.
-	Voter bool
-}
+type Member = peer.Server
 
 // changeTimeout bounds the wait until a change of members is proposed. The caller's context bounds
 // the wait for the commit.
 const changeTimeout = 5 * time.Second
-
-// configurationOf returns a configuration in which all these nodes vote.
-func configurationOf(voters []peer.Identity) raft.Configuration {
-	var conf raft.Configuration
-	for _, v := range voters {
-		conf.Servers = append(conf.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(v.Node), Address: peer.AddressOf(v)})
-	}
-	return conf
-}
 
 // configuration returns the configuration that Raft uses: the newest, committed or not. It is
 // empty until Raft has started.
@@ -51,19 +38,7 @@ func (l *Lane) mayElect(asked bool) bool {
 
 // Members lists the members by the newest configuration in this node's log, in the order in which
 // they joined. The incarnation is zero if the address has none, as in a log of version 0.1.
-func (l *Lane) Members() []Member { return membersOf(l.configuration()) }
-
-func membersOf(conf raft.Configuration) []Member {
-	var members []Member
-	for _, s := range conf.Servers {
-		who, err := peer.IdentityOf(s.Address)
-		if err != nil {
-			who = peer.Identity{Node: string(s.ID)}
-		}
-		members = append(members, Member{Identity: who, Voter: s.Suffrage == raft.Voter})
-	}
-	return members
-}
+func (l *Lane) Members() []Member { return peer.ServersOf(l.configuration()) }
 
 // Learn, Promote and Remove work only on the leader. On other nodes their error wraps
 // record.ErrLeadLost. A nil error means that the change is committed. After an error it may still

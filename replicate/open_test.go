@@ -2,7 +2,6 @@ package replicate
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -12,8 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/internal/record"
 	"forebay/replicate/peer"
+	"forebay/replicate/state"
 )
 
 func TestOpenRefuses(t *testing.T) {
@@ -45,8 +46,9 @@ func TestOpenRefuses(t *testing.T) {
 		}, want: "entries are lost"},
 		{name: "state of a newer version", store: entries(9), make: func(t *testing.T, dir string) {
 			putTerm(t, dir, 9)
-			data := binary.LittleEndian.AppendUint64([]byte{payloadFormat + 1}, 9)
-			writeSnapshot(t, openTestSnapshots(t, dir), 9, string(data)+strings.Repeat("x", 20), true)
+			data := lanefile.NewPayload(state.New()).At(9, 9)
+			data[0]++ // the format
+			writeSnapshot(t, openTestSnapshots(t, dir), 9, string(data), true)
 		}, want: "a format that this program does not know"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -75,11 +77,11 @@ func TestOpenRefuses(t *testing.T) {
 // putTerm stores a term as Raft does.
 func putTerm(t *testing.T, dir string, term uint64) {
 	t.Helper()
-	s, err := openStable(dir, owner{"n1", "forebay", 0})
+	s, err := lanefile.OpenStable(dir, lanefile.Owner{Node: "n1", Gateway: "forebay", Lane: 0})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(s.SetUint64(currentTermKey, term), s.Close()); err != nil {
+	if err := errors.Join(s.SetTerm(term), s.Close()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -105,14 +107,14 @@ func TestDamagedSnapshotIsReplacedByReplay(t *testing.T) {
 	batches := l.Batches(1, 100)
 	l.stop()
 	newest, _ := l.snapshots.newest()
-	if err := os.Truncate(newest.path, 50); err != nil {
+	if err := os.Truncate(newest.Path, 50); err != nil {
 		t.Fatal(err)
 	}
 	l = start(t, cfg)
 	if diff := cmp.Diff(batches, l.Batches(1, 100)); diff != "" {
 		t.Error(diff)
 	}
-	if found, _ := filepath.Glob(filepath.Join(dir, snapshotDir, "*"+damagedSuffix)); len(found) != 1 {
+	if found, _ := filepath.Glob(filepath.Join(dir, lanefile.SnapshotDir, "*"+damagedSuffix)); len(found) != 1 {
 		t.Errorf("damaged files: %v", found)
 	}
 }
@@ -125,13 +127,10 @@ func TestCrashWithinAnInstall(t *testing.T) {
 	l := start(t, cfg)
 	l.bases("a")
 	work(t, l, 0)
-	data := append(make([]byte, payloadHeader), marshal(l)...)
 	at, _ := store.LastIndex()
 	term := l.term.Number() + 1 // of the leader that sends it
 	l.stop()
-	data[0] = payloadFormat
-	binary.LittleEndian.PutUint64(data[1:], at+10)
-	binary.LittleEndian.PutUint64(data[9:], term)
+	data := lanefile.NewPayload(l.machine.st).At(at+10, term)
 	putTerm(t, dir, term) // as Raft does before it takes a snapshot of that term
 	writeSnapshot(t, openTestSnapshots(t, dir), at+10, string(data), false)
 

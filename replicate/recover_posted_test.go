@@ -1,6 +1,9 @@
 package replicate
 
-import "testing"
+import (
+	"math"
+	"testing"
+)
 
 // The lost nodes may have taken the first posts of a topic. This disk then knows nothing of it.
 func TestRecoverGivesOutNoPostedOffsetTwice(t *testing.T) {
@@ -14,7 +17,7 @@ func TestRecoverGivesOutNoPostedOffsetTwice(t *testing.T) {
 	if _, err := Recover(how); err != nil {
 		t.Fatal(err)
 	}
-	st, _, _, err := how.known()
+	st, err := Rebuild(cfg.Dir, 1, math.MaxUint64, entriesOf(store))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/replicate/peer"
 )
+
+// recoveryJump is how far a repair raises the term and the batch numbers.
+const recoveryJump = 1_000_000
 
 func recoverConfig(dir string, store raft.LogStore, id string) RecoverConfig {
 	return RecoverConfig{Dir: dir, Store: store, NodeID: id, Gateway: "forebay", Incarnation: [16]byte{1}, At: time.UnixMilli(1_700_000_000_000)}
@@ -50,7 +54,7 @@ func recoverGoesOnFromOneDisk(t *testing.T) {
 	}
 
 	// As if that were not enough, its term and vote are gone.
-	if err := os.Truncate(filepath.Join(g.dirs[id], stableName), 0); err != nil {
+	if err := os.Truncate(filepath.Join(g.dirs[id], lanefile.StableName), 0); err != nil {
 		t.Fatal(err)
 	}
 	var did Recovered

@@ -2,14 +2,13 @@ package replicate
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"forebay/replicate/peer"
+	"forebay/internal/lanefile"
 )
 
 // TestTermAndVoteAreMadeAnew: the only voter has lost them. It goes on with its whole log in a
@@ -17,7 +16,7 @@ import (
 func TestTermAndVoteAreMadeAnew(t *testing.T) {
 	store := newMemStore()
 	cfg := testConfig(t, t.TempDir(), store)
-	path := filepath.Join(cfg.Dir, stableName)
+	path := filepath.Join(cfg.Dir, lanefile.StableName)
 	l := start(t, cfg)
 	l.bases("a")
 	l.mustAppend(seal(t, "a", 0, 5, 10))
@@ -34,9 +33,16 @@ func TestTermAndVoteAreMadeAnew(t *testing.T) {
 				t.Fatal(err)
 			}
 			f := stableFile(t, cfg.Dir, store)
+			var last uint64
+			for e, err := range entriesOf(store)(1) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				last = e.Term
+			}
 			term, err := f.Renewal()
-			if err != nil || term != f.newest.term+recoveryJump {
-				t.Fatalf("term %d behind %d, %v", term, f.newest.term, err)
+			if err != nil || term != last+recoveryJump {
+				t.Fatalf("term %d behind %d, %v", term, last, err)
 			}
 			kept, err := f.Renew(term, at)
 			if err != nil || (kept != "") != (rest != nil) {
@@ -56,42 +62,5 @@ func TestTermAndVoteAreMadeAnew(t *testing.T) {
 			}
 			l.stop()
 		})
-	}
-}
-
-// TestTermAndVoteOfOneOfSeveral: they are not renewed, because a second vote in a term could elect
-// two leaders. They are not renewed either if another node is the only voter.
-func TestTermAndVoteOfOneOfSeveral(t *testing.T) {
-	three := []peer.Identity{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}}
-	for name, voters := range map[string][]peer.Identity{"three": three, "another": three[1:2], "nobody": nil} {
-		f := &StableFile{Dir: t.TempDir(), Node: "n1", Gateway: "forebay"}
-		f.addConfiguration(1, configurationOf(three[:1])) // once it was alone
-		f.addConfiguration(7, configurationOf(voters))
-		if term, err := f.Renewal(); !errors.Is(err, ErrNotAlone) {
-			t.Errorf("%s: term %d, %v", name, term, err)
-		}
-	}
-}
-
-// TestStableFileOfAnother: a whole file is refused if it belongs to another lane, or has outlived
-// its log.
-func TestStableFileOfAnother(t *testing.T) {
-	f := &StableFile{Dir: t.TempDir(), Node: "n1", Gateway: "forebay"}
-	if err := f.Check(); err != nil {
-		t.Errorf("a lane that never was: %v", err)
-	}
-	if err := makeStable(f.Dir, owner{"n2", "forebay", 0}, 7); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Check(); !errors.Is(err, ErrForeign) || !strings.Contains(err.Error(), `its node is "n2", not "n1"`) {
-		t.Errorf("another node's: %v", err)
-	}
-	f.Node = "n2"
-	if err := f.Check(); !errors.Is(err, ErrLogLost) {
-		t.Errorf("without a log: %v", err)
-	}
-	f.Member = true // a leader may be about to bring it
-	if err := f.Check(); err != nil {
-		t.Errorf("of a member without a log: %v", err)
 	}
 }

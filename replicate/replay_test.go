@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/replicate/keep"
 )
 
@@ -79,7 +80,7 @@ func TestReplayIsBounded(t *testing.T) {
 				// with it.
 				l.eventually("the snapshot that is due", func() bool { return !l.snapshotDue() })
 				newest, _ := l.snapshots.newest()
-				taken[newest.meta.Index] = true
+				taken[newest.Meta.Index] = true
 			}
 			if len(taken) < tt.least {
 				t.Errorf("%d snapshots, want at least %d", len(taken), tt.least)
@@ -97,7 +98,7 @@ func TestReplayIsBounded(t *testing.T) {
 			if got := again.next("a"); got != next {
 				t.Errorf("next is %d after a kill, want %d", got, next)
 			}
-			if files, _ := filepath.Glob(filepath.Join(after.Dir, snapshotDir, "*"+snapshotSuffix)); len(files) > keep.Between(0, 0, 0)+2 {
+			if files, _ := filepath.Glob(filepath.Join(after.Dir, lanefile.SnapshotDir, "*"+lanefile.SnapshotSuffix)); len(files) > keep.Between(0, 0, 0)+2 {
 				t.Errorf("%d snapshots are kept", len(files))
 			}
 		})
@@ -177,12 +178,12 @@ func TestAStartVerifiesTheNewestSnapshotOnly(t *testing.T) {
 	}
 	rot := func(i int) string {
 		t.Helper()
-		path := s.list[i].path
+		path := s.list[i].Path
 		b, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		b[len(b)-snapshotTrailer-1] ^= 1
+		b[len(b)-13] ^= 1 // the last byte of the data, before the trailer
 		if err := os.WriteFile(path, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -194,13 +195,13 @@ func TestAStartVerifiesTheNewestSnapshotOnly(t *testing.T) {
 		t.Errorf("%d snapshots and %d damaged", len(opened.list), len(opened.damaged))
 	}
 	var bad *SnapshotError
-	if _, _, err := opened.Open(opened.list[1].meta.ID); !errors.As(err, &bad) {
+	if _, _, err := opened.Open(opened.list[1].Meta.ID); !errors.As(err, &bad) {
 		t.Errorf("a damaged snapshot was given out: %v", err)
 	}
 	rot(0)
 	opened = openTestSnapshots(t, dir)
-	if newest, _ := opened.newest(); newest.meta.Index != 20 || len(opened.damaged) != 2 {
-		t.Errorf("newest whole is %d, %d damaged", newest.meta.Index, len(opened.damaged))
+	if newest, _ := opened.newest(); newest.Meta.Index != 20 || len(opened.damaged) != 2 {
+		t.Errorf("newest whole is %d, %d damaged", newest.Meta.Index, len(opened.damaged))
 	}
 	if point, err := NewestSnapshot(dir); err != nil || point.Index != 20 {
 		t.Errorf("newest is %+v, %v", point, err)

@@ -369,7 +369,7 @@ func TestReleasedLogShrinksToASnapshot(t *testing.T) {
 		l.snapshots.mu.Lock()
 		defer l.snapshots.mu.Unlock()
 		n := len(l.snapshots.list)
-		return keep > 50 && first == keep && l.snapshots.list[n-1].meta.Index == keep
+		return keep > 50 && first == keep && l.snapshots.list[n-1].Meta.Index == keep
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 
+	"forebay/internal/lanefile"
 	"forebay/replicate/keep"
 )
 
@@ -46,7 +47,7 @@ func (s *snapshotStore) indexBelow(floor uint64) uint64 {
 func (s *snapshotStore) indexes() []uint64 {
 	indexes := make([]uint64, len(s.list))
 	for i, info := range s.list {
-		indexes[i] = info.meta.Index
+		indexes[i] = info.Meta.Index
 	}
 	return indexes
 }
@@ -58,13 +59,13 @@ func (s *snapshotStore) prune(maxBytes int64) error {
 	defer s.mu.Unlock()
 	var size int64
 	for _, info := range s.list {
-		size += info.meta.Size
+		size += info.Meta.Size
 	}
 	indexes := s.indexes()
 	var errs []error
 	for _, i := range keep.Superfluous(indexes, s.floor, keep.Between(len(indexes), size, maxBytes)) {
 		done := s.atDisk()
-		err := os.Remove(s.list[i].path)
+		err := os.Remove(s.list[i].Path)
 		done()
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			errs = append(errs, err)
@@ -72,6 +73,6 @@ func (s *snapshotStore) prune(maxBytes int64) error {
 		}
 		s.list[i] = nil
 	}
-	s.list = slices.DeleteFunc(s.list, func(info *snapshotInfo) bool { return info == nil })
+	s.list = slices.DeleteFunc(s.list, func(info *lanefile.Snapshot) bool { return info == nil })
 	return errors.Join(errs...)
 }

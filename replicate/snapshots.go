@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"log/slog"
 	"os"
@@ -15,14 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/dirs"
+	"forebay/internal/lanefile"
 	"forebay/replicate/keep"
-)
-
-const (
-	snapshotDir    = "snapshots"
-	snapshotSuffix = ".snap"
-	damagedSuffix  = ".damaged"
-	tempSuffix     = ".tmp"
 )
 
 // snapshotStore implements raft.SnapshotStore.
@@ -38,7 +31,7 @@ type snapshotStore struct {
 
 	mu sync.Mutex
 	// list is sorted, newest first.
-	list []*snapshotInfo
+	list []*lanefile.Snapshot
 	// damaged lists the damaged files found at open, newest first, until check puts them aside.
 	// sawDamage stays set after that.
 	damaged   []*SnapshotError
@@ -54,17 +47,17 @@ type snapshotStore struct {
 }
 
 func (s *snapshotStore) sort() {
-	slices.SortFunc(s.list, func(a, b *snapshotInfo) int {
-		return cmp.Or(cmp.Compare(b.meta.Index, a.meta.Index), cmp.Compare(b.meta.Term, a.meta.Term))
+	slices.SortFunc(s.list, func(a, b *lanefile.Snapshot) int {
+		return cmp.Or(cmp.Compare(b.Meta.Index, a.Meta.Index), cmp.Compare(b.Meta.Term, a.Meta.Term))
 	})
 }
 
 // newest returns the newest undamaged snapshot.
-func (s *snapshotStore) newest() (snapshotInfo, bool) {
+func (s *snapshotStore) newest() (lanefile.Snapshot, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.list) == 0 {
-		return snapshotInfo{}, false
+		return lanefile.Snapshot{}, false
 	}
 	return *s.list[0], true
 }
@@ -75,16 +68,16 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 		return nil, fmt.Errorf("creating a snapshot: version %d is not supported", version)
 	}
 	meta := raft.SnapshotMeta{
-		Version: version, ID: snapshotID(term, index), Index: index, Term: term,
+		Version: version, ID: lanefile.SnapshotID(term, index), Index: index, Term: term,
 		Configuration: configuration, ConfigurationIndex: configurationIndex,
 	}
 	defer s.atDisk()()
-	f, err := os.CreateTemp(s.dir, meta.ID+".*"+tempSuffix)
+	f, err := os.CreateTemp(s.dir, meta.ID+".*"+lanefile.TempSuffix)
 	if err != nil {
 		return nil, fmt.Errorf("creating a snapshot: %w", err)
 	}
-	info := snapshotInfo{meta: meta, path: filepath.Join(s.dir, meta.ID+snapshotSuffix)}
-	return &snapshotSink{store: s, info: info, file: f, sum: crc32.New(castagnoli)}, nil
+	info := lanefile.Snapshot{Meta: meta, Path: filepath.Join(s.dir, meta.ID+lanefile.SnapshotSuffix)}
+	return &snapshotSink{store: s, info: info, file: f}, nil
 }
 
 // atDisk calls Config.AtDisk, if it is set.
@@ -103,7 +96,7 @@ func (s *snapshotStore) add(sink *snapshotSink) error {
 		return errSuperseded
 	}
 	kept := sink.info
-	s.list = slices.DeleteFunc(s.list, func(o *snapshotInfo) bool { return o.meta.ID == kept.meta.ID })
+	s.list = slices.DeleteFunc(s.list, func(o *lanefile.Snapshot) bool { return o.Meta.ID == kept.Meta.ID })
 	s.list = append(s.list, &kept)
 	s.sort()
 	return nil
@@ -117,10 +110,10 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	defer s.mu.Unlock()
 	var metas []*raft.SnapshotMeta
 	for _, info := range s.list {
-		if s.serving && !keep.Offered(info.meta.Index, s.floor, s.base, s.spare) {
+		if s.serving && !keep.Offered(info.Meta.Index, s.floor, s.base, s.spare) {
 			continue
 		}
-		meta := info.meta
+		meta := info.Meta
 		metas = append(metas, &meta)
 	}
 	return metas, nil
@@ -128,25 +121,8 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 
 // Open implements raft.SnapshotStore. It verifies the whole file first.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	info, err := readSnapshot(filepath.Join(s.dir, id+snapshotSuffix))
-	if err != nil {
-		return nil, nil, fmt.Errorf("opening a snapshot: %w", err)
-	}
-	f, err := os.Open(info.path)
-	if err != nil {
-		return nil, nil, fmt.Errorf("opening a snapshot: %w", err)
-	}
-	data := io.NewSectionReader(f, info.dataAt, info.meta.Size)
-	return &info.meta, &sectionCloser{SectionReader: data, file: f}, nil
+	return lanefile.OpenSnapshot(filepath.Join(s.dir, id+lanefile.SnapshotSuffix))
 }
-
-type sectionCloser struct {
-	*io.SectionReader
-	file *os.File
-}
-
-// Close implements io.Closer.
-func (c *sectionCloser) Close() error { return c.file.Close() }
 
 // serve tells List that Raft has started.
 func (s *snapshotStore) serve() {
@@ -158,7 +134,7 @@ func (s *snapshotStore) serve() {
 // newestSize is the size of the newest snapshot's data, in bytes.
 func (s *snapshotStore) newestSize() int64 {
 	newest, _ := s.newest()
-	return newest.meta.Size
+	return newest.Meta.Size
 }
 
 // installed records that a leader's snapshot at index has replaced the state, and that the log
@@ -175,14 +151,14 @@ func (s *snapshotStore) installed(index uint64) error {
 		return err
 	}
 	for _, e := range entries {
-		if _, at, ok := parseSnapshotName(e.Name()); !ok || at <= index {
+		if _, at, ok := lanefile.ParseSnapshotName(e.Name()); !ok || at <= index {
 			continue
 		}
 		if err := os.Remove(filepath.Join(s.dir, e.Name())); err != nil {
 			return err
 		}
 	}
-	s.list = slices.DeleteFunc(s.list, func(info *snapshotInfo) bool { return info.meta.Index > index })
+	s.list = slices.DeleteFunc(s.list, func(info *lanefile.Snapshot) bool { return info.Meta.Index > index })
 	return dirs.Sync(s.dir)
 }
 
@@ -199,7 +175,7 @@ func (s *snapshotStore) rename(tmp string, sink *snapshotSink) error {
 	if sink.superseded() {
 		return errSuperseded
 	}
-	return os.Rename(tmp, sink.info.path)
+	return os.Rename(tmp, sink.info.Path)
 }
 
 // errSuperseded says that a leader's snapshot was installed while this node wrote its own.

@@ -1,9 +1,7 @@
 package replicate
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -15,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/system"
+	"forebay/internal/lanefile"
 )
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -68,10 +66,10 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	writeSnapshot(t, openTestSnapshots(t, dir), 42, "the state", true)
 	s := openTestSnapshots(t, dir)
 	newest, ok := s.newest()
-	if !ok || !newest.takenHere {
+	if !ok || !newest.TakenHere {
 		t.Fatalf("newest is %+v, %v", newest, ok)
 	}
-	meta, r, err := s.Open(newest.meta.ID)
+	meta, r, err := s.Open(newest.Meta.ID)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,79 +88,12 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	}
 }
 
-// TestSnapshotDamageIsFound flips and cuts every byte of a file.
-func TestSnapshotDamageIsFound(t *testing.T) {
-	dir := t.TempDir()
-	s := openTestSnapshots(t, dir)
-	writeSnapshot(t, s, 42, "the state", true)
-	newest, _ := s.newest()
-	whole, err := os.ReadFile(newest.path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	check := func(what string, at int, content []byte) {
-		t.Helper()
-		if err := os.WriteFile(newest.path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		_, err := readSnapshot(newest.path)
-		var bad *SnapshotError
-		if !errors.As(err, &bad) {
-			t.Errorf("%s at %d: error is %v", what, at, err)
-		}
-	}
-	for i := range whole {
-		flipped := append([]byte{}, whole...)
-		flipped[i] ^= 0x20
-		check("flip", i, flipped)
-		check("cut", i, whole[:i])
-	}
-	check("extra byte", len(whole), append(append([]byte{}, whole...), 0))
-}
-
-// badSector is a file that cannot be read at one byte.
-type badSector struct {
-	io.ReaderAt
-	at  int64
-	err error
-}
-
-func (b badSector) ReadAt(p []byte, off int64) (int, error) {
-	if n := b.at - off; n >= 0 && n < int64(len(p)) {
-		return int(n), b.err
-	}
-	return b.ReaderAt.ReadAt(p, off)
-}
-
-// TestSnapshotThatCannotBeRead: a snapshot is damaged if the disk has lost it. After other errors,
-// such as a lack of memory, it may be whole.
-func TestSnapshotThatCannotBeRead(t *testing.T) {
-	dir := t.TempDir()
-	s := openTestSnapshots(t, dir)
-	writeSnapshot(t, s, 42, "the state", true)
-	newest, _ := s.newest()
-	whole, err := os.ReadFile(newest.path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for at := range whole {
-		for errno, damaged := range map[error]bool{syscall.EIO: true, system.ErrBadStructure: true, syscall.ENOMEM: false} {
-			_, err := decodeSnapshot(newest.path, badSector{bytes.NewReader(whole), int64(at), errno}, int64(len(whole)), true)
-			err = readError(newest.path, err)
-			var bad *SnapshotError
-			if errors.As(err, &bad) != damaged || !errors.Is(err, errno) || !strings.Contains(err.Error(), fmt.Sprintf("byte %d: ", at)) {
-				t.Errorf("%v at byte %d: %v", errno, at, err)
-			}
-		}
-	}
-}
-
 // TestSnapshotThatIsNotOpened: the system refuses to open a snapshot. The caller fails and the
 // file stays, because it may be whole.
 func TestSnapshotThatIsNotOpened(t *testing.T) {
 	dir := t.TempDir()
 	writeSnapshot(t, openTestSnapshots(t, dir), 20, "the state", true)
-	path := filepath.Join(dir, snapshotDir, snapshotID(3, 42)+snapshotSuffix)
+	path := filepath.Join(dir, lanefile.SnapshotDir, lanefile.SnapshotID(3, 42)+lanefile.SnapshotSuffix)
 	if err := os.Symlink(path, path); err != nil { // also root cannot open what leads to itself
 		t.Fatal(err)
 	}
@@ -185,19 +116,19 @@ func TestNewerSnapshotIsNotTouched(t *testing.T) {
 	s := openTestSnapshots(t, dir)
 	writeSnapshot(t, s, 42, "the state", true)
 	newest, _ := s.newest()
-	content, err := os.ReadFile(newest.path)
+	content, err := os.ReadFile(newest.Path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	content[len(snapshotMagic)]++
-	if err := os.WriteFile(newest.path, content, 0o600); err != nil {
+	content[len("FBSNAP")]++ // the format
+	if err := os.WriteFile(newest.Path, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	_, err = openSnapshots(dir, quiet)
 	if err == nil || !strings.Contains(err.Error(), "newer version") {
 		t.Errorf("error is %v", err)
 	}
-	if now, err := os.ReadFile(newest.path); err != nil || !cmp.Equal(now, content) {
+	if now, err := os.ReadFile(newest.Path); err != nil || !cmp.Equal(now, content) {
 		t.Errorf("the file was changed: %v", err)
 	}
 }
@@ -217,7 +148,7 @@ func TestStaleTemporarySnapshotsAreRemoved(t *testing.T) {
 	if got := listed(t, s); got != nil {
 		t.Errorf("snapshots %v", got)
 	}
-	entries, err := os.ReadDir(filepath.Join(dir, snapshotDir))
+	entries, err := os.ReadDir(filepath.Join(dir, lanefile.SnapshotDir))
 	if err != nil || len(entries) != 0 {
 		t.Errorf("left behind: %v, %v", entries, err)
 	}
@@ -320,9 +251,9 @@ func TestSnapshotsAgainstTheLog(t *testing.T) {
 				writeSnapshot(t, s, index, "x", !tt.installed)
 				if index == tt.damaged {
 					newest, _ := s.newest()
-					content, _ := os.ReadFile(newest.path)
+					content, _ := os.ReadFile(newest.Path)
 					content[len(content)-1] ^= 1
-					if err := os.WriteFile(newest.path, content, 0o600); err != nil {
+					if err := os.WriteFile(newest.Path, content, 0o600); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -330,7 +261,7 @@ func TestSnapshotsAgainstTheLog(t *testing.T) {
 			point, err := NewestSnapshot(dir)
 			s = openTestSnapshots(t, dir)
 			newest, _ := s.newest()
-			want := Newest{newest.meta.Index, newest.meta.Term, newest.takenHere}
+			want := Newest{Index: newest.Meta.Index, Term: newest.Meta.Term, TakenHere: newest.TakenHere}
 			if err != nil || point != want {
 				t.Errorf("newest is %+v, %v, want %+v", point, err, want)
 			}
@@ -338,49 +269,9 @@ func TestSnapshotsAgainstTheLog(t *testing.T) {
 			if after.Index != tt.empty {
 				t.Errorf("log emptied after %d, want %d", after.Index, tt.empty)
 			}
-			if (err == nil) != (tt.err == ok) || err != nil && (!strings.Contains(err.Error(), tt.err) || !strings.HasSuffix(err.Error(), ": "+RestoreAdvice)) {
+			if (err == nil) != (tt.err == ok) || err != nil && (!strings.Contains(err.Error(), tt.err) || !strings.HasSuffix(err.Error(), ": "+lanefile.RestoreAdvice)) {
 				t.Errorf("error is %v, want %q and the way back", err, tt.err)
 			}
 		})
 	}
-}
-
-func FuzzReadSnapshot(f *testing.F) {
-	dir := f.TempDir()
-	s, err := openSnapshots(dir, quiet)
-	if err != nil {
-		f.Fatal(err)
-	}
-	sink, err := s.Create(raft.SnapshotVersionMax, 42, 3, raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "a"}}}, 1, nil)
-	if err != nil {
-		f.Fatal(err)
-	}
-	if _, err := io.WriteString(sink, "the state"); err != nil {
-		f.Fatal(err)
-	}
-	if err := sink.Close(); err != nil {
-		f.Fatal(err)
-	}
-	newest, _ := s.newest()
-	whole, err := os.ReadFile(newest.path)
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Add(whole)
-	f.Add(whole[:len(whole)/2])
-	f.Add([]byte{})
-	f.Fuzz(func(t *testing.T, content []byte) {
-		path := filepath.Join(t.TempDir(), newest.meta.ID+snapshotSuffix)
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		info, err := readSnapshot(path)
-		var bad *SnapshotError
-		if err != nil && !errors.As(err, &bad) {
-			t.Fatalf("untyped error %v", err)
-		}
-		if err == nil && info.dataAt+info.meta.Size+int64(snapshotTrailer) != int64(len(content)) {
-			t.Fatalf("%+v of %d bytes", info, len(content))
-		}
-	})
 }

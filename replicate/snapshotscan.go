@@ -1,44 +1,45 @@
 package replicate
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/dirs"
+	"forebay/internal/lanefile"
 )
+
+// damagedSuffix is added to the name of a damaged snapshot that is put aside.
+const damagedSuffix = ".damaged"
 
 // openSnapshots removes half-written files and lists the snapshots. It verifies them from the
 // newest on, until one is whole. Older ones are verified when they are opened. So a start reads
 // one snapshot, however many are kept.
 func openSnapshots(dir string, logger *slog.Logger) (*snapshotStore, error) {
-	s := &snapshotStore{dir: filepath.Join(dir, snapshotDir), logger: logger}
+	s := &snapshotStore{dir: filepath.Join(dir, lanefile.SnapshotDir), logger: logger}
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("opening snapshots: %w", err)
 	}
 	if err := dirs.Sync(dir); err != nil {
 		return nil, fmt.Errorf("opening snapshots: %w", err)
 	}
-	entries, err := os.ReadDir(s.dir)
+	entries, err := lanefile.ReadSnapshotDir(s.dir)
 	if err != nil {
-		return nil, fmt.Errorf("opening snapshots: %w", readError(s.dir, err))
+		return nil, fmt.Errorf("opening snapshots: %w", err)
 	}
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), tempSuffix) {
+		if strings.HasSuffix(e.Name(), lanefile.TempSuffix) {
 			if err := os.Remove(filepath.Join(s.dir, e.Name())); err != nil {
 				return nil, fmt.Errorf("opening snapshots: %w", err)
 			}
 		}
 	}
-	for _, name := range newestFirst(entries) {
+	for _, name := range lanefile.NewestFirst(entries) {
 		if err := s.load(filepath.Join(s.dir, name)); err != nil {
 			return nil, fmt.Errorf("opening snapshots: %w", err)
 		}
@@ -47,47 +48,12 @@ func openSnapshots(dir string, logger *slog.Logger) (*snapshotStore, error) {
 	return s, nil
 }
 
-// newestFirst returns the names of the snapshot files, sorted by the index and term in them. Names
-// that cannot be parsed come last.
-func newestFirst(entries []fs.DirEntry) []string {
-	type named struct {
-		index, term uint64
-		name        string
-	}
-	var all []named
-	for _, e := range entries {
-		if !strings.HasSuffix(e.Name(), snapshotSuffix) {
-			continue
-		}
-		n := named{name: e.Name()}
-		n.term, n.index, _ = parseSnapshotName(n.name)
-		all = append(all, n)
-	}
-	slices.SortStableFunc(all, func(a, b named) int {
-		return cmp.Or(cmp.Compare(b.index, a.index), cmp.Compare(b.term, a.term))
-	})
-	names := make([]string, len(all))
-	for i := range all {
-		names[i] = all[i].name
-	}
-	return names
-}
-
-// parseSnapshotName returns the term and index in a file's name, or zeros if it has none.
-func parseSnapshotName(name string) (term, index uint64, ok bool) {
-	id, ok := strings.CutSuffix(name, snapshotSuffix)
-	if n, _ := fmt.Sscanf(id, "%d-%d", &term, &index); !ok || n != 2 {
-		return 0, 0, false
-	}
-	return term, index, true
-}
-
 // load adds one file to the list, or records that it is damaged. It verifies the whole file while
 // the list is still empty.
 func (s *snapshotStore) load(path string) error {
-	read := readSnapshotHead
+	read := lanefile.ReadSnapshotHead
 	if len(s.list) == 0 {
-		read = readSnapshot
+		read = lanefile.ReadSnapshot
 	}
 	info, err := read(path)
 	var bad *SnapshotError
@@ -110,34 +76,34 @@ func (s *snapshotStore) load(path string) error {
 func (s *snapshotStore) check(first, last uint64) (emptyAfter raft.SnapshotMeta, err error) {
 	var none raft.SnapshotMeta
 	base, ok := s.newest()
-	covered := last > 0 && first <= base.meta.Index+1
+	covered := last > 0 && first <= base.Meta.Index+1
 	if len(s.damaged) > 0 {
 		s.sawDamage = true
 		bad := s.damaged[0]
 		if !covered {
-			return none, fmt.Errorf("%w; the log begins at entry %d and cannot replace it: %s", bad, first, RestoreAdvice)
+			return none, fmt.Errorf("%w; the log begins at entry %d and cannot replace it: %s", bad, first, lanefile.RestoreAdvice)
 		}
 		for _, d := range s.damaged {
 			if err := os.Rename(d.Path, d.Path+damagedSuffix); err != nil {
 				return none, fmt.Errorf("putting a damaged snapshot aside: %w", err)
 			}
-			s.logger.Warn("damaged snapshot put aside", "path", d.Path, "reason", d.What, "replay_from", base.meta.Index+1)
+			s.logger.Warn("damaged snapshot put aside", "path", d.Path, "reason", d.What, "replay_from", base.Meta.Index+1)
 		}
 		s.damaged = nil
 		return none, dirs.Sync(s.dir)
 	}
 	switch {
 	case !ok && last > 0 && first > 1:
-		return none, fmt.Errorf("the log begins at entry %d and there is no snapshot in %s of what came before: %s", first, s.dir, RestoreAdvice)
+		return none, fmt.Errorf("the log begins at entry %d and there is no snapshot in %s of what came before: %s", first, s.dir, lanefile.RestoreAdvice)
 	case !ok:
 		return none, nil
-	case last < base.meta.Index && base.takenHere:
-		return none, fmt.Errorf("the log ends at entry %d, but snapshot %s was taken here from a log that held entry %d: entries are lost: %s", last, base.path, base.meta.Index, RestoreAdvice)
-	case last < base.meta.Index:
+	case last < base.Meta.Index && base.TakenHere:
+		return none, fmt.Errorf("the log ends at entry %d, but snapshot %s was taken here from a log that held entry %d: entries are lost: %s", last, base.Path, base.Meta.Index, lanefile.RestoreAdvice)
+	case last < base.Meta.Index:
 		// A crash came after a snapshot was installed and before the old log was removed.
-		return base.meta, nil
+		return base.Meta, nil
 	case !covered:
-		return none, fmt.Errorf("the log begins at entry %d, but the newest snapshot is %s: entries between are lost: %s", first, base.path, RestoreAdvice)
+		return none, fmt.Errorf("the log begins at entry %d, but the newest snapshot is %s: entries between are lost: %s", first, base.Path, lanefile.RestoreAdvice)
 	}
 	return none, nil
 }

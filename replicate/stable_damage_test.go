@@ -1,17 +1,16 @@
 package replicate
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
+
+	"forebay/internal/lanefile"
 )
 
-// stableFile notes what lies beside a lane's term and vote, as who has no lane does.
+// stableFile notes what lies beside a lane's term and vote, without running the lane.
 func stableFile(t *testing.T, dir string, store *memStore) *StableFile {
 	t.Helper()
 	f := &StableFile{Dir: dir, Node: "n1", Gateway: "forebay"}
@@ -42,7 +41,7 @@ func stableFile(t *testing.T, dir string, store *memStore) *StableFile {
 func TestDamagedTermAndVote(t *testing.T) {
 	store := newMemStore()
 	cfg := testConfig(t, t.TempDir(), store)
-	path := filepath.Join(cfg.Dir, stableName)
+	path := filepath.Join(cfg.Dir, lanefile.StableName)
 	start(t, cfg).stop()
 	older, err := os.ReadFile(path)
 	if err != nil {
@@ -97,89 +96,4 @@ func TestDamagedTermAndVote(t *testing.T) {
 		})
 	}
 	start(t, cfg)
-}
-
-// TestFlippedTermAndVote: a flipped bit anywhere among the keys and values is found, or changes
-// nothing of what they say.
-func TestFlippedTermAndVote(t *testing.T) {
-	dir := t.TempDir()
-	s, err := openStable(dir, owner{"n1", "g", 0})
-	if err != nil {
-		t.Fatal(err)
-	}
-	keys := map[string]string{"CurrentTerm": "\x00\x00\x00\x00\x00\x00\x00\x08", "LastVoteTerm": "\x00\x00\x00\x00\x00\x00\x00\x08", "LastVoteCand": "n1"}
-	for key, val := range keys {
-		if err := s.Set([]byte(key), []byte(val)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	closeStable(t, s)
-	path := filepath.Join(dir, stableName)
-	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := 0
-	for key := range keys {
-		from := 0
-		for {
-			at := bytes.Index(whole[from:], []byte(key))
-			if at < 0 {
-				break
-			}
-			from += at + 1
-			for i := from - 1; i < from+len(key)+12; i++ {
-				b := bytes.Clone(whole)
-				b[i] ^= 1 << (i % 8)
-				if err := os.WriteFile(path, b, 0o600); err != nil {
-					t.Fatal(err)
-				}
-				if _, err := checkStable(path, time.Second); err != nil {
-					found++
-					continue
-				}
-				s, err := openStable(dir, owner{"n1", "g", 0})
-				if err != nil {
-					t.Fatal(err)
-				}
-				for key, want := range keys {
-					if got, err := s.Get([]byte(key)); err != nil || string(got) != want {
-						t.Errorf("bit %d of byte %d: %s is %x, %v", i%8, i, key, got, err)
-					}
-				}
-				closeStable(t, s)
-			}
-		}
-	}
-	if found < 3*8 {
-		t.Errorf("only %d flipped bits were found", found)
-	}
-}
-
-// TestTermAndVoteThatAreNotOpened: a lack of file descriptors is no damage. A node that took it
-// for damage would give up its data, or renew term and vote.
-func TestTermAndVoteThatAreNotOpened(t *testing.T) {
-	dir := t.TempDir()
-	s, err := openStable(dir, owner{"n1", "g", 0})
-	if err != nil {
-		t.Fatal(err)
-	}
-	closeStable(t, s)
-	var was syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &was); err != nil {
-		t.Fatal(err)
-	}
-	none := was
-	none.Cur = 0
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &none); err != nil {
-		t.Fatal(err)
-	}
-	_, err = checkStable(filepath.Join(dir, stableName), time.Second)
-	if again := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &was); again != nil {
-		t.Fatal(again)
-	}
-	var bad *StableError
-	if !errors.Is(err, syscall.EMFILE) || errors.As(err, &bad) {
-		t.Errorf("got %v", err)
-	}
 }

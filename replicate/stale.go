@@ -109,11 +109,11 @@ func (l *Lane) hasEntry(index, term uint64) (bool, error) {
 // snapshot, which covers it. first is the log's first entry, or 0 if the log is empty.
 func (l *Lane) deletedUpTo(first uint64) (uint64, raft.SnapshotMeta) {
 	newest, _ := l.snapshots.newest()
-	deleted := min(l.machine.applied.Load(), newest.meta.Index)
+	deleted := min(l.machine.applied.Load(), newest.Meta.Index)
 	if first > 0 {
 		deleted = min(deleted, first-1)
 	}
-	return deleted, newest.meta
+	return deleted, newest.Meta
 }
 
 // withoutDeleted removes the entries that this node has applied and deleted from a request. Raft

@@ -36,7 +36,7 @@ func (l *Lane) Status() Status {
 	}
 	s.Held, _ = l.space.heldReason()
 	if newest, ok := l.snapshots.newest(); ok {
-		s.Snapshot = newest.meta.Index
+		s.Snapshot = newest.Meta.Index
 	}
 	// A log that fails here has stopped, and has reported that itself.
 	s.First, s.Last, _ = bounds(l.store)

@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"forebay/internal/lanefile"
+	"forebay/replicate/state"
 )
 
 // TestSnapshotOfAnInstalledStateIsNotTakenHere: a snapshot was due when a
@@ -31,8 +34,8 @@ func TestSnapshotOfAnInstalledStateIsNotTakenHere(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			state := &machineSnapshot{data: make([]byte, payloadHeader)}
-			if err := state.Persist(sink); err != nil {
+			taken := &machineSnapshot{data: lanefile.NewPayload(state.New())}
+			if err := taken.Persist(sink); err != nil {
 				t.Fatal(err)
 			}
 			if err := sink.Close(); err != nil {

@@ -2,7 +2,6 @@ package replicate
 
 import (
 	"errors"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,25 +10,6 @@ import (
 
 	"forebay/replicate/peer"
 )
-
-func TestATermNeverFalls(t *testing.T) {
-	s, err := openStable(t.TempDir(), testOwner)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer closeStable(t, s)
-	for _, term := range []uint64{1, 7, 7} {
-		if err := s.SetUint64(currentTermKey, term); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := s.SetUint64(currentTermKey, 6); !errors.Is(err, errTermFalls) || !strings.Contains(err.Error(), "term 6") || !strings.Contains(err.Error(), "term 7") {
-		t.Errorf("an earlier term is taken, or refused with: %v", err)
-	}
-	if got, err := s.GetUint64(currentTermKey); got != 7 || err != nil {
-		t.Errorf("the term is %d, %v", got, err)
-	}
-}
 
 // besideTheLoop is a transport that exposes Raft's heartbeat handler, which bypasses the main
 // loop.
@@ -86,7 +66,7 @@ func TestAHeartbeatThatIsOvertakenByAVote(t *testing.T) {
 	if r := <-answered; r.Response.(*raft.AppendEntriesResponse).Success {
 		t.Error("the heartbeat of the earlier term was taken")
 	}
-	if got, err := l.stable.GetUint64(currentTermKey); got != after || err != nil {
+	if got, err := l.stable.Term(); got != after || err != nil {
 		t.Errorf("the term is %d, %v", got, err)
 	}
 	select {

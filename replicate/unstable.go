@@ -6,6 +6,8 @@ import (
 	"runtime"
 
 	"github.com/hashicorp/raft"
+
+	"forebay/internal/lanefile"
 )
 
 // raftStable wraps the stable store for Raft. Raft panics if it cannot write its term, and carries
@@ -49,7 +51,7 @@ func (s raftStable) must(write func() error) error {
 // loop, and the main loop may have voted in a later term meanwhile. With the earlier term the node
 // would acknowledge entries of a leader that it has voted out.
 func (l *Lane) unstable(err error) {
-	if errors.Is(err, errTermFalls) {
+	if errors.Is(err, lanefile.ErrTermFalls) {
 		l.lost.Do(func() { l.cfg.Lost(fmt.Errorf("%w: %w", ErrOpenAgain, err)) })
 		if l.running.Load() != nil {
 			l.stopRaft()

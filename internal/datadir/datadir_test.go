@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"forebay/replicate"
+	"forebay/internal/lanefile"
 )
 
 // patience bounds a wait that must succeed.
@@ -184,7 +184,7 @@ func TestALanesDirectoryThatIsGone(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err = d.MakeLane(0)
-			if !errors.Is(err, ErrForeignData) || !strings.Contains(err.Error(), lane) || !strings.Contains(err.Error(), replicate.RestoreAdvice) {
+			if !errors.Is(err, ErrForeignData) || !strings.Contains(err.Error(), lane) || !strings.Contains(err.Error(), lanefile.RestoreAdvice) {
 				t.Errorf("got %v, want ErrForeignData with the path and the way out", err)
 			}
 			if _, err := d.MakeLane(1); err != nil {

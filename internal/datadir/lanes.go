@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"forebay/internal/dirs"
-	"forebay/replicate"
+	"forebay/internal/lanefile"
 )
 
 // LanePath is where a lane's log, snapshots and vote are.
@@ -36,7 +36,7 @@ func (d *Dir) MakeLane(k uint32) (string, error) {
 
 // errGone says that a recorded lane has lost its directory.
 func (d *Dir) errGone(k uint32) error {
-	return fmt.Errorf("%w: %s is gone or empty, and with it the log of lane %d: %s; or, if what it held is given up, begin anew without %s, and with new destinations%w", ErrForeignData, d.LanePath(k), k, replicate.RestoreAdvice, d.path, silent{ErrLaneGone})
+	return fmt.Errorf("%w: %s is gone or empty, and with it the log of lane %d: %s; or, if what it held is given up, begin anew without %s, and with new destinations%w", ErrForeignData, d.LanePath(k), k, lanefile.RestoreAdvice, d.path, silent{ErrLaneGone})
 }
 
 // RecordLane records that a lane has its log in this directory.

@@ -17,7 +17,7 @@ import (
 	"forebay/internal/config"
 	"forebay/internal/datadir"
 	"forebay/internal/destinations"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 	"forebay/replicate/state"
 	"forebay/sinks"
 	"forebay/wal"
@@ -37,8 +37,8 @@ func CheckPlaces(ctx context.Context, f *config.File) error {
 	var refused error
 	var stubborn sinks.Stubborn // a disk that hangs must not block the command
 	if err := stubborn.Do(ctx, func() error {
-		stopped := datadir.Holder(f.Node.DataDir) == ""
-		review.Stopped = func() bool { return stopped && datadir.Holder(f.Node.DataDir) == "" }
+		wasStopped := datadir.Holder(f.Node.DataDir) == ""
+		review.Stopped = func() bool { return wasStopped && datadir.Holder(f.Node.DataDir) == "" }
 		if review.Unused, refused = checkDataDir(&f.Config); refused == nil {
 			review.Lanes = statesIn(f.Node.DataDir)
 		}
@@ -108,7 +108,7 @@ func stateIn(dir string) (*state.State, error) {
 			}
 		}
 	}
-	st, err := replicate.Rebuild(dir, log.First(), math.MaxUint64, entries)
+	st, err := stopped.Rebuild(dir, log.First(), math.MaxUint64, entries)
 	var torn *wal.Torn
 	if errors.As(err, &torn) { // a torn tail was never acknowledged
 		err = nil

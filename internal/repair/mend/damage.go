@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"forebay/internal/lanefile"
 	"forebay/internal/logfile"
 	"forebay/replicate"
 )
@@ -13,11 +14,11 @@ import (
 func Classify(err error) (log, beyond bool) {
 	var corrupt *logfile.CorruptError
 	var different *DifferentError
-	var stable *replicate.StableError
-	var snapshot *replicate.SnapshotError
+	var stable *lanefile.StableError
+	var snapshot *lanefile.SnapshotError
 	log = errors.As(err, &corrupt) || errors.As(err, &different) || errors.Is(err, logfile.ErrUnfinished)
 	beyond = errors.As(err, &stable) || errors.As(err, &snapshot) && !snapshot.Newer ||
-		errors.Is(err, replicate.ErrLogLost) || errors.Is(err, replicate.ErrDiverged)
+		errors.Is(err, lanefile.ErrLogLost) || errors.Is(err, replicate.ErrDiverged)
 	return log, beyond
 }
 

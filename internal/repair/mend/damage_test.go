@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"testing"
 
+	"forebay/internal/lanefile"
 	"forebay/internal/logfile"
-	"forebay/replicate"
 )
 
 // TestTheStatusOfARepairGivesNoAdvice: the advice in an error is for a node that has stopped.
 func TestTheStatusOfARepairGivesNoAdvice(t *testing.T) {
 	corrupt := &logfile.CorruptError{Dir: "d", Segment: "log/1", Offset: -1, Expected: "a", Found: "b"}
-	stable := &replicate.StableError{Path: "stable.db", What: "it is empty"}
+	stable := &lanefile.StableError{Path: "stable.db", What: "it is empty"}
 	for want, err := range map[string]error{
 		"opening: log is damaged: d/log/1: expected a, found b":                    fmt.Errorf("opening: %w", corrupt),
 		"stable.db, which holds Raft's term and vote, cannot be used: it is empty": stable,

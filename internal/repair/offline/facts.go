@@ -9,7 +9,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 	"forebay/replicate/state"
 )
 
@@ -20,8 +20,8 @@ type facts struct {
 	cut, cutIndex uint64 // the highest batch number that was used or given up
 	cursors       map[string]uint64
 	backs         map[string]uint64 // the entry that last set each sink back
-	snapshots     []replicate.SnapshotFile
-	stable        *replicate.StableFile
+	snapshots     []stopped.SnapshotFile
+	stable        *stopped.StableFile
 	// next is each partition's next offset after the last whole block. left lists the offsets that
 	// partitions had before an entry moved them back.
 	next map[partitionName]int64
@@ -42,8 +42,8 @@ type partitionName struct {
 }
 
 // gather verifies the whole log and collects its facts.
-func (l *Lane) gather(ctx context.Context, stable replicate.StableFile) (*repair.Report, *facts, error) {
-	snapshots, err := replicate.SnapshotFiles(l.Dir)
+func (l *Lane) gather(ctx context.Context, stable stopped.StableFile) (*repair.Report, *facts, error) {
+	snapshots, err := stopped.SnapshotFiles(l.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -66,7 +66,7 @@ func (l *Lane) gather(ctx context.Context, stable replicate.StableFile) (*repair
 	return report, s, err
 }
 
-func newFacts(snapshots []replicate.SnapshotFile, stable replicate.StableFile) *facts {
+func newFacts(snapshots []stopped.SnapshotFile, stable stopped.StableFile) *facts {
 	return &facts{
 		cursors: map[string]uint64{}, backs: map[string]uint64{}, next: map[partitionName]int64{}, snapshots: snapshots, stable: &stable,
 		posted: map[string]bool{},

@@ -8,7 +8,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 	"forebay/replicate/state"
 )
 
@@ -16,7 +16,7 @@ var laneTopic = record.TopicID{15: 7}
 
 // TestFactsOfEntriesThatGoBack of entries that take something back.
 func TestFactsOfEntriesThatGoBack(t *testing.T) {
-	s := newFacts(nil, replicate.StableFile{})
+	s := newFacts(nil, stopped.StableFile{})
 	at := record.Advance{Topic: "t", TopicID: laneTopic}
 	block := func(partition int32, from int64) []byte {
 		var run record.Run

@@ -13,7 +13,7 @@ import (
 
 	"forebay/internal/datadir"
 	"forebay/internal/logfile"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 )
 
 // errUnreadLane says that a lane cannot be read to its end, so its voters are unknown.
@@ -22,7 +22,7 @@ var errUnreadLane = errors.New("the lane's log cannot be read to its end")
 // restoreIdentity makes a new node.json if it is lost or damaged, and prints the next steps.
 func (r *Repair) restoreIdentity(ctx context.Context) error {
 	dir, whose := r.dataDir(), *cmp.Or(r.Whose, &Whose{})
-	done, err := restore(ctx, dir, whose, func(k uint32) (replicate.Belonging, error) {
+	done, err := restore(ctx, dir, whose, func(k uint32) (stopped.Belonging, error) {
 		b, err := belongingOf(filepath.Join(dir, "lanes", fmt.Sprint(k)))
 		if err != nil {
 			err = fmt.Errorf("%w: %w", errUnreadLane, inLane(err, k))
@@ -63,12 +63,12 @@ func (r *Repair) restoreIdentity(ctx context.Context) error {
 }
 
 // belongingOf reads the owner and the voters of a lane. It ignores a torn tail.
-func belongingOf(dir string) (replicate.Belonging, error) {
+func belongingOf(dir string) (stopped.Belonging, error) {
 	lane, err := OpenLane(dir)
 	if err != nil {
-		return replicate.Belonging{}, err
+		return stopped.Belonging{}, err
 	}
-	return replicate.BelongingOf(dir, lane.first(), func(from uint64) iter.Seq2[*raft.Log, error] {
+	return stopped.BelongingOf(dir, lane.first(), func(from uint64) iter.Seq2[*raft.Log, error] {
 		return func(yield func(*raft.Log, error) bool) {
 			for e, err := range lane.entries(from) {
 				var torn *logfile.Torn

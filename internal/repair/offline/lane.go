@@ -13,7 +13,7 @@ import (
 
 	"forebay/internal/logfile"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 	"forebay/replicate/state"
 )
 
@@ -100,7 +100,7 @@ func (l *Lane) first() uint64 {
 	return first
 }
 
-// entries implements replicate.Entries.
+// entries implements stopped.Entries.
 func (l *Lane) entries(from uint64) iter.Seq2[*raft.Log, error] {
 	return func(yield func(*raft.Log, error) bool) {
 		for e, err := range l.Reader.Entries(from) {
@@ -121,7 +121,7 @@ func raftLog(e *repair.Entry) *raft.Log {
 
 // State rebuilds the lane's state at the end of the log. It ignores a torn tail.
 func (l *Lane) State() (*state.State, error) {
-	st, err := replicate.Rebuild(l.Dir, l.first(), math.MaxUint64, l.entries)
+	st, err := stopped.Rebuild(l.Dir, l.first(), math.MaxUint64, l.entries)
 	var torn *logfile.Torn
 	if errors.As(err, &torn) {
 		err = nil

@@ -9,7 +9,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 	"forebay/replicate/state"
 )
 
@@ -92,7 +92,7 @@ func List(lane *Lane, list ListOptions) (*Listing, error) {
 		l.Segments = append(l.Segments, SegmentLine(s))
 		l.Bytes += s.Bytes
 	}
-	snapshots, err := replicate.SnapshotFiles(lane.Dir)
+	snapshots, err := stopped.SnapshotFiles(lane.Dir)
 	if err != nil {
 		return nil, err
 	}

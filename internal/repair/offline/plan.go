@@ -11,10 +11,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/internal/logfile"
 	"forebay/internal/record"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 	"forebay/replicate/state"
 )
 
@@ -29,7 +30,7 @@ type repairPlan struct {
 	dir       string
 	lane      *Lane
 	report    *repair.Report
-	snapshots []replicate.SnapshotFile
+	snapshots []stopped.SnapshotFile
 	facts     *facts
 	// known is the state as far as it can be rebuilt. end is the last entry that is known to have
 	// existed.
@@ -72,13 +73,13 @@ func planRepair(lane *Lane, report *repair.Report, facts *facts, told SinkHas) (
 	}
 	var err error
 	p.known, err = stateOf(lane, report.Runs)
-	if errors.Is(err, replicate.ErrNoBase) || p.known == nil {
+	if errors.Is(err, stopped.ErrNoBase) || p.known == nil {
 		return nil, fmt.Errorf("%w: %w: restore the snapshots from a copy; or %s; "+
-			"or start over with an empty data directory", ErrNotRepairable, err, replicate.RestoreAdvice)
+			"or start over with an empty data directory", ErrNotRepairable, err, lanefile.RestoreAdvice)
 	}
 	if _, formed := p.known.Identity(); !formed {
 		return nil, fmt.Errorf("%w: what is whole ends before the log got its identity: %s; "+
-			"or start over with an empty one", ErrNotRepairable, replicate.RestoreAdvice)
+			"or start over with an empty one", ErrNotRepairable, lanefile.RestoreAdvice)
 	}
 	if err := told.knownTo(p.known); err != nil {
 		return nil, err
@@ -214,7 +215,7 @@ func (p *repairPlan) choose() error {
 		}
 		if front == 0 {
 			return fmt.Errorf("%w: %w: put the entries in from a copy, by `forebay wal import FILE`; or %s; "+
-				"or start over with an empty data directory", ErrNotRepairable, why, replicate.RestoreAdvice)
+				"or start over with an empty data directory", ErrNotRepairable, why, lanefile.RestoreAdvice)
 		}
 		front--
 		last = gaps[front].First - 1
@@ -263,7 +264,7 @@ func (p *repairPlan) try(first, last uint64) error {
 }
 
 // baseOf returns the newest whole snapshot that fits a log from first to last.
-func (p *repairPlan) baseOf(first, last uint64) *replicate.SnapshotFile {
+func (p *repairPlan) baseOf(first, last uint64) *stopped.SnapshotFile {
 	for i, s := range p.snapshots {
 		if s.Err == nil && s.Index+1 >= first && s.Index <= last {
 			return &p.snapshots[i]
@@ -276,7 +277,7 @@ func (p *repairPlan) stateAt(first, last uint64) (*state.State, error) {
 	if last == 0 {
 		return state.New(), nil
 	}
-	return replicate.Rebuild(p.dir, first, last, wholeEntries(p.lane.Reader, p.report.Runs))
+	return stopped.Rebuild(p.dir, first, last, wholeEntries(p.lane.Reader, p.report.Runs))
 }
 
 // amend plans the entries to append, and applies them to p.after.
@@ -371,5 +372,5 @@ func (p *repairPlan) dropped() []repair.Run {
 
 // stateOf rebuilds the state of a damaged log, up to the first gap after the newest snapshot.
 func stateOf(lane *Lane, runs []repair.Run) (*state.State, error) {
-	return replicate.Rebuild(lane.Dir, lane.first(), math.MaxUint64, wholeEntries(lane.Reader, runs))
+	return stopped.Rebuild(lane.Dir, lane.first(), math.MaxUint64, wholeEntries(lane.Reader, runs))
 }

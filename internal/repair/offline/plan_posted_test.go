@@ -8,7 +8,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 	"forebay/replicate/state"
 	"forebay/wal"
 )
@@ -60,7 +60,7 @@ func TestALostPostKeepsItsOffsetWithoutALostBatch(t *testing.T) {
 	} {
 		last := uint64(c.kept)
 		p := &repairPlan{
-			lane: lane, report: &repair.Report{Runs: []repair.Run{{First: 1, Last: last}}}, facts: newFacts(nil, replicate.StableFile{}),
+			lane: lane, report: &repair.Report{Runs: []repair.Run{{First: 1, Last: last}}}, facts: newFacts(nil, stopped.StableFile{}),
 			known: postedState(t, 3, c.offset), after: postedState(t, c.kept, c.offset), first: 1, last: last, end: 3,
 		}
 		if err := p.amend(1); err != nil {

@@ -12,7 +12,7 @@ import (
 	"forebay/internal/datadir"
 	"forebay/internal/record"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 )
 
 // Recover is one run of `forebay operator recover`: it makes a cluster of one stopped node.
@@ -147,14 +147,14 @@ func lacksLane(k uint32) error {
 }
 
 // recoverLane makes this node the only voter of a lane.
-func (r *Recover) recoverLane(held *datadir.Dir, own *config.Node, lane uint32, has SinkHas, at time.Time) (done replicate.Recovered, err error) {
+func (r *Recover) recoverLane(held *datadir.Dir, own *config.Node, lane uint32, has SinkHas, at time.Time) (done stopped.Recovered, err error) {
 	dir := held.LanePath(lane)
 	log, err := r.OpenLog(dir, lockWait)
 	if err != nil {
 		return done, err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	return replicate.Recover(replicate.RecoverConfig{
+	return stopped.Recover(stopped.RecoverConfig{
 		Dir: dir, Store: log, NodeID: own.ID, Gateway: own.Gateway, Lane: lane, Incarnation: held.Incarnation(), At: at, Has: has,
 	})
 }

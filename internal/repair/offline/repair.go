@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"forebay/internal/datadir"
+	"forebay/internal/lanefile"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 )
 
 // Repair is one run of `forebay wal repair`.
@@ -98,9 +99,9 @@ func (r *Repair) refuse(report *repair.Report, vote *vote) error {
 func (r *Repair) lossless(held *repair.Held, lane *Lane, report *repair.Report, vote *vote) error {
 	// A trimmed log needs a snapshot. Without one no node starts, and the voters are unknown.
 	_, err := lane.State()
-	if errors.Is(err, replicate.ErrNoBase) {
+	if errors.Is(err, stopped.ErrNoBase) {
 		return fmt.Errorf("%w: %w: restore the snapshots from a copy; or %s",
-			ErrNotRepairable, err, replicate.RestoreAdvice)
+			ErrNotRepairable, err, lanefile.RestoreAdvice)
 	}
 	if err = cmp.Or(err, vote.refused()); err != nil {
 		return err
@@ -125,7 +126,7 @@ func (r *Repair) lossless(held *repair.Held, lane *Lane, report *repair.Report, 
 func (r *Repair) cutTorn(report *repair.Report) error {
 	log, err := r.OpenLog(r.Dir, lockWait)
 	if err != nil {
-		return fmt.Errorf("%w: `forebay wal repair` mends the log only: %s", err, replicate.RestoreAdvice)
+		return fmt.Errorf("%w: `forebay wal repair` mends the log only: %s", err, lanefile.RestoreAdvice)
 	}
 	if err := log.Close(); err != nil {
 		return err

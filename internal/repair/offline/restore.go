@@ -10,7 +10,7 @@ import (
 
 	"forebay/internal/datadir"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 )
 
 // restored says how restore made the new node.json.
@@ -35,7 +35,7 @@ type Whose struct {
 // restore makes a new node.json for a stopped node if the file is lost or damaged. It returns
 // nil, nil if the file is whole. look reads one lane's directory. ../../datadir/DESIGN.md argues
 // what the new file may say.
-func restore(ctx context.Context, dir string, whose Whose, look func(lane uint32) (replicate.Belonging, error)) (*restored, error) {
+func restore(ctx context.Context, dir string, whose Whose, look func(lane uint32) (stopped.Belonging, error)) (*restored, error) {
 	lost, err := datadir.OpenLost(ctx, dir)
 	if lost == nil {
 		return nil, err
@@ -57,7 +57,7 @@ func restore(ctx context.Context, dir string, whose Whose, look func(lane uint32
 
 // identity reads the copy of node.json. If that is lost, too, it derives the identity from the
 // lanes.
-func (r *restored) identity(dir string, whose Whose, lost *datadir.Lost, look func(uint32) (replicate.Belonging, error)) (datadir.Identity, error) {
+func (r *restored) identity(dir string, whose Whose, lost *datadir.Lost, look func(uint32) (stopped.Belonging, error)) (datadir.Identity, error) {
 	id, copied, err := lost.Copy()
 	switch {
 	case err != nil:
@@ -69,7 +69,7 @@ func (r *restored) identity(dir string, whose Whose, lost *datadir.Lost, look fu
 		}
 		return id, err
 	}
-	found := map[uint32]replicate.Belonging{}
+	found := map[uint32]stopped.Belonging{}
 	for _, k := range lost.Lanes {
 		if found[k], err = look(k); err != nil {
 			return id, fmt.Errorf("node.json is lost, and lane %d does not tell who votes on it: %w", k, err)
@@ -82,7 +82,7 @@ func (r *restored) identity(dir string, whose Whose, lost *datadir.Lost, look fu
 
 // identityBy derives the identity of a directory from its lanes. It does no I/O, but may draw a
 // new incarnation.
-func identityBy(dir string, whose Whose, lanes map[uint32]replicate.Belonging) (id datadir.Identity, others []string, err error) {
+func identityBy(dir string, whose Whose, lanes map[uint32]stopped.Belonging) (id datadir.Identity, others []string, err error) {
 	id = datadir.Identity{Version: datadir.Version, Node: whose.Node, Gateway: whose.Gateway, Lanes: slices.Sorted(maps.Keys(lanes))}
 	for _, k := range id.Lanes {
 		found := lanes[k]

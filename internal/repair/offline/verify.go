@@ -11,10 +11,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/datadir"
+	"forebay/internal/lanefile"
 	"forebay/internal/logfile"
 	"forebay/internal/record"
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 	"forebay/replicate/state"
 )
 
@@ -53,7 +54,7 @@ type Meter interface {
 func Verify(ctx context.Context, at Target, m Meter) (*Verification, error) {
 	dir, begun := at.Dir, time.Now()
 	// List the snapshots first. The log of a running node then reaches at least as far as they do.
-	snapshots, err := replicate.SnapshotFiles(dir)
+	snapshots, err := stopped.SnapshotFiles(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +101,7 @@ func Verify(ctx context.Context, at Target, m Meter) (*Verification, error) {
 	return v, nil
 }
 
-func (v *Verification) snapshots(files []replicate.SnapshotFile, stable *replicate.StableFile) {
+func (v *Verification) snapshots(files []stopped.SnapshotFile, stable *stopped.StableFile) {
 	for _, s := range files {
 		stable.NoteSnapshot(&s)
 		if s.Err != nil {
@@ -135,7 +136,7 @@ func (v *Verification) stable(ownerErr error, flags string) {
 	}
 }
 
-func (v *Verification) running() bool { return errors.Is(v.vote.unread, replicate.ErrInUse) }
+func (v *Verification) running() bool { return errors.Is(v.vote.unread, lanefile.ErrInUse) }
 
 // next lists the commands that help. inLog says that there is damage apart from term and vote.
 func (v *Verification) next(flags string, inLog bool) {
@@ -159,14 +160,14 @@ func (v *Verification) batches(lane *Lane, blocks blockNotes) {
 	if len(v.report.Damage) > 0 {
 		entries = wholeEntries(lane.Reader, v.report.Runs)
 	}
-	st, err := replicate.Rebuild(lane.Dir, lane.first(), v.Last, entries)
+	st, err := stopped.Rebuild(lane.Dir, lane.first(), v.Last, entries)
 	var torn *logfile.Torn
 	switch {
 	case err == nil || errors.As(err, &torn):
 	// A running node may have removed the snapshots since they were listed, so this is damage only
 	// on a stopped node.
-	case errors.Is(err, replicate.ErrNoBase) && len(v.report.Damage) == 0 && !v.running():
-		v.Damage = append(v.Damage, fmt.Sprintf("%s/snapshots: %v: restore the snapshots from a copy; or %s", v.Dir, err, replicate.RestoreAdvice))
+	case errors.Is(err, stopped.ErrNoBase) && len(v.report.Damage) == 0 && !v.running():
+		v.Damage = append(v.Damage, fmt.Sprintf("%s/snapshots: %v: restore the snapshots from a copy; or %s", v.Dir, err, lanefile.RestoreAdvice))
 		return
 	default:
 		v.Unread = append(v.Unread, "the state, and so the batches: "+err.Error())

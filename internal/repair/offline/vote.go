@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"forebay/internal/datadir"
-	"forebay/replicate"
+	"forebay/internal/lanefile"
+	"forebay/internal/repair/stopped"
 )
 
 // vote is the result of checking Raft's term and vote.
 type vote struct {
-	stable *replicate.StableFile
+	stable *stopped.StableFile
 	bad    string // the damage; "" if none is known
 	unread error  // why the file could not be checked
 	// term is the term for a renewed file. It is 0 if renewal is not possible, and advice then
@@ -23,31 +24,31 @@ type vote struct {
 }
 
 // stable returns the file of the lane's term and vote. The error says why its owner is unknown.
-func (t *Target) stable() (replicate.StableFile, error) {
+func (t *Target) stable() (stopped.StableFile, error) {
 	own, err := datadir.OwnerOf(t.dataDir())
-	return replicate.StableFile{
+	return stopped.StableFile{
 		Dir: t.Dir, Node: own.Node, Gateway: own.Gateway, Lane: t.Lane,
 		Member: own.Member, OthersLost: own.Alone,
 	}, err
 }
 
 // judgeVote checks the file against the log and the snapshots. f must have noted both.
-func judgeVote(f *replicate.StableFile, ownerErr error) *vote {
+func judgeVote(f *stopped.StableFile, ownerErr error) *vote {
 	v := &vote{stable: f}
 	err := f.Check()
-	var damaged *replicate.StableError
-	var lost *replicate.LogLostError
+	var damaged *lanefile.StableError
+	var lost *lanefile.LogLostError
 	switch {
 	case err == nil:
 	case errors.As(err, &damaged):
 		v.bad = fmt.Sprintf("%s, Raft's term and vote: %s", damaged.Path, damaged.What)
 		v.renewal(ownerErr)
-	case errors.Is(err, replicate.ErrForeign):
+	case errors.Is(err, lanefile.ErrForeign):
 		v.bad = err.Error()
 		v.advice = "put the lane's own stable.db in its place; if that is lost, move this one away, and `forebay wal repair` makes a new one"
 	case errors.As(err, &lost):
 		// The advice is printed once, apart from the damage.
-		v.bad, v.advice = lost.Describe(), replicate.RestoreAdvice
+		v.bad, v.advice = lost.Describe(), lanefile.RestoreAdvice
 	default:
 		v.unread = err
 	}
@@ -66,7 +67,7 @@ func (v *vote) renewal(ownerErr error) {
 			"the default in a cluster, and the others bring the lane up anew; "+
 			"`forebay operator peers --wait` tells when. If they are lost for good: `forebay operator recover -c FILE` needs no stable.db", err)
 	default:
-		v.advice = fmt.Sprintf("%v: %s", err, replicate.RestoreAdvice)
+		v.advice = fmt.Sprintf("%v: %s", err, lanefile.RestoreAdvice)
 	}
 }
 

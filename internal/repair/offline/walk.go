@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/repair"
-	"forebay/replicate"
+	"forebay/internal/repair/stopped"
 )
 
 // Walk reads single entries of a log. It is fast if they are asked for in order.
@@ -57,7 +57,7 @@ func (w *Walk) Fetch(index uint64) ([]byte, error) {
 // ends with an error at the first gap, or at the first entry outside runs. Nil runs allow all
 // whole entries. Runs matter for a segment that contradicts its seal: its entries are whole, but
 // in no run.
-func wholeEntries(reader *repair.Reader, runs []repair.Run) replicate.Entries {
+func wholeEntries(reader *repair.Reader, runs []repair.Run) stopped.Entries {
 	return func(from uint64) iter.Seq2[*raft.Log, error] {
 		return func(yield func(*raft.Log, error) bool) {
 			next, more := from, true

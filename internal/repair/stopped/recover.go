@@ -1,4 +1,4 @@
-package replicate
+package stopped
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
 )
@@ -27,7 +28,7 @@ type RecoverConfig struct {
 	// Dir is the lane's directory. Store is its open log.
 	Dir   string
 	Store raft.LogStore
-	// NodeID, Gateway, Lane and Incarnation are the node's, as in Config.
+	// NodeID, Gateway, Lane and Incarnation are the node's, as in replicate.Config.
 	NodeID, Gateway string
 	Lane            uint32
 	Incarnation     [16]byte
@@ -62,7 +63,7 @@ func Recover(c RecoverConfig) (Recovered, error) {
 	if err != nil {
 		return Recovered{}, err
 	}
-	stored, err := stable.GetUint64(currentTermKey)
+	stored, err := stable.Term()
 	if err != nil {
 		return Recovered{}, err
 	}
@@ -97,9 +98,9 @@ func Recover(c RecoverConfig) (Recovered, error) {
 	}
 	// The configuration comes last, because a crash may keep only the first entries. A log that
 	// has it has all of them.
-	put(raft.LogConfiguration, raft.EncodeConfiguration(configurationOf([]peer.Identity{{Node: c.NodeID, Incarnation: c.Incarnation}})))
+	put(raft.LogConfiguration, raft.EncodeConfiguration(peer.ConfigurationOf([]peer.Identity{{Node: c.NodeID, Incarnation: c.Incarnation}})))
 	// A term is stored before any entry of that term.
-	if err := stable.SetUint64(currentTermKey, done.Term); err != nil {
+	if err := stable.SetTerm(done.Term); err != nil {
 		return Recovered{}, err
 	}
 	if err := c.Store.StoreLogs(entries); err != nil {
@@ -110,27 +111,27 @@ func Recover(c RecoverConfig) (Recovered, error) {
 
 // stable opens the file of term and vote, and replaces it if it is damaged. That is safe, because
 // Recover sets a term above any that the old file can have held.
-func (c *RecoverConfig) stable() (*stableStore, error) {
-	own := owner{c.NodeID, c.Gateway, c.Lane}
-	s, err := openStable(c.Dir, own)
-	var bad *StableError
+func (c *RecoverConfig) stable() (*lanefile.Stable, error) {
+	own := lanefile.Owner{Node: c.NodeID, Gateway: c.Gateway, Lane: c.Lane}
+	s, err := lanefile.OpenStable(c.Dir, own)
+	var bad *lanefile.StableError
 	if !errors.As(err, &bad) {
 		return s, err
 	}
 	if _, err := setAside(c.Dir, c.At); err != nil {
 		return nil, fmt.Errorf("keeping the old %s: %w", bad.Path, err)
 	}
-	if err := makeStable(c.Dir, own, 0); err != nil {
+	if err := lanefile.MakeStable(c.Dir, own, 0); err != nil {
 		return nil, err
 	}
-	return openStable(c.Dir, own)
+	return lanefile.OpenStable(c.Dir, own)
 }
 
 // known returns the state at the end of this disk's log, and the last entry's index and term.
 func (c *RecoverConfig) known() (st *state.State, last, term uint64, err error) {
 	first, err1 := c.Store.FirstIndex()
 	last, err2 := c.Store.LastIndex()
-	newest, err3 := NewestSnapshot(c.Dir)
+	newest, err3 := lanefile.NewestSnapshot(c.Dir)
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, 0, 0, err
 	}

@@ -1,4 +1,4 @@
-package replicate
+package stopped
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/replicate/peer"
 )
 
@@ -20,7 +21,7 @@ type Belonging struct {
 	Gateway string
 	Lanes   uint32
 	// Members are those of the newest configuration in log and snapshots.
-	Members []Member
+	Members []peer.Server
 }
 
 // Alone reports whether node is the lane's only voter, and returns that voter's identity.
@@ -44,7 +45,7 @@ func BelongingOf(dir string, first uint64, entries Entries) (b Belonging, err er
 	}
 	for _, f := range files {
 		if f.Err == nil {
-			b.Members = membersOf(f.configuration)
+			b.Members = peer.ServersOf(f.configuration)
 			break // the newest, which Rebuild starts from
 		}
 	}
@@ -52,7 +53,7 @@ func BelongingOf(dir string, first uint64, entries Entries) (b Belonging, err er
 		return func(yield func(*raft.Log, error) bool) {
 			for e, err := range entries(from) {
 				if err == nil && e.Type == raft.LogConfiguration && len(e.Data) > 0 {
-					b.Members = membersOf(raft.DecodeConfiguration(e.Data))
+					b.Members = peer.ServersOf(raft.DecodeConfiguration(e.Data))
 				}
 				if !yield(e, err) {
 					return
@@ -66,10 +67,10 @@ func BelongingOf(dir string, first uint64, entries Entries) (b Belonging, err er
 	if id, formed := st.Identity(); formed {
 		b.Gateway, b.Lanes = id.Gateway, id.Lanes
 	}
-	found, err := checkStable(filepath.Join(dir, stableName), 10*time.Millisecond)
-	if errors.Is(err, ErrInUse) {
+	found, err := lanefile.CheckStable(filepath.Join(dir, lanefile.StableName), 10*time.Millisecond)
+	if errors.Is(err, lanefile.ErrInUse) {
 		return b, err
 	}
-	b.Node = found.owner["node"] // empty if the file is damaged; Check reports that
+	b.Node = found.Node() // empty if the file is damaged; Check reports that
 	return b, nil
 }

@@ -1,4 +1,4 @@
-package replicate
+package stopped
 
 import (
 	"cmp"
@@ -13,11 +13,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/lanefile"
 	"forebay/replicate/state"
 )
-
-// The functions in this file read a lane's directory without running the lane. They change
-// nothing, so a node may run on the directory.
 
 // SnapshotFile describes a snapshot on disk.
 type SnapshotFile struct {
@@ -36,18 +34,18 @@ type SnapshotFile struct {
 // SnapshotFiles reads and checks the snapshots of a lane's directory. It lists the newest first,
 // and damaged ones last.
 func SnapshotFiles(dir string) ([]SnapshotFile, error) {
-	entries, err := os.ReadDir(filepath.Join(dir, snapshotDir))
+	entries, err := os.ReadDir(filepath.Join(dir, lanefile.SnapshotDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("listing snapshots: %w", err)
 	}
 	var list []SnapshotFile
 	for _, e := range entries {
-		if !strings.HasSuffix(e.Name(), snapshotSuffix) {
+		if !strings.HasSuffix(e.Name(), lanefile.SnapshotSuffix) {
 			continue
 		}
-		f := SnapshotFile{Name: filepath.Join(snapshotDir, e.Name())}
-		info, err := readSnapshot(filepath.Join(dir, f.Name))
-		var bad *SnapshotError
+		f := SnapshotFile{Name: filepath.Join(lanefile.SnapshotDir, e.Name())}
+		info, err := lanefile.ReadSnapshot(filepath.Join(dir, f.Name))
+		var bad *lanefile.SnapshotError
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			continue // a running node removed it
@@ -56,8 +54,8 @@ func SnapshotFiles(dir string) ([]SnapshotFile, error) {
 		case err != nil:
 			return nil, fmt.Errorf("reading a snapshot, which may be whole: %w", err)
 		default:
-			f.Index, f.Term, f.Bytes, f.TakenHere = info.meta.Index, info.meta.Term, info.meta.Size, info.takenHere
-			f.configuration, f.configuredAt = info.meta.Configuration, info.meta.ConfigurationIndex
+			f.Index, f.Term, f.Bytes, f.TakenHere = info.Meta.Index, info.Meta.Term, info.Meta.Size, info.TakenHere
+			f.configuration, f.configuredAt = info.Meta.Configuration, info.Meta.ConfigurationIndex
 		}
 		list = append(list, f)
 	}
@@ -120,16 +118,11 @@ func Rebuild(dir string, first, last uint64, entries Entries) (*state.State, err
 
 // readState reads the state out of a snapshot file.
 func readState(path string) (*state.State, error) {
-	info, err := readSnapshot(path)
-	if err != nil {
-		return nil, err
-	}
-	s := &snapshotStore{dir: filepath.Dir(path)}
-	_, data, err := s.Open(info.meta.ID)
+	_, data, err := lanefile.OpenSnapshot(path)
 	if err != nil {
 		return nil, err
 	}
 	defer data.Close()
-	st, _, _, err := decodePayload(data)
+	st, _, _, err := lanefile.DecodePayload(data)
 	return st, err
 }

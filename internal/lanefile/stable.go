@@ -1,4 +1,4 @@
-package replicate
+package lanefile
 
 import (
 	"bytes"
@@ -19,60 +19,39 @@ import (
 )
 
 const (
-	stableName    = "stable.db"
-	stableFormat  = "1"
-	stableTimeout = time.Second
+	// StableName is the name of the file of term and vote, in a lane's directory.
+	StableName = "stable.db"
+	// LockWait is how long OpenStable waits for the file's lock.
+	LockWait     = time.Second
+	stableFormat = "1"
 )
 
 var (
 	raftBucket  = []byte("raft")
 	ownerBucket = []byte("owner")
+	// currentTermKey is where Raft keeps its term.
+	currentTermKey = []byte("CurrentTerm")
 )
 
-// ErrForeign says that a directory belongs to another node, gateway or lane, or to a newer version
-// of the program. Nothing was changed.
-var ErrForeign = errors.New("the directory is not this lane's")
-
-// ErrInUse says that another process has the directory open.
-var ErrInUse = errors.New("the directory is in use by another process")
-
-// StableError says that stable.db is damaged, missing or older than the log. The file holds Raft's
-// term and vote. Without them this node could vote twice in one term.
-type StableError struct {
-	Path string
-	What string
-	Err  error // the error of the system or of bbolt, if any
-}
-
-// Error implements error.
-func (e *StableError) Error() string {
-	return e.Summary() + "; nothing was changed: " +
-		"`forebay wal verify` tells what else is damaged, and `forebay wal repair` makes them anew if this node alone votes, " +
-		"or says how the others bring it up"
-}
-
-// Unwrap returns the error of the system or of bbolt.
-func (e *StableError) Unwrap() error { return e.Err }
-
-// stableStore implements raft.StableStore. It keeps Raft's term and vote, and the directory's
+// Stable implements raft.StableStore. It keeps Raft's term and vote, and the directory's
 // owner. Each write is synced before it returns.
-type stableStore struct {
+type Stable struct {
 	db *bbolt.DB
 }
 
-// owner says whose directory this is. Every open checks it.
-type owner struct {
-	node, gateway string
-	lane          uint32
+// Owner says whose directory this is. Every open checks it.
+type Owner struct {
+	Node, Gateway string
+	Lane          uint32
 }
 
 // fields returns the owner as the keys and values of the owner bucket.
-func (o owner) fields() map[string]string {
-	return map[string]string{"format": stableFormat, "gateway": o.gateway, "node": o.node, "lane": strconv.FormatUint(uint64(o.lane), 10)}
+func (o Owner) fields() map[string]string {
+	return map[string]string{"format": stableFormat, "gateway": o.Gateway, "node": o.Node, "lane": strconv.FormatUint(uint64(o.Lane), 10)}
 }
 
 // matches returns ErrForeign unless the stored owner equals o.
-func (o owner) matches(kept map[string]string) error {
+func (o Owner) matches(kept map[string]string) error {
 	want := o.fields()
 	for _, key := range []string{"format", "gateway", "node", "lane"} {
 		if kept[key] != want[key] {
@@ -82,30 +61,31 @@ func (o owner) matches(kept map[string]string) error {
 	return nil
 }
 
-func openStable(dir string, own owner) (*stableStore, error) {
-	path := filepath.Join(dir, stableName)
+// OpenStable checks and opens the stable.db in a lane's directory. It creates a missing one.
+func OpenStable(dir string, own Owner) (*Stable, error) {
+	path := filepath.Join(dir, StableName)
 	_, err := os.Stat(path)
 	switch {
 	case err == nil:
-		if _, err := checkStable(path, stableTimeout); err != nil {
+		if _, err := CheckStable(path, LockWait); err != nil {
 			return nil, fmt.Errorf("opening %s: %w", path, err)
 		}
 		return openStableFile(path, own)
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}
-	if err := makeStable(dir, own, 0); err != nil {
+	if err := MakeStable(dir, own, 0); err != nil {
 		return nil, err
 	}
 	return openStableFile(path, own)
 }
 
-// makeStable replaces stable.db with a new file that has no vote. It stores term unless that is 0.
+// MakeStable replaces stable.db with a new file that has no vote. It stores term unless that is 0.
 // The file is built under a temporary name, because bbolt cannot open a file whose creation a
 // crash interrupted.
-func makeStable(dir string, own owner, term uint64) error {
-	path := filepath.Join(dir, stableName)
-	tmp := path + tempSuffix
+func MakeStable(dir string, own Owner, term uint64) error {
+	path := filepath.Join(dir, StableName)
+	tmp := path + TempSuffix
 	if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("creating %s: %w", path, err)
 	}
@@ -114,7 +94,7 @@ func makeStable(dir string, own owner, term uint64) error {
 		return err
 	}
 	if term > 0 {
-		err = s.SetUint64(currentTermKey, term)
+		err = s.SetTerm(term)
 	}
 	if err = errors.Join(err, s.Close()); err == nil {
 		err = os.Rename(tmp, path)
@@ -128,15 +108,15 @@ func makeStable(dir string, own owner, term uint64) error {
 	return nil
 }
 
-func openStableFile(path string, own owner) (*stableStore, error) {
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: stableTimeout, FreelistType: bbolt.FreelistMapType})
+func openStableFile(path string, own Owner) (*Stable, error) {
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: LockWait, FreelistType: bbolt.FreelistMapType})
 	if errors.Is(err, berrors.ErrTimeout) {
 		return nil, fmt.Errorf("opening %s: %w", path, ErrInUse)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}
-	s := &stableStore{db: db}
+	s := &Stable{db: db}
 	if err := s.claim(own); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening %s: %w", path, err), db.Close())
 	}
@@ -144,7 +124,7 @@ func openStableFile(path string, own owner) (*stableStore, error) {
 }
 
 // claim writes the owner into a new store, or checks the owner of an existing one.
-func (s *stableStore) claim(own owner) error {
+func (s *Stable) claim(own Owner) error {
 	var kept map[string]string
 	err := s.db.View(func(tx *bbolt.Tx) error {
 		kept = ownerIn(tx)
@@ -187,7 +167,7 @@ func ownerIn(tx *bbolt.Tx) map[string]string {
 
 // Set implements raft.StableStore. It appends a checksum of key and value, because bbolt checks
 // only its meta pages.
-func (s *stableStore) Set(key, val []byte) error {
+func (s *Stable) Set(key, val []byte) error {
 	kept := binary.LittleEndian.AppendUint32(append([]byte{}, val...), stableSum(key, val))
 	err := s.db.Update(func(tx *bbolt.Tx) error {
 		b := tx.Bucket(raftBucket)
@@ -219,7 +199,7 @@ func stripChecksum(key, kept []byte) ([]byte, error) {
 }
 
 // Get implements raft.StableStore. It returns nil for an unknown key.
-func (s *stableStore) Get(key []byte) (val []byte, err error) {
+func (s *Stable) Get(key []byte) (val []byte, err error) {
 	err = s.db.View(func(tx *bbolt.Tx) (err error) {
 		if val, err = stripChecksum(key, tx.Bucket(raftBucket).Get(key)); err != nil {
 			err = &StableError{s.db.Path(), err.Error(), nil}
@@ -229,8 +209,8 @@ func (s *stableStore) Get(key []byte) (val []byte, err error) {
 	return val, err
 }
 
-// errTermFalls refuses a term that is earlier than the stored one. Nothing was written.
-var errTermFalls = errors.New("a term never falls")
+// ErrTermFalls refuses a term that is earlier than the stored one. Nothing was written.
+var ErrTermFalls = errors.New("a term never falls")
 
 // refuseEarlierTerm keeps the term from falling, because this node may have voted in the later
 // one.
@@ -243,27 +223,33 @@ func refuseEarlierTerm(key, kept, val []byte) error {
 		return err
 	}
 	if was, now := binary.BigEndian.Uint64(old), binary.BigEndian.Uint64(val); now < was {
-		return fmt.Errorf("%w: term %d was to follow term %d", errTermFalls, now, was)
+		return fmt.Errorf("%w: term %d was to follow term %d", ErrTermFalls, now, was)
 	}
 	return nil
 }
 
 // SetUint64 implements raft.StableStore.
-func (s *stableStore) SetUint64(key []byte, val uint64) error {
+func (s *Stable) SetUint64(key []byte, val uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, val))
 }
 
 // GetUint64 implements raft.StableStore. It returns 0 for an unknown key.
-func (s *stableStore) GetUint64(key []byte) (uint64, error) {
+func (s *Stable) GetUint64(key []byte) (uint64, error) {
 	val, err := s.Get(key)
 	if err != nil || val == nil {
 		return 0, err
 	}
 	if len(val) != 8 {
-		return 0, fmt.Errorf("%s: key %q has %d bytes instead of 8", stableName, key, len(val))
+		return 0, fmt.Errorf("%s: key %q has %d bytes instead of 8", StableName, key, len(val))
 	}
 	return binary.BigEndian.Uint64(val), nil
 }
 
+// Term returns Raft's current term, or 0 if none is stored.
+func (s *Stable) Term() (uint64, error) { return s.GetUint64(currentTermKey) }
+
+// SetTerm stores Raft's current term.
+func (s *Stable) SetTerm(term uint64) error { return s.SetUint64(currentTermKey, term) }
+
 // Close releases the file.
-func (s *stableStore) Close() error { return s.db.Close() }
+func (s *Stable) Close() error { return s.db.Close() }

@@ -1,4 +1,4 @@
-package replicate
+package stopped
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"forebay/internal/dirs"
+	"forebay/internal/lanefile"
 )
 
 // quarantineDir keeps the files that repairs replace, each under the time of its repair. It lies
@@ -19,11 +20,6 @@ const quarantineDir = "quarantine"
 // ErrNotAlone refuses to renew term and vote unless this node is known to be the only voter. It
 // could otherwise vote twice in one term, and two leaders could be elected.
 var ErrNotAlone = errors.New("this node does not vote alone")
-
-// Summary is Error without the advice.
-func (e *StableError) Summary() string {
-	return fmt.Sprintf("%s, which holds Raft's term and vote, cannot be used: %s", e.Path, e.What)
-}
 
 // Renewal returns the term for a new file of term and vote, and changes nothing. The term is
 // higher than any that this node can have had; DESIGN.md says why. The log and the snapshots must
@@ -38,8 +34,8 @@ func (f *StableFile) Renewal() (term uint64, err error) {
 	case voters[0] != f.Node:
 		return 0, fmt.Errorf("%w: %s votes on this log, and the directory is that of %q", ErrNotAlone, voters[0], f.Node)
 	}
-	found, _ := checkStable(f.path(), stableTimeout) // an old file's term counts, too
-	return max(f.newest.term, found.term) + recoveryJump, nil
+	found, _ := lanefile.CheckStable(f.path(), lanefile.LockWait) // an old file's term counts, too
+	return max(f.newest.Term, found.Term) + recoveryJump, nil
 }
 
 // Renew writes a new file with the term from Renewal and no vote. It keeps the old file and
@@ -49,13 +45,13 @@ func (f *StableFile) Renew(term uint64, at time.Time) (kept string, err error) {
 	if kept, err = setAside(f.Dir, at); err != nil {
 		return "", fmt.Errorf("keeping the old %s: %w", f.path(), err)
 	}
-	return kept, makeStable(f.Dir, f.owner(), term)
+	return kept, lanefile.MakeStable(f.Dir, f.owner(), term)
 }
 
 // setAside durably gives the file of term and vote a second name in quarantine. The first name can
 // then go to a new file.
 func setAside(dir string, at time.Time) (kept string, err error) {
-	path := filepath.Join(dir, stableName)
+	path := filepath.Join(dir, lanefile.StableName)
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
@@ -63,7 +59,7 @@ func setAside(dir string, at time.Time) (kept string, err error) {
 	if err := dirs.Make(filepath.Join(dir, place), 0o750); err != nil {
 		return "", err
 	}
-	kept = filepath.Join(place, stableName)
+	kept = filepath.Join(place, lanefile.StableName)
 	// The file system may have no links, or the path may not be a regular file.
 	if err := os.Link(path, filepath.Join(dir, kept)); err != nil {
 		if err := os.Rename(path, filepath.Join(dir, kept)); err != nil {

@@ -1,15 +1,16 @@
-package replicate
+package lanefile
 
 import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
-var testOwner = owner{node: "n1", gateway: "forebay", lane: 2}
+var testOwner = Owner{Node: "n1", Gateway: "forebay", Lane: 2}
 
-func closeStable(t *testing.T, s *stableStore) {
+func closeStable(t *testing.T, s *Stable) {
 	t.Helper()
 	if err := s.Close(); err != nil {
 		t.Error(err)
@@ -18,7 +19,7 @@ func closeStable(t *testing.T, s *stableStore) {
 
 func TestStableStore(t *testing.T) {
 	dir := t.TempDir()
-	s, err := openStable(dir, testOwner)
+	s, err := OpenStable(dir, testOwner)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +35,7 @@ func TestStableStore(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	s, err = openStable(dir, testOwner)
+	s, err = OpenStable(dir, testOwner)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,19 +54,19 @@ func TestStableStore(t *testing.T) {
 func TestForeignDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s, err := openStable(dir, testOwner)
+	s, err := OpenStable(dir, testOwner)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openStable(dir, testOwner); !errors.Is(err, ErrInUse) {
+	if _, err := OpenStable(dir, testOwner); !errors.Is(err, ErrInUse) {
 		t.Errorf("a second open gives %v", err)
 	}
 	closeStable(t, s)
-	for name, other := range map[string]owner{
+	for name, other := range map[string]Owner{
 		"node": {"n2", "forebay", 2}, "gateway": {"n1", "other", 2}, "lane": {"n1", "forebay", 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := openStable(dir, other); !errors.Is(err, ErrForeign) {
+			if _, err := OpenStable(dir, other); !errors.Is(err, ErrForeign) {
 				t.Errorf("error is %v", err)
 			}
 		})
@@ -74,12 +75,31 @@ func TestForeignDirectoryIsRefused(t *testing.T) {
 
 func TestCrashWhileStableStoreIsMade(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, stableName+tempSuffix), make([]byte, 100), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, StableName+TempSuffix), make([]byte, 100), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, err := openStable(dir, testOwner)
+	s, err := OpenStable(dir, testOwner)
 	if err != nil {
 		t.Fatal(err)
 	}
 	closeStable(t, s)
+}
+
+func TestATermNeverFalls(t *testing.T) {
+	s, err := OpenStable(t.TempDir(), testOwner)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeStable(t, s)
+	for _, term := range []uint64{1, 7, 7} {
+		if err := s.SetTerm(term); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.SetTerm(6); !errors.Is(err, ErrTermFalls) || !strings.Contains(err.Error(), "term 6") || !strings.Contains(err.Error(), "term 7") {
+		t.Errorf("an earlier term is taken, or refused with: %v", err)
+	}
+	if got, err := s.Term(); got != 7 || err != nil {
+		t.Errorf("the term is %d, %v", got, err)
+	}
 }
