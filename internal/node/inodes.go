@@ -72,7 +72,7 @@ func freeBytes(path string) (int64, error) {
 
 // laneFree returns the function for a lane's replicate.Config.Free.
 func (n *Node) laneFree(path string) func() (uint64, error) {
-	spare := newReserve(n.config.Node.DataDir, n.machine.free)
+	spare := newReserve(n.config.Node.DataDir, n.machine)
 	return func() (uint64, error) {
 		free, err := n.machine.free(path)
 		if err == nil && free == 0 {

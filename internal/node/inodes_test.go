@@ -50,7 +50,9 @@ func TestSpareInodes(t *testing.T) {
 		return uint64(len(files))
 	}
 	ask := func(string) (diskSpace, error) { return diskSpace{1 << 30, 300, 300 - others - spare()}, nil }
-	r := newReserve(dir, func(path string) (int64, error) { left, err := ask(path); return left.usable(), err })
+	m := thisMachine()
+	m.free = func(path string) (int64, error) { left, err := ask(path); return left.usable(), err }
+	r := newReserve(dir, m)
 	r.space = ask
 	take := func() {
 		t.Helper()

@@ -8,7 +8,6 @@ import (
 	"syscall"
 
 	"forebay/internal/datadir"
-	"forebay/internal/system"
 )
 
 // reserveBytes is the disk space kept in reserve. It is enough for the stable store, a snapshot,
@@ -25,8 +24,8 @@ type reserve struct {
 	allocate func(f *os.File, size int64) error
 }
 
-func newReserve(dataDir string, free func(string) (int64, error)) *reserve {
-	return &reserve{filepath.Join(dataDir, datadir.ReserveName), free, spaceAt, system.Allocate}
+func newReserve(dataDir string, m machine) *reserve {
+	return &reserve{filepath.Join(dataDir, datadir.ReserveName), m.free, spaceAt, m.allocate}
 }
 
 // take makes the file, and tells whether it exists. It needs twice the file's size free, so that

@@ -36,7 +36,9 @@ func TestTheReserve(t *testing.T) {
 				}
 			}
 			var asked string
-			r := newReserve(dir, func(path string) (int64, error) { asked = path; return c.free, c.err })
+			m := thisMachine()
+			m.free = func(path string) (int64, error) { asked = path; return c.free, c.err }
+			r := newReserve(dir, m)
 			given, err1 := r.give()
 			taken := false
 			var err2 error

@@ -19,8 +19,7 @@ func (n *Node) minFree() int64 { return max(int64(n.current().WAL.MinFree), n.ha
 
 // keepReserve releases the reserve if the disk is nearly full, and makes it if there is space.
 func (n *Node) keepReserve(dir string) {
-	r := newReserve(dir, n.machine.free)
-	r.allocate = n.machine.allocate
+	r := newReserve(dir, n.machine)
 	given, err := r.give()
 	if given {
 		n.logger.Warn("the disk is nearly full: the reserve was given back so that the node can start; free some space", "dir", dir)
