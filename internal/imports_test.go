@@ -38,7 +38,7 @@ var allowed = map[string][]string{
 	"internal/kafkaauth":  {"internal/setting"},
 	"internal/reload":     {"internal/admin", "internal/config", "internal/forward", "internal/record"},
 	"internal/support":    {"internal/record", "internal/admin"},
-	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "replicate"},
+	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "internal/record", "replicate"},
 
 	"internal/support/gather": {
 		"internal/admin", "internal/config", "internal/datadir", "internal/node",

@@ -30,7 +30,7 @@ func (r *reconciler) placeLead(term context.Context, wanted roster, all Reports,
 		return nil
 	}
 	r.ableSince = time.Time{}
-	return r.own.HandOver(term, to)
+	return r.handOver(term, to)
 }
 
 // giveAway hands over a lead that this node cannot use. It does not ask the leader of lane 0 for
@@ -54,7 +54,7 @@ func (r *reconciler) giveAway(term context.Context, all Reports, caughtUp func(s
 	if to == "" {
 		return nil
 	}
-	return r.own.HandOver(term, to)
+	return r.handOver(term, to)
 }
 
 // candidates holds the facts from which a leader chooses the next one. Its methods are pure, and

@@ -6,6 +6,7 @@
 //   - It removes no node that a lane needs for its majority.
 //   - It clears the mark "alone" durably before any change that may bring in another node.
 //   - It does not take in a data directory that it knows to be replaced.
+//   - It asks for the hand-over of one lane at a time.
 //
 // The package opens no file and starts no lasting goroutine. The node calls [Manager.Refresh] at
 // each [Interval], and runs [Manager.Reconcile] for each term that it leads. DESIGN.md has the
@@ -84,8 +85,9 @@ type Lead interface {
 	Leading() (*replicate.Lane, *replicate.Term, error)
 	// Declines says why this node could not work as the lane's leader. "" means that it could.
 	Declines() string
-	// HandOver ends the term's work and transfers the lead. It returns nil once the term is over.
-	HandOver(ctx context.Context, to string) error
+	// HandOvers leads to the running term, and has no buffer. The term receives from it while it
+	// works or declines. It then ends its work, and passes the request to Manager.Transfer.
+	HandOvers() chan<- *HandOver
 }
 
 // Config holds what a manager needs. All fields but Sinks and Missed are required.
@@ -105,7 +107,7 @@ type Config struct {
 }
 
 // Manager is one node's part in the membership. It lasts as long as the process, and is safe for
-// concurrent use. Only Leader, Reset and MissingSink may be called without a hub.
+// concurrent use. Only Leader, Reset, MissingSink and StayForLeader may be called without a hub.
 type Manager struct {
 	config  *config.Config
 	sinks   func() (names []string, changing bool)
@@ -124,6 +126,8 @@ type Manager struct {
 	newer   newerRosters
 	// leaving is set while the node wants to be taken out of all lanes.
 	leaving atomic.Bool
+	// handingOver is a semaphore of one: the node hands over one lane at a time.
+	handingOver chan struct{}
 
 	mu          sync.Mutex
 	restsUntil  time.Time         // the node takes no lead before this
@@ -136,7 +140,7 @@ type Manager struct {
 func New(c Config) *Manager {
 	return &Manager{
 		config: c.File, sinks: c.Sinks, missed: c.Missed, release: c.Release, node: c.Node, storage: c.Storage, logger: c.Logger,
-		waits: map[uint32]string{},
+		handingOver: make(chan struct{}, 1), waits: map[uint32]string{},
 	}
 }
 

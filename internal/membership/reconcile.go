@@ -100,7 +100,7 @@ func (r *reconciler) check(term context.Context) (err error) {
 		}
 		return r.placeLead(term, wanted, all, caughtUp)
 	case yield:
-		return r.own.HandOver(term, r.candidates(r.lane, stay).successor(all, caughtUp))
+		return r.handOver(term, r.candidates(r.lane, stay).successor(all, caughtUp))
 	}
 	return r.apply(ctx, m)
 }

@@ -169,8 +169,8 @@ func (m *Manager) serveReports() {
 	})
 }
 
-// ReportOf asks another node for its report. ok is false if the node does not answer.
-func (m *Manager) ReportOf(ctx context.Context, node string) (r Report, ok bool) {
+// reportOf asks another node for its report. ok is false if the node does not answer.
+func (m *Manager) reportOf(ctx context.Context, node string) (r Report, ok bool) {
 	text, err := m.node.Hub().Call(ctx, node, reportCall, nil)
 	if ok = err == nil && json.Unmarshal(text, &r) == nil; ok {
 		m.disks.update(node, r)
@@ -191,7 +191,7 @@ func (m *Manager) reports(ctx context.Context) Reports {
 			continue
 		}
 		asking.Go(func() {
-			if r, ok := m.ReportOf(ctx, p.Node); ok {
+			if r, ok := m.reportOf(ctx, p.Node); ok {
 				mu.Lock()
 				defer mu.Unlock()
 				all[p.Node] = r

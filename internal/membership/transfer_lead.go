@@ -38,7 +38,7 @@ func (h ledLane) moveLead(ctx context.Context, to string) (string, error) {
 	if to == h.config.Node.ID {
 		return to, nil
 	}
-	return to, h.own.HandOver(ctx, to)
+	return to, h.handOver(ctx, to)
 }
 
 // canLead refuses a node that could not take the lead. A failed attempt would stop the lane's

@@ -10,9 +10,9 @@ import (
 )
 
 // decline waits as the leader of a lane in which this node cannot work. It returns when it is
-// asked to hand over. If no other node can lead, it returns after retryLead, because the fault may
-// be gone by then.
-func (h *localLane) decline(stop, term context.Context, l *replicate.Lane, why error) handover {
+// asked to hand over. If no other node can lead, it returns nil after retryLead, because the fault
+// may be gone by then.
+func (h *localLane) decline(stop, term context.Context, l *replicate.Lane, why error) *membership.HandOver {
 	h.readCertificates()
 	text, until := why.Error(), time.Time{}
 	if h.localFault(l) == "" {
@@ -28,14 +28,14 @@ func (h *localLane) decline(stop, term context.Context, l *replicate.Lane, why e
 	again := time.NewTimer(h.machine.retryLead)
 	defer again.Stop()
 	select {
-	case asked := <-h.handover:
+	case asked := <-h.handOvers:
 		return asked
 	case <-stop.Done():
-		return handover{done: make(chan error, 1)} // hand over to any node, as work does at a stop
+		return &membership.HandOver{} // to any node, as work does at a stop
 	case <-again.C:
 	case <-term.Done():
 	}
-	return handover{}
+	return nil
 }
 
 // declines says why this node could not work as the lane's leader, or returns "". A fault that

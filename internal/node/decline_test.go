@@ -69,7 +69,7 @@ func TestWhoDeclinesHandsOverAtAStop(t *testing.T) {
 	l, _ := r.view()
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	if asked := r.localLanes()[0].decline(stopped, t.Context(), l, errDisk); asked.done == nil {
+	if asked := r.localLanes()[0].decline(stopped, t.Context(), l, errDisk); asked == nil {
 		t.Error("it ends without an offer of the lead")
 	}
 	r.stop()
@@ -89,9 +89,7 @@ func TestALeadThatNobodyTakesGoesOnWithoutTheForeignSink(t *testing.T) {
 	await(t, "the lead to be declined", func() bool {
 		return strings.Contains(strings.Join(r.Ready(), "\n"), p.path("late"))
 	}, func() any { return r.Ready() })
-	asked := handover{to: "n9", done: make(chan error, 1)}
-	r.localLanes()[0].handover <- asked
-	if err := <-asked.done; err == nil {
+	if err := <-askHandOver(t, r.localLanes()[0], "n9"); err == nil {
 		t.Fatal("a node that is not there took the lead")
 	}
 	b.produce("clicks", 0, numbers(0, 10)...)

@@ -6,8 +6,32 @@ import (
 	"sync"
 	"testing"
 
+	"forebay/internal/admin"
+	"forebay/internal/membership"
 	"forebay/internal/record"
 )
+
+// askHandOver gives a lane's term a request without membership's checks. The term goes on only when
+// the answer is read. A node that has lost the lead answers record.ErrLeadLost.
+func askHandOver(t *testing.T, h *localLane, to string) <-chan error {
+	t.Helper()
+	done := make(chan error)
+	answer := done
+	await(t, "the term to receive the request", func() bool {
+		select {
+		case h.handOvers <- &membership.HandOver{To: to, Done: done}:
+			return true
+		default:
+		}
+		if l, _ := h.view(); l != nil && l.Status().Role == admin.RoleLeader {
+			return false
+		}
+		answer = make(chan error, 1)
+		answer <- record.ErrLeadLost
+		return true
+	})
+	return answer
+}
 
 // TestAHandOverThatNeverEnds: n2's disk hangs, and n1 is told twice to give it the lead of lane 0.
 // Raft then refuses whatever is proposed. The lane is opened again on n1, and goes on without n2.
@@ -47,7 +71,7 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 			return false
 		})
 		for tried := 0; tried < 2; {
-			err := lane.handOver(t.Context(), "n2")
+			err := <-askHandOver(t, lane, "n2")
 			if err == nil && c.leaders()[0] == 1 {
 				t.Fatal("a node whose disk hangs was given the lead")
 			}

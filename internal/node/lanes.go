@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/datadir"
+	"forebay/internal/membership"
 	"forebay/replicate"
 	"forebay/wal"
 )
@@ -23,7 +24,7 @@ func (n *Node) runLanes(ctx context.Context, dir *datadir.Dir) error {
 	defer leave()
 	lanes := make([]*localLane, boot.lanes)
 	for k := range lanes {
-		lanes[k] = &localLane{Node: n, number: uint32(k), dir: dir, bootstrap: boot, handover: make(chan handover), damaged: make(chan error, 1)}
+		lanes[k] = &localLane{Node: n, number: uint32(k), dir: dir, bootstrap: boot, handOvers: make(chan *membership.HandOver), damaged: make(chan error, 1)}
 	}
 	n.mu.Lock()
 	n.lanes, n.stage = lanes, ""

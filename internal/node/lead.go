@@ -12,6 +12,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/internal/destinations"
+	"forebay/internal/membership"
 	"forebay/internal/record"
 	"forebay/internal/retry"
 	"forebay/replicate"
@@ -37,7 +38,7 @@ func (h *localLane) leadUntil(stop, life context.Context, l *replicate.Lane) err
 	// term.
 	defer context.AfterFunc(stop, func() {
 		if _, lead := h.view(); lead == nil {
-			h.stayForLeader(terms, l)
+			h.members.StayForLeader(terms, h.number, l)
 			end()
 		}
 	})()
@@ -130,7 +131,7 @@ func (h *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t *re
 	lastResort := false
 	for stop.Err() == nil && term.Err() == nil {
 		current, err := h.newLead(term, l, t, lastResort)
-		var asked handover
+		var asked *membership.HandOver
 		switch {
 		case err == nil:
 			if asked, err = h.work(stop, term, current); err != nil {
@@ -144,19 +145,20 @@ func (h *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t *re
 			asked = h.decline(stop, term, l, err)
 			lastResort = true
 		}
-		if h.hub() != nil && asked.done != nil {
-			err := h.giveLead(term, l, asked.to)
-			lastResort = err != nil
-			asked.done <- err
+		if h.hub() != nil && asked != nil {
+			lastResort = h.members.Transfer(term, h.number, l, asked) != nil
 		}
 	}
 	return nil
 }
 
+// handOverDrain bounds a hand-over's wait for deliveries. The next leader finishes the rest.
+const handOverDrain = 5 * time.Second
+
 // work runs a term's receiver and batcher, and ends both. By then appended blocks are
 // acknowledged, and their offsets are committed. Deliveries are finished or stay in the log. It
-// returns the hand-over to make next.
-func (h *localLane) work(stop, term context.Context, current *lead) (handover, error) {
+// returns the hand-over to make next, or nil.
+func (h *localLane) work(stop, term context.Context, current *lead) (*membership.HandOver, error) {
 	h.setLead(current)
 	defer h.setLead(nil)
 	receiving, endIntake := context.WithCancel(term)
@@ -169,7 +171,7 @@ func (h *localLane) work(stop, term context.Context, current *lead) (handover, e
 	go func() { delivered <- current.batcher.Run(work) }()
 	defer h.followReloads(work, current)()
 
-	asked := handover{done: make(chan error, 1)}
+	asked := &membership.HandOver{} // to any node
 	var failure error
 	select {
 	case <-stop.Done():
@@ -179,11 +181,11 @@ func (h *localLane) work(stop, term context.Context, current *lead) (handover, e
 		}
 		// In a cluster the intake goes on until the lead can be handed over.
 		h.drain(term, current.batcher, time.Duration(h.config.Node.StopTimeout)*2/3)
-	case asked = <-h.handover:
+	case asked = <-h.handOvers:
 		h.drain(term, current.batcher, handOverDrain)
 	case <-current.changes.leave:
 		h.drain(term, current.batcher, handOverDrain)
-		asked = handover{} // the next attempt to work declines the lane
+		asked = nil // the next attempt to work declines the lane
 	case <-term.Done():
 	case err := <-received:
 		failure = unexpectedEnd(term, "receiving", err)

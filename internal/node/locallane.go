@@ -10,6 +10,7 @@ import (
 	"forebay/internal/datadir"
 	"forebay/internal/destinations"
 	"forebay/internal/forward"
+	"forebay/internal/membership"
 	"forebay/receiver"
 	"forebay/replicate"
 	"forebay/replicate/peer"
@@ -23,8 +24,8 @@ type localLane struct {
 	number    uint32
 	dir       *datadir.Dir
 	bootstrap bootstrap
-	// handover carries requests to the running term, to give its lead away.
-	handover  chan handover
+	// handOvers carries membership's requests to the running term.
+	handOvers chan *membership.HandOver
 	transport atomic.Pointer[peer.Transport]
 	// caughtUp is set once the open copy has had all that the leader had half a second earlier.
 	caughtUp atomic.Bool

@@ -97,9 +97,7 @@ type Node struct {
 	reloads      *reload.Manager
 	setups       setups
 	fileToken    fileToken
-	// handingOver is a semaphore of one: the node hands over one lane at a time.
-	handingOver chan struct{}
-	damagedAt   atomic.Int64 // Unix time of the last damage that closed a lane, or 0
+	damagedAt    atomic.Int64 // Unix time of the last damage that closed a lane, or 0
 	// alone mirrors datadir.Identity.Alone.
 	alone atomic.Bool
 	// recent keeps the newest lines of the logger, for a support bundle.
@@ -160,7 +158,7 @@ func Run(ctx context.Context, o Options) error { return newNode(o, thisMachine()
 func newNode(o Options, m machine) *Node {
 	n := &Node{
 		config: o.Config, stdout: o.Stdout, machine: m,
-		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1), handingOver: make(chan struct{}, 1),
+		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1),
 		unpacking: receiver.NewUnpacking(min(record.MaxBody, availableMemory()/unpackShare)),
 	}
 	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})

@@ -100,7 +100,7 @@ type lanePorts struct{ h *localLane }
 func (p lanePorts) WhyClosed() string { return p.h.whyClosed() }
 func (p lanePorts) Declines() string  { return p.h.declines() }
 
-func (p lanePorts) HandOver(ctx context.Context, to string) error { return p.h.handOver(ctx, to) }
+func (p lanePorts) HandOvers() chan<- *membership.HandOver { return p.h.handOvers }
 
 func (p lanePorts) View() (*replicate.Lane, *replicate.Term) {
 	l, lead := p.h.view()

@@ -40,11 +40,10 @@ func TestASinkThatIsAddedDuringAHandOverFailsAlone(t *testing.T) {
 	}
 	// The next term begins when the answer is read.
 	handOver := func(meanwhile func()) {
-		asked := handover{to: "n9", done: make(chan error)}
-		h.handover <- asked
+		answer := askHandOver(t, h, "n9")
 		await(t, "the work to end", func() bool { _, lead := h.view(); return lead == nil })
 		meanwhile()
-		_ = <-asked.done // there is no such node
+		_ = <-answer // there is no such node
 	}
 	handOver(func() {
 		if err := staged.Try(t.Context()); err != nil {

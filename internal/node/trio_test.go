@@ -322,7 +322,8 @@ func TestAllStopTogether(t *testing.T) {
 	for _, n := range c.nodes {
 		await(t, "a node to be stopping", func() bool { return n.isStopping() })
 	}
-	time.AfterFunc(2*stopsTogether, func() { close(goOn) })
+	// By then a follower that does not stay for its leader has closed its lanes.
+	time.AfterFunc(600*time.Millisecond, func() { close(goOn) })
 	for _, n := range c.nodes {
 		if err := n.end(); err != nil {
 			t.Errorf("a graceful stop ended with: %v", err)
