@@ -32,13 +32,16 @@ var allowed = map[string][]string{
 	"internal/destinations": {
 		"internal/record", "internal/config", "internal/setting", "batcher", "replicate", "sinks",
 	},
-	"internal/dryrun":     {"internal/record", "internal/repair/offline", "sinks"},
-	"internal/forward":    {"internal/record", "internal/admin", "replicate"},
-	"internal/page":       {"internal/admin", "internal/record"},
-	"internal/kafkaauth":  {"internal/setting"},
-	"internal/reload":     {"internal/admin", "internal/config", "internal/forward", "internal/record"},
-	"internal/support":    {"internal/record", "internal/admin"},
-	"internal/membership": {"internal/admin", "internal/config", "internal/forward", "internal/record", "replicate"},
+	"internal/dryrun":    {"internal/record", "internal/repair/offline", "sinks"},
+	"internal/forward":   {"internal/record", "internal/admin", "replicate"},
+	"internal/page":      {"internal/admin", "internal/record"},
+	"internal/kafkaauth": {"internal/setting"},
+	"internal/reload":    {"internal/admin", "internal/config", "internal/forward", "internal/record"},
+	"internal/support":   {"internal/record", "internal/admin"},
+	"internal/membership": {
+		"internal/admin", "internal/config", "internal/datadir", "internal/forward", "internal/record",
+		"replicate",
+	},
 
 	"internal/support/gather": {
 		"internal/admin", "internal/config", "internal/datadir", "internal/node",
@@ -67,6 +70,7 @@ var anyRoom = []string{"internal/dirs", "internal/metrics", "internal/retry", "i
 var allowedInTests = map[string][]string{
 	"receiver":                {"replicate"},
 	"internal/admin":          {"internal/page"},
+	"internal/membership":     {"wal"},
 	"internal/repair":         {"wal"},
 	"internal/repair/mend":    {"wal"},
 	"internal/repair/offline": {"wal"},

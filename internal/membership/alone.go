@@ -1,7 +1,10 @@
 package membership
 
 import (
+	"fmt"
+
 	"forebay/internal/admin"
+	"forebay/internal/datadir"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 )
@@ -9,8 +12,8 @@ import (
 // The only member of a cluster is treated as a single node. A damaged log cannot tell who votes on
 // it, so the data directory carries the mark "alone". DESIGN.md shows why the mark is never wrong.
 
-// OnlyMember tells whether self is the only member of a lane, and votes.
-func OnlyMember(l *replicate.Lane, self peer.Identity) bool {
+// onlyMember tells whether self is the only member of a lane, and votes.
+func onlyMember(l *replicate.Lane, self peer.Identity) bool {
 	members := l.Members()
 	return len(members) == 1 && members[0].Voter && names(members[0], self)
 }
@@ -25,7 +28,7 @@ func names(member replicate.Member, who peer.Identity) bool {
 func (m *Manager) isAlone() bool {
 	for k, own := range m.node.Lanes() {
 		l, _ := own.View()
-		if l == nil || l.Status().Role != admin.RoleLeader || !OnlyMember(l, m.node.Hub().ID()) {
+		if l == nil || l.Status().Role != admin.RoleLeader || !onlyMember(l, m.node.Hub().ID()) {
 			return false
 		}
 		if k > 0 {
@@ -55,6 +58,24 @@ func (m *Manager) markIfAlone() error {
 	}
 	m.logger.Info("this node is the only member of its cluster: no other has its log, and it runs with or without [cluster]")
 	return nil
+}
+
+// CheckAlone compares the mark with a lane that was just opened. incarnation is that of the data
+// directory. Mark and lane differ if a repair cut the log before the entries that removed the
+// other nodes. It then clears the mark, or returns datadir.ErrForeignData if there is no hub.
+func (m *Manager) CheckAlone(lane uint32, l *replicate.Lane, incarnation [16]byte) error {
+	if !m.storage.Alone() || onlyMember(l, peer.Identity{Node: m.config.Node.ID, Incarnation: incarnation}) {
+		return nil
+	}
+	if m.node.Hub() != nil {
+		return m.storage.SetAlone(false)
+	}
+	var nodes []string
+	for _, member := range l.Members() {
+		nodes = append(nodes, member.Node)
+	}
+	return fmt.Errorf("%w: the log of lane %d has the members %s, and the configuration has no [cluster]: put that back; "+
+		"or, if the other nodes are gone for good, type `forebay operator recover -c FILE`", datadir.ErrForeignData, lane, joinNames(nodes))
 }
 
 // notAlone clears the mark durably, and then makes a change that may bring in another node.

@@ -30,6 +30,13 @@ func newFakeNode(lanes int) *fakeNode {
 
 func (n *fakeNode) Hub() *peer.Hub { return n.hub }
 
+func (n *fakeNode) Lanes() (lanes []Lane) {
+	for _, l := range n.lanes {
+		lanes = append(lanes, l)
+	}
+	return lanes
+}
+
 type fakeLane struct {
 	Lane
 	open      *replicate.Lane

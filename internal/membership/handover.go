@@ -87,8 +87,8 @@ func (h ledLane) brokenOff(ctx context.Context, to string) error {
 }
 
 // Transfer completes a hand-over, and answers the request. The term's work must have ended. It
-// returns nil once the term is over, or if the lane has no other member to offer the lead to. After
-// an error the term goes on.
+// returns nil once the term is over, or if the lane has no other member to offer the lead to.
+// After an error the term goes on.
 func (m *Manager) Transfer(term context.Context, lane uint32, g Group, r *HandOver) error {
 	err := transfer(term, g, r.To)
 	if err != nil {

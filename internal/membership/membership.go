@@ -8,9 +8,10 @@
 //   - It does not take in a data directory that it knows to be replaced.
 //   - It asks for the hand-over of one lane at a time.
 //
-// The package opens no file and starts no lasting goroutine. The node calls [Manager.Refresh] at
-// each [Interval], and runs [Manager.Reconcile] for each term that it leads. DESIGN.md has the
-// stored values and the crash points.
+// The package reaches the disk only through package datadir, and starts no lasting goroutine. The
+// node calls [Manager.Join] before it opens its lanes, and [Manager.Refresh] at each [Interval].
+// It runs [Manager.Reconcile] for each term that it leads. DESIGN.md has the stored values and
+// the crash points.
 package membership
 
 import (
@@ -88,6 +89,8 @@ type Lead interface {
 	// HandOvers leads to the running term, and has no buffer. The term receives from it while it
 	// works or declines. It then ends its work, and passes the request to Manager.Transfer.
 	HandOvers() chan<- *HandOver
+	// Campaign starts an election at once. The lane must have been opened with a hub.
+	Campaign()
 }
 
 // Config holds what a manager needs. All fields but Sinks and Missed are required.
@@ -107,7 +110,8 @@ type Config struct {
 }
 
 // Manager is one node's part in the membership. It lasts as long as the process, and is safe for
-// concurrent use. Only Leader, Reset, MissingSink and StayForLeader may be called without a hub.
+// concurrent use. Only these methods may be called without a hub: CheckAlone, Describe, Inspect,
+// Leader, MissingSink, Reset and StayForLeader.
 type Manager struct {
 	config  *config.Config
 	sinks   func() (names []string, changing bool)
@@ -130,6 +134,7 @@ type Manager struct {
 	handingOver chan struct{}
 
 	mu          sync.Mutex
+	self        peer.Description  // the part of Describe that does not come from the lanes
 	restsUntil  time.Time         // the node takes no lead before this
 	outside     finding           // why this node is outside the cluster; "" for a member
 	missingSink string            // see MissingSink

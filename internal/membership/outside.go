@@ -75,7 +75,7 @@ func (v view) explain(s status, file listed, subject, node, address, dir string)
 		address, taken = "", fmt.Sprintf(" (%v)", err)
 	}
 	add := fmt.Sprintf("`forebay operator add %s` on a member%s", peer.Arguments(node, address), taken)
-	members := JoinNames(slices.Sorted(maps.Keys(v.roster)))
+	members := joinNames(slices.Sorted(maps.Keys(v.roster)))
 	again := fmt.Sprintf("stop it. To take it in again, move %s away, start it, and type %s", dir, add)
 	say := func(format string, args ...any) string { return admin.AboutNode(subject, fmt.Sprintf(format, args...)) }
 	switch s {
@@ -261,12 +261,12 @@ func refusedAs(peers []peer.Status, hasLog bool) finding {
 		return finding{}
 	}
 	reason := fmt.Sprintf("this node is not known as a member to %s: it was removed or replaced, or they have not yet heard that it was added. "+
-		"Type `forebay operator peers` on %s, and stop this node if the lanes have leaders there and it is not listed", JoinNames(unknowing), unknowing[0])
+		"Type `forebay operator peers` on %s, and stop this node if the lanes have leaders there and it is not listed", joinNames(unknowing), unknowing[0])
 	return finding{reason: reason, guess: true}
 }
 
-// JoinNames gives "n1", "n1 and n2" or "n1, n2 and n3".
-func JoinNames(nodes []string) string {
+// joinNames gives "n1", "n1 and n2" or "n1, n2 and n3".
+func joinNames(nodes []string) string {
 	if len(nodes) < 2 {
 		return strings.Join(nodes, "")
 	}

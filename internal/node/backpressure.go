@@ -55,7 +55,7 @@ func (h *localLane) pressureSettings(c *config.File) backpressure.Settings {
 	return backpressure.Settings{
 		InitialRate: float64(b.InitialRate), MinRate: float64(b.MinRate), MaxRate: gatewayMaxRate(c),
 		Proportional: b.Proportional, Integral: b.Integral, Derived: b.Derived,
-		Interval: time.Duration(c.Batch.Interval), Lanes: int(h.bootstrap.lanes),
+		Interval: time.Duration(c.Batch.Interval), Lanes: int(h.bootstrap.Lanes),
 	}
 }
 
@@ -82,7 +82,7 @@ func gatewayMaxRate(c *config.File) (sum float64) {
 // laneMaxRate is the lane's part of gatewayMaxRate, as its receivers enforce it. lead may be nil.
 func (h *localLane) laneMaxRate(c *config.File, lead *lead) (sum float64) {
 	for _, from := range c.Sources() {
-		share := 1 / float64(h.bootstrap.lanes)
+		share := 1 / float64(h.bootstrap.Lanes)
 		if lead != nil {
 			if s := lead.receiver.named(from.Name); s != nil {
 				if own, all := s.CountPartitions(nil); all > 0 {

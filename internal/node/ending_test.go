@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"forebay/internal/config"
+	"forebay/internal/membership"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -41,7 +42,7 @@ func TestALeadLostWhileATermIsBuilt(t *testing.T) {
 		return nil, fmt.Errorf("adding a sink: %w", lost)
 	}
 	n := newNode(Options{Config: p.config(), Logger: discard(), Stdout: p.stdout}, p.machine)
-	h := &localLane{Node: n, bootstrap: bootstrap{lanes: 1}}
+	h := &localLane{Node: n, bootstrap: membership.Bootstrap{Lanes: 1}}
 	if err := h.runTerm(t.Context(), t.Context(), j.Lane, j.term); !errors.Is(err, lost) {
 		t.Errorf("another failure: %v", err)
 	}

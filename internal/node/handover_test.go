@@ -11,8 +11,8 @@ import (
 	"forebay/internal/record"
 )
 
-// askHandOver gives a lane's term a request without membership's checks. The term goes on only when
-// the answer is read. A node that has lost the lead answers record.ErrLeadLost.
+// askHandOver gives a lane's term a request without membership's checks. The term goes on only
+// when the answer is read. A node that has lost the lead answers record.ErrLeadLost.
 func askHandOver(t *testing.T, h *localLane, to string) <-chan error {
 	t.Helper()
 	done := make(chan error)

@@ -33,7 +33,7 @@ func (h *localLane) receiverConfig(from config.Source, lane, lanes uint32) (rece
 		BlockBytes: int(c.BlockBytes), BlockInterval: time.Duration(c.BlockInterval), Compression: compression,
 		MaxRate: float64(from.MaxRate), MaxBytesRate: float64(from.MaxBytesRate), MaxRatePerPartition: float64(k.MaxRatePerPartition),
 		MetadataRefresh: time.Duration(k.MetadataRefresh), SessionTimeout: time.Duration(k.SessionTimeout),
-		MemoryBytes: int64(h.config.Node.Memory) / 4 / int64(h.bootstrap.lanes), CurrentTLS: encryption, Unpacking: h.unpacking,
+		MemoryBytes: int64(h.config.Node.Memory) / 4 / int64(h.bootstrap.Lanes), CurrentTLS: encryption, Unpacking: h.unpacking,
 		StopGrace: time.Duration(h.config.Node.StopTimeout) / 3, Dial: h.connections.dial,
 		Logger: h.partLogger, Registerer: h.metrics,
 	}

@@ -16,7 +16,7 @@ func TestALoginUsesTheConfigurationInForce(t *testing.T) {
 	}
 	first := withPassword("old")
 	h := &localLane{Node: newNode(Options{Config: first, Logger: discard()}, p.machine)}
-	h.bootstrap.lanes = 1
+	h.bootstrap.Lanes = 1
 	settings, err := h.receiverConfig(first.Sources()[0], 0, 1)
 	if err != nil {
 		t.Fatal(err)

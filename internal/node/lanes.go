@@ -22,7 +22,7 @@ func (n *Node) runLanes(ctx context.Context, dir *datadir.Dir) error {
 		return unlessStopped(ctx, err)
 	}
 	defer leave()
-	lanes := make([]*localLane, boot.lanes)
+	lanes := make([]*localLane, boot.Lanes)
 	for k := range lanes {
 		lanes[k] = &localLane{Node: n, number: uint32(k), dir: dir, bootstrap: boot, handOvers: make(chan *membership.HandOver), damaged: make(chan error, 1)}
 	}
@@ -149,7 +149,7 @@ func (h *localLane) open() (*replicate.Lane, *wal.Log, error) {
 	if err != nil {
 		return nil, nil, errors.Join(err, log.Close())
 	}
-	if err = h.checkAlone(l); err == nil {
+	if err = h.members.CheckAlone(h.number, l, h.dir.Incarnation()); err == nil {
 		err = h.dir.RecordLane(h.number)
 	}
 	if err != nil {
@@ -168,7 +168,7 @@ func (h *localLane) openLog(path string) (*wal.Log, error) {
 	log, err := wal.Open(wal.Config{
 		Dir: path, SnapshotIndex: newest.Index, SnapshotTerm: newest.Term, SnapshotTaken: newest.TakenHere,
 		KeepStart: replicate.KeepStart,
-		RingBytes: int64(h.config.Node.Memory) / 8 / int64(h.bootstrap.lanes), StallTimeout: time.Duration(h.config.WAL.StallTimeout),
+		RingBytes: int64(h.config.Node.Memory) / 8 / int64(h.bootstrap.Lanes), StallTimeout: time.Duration(h.config.WAL.StallTimeout),
 		OnFailure: h.logFailed, LockWait: cmp.Or(h.machine.lockWait, -1), Files: h.machine.files,
 		Logger: h.partLogger, Registerer: h.metrics, Lane: fmt.Sprint(h.number),
 	})
@@ -181,8 +181,8 @@ func (h *localLane) openLog(path string) (*wal.Log, error) {
 func (h *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
 	c, b, limits := h.config, h.bootstrap, h.laneLimits()
 	cfg := replicate.Config{
-		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: h.number, Lanes: b.lanes, Dir: path, Store: log, Incarnation: h.dir.Incarnation(),
-		LogID: b.logID, Voters: b.voters, Join: b.join,
+		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: h.number, Lanes: b.Lanes, Dir: path, Store: log, Incarnation: h.dir.Incarnation(),
+		LogID: b.LogID, Voters: b.Voters, Join: b.Join,
 		InFlightBytes: int64(c.WAL.InFlightBytes), SnapshotBytes: limits.SnapshotBytes,
 		Retention: limits.Retention, MaxBytes: limits.MaxBytes, MinFree: limits.MinFree,
 		HardFree: limits.HardFree, Free: h.laneFree(path),

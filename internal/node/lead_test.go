@@ -292,23 +292,3 @@ func TestANodeWhoseReceiverCannotBeBuilt(t *testing.T) {
 		t.Errorf("got %v, want the key and the file", err)
 	}
 }
-
-// The leader n1 is gone. The first candidate may lack entries and lose, and otherwise needs time
-// to win.
-func TestWhoSucceedsALeader(t *testing.T) {
-	before := leaderTerm{"n1", 5}
-	for _, c := range []struct {
-		now, last    leaderTerm
-		stand, later bool
-	}{
-		{before, before, true, false},
-		{leaderTerm{"", 5}, before, false, true}, // it may be about to vote for another
-		{leaderTerm{"", 6}, before, false, true},
-		{leaderTerm{"", 6}, leaderTerm{"", 6}, true, false},
-		{leaderTerm{"n3", 6}, before, false, false},
-	} {
-		if stand, later := shouldStand(c.now, "n1", c.last); stand != c.stand || later != c.later {
-			t.Errorf("%+v: %v, %v", c, stand, later)
-		}
-	}
-}

@@ -14,7 +14,6 @@ import (
 	"forebay/receiver"
 	"forebay/replicate"
 	"forebay/replicate/peer"
-	"forebay/replicate/state"
 )
 
 // localLane is one lane on this node: its log, its Raft group, and the lead while this node has
@@ -23,7 +22,7 @@ type localLane struct {
 	*Node
 	number    uint32
 	dir       *datadir.Dir
-	bootstrap bootstrap
+	bootstrap membership.Bootstrap
 	// handOvers carries membership's requests to the running term.
 	handOvers chan *membership.HandOver
 	transport atomic.Pointer[peer.Transport]
@@ -43,15 +42,6 @@ type localLane struct {
 	// failure says why the last term could not begin its work. It counts until failedUntil.
 	failure     string
 	failedUntil time.Time
-}
-
-// bootstrap says how to create a lane of which this node has no log.
-type bootstrap struct {
-	lanes  uint32
-	voters []peer.Identity
-	logID  state.LogID
-	// join means that the lane starts empty, and waits for a leader to send the log.
-	join bool
 }
 
 // view returns the open lane and the lead. Either may be nil.

@@ -104,12 +104,11 @@ type Node struct {
 	recent support.Recent
 
 	mu            sync.Mutex
-	address       string           // of HTTP, once it listens
-	stage         string           // the present step of the start; "" afterwards
-	formationWait string           // what the formation waits for, or ""
-	stopping      bool             // the node was told to stop
-	self          peer.Description // the part of describe that does not come from the lanes
-	lanes         []*localLane     // by number, once their count is known
+	address       string       // of HTTP, once it listens
+	stage         string       // the present step of the start; "" afterwards
+	formationWait string       // what the formation waits for, or ""
+	stopping      bool         // the node was told to stop
+	lanes         []*localLane // by number, once their count is known
 }
 
 // machine holds the timeouts and system calls that tests replace.

@@ -99,6 +99,7 @@ type lanePorts struct{ h *localLane }
 
 func (p lanePorts) WhyClosed() string { return p.h.whyClosed() }
 func (p lanePorts) Declines() string  { return p.h.declines() }
+func (p lanePorts) Campaign()         { p.h.transport.Load().Campaign() }
 
 func (p lanePorts) HandOvers() chan<- *membership.HandOver { return p.h.handOvers }
 

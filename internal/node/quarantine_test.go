@@ -1,20 +1,14 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"forebay/internal/datadir"
-	"forebay/replicate"
 	"forebay/replicate/peer"
-	"forebay/wal"
 )
 
 // TestWhatANodeHolds: a new cluster is formed over nodes that hold nothing. One that has lost a
@@ -78,37 +72,6 @@ func TestLanesThatWerePutAsideStay(t *testing.T) {
 	}
 	if left, err := os.ReadDir(filepath.Join(d.Path(), "quarantine")); err != nil || len(left) != before+1 {
 		t.Errorf("left: %v, %v", left, err)
-	}
-}
-
-// After a quarantine the lane is open and empty. The node must still not describe itself as empty.
-func TestWhatANodeSaysOfALaneThatWasPutAside(t *testing.T) {
-	h := bareHost(t, "repair", true)
-	log, err := wal.Open(wal.Config{Dir: h.dir.LanePath(0), Logger: discard()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := replicate.Open(replicate.Config{
-		NodeID: "n1", Gateway: "g", Lanes: 1, Dir: h.dir.LanePath(0), Store: log, Join: true, Logger: discard(),
-		Connect: func(peer.Elects) (raft.Transport, error) {
-			_, nowhere := raft.NewInmemTransport("n1")
-			return nowhere, nil
-		},
-	})
-	if err != nil {
-		t.Fatal(errors.Join(err, log.Close()))
-	}
-	defer func() {
-		if err := errors.Join(l.Close(context.Background()), log.Close()); err != nil {
-			t.Error(err)
-		}
-	}()
-	h.setLane(l)
-	for _, c := range []struct{ found, want []bool }{{nil, []bool{true}}, {[]bool{true}, []bool{true}}, {[]bool{false}, []bool{false}}} {
-		h.self.Empty = c.found
-		if got := h.describe().Empty; !slices.Equal(got, c.want) {
-			t.Errorf("the start found %t, and it says %t", c.found, got)
-		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"forebay/internal/membership"
 	"forebay/internal/repair/mend"
 	"forebay/replicate/peer"
 	"forebay/wal"
@@ -30,7 +31,7 @@ func bareHost(t *testing.T, onCorruption string, cluster bool) *localLane {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &localLane{Node: n, dir: dir, bootstrap: bootstrap{lanes: 1}, damaged: make(chan error, 1)}
+	h := &localLane{Node: n, dir: dir, bootstrap: membership.Bootstrap{Lanes: 1}, damaged: make(chan error, 1)}
 	n.lanes = []*localLane{h}
 	return h
 }

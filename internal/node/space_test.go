@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"forebay/internal/datadir"
+	"forebay/internal/membership"
 )
 
 // TestLimitsAreTheNodes: HARD-CASES 21. One lane may take what the others leave, not a share of
@@ -15,7 +16,7 @@ import (
 func TestLimitsAreTheNodes(t *testing.T) {
 	t.Parallel()
 	n := newNode(Options{Config: newPlace(t, nil, "clicks").config(), Logger: discard()}, thisMachine())
-	h := &localLane{Node: n, dir: &datadir.Dir{}, bootstrap: bootstrap{lanes: 3}}
+	h := &localLane{Node: n, dir: &datadir.Dir{}, bootstrap: membership.Bootstrap{Lanes: 3}}
 	cfg := h.laneConfig("", nil)
 	if want := int64(n.config.WAL.MaxBytes); cfg.MaxBytes != want {
 		t.Errorf("a lane's log is held at %d bytes, and wal.maxBytes is %d", cfg.MaxBytes, want)

@@ -70,7 +70,7 @@ func (n *Node) Support(ctx context.Context, node string) (r admin.SupportReport,
 
 // memberNames lists the members of lane 0. While that is not known, it lists cluster.peers.
 func (n *Node) memberNames() []string {
-	self := n.describe()
+	self := n.members.Describe()
 	if len(self.Members) == 0 {
 		return append([]string{}, self.Listed...)
 	}

@@ -120,12 +120,6 @@ func TestThreeNodesFormACluster(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
 	await(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, func() any { return c.leaders() })
-	// One node's word is not enough to replace a leader that is there (FAULTS 22).
-	lane0 := c.nodes[1].localLanes()[0]
-	l, _ := lane0.view()
-	if at := l.Status(); lane0.standForElection(l, at.Leader, leaderTerm{at.Leader, at.Term}) {
-		t.Errorf("n2 stood for election although %q leads", at.Leader)
-	}
 	c.produce(0, 100)
 	c.awaitDelivered(100)
 	await(t, "a lane to know what the others take", func() bool {
