@@ -28,8 +28,8 @@ type oracle struct {
 	// the record.
 	forgotten map[refusedBy]bool
 	// doubtful are batches that only the surviving disk had cut. Sinks may hold other batches
-	// under their numbers (see replicate/DESIGN.md on recovery from one disk). unproven is true
-	// while such entries are being applied.
+	// under their numbers (see internal/repair/RECOVERY.md). unproven is true while
+	// such entries are being applied.
 	doubtful map[uint64]bool
 	unproven bool
 	// receipts holds the idempotency keys of the accepted posts.

@@ -7,5 +7,5 @@
 //     operator has confirmed it.
 //
 // The package reads no flags and draws no tables; cmd/forebay does that. Nothing in it is safe for
-// concurrent use. ../DESIGN.md argues what a repair gives up.
+// concurrent use. ../GIVING-UP.md and ../RECOVERY.md argue what a repair gives up.
 package offline

@@ -24,8 +24,7 @@ import (
 const unknownBatches = 1000
 
 // repairPlan says how a damaged log goes on. One run of entries stays. A few entries are appended,
-// so that no sink gets a batch twice or mistakes a new batch for an old one. See ../DESIGN.md,
-// "Giving entries up".
+// so that no sink gets a batch twice or mistakes a new batch for an old one. See ../GIVING-UP.md.
 type repairPlan struct {
 	dir       string
 	lane      *Lane
