@@ -40,7 +40,7 @@ type attempt struct {
 // newAttempt rereads the batch's exclusions, because the previous attempt may have added some.
 func newAttempt(ctx context.Context, w *worker, seq uint64) *attempt {
 	a := &attempt{
-		w: w, sink: w.cfg.Sink, reader: w.b.log, refusals: w.b.log, term: ctx, created: time.Now(),
+		w: w, sink: w.cfg.Sink, reader: w.reader, refusals: w.refusals, term: ctx, created: time.Now(),
 		want: w.routes.at(seq), leftOut: map[record.RecordID]struct{}{},
 	}
 	a.info.ID = w.b.id(seq)

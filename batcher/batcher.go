@@ -16,7 +16,7 @@ import (
 // Batcher cuts and delivers one lane for one term of its lead.
 type Batcher struct {
 	cfg     Config
-	log     Log
+	log     Log    // only for handing its parts to the cutter and the workers
 	lane    string // the label
 	logger  *slog.Logger
 	metrics *laneMetrics

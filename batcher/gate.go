@@ -60,7 +60,7 @@ type gatedAttempt struct {
 }
 
 func newGatedAttempt(ctx context.Context, w *worker, f *slot) (*gatedAttempt, error) {
-	g := &gatedAttempt{slot: f, exclusions: len(w.b.log.Excluded(w.cfg.Name, f.seq))}
+	g := &gatedAttempt{slot: f, exclusions: len(w.refusals.Excluded(w.cfg.Name, f.seq))}
 	g.attempt = newAttempt(ctx, w, f.seq)
 	if err := g.noteCut(); err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func (g *gatedAttempt) agrees(refused []record.Refusal) bool {
 		return false // the other attempt may be writing these records
 	}
 	// The batch's exclusions may have changed since the attempt read them.
-	return len(g.w.b.log.Excluded(g.w.cfg.Name, g.slot.seq)) == g.exclusions
+	return len(g.refusals.Excluded(g.w.cfg.Name, g.slot.seq)) == g.exclusions
 }
 
 // inTurn runs step when all earlier batches are done, and no other attempt is settling. The first

@@ -108,14 +108,13 @@ func (w *worker) load() Load {
 // waitingRecords counts the records of the batch at the cursor, and all from there to the log's
 // end.
 func (w *worker) waitingRecords(cursor uint64) (next int64, all float64) {
-	log := w.b.log
-	last, open := log.LastSeq(), log.Open()
+	last, open := w.log.LastSeq(), w.log.Open()
 	var found, batches float64
 	if cursor <= last {
 		batches = float64(last - cursor + 1)
 	}
 	for seq := cursor; seq <= last && found < scannedBatches; seq++ {
-		info, ok := log.Batch(seq)
+		info, ok := w.reader.Batch(seq)
 		if !ok { // numbers were skipped
 			batches = found
 			break

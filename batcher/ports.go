@@ -71,7 +71,8 @@ type RefusalLog interface {
 	LetterLog
 }
 
-// LetterLog passes refused records on, and takes refusals back.
+// LetterLog passes refused records on, and takes refusals back. Its writes return when they are
+// durable. A Send must come before the done of its batch.
 type LetterLog interface {
 	// Send is Refuse for records that go to the sink to. The entry that leaves a record out also
 	// puts it into a later batch for that sink. The error wraps record.ErrTooNew while a node
@@ -80,7 +81,7 @@ type LetterLog interface {
 	// LeftOutParked lists the ids of the parked records that a sink has refused in a batch, and
 	// that leftOut accepts. A later refusal has a higher id. leftOut must not call the log.
 	LeftOutParked(sink string, seq uint64, leftOut func(record.RecordID) bool) []uint64
-	// Unpark takes back the refusals of these parked records, and returns when that is durable.
+	// Unpark takes back the refusals of these parked records. The ids must ascend.
 	Unpark(ctx context.Context, sink string, seq uint64, ids []uint64) error
 }
 

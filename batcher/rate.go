@@ -105,8 +105,7 @@ func (p *window) admit(ctx context.Context, seq uint64) (records int64, held tim
 // count counts the sink's letters and the records of its topics. The log knows only the sum of
 // all topics.
 func (p *window) count(ctx context.Context, seq uint64) (records int64, err error) {
-	log := p.w.b.log
-	info, ok := log.Batch(seq)
+	info, ok := p.w.reader.Batch(seq)
 	if !ok {
 		return 0, fmt.Errorf("batch %s: %w", p.w.b.id(seq), record.ErrReleased)
 	}
@@ -119,7 +118,7 @@ func (p *window) count(ctx context.Context, seq uint64) (records int64, err erro
 	if want == nil {
 		return records + info.Records, nil
 	}
-	err = log.Read(ctx, seq, record.ReadSoFar{}, want, func(*record.Record) error {
+	err = p.w.reader.Read(ctx, seq, record.ReadSoFar{}, want, func(*record.Record) error {
 		records++
 		return nil
 	})

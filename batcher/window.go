@@ -155,7 +155,7 @@ func (p *window) isNext(seq uint64) bool {
 	if len(p.slots) == 0 {
 		return p.atCursor(seq)
 	}
-	_, there := p.w.b.log.Batch(seq)
+	_, there := p.w.reader.Batch(seq)
 	return there
 }
 

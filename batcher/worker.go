@@ -14,7 +14,7 @@ import (
 // watchInterval is how often a destination is checked between two deliveries.
 const watchInterval = 10 * time.Second
 
-// workerLog is the part of the log that a worker uses. Only attempts read records.
+// workerLog is the part of the log that a worker needs to follow and move its sink's cursor.
 type workerLog interface {
 	LeadVerifier
 	BatchIndex
@@ -25,11 +25,14 @@ type workerLog interface {
 // its window. Other goroutines may use calling, resumed, and the fields that mu guards.
 type worker struct {
 	b       *Batcher
-	log     workerLog
 	cfg     SinkConfig
 	logger  *slog.Logger
 	metrics *sinkMetrics
 	routes  routes
+
+	log      workerLog
+	reader   BatchReader
+	refusals RefusalLog
 
 	opened bool
 	job    *job // the batch being delivered at the cursor; nil between batches
@@ -54,7 +57,7 @@ type worker struct {
 
 func newWorker(b *Batcher, cfg SinkConfig) *worker {
 	w := &worker{
-		b: b, log: b.log, cfg: cfg,
+		b: b, cfg: cfg, log: b.log, reader: b.log, refusals: b.log,
 		logger:  b.logger.With("sink", cfg.Name),
 		metrics: b.metrics.forSink(b.lane, cfg.Name),
 		routes:  newRoutes(&cfg),
