@@ -9,7 +9,11 @@ import (
 
 // installer is the state machine that the running Raft uses. Open restores the local snapshot
 // itself, so every snapshot that Raft restores comes from a leader.
-type installer struct{ *machine }
+type installer struct {
+	*machine
+	// log is the whole store. The machine only reports its progress, and never deletes.
+	log Store
+}
 
 // Restore implements raft.FSM. It replaces the state, and then treats the log as follows:
 //
@@ -29,11 +33,11 @@ func (i installer) Restore(r io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
-	first, last, err := bounds(i.store)
+	first, last, err := bounds(i.log)
 	if err != nil {
 		return err
 	}
-	if held, err := logHolds(i.store, first, last, index, term); err != nil {
+	if held, err := logHolds(i.log, first, last, index, term); err != nil {
 		return err
 	} else if held {
 		i.restored(st, index)
@@ -53,7 +57,7 @@ func (i installer) Restore(r io.ReadCloser) error {
 	i.floorMu.Lock()
 	i.logFloor.Store(index + 1)
 	i.floorMu.Unlock()
-	return resetLog(i.store, index, term)
+	return resetLog(i.log, index, term)
 }
 
 // errLogReplaced ends a lane after Restore has deleted a log that went beyond the snapshot. Raft

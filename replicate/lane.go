@@ -218,7 +218,7 @@ func (l *Lane) startRaft() error {
 	if l.transport != nil {
 		transport = withRequests(transport, requests)
 	}
-	r, err := raft.NewRaft(rc, installer{l.machine}, logs, raftStable{l.stable, l.unstable, l.cfg.AtDisk}, l.snapshots, transport)
+	r, err := raft.NewRaft(rc, installer{l.machine, l.store}, logs, raftStable{l.stable, l.unstable, l.cfg.AtDisk}, l.snapshots, transport)
 	if err != nil {
 		return fmt.Errorf("starting raft: %w", err)
 	}

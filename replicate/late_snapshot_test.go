@@ -64,7 +64,7 @@ func testOlderSnapshot(t *testing.T, otherTerm bool) {
 	if err := sink.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := (installer{l.machine}).Restore(io.NopCloser(bytes.NewReader(content))); err != nil {
+	if err := (installer{l.machine, l.store}).Restore(io.NopCloser(bytes.NewReader(content))); err != nil {
 		t.Fatal(err)
 	}
 	if next := l.next("a"); next != 1 {

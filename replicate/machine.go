@@ -17,7 +17,7 @@ import (
 // machine owns the replicated state. It implements raft.FSM and raft.BatchingFSM. Raft calls it
 // from one goroutine. All other goroutines only read the state, under mu.
 type machine struct {
-	store     Store
+	store     ProgressTracker
 	snapshots *snapshotStore
 	metrics   *laneMetrics
 	// fatal is called once when this node must stop.
@@ -57,7 +57,7 @@ type response struct {
 	term uint64
 }
 
-func newMachine(store Store, snapshots *snapshotStore, m *laneMetrics) *machine {
+func newMachine(store ProgressTracker, snapshots *snapshotStore, m *laneMetrics) *machine {
 	return &machine{store: store, snapshots: snapshots, metrics: m, st: state.New(), changed: make(chan struct{})}
 }
 
