@@ -37,7 +37,7 @@ func TestRewindCutsFirst(t *testing.T) {
 	if diff := cmp.Diff([]record.Epoch{epochOf(0, 0)}, l.term.Epochs("a", 0)); diff != "" {
 		t.Error(diff)
 	}
-	if r := l.Rewound(); len(r) != 1 || r[0].First != 2 || r[0].Last != 5 {
+	if r := l.RewoundAfter(0, 2); len(r) != 1 || r[0].First != 2 || r[0].Last != 5 {
 		t.Errorf("rewound %v", r)
 	}
 	if err := l.term.Rewind(t.Context(), record.Rewind{Topic: "a", TopicID: topicA, Base: 6, Next: 2}); !errors.Is(err, record.ErrRefused) {

@@ -155,9 +155,6 @@ func (v views) Epochs(topic string, partition int32) []record.Epoch {
 	return query(v, func(st *state.State) []record.Epoch { return st.Epochs(topic, partition) })
 }
 
-// Rewound lists the newest rewinds, oldest first.
-func (v views) Rewound() []record.Rewound { return query(v, (*state.State).Rewound) }
-
 // ParkedAfter lists up to limit parked records whose IDs are above id, by ID.
 func (v views) ParkedAfter(id uint64, limit int) []state.ParkedRef {
 	return query(v, func(st *state.State) []state.ParkedRef { return st.ParkedAfter(id, limit) })

@@ -113,6 +113,3 @@ func (s *State) Epochs(topic string, partition int32) []record.Epoch {
 	}
 	return out
 }
-
-// Rewound lists the newest rewinds, oldest first. At most maxHistory are kept.
-func (s *State) Rewound() []record.Rewound { return slices.Clone(s.rewound) }

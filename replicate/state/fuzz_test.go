@@ -123,7 +123,7 @@ func goOn(t *testing.T, s *State, entries [][]byte) {
 		s.Layout(s.LastSeq())
 		s.Parked()
 		s.Gaps()
-		s.Rewound()
+		s.RewoundAfter(0, maxHistory)
 	}
 	again, err := Unmarshal(s.Marshal(nil))
 	if err != nil {

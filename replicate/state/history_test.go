@@ -82,7 +82,7 @@ func TestRewind(t *testing.T) {
 		{name: "goes back, and is no gap", setup: cutAfter(epochs(3, 5, 6)), entry: back(130, 115), check: func(t *testing.T, l *log) {
 			wantNext(t, l, "t", 0, idA, 115)
 			wantEpochs(t, l, epochAt(3, 100), epochAt(5, 110))
-			diff(t, []record.Rewound{{Topic: "t", TopicID: idA, First: 115, Last: 129, At: at0}}, l.s.Rewound())
+			diff(t, []record.Rewound{{Topic: "t", TopicID: idA, First: 115, Last: 129, At: at0}}, l.s.RewoundAfter(0, maxHistory))
 			if len(l.s.Gaps()) != 0 {
 				t.Errorf("gaps %v", l.s.Gaps())
 			}
@@ -242,8 +242,8 @@ func TestGoldenSnapshotWithHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(s.Epochs("t", 0)) != 1 || len(s.Epochs("t", 1)) != 0 || len(s.Rewound()) != 1 || got[4] != snapshotHistory {
-		t.Errorf("version %d, epochs %v, rewound %v", got[4], s.Epochs("t", 0), s.Rewound())
+	if len(s.Epochs("t", 0)) != 1 || len(s.Epochs("t", 1)) != 0 || len(s.RewoundAfter(0, maxHistory)) != 1 || got[4] != snapshotHistory {
+		t.Errorf("version %d, epochs %v, rewound %v", got[4], s.Epochs("t", 0), s.RewoundAfter(0, maxHistory))
 	}
 	diff(t, []record.SinkState{
 		{Name: "files", Cursor: 2, Behind: 1, Destination: "file:/out", Delivered: 1},

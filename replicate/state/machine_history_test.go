@@ -93,7 +93,7 @@ func (m *model) sinkBack(e SinkBack) bool {
 
 // checkHistory compares the fields that came with 0.3. Those of sinks are compared with the sinks.
 func (x *machine) checkHistory(rt *rapid.T) {
-	same(rt, "rewound", x.m.rewound, x.log.s.Rewound())
+	same(rt, "rewound", x.m.rewound, x.log.s.RewoundAfter(0, maxHistory))
 	for at := range x.m.positions {
 		same(rt, fmt.Sprint("epochs of ", at), append([]record.Epoch(nil), x.m.epochs[at]...), x.log.s.Epochs(at.topic, at.partition))
 	}
