@@ -251,7 +251,7 @@ func (s *Sink) readIfThere(path string) ([]byte, error) {
 	return content, err
 }
 
-func removeIfThere(fsys fsys, path string) error {
+func removeIfThere(fsys files, path string) error {
 	if err := fsys.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -43,6 +43,7 @@ type files interface {
 	Create(path string) (file, error)
 	// OpenLane opens the lock file of a lane, and makes it if it is missing.
 	OpenLane(path string) (laneFile, error)
+	// Remove fails with fs.ErrNotExist if the path has no entry.
 	Remove(path string) error
 }
 
@@ -55,7 +56,8 @@ type renamer interface {
 	Replace(tmp, final string) error
 }
 
-// file is a temporary file that is being written.
+// file is a temporary file that is being written. Each write appends. The content is durable when
+// Sync returns, and Close does not sync.
 type file interface {
 	io.WriteCloser
 	Sync() error

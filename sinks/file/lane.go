@@ -68,7 +68,7 @@ func termText(term uint64) []byte {
 }
 
 // checkTerm fails unless term holds the lane. Each publication calls it under the lane's lock.
-func checkTerm(lane laneFile, term uint64) error {
+func checkTerm(lane laneState, term uint64) error {
 	held, err := heldTerm(lane)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func fenced(held, term uint64) error {
 
 // heldTerm reads the term that holds the lane. A power cut can leave the file empty or full of
 // zeros. Both mean no term. That is safe, because no earlier leader survives a power cut.
-func heldTerm(lane laneFile) (uint64, error) {
+func heldTerm(lane laneState) (uint64, error) {
 	content, err := lane.Read()
 	if err != nil {
 		return 0, fmt.Errorf("reading the term that holds the lane: %w", err)

@@ -131,7 +131,7 @@ func (c *claim) want() sinks.Claim {
 
 // checkOwner refuses a target that has another owner or an unknown format, or that should have an
 // owner and has none.
-func (c *claim) checkOwner(ctx context.Context, tx Tx) (is owner, owned bool, err error) {
+func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned bool, err error) {
 	is, err = c.readOwner(ctx, tx, "generation")
 	switch {
 	case errors.Is(err, errNoRow) || c.traits.Server && NoTable.Is(err):
@@ -158,7 +158,7 @@ func (c *claim) checkOwner(ctx context.Context, tx Tx) (is owner, owned bool, er
 		sinks.ErrForeign, of, c.elsewhere(), release))
 }
 
-func (c *claim) writeOwner(ctx context.Context, tx Tx, is owner, owned bool) error {
+func (c *claim) writeOwner(ctx context.Context, tx Querier, is owner, owned bool) error {
 	want := c.want()
 	var node any
 	if want.Node != "" {
@@ -230,7 +230,7 @@ func (c *claim) beginEmpty(ctx context.Context, tx Tx, owned bool) error {
 
 // raiseTerm checks the lane's row and stores the term. After the commit, a lower term applies
 // nothing.
-func (c *claim) raiseTerm(ctx context.Context, tx Tx) (err error) {
+func (c *claim) raiseTerm(ctx context.Context, tx Querier) (err error) {
 	id := &c.id
 	c.lane, err = c.readLane(ctx, tx, locked)
 	if errors.Is(err, errNoRow) {

@@ -128,7 +128,8 @@ type RowWriter interface {
 // definitions.
 type FileTx interface {
 	Tx
-	// MakeOwnTables makes the sink's own tables, or brings them up to date.
+	// MakeOwnTables makes the sink's own tables, or brings them up to date. It comes first in the
+	// transaction of a claim, and is durable with its commit.
 	MakeOwnTables(ctx context.Context) error
 	// CheckFile fails if the path no longer leads to the open file.
 	CheckFile() error
@@ -136,7 +137,8 @@ type FileTx interface {
 	Flush(ctx context.Context) error
 }
 
-// ServerTx is the Tx of a server, where many transactions write at once.
+// ServerTx is the Tx of a server, where many transactions write at once. Only Lock and the locks
+// of rows put them in order. The methods that ServerTx adds make nothing durable.
 type ServerTx interface {
 	Tx
 	// OwnTables lists the sink's own tables. The first is forebay_sinks.
@@ -148,7 +150,8 @@ type ServerTx interface {
 	// Evict ends the connection of this lane that has the [Mark.Session]. With "" it ends all
 	// other connections of the lane. It skips those that the user may not end.
 	Evict(ctx context.Context, session string) error
-	// Try fails if the server does not accept the statements for a prepared table.
+	// Try fails if the server does not accept the statements for a prepared table. It writes
+	// no row.
 	Try(ctx context.Context, t *Table) error
 }
 

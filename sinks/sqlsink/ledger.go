@@ -57,7 +57,7 @@ type owner struct {
 }
 
 // readOwner reads the owner of the target. generation is the SQL for that column.
-func (l *layout) readOwner(ctx context.Context, tx Tx, generation string) (o owner, err error) {
+func (l *layout) readOwner(ctx context.Context, tx Querier, generation string) (o owner, err error) {
 	renamed := "1" // a file does not store it
 	if l.traits.Server {
 		renamed = "renamed"
@@ -91,7 +91,7 @@ const (
 	unlocked = false
 )
 
-func (g *ledger) readLane(ctx context.Context, tx Tx, lock bool) (row laneRow, err error) {
+func (g *ledger) readLane(ctx context.Context, tx Querier, lock bool) (row laneRow, err error) {
 	query := `SELECT term, next, pruned_below, ` + g.traits.Applied + ` FROM ` + g.own("lanes") + ofLane
 	if lock && g.traits.Server {
 		query += ` FOR UPDATE`
@@ -110,7 +110,7 @@ func (g *ledger) readLane(ctx context.Context, tx Tx, lock bool) (row laneRow, e
 // writeLane stores the lane's row, which the transaction has locked. It writes even if nothing
 // changes, so that the commit makes all earlier commits durable. A server may skip an update that
 // changes nothing, so there it also counts the writes.
-func (g *ledger) writeLane(ctx context.Context, tx Tx, row laneRow) error {
+func (g *ledger) writeLane(ctx context.Context, tx Querier, row laneRow) error {
 	set := ` SET term = ?, next = ?, pruned_below = ?, had = ?`
 	if g.traits.Server {
 		set += `, writes = writes + 1`
@@ -120,7 +120,7 @@ func (g *ledger) writeLane(ctx context.Context, tx Tx, row laneRow) error {
 
 // checkLane reads the lane's row. It checks that no higher term holds the lane, and that the
 // database has all that the sink has seen in it.
-func (g *ledger) checkLane(ctx context.Context, tx Tx, known progress, lock bool) (laneRow, error) {
+func (g *ledger) checkLane(ctx context.Context, tx Querier, known progress, lock bool) (laneRow, error) {
 	lane, err := g.readLane(ctx, tx, lock)
 	switch {
 	case errors.Is(err, errNoRow) || NoTable.Is(err):
@@ -148,7 +148,7 @@ func (g *ledger) errPruned(seq, below uint64) error {
 func (l *layout) elsewhere() string { return sinks.Elsewhere(l.traits.Elsewhere) }
 
 // enter adds a batch to the ledger.
-func (g *ledger) enter(ctx context.Context, tx Tx, seq uint64, rows int64) error {
+func (g *ledger) enter(ctx context.Context, tx Querier, seq uint64, rows int64) error {
 	return tx.Exec(ctx, `INSERT INTO `+g.own("ledger")+` (target, log_id, lane, seq, gateway, sink, term, at, `+g.dialect.Quote("rows")+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		append(g.withLane(), int64(seq), g.id.Gateway, g.id.Sink, int64(g.id.Term), time.Now().UnixMilli(), rows)...)
 }
@@ -156,7 +156,7 @@ func (g *ledger) enter(ctx context.Context, tx Tx, seq uint64, rows int64) error
 // advance records a batch as applied in the lane's row, and prunes the ledger. The lane's row is
 // enough to prove the progress. So the database does not look restored if somebody deletes more
 // of the ledger.
-func (g *ledger) advance(ctx context.Context, tx Tx, lane laneRow, seq uint64, known progress) error {
+func (g *ledger) advance(ctx context.Context, tx Querier, lane laneRow, seq uint64, known progress) error {
 	before := lane.pruned
 	lane.applied, lane.next, lane.pruned = max(lane.applied, seq), max(lane.next, known.next), max(lane.pruned, known.oldest)
 	if err := g.writeLane(ctx, tx, lane); err != nil || lane.pruned == before {

@@ -284,7 +284,7 @@ type search struct{ careful, aborts bool }
 // write applies the rows of one table in order. After a failed statement it halves the rows that
 // hold the bad one. After a bad row it begins with one row and doubles. So a bad row costs about
 // 2 log₂ d statements, where d is its distance from the one before.
-func (s search) write(ctx context.Context, tx Tx, rows []*Row) error {
+func (s search) write(ctx context.Context, tx RowWriter, rows []*Row) error {
 	window, suspects := len(rows), 0
 	for len(rows) > 0 {
 		try := min(window, len(rows))

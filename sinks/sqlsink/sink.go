@@ -210,7 +210,7 @@ func (s ServerSink) Watch(ctx context.Context) error {
 
 // Owner reads the owner of the sink's target. generation is the SQL for that column. The error is
 // [sinks.ErrAbsent] if the database stores no owner.
-func (s *Sink) Owner(ctx context.Context, tx Tx, generation string) (sinks.Claim, error) {
+func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.Claim, error) {
 	o, err := s.readOwner(ctx, tx, generation)
 	if errors.Is(err, errNoRow) || NoTable.Is(err) {
 		err = fmt.Errorf("%w: the database does not say whose the table is", sinks.ErrAbsent)

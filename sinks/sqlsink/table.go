@@ -92,7 +92,7 @@ func (s *Stored) column(name string) *StoredColumn {
 
 // plan returns the table, and the statements that must run before it takes rows. stored is nil if
 // the table is missing. The error is a [Misfit].
-func (l *layout) plan(tx Tx, name string, stored *Stored) (t *Table, changes []string, err error) {
+func (l *layout) plan(tx Definer, name string, stored *Stored) (t *Table, changes []string, err error) {
 	t = l.newTable(name)
 	switch {
 	case stored == nil && !l.target.Create:
@@ -153,7 +153,7 @@ func (l *layout) bind(ctx context.Context, tx Tx, name string, stored *Stored) (
 }
 
 // define makes a table or adds its missing columns.
-func (l *layout) define(ctx context.Context, tx Tx, name string, stored *Stored) error {
+func (l *layout) define(ctx context.Context, tx Definer, name string, stored *Stored) error {
 	_, changes, err := l.plan(tx, name, stored)
 	for _, statement := range changes {
 		switch err := tx.Define(ctx, statement); {

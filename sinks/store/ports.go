@@ -8,9 +8,8 @@ import (
 
 // Store is a folder in an object store. Names are relative to it, and have slashes.
 //
-// It is safe for concurrent use. Each call returns soon after its context ends. A write is durable
-// when it returns nil, and every later read and listing sees it. A write that returns an error may
-// have taken effect, or may still do so at any later time.
+// It is safe for concurrent use. Each call returns soon after its context ends. A write that
+// returns an error may have taken effect, or may still do so at any later time.
 //
 // The name of a batch's file may quote a record. So the error of a call about such files counts as
 // private, unless it is a [NamelessError].
@@ -21,7 +20,8 @@ type Store interface {
 	Close()
 }
 
-// Objects are small, and are written in one step.
+// Objects are small, and are written in one step. A write is durable when it returns nil, and
+// every later read and listing sees it.
 type Objects interface {
 	// PutIfAbsent makes an object. It gives ErrExists if the name is taken. Of several calls for
 	// one name, only one takes effect.
@@ -37,6 +37,9 @@ type Objects interface {
 
 // Uploads are PutIfAbsent in steps, for the files of batches. Nobody sees an upload before it is
 // completed. Any process may complete it, and it makes an object at most once.
+//
+// Each step is durable when it returns nil, and every later read and listing sees it. The parts
+// may be sent in any order, after Begin and before Complete.
 type Uploads interface {
 	// Begin starts an upload, and returns its ID.
 	Begin(ctx context.Context, name string) (id string, err error)
