@@ -96,7 +96,7 @@ func servePageFile(page WebPage) http.HandlerFunc {
 	}
 }
 
-func serveHistory(page WebPage) endpoint {
+func serveHistory(page PageUpdates) endpoint {
 	return func(r *http.Request) (any, error) {
 		query := r.URL.Query()
 		span, err := time.ParseDuration(cmp.Or(query.Get("span"), "5m"))
@@ -107,7 +107,7 @@ func serveHistory(page WebPage) endpoint {
 	}
 }
 
-func servePartitionRows(page WebPage) endpoint {
+func servePartitionRows(page PageLists) endpoint {
 	const maxMatch = 300 // bytes: the longest name of a topic, and a few words
 	return func(r *http.Request) (any, error) {
 		query := r.URL.Query()
@@ -124,7 +124,7 @@ func servePartitionRows(page WebPage) endpoint {
 	}
 }
 
-func serveBatchRows(page WebPage) endpoint {
+func serveBatchRows(page PageLists) endpoint {
 	return func(r *http.Request) (any, error) {
 		query := r.URL.Query()
 		state := cmp.Or(query.Get("state"), "completed")
@@ -143,7 +143,7 @@ func serveBatchRows(page WebPage) endpoint {
 	}
 }
 
-func serveOneBatch(page WebPage) endpoint {
+func serveOneBatch(page PageLists) endpoint {
 	return func(r *http.Request) (any, error) {
 		id, err := record.ParseBatchID(r.PathValue("batch"))
 		if err != nil {

@@ -24,7 +24,7 @@ const (
 // eventStreams serves the updates of the page. A Gate never evicts a connection that is being
 // answered, so only some viewers get an open stream. The others get one event, and ask again.
 type eventStreams struct {
-	page WebPage
+	page PageUpdates
 	open atomic.Int64
 }
 

@@ -37,41 +37,44 @@ type Reporter interface {
 }
 
 // SinkControl changes sinks. A change is durable in the log when its method returns nil.
-// After an error it may have been made in some lanes.
+// A change of all lanes takes one lane after the other, so after an error some may have it.
 type SinkControl interface {
 	// PauseSink pauses or resumes a sink. Resuming also retries a blocked or failed sink at once.
 	PauseSink(ctx context.Context, name string, paused bool) error
 	// AcceptMissing resumes a sink whose destination is empty or lacks delivered batches.
-	// Those batches are given up.
+	// Those batches are given up when the sink opens next. Until then only the memory of each
+	// lane's leader holds the acceptance.
 	AcceptMissing(ctx context.Context, name string) error
 	// RemoveSink forgets a sink in one lane. givesUpFrom must be the sink's cursor there.
 	RemoveSink(ctx context.Context, name string, givesUpFrom record.BatchID) error
 }
 
-// ParkedStore reads, discards and redrives parked records.
+// ParkedStore reads, discards and redrives parked records. A change is durable in the lane's log
+// when its method returns nil. Concurrent changes take effect in the order of that log.
 type ParkedStore interface {
 	// ListParked lists the records in the order of their [Place], as the lanes' leaders know
 	// them. It fails while there is no log to ask.
 	ListParked(ctx context.Context, part Part) (List[Parked], error)
 	// ParkedRecord reads one parked record from the log.
 	ParkedRecord(ctx context.Context, lane uint32, id uint64) (record.Record, error)
-	// DiscardParked forgets records of one lane. That is durable when it returns nil.
+	// DiscardParked forgets records of one lane.
 	DiscardParked(ctx context.Context, lane uint32, ids []uint64) error
 	// RedriveParked takes records of one lane out of the parked ones, and has a later batch carry
-	// each to its sink. That is durable when it returns nil.
+	// each to its sink.
 	RedriveParked(ctx context.Context, r Redrive) (Redriven, error)
 }
 
-// IntakeControl lets an intake go on that waits for an operator.
+// IntakeControl lets an intake go on that waits for an operator. A decision is durable in the log
+// when its method returns nil. The intake goes on only after it is durable.
 type IntakeControl interface {
 	// ListGaps lists the gaps in the order of their [Place], as the lanes' leaders know them.
 	// It fails while there is no log to ask.
 	ListGaps(ctx context.Context, part Part) (List[Gap], error)
-	// SkipGap lets a waiting partition go on. The gap is durable in the log when it returns nil.
-	// With preview, it only returns the gap that it would record.
+	// SkipGap lets a waiting partition go on, and records the gap. With preview, it only returns
+	// the gap that it would record.
 	SkipGap(ctx context.Context, topic string, partition int32, preview bool) (Gap, error)
 	// AcceptCluster goes on with a Kafka cluster other than the one that the log's records
-	// came from.
+	// came from. The lanes accept one after the other, so after an error some may have accepted.
 	AcceptCluster(ctx context.Context, id string) error
 }
 
@@ -107,7 +110,8 @@ type Membership interface {
 	ReplaceMember(ctx context.Context, old, node, address string) (Change, error)
 }
 
-// Leadership moves the lead of lanes. A method returns after the lead has moved.
+// Leadership moves the lead of lanes. A method returns after the lead has moved. The choice is not
+// stored, so the lead may move again at any time.
 type Leadership interface {
 	// TransferLead makes another node lead a lane. If to is "", that is the lane's preferred
 	// node, or else any healthy one.

@@ -14,7 +14,8 @@ import (
 )
 
 // Reloader changes the configuration of a running gateway. A [Node] may implement it. who names
-// the operator, for the history.
+// the operator, for the history. The leader of lane 0 makes the changes one at a time. A change is
+// durable in the log before any node takes it.
 type Reloader interface {
 	// Reload makes all nodes take their files. After ErrConflict nothing has changed.
 	Reload(ctx context.Context, who string, dryRun bool) (Reloaded, error)

@@ -61,8 +61,9 @@ type OneOf []any
 func routes(o Options, g *guard) []Route {
 	return slices.Concat(
 		readingRoutes(o, g),
-		listRoutes(o.Node),
-		changingRoutes(o.Node),
+		sinkRoutes(o.Node),
+		parkedRoutes(o.Node),
+		intakeRoutes(o.Node),
 		offsetRoutes(o.Node),
 		clusterRoutes(o.Node),
 		reloadRoutes(o.Node),
@@ -102,50 +103,58 @@ func readingRoutes(o Options, g *guard) []Route {
 	}}
 }
 
-func listRoutes(node Node) []Route {
-	paging := []Parameter{
+// paging lists the parameters of a route that [serveList] serves.
+func paging() []Parameter {
+	return []Parameter{
 		{"lane", uint32(0), "Only this lane."},
 		{"limit", uint64(100), "Asks for a page of at most this many items."},
 		{"after", "0-0", `Asks for the page after the one that had this "next".`},
 	}
-	return []Route{{
-		Pattern: "GET /api/v1/gaps", Who: Readers, Summary: "The gaps: all as an array, or a page.",
-		Query: paging, Answer: OneOf{[]Gap{}, GapPage{}}, Serve: serveList("gaps", node.ListGaps),
-	}, {
-		Pattern: "GET /api/v1/parked", Who: Readers, Summary: "References to the parked records: all as an array, or a page.",
-		Query: paging, Answer: OneOf{[]Parked{}, ParkedPage{}}, Serve: serveList("parked", node.ListParked),
-	}, {
-		// Kafka restricts who reads a record, so this server must not show it to everyone.
-		Pattern: "GET /api/v1/parked/{lane}/{id}", Who: Operators, Summary: "One parked record, with its contents.",
-		Answer: Record{}, Serve: serveParkedRecord(node),
-	}}
 }
 
-func changingRoutes(node Node) []Route {
+func sinkRoutes(sinks SinkControl) []Route {
 	return []Route{{
 		Pattern: "POST /api/v1/sinks/{name}/pause", Summary: "Stops deliveries to a sink.",
-		Answer: struct{}{}, Serve: servePause(node),
+		Answer: struct{}{}, Serve: servePause(sinks),
 	}, {
 		Pattern: "POST /api/v1/sinks/{name}/resume", Summary: "Lets a sink go on, or retries it at once.",
-		Body: SinkResumption{}, Answer: struct{}{}, Serve: serveResume(node),
+		Body: SinkResumption{}, Answer: struct{}{}, Serve: serveResume(sinks),
 	}, {
 		Pattern: "POST /api/v1/sinks/{name}/remove", Summary: "Forgets a sink that is no longer configured, in one lane.",
 		Body: SinkRemoval{GivesUpFrom: "0-42"}, Needs: []string{"givesUpFrom"},
-		Answer: struct{}{}, Serve: serveRemoveSink(node),
+		Answer: struct{}{}, Serve: serveRemoveSink(sinks),
+	}}
+}
+
+func parkedRoutes(parked ParkedStore) []Route {
+	return []Route{{
+		Pattern: "GET /api/v1/parked", Who: Readers, Summary: "References to the parked records: all as an array, or a page.",
+		Query: paging(), Answer: OneOf{[]Parked{}, ParkedPage{}}, Serve: serveList("parked", parked.ListParked),
+	}, {
+		// Kafka restricts who reads a record, so this server must not show it to everyone.
+		Pattern: "GET /api/v1/parked/{lane}/{id}", Who: Operators, Summary: "One parked record, with its contents.",
+		Answer: Record{}, Serve: serveParkedRecord(parked),
 	}, {
 		Pattern: "POST /api/v1/parked/discard", Summary: "Forgets parked records of one lane for good.",
-		Body: Discard{IDs: []uint64{1}}, Answer: struct{}{}, Serve: serveDiscard(node),
+		Body: Discard{IDs: []uint64{1}}, Answer: struct{}{}, Serve: serveDiscard(parked),
 	}, {
 		Pattern: "POST /api/v1/parked/redrive", Summary: "Gives parked records of one lane to their sinks again.",
-		Body: Redrive{IDs: []uint64{1}}, Answer: Redriven{}, Serve: serveRedrive(node),
+		Body: Redrive{IDs: []uint64{1}}, Answer: Redriven{}, Serve: serveRedrive(parked),
+	}}
+}
+
+func intakeRoutes(intake IntakeControl) []Route {
+	return []Route{{
+		Pattern: "GET /api/v1/gaps", Who: Readers, Summary: "The gaps: all as an array, or a page.",
+		Query: paging(), Answer: OneOf{[]Gap{}, GapPage{}}, Serve: serveList("gaps", intake.ListGaps),
 	}, {
 		Pattern: "POST /api/v1/gaps/skip", Summary: "Lets a waiting partition go on, and records the gap.",
 		Body: Skip{Topic: "clicks", Partition: new(int32(0))}, Needs: []string{"topic", "partition"},
-		Answer: Gap{}, Serve: serveSkip(node),
+		Answer: Gap{}, Serve: serveSkip(intake),
 	}, {
 		Pattern: "POST /api/v1/receiver/accept-cluster", Summary: "Goes on with another Kafka cluster.",
 		Body: AcceptCluster{Cluster: "MkU3OEVBNTcwNTJENDM2Qk"}, Needs: []string{"cluster"},
-		Answer: struct{}{}, Serve: serveAcceptCluster(node),
+		Answer: struct{}{}, Serve: serveAcceptCluster(intake),
 	}}
 }
 
