@@ -53,7 +53,7 @@ func (d *claimer) setHolders(ctx context.Context, name string, h holders) error 
 }
 
 // Forget removes the values of a removed sink, so that another sink can take its name.
-func Forget(ctx context.Context, l logState, t *replicate.Term, name string) error {
+func Forget(ctx context.Context, l laneFacts, t *replicate.Term, name string) error {
 	for _, key := range []string{unseenKey(name), heldKey(name), routesKey(name), formerKey(name)} {
 		if _, there := l.Value(key); there {
 			if err := t.Set(ctx, key, ""); err != nil {

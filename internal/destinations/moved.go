@@ -98,7 +98,7 @@ func (r *Registry) CheckPlaces(l *replicate.Lane, s *LaneState) error {
 
 // checkMove returns nil if place is the recorded place of an exactly-once sink, or if the
 // destination was moved there. It changes nothing.
-func (r *Registry) checkMove(ctx context.Context, l logState, known record.SinkState, sink sinks.Sink, place string) error {
+func (r *Registry) checkMove(ctx context.Context, l laneFacts, known record.SinkState, sink sinks.Sink, place string) error {
 	identity, _ := l.Identity()
 	owner := sinks.Claim{Gateway: r.config.Node.Gateway, LogID: identity.LogID.String(), Sink: known.Name, Node: r.config.Node.ID}
 	err := Same(ctx, owner, known, sink, place)
