@@ -15,8 +15,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"forebay/internal/system"
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -119,12 +118,12 @@ func (h *harness) stream(t *testing.T, s scenario, perSecond float64) streamed {
 		t.Fatal(err)
 	}
 	for _, name := range names {
-		info, err := os.Stat(name)
-		if err != nil {
+		var info unix.Stat_t
+		if err := unix.Stat(name, &info); err != nil {
 			t.Fatal(err)
 		}
-		named := system.Changed(info) // a file gets its name when it is complete
-		err = eachLine(name, func(line []byte) {
+		named := time.Unix(info.Ctim.Unix()) // a file gets its name when it is complete
+		err := eachLine(name, func(line []byte) {
 			if from := due(numberIn(line)); from.After(warm) {
 				out.filed = append(out.filed, named.Sub(from))
 			}

@@ -59,8 +59,3 @@ func ThreadClock() func() (time.Duration, error) {
 // Child returns the attributes for a child process. macOS does not kill it with its parent, so the
 // parent must. With ownGroup it gets its own process group, which Ctrl-C does not reach.
 func Child(ownGroup bool) *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: ownGroup} }
-
-// Changed returns when a file was last written or renamed.
-func Changed(info os.FileInfo) time.Time {
-	return time.Unix(info.Sys().(*syscall.Stat_t).Ctimespec.Unix())
-}

@@ -73,8 +73,3 @@ func ThreadClock() func() (time.Duration, error) {
 func Child(ownGroup bool) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: ownGroup}
 }
-
-// Changed returns when a file was last written or renamed.
-func Changed(info os.FileInfo) time.Time {
-	return time.Unix(info.Sys().(*syscall.Stat_t).Ctim.Unix())
-}
