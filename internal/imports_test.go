@@ -48,6 +48,7 @@ var allowed = map[string][]string{
 		"internal/repair/offline", "internal/support",
 	},
 
+	"internal/advice":       {},
 	"internal/backpressure": {},
 	"internal/certs":        {},
 	"internal/dirs":         {},
@@ -64,7 +65,9 @@ var allowed = map[string][]string{
 }
 
 // anyRoom lists small rooms that every room may import.
-var anyRoom = []string{"internal/dirs", "internal/metrics", "internal/retry", "internal/system"}
+var anyRoom = []string{
+	"internal/advice", "internal/dirs", "internal/metrics", "internal/retry", "internal/system",
+}
 
 // allowedInTests lists the further rooms that a room's tests may import.
 var allowedInTests = map[string][]string{

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/advice"
 	"forebay/internal/lanefile"
 	"forebay/internal/record"
 	"forebay/replicate/peer"
@@ -79,7 +80,7 @@ func Open(cfg Config) (*Lane, error) {
 	l.control = newSlots(controlSlots)
 	if err := l.open(); err != nil {
 		l.cancel()
-		return nil, errors.Join(fmt.Errorf("opening lane %d: %w", cfg.Lane, err), l.teardown())
+		return nil, errors.Join(advice.While(err, "opening lane %d", cfg.Lane), l.teardown())
 	}
 	l.loops.Go(l.housekeep)
 	return l, nil
@@ -161,7 +162,7 @@ func (l *Lane) findLogEnd(index, term uint64) (lanefile.LogEnd, error) {
 	}
 	var e raft.Log
 	if err := l.store.ReadStart(last, &e); err != nil {
-		return newest, fmt.Errorf("reading the log's last entry: %w", err)
+		return newest, advice.While(err, "reading the log's last entry")
 	}
 	newest.Observe(last, e.Term)
 	return newest, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/advice"
 	"forebay/internal/lanefile"
 )
 
@@ -84,6 +85,9 @@ func TestDamagedTermAndVote(t *testing.T) {
 			var bad *StableError
 			if !errors.As(err, &bad) || bad.Path != path || !strings.Contains(err.Error(), "`forebay wal verify`") {
 				t.Fatalf("got %v", err)
+			}
+			if summary := advice.Summary(err); !strings.HasPrefix(err.Error(), summary+"; nothing was changed") {
+				t.Errorf("the summary of %q is %q", err, summary)
 			}
 			f := stableFile(t, cfg.Dir, store)
 			if looked := f.Check(); !errors.As(looked, &bad) || !strings.HasSuffix(err.Error(), looked.Error()) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
+
+	"forebay/internal/advice"
 )
 
 // Store is the log on this node's disk. All methods are safe for concurrent use.
@@ -84,7 +86,7 @@ func logHolds(store EntryReader, first, last, index, term uint64) (bool, error) 
 	}
 	var l raft.Log
 	if err := store.ReadStart(index, &l); err != nil {
-		return false, fmt.Errorf("reading the entry of an installed snapshot: %w", err)
+		return false, advice.While(err, "reading the entry of an installed snapshot")
 	}
 	return l.Term == term, nil
 }
@@ -101,7 +103,7 @@ func resetLog(store Store, index, term uint64) error {
 		return nil
 	}
 	if err := store.DeleteRange(first, last); err != nil {
-		return fmt.Errorf("removing the log below an installed snapshot: %w", err)
+		return advice.While(err, "removing the log below an installed snapshot")
 	}
 	return nil
 }

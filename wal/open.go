@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidwall/wal"
 
+	"forebay/internal/advice"
 	"forebay/internal/dirs"
 	"forebay/internal/logfile"
 	"forebay/internal/system"
@@ -61,7 +62,7 @@ func Open(cfg Config) (*Log, error) {
 	if err != nil {
 		// Errors from closing would add nothing to err.
 		_ = l.release()
-		return nil, fmt.Errorf("opening the log in %s: %w", cfg.Dir, err)
+		return nil, advice.While(err, "opening the log in %s", cfg.Dir)
 	}
 	l.watchdog.start(cfg.StallTimeout, l.stalled)
 	l.trimmer.Go(l.trimLoop)
@@ -146,7 +147,7 @@ func (l *Log) initialize(s *logfile.Survey) (*logfile.Survey, error) {
 	// resetFiles replaces a mark that is lost or unreadable.
 	l.marks, err = logfile.OpenMark(l.files, l.p)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !dirs.Unreadable(err) {
-		return nil, fmt.Errorf("opening the mark: %w", err)
+		return nil, advice.While(err, "opening the mark")
 	}
 	tail, err := l.resetFiles(before)
 	if err != nil {
@@ -252,13 +253,13 @@ func (l *Log) adopt(s *logfile.Survey, f *findings) error {
 	l.first, l.last = s.Manifest.First, tail.last
 	l.prev, l.lastTerm = entryID{s.Manifest.PrevIndex, s.Manifest.PrevTerm}, f.tail.Term
 	if err := l.repairTail(s, f, tail); err != nil {
-		return fmt.Errorf("repairing the last segment: %w", err)
+		return advice.While(err, "repairing the last segment")
 	}
 	if err := l.adoptManifest(s, f, tailFirst); err != nil {
 		return fmt.Errorf("opening the manifest: %w", err)
 	}
 	if l.marks, err = logfile.OpenMark(l.files, l.p); err != nil {
-		return fmt.Errorf("opening the mark: %w", err)
+		return advice.While(err, "opening the mark")
 	}
 	if err := l.writeMark(&segmentPlan{first: tail.first, last: tail.last, size: tail.size, lastCRC: tail.lastCRC}); err != nil {
 		return fmt.Errorf("writing the mark: %w", err)

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 
+	"forebay/internal/advice"
 	"forebay/internal/dirs"
 )
 
@@ -68,7 +69,7 @@ func OpenStable(dir string, own Owner) (*Stable, error) {
 	switch {
 	case err == nil:
 		if _, err := CheckStable(path, LockWait); err != nil {
-			return nil, fmt.Errorf("opening %s: %w", path, err)
+			return nil, advice.While(err, "opening %s", path)
 		}
 		return openStableFile(path, own)
 	case !errors.Is(err, fs.ErrNotExist):

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"forebay/internal/advice"
 	"forebay/internal/datadir"
 	"forebay/internal/repair/mend"
 	"forebay/replicate"
@@ -65,7 +66,7 @@ func (h *localLane) mend(ctx context.Context, damaged error) error {
 	if beyond {
 		return h.leaveCluster(ctx, damaged)
 	}
-	h.setStage("the log is damaged, and is being mended from the other nodes: " + mend.Summary(damaged))
+	h.setStage("the log is damaged, and is being mended from the other nodes: " + advice.Summary(damaged))
 	defer h.setStage("")
 	path := h.dir.LanePath(h.number)
 	newest, err := replicate.NewestSnapshot(path)

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"forebay/internal/repair/mend"
+	"forebay/internal/advice"
 )
 
 // leaveCluster handles a lane that cannot be mended. It waits until this node is out of all lanes,
@@ -13,7 +13,7 @@ func (h *localLane) leaveCluster(ctx context.Context, cause error) error {
 	if len(h.hub().Peers()) == 0 {
 		return cause
 	}
-	h.setStage("it cannot be mended, and is brought up anew once the other nodes can do without this one: " + mend.Summary(cause))
+	h.setStage("it cannot be mended, and is brought up anew once the other nodes can do without this one: " + advice.Summary(cause))
 	defer h.setStage("")
 	h.logger.Warn("the lane cannot be mended, and this node leaves all lanes to come back without it", "lane", h.number, "reason", cause)
 	if h.members.Leave(ctx) != nil {

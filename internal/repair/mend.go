@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"forebay/internal/advice"
 	"forebay/internal/logfile"
 )
 
@@ -93,7 +94,7 @@ var ErrNoEnd = errors.New("the end of the log cannot be read, or is damaged and 
 //   - fs.ErrNotExist: there is no log.
 func (h *Held) Mend(ctx context.Context, cfg Mending) (*Mended, error) {
 	if _, err := h.Finish(); err != nil {
-		return nil, fmt.Errorf("ending a repair that was begun: %w", err)
+		return nil, advice.While(err, "ending a repair that was begun")
 	}
 	s, err := h.survey()
 	if err != nil {
@@ -117,7 +118,7 @@ func (h *Held) Mend(ctx context.Context, cfg Mending) (*Mended, error) {
 			break
 		}
 		if err := m.segment(want); err != nil {
-			return nil, fmt.Errorf("segment %s: %w", logfile.SegmentName(want.first), err)
+			return nil, advice.While(err, "segment %s", logfile.SegmentName(want.first))
 		}
 	}
 	if len(m.out.Lacking) == 0 && m.changed {

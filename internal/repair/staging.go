@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"forebay/internal/advice"
 	"forebay/internal/logfile"
 )
 
@@ -127,7 +128,7 @@ func (st *staging) commit(remove, leftovers []string) (string, error) {
 	err := st.h.begin(sw, leftovers)
 	st.begun = sw.Version > 0 // a write that failed may still have reached the disk
 	if err != nil {
-		return "", fmt.Errorf("beginning the %s: %w", st.noun, err)
+		return "", advice.While(err, "beginning the %s", st.noun)
 	}
 	return st.place, st.h.carryOut(sw)
 }

@@ -128,8 +128,9 @@ func TestMendWhatCannotBeOpened(t *testing.T) {
 		_ = h.Close()
 		var damage *logfile.CorruptError
 		if !errors.As(err, &damage) || damage.Segment != file || !errors.Is(err, system.ErrBadStructure) {
-			t.Errorf("%s: %+v, %v", file, done, err)
+			t.Fatalf("%s: %+v, %v", file, done, err)
 		}
+		logtest.WantContext(t, err)
 		if diff := cmp.Diff(before, logtest.Contents(t, cfg.Dir)); diff != "" {
 			t.Errorf("%s: something was changed: %s", file, diff)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/advice"
 	"forebay/internal/logfile"
 )
 
@@ -67,6 +68,15 @@ func Contents(t testing.TB, dir string) map[string]string {
 	return files
 }
 
+// WantContext requires that the summary of err lacks only the end of its text. It lacks more if
+// fmt.Errorf has wrapped damage, in place of advice.While.
+func WantContext(t testing.TB, err error) {
+	t.Helper()
+	if summary := advice.Summary(err); !strings.HasPrefix(err.Error(), summary) {
+		t.Errorf("the summary %q lacks context of %q", summary, err)
+	}
+}
+
 // WantDamage requires that open returns a CorruptError and changes nothing in dir.
 func WantDamage(t testing.TB, dir string, open func() (io.Closer, error)) *logfile.CorruptError {
 	t.Helper()
@@ -85,6 +95,7 @@ func WantDamage(t testing.TB, dir string, open func() (io.Closer, error)) *logfi
 			t.Errorf("error does not say %q: %v", part, err)
 		}
 	}
+	WantContext(t, err)
 	after := Contents(t, dir)
 	if len(before) != len(after) {
 		t.Errorf("refusing to open changed the directory: %d files, then %d", len(before), len(after))

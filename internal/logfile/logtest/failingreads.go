@@ -94,6 +94,8 @@ func EachFailedRead(t *testing.T, dir string, try func(t *testing.T, files *Fail
 				t.Errorf("look %d, at %s: taken for damage: %t, by %v", n, file, bad, err)
 			case bad && (damage.Segment != file || !strings.Contains(err.Error(), "`forebay wal verify`")):
 				t.Errorf("look %d, at %s: %v", n, file, err)
+			case bad:
+				WantContext(t, err)
 			}
 		}
 		if tried < 5 {

@@ -2,7 +2,6 @@ package mend
 
 import (
 	"errors"
-	"strings"
 
 	"forebay/internal/lanefile"
 	"forebay/internal/logfile"
@@ -20,24 +19,4 @@ func Classify(err error) (log, beyond bool) {
 	beyond = errors.As(err, &stable) || errors.As(err, &snapshot) && !snapshot.Newer ||
 		errors.Is(err, lanefile.ErrLogLost) || errors.Is(err, replicate.ErrDiverged)
 	return log, beyond
-}
-
-// advised is an error whose text ends with advice for the operator of a node that has stopped.
-type advised interface {
-	error
-	// Summary is the text without the advice.
-	Summary() string
-}
-
-// Summary describes damage without its advice, for a caller that repairs it or has its own advice.
-//
-// It keeps the context that other errors have put in front. fmt.Errorf has no field for that, so
-// the context is whatever precedes the whole text of the cause. No wording matters here.
-func Summary(damaged error) string {
-	cause, ok := errors.AsType[advised](damaged)
-	if !ok {
-		return damaged.Error()
-	}
-	prefix, _, _ := strings.Cut(damaged.Error(), cause.Error())
-	return prefix + cause.Summary()
 }

@@ -2,9 +2,9 @@ package mend
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 
+	"forebay/internal/advice"
 	"forebay/internal/lanefile"
 	"forebay/internal/logfile"
 )
@@ -14,11 +14,13 @@ func TestTheStatusOfARepairGivesNoAdvice(t *testing.T) {
 	corrupt := &logfile.CorruptError{Dir: "d", Segment: "log/1", Offset: -1, Expected: "a", Found: "b"}
 	stable := &lanefile.StableError{Path: "stable.db", What: "it is empty"}
 	for want, err := range map[string]error{
-		"opening: log is damaged: d/log/1: expected a, found b":                    fmt.Errorf("opening: %w", corrupt),
-		"stable.db, which holds Raft's term and vote, cannot be used: it is empty": stable,
+		"opening: log is damaged: d/log/1: expected a, found b":                            advice.While(corrupt, "opening"),
+		"the log of lane 2 cannot be mended: log is damaged: d/log/1: expected a, found b": &Error{Lane: 2, Err: corrupt},
+		"the log of lane 2 cannot be mended; n2: away":                                     &Error{Lane: 2, Peers: []PeerError{{Node: "n2", Err: errors.New("away")}}},
+		"stable.db, which holds Raft's term and vote, cannot be used: it is empty":         stable,
 		"no advice": errors.New("no advice"),
 	} {
-		if got := Summary(err); got != want {
+		if got := advice.Summary(err); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -82,7 +82,7 @@ type PeerError struct {
 // Error names the lane, the entries, and what each node said.
 func (e *Error) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "the log of lane %d cannot be mended", e.Lane)
+	b.WriteString(e.Context())
 	if e.Err != nil {
 		fmt.Fprintf(&b, ": %v", e.Err)
 	}
@@ -98,6 +98,9 @@ func (e *Error) Error() string {
 	}
 	return b.String()
 }
+
+// Context implements advice.Wrapper.
+func (e *Error) Context() string { return fmt.Sprintf("the log of lane %d cannot be mended", e.Lane) }
 
 // Unwrap returns the reason.
 func (e *Error) Unwrap() error { return e.Err }

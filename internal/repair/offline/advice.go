@@ -1,8 +1,8 @@
 package offline
 
 import (
+	"forebay/internal/advice"
 	"forebay/internal/hint"
-	"forebay/internal/repair/mend"
 )
 
 // inLane adds --lane to the `forebay wal` commands that an error names. A command that reads all
@@ -12,4 +12,4 @@ func inLane(err error, lane uint32) error {
 }
 
 // withoutAdvice leaves the log's advice out of damage, for a caller that gives its own.
-func withoutAdvice(err error) error { return hint.Reword(err, mend.Summary(err)) }
+func withoutAdvice(err error) error { return hint.Reword(err, advice.Summary(err)) }
