@@ -34,12 +34,13 @@ update = { minutes = "minutes + excluded.minutes" }
 			t.Fatal(errs)
 		}
 	}
-	says := func(want string) {
+	says := func(want string) (out string) {
 		t.Helper()
 		d.await("the sink to say: "+want, func() bool {
-			out, _, _ := d.command("sinks list -o json")
+			out, _, _ = d.command("sinks list -o json")
 			return strings.Contains(out, want)
 		})
+		return out
 	}
 	d.produce(0, "a|2")
 	d.awaitSinks("idle", 2, "totals")
@@ -50,6 +51,17 @@ update = { minutes = "minutes + excluded.minutes" }
 	edit("'int(", "'flaot(")
 	resume()
 	says("unknown name flaot")
+	for _, two := range []struct{ from, to, first string }{
+		{"'split(", "'spilt(", "unknown name spilt"},
+		{"mode =", "one = 1\nflaot = 2\nmode =", "sqlite.one: unknown key"},
+	} {
+		edit(two.from, two.to)
+		resume()
+		if out := says(two.first); strings.Contains(out, "flaot") {
+			t.Errorf("the status names more than the first problem: %s", out)
+		}
+		edit(two.to, two.from)
+	}
 	edit("'flaot(", "'float(")
 	edit(`table = "totals"`, `table = "other"`)
 	resume()

@@ -32,7 +32,7 @@ type leadChanges struct {
 	mu       sync.Mutex
 	running  map[string]*sinkVersion // nil for a sink that is stopped, or could not be claimed
 	followed *setup                  // the last one that was worked through
-	failures []string                // of that round
+	failures []error                 // of that round
 }
 
 func newLeadChanges(claim destinations.Lead, s *setup) *leadChanges {
@@ -241,7 +241,7 @@ func (c *leadChanges) showWait(s *setup) {
 	reasons := c.waiting(s)
 	c.mu.Lock()
 	if c.followed == s && len(c.failures) > 0 {
-		reasons = slices.DeleteFunc(slices.Clone(c.failures), func(text string) bool { return text == errTopicsWait.Error() })
+		reasons = sortedTexts(slices.DeleteFunc(slices.Clone(c.failures), func(err error) bool { return errors.Is(err, errTopicsWait) }))
 	}
 	c.mu.Unlock()
 	if in := c.intake.Load(); len(reasons) > 0 && c.topicsWait(s) {
@@ -276,18 +276,20 @@ func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, s
 
 // noteRound records how a setup was worked through. It tells whether there are new failures.
 func (c *leadChanges) noteRound(s *setup, errs []error) (news bool) {
-	var failures []string
-	for _, err := range errs {
-		if err != nil {
-			failures = append(failures, err.Error())
-		}
-	}
-	slices.Sort(failures)
+	failures := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return err == nil })
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	news = len(failures) > 0 && !slices.Equal(failures, c.failures)
+	news = len(failures) > 0 && !slices.Equal(sortedTexts(failures), sortedTexts(c.failures))
 	c.followed, c.failures = s, failures
 	return news
+}
+
+func sortedTexts(errs []error) (texts []string) {
+	for _, err := range errs {
+		texts = append(texts, err.Error())
+	}
+	slices.Sort(texts)
+	return texts
 }
 
 // unfollowed says what of the setup in force is not at work in the lane. final is false while
@@ -302,7 +304,7 @@ func (h *localLane) unfollowed() (open []string, final bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.followed == s {
-		return c.failures, true
+		return sortedTexts(c.failures), true
 	}
 	return open, false
 }

@@ -8,9 +8,9 @@ import (
 	"os"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 
+	"forebay/internal/admin"
 	"forebay/internal/config"
 	"forebay/internal/destinations"
 	"forebay/internal/forward"
@@ -25,7 +25,8 @@ import (
 type remap struct {
 	// settings are in force. The pointer changes only when they do.
 	settings *config.Sink
-	// rejected says why the file's mapping was not taken. It is nil if it was taken.
+	// rejected says why the file's mapping was not taken. It is nil if it was taken. It names
+	// only the first problem, because the status has room for one line.
 	rejected error
 }
 
@@ -86,6 +87,9 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 	if err == nil && file == nil { // it came through a pipe, or is gone
 		return
 	}
+	if problems, ok := errors.AsType[config.Problems](err); ok {
+		err = problems[:1]
+	}
 	for {
 		was := version.remap.Load()
 		now := &remap{settings: was.settings, rejected: err}
@@ -93,9 +97,7 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 			now.settings, now.rejected = remapped(was.settings, file.Sinks[name])
 		}
 		if now.rejected != nil {
-			// The status has room for one line. An error of several problems has a line for each.
-			first, _, _ := strings.Cut(now.rejected.Error(), "\n")
-			now.rejected = fmt.Errorf("the mapping in %s was not taken at the last resume: %s", path, first)
+			now.rejected = fmt.Errorf("the mapping in %s was not taken at the last resume: %s", path, admin.OneLine(now.rejected))
 		}
 		if !version.remap.CompareAndSwap(was, now) { // two resumes at once
 			continue
@@ -126,7 +128,15 @@ func remapped(is *config.Sink, file config.Sink) (*config.Sink, error) {
 		_, err = checkSettings(next, mapper)
 	}
 	if err != nil {
-		return is, err
+		return is, firstJoined(err)
 	}
 	return &next, nil
+}
+
+// firstJoined returns the first of the errors that err joins, or else err.
+func firstJoined(err error) error {
+	if all, ok := err.(interface{ Unwrap() []error }); ok {
+		return firstJoined(all.Unwrap()[0])
+	}
+	return err
 }
