@@ -206,7 +206,7 @@ func (d *decoder) decodeTable(key string, table map[string]any, fields []field) 
 		case planned(full):
 			d.add(full, "not in this version of Forebay")
 		default:
-			d.add(full, "%s%s", unknownKey, d.kinds.advice(key, name, table[name], slices.Sorted(maps.Keys(targets))))
+			d.add(full, "%v%s", errUnknownKey, d.kinds.advice(key, name, table[name], slices.Sorted(maps.Keys(targets))))
 		}
 	}
 }

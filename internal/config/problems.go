@@ -20,8 +20,8 @@ type Problem struct {
 	Line    int
 	Key     string
 	Message string
-	// missing says that the file lacks a required key.
-	missing bool
+	// missing says that the file lacks a required key. unknown says that no version has the key.
+	missing, unknown bool
 }
 
 // String returns "file:line: key: message".
@@ -81,19 +81,22 @@ func (s *source) add(key, format string, args ...any) {
 	}
 	s.problems = append(s.problems, Problem{
 		File: s.file, Line: line, Key: key, Message: fmt.Sprintf(format, args...),
-		missing: slices.ContainsFunc(args, isErrRequired),
+		missing: cites(args, setting.ErrRequired), unknown: cites(args, errUnknownKey),
 	})
 }
 
-func isErrRequired(arg any) bool {
-	err, ok := arg.(error)
-	return ok && errors.Is(err, setting.ErrRequired)
+// cites tells whether one of a message's arguments is the error target.
+func cites(args []any, target error) bool {
+	return slices.ContainsFunc(args, func(arg any) bool {
+		err, ok := arg.(error)
+		return ok && errors.Is(err, target)
+	})
 }
 
 func (s *source) full() bool { return len(s.problems) > maxProblems }
 
-// unknownKey begins the message for a key that no version has.
-const unknownKey = "unknown key"
+// errUnknownKey is the problem of a key that no version has.
+var errUnknownKey = errors.New("unknown key")
 
 // addUnlessFollows adds the found problems, except those that follow from a recorded one:
 //   - problems of the same key, of a table around it, or of a key within it,
@@ -103,7 +106,7 @@ func (s *source) addUnlessFollows(found Problems) {
 	follows := func(p Problem) bool {
 		return slices.ContainsFunc(noted, func(n Problem) bool {
 			return n.Key == p.Key || beneath(n.Key, p.Key) || beneath(p.Key, n.Key) ||
-				parent(n.Key) == parent(p.Key) && strings.HasPrefix(n.Message, unknownKey) && p.missing
+				parent(n.Key) == parent(p.Key) && n.unknown && p.missing
 		})
 	}
 	for _, p := range found {
