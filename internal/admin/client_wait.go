@@ -76,7 +76,7 @@ func (g Goal) remaining(c Cluster) (stage, figures string) {
 // leaving node has to stay for now.
 func problemsWith(c Cluster, node string) string {
 	words := ""
-	for _, problem := range c.ProblemsOf(node) {
+	for _, problem := range c.problemsBeginningWith(node) {
 		words += "; " + problem
 	}
 	return words

@@ -27,13 +27,12 @@ type Cluster struct {
 	Outside bool `json:"outside,omitempty"`
 }
 
-// AboutNode makes an entry of Cluster.Problems that ProblemsOf finds.
-// what is the text that follows the node's name.
+// AboutNode makes an entry of Cluster.Problems about one node. what follows the node's name.
 func AboutNode(node, what string) string { return node + " " + what }
 
-// ProblemsOf returns the problems that are about one node. It goes by the text, because that is
-// all that a node of 0.2 sends.
-func (c Cluster) ProblemsOf(node string) (problems []string) {
+// problemsBeginningWith returns the problems that AboutNode has made for one node. It goes by the
+// text, because that is all that a node of 0.2 sends.
+func (c Cluster) problemsBeginningWith(node string) (problems []string) {
 	for _, problem := range c.Problems {
 		if strings.HasPrefix(problem, AboutNode(node, "")) {
 			problems = append(problems, problem)

@@ -107,9 +107,12 @@ func (d *diagnosis) quote(text string) string {
 	return strings.TrimRight(text, ". ") + "."
 }
 
-// reported tells whether a text repeats one that a finding quotes. A node may put the lane or the
-// sink in front of it, so the two need not be equal. No wording matters here.
-func (d *diagnosis) reported(text string) bool {
+// repeatsQuote tells whether a text contains one that a finding quotes. A node may put the lane or
+// the sink in front of it, so the two need not be equal. No wording matters here.
+//
+// It compares texts because a status has no field that ties a reason to its lane or sink. The
+// status, or a lane's part of it, can come from a node of 0.2.
+func (d *diagnosis) repeatsQuote(text string) bool {
 	return slices.ContainsFunc(d.quoted, func(q string) bool { return strings.Contains(text, q) })
 }
 
@@ -311,7 +314,7 @@ func (d *diagnosis) configs() {
 func (d *diagnosis) reasons() {
 	var unreported []string
 	for _, reason := range d.status.Reasons {
-		if !d.reported(reason) {
+		if !d.repeatsQuote(reason) {
 			unreported = append(unreported, reason)
 		}
 	}
