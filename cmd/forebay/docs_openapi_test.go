@@ -8,7 +8,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -251,24 +250,37 @@ func (s *schemas) fields(t reflect.Type) object {
 		if !strings.Contains(options, "omit") {
 			schema, required = s.orNull(f.Type), append(required, name)
 		}
-		maps.Copy(schema, s.description(t, "."+f.Name))
+		if text := s.comment(t, "."+f.Name); text != "" {
+			schema["description"] = withJSONNames(text, t)
+		}
 		properties[name] = schema
 	}
 	schema := object{"type": "object", "properties": properties, "required": required}
-	maps.Copy(schema, s.description(t, ""))
+	if text := s.comment(t, ""); text != "" {
+		schema["description"] = withJSONNames(text, t)
+	}
 	return schema
 }
 
-// description returns the comment of a type, or of its ".Field".
-func (s *schemas) description(t reflect.Type, field string) object {
+// withJSONNames rewrites a comment for a reader who knows only the JSON. It replaces the Go name
+// of each field of t that has another name there, apart from case.
+func withJSONNames(comment string, t reflect.Type) string {
+	for _, f := range reflect.VisibleFields(t) {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if name != "" && name != "-" && !strings.EqualFold(name, f.Name) {
+			comment = regexp.MustCompile(`\b`+f.Name+`\b`).ReplaceAllLiteralString(comment, strings.ToUpper(name[:1])+name[1:])
+		}
+	}
+	return comment
+}
+
+// comment returns the comment of a type, or of its ".Field", in one line.
+func (s *schemas) comment(t reflect.Type, field string) string {
 	dir, ours := strings.CutPrefix(t.PkgPath(), "forebay/")
 	if ours && s.comments[dir] == nil {
 		s.comments[dir] = typeComments(s.t, dir)
 	}
-	if text := strings.Join(strings.Fields(s.comments[dir][t.Name()+field]), " "); text != "" {
-		return object{"description": text}
-	}
-	return nil
+	return strings.Join(strings.Fields(s.comments[dir][t.Name()+field]), " ")
 }
 
 // typeComments reads the comments of a package's structs and their fields.

@@ -24,7 +24,7 @@ type Status struct {
 	LogID   string   `json:"logId"`
 	Ready   bool     `json:"ready"`
 	Reasons []string `json:"reasons"`
-	// Problems lists what is wrong, worst first. The server fills it in with Diagnose.
+	// Problems lists what is wrong, worst first. The server derives it from the other fields.
 	Problems []Finding `json:"problems"`
 	Lanes    []Lane    `json:"lanes"`
 	// Config has the limits that override the file. A node of 0.2 leaves it out.
