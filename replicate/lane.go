@@ -221,7 +221,7 @@ func (l *Lane) startRaft() error {
 	}
 	r, err := raft.NewRaft(rc, installer{l.machine, l.store}, logs, raftStable{l.stable, l.unstable, l.cfg.AtDisk}, l.snapshots, transport)
 	if err != nil {
-		return fmt.Errorf("starting raft: %w", err)
+		return advice.While(err, "starting raft")
 	}
 	l.raft = r
 	l.running.Store(r)

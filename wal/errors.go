@@ -32,8 +32,11 @@ type FailedError struct {
 }
 
 // Error says what failed and that the log stays closed to writes.
-func (e *FailedError) Error() string {
-	return fmt.Sprintf("%s to %s failed, the log takes nothing more until it is opened again: %v", e.Op, e.Path, e.Err)
+func (e *FailedError) Error() string { return fmt.Sprintf("%s: %v", e.Context(), e.Err) }
+
+// Context is the text of Error without the cause.
+func (e *FailedError) Context() string {
+	return fmt.Sprintf("%s to %s failed, the log takes nothing more until it is opened again", e.Op, e.Path)
 }
 
 // Unwrap returns the system's error.

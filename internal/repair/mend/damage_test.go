@@ -18,6 +18,7 @@ func TestTheStatusOfARepairGivesNoAdvice(t *testing.T) {
 		"the log of lane 2 cannot be mended: log is damaged: d/log/1: expected a, found b": &Error{Lane: 2, Err: corrupt},
 		"the log of lane 2 cannot be mended; n2: away":                                     &Error{Lane: 2, Peers: []PeerError{{Node: "n2", Err: errors.New("away")}}},
 		"stable.db, which holds Raft's term and vote, cannot be used: it is empty":         stable,
+		"lane 2 of node n1: log is damaged: d/log/1: expected a, found b":                  &RotError{Node: "n1", Lane: 2, Damage: []*logfile.CorruptError{corrupt, corrupt}},
 		"no advice": errors.New("no advice"),
 	} {
 		if got := advice.Summary(err); got != want {

@@ -209,7 +209,14 @@ func (e *RotError) Error() string {
 	if n := len(e.Damage) - 1; n > 0 {
 		more = fmt.Sprintf(" (and %d more)", n)
 	}
-	return fmt.Sprintf("lane %d of node %s: %v%s", e.Lane, e.Node, e.Damage[0], more)
+	return e.inLane(e.Damage[0].Error()) + more
+}
+
+// Summary describes the first damage without its advice.
+func (e *RotError) Summary() string { return e.inLane(e.Damage[0].Summary()) }
+
+func (e *RotError) inLane(text string) string {
+	return fmt.Sprintf("lane %d of node %s: %s", e.Lane, e.Node, text)
 }
 
 // Unwrap returns the damage.
