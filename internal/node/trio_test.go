@@ -120,6 +120,10 @@ func TestThreeNodesFormACluster(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
 	await(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, func() any { return c.leaders() })
+	// One node's word is not enough to replace a leader that is there (FAULTS 22).
+	if c.nodes[1].hub().ConfirmDown("n1", []string{"n1", "n2", "n3"}) {
+		t.Error("n2 may stand for election although n1 leads")
+	}
 	c.produce(0, 100)
 	c.awaitDelivered(100)
 	await(t, "a lane to know what the others take", func() bool {
