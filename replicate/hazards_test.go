@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The hazards of raft by their numbers in wal/DESIGN.md, as far as they are met
+// The hazards of raft by their numbers in wal/RAFT.md, as far as they are met
 // here; the others are there.
 
 // TestRaftHazard1LatencyIsWaitPlusSync: raft syncs on its main loop, so whatever

@@ -15,7 +15,7 @@ import (
 	"forebay/internal/logfile/logtest"
 )
 
-// These tests cover the hazards of raft 1.8.0 that concern the log, numbered as in DESIGN.md.
+// These tests cover the hazards of raft 1.8.0 that concern the log, numbered as in RAFT.md.
 // Hazards 1, 2 and 7 are tested in package replicate, and hazard 3 in replicate/peer.
 
 // TestRaftHazard4AWriteThatLandsLate: after a store that was given up, raft asks for the same
