@@ -5,6 +5,8 @@ import (
 	"flag"
 	"os"
 	"os/exec"
+	"runtime/debug"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -14,9 +16,18 @@ import (
 // childEnv is set in a process that runs one test by itself.
 const childEnv = "FOREBAY_TEST_CHILD"
 
-// parallelTests is the default of -parallel. It exceeds the number of cores of a small machine,
-// because these tests mostly wait for timers.
-const parallelTests = 6
+// parallelTests returns the default of -parallel. It exceeds the number of cores of a small
+// machine, because these tests mostly wait for timers.
+//
+// The race detector makes each node several times slower. Six clusters at once can then starve one
+// another of CPU, until no lane keeps a leader.
+func parallelTests() int {
+	race := debug.BuildSetting{Key: "-race", Value: "true"}
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, race) {
+		return 4
+	}
+	return 6
+}
 
 // TestMain sets the process up for many nodes at once, and finds goroutines that outlive them.
 func TestMain(m *testing.M) {
@@ -28,7 +39,7 @@ func TestMain(m *testing.M) {
 		}
 	}
 	// The command line is parsed later, so it still wins.
-	if err := flag.Set("test.parallel", strconv.Itoa(parallelTests)); err != nil {
+	if err := flag.Set("test.parallel", strconv.Itoa(parallelTests())); err != nil {
 		panic(err)
 	}
 	if os.Getenv(childEnv) != "" {
