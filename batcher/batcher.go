@@ -25,10 +25,10 @@ type Batcher struct {
 	limits    atomic.Pointer[Cuts] // in force; cfg has those of the start
 	newLimits chan struct{}        // capacity 1
 
-	// mu guards workers and crew. The slice is replaced and never changed: read it with sinks.
+	// mu guards workers and group. The slice is replaced and never changed: read it with sinks.
 	mu      sync.Mutex
 	workers []*worker
-	crew    *crew // nil unless the cutter runs
+	group   *workerGroup // nil unless the cutter runs
 
 	running  atomic.Bool
 	begun    chan struct{} // closed when Run has started the workers
@@ -76,11 +76,11 @@ func (b *Batcher) Run(ctx context.Context) error {
 	defer close(b.stopped)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	c := &crew{ctx: ctx, fail: cancel}
+	group := &workerGroup{ctx: ctx, fail: cancel}
 	b.mu.Lock()
-	b.crew = c
+	b.group = group
 	for _, w := range b.workers {
-		c.start(w)
+		group.start(w)
 	}
 	b.mu.Unlock()
 	close(b.begun)
@@ -88,9 +88,9 @@ func (b *Batcher) Run(ctx context.Context) error {
 		cancel(err)
 	}
 	b.mu.Lock()
-	b.crew = nil
+	b.group = nil
 	b.mu.Unlock()
-	c.all.Wait()
+	group.all.Wait()
 	for _, w := range b.sinks() {
 		w.metrics.end()
 	}

@@ -37,8 +37,8 @@ func (b *Batcher) SetCuts(c Cuts) {
 	}
 }
 
-// life starts and ends one worker.
-type life struct {
+// lifecycle starts and ends one worker.
+type lifecycle struct {
 	stop     chan struct{} // closed when the worker must begin no further attempt
 	stopOnce sync.Once
 	// cancel and ended are nil for a worker that was never started.
@@ -46,24 +46,24 @@ type life struct {
 	ended  chan struct{}
 }
 
-func (l *life) tellToStop() { l.stopOnce.Do(func() { close(l.stop) }) }
+func (l *lifecycle) tellToStop() { l.stopOnce.Do(func() { close(l.stop) }) }
 
-// crew owns the goroutines of the workers.
-type crew struct {
+// workerGroup owns the goroutines of the workers.
+type workerGroup struct {
 	ctx  context.Context
 	fail context.CancelCauseFunc
 	all  sync.WaitGroup
 }
 
 // start runs a worker. The caller holds Batcher.mu.
-func (c *crew) start(w *worker) {
-	ctx, cancel := context.WithCancel(c.ctx)
+func (g *workerGroup) start(w *worker) {
+	ctx, cancel := context.WithCancel(g.ctx)
 	w.cancel, w.ended = cancel, make(chan struct{})
-	c.all.Go(func() {
+	g.all.Go(func() {
 		defer close(w.ended)
 		defer cancel()
 		if err := w.run(ctx); err != nil {
-			c.fail(err)
+			g.fail(err)
 		}
 	})
 }
@@ -101,7 +101,7 @@ func (b *Batcher) Replace(ctx context.Context, name string, build func() (SinkCo
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.crew == nil || closed(b.stop) || ctx.Err() != nil {
+	if b.group == nil || closed(b.stop) || ctx.Err() != nil {
 		return ErrStopped
 	}
 	b.workers = append(b.without(name), w)
@@ -111,7 +111,7 @@ func (b *Batcher) Replace(ctx context.Context, name string, build func() (SinkCo
 		w.showState(StateFailed)
 		return err
 	}
-	b.crew.start(w)
+	b.group.start(w)
 	return nil
 }
 

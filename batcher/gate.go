@@ -33,8 +33,8 @@ func newSlot(seq uint64) *slot {
 }
 
 // cancel withdraws all attempts but one, which may be nil.
-func (f *slot) cancel(except *gatedAttempt) {
-	for _, g := range f.attempts {
+func (sl *slot) cancel(except *gatedAttempt) {
+	for _, g := range sl.attempts {
 		if g != except {
 			g.end(errWithdrawn)
 		}
@@ -59,9 +59,9 @@ type gatedAttempt struct {
 	readAt time.Time // the start of the first read
 }
 
-func newGatedAttempt(ctx context.Context, w *worker, f *slot) (*gatedAttempt, error) {
-	g := &gatedAttempt{slot: f, exclusions: len(w.refusals.Excluded(w.cfg.Name, f.seq))}
-	g.attempt = newAttempt(ctx, w, f.seq)
+func newGatedAttempt(ctx context.Context, w *worker, sl *slot) (*gatedAttempt, error) {
+	g := &gatedAttempt{slot: sl, exclusions: len(w.refusals.Excluded(w.cfg.Name, sl.seq))}
+	g.attempt = newAttempt(ctx, w, sl.seq)
 	if err := g.noteCut(); err != nil {
 		return nil, err
 	}
@@ -123,20 +123,20 @@ func (g *gatedAttempt) agrees(refused []record.Refusal) bool {
 // inTurn runs step when all earlier batches are done, and no other attempt is settling. The first
 // attempt whose step succeeds withdraws the other one.
 func (g *gatedAttempt) inTurn(ctx context.Context, step func() error) error {
-	f := g.slot
+	sl := g.slot
 	if err := g.enter(ctx); err != nil {
 		return err
 	}
-	defer func() { <-f.settling }()
+	defer func() { <-sl.settling }()
 	if g.limited.Err() != nil {
 		return context.Cause(g.limited)
 	}
 	if err := step(); err != nil {
 		return err
 	}
-	if f.settledBy == nil {
-		f.settledBy = g
-		f.cancel(g)
+	if sl.settledBy == nil {
+		sl.settledBy = g
+		sl.cancel(g)
 	}
 	return nil
 }

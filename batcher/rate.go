@@ -80,8 +80,8 @@ func later(a, b time.Time) time.Time {
 }
 
 // rate is this lane's part of MaxRate, in records per second.
-func (p *window) rate() float64 {
-	w := p.w
+func (win *window) rate() float64 {
+	w := win.w
 	rate := w.cfg.MaxRate * w.b.cfg.Share(w.cfg.Topics)
 	w.metrics.set(w.metrics.all.rateLimit, rate)
 	return rate
@@ -89,36 +89,36 @@ func (p *window) rate() float64 {
 
 // admit returns a batch's records for the sink, and how long it must wait. Both are 0 without a
 // rate.
-func (p *window) admit(ctx context.Context, seq uint64) (records int64, held time.Duration, err error) {
-	if p.w.cfg.MaxRate == 0 {
+func (win *window) admit(ctx context.Context, seq uint64) (records int64, held time.Duration, err error) {
+	if win.w.cfg.MaxRate == 0 {
 		return 0, 0, nil
 	}
-	if p.pacer.counted != seq {
-		if records, err = p.count(ctx, seq); err != nil {
+	if win.pacer.counted != seq {
+		if records, err = win.count(ctx, seq); err != nil {
 			return 0, 0, err
 		}
-		p.pacer.counted, p.pacer.records = seq, records
+		win.pacer.counted, win.pacer.records = seq, records
 	}
-	return p.pacer.records, p.pacer.wait(time.Now(), p.pacer.records, p.rate()), nil
+	return win.pacer.records, win.pacer.wait(time.Now(), win.pacer.records, win.rate()), nil
 }
 
 // count counts the sink's letters and the records of its topics. The log knows only the sum of
 // all topics.
-func (p *window) count(ctx context.Context, seq uint64) (records int64, err error) {
-	info, ok := p.w.reader.Batch(seq)
+func (win *window) count(ctx context.Context, seq uint64) (records int64, err error) {
+	info, ok := win.w.reader.Batch(seq)
 	if !ok {
-		return 0, fmt.Errorf("batch %s: %w", p.w.b.id(seq), record.ErrReleased)
+		return 0, fmt.Errorf("batch %s: %w", win.w.b.id(seq), record.ErrReleased)
 	}
 	for _, letters := range info.Letters {
-		if letters.Sink == p.w.cfg.Name {
+		if letters.Sink == win.w.cfg.Name {
 			records += letters.DeadLetters + letters.Redriven
 		}
 	}
-	want := p.w.routes.at(seq)
+	want := win.w.routes.at(seq)
 	if want == nil {
 		return records + info.Records, nil
 	}
-	err = p.w.reader.Read(ctx, seq, record.ReadSoFar{}, want, func(*record.Record) error {
+	err = win.w.reader.Read(ctx, seq, record.ReadSoFar{}, want, func(*record.Record) error {
 		records++
 		return nil
 	})
@@ -126,9 +126,9 @@ func (p *window) count(ctx context.Context, seq uint64) (records int64, err erro
 }
 
 // charge books what an attempt was really given.
-func (p *window) charge(g *gatedAttempt) {
-	if p.w.cfg.MaxRate > 0 {
-		p.pacer.correct(g.booking, g.given, g.readAt, p.rate())
+func (win *window) charge(g *gatedAttempt) {
+	if win.w.cfg.MaxRate > 0 {
+		win.pacer.correct(g.booking, g.given, g.readAt, win.rate())
 	}
 }
 

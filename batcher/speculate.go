@@ -64,48 +64,48 @@ func (d *durations) add(took time.Duration) {
 }
 
 // noteSuccess records how long the successful attempt of a slot has worked.
-func (p *window) noteSuccess(f *slot) {
-	p.durations.add(f.result.clock.elapsed())
-	if f.result != f.attempts[0] {
-		p.w.metrics.add(p.w.metrics.all.speculationWon, 1)
+func (win *window) noteSuccess(sl *slot) {
+	win.durations.add(sl.result.clock.elapsed())
+	if sl.result != sl.attempts[0] {
+		win.w.metrics.add(win.w.metrics.all.speculationWon, 1)
 	}
 }
 
 // speculate starts a second attempt beside each slow one. An attempt that waits for its turn or
 // for the log is not slow.
-func (p *window) speculate(ctx context.Context) {
-	for _, f := range p.slots {
-		clock := f.attempts[0].clock
-		if len(f.attempts) > 1 || !clock.running() || !p.w.cfg.Speculation.isSlow(clock.elapsed(), p.durations) {
+func (win *window) speculate(ctx context.Context) {
+	for _, sl := range win.slots {
+		clock := sl.attempts[0].clock
+		if len(sl.attempts) > 1 || !clock.running() || !win.w.cfg.Speculation.isSlow(clock.elapsed(), win.durations) {
 			continue
 		}
-		if p.failure != nil || p.mustStop(ctx) {
+		if win.failure != nil || win.mustStop(ctx) {
 			return
 		}
-		if err := p.startSecond(ctx, f); err != nil {
-			p.cannotStart(err)
+		if err := win.startSecond(ctx, sl); err != nil {
+			win.cannotStart(err)
 			return
 		}
 	}
 }
 
-func (p *window) startSecond(ctx context.Context, f *slot) error {
-	if err := p.w.log.Verify(ctx); err != nil {
+func (win *window) startSecond(ctx context.Context, sl *slot) error {
+	if err := win.w.log.Verify(ctx); err != nil {
 		return err
 	}
 	select {
-	case f.settling <- struct{}{}:
-		defer func() { <-f.settling }()
+	case sl.settling <- struct{}{}:
+		defer func() { <-sl.settling }()
 	default:
 		return nil // the first attempt is settling
 	}
-	if !f.attempts[0].clock.running() {
+	if !sl.attempts[0].clock.running() {
 		return nil // it has returned or reached the gate meanwhile
 	}
-	if _, err := p.start(ctx, f); err != nil {
+	if _, err := win.start(ctx, sl); err != nil {
 		return err
 	}
-	p.w.metrics.add(p.w.metrics.all.speculated, 1)
-	p.w.logger.Debug("a slow attempt gets a second one", "batch", p.w.b.id(f.seq).String())
+	win.w.metrics.add(win.w.metrics.all.speculated, 1)
+	win.w.logger.Debug("a slow attempt gets a second one", "batch", win.w.b.id(sl.seq).String())
 	return nil
 }

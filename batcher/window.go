@@ -51,64 +51,64 @@ func newWindow(w *worker) *window {
 
 // run delivers from the cursor on. It returns when there is nothing more to start, a batch has
 // failed, or the sink must stop. No attempt is running then, so the sink may be closed.
-func (p *window) run(ctx context.Context, cursor uint64) error {
-	ctx, p.end = context.WithCancelCause(ctx)
-	defer p.end(nil)
-	p.next, p.closing, p.failure = cursor, false, nil
-	maps.DeleteFunc(p.jobs, func(seq uint64, _ *job) bool {
-		return seq < cursor || seq >= cursor+uint64(p.w.cfg.Concurrency)
+func (win *window) run(ctx context.Context, cursor uint64) error {
+	ctx, win.end = context.WithCancelCause(ctx)
+	defer win.end(nil)
+	win.next, win.closing, win.failure = cursor, false, nil
+	maps.DeleteFunc(win.jobs, func(seq uint64, _ *job) bool {
+		return seq < cursor || seq >= cursor+uint64(win.w.cfg.Concurrency)
 	})
 	var check <-chan time.Time
-	if s := p.w.cfg.Speculation; s.Enabled {
+	if s := win.w.cfg.Speculation; s.Enabled {
 		ticker := time.NewTicker(s.Interval)
 		defer ticker.Stop()
 		check = ticker.C
 	}
 	for {
-		changed := p.w.log.Changed()
-		p.concludeFirst(ctx)
-		if p.mustStop(ctx) {
-			p.withdraw(1) // the batch at the cursor finishes
+		changed := win.w.log.Changed()
+		win.concludeFirst(ctx)
+		if win.mustStop(ctx) {
+			win.withdraw(1) // the batch at the cursor finishes
 		}
-		held := p.fill(ctx)
-		p.show(held)
+		held := win.fill(ctx)
+		win.show(held)
 		switch {
-		case len(p.slots) > 0 && p.slots[0].running == 0: // it is concluded in the next round
-		case p.running == 0 && held == 0:
-			return p.failure
+		case len(win.slots) > 0 && win.slots[0].running == 0: // it is concluded in the next round
+		case win.running == 0 && held == 0:
+			return win.failure
 		default:
-			p.wait(ctx, changed, check, held)
+			win.wait(ctx, changed, check, held)
 		}
 	}
 }
 
 // mustStop reports whether no further batch may begin or settle.
-func (p *window) mustStop(ctx context.Context) bool {
-	state, known := p.w.log.Sink(p.w.cfg.Name)
-	return !known || state.Paused || closed(p.w.stop) || ctx.Err() != nil
+func (win *window) mustStop(ctx context.Context) bool {
+	state, known := win.w.log.Sink(win.w.cfg.Name)
+	return !known || state.Paused || closed(win.w.stop) || ctx.Err() != nil
 }
 
 // isFirst reports whether no batch of the window comes before seq.
-func (p *window) isFirst(seq uint64) bool { return len(p.slots) == 0 || p.slots[0].seq == seq }
+func (win *window) isFirst(seq uint64) bool { return len(win.slots) == 0 || win.slots[0].seq == seq }
 
 // wait handles one event. held is the wait for the rate, or 0.
-func (p *window) wait(ctx context.Context, changed <-chan struct{}, check <-chan time.Time, held time.Duration) {
-	stop, ended := p.w.stop, ctx.Done()
-	if p.closing && len(p.slots) <= 1 { // a stop would change nothing
+func (win *window) wait(ctx context.Context, changed <-chan struct{}, check <-chan time.Time, held time.Duration) {
+	stop, ended := win.w.stop, ctx.Done()
+	if win.closing && len(win.slots) <= 1 { // a stop would change nothing
 		changed, stop, ended = nil, nil, nil
 	}
 	var due <-chan time.Time
 	if held > 0 {
 		timer, since := time.NewTimer(min(held, shareRefresh)), time.Now()
 		defer timer.Stop()
-		defer func() { p.w.metrics.add(p.w.metrics.all.held, time.Since(since).Seconds()) }()
+		defer func() { win.w.metrics.add(win.w.metrics.all.held, time.Since(since).Seconds()) }()
 		due = timer.C
 	}
 	select {
-	case g := <-p.returned:
-		p.collect(g)
+	case g := <-win.returned:
+		win.collect(g)
 	case <-check:
-		p.speculate(ctx)
+		win.speculate(ctx)
 	case <-changed:
 	case <-due:
 	case <-stop:
@@ -118,115 +118,115 @@ func (p *window) wait(ctx context.Context, changed <-chan struct{}, check <-chan
 
 // fill starts batches while there is room. It returns how long the next one must wait for the
 // rate, or 0.
-func (p *window) fill(ctx context.Context) (held time.Duration) {
-	for !p.closing && len(p.slots) < p.width() && p.next <= p.w.log.LastSeq() && !p.mustStop(ctx) {
-		if !p.isNext(p.next) {
-			p.closing = true
+func (win *window) fill(ctx context.Context) (held time.Duration) {
+	for !win.closing && len(win.slots) < win.width() && win.next <= win.w.log.LastSeq() && !win.mustStop(ctx) {
+		if !win.isNext(win.next) {
+			win.closing = true
 			break
 		}
-		records, held, err := p.admit(ctx, p.next)
+		records, held, err := win.admit(ctx, win.next)
 		if held > 0 {
 			return held
 		}
-		var f *slot
+		var sl *slot
 		if err == nil {
-			f, err = p.begin(ctx, p.next, records)
+			sl, err = win.begin(ctx, win.next, records)
 		}
 		if err != nil {
-			p.cannotStart(err)
+			win.cannotStart(err)
 			break
 		}
-		p.slots = append(p.slots, f)
-		p.next++
+		win.slots = append(win.slots, sl)
+		win.next++
 	}
 	return 0
 }
 
-func (p *window) width() int {
-	if p.alone {
+func (win *window) width() int {
+	if win.alone {
 		return 1
 	}
-	return p.w.cfg.Concurrency
+	return win.w.cfg.Concurrency
 }
 
 // isNext reports whether the sink needs seq after the slots. Numbers can be skipped, and only
 // the cursor tells where they go on.
-func (p *window) isNext(seq uint64) bool {
-	if len(p.slots) == 0 {
-		return p.atCursor(seq)
+func (win *window) isNext(seq uint64) bool {
+	if len(win.slots) == 0 {
+		return win.atCursor(seq)
 	}
-	_, there := p.w.reader.Batch(seq)
+	_, there := win.w.reader.Batch(seq)
 	return there
 }
 
-func (p *window) atCursor(seq uint64) bool {
-	state, known := p.w.log.Sink(p.w.cfg.Name)
+func (win *window) atCursor(seq uint64) bool {
+	state, known := win.w.log.Sink(win.w.cfg.Name)
 	return known && state.Cursor == seq
 }
 
 // cannotStart handles an error of the log. For a later batch it is dropped, because it comes again
 // when that batch is the first.
-func (p *window) cannotStart(err error) {
-	p.closing = true
-	if len(p.slots) == 0 || errors.Is(err, record.ErrLeadLost) {
-		p.fail(err)
+func (win *window) cannotStart(err error) {
+	win.closing = true
+	if len(win.slots) == 0 || errors.Is(err, record.ErrLeadLost) {
+		win.fail(err)
 	}
 }
 
 // begin starts the first attempt of a new slot. records is what the rate has admitted.
-func (p *window) begin(ctx context.Context, seq uint64, records int64) (*slot, error) {
+func (win *window) begin(ctx context.Context, seq uint64, records int64) (*slot, error) {
 	admitted := time.Now()
-	if err := p.w.log.Verify(ctx); err != nil {
+	if err := win.w.log.Verify(ctx); err != nil {
 		return nil, err
 	}
-	f := newSlot(seq)
-	if p.isFirst(seq) {
-		close(f.turn)
+	sl := newSlot(seq)
+	if win.isFirst(seq) {
+		close(sl.turn)
 	}
-	g, err := p.start(ctx, f)
+	g, err := win.start(ctx, sl)
 	if err != nil {
 		return nil, err
 	}
-	g.booking = p.pacer.book(admitted, records)
-	return f, nil
+	g.booking = win.pacer.book(admitted, records)
+	return sl, nil
 }
 
 // start starts an attempt. No other attempt of the slot may be in settle.
-func (p *window) start(ctx context.Context, f *slot) (*gatedAttempt, error) {
-	g, err := newGatedAttempt(ctx, p.w, f)
+func (win *window) start(ctx context.Context, sl *slot) (*gatedAttempt, error) {
+	g, err := newGatedAttempt(ctx, win.w, sl)
 	if err != nil {
 		return nil, err
 	}
-	p.jobs[f.seq] = g.job
-	f.attempts = append(f.attempts, g)
-	f.running++
-	p.running++
-	p.w.metrics.attempts.Inc()
+	win.jobs[sl.seq] = g.job
+	sl.attempts = append(sl.attempts, g)
+	sl.running++
+	win.running++
+	win.w.metrics.attempts.Inc()
 	go func() {
 		g.run()
-		p.returned <- g
+		win.returned <- g
 	}()
 	return g, nil
 }
 
 // collect takes the result of an attempt that has returned.
-func (p *window) collect(g *gatedAttempt) {
-	f := g.slot
-	p.running--
-	f.running--
-	p.charge(g)
+func (win *window) collect(g *gatedAttempt) {
+	sl := g.slot
+	win.running--
+	sl.running--
+	win.charge(g)
 	if isBug(g.err) || errors.Is(g.err, record.ErrLeadLost) {
-		p.fail(g.err) // these count even if the attempt was not needed
+		win.fail(g.err) // these count even if the attempt was not needed
 	}
 	if g.wasWithdrawn() {
 		return
 	}
-	p.w.metrics.delivery.Observe(g.clock.elapsed().Seconds())
-	if f.result == nil || f.result.err != nil && (g.err == nil || isFinal(g.err)) {
-		f.result = g
+	win.w.metrics.delivery.Observe(g.clock.elapsed().Seconds())
+	if sl.result == nil || sl.result.err != nil && (g.err == nil || isFinal(g.err)) {
+		sl.result = g
 	}
 	if g.err == nil || isFinal(g.err) {
-		f.cancel(g)
+		sl.cancel(g)
 	}
 }
 
@@ -238,108 +238,108 @@ func isFinal(err error) bool {
 
 // concludeFirst withdraws the batches after a failed one. Then it concludes the first batch, if
 // its attempts have returned.
-func (p *window) concludeFirst(ctx context.Context) {
-	for i, f := range p.slots {
-		if f.running == 0 && f.result != nil && f.result.err != nil {
-			p.withdraw(i + 1)
+func (win *window) concludeFirst(ctx context.Context) {
+	for i, sl := range win.slots {
+		if sl.running == 0 && sl.result != nil && sl.result.err != nil {
+			win.withdraw(i + 1)
 			break
 		}
 	}
-	if len(p.slots) == 0 || p.slots[0].running > 0 {
+	if len(win.slots) == 0 || win.slots[0].running > 0 {
 		return
 	}
-	f := p.slots[0]
-	if f.result == nil {
-		p.beginAgain(ctx)
+	sl := win.slots[0]
+	if sl.result == nil {
+		win.beginAgain(ctx)
 		return
 	}
-	p.slots = p.slots[1:]
-	delivered, err := p.w.finish(ctx, f.result.attempt, f.result.err)
-	if p.w.job == nil {
-		delete(p.jobs, f.seq)
+	win.slots = win.slots[1:]
+	delivered, err := win.w.finish(ctx, sl.result.attempt, sl.result.err)
+	if win.w.job == nil {
+		delete(win.jobs, sl.seq)
 	}
 	if !delivered {
-		p.withdraw(0)
+		win.withdraw(0)
 		if err != nil {
-			p.fail(err)
+			win.fail(err)
 		}
 		return
 	}
-	p.alone = p.failure != nil
-	p.noteSuccess(f)
-	p.w.showCursor()
+	win.alone = win.failure != nil
+	win.noteSuccess(sl)
+	win.w.showCursor()
 	// The next batch goes on first. Advanced may need a connection that waiting batches hold.
-	p.passTurn(ctx)
-	if p.failure == nil {
-		if err := p.w.advance(ctx); err != nil {
-			p.fail(err)
+	win.passTurn(ctx)
+	if win.failure == nil {
+		if err := win.w.advance(ctx); err != nil {
+			win.fail(err)
 		}
 	}
 }
 
 // passTurn lets the next batch settle, if the sink may go on and the cursor stands at that batch.
-func (p *window) passTurn(ctx context.Context) {
-	if p.failure != nil || p.mustStop(ctx) || !p.atCursor(p.first()) {
-		p.withdraw(0)
+func (win *window) passTurn(ctx context.Context) {
+	if win.failure != nil || win.mustStop(ctx) || !win.atCursor(win.first()) {
+		win.withdraw(0)
 		return
 	}
-	if len(p.slots) > 0 {
-		p.w.job = p.jobs[p.first()]
-		p.w.showStarted(p.w.job)
-		close(p.slots[0].turn)
+	if len(win.slots) > 0 {
+		win.w.job = win.jobs[win.first()]
+		win.w.showStarted(win.w.job)
+		close(win.slots[0].turn)
 	}
 }
 
-func (p *window) first() uint64 { return p.next - uint64(len(p.slots)) }
+func (win *window) first() uint64 { return win.next - uint64(len(win.slots)) }
 
 // beginAgain replaces the first slot, which was prepared without the batch's exclusions. That is
 // no failure of the sink, and the later batches go on waiting.
-func (p *window) beginAgain(ctx context.Context) {
-	if p.failure != nil || p.mustStop(ctx) {
-		p.withdraw(0)
+func (win *window) beginAgain(ctx context.Context) {
+	if win.failure != nil || win.mustStop(ctx) {
+		win.withdraw(0)
 		return
 	}
-	f, err := p.begin(ctx, p.slots[0].seq, 0)
+	sl, err := win.begin(ctx, win.slots[0].seq, 0)
 	if err != nil {
-		p.withdraw(0)
-		p.fail(err)
+		win.withdraw(0)
+		win.fail(err)
 		return
 	}
-	p.slots[0] = f
+	win.slots[0] = sl
 }
 
 // withdraw cancels the slots from index from on, and starts no more. None of them has passed
 // settle, so nothing of them is durable.
-func (p *window) withdraw(from int) {
-	p.closing = true
-	for len(p.slots) > from {
-		f := p.slots[len(p.slots)-1]
-		f.cancel(nil)
-		p.w.showWithdrawn(f.attempts[0].job)
-		p.slots = p.slots[:len(p.slots)-1]
-		p.next--
+func (win *window) withdraw(from int) {
+	win.closing = true
+	for len(win.slots) > from {
+		sl := win.slots[len(win.slots)-1]
+		sl.cancel(nil)
+		win.w.showWithdrawn(sl.attempts[0].job)
+		win.slots = win.slots[:len(win.slots)-1]
+		win.next--
 	}
 }
 
 // fail chooses the error that run returns: a lost lead, or else the first bug, or else the first
 // error.
-func (p *window) fail(err error) {
-	p.closing, p.alone = true, true
+func (win *window) fail(err error) {
+	win.closing, win.alone = true, true
 	switch {
-	case errors.Is(p.failure, record.ErrLeadLost):
+	case errors.Is(win.failure, record.ErrLeadLost):
 	case errors.Is(err, record.ErrLeadLost):
-		p.failure = err
-		p.end(err)
-	case p.failure == nil || isBug(err) && !isBug(p.failure):
-		p.failure = err
+		win.failure = err
+		win.end(err)
+	case win.failure == nil || isBug(err) && !isBug(win.failure):
+		win.failure = err
 	}
 }
 
-func (p *window) show(held time.Duration) {
-	if p.w.cfg.MaxRate > 0 {
-		p.w.showHeld(held)
+func (win *window) show(held time.Duration) {
+	if win.w.cfg.MaxRate > 0 {
+		win.w.showHeld(held)
 	}
-	if p.w.cfg.Concurrency > 1 {
-		p.w.metrics.set(p.w.metrics.all.concurrent, float64(len(p.slots)))
+	if win.w.cfg.Concurrency > 1 {
+		win.w.metrics.set(win.w.metrics.all.concurrent, float64(len(win.slots)))
 	}
 }

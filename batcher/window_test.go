@@ -262,8 +262,8 @@ func TestFoundWaitsForItsTurn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f := newSlot(2)
-		g, err := newGatedAttempt(t.Context(), b.workers[0], f)
+		sl := newSlot(2)
+		g, err := newGatedAttempt(t.Context(), b.workers[0], sl)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -273,7 +273,7 @@ func TestFoundWaitsForItsTurn(t *testing.T) {
 		go func() { _ = g.Deliver(t.Context(), batch, nil) }()
 		synctest.Wait()
 		expect(t, "found before its turn", closed(found), false)
-		close(f.turn)
+		close(sl.turn)
 		<-found
 	})
 }

@@ -47,7 +47,7 @@ type worker struct {
 
 	calling atomic.Int32  // counts the running calls into the sink
 	resumed chan struct{} // an operator has resumed the sink; capacity 1
-	life
+	lifecycle
 
 	mu      sync.Mutex
 	shown   SinkStatus // without Cursor and Lag, which come from the log
@@ -58,13 +58,13 @@ type worker struct {
 func newWorker(b *Batcher, cfg SinkConfig) *worker {
 	w := &worker{
 		b: b, cfg: cfg, log: b.log, reader: b.log, refusals: b.log,
-		logger:  b.logger.With("sink", cfg.Name),
-		metrics: b.metrics.forSink(b.lane, cfg.Name),
-		routes:  newRoutes(&cfg),
-		resumed: make(chan struct{}, 1),
-		life:    life{stop: make(chan struct{})},
-		shown:   SinkStatus{Name: cfg.Name, State: StateIdle},
-		history: history{ring: make([]Delivery, b.cfg.History)},
+		logger:    b.logger.With("sink", cfg.Name),
+		metrics:   b.metrics.forSink(b.lane, cfg.Name),
+		routes:    newRoutes(&cfg),
+		resumed:   make(chan struct{}, 1),
+		lifecycle: lifecycle{stop: make(chan struct{})},
+		shown:     SinkStatus{Name: cfg.Name, State: StateIdle},
+		history:   history{ring: make([]Delivery, b.cfg.History)},
 	}
 	if cfg.Concurrency > 1 || cfg.Speculation.Enabled || cfg.MaxRate > 0 {
 		w.window = newWindow(w)

@@ -23,39 +23,39 @@ func newAccumulator() *accumulator {
 
 // added books bytes that c has put into its run. The caller holds c's lock. first means that the
 // run was empty before. full is the size at which a block is due.
-func (g *accumulator) added(c *claim, bytes int, first bool, full int) {
-	g.mu.Lock()
-	begun := g.unsealed == 0
+func (acc *accumulator) added(c *claim, bytes int, first bool, full int) {
+	acc.mu.Lock()
+	begun := acc.unsealed == 0
 	if first {
-		g.dirty = append(g.dirty, c)
+		acc.dirty = append(acc.dirty, c)
 	}
 	if begun {
-		g.since = time.Now()
+		acc.since = time.Now()
 	}
-	wasFull := g.unsealed >= full
-	g.unsealed += bytes
-	isFull := g.unsealed >= full
-	g.mu.Unlock()
+	wasFull := acc.unsealed >= full
+	acc.unsealed += bytes
+	isFull := acc.unsealed >= full
+	acc.mu.Unlock()
 	if begun || isFull && !wasFull {
-		notify(g.wake)
+		notify(acc.wake)
 	}
 }
 
 // waitForSpace waits until fewer than limit bytes are unsealed.
-func (g *accumulator) waitForSpace(ctx context.Context, limit int) error {
-	return g.waitUntil(ctx, func() bool {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		return g.unsealed < limit
+func (acc *accumulator) waitForSpace(ctx context.Context, limit int) error {
+	return acc.waitUntil(ctx, func() bool {
+		acc.mu.Lock()
+		defer acc.mu.Unlock()
+		return acc.unsealed < limit
 	})
 }
 
 // waitUntil waits for a condition. It checks it again each time that the sealer takes runs.
-func (g *accumulator) waitUntil(ctx context.Context, enough func() bool) error {
+func (acc *accumulator) waitUntil(ctx context.Context, enough func() bool) error {
 	for {
-		g.mu.Lock()
-		space := g.space // before the check, so that no change is missed
-		g.mu.Unlock()
+		acc.mu.Lock()
+		space := acc.space // before the check, so that no change is missed
+		acc.mu.Unlock()
 		if enough() {
 			return nil
 		}
@@ -68,34 +68,34 @@ func (g *accumulator) waitUntil(ctx context.Context, enough func() bool) error {
 }
 
 // due returns the time until a block must be sealed. It is negative if there is nothing to seal.
-func (g *accumulator) due(full int, interval time.Duration) time.Duration {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (acc *accumulator) due(full int, interval time.Duration) time.Duration {
+	acc.mu.Lock()
+	defer acc.mu.Unlock()
 	switch {
-	case g.unsealed == 0:
+	case acc.unsealed == 0:
 		return -1
-	case g.unsealed >= full:
+	case acc.unsealed >= full:
 		return 0
 	default:
-		return max(0, interval-time.Since(g.since))
+		return max(0, interval-time.Since(acc.since))
 	}
 }
 
 // takeDirty returns the claims that have records to seal, and clears the list.
-func (g *accumulator) takeDirty() []*claim {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	dirty := g.dirty
-	g.dirty = nil
+func (acc *accumulator) takeDirty() []*claim {
+	acc.mu.Lock()
+	defer acc.mu.Unlock()
+	dirty := acc.dirty
+	acc.dirty = nil
 	return dirty
 }
 
 // taken books bytes that the sealer has taken out of runs.
-func (g *accumulator) taken(bytes int) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.unsealed -= bytes
-	g.since = time.Now() // counts for records that arrived during the swap
-	close(g.space)
-	g.space = make(chan struct{})
+func (acc *accumulator) taken(bytes int) {
+	acc.mu.Lock()
+	defer acc.mu.Unlock()
+	acc.unsealed -= bytes
+	acc.since = time.Now() // counts for records that arrived during the swap
+	close(acc.space)
+	acc.space = make(chan struct{})
 }

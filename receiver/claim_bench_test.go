@@ -31,12 +31,12 @@ func loneClaim(tb testing.TB) (*claim, context.Context) {
 	s.start = map[key]record.Position{k: {}}
 	f := newFeed(k, record.Position{}, recordset.NoEpoch)
 	s.intake.feeds = []*feed{f}
-	b := newSealer(s)
-	b.epochs[k] = 1 << 20
+	sl := newSealer(s)
+	sl.epochs[k] = 1 << 20
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		b.run(ctx)
+		sl.run(ctx)
 	}()
 	tb.Cleanup(func() {
 		cancel()

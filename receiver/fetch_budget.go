@@ -29,34 +29,34 @@ func newFetchBudget(limit int64) *fetchBudget {
 // reserve returns the size allowed for the next response, or 0 if less than an eighth is free. A
 // request gets at most half of the free bytes, so that the next broker finds some too. It gets no
 // more than it wants.
-func (r *fetchBudget) reserve(want int64) int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	free := r.window - r.used
-	if free < r.window/8 {
-		r.waiting = true
+func (fb *fetchBudget) reserve(want int64) int64 {
+	fb.mu.Lock()
+	defer fb.mu.Unlock()
+	free := fb.window - fb.used
+	if free < fb.window/8 {
+		fb.waiting = true
 		return 0
 	}
-	n := min(want, maxFetch, max(free/2, r.window/8))
-	r.used += n
+	n := min(want, maxFetch, max(free/2, fb.window/8))
+	fb.used += n
 	return n
 }
 
 // free gives n reserved bytes back.
-func (r *fetchBudget) free(n int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.used -= n
-	r.wakeIfFree()
+func (fb *fetchBudget) free(n int64) {
+	fb.mu.Lock()
+	defer fb.mu.Unlock()
+	fb.used -= n
+	fb.wakeIfFree()
 }
 
 // buffer counts n fetched bytes, even beyond the limit, because a response may exceed its
 // reservation. A negative n means that they were taken or dropped.
-func (r *fetchBudget) buffer(n int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.used, r.buffered = r.used+int64(n), r.buffered+int64(n)
-	r.wakeIfFree()
+func (fb *fetchBudget) buffer(n int) {
+	fb.mu.Lock()
+	defer fb.mu.Unlock()
+	fb.used, fb.buffered = fb.used+int64(n), fb.buffered+int64(n)
+	fb.wakeIfFree()
 }
 
 // adapt sizes the window before a response of total bytes is buffered. Its request allowed most.
@@ -64,40 +64,40 @@ func (r *fetchBudget) buffer(n int) {
 // Data that only waits costs memory, and is out of the processor's cache when its turn comes. So
 // the window grows only if the claims have run dry, as on a link with a long round trip. With
 // uneven set, some partitions are slower than others, and their data would fill a small window.
-func (r *fetchBudget) adapt(total, most int64, uneven bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (fb *fetchBudget) adapt(total, most int64, uneven bool) {
+	fb.mu.Lock()
+	defer fb.mu.Unlock()
 	switch {
 	case uneven:
-		r.window = r.limit
-	case total >= most/2 && most >= r.window/8 && r.buffered == 0:
-		r.window = min(r.limit, 2*r.window)
-	case r.buffered > r.window/4:
-		r.window = max(min(r.limit, smallestWindow), r.window-r.window/4)
+		fb.window = fb.limit
+	case total >= most/2 && most >= fb.window/8 && fb.buffered == 0:
+		fb.window = min(fb.limit, 2*fb.window)
+	case fb.buffered > fb.window/4:
+		fb.window = max(min(fb.limit, smallestWindow), fb.window-fb.window/4)
 	}
-	r.wakeIfFree()
+	fb.wakeIfFree()
 }
 
 // size returns the present window, in bytes.
-func (r *fetchBudget) size() int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.window
+func (fb *fetchBudget) size() int64 {
+	fb.mu.Lock()
+	defer fb.mu.Unlock()
+	return fb.window
 }
 
-func (r *fetchBudget) wakeIfFree() {
-	if r.waiting && r.window-r.used >= r.window/8 {
-		r.waiting = false
-		close(r.more)
-		r.more = make(chan struct{})
+func (fb *fetchBudget) wakeIfFree() {
+	if fb.waiting && fb.window-fb.used >= fb.window/8 {
+		fb.waiting = false
+		close(fb.more)
+		fb.more = make(chan struct{})
 	}
 }
 
 // changed returns a channel that is closed when a failed reserve is worth repeating.
-func (r *fetchBudget) changed() <-chan struct{} {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.more
+func (fb *fetchBudget) changed() <-chan struct{} {
+	fb.mu.Lock()
+	defer fb.mu.Unlock()
+	return fb.more
 }
 
 // sharedResponse is a response whose chunks point into it, however small they are. That saves a
@@ -110,12 +110,12 @@ type sharedResponse struct {
 
 // share returns a response that the caller holds. It returns nil if the limit is reached, as when
 // slow partitions hold many responses. Small chunks must then be copied out.
-func (r *fetchBudget) share(size int) *sharedResponse {
-	if r.shared.Add(int64(size)) > r.limit {
-		r.shared.Add(-int64(size))
+func (fb *fetchBudget) share(size int) *sharedResponse {
+	if fb.shared.Add(int64(size)) > fb.limit {
+		fb.shared.Add(-int64(size))
 		return nil
 	}
-	return (&sharedResponse{budget: r, size: int64(size)}).hold()
+	return (&sharedResponse{budget: fb, size: int64(size)}).hold()
 }
 
 func (s *sharedResponse) hold() *sharedResponse {

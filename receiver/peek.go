@@ -12,8 +12,8 @@ import (
 	"forebay/receiver/recordset"
 )
 
-// glimpse describes the first record at or after an offset.
-type glimpse struct{ timestamp int64 }
+// peeked describes the first record at or after an offset.
+type peeked struct{ timestamp int64 }
 
 const (
 	// peekBytes is what a peek first asks of each partition. Most batches are smaller.
@@ -30,8 +30,8 @@ const (
 
 // peek reads one record of each partition, from the given offsets. It sees open transactions too.
 // Partitions without a record or an answer are left out. It ends with ctx at the latest.
-func (k *kafka) peek(ctx context.Context, from map[key]int64) map[key]glimpse {
-	found, left := make(map[key]glimpse, len(from)), maps.Clone(from)
+func (k *kafka) peek(ctx context.Context, from map[key]int64) map[key]peeked {
+	found, left := make(map[key]peeked, len(from)), maps.Clone(from)
 	for each := int32(peekBytes); len(left) > 0 && ctx.Err() == nil; each = peekAgainBytes {
 		progress := each == peekBytes
 		// A failed request leaves its partitions out.
@@ -93,7 +93,7 @@ func (k *kafka) fetchOnce(
 
 // firstRecord looks for the first record at or after an offset. If the set has none, next is
 // where to look on. A batch that cannot be unpacked has the timestamp -1.
-func firstRecord(ctx context.Context, set []byte, from int64) (g glimpse, next int64, ok bool) {
+func firstRecord(ctx context.Context, set []byte, from int64) (g peeked, next int64, ok bool) {
 	var reader recordset.Reader
 	var rec record.Record
 	for next = from; len(set) > 0; {
@@ -112,7 +112,7 @@ func firstRecord(ctx context.Context, set []byte, from int64) (g glimpse, next i
 		if wanted {
 			release, err := NewUnpacking(peekUnpackedBytes).open(ctx, &reader, set, h)
 			if err != nil {
-				return glimpse{-1}, next, true
+				return peeked{-1}, next, true
 			}
 			more := true
 			for rec.Offset = -1; more && err == nil && rec.Offset < from; {
@@ -121,13 +121,13 @@ func firstRecord(ctx context.Context, set []byte, from int64) (g glimpse, next i
 			reader.Drop(0)
 			release()
 			if err != nil {
-				return glimpse{-1}, next, true
+				return peeked{-1}, next, true
 			}
 			if more {
-				return glimpse{rec.Timestamp}, next, true
+				return peeked{rec.Timestamp}, next, true
 			}
 		}
 		next, set = max(next, h.Last+1), set[h.Size:]
 	}
-	return glimpse{}, next, false
+	return peeked{}, next, false
 }

@@ -34,19 +34,19 @@ func newSealer(s *session) *sealer {
 const idleInterval = time.Millisecond
 
 // run seals until the session ends.
-func (b *sealer) run(ctx context.Context) {
-	cfg := &b.s.r.cfg
+func (sl *sealer) run(ctx context.Context) {
+	cfg := &sl.s.r.cfg
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
 		interval := cfg.BlockInterval
-		if b.s.r.inFlight.none() {
+		if sl.s.r.inFlight.none() {
 			interval = min(interval, idleInterval)
 		}
-		switch wait := b.s.runs.due(cfg.BlockBytes, interval); {
+		switch wait := sl.s.runs.due(cfg.BlockBytes, interval); {
 		case wait == 0:
-			if err := b.seal(ctx); err != nil {
-				b.s.cancel(err)
+			if err := sl.seal(ctx); err != nil {
+				sl.s.cancel(err)
 				return
 			}
 			continue
@@ -56,7 +56,7 @@ func (b *sealer) run(ctx context.Context) {
 			timer.Reset(time.Hour)
 		}
 		select {
-		case <-b.s.runs.wake:
+		case <-sl.s.runs.wake:
 		case <-timer.C:
 		case <-ctx.Done():
 			return
@@ -66,8 +66,8 @@ func (b *sealer) run(ctx context.Context) {
 
 // seal turns all unsealed runs into one block and appends it. It makes several blocks if one would
 // exceed the format's limits. It blocks as long as Append does.
-func (b *sealer) seal(ctx context.Context) error {
-	claims := b.s.runs.takeDirty()
+func (sl *sealer) seal(ctx context.Context) error {
+	claims := sl.s.runs.takeDirty()
 	runs := make([]*record.Run, 0, len(claims))
 	var epochs []record.Epoch
 	size := 0
@@ -75,20 +75,20 @@ func (b *sealer) seal(ctx context.Context) error {
 		run, epoch := c.takeRun()
 		size += run.Size()
 		runs = append(runs, run)
-		if epoch = max(epoch, b.epochs[c.key]); epoch > b.epochs[c.key] || epoch >= 0 && b.unused[c.key] {
+		if epoch = max(epoch, sl.epochs[c.key]); epoch > sl.epochs[c.key] || epoch >= 0 && sl.unused[c.key] {
 			epochs = append(epochs, record.Epoch{
 				Topic: c.topic, TopicID: c.id, Partition: c.partition, Epoch: epoch,
 				From: run.Span().Base,
 			})
 		}
 	}
-	b.s.runs.taken(size)
-	if err := b.recordEpochs(ctx, epochs); err != nil {
+	sl.s.runs.taken(size)
+	if err := sl.recordEpochs(ctx, epochs); err != nil {
 		return err
 	}
 	for len(runs) > 0 {
 		n := runsPerBlock(runs, record.MaxBody, maxSummary)
-		if err := b.append(ctx, runs[:n]); err != nil {
+		if err := sl.append(ctx, runs[:n]); err != nil {
 			return err
 		}
 		runs = runs[n:]
@@ -99,20 +99,20 @@ func (b *sealer) seal(ctx context.Context) error {
 // recordEpochs records new leader epochs before their first records are appended. That happens
 // once per new leader of a partition. It first waits for the blocks in flight, because an epoch
 // must start at the log's next offset.
-func (b *sealer) recordEpochs(ctx context.Context, epochs []record.Epoch) error {
+func (sl *sealer) recordEpochs(ctx context.Context, epochs []record.Epoch) error {
 	if len(epochs) == 0 {
 		return nil
 	}
-	if err := b.s.r.inFlight.wait(ctx); err != nil {
+	if err := sl.s.r.inFlight.wait(ctx); err != nil {
 		return err
 	}
-	if err := b.epochLog.SetEpochs(ctx, epochs); err != nil && !errors.Is(err, record.ErrTooNew) {
+	if err := sl.epochLog.SetEpochs(ctx, epochs); err != nil && !errors.Is(err, record.ErrTooNew) {
 		return fmt.Errorf("recording the epochs of leaders: %w", err)
 	}
 	for _, e := range epochs {
 		// After ErrTooNew, the next session tries again.
-		b.epochs[key{e.Topic, e.Partition}] = e.Epoch
-		delete(b.unused, key{e.Topic, e.Partition})
+		sl.epochs[key{e.Topic, e.Partition}] = e.Epoch
+		delete(sl.unused, key{e.Topic, e.Partition})
 	}
 	return nil
 }
@@ -145,19 +145,19 @@ func runsPerBlock(runs []*record.Run, body, summary int) int {
 }
 
 // append makes one block of runs and appends it.
-func (b *sealer) append(ctx context.Context, runs []*record.Run) error {
-	f := &appendedBlock{s: b.s, spans: make([]record.Span, 0, len(runs))}
+func (sl *sealer) append(ctx context.Context, runs []*record.Run) error {
+	f := &appendedBlock{s: sl.s, spans: make([]record.Span, 0, len(runs))}
 	for _, run := range runs {
 		f.spans = append(f.spans, run.Span())
 	}
-	block := b.codec.Seal(runs, nil)
-	b.s.spares.put(runs)
-	r := b.s.r
+	block := sl.codec.Seal(runs, nil)
+	sl.s.spares.put(runs)
+	r := sl.s.r
 	r.inFlight.begin()
 	began := time.Now()
-	b.s.appending.Store(&began)
-	err := b.blockLog.Append(ctx, block, f.done)
-	b.s.appending.Store(nil)
+	sl.s.appending.Store(&began)
+	err := sl.blockLog.Append(ctx, block, f.done)
+	sl.s.appending.Store(nil)
 	if err != nil {
 		r.inFlight.end() // done will not be called
 		if ctx.Err() != nil {

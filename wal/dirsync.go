@@ -11,29 +11,29 @@ type dirSyncer struct {
 
 // begin starts a sync for the first count new names, which must exist. It does nothing if a sync
 // is running or the names are durable.
-func (n *dirSyncer) begin(count int) {
-	if n.ended != nil || count <= n.durable {
+func (d *dirSyncer) begin(count int) {
+	if d.ended != nil || count <= d.durable {
 		return
 	}
-	n.covered, n.ended = count, make(chan error, 1)
-	go func(ended chan<- error) { ended <- n.sync() }(n.ended)
+	d.covered, d.ended = count, make(chan error, 1)
+	go func(ended chan<- error) { ended <- d.sync() }(d.ended)
 }
 
 // wait returns once the first count new names are durable. With a count of 0 it only waits for a
 // running sync.
-func (n *dirSyncer) wait(count int) error {
+func (d *dirSyncer) wait(count int) error {
 	for {
-		if n.ended != nil {
-			err := <-n.ended
-			n.ended = nil
+		if d.ended != nil {
+			err := <-d.ended
+			d.ended = nil
 			if err != nil {
 				return err
 			}
-			n.durable = n.covered
+			d.durable = d.covered
 		}
-		if count <= n.durable {
+		if count <= d.durable {
 			return nil
 		}
-		n.begin(count)
+		d.begin(count)
 	}
 }

@@ -25,10 +25,10 @@ type prefetcher struct {
 
 // startPrefetch begins to load the files, if the file layer can do that.
 func startPrefetch(files Files, names []string) *prefetcher {
-	a := &prefetcher{window: make(chan struct{}, prefetchDistance), stopped: make(chan struct{})}
+	p := &prefetcher{window: make(chan struct{}, prefetchDistance), stopped: make(chan struct{})}
 	layer, ok := files.(prefetchFiles)
 	if !ok {
-		return a
+		return p
 	}
 	queue := make(chan string, len(names))
 	for _, name := range names {
@@ -36,14 +36,14 @@ func startPrefetch(files Files, names []string) *prefetcher {
 	}
 	close(queue)
 	for range prefetchReaders {
-		a.readers.Go(func() {
+		p.readers.Go(func() {
 			for name := range queue {
 				select {
-				case a.window <- struct{}{}:
-				case <-a.stopped:
+				case p.window <- struct{}{}:
+				case <-p.stopped:
 				}
 				select {
-				case <-a.stopped: // select may have chosen the window although both were ready
+				case <-p.stopped: // select may have chosen the window although both were ready
 					return
 				default:
 					layer.Prefetch(name)
@@ -51,25 +51,25 @@ func startPrefetch(files Files, names []string) *prefetcher {
 			}
 		})
 	}
-	return a
+	return p
 }
 
 // passed says that the scan has finished one more file.
-func (a *prefetcher) passed() {
+func (p *prefetcher) passed() {
 	select {
-	case <-a.window:
+	case <-p.window:
 	default: // the readers are behind
 	}
 }
 
 // stop ends the prefetch after the current files. It waits at most a second, because a reader may
 // hang on a bad sector and Open must still report the damage.
-func (a *prefetcher) stop() {
-	close(a.stopped)
+func (p *prefetcher) stop() {
+	close(p.stopped)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		a.readers.Wait()
+		p.readers.Wait()
 	}()
 	select {
 	case <-ended:

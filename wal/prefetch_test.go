@@ -24,22 +24,22 @@ func TestReadingAheadKeepsItsDistance(t *testing.T) {
 		for i := range names {
 			names[i] = fmt.Sprint(i)
 		}
-		a := startPrefetch(files, names)
+		p := startPrefetch(files, names)
 		for passed := range prefetchDistance {
 			synctest.Wait()
 			if got, want := int(files.read.Load()), prefetchDistance+passed; got != want {
 				t.Fatalf("%d files were read when %d were passed, want %d", got, passed, want)
 			}
-			a.passed()
+			p.passed()
 		}
-		a.stop() // long before the last file
+		p.stop() // long before the last file
 	})
 }
 
 // TestPassingFilesThatAreNotRead: a scan that overtakes the prefetch does not wait for it.
 func TestPassingFilesThatAreNotRead(t *testing.T) {
 	// A layer that cannot read ahead.
-	a := startPrefetch(struct{ Files }{logfile.OS{}}, []string{"a"})
-	a.passed()
-	a.stop()
+	p := startPrefetch(struct{ Files }{logfile.OS{}}, []string{"a"})
+	p.passed()
+	p.stop()
 }

@@ -88,11 +88,11 @@ func warningsOf(file *config.File) (lines []configWarning) {
 	for _, warning := range file.Warnings() {
 		lines = append(lines, configWarning{label, warning.String()})
 	}
-	if doubt := file.EventHubsDoubt(); doubt != "" {
-		lines = append(lines, configWarning{text: doubt})
+	if warning := file.EventHubsWarning(); warning != "" {
+		lines = append(lines, configWarning{text: warning})
 	}
-	for _, doubt := range node.MappingDoubts(file) {
-		lines = append(lines, configWarning{label, doubt})
+	for _, warning := range node.MappingWarnings(file) {
+		lines = append(lines, configWarning{label, warning})
 	}
 	return lines
 }

@@ -93,8 +93,8 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 	if preview.Close != nil {
 		defer preview.Close()
 	}
-	for _, doubt := range node.MappingDoubts(file, f.sink) {
-		fmt.Fprintln(p.err, "forebay: warning: "+doubt)
+	for _, warning := range node.MappingWarnings(file, f.sink) {
+		fmt.Fprintln(p.err, "forebay: warning: "+warning)
 	}
 	run := &dryrun.Run{Preview: preview, Rows: p.out, Notes: p.err, Base64: f.base64, JSON: f.output.json}
 	if given("last") || !given("key") && !given("header") && !piped(p.in) {

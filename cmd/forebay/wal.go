@@ -51,7 +51,7 @@ func (w *place) target() (offline.Target, error) {
 			return t, err
 		}
 		dir = file.Node.DataDir
-		t.Whose = &offline.Whose{Node: file.Node.ID, Gateway: file.Node.Gateway, Member: file.Cluster != nil}
+		t.ExpectedOwner = &offline.ExpectedOwner{Node: file.Node.ID, Gateway: file.Node.Gateway, Member: file.Cluster != nil}
 	}
 	t.Dir = filepath.Join(dir, "lanes", fmt.Sprint(w.lane))
 	return t, nil

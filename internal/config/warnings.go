@@ -22,9 +22,9 @@ func (f *File) Warnings() []Problem {
 	return append(s.problems, f.ListenerWarnings()...)
 }
 
-// EventHubsDoubt warns of the first broker that belongs to Azure Event Hubs. It returns "" if
+// EventHubsWarning warns of the first broker that belongs to Azure Event Hubs. It returns "" if
 // there is none.
-func (f *File) EventHubsDoubt() string {
+func (f *File) EventHubsWarning() string {
 	for _, from := range f.KafkaSources() {
 		for _, broker := range from.Kafka.Brokers {
 			if isEventHubs(broker) {

@@ -49,11 +49,11 @@ type claimer struct {
 // A sink that a reload has added does not fail the term for getting no cursor. It is left out of
 // the result, and the caller claims it again with ClaimSink.
 func (r *Registry) Claim(ctx context.Context, lead Lead) ([]batcher.SinkConfig, error) {
-	d := r.claimer(lead)
-	_, _ = d.claim(ctx, r.Unclaimed(lead.Lane)) // ClaimSink reports what fails here
+	cl := r.claimer(lead)
+	_, _ = cl.claim(ctx, r.Unclaimed(lead.Lane)) // ClaimSink reports what fails here
 	left := r.Unclaimed(lead.Lane)
 	names := slices.Sorted(maps.Keys(r.config.Sinks))
-	return d.claim(ctx, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(left, name) }))
+	return cl.claim(ctx, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(left, name) }))
 }
 
 // Unclaimed lists the sinks that a reload has added, and that have no cursor in a lane. It lists
@@ -67,15 +67,15 @@ func (r *Registry) Unclaimed(l *replicate.Lane) []string {
 
 // ClaimSink is Claim for one sink, in a term that is at work. The sink must not be running.
 func (r *Registry) ClaimSink(ctx context.Context, lead Lead, name string) (batcher.SinkConfig, error) {
-	d := r.claimer(lead)
-	if known, there := d.lane.Sink(name); there {
-		if place, _ := d.places.Load(name); place != known.Destination {
-			d.opened.Delete(name) // this process has opened another place
+	cl := r.claimer(lead)
+	if known, there := cl.lane.Sink(name); there {
+		if place, _ := cl.places.Load(name); place != known.Destination {
+			cl.opened.Delete(name) // this process has opened another place
 		}
 	} else {
-		d.opened.Delete(name) // a removed sink may have had the name
+		cl.opened.Delete(name) // a removed sink may have had the name
 	}
-	configured, err := d.claim(ctx, []string{name})
+	configured, err := cl.claim(ctx, []string{name})
 	if err != nil {
 		return batcher.SinkConfig{}, err
 	}
@@ -92,24 +92,24 @@ func (r *Registry) claimer(lead Lead) *claimer {
 
 // misrouted refuses a topic that a sink can never get: nobody reads it, and the log has nothing of
 // it. A topic that is merely no longer read is fine, because the sink gets what the log still has.
-func (d *claimer) misrouted(name string) error {
-	for _, topic := range d.config.UnreadTopics(name) {
-		if !slices.ContainsFunc(d.lane.Topics(), record.SelectTopics(d.config.Sinks[name].SelectorsOf(topic))) {
-			return fmt.Errorf("its topics name %q, which %s does not and of which the log holds nothing: it would get nothing of it, in silence. Correct the name in one of the two", topic, d.config.TopicsKey())
+func (cl *claimer) misrouted(name string) error {
+	for _, topic := range cl.config.UnreadTopics(name) {
+		if !slices.ContainsFunc(cl.lane.Topics(), record.SelectTopics(cl.config.Sinks[name].SelectorsOf(topic))) {
+			return fmt.Errorf("its topics name %q, which %s does not and of which the log holds nothing: it would get nothing of it, in silence. Correct the name in one of the two", topic, cl.config.TopicsKey())
 		}
 	}
 	return nil
 }
 
-func (d *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkConfig, error) {
+func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkConfig, error) {
 	var configured []batcher.SinkConfig
 	var made []sinks.Sink
 	for _, name := range names {
-		c := d.config.Sinks[name]
-		if err := d.misrouted(name); err != nil {
+		c := cl.config.Sinks[name]
+		if err := cl.misrouted(name); err != nil {
 			return nil, errDestination(name, err)
 		}
-		live, err := d.reloadable(name)
+		live, err := cl.reloadable(name)
 		if err != nil {
 			return nil, errDestination(name, err)
 		}
@@ -117,27 +117,27 @@ func (d *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkConf
 		if err := checkOverlap(&c, sink); err != nil {
 			return nil, errDestination(name, err)
 		}
-		if err := d.recognize(ctx, name, sink); err != nil {
+		if err := cl.recognize(ctx, name, sink); err != nil {
 			return nil, errDestination(name, err)
 		}
-		if err := d.checkLettersOnly(ctx, name); err != nil {
+		if err := cl.checkLettersOnly(ctx, name); err != nil {
 			return nil, errDestination(name, err)
 		}
 		made = append(made, sink)
 		_, takesOpen := sink.(sinks.OpenBatchTaker)
 		configured = append(configured, batcher.SinkConfig{
-			Name: name, Topics: d.topics(name), Guarantee: batcher.Guarantee(c.Delivery), Refused: batcher.Policy(c.Refused),
+			Name: name, Topics: cl.topics(name), Guarantee: batcher.Guarantee(c.Delivery), Refused: batcher.Policy(c.Refused),
 			Timeout: time.Duration(c.Timeout), Backoff: batcher.Backoff{Initial: time.Duration(c.Backoff.Initial), Max: time.Duration(c.Backoff.Max)},
 			Concurrency: c.Concurrency, Speculation: speculationOf(c.Speculation), MaxRate: float64(c.MaxRate),
 			OpenBatches: takesOpen, Sink: live, Open: live.open, Close: live.close,
 		})
 	}
-	errs := d.probeAll(ctx, configured)
+	errs := cl.probeAll(ctx, configured)
 	var all error
 	for i := range configured {
 		err := errs[i]
 		if err == nil {
-			err = d.enroll(ctx, &configured[i], made[i])
+			err = cl.enroll(ctx, &configured[i], made[i])
 		}
 		switch {
 		case err == nil:
@@ -152,69 +152,69 @@ func (d *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkConf
 
 // recognize runs before anything is opened. It checks that an exactly-once sink still points to
 // its destination, and whether a new sink is a renamed one.
-func (d *claimer) recognize(ctx context.Context, name string, sink sinks.Sink) error {
+func (cl *claimer) recognize(ctx context.Context, name string, sink sinks.Sink) error {
 	ctx, cancel := context.WithTimeout(ctx, OpenTimeout)
 	defer cancel()
-	if known, there := d.lane.Sink(name); there && d.exactlyOnce(name) && !known.Paused {
-		if place, found := d.places.Load(name); found {
-			err := d.checkMove(ctx, d.lane, known, sink, place.(string))
-			d.moveChecks.Store(name, moveCheck{place.(string), err})
+	if known, there := cl.lane.Sink(name); there && cl.exactlyOnce(name) && !known.Paused {
+		if place, found := cl.places.Load(name); found {
+			err := cl.checkMove(ctx, cl.lane, known, sink, place.(string))
+			cl.moveChecks.Store(name, moveCheck{place.(string), err})
 			if err != nil {
 				return err
 			}
 		}
 	}
-	if was := d.formerName(ctx, name, sink); was != "" {
-		return d.rename(ctx, name, was, sink)
+	if was := cl.formerName(ctx, name, sink); was != "" {
+		return cl.rename(ctx, name, was, sink)
 	}
 	return nil
 }
 
 // enroll records what the log needs to know of a probed sink: a cursor if it is new, a mark if it
 // did not answer, and its topics.
-func (d *claimer) enroll(ctx context.Context, c *batcher.SinkConfig, sink sinks.Sink) error {
-	if _, known := d.lane.Sink(c.Name); !known {
-		if _, opened := d.opened.Load(c.Name); !opened {
+func (cl *claimer) enroll(ctx context.Context, c *batcher.SinkConfig, sink sinks.Sink) error {
+	if _, known := cl.lane.Sink(c.Name); !known {
+		if _, opened := cl.opened.Load(c.Name); !opened {
 			// Record that nothing was delivered yet, whatever the destination turns out to hold.
-			if err := d.setHolders(ctx, c.Name, holders{}); err != nil {
+			if err := cl.setHolders(ctx, c.Name, holders{}); err != nil {
 				return err
 			}
 		}
-		if err := d.add(ctx, c.Name, sink, d.config.Sinks[c.Name].StartFrom == "newest"); err != nil {
+		if err := cl.add(ctx, c.Name, sink, cl.config.Sinks[c.Name].StartFrom == "newest"); err != nil {
 			return err
 		}
 	}
-	if err := d.markUnseen(ctx, c.Name); err != nil {
+	if err := cl.markUnseen(ctx, c.Name); err != nil {
 		return err
 	}
 	var err error
-	c.Routes, err = d.route(ctx, c.Name)
+	c.Routes, err = cl.route(ctx, c.Name)
 	return err
 }
 
 // add gives a new sink its cursor, and records its place. An exactly-once sink is tied to that
 // place.
-func (d *claimer) add(ctx context.Context, name string, sink sinks.Sink, newest bool) error {
+func (cl *claimer) add(ctx context.Context, name string, sink sinks.Sink, newest bool) error {
 	limited, cancel := context.WithTimeout(ctx, OpenTimeout)
 	defer cancel()
 	place, err := Find(limited, sink)
 	if err != nil {
 		return err
 	}
-	return d.term.AddSink(ctx, name, place, newest)
+	return cl.term.AddSink(ctx, name, place, newest)
 }
 
-func (d *claimer) identity(name, place string, next record.BatchID) sinks.Identity {
-	claimed, held := d.expected(name, place)
-	known, _ := d.lane.Sink(name)
-	was, _ := d.lane.Value(formerKey(name))
+func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Identity {
+	claimed, held := cl.expected(name, place)
+	known, _ := cl.lane.Sink(name)
+	was, _ := cl.lane.Value(formerKey(name))
 	id := sinks.Identity{
-		Gateway: d.config.Node.Gateway, LogID: d.logID, Sink: name, Node: d.config.Node.ID,
-		Lane: next.Lane, Next: next, Newest: record.BatchID{Lane: next.Lane, Seq: d.newest(name)},
+		Gateway: cl.config.Node.Gateway, LogID: cl.logID, Sink: name, Node: cl.config.Node.ID,
+		Lane: next.Lane, Next: next, Newest: record.BatchID{Lane: next.Lane, Seq: cl.newest(name)},
 		Claimed: claimed, Held: held, Generation: known.Generation, Was: was,
 	}
-	if d.term != nil {
-		id.Term = d.term.Number()
+	if cl.term != nil {
+		id.Term = cl.term.Number()
 	}
 	return id
 }
@@ -225,24 +225,24 @@ func unseenKey(sink string) string { return "unseen/" + sink }
 
 // markUnseen records the end of the log for a sink that did not answer, before anything more is
 // cut. The sink may be ahead of the log, and new batches would then reuse its numbers.
-func (d *claimer) markUnseen(ctx context.Context, name string) error {
-	_, opened := d.opened.Load(name)
-	_, marked := d.lane.Value(unseenKey(name))
-	if opened || marked || !d.exactlyOnce(name) && d.node.Clustered() {
+func (cl *claimer) markUnseen(ctx context.Context, name string) error {
+	_, opened := cl.opened.Load(name)
+	_, marked := cl.lane.Value(unseenKey(name))
+	if opened || marked || !cl.exactlyOnce(name) && cl.node.Clustered() {
 		return nil
 	}
-	return d.term.Set(ctx, unseenKey(name), strconv.FormatUint(d.lane.LastSeq(), 10))
+	return cl.term.Set(ctx, unseenKey(name), strconv.FormatUint(cl.lane.LastSeq(), 10))
 }
 
 // newest is the last batch that a sink can have from this log. An operator may have moved the
 // cursor beyond the mark.
-func (d *claimer) newest(name string) uint64 {
-	last := d.lane.LastSeq()
-	text, marked := d.lane.Value(unseenKey(name))
+func (cl *claimer) newest(name string) uint64 {
+	last := cl.lane.LastSeq()
+	text, marked := cl.lane.Value(unseenKey(name))
 	if !marked {
 		return last
 	}
-	known, _ := d.lane.Sink(name)
+	known, _ := cl.lane.Sink(name)
 	at, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || known.Cursor > at+1 {
 		return last
@@ -253,18 +253,18 @@ func (d *claimer) newest(name string) uint64 {
 // probeAll opens all destinations at once, before anything is cut or delivered. It returns an
 // error for each that must stop the term. Other faults are left to the deliveries, so a dead sink
 // holds up nobody.
-func (d *claimer) probeAll(ctx context.Context, configured []batcher.SinkConfig) []error {
+func (cl *claimer) probeAll(ctx context.Context, configured []batcher.SinkConfig) []error {
 	errs := make([]error, len(configured))
 	var probing sync.WaitGroup
 	for i, c := range configured {
-		limit := d.probeTimeout(c.Name)
+		limit := cl.probeTimeout(c.Name)
 		if limit == 0 {
 			continue
 		}
 		probing.Go(func() {
 			limited, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
-			errs[i] = d.probe(limited, c)
+			errs[i] = cl.probe(limited, c)
 		})
 	}
 	probing.Wait()
@@ -274,28 +274,28 @@ func (d *claimer) probeAll(ctx context.Context, configured []batcher.SinkConfig)
 // probeTimeout says how long to probe a destination; 0 means not at all. A paused sink is not
 // touched. A sink with the mark unseen is checked against that mark at each opening. In a cluster,
 // a known sink is probed only if it is exactly-once and this process has not opened it yet.
-func (d *claimer) probeTimeout(name string) time.Duration {
-	known, there := d.lane.Sink(name)
-	_, marked := d.lane.Value(unseenKey(name))
-	_, opened := d.opened.Load(name)
+func (cl *claimer) probeTimeout(name string) time.Duration {
+	known, there := cl.lane.Sink(name)
+	_, marked := cl.lane.Value(unseenKey(name))
+	_, opened := cl.opened.Load(name)
 	switch {
 	case !there:
 		return OpenTimeout
 	case known.Paused || marked:
 		return 0
-	case !d.node.Clustered():
+	case !cl.node.Clustered():
 		return OpenTimeout
-	case opened || !d.exactlyOnce(name):
+	case opened || !cl.exactlyOnce(name):
 		return 0
 	}
-	return d.quickOpen
+	return cl.quickOpen
 }
 
-func (d *claimer) probe(ctx context.Context, c batcher.SinkConfig) error {
-	err := c.Open(sinks.AsProbe(ctx), record.BatchID{Lane: d.number, Seq: d.next(c.Name)})
+func (cl *claimer) probe(ctx context.Context, c batcher.SinkConfig) error {
+	err := c.Open(sinks.AsProbe(ctx), record.BatchID{Lane: cl.number, Seq: cl.next(c.Name)})
 	_ = c.Close()
-	notHere := errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAbsent) && d.node.Clustered()
-	if _, known := d.lane.Sink(c.Name); known && d.lastResort && notHere {
+	notHere := errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAbsent) && cl.node.Clustered()
+	if _, known := cl.lane.Sink(c.Name); known && cl.lastResort && notHere {
 		return nil // no other node did better, so only this sink gets nothing
 	}
 	if notHere || errors.Is(err, sinks.ErrAhead) {
@@ -305,13 +305,13 @@ func (d *claimer) probe(ctx context.Context, c batcher.SinkConfig) error {
 }
 
 // next is the batch that a sink needs next, or will need once it is added.
-func (d *claimer) next(name string) uint64 {
-	sink, known := d.lane.Sink(name)
+func (cl *claimer) next(name string) uint64 {
+	sink, known := cl.lane.Sink(name)
 	switch {
 	case known:
 		return sink.Cursor
-	case d.config.Sinks[name].StartFrom == "newest":
-		return d.lane.LastSeq() + 1
+	case cl.config.Sinks[name].StartFrom == "newest":
+		return cl.lane.LastSeq() + 1
 	}
-	return d.lane.FirstSeq()
+	return cl.lane.FirstSeq()
 }

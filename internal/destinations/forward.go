@@ -14,64 +14,64 @@ import (
 
 // deliveredBefore tells whether err only means that the cursor was set back: the destination is
 // beyond the cursor, but this log has delivered all that it has. next is its next batch.
-func (d *claimer) deliveredBefore(name string, err error) (next uint64, ok bool) {
+func (cl *claimer) deliveredBefore(name string, err error) (next uint64, ok bool) {
 	ahead, ok := errors.AsType[*sinks.AheadError](err)
 	if !ok {
 		return 0, false
 	}
-	_, there := d.lane.Sink(name)
-	h, _ := d.holders(name)
+	_, there := cl.lane.Sink(name)
+	h, _ := cl.holders(name)
 	return ahead.Next.Seq, there && ahead.Next.Seq <= h.Reached
 }
 
 // setForward moves a cursor that was set back up to the destination's next batch, and returns the
 // cursor.
-func (d *claimer) setForward(ctx context.Context, name, place string, to uint64) (uint64, error) {
-	if err := d.owedElsewhere(name, place, to); err != nil {
-		if !d.shortages.accepted(name, err) {
+func (cl *claimer) setForward(ctx context.Context, name, place string, to uint64) (uint64, error) {
+	if err := cl.owedElsewhere(name, place, to); err != nil {
+		if !cl.shortages.accepted(name, err) {
 			return 0, err
 		}
-		d.logger.Warn("what a destination lacks is given up, as an operator has said", "sink", name, "lane", d.number, "reason", err)
+		cl.logger.Warn("what a destination lacks is given up, as an operator has said", "sink", name, "lane", cl.number, "reason", err)
 	}
 	// The previous holder must have only the batches below the present cursor.
-	if err := d.noteHolder(ctx, name, place); err != nil {
+	if err := cl.noteHolder(ctx, name, place); err != nil {
 		return 0, err
 	}
-	known, _ := d.lane.Sink(name)
-	d.logger.Info("the destination has batches for which the cursor was set back: they are not delivered again", "sink", name,
-		"lane", d.number, "from", d.batch(known.Cursor).String(), "next", d.batch(to).String())
+	known, _ := cl.lane.Sink(name)
+	cl.logger.Info("the destination has batches for which the cursor was set back: they are not delivered again", "sink", name,
+		"lane", cl.number, "from", cl.batch(known.Cursor).String(), "next", cl.batch(to).String())
 	for known.Cursor < to {
 		now := time.Now().UnixMilli()
-		if err := d.term.Done(ctx, record.Done{Sink: name, Seq: known.Cursor, Attempts: 1, StartedAt: now, DoneAt: now}); err != nil {
-			return 0, fmt.Errorf("moving the sink's cursor to %v, the destination's next batch: %w", d.batch(to), err)
+		if err := cl.term.Done(ctx, record.Done{Sink: name, Seq: known.Cursor, Attempts: 1, StartedAt: now, DoneAt: now}); err != nil {
+			return 0, fmt.Errorf("moving the sink's cursor to %v, the destination's next batch: %w", cl.batch(to), err)
 		}
-		known, _ = d.lane.Sink(name)
+		known, _ = cl.lane.Sink(name)
 	}
 	return known.Cursor, nil
 }
 
 // owedElsewhere returns an error if another holder may still lack batches between the cursor and
 // the batch to. The destination at place cannot take them, because it is past their numbers.
-func (d *claimer) owedElsewhere(name, place string, to uint64) error {
-	if d.exactlyOnce(name) { // it has only one destination
+func (cl *claimer) owedElsewhere(name, place string, to uint64) error {
+	if cl.exactlyOnce(name) { // it has only one destination
 		return nil
 	}
-	known, _ := d.lane.Sink(name)
-	h, _ := d.holders(name)
+	known, _ := cl.lane.Sink(name)
+	h, _ := cl.holders(name)
 	for _, who := range slices.Sorted(maps.Keys(h.Lacked)) {
-		if who == d.holder(name, place) || h.Lacked[who] <= known.Cursor {
+		if who == cl.holder(name, place) || h.Lacked[who] <= known.Cursor {
 			continue
 		}
 		whose, advice := who, "Point the sink at that destination again"
-		if node := nodeOfHolder(who); !d.shared(name) && node != d.config.Node.ID {
+		if node := nodeOfHolder(who); !cl.shared(name) && node != cl.config.Node.ID {
 			whose = "the destination of node " + node
-			advice = fmt.Sprintf("Let that node lead until it has them: `forebay operator transfer %d %s`, and again if the lead moves away too early", d.number, node)
+			advice = fmt.Sprintf("Let that node lead until it has them: `forebay operator transfer %d %s`, and again if the lead moves away too early", cl.number, node)
 		}
 		return sinks.Permanent(fmt.Errorf("%s was put back from a copy, and may still lack %v to %v. This destination is past those batches, and cannot take them. %s. Or go on without them: `%s`",
-			whose, d.batch(known.Cursor), d.batch(min(to, h.Lacked[who])-1), advice, sinks.Identity{Sink: name}.AcceptCommand()))
+			whose, cl.batch(known.Cursor), cl.batch(min(to, h.Lacked[who])-1), advice, sinks.Identity{Sink: name}.AcceptCommand()))
 	}
 	return nil
 }
 
 // batch names a batch of the lane.
-func (d *claimer) batch(seq uint64) record.BatchID { return record.BatchID{Lane: d.number, Seq: seq} }
+func (cl *claimer) batch(seq uint64) record.BatchID { return record.BatchID{Lane: cl.number, Seq: seq} }

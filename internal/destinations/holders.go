@@ -36,20 +36,20 @@ const maxHolders = 64
 func heldKey(sink string) string { return "held/" + sink }
 
 // holders reads the value. recorded is false if there is none, as in a log of 0.2.
-func (d *claimer) holders(name string) (h holders, recorded bool) {
-	text, there := d.lane.Value(heldKey(name))
+func (cl *claimer) holders(name string) (h holders, recorded bool) {
+	text, there := cl.lane.Value(heldKey(name))
 	return h, there && json.Unmarshal([]byte(text), &h) == nil
 }
 
-func (d *claimer) setHolders(ctx context.Context, name string, h holders) error {
+func (cl *claimer) setHolders(ctx context.Context, name string, h holders) error {
 	text, err := json.Marshal(h)
 	if err != nil {
 		return err
 	}
-	if before, _ := d.lane.Value(heldKey(name)); before == string(text) {
+	if before, _ := cl.lane.Value(heldKey(name)); before == string(text) {
 		return nil
 	}
-	return d.term.Set(ctx, heldKey(name), string(text))
+	return cl.term.Set(ctx, heldKey(name), string(text))
 }
 
 // Forget removes the values of a removed sink, so that another sink can take its name.
@@ -65,11 +65,11 @@ func Forget(ctx context.Context, l laneFacts, t *replicate.Term, name string) er
 }
 
 // holder names this node's destination, in the form of holders.By.
-func (d *claimer) holder(name, place string) string {
-	if d.shared(name) {
+func (cl *claimer) holder(name, place string) string {
+	if cl.shared(name) {
 		return place
 	}
-	return d.config.Node.ID + " " + place
+	return cl.config.Node.ID + " " + place
 }
 
 // nodeOfHolder returns the node in a name that holder made for a destination that is not shared.
@@ -80,20 +80,20 @@ func nodeOfHolder(who string) string {
 
 // expected says what to demand of a destination. claimed means that it must name the sink as its
 // owner. It must have all batches below held; 0 demands none.
-func (d *claimer) expected(name, place string) (claimed bool, held uint64) {
-	known, there := d.lane.Sink(name)
+func (cl *claimer) expected(name, place string) (claimed bool, held uint64) {
+	known, there := cl.lane.Sink(name)
 	if !there {
 		return false, 0
 	}
-	h, recorded := d.holders(name)
-	who := d.holder(name, place)
+	h, recorded := cl.holders(name)
+	who := cl.holder(name, place)
 	switch {
 	case !recorded:
 		// A log of 0.2 knows only the place. A sink that is not exactly-once may point elsewhere
 		// by now.
-		claimed = d.exactlyOnce(name) || d.shared(name) && place == known.Destination
+		claimed = cl.exactlyOnce(name) || cl.shared(name) && place == known.Destination
 	case h.By == "":
-	case h.By == who || d.exactlyOnce(name):
+	case h.By == who || cl.exactlyOnce(name):
 		claimed, held = true, h.Below
 		if known.Delivered > 0 {
 			held = max(held, known.Delivered+1)
@@ -101,7 +101,7 @@ func (d *claimer) expected(name, place string) (claimed bool, held uint64) {
 	default:
 		held, claimed = h.Others[who], h.Others[who] > 0
 	}
-	if d.atMostOnce(name) {
+	if cl.atMostOnce(name) {
 		held = 0 // its cursor moves before anything is written
 	}
 	return claimed && known.Cursor > 1, held
@@ -109,11 +109,11 @@ func (d *claimer) expected(name, place string) (claimed bool, held uint64) {
 
 // noteSetBack records what a cursor no longer says once it is set back to the batch to. The
 // destination at place must have all earlier batches, and lacks batches up to last.
-func (d *claimer) noteSetBack(ctx context.Context, name, place string, to, last uint64) error {
-	known, _ := d.lane.Sink(name)
-	h, _ := d.holders(name)
-	h.setBack(d.holder(name, place), known.Cursor, to, last)
-	return d.setHolders(ctx, name, h)
+func (cl *claimer) noteSetBack(ctx context.Context, name, place string, to, last uint64) error {
+	known, _ := cl.lane.Sink(name)
+	h, _ := cl.holders(name)
+	h.setBack(cl.holder(name, place), known.Cursor, to, last)
+	return cl.setHolders(ctx, name, h)
 }
 
 // setBack notes that the cursor goes back to the batch to, because who lacks batches up to last.
@@ -147,21 +147,21 @@ func (h *holders) handTo(who string, cursor uint64) {
 }
 
 // noteHolder records this node's destination as the present holder, once it is open.
-func (d *claimer) noteHolder(ctx context.Context, name, place string) error {
-	known, there := d.lane.Sink(name)
-	h, _ := d.holders(name)
-	who := d.holder(name, place)
+func (cl *claimer) noteHolder(ctx context.Context, name, place string) error {
+	known, there := cl.lane.Sink(name)
+	h, _ := cl.holders(name)
+	who := cl.holder(name, place)
 	switch {
 	case !there:
 		h = holders{} // drop what a removed sink of that name left
 	case h.By == who:
 		return nil
-	case h.By == "" || d.exactlyOnce(name):
-	case d.allRun03():
+	case h.By == "" || cl.exactlyOnce(name):
+	case cl.allRun03():
 		h.handTo(who, known.Cursor)
 	default: // a node of 0.2 may have delivered since, without recording it
 		h.Others, h.Below = nil, 0
 	}
 	h.By = who
-	return d.setHolders(ctx, name, h)
+	return cl.setHolders(ctx, name, h)
 }

@@ -15,29 +15,29 @@ import (
 const noTopics = "(none)"
 
 // topics returns the topics that are routed to a sink from now on.
-func (d *claimer) topics(name string) []string {
-	if d.config.LettersOnly(name) {
+func (cl *claimer) topics(name string) []string {
+	if cl.config.LettersOnly(name) {
 		return []string{noTopics}
 	}
-	return d.config.Sinks[name].Selectors()
+	return cl.config.Sinks[name].Selectors()
 }
 
 // checkLettersOnly refuses a sink that has had all topics, and would silently lose them because
 // another sink now names it in refused. For a new sink it records that it has had none, before the
 // sink gets a cursor.
-func (d *claimer) checkLettersOnly(ctx context.Context, name string) error {
-	if !d.config.LettersOnly(name) {
+func (cl *claimer) checkLettersOnly(ctx context.Context, name string) error {
+	if !cl.config.LettersOnly(name) {
 		return nil
 	}
-	if _, known := d.lane.Sink(name); !known {
-		text, err := json.Marshal([]routing{{Topics: d.topics(name)}})
+	if _, known := cl.lane.Sink(name); !known {
+		text, err := json.Marshal([]routing{{Topics: cl.topics(name)}})
 		if err != nil {
 			return err
 		}
-		return d.term.Set(ctx, routesKey(name), string(text))
+		return cl.term.Set(ctx, routesKey(name), string(text))
 	}
 	var routes []routing
-	text, _ := d.lane.Value(routesKey(name))
+	text, _ := cl.lane.Value(routesKey(name))
 	if json.Unmarshal([]byte(text), &routes) == nil && slices.ContainsFunc(routes, func(r routing) bool { return len(r.Topics) > 0 }) {
 		return nil // somebody has chosen its topics before
 	}

@@ -19,7 +19,7 @@ func (s *settingsInForce) Settings(string) (*config.Sink, error) { return s.now,
 // An attempt that began before a resume must not park the records that are redriven after it.
 func TestAReplacedMappingRefusesNothing(t *testing.T) {
 	inForce := &settingsInForce{now: &config.Sink{}}
-	r := &reloadable{d: &claimer{Registry: &Registry{sinks: inForce}}}
+	r := &reloadable{cl: &claimer{Registry: &Registry{sinks: inForce}}}
 	r.now.Store(&builtSink{settings: inForce.now})
 	settled := 0
 	settle := r.unlessStale(func(context.Context, []record.Refusal) error { settled++; return nil })

@@ -19,9 +19,9 @@ type locator struct {
 	calls sinks.Stubborn
 }
 
-func (w *locator) find(ctx context.Context) (string, error) {
+func (l *locator) find(ctx context.Context) (string, error) {
 	var place string
-	if err := w.calls.Do(ctx, func() error { place = w.sink.Destination(); return nil }); err != nil {
+	if err := l.calls.Do(ctx, func() error { place = l.sink.Destination(); return nil }); err != nil {
 		return "", err
 	}
 	return place, nil
@@ -52,9 +52,9 @@ func (r *Registry) Locate(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, OpenTimeout)
 	defer cancel()
 	var asking sync.WaitGroup
-	for name, w := range r.locators {
+	for name, locator := range r.locators {
 		asking.Go(func() {
-			place, err := w.find(ctx)
+			place, err := locator.find(ctx)
 			if err != nil {
 				return
 			}
@@ -64,7 +64,7 @@ func (r *Registry) Locate(ctx context.Context) {
 			}
 			for l, s := range r.node.OpenLanes() {
 				if known, there := l.Sink(name); there && !known.Paused {
-					s.moveChecks.Store(name, moveCheck{place, r.checkMove(ctx, l, known, w.sink, place)})
+					s.moveChecks.Store(name, moveCheck{place, r.checkMove(ctx, l, known, locator.sink, place)})
 				}
 			}
 		})
@@ -140,31 +140,31 @@ func errMoved(known record.SinkState, now string) error {
 
 // followMove records the new place of a moved destination, before anything is changed there. The
 // new generation is above that of every copy left behind.
-func (d *claimer) followMove(ctx context.Context, name string, sink sinks.Sink, place string) error {
-	known, there := d.lane.Sink(name)
-	if !there || !d.exactlyOnce(name) || place == known.Destination {
+func (cl *claimer) followMove(ctx context.Context, name string, sink sinks.Sink, place string) error {
+	known, there := cl.lane.Sink(name)
+	if !there || !cl.exactlyOnce(name) || place == known.Destination {
 		return nil
 	}
-	if err := d.checkMove(ctx, d.lane, known, sink, place); err != nil {
+	if err := cl.checkMove(ctx, cl.lane, known, sink, place); err != nil {
 		return err
 	}
 	claim, err := sink.(sinks.Claimant).Claim(ctx)
 	if err != nil {
 		return err
 	}
-	d.logger.Info("the sink's destination was moved: it goes on there", "sink", name, "lane", d.number, "from", known.Destination, "to", place)
-	return d.recordGeneration(ctx, name, place, max(claim.Generation, known.Generation+1))
+	cl.logger.Info("the sink's destination was moved: it goes on there", "sink", name, "lane", cl.number, "from", known.Destination, "to", place)
+	return cl.recordGeneration(ctx, name, place, max(claim.Generation, known.Generation+1))
 }
 
 // recordGeneration records a place with at least the given generation. The log raises a generation
 // by one per entry.
-func (d *claimer) recordGeneration(ctx context.Context, name, place string, generation uint64) error {
+func (cl *claimer) recordGeneration(ctx context.Context, name, place string, generation uint64) error {
 	for {
-		known, _ := d.lane.Sink(name)
+		known, _ := cl.lane.Sink(name)
 		if known.Generation >= generation {
 			return nil
 		}
-		err := d.term.MoveSink(ctx, name, known.Destination, place, known.Generation+1)
+		err := cl.term.MoveSink(ctx, name, known.Destination, place, known.Generation+1)
 		if errors.Is(err, state.ErrTooNew) {
 			return fmt.Errorf("recording that the destination was moved: %w", err)
 		}

@@ -17,24 +17,24 @@ import (
 // opener returns the function that opens a sink for the lane. That function compares the
 // destination with the log: it follows a move, and has missing batches delivered again. It changes
 // the log before the destination.
-func (d *claimer) opener(name string, sink sinks.Sink) func(context.Context, record.BatchID) error {
+func (cl *claimer) opener(name string, sink sinks.Sink) func(context.Context, record.BatchID) error {
 	where := locator{sink: sink}
 	return func(ctx context.Context, next record.BatchID) error {
 		place, err := where.find(ctx)
 		if err != nil {
 			return err
 		}
-		if err := d.followMove(ctx, name, sink, place); err != nil {
+		if err := cl.followMove(ctx, name, sink, place); err != nil {
 			return err
 		}
-		if err := d.open(ctx, name, sink, place, next); err != nil {
+		if err := cl.open(ctx, name, sink, place, next); err != nil {
 			return err
 		}
-		d.opened.Store(name, true)
-		err = d.noteHolder(ctx, name, place)
+		cl.opened.Store(name, true)
+		err = cl.noteHolder(ctx, name, place)
 		for _, key := range []string{unseenKey(name), formerKey(name)} {
-			if _, marked := d.lane.Value(key); marked && err == nil {
-				err = d.term.Set(ctx, key, "")
+			if _, marked := cl.lane.Value(key); marked && err == nil {
+				err = cl.term.Set(ctx, key, "")
 			}
 		}
 		if err != nil {
@@ -46,12 +46,12 @@ func (d *claimer) opener(name string, sink sinks.Sink) func(context.Context, rec
 
 // open opens the sink. It sets the cursor back if the destination lacks batches that the log still
 // has. It moves the cursor forward again if the destination turns out to have them.
-func (d *claimer) open(ctx context.Context, name string, sink sinks.Sink, place string, next record.BatchID) error {
+func (cl *claimer) open(ctx context.Context, name string, sink sinks.Sink, place string, next record.BatchID) error {
 	for {
-		id := d.identity(name, place, next)
+		id := cl.identity(name, place, next)
 		err := sink.Open(ctx, id)
-		if to, ok := d.deliveredBefore(name, err); ok && to > next.Seq {
-			if next.Seq, err = d.setForward(ctx, name, place, to); err != nil {
+		if to, ok := cl.deliveredBefore(name, err); ok && to > next.Seq {
+			if next.Seq, err = cl.setForward(ctx, name, place, to); err != nil {
 				return err
 			}
 			continue
@@ -59,12 +59,12 @@ func (d *claimer) open(ctx context.Context, name string, sink sinks.Sink, place 
 		lacks := new(sinks.LacksError)
 		if !errors.As(err, &lacks) && !errors.Is(err, sinks.ErrAbsent) {
 			if err == nil {
-				d.shortages.clear(name)
+				cl.shortages.clear(name)
 			}
 			return err
 		}
 		if errors.Is(err, sinks.ErrLacks) {
-			back, backErr := d.setBack(ctx, name, place, lacks)
+			back, backErr := cl.setBack(ctx, name, place, lacks)
 			if backErr != nil {
 				return backErr
 			}
@@ -75,40 +75,40 @@ func (d *claimer) open(ctx context.Context, name string, sink sinks.Sink, place 
 			err = sinks.Permanent(fmt.Errorf("%w, and the log has them no more: nothing is delivered over the hole. Put back what is newer and `forebay sinks resume %s`; or go on without them: `%s`",
 				err, name, id.AcceptCommand()))
 		}
-		if !d.shortages.accepted(name, err) {
+		if !cl.shortages.accepted(name, err) {
 			return err
 		}
-		d.logger.Warn("what a destination lacks is given up, as an operator has said", "sink", name, "lane", d.number, "reason", err)
+		cl.logger.Warn("what a destination lacks is given up, as an operator has said", "sink", name, "lane", cl.number, "reason", err)
 		id.Accepted = true
 		if err := sink.Open(ctx, id); err != nil {
 			return err
 		}
-		d.shortages.clear(name)
+		cl.shortages.clear(name)
 		return nil
 	}
 }
 
 // setBack moves the cursor back to the first missing batch that the log has, and returns the
 // cursor. It first records that the destination must have all earlier batches.
-func (d *claimer) setBack(ctx context.Context, name, place string, lacks *sinks.LacksError) (uint64, error) {
-	known, there := d.lane.Sink(name)
-	to := max(lacks.From.Seq, d.lane.FirstSeq())
+func (cl *claimer) setBack(ctx context.Context, name, place string, lacks *sinks.LacksError) (uint64, error) {
+	known, there := cl.lane.Sink(name)
+	to := max(lacks.From.Seq, cl.lane.FirstSeq())
 	if !there || lacks.From.Seq == 0 || to >= known.Cursor {
 		return known.Cursor, nil
 	}
-	if err := d.noteSetBack(ctx, name, place, to, lacks.To.Seq); err != nil {
+	if err := cl.noteSetBack(ctx, name, place, to, lacks.To.Seq); err != nil {
 		return 0, err
 	}
-	err := d.term.SetSinkBack(ctx, name, known.Cursor, to)
+	err := cl.term.SetSinkBack(ctx, name, known.Cursor, to)
 	if errors.Is(err, state.ErrTooNew) {
 		return 0, fmt.Errorf("%w; they are delivered again once all nodes run version %v: %w", lacks, version03, err)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%w; setting the sink's cursor back: %w", lacks, err)
 	}
-	now, _ := d.lane.Sink(name)
-	d.logger.Warn("the destination was put back from a copy: what it lacks is delivered again", "sink", name,
-		"lane", d.number, "lacks_from", lacks.From.String(), "lacks_to", lacks.To.String(), "again_from", record.BatchID{Lane: d.number, Seq: now.Cursor}.String())
+	now, _ := cl.lane.Sink(name)
+	cl.logger.Warn("the destination was put back from a copy: what it lacks is delivered again", "sink", name,
+		"lane", cl.number, "lacks_from", lacks.From.String(), "lacks_to", lacks.To.String(), "again_from", record.BatchID{Lane: cl.number, Seq: now.Cursor}.String())
 	return now.Cursor, nil
 }
 

@@ -14,7 +14,7 @@ import (
 // reloadable is a sink that is rebuilt when its settings change. A mapping never changes within an
 // attempt: the next attempt asks for the sink to be opened again.
 type reloadable struct {
-	d    *claimer
+	cl   *claimer
 	name string
 	now  atomic.Pointer[builtSink]
 }
@@ -27,22 +27,22 @@ type builtSink struct {
 }
 
 // reloadable builds a sink from the settings in force.
-func (d *claimer) reloadable(name string) (*reloadable, error) {
-	r := &reloadable{d: d, name: name}
+func (cl *claimer) reloadable(name string) (*reloadable, error) {
+	r := &reloadable{cl: cl, name: name}
 	return r, r.build()
 }
 
 func (r *reloadable) build() error {
-	settings, _ := r.d.sinks.Settings(r.name)
-	sink, err := r.d.sinks.Build(r.name, *settings)
+	settings, _ := r.cl.sinks.Settings(r.name)
+	sink, err := r.cl.sinks.Build(r.name, *settings)
 	if err == nil {
-		r.now.Store(&builtSink{Sink: sink, settings: settings, open: r.d.opener(r.name, sink)})
+		r.now.Store(&builtSink{Sink: sink, settings: settings, open: r.cl.opener(r.name, sink)})
 	}
 	return err
 }
 
 func (r *reloadable) stale() bool {
-	settings, _ := r.d.sinks.Settings(r.name)
+	settings, _ := r.cl.sinks.Settings(r.name)
 	return r.now.Load().settings != settings
 }
 
@@ -64,7 +64,7 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	}
 	err := r.now.Load().Deliver(ctx, b, r.unlessStale(settle))
 	var blocked *batcher.BlockedError
-	if _, rejected := r.d.sinks.Settings(r.name); rejected != nil && errors.As(err, &blocked) {
+	if _, rejected := r.cl.sinks.Settings(r.name); rejected != nil && errors.As(err, &blocked) {
 		// This changes a copy, which the status shows.
 		blocked.First.Reason += "; " + rejected.Error()
 	}

@@ -15,24 +15,24 @@ func formerKey(sink string) string { return "was/" + sink }
 
 // formerName returns the old name of a renamed sink, or "". The old sink is known to the log, is
 // no longer configured, and has the same destination.
-func (d *claimer) formerName(ctx context.Context, name string, sink sinks.Sink) string {
-	if was, begun := d.lane.Value(formerKey(name)); begun {
+func (cl *claimer) formerName(ctx context.Context, name string, sink sinks.Sink) string {
+	if was, begun := cl.lane.Value(formerKey(name)); begun {
 		return was
 	}
 	claimant, ok := sink.(sinks.Claimant)
-	if _, known := d.lane.Sink(name); known || !ok {
+	if _, known := cl.lane.Sink(name); known || !ok {
 		return ""
 	}
 	claim, err := claimant.Claim(ctx)
-	if err != nil || claim.Gateway != d.config.Node.Gateway || claim.LogID != d.logID || claim.Node != "" && claim.Node != d.config.Node.ID {
+	if err != nil || claim.Gateway != cl.config.Node.Gateway || claim.LogID != cl.logID || claim.Node != "" && claim.Node != cl.config.Node.ID {
 		return "" // opening the sink will report the fault
 	}
 	place, err := Find(ctx, sink)
 	if err != nil {
 		return ""
 	}
-	for _, old := range d.lane.Sinks() {
-		_, configured := d.config.Sinks[old.Name]
+	for _, old := range cl.lane.Sinks() {
+		_, configured := cl.config.Sinks[old.Name]
 		// Another lane may have written the new name there already.
 		if !configured && (claim.Sink == old.Name || claim.Sink == name && !claim.NeverRenamed && old.Destination == place) {
 			return old.Name
@@ -43,65 +43,65 @@ func (d *claimer) formerName(ctx context.Context, name string, sink sinks.Sink) 
 
 // rename continues a sink under a new name, at the old cursor. Each step is an entry. After a
 // crash the next start repeats all steps. Nothing is delivered before the last one.
-func (d *claimer) rename(ctx context.Context, name, was string, sink sinks.Sink) error {
-	if !d.allRun03() {
+func (cl *claimer) rename(ctx context.Context, name, was string, sink sinks.Sink) error {
+	if !cl.allRun03() {
 		return fmt.Errorf("it was sink %q, which can be recorded once all nodes run version %v: upgrade the others, or set the old name again", was, version03)
 	}
-	if err := d.term.Set(ctx, formerKey(name), was); err != nil {
+	if err := cl.term.Set(ctx, formerKey(name), was); err != nil {
 		return err
 	}
-	if _, known := d.lane.Sink(name); !known {
-		if err := d.add(ctx, name, sink, true); err != nil {
+	if _, known := cl.lane.Sink(name); !known {
+		if err := cl.add(ctx, name, sink, true); err != nil {
 			return err
 		}
 	}
-	old, there := d.lane.Sink(was)
+	old, there := cl.lane.Sink(was)
 	if !there {
 		return nil // only the destination still has the old name
 	}
-	now, _ := d.lane.Sink(name)
+	now, _ := cl.lane.Sink(name)
 	if now.Cursor > old.Cursor {
-		if err := d.term.SetSinkBack(ctx, name, now.Cursor, old.Cursor); err != nil {
+		if err := cl.term.SetSinkBack(ctx, name, now.Cursor, old.Cursor); err != nil {
 			return fmt.Errorf("going on where sink %q stands: %w", was, err)
 		}
 	}
-	if err := d.term.Readdress(ctx, was, name); err != nil {
+	if err := cl.term.Readdress(ctx, was, name); err != nil {
 		return fmt.Errorf("taking over the letters and parked records of sink %q: %w", was, err)
 	}
-	if err := d.inherit(ctx, name, &old, now.Destination); err != nil {
+	if err := cl.inherit(ctx, name, &old, now.Destination); err != nil {
 		return fmt.Errorf("taking over what is known of sink %q: %w", was, err)
 	}
-	d.logger.Info("sink goes on under a new name", "sink", name, "was", was, "lane", d.number, "next", record.BatchID{Lane: d.number, Seq: old.Cursor}.String())
-	if err := d.term.RemoveSink(ctx, was, old.Cursor); err != nil {
+	cl.logger.Info("sink goes on under a new name", "sink", name, "was", was, "lane", cl.number, "next", record.BatchID{Lane: cl.number, Seq: old.Cursor}.String())
+	if err := cl.term.RemoveSink(ctx, was, old.Cursor); err != nil {
 		return err
 	}
-	return Forget(ctx, d.lane, d.term, was)
+	return Forget(ctx, cl.lane, cl.term, was)
 }
 
 // inherit copies the old sink's state: its holders, topics, generation and pause, and the records
 // left out of its current batch.
-func (d *claimer) inherit(ctx context.Context, name string, old *record.SinkState, place string) error {
-	h, _ := d.holders(old.Name)
+func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkState, place string) error {
+	h, _ := cl.holders(old.Name)
 	if old.Delivered > 0 {
 		h.Below = max(h.Below, old.Delivered+1)
 	}
-	h.By = d.holder(name, place)
-	err := d.setHolders(ctx, name, h)
-	if routes, there := d.lane.Value(routesKey(old.Name)); there {
-		err = errors.Join(err, d.term.Set(ctx, routesKey(name), routes))
+	h.By = cl.holder(name, place)
+	err := cl.setHolders(ctx, name, h)
+	if routes, there := cl.lane.Value(routesKey(old.Name)); there {
+		err = errors.Join(err, cl.term.Set(ctx, routesKey(name), routes))
 	}
 	if old.Generation > 0 {
-		err = errors.Join(err, d.recordGeneration(ctx, name, place, old.Generation))
+		err = errors.Join(err, cl.recordGeneration(ctx, name, place, old.Generation))
 	}
 	if old.Paused {
-		err = errors.Join(err, d.term.PauseSink(ctx, name, true))
+		err = errors.Join(err, cl.term.PauseSink(ctx, name, true))
 	}
-	if old.Cursor > d.lane.LastSeq() || err != nil {
+	if old.Cursor > cl.lane.LastSeq() || err != nil {
 		return err
 	}
 	var refusals []record.Refusal
-	for _, id := range d.lane.Excluded(old.Name, old.Cursor) {
+	for _, id := range cl.lane.Excluded(old.Name, old.Cursor) {
 		refusals = append(refusals, record.Refusal{RecordID: id, Reason: fmt.Sprintf("left out for sink %s, as it was named before", old.Name)})
 	}
-	return d.term.Refuse(ctx, name, old.Cursor, true, refusals)
+	return cl.term.Refuse(ctx, name, old.Cursor, true, refusals)
 }

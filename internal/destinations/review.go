@@ -53,12 +53,12 @@ func (r *Review) claimers() []*claimer {
 
 // Topics refuses the topics of a sink if a start would.
 func (r *Review) Topics(ctx context.Context, name string) error {
-	for _, d := range r.claimers() {
-		if err := d.misrouted(name); err != nil {
+	for _, cl := range r.claimers() {
+		if err := cl.misrouted(name); err != nil {
 			return err
 		}
-		if _, known := d.lane.Sink(name); known { // for a new sink, the check writes
-			if err := d.checkLettersOnly(ctx, name); err != nil {
+		if _, known := cl.lane.Sink(name); known { // for a new sink, the check writes
+			if err := cl.checkLettersOnly(ctx, name); err != nil {
 				return err
 			}
 		}
@@ -82,12 +82,12 @@ func (r *Review) Destination(ctx context.Context, name string, sink sinks.Sink) 
 			return r.withoutLog(claim)
 		}
 	}
-	for _, d := range r.claimers() {
-		if err := d.reviewOwner(ctx, name, sink, place); err != nil {
+	for _, cl := range r.claimers() {
+		if err := cl.reviewOwner(ctx, name, sink, place); err != nil {
 			return err
 		}
 		// A running node delivers after its log was read, and so do the others of a cluster.
-		err := d.inspect(ctx, name, sink, place)
+		err := cl.inspect(ctx, name, sink, place)
 		if errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAhead) && r.File.Cluster == nil && r.Stopped() {
 			return err
 		}
@@ -110,23 +110,23 @@ func (r *Review) withoutLog(claim sinks.Claim) error {
 }
 
 // reviewOwner compares the place and the owner of a Claimant's destination with the lane.
-func (d *claimer) reviewOwner(ctx context.Context, name string, sink sinks.Sink, place string) error {
-	owner := sinks.Claim{Gateway: d.config.Node.Gateway, LogID: d.logID, Sink: name, Node: d.config.Node.ID}
-	known, there := d.lane.Sink(name)
+func (cl *claimer) reviewOwner(ctx context.Context, name string, sink sinks.Sink, place string) error {
+	owner := sinks.Claim{Gateway: cl.config.Node.Gateway, LogID: cl.logID, Sink: name, Node: cl.config.Node.ID}
+	known, there := cl.lane.Sink(name)
 	if there && known.Paused {
 		return nil
 	}
-	if there && d.exactlyOnce(name) {
+	if there && cl.exactlyOnce(name) {
 		if err := Same(ctx, owner, known, sink, place); err != nil {
 			return err
 		}
 	}
 	claim, err := sink.(sinks.Claimant).Claim(ctx)
-	if _, formed := d.lane.Identity(); err != nil || !formed {
+	if _, formed := cl.lane.Identity(); err != nil || !formed {
 		return nil // it is missing, or Open will report the problem
 	}
-	if _, still := d.config.Sinks[claim.Sink]; !still {
-		if _, had := d.lane.Sink(claim.Sink); had {
+	if _, still := cl.config.Sinks[claim.Sink]; !still {
+		if _, had := cl.lane.Sink(claim.Sink); had {
 			owner.Sink = claim.Sink // the same sink under a new name
 		}
 	}
@@ -137,13 +137,13 @@ func (d *claimer) reviewOwner(ctx context.Context, name string, sink sinks.Sink,
 }
 
 // inspect returns what a probe would find, if the sink can tell that without being opened.
-func (d *claimer) inspect(ctx context.Context, name string, sink sinks.Sink, place string) error {
+func (cl *claimer) inspect(ctx context.Context, name string, sink sinks.Sink, place string) error {
 	inspector, ok := sink.(sinks.Inspector)
-	if !ok || d.probeTimeout(name) == 0 || d.formerName(ctx, name, sink) != "" {
+	if !ok || cl.probeTimeout(name) == 0 || cl.formerName(ctx, name, sink) != "" {
 		return nil
 	}
-	err := inspector.Inspect(ctx, d.identity(name, place, d.batch(d.next(name))))
-	if _, ok := d.deliveredBefore(name, err); ok {
+	err := inspector.Inspect(ctx, cl.identity(name, place, cl.batch(cl.next(name))))
+	if _, ok := cl.deliveredBefore(name, err); ok {
 		return nil
 	}
 	return err

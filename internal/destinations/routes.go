@@ -77,29 +77,29 @@ func pruned(routes []routing, first uint64) []routing {
 }
 
 // route records a change of a sink's topics, and returns the topics by batch.
-func (d *claimer) route(ctx context.Context, name string) ([]batcher.Route, error) {
+func (cl *claimer) route(ctx context.Context, name string) ([]batcher.Route, error) {
 	var known []routing
-	text, _ := d.lane.Value(routesKey(name))
+	text, _ := cl.lane.Value(routesKey(name))
 	if json.Unmarshal([]byte(text), &known) != nil {
 		known = nil
 	}
-	sink, _ := d.lane.Sink(name)
-	open := d.lane.Open()
+	sink, _ := cl.lane.Sink(name)
+	open := cl.lane.Open()
 	next := open.Seq
 	if open.Records > 0 {
 		next++
 	}
-	routes := reroute(known, d.topics(name), d.lane.FirstSeq(), sink.Cursor, next)
+	routes := reroute(known, cl.topics(name), cl.lane.FirstSeq(), sink.Cursor, next)
 	now, err := json.Marshal(routes)
 	if err != nil {
 		return nil, err
 	}
 	if len(now) > maxRoutesText {
-		d.logger.Warn("the sink's topics are too many to remember: a change of them goes for what is not delivered yet, too", "sink", name, "bytes", len(now))
+		cl.logger.Warn("the sink's topics are too many to remember: a change of them goes for what is not delivered yet, too", "sink", name, "bytes", len(now))
 		return nil, nil
 	}
 	if string(now) != text {
-		if err := d.term.Set(ctx, routesKey(name), string(now)); err != nil {
+		if err := cl.term.Set(ctx, routesKey(name), string(now)); err != nil {
 			return nil, err
 		}
 	}

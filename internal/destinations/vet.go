@@ -33,8 +33,8 @@ func (r *Registry) Vet(ctx context.Context, changed []string) error {
 		}
 	}
 	return eachSink(ctx, slices.Sorted(maps.Keys(r.config.Sinks)), func(ctx context.Context, name string) error {
-		for _, d := range lanes {
-			if err := d.misrouted(name); err != nil { // the receivers' topics may have changed
+		for _, cl := range lanes {
+			if err := cl.misrouted(name); err != nil { // the receivers' topics may have changed
 				return err
 			}
 		}
@@ -76,8 +76,8 @@ func (r *Registry) vetSink(ctx context.Context, name string, lanes []*claimer) e
 		return err
 	}
 	r.places.Store(name, place)
-	for _, d := range lanes {
-		if err := d.vetPlace(ctx, name, sink, place); err != nil {
+	for _, cl := range lanes {
+		if err := cl.vetPlace(ctx, name, sink, place); err != nil {
 			return err
 		}
 	}
@@ -85,27 +85,27 @@ func (r *Registry) vetSink(ctx context.Context, name string, lanes []*claimer) e
 }
 
 // vetPlace compares a destination with one lane. A paused sink is not touched.
-func (d *claimer) vetPlace(ctx context.Context, name string, sink sinks.Sink, place string) error {
-	known, there := d.lane.Sink(name)
+func (cl *claimer) vetPlace(ctx context.Context, name string, sink sinks.Sink, place string) error {
+	known, there := cl.lane.Sink(name)
 	if there {
-		if err := d.checkLettersOnly(ctx, name); err != nil || known.Paused {
+		if err := cl.checkLettersOnly(ctx, name); err != nil || known.Paused {
 			return err
 		}
-		if d.exactlyOnce(name) {
-			if err := d.checkMove(ctx, d.lane, known, sink, place); err != nil {
+		if cl.exactlyOnce(name) {
+			if err := cl.checkMove(ctx, cl.lane, known, sink, place); err != nil {
 				return err
 			}
 		}
 	}
 	claimant, ok := sink.(sinks.Claimant)
-	if !ok || d.formerName(ctx, name, sink) != "" {
+	if !ok || cl.formerName(ctx, name, sink) != "" {
 		return nil
 	}
 	claim, err := claimant.Claim(ctx)
 	if errors.Is(err, sinks.ErrForeign) {
 		return err
 	}
-	owner := sinks.Claim{Gateway: d.config.Node.Gateway, LogID: d.logID, Sink: name, Node: d.config.Node.ID}
+	owner := sinks.Claim{Gateway: cl.config.Node.Gateway, LogID: cl.logID, Sink: name, Node: cl.config.Node.ID}
 	if of := claim.Differs(owner, "set shared = true when all nodes have one and the same"); err == nil && of != "" {
 		return fmt.Errorf("%s: %w: it is of %s", place, sinks.ErrForeign, of)
 	}
@@ -116,7 +116,7 @@ func (d *claimer) vetPlace(ctx context.Context, name string, sink sinks.Sink, pl
 // what Vet cannot see, such as a destination that is ahead of the log. It writes nothing to the
 // log, but a destination may get its claim.
 func (r *Registry) Try(ctx context.Context, lead Lead, added []string) error {
-	d := r.claimer(lead)
+	cl := r.claimer(lead)
 	return eachSink(ctx, added, func(ctx context.Context, name string) error {
 		sink, err := r.sinks.Build(name, r.config.Sinks[name])
 		if err != nil {
@@ -124,12 +124,12 @@ func (r *Registry) Try(ctx context.Context, lead Lead, added []string) error {
 		}
 		found, _ := r.places.Load(name)
 		place, _ := found.(string)
-		if !d.mayTry(name, place) || d.formerName(ctx, name, sink) != "" {
+		if !cl.mayTry(name, place) || cl.formerName(ctx, name, sink) != "" {
 			return nil
 		}
-		err = sink.Open(sinks.AsProbe(ctx), d.identity(name, place, record.BatchID{Lane: d.number, Seq: d.next(name)}))
+		err = sink.Open(sinks.AsProbe(ctx), cl.identity(name, place, record.BatchID{Lane: cl.number, Seq: cl.next(name)}))
 		_ = sink.Close()
-		if _, ok := d.deliveredBefore(name, err); ok {
+		if _, ok := cl.deliveredBefore(name, err); ok {
 			return nil
 		}
 		if errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAhead) {
@@ -140,8 +140,8 @@ func (r *Registry) Try(ctx context.Context, lead Lead, added []string) error {
 }
 
 // mayTry is false if another sink may be writing there, or if the log must be changed first.
-func (d *claimer) mayTry(name, place string) bool {
-	return !slices.ContainsFunc(d.lane.Sinks(), func(s record.SinkState) bool {
+func (cl *claimer) mayTry(name, place string) bool {
+	return !slices.ContainsFunc(cl.lane.Sinks(), func(s record.SinkState) bool {
 		if s.Name == name {
 			return s.Paused || s.Destination != place
 		}

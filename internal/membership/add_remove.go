@@ -41,8 +41,8 @@ type departure struct {
 // because a node that has just started knows nothing of the others.
 var checkDeparture = forward.New("spare", ledLane.checkDeparture)
 
-func (h ledLane) checkDeparture(ctx context.Context, d departure) (none struct{}, err error) {
-	c, err := h.Cluster(ctx)
+func (led ledLane) checkDeparture(ctx context.Context, d departure) (none struct{}, err error) {
+	c, err := led.Cluster(ctx)
 	switch {
 	case err != nil:
 		return none, err

@@ -38,24 +38,24 @@ type Group interface {
 
 // handOver asks the running term to give its lead to a node. It returns nil once the term is over.
 // The node hands over one lane at a time.
-func (h ledLane) handOver(ctx context.Context, to string) error {
-	if to == "" || to == h.config.Node.ID {
-		return forward.Refuse(admin.ErrNotLeader, "no other node can lead lane %d at the moment", h.number)
+func (led ledLane) handOver(ctx context.Context, to string) error {
+	if to == "" || to == led.config.Node.ID {
+		return forward.Refuse(admin.ErrNotLeader, "no other node can lead lane %d at the moment", led.number)
 	}
 	select {
-	case h.handingOver <- struct{}{}:
-		defer func() { <-h.handingOver }()
+	case led.handingOver <- struct{}{}:
+		defer func() { <-led.handingOver }()
 	case <-ctx.Done():
-		return h.brokenOff(ctx, to)
+		return led.brokenOff(ctx, to)
 	}
 	done := make(chan error, 1)
-	if err := h.request(ctx, HandOver{To: to, Done: done}); err != nil {
+	if err := led.request(ctx, HandOver{To: to, Done: done}); err != nil {
 		return err
 	}
 	select {
 	case err := <-done:
 		if err == nil {
-			h.logger.Info("lead handed over", "lane", h.number, "to", to)
+			led.logger.Info("lead handed over", "lane", led.number, "to", to)
 		}
 		return err
 	case <-ctx.Done():
@@ -65,25 +65,25 @@ func (h ledLane) handOver(ctx context.Context, to string) error {
 
 // request waits until the term has received r. A term receives only once its work has begun, and
 // it may end before that.
-func (h ledLane) request(ctx context.Context, r HandOver) error {
+func (led ledLane) request(ctx context.Context, r HandOver) error {
 	tick := time.NewTicker(requestPoll)
 	defer tick.Stop()
 	for {
 		select {
-		case h.own.HandOvers() <- &r:
+		case led.own.HandOvers() <- &r:
 			return nil
 		case <-tick.C:
-			if l, _ := h.own.View(); l == nil || l.Status().Role != admin.RoleLeader {
+			if l, _ := led.own.View(); l == nil || l.Status().Role != admin.RoleLeader {
 				return record.ErrLeadLost
 			}
 		case <-ctx.Done():
-			return h.brokenOff(ctx, r.To)
+			return led.brokenOff(ctx, r.To)
 		}
 	}
 }
 
-func (h ledLane) brokenOff(ctx context.Context, to string) error {
-	return fmt.Errorf("handing lane %d over to %s: %w", h.number, to, context.Cause(ctx))
+func (led ledLane) brokenOff(ctx context.Context, to string) error {
+	return fmt.Errorf("handing lane %d over to %s: %w", led.number, to, context.Cause(ctx))
 }
 
 // Transfer completes a hand-over, and answers the request. The term's work must have ended. It

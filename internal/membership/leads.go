@@ -67,8 +67,8 @@ type candidates struct {
 	sinks   []string // that the lane's log knows
 }
 
-func (h ledLane) candidates(l *replicate.Lane, wanted roster) candidates {
-	c := candidates{self: h.config.Node.ID, lane: h.number, wanted: wanted, members: l.Members()}
+func (led ledLane) candidates(l *replicate.Lane, wanted roster) candidates {
+	c := candidates{self: led.config.Node.ID, lane: led.number, wanted: wanted, members: l.Members()}
 	for _, sink := range l.Sinks() {
 		c.sinks = append(c.sinks, sink.Name)
 	}

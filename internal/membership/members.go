@@ -17,8 +17,8 @@ import (
 // laneMembers asks a lane's leader for the lane's members.
 var laneMembers = forward.New("members", ledLane.members)
 
-func (h ledLane) members(context.Context, struct{}) ([]replicate.Member, error) {
-	l, _, err := h.own.Leading()
+func (led ledLane) members(context.Context, struct{}) ([]replicate.Member, error) {
+	l, _, err := led.own.Leading()
 	if err != nil {
 		return nil, err
 	}

@@ -28,18 +28,18 @@ const rosterKey = "members"
 
 // These operations run on the leader of lane 0.
 var (
-	getRoster = forward.New("roster", func(h ledLane, ctx context.Context, _ struct{}) (roster, error) {
-		return h.updateRoster(ctx, nil)
+	getRoster = forward.New("roster", func(led ledLane, ctx context.Context, _ struct{}) (roster, error) {
+		return led.updateRoster(ctx, nil)
 	})
 	changeRoster = forward.New("changeRoster", ledLane.updateRoster)
 )
 
 // updateRoster applies a change and returns the new roster. The first call records the members of
 // lane 0 as the roster, even if the change is empty.
-func (h ledLane) updateRoster(ctx context.Context, change roster) (roster, error) {
-	h.rosterMu.Lock()
-	defer h.rosterMu.Unlock()
-	l, term, err := h.own.Leading()
+func (led ledLane) updateRoster(ctx context.Context, change roster) (roster, error) {
+	led.rosterMu.Lock()
+	defer led.rosterMu.Unlock()
+	l, term, err := led.own.Leading()
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func (h ledLane) updateRoster(ctx context.Context, change roster) (roster, error
 	if now == nil {
 		now = roster{}
 		for _, member := range l.Members() {
-			now[member.Node] = rosterEntry{Address: h.addressOf(member.Node)}
+			now[member.Node] = rosterEntry{Address: led.addressOf(member.Node)}
 		}
 	} else if len(change) == 0 {
 		return now, nil
@@ -66,10 +66,10 @@ func (h ledLane) updateRoster(ctx context.Context, change roster) (roster, error
 		return nil, err
 	}
 	record := func() error { return term.Set(ctx, rosterKey, string(text)) }
-	if now.only(h.config.Node.ID) {
+	if now.only(led.config.Node.ID) {
 		return now, record()
 	}
-	return now, h.notAlone(record)
+	return now, led.notAlone(record)
 }
 
 // with returns the roster after a change. An entry without an address removes its node.

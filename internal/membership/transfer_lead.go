@@ -17,45 +17,45 @@ import (
 // leader choose.
 var moveLead = forward.New("moveLead", ledLane.moveLead)
 
-func (h ledLane) moveLead(ctx context.Context, to string) (string, error) {
-	l, _, err := h.own.Leading()
+func (led ledLane) moveLead(ctx context.Context, to string) (string, error) {
+	l, _, err := led.own.Leading()
 	if err != nil {
 		return "", err
 	}
-	wanted, err := getRoster.Retry(ctx, router{h.Manager}, 0, struct{}{})
+	wanted, err := getRoster.Retry(ctx, router{led.Manager}, 0, struct{}{})
 	if err != nil {
 		return "", err
 	}
-	all := h.reports(ctx)
+	all := led.reports(ctx)
 	if to == "" {
-		s := all[h.config.Node.ID]
+		s := all[led.config.Node.ID]
 		s.Declines = "it is to hand the lead over"
-		all[h.config.Node.ID] = s
-		to = h.candidates(l, wanted).successor(all, func(string) bool { return true })
-	} else if err := h.canLead(to, wanted, l.Members(), all); err != nil {
+		all[led.config.Node.ID] = s
+		to = led.candidates(l, wanted).successor(all, func(string) bool { return true })
+	} else if err := led.canLead(to, wanted, l.Members(), all); err != nil {
 		return "", err
 	}
-	if to == h.config.Node.ID {
+	if to == led.config.Node.ID {
 		return to, nil
 	}
-	return to, h.handOver(ctx, to)
+	return to, led.handOver(ctx, to)
 }
 
 // canLead refuses a node that could not take the lead. A failed attempt would stop the lane's
 // intake for some seconds.
-func (h ledLane) canLead(to string, wanted roster, members []replicate.Member, all Reports) error {
+func (led ledLane) canLead(to string, wanted roster, members []replicate.Member, all Reports) error {
 	s, answers := all[to]
 	switch {
 	case wanted[to].Address == "":
 		return errNoMember(to, wanted)
 	case !votes(members, to):
-		return forward.Refuse(admin.ErrConflict, "%s has no vote in lane %d, so it cannot lead it (see `forebay operator peers`)", to, h.number)
+		return forward.Refuse(admin.ErrConflict, "%s has no vote in lane %d, so it cannot lead it (see `forebay operator peers`)", to, led.number)
 	case !answers:
-		return forward.Refuse(admin.ErrConflict, "%s does not answer, so it cannot lead lane %d (see `forebay operator peers`)", to, h.number)
+		return forward.Refuse(admin.ErrConflict, "%s does not answer, so it cannot lead lane %d (see `forebay operator peers`)", to, led.number)
 	case s.Missed != "":
-		return forward.Refuse(admin.ErrConflict, "%s cannot lead lane %d. It says: %s", to, h.number, s.Missed)
-	case int(h.number) >= len(s.Lanes) || s.Lanes[h.number].Role == "":
-		return forward.Refuse(admin.ErrConflict, "%s has lane %d closed, so it cannot lead it (see `forebay operator peers`)", to, h.number)
+		return forward.Refuse(admin.ErrConflict, "%s cannot lead lane %d. It says: %s", to, led.number, s.Missed)
+	case int(led.number) >= len(s.Lanes) || s.Lanes[led.number].Role == "":
+		return forward.Refuse(admin.ErrConflict, "%s has lane %d closed, so it cannot lead it (see `forebay operator peers`)", to, led.number)
 	}
 	return nil
 }

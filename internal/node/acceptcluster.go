@@ -68,8 +68,8 @@ func judgeAcceptances(id string, answers []acceptance, onlyOne bool) error {
 	return forward.Refuse(admin.ErrConflict, "%w: there is nothing to accept", receiver.ErrNoOtherCluster)
 }
 
-func (h *localLane) acceptCluster(ctx context.Context, id string) ([]acceptance, error) {
-	_, lead, err := h.leading()
+func (local *localLane) acceptCluster(ctx context.Context, id string) ([]acceptance, error) {
+	_, lead, err := local.leading()
 	if err != nil {
 		return nil, err
 	}
@@ -79,10 +79,10 @@ func (h *localLane) acceptCluster(ctx context.Context, id string) ([]acceptance,
 		if !again {
 			err = s.AcceptCluster(ctx, id)
 		}
-		a := acceptance{Lane: h.number, Receiver: s.Name}
+		a := acceptance{Lane: local.number, Receiver: s.Name}
 		switch {
 		case err == nil:
-			h.logger.Warn("another Kafka cluster was accepted by an operator", "cluster", id, "receiver", s.Name)
+			local.logger.Warn("another Kafka cluster was accepted by an operator", "cluster", id, "receiver", s.Name)
 		case errors.Is(err, record.ErrLeadLost):
 			return nil, err
 		case errors.Is(err, receiver.ErrNoOtherCluster) && s.log.cluster(s.Prefix()) == id:

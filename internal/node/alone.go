@@ -4,13 +4,13 @@ package node
 func (n *Node) standalone() bool { return n.hub() == nil || n.alone.Load() }
 
 // setAlone changes the mark "alone" in node.json. The change is durable when it returns nil.
-func (h *localLane) setAlone(is bool) error {
-	return h.dir.SetAlone(is, func(write func() error) error {
-		defer h.watchDisk("keeping node.json")()
+func (local *localLane) setAlone(is bool) error {
+	return local.dir.SetAlone(is, func(write func() error) error {
+		defer local.watchDisk("keeping node.json")()
 		if err := write(); err != nil {
 			return err
 		}
-		h.alone.Store(is)
+		local.alone.Store(is)
 		return nil
 	})
 }

@@ -18,8 +18,8 @@ import (
 )
 
 // decideRate runs on the leader of lane 0, which decides for all lanes.
-var decideRate = forward.New("decideRate", func(h *localLane, _ context.Context, r backpressure.Report) (backpressure.Decision, error) {
-	return h.pressure.decide(h.pressureSettings(h.current()), r), nil
+var decideRate = forward.New("decideRate", func(local *localLane, _ context.Context, r backpressure.Report) (backpressure.Decision, error) {
+	return local.pressure.decide(local.pressureSettings(local.current()), r), nil
 })
 
 // decideAloneAfter is how long a lane keeps its rate without an answer from the leader of lane 0.
@@ -50,20 +50,20 @@ func (p *lanePressure) forget() {
 	p.governor = nil
 }
 
-func (h *localLane) pressureSettings(c *config.File) backpressure.Settings {
+func (local *localLane) pressureSettings(c *config.File) backpressure.Settings {
 	b := &c.Receiver.Backpressure
 	return backpressure.Settings{
 		InitialRate: float64(b.InitialRate), MinRate: float64(b.MinRate), MaxRate: gatewayMaxRate(c),
 		Proportional: b.Proportional, Integral: b.Integral, Derived: b.Derived,
-		Interval: time.Duration(c.Batch.Interval), Lanes: int(h.bootstrap.Lanes),
+		Interval: time.Duration(c.Batch.Interval), Lanes: int(local.bootstrap.Lanes),
 	}
 }
 
 // admitPost books the records of a POST with the throttle, or returns how long its client waits.
 // That is at most an interval, because the rate may have risen by then.
-func (h *localLane) admitPost(records int) (retryAfter time.Duration) {
-	if wait := h.throttle.Admit(records); wait > 0 {
-		return min(wait, time.Duration(h.current().Batch.Interval))
+func (local *localLane) admitPost(records int) (retryAfter time.Duration) {
+	if wait := local.throttle.Admit(records); wait > 0 {
+		return min(wait, time.Duration(local.current().Batch.Interval))
 	}
 	return 0
 }
@@ -80,9 +80,9 @@ func gatewayMaxRate(c *config.File) (sum float64) {
 }
 
 // laneMaxRate is the lane's part of gatewayMaxRate, as its receivers enforce it. lead may be nil.
-func (h *localLane) laneMaxRate(c *config.File, lead *lead) (sum float64) {
+func (local *localLane) laneMaxRate(c *config.File, lead *lead) (sum float64) {
 	for _, from := range c.Sources() {
-		share := 1 / float64(h.bootstrap.Lanes)
+		share := 1 / float64(local.bootstrap.Lanes)
 		if lead != nil {
 			if s := lead.receiver.named(from.Name); s != nil {
 				if own, all := s.CountPartitions(nil); all > 0 {
@@ -101,7 +101,7 @@ const capRoom = 2
 
 // follower sets a lane's throttle during one term.
 type follower struct {
-	h        *localLane
+	local    *localLane
 	enabled  bool
 	decision backpressure.Decision
 	answered time.Time
@@ -111,10 +111,10 @@ type follower struct {
 
 // followSinks sets the lane's throttle until stop is called. The initial rate is in force when it
 // returns, so that the first batch is no flood.
-func (h *localLane) followSinks(term context.Context) (stop func()) {
-	shared := &metrics.Shared{Registerer: h.metrics}
+func (local *localLane) followSinks(term context.Context) (stop func()) {
+	shared := &metrics.Shared{Registerer: local.metrics}
 	f := &follower{
-		h: h,
+		local: local,
 		limit: metrics.Share(shared, prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "forebay_backpressure_limit_records_per_second",
 			Help: "This lane's part of the rate that back-pressure allows, with the sink that sets it.",
@@ -141,9 +141,9 @@ func (h *localLane) followSinks(term context.Context) (stop func()) {
 
 // follow takes one step, and returns the time until the next.
 func (f *follower) follow(ctx context.Context) time.Duration {
-	c := f.h.current()
-	s := f.h.pressureSettings(c)
-	_, lead := f.h.view()
+	c := f.local.current()
+	s := f.local.pressureSettings(c)
+	_, lead := f.local.view()
 	switch {
 	case !c.Receiver.Backpressure.Enabled:
 		if f.enabled {
@@ -162,7 +162,7 @@ func (f *follower) follow(ctx context.Context) time.Duration {
 }
 
 func (f *follower) report(c *config.File, lead *lead) backpressure.Report {
-	r := backpressure.Report{Lane: f.h.number, Rate: f.decision.LaneRate, DebtSeconds: f.h.throttle.Debt().Seconds()}
+	r := backpressure.Report{Lane: f.local.number, Rate: f.decision.LaneRate, DebtSeconds: f.local.throttle.Debt().Seconds()}
 	for _, l := range lead.batcher.Loads() {
 		if c.Sinks[l.Sink].Backpressure {
 			r.Sinks = append(r.Sinks, backpressure.Load{
@@ -176,21 +176,21 @@ func (f *follower) report(c *config.File, lead *lead) backpressure.Report {
 
 // ask gets the decision of lane 0's leader.
 func (f *follower) ask(ctx context.Context, s backpressure.Settings, r backpressure.Report) backpressure.Decision {
-	if f.h.number == 0 {
-		return f.h.pressure.decide(s, r)
+	if f.local.number == 0 {
+		return f.local.pressure.decide(s, r)
 	}
 	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
-	d, err := decideRate.Call(ctx, ports{f.h.Node}, 0, r)
+	d, err := decideRate.Call(ctx, ports{f.local.Node}, 0, r)
 	switch {
 	case err == nil:
 		f.answered = time.Now()
-		f.h.pressure.forget()
+		f.local.pressure.forget()
 		return d
 	case time.Since(f.answered) < decideAloneAfter:
 		return f.decision
 	}
-	d = f.h.pressure.decide(s, r)
+	d = f.local.pressure.decide(s, r)
 	d.Rate = 0 // the other lanes' rates are unknown
 	return d
 }
@@ -198,34 +198,34 @@ func (f *follower) ask(ctx context.Context, s backpressure.Settings, r backpress
 func (f *follower) turnOff() {
 	f.enabled = false
 	f.apply(backpressure.Decision{})
-	f.h.pressure.forget()
+	f.local.pressure.forget()
 }
 
 // apply puts a decision in force, and shows it. What it shows is never above the caps.
 func (f *follower) apply(d backpressure.Decision) {
-	lane, before := strconv.FormatUint(uint64(f.h.number), 10), f.decision
+	lane, before := strconv.FormatUint(uint64(f.local.number), 10), f.decision
 	f.decision = d
 	shown, throttle := admin.Backpressure{Rate: d.Rate, LaneRate: d.LaneRate, Sink: d.Sink, Measured: d.Measured}, d.LaneRate
-	if c := f.h.current(); d.LaneRate > 0 && gatewayMaxRate(c) > 0 {
-		_, lead := f.h.view()
+	if c := f.local.current(); d.LaneRate > 0 && gatewayMaxRate(c) > 0 {
+		_, lead := f.local.view()
 		shown.Rate = min(d.Rate, gatewayMaxRate(c))
-		if most := f.h.laneMaxRate(c, lead); d.LaneRate >= most {
+		if most := f.local.laneMaxRate(c, lead); d.LaneRate >= most {
 			shown.LaneRate, throttle = most, max(d.LaneRate, capRoom*most)
 		}
 	}
-	f.h.throttle.SetRate(throttle)
+	f.local.throttle.SetRate(throttle)
 	if d.Sink != before.Sink || d.LaneRate == 0 {
 		f.limit.DeleteLabelValues(lane, before.Sink)
 	}
 	if d.LaneRate == 0 {
-		f.h.pressure.shown.Store(nil)
+		f.local.pressure.shown.Store(nil)
 		f.holds.DeleteLabelValues(lane)
 		return
 	}
-	f.h.pressure.shown.Store(&shown)
+	f.local.pressure.shown.Store(&shown)
 	f.limit.WithLabelValues(lane, d.Sink).Set(shown.LaneRate)
 	holds := 0.0
-	if f.h.throttle.Holds() {
+	if f.local.throttle.Holds() {
 		holds = 1
 	}
 	f.holds.WithLabelValues(lane).Set(holds)

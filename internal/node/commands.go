@@ -24,26 +24,26 @@ func (n *Node) completeForLog(text string, lane uint32) string {
 }
 
 // complete completes the commands in a lane's status.
-func (h *localLane) complete(l admin.Lane) admin.Lane {
-	l.Problem, l.Closed = h.completeCommands(l.Problem, h.number), h.completeCommands(l.Closed, h.number)
+func (local *localLane) complete(l admin.Lane) admin.Lane {
+	l.Problem, l.Closed = local.completeCommands(l.Problem, local.number), local.completeCommands(l.Closed, local.number)
 	for i := range l.Sinks {
-		l.Sinks[i].LastError = h.completeCommands(l.Sinks[i].LastError, h.number)
+		l.Sinks[i].LastError = local.completeCommands(l.Sinks[i].LastError, local.number)
 	}
 	for i := range l.Partitions {
-		l.Partitions[i].Detail = h.completeCommands(l.Partitions[i].Detail, h.number)
+		l.Partitions[i].Detail = local.completeCommands(l.Partitions[i].Detail, local.number)
 	}
 	return l
 }
 
 // fail ends the node with a reason that is about this lane.
-func (h *localLane) fail(err error) { h.Node.fail(h.completed(err)) }
+func (local *localLane) fail(err error) { local.Node.fail(local.completed(err)) }
 
 // completed completes the commands in an error about this lane. It returns nil for nil.
-func (h *localLane) completed(err error) error {
+func (local *localLane) completed(err error) error {
 	if err == nil {
 		return nil
 	}
-	return hint.Reword(err, h.completeCommands(err.Error(), h.number))
+	return hint.Reword(err, local.completeCommands(err.Error(), local.number))
 }
 
 // commandHandler completes the commands in log lines.

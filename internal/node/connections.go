@@ -38,62 +38,62 @@ func (c *trackedConn) Close() error {
 }
 
 // dial opens a tracked connection. After closeAll it returns net.ErrClosed.
-func (w *connections) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (cs *connections) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
-	c := &trackedConn{Conn: conn, of: w}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.cut {
+	c := &trackedConn{Conn: conn, of: cs}
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if cs.cut {
 		_ = conn.Close()
 		return nil, net.ErrClosed
 	}
-	if w.conns == nil {
-		w.conns = map[*trackedConn]struct{}{}
+	if cs.conns == nil {
+		cs.conns = map[*trackedConn]struct{}{}
 	}
-	w.conns[c] = struct{}{}
+	cs.conns[c] = struct{}{}
 	return c, nil
 }
 
 // addServer tracks the HTTP server.
-func (w *connections) addServer(s *http.Server) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.http = s
+func (cs *connections) addServer(s *http.Server) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	cs.http = s
 }
 
 // addReceiver tracks the server of an HTTP receiver.
-func (w *connections) addReceiver(s *http.Server) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.receivers = append(w.receivers, s)
+func (cs *connections) addReceiver(s *http.Server) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	cs.receivers = append(cs.receivers, s)
 }
 
 // addHub tracks the connections between nodes.
-func (w *connections) addHub(h *peer.Hub) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.hub = h
+func (cs *connections) addHub(h *peer.Hub) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	cs.hub = h
 }
 
 // closeAll closes every connection and listener, for good.
-func (w *connections) closeAll() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.cut = true
-	for c := range w.conns {
+func (cs *connections) closeAll() {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	cs.cut = true
+	for c := range cs.conns {
 		_ = c.Conn.Close()
 	}
-	w.conns = nil
-	if w.hub != nil { // before HTTP, so that the others elect a leader sooner
-		w.hub.Abort()
+	cs.conns = nil
+	if cs.hub != nil { // before HTTP, so that the others elect a leader sooner
+		cs.hub.Abort()
 	}
-	for _, s := range w.receivers {
+	for _, s := range cs.receivers {
 		_ = s.Close()
 	}
-	if w.http != nil {
-		_ = w.http.Close()
+	if cs.http != nil {
+		_ = cs.http.Close()
 	}
 }

@@ -12,23 +12,23 @@ import (
 // decline waits as the leader of a lane in which this node cannot work. It returns when it is
 // asked to hand over. If no other node can lead, it returns nil after retryLead, because the fault
 // may be gone by then.
-func (h *localLane) decline(stop, term context.Context, l *replicate.Lane, why error) *membership.HandOver {
-	h.readCertificates()
+func (local *localLane) decline(stop, term context.Context, l *replicate.Lane, why error) *membership.HandOver {
+	local.readCertificates()
 	text, until := why.Error(), time.Time{}
-	if h.localFault(l) == "" {
+	if local.localFault(l) == "" {
 		until = time.Now().Add(membership.RestTime)
 	}
-	h.mu.Lock()
-	said := h.failure == text
-	h.failure, h.failedUntil = text, until
-	h.mu.Unlock()
+	local.mu.Lock()
+	said := local.failure == text
+	local.failure, local.failedUntil = text, until
+	local.mu.Unlock()
 	if !said {
-		h.logger.Error("this node cannot lead the lane: it gives the lead away, or tries again", "lane", h.number, "error", why)
+		local.logger.Error("this node cannot lead the lane: it gives the lead away, or tries again", "lane", local.number, "error", why)
 	}
-	again := time.NewTimer(h.machine.retryLead)
+	again := time.NewTimer(local.machine.retryLead)
 	defer again.Stop()
 	select {
-	case asked := <-h.handOvers:
+	case asked := <-local.handOvers:
 		return asked
 	case <-stop.Done():
 		return &membership.HandOver{} // to any node, as work does at a stop
@@ -41,28 +41,28 @@ func (h *localLane) decline(stop, term context.Context, l *replicate.Lane, why e
 // declines says why this node could not work as the lane's leader, or returns "". A fault that
 // only a term can find counts for membership.RestTime. Otherwise the lead would keep coming back
 // while the fault lasts.
-func (h *localLane) declines() string {
-	h.mu.Lock()
-	l, lead, failure := h.lane, h.lead, h.failure
-	if time.Now().After(h.failedUntil) {
+func (local *localLane) declines() string {
+	local.mu.Lock()
+	l, lead, failure := local.lane, local.lead, local.failure
+	if time.Now().After(local.failedUntil) {
 		failure = ""
 	}
-	h.mu.Unlock()
+	local.mu.Unlock()
 	if l == nil || lead != nil {
 		return ""
 	}
-	return cmp.Or(h.localFault(l), failure)
+	return cmp.Or(local.localFault(l), failure)
 }
 
 // localFault is the part of declines that can be checked without the lead.
-func (h *localLane) localFault(l *replicate.Lane) string {
-	if why := h.reloads.Declines(); why != "" {
+func (local *localLane) localFault(l *replicate.Lane) string {
+	if why := local.reloads.Declines(); why != "" {
 		return why
 	}
-	if err := h.currentSetup().destinations.CheckPlaces(l, &h.sinkState); err != nil {
+	if err := local.currentSetup().destinations.CheckPlaces(l, &local.sinkState); err != nil {
 		return err.Error()
 	}
-	unreadable, _ := h.unreadable.Load().(string)
+	unreadable, _ := local.unreadable.Load().(string)
 	return unreadable
 }
 

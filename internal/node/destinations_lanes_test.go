@@ -39,8 +39,8 @@ func TestLanesAcceptAnEmptiedDirectoryAtOnce(t *testing.T) {
 		}
 		return asking == 2
 	})
-	for k, h := range r.localLanes() { // as AcceptMissing does, but lane 0 is always faster
-		if _, err := h.pauseSink(t.Context(), sinkPause{Name: "files", AcceptMissing: true}); err != nil {
+	for k, local := range r.localLanes() { // as AcceptMissing does, but lane 0 is always faster
+		if _, err := local.pauseSink(t.Context(), sinkPause{Name: "files", AcceptMissing: true}); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "the lane to begin anew", func() bool {

@@ -42,14 +42,14 @@ func TestALeadLostWhileATermIsBuilt(t *testing.T) {
 		return nil, fmt.Errorf("adding a sink: %w", lost)
 	}
 	n := newNode(Options{Config: p.config(), Logger: discard(), Stdout: p.stdout}, p.machine)
-	h := &localLane{Node: n, bootstrap: membership.Bootstrap{Lanes: 1}}
-	if err := h.runTerm(t.Context(), t.Context(), j.Lane, j.term); !errors.Is(err, lost) {
+	local := &localLane{Node: n, bootstrap: membership.Bootstrap{Lanes: 1}}
+	if err := local.runTerm(t.Context(), t.Context(), j.Lane, j.term); !errors.Is(err, lost) {
 		t.Errorf("another failure: %v", err)
 	}
 	lost = record.ErrLeadLost
 	term, end := context.WithCancel(t.Context())
 	defer time.AfterFunc(20*time.Millisecond, end).Stop()
-	if err := h.runTerm(t.Context(), term, j.Lane, j.term); err != nil {
+	if err := local.runTerm(t.Context(), term, j.Lane, j.term); err != nil {
 		t.Errorf("a lost lead: %v", err)
 	}
 }

@@ -13,17 +13,17 @@ import (
 
 // askHandOver gives a lane's term a request without membership's checks. The term goes on only
 // when the answer is read. A node that has lost the lead answers record.ErrLeadLost.
-func askHandOver(t *testing.T, h *localLane, to string) <-chan error {
+func askHandOver(t *testing.T, local *localLane, to string) <-chan error {
 	t.Helper()
 	done := make(chan error)
 	answer := done
 	await(t, "the term to receive the request", func() bool {
 		select {
-		case h.handOvers <- &membership.HandOver{To: to, Done: done}:
+		case local.handOvers <- &membership.HandOver{To: to, Done: done}:
 			return true
 		default:
 		}
-		if l, _ := h.view(); l != nil && l.Status().Role == admin.RoleLeader {
+		if l, _ := local.view(); l != nil && l.Status().Role == admin.RoleLeader {
 			return false
 		}
 		answer = make(chan error, 1)

@@ -49,10 +49,10 @@ func TestAHungDiskEndsTheNode(t *testing.T) {
 }
 
 // open counts the connections.
-func (w *connections) open() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.conns)
+func (cs *connections) open() int {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return len(cs.conns)
 }
 
 func TestClosedConnectionsStayClosed(t *testing.T) {
@@ -61,8 +61,8 @@ func TestClosedConnectionsStayClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	var w connections
-	dial := func() (net.Conn, error) { return w.dial(t.Context(), "tcp", listener.Addr().String()) }
+	var cs connections
+	dial := func() (net.Conn, error) { return cs.dial(t.Context(), "tcp", listener.Addr().String()) }
 	var mine, theirs [2]net.Conn
 	for i := range mine {
 		if mine[i], err = dial(); err != nil {
@@ -73,18 +73,18 @@ func TestClosedConnectionsStayClosed(t *testing.T) {
 		}
 		defer func() { _ = theirs[i].Close() }()
 	}
-	if err := mine[0].Close(); err != nil || w.open() != 1 {
-		t.Fatalf("closing gave %v, %d are open", err, w.open())
+	if err := mine[0].Close(); err != nil || cs.open() != 1 {
+		t.Fatalf("closing gave %v, %d are open", err, cs.open())
 	}
 	served := make(chan error, 1)
 	server := &http.Server{ReadHeaderTimeout: time.Second}
-	w.addServer(server)
+	cs.addServer(server)
 	other, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	go func() { served <- server.Serve(other) }()
-	w.closeAll()
+	cs.closeAll()
 	if n, err := theirs[1].Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
 		t.Errorf("the other end reads %d bytes, %v", n, err)
 	}
@@ -95,7 +95,7 @@ func TestClosedConnectionsStayClosed(t *testing.T) {
 		t.Errorf("a later dial gives %v", err)
 	}
 	_ = mine[1].Close() // closed already
-	w.closeAll()
+	cs.closeAll()
 }
 
 // TestAStartOnAHungDisk ends in any stage: when its log says so, and when it was told

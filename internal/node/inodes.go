@@ -30,14 +30,14 @@ type diskSpace struct {
 	inodes, freeInodes uint64
 }
 
-func (r diskSpace) outOfInodes() bool { return r.inodes > 0 && r.freeInodes < leastInodes }
+func (d diskSpace) outOfInodes() bool { return d.inodes > 0 && d.freeInodes < leastInodes }
 
 // usable is the free space in bytes, or 0 if no file can be made.
-func (r diskSpace) usable() int64 {
-	if r.outOfInodes() {
+func (d diskSpace) usable() int64 {
+	if d.outOfInodes() {
 		return 0
 	}
-	return r.bytes
+	return d.bytes
 }
 
 // spaceAt asks the file system of a directory.
@@ -47,27 +47,27 @@ func spaceAt(dir string) (diskSpace, error) {
 		return diskSpace{}, fmt.Errorf("asking for the free space of %s: %w", dir, err)
 	}
 	// The type of Bsize differs between systems.
-	r := diskSpace{bytes: int64(s.Bavail * uint64(s.Bsize)), inodes: s.Files, freeInodes: s.Ffree}
-	return r.checked(dir), nil
+	d := diskSpace{bytes: int64(s.Bavail * uint64(s.Bsize)), inodes: s.Files, freeInodes: s.Ffree}
+	return d.checked(dir), nil
 }
 
 // checked drops a count of inodes that is plainly wrong. Some network file systems always report
 // none free, and make files all the same.
-func (r diskSpace) checked(dir string) diskSpace {
-	if r.inodes == 0 || r.freeInodes > 0 {
-		return r
+func (d diskSpace) checked(dir string) diskSpace {
+	if d.inodes == 0 || d.freeInodes > 0 {
+		return d
 	}
 	if f, err := os.CreateTemp(dir, ".probe"); err == nil {
 		_, _ = f.Close(), os.Remove(f.Name()) // a leftover empty file does no harm
-		r.inodes = 0
+		d.inodes = 0
 	}
-	return r
+	return d
 }
 
 // freeBytes is what an ordinary user may still write on the disk of a path.
 func freeBytes(path string) (int64, error) {
-	r, err := spaceAt(path)
-	return r.usable(), err
+	d, err := spaceAt(path)
+	return d.usable(), err
 }
 
 // laneFree returns the function for a lane's replicate.Config.Free.

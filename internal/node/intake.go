@@ -41,16 +41,16 @@ type source struct {
 
 // newIntake builds the receivers that a term begins with. It does not connect. While a sink that a
 // reload has added lacks its cursor, the topics that came with or after that reload wait for it.
-func (h *localLane) newIntake(identity state.Form, t *replicate.Term) (*intake, error) {
-	l, _ := h.view()
-	s, chosen, narrowed := h.currentSetup(), selectionsOf(h.current()), false
+func (local *localLane) newIntake(identity state.Form, t *replicate.Term) (*intake, error) {
+	l, _ := local.view()
+	s, chosen, narrowed := local.currentSetup(), selectionsOf(local.current()), false
 	for _, name := range s.destinations.Unclaimed(l) {
 		if before := s.addedTo[name]; reload.Compare(before, s.Snapshot).Topics {
 			chosen, _ = commonTopics(selectionsOf(before.File), chosen, l)
 			narrowed = true
 		}
 	}
-	in, err := h.newIntakeOf(chosen, identity, t)
+	in, err := local.newIntakeOf(chosen, identity, t)
 	if err != nil {
 		return nil, err
 	}
@@ -58,11 +58,11 @@ func (h *localLane) newIntake(identity state.Form, t *replicate.Term) (*intake, 
 	return in, nil
 }
 
-func (h *localLane) newIntakeOf(all []selection, identity state.Form, t *replicate.Term) (*intake, error) {
+func (local *localLane) newIntakeOf(all []selection, identity state.Form, t *replicate.Term) (*intake, error) {
 	in := &intake{lanes: identity.Lanes}
 	for _, chosen := range all {
 		from := chosen.Source
-		settings, err := h.receiverConfig(from, identity.Lane, identity.Lanes)
+		settings, err := local.receiverConfig(from, identity.Lane, identity.Lanes)
 		if err != nil {
 			return nil, err
 		}
@@ -70,10 +70,10 @@ func (h *localLane) newIntakeOf(all []selection, identity state.Form, t *replica
 			settings.Pattern = func(topic string) bool { return matches(topic) && chosen.within(topic) }
 		}
 		settings.LogID, settings.Formed = identity.LogID.String(), time.UnixMilli(identity.At)
-		settings.Throttle = &h.throttle
+		settings.Throttle = &local.throttle
 		settings.MemoryBytes /= int64(len(all))
-		h.nameReceiver(from, &settings)
-		log := &sourceLog{Term: t, from: from, in: in, upgraded: h.upgraded}
+		local.nameReceiver(from, &settings)
+		log := &sourceLog{Term: t, from: from, in: in, upgraded: local.upgraded}
 		r, err := receiver.New(settings, log)
 		if err != nil {
 			return nil, fmt.Errorf("building the receiver of [%s]: %w", from.Key("kafka"), err)

@@ -31,8 +31,8 @@ type sourceLog struct {
 const againKey = "receiver.kafka.again"
 
 // upgraded fails while a node of the cluster may run a version before 0.3.
-func (h *localLane) upgraded() error {
-	if h.hub() != nil && h.readable(state.Encode(state.Rewind{})) != nil {
+func (local *localLane) upgraded() error {
+	if local.hub() != nil && local.readable(state.Encode(state.Rewind{})) != nil {
 		return errors.New("that waits until every node runs Forebay 0.3: `forebay operator peers` shows the versions")
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 
 // nameReceiver sets a receiver apart from the others: in the log, in its group, in metrics and in
 // messages. The default receiver keeps the names that it had in 0.2.
-func (h *localLane) nameReceiver(from config.Source, settings *receiver.Config) {
+func (local *localLane) nameReceiver(from config.Source, settings *receiver.Config) {
 	settings.KeyPrefix = from.Key("kafka")
 	if from.Table != "receiver" {
 		settings.Logger = settings.Logger.With("receiver", from.Name)
@@ -22,8 +22,8 @@ func (h *localLane) nameReceiver(from config.Source, settings *receiver.Config) 
 	}
 	// Two receivers in one group then see each other as two gateways, and one of them stays out.
 	settings.LogID += "." + from.Name
-	settings.InstanceID = fmt.Sprintf("%s.%s-lane-%d", h.config.Node.Gateway, from.Name, settings.Lane)
-	settings.Registerer = prometheus.WrapRegistererWith(prometheus.Labels{"receiver": from.Name}, h.namedMetrics.in(h.metrics))
+	settings.InstanceID = fmt.Sprintf("%s.%s-lane-%d", local.config.Node.Gateway, from.Name, settings.Lane)
+	settings.Registerer = prometheus.WrapRegistererWith(prometheus.Labels{"receiver": from.Name}, local.namedMetrics.in(local.metrics))
 }
 
 // namedMetrics holds the series that have the label receiver. A registry wants the same labels for

@@ -9,21 +9,21 @@ import (
 )
 
 // showIntake adds what the receivers of a term are doing to a lane's status.
-func (h *localLane) showIntake(l *admin.Lane, in *intake) {
+func (local *localLane) showIntake(l *admin.Lane, in *intake) {
 	all, each := in.receiverStatuses()
 	l.Intake.RecordsPerSecond, l.Intake.BytesPerSecond = all.RecordsPerSecond, all.BytesPerSecond
 	l.Intake.Share, l.Intake.HeldBy = all.Share, cmp.Or(l.Intake.HeldBy, all.HeldBy)
 	waits := in.waits.Load()
-	l.Intake.Problem = h.completeCommands(withWait(all.Problem, waits), h.number)
+	l.Intake.Problem = local.completeCommands(withWait(all.Problem, waits), local.number)
 	if waits != nil {
-		l.Intake.Narrowed = &admin.Narrowed{Reason: h.completeCommands(*waits, h.number), Trouble: h.completeCommands(all.Problem, h.number)}
+		l.Intake.Narrowed = &admin.Narrowed{Reason: local.completeCommands(*waits, local.number), Trouble: local.completeCommands(all.Problem, local.number)}
 	}
 	for _, p := range all.Partitions {
 		l.Partitions = append(l.Partitions, admin.Partition{
 			Topic: p.Topic, Partition: p.Partition, Next: p.Next, End: p.End, State: string(p.State), Detail: p.Detail,
 		})
 	}
-	c := h.current()
+	c := local.current()
 	if len(c.Receivers) == 0 {
 		return
 	}
@@ -39,22 +39,22 @@ func (h *localLane) showIntake(l *admin.Lane, in *intake) {
 		if from.HTTP != nil {
 			shown.Kind = admin.ReceiverHTTP
 		}
-		if w := h.writerOf(h.number); w != nil && from.HTTP != nil {
+		if w := local.writerOf(local.number); w != nil && from.HTTP != nil {
 			s := w.Status(from.Name)
 			shown.RecordsPerSecond, shown.BytesPerSecond, shown.HeldBy, shown.Problem = s.RecordsPerSecond, s.BytesPerSecond, s.HeldBy, s.Problem
 			l.Intake.RecordsPerSecond += s.RecordsPerSecond
 			l.Intake.BytesPerSecond += s.BytesPerSecond
 			l.Intake.HeldBy = cmp.Or(l.Intake.HeldBy, s.HeldBy)
 		}
-		shown.Problem = h.completeCommands(shown.Problem, h.number)
+		shown.Problem = local.completeCommands(shown.Problem, local.number)
 		l.Receivers = append(l.Receivers, shown)
 	}
 }
 
 // intakeReady lists what keeps a leader from receiving. Trouble with Kafka does not count beside
 // an HTTP receiver, because a load balancer would then stop the posts too.
-func (h *localLane) intakeReady(lead *lead) []string {
-	if len(h.current().HTTPSources()) > 0 {
+func (local *localLane) intakeReady(lead *lead) []string {
+	if len(local.current().HTTPSources()) > 0 {
 		return nil
 	}
 	return lead.ready(lead.receiver.Status())

@@ -96,11 +96,11 @@ func (n *Node) setFormationWait(words string) {
 }
 
 // connect makes the lane's Raft transport.
-func (h *localLane) connect(elects peer.Elects) (raft.Transport, error) {
-	t, err := h.hub().Transport(h.number, elects)
+func (local *localLane) connect(elects peer.Elects) (raft.Transport, error) {
+	t, err := local.hub().Transport(local.number, elects)
 	if err != nil {
 		return nil, err
 	}
-	h.transport.Store(t)
+	local.transport.Store(t)
 	return t, nil
 }

@@ -12,15 +12,15 @@ import (
 )
 
 // receiverConfig turns the configuration into the settings of a lane's Kafka receiver.
-func (h *localLane) receiverConfig(from config.Source, lane, lanes uint32) (receiver.Config, error) {
-	file := h.current()
+func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (receiver.Config, error) {
+	file := local.current()
 	c, k := &file.Receiver, from.Kafka
-	compression, err := record.ParseCompression(h.config.WAL.Compression)
+	compression, err := record.ParseCompression(local.config.WAL.Compression)
 	if err != nil {
 		return receiver.Config{}, err
 	}
 	encryption := kafkaauth.RenewingTLS(func() *config.ClientTLS {
-		_, now := h.currentSource(file, from)
+		_, now := local.currentSource(file, from)
 		return now.Kafka.TLS
 	})
 	if _, err := encryption(); err != nil {
@@ -28,29 +28,29 @@ func (h *localLane) receiverConfig(from config.Source, lane, lanes uint32) (rece
 	}
 	settings := receiver.Config{
 		Brokers: k.Brokers, Group: k.Group, Topics: k.Topics, ClientID: k.ClientID,
-		InstanceID: fmt.Sprintf("%s-lane-%d", h.config.Node.Gateway, lane), Lane: lane, Lanes: lanes,
+		InstanceID: fmt.Sprintf("%s-lane-%d", local.config.Node.Gateway, lane), Lane: lane, Lanes: lanes,
 		IsolationLevel: k.IsolationLevel, OffsetOutOfRange: k.OffsetOutOfRange, StartFrom: k.StartFrom,
 		BlockBytes: int(c.BlockBytes), BlockInterval: time.Duration(c.BlockInterval), Compression: compression,
 		MaxRate: float64(from.MaxRate), MaxBytesRate: float64(from.MaxBytesRate), MaxRatePerPartition: float64(k.MaxRatePerPartition),
 		MetadataRefresh: time.Duration(k.MetadataRefresh), SessionTimeout: time.Duration(k.SessionTimeout),
-		MemoryBytes: int64(h.config.Node.Memory) / 4 / int64(h.bootstrap.Lanes), CurrentTLS: encryption, Unpacking: h.unpacking,
-		StopGrace: time.Duration(h.config.Node.StopTimeout) / 3, Dial: h.connections.dial,
-		Logger: h.partLogger, Registerer: h.metrics,
+		MemoryBytes: int64(local.config.Node.Memory) / 4 / int64(local.bootstrap.Lanes), CurrentTLS: encryption, Unpacking: local.unpacking,
+		StopGrace: time.Duration(local.config.Node.StopTimeout) / 3, Dial: local.connections.dial,
+		Logger: local.partLogger, Registerer: local.metrics,
 	}
 	settings.StartAt = k.StartTime()
 	settings.Login = kafkaauth.NewLogin(func() *config.SASL {
-		file, now := h.currentSource(file, from)
+		file, now := local.currentSource(file, from)
 		return now.Kafka.SASL.Renewed(func(key string, loaded config.Secret) string {
 			return file.CurrentSecret(now.Key("kafka.sasl."+key), loaded)
 		})
 	})
 	if k.TopicsPattern != "" {
-		patterns := &topicPatterns{n: h.Node}
+		patterns := &topicPatterns{n: local.Node}
 		matches := k.Matcher()
 		// A wider pattern counts only for the next receiver. That waits for the sinks' routes.
 		settings.Pattern = func(topic string) bool { return matches(topic) && patterns.selects(from, topic) }
 		if out := slices.DeleteFunc(file.SinkTopics(k), func(t string) bool { return !matches(t) }); len(out) > 0 {
-			h.logger.Info("the pattern leaves out topics that the gateway's sinks write, unless the log knows them",
+			local.logger.Info("the pattern leaves out topics that the gateway's sinks write, unless the log knows them",
 				"receiver", from.Name, "topics", out)
 		}
 	}

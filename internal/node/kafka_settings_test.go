@@ -15,13 +15,13 @@ func TestALoginUsesTheConfigurationInForce(t *testing.T) {
 		return p.config()
 	}
 	first := withPassword("old")
-	h := &localLane{Node: newNode(Options{Config: first, Logger: discard()}, p.machine)}
-	h.bootstrap.Lanes = 1
-	settings, err := h.receiverConfig(first.Sources()[0], 0, 1)
+	local := &localLane{Node: newNode(Options{Config: first, Logger: discard()}, p.machine)}
+	local.bootstrap.Lanes = 1
+	settings, err := local.receiverConfig(first.Sources()[0], 0, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.reloaded.Store(withPassword("new"))
+	local.reloaded.Store(withPassword("new"))
 	if _, sent, err := settings.Login.Authenticate(t.Context(), ""); err != nil || !strings.HasSuffix(string(sent), "new") {
 		t.Errorf("the login sends %q, %v; want the new password", sent, err)
 	}

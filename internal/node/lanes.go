@@ -32,23 +32,23 @@ func (n *Node) runLanes(ctx context.Context, dir *datadir.Dir) error {
 	n.members.Reset()
 
 	// The lanes outlive ctx, because a graceful stop still appends and delivers.
-	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	lifetime, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	var leading, running sync.WaitGroup
 	endings := make([]error, len(lanes))
-	for k, h := range lanes {
+	for k, local := range lanes {
 		leading.Add(1)
 		running.Go(func() {
 			led := sync.OnceFunc(leading.Done)
 			defer led()
-			endings[k] = h.completed(h.run(ctx, life, led))
+			endings[k] = local.completed(local.run(ctx, lifetime, led))
 		})
 	}
 	if n.hub() != nil {
-		n.monitor(life, &running)
+		n.monitor(lifetime, &running)
 	}
-	n.scrub(life, &running)
-	running.Go(func() { n.followLog(life) })
+	n.scrub(lifetime, &running)
+	running.Go(func() { n.followLog(lifetime) })
 	failed := n.waitForStop(ctx, done(&leading))
 	end()
 	if err := n.awaitLeads(n.machine.endGrace, done(&leading), failed); err != nil {
@@ -84,45 +84,45 @@ func (n *Node) awaitLeads(grace time.Duration, ended <-chan struct{}, failed err
 	return abandoned{failed}
 }
 
-// run opens, leads and closes the lane, until life ends or the node fails. A damaged lane is
+// run opens, leads and closes the lane, until lifetime ends or the node fails. A damaged lane is
 // mended and opened again. run calls led once the lane will lead no more.
-func (h *localLane) run(stop, life context.Context, led func()) error {
+func (local *localLane) run(stop, lifetime context.Context, led func()) error {
 	for {
-		err := h.runOnce(stop, life, led)
+		err := local.runOnce(stop, lifetime, led)
 		if isAbandoned(err) {
-			h.fail(err) // an abandoned part may still use the log
+			local.fail(err) // an abandoned part may still use the log
 		}
-		if err == nil || isAbandoned(err) || life.Err() != nil {
+		if err == nil || isAbandoned(err) || lifetime.Err() != nil {
 			return err
 		}
-		mending, end := context.WithCancel(life)
+		mending, end := context.WithCancel(lifetime)
 		context.AfterFunc(stop, end) // the next start finds unmended damage again
-		err = h.mend(mending, err)
+		err = local.mend(mending, err)
 		end()
 		if stop.Err() != nil {
 			return nil
 		}
 		if err != nil {
-			h.fail(err)
+			local.fail(err)
 			return nil
 		}
 	}
 }
 
 // runOnce opens the lane, runs it, and closes it.
-func (h *localLane) runOnce(stop, life context.Context, led func()) (err error) {
-	h.caughtUp.Store(false)
-	l, log, err := h.open()
+func (local *localLane) runOnce(stop, lifetime context.Context, led func()) (err error) {
+	local.caughtUp.Store(false)
+	l, log, err := local.open()
 	if err != nil {
 		return err
 	}
 	defer func() {
-		h.setLane(nil)
+		local.setLane(nil)
 		if err = closeLane(l, err); !isAbandoned(err) {
 			err = errors.Join(err, log.Close())
 		}
 	}()
-	err = h.leadUntil(stop, life, l)
+	err = local.leadUntil(stop, lifetime, l)
 	if err == nil {
 		led()
 	}
@@ -130,37 +130,37 @@ func (h *localLane) runOnce(stop, life context.Context, led func()) (err error) 
 }
 
 // open opens the lane's log and starts the lane.
-func (h *localLane) open() (*replicate.Lane, *wal.Log, error) {
-	h.setStage("the log is being opened")
-	defer h.setStage("")
-	defer h.watchDisk("opening the log")()
-	path, err := h.dir.MakeLane(h.number)
+func (local *localLane) open() (*replicate.Lane, *wal.Log, error) {
+	local.setStage("the log is being opened")
+	defer local.setStage("")
+	defer local.watchDisk("opening the log")()
+	path, err := local.dir.MakeLane(local.number)
 	if err != nil {
 		return nil, nil, err
 	}
-	log, err := h.openLog(path)
+	log, err := local.openLog(path)
 	if err != nil {
 		return nil, nil, err
 	}
-	l, err := replicate.Open(h.laneConfig(path, log))
+	l, err := replicate.Open(local.laneConfig(path, log))
 	if errors.Is(err, replicate.ErrForeign) {
 		err = fmt.Errorf("%w: `forebay wal verify` says what helps", err)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, log.Close())
 	}
-	if err = h.members.CheckAlone(h.number, l, h.dir.Incarnation()); err == nil {
-		err = h.dir.RecordLane(h.number)
+	if err = local.members.CheckAlone(local.number, l, local.dir.Incarnation()); err == nil {
+		err = local.dir.RecordLane(local.number)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(closeLane(l, err), log.Close())
 	}
-	h.setLane(l)
-	h.catchUp()
+	local.setLane(l)
+	local.catchUp()
 	return l, log, nil
 }
 
-func (h *localLane) openLog(path string) (*wal.Log, error) {
+func (local *localLane) openLog(path string) (*wal.Log, error) {
 	newest, err := replicate.NewestSnapshot(path)
 	if err != nil {
 		return nil, fmt.Errorf("looking for the newest snapshot in %s: %w", path, err)
@@ -168,9 +168,9 @@ func (h *localLane) openLog(path string) (*wal.Log, error) {
 	log, err := wal.Open(wal.Config{
 		Dir: path, SnapshotIndex: newest.Index, SnapshotTerm: newest.Term, SnapshotTaken: newest.TakenHere,
 		KeepStart: replicate.KeepStart,
-		RingBytes: int64(h.config.Node.Memory) / 8 / int64(h.bootstrap.Lanes), StallTimeout: time.Duration(h.config.WAL.StallTimeout),
-		OnFailure: h.logFailed, LockWait: cmp.Or(h.machine.lockWait, -1), Files: h.machine.files,
-		Logger: h.partLogger, Registerer: h.metrics, Lane: fmt.Sprint(h.number),
+		RingBytes: int64(local.config.Node.Memory) / 8 / int64(local.bootstrap.Lanes), StallTimeout: time.Duration(local.config.WAL.StallTimeout),
+		OnFailure: local.logFailed, LockWait: cmp.Or(local.machine.lockWait, -1), Files: local.machine.files,
+		Logger: local.partLogger, Registerer: local.metrics, Lane: fmt.Sprint(local.number),
 	})
 	if errors.Is(err, wal.ErrInUse) {
 		err = fmt.Errorf("%w: %w", datadir.ErrInUse, err)
@@ -178,43 +178,43 @@ func (h *localLane) openLog(path string) (*wal.Log, error) {
 	return log, err
 }
 
-func (h *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
-	c, b, limits := h.config, h.bootstrap, h.laneLimits()
+func (local *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
+	c, b, limits := local.config, local.bootstrap, local.laneLimits()
 	cfg := replicate.Config{
-		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: h.number, Lanes: b.Lanes, Dir: path, Store: log, Incarnation: h.dir.Incarnation(),
+		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: local.number, Lanes: b.Lanes, Dir: path, Store: log, Incarnation: local.dir.Incarnation(),
 		LogID: b.LogID, Voters: b.Voters, Join: b.Join,
 		InFlightBytes: int64(c.WAL.InFlightBytes), SnapshotBytes: limits.SnapshotBytes,
 		Retention: limits.Retention, MaxBytes: limits.MaxBytes, MinFree: limits.MinFree,
-		HardFree: limits.HardFree, Free: h.laneFree(path),
-		ParkedMaxBytes: limits.ParkedMaxBytes, Beside: h.otherLanesBytes, Logger: h.partLogger, Registerer: h.metrics, Lost: h.lost,
-		AtDisk: func() func() { return h.watchDisk("keeping the term, the vote or a snapshot") },
+		HardFree: limits.HardFree, Free: local.laneFree(path),
+		ParkedMaxBytes: limits.ParkedMaxBytes, Beside: local.otherLanesBytes, Logger: local.partLogger, Registerer: local.metrics, Lost: local.lost,
+		AtDisk: func() func() { return local.watchDisk("keeping the term, the vote or a snapshot") },
 	}
-	if h.hub() != nil {
-		cfg.Connect, cfg.Readable, cfg.Astray, cfg.Others = h.connect, h.readable, h.clockSkewed, h.otherDisks
+	if local.hub() != nil {
+		cfg.Connect, cfg.Readable, cfg.Astray, cfg.Others = local.connect, local.readable, local.clockSkewed, local.otherDisks
 	}
 	return cfg
 }
 
-func (h *localLane) otherDisks() map[string]replicate.Disk {
-	l, _ := h.view()
-	return h.members.OtherDisks(l)
+func (local *localLane) otherDisks() map[string]replicate.Disk {
+	l, _ := local.view()
+	return local.members.OtherDisks(l)
 }
 
 // otherLanesBytes gives the bytes that the other lanes use of the node's limits, whoever leads
 // them. Closed lanes are not counted.
-func (h *localLane) otherLanesBytes() (log, parked int64) {
-	for _, other := range h.localLanes() {
-		if l, _ := other.view(); other != h && l != nil {
+func (local *localLane) otherLanesBytes() (log, parked int64) {
+	for _, other := range local.localLanes() {
+		if l, _ := other.view(); other != local && l != nil {
 			parked += l.ParkedBytes()
 		}
 	}
-	return h.logBytes(h), parked
+	return local.logBytes(local), parked
 }
 
 // logBytes sums the logs of all open lanes except but, which may be nil.
 func (n *Node) logBytes(but *localLane) (sum int64) {
-	for _, h := range n.localLanes() {
-		if l, _ := h.view(); h != but && l != nil {
+	for _, local := range n.localLanes() {
+		if l, _ := local.view(); local != but && l != nil {
 			sum += l.LogBytes()
 		}
 	}

@@ -29,24 +29,24 @@ type lead struct {
 	joined atomic.Bool
 }
 
-// leadUntil runs the lane's terms until life ends. When stop ends, it returns after the present
-// term has ended gracefully.
-func (h *localLane) leadUntil(stop, life context.Context, l *replicate.Lane) error {
-	terms, end := context.WithCancel(life)
+// leadUntil runs the lane's terms until lifetime ends. When stop ends, it returns after the
+// present term has ended gracefully.
+func (local *localLane) leadUntil(stop, lifetime context.Context, l *replicate.Lane) error {
+	terms, end := context.WithCancel(lifetime)
 	defer end()
 	// A stop ends a term at once if its work has not begun. runTerm does the same for a later
 	// term.
 	defer context.AfterFunc(stop, func() {
-		if _, lead := h.view(); lead == nil {
-			h.members.StayForLeader(terms, h.number, l)
+		if _, lead := local.view(); lead == nil {
+			local.members.StayForLeader(terms, local.number, l)
 			end()
 		}
 	})()
 	led := make(chan error, 1)
 	go func() {
 		led <- l.Lead(terms, func(term context.Context, t *replicate.Term) {
-			if err := h.runTerm(stop, term, l, t); err != nil && term.Err() == nil {
-				h.fail(err)
+			if err := local.runTerm(stop, term, l, t); err != nil && term.Err() == nil {
+				local.fail(err)
 			}
 			if stop.Err() != nil {
 				end()
@@ -59,7 +59,7 @@ func (h *localLane) leadUntil(stop, life context.Context, l *replicate.Lane) err
 			return nil
 		}
 		return err
-	case err := <-h.damaged:
+	case err := <-local.damaged:
 		end()
 		_ = <-led
 		return err
@@ -103,8 +103,8 @@ func (n *Node) stopLeading(ended <-chan struct{}) error {
 // whatHangs names the parts that have not ended.
 func (n *Node) whatHangs() string {
 	var busy []string
-	for _, h := range n.localLanes() {
-		if _, lead := h.view(); lead != nil {
+	for _, local := range n.localLanes() {
+		if _, lead := local.view(); lead != nil {
 			busy = append(busy, lead.batcher.Busy()...)
 		}
 	}
@@ -118,35 +118,35 @@ func (n *Node) whatHangs() string {
 // runTerm receives, cuts and delivers until the term or stop ends. After a failed hand-over it
 // starts the work again. If the work cannot start, a single node returns the reason, and a node of
 // a cluster declines the lane.
-func (h *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t *replicate.Term) error {
-	if h.hub() != nil {
+func (local *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t *replicate.Term) error {
+	if local.hub() != nil {
 		reconciling, endReconciling := context.WithCancel(term)
 		var reconciler sync.WaitGroup
-		reconciler.Go(func() { h.members.Reconcile(reconciling, h.number, lanePorts{h}, l) })
+		reconciler.Go(func() { local.members.Reconcile(reconciling, local.number, lanePorts{local}, l) })
 		defer reconciler.Wait()
 		defer endReconciling()
 		defer context.AfterFunc(stop, endReconciling)()
 	}
-	defer h.followSinks(term)()
+	defer local.followSinks(term)()
 	lastResort := false
 	for stop.Err() == nil && term.Err() == nil {
-		current, err := h.newLead(term, l, t, lastResort)
+		current, err := local.newLead(term, l, t, lastResort)
 		var asked *membership.HandOver
 		switch {
 		case err == nil:
-			if asked, err = h.work(stop, term, current); err != nil {
+			if asked, err = local.work(stop, term, current); err != nil {
 				return err
 			}
 		case termEnded(term, err):
 			return nil
-		case h.hub() == nil:
+		case local.hub() == nil:
 			return err
 		default:
-			asked = h.decline(stop, term, l, err)
+			asked = local.decline(stop, term, l, err)
 			lastResort = true
 		}
-		if h.hub() != nil && asked != nil {
-			lastResort = h.members.Transfer(term, h.number, l, asked) != nil
+		if local.hub() != nil && asked != nil {
+			lastResort = local.members.Transfer(term, local.number, l, asked) != nil
 		}
 	}
 	return nil
@@ -158,33 +158,33 @@ const handOverDrain = 5 * time.Second
 // work runs a term's receiver and batcher, and ends both. By then appended blocks are
 // acknowledged, and their offsets are committed. Deliveries are finished or stay in the log. It
 // returns the hand-over to make next, or nil.
-func (h *localLane) work(stop, term context.Context, current *lead) (*membership.HandOver, error) {
-	h.setLead(current)
-	defer h.setLead(nil)
+func (local *localLane) work(stop, term context.Context, current *lead) (*membership.HandOver, error) {
+	local.setLead(current)
+	defer local.setLead(nil)
 	receiving, endIntake := context.WithCancel(term)
-	defer h.takePosts(receiving, current.term)()
+	defer local.takePosts(receiving, current.term)()
 	defer endIntake()
 	work, endWork := context.WithCancel(term)
 	defer endWork()
 	received, delivered := make(chan error, 1), make(chan error, 1)
-	go func() { received <- h.receive(receiving, current) }()
+	go func() { received <- local.receive(receiving, current) }()
 	go func() { delivered <- current.batcher.Run(work) }()
-	defer h.followReloads(work, current)()
+	defer local.followReloads(work, current)()
 
 	asked := &membership.HandOver{} // to any node
 	var failure error
 	select {
 	case <-stop.Done():
-		if h.hub() == nil {
+		if local.hub() == nil {
 			// Intake and deliveries end together, because neither needs the other.
 			endIntake()
 		}
 		// In a cluster the intake goes on until the lead can be handed over.
-		h.drain(term, current.batcher, time.Duration(h.config.Node.StopTimeout)*2/3)
-	case asked = <-h.handOvers:
-		h.drain(term, current.batcher, handOverDrain)
+		local.drain(term, current.batcher, time.Duration(local.config.Node.StopTimeout)*2/3)
+	case asked = <-local.handOvers:
+		local.drain(term, current.batcher, handOverDrain)
 	case <-current.changes.leave:
-		h.drain(term, current.batcher, handOverDrain)
+		local.drain(term, current.batcher, handOverDrain)
 		asked = nil // the next attempt to work declines the lane
 	case <-term.Done():
 	case err := <-received:
@@ -203,11 +203,11 @@ func (h *localLane) work(stop, term context.Context, current *lead) (*membership
 
 // drain waits for the running deliveries. A stop gives it two thirds of its time, and keeps the
 // rest for breaking deliveries off.
-func (h *localLane) drain(term context.Context, b *batcher.Batcher, most time.Duration) {
+func (local *localLane) drain(term context.Context, b *batcher.Batcher, most time.Duration) {
 	ctx, cancel := context.WithTimeout(term, most)
 	defer cancel()
 	if err := b.Drain(ctx); errors.Is(err, context.DeadlineExceeded) {
-		h.logger.Warn("stopped before all that was under way was delivered; it stays in the log", "error", err)
+		local.logger.Warn("stopped before all that was under way was delivered; it stays in the log", "error", err)
 	}
 }
 
@@ -236,40 +236,40 @@ func termEnded(term context.Context, err error) bool {
 }
 
 // newLead builds a term's receiver and batcher, and gives new sinks their cursors.
-func (h *localLane) newLead(ctx context.Context, l *replicate.Lane, t *replicate.Term, lastResort bool) (*lead, error) {
+func (local *localLane) newLead(ctx context.Context, l *replicate.Lane, t *replicate.Term, lastResort bool) (*lead, error) {
 	for {
-		if why := h.reloads.Declines(); why != "" {
+		if why := local.reloads.Declines(); why != "" {
 			return nil, errors.New(why)
 		}
-		s := h.currentSetup()
-		built, err := h.buildLead(ctx, s, destinations.Lead{Lane: l, Term: t, State: &h.sinkState, LastResort: lastResort})
+		s := local.currentSetup()
+		built, err := local.buildLead(ctx, s, destinations.Lead{Lane: l, Term: t, State: &local.sinkState, LastResort: lastResort})
 		// After a reload meanwhile, the receivers could read topics that no sink is routed yet.
-		if h.currentSetup() == s || ctx.Err() != nil {
+		if local.currentSetup() == s || ctx.Err() != nil {
 			return built, err
 		}
 	}
 }
 
-func (h *localLane) buildLead(ctx context.Context, s *setup, claim destinations.Lead) (*lead, error) {
+func (local *localLane) buildLead(ctx context.Context, s *setup, claim destinations.Lead) (*lead, error) {
 	identity, _ := claim.Lane.Identity()
 	t, changes := claim.Term, newLeadChanges(claim, s)
-	h.setStage("the destinations of the sinks are being looked at")
-	defer h.setStage("")
+	local.setStage("the destinations of the sinks are being looked at")
+	defer local.setStage("")
 	configured, err := s.destinations.Claim(ctx, claim)
 	if err != nil {
 		return nil, err
 	}
-	c := h.current()
+	c := local.current()
 	b, err := batcher.New(batcher.Config{
 		Lane: identity.Lane, Gateway: identity.Gateway, LogID: identity.LogID.String(), Term: t.Number(),
 		Interval: time.Duration(c.Batch.Interval), MaxBytes: int64(c.Batch.MaxBytes), MaxRecords: c.Batch.MaxRecords,
 		Share: func(topics []string) float64 { return changes.intake.Load().ShareOf(topics) },
-		Sinks: configured, Logger: h.partLogger, Registerer: h.metrics,
+		Sinks: configured, Logger: local.partLogger, Registerer: local.metrics,
 	}, t)
 	if err != nil {
 		return nil, fmt.Errorf("building the batcher: %w", err)
 	}
-	r, err := h.newIntake(identity, t)
+	r, err := local.newIntake(identity, t)
 	if err != nil {
 		return nil, err
 	}

@@ -64,7 +64,7 @@ func signal(c chan<- struct{}) {
 }
 
 // receive runs the term's intake, and each that replaces it, until ctx ends or one ends by itself.
-func (h *localLane) receive(ctx context.Context, current *lead) error {
+func (local *localLane) receive(ctx context.Context, current *lead) error {
 	for {
 		running, end := context.WithCancel(ctx)
 		ended := make(chan error, 1)
@@ -79,9 +79,9 @@ func (h *localLane) receive(ctx context.Context, current *lead) error {
 				return err
 			}
 			current = current.with(next)
-			h.setLead(current)
-			h.catchUp()
-			h.logger.Info("the receivers connect again, with their new settings", "lane", h.number)
+			local.setLead(current)
+			local.catchUp()
+			local.logger.Info("the receivers connect again, with their new settings", "lane", local.number)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func (l *lead) with(in *intake) *lead {
 
 // followReloads applies each new setup to the term, until stop is called or ctx ends. What fails
 // is tried again, and never ends the term.
-func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func()) {
+func (local *localLane) followReloads(ctx context.Context, current *lead) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	c := current.changes
 	c.forgetUnclaimed(current.batcher)
@@ -110,28 +110,28 @@ func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func
 			case <-c.wake:
 			case <-again:
 			}
-			s := h.currentSetup()
+			s := local.currentSetup()
 			var errs []error
-			if err := h.narrowIntake(ctx, current, s); err != nil {
+			if err := local.narrowIntake(ctx, current, s); err != nil {
 				errs = append(errs, err)
 			}
 			c.showWait(s)
-			errs = append(errs, h.changeSinks(ctx, current, s)...)
-			errs = append(errs, h.changeIntake(ctx, current, s, len(errs) == 0))
+			errs = append(errs, local.changeSinks(ctx, current, s)...)
+			errs = append(errs, local.changeIntake(ctx, current, s, len(errs) == 0))
 			err := errors.Join(errs...)
 			if ctx.Err() != nil || errors.Is(err, batcher.ErrStopped) {
 				return // the next term begins with the new setup
 			}
 			if c.noteRound(s, errs) {
-				h.logger.Error("a part of the reload is not in force, and is tried again", "lane", h.number, "error", err)
+				local.logger.Error("a part of the reload is not in force, and is tried again", "lane", local.number, "error", err)
 			}
 			c.showWait(s)
 			if again = nil; err != nil {
-				again = time.After(h.machine.retryLead)
+				again = time.After(local.machine.retryLead)
 			}
 		}
 	})
-	h.catchUp()
+	local.catchUp()
 	return func() {
 		cancel()
 		following.Wait()
@@ -141,7 +141,7 @@ func (h *localLane) followReloads(ctx context.Context, current *lead) (stop func
 // changeSinks stops the sinks that are taken out, starts the added ones, and replaces the changed
 // ones. An added sink may be a renamed one, so it waits for the first step. A changed sink may
 // send dead letters to an added one, so it waits for the second.
-func (h *localLane) changeSinks(ctx context.Context, current *lead, s *setup) (errs []error) {
+func (local *localLane) changeSinks(ctx context.Context, current *lead, s *setup) (errs []error) {
 	c := current.changes
 	gone, added, changed := c.behind(s)
 	atOnce := func(names []string, change func(name string) error) {
@@ -193,7 +193,7 @@ func (c *leadChanges) behind(s *setup) (gone, added, changed []string) {
 
 // narrowIntake stops reading the topics that a reload drops, before a sink changes. A sink that
 // drops them too would pass over what is read meanwhile, and lack it if the topic comes back.
-func (h *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) error {
+func (local *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) error {
 	c := current.changes
 	if _, added, changed := c.behind(s); len(added)+len(changed) == 0 {
 		// An added one may be renamed.
@@ -208,7 +208,7 @@ func (h *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) e
 		return nil
 	}
 	identity, _ := c.claim.Lane.Identity()
-	next, err := h.newIntakeOf(kept, identity, current.term)
+	next, err := local.newIntakeOf(kept, identity, current.term)
 	if err != nil {
 		return err
 	}
@@ -256,7 +256,7 @@ var errTopicsWait = errors.New("the receivers get their new topics once all sink
 // changeIntake replaces the receivers if their keys have changed. Other topics wait until all
 // sinks have their new routes. Otherwise a sink could pass over a batch with records that it is to
 // get.
-func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, sinksFollow bool) error {
+func (local *localLane) changeIntake(ctx context.Context, current *lead, s *setup, sinksFollow bool) error {
 	c := current.changes
 	plan := reload.Compare(c.receiving, s.Snapshot)
 	switch {
@@ -266,8 +266,8 @@ func (h *localLane) changeIntake(ctx context.Context, current *lead, s *setup, s
 		return errTopicsWait
 	}
 	identity, _ := c.claim.Lane.Identity()
-	next, err := h.newIntakeOf(selectionsOf(h.current()), identity, current.term)
-	if err != nil || h.currentSetup() != s { // a later reload wakes the loop again
+	next, err := local.newIntakeOf(selectionsOf(local.current()), identity, current.term)
+	if err != nil || local.currentSetup() != s { // a later reload wakes the loop again
 		return err
 	}
 	c.receiving = s.Snapshot
@@ -294,12 +294,12 @@ func sortedTexts(errs []error) (texts []string) {
 
 // unfollowed says what of the setup in force is not at work in the lane. final is false while
 // the term is still changing it.
-func (h *localLane) unfollowed() (open []string, final bool) {
-	l, lead := h.view()
+func (local *localLane) unfollowed() (open []string, final bool) {
+	l, lead := local.view()
 	if lead == nil {
-		return h.awaitsTerm(l)
+		return local.awaitsTerm(l)
 	}
-	s, c := h.currentSetup(), lead.changes
+	s, c := local.currentSetup(), lead.changes
 	open = c.waiting(s)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -310,15 +310,15 @@ func (h *localLane) unfollowed() (open []string, final bool) {
 }
 
 // awaitsTerm is unfollowed for a lane in which this node is not at work.
-func (h *localLane) awaitsTerm(l *replicate.Lane) (open []string, final bool) {
-	if l == nil || h.isStopping() {
+func (local *localLane) awaitsTerm(l *replicate.Lane) (open []string, final bool) {
+	if l == nil || local.isStopping() {
 		return nil, true
 	}
 	leader := l.Status().Leader
-	if leader != "" && leader != h.config.Node.ID {
+	if leader != "" && leader != local.config.Node.ID {
 		return nil, true // that node answers for the lane
 	}
-	if why := h.declines(); why != "" && leader != "" {
+	if why := local.declines(); why != "" && leader != "" {
 		return []string{"this node cannot lead it: " + why}, true
 	}
 	return []string{"no leader is at work; the next one begins with the new configuration"}, false

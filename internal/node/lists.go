@@ -19,7 +19,7 @@ var parkedList = longList[admin.Parked]{
 	own: (*localLane).parkedPage,
 	// A leader of 0.2 would build the whole list for each reader. This node's copy has the same
 	// records a moment later.
-	old: func(h *localLane, _ context.Context) (pager[admin.Parked], error) { return h.parkedPage, nil },
+	old: func(local *localLane, _ context.Context) (pager[admin.Parked], error) { return local.parkedPage, nil },
 }
 
 // ListParked lists the parked records.
@@ -28,23 +28,23 @@ func (n *Node) ListParked(ctx context.Context, part admin.Part) (admin.List[admi
 }
 
 // parkedPage is a pager over this node's copy of the lane.
-func (h *localLane) parkedPage(_ context.Context, after uint64) ([]admin.Placed[admin.Parked], error) {
-	l, _, err := h.opened()
+func (local *localLane) parkedPage(_ context.Context, after uint64) ([]admin.Placed[admin.Parked], error) {
+	l, _, err := local.opened()
 	if err != nil {
 		return nil, err
 	}
 	refs := l.ParkedAfter(after, pageItems)
 	page := make([]admin.Placed[admin.Parked], len(refs))
 	for i, p := range refs {
-		page[i] = admin.Placed[admin.Parked]{Place: admin.Place{Lane: h.number, At: p.ID}, Item: shownParked(p.Parked)}
+		page[i] = admin.Placed[admin.Parked]{Place: admin.Place{Lane: local.number, At: p.ID}, Item: shownParked(p.Parked)}
 	}
 	return page, nil
 }
 
 // parked is the lane's whole list, for a node of 0.2. Quotes are redacted, because that node would
 // show them to everybody.
-func (h *localLane) parked() []admin.Parked {
-	l, _ := h.view()
+func (local *localLane) parked() []admin.Parked {
+	l, _ := local.view()
 	if l == nil {
 		return nil
 	}
@@ -67,7 +67,7 @@ func shownParked(p record.Parked) admin.Parked {
 // ParkedRecord reads one parked record. It asks the leader, which knows first of discards. If the
 // leader cannot answer, it reads this node's copy.
 func (n *Node) ParkedRecord(ctx context.Context, lane uint32, id uint64) (record.Record, error) {
-	h, err := n.laneAt(lane)
+	local, err := n.laneAt(lane)
 	if err != nil {
 		return record.Record{}, err
 	}
@@ -76,31 +76,31 @@ func (n *Node) ParkedRecord(ctx context.Context, lane uint32, id uint64) (record
 	if found, err := parkedRecord.Call(asking, ports{n}, lane, id); err == nil || errors.Is(err, admin.ErrNotFound) || errors.Is(err, record.ErrReleased) {
 		return found, err
 	}
-	return h.parkedRecord(ctx, id)
+	return local.parkedRecord(ctx, id)
 }
 
-func (h *localLane) parkedRecord(ctx context.Context, id uint64) (record.Record, error) {
-	l, _, err := h.opened()
+func (local *localLane) parkedRecord(ctx context.Context, id uint64) (record.Record, error) {
+	l, _, err := local.opened()
 	if err != nil {
 		return record.Record{}, err
 	}
 	if _, ok := l.ParkedRecord(id); !ok {
-		return record.Record{}, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s", h.parkedID(id))
+		return record.Record{}, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s", local.parkedID(id))
 	}
 	_, found, err := l.ReadParked(ctx, id)
 	if err != nil {
-		return record.Record{}, h.completed(err)
+		return record.Record{}, local.completed(err)
 	}
 	return *found, nil
 }
 
 // parkedID formats a parked record's number as commands take it. It includes the lane if there are
 // several.
-func (h *localLane) parkedID(id uint64) string {
-	if len(h.localLanes()) == 1 {
+func (local *localLane) parkedID(id uint64) string {
+	if len(local.localLanes()) == 1 {
 		return fmt.Sprint(id)
 	}
-	return fmt.Sprintf("%d-%d", h.number, id)
+	return fmt.Sprintf("%d-%d", local.number, id)
 }
 
 // reasonUnkeepable marks a partition that waits before a record that the log cannot keep. After
@@ -139,12 +139,12 @@ const (
 
 var gapList = longList[admin.Gap]{
 	led: forward.New("gapsPage", (*localLane).gapsPage),
-	own: func(h *localLane, _ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
-		l, _, err := h.opened()
+	own: func(local *localLane, _ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
+		l, _, err := local.opened()
 		if err != nil {
 			return nil, err
 		}
-		return h.gapsAfter(l, nil, after, pageItems), nil
+		return local.gapsAfter(l, nil, after, pageItems), nil
 	},
 	old: (*localLane).oldLeadersGaps,
 }
@@ -156,22 +156,22 @@ func (n *Node) ListGaps(ctx context.Context, part admin.Part) (admin.List[admin.
 }
 
 // gapsPage is the leader's pager: only the leader knows which partitions wait.
-func (h *localLane) gapsPage(_ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
-	l, lead, err := h.leading()
+func (local *localLane) gapsPage(_ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
+	l, lead, err := local.leading()
 	if err != nil {
 		return nil, err
 	}
-	return h.gapsAfter(l, h.waitingGaps(lead), after, pageItems), nil
+	return local.gapsAfter(l, local.waitingGaps(lead), after, pageItems), nil
 }
 
 // allGaps is the lane's whole list, for a node of 0.2.
-func (h *localLane) allGaps(context.Context, struct{}) ([]admin.Gap, error) {
-	l, lead, err := h.leading()
+func (local *localLane) allGaps(context.Context, struct{}) ([]admin.Gap, error) {
+	l, lead, err := local.leading()
 	if err != nil {
 		return nil, err
 	}
 	var all []admin.Gap
-	for _, g := range h.gapsAfter(l, h.waitingGaps(lead), 0, math.MaxInt) {
+	for _, g := range local.gapsAfter(l, local.waitingGaps(lead), 0, math.MaxInt) {
 		all = append(all, g.Item)
 	}
 	return all, nil
@@ -179,39 +179,39 @@ func (h *localLane) allGaps(context.Context, struct{}) ([]admin.Gap, error) {
 
 // oldLeadersGaps asks a leader of 0.2 which partitions wait, and reads the rest from this node's
 // copy.
-func (h *localLane) oldLeadersGaps(ctx context.Context) (pager[admin.Gap], error) {
-	told, err := laneGaps.Call(ctx, ports{h.Node}, h.number, struct{}{})
+func (local *localLane) oldLeadersGaps(ctx context.Context) (pager[admin.Gap], error) {
+	told, err := laneGaps.Call(ctx, ports{local.Node}, local.number, struct{}{})
 	if err != nil {
 		return nil, err
 	}
 	waiting := slices.Clone(slices.DeleteFunc(told, func(g admin.Gap) bool { return !g.Pending }))
 	return func(_ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
-		l, _, err := h.opened()
+		l, _, err := local.opened()
 		if err != nil {
 			return nil, err
 		}
-		return h.gapsAfter(l, waiting, after, pageItems), nil
+		return local.gapsAfter(l, waiting, after, pageItems), nil
 	}, nil
 }
 
 // gapsAfter lists up to limit items that follow a place.
-func (h *localLane) gapsAfter(l *replicate.Lane, waiting []admin.Gap, after uint64, limit int) []admin.Placed[admin.Gap] {
+func (local *localLane) gapsAfter(l *replicate.Lane, waiting []admin.Gap, after uint64, limit int) []admin.Placed[admin.Gap] {
 	var page []admin.Placed[admin.Gap]
 	add := func(at uint64, g admin.Gap) {
 		if at > after && len(page) < limit {
-			page = append(page, admin.Placed[admin.Gap]{Place: admin.Place{Lane: h.number, At: at}, Item: g})
+			page = append(page, admin.Placed[admin.Gap]{Place: admin.Place{Lane: local.number, At: at}, Item: g})
 		}
 	}
 	gaps, before := l.GapsAfter(after, limit)
 	for i, g := range gaps {
 		add(before+uint64(i)+1, admin.Gap{
-			Lane: h.number, Topic: g.Topic, Partition: g.Partition, First: g.First, Last: g.Last, Reason: gapReason(g.Reason), At: new(millis(g.At)),
+			Lane: local.number, Topic: g.Topic, Partition: g.Partition, First: g.First, Last: g.Last, Reason: gapReason(g.Reason), At: new(millis(g.At)),
 		})
 	}
 	before = max(after, rewindsAt)
 	for i, r := range l.RewoundAfter(before-rewindsAt, limit-len(page)) {
 		add(before+uint64(i)+1, admin.Gap{
-			Lane: h.number, Topic: r.Topic, Partition: r.Partition, First: r.First, Last: r.Last, Reason: rewindReason(l, r), At: new(millis(r.At)), Rewound: true,
+			Lane: local.number, Topic: r.Topic, Partition: r.Partition, First: r.First, Last: r.Last, Reason: rewindReason(l, r), At: new(millis(r.At)), Rewound: true,
 		})
 	}
 	for i, g := range waiting {
@@ -221,14 +221,14 @@ func (h *localLane) gapsAfter(l *replicate.Lane, waiting []admin.Gap, after uint
 }
 
 // waitingGaps lists the partitions that wait for an operator.
-func (h *localLane) waitingGaps(lead *lead) []admin.Gap {
+func (local *localLane) waitingGaps(lead *lead) []admin.Gap {
 	var list []admin.Gap
 	for _, p := range lead.receiver.Status().Partitions {
 		switch p.State {
 		case receiver.StateBlocked:
-			list = append(list, admin.Gap{Lane: h.number, Topic: p.Topic, Partition: p.Partition, First: p.Blocking, Last: p.BlockingLast, Reason: reasonUnkeepable, Pending: true})
+			list = append(list, admin.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Blocking, Last: p.BlockingLast, Reason: reasonUnkeepable, Pending: true})
 		case receiver.StateOutOfRange:
-			gap := admin.Gap{Lane: h.number, Topic: p.Topic, Partition: p.Partition, First: p.Next, Last: p.Oldest - 1, Reason: gapReason(record.AdvanceExpired), Pending: true}
+			gap := admin.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Next, Last: p.Oldest - 1, Reason: gapReason(record.AdvanceExpired), Pending: true}
 			if p.Next > p.End {
 				gap.First, gap.Last, gap.Reason = p.End, p.Next-1, gapReason(record.AdvanceTruncated)
 			}

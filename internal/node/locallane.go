@@ -34,54 +34,54 @@ type localLane struct {
 	pressure  lanePressure
 	throttle  receiver.Throttle
 
-	mu    sync.Mutex
-	stage string          // the present step of the lane's start; "" afterwards
-	rot   string          // the damage that a single node's scrub has found, or ""
-	lane  *replicate.Lane // nil while it is not open
-	lead  *lead           // nil while this node does not lead
+	mu     sync.Mutex
+	stage  string          // the present step of the lane's start; "" afterwards
+	damage string          // the damage that a single node's scrub has found, or ""
+	lane   *replicate.Lane // nil while it is not open
+	lead   *lead           // nil while this node does not lead
 	// failure says why the last term could not begin its work. It counts until failedUntil.
 	failure     string
 	failedUntil time.Time
 }
 
 // view returns the open lane and the lead. Either may be nil.
-func (h *localLane) view() (*replicate.Lane, *lead) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.lane, h.lead
+func (local *localLane) view() (*replicate.Lane, *lead) {
+	local.mu.Lock()
+	defer local.mu.Unlock()
+	return local.lane, local.lead
 }
 
-func (h *localLane) setLane(l *replicate.Lane) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.lane = l
+func (local *localLane) setLane(l *replicate.Lane) {
+	local.mu.Lock()
+	defer local.mu.Unlock()
+	local.lane = l
 }
 
-func (h *localLane) setLead(l *lead) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.lead = l
+func (local *localLane) setLead(l *lead) {
+	local.mu.Lock()
+	defer local.mu.Unlock()
+	local.lead = l
 	if l != nil {
-		h.failure = ""
+		local.failure = ""
 	}
 }
 
 // setStage notes the present step of the lane's start, for /-/ready.
-func (h *localLane) setStage(stage string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.stage = stage
+func (local *localLane) setStage(stage string) {
+	local.mu.Lock()
+	defer local.mu.Unlock()
+	local.stage = stage
 }
 
 // whyClosed says why the lane is not open.
-func (h *localLane) whyClosed() string {
-	stopping := h.isStopping()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if stopping && h.stage == "" {
+func (local *localLane) whyClosed() string {
+	stopping := local.isStopping()
+	local.mu.Lock()
+	defer local.mu.Unlock()
+	if stopping && local.stage == "" {
 		return "the node is stopping"
 	}
-	return cmp.Or(h.stage, "the log is being opened")
+	return cmp.Or(local.stage, "the log is being opened")
 }
 
 // localLanes lists the lanes. It is empty until their number is known.
@@ -105,9 +105,9 @@ func (n *Node) laneAt(k uint32) (*localLane, error) {
 }
 
 // opened is view, with an error if the lane is closed.
-func (h *localLane) opened() (*replicate.Lane, *lead, error) {
-	l, lead := h.view()
-	stopping := h.isStopping()
+func (local *localLane) opened() (*replicate.Lane, *lead, error) {
+	l, lead := local.view()
+	stopping := local.isStopping()
 	switch {
 	case l == nil && stopping:
 		return nil, nil, forward.Refuse(admin.ErrNotLeader, "the node is stopping: its log is closed already")
@@ -118,12 +118,12 @@ func (h *localLane) opened() (*replicate.Lane, *lead, error) {
 }
 
 // leading is view, with an error unless this node leads the lane and is at work in it.
-func (h *localLane) leading() (*replicate.Lane, *lead, error) {
-	l, lead, err := h.opened()
-	if why := h.declines(); err == nil && why != "" {
-		err = forward.Refuse(admin.ErrNotLeader, "this node cannot lead lane %d: %s", h.number, why)
+func (local *localLane) leading() (*replicate.Lane, *lead, error) {
+	l, lead, err := local.opened()
+	if why := local.declines(); err == nil && why != "" {
+		err = forward.Refuse(admin.ErrNotLeader, "this node cannot lead lane %d: %s", local.number, why)
 	} else if err == nil && lead == nil {
-		err = forward.Refuse(admin.ErrNotLeader, "this node does not lead lane %d at the moment", h.number)
+		err = forward.Refuse(admin.ErrNotLeader, "this node does not lead lane %d at the moment", local.number)
 	}
 	return l, lead, err
 }

@@ -52,36 +52,36 @@ func damage(err error) (log, beyond bool) {
 
 // mend prepares a lane that has failed for being opened again. It returns a *rebuild if the lane
 // needs a new copy, and another error if nothing helps.
-func (h *localLane) mend(ctx context.Context, damaged error) error {
+func (local *localLane) mend(ctx context.Context, damaged error) error {
 	if errors.Is(damaged, replicate.ErrOpenAgain) {
-		h.logger.Info("the lane is opened again", "lane", h.number, "reason", damaged)
+		local.logger.Info("the lane is opened again", "lane", local.number, "reason", damaged)
 		return nil
 	}
 	log, beyond := damage(damaged)
-	if !h.mends() || !log && !beyond {
-		return h.unmended(damaged)
+	if !local.mends() || !log && !beyond {
+		return local.unmended(damaged)
 	}
-	h.logger.Error("the lane's log is damaged", "lane", h.number, "error", damaged)
-	h.damagedAt.Store(time.Now().Unix())
+	local.logger.Error("the lane's log is damaged", "lane", local.number, "error", damaged)
+	local.damagedAt.Store(time.Now().Unix())
 	if beyond {
-		return h.leaveCluster(ctx, damaged)
+		return local.leaveCluster(ctx, damaged)
 	}
-	h.setStage("the log is damaged, and is being mended from the other nodes: " + advice.Summary(damaged))
-	defer h.setStage("")
-	path := h.dir.LanePath(h.number)
+	local.setStage("the log is damaged, and is being mended from the other nodes: " + advice.Summary(damaged))
+	defer local.setStage("")
+	path := local.dir.LanePath(local.number)
 	newest, err := replicate.NewestSnapshot(path)
 	if _, lost := damage(err); lost {
-		return h.leaveCluster(ctx, errors.Join(damaged, err))
+		return local.leaveCluster(ctx, errors.Join(damaged, err))
 	}
 	if err != nil {
 		return fmt.Errorf("looking for the newest snapshot in %s, to mend the log: %w", path, err)
 	}
 	var others []string
-	for _, p := range h.hub().Peers() {
+	for _, p := range local.hub().Peers() {
 		others = append(others, p.Node)
 	}
 	_, err = mend.Mend(ctx, mend.Config{
-		Dir: path, Lane: h.number, Hub: h.hub(), Peers: others, Damage: damaged, Patience: mendPatience, Logger: h.logger,
+		Dir: path, Lane: local.number, Hub: local.hub(), Peers: others, Damage: damaged, Patience: mendPatience, Logger: local.logger,
 		SnapshotIndex: newest.Index, SnapshotTerm: newest.Term, SnapshotTaken: newest.TakenHere,
 	})
 	var failed *mend.Error
@@ -91,40 +91,41 @@ func (h *localLane) mend(ctx context.Context, damaged error) error {
 	case errors.As(err, &failed) && !failed.Rebuild:
 		return err // a new copy would fail in the same way
 	}
-	return h.leaveCluster(ctx, err)
+	return local.leaveCluster(ctx, err)
 }
 
 // logFailed handles the first failure of the lane's log. Damage that can be mended closes the
 // lane. Any other failure ends the node.
-func (h *localLane) logFailed(err error) {
-	if log, _ := damage(err); log && h.mends() {
-		h.closeForRepair(err)
+func (local *localLane) logFailed(err error) {
+	if log, _ := damage(err); log && local.mends() {
+		local.closeForRepair(err)
 		return
 	}
-	h.Node.logFailed(h.completed(h.unmended(err)))
+	local.Node.logFailed(local.completed(local.unmended(err)))
 }
 
 // lost handles an error that keeps this node from going on with the lane.
-func (h *localLane) lost(err error) {
-	if errors.Is(err, replicate.ErrDiverged) && h.mends() || errors.Is(err, replicate.ErrOpenAgain) {
-		h.closeForRepair(err)
+func (local *localLane) lost(err error) {
+	if errors.Is(err, replicate.ErrDiverged) && local.mends() || errors.Is(err, replicate.ErrOpenAgain) {
+		local.closeForRepair(err)
 		return
 	}
-	h.fail(err)
+	local.fail(err)
 }
 
 // closeForRepair asks for the lane to be closed, mended and opened again. It never blocks.
-func (h *localLane) closeForRepair(err error) {
+func (local *localLane) closeForRepair(err error) {
 	select {
-	case h.damaged <- err:
+	case local.damaged <- err:
 	default: // a repair is requested already
 	}
 }
 
-// anew takes a new incarnation, and puts a lane that could not be mended into quarantine. The node
-// has then forgotten what it acknowledged there. So it votes in no lane until the leaders have
-// added it again. Only an operator removes the quarantine, because it may hold the only copy.
-func anew(d *datadir.Dir, r *rebuild) error {
+// quarantineLane takes a new incarnation, and puts a lane that could not be mended into
+// quarantine. The node has then forgotten what it acknowledged there. So it votes in no lane until
+// the leaders have added it again. Only an operator removes the quarantine, because it may hold
+// the only copy.
+func quarantineLane(d *datadir.Dir, r *rebuild) error {
 	if err := d.DropLane(r.lane); err != nil {
 		return err
 	}
@@ -137,12 +138,12 @@ func anew(d *datadir.Dir, r *rebuild) error {
 	return nil
 }
 
-// beginAnew puts every lane that could not be mended into quarantine, in one step. If it restarted
-// after the first lane, the leaders would add the node again. The second lane would then make it
-// forget that, without having left.
-func (n *Node) beginAnew(dir *datadir.Dir, lost *rebuild) error {
+// quarantineLanes puts every lane that could not be mended into quarantine, in one step. If it
+// restarted after the first lane, the leaders would add the node again. The second lane would then
+// make it forget that, without having left.
+func (n *Node) quarantineLanes(dir *datadir.Dir, lost *rebuild) error {
 	for {
-		if err := anew(dir, lost); err != nil {
+		if err := quarantineLane(dir, lost); err != nil {
 			return err
 		}
 		n.logger.Warn("the node comes back without what it had of a lane", "lane", lost.lane, "reason", lost.cause)
@@ -159,12 +160,12 @@ func (n *Node) beginAnew(dir *datadir.Dir, lost *rebuild) error {
 
 // copies implements mend.Copies.
 func (n *Node) copies(lane uint32) (mend.Copy, bool) {
-	h, err := n.laneAt(lane)
+	local, err := n.laneAt(lane)
 	if err != nil {
 		return mend.Copy{}, false
 	}
-	c := mend.Copy{Dir: h.dir.LanePath(lane)}
-	l, lead := h.view()
+	c := mend.Copy{Dir: local.dir.LanePath(lane)}
+	l, lead := local.view()
 	if l == nil {
 		newest, err := replicate.NewestSnapshot(c.Dir)
 		c.Committed = newest.Index

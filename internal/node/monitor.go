@@ -9,14 +9,16 @@ import (
 	"forebay/replicate/state"
 )
 
-// monitor keeps this node's picture of the cluster up to date, until life ends.
-func (n *Node) monitor(life context.Context, running *sync.WaitGroup) {
+// monitor keeps this node's picture of the cluster up to date, until lifetime ends.
+func (n *Node) monitor(lifetime context.Context, running *sync.WaitGroup) {
 	// Locate has its own goroutine, because it may have to wait for a file system.
-	running.Go(func() { every(life, membership.Interval, func() { n.currentSetup().destinations.Locate(life) }) })
+	running.Go(func() {
+		every(lifetime, membership.Interval, func() { n.currentSetup().destinations.Locate(lifetime) })
+	})
 	running.Go(func() {
 		before := map[uint32]membership.LaneReport{}
-		every(life, membership.Interval, func() {
-			n.noteCaughtUp(n.members.Refresh(life), before)
+		every(lifetime, membership.Interval, func() {
+			n.noteCaughtUp(n.members.Refresh(lifetime), before)
 			n.readCertificates()
 		})
 	})
@@ -38,26 +40,26 @@ func every(ctx context.Context, interval time.Duration, do func()) {
 // noteCaughtUp marks the lanes that have stored and applied all that their leaders had at the
 // previous call. before keeps the leaders' reports between calls.
 func (n *Node) noteCaughtUp(all membership.Reports, before map[uint32]membership.LaneReport) {
-	for _, h := range n.localLanes() {
-		l, _ := h.view()
-		if l == nil || h.caughtUp.Load() {
+	for _, local := range n.localLanes() {
+		l, _ := local.view()
+		if l == nil || local.caughtUp.Load() {
 			continue
 		}
 		at := l.Status()
 		leader, there := all[at.Leader]
-		if !there || int(h.number) >= len(leader.Lanes) {
+		if !there || int(local.number) >= len(leader.Lanes) {
 			continue
 		}
-		if end := before[h.number]; end.Last > 0 && at.Last >= end.Last && at.Applied >= end.Applied {
-			h.caughtUp.Store(true)
+		if end := before[local.number]; end.Last > 0 && at.Last >= end.Last && at.Applied >= end.Applied {
+			local.caughtUp.Store(true)
 		}
-		before[h.number] = leader.Lanes[h.number]
+		before[local.number] = leader.Lanes[local.number]
 	}
 }
 
 // readable refuses an entry that some node of the cluster cannot read yet.
-func (h *localLane) readable(entry []byte) error {
-	l, _ := h.localLanes()[0].view()
+func (local *localLane) readable(entry []byte) error {
+	l, _ := local.localLanes()[0].view()
 	if l == nil {
 		return state.First.Allows(entry)
 	}

@@ -268,7 +268,7 @@ func (n *Node) build(ctx context.Context) error {
 		if isAbandoned(err) || !errors.As(err, &lost) || ctx.Err() != nil {
 			break
 		}
-		if err = n.beginAnew(dir, lost); err != nil {
+		if err = n.quarantineLanes(dir, lost); err != nil {
 			break
 		}
 		n.failed.Store(false)

@@ -64,8 +64,8 @@ func joinLags(parts []admin.Lag) admin.Lag {
 	return all
 }
 
-func (h *localLane) lag(ctx context.Context, _ struct{}) (admin.Lag, error) {
-	_, lead, err := h.leading()
+func (local *localLane) lag(ctx context.Context, _ struct{}) (admin.Lag, error) {
+	_, lead, err := local.leading()
 	if err != nil {
 		return admin.Lag{}, err
 	}
@@ -75,7 +75,7 @@ func (h *localLane) lag(ctx context.Context, _ struct{}) (admin.Lag, error) {
 	parts := make([]admin.Lag, len(sources))
 	var asking sync.WaitGroup
 	for i, s := range sources {
-		asking.Go(func() { parts[i] = s.lag(ctx, h.number) })
+		asking.Go(func() { parts[i] = s.lag(ctx, local.number) })
 	}
 	asking.Wait()
 	return joinLags(parts), nil
@@ -146,8 +146,8 @@ func partlySet(moves []admin.OffsetMove, err error) error {
 	return fmt.Errorf("partitions %s were set, then: %w; %s", strings.Join(set, ","), err, look)
 }
 
-func (h *localLane) planOffsets(ctx context.Context, order admin.OffsetsOrder) ([]admin.OffsetMove, error) {
-	return h.moveOffsets(ctx, order, (*receiver.Receiver).PlanMove)
+func (local *localLane) planOffsets(ctx context.Context, order admin.OffsetsOrder) ([]admin.OffsetMove, error) {
+	return local.moveOffsets(ctx, order, (*receiver.Receiver).PlanMove)
 }
 
 // movedOffsets carries an error beside the moves before it, which an operation's error cannot.
@@ -156,22 +156,22 @@ type movedOffsets struct {
 	Error string             `json:"error,omitempty"`
 }
 
-func (h *localLane) setOffsets(ctx context.Context, order admin.OffsetsOrder) (movedOffsets, error) {
-	moves, err := h.moveOffsets(ctx, order, (*receiver.Receiver).Move)
+func (local *localLane) setOffsets(ctx context.Context, order admin.OffsetsOrder) (movedOffsets, error) {
+	moves, err := local.moveOffsets(ctx, order, (*receiver.Receiver).Move)
 	if err != nil && len(moves) > 0 {
 		return movedOffsets{moves, err.Error()}, nil
 	}
 	return movedOffsets{Moves: moves}, err
 }
 
-func (h *localLane) moveOffsets(
+func (local *localLane) moveOffsets(
 	ctx context.Context, order admin.OffsetsOrder, do func(*receiver.Receiver, context.Context, receiver.MoveOrder) ([]receiver.Move, error),
 ) ([]admin.OffsetMove, error) {
-	_, lead, err := h.leading()
+	_, lead, err := local.leading()
 	if err != nil {
 		return nil, err
 	}
-	if err := h.upgraded(); err != nil {
+	if err := local.upgraded(); err != nil {
 		return nil, forward.Refuse(admin.ErrConflict, "setting offsets: %w", err)
 	}
 	from, topic, err := lead.receiver.readerOf(order.Topic)
@@ -188,7 +188,7 @@ func (h *localLane) moveOffsets(
 	var shown []admin.OffsetMove
 	for _, m := range moves {
 		shown = append(shown, admin.OffsetMove{
-			Topic: record.LogTopic(from.Prefix(), topic), Partition: m.Partition, Lane: h.number, From: m.From, To: m.To,
+			Topic: record.LogTopic(from.Prefix(), topic), Partition: m.Partition, Lane: local.number, From: m.From, To: m.To,
 			Skips: max(m.To-m.From, 0), Repeats: max(m.From-m.To, 0),
 		})
 	}

@@ -23,9 +23,11 @@ var (
 	skipGap       = forward.New("skipGap", (*localLane).skipGap)
 	previewSkip   = forward.New("previewSkip", (*localLane).previewSkip)
 	laneGaps      = forward.New("gaps", (*localLane).allGaps)
-	laneParked    = forward.New("parked", func(h *localLane, _ context.Context, _ struct{}) ([]admin.Parked, error) { return h.parked(), nil })
-	parkedRecord  = forward.New("parkedRecord", (*localLane).parkedRecord)
-	laneStatus    = forward.New("status", func(h *localLane, _ context.Context, _ struct{}) (admin.Lane, error) { return h.status(), nil })
+	laneParked    = forward.New("parked", func(local *localLane, _ context.Context, _ struct{}) ([]admin.Parked, error) {
+		return local.parked(), nil
+	})
+	parkedRecord = forward.New("parkedRecord", (*localLane).parkedRecord)
+	laneStatus   = forward.New("status", func(local *localLane, _ context.Context, _ struct{}) (admin.Lane, error) { return local.status(), nil })
 )
 
 // serveOperations offers the node's operations to the other nodes.
@@ -93,8 +95,8 @@ func (n *Node) AcceptMissing(ctx context.Context, name string) error {
 	return err
 }
 
-func (h *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPaused, err error) {
-	lane, lead, err := h.leading()
+func (local *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPaused, err error) {
+	lane, lead, err := local.leading()
 	if err != nil {
 		return done, err
 	}
@@ -105,12 +107,12 @@ func (h *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPaused
 		return done, err
 	}
 	if p.Paused {
-		h.logger.Info("sink paused by an operator", "sink", p.Name, "lane", h.number)
+		local.logger.Info("sink paused by an operator", "sink", p.Name, "lane", local.number)
 	} else {
-		h.logger.Info("sink resumed by an operator", "sink", p.Name, "lane", h.number)
+		local.logger.Info("sink resumed by an operator", "sink", p.Name, "lane", local.number)
 	}
-	done.Lacked = p.AcceptMissing && h.sinkState.AcceptMissing(p.Name)
-	if _, configured := h.current().Sinks[p.Name]; !p.Paused && configured {
+	done.Lacked = p.AcceptMissing && local.sinkState.AcceptMissing(p.Name)
+	if _, configured := local.current().Sinks[p.Name]; !p.Paused && configured {
 		return done, lead.batcher.Resume(p.Name)
 	}
 	return done, nil
@@ -138,8 +140,8 @@ func (n *Node) RemoveSink(ctx context.Context, name string, from record.BatchID)
 	return err
 }
 
-func (h *localLane) removeSink(ctx context.Context, r sinkRemoval) (none struct{}, err error) {
-	lane, lead, err := h.leading()
+func (local *localLane) removeSink(ctx context.Context, r sinkRemoval) (none struct{}, err error) {
+	lane, lead, err := local.leading()
 	if err != nil {
 		return none, err
 	}
@@ -147,18 +149,18 @@ func (h *localLane) removeSink(ctx context.Context, r sinkRemoval) (none struct{
 	if !ok {
 		return none, unknownSink(lane, r.Name)
 	}
-	if _, configured := h.current().Sinks[r.Name]; configured {
+	if _, configured := local.current().Sinks[r.Name]; configured {
 		return none, forward.Refuse(admin.ErrConflict, "sink %q is configured: take it out of the configuration and reload that, then remove it", r.Name)
 	}
-	from := record.BatchID{Lane: h.number, Seq: r.From}
+	from := record.BatchID{Lane: local.number, Seq: r.From}
 	if state.Cursor != from.Seq {
 		return none, forward.Refuse(admin.ErrConflict, "sink %q stands at batch %s, not at %s: it would give up other batches than you looked at",
-			r.Name, record.BatchID{Lane: h.number, Seq: state.Cursor}, from)
+			r.Name, record.BatchID{Lane: local.number, Seq: state.Cursor}, from)
 	}
 	if err := lead.term.RemoveSink(ctx, r.Name, from.Seq); err != nil {
 		return none, err
 	}
-	h.logger.Warn("sink removed by an operator", "sink", r.Name, "gives_up_from", from.String())
+	local.logger.Warn("sink removed by an operator", "sink", r.Name, "gives_up_from", from.String())
 	return none, destinations.Forget(ctx, lane, lead.term, r.Name)
 }
 
@@ -168,8 +170,8 @@ func (n *Node) DiscardParked(ctx context.Context, lane uint32, ids []uint64) err
 	return err
 }
 
-func (h *localLane) discard(ctx context.Context, ids []uint64) (none struct{}, err error) {
-	l, lead, err := h.leading()
+func (local *localLane) discard(ctx context.Context, ids []uint64) (none struct{}, err error) {
+	l, lead, err := local.leading()
 	if err != nil {
 		return none, err
 	}
@@ -178,13 +180,13 @@ func (h *localLane) discard(ctx context.Context, ids []uint64) (none struct{}, e
 	}
 	for _, id := range ids {
 		if _, ok := l.ParkedRecord(id); !ok {
-			return none, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s; nothing was discarded", h.parkedID(id))
+			return none, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s; nothing was discarded", local.parkedID(id))
 		}
 	}
 	if err := lead.term.Discard(ctx, ids); err != nil {
 		return none, err
 	}
-	h.logger.Warn("parked records discarded by an operator", "records", len(ids))
+	local.logger.Warn("parked records discarded by an operator", "records", len(ids))
 	return none, nil
 }
 
@@ -206,20 +208,20 @@ func (n *Node) SkipGap(ctx context.Context, topic string, partition int32, previ
 	return do.Call(ctx, ports{n}, receiver.Lane(inKafka, partition, uint32(len(n.localLanes()))), topicPartition{topic, partition})
 }
 
-func (h *localLane) skipGap(ctx context.Context, p topicPartition) (admin.Gap, error) {
-	gap, err := h.skip(ctx, p, (*receiver.Receiver).Skip)
+func (local *localLane) skipGap(ctx context.Context, p topicPartition) (admin.Gap, error) {
+	gap, err := local.skip(ctx, p, (*receiver.Receiver).Skip)
 	if err == nil {
-		h.logger.Warn("gap skipped by an operator", "topic", p.Topic, "partition", p.Partition, "first", gap.First, "last", gap.Last)
+		local.logger.Warn("gap skipped by an operator", "topic", p.Topic, "partition", p.Partition, "first", gap.First, "last", gap.Last)
 	}
 	return gap, err
 }
 
-func (h *localLane) previewSkip(ctx context.Context, p topicPartition) (admin.Gap, error) {
-	return h.skip(ctx, p, (*receiver.Receiver).PreviewSkip)
+func (local *localLane) previewSkip(ctx context.Context, p topicPartition) (admin.Gap, error) {
+	return local.skip(ctx, p, (*receiver.Receiver).PreviewSkip)
 }
 
-func (h *localLane) skip(ctx context.Context, p topicPartition, do func(*receiver.Receiver, context.Context, string, int32) (record.Advance, error)) (admin.Gap, error) {
-	_, lead, err := h.leading()
+func (local *localLane) skip(ctx context.Context, p topicPartition, do func(*receiver.Receiver, context.Context, string, int32) (record.Advance, error)) (admin.Gap, error) {
+	_, lead, err := local.leading()
 	if err != nil {
 		return admin.Gap{}, err
 	}
@@ -241,7 +243,7 @@ func (h *localLane) skip(ctx context.Context, p topicPartition, do func(*receive
 	if err != nil {
 		return admin.Gap{}, err
 	}
-	gap := admin.Gap{Lane: h.number, Topic: record.LogTopic(from.Prefix(), topic), Partition: a.Partition, First: a.Base, Last: a.Next - 1, Reason: gapReason(a.Reason)}
+	gap := admin.Gap{Lane: local.number, Topic: record.LogTopic(from.Prefix(), topic), Partition: a.Partition, First: a.Base, Last: a.Next - 1, Reason: gapReason(a.Reason)}
 	if a.Reason == record.AdvanceTruncated {
 		gap.First, gap.Last = a.Next, a.Base-1
 	}

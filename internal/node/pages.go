@@ -45,15 +45,15 @@ func (l longList[T]) open(ctx context.Context, n *Node, part admin.Part) (admin.
 	localLanes := n.localLanes()
 	lanes, unasked := make([]laneList[T], len(localLanes)), make([]error, len(localLanes))
 	var asking sync.WaitGroup
-	for k, h := range localLanes {
-		if !part.Wants(admin.Place{Lane: h.number, At: math.MaxUint64}) {
+	for k, local := range localLanes {
+		if !part.Wants(admin.Place{Lane: local.number, At: math.MaxUint64}) {
 			continue
 		}
 		var after uint64
-		if h.number == part.After.Lane {
+		if local.number == part.After.Lane {
 			after = part.After.At
 		}
-		asking.Go(func() { lanes[k], unasked[k] = l.begin(first, h, after) })
+		asking.Go(func() { lanes[k], unasked[k] = l.begin(first, local, after) })
 	}
 	asking.Wait()
 	list := admin.List[T]{Items: itemsOf(ctx, lanes)}
@@ -64,27 +64,27 @@ func (l longList[T]) open(ctx context.Context, n *Node, part admin.Part) (admin.
 }
 
 // begin gets a lane's first page. An error says why the page does not come from the leader.
-func (l longList[T]) begin(ctx context.Context, h *localLane, after uint64) (lane laneList[T], err error) {
+func (l longList[T]) begin(ctx context.Context, local *localLane, after uint64) (lane laneList[T], err error) {
 	lane.more = func(ctx context.Context, after uint64) ([]admin.Placed[T], error) {
 		ctx, cancel := context.WithTimeout(ctx, forward.ElectionWait+forward.AskTimeout)
 		defer cancel()
-		return l.led.Retry(ctx, ports{h.Node}, h.number, after)
+		return l.led.Retry(ctx, ports{local.Node}, local.number, after)
 	}
-	lane.page, err = l.led.Call(ctx, ports{h.Node}, h.number, after)
+	lane.page, err = l.led.Call(ctx, ports{local.Node}, local.number, after)
 	if errors.Is(err, peer.ErrUnknownKind) {
-		if lane.more, err = l.old(h, ctx); err == nil {
+		if lane.more, err = l.old(local, ctx); err == nil {
 			lane.page, err = lane.more(ctx, after)
 		}
 	}
 	if err != nil {
-		lane.more = l.ownPages(h)
+		lane.more = l.ownPages(local)
 		lane.page, _ = lane.more(ctx, after) // a closed copy has nothing to add to err
 	}
 	return lane, err
 }
 
-func (l longList[T]) ownPages(h *localLane) pager[T] {
-	return func(ctx context.Context, after uint64) ([]admin.Placed[T], error) { return l.own(h, ctx, after) }
+func (l longList[T]) ownPages(local *localLane) pager[T] {
+	return func(ctx context.Context, after uint64) ([]admin.Placed[T], error) { return l.own(local, ctx, after) }
 }
 
 // itemsOf yields the items of all lanes. It fetches a page only after the previous one is used up.

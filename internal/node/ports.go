@@ -27,20 +27,20 @@ func (p ports) Alone() bool            { return p.n.alone.Load() }
 func (p ports) SetAlone(alone bool) error { return p.n.localLanes()[0].setAlone(alone) }
 
 func (p ports) Lanes() []membership.Lane {
-	local := p.n.localLanes()
-	lanes := make([]membership.Lane, len(local))
-	for k, h := range local {
-		lanes[k] = lanePorts{h}
+	all := p.n.localLanes()
+	lanes := make([]membership.Lane, len(all))
+	for k, local := range all {
+		lanes[k] = lanePorts{local}
 	}
 	return lanes
 }
 
 func (p ports) Lane(number uint32) (membership.Lane, error) {
-	h, err := p.n.laneAt(number)
+	local, err := p.n.laneAt(number)
 	if err != nil {
 		return nil, err
 	}
-	return lanePorts{h}, nil
+	return lanePorts{local}, nil
 }
 
 func (p ports) Disk() replicate.Disk {
@@ -61,11 +61,11 @@ func (p ports) Leader(ctx context.Context, number uint32) (string, error) {
 }
 
 func (p ports) Leading(number uint32) (*localLane, error) {
-	h, err := p.n.laneAt(number)
+	local, err := p.n.laneAt(number)
 	if err == nil {
-		_, _, err = h.leading()
+		_, _, err = local.leading()
 	}
-	return h, err
+	return local, err
 }
 
 func (p ports) ClusterVersion() state.Version {
@@ -77,8 +77,8 @@ func (p ports) ClusterVersion() state.Version {
 
 func (p ports) OpenLanes() iter.Seq2[*replicate.Lane, *destinations.LaneState] {
 	return func(yield func(*replicate.Lane, *destinations.LaneState) bool) {
-		for _, h := range p.n.localLanes() {
-			if l, _ := h.view(); l != nil && !yield(l, &h.sinkState) {
+		for _, local := range p.n.localLanes() {
+			if l, _ := local.view(); l != nil && !yield(l, &local.sinkState) {
 				return
 			}
 		}
@@ -95,16 +95,16 @@ func (p ports) Build(name string, settings config.Sink) (sinks.Sink, error) {
 }
 
 // lanePorts implements membership.Lane.
-type lanePorts struct{ h *localLane }
+type lanePorts struct{ local *localLane }
 
-func (p lanePorts) WhyClosed() string { return p.h.whyClosed() }
-func (p lanePorts) Declines() string  { return p.h.declines() }
-func (p lanePorts) Campaign()         { p.h.transport.Load().Campaign() }
+func (p lanePorts) WhyClosed() string { return p.local.whyClosed() }
+func (p lanePorts) Declines() string  { return p.local.declines() }
+func (p lanePorts) Campaign()         { p.local.transport.Load().Campaign() }
 
-func (p lanePorts) HandOvers() chan<- *membership.HandOver { return p.h.handOvers }
+func (p lanePorts) HandOvers() chan<- *membership.HandOver { return p.local.handOvers }
 
 func (p lanePorts) View() (*replicate.Lane, *replicate.Term) {
-	l, lead := p.h.view()
+	l, lead := p.local.view()
 	if lead == nil {
 		return l, nil
 	}
@@ -112,12 +112,12 @@ func (p lanePorts) View() (*replicate.Lane, *replicate.Term) {
 }
 
 func (p lanePorts) Opened() (*replicate.Lane, error) {
-	l, _, err := p.h.opened()
+	l, _, err := p.local.opened()
 	return l, err
 }
 
 func (p lanePorts) Leading() (*replicate.Lane, *replicate.Term, error) {
-	l, lead, err := p.h.leading()
+	l, lead, err := p.local.leading()
 	if err != nil {
 		return nil, nil, err
 	}

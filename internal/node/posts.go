@@ -21,17 +21,17 @@ type posts struct {
 }
 
 // takePosts lets a term take posts until ctx ends. wait returns when each has its answer.
-func (h *localLane) takePosts(ctx context.Context, t *replicate.Term) (wait func()) {
+func (local *localLane) takePosts(ctx context.Context, t *replicate.Term) (wait func()) {
 	identity, _ := t.Identity()
-	compression, _ := record.ParseCompression(h.current().WAL.Compression) // it is validated
+	compression, _ := record.ParseCompression(local.current().WAL.Compression) // it is validated
 	w := httpin.NewWriter(httpin.WriterConfig{
 		Lane: identity.Lane, Lanes: identity.Lanes, Compression: compression,
-		Limits: h.postLimits, Admit: h.admitPost, Metrics: h.posts.metrics,
+		Limits: local.postLimits, Admit: local.admitPost, Metrics: local.posts.metrics,
 	}, t)
-	h.posts.writers.Store(h.number, w)
+	local.posts.writers.Store(local.number, w)
 	var running sync.WaitGroup
 	running.Go(func() {
-		defer h.posts.writers.Delete(h.number)
+		defer local.posts.writers.Delete(local.number)
 		w.Run(ctx)
 	})
 	return running.Wait
@@ -69,11 +69,11 @@ func (p postRoutes) Leader(lane uint32) (*httpin.Writer, string) {
 	if w := p.n.writerOf(lane); w != nil {
 		return w, ""
 	}
-	h, err := p.n.laneAt(lane)
+	local, err := p.n.laneAt(lane)
 	if err != nil || p.n.hub() == nil {
 		return nil, ""
 	}
-	if l, _ := h.view(); l != nil {
+	if l, _ := local.view(); l != nil {
 		if leader := l.Leader(); leader != p.n.config.Node.ID {
 			return nil, leader
 		}

@@ -184,13 +184,13 @@ type keyCounts struct {
 func (k keyCounts) Describe(out chan<- *prometheus.Desc) { out <- k.desc }
 
 func (k keyCounts) Collect(out chan<- prometheus.Metric) {
-	for _, h := range k.n.localLanes() {
-		w := k.n.writerOf(h.number)
+	for _, local := range k.n.localLanes() {
+		w := k.n.writerOf(local.number)
 		if w == nil {
 			continue
 		}
 		for _, from := range k.n.current().HTTPSources() {
-			out <- prometheus.MustNewConstMetric(k.desc, prometheus.GaugeValue, float64(w.Status(from.Name).Keys), from.Name, fmt.Sprint(h.number))
+			out <- prometheus.MustNewConstMetric(k.desc, prometheus.GaugeValue, float64(w.Status(from.Name).Keys), from.Name, fmt.Sprint(local.number))
 		}
 	}
 }

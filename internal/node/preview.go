@@ -23,8 +23,8 @@ func Preview(ctx context.Context, f *config.File, name string) (sinks.Preview, e
 	return previewer.Preview(ctx)
 }
 
-// MappingDoubts lists the warnings of the named sinks, or of all sinks. See sinks.Warner.
-func MappingDoubts(f *config.File, names ...string) []string {
+// MappingWarnings lists the warnings of the named sinks, or of all sinks. See sinks.Warner.
+func MappingWarnings(f *config.File, names ...string) []string {
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(f.Sinks))
 	}

@@ -59,7 +59,7 @@ func TestTwoLanesAreForgottenTogether(t *testing.T) {
 	}
 	n := newNode(Options{Config: newPlace(t, nil, "clicks").config(), Logger: discard()}, thisMachine())
 	n.fail(&rebuild{1, errDamaged})
-	if err := n.beginAnew(d, &rebuild{0, errDamaged}); err != nil {
+	if err := n.quarantineLanes(d, &rebuild{0, errDamaged}); err != nil {
 		t.Fatal(err)
 	}
 	for k := range uint32(2) {
@@ -77,7 +77,7 @@ func TestTwoLanesAreForgottenTogether(t *testing.T) {
 	forgotten := time.Now()
 	await(t, "another name for a quarantine", func() bool { return time.Since(forgotten) > time.Millisecond })
 	n.fail(errDamaged)
-	if err := n.beginAnew(d, &rebuild{0, nil}); !errors.Is(err, errDamaged) {
+	if err := n.quarantineLanes(d, &rebuild{0, nil}); !errors.Is(err, errDamaged) {
 		t.Errorf("a node whose disk fails goes on: %v", err)
 	}
 }

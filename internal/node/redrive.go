@@ -33,21 +33,21 @@ func (n *Node) RedriveParked(ctx context.Context, r admin.Redrive) (admin.Redriv
 	return redriveParked.Call(ctx, ports{n}, r.Lane, r)
 }
 
-func (h *localLane) redrive(ctx context.Context, r admin.Redrive) (done admin.Redriven, err error) {
-	l, lead, err := h.leading()
+func (local *localLane) redrive(ctx context.Context, r admin.Redrive) (done admin.Redriven, err error) {
+	l, lead, err := local.leading()
 	if err != nil {
 		return done, err
 	}
-	ids, err := h.selectParked(l, r)
+	ids, err := local.selectParked(l, r)
 	if err != nil {
 		return done, err
 	}
-	if done.Why = h.awaitRedrivable(ctx, l, ids); done.Why != "" && !r.All {
+	if done.Why = local.awaitRedrivable(ctx, l, ids); done.Why != "" && !r.All {
 		return admin.Redriven{}, forward.Refuse(admin.ErrConflict, "%s; nothing was redriven", done.Why)
 	}
 	done.Redriven, err = lead.term.Redrive(ctx, ids)
 	if done.Redriven > 0 {
-		h.logger.Info("parked records redriven by an operator", "records", done.Redriven, "lane", h.number)
+		local.logger.Info("parked records redriven by an operator", "records", done.Redriven, "lane", local.number)
 	}
 	switch {
 	case errors.Is(err, state.ErrTooNew):
@@ -67,7 +67,7 @@ func (h *localLane) redrive(ctx context.Context, r admin.Redrive) (done admin.Re
 }
 
 // selectParked returns the ids that a request selects.
-func (h *localLane) selectParked(l *replicate.Lane, r admin.Redrive) ([]uint64, error) {
+func (local *localLane) selectParked(l *replicate.Lane, r admin.Redrive) ([]uint64, error) {
 	if r.All == (len(r.IDs) > 0) || r.Sink != "" && !r.All {
 		return nil, forward.Refuse(admin.ErrInvalid, `say which parked records to redrive: either "ids", or "all" with an optional "sink"`)
 	}
@@ -80,7 +80,7 @@ func (h *localLane) selectParked(l *replicate.Lane, r admin.Redrive) ([]uint64, 
 	}
 	for _, id := range r.IDs {
 		if _, ok := l.ParkedRecord(id); !ok {
-			return nil, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s; nothing was redriven", h.parkedID(id))
+			return nil, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s; nothing was redriven", local.parkedID(id))
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(r.IDs))), nil
@@ -88,7 +88,7 @@ func (h *localLane) selectParked(l *replicate.Lane, r admin.Redrive) ([]uint64, 
 
 // awaitRedrivable waits a little for batches that are under way. It then says why one of the
 // records cannot be redriven, or returns "" if all can.
-func (h *localLane) awaitRedrivable(ctx context.Context, l *replicate.Lane, ids []uint64) (why string) {
+func (local *localLane) awaitRedrivable(ctx context.Context, l *replicate.Lane, ids []uint64) (why string) {
 	ctx, cancel := context.WithTimeout(ctx, underWayWait)
 	defer cancel()
 	for _, id := range ids {
@@ -109,9 +109,9 @@ func (h *localLane) awaitRedrivable(ctx context.Context, l *replicate.Lane, ids 
 		case !parked: // somebody else was faster
 		case errors.Is(err, state.ErrUnderWay):
 			why = fmt.Sprintf("parked record %s is of batch %s, which sink %q has not finished: ask again when `forebay sinks list` shows a later batch",
-				h.parkedID(id), p.Batch, p.Sink)
+				local.parkedID(id), p.Batch, p.Sink)
 		default:
-			why = fmt.Sprintf("parked record %s is of sink %q, which was removed: configure a sink of that name, or discard the record", h.parkedID(id), p.Sink)
+			why = fmt.Sprintf("parked record %s is of sink %q, which was removed: configure a sink of that name, or discard the record", local.parkedID(id), p.Sink)
 		}
 	}
 	return why

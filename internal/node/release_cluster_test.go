@@ -95,8 +95,8 @@ func (c *trio) had(sink string) (all []string) {
 // told is what a node tells of all lanes, leading them or not.
 func (c *trio) told(node int) string {
 	var text strings.Builder
-	for k, h := range c.nodes[node].localLanes() {
-		if lane, _ := h.view(); lane != nil {
+	for k, local := range c.nodes[node].localLanes() {
+		if lane, _ := local.view(); lane != nil {
 			fmt.Fprintln(&text, "lane", k)
 			tell(c.t.Context(), &text, lane)
 		}
@@ -159,8 +159,8 @@ func makeClusterData(t *testing.T) {
 	}
 	snapshots := func() bool {
 		for _, n := range c.nodes {
-			for _, h := range n.localLanes() {
-				if l, _ := h.view(); l == nil || l.Status().Snapshot == 0 {
+			for _, local := range n.localLanes() {
+				if l, _ := local.view(); l == nil || l.Status().Snapshot == 0 {
 					return false
 				}
 			}
@@ -185,8 +185,8 @@ func makeClusterData(t *testing.T) {
 	all := (produced+10+1)*trioPartitions - 5
 	await(t, "everything to be delivered, and known to all", func() bool {
 		for i, n := range c.nodes {
-			for _, h := range n.localLanes() {
-				l, _ := h.view()
+			for _, local := range n.localLanes() {
+				l, _ := local.view()
 				for _, s := range l.Sinks() {
 					if s.Behind > 0 && !s.Paused || s.Name == "strict" && s.Parked == 0 {
 						return false

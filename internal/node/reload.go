@@ -23,17 +23,17 @@ import (
 
 // These operations run on the leader of lane 0.
 var (
-	reloadAll = forward.New("reload", func(h *localLane, ctx context.Context, o reload.Order) (admin.Reloaded, error) {
-		return h.reloads.Reload(ctx, o)
+	reloadAll = forward.New("reload", func(local *localLane, ctx context.Context, o reload.Order) (admin.Reloaded, error) {
+		return local.reloads.Reload(ctx, o)
 	})
-	limitRate = forward.New("limitRate", func(h *localLane, ctx context.Context, o reload.LimitOrder) ([]admin.RateLimit, error) {
-		return h.reloads.Limit(ctx, o)
+	limitRate = forward.New("limitRate", func(local *localLane, ctx context.Context, o reload.LimitOrder) ([]admin.RateLimit, error) {
+		return local.reloads.Limit(ctx, o)
 	})
-	adoptReload = forward.New("adoptReload", func(h *localLane, ctx context.Context, a reload.Adoption) (struct{}, error) {
-		return struct{}{}, h.reloads.Adopt(ctx, a)
+	adoptReload = forward.New("adoptReload", func(local *localLane, ctx context.Context, a reload.Adoption) (struct{}, error) {
+		return struct{}{}, local.reloads.Adopt(ctx, a)
 	})
-	configHistory = forward.New("configHistory", func(h *localLane, _ context.Context, _ struct{}) ([]admin.ConfigEvent, error) {
-		return h.reloads.History()
+	configHistory = forward.New("configHistory", func(local *localLane, _ context.Context, _ struct{}) ([]admin.ConfigEvent, error) {
+		return local.reloads.History()
 	})
 )
 
@@ -68,11 +68,11 @@ func (n *Node) serveReloads(hub *peer.Hub) {
 	})
 }
 
-// followLog follows the reloads and the limits that the log records, until life ends.
-func (n *Node) followLog(life context.Context) {
-	n.reloads.Follow(life, func() {
-		for _, h := range n.localLanes() {
-			if _, lead := h.view(); lead != nil {
+// followLog follows the reloads and the limits that the log records, until lifetime ends.
+func (n *Node) followLog(lifetime context.Context) {
+	n.reloads.Follow(lifetime, func() {
+		for _, local := range n.localLanes() {
+			if _, lead := local.view(); lead != nil {
 				signal(lead.changes.leave)
 			}
 		}
@@ -123,7 +123,7 @@ func (n *Node) LimitRate(ctx context.Context, who, receiver string, rate *int64,
 
 // ConfigHistory implements admin.Reloader. If the leader does not answer, this node's copy does.
 func (n *Node) ConfigHistory(ctx context.Context) ([]admin.ConfigEvent, error) {
-	h, err := n.laneAt(0)
+	local, err := n.laneAt(0)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func (n *Node) ConfigHistory(ctx context.Context) ([]admin.ConfigEvent, error) {
 	if events, err := configHistory.Call(ctx, ports{n}, 0, struct{}{}); err == nil {
 		return events, nil
 	}
-	if _, _, err := h.opened(); err != nil {
+	if _, _, err := local.opened(); err != nil {
 		return nil, err
 	}
 	return n.reloads.History()
@@ -215,8 +215,8 @@ func (p reloadPorts) Limit(limits []admin.RateLimit) {
 func (p reloadPorts) Stored() []string {
 	lanes := p.n.localLanes()
 	stored := make([]string, len(lanes))
-	for k, h := range lanes {
-		if l, _ := h.view(); l != nil {
+	for k, local := range lanes {
+		if l, _ := local.view(); l != nil {
 			stored[k], _ = l.Value(reload.Key)
 		}
 	}
@@ -224,15 +224,15 @@ func (p reloadPorts) Stored() []string {
 }
 
 func (p reloadPorts) Store(ctx context.Context, lane uint32, text string) error {
-	h, err := p.n.laneAt(lane)
+	local, err := p.n.laneAt(lane)
 	if err != nil {
 		return err
 	}
-	_, lead := h.view()
+	_, lead := local.view()
 	if lead == nil {
 		return forward.Refuse(admin.ErrNotLeader, "this node does not lead lane %d at the moment", lane)
 	}
-	if err := h.allCanFollow(); err != nil && lane == 0 {
+	if err := local.allCanFollow(); err != nil && lane == 0 {
 		return err
 	}
 	return lead.term.Set(ctx, reload.Key, text)
@@ -242,8 +242,8 @@ func (p reloadPorts) Members() (nodes []string) {
 	if p.n.hub() == nil {
 		return []string{p.n.config.Node.ID}
 	}
-	if h, err := p.n.laneAt(0); err == nil {
-		if l, _ := h.view(); l != nil {
+	if local, err := p.n.laneAt(0); err == nil {
+		if l, _ := local.view(); l != nil {
 			for _, m := range l.Members() {
 				nodes = append(nodes, m.Node)
 			}

@@ -26,7 +26,7 @@ func TestASinkThatIsAddedDuringAHandOverFailsAlone(t *testing.T) {
 		return sinks.Permanent(sinks.ErrAhead)
 	}})
 	r := p.up()
-	h := r.localLanes()[0]
+	local := r.localLanes()[0]
 	b.produce("orders", 0, "order")
 	p.topics, p.sinks = []string{"clicks", "orders"}, p.sinks+"[sinks.ahead.stdout]\n"
 	p.save()
@@ -40,8 +40,8 @@ func TestASinkThatIsAddedDuringAHandOverFailsAlone(t *testing.T) {
 	}
 	// The next term begins when the answer is read.
 	handOver := func(meanwhile func()) {
-		answer := askHandOver(t, h, "n9")
-		await(t, "the work to end", func() bool { _, lead := h.view(); return lead == nil })
+		answer := askHandOver(t, local, "n9")
+		await(t, "the work to end", func() bool { _, lead := local.view(); return lead == nil })
 		meanwhile()
 		_ = <-answer // there is no such node
 	}
@@ -50,7 +50,7 @@ func TestASinkThatIsAddedDuringAHandOverFailsAlone(t *testing.T) {
 			t.Error(err)
 		}
 		staged.Take()
-		if _, final := h.unfollowed(); final {
+		if _, final := local.unfollowed(); final {
 			t.Error("a lane between two terms counts as having followed the reload")
 		}
 	})

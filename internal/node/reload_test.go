@@ -383,7 +383,7 @@ func TestAClusterAgreesOnAReload(t *testing.T) {
 	}, func() any { return c.nodes[2].Ready() })
 	c.produce(0, 10)
 	c.awaitDelivered(10)
-	if slices.ContainsFunc(c.nodes[2].localLanes(), func(h *localLane) bool { _, lead := h.view(); return lead != nil }) {
+	if slices.ContainsFunc(c.nodes[2].localLanes(), func(local *localLane) bool { _, lead := local.view(); return lead != nil }) {
 		t.Error("n3 works with its old file")
 	}
 	change(150*time.Millisecond, 2)
@@ -413,10 +413,10 @@ func TestAClusterAgreesOnAReload(t *testing.T) {
 	if want := []string{"batch.interval", "node.token"}; err != nil || !slices.Equal(changedKeys(first.Changes), want) || first.Who != "ada" || !slices.Equal(first.Away, []string{"n3"}) {
 		t.Errorf("the history is %+v, %v", events, err)
 	}
-	for _, h := range c.nodes[0].localLanes() {
-		l, _ := h.view()
+	for _, local := range c.nodes[0].localLanes() {
+		l, _ := local.view()
 		if text, _ := l.Value(reload.Key); text == "" || strings.Contains(text, "secret-") {
-			t.Errorf("lane %d holds %q", h.number, text)
+			t.Errorf("lane %d holds %q", local.number, text)
 		}
 	}
 }

@@ -31,9 +31,9 @@ func bareHost(t *testing.T, onCorruption string, cluster bool) *localLane {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &localLane{Node: n, dir: dir, bootstrap: membership.Bootstrap{Lanes: 1}, damaged: make(chan error, 1)}
-	n.lanes = []*localLane{h}
-	return h
+	local := &localLane{Node: n, dir: dir, bootstrap: membership.Bootstrap{Lanes: 1}, damaged: make(chan error, 1)}
+	n.lanes = []*localLane{local}
+	return local
 }
 
 // scrubbed returns the number of the scrub's findings. runs says whether there is a scrub.
@@ -62,12 +62,12 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 	await(t, "a scrub to begin", func() bool { _, runs := scrubbed(t, r.Node); return runs })
 	r.stop()
 
-	h := bareHost(t, "stop", false)
-	j := openJoint(t, h.dir.LanePath(0), nil)
+	local := bareHost(t, "stop", false)
+	j := openJoint(t, local.dir.LanePath(0), nil)
 	for range 12 {
 		j.append(4, 4000)
 	}
-	names, err := filepath.Glob(h.dir.LanePath(0) + "/log/*")
+	names, err := filepath.Glob(local.dir.LanePath(0) + "/log/*")
 	if err != nil || len(names) < 4 {
 		t.Fatalf("%q, %v", names, err)
 	}
@@ -85,25 +85,25 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 		}
 	}
 	flip()
-	h.setLane(j.Lane)
-	life, end := context.WithCancel(t.Context())
+	local.setLane(j.Lane)
+	lifetime, end := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer end()
-	h.scrub(life, &running)
-	await(t, "the rot to be shown", func() bool { return h.status().Problem != "" })
+	local.scrub(lifetime, &running)
+	await(t, "the rot to be shown", func() bool { return local.status().Problem != "" })
 	for _, word := range []string{"log is damaged", names[1], "entry ", "`forebay wal verify -c "} {
-		if said := h.status().Problem; !strings.Contains(said, word) {
+		if said := local.status().Problem; !strings.Contains(said, word) {
 			t.Errorf("it does not say %q: %s", word, said)
 		}
 	}
-	if found, _ := scrubbed(t, h.Node); found == 0 {
+	if found, _ := scrubbed(t, local.Node); found == 0 {
 		t.Error("it is not counted")
 	}
 	flip()
-	await(t, "the problem to be gone", func() bool { return h.status().Problem == "" })
-	if len(h.fatal) > 0 {
-		t.Errorf("the node ends: %v", <-h.fatal)
+	await(t, "the problem to be gone", func() bool { return local.status().Problem == "" })
+	if len(local.fatal) > 0 {
+		t.Errorf("the node ends: %v", <-local.fatal)
 	}
 }
 
@@ -111,20 +111,20 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 // error says how the other nodes could help.
 func TestDamageStopsANodeThatIsToldTo(t *testing.T) {
 	damage := &wal.CorruptError{Dir: "d", Segment: "log/1", Index: 7}
-	for name, find := range map[string]func(h *localLane){
-		"a reader": func(h *localLane) { h.logFailed(damage) },
-		"a scrub": func(h *localLane) {
-			h.rotted(t.Context(), &mend.RotError{Node: "n1", Damage: []*wal.CorruptError{damage}})
+	for name, find := range map[string]func(local *localLane){
+		"a reader": func(local *localLane) { local.logFailed(damage) },
+		"a scrub": func(local *localLane) {
+			local.scrubFound(t.Context(), &mend.RotError{Node: "n1", Damage: []*wal.CorruptError{damage}})
 		},
-		"a start": func(h *localLane) { h.fail(h.mend(t.Context(), damage)) },
+		"a start": func(local *localLane) { local.fail(local.mend(t.Context(), damage)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := bareHost(t, "stop", true)
-			find(h)
-			if len(h.damaged) > 0 || len(h.fatal) != 1 {
-				t.Fatalf("to be mended: %d; reasons to end: %d", len(h.damaged), len(h.fatal))
+			local := bareHost(t, "stop", true)
+			find(local)
+			if len(local.damaged) > 0 || len(local.fatal) != 1 {
+				t.Fatalf("to be mended: %d; reasons to end: %d", len(local.damaged), len(local.fatal))
 			}
-			if err := <-h.fatal; !errors.Is(err, damage) || !strings.Contains(err.Error(), `wal.onCorruption = "repair"`) {
+			if err := <-local.fatal; !errors.Is(err, damage) || !strings.Contains(err.Error(), `wal.onCorruption = "repair"`) {
 				t.Errorf("it ends with: %v", err)
 			}
 		})
@@ -133,11 +133,11 @@ func TestDamageStopsANodeThatIsToldTo(t *testing.T) {
 
 // TestDamageThatAReaderFindsNamesItsLane: without --lane, the command would check lane 0.
 func TestDamageThatAReaderFindsNamesItsLane(t *testing.T) {
-	h := bareHost(t, "stop", true)
-	h.number = 1
-	h.logFailed(&wal.CorruptError{Dir: "d", Segment: "log/1", Index: 7})
-	want := "`forebay wal verify " + h.config.Flag() + " --lane 1`"
-	if err := <-h.fatal; !strings.Contains(err.Error(), want) {
+	local := bareHost(t, "stop", true)
+	local.number = 1
+	local.logFailed(&wal.CorruptError{Dir: "d", Segment: "log/1", Index: 7})
+	want := "`forebay wal verify " + local.config.Flag() + " --lane 1`"
+	if err := <-local.fatal; !strings.Contains(err.Error(), want) {
 		t.Errorf("it ends with: %v", err)
 	}
 }
@@ -145,14 +145,14 @@ func TestDamageThatAReaderFindsNamesItsLane(t *testing.T) {
 // TestAFileThatWasNotLookedAtIsNotBad: a node with too many open files ends with that reason, and
 // mends nothing.
 func TestAFileThatWasNotLookedAtIsNotBad(t *testing.T) {
-	h := bareHost(t, "repair", true)
+	local := bareHost(t, "repair", true)
 	refusal := &fs.PathError{Op: "open", Path: "file", Err: syscall.EMFILE}
-	h.logFailed(refusal)
-	if len(h.damaged) > 0 || len(h.fatal) != 1 || !errors.Is(<-h.fatal, syscall.EMFILE) {
+	local.logFailed(refusal)
+	if len(local.damaged) > 0 || len(local.fatal) != 1 || !errors.Is(<-local.fatal, syscall.EMFILE) {
 		t.Error("the log is mended")
 	}
 	// The log is damaged, and the system refuses to read its snapshot.
-	dir := filepath.Join(h.dir.LanePath(0), "snapshots")
+	dir := filepath.Join(local.dir.LanePath(0), "snapshots")
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestAFileThatWasNotLookedAtIsNotBad(t *testing.T) {
 		t.Fatal(err)
 	}
 	var anew *rebuild
-	if err := h.mend(t.Context(), &wal.CorruptError{}); !errors.Is(err, syscall.ELOOP) || errors.As(err, &anew) {
+	if err := local.mend(t.Context(), &wal.CorruptError{}); !errors.Is(err, syscall.ELOOP) || errors.As(err, &anew) {
 		t.Errorf("a snapshot: %v", err)
 	}
 }

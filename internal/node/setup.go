@@ -120,10 +120,10 @@ func (s *setup) Try(ctx context.Context) error {
 	lanes := s.n.localLanes()
 	errs := make([]error, len(lanes))
 	var trying sync.WaitGroup
-	for k, h := range lanes {
-		if l, lead := h.view(); lead != nil {
+	for k, local := range lanes {
+		if l, lead := local.view(); lead != nil {
 			trying.Go(func() {
-				errs[k] = s.destinations.Try(ctx, destinations.Lead{Lane: l, Term: lead.term, State: &h.sinkState}, s.added)
+				errs[k] = s.destinations.Try(ctx, destinations.Lead{Lane: l, Term: lead.term, State: &local.sinkState}, s.added)
 			})
 		}
 	}
@@ -144,35 +144,35 @@ func (s *setup) Take() {
 		_ = n.setups.level.UnmarshalText([]byte(s.File.Node.LogLevel)) // the file is validated
 	}
 	n.publish()
-	for _, h := range n.localLanes() {
-		h.mu.Lock()
-		h.failedUntil = time.Time{} // the change may have cured what kept this node from leading
-		h.mu.Unlock()
+	for _, local := range n.localLanes() {
+		local.mu.Lock()
+		local.failedUntil = time.Time{} // with the new setup, this node may be able to lead
+		local.mu.Unlock()
 	}
 }
 
 // publish gives the setup and the limits to all that runs. The caller holds setups.mu.
 func (n *Node) publish() {
 	n.reloaded.Store(reload.File(n.currentSetup().File, n.setups.limits))
-	for _, h := range n.localLanes() {
-		h.publishLocked()
+	for _, local := range n.localLanes() {
+		local.publishLocked()
 	}
 }
 
 // catchUp gives the configuration in force to parts of the lane that were built a moment ago.
-func (h *localLane) catchUp() {
-	h.setups.mu.Lock()
-	defer h.setups.mu.Unlock()
-	if h.reloaded.Load() != nil {
-		h.publishLocked()
+func (local *localLane) catchUp() {
+	local.setups.mu.Lock()
+	defer local.setups.mu.Unlock()
+	if local.reloaded.Load() != nil {
+		local.publishLocked()
 	}
 }
 
-func (h *localLane) publishLocked() {
-	c := h.current()
-	l, lead := h.view()
+func (local *localLane) publishLocked() {
+	c := local.current()
+	l, lead := local.view()
 	if l != nil {
-		l.SetLimits(h.laneLimits())
+		l.SetLimits(local.laneLimits())
 	}
 	if lead == nil {
 		return
@@ -197,13 +197,13 @@ const awaitLimit = 12 * time.Second
 func (s *setup) Await(ctx context.Context) (left []string) {
 	ctx, cancel := context.WithTimeout(ctx, awaitLimit)
 	defer cancel()
-	for _, h := range s.n.localLanes() {
-		open, final := h.unfollowed()
+	for _, local := range s.n.localLanes() {
+		open, final := local.unfollowed()
 		for !final && retry.Sleep(ctx, 5*time.Millisecond) == nil {
-			open, final = h.unfollowed()
+			open, final = local.unfollowed()
 		}
 		for _, text := range open {
-			left = append(left, fmt.Sprintf("lane %d: %s", h.number, text))
+			left = append(left, fmt.Sprintf("lane %d: %s", local.number, text))
 		}
 	}
 	return left

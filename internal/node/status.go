@@ -32,15 +32,15 @@ func (n *Node) Ready() []string {
 	if missing := n.members.MissingSink(); missing != "" {
 		reasons = append(reasons, missing)
 	}
-	for _, h := range lanes {
-		if reason := h.completeCommands(h.declines(), h.number); reason != "" && !slices.Contains(reasons, reason) {
+	for _, local := range lanes {
+		if reason := local.completeCommands(local.declines(), local.number); reason != "" && !slices.Contains(reasons, reason) {
 			// All lanes usually share one reason.
 			reasons = append(reasons, reason)
 		}
-		for _, reason := range h.ready() {
-			reason = h.completeCommands(reason, h.number)
+		for _, reason := range local.ready() {
+			reason = local.completeCommands(reason, local.number)
 			if len(lanes) > 1 {
-				reason = fmt.Sprintf("lane %d: %s", h.number, reason)
+				reason = fmt.Sprintf("lane %d: %s", local.number, reason)
 			}
 			reasons = append(reasons, reason)
 		}
@@ -50,13 +50,13 @@ func (n *Node) Ready() []string {
 
 // ready lists what keeps the lane from being ready: to receive if this node leads it, otherwise to
 // take over.
-func (h *localLane) ready() []string {
-	h.mu.Lock()
-	stage, l, lead := h.stage, h.lane, h.lead
-	h.mu.Unlock()
+func (local *localLane) ready() []string {
+	local.mu.Lock()
+	stage, l, lead := local.stage, local.lane, local.lead
+	local.mu.Unlock()
 	switch {
 	case lead != nil:
-		return append(h.intakeReady(lead), h.sinkState.Problems(l)...)
+		return append(local.intakeReady(lead), local.sinkState.Problems(l)...)
 	case stage != "":
 		return []string{stage}
 	case l == nil:
@@ -64,11 +64,11 @@ func (h *localLane) ready() []string {
 	}
 	at := l.Status()
 	switch {
-	case at.Leader == "" || at.Leader == h.config.Node.ID:
+	case at.Leader == "" || at.Leader == local.config.Node.ID:
 		return []string{admin.ReasonNoLeader}
 	case !l.Elects():
 		return []string{"the log is being caught up, and this node has no vote yet"}
-	case !h.caughtUp.Load():
+	case !local.caughtUp.Load():
 		return []string{"the log is being caught up with the leader's"}
 	}
 	return nil
@@ -110,8 +110,8 @@ func (n *Node) Status() admin.Status {
 		Ready: len(reasons) == 0, Reasons: append([]string{}, reasons...), Lanes: []admin.Lane{},
 	}
 	s.Config = n.reloads.Status()
-	for _, h := range n.localLanes() {
-		lane, _ := h.view()
+	for _, local := range n.localLanes() {
+		lane, _ := local.view()
 		if lane == nil && n.hub() == nil {
 			continue // a single node shows no lane until it is open
 		}
@@ -120,47 +120,47 @@ func (n *Node) Status() admin.Status {
 				s.LogID = identity.LogID.String()
 			}
 		}
-		s.Lanes = append(s.Lanes, h.status())
+		s.Lanes = append(s.Lanes, local.status())
 	}
 	return s
 }
 
 // status describes the lane as this node knows it. For a closed lane it gives only the reason.
-func (h *localLane) status() admin.Lane { return h.complete(h.rawStatus()) }
+func (local *localLane) status() admin.Lane { return local.complete(local.rawStatus()) }
 
-func (h *localLane) rawStatus() admin.Lane {
-	h.mu.Lock()
-	lane, lead, rot := h.lane, h.lead, h.rot
-	h.mu.Unlock()
+func (local *localLane) rawStatus() admin.Lane {
+	local.mu.Lock()
+	lane, lead, damage := local.lane, local.lead, local.damage
+	local.mu.Unlock()
 	if lane == nil {
-		return admin.Lane{Lane: h.number, Role: admin.RoleClosed, Closed: h.whyClosed(), Sinks: []admin.Sink{}, Partitions: []admin.Partition{}}
+		return admin.Lane{Lane: local.number, Role: admin.RoleClosed, Closed: local.whyClosed(), Sinks: []admin.Sink{}, Partitions: []admin.Partition{}}
 	}
 	at := lane.Status()
 	l := admin.Lane{
-		Lane: h.number, Role: at.Role, Leader: at.Leader, Term: at.Term, Problem: rot,
+		Lane: local.number, Role: at.Role, Leader: at.Leader, Term: at.Term, Problem: damage,
 		Log:    admin.Log{First: at.First, Last: at.Last, Floor: at.Floor, Bytes: at.Bytes},
-		Intake: admin.Intake{Limit: int64(gatewayMaxRate(h.current())), HeldBy: at.Held},
+		Intake: admin.Intake{Limit: int64(gatewayMaxRate(local.current())), HeldBy: at.Held},
 		Batches: admin.Batches{
-			LastCut:         record.BatchID{Lane: h.number, Seq: lane.LastSeq()}.String(),
-			IntervalSeconds: time.Duration(h.current().Batch.Interval).Seconds(),
+			LastCut:         record.BatchID{Lane: local.number, Seq: lane.LastSeq()}.String(),
+			IntervalSeconds: time.Duration(local.current().Batch.Interval).Seconds(),
 		},
 		Sinks: []admin.Sink{}, Partitions: []admin.Partition{},
 	}
-	if h.hub() != nil {
-		l.Preferred, l.From = h.members.Preferred(h.number), h.config.Node.ID
+	if local.hub() != nil {
+		l.Preferred, l.From = local.members.Preferred(local.number), local.config.Node.ID
 	}
-	l.Sinks = h.sinkStatus(lane, lead)
+	l.Sinks = local.sinkStatus(lane, lead)
 	for _, s := range lane.Sinks() {
 		l.Batches.Active = max(l.Batches.Active, int(s.Behind))
 	}
 	if lead == nil {
-		if at.Leader == h.config.Node.ID {
-			l.Problem = cmp.Or(rot, h.declines())
+		if at.Leader == local.config.Node.ID {
+			l.Problem = cmp.Or(damage, local.declines())
 		}
 		return l
 	}
-	l.Intake.Backpressure = h.pressure.shown.Load()
-	h.showIntake(&l, lead.receiver)
+	l.Intake.Backpressure = local.pressure.shown.Load()
+	local.showIntake(&l, lead.receiver)
 	return l
 }
 
@@ -169,7 +169,7 @@ func (h *localLane) rawStatus() admin.Lane {
 const stateNotConfigured = "notConfigured"
 
 // sinkStatus joins the cursors of the log with what the batcher is doing.
-func (h *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []admin.Sink {
+func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []admin.Sink {
 	doing := map[string]batcher.SinkStatus{}
 	if lead != nil {
 		for _, s := range lead.batcher.Status() {
@@ -178,9 +178,9 @@ func (h *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []admin.Sink {
 	}
 	list := []admin.Sink{}
 	for _, s := range lane.Sinks() {
-		_, configured := h.current().Sinks[s.Name]
+		_, configured := local.current().Sinks[s.Name]
 		shown := admin.Sink{
-			Name: s.Name, Cursor: record.BatchID{Lane: h.number, Seq: s.Cursor}.String(), State: "idle",
+			Name: s.Name, Cursor: record.BatchID{Lane: local.number, Seq: s.Cursor}.String(), State: "idle",
 			Parked: s.Parked, Dropped: s.Dropped, Configured: configured, Behind: s.Behind,
 			Sent: s.Sent, Redriven: s.Redriven,
 		}
@@ -219,11 +219,11 @@ func millis(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
 // Batches lists batches that the log holds, newest first.
 func (n *Node) Batches(lane uint32, before uint64, limit int) (admin.BatchPage, error) {
 	page := admin.BatchPage{Batches: []admin.Batch{}}
-	h, err := n.laneAt(lane)
+	local, err := n.laneAt(lane)
 	if err != nil {
 		return page, err
 	}
-	l, lead, err := h.opened()
+	l, lead, err := local.opened()
 	if err != nil {
 		return page, err
 	}

@@ -62,20 +62,20 @@ func (m statusMetrics) Collect(to chan<- prometheus.Metric) {
 		g.set("forebay_disk_free_bytes", "Free space on the disk of the data directory.", float64(free))
 		g.set("forebay_disk_min_free_bytes", "The free space below which the intake is held.", float64(m.n.minFree()))
 	}
-	for _, h := range m.n.localLanes() {
-		h.collect(g.with("lane", strconv.FormatUint(uint64(h.number), 10)))
+	for _, local := range m.n.localLanes() {
+		local.collect(g.with("lane", strconv.FormatUint(uint64(local.number), 10)))
 	}
 }
 
-func (h *localLane) collect(g gauges) {
-	h.mu.Lock()
-	lane, lead, rot := h.lane, h.lead, h.rot
-	h.mu.Unlock()
-	status := h.rawStatus()
+func (local *localLane) collect(g gauges) {
+	local.mu.Lock()
+	lane, lead, damage := local.lane, local.lead, local.damage
+	local.mu.Unlock()
+	status := local.rawStatus()
 	// A node that declines the lane stays Raft's leader until another one takes over.
-	idle := status.Leader == h.config.Node.ID && lead == nil
+	idle := status.Leader == local.config.Node.ID && lead == nil
 	g.flag("forebay_lane_has_leader", "1 while this node knows a leader of the lane. On the leader, 1 only while it is at work.", status.Leader != "" && !idle)
-	g.flag("forebay_log_damaged", "1 while a single node goes on with a damaged log.", rot != "")
+	g.flag("forebay_log_damaged", "1 while a single node goes on with a damaged log.", damage != "")
 	if lane == nil {
 		return
 	}

@@ -37,14 +37,14 @@ func (n *Node) supervised(ctx context.Context) (stop func()) {
 		interval = min(interval, max(manager.Watchdog/feedsPerWatchdog, time.Millisecond))
 	}
 	// The watchdog is fed during a graceful stop, too.
-	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	lifetime, end := context.WithCancel(context.WithoutCancel(ctx))
 	var reporting sync.WaitGroup
 	reporting.Go(func() {
 		sent(manager.Ready())
-		reporting.Go(func() { every(life, interval, func() { sent(manager.Alive(n.pulse())) }) })
+		reporting.Go(func() { every(lifetime, interval, func() { sent(manager.Alive(n.pulse())) }) })
 		select {
 		case <-ctx.Done():
-		case <-life.Done():
+		case <-lifetime.Done():
 		}
 		if ctx.Err() != nil {
 			sent(manager.Stopping(n.stopBound()))

@@ -12,9 +12,9 @@ import (
 func TestAStuckNodeStillGivesItsGoroutines(t *testing.T) {
 	t.Parallel()
 	r := newPlace(t, newBroker(t, 1, "clicks"), "clicks").up()
-	h := r.localLanes()[0]
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	local := r.localLanes()[0]
+	local.mu.Lock()
+	defer local.mu.Unlock()
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	made := make(chan admin.SupportReport, 1)

@@ -97,8 +97,8 @@ func (c *trio) leaders() []int {
 		if n == nil {
 			continue
 		}
-		for k, h := range n.localLanes() {
-			if _, lead := h.view(); lead != nil {
+		for k, local := range n.localLanes() {
+			if _, lead := local.view(); lead != nil {
 				leaders[k] = i
 			}
 		}

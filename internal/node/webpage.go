@@ -52,8 +52,8 @@ func (p pagePorts) Survey(ctx context.Context, watched bool) (admin.Status, *adm
 func (p pagePorts) Logs() []page.Log {
 	lanes := p.n.localLanes()
 	logs := make([]page.Log, len(lanes))
-	for k, h := range lanes {
-		if l, _ := h.view(); l != nil {
+	for k, local := range lanes {
+		if l, _ := local.view(); l != nil {
 			logs[k] = l
 		}
 	}
@@ -68,8 +68,8 @@ func (p pagePorts) Room() admin.Room {
 		RetentionSeconds: time.Duration(c.WAL.Retention).Seconds(), ParkedRecords: map[string][]int64{},
 	}
 	lanes := p.n.localLanes()
-	for k, h := range lanes {
-		if l, _ := h.view(); l != nil {
+	for k, local := range lanes {
+		if l, _ := local.view(); l != nil {
 			room.Parked += l.ParkedBytes()
 			room.Batches = max(room.Batches, l.KeptBatches())
 			room.Gaps += l.GapsEver()
@@ -86,7 +86,7 @@ func (p pagePorts) Room() admin.Room {
 
 // Batch asks the leader, which alone knows failed attempts. A leader of 0.2 cannot be asked.
 func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (admin.Batch, error) {
-	h, err := p.n.laneAt(lane)
+	local, err := p.n.laneAt(lane)
 	if err != nil {
 		return admin.Batch{}, err
 	}
@@ -95,17 +95,17 @@ func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (admin.Ba
 	if b, err := oneBatch.Call(asking, ports(p), lane, seq); err == nil || errors.Is(err, admin.ErrNotFound) {
 		return b, err
 	}
-	return h.oneBatch(ctx, seq)
+	return local.oneBatch(ctx, seq)
 }
 
 // oneBatch describes a batch. A delivery keeps the error of its last failed attempt.
-func (h *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, error) {
-	l, lead, err := h.opened()
+func (local *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, error) {
+	l, lead, err := local.opened()
 	if err != nil {
 		return admin.Batch{}, err
 	}
 	found := l.Batches(seq, 1)
-	switch id := admin.ShortBatch(record.BatchID{Lane: h.number, Seq: seq}.String()); {
+	switch id := admin.ShortBatch(record.BatchID{Lane: local.number, Seq: seq}.String()); {
 	case seq > l.LastSeq():
 		return admin.Batch{}, forward.Refuse(admin.ErrNotFound, "batch %s has not been cut yet", id)
 	case len(found) == 0 || found[0].ID.Seq != seq:
@@ -115,7 +115,7 @@ func (h *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, error)
 	if lead != nil {
 		for _, d := range lead.batcher.Deliveries(seq) {
 			if i := slices.IndexFunc(b.Sinks, func(s admin.BatchSink) bool { return s.Name == d.Sink }); i >= 0 {
-				b.Sinks[i].Error = h.completeCommands(d.Error, h.number)
+				b.Sinks[i].Error = local.completeCommands(d.Error, local.number)
 			}
 		}
 	}

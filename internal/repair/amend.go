@@ -41,11 +41,11 @@ func (h *Held) Amend(a Amendment) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	b := &amender{staging: staging{h: h, s: s, noun: "repair", at: a.At}, a: a}
-	if err := b.prepare(); err != nil {
+	am := &amender{staging: staging{h: h, s: s, noun: "repair", at: a.At}, a: a}
+	if err := am.prepare(); err != nil {
 		return "", err
 	}
-	if err := b.segments(); err != nil {
+	if err := am.segments(); err != nil {
 		return "", fmt.Errorf("preparing the repair: %w", err)
 	}
 	c := s.Manifest
@@ -55,7 +55,7 @@ func (h *Held) Amend(a Amendment) (string, error) {
 			c.PrevIndex, c.PrevTerm = a.First-1, a.PrevTerm
 		}
 	}
-	return b.commitLog(c, b.seals, b.lastCRC, a.Remove)
+	return am.commitLog(c, am.seals, am.lastCRC, a.Remove)
 }
 
 // amender stages the segments of an Amendment.
@@ -68,45 +68,45 @@ type amender struct {
 }
 
 // segments goes through the segments that stay, and stages those that change.
-func (b *amender) segments() error {
-	next := b.a.First
-	for i, sv := range b.s.Segments {
-		if next > b.a.Last {
+func (am *amender) segments() error {
+	next := am.a.First
+	for i, sv := range am.s.Segments {
+		if next > am.a.Last {
 			break
 		}
-		if i+1 < len(b.s.Segments) && b.s.Segments[i+1].First <= next {
+		if i+1 < len(am.s.Segments) && am.s.Segments[i+1].First <= next {
 			continue
 		}
 		if sv.First > next {
 			break
 		}
-		stop := b.a.Last
-		if i+1 < len(b.s.Segments) {
-			stop = min(stop, b.s.Segments[i+1].First-1)
+		stop := am.a.Last
+		if i+1 < len(am.s.Segments) {
+			stop = min(stop, am.s.Segments[i+1].First-1)
 		}
-		last, err := b.segment(sv, next, stop)
+		last, err := am.segment(sv, next, stop)
 		if err != nil {
 			return err
 		}
 		next = last + 1
 	}
-	if next <= b.a.Last {
+	if next <= am.a.Last {
 		return fmt.Errorf("%w: entry %d", ErrNotWhole, next)
 	}
-	if len(b.seals) == 0 {
-		b.seals = []logfile.Seal{{First: b.a.First, Last: b.a.First - 1}}
-		if len(b.a.Append) == 0 {
-			rel := logfile.RelSegment(b.a.First)
-			return b.put(rel, func(logfile.File) error { return nil })
+	if len(am.seals) == 0 {
+		am.seals = []logfile.Seal{{First: am.a.First, Last: am.a.First - 1}}
+		if len(am.a.Append) == 0 {
+			rel := logfile.RelSegment(am.a.First)
+			return am.put(rel, func(logfile.File) error { return nil })
 		}
 	}
-	return b.append()
+	return am.append()
 }
 
 // segment checks and keeps the entries from first to stop of one segment. It returns the last
 // entry that it kept.
-func (b *amender) segment(sv logfile.Segment, first, stop uint64) (uint64, error) {
-	f, err := b.h.files.Open(b.h.p.Segment(sv.First), os.O_RDONLY)
+func (am *amender) segment(sv logfile.Segment, first, stop uint64) (uint64, error) {
+	f, err := am.h.files.Open(am.h.p.Segment(sv.First), os.O_RDONLY)
 	if err != nil {
 		return 0, err
 	}
@@ -123,7 +123,7 @@ func (b *amender) segment(sv logfile.Segment, first, stop uint64) (uint64, error
 			}
 		}
 		if sc.SystemErr != nil {
-			return 0, b.h.p.ReadError(logfile.RelSegment(sv.First), sc.Off, sc.Next, sc.SystemErr)
+			return 0, am.h.p.ReadError(logfile.RelSegment(sv.First), sc.Off, sc.Next, sc.SystemErr)
 		}
 		if bad != nil {
 			return 0, fmt.Errorf("%w: entry %d in %s: expected %s, found %s", ErrNotWhole, bad.Index,
@@ -132,57 +132,57 @@ func (b *amender) segment(sv logfile.Segment, first, stop uint64) (uint64, error
 		if hd.Index < first {
 			continue
 		}
-		if hd.Index != sl.Last+1 || hd.Term < b.term {
+		if hd.Index != sl.Last+1 || hd.Term < am.term {
 			return 0, fmt.Errorf("%w: entry %d", ErrNotWhole, sl.Last+1)
 		}
 		if hd.Index == first {
 			from = at
 		}
 		to, sl.Last, sl.Chain = sc.Off, hd.Index, logfile.Chain(sl.Chain, hd.CRC)
-		b.lastCRC, b.term = hd.CRC, hd.Term
+		am.lastCRC, am.term = hd.CRC, hd.Term
 	}
 	sl.Size = to - from
-	b.seals = append(b.seals, sl)
+	am.seals = append(am.seals, sl)
 	if from == 0 && to == sv.Size && first == sv.First {
 		return sl.Last, nil
 	}
 	rel := logfile.RelSegment(first)
-	return sl.Last, b.put(rel, func(out logfile.File) error { return copyBytes(out, f, from, to) })
+	return sl.Last, am.put(rel, func(out logfile.File) error { return copyBytes(out, f, from, to) })
 }
 
 // append writes the new entries into a staged copy of the last segment.
-func (b *amender) append() error {
-	if len(b.a.Append) == 0 {
+func (am *amender) append() error {
+	if len(am.a.Append) == 0 {
 		return nil
 	}
-	sl := &b.seals[len(b.seals)-1]
+	sl := &am.seals[len(am.seals)-1]
 	rel := logfile.RelSegment(sl.First)
 	var frames []byte
 	old := sl.Size
-	m := logfile.SyncMark{Index: sl.Last, Offset: old, CRC: b.lastCRC}
-	for _, e := range b.a.Append {
-		if e.Index != sl.Last+1 || e.Term < b.term {
-			return fmt.Errorf("entry %d of term %d cannot follow entry %d of term %d", e.Index, e.Term, sl.Last, b.term)
+	m := logfile.SyncMark{Index: sl.Last, Offset: old, CRC: am.lastCRC}
+	for _, e := range am.a.Append {
+		if e.Index != sl.Last+1 || e.Term < am.term {
+			return fmt.Errorf("entry %d of term %d cannot follow entry %d of term %d", e.Index, e.Term, sl.Last, am.term)
 		}
 		var frame []byte
-		frame, b.lastCRC = logfile.AppendFrame(nil, e, m)
+		frame, am.lastCRC = logfile.AppendFrame(nil, e, m)
 		frames = append(binary.AppendUvarint(frames, uint64(len(frame))), frame...)
-		sl.Last, sl.Chain, b.term = e.Index, logfile.Chain(sl.Chain, b.lastCRC), e.Term
+		sl.Last, sl.Chain, am.term = e.Index, logfile.Chain(sl.Chain, am.lastCRC), e.Term
 	}
 	sl.Size += int64(len(frames))
-	if !slices.Contains(b.replace, rel) {
+	if !slices.Contains(am.replace, rel) {
 		if old > 0 {
-			in, err := b.h.files.Open(b.h.abs(rel), os.O_RDONLY)
+			in, err := am.h.files.Open(am.h.abs(rel), os.O_RDONLY)
 			if err != nil {
 				return err
 			}
 			defer in.Close()
-			if err := b.put(rel, func(out logfile.File) error { return copyBytes(out, in, 0, old) }); err != nil {
+			if err := am.put(rel, func(out logfile.File) error { return copyBytes(out, in, 0, old) }); err != nil {
 				return err
 			}
-		} else if err := b.put(rel, func(logfile.File) error { return nil }); err != nil {
+		} else if err := am.put(rel, func(logfile.File) error { return nil }); err != nil {
 			return err
 		}
 	}
-	return b.h.writeSynced(b.path(rel), os.O_RDWR, writeAt(frames, old))
+	return am.h.writeSynced(am.path(rel), os.O_RDWR, writeAt(frames, old))
 }

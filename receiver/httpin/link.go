@@ -44,20 +44,20 @@ func (r *Router) linkTo(node string) *link {
 		return l
 	}
 	l := &link{node: node, frames: make(chan func() []byte), ended: make(chan struct{}), waiting: map[uint64]chan Answer{}}
-	if r.life.Err() != nil {
+	if r.lifetime.Err() != nil {
 		close(l.ended)
 		return l
 	}
 	r.links[node] = l
 	r.readers.Go(func() {
-		dialing, cancel := context.WithTimeout(r.life, dialTimeout)
+		dialing, cancel := context.WithTimeout(r.lifetime, dialTimeout)
 		conn, err := r.cluster.Dial(dialing, node)
 		cancel()
 		if err == nil {
-			l.run(r.life, conn)
+			l.run(r.lifetime, conn)
 		}
 		close(l.ended)
-		_ = retry.Sleep(r.life, leaderPoll) // so that a dead node is not dialled for each post
+		_ = retry.Sleep(r.lifetime, leaderPoll) // so that a dead node is not dialled for each post
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.links, node)

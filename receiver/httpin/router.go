@@ -43,18 +43,18 @@ type Router struct {
 	budget   int64
 	turn     atomic.Uint32
 
-	life    context.Context
-	end     context.CancelFunc
-	readers sync.WaitGroup
-	mu      sync.Mutex
-	links   map[string]*link // by node
+	lifetime context.Context
+	end      context.CancelFunc
+	readers  sync.WaitGroup
+	mu       sync.Mutex
+	links    map[string]*link // by node
 }
 
 // NewRouter returns a router. Posts from other nodes take about budget bytes at most. Call Close
 // when it is no longer needed.
 func NewRouter(c Cluster, budget int64, m *Metrics) *Router {
 	r := &Router{cluster: c, metrics: m, incoming: semaphore.NewWeighted(budget), budget: budget, links: map[string]*link{}}
-	r.life, r.end = context.WithCancel(context.Background())
+	r.lifetime, r.end = context.WithCancel(context.Background())
 	return r
 }
 

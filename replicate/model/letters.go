@@ -23,16 +23,16 @@ type sinkBatch struct {
 	seq  uint64
 }
 
-// mail is the oracle's knowledge of letters.
-type mail struct {
+// letterState is the oracle's knowledge of letters.
+type letterState struct {
 	waiting map[uint64][]int32 // by entry: letters that no batch has yet
 	carried map[sinkBatch][]int32
 	parked  map[uint64]int32 // by the id of the parked record
 	lastID  uint64
 }
 
-func newMail() mail {
-	return mail{waiting: map[uint64][]int32{}, carried: map[sinkBatch][]int32{}, parked: map[uint64]int32{}}
+func newLetterState() letterState {
+	return letterState{waiting: map[uint64][]int32{}, carried: map[sinkBatch][]int32{}, parked: map[uint64]int32{}}
 }
 
 // batchFor returns all that a batch holds for a sink.

@@ -34,7 +34,7 @@ type oracle struct {
 	unproven bool
 	// receipts holds the idempotency keys of the accepted posts.
 	receipts map[record.PostKey]record.Receipt
-	mail
+	letterState
 }
 
 type incarnation struct {
@@ -50,7 +50,7 @@ type refusedBy struct {
 func (t *oracle) reset() {
 	*t = oracle{
 		ref: state.New(), taken: map[incarnation][]int32{}, batches: map[uint64][]int32{},
-		refused: map[refusedBy]bool{}, mail: newMail(), receipts: map[record.PostKey]record.Receipt{},
+		refused: map[refusedBy]bool{}, letterState: newLetterState(), receipts: map[record.PostKey]record.Receipt{},
 		starts: map[string]uint64{}, lost: t.lost, forgotten: t.forgotten, doubtful: t.doubtful,
 	}
 	if t.lost == nil {

@@ -13,8 +13,8 @@ import (
 
 // A snapshot consists of snapshotMagic, its version, the fields of the state, and the
 // little-endian CRC-32C of all that. Version 2 adds the list of given-up batch numbers. Version 3
-// adds that list and the fields of history. Version 4 adds both, and the fields of mail. Version 5
-// adds the receipts to those. Marshal writes the lowest version that can hold the state.
+// adds that list and the fields of history. Version 4 adds both, and the fields of letterState.
+// Version 5 adds the receipts to those. Marshal writes the lowest version that can hold the state.
 const (
 	snapshotMagic         = "FBst"
 	snapshotPlain    byte = 1
@@ -29,11 +29,11 @@ func castagnoli(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc3
 // Marshal appends the snapshot of the state to dst. Equal states give equal bytes.
 func (s *State) Marshal(dst []byte) []byte {
 	from := len(dst)
-	unused, history, mail, version := s.unused(), s.history(), s.mail(), snapshotPlain
+	unused, history, letters, version := s.unused(), s.history(), s.letterState(), snapshotPlain
 	switch {
 	case s.hasReceipts():
 		version = snapshotReceipts
-	case !mail.empty():
+	case !letters.empty():
 		version = snapshotLetters
 	case !history.empty():
 		version = snapshotHistory
@@ -49,7 +49,7 @@ func (s *State) Marshal(dst []byte) []byte {
 		history.fields(&c)
 	}
 	if version >= snapshotLetters {
-		mail.fields(&c)
+		letters.fields(&c)
 	}
 	if version >= snapshotReceipts {
 		s.codeReceipts(&c)
@@ -84,7 +84,7 @@ func Unmarshal(data []byte) (*State, error) {
 		h.fields(&c)
 		s.restoreHistory(h)
 	}
-	var m mail
+	var m letterState
 	if version >= snapshotLetters {
 		m.fields(&c)
 	}
@@ -98,7 +98,7 @@ func Unmarshal(data []byte) (*State, error) {
 		c.fail("snapshot contradicts itself: number of batches")
 	}
 	if c.err == nil {
-		s.restoreMail(&c, m)
+		s.restoreLetters(&c, m)
 		s.rebuild(&c)
 	}
 	if c.err != nil {

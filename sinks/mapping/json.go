@@ -32,8 +32,8 @@ func (r *run) json(v any) (any, error) {
 	if !utf8.ValidString(s) {
 		return nil, errors.New("json(…): not valid UTF-8")
 	}
-	p := jsonReader{s: s, run: r}
-	value, err := p.document()
+	jr := jsonReader{s: s, run: r}
+	value, err := jr.document()
 	if err != nil {
 		return nil, err
 	}
@@ -48,26 +48,26 @@ type jsonReader struct {
 	run   *run
 }
 
-func (p *jsonReader) document() (any, error) {
-	v, err := p.value()
+func (jr *jsonReader) document() (any, error) {
+	v, err := jr.value()
 	if err != nil {
 		return nil, err
 	}
-	if p.space(); p.pos < len(p.s) {
-		return nil, p.wrong("something after the end")
+	if jr.space(); jr.pos < len(jr.s) {
+		return nil, jr.wrong("something after the end")
 	}
 	return v, nil
 }
 
-func (p *jsonReader) wrong(what string) error {
-	return fmt.Errorf("json(…): %s at byte %d", what, p.pos)
+func (jr *jsonReader) wrong(what string) error {
+	return fmt.Errorf("json(…): %s at byte %d", what, jr.pos)
 }
 
-func (p *jsonReader) space() {
-	for p.pos < len(p.s) {
-		switch p.s[p.pos] {
+func (jr *jsonReader) space() {
+	for jr.pos < len(jr.s) {
+		switch jr.s[jr.pos] {
 		case ' ', '\t', '\n', '\r':
-			p.pos++
+			jr.pos++
 		default:
 			return
 		}
@@ -75,100 +75,100 @@ func (p *jsonReader) space() {
 }
 
 // next skips white space and returns the next byte, or 0 at the end.
-func (p *jsonReader) next() byte {
-	if p.space(); p.pos < len(p.s) {
-		return p.s[p.pos]
+func (jr *jsonReader) next() byte {
+	if jr.space(); jr.pos < len(jr.s) {
+		return jr.s[jr.pos]
 	}
 	return 0
 }
 
-func (p *jsonReader) value() (any, error) {
-	if err := p.run.payBytes(nodeBytes); err != nil {
+func (jr *jsonReader) value() (any, error) {
+	if err := jr.run.payBytes(nodeBytes); err != nil {
 		return nil, err
 	}
-	if p.depth == maxDepth {
-		return nil, p.wrong("nested too deep")
+	if jr.depth == maxDepth {
+		return nil, jr.wrong("nested too deep")
 	}
-	switch c := p.next(); {
+	switch c := jr.next(); {
 	case c == '{':
-		p.depth++
-		defer func() { p.depth-- }()
-		return p.object()
+		jr.depth++
+		defer func() { jr.depth-- }()
+		return jr.object()
 	case c == '[':
-		p.depth++
-		defer func() { p.depth-- }()
-		return p.array()
+		jr.depth++
+		defer func() { jr.depth-- }()
+		return jr.array()
 	case c == '"':
-		return p.text()
+		return jr.text()
 	case c == '-' || c >= '0' && c <= '9':
-		return p.number()
-	case c == 0 && p.pos == len(p.s):
-		return nil, p.wrong("an end too early")
+		return jr.number()
+	case c == 0 && jr.pos == len(jr.s):
+		return nil, jr.wrong("an end too early")
 	}
 	switch {
-	case p.word("true"):
+	case jr.word("true"):
 		return true, nil
-	case p.word("false"):
+	case jr.word("false"):
 		return false, nil
-	case p.word("null"):
+	case jr.word("null"):
 		return nil, nil
 	}
-	return nil, p.wrong("no value")
+	return nil, jr.wrong("no value")
 }
 
-func (p *jsonReader) word(w string) bool {
-	if !strings.HasPrefix(p.s[p.pos:], w) {
+func (jr *jsonReader) word(w string) bool {
+	if !strings.HasPrefix(jr.s[jr.pos:], w) {
 		return false
 	}
-	p.pos += len(w)
+	jr.pos += len(w)
 	return true
 }
 
-func (p *jsonReader) object() (any, error) {
+func (jr *jsonReader) object() (any, error) {
 	m := map[string]any{}
-	p.pos++
-	if p.next() == '}' {
-		p.pos++
+	jr.pos++
+	if jr.next() == '}' {
+		jr.pos++
 		return m, nil
 	}
 	for {
-		if p.next() != '"' {
-			return nil, p.wrong("no key")
+		if jr.next() != '"' {
+			return nil, jr.wrong("no key")
 		}
-		k, err := p.text()
+		k, err := jr.text()
 		if err != nil {
 			return nil, err
 		}
-		if p.next() != ':' {
-			return nil, p.wrong("no colon")
+		if jr.next() != ':' {
+			return nil, jr.wrong("no colon")
 		}
-		p.pos++
-		v, err := p.value()
+		jr.pos++
+		v, err := jr.value()
 		if err != nil {
 			return nil, err
 		}
 		m[k.(string)] = v
-		end, err := p.more('}')
+		end, err := jr.more('}')
 		if err != nil || end {
 			return m, err
 		}
 	}
 }
 
-func (p *jsonReader) array() (any, error) {
+func (jr *jsonReader) array() (any, error) {
 	list := []any{}
-	p.pos++
-	if p.next() == ']' {
-		p.pos++
+	jr.pos++
+	if jr.next() == ']' {
+		jr.pos++
 		return list, nil
 	}
 	for {
-		v, err := p.value()
+		v, err := jr.value()
 		if err != nil {
 			return nil, err
 		}
 		list = append(list, v)
-		end, err := p.more(']')
+		end, err := jr.more(']')
 		if err != nil || end {
 			return list, err
 		}
@@ -176,52 +176,52 @@ func (p *jsonReader) array() (any, error) {
 }
 
 // more reads a comma or the closing bracket.
-func (p *jsonReader) more(closing byte) (end bool, err error) {
-	switch p.next() {
+func (jr *jsonReader) more(closing byte) (end bool, err error) {
+	switch jr.next() {
 	case closing:
-		p.pos++
+		jr.pos++
 		return true, nil
 	case ',':
-		p.pos++
+		jr.pos++
 		return false, nil
 	}
-	return false, p.wrong("no comma or " + string(closing))
+	return false, jr.wrong("no comma or " + string(closing))
 }
 
-func (p *jsonReader) number() (any, error) {
-	start, whole := p.pos, true
+func (jr *jsonReader) number() (any, error) {
+	start, whole := jr.pos, true
 	digits := func() bool {
-		at := p.pos
-		for p.pos < len(p.s) && p.s[p.pos] >= '0' && p.s[p.pos] <= '9' {
-			p.pos++
+		at := jr.pos
+		for jr.pos < len(jr.s) && jr.s[jr.pos] >= '0' && jr.s[jr.pos] <= '9' {
+			jr.pos++
 		}
-		return p.pos > at
+		return jr.pos > at
 	}
-	at := func(set string) bool { return p.pos < len(p.s) && strings.IndexByte(set, p.s[p.pos]) >= 0 }
+	at := func(set string) bool { return jr.pos < len(jr.s) && strings.IndexByte(set, jr.s[jr.pos]) >= 0 }
 	if at("-") {
-		p.pos++
+		jr.pos++
 	}
 	if at("0") {
-		p.pos++
+		jr.pos++
 	} else if !digits() {
-		return nil, p.wrong("no digit")
+		return nil, jr.wrong("no digit")
 	}
 	if at(".") {
-		p.pos++
+		jr.pos++
 		if whole = false; !digits() {
-			return nil, p.wrong("no digit")
+			return nil, jr.wrong("no digit")
 		}
 	}
 	if at("eE") {
-		p.pos++
+		jr.pos++
 		if at("+-") {
-			p.pos++
+			jr.pos++
 		}
 		if whole = false; !digits() {
-			return nil, p.wrong("no digit")
+			return nil, jr.wrong("no digit")
 		}
 	}
-	lit := p.s[start:p.pos]
+	lit := jr.s[start:jr.pos]
 	if whole {
 		if n, err := strconv.Atoi(lit); err == nil && lit != "-0" {
 			return n, nil
@@ -231,52 +231,52 @@ func (p *jsonReader) number() (any, error) {
 	}
 	f, err := strconv.ParseFloat(lit, 64)
 	if err != nil {
-		return nil, p.wrong("a number out of range")
+		return nil, jr.wrong("a number out of range")
 	}
 	return f, nil
 }
 
-func (p *jsonReader) text() (any, error) {
-	p.pos++
-	start := p.pos
-	for p.pos < len(p.s) {
-		switch c := p.s[p.pos]; {
+func (jr *jsonReader) text() (any, error) {
+	jr.pos++
+	start := jr.pos
+	for jr.pos < len(jr.s) {
+		switch c := jr.s[jr.pos]; {
 		case c == '"':
-			s := p.s[start:p.pos]
-			p.pos++
+			s := jr.s[start:jr.pos]
+			jr.pos++
 			return s, nil
 		case c == '\\':
-			return p.escaped(start)
+			return jr.escaped(start)
 		case c < 0x20:
-			return nil, p.wrong("a control character in text")
+			return nil, jr.wrong("a control character in text")
 		}
-		p.pos++
+		jr.pos++
 	}
-	return nil, p.wrong("text without an end")
+	return nil, jr.wrong("text without an end")
 }
 
 // escaped reads the rest of a string from its first backslash on.
-func (p *jsonReader) escaped(start int) (any, error) {
-	b := []byte(p.s[start:p.pos])
-	for p.pos < len(p.s) {
-		c := p.s[p.pos]
-		p.pos++
+func (jr *jsonReader) escaped(start int) (any, error) {
+	b := []byte(jr.s[start:jr.pos])
+	for jr.pos < len(jr.s) {
+		c := jr.s[jr.pos]
+		jr.pos++
 		switch {
 		case c == '"':
-			return string(b), p.run.payBytes(len(b))
+			return string(b), jr.run.payBytes(len(b))
 		case c < 0x20:
-			return nil, p.wrong("a control character in text")
+			return nil, jr.wrong("a control character in text")
 		case c != '\\':
 			b = append(b, c)
 			continue
 		}
-		if p.pos == len(p.s) {
+		if jr.pos == len(jr.s) {
 			break
 		}
-		c = p.s[p.pos]
-		p.pos++
+		c = jr.s[jr.pos]
+		jr.pos++
 		if c == 'u' {
-			r, err := p.unicode()
+			r, err := jr.unicode()
 			if err != nil {
 				return nil, err
 			}
@@ -285,41 +285,41 @@ func (p *jsonReader) escaped(start int) (any, error) {
 		}
 		i := strings.IndexByte(`"\/bfnrt`, c)
 		if i < 0 {
-			return nil, p.wrong("an unknown escape")
+			return nil, jr.wrong("an unknown escape")
 		}
 		b = append(b, "\"\\/\b\f\n\r\t"[i])
 	}
-	return nil, p.wrong("text without an end")
+	return nil, jr.wrong("text without an end")
 }
 
 // unicode reads the four digits after \u. If they are half of a surrogate pair, it reads the
 // second escape too. A lone half is no character and is refused.
-func (p *jsonReader) unicode() (rune, error) {
+func (jr *jsonReader) unicode() (rune, error) {
 	hex := func() (rune, error) {
-		if p.pos+4 > len(p.s) {
-			return 0, p.wrong("an escape without an end")
+		if jr.pos+4 > len(jr.s) {
+			return 0, jr.wrong("an escape without an end")
 		}
-		n, err := strconv.ParseUint(p.s[p.pos:p.pos+4], 16, 16)
+		n, err := strconv.ParseUint(jr.s[jr.pos:jr.pos+4], 16, 16)
 		if err != nil {
-			return 0, p.wrong("an escape that is no number")
+			return 0, jr.wrong("an escape that is no number")
 		}
-		p.pos += 4
+		jr.pos += 4
 		return rune(n), nil
 	}
 	r, err := hex()
 	if err != nil || !utf16.IsSurrogate(r) {
 		return r, err
 	}
-	if !strings.HasPrefix(p.s[p.pos:], `\u`) {
-		return 0, p.wrong("half a character")
+	if !strings.HasPrefix(jr.s[jr.pos:], `\u`) {
+		return 0, jr.wrong("half a character")
 	}
-	p.pos += 2
+	jr.pos += 2
 	low, err := hex()
 	if err != nil {
 		return 0, err
 	}
 	if r = utf16.DecodeRune(r, low); r == utf8.RuneError {
-		return 0, p.wrong("half a character")
+		return 0, jr.wrong("half a character")
 	}
 	return r, nil
 }

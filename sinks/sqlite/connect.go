@@ -44,13 +44,13 @@ func dial(cfg *Config, create bool) (_ *session, err error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &session{cfg: cfg, db: db}
+	ses := &session{cfg: cfg, db: db}
 	defer func() {
 		if err != nil {
-			n.close()
+			ses.close()
 		}
 	}()
-	if n.conn, err = db.Conn(uncancelled()); err != nil {
+	if ses.conn, err = db.Conn(uncancelled()); err != nil {
 		return nil, err
 	}
 	for _, pragma := range []string{
@@ -62,29 +62,29 @@ func dial(cfg *Config, create bool) (_ *session, err error) {
 		"synchronous = EXTRA",
 		"fullfsync = ON", // on macOS a plain fsync does not reach the disk
 	} {
-		if _, err := n.conn.ExecContext(uncancelled(), "PRAGMA "+pragma); err != nil {
+		if _, err := ses.conn.ExecContext(uncancelled(), "PRAGMA "+pragma); err != nil {
 			return nil, err
 		}
 	}
 	var journal string
-	if err := n.conn.QueryRowContext(uncancelled(), "PRAGMA journal_mode = WAL").Scan(&journal); err != nil {
+	if err := ses.conn.QueryRowContext(uncancelled(), "PRAGMA journal_mode = WAL").Scan(&journal); err != nil {
 		return nil, err
 	}
 	if journal == "off" || journal == "memory" {
 		return nil, sinks.Permanent(fmt.Errorf("the database stays in journal mode %q, which survives no crash: put it on a local file system", journal))
 	}
-	if err := n.keepSideFiles(); err != nil {
+	if err := ses.keepSideFiles(); err != nil {
 		return nil, err
 	}
-	n.files.path = realPath(path)
-	n.files.db, err = os.Stat(path)
-	return n, err
+	ses.files.path = realPath(path)
+	ses.files.db, err = os.Stat(path)
+	return ses, err
 }
 
 // keepSideFiles keeps the emptied -wal file and the -shm file when the connection closes. Without
 // them, a reader that may not write the directory cannot open a database in WAL mode.
-func (n *session) keepSideFiles() error {
-	return n.raw(func(c driver.Conn) error {
+func (ses *session) keepSideFiles() error {
+	return ses.raw(func(c driver.Conn) error {
 		control, ok := c.(sqlite.FileControl)
 		if !ok {
 			return errors.New("the SQLite driver has no FileControl")
@@ -96,32 +96,32 @@ func (n *session) keepSideFiles() error {
 
 // close rolls back and releases everything. It ignores errors, because it keeps nothing
 // uncommitted anyway.
-func (n *session) close() {
-	n.unprepare()
-	if n.conn != nil {
-		_, _ = n.conn.ExecContext(uncancelled(), "ROLLBACK")
-		n.clearStrayWAL()
-		_ = n.conn.Close()
+func (ses *session) close() {
+	ses.unprepare()
+	if ses.conn != nil {
+		_, _ = ses.conn.ExecContext(uncancelled(), "ROLLBACK")
+		ses.clearStrayWAL()
+		_ = ses.conn.Close()
 	}
-	_ = n.db.Close()
-	n.files.holdStrayWAL()
+	_ = ses.db.Close()
+	ses.files.holdStrayWAL()
 }
 
 // raw calls f with the driver's own connection.
-func (n *session) raw(f func(driver.Conn) error) error {
-	return n.conn.Raw(func(c any) error { return f(c.(driver.Conn)) })
+func (ses *session) raw(f func(driver.Conn) error) error {
+	return ses.conn.Raw(func(c any) error { return f(c.(driver.Conn)) })
 }
 
-func (n *session) exec(query string, args ...any) error {
-	_, err := n.conn.ExecContext(uncancelled(), query, args...)
+func (ses *session) exec(query string, args ...any) error {
+	_, err := ses.conn.ExecContext(uncancelled(), query, args...)
 	return err
 }
 
 // CheckFile fails if the path no longer leads to the open file. Rows that are written into a
 // removed file are lost.
-func (n *session) CheckFile() error {
-	now, err := os.Stat(n.cfg.Path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(now, n.files.db) {
+func (ses *session) CheckFile() error {
+	now, err := os.Stat(ses.cfg.Path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(now, ses.files.db) {
 		return errMoved
 	}
 	return err
@@ -151,9 +151,9 @@ func (s *Sink) connect(ctx context.Context) error {
 		if err := last.refuseStrayWAL(); err != nil {
 			return err
 		}
-		n, err := dial(&s.cfg, create)
+		ses, err := dial(&s.cfg, create)
 		if err == nil {
-			dialed <- n // never blocks: disconnect has emptied the channel
+			dialed <- ses // never blocks: disconnect has emptied the channel
 		}
 		return err
 	})
@@ -175,15 +175,15 @@ func (s *Sink) disconnect(ctx context.Context) error {
 		return fmt.Errorf("closing the database: %w", err)
 	}
 	s.adoptSession()
-	n := s.session
+	ses := s.session
 	s.session, s.broken = nil, false
-	if n == nil {
+	if ses == nil {
 		return nil
 	}
-	if n.files.wal != nil {
-		s.lastFiles = &n.files
+	if ses.files.wal != nil {
+		s.lastFiles = &ses.files
 	}
-	return s.do(ctx, "", func() error { n.close(); return nil })
+	return s.do(ctx, "", func() error { ses.close(); return nil })
 }
 
 // drop gives up the session after an error of unknown effect. The next call makes a new one. drop
@@ -200,10 +200,10 @@ func (s *Sink) drop(ctx context.Context) {
 
 // begin starts a write transaction.
 func (s *Sink) begin(ctx context.Context) error {
-	n := s.session
+	ses := s.session
 	return s.retryWhileBusy(ctx, "begin", func() error {
-		defer n.files.noteWAL()
-		return n.exec("BEGIN IMMEDIATE")
+		defer ses.files.noteWAL()
+		return ses.exec("BEGIN IMMEDIATE")
 	})
 }
 

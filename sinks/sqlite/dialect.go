@@ -85,8 +85,8 @@ func (d dialect) Begin(ctx context.Context) error {
 }
 
 func (d dialect) Step(ctx context.Context, name string, op func(context.Context, sqlsink.Tx) error) error {
-	n := d.sink.session
-	return d.sink.do(ctx, name, func() error { return op(uncancelled(), n) })
+	ses := d.sink.session
+	return d.sink.do(ctx, name, func() error { return op(uncancelled(), ses) })
 }
 
 func (d dialect) Close() { d.sink.drop(context.Background()) }

@@ -36,10 +36,10 @@ func prepareOn(conn driver.Conn, query string) (statement, error) {
 }
 
 // Prepare compiles the statements that insert and delete a row.
-func (n *session) Prepare(_ context.Context, from *sqlsink.Table) error {
+func (ses *session) Prepare(_ context.Context, from *sqlsink.Table) error {
 	t := tableOf(from)
-	from.Prepared, n.prepared = t, append(n.prepared, t)
-	err := n.raw(func(conn driver.Conn) (err error) {
+	from.Prepared, ses.prepared = t, append(ses.prepared, t)
+	err := ses.raw(func(conn driver.Conn) (err error) {
 		if t.insert, err = prepareOn(conn, t.insertSQL()); err == nil && from.Deletes {
 			t.remove, err = prepareOn(conn, t.deleteSQL())
 		}
@@ -52,24 +52,24 @@ func (n *session) Prepare(_ context.Context, from *sqlsink.Table) error {
 }
 
 // unprepare closes the statements of the open transaction.
-func (n *session) unprepare() {
-	for _, t := range n.prepared {
+func (ses *session) unprepare() {
+	for _, t := range ses.prepared {
 		for _, stmt := range []statement{t.insert, t.remove} {
 			if stmt != nil {
-				_ = n.raw(func(driver.Conn) error { return stmt.Close() })
+				_ = ses.raw(func(driver.Conn) error { return stmt.Close() })
 			}
 		}
 	}
-	n.prepared = nil
+	ses.prepared = nil
 }
 
 // Write applies the rows one by one, and notes those that the table refuses.
-func (n *session) Write(_ context.Context, to *sqlsink.Table, rows []*sqlsink.Row, _ bool) (int, error) {
+func (ses *session) Write(_ context.Context, to *sqlsink.Table, rows []*sqlsink.Row, _ bool) (int, error) {
 	t := to.Prepared.(*table)
 	args := make([]driver.NamedValue, 0, len(t.cols))
 	for at := 0; ; {
 		var refused error
-		err := n.raw(func(conn driver.Conn) error {
+		err := ses.raw(func(conn driver.Conn) error {
 			for ; at < len(rows); at++ {
 				stmt := t.insert
 				if rows[at].Delete {
@@ -85,7 +85,7 @@ func (n *session) Write(_ context.Context, to *sqlsink.Table, rows []*sqlsink.Ro
 		if err != nil || refused == nil {
 			return len(rows), err
 		}
-		again, err := n.tryWiden(t, refused, args)
+		again, err := ses.tryWiden(t, refused, args)
 		if err != nil {
 			return len(rows), err
 		}
@@ -144,20 +144,20 @@ func checkRowError(conn driver.Conn, err error) error {
 
 // tryWiden widens the column that refused a number, if the settings ask for a wider type. It tells
 // whether to try the row again. A session tries each column once.
-func (n *session) tryWiden(t *table, refused error, args []driver.NamedValue) (bool, error) {
+func (ses *session) tryWiden(t *table, refused error, args []driver.NamedValue) (bool, error) {
 	i := t.integerColumnOf(refused, args)
-	if i < 0 || !n.cfg.Create || !t.cols[i].wantsWider(args[i].Value) {
+	if i < 0 || !ses.cfg.Create || !t.cols[i].wantsWider(args[i].Value) {
 		return false, nil
 	}
 	key := [2]string{t.name, t.cols[i].name}
-	if n.tried[key] {
+	if ses.tried[key] {
 		return false, nil
 	}
-	if n.tried == nil {
-		n.tried = map[[2]string]bool{}
+	if ses.tried == nil {
+		ses.tried = map[[2]string]bool{}
 	}
-	n.tried[key] = true
-	done, err := n.widen(t.name, t.cols[i])
+	ses.tried[key] = true
+	done, err := ses.widen(t.name, t.cols[i])
 	if done {
 		t.widened = append(t.widened, t.cols[i])
 	}

@@ -36,14 +36,14 @@ func (s *Sink) readClaim(path string) (sinks.Claim, error) {
 	if err != nil {
 		return sinks.Claim{}, err
 	}
-	n := &session{db: db}
-	defer n.close()
-	if n.conn, err = db.Conn(uncancelled()); err != nil {
+	ses := &session{db: db}
+	defer ses.close()
+	if ses.conn, err = db.Conn(uncancelled()); err != nil {
 		return sinks.Claim{}, err
 	}
-	claim, err := s.shared.Owner(uncancelled(), n, "generation")
+	claim, err := s.shared.Owner(uncancelled(), ses, "generation")
 	if errors.Is(err, sinks.ErrAbsent) { // version 0.2 has no such column
-		return s.shared.Owner(uncancelled(), n, "0")
+		return s.shared.Owner(uncancelled(), ses, "0")
 	}
 	return claim, err
 }

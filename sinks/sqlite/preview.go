@@ -14,31 +14,31 @@ func (s *Sink) Preview(ctx context.Context) (sinks.Preview, error) {
 	if err != nil {
 		return sinks.Preview{}, err
 	}
-	n, t := &session{cfg: &s.cfg, db: db}, s.shared.Table()
-	if n.conn, err = db.Conn(ctx); err == nil {
-		err = n.exec(n.CreateSQL(t))
+	ses, t := &session{cfg: &s.cfg, db: db}, s.shared.Table()
+	if ses.conn, err = db.Conn(ctx); err == nil {
+		err = ses.exec(ses.CreateSQL(t))
 	}
-	if err == nil && n.Prepare(ctx, t) != nil { // update names a column of the real table
+	if err == nil && ses.Prepare(ctx, t) != nil { // update names a column of the real table
 		t.Mode = Upsert
 		for i := range t.Columns {
 			t.Columns[i].Update = ""
 		}
-		err = n.Prepare(ctx, t)
+		err = ses.Prepare(ctx, t)
 	}
 	if err == nil {
-		err = n.exec("BEGIN")
+		err = ses.exec("BEGIN")
 	}
 	if err != nil {
-		n.close()
+		ses.close()
 		return sinks.Preview{}, fmt.Errorf("making table %q in memory: %w", t.Name, bare(err))
 	}
 	preview := s.shared.PreviewBy(func(row *sqlsink.Row) error {
-		_, err := n.Write(ctx, t, []*sqlsink.Row{row}, false)
+		_, err := ses.Write(ctx, t, []*sqlsink.Row{row}, false)
 		if err != nil || t.Mode == Accumulate { // only totals depend on earlier rows
 			return err
 		}
-		return n.exec("DELETE FROM " + quote(t.Name))
+		return ses.exec("DELETE FROM " + quote(t.Name))
 	})
-	preview.Close = n.close
+	preview.Close = ses.close
 	return preview, nil
 }

@@ -45,15 +45,15 @@ func (p *filePair) strayWAL() os.FileInfo {
 
 // clearStrayWAL copies a stray WAL into its own database, which the session still has open. If
 // that empties the WAL, it removes the side files. Otherwise refuseStrayWAL reports them.
-func (n *session) clearStrayWAL() {
-	if n.files.strayWAL() == nil {
+func (ses *session) clearStrayWAL() {
+	if ses.files.strayWAL() == nil {
 		return
 	}
-	_, _ = n.Query(uncancelled(), "PRAGMA wal_checkpoint(TRUNCATE)") // the size shows the result
-	if wal := n.files.strayWAL(); wal != nil && wal.Size() == 0 {
+	_, _ = ses.Query(uncancelled(), "PRAGMA wal_checkpoint(TRUNCATE)") // the size shows the result
+	if wal := ses.files.strayWAL(); wal != nil && wal.Size() == 0 {
 		// Other connections to the old file must not share these with the new one.
-		_ = os.Remove(n.files.path + "-shm")
-		_ = os.Remove(n.files.path + "-wal")
+		_ = os.Remove(ses.files.path + "-shm")
+		_ = os.Remove(ses.files.path + "-wal")
 	}
 }
 

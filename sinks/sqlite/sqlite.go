@@ -243,7 +243,7 @@ func (s *Sink) Close() error {
 // abandoned op rolls back its own transaction. Otherwise it would hold the database's only write
 // lock until the next attempt.
 func (s *Sink) do(ctx context.Context, step string, op func() error) error {
-	point, n := s.point, s.session
+	point, ses := s.point, s.session
 	return s.stubborn.Do(ctx, func() error {
 		if point != nil && step != "" {
 			if err := point(ctx, step); err != nil {
@@ -251,8 +251,8 @@ func (s *Sink) do(ctx context.Context, step string, op func() error) error {
 			}
 		}
 		err := op()
-		if n != nil && ctx.Err() != nil {
-			_ = n.exec("ROLLBACK") // fails harmlessly if no transaction is open
+		if ses != nil && ctx.Err() != nil {
+			_ = ses.exec("ROLLBACK") // fails harmlessly if no transaction is open
 		}
 		return err
 	})

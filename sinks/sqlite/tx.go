@@ -44,16 +44,16 @@ func ownTables() []string {
 
 // MakeOwnTables also adds the columns that version 0.2 lacks. That version still works afterwards,
 // because its statements name their columns.
-func (n *session) MakeOwnTables(ctx context.Context) error {
+func (ses *session) MakeOwnTables(ctx context.Context) error {
 	for _, q := range ownTables() {
-		if err := n.exec(q); err != nil {
+		if err := ses.exec(q); err != nil {
 			return err
 		}
 	}
 	for _, c := range [][2]string{{"forebay_sinks", "generation"}, {"forebay_lanes", "had"}} {
-		there, err := n.Query(ctx, `SELECT 1 FROM pragma_table_info(?) WHERE name = ?`, c[0], c[1])
+		there, err := ses.Query(ctx, `SELECT 1 FROM pragma_table_info(?) WHERE name = ?`, c[0], c[1])
 		if err == nil && len(there) == 0 {
-			err = n.exec(`ALTER TABLE ` + c[0] + ` ADD COLUMN ` + c[1] + ` INTEGER NOT NULL DEFAULT 0`)
+			err = ses.exec(`ALTER TABLE ` + c[0] + ` ADD COLUMN ` + c[1] + ` INTEGER NOT NULL DEFAULT 0`)
 		}
 		if err != nil {
 			return err
@@ -62,12 +62,12 @@ func (n *session) MakeOwnTables(ctx context.Context) error {
 	return nil
 }
 
-func (n *session) Exec(_ context.Context, query string, args ...any) error {
-	return n.exec(query, args...)
+func (ses *session) Exec(_ context.Context, query string, args ...any) error {
+	return ses.exec(query, args...)
 }
 
-func (n *session) Query(ctx context.Context, query string, args ...any) (all [][]string, err error) {
-	rows, err := n.conn.QueryContext(ctx, query, args...)
+func (ses *session) Query(ctx context.Context, query string, args ...any) (all [][]string, err error) {
+	rows, err := ses.conn.QueryContext(ctx, query, args...)
 	if code(err) == lib.SQLITE_ERROR {
 		return nil, sqlsink.NoTable.Mark(err)
 	}
@@ -96,15 +96,15 @@ func (n *session) Query(ctx context.Context, query string, args ...any) (all [][
 	return all, rows.Err()
 }
 
-func (n *session) Commit(context.Context) error {
-	tables := n.prepared
-	n.unprepare()
-	if err := n.exec("COMMIT"); err != nil {
+func (ses *session) Commit(context.Context) error {
+	tables := ses.prepared
+	ses.unprepare()
+	if err := ses.exec("COMMIT"); err != nil {
 		return err
 	}
 	for _, t := range tables {
 		for _, c := range t.widened {
-			n.cfg.Logger.Info("column changed from INTEGER, to take decimals", "table", t.name, "column", c.name, "type", c.kind)
+			ses.cfg.Logger.Info("column changed from INTEGER, to take decimals", "table", t.name, "column", c.name, "type", c.kind)
 		}
 	}
 	return nil
@@ -113,15 +113,15 @@ func (n *session) Commit(context.Context) error {
 // Flush copies the WAL into the database, as far as readers allow. The commit before it has synced
 // the WAL with all earlier commits. The copy matters after a failed sync: a second sync proves
 // nothing about that data, so it must be written again. The directory may have a new file.
-func (n *session) Flush(ctx context.Context) error {
-	if _, err := n.Query(ctx, "PRAGMA wal_checkpoint(PASSIVE)"); err != nil {
+func (ses *session) Flush(ctx context.Context) error {
+	if _, err := ses.Query(ctx, "PRAGMA wal_checkpoint(PASSIVE)"); err != nil {
 		return err
 	}
-	return dirs.Sync(filepath.Dir(n.cfg.Path))
+	return dirs.Sync(filepath.Dir(ses.cfg.Path))
 }
 
-func (n *session) Describe(_ context.Context, name string) (*sqlsink.Stored, error) {
-	t, _, err := n.describe(name)
+func (ses *session) Describe(_ context.Context, name string) (*sqlsink.Stored, error) {
+	t, _, err := ses.describe(name)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil, nil
@@ -145,8 +145,8 @@ func (*session) AddSQL(t *sqlsink.Table, c *sqlsink.Column) string {
 	return "ALTER TABLE " + quote(t.Name) + " ADD COLUMN " + tableOf(t).definition(added)
 }
 
-func (n *session) Define(_ context.Context, statement string) error {
-	err := n.exec(statement)
+func (ses *session) Define(_ context.Context, statement string) error {
+	err := ses.exec(statement)
 	switch {
 	case code(err) != lib.SQLITE_ERROR:
 		return err

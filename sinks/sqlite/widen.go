@@ -48,8 +48,8 @@ func (c *column) notWhole(v any) error {
 // widen changes an INTEGER column to the configured type, inside the open transaction. It does
 // nothing if the sink did not make the table, if somebody altered it, or if the new type would
 // round a stored number.
-func (n *session) widen(name string, want column) (done bool, err error) {
-	is, definition, err := n.describe(name)
+func (ses *session) widen(name string, want column) (done bool, err error) {
+	is, definition, err := ses.describe(name)
 	if err != nil {
 		return false, err
 	}
@@ -59,12 +59,12 @@ func (n *session) widen(name string, want column) (done bool, err error) {
 	}
 	table, col := quote(is.name), quote(is.cols[at].name)
 	if want.kind == "REAL" {
-		rounded, err := n.Query(uncancelled(), `SELECT 'x' FROM `+table+` WHERE `+col+` <> CAST(`+col+` AS REAL) LIMIT 1`)
+		rounded, err := ses.Query(uncancelled(), `SELECT 'x' FROM `+table+` WHERE `+col+` <> CAST(`+col+` AS REAL) LIMIT 1`)
 		if err != nil || len(rounded) > 0 {
 			return false, err
 		}
 	}
-	attached, err := n.Query(uncancelled(), `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type IN ('index', 'trigger') AND sql IS NOT NULL ORDER BY rowid`, name)
+	attached, err := ses.Query(uncancelled(), `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type IN ('index', 'trigger') AND sql IS NOT NULL ORDER BY rowid`, name)
 	if err != nil {
 		return false, err
 	}
@@ -88,7 +88,7 @@ func (n *session) widen(name string, want column) (done bool, err error) {
 		statements = append(statements, row[0])
 	}
 	for _, q := range statements {
-		if err := n.exec(q); err != nil {
+		if err := ses.exec(q); err != nil {
 			return false, fmt.Errorf("changing column %q to %s: %w", want.name, want.kind, err)
 		}
 	}
@@ -96,14 +96,14 @@ func (n *session) widen(name string, want column) (done bool, err error) {
 }
 
 // describe reads the columns of an existing table, and the statement that made it.
-func (n *session) describe(name string) (t table, definition string, err error) {
-	err = n.conn.QueryRowContext(uncancelled(), `SELECT name, sql FROM sqlite_schema WHERE type IN ('table', 'view') AND name = ? COLLATE NOCASE`, name).
+func (ses *session) describe(name string) (t table, definition string, err error) {
+	err = ses.conn.QueryRowContext(uncancelled(), `SELECT name, sql FROM sqlite_schema WHERE type IN ('table', 'view') AND name = ? COLLATE NOCASE`, name).
 		Scan(&t.name, &definition)
 	if err != nil {
 		return t, "", err
 	}
 	t.strict = strings.HasSuffix(definition, " STRICT")
-	rows, err := n.conn.QueryContext(uncancelled(), `SELECT name, iif(type = '', 'ANY', type), "notnull", pk > 0 FROM pragma_table_info(?) ORDER BY cid`, name)
+	rows, err := ses.conn.QueryContext(uncancelled(), `SELECT name, iif(type = '', 'ANY', type), "notnull", pk > 0 FROM pragma_table_info(?) ORDER BY cid`, name)
 	if err != nil {
 		return t, "", err
 	}

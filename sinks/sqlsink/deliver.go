@@ -18,22 +18,22 @@ var errCareful = errors.New("the server refused a row")
 
 // Deliver applies one batch, unless it is applied already.
 func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
-	g := s.ledger
-	if g == nil {
+	lg := s.ledger
+	if lg == nil {
 		return sinks.ErrNotOpen
 	}
-	if err := g.id.CheckBatch(&b); err != nil {
+	if err := lg.id.CheckBatch(&b); err != nil {
 		return err
 	}
 	switch known := s.known(); {
 	case b.ID.Seq < known.oldest:
-		return g.errPruned(b.ID.Seq, known.oldest)
+		return lg.errPruned(b.ID.Seq, known.oldest)
 	case b.ID.Seq < known.next:
 		return nil
 	}
 	ctx, f := s.beginCall(ctx, b.ID.Seq)
 	defer s.endCall(f)
-	a := &attempt{ledger: g, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load()}
+	a := &attempt{ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load()}
 	defer a.abandon()
 	err := a.run(ctx, settle)
 	switch {
@@ -108,7 +108,7 @@ func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 // because the process that committed it may have died before the sync. If it is not, the
 // transaction stays open in a file, and is ended on a server.
 func (a *attempt) look(ctx context.Context) (applied bool, err error) {
-	g, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
+	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
 	var lane laneRow
 	a.session, err = a.sink.start(ctx, func(n *session) error {
 		if err := n.conn.Begin(ctx); err != nil {
@@ -118,11 +118,11 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 			if err := checkFile(tx); err != nil {
 				return err
 			}
-			if lane, err = g.checkLane(ctx, tx, known, locked); err != nil {
+			if lane, err = lg.checkLane(ctx, tx, known, locked); err != nil {
 				return err
 			}
 			if seq < lane.pruned {
-				return g.errPruned(seq, lane.pruned)
+				return lg.errPruned(seq, lane.pruned)
 			}
 			if server, ok := tx.(ServerTx); ok && seq > lane.applied {
 				return server.Rollback(ctx) // frees the lane's row for earlier batches
@@ -134,7 +134,7 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 		return false, err
 	}
 	err = a.step(ctx, "confirm", func(ctx context.Context, tx Tx) error {
-		if err := g.advance(ctx, tx, lane, seq, known); err != nil {
+		if err := lg.advance(ctx, tx, lane, seq, known); err != nil {
 			return err
 		}
 		return commitFlushed(ctx, tx)
@@ -189,22 +189,22 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 // commit locks the lane's row, checks it again, adds the batch to the ledger and commits. It does
 // so for a batch without rows too. Otherwise an idle table would look like a restored one.
 func (a *attempt) commit(ctx context.Context, rows int64) error {
-	g, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
+	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
 	err := a.step(ctx, "ledger", func(ctx context.Context, tx Tx) error {
 		if err := checkFile(tx); err != nil {
 			return err
 		}
-		lane, err := g.checkLane(ctx, tx, known, locked)
+		lane, err := lg.checkLane(ctx, tx, known, locked)
 		if err != nil {
 			return err
 		}
 		if seq <= lane.applied {
 			return errors.New("another attempt has committed this batch or a later one meanwhile")
 		}
-		if err := g.enter(ctx, tx, seq, rows); err != nil {
+		if err := lg.enter(ctx, tx, seq, rows); err != nil {
 			return err
 		}
-		return g.advance(ctx, tx, lane, seq, known)
+		return lg.advance(ctx, tx, lane, seq, known)
 	})
 	if err != nil {
 		return err

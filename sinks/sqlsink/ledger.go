@@ -27,12 +27,12 @@ type ledger struct {
 const ofLane = ` WHERE target = ? AND log_id = ? AND lane = ?`
 
 // withLane returns the arguments of a statement that ends with ofLane.
-func (g *ledger) withLane(numbers ...uint64) []any {
+func (lg *ledger) withLane(numbers ...uint64) []any {
 	var args []any
 	for _, n := range numbers {
 		args = append(args, int64(n))
 	}
-	return append(args, g.target.Table, g.id.LogID, int64(g.id.Lane))
+	return append(args, lg.target.Table, lg.id.LogID, int64(lg.id.Lane))
 }
 
 // own returns the identifier of the table forebay_<name>.
@@ -91,12 +91,12 @@ const (
 	unlocked = false
 )
 
-func (g *ledger) readLane(ctx context.Context, tx Querier, lock bool) (row laneRow, err error) {
-	query := `SELECT term, next, pruned_below, ` + g.traits.Applied + ` FROM ` + g.own("lanes") + ofLane
-	if lock && g.traits.Server {
+func (lg *ledger) readLane(ctx context.Context, tx Querier, lock bool) (row laneRow, err error) {
+	query := `SELECT term, next, pruned_below, ` + lg.traits.Applied + ` FROM ` + lg.own("lanes") + ofLane
+	if lock && lg.traits.Server {
 		query += ` FOR UPDATE`
 	}
-	rows, err := tx.Query(ctx, query, g.withLane()...)
+	rows, err := tx.Query(ctx, query, lg.withLane()...)
 	if err != nil {
 		return row, err
 	}
@@ -110,25 +110,25 @@ func (g *ledger) readLane(ctx context.Context, tx Querier, lock bool) (row laneR
 // writeLane stores the lane's row, which the transaction has locked. It writes even if nothing
 // changes, so that the commit makes all earlier commits durable. A server may skip an update that
 // changes nothing, so there it also counts the writes.
-func (g *ledger) writeLane(ctx context.Context, tx Querier, row laneRow) error {
+func (lg *ledger) writeLane(ctx context.Context, tx Querier, row laneRow) error {
 	set := ` SET term = ?, next = ?, pruned_below = ?, had = ?`
-	if g.traits.Server {
+	if lg.traits.Server {
 		set += `, writes = writes + 1`
 	}
-	return tx.Exec(ctx, `UPDATE `+g.own("lanes")+set+ofLane, g.withLane(row.term, row.next, row.pruned, row.applied)...)
+	return tx.Exec(ctx, `UPDATE `+lg.own("lanes")+set+ofLane, lg.withLane(row.term, row.next, row.pruned, row.applied)...)
 }
 
 // checkLane reads the lane's row. It checks that no higher term holds the lane, and that the
 // database has all that the sink has seen in it.
-func (g *ledger) checkLane(ctx context.Context, tx Querier, known progress, lock bool) (laneRow, error) {
-	lane, err := g.readLane(ctx, tx, lock)
+func (lg *ledger) checkLane(ctx context.Context, tx Querier, known progress, lock bool) (laneRow, error) {
+	lane, err := lg.readLane(ctx, tx, lock)
 	switch {
 	case errors.Is(err, errNoRow) || NoTable.Is(err):
 		err = sinks.Reopen(errors.New("the lane is no longer in forebay_lanes: the table was given to another, or put back from a copy, while it was open: it is looked at anew"))
 	case err != nil:
-	case lane.term > g.id.Term:
-		err = fenced(lane.term, g.id.Term)
-	case lane.term < g.id.Term || lane.firstMissing() < known.firstNew:
+	case lane.term > lg.id.Term:
+		err = fenced(lane.term, lg.id.Term)
+	case lane.term < lg.id.Term || lane.firstMissing() < known.firstNew:
 		err = sinks.Reopen(errors.New("the database was put back from a copy while it was open: it is looked at anew"))
 	}
 	return lane, err
@@ -138,31 +138,31 @@ func fenced(held, term uint64) error {
 	return sinks.Permanent(fmt.Errorf("%w: term %d, and this is term %d", sinks.ErrFenced, held, term))
 }
 
-func (g *ledger) errPruned(seq, below uint64) error {
-	id := record.BatchID{Lane: g.id.Lane, Seq: seq}
+func (lg *ledger) errPruned(seq, below uint64) error {
+	id := record.BatchID{Lane: lg.id.Lane, Seq: seq}
 	return sinks.Permanent(fmt.Errorf("batch %v comes again, but the ledger was pruned below %v, because nothing below was to come again: "+
 		"it is not applied; %s, or stop the node and tell the log that the sink has it (`forebay wal repair --sink-has %s=%v`)",
-		id, record.BatchID{Lane: id.Lane, Seq: below}, g.elsewhere(), g.id.Sink, id))
+		id, record.BatchID{Lane: id.Lane, Seq: below}, lg.elsewhere(), lg.id.Sink, id))
 }
 
 func (l *layout) elsewhere() string { return sinks.Elsewhere(l.traits.Elsewhere) }
 
 // enter adds a batch to the ledger.
-func (g *ledger) enter(ctx context.Context, tx Querier, seq uint64, rows int64) error {
-	return tx.Exec(ctx, `INSERT INTO `+g.own("ledger")+` (target, log_id, lane, seq, gateway, sink, term, at, `+g.dialect.Quote("rows")+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
-		append(g.withLane(), int64(seq), g.id.Gateway, g.id.Sink, int64(g.id.Term), time.Now().UnixMilli(), rows)...)
+func (lg *ledger) enter(ctx context.Context, tx Querier, seq uint64, rows int64) error {
+	return tx.Exec(ctx, `INSERT INTO `+lg.own("ledger")+` (target, log_id, lane, seq, gateway, sink, term, at, `+lg.dialect.Quote("rows")+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+		append(lg.withLane(), int64(seq), lg.id.Gateway, lg.id.Sink, int64(lg.id.Term), time.Now().UnixMilli(), rows)...)
 }
 
 // advance records a batch as applied in the lane's row, and prunes the ledger. The lane's row is
 // enough to prove the progress. So the database does not look restored if somebody deletes more
 // of the ledger.
-func (g *ledger) advance(ctx context.Context, tx Querier, lane laneRow, seq uint64, known progress) error {
+func (lg *ledger) advance(ctx context.Context, tx Querier, lane laneRow, seq uint64, known progress) error {
 	before := lane.pruned
 	lane.applied, lane.next, lane.pruned = max(lane.applied, seq), max(lane.next, known.next), max(lane.pruned, known.oldest)
-	if err := g.writeLane(ctx, tx, lane); err != nil || lane.pruned == before {
+	if err := lg.writeLane(ctx, tx, lane); err != nil || lane.pruned == before {
 		return err
 	}
-	return tx.Exec(ctx, `DELETE FROM `+g.own("ledger")+ofLane+` AND seq < ?`, append(g.withLane(), int64(lane.pruned))...)
+	return tx.Exec(ctx, `DELETE FROM `+lg.own("ledger")+ofLane+` AND seq < ?`, append(lg.withLane(), int64(lane.pruned))...)
 }
 
 // commitFlushed commits, and makes earlier commits durable too.

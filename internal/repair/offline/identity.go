@@ -21,15 +21,15 @@ var errUnreadLane = errors.New("the lane's log cannot be read to its end")
 
 // restoreIdentity makes a new node.json if it is lost or damaged, and prints the next steps.
 func (r *Repair) restoreIdentity(ctx context.Context) error {
-	dir, whose := r.dataDir(), *cmp.Or(r.Whose, &Whose{})
-	done, err := restore(ctx, dir, whose, func(k uint32) (stopped.Belonging, error) {
-		b, err := belongingOf(filepath.Join(dir, "lanes", fmt.Sprint(k)))
+	dir, expected := r.dataDir(), *cmp.Or(r.ExpectedOwner, &ExpectedOwner{})
+	done, err := restore(ctx, dir, expected, func(k uint32) (stopped.Ownership, error) {
+		b, err := ownershipOf(filepath.Join(dir, "lanes", fmt.Sprint(k)))
 		if err != nil {
 			err = fmt.Errorf("%w: %w", errUnreadLane, inLane(err, k))
 		}
 		return b, err
 	})
-	if errors.Is(err, datadir.ErrForeignData) && r.Whose == nil {
+	if errors.Is(err, datadir.ErrForeignData) && r.ExpectedOwner == nil {
 		// The lane can be repaired without node.json, for example in a copied directory.
 		fmt.Fprintf(r.Err, "not made anew: %v\n", err)
 		return nil
@@ -62,13 +62,13 @@ func (r *Repair) restoreIdentity(ctx context.Context) error {
 	return nil
 }
 
-// belongingOf reads the owner and the voters of a lane. It ignores a torn tail.
-func belongingOf(dir string) (stopped.Belonging, error) {
+// ownershipOf reads the owner and the voters of a lane. It ignores a torn tail.
+func ownershipOf(dir string) (stopped.Ownership, error) {
 	lane, err := OpenLane(dir)
 	if err != nil {
-		return stopped.Belonging{}, err
+		return stopped.Ownership{}, err
 	}
-	return stopped.BelongingOf(dir, lane.first(), func(from uint64) iter.Seq2[*raft.Log, error] {
+	return stopped.OwnershipOf(dir, lane.first(), func(from uint64) iter.Seq2[*raft.Log, error] {
 		return func(yield func(*raft.Log, error) bool) {
 			for e, err := range lane.entries(from) {
 				var torn *logfile.Torn

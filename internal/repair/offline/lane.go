@@ -22,8 +22,9 @@ type Target struct {
 	// Dir is the lane's directory, and Lane its number.
 	Dir  string
 	Lane uint32
-	// Whose says whom the data directory must belong to. It is nil if no configuration was named.
-	Whose *Whose
+	// ExpectedOwner says whom the data directory must belong to. It is nil if no configuration was
+	// named.
+	ExpectedOwner *ExpectedOwner
 	// Flags lead another `forebay wal` command to the same lane. Messages quote them.
 	Flags string
 	// ConfigFlag leads another command to the node's configuration.

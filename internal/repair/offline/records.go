@@ -50,11 +50,11 @@ type RecordFunc func(index uint64, batch, sink string, r *record.Record) error
 
 // Records passes the selected records to each, in the order of the log.
 func (l *Lane) Records(what *Selection, each RecordFunc) error {
-	c := &recordReader{what: what, each: each}
+	rr := &recordReader{what: what, each: each}
 	if what.ByBatch {
-		return c.batches(l)
+		return rr.batches(l)
 	}
-	return c.entries(l.Reader)
+	return rr.entries(l.Reader)
 }
 
 // recordReader decodes blocks that come in order.
@@ -66,22 +66,22 @@ type recordReader struct {
 }
 
 // entries reads the blocks in a range of entries.
-func (c *recordReader) entries(reader *repair.Reader) error {
-	for entry, err := range reader.Entries(c.what.From) {
+func (rr *recordReader) entries(reader *repair.Reader) error {
+	for entry, err := range reader.Entries(rr.what.From) {
 		if err != nil {
 			return err
 		}
-		if c.what.To > 0 && entry.Index > c.what.To {
+		if rr.what.To > 0 && entry.Index > rr.what.To {
 			return nil
 		}
-		if err := c.entry(&entry); err != nil {
+		if err := rr.entry(&entry); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *recordReader) entry(entry *repair.Entry) error {
+func (rr *recordReader) entry(entry *repair.Entry) error {
 	if entry.Type != raft.LogCommand || len(entry.Data) == 0 {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (c *recordReader) entry(entry *repair.Entry) error {
 	switch block[0] {
 	case record.TagBlock:
 	case record.TagPart:
-		whole, done, err := c.joiner.Add(block)
+		whole, done, err := rr.joiner.Add(block)
 		if !done || err != nil {
 			return nil // an incomplete block, or one that began before From
 		}
@@ -97,18 +97,18 @@ func (c *recordReader) entry(entry *repair.Entry) error {
 	default:
 		return nil
 	}
-	return c.block(entry.Index, "", block)
+	return rr.block(entry.Index, "", block)
 }
 
 // batches reads the selected batches.
-func (c *recordReader) batches(lane *Lane) error {
+func (rr *recordReader) batches(lane *Lane) error {
 	st, err := lane.State()
 	if err != nil {
 		return fmt.Errorf("which entries make up a batch is not known: %w", err)
 	}
 	id, _ := st.Identity()
-	if c.what.MustBeKept {
-		for _, seq := range []uint64{c.what.FirstBatch, c.what.LastBatch} {
+	if rr.what.MustBeKept {
+		for _, seq := range []uint64{rr.what.FirstBatch, rr.what.LastBatch} {
 			if _, ok := st.Layout(seq); !ok {
 				return fmt.Errorf("batch %s is not kept: %s", batchID(id, seq), keptText(st))
 			}
@@ -116,19 +116,19 @@ func (c *recordReader) batches(lane *Lane) error {
 	}
 	walk := NewWalk(lane.Reader)
 	defer walk.Close()
-	for seq := st.After(max(c.what.FirstBatch, 1) - 1); seq <= min(c.what.LastBatch, st.LastSeq()); seq = st.After(seq) {
+	for seq := st.After(max(rr.what.FirstBatch, 1) - 1); seq <= min(rr.what.LastBatch, st.LastSeq()); seq = st.After(seq) {
 		info, _ := st.Batch(seq)
-		if info.CutAt < c.what.Since || info.CutAt >= c.what.Before {
+		if info.CutAt < rr.what.Since || info.CutAt >= rr.what.Before {
 			continue
 		}
-		if err := c.batchOf(walk, st, info); err != nil {
+		if err := rr.batchOf(walk, st, info); err != nil {
 			return fmt.Errorf("batch %s: %w", info.ID, err)
 		}
 	}
 	return nil
 }
 
-func (c *recordReader) batchOf(walk *Walk, st *state.State, info record.BatchInfo) error {
+func (rr *recordReader) batchOf(walk *Walk, st *state.State, info record.BatchInfo) error {
 	layout, _ := st.Layout(info.ID.Seq)
 	var records int64
 	err := layout.Blocks(walk.Fetch, func(indexes []uint64, block []byte) error {
@@ -137,7 +137,7 @@ func (c *recordReader) batchOf(walk *Walk, st *state.State, info record.BatchInf
 			return err
 		}
 		records += sum.Records
-		return c.block(indexes[len(indexes)-1], info.ID.String(), block)
+		return rr.block(indexes[len(indexes)-1], info.ID.String(), block)
 	})
 	if err == nil && records != info.Records {
 		err = fmt.Errorf("its entries hold %d records, and the state says %d", records, info.Records)
@@ -146,34 +146,34 @@ func (c *recordReader) batchOf(walk *Walk, st *state.State, info record.BatchInf
 		if err != nil || p.To == "" {
 			continue
 		}
-		err = p.Read(walk.Fetch, &c.decoder, info.ID.Lane, func(r *record.Record) error {
-			if !c.what.wants(r) || c.what.Topic != "" && !c.what.topics()(r.Topic) {
+		err = p.Read(walk.Fetch, &rr.decoder, info.ID.Lane, func(r *record.Record) error {
+			if !rr.what.wants(r) || rr.what.Topic != "" && !rr.what.topics()(r.Topic) {
 				return nil
 			}
-			return c.each(p.Index, info.ID.String(), p.To, r)
+			return rr.each(p.Index, info.ID.String(), p.To, r)
 		})
 	}
 	return err
 }
 
 // block passes on the selected records of one block.
-func (c *recordReader) block(index uint64, batch string, block []byte) error {
-	if err := c.decoder.Open(block, c.what.topics()); err != nil {
+func (rr *recordReader) block(index uint64, batch string, block []byte) error {
+	if err := rr.decoder.Open(block, rr.what.topics()); err != nil {
 		return fmt.Errorf("entry %d: %w", index, err)
 	}
 	var r record.Record
 	for {
-		ok, err := c.decoder.Next(&r)
+		ok, err := rr.decoder.Next(&r)
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", index, err)
 		}
 		if !ok {
 			return nil
 		}
-		if !c.what.wants(&r) {
+		if !rr.what.wants(&r) {
 			continue
 		}
-		if err := c.each(index, batch, "", &r); err != nil {
+		if err := rr.each(index, batch, "", &r); err != nil {
 			return err
 		}
 	}

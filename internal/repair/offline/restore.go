@@ -25,9 +25,9 @@ type restored struct {
 	Recovering bool
 }
 
-// Whose says whom a data directory must belong to. An empty name is taken from the log. Member
-// says that the node's configuration has a cluster.
-type Whose struct {
+// ExpectedOwner says whom a data directory must belong to. An empty name is taken from the log.
+// Member says that the node's configuration has a cluster.
+type ExpectedOwner struct {
 	Node, Gateway string
 	Member        bool
 }
@@ -35,7 +35,7 @@ type Whose struct {
 // restore makes a new node.json for a stopped node if the file is lost or damaged. It returns
 // nil, nil if the file is whole. look reads one lane's directory. ../../datadir/DESIGN.md argues
 // what the new file may say.
-func restore(ctx context.Context, dir string, whose Whose, look func(lane uint32) (stopped.Belonging, error)) (*restored, error) {
+func restore(ctx context.Context, dir string, expected ExpectedOwner, look func(lane uint32) (stopped.Ownership, error)) (*restored, error) {
 	lost, err := datadir.OpenLost(ctx, dir)
 	if lost == nil {
 		return nil, err
@@ -45,7 +45,7 @@ func restore(ctx context.Context, dir string, whose Whose, look func(lane uint32
 	if lost.Damaged {
 		done.Was = "it is damaged"
 	}
-	id, err := done.identity(dir, whose, lost, look)
+	id, err := done.identity(dir, expected, lost, look)
 	if err != nil {
 		return nil, err
 	}
@@ -57,33 +57,33 @@ func restore(ctx context.Context, dir string, whose Whose, look func(lane uint32
 
 // identity reads the copy of node.json. If that is lost, too, it derives the identity from the
 // lanes.
-func (r *restored) identity(dir string, whose Whose, lost *datadir.Lost, look func(uint32) (stopped.Belonging, error)) (datadir.Identity, error) {
+func (r *restored) identity(dir string, expected ExpectedOwner, lost *datadir.Lost, look func(uint32) (stopped.Ownership, error)) (datadir.Identity, error) {
 	id, copied, err := lost.Copy()
 	switch {
 	case err != nil:
 		return id, err
 	case copied:
 		r.Copied = true
-		if whose.Node != "" {
-			err = id.Belongs(dir, whose.Node, whose.Gateway)
+		if expected.Node != "" {
+			err = id.Belongs(dir, expected.Node, expected.Gateway)
 		}
 		return id, err
 	}
-	found := map[uint32]stopped.Belonging{}
+	found := map[uint32]stopped.Ownership{}
 	for _, k := range lost.Lanes {
 		if found[k], err = look(k); err != nil {
 			return id, fmt.Errorf("node.json is lost, and lane %d does not tell who votes on it: %w", k, err)
 		}
 	}
-	id, r.Others, err = identityBy(dir, whose, found)
+	id, r.Others, err = identityBy(dir, expected, found)
 	r.Recovering = id.Recovering
 	return id, err
 }
 
 // identityBy derives the identity of a directory from its lanes. It does no I/O, but may draw a
 // new incarnation.
-func identityBy(dir string, whose Whose, lanes map[uint32]stopped.Belonging) (id datadir.Identity, others []string, err error) {
-	id = datadir.Identity{Version: datadir.Version, Node: whose.Node, Gateway: whose.Gateway, Lanes: slices.Sorted(maps.Keys(lanes))}
+func identityBy(dir string, expected ExpectedOwner, lanes map[uint32]stopped.Ownership) (id datadir.Identity, others []string, err error) {
+	id = datadir.Identity{Version: datadir.Version, Node: expected.Node, Gateway: expected.Gateway, Lanes: slices.Sorted(maps.Keys(lanes))}
 	for _, k := range id.Lanes {
 		found := lanes[k]
 		if id.Node == "" {
@@ -138,10 +138,10 @@ func identityBy(dir string, whose Whose, lanes map[uint32]stopped.Belonging) (id
 			id.Lanes = append(id.Lanes, k)
 		}
 	}
-	if id.Cluster <= 1 && !whose.Member {
+	if id.Cluster <= 1 && !expected.Member {
 		id.Cluster = 0 // a node by itself
 	}
-	id.Alone = id.Cluster > 0 && !whose.Member && alone == len(id.Lanes) &&
+	id.Alone = id.Cluster > 0 && !expected.Member && alone == len(id.Lanes) &&
 		!slices.ContainsFunc(id.Lanes, func(k uint32) bool { return len(lanes[k].Members) != 1 })
 	return id, others, nil
 }

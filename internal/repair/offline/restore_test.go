@@ -18,14 +18,14 @@ func TestWhatTheLanesSayOfTheirNode(t *testing.T) {
 	voter := func(node string, in [16]byte) peer.Server {
 		return peer.Server{Identity: peer.Identity{Node: node, Incarnation: in}, Voter: true}
 	}
-	lane := func(lanes uint32, members ...peer.Server) stopped.Belonging {
-		return stopped.Belonging{Node: "n1", Gateway: "g", Lanes: lanes, Members: members}
+	lane := func(lanes uint32, members ...peer.Server) stopped.Ownership {
+		return stopped.Ownership{Node: "n1", Gateway: "g", Lanes: lanes, Members: members}
 	}
 	alone, three := lane(1, voter("n1", ours)), lane(3, voter("n1", ours), voter("n2", theirs), voter("n3", theirs))
-	all := Whose{Node: "n1", Gateway: "g"}
+	all := ExpectedOwner{Node: "n1", Gateway: "g"}
 	for name, c := range map[string]struct {
-		whose      Whose
-		lanes      []stopped.Belonging
+		expected   ExpectedOwner
+		lanes      []stopped.Ownership
 		same       bool // the incarnation is that of the log
 		cluster    uint32
 		has        []uint32
@@ -33,28 +33,28 @@ func TestWhatTheLanesSayOfTheirNode(t *testing.T) {
 		recovering bool
 		fails      string
 	}{
-		"a node by itself":              {all, []stopped.Belonging{alone}, true, 0, []uint32{0}, "", false, ""},
-		"one that is to get others":     {Whose{"n1", "g", true}, []stopped.Belonging{alone}, true, 1, []uint32{0}, "", false, ""},
-		"with no configuration":         {Whose{}, []stopped.Belonging{alone}, true, 0, []uint32{0}, "", false, ""},
-		"of 0.1, without incarnations":  {all, []stopped.Belonging{lane(1, voter("n1", [16]byte{}))}, false, 0, []uint32{0}, "", false, ""},
-		"killed before it had a log":    {all, []stopped.Belonging{{Node: "n1"}}, false, 0, []uint32{0}, "", false, ""},
-		"one of three":                  {all, []stopped.Belonging{three, three, three}, false, 3, []uint32{0, 1, 2}, "n2 n3", false, ""},
-		"which lacks a lane":            {all, []stopped.Belonging{three, three}, false, 3, []uint32{0, 1}, "n2 n3", false, ""},
-		"which was taken out":           {all, []stopped.Belonging{lane(1, voter("n2", theirs))}, false, 1, []uint32{0}, "n2", false, ""},
-		"the last of three":             {all, []stopped.Belonging{lane(2, voter("n1", ours)), lane(2, voter("n1", ours))}, true, 2, []uint32{0, 1}, "", false, ""},
-		"the last, which lacks a lane":  {all, []stopped.Belonging{lane(2, voter("n1", ours))}, true, 2, []uint32{0, 1}, "", false, ""},
-		"a recovery that did not end":   {all, []stopped.Belonging{lane(3, voter("n1", ours)), three, three}, true, 3, []uint32{0, 1, 2}, "n2 n3", true, ""},
-		"of another node":               {Whose{"n2", "g", false}, []stopped.Belonging{alone}, false, 0, nil, "", false, `belongs to node "n1", this is node "n2"`},
-		"of another gateway":            {Whose{"n1", "h", false}, []stopped.Belonging{alone}, false, 0, nil, "", false, `belongs to gateway "g", this is gateway "h"`},
-		"put together from two nodes'":  {Whose{}, []stopped.Belonging{alone, {Node: "n2", Gateway: "g"}}, false, 0, nil, "", false, `belongs to node "n2", this is node "n1"`},
-		"with nothing that tells whose": {Whose{}, []stopped.Belonging{{Gateway: "g"}}, false, 0, nil, "", false, "name the node's configuration, with -c"},
+		"a node by itself":              {all, []stopped.Ownership{alone}, true, 0, []uint32{0}, "", false, ""},
+		"one that is to get others":     {ExpectedOwner{"n1", "g", true}, []stopped.Ownership{alone}, true, 1, []uint32{0}, "", false, ""},
+		"with no configuration":         {ExpectedOwner{}, []stopped.Ownership{alone}, true, 0, []uint32{0}, "", false, ""},
+		"of 0.1, without incarnations":  {all, []stopped.Ownership{lane(1, voter("n1", [16]byte{}))}, false, 0, []uint32{0}, "", false, ""},
+		"killed before it had a log":    {all, []stopped.Ownership{{Node: "n1"}}, false, 0, []uint32{0}, "", false, ""},
+		"one of three":                  {all, []stopped.Ownership{three, three, three}, false, 3, []uint32{0, 1, 2}, "n2 n3", false, ""},
+		"which lacks a lane":            {all, []stopped.Ownership{three, three}, false, 3, []uint32{0, 1}, "n2 n3", false, ""},
+		"which was taken out":           {all, []stopped.Ownership{lane(1, voter("n2", theirs))}, false, 1, []uint32{0}, "n2", false, ""},
+		"the last of three":             {all, []stopped.Ownership{lane(2, voter("n1", ours)), lane(2, voter("n1", ours))}, true, 2, []uint32{0, 1}, "", false, ""},
+		"the last, which lacks a lane":  {all, []stopped.Ownership{lane(2, voter("n1", ours))}, true, 2, []uint32{0, 1}, "", false, ""},
+		"a recovery that did not end":   {all, []stopped.Ownership{lane(3, voter("n1", ours)), three, three}, true, 3, []uint32{0, 1, 2}, "n2 n3", true, ""},
+		"of another node":               {ExpectedOwner{"n2", "g", false}, []stopped.Ownership{alone}, false, 0, nil, "", false, `belongs to node "n1", this is node "n2"`},
+		"of another gateway":            {ExpectedOwner{"n1", "h", false}, []stopped.Ownership{alone}, false, 0, nil, "", false, `belongs to gateway "g", this is gateway "h"`},
+		"put together from two nodes'":  {ExpectedOwner{}, []stopped.Ownership{alone, {Node: "n2", Gateway: "g"}}, false, 0, nil, "", false, `belongs to node "n2", this is node "n1"`},
+		"with nothing that tells whose": {ExpectedOwner{}, []stopped.Ownership{{Gateway: "g"}}, false, 0, nil, "", false, "name the node's configuration, with -c"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found := map[uint32]stopped.Belonging{}
+			found := map[uint32]stopped.Ownership{}
 			for k, b := range c.lanes {
 				found[uint32(k)] = b
 			}
-			id, others, err := identityBy("data", c.whose, found)
+			id, others, err := identityBy("data", c.expected, found)
 			if c.fails != "" {
 				if !errors.Is(err, datadir.ErrForeignData) || !strings.Contains(err.Error(), c.fails) {
 					t.Errorf("got %v, want %q", err, c.fails)

@@ -1,7 +1,7 @@
 // Package stopped reads and repairs what a lane has besides its log, without running the lane.
 // That is the state, the members, and Raft's term and vote.
 //
-//   - [SnapshotFiles], [Rebuild], [BelongingOf] and [StableFile.Check] change nothing. A node may
+//   - [SnapshotFiles], [Rebuild], [OwnershipOf] and [StableFile.Check] change nothing. A node may
 //     run on the directory. But only that node can then read its term and vote.
 //   - [StableFile.Renew] replaces a lost term and vote, if the node is the only voter.
 //   - [Recover] makes the node the only voter, after the other nodes are lost.

@@ -13,8 +13,8 @@ import (
 	"forebay/replicate/peer"
 )
 
-// Belonging names the owner and the voters of a lane, as its directory records them.
-type Belonging struct {
+// Ownership names the owner and the voters of a lane, as its directory records them.
+type Ownership struct {
 	// Node is the node whose term and vote lie here, or "" if they cannot be read.
 	Node string
 	// Gateway and Lanes come from the log. They are zero if the lane was never led.
@@ -25,9 +25,9 @@ type Belonging struct {
 }
 
 // Alone reports whether node is the lane's only voter, and returns that voter's identity.
-func (b *Belonging) Alone(node string) (who peer.Identity, alone bool) {
+func (o *Ownership) Alone(node string) (who peer.Identity, alone bool) {
 	voters := 0
-	for _, m := range b.Members {
+	for _, m := range o.Members {
 		if m.Voter {
 			voters++
 			who = m.Identity
@@ -36,16 +36,16 @@ func (b *Belonging) Alone(node string) (who peer.Identity, alone bool) {
 	return who, voters == 1 && who.Node == node
 }
 
-// BelongingOf reads a lane's directory without running the lane, and changes nothing. first and
+// OwnershipOf reads a lane's directory without running the lane, and changes nothing. first and
 // entries are as for Rebuild. entries must end without an error at the end of the log.
-func BelongingOf(dir string, first uint64, entries Entries) (b Belonging, err error) {
+func OwnershipOf(dir string, first uint64, entries Entries) (o Ownership, err error) {
 	files, err := SnapshotFiles(dir)
 	if err != nil {
-		return b, err
+		return o, err
 	}
 	for _, f := range files {
 		if f.Err == nil {
-			b.Members = peer.ServersOf(f.configuration)
+			o.Members = peer.ServersOf(f.configuration)
 			break // the newest, which Rebuild starts from
 		}
 	}
@@ -53,7 +53,7 @@ func BelongingOf(dir string, first uint64, entries Entries) (b Belonging, err er
 		return func(yield func(*raft.Log, error) bool) {
 			for e, err := range entries(from) {
 				if err == nil && e.Type == raft.LogConfiguration && len(e.Data) > 0 {
-					b.Members = peer.ServersOf(raft.DecodeConfiguration(e.Data))
+					o.Members = peer.ServersOf(raft.DecodeConfiguration(e.Data))
 				}
 				if !yield(e, err) {
 					return
@@ -62,15 +62,15 @@ func BelongingOf(dir string, first uint64, entries Entries) (b Belonging, err er
 		}
 	})
 	if err != nil {
-		return b, err
+		return o, err
 	}
 	if id, formed := st.Identity(); formed {
-		b.Gateway, b.Lanes = id.Gateway, id.Lanes
+		o.Gateway, o.Lanes = id.Gateway, id.Lanes
 	}
 	found, err := lanefile.CheckStable(filepath.Join(dir, lanefile.StableName), 10*time.Millisecond)
 	if errors.Is(err, lanefile.ErrInUse) {
-		return b, err
+		return o, err
 	}
-	b.Node = found.Node() // empty if the file is damaged; Check reports that
-	return b, nil
+	o.Node = found.Node() // empty if the file is damaged; Check reports that
+	return o, nil
 }
