@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"forebay/internal/config"
+	"forebay/internal/node"
 	"forebay/internal/terminal"
 )
 
@@ -91,8 +92,9 @@ func TestTheLogHoldsNoQuoteAndNoControlCharacter(t *testing.T) {
 	const text = "int(‹hunter2›) " + hostileText
 	for _, format := range []string{"text", "json"} {
 		var log bytes.Buffer
-		logger := newLogger(terminal.NewEscaper(&log), config.Node{LogLevel: "info", LogFormat: format})
-		logger.With("before", text).WithGroup("in").Error(text, "error", errors.New(text), "list", []string{text}, "cut", "‹hunter2", "last", 1)
+		programLog := node.NewProgramLog(terminal.NewEscaper(&log), config.Node{LogLevel: "info", LogFormat: format})
+		programLog.Logger.With("before", text).WithGroup("in").Error(text, "error", errors.New(text), "list", []string{text}, "cut", "‹hunter2", "last", 1)
+		programLog.Close()
 		line := log.String()
 		if strings.Contains(line, "hunter2") || strings.Count(line, "int(‹…›)") != 4 || !strings.Contains(line, "last") || format == "json" && !json.Valid(log.Bytes()) {
 			t.Errorf("%s: %s", format, line)
