@@ -1,7 +1,7 @@
 package main
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -23,7 +23,10 @@ func (p *program) batchesCommand() *cobra.Command {
 		Short: "The batches that the log holds, newest first",
 		Args:  exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			pages, err := batchPages(c.Context(), r.client(), &only, before, limit)
+			pages, err := r.client().BatchPages(c.Context(), only.selected(), before, limit)
+			if ambiguous, ok := errors.AsType[*admin.AmbiguousBatchError](err); ok {
+				return usageError{fmt.Errorf("--before goes with --lane: %w", ambiguous)}
+			}
 			if err != nil {
 				return err
 			}
@@ -49,35 +52,6 @@ func (p *program) batchesCommand() *cobra.Command {
 	c.Flags().IntVar(&limit, "limit", 20, "how many, at most 1000")
 	c.Flags().Uint64Var(&before, "before", 0, "only batches below this sequence number; each lane has its own numbers")
 	return c
-}
-
-// batchPages asks for one page of batches from each selected lane.
-func batchPages(ctx context.Context, client *admin.Client, only *laneFlag, before uint64, limit int) ([]admin.BatchPage, error) {
-	lanes := []uint32{only.lane}
-	if !only.given {
-		status, err := client.Status(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if len(status.Lanes) > 1 {
-			if before > 0 {
-				return nil, usageError{fmt.Errorf("--before goes with --lane: each of the %d lanes numbers its own batches", len(status.Lanes))}
-			}
-			lanes = lanes[:0]
-			for _, l := range status.Lanes {
-				lanes = append(lanes, l.Lane)
-			}
-		}
-	}
-	var pages []admin.BatchPage
-	for _, lane := range lanes {
-		page, err := client.Batches(ctx, lane, before, limit)
-		if err != nil {
-			return nil, err
-		}
-		pages = append(pages, page)
-	}
-	return pages, nil
 }
 
 func batchTable(t *terminal.Table, batches []admin.Batch) {

@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 	"runtime"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"forebay/internal/config"
 	"forebay/internal/node"
-	"forebay/sinks"
 	"forebay/sinks/kinds"
 )
 
@@ -126,7 +124,7 @@ func (p *program) configExampleCommand() *cobra.Command {
 			if len(args) == 0 {
 				return output.write(p.out, names, "%s\n", strings.Join(names, "\n"))
 			}
-			kind, found := kindCalled(args[0])
+			kind, found := kinds.Find(args[0])
 			if !found {
 				return usageError{fmt.Errorf("this version has no kind of sink %q: it has %s", args[0], strings.Join(names, ", "))}
 			}
@@ -135,19 +133,6 @@ func (p *program) configExampleCommand() *cobra.Command {
 	}
 	output.register(c)
 	return c
-}
-
-// kindCalled finds a kind by its name, or else by the name that another tool has for it.
-func kindCalled(name string) (sinks.Kind, bool) {
-	all, name := kinds.All(), strings.ToLower(name)
-	i := slices.IndexFunc(all, func(k sinks.Kind) bool { return k.Name == name })
-	if i < 0 {
-		i = slices.IndexFunc(all, func(k sinks.Kind) bool { return slices.Contains(k.Aliases, name) })
-	}
-	if i < 0 {
-		return sinks.Kind{}, false
-	}
-	return all[i], true
 }
 
 func (p *program) configShowCommand() *cobra.Command {

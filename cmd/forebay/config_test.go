@@ -38,7 +38,7 @@ topics = ["clicks"]
 			}
 		}
 		for _, alias := range kind.Aliases {
-			if _, found := kindCalled(alias); !found {
+			if _, found := kinds.Find(alias); !found {
 				t.Errorf("%s is not found as %s", kind.Name, alias)
 			}
 		}

@@ -48,6 +48,14 @@ func (f *laneFlag) flag() string {
 	return fmt.Sprintf("--lane %d ", f.lane)
 }
 
+// selected returns the lane, or nil for all lanes.
+func (f *laneFlag) selected() *uint32 {
+	if !f.given {
+		return nil
+	}
+	return &f.lane
+}
+
 func (f *laneFlag) wants(lane uint32) bool { return !f.given || f.lane == lane }
 
 // of returns the selected lanes of a status.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,17 +32,13 @@ func (f *listFlags) register(c *cobra.Command) {
 
 func (f *listFlags) page() (admin.Page, error) {
 	page := admin.Page{Limit: f.limit}
-	if f.only.given {
-		page.Lane = &f.only.lane
-	}
+	page.Lane = f.only.selected()
 	if f.after != "" {
 		var err error
 		if page.After, err = admin.ParsePlace(f.after); err != nil {
 			return page, usageError{fmt.Errorf("--after %q: %w", f.after, err)}
 		}
-		if page.Limit == 0 {
-			page.Limit = admin.DefaultPage
-		}
+		page.Limit = cmp.Or(page.Limit, admin.DefaultPage)
 	}
 	return page, nil
 }

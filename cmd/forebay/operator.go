@@ -129,15 +129,7 @@ data directory is lost.`,
 			if len(args) == 3 {
 				return client.ReplaceMember(ctx, args[0], args[1], args[2])
 			}
-			cluster, err := client.Cluster(ctx)
-			if err != nil {
-				return admin.Change{}, err
-			}
-			old, err := cluster.Member(args[0])
-			if err != nil {
-				return admin.Change{}, err
-			}
-			return client.ReplaceMember(ctx, old.Node, old.Node, old.Address)
+			return client.ReplaceInPlace(ctx, args[0])
 		},
 		goal: func(args []string) admin.Goal {
 			if len(args) == 1 || args[0] == args[1] {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -36,7 +35,7 @@ After a change of the mapping in the file, run "forebay sinks resume NAME" first
 			}
 			client, requests := r.client(), admin.RedrivesOf(ids)
 			if all {
-				if requests, err = redrivesOfAll(c.Context(), client, &lane, sink); err != nil {
+				if requests, err = client.RedrivesOfAll(c.Context(), lane.selected(), sink); err != nil {
 					return err
 				}
 			}
@@ -55,19 +54,4 @@ After a change of the mapping in the file, run "forebay sinks resume NAME" first
 	c.Flags().BoolVar(&all, "all", false, "all records that are parked now")
 	c.Flags().StringVar(&sink, "sink", "", "with --all, only the records of the sink `NAME`")
 	return c
-}
-
-// redrivesOfAll returns a request for each selected lane.
-func redrivesOfAll(ctx context.Context, client *admin.Client, only *laneFlag, sink string) ([]admin.Redrive, error) {
-	requests := []admin.Redrive{{Lane: only.lane, All: true, Sink: sink}}
-	if only.given {
-		return requests, nil
-	}
-	status, err := client.Status(ctx)
-	for _, l := range status.Lanes {
-		if l.Lane != 0 {
-			requests = append(requests, admin.Redrive{Lane: l.Lane, All: true, Sink: sink})
-		}
-	}
-	return requests, err
 }

@@ -67,16 +67,7 @@ func askLimits(c *cobra.Command, client *admin.Client, request admin.LimitReques
 	if request.MaxRate != nil || request.Clear {
 		return client.LimitRate(c.Context(), request)
 	}
-	limits := admin.RateLimits{Limits: []admin.RateLimit{}}
-	status, err := client.Status(c.Context())
-	if status.Config != nil {
-		for _, l := range status.Config.Limits {
-			if request.Receiver == "" || request.Receiver == l.Receiver {
-				limits.Limits = append(limits.Limits, l)
-			}
-		}
-	}
-	return limits, err
+	return client.RateLimits(c.Context(), request.Receiver)
 }
 
 // overrideLines shows the limits that override the file. c may be nil.

@@ -83,6 +83,19 @@ func (c *Client) ReplaceMember(ctx context.Context, old, node, address string) (
 	return c.change(ctx, "replace", MemberReplacement{old, node, address})
 }
 
+// ReplaceInPlace replaces a member with a node of the same name and address.
+func (c *Client) ReplaceInPlace(ctx context.Context, node string) (Change, error) {
+	cluster, err := c.Cluster(ctx)
+	if err != nil {
+		return Change{}, err
+	}
+	old, err := cluster.Member(node)
+	if err != nil {
+		return Change{}, err
+	}
+	return c.ReplaceMember(ctx, old.Node, old.Node, old.Address)
+}
+
 // TransferLead moves a lane's lead. If to is "", the cluster chooses the node.
 func (c *Client) TransferLead(ctx context.Context, lane uint32, to string) (Change, error) {
 	return c.change(ctx, "transfer", LeadTransfer{&lane, to})

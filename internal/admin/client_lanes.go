@@ -14,6 +14,50 @@ import (
 
 // The API works on one lane at a time. This file does the same work for all lanes.
 
+// selectLanes returns all lanes, or just *only if that is set. Every gateway has lane 0.
+func (c *Client) selectLanes(ctx context.Context, only *uint32) ([]uint32, error) {
+	if only != nil {
+		return []uint32{*only}, nil
+	}
+	status, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	lanes := []uint32{0}
+	for _, l := range status.Lanes {
+		if l.Lane != 0 {
+			lanes = append(lanes, l.Lane)
+		}
+	}
+	return lanes, nil
+}
+
+// AmbiguousBatchError reports a batch number without a lane, in a gateway with several lanes.
+type AmbiguousBatchError struct{ Lanes int }
+
+func (e *AmbiguousBatchError) Error() string {
+	return fmt.Sprintf("each of the %d lanes numbers its own batches", e.Lanes)
+}
+
+// BatchPages returns one page of batches from each lane. If only is not nil, it selects one lane.
+// If before is set and several lanes are selected, the error is an *AmbiguousBatchError.
+func (c *Client) BatchPages(ctx context.Context, only *uint32, before uint64, limit int) ([]BatchPage, error) {
+	lanes, err := c.selectLanes(ctx, only)
+	if err != nil {
+		return nil, err
+	}
+	if before > 0 && len(lanes) > 1 {
+		return nil, &AmbiguousBatchError{Lanes: len(lanes)}
+	}
+	pages := make([]BatchPage, len(lanes))
+	for i, lane := range lanes {
+		if pages[i], err = c.Batches(ctx, lane, before, limit); err != nil {
+			return nil, err
+		}
+	}
+	return pages, nil
+}
+
 // MergedBatches is a page of batches from several lanes. Older tells where each lane continues.
 type MergedBatches struct {
 	Batches []Batch        `json:"batches"`

@@ -49,6 +49,16 @@ func RedrivesOf(ids []Place) (requests []Redrive) {
 	return requests
 }
 
+// RedrivesOfAll returns the requests that redrive all parked records, one for each lane. If only
+// is not nil, it selects one lane. If sink is not empty, it selects one sink.
+func (c *Client) RedrivesOfAll(ctx context.Context, only *uint32, sink string) (requests []Redrive, err error) {
+	lanes, err := c.selectLanes(ctx, only)
+	for _, lane := range lanes {
+		requests = append(requests, Redrive{Lane: lane, All: true, Sink: sink})
+	}
+	return requests, err
+}
+
 // RedriveParkedInLanes makes the requests one after the other, and adds up the answers. After an
 // error, the earlier requests are done.
 func (c *Client) RedriveParkedInLanes(ctx context.Context, requests []Redrive) (sum Redriven, err error) {

@@ -245,3 +245,17 @@ func (c *Client) ConfigHistory(ctx context.Context) ([]ConfigEvent, error) {
 func (c *Client) LimitRate(ctx context.Context, r LimitRequest) (RateLimits, error) {
 	return call[RateLimits](ctx, c, http.MethodPost, "/api/v1/receiver/limit", r)
 }
+
+// RateLimits returns the limits in force for one receiver, or for all if receiver is empty.
+func (c *Client) RateLimits(ctx context.Context, receiver string) (RateLimits, error) {
+	limits := RateLimits{Limits: []RateLimit{}}
+	status, err := c.Status(ctx)
+	if status.Config != nil {
+		for _, l := range status.Config.Limits {
+			if receiver == "" || receiver == l.Receiver {
+				limits.Limits = append(limits.Limits, l)
+			}
+		}
+	}
+	return limits, err
+}

@@ -5,6 +5,9 @@
 package kinds
 
 import (
+	"slices"
+	"strings"
+
 	"forebay/sinks"
 	"forebay/sinks/file"
 	"forebay/sinks/kafka"
@@ -35,4 +38,17 @@ func Planned() []string {
 	return []string{
 		"hdfs", "webhdfs", "clickhouse", "opensearch", "webhook", "iceberg",
 	}
+}
+
+// Find looks a kind up by its name, or else by the name that another tool has for it.
+func Find(name string) (sinks.Kind, bool) {
+	all, name := All(), strings.ToLower(name)
+	i := slices.IndexFunc(all, func(k sinks.Kind) bool { return k.Name == name })
+	if i < 0 {
+		i = slices.IndexFunc(all, func(k sinks.Kind) bool { return slices.Contains(k.Aliases, name) })
+	}
+	if i < 0 {
+		return sinks.Kind{}, false
+	}
+	return all[i], true
 }
