@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"forebay/internal/record"
 )
@@ -25,7 +24,7 @@ const (
 
 // target returns the sink that gets the dead letters, or "" if the policy sends none.
 func (p Policy) target() string {
-	if name, ok := strings.CutPrefix(string(p), "sink:"); ok {
+	if name, ok := record.DeadLetterSink(string(p)); ok {
 		return name
 	}
 	return ""

@@ -92,21 +92,6 @@ func truncationDoubt(end int64) string {
 	return fmt.Sprintf("Kafka may have written new records since it lost its end, so records below offset %d may never have been read", end)
 }
 
-func reasonText(r record.AdvanceReason) string {
-	switch r {
-	case record.AdvanceControl:
-		return "control"
-	case record.AdvanceExpired:
-		return "expired"
-	case record.AdvanceTruncated:
-		return "truncated"
-	case record.AdvanceSkipped:
-		return "skipped"
-	default:
-		return "unknown"
-	}
-}
-
 // applyPolicy compares each partition's next offset with Kafka's range. It advances those that are
 // out of range if the policy allows that. It returns the others that are out of range.
 func (r *Receiver) applyPolicy(
@@ -131,7 +116,7 @@ func (r *Receiver) applyPolicy(
 			excluded[p] = o
 			if seen[p] == nil {
 				r.logger.Warn("partition is out of range and kept out",
-					"topic", p.topic, "partition", p.partition, "reason", reasonText(o.reason),
+					"topic", p.topic, "partition", p.partition, "reason", o.reason.String(),
 					"next", o.next, "oldest", o.oldest, "end", o.newest)
 			}
 			continue
@@ -159,7 +144,7 @@ func (r *Receiver) advancePast(ctx context.Context, k *kafka, gaps ...record.Adv
 			return fmt.Errorf("recording the gap in %s: %w", p, err)
 		}
 		r.reportGap(p, a)
-		r.note(fmt.Sprintf("gap in %s: %s, from offset %d on to %d", p, reasonText(a.Reason), a.Base, a.Next))
+		r.note(fmt.Sprintf("gap in %s: %s, from offset %d on to %d", p, a.Reason, a.Base, a.Next))
 		if a.Reason == record.AdvanceTruncated && a.Next > 0 {
 			r.warnOfDoubt(p, truncationDoubt(a.Next))
 		}
@@ -169,7 +154,7 @@ func (r *Receiver) advancePast(ctx context.Context, k *kafka, gaps ...record.Adv
 
 // reportGap counts and logs a recorded gap.
 func (r *Receiver) reportGap(p key, a record.Advance) {
-	reason := reasonText(a.Reason)
+	reason := a.Reason.String()
 	r.metrics.gaps.WithLabelValues(reason).Inc()
 	r.metrics.skipped.WithLabelValues(reason).Add(float64(max(a.Next-a.Base, a.Base-a.Next)))
 	r.logger.Warn("gap recorded",

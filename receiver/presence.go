@@ -40,9 +40,16 @@ func (i identity) before(other identity) bool {
 	return i.Formed < other.Formed || i.Formed == other.Formed && i.Log < other.Log
 }
 
-// gatewayOf takes the gateway's name from an instance id, "<gateway>-lane-<k>".
+const laneInfix = "-lane-"
+
+// InstanceID returns the static member name of a gateway's lane, "<gateway>-lane-<k>".
+func InstanceID(gateway string, lane uint32) string {
+	return fmt.Sprintf("%s%s%d", gateway, laneInfix, lane)
+}
+
+// gatewayOf takes the gateway's name from an [InstanceID].
 func gatewayOf(instance string) string {
-	if i := strings.LastIndex(instance, "-lane-"); i >= 0 {
+	if i := strings.LastIndex(instance, laneInfix); i >= 0 {
 		return instance[:i]
 	}
 	return ""

@@ -35,7 +35,7 @@ func (f *listFlags) page() (admin.Page, error) {
 	page.Lane = f.only.selected()
 	if f.after != "" {
 		var err error
-		if page.After, err = admin.ParsePlace(f.after); err != nil {
+		if page.After, err = admin.ParsePlace(f.after, 0); err != nil {
 			return page, usageError{fmt.Errorf("--after %q: %w", f.after, err)}
 		}
 		page.Limit = cmp.Or(page.Limit, admin.DefaultPage)

@@ -135,17 +135,8 @@ func (p *program) parkedDiscardCommand() *cobra.Command {
 func parkedIDs(args []string, lane *laneFlag) ([]admin.Place, error) {
 	var ids []admin.Place
 	for _, arg := range args {
-		at := admin.Place{Lane: lane.lane}
-		number := arg
-		if prefix, rest, several := strings.Cut(arg, "-"); several {
-			n, err := strconv.ParseUint(prefix, 10, 32)
-			if err != nil || lane.given && lane.lane != uint32(n) {
-				rest = "" // so that the ID is refused below
-			}
-			at.Lane, number = uint32(n), rest
-		}
-		var err error
-		if at.At, err = strconv.ParseUint(number, 10, 64); err != nil {
+		at, err := admin.ParsePlace(arg, lane.lane)
+		if err != nil || !lane.wants(at.Lane) {
 			return nil, usageError{fmt.Errorf("%q is no ID of a parked record (see `forebay parked list`)", arg)}
 		}
 		ids = append(ids, at)

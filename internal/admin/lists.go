@@ -24,11 +24,11 @@ type Place struct {
 // String gives "LANE-AT".
 func (p Place) String() string { return fmt.Sprintf("%d-%d", p.Lane, p.At) }
 
-// ParsePlace reads "LANE-AT", or "AT" for lane 0.
-func ParsePlace(text string) (Place, error) {
+// ParsePlace reads "LANE-AT", or "AT" for a place in defaultLane.
+func ParsePlace(text string, defaultLane uint32) (Place, error) {
 	lane, at, both := strings.Cut(text, "-")
 	if !both {
-		lane, at = "0", text
+		lane, at = fmt.Sprint(defaultLane), text
 	}
 	l, err1 := strconv.ParseUint(lane, 10, 32)
 	a, err2 := strconv.ParseUint(at, 10, 64)
@@ -90,7 +90,7 @@ func listQuery(query url.Values) (part Part, limit uint64, err error) {
 		part.Lane = new(uint32(lane))
 	}
 	if query.Has("after") {
-		if part.After, err = ParsePlace(query.Get("after")); err != nil {
+		if part.After, err = ParsePlace(query.Get("after"), 0); err != nil {
 			return part, 0, invalid("after: " + err.Error())
 		}
 		limit = DefaultPage

@@ -5,14 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/record"
 	"forebay/internal/setting"
 )
 
-// targetPrefix begins a value of refused that names another sink.
-const targetPrefix = "sink:"
-
 // target returns the sink that gets this sink's dead letters, or false if there is none.
-func (s Sink) target() (string, bool) { return strings.CutPrefix(s.Refused, targetPrefix) }
+func (s Sink) target() (string, bool) { return record.DeadLetterSink(s.Refused) }
 
 // LettersOnly reports whether a sink gets dead letters and no topics. That is so if another sink
 // names it in refused, and it lists no topics and no receivers.
@@ -32,7 +30,7 @@ func (c *Config) LettersOnly(name string) bool {
 func (c *Config) validateRefused(name string, report Report) {
 	target, sends := c.Sinks[name].target()
 	if !sends {
-		setting.OneOf(report, "refused", c.Sinks[name].Refused, "block", "park", "drop", targetPrefix+"NAME")
+		setting.OneOf(report, "refused", c.Sinks[name].Refused, "block", "park", "drop", "sink:NAME")
 		return
 	}
 	if _, known := c.Sinks[target]; !known {

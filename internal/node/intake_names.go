@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,7 +21,7 @@ func (local *localLane) nameReceiver(from config.Source, settings *receiver.Conf
 	}
 	// Two receivers in one group then see each other as two gateways, and one of them stays out.
 	settings.LogID += "." + from.Name
-	settings.InstanceID = fmt.Sprintf("%s.%s-lane-%d", local.config.Node.Gateway, from.Name, settings.Lane)
+	settings.InstanceID = receiver.InstanceID(local.config.Node.Gateway+"."+from.Name, settings.Lane)
 	settings.Registerer = prometheus.WrapRegistererWith(prometheus.Labels{"receiver": from.Name}, local.namedMetrics.in(local.metrics))
 }
 

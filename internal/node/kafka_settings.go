@@ -28,7 +28,7 @@ func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (
 	}
 	settings := receiver.Config{
 		Brokers: k.Brokers, Group: k.Group, Topics: k.Topics, ClientID: k.ClientID,
-		InstanceID: fmt.Sprintf("%s-lane-%d", local.config.Node.Gateway, lane), Lane: lane, Lanes: lanes,
+		InstanceID: receiver.InstanceID(local.config.Node.Gateway, lane), Lane: lane, Lanes: lanes,
 		IsolationLevel: k.IsolationLevel, OffsetOutOfRange: k.OffsetOutOfRange, StartFrom: k.StartFrom,
 		BlockBytes: int(c.BlockBytes), BlockInterval: time.Duration(c.BlockInterval), Compression: compression,
 		MaxRate: float64(from.MaxRate), MaxBytesRate: float64(from.MaxBytesRate), MaxRatePerPartition: float64(k.MaxRatePerPartition),

@@ -117,19 +117,6 @@ func rewindReason(l *replicate.Lane, r record.Rewound) string {
 	return reasonRewound
 }
 
-// gapReason names the reason why offsets were passed over.
-func gapReason(r record.AdvanceReason) string {
-	switch r {
-	case record.AdvanceExpired:
-		return "expired"
-	case record.AdvanceTruncated:
-		return "truncated"
-	case record.AdvanceSkipped:
-		return "skipped"
-	}
-	return "unknown"
-}
-
 // A lane's list of gaps has three sections: recorded gaps, rewinds, and partitions that wait. The
 // place of an item is the start of its section plus its number in it, from 1.
 const (
@@ -205,7 +192,7 @@ func (local *localLane) gapsAfter(l *replicate.Lane, waiting []admin.Gap, after 
 	gaps, before := l.GapsAfter(after, limit)
 	for i, g := range gaps {
 		add(before+uint64(i)+1, admin.Gap{
-			Lane: local.number, Topic: g.Topic, Partition: g.Partition, First: g.First, Last: g.Last, Reason: gapReason(g.Reason), At: new(millis(g.At)),
+			Lane: local.number, Topic: g.Topic, Partition: g.Partition, First: g.First, Last: g.Last, Reason: g.Reason.String(), At: new(millis(g.At)),
 		})
 	}
 	before = max(after, rewindsAt)
@@ -228,9 +215,9 @@ func (local *localLane) waitingGaps(lead *lead) []admin.Gap {
 		case receiver.StateBlocked:
 			list = append(list, admin.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Blocking, Last: p.BlockingLast, Reason: reasonUnkeepable, Pending: true})
 		case receiver.StateOutOfRange:
-			gap := admin.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Next, Last: p.Oldest - 1, Reason: gapReason(record.AdvanceExpired), Pending: true}
+			gap := admin.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Next, Last: p.Oldest - 1, Reason: record.AdvanceExpired.String(), Pending: true}
 			if p.Next > p.End {
-				gap.First, gap.Last, gap.Reason = p.End, p.Next-1, gapReason(record.AdvanceTruncated)
+				gap.First, gap.Last, gap.Reason = p.End, p.Next-1, record.AdvanceTruncated.String()
 			}
 			// A partition that was just skipped may still be listed as out of range.
 			if gap.First <= gap.Last {

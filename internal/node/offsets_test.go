@@ -67,7 +67,7 @@ func TestASkipOverANewLeaderEpochStays(t *testing.T) {
 	from := set.Moves[0].From
 	r.awaitNext("clicks", 0, 1003)
 	p.awaitValues("files", append(numbers(0, int(from)-1), "a", "z")...)
-	if gaps := r.gaps(); len(gaps) != 1 || gaps[0].Reason != gapReason(record.AdvanceSkipped) || gaps[0].First != from || gaps[0].Last != 1001 {
+	if gaps := r.gaps(); len(gaps) != 1 || gaps[0].Reason != record.AdvanceSkipped.String() || gaps[0].First != from || gaps[0].Last != 1001 {
 		t.Errorf("the gaps are %+v, after a skip from %d", gaps, from)
 	}
 }

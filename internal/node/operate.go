@@ -243,7 +243,7 @@ func (local *localLane) skip(ctx context.Context, p topicPartition, do func(*rec
 	if err != nil {
 		return admin.Gap{}, err
 	}
-	gap := admin.Gap{Lane: local.number, Topic: record.LogTopic(from.Prefix(), topic), Partition: a.Partition, First: a.Base, Last: a.Next - 1, Reason: gapReason(a.Reason)}
+	gap := admin.Gap{Lane: local.number, Topic: record.LogTopic(from.Prefix(), topic), Partition: a.Partition, First: a.Base, Last: a.Next - 1, Reason: a.Reason.String()}
 	if a.Reason == record.AdvanceTruncated {
 		gap.First, gap.Last = a.Next, a.Base-1
 	}

@@ -118,7 +118,7 @@ func TestALongListOfACluster(t *testing.T) {
 					}
 					return
 				}
-				page.After, _ = admin.ParsePlace(listed.Next)
+				page.After, _ = admin.ParsePlace(listed.Next, 0)
 			}
 		})
 	}
@@ -232,7 +232,7 @@ func TestGapsComeInPages(t *testing.T) {
 		if err != nil || (listed.Next == "") != (i == 2) {
 			t.Fatalf("page %d: %+v, %v", i, listed, err)
 		}
-		page.After, _ = admin.ParsePlace(listed.Next)
+		page.After, _ = admin.ParsePlace(listed.Next, 0)
 	}
 	if diff := cmp.Diff(r.gaps(), got); diff != "" {
 		t.Errorf("(-whole +pages):\n%s", diff)

@@ -115,7 +115,7 @@ func tell(ctx context.Context, text io.Writer, lane *replicate.Lane) {
 		fmt.Fprintf(text, "sink %s: next %d, paused %t, parked %d\n", s.Name, s.Cursor, s.Paused, s.Parked)
 	}
 	for _, g := range lane.Gaps() {
-		fmt.Fprintf(text, "gap in %s/%d: %d to %d, %s, at %d\n", g.Topic, g.Partition, g.First, g.Last, gapReason(g.Reason), g.At)
+		fmt.Fprintf(text, "gap in %s/%d: %d to %d, %s, at %d\n", g.Topic, g.Partition, g.First, g.Last, g.Reason.String(), g.At)
 	}
 	for _, p := range lane.Parked() {
 		_, r, err := lane.ReadParked(ctx, p.ID)

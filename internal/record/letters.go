@@ -1,5 +1,7 @@
 package record
 
+import "strings"
+
 // A letter is a record that a batch carries for one sink alone. It is a dead letter, which another
 // sink has refused, or a parked record that is redriven.
 
@@ -13,6 +15,9 @@ const (
 	// HeaderErrorBatch names the batch in which it was refused, as [BatchID.String] does.
 	HeaderErrorBatch = "forebay.error.batch"
 )
+
+// DeadLetterSink returns NAME if a policy for refused records has the form "sink:NAME".
+func DeadLetterSink(policy string) (name string, ok bool) { return strings.CutPrefix(policy, "sink:") }
 
 // LetterCount counts the letters that a batch carries for one sink.
 type LetterCount struct {

@@ -209,6 +209,21 @@ const (
 	AdvanceSkipped
 )
 
+// String returns the word that metrics, the API and the commands show.
+func (r AdvanceReason) String() string {
+	switch r {
+	case AdvanceControl:
+		return "control"
+	case AdvanceExpired:
+		return "expired"
+	case AdvanceTruncated:
+		return "truncated"
+	case AdvanceSkipped:
+		return "skipped"
+	}
+	return fmt.Sprintf("reason %d", r)
+}
+
 // Advance moves a partition's next offset without records. It applies only if TopicID and Base
 // match the state.
 type Advance struct {

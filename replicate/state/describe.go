@@ -24,7 +24,7 @@ func Describe(entry []byte) (kind, detail string) {
 	case Bases:
 		return "bases", describeBases(e)
 	case Advance:
-		return "advance", fmt.Sprintf("%s/%d from %d to %d: %s at %s", e.Topic, e.Partition, e.Base, e.Next, reasonWord(e.Reason), formatTime(e.At))
+		return "advance", fmt.Sprintf("%s/%d from %d to %d: %s at %s", e.Topic, e.Partition, e.Base, e.Next, e.Reason, formatTime(e.At))
 	case TopicChange:
 		return "topic", fmt.Sprintf("%s was %x, is %x at %s", e.Topic, e.Old, e.New, formatTime(e.At))
 	case Epochs:
@@ -159,20 +159,6 @@ func describeEpochs(e Epochs) string {
 		fmt.Fprintf(&b, " %s/%d epoch %d from %d", v.Topic, v.Partition, v.Epoch, v.From)
 	}
 	return b.String()
-}
-
-func reasonWord(r record.AdvanceReason) string {
-	switch r {
-	case record.AdvanceControl:
-		return "control"
-	case record.AdvanceExpired:
-		return "expired"
-	case record.AdvanceTruncated:
-		return "truncated"
-	case record.AdvanceSkipped:
-		return "skipped"
-	}
-	return fmt.Sprintf("reason %d", r)
 }
 
 func formatTime(ms int64) string {
