@@ -1,6 +1,7 @@
 package kafkaauth
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -32,9 +33,7 @@ func awsCredentials(ctx context.Context, a *setting.AWS) (aws.CredentialsProvide
 	options := []func(*config.LoadOptions) error{
 		config.WithRegion(a.Region), config.WithSharedConfigProfile(a.Profile),
 		config.WithWebIdentityRoleCredentialOptions(func(o *stscreds.WebIdentityRoleOptions) {
-			if o.RoleSessionName == "" {
-				o.RoleSessionName = roleSession
-			}
+			o.RoleSessionName = cmp.Or(o.RoleSessionName, roleSession)
 		}),
 		config.WithAssumeRoleCredentialOptions(nameSession),
 	}
@@ -53,7 +52,5 @@ func awsCredentials(ctx context.Context, a *setting.AWS) (aws.CredentialsProvide
 }
 
 func nameSession(o *stscreds.AssumeRoleOptions) {
-	if o.RoleSessionName == "" {
-		o.RoleSessionName = roleSession
-	}
+	o.RoleSessionName = cmp.Or(o.RoleSessionName, roleSession)
 }

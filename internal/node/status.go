@@ -227,9 +227,7 @@ func (n *Node) Batches(lane uint32, before uint64, limit int) (admin.BatchPage, 
 	if err != nil {
 		return page, err
 	}
-	if before == 0 {
-		before = math.MaxUint64
-	}
+	before = cmp.Or(before, math.MaxUint64)
 	infos := l.BatchesBefore(before, limit)
 	for _, info := range slices.Backward(infos) {
 		page.Batches = append(page.Batches, batchOf(l, lead, info))

@@ -2,6 +2,7 @@
 package retry
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"math/rand/v2"
@@ -35,10 +36,7 @@ func (s Schedule) Delay(n int) time.Duration { return s.DelayWith(n, rand.Float6
 
 // DelayWith is Delay with a random number from the caller. chance is in [0, 1).
 func (s Schedule) DelayWith(n int, chance float64) time.Duration {
-	multiplier := s.Multiplier
-	if multiplier == 0 {
-		multiplier = 2
-	}
+	multiplier := cmp.Or(s.Multiplier, 2)
 	full := float64(s.Initial) * math.Pow(multiplier, float64(max(n, 1)-1))
 	return time.Duration(min(full, float64(s.Max)) * (1 - s.Jitter*chance))
 }

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -86,20 +87,10 @@ func identityBy(dir string, expected ExpectedOwner, lanes map[uint32]stopped.Own
 	id = datadir.Identity{Version: datadir.Version, Node: expected.Node, Gateway: expected.Gateway, Lanes: slices.Sorted(maps.Keys(lanes))}
 	for _, k := range id.Lanes {
 		found := lanes[k]
-		if id.Node == "" {
-			id.Node = found.Node
-		}
-		if id.Gateway == "" {
-			id.Gateway = found.Gateway
-		}
+		id.Node = cmp.Or(id.Node, found.Node)
+		id.Gateway = cmp.Or(id.Gateway, found.Gateway)
 		id.Cluster = max(id.Cluster, found.Lanes)
-		says := datadir.Identity{Node: found.Node, Gateway: found.Gateway}
-		if says.Node == "" {
-			says.Node = id.Node
-		}
-		if says.Gateway == "" {
-			says.Gateway = id.Gateway
-		}
+		says := datadir.Identity{Node: cmp.Or(found.Node, id.Node), Gateway: cmp.Or(found.Gateway, id.Gateway)}
 		if err := says.Belongs(filepath.Join(dir, "lanes", fmt.Sprint(k)), id.Node, id.Gateway); err != nil {
 			return id, nil, err
 		}
