@@ -19,6 +19,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/format"
 	"forebay/sinks/lines"
 	"forebay/sinks/sinktest"
 )
@@ -119,7 +120,7 @@ func leftovers(t testing.TB, dir string) (left []string) {
 	}
 	for _, e := range entries {
 		name := e.Name()
-		_, final := parseFinal(name)
+		_, final := format.BatchOf(name)
 		if !final && name != identityName && !isCursor(name) && !strings.HasPrefix(name, lanePrefix) {
 			left = append(left, name)
 		}
@@ -159,7 +160,7 @@ func readDir(t testing.TB, dir string, encoding lines.Encoding) []sinktest.Seen 
 	}
 	var seen []sinktest.Seen
 	for _, e := range entries {
-		id, ok := parseFinal(e.Name())
+		id, ok := format.BatchOf(e.Name())
 		if !ok {
 			continue
 		}

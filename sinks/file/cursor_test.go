@@ -13,6 +13,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/format"
 	"forebay/sinks/sinktest"
 )
 
@@ -25,7 +26,7 @@ func TestHiddenStateLeavesOnlyBatchesInSight(t *testing.T) {
 		w.disk.left, w.disk.crash = k, true
 		err := w.run()
 		for name, n := range w.disk.names {
-			if _, batch := parseFinal(name); !batch && !n.folder && inDir(name, "/out") {
+			if _, batch := format.BatchOf(name); !batch && !n.folder && inDir(name, "/out") {
 				t.Fatalf("step %d: %s is in sight", k, name)
 			}
 		}

@@ -311,7 +311,7 @@ func (s *Sink) scan(ctx context.Context, fn func(name string)) error {
 	}
 	err := s.stubborn.Do(ctx, func() error {
 		return s.fs.List(s.cfg.Dir, func(name string) {
-			if id, ok := parseFinal(name); !ok {
+			if id, ok := format.BatchOf(name); !ok {
 				fn(name)
 			} else if id.Lane == lane && id.Seq >= from {
 				published[id.Seq] = struct{}{}

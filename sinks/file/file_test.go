@@ -16,6 +16,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/format"
 	"forebay/sinks/lines"
 	"forebay/sinks/sinktest"
 )
@@ -384,7 +385,7 @@ func FuzzNames(f *testing.F) {
 	}
 	f.Add("a.b/batch-0-00000000000000000001.jsonl")
 	f.Fuzz(func(t *testing.T, name string) {
-		if id, ok := parseFinal(name); ok {
+		if id, ok := format.BatchOf(name); ok {
 			base := filepath.Base(name) // the file of a batch may lie in a folder
 			_, suffix, _ := strings.Cut(base, ".")
 			if got := finalName(id, "."+suffix); got != base {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"forebay/sinks"
+	"forebay/sinks/format"
 )
 
 // The versions of identityFile. They have the same fields. A directory gets splitFormat before its
@@ -165,7 +166,7 @@ func (s *Sink) checkNoBatches(ctx context.Context) error {
 	var found string
 	err := s.stubborn.Do(ctx, func() error {
 		return s.fs.List(s.cfg.Dir, func(name string) {
-			if _, ok := parseFinal(name); ok || isCursor(name) {
+			if _, ok := format.BatchOf(name); ok || isCursor(name) {
 				found = name
 			}
 		})

@@ -6,9 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"forebay/internal/record"
 	"forebay/sinks"
-	"forebay/sinks/format"
 )
 
 // Names in a sink's directory.
@@ -25,9 +23,6 @@ const (
 	tmpCursor   = "cursor"
 	tmpList     = "files"
 )
-
-// parseFinal tells which batch a name belongs to. A file in any format counts as delivered.
-func parseFinal(name string) (record.BatchID, bool) { return format.BatchOf(name) }
 
 // openings counts the calls of Open in this process. See Sink.tmpName.
 var openings atomic.Uint64

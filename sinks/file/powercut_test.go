@@ -108,7 +108,7 @@ func (w *world) consumeBy(cursorName string) {
 	}
 	limit := batchPrefix + strings.TrimSuffix(string(cursor.data), "\n")
 	for _, name := range slices.Collect(maps.Keys(d.names)) {
-		if _, ok := parseFinal(name); !ok || path.Base(name) >= limit {
+		if _, ok := format.BatchOf(name); !ok || path.Base(name) >= limit {
 			continue
 		}
 		if _, twice := w.taken[name]; twice {
@@ -126,7 +126,7 @@ func (w *world) check() {
 	w.consume()
 	taken := map[record.BatchID][]record.Record{}
 	for name, content := range w.taken {
-		id, _ := parseFinal(name)
+		id, _ := format.BatchOf(name)
 		taken[id] = append(taken[id], parseFile(w.t, name, content, "base64")...)
 	}
 	if len(taken) != batches-1 {
@@ -148,7 +148,7 @@ func (w *world) check() {
 		}
 	}
 	for name := range w.disk.names {
-		if _, batch := parseFinal(name); batch || strings.Contains(name, "tmp-") {
+		if _, batch := format.BatchOf(name); batch || strings.Contains(name, "tmp-") {
 			w.t.Fatalf("%s was left behind", name)
 		}
 	}

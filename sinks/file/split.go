@@ -12,6 +12,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/format"
 )
 
 // A split batch has several files, and no call names them all at once. So the list of its files
@@ -125,7 +126,7 @@ func (s *Sink) parseList(content []byte, path string) (*fileList, error) {
 		return nil, sinks.Permanent(fmt.Errorf("%s has format %d, which this version does not know: use the version that wrote it", path, list.Format))
 	}
 	foreign := func(n names) bool {
-		id, final := parseFinal(n.Name)
+		id, final := format.BatchOf(n.Name)
 		lane, _, _, tmp := parseTmp(n.Tmp)
 		return !final || id != record.BatchID{Lane: s.id.Lane, Seq: list.Seq} || !filepath.IsLocal(n.Name) ||
 			!tmp || lane != s.id.Lane || filepath.Base(n.Tmp) != n.Tmp
