@@ -13,8 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file asks Kafka which topics a pattern selects. readsTopic in topics.go does the matching,
-// and internal/config/receiver_topics.go checks the pattern.
+// This file matches topics against the pattern, and asks Kafka which topics exist.
+// internal/config/receiver_topics.go validates the pattern.
+
+// readsTopic reports whether the configuration selects a topic.
+func (c *Config) readsTopic(name string) bool {
+	return slices.Contains(c.Topics, name) || c.Pattern != nil && !internalName(name) && c.Pattern(name)
+}
 
 // internalName reports whether a name is reserved for Kafka and its tools. The brokers mark only
 // some of those topics as internal.

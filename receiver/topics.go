@@ -17,11 +17,6 @@ import (
 // all follow its result.
 // batcher/routes.go chooses which of the topics each sink gets.
 
-// readsTopic reports whether the configuration selects a topic.
-func (c *Config) readsTopic(name string) bool {
-	return slices.Contains(c.Topics, name) || c.Pattern != nil && !internalName(name) && c.Pattern(name)
-}
-
 var errNameTooLong = fmt.Errorf("with the receiver's name it is longer than %d characters", record.MaxTopic)
 
 // queryTopics queries the topics that this receiver reads. A lagging broker may report a topic
