@@ -93,9 +93,9 @@ func (l *testLane) append(partition int32, n, size int) {
 		value := bytes.Repeat(fmt.Appendf(nil, "%d@%d.", partition, pos.Next+int64(i)), size/4+1)[:size]
 		l.must(run.Append(&record.Record{Offset: pos.Next + int64(i), Timestamp: 1_700_000_000_000, Value: value}))
 	}
-	settled := make(chan error, 1)
-	l.must(l.term.Append(l.t.Context(), record.NewSealer(record.None).Seal([]*record.Run{&run}, nil), func(err error) { settled <- err }))
-	l.must(<-settled)
+	appended := make(chan error, 1)
+	l.must(l.term.Append(l.t.Context(), record.NewSealer(record.None).Seal([]*record.Run{&run}, nil), func(err error) { appended <- err }))
+	l.must(<-appended)
 }
 
 func (l *testLane) cut() {

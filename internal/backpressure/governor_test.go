@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// wantSettled runs for a minute. The intake must stay near a speed, and the delay short.
-func wantSettled(t *testing.T, p *plant, speed float64) {
+// wantConverged runs for a minute. The intake must stay near a speed, and the delay short.
+func wantConverged(t *testing.T, p *plant, speed float64) {
 	t.Helper()
 	o := p.run(time.Minute)
 	if o.least < 0.9*speed || o.most > 1.1*speed || o.delay >= 2*p.Interval {
@@ -39,7 +39,7 @@ func TestTheIntakeFollowsSteps(t *testing.T) {
 			for _, speed := range []float64{20000, 6000, 20000} {
 				sink.speed = speed
 				p.run(30 * time.Second)
-				wantSettled(t, p, speed)
+				wantConverged(t, p, speed)
 			}
 			if d := p.lanes[0].decision; d.Sink != "slow" || !d.Measured || math.Abs(d.Rate-20000) > 2000 {
 				t.Errorf("the decision is %+v", d)
@@ -60,7 +60,7 @@ func TestNoOscillation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newPlant(defaults(1), map[string]*destination{"a": &c.sink})
 			p.run(2 * time.Minute)
-			wantSettled(t, p, c.want)
+			wantConverged(t, p, c.want)
 		})
 	}
 }
@@ -89,7 +89,7 @@ func TestADeadSinkDoesNotCount(t *testing.T) {
 	p := newPlant(defaults(3), map[string]*destination{"a": {speed: 20000}, "b": second})
 	p.run(time.Minute)
 	second.dead = true
-	wantSettled(t, p, 20000)
+	wantConverged(t, p, 20000)
 }
 
 // A sink that hangs is not known to be dead until its timeout.
@@ -98,11 +98,11 @@ func TestAHangingSinkDoesNotSlowTheIntake(t *testing.T) {
 	p := newPlant(defaults(1), map[string]*destination{"a": {speed: 20000}, "b": second})
 	p.run(time.Minute)
 	second.speed = 0
-	wantSettled(t, p, 20000)
+	wantConverged(t, p, 20000)
 
 	p = newPlant(defaults(1), map[string]*destination{"a": {speed: 20000}, "never": {}})
 	p.run(time.Minute)
-	wantSettled(t, p, 20000)
+	wantConverged(t, p, 20000)
 }
 
 func TestWithoutASinkAtWorkTheLimitEnds(t *testing.T) {
@@ -128,14 +128,14 @@ func TestANewGovernorGoesOnAtThePresentRate(t *testing.T) {
 	p := newPlant(defaults(3), map[string]*destination{"a": {speed: 21000}})
 	p.run(time.Minute)
 	p.governor = &Governor{}
-	wantSettled(t, p, 21000)
+	wantConverged(t, p, 21000)
 }
 
 func TestALaneWithoutTrafficTakesNothingFromTheOthers(t *testing.T) {
 	p := newPlant(defaults(3), map[string]*destination{"a": {speed: 20000}})
 	p.lanes[1].supply, p.lanes[2].supply = 0, 0
 	p.run(30 * time.Second)
-	wantSettled(t, p, 20000)
+	wantConverged(t, p, 20000)
 }
 
 func TestRatesStayWithinTheirBounds(t *testing.T) {

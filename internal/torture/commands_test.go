@@ -309,11 +309,11 @@ func (l *leading) take(next, to int64) error {
 	if err != nil {
 		return err
 	}
-	settled := make(chan error, 1)
-	if err := l.term.Append(l.ctx, b, func(err error) { settled <- err }); err != nil {
+	appended := make(chan error, 1)
+	if err := l.term.Append(l.ctx, b, func(err error) { appended <- err }); err != nil {
 		return err
 	}
-	return <-settled
+	return <-appended
 }
 
 // seeLane opens a copy of a lane, and tells what a sink and a receiver see of it.

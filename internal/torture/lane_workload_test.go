@@ -245,11 +245,11 @@ func (w *laneWork) append() error {
 	if err := w.said.say(laneClaim{Phase: "append", MostNext: to}); err != nil {
 		return err
 	}
-	settled := make(chan error, 1)
-	if err := w.l.term.Append(w.l.ctx, b, func(err error) { settled <- err }); err != nil {
+	appended := make(chan error, 1)
+	if err := w.l.term.Append(w.l.ctx, b, func(err error) { appended <- err }); err != nil {
 		return err
 	}
-	if err := <-settled; err != nil {
+	if err := <-appended; err != nil {
 		return err
 	}
 	w.next = to

@@ -112,7 +112,7 @@ func (w *walWork) claim(phase string, change func(c *walClaim)) error {
 
 func (w *walWork) last() uint64 { return w.Least }
 
-func (w *walWork) settled() error {
+func (w *walWork) atRest() error {
 	return w.claim("at rest", func(c *walClaim) { c.Most = c.Least })
 }
 
@@ -132,7 +132,7 @@ func (w *walWork) open() error {
 		return fmt.Errorf("opened with entry %d, claimed was %+v", last, w.walClaim)
 	}
 	w.Least = last
-	return w.settled()
+	return w.atRest()
 }
 
 func (w *walWork) reopen() error {
@@ -155,7 +155,7 @@ func (w *walWork) append() error {
 		return err
 	}
 	w.Least += n
-	return w.settled()
+	return w.atRest()
 }
 
 // cut takes entries from the end, as for a conflict, and goes on with another term.
@@ -173,7 +173,7 @@ func (w *walWork) cut() error {
 		return err
 	}
 	term := w.term(1<<60) + 1
-	if err := w.settled(); err != nil {
+	if err := w.atRest(); err != nil {
 		return err
 	}
 	w.Terms = append(w.Terms, termRun{from, term})
@@ -201,7 +201,7 @@ func (w *walWork) trim() error {
 	if w.rng.IntN(4) > 0 { // else the next change meets the removal half-way
 		err = w.trimmed()
 	}
-	return errors.Join(err, w.settled())
+	return errors.Join(err, w.atRest())
 }
 
 // trimmed waits until the segments below the first entry are gone.
@@ -242,7 +242,7 @@ func (w *walWork) reset() error {
 	if err := w.log.DeleteRange(1, held); err != nil {
 		return err
 	}
-	if err := w.settled(); err != nil {
+	if err := w.atRest(); err != nil {
 		return err
 	}
 	w.log.SetApplied(at)
