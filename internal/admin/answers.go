@@ -52,7 +52,8 @@ func invalid(words string) error { return fmt.Errorf("%w: %s", ErrInvalid, words
 
 func fail(w http.ResponseWriter, err error) { answer(w, statusOf(err), Problem{Error: OneLine(err)}) }
 
-// OneLine returns the text of an error with "; " for each line break, as between joined errors.
+// OneLine returns the text of an error with each line break replaced by "; ". Joined errors have
+// such line breaks.
 func OneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
 func statusOf(err error) int {

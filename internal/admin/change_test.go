@@ -12,8 +12,8 @@ import (
 	"forebay/internal/admin"
 )
 
-// TestAChangeWithoutAnAnswerMayHaveBeenDone: "no node answers" alone would suggest that it was
-// not.
+// If a change was sent and got no answer, the error says that it may have been done. The words "no
+// node answers" alone would suggest that it was not.
 func TestAChangeWithoutAnAnswerMayHaveBeenDone(t *testing.T) {
 	asked, release := make(chan struct{}, 2), make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {

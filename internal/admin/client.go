@@ -124,8 +124,8 @@ func (c *Client) Ready(ctx context.Context) ([]string, error) {
 	return body.Reasons, err
 }
 
-// Batches asks for one page of batches with numbers below before, newest first. A before of 0
-// starts with the newest.
+// Batches asks for one page of batches, newest first. Their numbers are less than the argument
+// before. If that is 0, the page starts with the newest batch.
 func (c *Client) Batches(ctx context.Context, lane uint32, before uint64, limit int) (BatchPage, error) {
 	query := url.Values{"lane": {strconv.FormatUint(uint64(lane), 10)}, "limit": {strconv.Itoa(limit)}}
 	if before > 0 {

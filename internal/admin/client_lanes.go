@@ -70,10 +70,11 @@ type OlderBatches struct {
 	Before uint64 `json:"before"`
 }
 
-// MergeBatches returns the newest limit batches of the pages. Each page is that of one lane.
+// MergeBatches returns the newest batches of the pages, at most limit of them. Each page comes
+// from one lane.
 func MergeBatches(pages []BatchPage, limit int) MergedBatches {
 	all, limit := MergedBatches{Batches: []Batch{}, Older: []OlderBatches{}}, max(limit, 1)
-	// Cut times go backwards within a lane after a clock that was ahead. So each batch gets a time
+	// Cut times go backwards within a lane if a clock was ahead earlier. So each batch gets a time
 	// no later than that of the lane's next batch, and the lane keeps its order.
 	latest := map[string]time.Time{}
 	for _, page := range pages {
@@ -149,7 +150,7 @@ func cursorsOf(status Status, name string, named []record.BatchID) ([]record.Bat
 	}
 	switch {
 	case len(cursors) == 0:
-		return named[:1], nil // the node says which sinks there are
+		return named[:1], nil // the node's error will list the sinks that exist
 	case !same:
 		return nil, fmt.Errorf("sink %q stands at other batches than you named: look at it again, and give up all of it with --gives-up-from %s", name, strings.Join(words, ","))
 	}

@@ -8,7 +8,8 @@ import (
 	"forebay/internal/admin"
 )
 
-// TestBatchesOfAClockThatWasAheadKeepTheirOrder, or the next page would repeat some.
+// A lane's batches keep their order even if a clock was ahead at one of the cuts. Otherwise the
+// next page would repeat some of them.
 func TestBatchesOfAClockThatWasAheadKeepTheirOrder(t *testing.T) {
 	batch := func(lane uint32, seq uint64, year int) admin.Batch {
 		return admin.Batch{ID: fmt.Sprintf("%d-%d", lane, seq), Lane: lane, Seq: seq, CutAt: time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)}

@@ -134,7 +134,7 @@ type listReader[T any] struct {
 
 	begun   bool
 	problem string
-	stopped error // the error that each returned
+	stopped error // the error from the callback each
 }
 
 func (r *listReader[T]) read(name string, paged bool) error {

@@ -38,8 +38,9 @@ const headStart = time.Second
 
 // Connect makes a client. If the target cannot be used, each request fails with ErrTarget.
 //
-// Of several nodes the client takes the first that is ready, and stays with it while it answers.
-// A read then goes on with another node. A change does so only if it has not been sent.
+// With several nodes, the client picks the first that is ready and uses it as long as it answers.
+// If that node stops answering, a read moves to another node. A change moves only if it has not
+// been sent yet.
 func Connect(t Target) *Client {
 	var roots *x509.CertPool
 	if t.CA != "" {
@@ -127,8 +128,9 @@ func (c *Client) sendToAny(ctx context.Context, method, path string, body any, t
 	return nil, fmt.Errorf("%w at any of the %d addresses:\n%w", ErrUnavailable, len(c.nodes), errors.Join(append(failures, ctx.Err())...))
 }
 
-// choose returns the first node that is ready, or else the first that answers, or else nil and
-// the reasons. It only reads, so a node that hangs never gets a change and costs one headStart.
+// choose returns the first node that is ready, or else the first that answers. If none answers, it
+// returns nil and the reasons. It only reads, so a hanging node never gets a change. Such a node
+// delays the choice by one headStart.
 func choose(ctx context.Context, nodes []*Client) (*Client, []error) {
 	type result struct {
 		at    int

@@ -80,7 +80,7 @@ func TestWhatWasNotSentGoesToAnotherNode(t *testing.T) {
 		}
 	}
 	if a.asked.Load() == 0 {
-		a, b = b, a // on a slow machine
+		a, b = b, a // on a slow machine, the client may have chosen b
 	}
 	a.Close()
 	if err := c.PauseSink(t.Context(), "pages", true); err != nil || a.asked.Load() != 2 || b.asked.Load() != 1 {

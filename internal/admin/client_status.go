@@ -2,8 +2,9 @@ package admin
 
 import "context"
 
-// DiagnosedStatus is Status with the problems of any version. A node of 0.2 lists none, so the
-// client finds them itself. It does without the cluster's state if that cannot be read.
+// DiagnosedStatus is like Status, but lists the problems whatever version the node runs. A node of
+// 0.2 lists none, so the client finds them itself. It ignores the cluster's state if it cannot
+// read it.
 func (c *Client) DiagnosedStatus(ctx context.Context) (Status, error) {
 	status, err := c.Status(ctx)
 	if err != nil || status.Problems != nil {

@@ -14,7 +14,8 @@ import (
 	"forebay/internal/admin"
 )
 
-// TestWhatAnswersIsNoNode: the error says so, and says how to name the node.
+// If the server at the address is not a node, the error says so. It also says how to name the
+// node.
 func TestWhatAnswersIsNoNode(t *testing.T) {
 	page := func(status int, kind, text string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {

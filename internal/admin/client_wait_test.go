@@ -24,7 +24,8 @@ func wellCluster() Cluster {
 	return c
 }
 
-// TestWhatIsStillToHappen: a node that votes and lags behind is not well, and one in full work is.
+// A wait reports what must still happen. A voter that is far behind is not yet healthy. A voter
+// that only lacks a few entries in transit is healthy.
 func TestWhatIsStillToHappen(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*Cluster)

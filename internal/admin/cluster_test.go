@@ -80,7 +80,7 @@ func TestClientSpeaksToACluster(t *testing.T) {
 	}
 }
 
-// TestANodeByItselfHasNoCluster, and says so.
+// A single node answers requests about the cluster by saying that it has none.
 func TestANodeByItselfHasNoCluster(t *testing.T) {
 	for _, c := range []struct{ method, path, body string }{
 		{"GET", "/api/v1/cluster", ""}, {"POST", "/api/v1/cluster/add", `{"node":"n4","address":"h:1"}`}, {"POST", "/api/v1/cluster/step-down", `{"node":"n1"}`},
@@ -133,7 +133,7 @@ func cluster(members ...string) admin.Cluster {
 	return c
 }
 
-// in changes how a member stands in a lane.
+// in changes a member's replica of a lane.
 func in(c admin.Cluster, member int, lane uint32, change func(*admin.MemberLane)) admin.Cluster {
 	change(&c.Members[member].Lanes[lane])
 	return c
@@ -142,7 +142,7 @@ func in(c admin.Cluster, member int, lane uint32, change func(*admin.MemberLane)
 func behind(l *admin.MemberLane) { l.Behind = 50_000 }
 func closed(l *admin.MemberLane) { l.Closed = "its log is damaged" }
 
-// TestWhatARemovalWouldCost: nobody removes the majority.
+// A removal is refused if it would leave a lane without a working majority.
 func TestWhatARemovalWouldCost(t *testing.T) {
 	for _, c := range []struct {
 		cluster admin.Cluster
@@ -175,7 +175,7 @@ func TestWhatARemovalWouldCost(t *testing.T) {
 	}
 }
 
-// TestWhatAReplacementWouldCost: the same as a removal, because the new node has an empty disk.
+// A replacement is checked like a removal, because the new node has an empty disk.
 func TestWhatAReplacementWouldCost(t *testing.T) {
 	for _, c := range []struct {
 		cluster   admin.Cluster

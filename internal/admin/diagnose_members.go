@@ -47,7 +47,7 @@ func (d *diagnosis) members() {
 		d.add(f)
 	}
 	if slices.ContainsFunc(d.status.Lanes, d.leaderless) {
-		return // the cluster's list would repeat that, and all else depends on it
+		return // the cluster's problems would repeat the missing leader, or follow from it
 	}
 	for _, text := range d.cluster.Problems {
 		d.add(Finding{Kind: "cluster", Text: "The cluster: " + d.quote(text), Help: d.lookHelp()})

@@ -165,9 +165,9 @@ func TestReadyTellsProblemsAndNeverWaitsForThem(t *testing.T) {
 		}
 		want("incomplete")
 		want("incomplete")
-		node.let <- struct{}{} // one search waits, not two
+		node.let <- struct{}{} // both requests share one search
 		synctest.Wait()
-		want("sinkPaused") // the recent list stands in
+		want("sinkPaused") // the answer uses the recent list
 		close(node.let)
 		want("sinkPaused")
 	})

@@ -13,7 +13,7 @@ func NewServer(node Node, token string, metrics prometheus.Gatherer) *http.Serve
 	return New(Options{Node: node, Tokens: func() Tokens { return Tokens{Change: token} }, Metrics: metrics})
 }
 
-// NewClientOver makes a client that connects as a test wants.
+// NewClientOver makes a client that connects through the test's dial function.
 func NewClientOver(address string, dial func() (net.Conn, error)) *Client {
 	c := NewClient(address, "")
 	c.http.Transport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return dial() }}

@@ -131,8 +131,9 @@ var branchSeeds = []seed{
 	{"POST", "/api/v1/parked/discard", asOperator, strings.Repeat("[", 20_000), 400, ""},
 }
 
-// FuzzHandlers gives the server whole requests, beginning with one for each route. No request is
-// the server's failure, needs much memory, or leaves a goroutine. Only a token changes anything.
+// FuzzHandlers sends whole requests to the server, with a seed for each route. No request may
+// cause a server error, need much memory, or leak a goroutine. Only a request with a token may
+// change anything.
 func FuzzHandlers(f *testing.F) {
 	const oddReader = "Authorization: bearer read\r\nAccept-Encoding: gzip\r\nReferer: %"
 	for _, s := range routeSeeds() {
@@ -174,7 +175,8 @@ func serveChecked(
 		return nil
 	}
 	w := httptest.NewRecorder()
-	// The bubble fails the test if a goroutine is left. Its clock ends a stream at no cost.
+	// synctest fails the test if a goroutine leaks. Its virtual clock ends a stream without a real
+	// wait.
 	synctest.Test(t, func(t *testing.T) {
 		source := pagetest.Since(3 * time.Minute)
 		source.Lanes[0].Behind = 30 // more than a page of active batches

@@ -205,8 +205,8 @@ func (conn *gatedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write implements net.Conn. The server's write timeout starts anew for each chunk. So a long
-// answer goes on for as long as the client reads it.
+// Write implements net.Conn. The server's write timeout restarts for each chunk. So a long answer
+// goes on for as long as the client reads it.
 func (conn *gatedConn) Write(p []byte) (written int, err error) {
 	for {
 		if timeout := time.Duration(conn.writeTimeout.Load()); timeout != 0 {

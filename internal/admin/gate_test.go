@@ -69,7 +69,8 @@ func answerOn(c net.Conn) string {
 	return fmt.Sprint(string(text), err)
 }
 
-// TestSilentConnectionsGiveWay to those with a request. One that is being answered always stays.
+// Silent connections are evicted in favour of those with a request. A connection that is being
+// answered is never evicted.
 func TestSilentConnectionsGiveWay(t *testing.T) {
 	const most = 8
 	begun, release := make(chan struct{}), make(chan struct{})
@@ -146,7 +147,8 @@ func (p pipes) Accept() (net.Conn, error) {
 func (p pipes) Close() error   { close(p); return nil }
 func (p pipes) Addr() net.Addr { return &net.UnixAddr{} }
 
-// TestALongAnswerGoesOnWhileItIsRead, and ends where nobody does.
+// A long answer continues as long as the client reads it. It times out if the client does not
+// read.
 func TestALongAnswerGoesOnWhileItIsRead(t *testing.T) {
 	const size, patience = 4 << 20, time.Minute
 	for reads, took := range map[bool]time.Duration{true: size / writeChunk * patience / 2, false: patience} {
@@ -184,14 +186,14 @@ func TestALongAnswerGoesOnWhileItIsRead(t *testing.T) {
 	}
 }
 
-// TestAClosedGateLetsNobodyWait.
+// A connection that waits for a free slot does not block the server's shutdown.
 func TestAClosedGateLetsNobodyWait(t *testing.T) {
 	begun, release := make(chan struct{}), make(chan struct{})
 	_, server, address := guarded(t, 1, func(http.ResponseWriter, *http.Request) { close(begun); <-release })
 	c := dial(t, address)
 	go ask(t, c)
 	<-begun
-	dial(t, address) // finds no place
+	dial(t, address) // finds no free slot
 	ended := make(chan error, 1)
 	go func() { ended <- server.Shutdown(context.Background()) }()
 	close(release)

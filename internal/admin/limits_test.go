@@ -37,7 +37,8 @@ func (p pipes) Accept() (net.Conn, error) {
 
 func (p pipes) Close() error { close(p.conns); return nil }
 
-// TestSlowAndHugeRequestsEnd, by the server's real limits. Each client would go on for ever.
+// The server's real limits end slow and huge requests. Without them, each client here would go on
+// for ever.
 func TestSlowAndHugeRequestsEnd(t *testing.T) {
 	const (
 		get  = "GET /api/v1/status HTTP/1.1\r\nHost: n\r\nAuthorization: Bearer read\r\n"

@@ -104,8 +104,8 @@ func listQuery(query url.Values) (part Part, limit uint64, err error) {
 }
 
 // serveList streams a long list, as an array or as a page {name: […], "next": …}. A list that may
-// be incomplete is sent as a Problem with the known items. So no client takes a part for the
-// whole.
+// be incomplete is sent as a Problem with the known items. So no client mistakes it for a complete
+// list.
 func serveList[T any](name string, open func(context.Context, Part) (List[T], error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		part, limit, err := listQuery(r.URL.Query())

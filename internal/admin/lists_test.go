@@ -73,7 +73,7 @@ func TestTheFormsOfAList(t *testing.T) {
 	}
 }
 
-// endlessNode has a list that ends only with an error, once it is told to.
+// endlessNode has an endless list. The list ends with an error when the test closes fail.
 type endlessNode struct {
 	fakeNode
 	fail chan struct{}
@@ -92,7 +92,7 @@ func (n *endlessNode) ListParked(context.Context, admin.Part) (admin.List[admin.
 	}}, nil
 }
 
-// TestAListIsStreamedAndOneThatBreaksOffIsAnError: items arrive before the list has an end.
+// The client gets items before the list has ended. A list that breaks off is an error.
 func TestAListIsStreamedAndOneThatBreaksOffIsAnError(t *testing.T) {
 	node := &endlessNode{fail: make(chan struct{})}
 	server := httptest.NewServer(admin.NewServer(node, "", prometheus.NewRegistry()).Handler)

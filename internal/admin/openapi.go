@@ -7,7 +7,7 @@ import (
 )
 
 // openAPI describes the routes. A test derives it from [Routes]: docs/http-api.md has the command
-// that writes it anew.
+// that regenerates it.
 //
 //go:embed openapi.json
 var openAPI string

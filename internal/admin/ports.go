@@ -29,8 +29,8 @@ type Reporter interface {
 	Ready() []string
 	// Status tells what this node knows by itself.
 	Status() Status
-	// Batches lists cut batches with numbers below before, newest first. A before of 0 starts
-	// with the newest.
+	// Batches lists cut batches, newest first. Their numbers are less than the argument before. If
+	// that is 0, the list starts with the newest batch.
 	Batches(lane uint32, before uint64, limit int) (BatchPage, error)
 	// Config returns the configuration in force as TOML, with secrets redacted.
 	Config() string
@@ -59,12 +59,11 @@ type ParkedStore interface {
 	ParkedRecord(ctx context.Context, lane uint32, id uint64) (record.Record, error)
 	// DiscardParked forgets records of one lane.
 	DiscardParked(ctx context.Context, lane uint32, ids []uint64) error
-	// RedriveParked takes records of one lane out of the parked ones, and has a later batch carry
-	// each to its sink.
+	// RedriveParked unparks records of one lane. A later batch carries each record to its sink.
 	RedriveParked(ctx context.Context, r Redrive) (Redriven, error)
 }
 
-// IntakeControl lets an intake go on that waits for an operator. A decision is durable in the log
+// IntakeControl resumes an intake that waits for an operator. A decision is durable in the log
 // when its method returns nil. The intake goes on only after it is durable.
 type IntakeControl interface {
 	// ListGaps lists the gaps in the order of their [Place], as the lanes' leaders know them.

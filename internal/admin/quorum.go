@@ -49,8 +49,8 @@ const maxLag = 1000
 // Sparable refuses to take a node out of a lane unless a majority of the remaining nodes can go
 // on. Such a node votes, answers and has the log.
 //
-// If the leaving node is away or lacks the log, its removal takes nothing from nodes that are
-// still catching up. Then only the voters count, and their lag does not.
+// If the leaving node is away or lacks the log, nodes that are still catching up lose nothing by
+// its removal. In that case only the voters count, and their lag is ignored.
 func (c Cluster) Sparable(lane uint32, node string) error {
 	leaving, err := c.Member(node)
 	if err != nil {

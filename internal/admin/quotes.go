@@ -15,7 +15,7 @@ func (g *guard) redacting(next http.Handler) http.Handler {
 		if _, why := g.denial(r); why == "" {
 			show = record.Reveal
 		}
-		w.Header().Set("Cache-Control", "no-store") // one address has two answers
+		w.Header().Set("Cache-Control", "no-store") // the answer depends on who asks
 		next.ServeHTTP(&quoteWriter{ResponseWriter: w, show: show}, r)
 	})
 }

@@ -21,10 +21,12 @@ type Reloader interface {
 	Reload(ctx context.Context, who string, dryRun bool) (Reloaded, error)
 	// ConfigHistory lists the changes, newest first.
 	ConfigHistory(ctx context.Context) ([]ConfigEvent, error)
-	// LimitRate overrides a receiver's maxRate for a time, or until it is cleared if that is 0. A
-	// nil rate clears it. It returns the limits in force.
+	// LimitRate overrides a receiver's maxRate for the given duration. With a duration of 0, the
+	// limit holds until it is cleared. A nil rate clears it. LimitRate returns the limits in
+	// force.
 	LimitRate(ctx context.Context, who, receiver string, rate *int64, during time.Duration) ([]RateLimit, error)
-	// FileToken returns the token that the node's file has now, or "". It may ask for a reload.
+	// FileToken returns the token that the node's file has now, or "". A client with that token
+	// may request a reload.
 	FileToken(ctx context.Context) string
 }
 
@@ -166,8 +168,8 @@ func reloadRoutes(node Node) []Route {
 	return all
 }
 
-// protectRoute is protect, and also admits the route's next token. After an operator has replaced
-// the token in the file, the file's reader knows only the new one.
+// protectRoute is like protect, but also accepts the route's next token. After an operator has
+// replaced the token in the file, a command that reads the file knows only the new token.
 func (g *guard) protectRoute(route Route) http.Handler {
 	protected := g.protect(route.Who, route.Serve)
 	if route.nextToken == nil {
@@ -241,7 +243,7 @@ func (c *Client) ConfigHistory(ctx context.Context) ([]ConfigEvent, error) {
 	return call[[]ConfigEvent](ctx, c, http.MethodGet, "/api/v1/config/history", nil)
 }
 
-// LimitRate overrides the maxRate of a receiver, or ends that.
+// LimitRate overrides the maxRate of a receiver, or clears the override.
 func (c *Client) LimitRate(ctx context.Context, r LimitRequest) (RateLimits, error) {
 	return call[RateLimits](ctx, c, http.MethodPost, "/api/v1/receiver/limit", r)
 }
