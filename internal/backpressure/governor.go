@@ -78,14 +78,14 @@ type lane struct {
 	at       time.Time
 	loads    map[string]*load
 	decision Decision
-	// speed is that of the sink that set the rate last, and worked is when that was.
+	// speed is the speed of the sink that last set the rate. worked is when it set the rate.
 	speed  float64
 	worked time.Time
 }
 
 type load struct {
 	Load
-	// waiting is since when a batch has waited for a sink that is not measured yet.
+	// waiting is the time at which a batch began to wait for a sink that is not measured yet.
 	waiting time.Time
 	// weight is the lane's part of the sink's rate, from 0 to 1. It is 0 until the next step.
 	weight float64
@@ -142,7 +142,8 @@ func (g *Governor) note(s Settings, now time.Time, r Report) *lane {
 		if g.sinks[told.Sink] == nil {
 			g.sinks[told.Sink] = &estimate{}
 		}
-		// No batch comes during a long debt, so no delivery would raise the rate that pays it.
+		// No batch is cut while the intake pays off a long debt. So no delivery would raise the
+		// rate at which the debt is paid.
 		starved := told.AtWork && told.Next == 0 && r.DebtSeconds > s.Interval.Seconds()
 		if told.Speed > 0 && (told.Delivered != known.Delivered || known.weight == 0 || starved) {
 			g.sinks[told.Sink].fresh = true
@@ -193,7 +194,7 @@ func (g *Governor) step(s Settings, now time.Time, name string) {
 	divide(s, working)
 }
 
-// leastRoom keeps the part of a lane that is far behind above 0.
+// leastRoom keeps a lane's share of the rate above 0, even if the lane is far behind.
 const leastRoom = 0.01
 
 // divide gives each lane a part by its speed. A lane that is further behind gets less.
@@ -236,7 +237,7 @@ func (g *Governor) slowest(s Settings, now time.Time, l *lane) Decision {
 	case l.decision.LaneRate == 0 || now.Sub(l.worked) > s.patience():
 		return Decision{}
 	}
-	// The sink may be back in a moment. The log takes what the sink could take before.
+	// The sink may be back in a moment. Meanwhile, allow at least its last speed.
 	return Decision{LaneRate: max(l.decision.LaneRate, l.speed)}
 }
 

@@ -17,7 +17,7 @@ type Settings struct {
 }
 
 // maxRise bounds the factor by which one step raises a rate. A small batch may fit into a buffer
-// of the destination, and then shows a speed that the destination cannot keep up.
+// of the destination, and then shows a speed that the destination cannot sustain.
 const maxRise = 4
 
 // pid estimates the rate for one sink. It is the estimator of Spark Streaming:
@@ -28,8 +28,9 @@ const maxRise = 4
 //	change     = (error - previous error) / seconds since the previous step
 //	rate       = max(minRate, rate - proportional*error - integral*historical - derived*change)
 //
-// Spark takes the scheduling delay of the batch that has just finished. That is old news when
-// batches queue up, so its rate swings. Here it is the delay that the open batch will meet.
+// Spark uses the scheduling delay of the batch that has just finished. That value is stale when
+// batches queue up, so Spark's rate oscillates. This estimator uses the delay that the open batch
+// will have.
 type pid struct {
 	rate, error float64
 	at          time.Time // of the previous step; zero before the first
