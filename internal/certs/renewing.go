@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Renewing is a server's certificate that follows its files. It is safe for concurrent use.
+// Renewing is a server's certificate that is reloaded when its files change. It is safe for
+// concurrent use.
 type Renewing struct {
 	files  func() (cert, key string)
 	logger *slog.Logger
