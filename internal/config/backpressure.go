@@ -26,8 +26,8 @@ func defaultBackpressure() Backpressure {
 func (b *Backpressure) validate(report Report) {
 	setting.Within(report, "initialRate", b.InitialRate, 1, math.MaxInt64, "1", "")
 	setting.Within(report, "minRate", b.MinRate, 1, math.MaxInt64, "1", "")
-	// These forms refuse nan too. From a weight of 2 on, each correction overshoots by more than
-	// the error was.
+	// The negated comparisons also refuse NaN. With a weight of 2 or more, each correction
+	// overshoots by at least the error that it corrects.
 	if !(b.Proportional > 0 && b.Proportional < 2) {
 		report("proportional", "wants a number above 0 and below 2, such as 1.0")
 	}

@@ -22,7 +22,7 @@ type decoder struct {
 	// dir is the directory of the configuration. ${file:…} looks there first.
 	dir   string
 	files map[string]fileText
-	// secrets are those that came from files so far, by their full keys.
+	// secrets holds the secrets read from files so far, by their full keys.
 	secrets FileSecrets
 	// These count the bytes and the list elements that all references have given.
 	expandedBytes  Size

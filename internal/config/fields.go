@@ -43,7 +43,7 @@ func allFields(table string, v reflect.Value) []field {
 	return all
 }
 
-// allFields is the function allFields for a sink, including the tables of its kinds.
+// allFields returns the keys of a sink, including those in the tables of its kinds.
 func (s Sink) allFields(table string) []field {
 	all := allFields(table, reflect.ValueOf(&s))
 	for _, t := range s.Tables {

@@ -119,8 +119,8 @@ func (c *Config) pemFiles() map[string][]*string {
 	return pemFilesIn(append(fields, c.registryFields()...), "pem", "other")
 }
 
-// pemFilesIn picks the fields whose tag file has one of these values. "other" marks a file of
-// credentials that is no PEM file.
+// pemFilesIn picks the fields whose "file" tag has one of these values. The value "other" marks a
+// credentials file that is not PEM.
 func pemFilesIn(fields []field, kinds ...string) map[string][]*string {
 	files := map[string][]*string{}
 	for _, f := range fields {

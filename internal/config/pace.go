@@ -58,7 +58,7 @@ func (s Sink) validatePace(kinds kindList, report Report) {
 
 func (s Speculation) validate(report Report) {
 	setting.Within(report, "interval", s.Interval, Duration(time.Millisecond), Duration(time.Hour), "1ms", "1h")
-	if !(s.Quantile >= 0 && s.Quantile <= 1) { // this form refuses nan too
+	if !(s.Quantile >= 0 && s.Quantile <= 1) { // the negation also refuses NaN
 		report("quantile", "wants a share from 0 to 1, such as 0.9")
 	}
 	if !(s.Multiplier >= 1 && s.Multiplier <= 1000) {

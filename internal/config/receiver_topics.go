@@ -12,9 +12,9 @@ import (
 	"forebay/sinks"
 )
 
-// wholeName compiles an expression that must match a whole name, as Kafka's clients have it.
+// wholeName compiles an expression that must match a whole name, as Kafka's clients require.
 func wholeName(pattern string) (*regexp.Regexp, error) {
-	if _, err := regexp.Compile(pattern); err != nil { // or "a)|(b" would pass below
+	if _, err := regexp.Compile(pattern); err != nil { // "a)|(b" would compile once wrapped
 		return nil, err
 	}
 	return regexp.Compile(`^(?:` + pattern + `)$`)
@@ -88,7 +88,8 @@ func validatePattern(key, pattern string, report Report) {
 	}
 }
 
-// StartTime returns the time of StartFrom, or zero if it is none. A date alone is midnight in UTC.
+// StartTime returns the time of StartFrom, or zero if StartFrom is not a time. A date alone is
+// midnight in UTC.
 func (k *Kafka) StartTime() time.Time {
 	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00", time.DateOnly} {
 		if at, err := time.Parse(layout, strings.ToUpper(k.StartFrom)); err == nil {

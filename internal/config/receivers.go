@@ -74,7 +74,7 @@ func (c *Config) hasShortForm() bool {
 // receiverName has no dot and no colon, because it is a part of keys and of topics in the log.
 var receiverName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,31}$`)
 
-// validateReceivers checks [receiver] and [receivers]. written tells that the file has the table
+// validateReceivers checks [receiver] and [receivers]. written is true if the file has the table
 // [receiver.kafka].
 func (c *Config) validateReceivers(written bool, report Report) {
 	c.Receiver.validate(report.Under("receiver"))
@@ -132,7 +132,8 @@ func (s Source) validate(report Report) {
 	}
 }
 
-// sharesGroupWith sees only brokers that are spelled alike. Kafka shows the rest at run time.
+// sharesGroupWith reports whether two receivers have the same group and a broker in common. It
+// compares the brokers' addresses as text. Kafka reveals the other cases at run time.
 func (s Source) sharesGroupWith(other Source) bool {
 	return s.Kafka != nil && other.Kafka != nil && s.Kafka.Group == other.Kafka.Group &&
 		slices.ContainsFunc(s.Kafka.Brokers, func(b string) bool { return slices.Contains(other.Kafka.Brokers, b) })

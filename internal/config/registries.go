@@ -28,7 +28,7 @@ func (d *decoder) decodeRegistry(key string, value any, registry *Registry) {
 	registry.Secrets = d.secrets.under(key)
 }
 
-// registryFields returns the keys of all registries. Those of tls can be set.
+// registryFields returns the keys of all registries. The fields under tls are settable.
 func (c *Config) registryFields() (fields []field) {
 	for name, registry := range c.Registries {
 		fields = append(fields, allFields("registries."+name, reflect.ValueOf(&registry))...)

@@ -136,8 +136,8 @@ var (
 	usesReceiver = regexp.MustCompile(`\breceiver\b`)
 )
 
-// warnOfEqualOffsets warns of columns that tell records apart by offset, where two receivers give
-// a topic of the same name.
+// warnOfEqualOffsets warns if a sink's columns use the offset but not the receiver. That is
+// ambiguous when two receivers give the sink a topic of the same name.
 func (c *Config) warnOfEqualOffsets(report Report) {
 	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
 		s := c.Sinks[name]

@@ -12,8 +12,8 @@ import (
 	"forebay/internal/setting"
 )
 
-// minScrubbed is the length from which Scrubber looks for a secret. A shorter one is often a
-// common word, and the places where that is blanked would give it away.
+// minScrubbed is the length of the shortest secret that Scrubber looks for. A shorter secret is
+// often a common word, and a reader could guess it from the places where it was blanked.
 const minScrubbed = 8
 
 // The password of a URL and its query may both hold a key.

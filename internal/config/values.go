@@ -67,7 +67,7 @@ func textOf(v reflect.Value) string {
 	return literal(v)
 }
 
-// walk visits each value below v, and each table that may be absent and is not.
+// walk visits each value below v, and each optional table that is present.
 func walk(key string, tag reflect.StructTag, v reflect.Value, visit func(string, reflect.StructTag, reflect.Value)) {
 	optional := func(key string, v reflect.Value) {
 		if v = reflect.Indirect(v); v.Kind() == reflect.Struct {
