@@ -122,8 +122,8 @@ func (d *Dir) claim(node, gateway string) error {
 	}
 	d.identity = Identity{Version: Version, Node: node, Gateway: gateway}
 	d.reincarnate()
-	// The directory's own name must be durable first, or a power cut could take all that is in it.
-	// node.json comes second, because no start tries again once it exists.
+	// The directory's own name must be durable first, or a power cut could lose all its contents.
+	// node.json is written second, because no later start repeats this step once that file exists.
 	err = dirs.Make(d.path, 0o750)
 	if err == nil {
 		err = d.write()

@@ -28,7 +28,7 @@ func openNow(t *testing.T, path, node, gateway string) (*Dir, error) {
 	return d, err
 }
 
-// claimed is a data directory of node n1 of gateway g, let go of again.
+// claimed returns a data directory that node n1 of gateway g has opened and closed again.
 func claimed(t *testing.T) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "data")
@@ -155,7 +155,8 @@ func TestADataDirectoryKeepsItsIncarnation(t *testing.T) {
 	}
 }
 
-// TestALanesDirectoryThatIsGone: what was in it must not be missed in silence.
+// A recorded lane whose directory is missing or empty is an error. Its data must not be lost
+// silently.
 func TestALanesDirectoryThatIsGone(t *testing.T) {
 	t.Parallel()
 	for name, remove := range map[string]func(lane string) error{

@@ -48,7 +48,8 @@ func GiveBack(dir string) error {
 }
 
 // nodeUser returns the user that runs the node, or nil if that is root. Only a running node makes
-// the reserves, so their owner decides. Without them, the lanes or the directory itself tell.
+// the reserves, so their owner decides. Without them, the owner of the lanes or of the directory
+// itself decides.
 func nodeUser(root *os.Root) *syscall.Stat_t {
 	for _, name := range []string{SpareInodesName, ReserveName, "lanes", "."} {
 		info, err := root.Lstat(name)
@@ -56,7 +57,7 @@ func nodeUser(root *os.Root) *syscall.Stat_t {
 		switch {
 		case err != nil && reserve:
 		case err != nil:
-			return nil // it is no data directory
+			return nil // this is not a data directory
 		case info.Sys().(*syscall.Stat_t).Uid != 0:
 			return info.Sys().(*syscall.Stat_t)
 		case reserve:

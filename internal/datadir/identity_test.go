@@ -28,7 +28,7 @@ func TestTheCopyIsNeverOlder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Neither is changed where the copy cannot be.
+	// If the copy cannot be written, neither file changes.
 	blocked := filepath.Join(path, identityCopy+".tmp")
 	if err := os.Mkdir(blocked, 0o700); err != nil {
 		t.Fatal(err)

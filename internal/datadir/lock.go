@@ -82,5 +82,5 @@ func Holder(path string) string {
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); !errors.Is(err, syscall.EWOULDBLOCK) {
 		return ""
 	}
-	return cmp.Or(lockHolder(f), "unknown") // a full disk may have taken no process id
+	return cmp.Or(lockHolder(f), "unknown") // on a full disk the file may lack the process id
 }

@@ -26,7 +26,7 @@ type Owner struct {
 // recovery is complete.
 var ErrRecovering = errors.New("a recovery of this disk was begun and has not ended")
 
-// ErrRecoverAgain is ErrRecovering with the way out.
+// ErrRecoverAgain is ErrRecovering with advice on what to do.
 var ErrRecoverAgain = fmt.Errorf("%w: type `forebay operator recover -c FILE` again, with the same --sink-has if there was one", ErrRecovering)
 
 // OwnerOf reads the owner of a data directory, without locking it.
