@@ -219,8 +219,8 @@ func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Ident
 	return id
 }
 
-// unseenKey names the log's last batch at the time when a leader began without opening the sink.
-// The first opening removes the value.
+// unseenKey is the key of a sink's "unseen" mark. The mark holds the log's last batch at the time
+// when a leader began without opening the sink. It is removed when the sink is first opened.
 func unseenKey(sink string) string { return "unseen/" + sink }
 
 // markUnseen records the end of the log for a sink that did not answer, before anything more is
@@ -272,8 +272,9 @@ func (cl *claimer) probeAll(ctx context.Context, configured []batcher.SinkConfig
 }
 
 // probeTimeout says how long to probe a destination; 0 means not at all. A paused sink is not
-// touched. A sink with the mark unseen is checked against that mark at each opening. In a cluster,
-// a known sink is probed only if it is exactly-once and this process has not opened it yet.
+// touched. A sink with an "unseen" mark is checked against that mark at each opening. In a
+// cluster, a known sink is probed only if it is exactly-once and this process has not opened it
+// yet.
 func (cl *claimer) probeTimeout(name string) time.Duration {
 	known, there := cl.lane.Sink(name)
 	_, marked := cl.lane.Value(unseenKey(name))

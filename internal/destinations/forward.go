@@ -12,8 +12,9 @@ import (
 	"forebay/sinks"
 )
 
-// deliveredBefore tells whether err only means that the cursor was set back: the destination is
-// beyond the cursor, but this log has delivered all that it has. next is its next batch.
+// deliveredBefore reports whether err only means that the cursor was set back. In that case the
+// destination is beyond the cursor, but all its batches came from this log. next is the
+// destination's next batch.
 func (cl *claimer) deliveredBefore(name string, err error) (next uint64, ok bool) {
 	ahead, ok := errors.AsType[*sinks.AheadError](err)
 	if !ok {
@@ -51,7 +52,7 @@ func (cl *claimer) setForward(ctx context.Context, name, place string, to uint64
 }
 
 // owedElsewhere returns an error if another holder may still lack batches between the cursor and
-// the batch to. The destination at place cannot take them, because it is past their numbers.
+// batch number `to`. The destination at place cannot take them, because it is past their numbers.
 func (cl *claimer) owedElsewhere(name, place string, to uint64) error {
 	if cl.exactlyOnce(name) { // it has only one destination
 		return nil

@@ -25,8 +25,8 @@ type holders struct {
 	// Reached is the highest cursor that was set back. This log has delivered all batches below
 	// it.
 	Reached uint64 `json:"reached,omitempty"`
-	// Lacked names the holders for which the cursor was set back. Each lacked batches below its
-	// number.
+	// Lacked lists the holders for which the cursor was set back. Each holder lacked batches below
+	// the number stored for it.
 	Lacked map[string]uint64 `json:"lacked,omitempty"`
 }
 
@@ -72,7 +72,7 @@ func (cl *claimer) holder(name, place string) string {
 	return cl.config.Node.ID + " " + place
 }
 
-// nodeOfHolder returns the node in a name that holder made for a destination that is not shared.
+// nodeOfHolder extracts the node id from a holder's name. The destination must not be shared.
 func nodeOfHolder(who string) string {
 	node, _, _ := strings.Cut(who, " ")
 	return node
@@ -107,8 +107,8 @@ func (cl *claimer) expected(name, place string) (claimed bool, held uint64) {
 	return claimed && known.Cursor > 1, held
 }
 
-// noteSetBack records what a cursor no longer says once it is set back to the batch to. The
-// destination at place must have all earlier batches, and lacks batches up to last.
+// noteSetBack records the facts that would be lost when the cursor is set back to batch `to`. The
+// destination at place must have all earlier batches, and lacks batches up to `last`.
 func (cl *claimer) noteSetBack(ctx context.Context, name, place string, to, last uint64) error {
 	known, _ := cl.lane.Sink(name)
 	h, _ := cl.holders(name)
@@ -116,7 +116,8 @@ func (cl *claimer) noteSetBack(ctx context.Context, name, place string, to, last
 	return cl.setHolders(ctx, name, h)
 }
 
-// setBack notes that the cursor goes back to the batch to, because who lacks batches up to last.
+// setBack notes that the cursor goes back to batch `to`, because the holder `who` lacks batches up
+// to `last`.
 func (h *holders) setBack(who string, cursor, to, last uint64) {
 	if h.Others[who] > 0 && h.By != who {
 		h.Others[who] = to
@@ -133,7 +134,7 @@ func (h *holders) setBack(who string, cursor, to, last uint64) {
 	h.Lacked[who] = max(h.Lacked[who], last+1)
 }
 
-// handTo notes that who takes over from the present holder, at the cursor.
+// handTo notes that the holder `who` takes over from the present holder, at the cursor.
 func (h *holders) handTo(who string, cursor uint64) {
 	if h.Others == nil {
 		h.Others = map[string]uint64{}

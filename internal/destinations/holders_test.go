@@ -2,8 +2,8 @@ package destinations
 
 import "testing"
 
-// The cursor may move forward again, so not all batches since a set-back are delivered twice. The
-// holder before the set-back must still have its own.
+// After a set-back for one holder, the previous holder must still have the batches that it got.
+// The cursor may move forward again, so those batches may never be delivered a second time.
 func TestASetBackForOneHolderSparesNoOther(t *testing.T) {
 	t.Parallel()
 	h := holders{By: "n1"}

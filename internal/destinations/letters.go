@@ -22,9 +22,9 @@ func (cl *claimer) topics(name string) []string {
 	return cl.config.Sinks[name].Selectors()
 }
 
-// checkLettersOnly refuses a sink that has had all topics, and would silently lose them because
-// another sink now names it in refused. For a new sink it records that it has had none, before the
-// sink gets a cursor.
+// checkLettersOnly refuses a sink that has had all topics and would silently lose them. That
+// happens when another sink begins to name it in the key "refused". For a new sink, the check
+// records that it has no topics, before the sink gets a cursor.
 func (cl *claimer) checkLettersOnly(ctx context.Context, name string) error {
 	if !cl.config.LettersOnly(name) {
 		return nil

@@ -125,8 +125,8 @@ type shortage struct {
 }
 
 // covers tells whether err reports the loss that the operator has seen. All lanes share a
-// destination. When the first has begun an absent one anew, the others find it without their
-// marks.
+// destination. After one lane has recreated an absent destination, the other lanes find it without
+// their marks. That counts as the same loss.
 //
 // Otherwise the whole text must be the same. It is what the operator has agreed to, and it can
 // name more than the error's fields do.

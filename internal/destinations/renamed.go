@@ -9,8 +9,8 @@ import (
 	"forebay/sinks"
 )
 
-// formerKey names a renamed sink's old name. The value exists from before the log knows the new
-// name until the destination knows it.
+// formerKey is the key that holds a renamed sink's old name. The value is written before the log
+// has the new name, and removed once the destination has it.
 func formerKey(sink string) string { return "was/" + sink }
 
 // formerName returns the old name of a renamed sink, or "". The old sink is known to the log, is

@@ -57,7 +57,7 @@ func (r *Review) Topics(ctx context.Context, name string) error {
 		if err := cl.misrouted(name); err != nil {
 			return err
 		}
-		if _, known := cl.lane.Sink(name); known { // for a new sink, the check writes
+		if _, known := cl.lane.Sink(name); known { // for a new sink, it would write to the log
 			if err := cl.checkLettersOnly(ctx, name); err != nil {
 				return err
 			}
@@ -86,7 +86,8 @@ func (r *Review) Destination(ctx context.Context, name string, sink sinks.Sink) 
 		if err := cl.reviewOwner(ctx, name, sink, place); err != nil {
 			return err
 		}
-		// A running node delivers after its log was read, and so do the others of a cluster.
+		// A running node may deliver after its log was read, and so may the other nodes of a
+		// cluster. So ErrAhead counts only for a single node that is stopped.
 		err := cl.inspect(ctx, name, sink, place)
 		if errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAhead) && r.File.Cluster == nil && r.Stopped() {
 			return err

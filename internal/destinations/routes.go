@@ -35,9 +35,9 @@ func union(a, b []string) []string {
 	return slices.Compact(all)
 }
 
-// reroute returns the routing after a change to topics. They apply alone from batch next on, the
-// first without a record. Undelivered batches, from cursor on, get both the old and the new
-// topics. first is the oldest batch in the log.
+// reroute returns the routing after a sink's topics have changed. next is the first batch that has
+// no record yet. From there on, only the new topics apply. Earlier undelivered batches, from
+// cursor on, get both the old and the new topics. first is the oldest batch in the log.
 func reroute(known []routing, topics []string, first, cursor, next uint64) []routing {
 	topics = slices.Clone(topics)
 	slices.Sort(topics)
