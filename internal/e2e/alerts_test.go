@@ -28,7 +28,8 @@ type alerted struct {
 	disk      string // of the first node
 }
 
-// TestAlerts makes the trouble of each alert, and ends it again.
+// TestAlerts causes the fault behind each alert, and then removes it. Each alert must fire and
+// resolve.
 func TestAlerts(t *testing.T) {
 	a := newAlerted(t)
 	a.missingTopicAndOldCertificates()

@@ -204,7 +204,7 @@ func (b *browser) tabTo(name string) {
 	}, func() string { return fmt.Sprint(b.eval("document.body.innerText")) })
 }
 
-// focus waits for a control that Tab can reach, and takes the short way there.
+// focus waits for a control that Tab can reach, and focuses it directly.
 func (b *browser) focus(name string) {
 	b.t.Helper()
 	b.until(`[...document.querySelectorAll('a, button, input, [tabindex]')]

@@ -30,7 +30,8 @@ func nextSources(t *testing.T) map[string]string {
 	}
 }
 
-// TestClusterOfTwoVersions runs only in `make faults`. This fails sooner if it cannot be built.
+// TestClusterOfTwoVersions runs only in `make faults`. This quick test finds out sooner if the
+// patched sources for its next release do not parse.
 func TestTheNextReleaseFitsTheSources(t *testing.T) {
 	for path, text := range nextSources(t) {
 		if _, err := parser.ParseFile(token.NewFileSet(), path, text, 0); err != nil {

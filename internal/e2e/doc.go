@@ -10,7 +10,7 @@
 //   - The group's committed offset is never ahead of the log.
 //   - With three nodes, the copies of the log agree.
 //
-// The oracle reads Kafka with franz-go, which the program does not use. It also checks the
+// The oracle reads Kafka with franz-go, which the program uses too. It also checks the
 // producers' acknowledgements. Three nodes run as three processes on one machine. A scenario can
 // give each its own network and disk.
 //

@@ -80,7 +80,7 @@ func TestAFirstStartThatFailsAnywhere(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// Makes everything durable.
+		// This makes all changes so far durable.
 		if err := disk.Restore(context.Background(), faultfs.KeepAll()); err != nil {
 			t.Fatal(err)
 		}

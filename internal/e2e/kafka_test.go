@@ -16,7 +16,7 @@ import (
 
 func millis(ms int64) time.Time { return time.UnixMilli(ms) }
 
-// broker administers and reads a Kafka cluster, with a library that the program does not use.
+// broker administers and reads a Kafka cluster, with its own franz-go clients.
 type broker struct {
 	t       *testing.T
 	cluster *realkafka.Cluster

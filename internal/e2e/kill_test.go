@@ -31,8 +31,8 @@ func TestKillNine(t *testing.T) {
 	o.acknowledged(p)
 }
 
-// The same with frequent snapshots and a minimal retention. Starts then restore snapshots, and
-// segments are ended and removed.
+// This is TestKillNine with frequent snapshots and a minimal retention. Starts then restore
+// snapshots, and segments are ended and removed.
 func TestKillNineAmidSnapshotsAndTrims(t *testing.T) {
 	b := newBroker(t, sharedKafka(t))
 	topic := b.topic("t", 3)

@@ -18,9 +18,10 @@ import (
 	"forebay/internal/admin"
 )
 
-// A record of one letter, a thousand million times, compresses to some hundred KiB, so Kafka takes
-// it. A gateway with 3 GiB of memory cannot. That partition blocks and names the reason, the
-// others continue, and `gaps skip` passes the record. A record below the documented limit arrives.
+// A record that repeats one letter a billion times compresses to a few hundred KiB, so Kafka
+// accepts it. A gateway with 3 GiB of memory cannot read it. That partition blocks and names the
+// reason, the others continue, and `gaps skip` passes the record. A record below the documented
+// limit arrives.
 //
 // The gateway also has only 1,024 descriptors. It is killed, and meets the record again. From then
 // on nobody reads its output, and silent connections crowd its port.

@@ -55,7 +55,7 @@ func newLogins(t *testing.T) *logins {
 	return l
 }
 
-// replace gives a file a new content at once, as a manager of secrets does.
+// replace replaces a file's content atomically, as a secrets manager does.
 func replace(t *testing.T, path string, content []byte) {
 	t.Helper()
 	err := os.WriteFile(path+".new", content, 0o600)
@@ -85,8 +85,9 @@ type login struct {
 	secrets []string
 }
 
-// check runs a gateway whose receiver and Kafka sink both log in this way. It is never restarted.
-// The receiver's commits show that sarama has logged in, and the records that franz-go has.
+// check runs a gateway whose receiver and Kafka sink both log in this way. The gateway is never
+// restarted. The receiver's commits show that sarama has logged in. The records show that franz-go
+// has logged in.
 func (l *logins) check(t *testing.T, how login) {
 	t.Helper()
 	b := newBroker(t, l.cluster)

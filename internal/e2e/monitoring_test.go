@@ -174,7 +174,8 @@ func (m *monitoring) lint(n *gateway) {
 	}
 }
 
-// The cluster of TestAlerts has no HTTP receiver.
+// promtool accepts the metrics of an HTTP receiver. TestAlerts does not check them, because its
+// cluster has no such receiver.
 func TestTheMetricsOfPostsAreClean(t *testing.T) {
 	b := newBroker(t, sharedKafka(t))
 	g := newNode(t, b.settings(b.topic("t", 1)))

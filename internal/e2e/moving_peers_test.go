@@ -124,7 +124,8 @@ func (m *move) runFlume() {
 	must(m.t, err)
 	m.file("agent.conf", regexp.MustCompile(`(?m)^a\.sources +=.*$`).ReplaceAllString(string(agent), "a.sources ="))
 	p, committed := m.java(args...), m.committed()
-	// Flume would serve its metrics on all addresses, so the output tells what ChannelSize would.
+	// Count the output instead of reading the metric ChannelSize, because Flume would serve its
+	// metrics on all addresses.
 	await(m.t, "the channels to be empty", peerLimit, func() bool { return len(m.output(files)) >= committed }, m.peerLog)
 	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
 	await(m.t, "the agent to end", peerLimit, p.ended, m.peerLog)

@@ -17,7 +17,7 @@ import (
 
 const movingPartitions = 3
 
-// move is one play of a page of docs/moving. Each value of its topic is "PARTITION-OFFSET".
+// move is one run through a page of docs/moving. Each value of its topic is "PARTITION-OFFSET".
 type move struct {
 	t *testing.T
 	b *broker
@@ -28,9 +28,9 @@ type move struct {
 	written []string
 }
 
-// Each page of docs/moving is played: the old consumer stops as the page says, and Forebay starts
-// with the page's configuration. Together they write each record once. With FOREBAY_SOAK the real
-// programs run, where there is one. Otherwise the test makes up what they leave behind.
+// This test follows each page of docs/moving: the old consumer stops as the page says, and Forebay
+// starts with the page's configuration. Together they write each record once. With FOREBAY_SOAK
+// the real programs run, where there is one. Otherwise the test makes up what they leave behind.
 func TestMovingOver(t *testing.T) {
 	cluster := sharedKafka(t)
 	for _, c := range []struct {
@@ -77,7 +77,7 @@ func newMove(t *testing.T, b *broker, page string) *move {
 	return m
 }
 
-// block returns the page's code block that has some words.
+// block returns the page's code block that contains the given words.
 func (m *move) block(language, words string) string {
 	m.t.Helper()
 	for _, match := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(m.page, -1) {
@@ -95,7 +95,7 @@ func (m *move) file(name, text string) {
 	must(m.t, os.WriteFile(filepath.Join(m.dir, name), []byte(text), 0o700))
 }
 
-// shell runs the page's commands that have some words.
+// shell runs the page's commands that contain the given words.
 func (m *move) shell(words string) {
 	m.t.Helper()
 	cmd := exec.CommandContext(m.t.Context(), "bash", "-e", "-o", "pipefail", "-c", m.block("sh", words))

@@ -105,7 +105,7 @@ func TestAnEndThatCompactionHasEmptied(t *testing.T) {
 	o.delivered(30 * time.Second)
 	g.kill9()
 	end := b.ends(topic)[partitionID{topic, 0}]
-	// So that the marker begins a segment, and the records before it can be compacted.
+	// The wait makes the marker begin a segment, so the records before it can be compacted.
 	p.linger = time.Second
 	p.transaction(t.Context(), 20, false, mixedWithKeys)
 	await(t, "the aborted records to be compacted away", time.Minute, func() bool {

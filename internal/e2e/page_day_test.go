@@ -67,7 +67,7 @@ func (p *pageTrial) aLongDay() {
 	p.focus("Topic, partition or state")
 	p.typeText("clicks 4711")
 	p.shows(`table[aria-label="Partitions"] tbody`, `^clicks\s+4711\s[^c]*consuming[^c]*$`)
-	p.quiet(p.c.nodes[0].http) // of the page before, whose nodes have stopped
+	p.quiet(p.c.nodes[0].http) // expect errors from the previous page, whose nodes have stopped
 }
 
 // cpuOf returns the processor time of the chosen processes.
@@ -114,7 +114,8 @@ func processMeter(of int) func() float64 {
 	return meter(func(pid, _ string) bool { return pid == strconv.Itoa(of) })
 }
 
-// Measures the first paint on three real nodes, and what an update a second costs. Linux only.
+// TestMeasureThePage measures the time to the first paint on three real nodes, and the cost of one
+// update per second. It works only on Linux.
 func TestMeasureThePage(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
 		t.Skip("a measurement: set FOREBAY_BENCH=1 and FOREBAY_E2E=1")

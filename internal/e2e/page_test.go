@@ -82,7 +82,7 @@ func TestThePageInChromium(t *testing.T) {
 	p.aLongDay()
 }
 
-// quiet fails the test if the browser has complained of anything but the words.
+// quiet fails the test if the browser has a complaint that contains none of the expected words.
 func (p *pageTrial) quiet(expected ...string) {
 	p.t.Helper()
 	if said := p.complained(expected...); len(said) > 0 {
@@ -98,7 +98,8 @@ func (p *pageTrial) visit(view string) {
 	p.shows("nav [aria-current]", view)
 }
 
-// inspect checks that all on the screen has a name, and that it fits into 360 px.
+// inspect checks that the page's elements have accessible names, and that the page fits into 360
+// px.
 func (p *pageTrial) inspect(name string) {
 	p.t.Helper()
 	p.until("!document.body.innerText.includes('Loading…')")
@@ -138,7 +139,8 @@ func (p *pageTrial) insist(verb string) {
 	}, func() string { return fmt.Sprint(p.eval("document.querySelector('dialog').innerText")) })
 }
 
-// onFirstScreen waits for a problem that can be read without scrolling, on both screens.
+// onFirstScreen waits for a problem that can be read without scrolling, on a wide and on a narrow
+// screen.
 func (p *pageTrial) onFirstScreen(name, pattern string, since time.Time) {
 	p.t.Helper()
 	const found = `scrollTo(0, 0), [...document.querySelectorAll('.problems .what')]

@@ -56,8 +56,8 @@ func TestLanesFollowAPattern(t *testing.T) {
 	c.stop()
 }
 
-// A time applies at the first start and to a topic that is found later, and never to what the log
-// knows.
+// A time in startFrom applies at the first start, and to topics that are found later. It never
+// applies to a topic that the log already knows.
 func TestStartFromATime(t *testing.T) {
 	b := newBroker(t, sharedKafka(t))
 	start := time.Now().Add(-time.Hour).Truncate(time.Second)

@@ -19,7 +19,7 @@ import (
 )
 
 // runbook runs a command of ops/RUNBOOK.md verbatim, and returns its output. The command must
-// succeed. stands replaces its placeholders, and answer is typed at its prompt.
+// succeed. The argument stands fills in its placeholders, and answer is typed at its prompt.
 func (g *gateway) runbook(line, answer string, stands map[string]string) string {
 	g.t.Helper()
 	if !strings.Contains(read(g.t, "../../ops/RUNBOOK.md"), line) {
@@ -100,8 +100,9 @@ func sizeOf(t *testing.T, path string) int64 {
 	return info.Size()
 }
 
-// The same without a copy. The log is truncated before the damage, and Kafka is read again from
-// there. The sink had nothing from beyond that point, so nothing is lost or repeated.
+// This repairs a damaged log without a copy of the data directory. The log is truncated before the
+// damage, and Kafka is read again from there. The sink had nothing from beyond that point, so
+// nothing is lost or repeated.
 func TestADamagedLogIsCutAndReadAgain(t *testing.T) {
 	b := newBroker(t, sharedKafka(t))
 	topic := b.topic("t", 3)

@@ -81,7 +81,8 @@ func (a *apicurio) add(subject string, s rt.Schema) int {
 	return registered.ID
 }
 
-// schemaSinks drop what they refuse, so a registry's trouble that became a refusal would show.
+// schemaSinks drop the records that they refuse. So if a registry fault caused a refusal, a record
+// would be missing.
 const schemaSinks = `
 [registries.main]
 urls     = [REGISTRY]
