@@ -40,9 +40,9 @@ var command = regexp.MustCompile("`forebay [^`]+`")
 // NamesCommand tells whether a text names a command.
 func NamesCommand(text string) bool { return strings.Contains(text, "`forebay ") }
 
-// complete adds missing flags to each command that a text names. lacks gets the words of a command
-// and returns its missing flags, or "". They replace the placeholder "-c FILE", if any. They go
-// before a "--", and lacks does not get the arguments after it.
+// complete adds missing flags to each command that a text names. The callback lacks gets a
+// command's words up to any "--", and returns the missing flags or "". The flags go before the
+// "--". They replace the placeholder "-c FILE", if there is one.
 func complete(text string, lacks func(words []string) string) string {
 	if !NamesCommand(text) {
 		return text
