@@ -18,7 +18,7 @@ import (
 	"forebay/internal/setting"
 )
 
-// principal is who logs in by Kerberos, with the files read and the defaults filled in.
+// principal is the identity for a Kerberos login, with the files read and the defaults filled in.
 type principal struct {
 	setting.Kerberos
 	name, realm string
@@ -72,7 +72,7 @@ func (p *principal) loadKeytab() error {
 	return nil
 }
 
-// beginKerberos gets a ticket for a broker. Each login asks the KDC anew, so no ticket needs
+// beginKerberos gets a ticket for a broker. Each login asks the KDC again, so no ticket needs
 // renewing. FAST is off, because Active Directory does not answer the library's request for it.
 func beginKerberos(ctx context.Context, s *setting.SASL, address string) (sasl.Session, []byte, error) {
 	p, err := loadPrincipal(s)

@@ -28,9 +28,9 @@ type Login struct {
 	tokens  tokens
 }
 
-// NewLogin returns nil if current gives nil now: the client does not use SASL. current must give
-// valid settings with today's secrets. It is called for each login, from any goroutine. If it
-// gives nil later, the last settings stay in use.
+// NewLogin returns nil if current returns nil now, which means that the client does not use SASL.
+// The function current must return valid settings with the latest secrets. It is called for each
+// login, from any goroutine. If it returns nil later, the last settings stay in use.
 func NewLogin(current func() *setting.SASL) *Login {
 	first := current()
 	if first == nil {

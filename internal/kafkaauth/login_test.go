@@ -158,7 +158,8 @@ func TestATokenFile(t *testing.T) {
 	wantError(t, err, "no regular file", "\x00")
 }
 
-// withoutAWS keeps the SDK from this machine's files and variables, and from any host but sts.
+// withoutAWS hides this machine's AWS files and variables from the SDK. It also points all the
+// SDK's endpoints at sts.
 func withoutAWS(t *testing.T, sts string) {
 	t.Helper()
 	for _, variable := range os.Environ() {

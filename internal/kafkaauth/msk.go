@@ -19,7 +19,7 @@ import (
 // refuses a connection whose principal changes when it logs in again.
 const roleSession = "forebay"
 
-// signForMSK makes a token with AWS's signer library. No test has shown it to a real MSK.
+// signForMSK makes a token with AWS's signer library. It has not been tested against a real MSK.
 func signForMSK(ctx context.Context, a *setting.AWS) (token, error) {
 	provider, err := awsCredentials(ctx, a)
 	if err != nil {

@@ -22,10 +22,10 @@ const (
 	// maxReuse is how long a token serves new logins. A client opens several connections at once,
 	// and one token is enough for them. A token that the brokers refuse is soon replaced.
 	maxReuse = time.Minute
-	// failurePause is how long a failure is repeated before the token's source is asked again.
+	// failurePause is how long a failure is cached before the token's source is asked again.
 	failurePause = time.Second
-	// fetchTimeout bounds the getting of one token. It is below the receiver's limit for a query,
-	// so that the status names the token server and not the broker.
+	// fetchTimeout bounds the time to fetch one token. It is below the receiver's limit for a
+	// query, so that the status names the token server and not the broker.
 	fetchTimeout = 8 * time.Second
 )
 
@@ -40,7 +40,7 @@ type tokens struct {
 	// turn guards the fields; capacity 1. Unlike a mutex, it lets a waiting login give up.
 	turn chan struct{}
 
-	settings *setting.SASL // those that last and failure belong to
+	settings *setting.SASL // the settings that produced last and failure
 	last     token
 	failure  error // of the last attempt
 	askAt    time.Time
@@ -100,7 +100,8 @@ func fetch(ctx context.Context, s *setting.SASL) (fresh token, err error) {
 		err = errors.New("it is empty, or holds more than one token in ASCII")
 	}
 	if err != nil {
-		// The cause is not wrapped. The libraries would take a network error for the broker's.
+		// The cause is not wrapped, because the Kafka libraries would blame a network error on the
+		// broker.
 		return token{}, fmt.Errorf("getting a token from %s: %s", origin(s), err.Error())
 	}
 	return fresh, nil
@@ -121,8 +122,8 @@ func origin(s *setting.SASL) string {
 	return address
 }
 
-// readToken reads a token file. The token counts as valid for maxReuse, which bridges the moment
-// in which its writer has emptied the file.
+// readToken reads a token file. The token counts as valid for maxReuse, so logins still work while
+// a writer has briefly emptied the file.
 func readToken(path string) (token, error) {
 	content, err := readFile(path)
 	text := strings.TrimSpace(strings.TrimPrefix(string(content), "\ufeff"))
