@@ -2,7 +2,7 @@
 // Raft's term and vote.
 //
 // It is the layer below the running lane (package replicate) and the repair of a stopped one
-// (package stopped). Both use it to read a directory, so both call the same bytes damaged.
+// (package stopped). Both use it to read a directory, so they agree on which bytes are damaged.
 //
 //   - [OpenStable] opens stable.db for Raft. [CheckStable] verifies it and changes nothing.
 //   - [LogEnd] checks that stable.db is not older than the log.
@@ -10,5 +10,5 @@
 //   - [NewPayload] and [DecodePayload] convert between the state and a snapshot's data.
 //
 // The package starts no goroutine. Of its types, only [Stable] is safe for concurrent use.
-// replicate/DESIGN.md draws the bytes.
+// replicate/DESIGN.md shows the file formats.
 package lanefile

@@ -60,7 +60,7 @@ func CheckStable(path string, wait time.Duration) (found StableContent, err erro
 	case errors.Is(err, berrors.ErrTimeout):
 		return found, ErrInUse
 	case errors.As(err, &refused) && !dirs.Unreadable(err):
-		return found, err // errors such as EACCES or EMFILE are no damage
+		return found, err // errors such as EACCES or EMFILE are not damage
 	case err != nil:
 		return found, &StableError{path, err.Error(), err}
 	}

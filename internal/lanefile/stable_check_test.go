@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// TestFlippedTermAndVote: a flipped bit anywhere among the keys and values is found, or changes
-// nothing of what they say.
+// A flipped bit anywhere in the keys and values is either detected, or does not change what is
+// read.
 func TestFlippedTermAndVote(t *testing.T) {
 	dir := t.TempDir()
 	s, err := OpenStable(dir, Owner{Node: "n1", Gateway: "g", Lane: 0})
@@ -67,8 +67,8 @@ func TestFlippedTermAndVote(t *testing.T) {
 	}
 }
 
-// TestTermAndVoteThatAreNotOpened: a lack of file descriptors is no damage. A node that took it
-// for damage would give up its data, or renew term and vote.
+// A lack of file descriptors is not damage. A node that mistook it for damage would give up its
+// data, or renew its term and vote.
 func TestTermAndVoteThatAreNotOpened(t *testing.T) {
 	dir := t.TempDir()
 	s, err := OpenStable(dir, Owner{Node: "n1", Gateway: "g", Lane: 0})
