@@ -20,9 +20,9 @@ type Scanned struct {
 	SnapTerm uint64
 }
 
-// Scan reads and checks all of segment i. The first entry must have at least term. The term of
-// entry ask is returned as SnapTerm. found is called for each whole entry; the body is valid only
-// during the call.
+// Scan reads and checks all of segment i. The first entry's term must be at least term. SnapTerm
+// in the result is the term of the entry with index ask. Scan calls found for each whole entry.
+// The body is valid only during that call.
 func (s *Survey) Scan(i int, term, ask uint64, found func(h Header, body []byte)) (Scanned, error) {
 	sv := s.Segments[i]
 	f, err := s.Files.Open(s.Paths.Segment(sv.First), os.O_RDONLY)

@@ -33,9 +33,9 @@ type Opener interface {
 type Namer interface {
 	// MkdirAll makes a directory and its parents, with mode 0750.
 	MkdirAll(dir string) error
-	// Rename replaces to with from, atomically.
+	// Rename renames a file atomically, and replaces any file that has the new name.
 	Rename(from, to string) error
-	// Link gives the file from a second name, which must be free.
+	// Link gives a file a second name, which must not exist yet.
 	Link(from, to string) error
 	// Remove removes one file.
 	Remove(name string) error

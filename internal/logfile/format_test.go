@@ -93,7 +93,7 @@ func FuzzSmallFiles(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// What was accepted encodes to a slot that is read as the same.
+		// An accepted value must be the same after it is encoded and decoded again.
 		out := make([]byte, slotArea)
 		m.encode(out)
 		if again, err := decodeMarks(out, "mark"); err != nil || again != m {
@@ -102,7 +102,7 @@ func FuzzSmallFiles(f *testing.F) {
 	})
 }
 
-// TestFormatIsPinned holds the bytes on disk against those of version 1.
+// TestFormatIsPinned compares the bytes on disk with those of version 1.
 func TestFormatIsPinned(t *testing.T) {
 	e := &raft.Log{Index: 7, Term: 3, Type: raft.LogConfiguration, Extensions: []byte("ext"), Data: []byte("data")}
 	frame, crc := AppendFrame(nil, e, SyncMark{Index: 6, Offset: 400, CRC: 0xAABBCCDD})

@@ -23,7 +23,7 @@ type Survey struct {
 	Synced      uint64          // the last entry that is known to be synced
 	Segments    []Segment       // ascending, from Manifest.First on
 	Leftovers   []string        // names below Manifest.First, left by a trim
-	Foreign     []string        // names among the segments that are no segments
+	Foreign     []string        // other files in the folder of the segments
 	// MarkEpoch is the mark's epoch, or 0 if there is no whole mark.
 	MarkEpoch uint64
 	Damage    []*CorruptError
@@ -77,9 +77,10 @@ func TakeSurvey(files Files, p Paths) (*Survey, error) {
 	return s, nil
 }
 
-// listSegments lists the segments, at most twice. A listing is no snapshot: of two segments that a
-// running log makes meanwhile, it may show only the second. Segments are made in order, so a
-// second listing is whole up to the last segment of the first. Later segments are left out.
+// listSegments lists the segments, at most twice. A listing is not atomic. If a running log
+// creates two segments meanwhile, the listing may show only the later one. Segments are created in
+// order, so a second listing is complete up to the last segment of the first listing. Later
+// segments are left out.
 func (s *Survey) listSegments() ([]fs.DirEntry, error) {
 	names, err := s.Files.List(s.Paths.Segments)
 	if err != nil {

@@ -16,7 +16,7 @@ const (
 
 // Swap is the content of the file "repair": the files that a repair replaces and removes. The new
 // files are staged in Quarantine. All names are relative to the log's directory.
-// internal/repair/DESIGN.md, "The swap", argues the steps.
+// internal/repair/DESIGN.md, "The swap", explains the steps.
 type Swap struct {
 	Version    uint32   `json:"version"`
 	Quarantine string   `json:"quarantine"`

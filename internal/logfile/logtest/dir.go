@@ -68,8 +68,8 @@ func Contents(t testing.TB, dir string) map[string]string {
 	return files
 }
 
-// WantContext requires that the summary of err lacks only the end of its text. It lacks more if
-// fmt.Errorf has wrapped damage, in place of advice.While.
+// WantContext requires that the summary of err is a prefix of its text. That fails if a damage
+// error was wrapped with fmt.Errorf instead of advice.While.
 func WantContext(t testing.TB, err error) {
 	t.Helper()
 	if summary := advice.Summary(err); !strings.HasPrefix(err.Error(), summary) {

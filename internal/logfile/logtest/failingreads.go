@@ -71,8 +71,8 @@ func (f *failingFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
-// EachFailedRead calls try once for each of its reads, and fails that read. EIO must be reported
-// as damage of the file. EMFILE must be passed on as it is.
+// EachFailedRead calls try repeatedly, and fails a different one of its reads each time. EIO must
+// be reported as damage of the file. EMFILE must be passed on as it is.
 func EachFailedRead(t *testing.T, dir string, try func(t *testing.T, files *FailingReads) error) {
 	t.Helper()
 	for _, errno := range []error{syscall.EIO, syscall.EMFILE} {
