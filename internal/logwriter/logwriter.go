@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// room bounds the bytes that wait for the reader. As many again may be being written.
+	// room bounds the bytes that wait for the reader. A second buffer of this size may be on its
+	// way to the reader.
 	room = 1 << 20
 	// stillTimeout is how long Close waits for a reader that takes nothing.
 	stillTimeout = time.Second

@@ -39,8 +39,8 @@ func (r *reader) lines() []string {
 
 func missing(n uint64) []byte { return fmt.Appendf(nil, "%d missing\n", n) }
 
-// Nothing is dropped while somebody reads, not even the lines right before Close.
-// Time is virtual, because Close takes a goroutine that stalls for a reader that hangs.
+// Nothing is dropped while somebody reads, not even the lines right before Close. Time is virtual,
+// because Close would mistake a stalled goroutine for a hanging reader.
 func TestNothingIsLeftOutWhileSomebodyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r reader
