@@ -11,9 +11,10 @@ import (
 // All is the value of a label in a series that sums all its values. No topic has this name.
 const All = "(all)"
 
-// Bounded bounds the series of one gauge. A lane that has more series than most returns gets sums
-// over the first of the labels instead. If those are still too many, it gets sums over the next
-// label too. The sum of all series stays the same. A limit of 0 bounds nothing.
+// Bounded limits the number of series that one gauge has in each lane. The function most returns
+// the limit, or 0 for none. If a lane has too many series, they are summed over the first of the
+// labels. If there are still too many, they are summed over the next label too. The sum of all
+// series stays the same.
 func Bounded(from prometheus.Gatherer, gauge string, most func() int, labels ...string) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		families, err := from.Gather()
