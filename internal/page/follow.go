@@ -21,8 +21,8 @@ type laneProgress struct {
 type progress struct {
 	next uint64
 	at   int64
-	// reached is the highest next so far. A cursor goes back when a sink gets batches again, and
-	// when a copy of the log is rebuilt. Only the first makes new deliveries.
+	// reached is the highest value that next has had. A cursor goes back when a sink gets batches
+	// again, and when a copy of the log is rebuilt. Only the first case causes new deliveries.
 	reached uint64
 }
 
@@ -73,8 +73,8 @@ func batchesFrom(ctx context.Context, log Log, from uint64) iter.Seq[record.Batc
 	}
 }
 
-// addCut spreads a batch's records over the time in which they came. Between two batches that
-// follow each other nothing else came, so that time is known, too.
+// addCut spreads a batch's records over the time in which they arrived. No other records arrived
+// between two consecutive batches, so all the time between their cuts counts as known.
 func (h *history) addCut(now int64, b record.BatchInfo, before progress) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -101,8 +101,8 @@ func (h *history) followSink(ctx context.Context, now int64, log Log, s record.S
 	return progress{next: s.Cursor, at: p.at, reached: max(p.reached, s.Cursor)}
 }
 
-// addDone adds a delivery. Its delays stand at the time of the batch, as in Spark. Its records
-// stand at the time in which the sink took them.
+// addDone adds a delivery. Its delays are plotted at the time of the batch, as in Spark. Its
+// records are spread over the time in which the sink took them.
 func (h *history) addDone(now int64, b record.BatchInfo, d record.Done, doneBefore int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -11,7 +11,8 @@ import (
 const (
 	// maxSinks bounds the sinks that have timelines of their own. The others count in "all sinks".
 	maxSinks = 64
-	// sampleReach is how far back a sample counts. A longer time without one is a hole.
+	// sampleReach is how far back a sample counts. A longer time without a sample leaves a hole in
+	// the timeline.
 	sampleReach = 2 * idleEvery
 )
 

@@ -56,8 +56,8 @@ func takePartitions(status *admin.Status) (rows []admin.PartitionRow) {
 	return rows
 }
 
-// lagRank is the number of digits of a lag from 1,000 on. Rows that are sorted by it do not change
-// places every second.
+// lagRank is 0 for a lag below 1,000, and rises by one for each further digit. Rows that are
+// sorted by this rank do not change places every second.
 func lagRank(lag int64) (rank int) {
 	for ; lag >= 1000; lag /= 10 {
 		rank++
@@ -115,7 +115,8 @@ func (p *Page) Partitions(ctx context.Context, words string, skip int) (admin.Pa
 	return found, nil
 }
 
-// matches takes a number for that of the partition, and any other word for a part of a name.
+// matches reports whether a search word selects a partition. A number must equal the partition's
+// number or its topic. Any other word must occur in the topic or the state.
 func matches(p admin.Partition, word string) bool {
 	if n, err := strconv.ParseUint(word, 10, 31); err == nil {
 		return int32(n) == p.Partition || word == p.Topic
@@ -123,8 +124,9 @@ func matches(p admin.Partition, word string) bool {
 	return strings.Contains(strings.ToLower(p.Topic+" "+p.State), word)
 }
 
-// Batches implements [admin.WebPage]. A batch is active while some sink lacks it. A place is
-// one batch number for each lane: the first to list if active, and else the one after it.
+// Batches implements [admin.WebPage]. A batch is active while some sink lacks it. The argument
+// from has one batch number for each lane. Active batches are listed upwards from that number. The
+// others are listed downwards, starting just below it.
 func (p *Page) Batches(active bool, from []uint64) admin.BatchRows {
 	logs := p.node.Logs()
 	places, sinks := make([]uint64, len(logs)), make([][]record.SinkState, len(logs))

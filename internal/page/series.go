@@ -33,8 +33,8 @@ type cell struct {
 // series is one quantity over time. It has a ring of cells for each tier, 28 KB in all.
 type series [len(tiers)][]cell
 
-// add notes that the quantity had a value during a time. It drops the parts that a ring does not
-// reach.
+// add records the quantity's value over a time span. Each ring drops the parts of the span that it
+// does not cover.
 func (s *series) add(now, from, to int64, value float64) {
 	for i, t := range tiers {
 		if s[i] == nil {
@@ -52,7 +52,7 @@ func (s *series) add(now, from, to int64, value float64) {
 	}
 }
 
-// spread adds a number of things that came during a time. The sum of a cell then counts things.
+// spread distributes a count evenly over a time span. The sum of a cell is then a count too.
 func (s *series) spread(now, from, to, things int64) {
 	from = min(from, to-1)
 	s.add(now, from, to, float64(things)*1000/float64(to-from))
