@@ -82,7 +82,7 @@ func TestParseSummaryDoesNotLookAtTheBody(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		const head = 100 // the summaries of the golden blocks end before
+		const head = 100 // the summaries of the golden blocks end before this byte
 		for cut := len(block); cut > head; cut -= 7 {
 			if got, err := record.ParseSummary(block[:cut]); err != nil || !cmp.Equal(want, got) {
 				t.Fatalf("with %d of %d bytes: %v", cut, len(block), err)
@@ -97,8 +97,8 @@ func TestParseSummaryDoesNotLookAtTheBody(t *testing.T) {
 	}
 }
 
-// HARD-CASES 1: only the base tells a block after a lost one from a block after a hole. So the
-// summary must carry the base apart from the first offset.
+// HARD-CASES 1: a block may follow a lost block, or a hole in the offsets. Only its base tells the
+// two cases apart. So the summary must carry the base as well as the first offset.
 func TestLostPredecessorLooksLikeAHole(t *testing.T) {
 	after := func(base int64) record.Span {
 		var run record.Run
@@ -318,8 +318,8 @@ func TestReusedIsAsNew(t *testing.T) {
 	}
 }
 
-// A block whose summary leaves its parts no room cannot be divided: DESIGN.md says
-// how many partitions that takes.
+// A block cannot be split if its summary leaves too little room in each part. DESIGN.md says how
+// many partitions that takes.
 func TestASummaryThatFillsParts(t *testing.T) {
 	runs := func(n int) []*record.Run {
 		var runs []*record.Run

@@ -2,8 +2,8 @@ package record
 
 import "strings"
 
-// Clip returns a text of at most limit bytes as it is. Of a longer text it returns the first limit
-// bytes, without those that are not valid UTF-8. Unlike [Shorten], it ignores the marks of quotes.
+// Clip truncates a text to limit bytes, and then drops the bytes that are not valid UTF-8. A text
+// that already fits is returned unchanged. Unlike [Shorten], Clip ignores the marks of quotes.
 //
 // The state machine stores its results, so they must be the same in every version.
 func Clip(text string, limit int) string {

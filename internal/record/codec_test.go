@@ -223,7 +223,7 @@ func TestPoisonGoesThrough(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			// reflect, not cmp: values of many MiB.
+			// This uses reflect, because cmp is slow on values of many MiB.
 			if !reflect.DeepEqual(records, got) {
 				t.Fatal("what was decoded is not what was sealed")
 			}

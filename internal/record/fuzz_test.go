@@ -12,7 +12,7 @@ import (
 	"forebay/internal/record"
 )
 
-// golden are the kept blocks, of every compression.
+// golden returns the golden blocks of every compression.
 func golden(t testing.TB) [][]byte {
 	t.Helper()
 	var blocks [][]byte
@@ -35,7 +35,7 @@ func allocated(fn func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// typed fails when an error of a decoder is of no documented type.
+// typed fails the test unless a decoder's error has one of the documented types.
 func typed(t *testing.T, err error) {
 	t.Helper()
 	var format *record.FormatError

@@ -21,7 +21,7 @@ type Rewind struct {
 }
 
 // Rewound is an accepted rewind. Offsets First to Last had been read, and Kafka lost them. This is
-// no gap, because the log has those records.
+// not a gap, because the log has those records.
 type Rewound struct {
 	Topic       string
 	TopicID     TopicID

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The memory below is never written to, and so never taken from the machine.
+// The buffers below are never written to, so they use no physical memory.
 
 func TestARunIsNeverLargerThanABody(t *testing.T) {
 	var run Run

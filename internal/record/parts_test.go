@@ -26,7 +26,7 @@ func (p part) bytes() []byte {
 	return append(append(b, p.summary...), p.piece...)
 }
 
-// divided gives a block in parts as Split does, but of at most size bytes of it each.
+// divided splits a block as Split does, but puts at most size bytes of the block into each part.
 func divided(block []byte, summary, size int) []part {
 	var parts []part
 	count := (len(block) + size - 1) / size
