@@ -75,15 +75,15 @@ func (s *Snapshot) shared() map[string]string {
 	return shared
 }
 
-// Plan is the way from one snapshot to another.
+// Plan describes the change from one snapshot to another.
 type Plan struct {
-	// Changes are sorted by key. A sink that comes or goes is one change.
+	// Changes are sorted by key. A sink that is added or removed is one change.
 	Changes []admin.KeyChange
-	// Sinks are to be built anew, sorted. They include the added ones.
+	// Sinks lists the sinks that must be rebuilt, sorted. It includes the added ones.
 	Sinks []string
-	// Reconnects tells that the receivers that read Kafka are to be built anew.
+	// Reconnects is true if the Kafka receivers must be rebuilt.
 	Reconnects bool
-	// Topics tells that the receivers read other topics.
+	// Topics is true if the receivers' topics change.
 	Topics bool
 	// Refusal names the keys that cannot change while the node runs, or is nil.
 	Refusal error
@@ -96,7 +96,7 @@ func Compare(from, to *Snapshot) Plan {
 	slices.Sort(names)
 	var refused []error
 	decoders := false
-	whole := "" // a table that comes or goes, and stands for its keys
+	whole := "" // a table that is added or removed; its keys are not listed
 	for _, name := range slices.Compact(names) {
 		was, had := from.keys[name]
 		is, has := to.keys[name]
@@ -146,7 +146,8 @@ func hasShortForm(f *config.File) bool {
 	return slices.ContainsFunc(f.Sources(), func(s config.Source) bool { return s.Table == "receiver" })
 }
 
-// noteSink notes a changed key of a sink. Of a sink that comes or goes only the name is listed.
+// noteSink notes a changed key of a sink. If the sink is added or removed, only its name is
+// listed.
 func (p *Plan) noteSink(from, to *Snapshot, k key, change admin.KeyChange) (_ admin.KeyChange, listed bool) {
 	was, had := from.File.Sinks[k.sink]
 	is, has := to.File.Sinks[k.sink]

@@ -32,7 +32,7 @@ value = "${env:RELOAD_TEST_VALUE}"
 [sinks.rows.stdout]
 `
 
-// files is a directory with all that base names.
+// files is a directory with all the files that the configuration base names.
 type files struct {
 	t   *testing.T
 	dir string
@@ -139,7 +139,8 @@ func TestARegistryChangesTheSinksThatDecode(t *testing.T) {
 	}
 }
 
-// A change of what a reference gives is taken. It reaches neither the fingerprint nor the history.
+// A reload applies a changed value behind a reference. The value appears in neither the
+// fingerprint nor the history.
 func TestSecretsStayOnTheirNode(t *testing.T) {
 	f := newFiles(t)
 	from := f.snapshot()

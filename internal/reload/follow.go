@@ -36,8 +36,8 @@ func (m *Manager) Follow(ctx context.Context, declines func()) {
 	}
 }
 
-// sync follows the newest agreement of any lane, and returns it. Raft gives a lane's leader all of
-// that lane, while its copy of lane 0 may lag.
+// sync follows the newest agreement of any lane, and returns it. A lane's leader has all entries
+// of that lane, but its copy of lane 0 may lag.
 func (m *Manager) sync() agreement {
 	stored := m.Log.Stored()
 	m.mu.Lock()
@@ -78,8 +78,8 @@ func (m *Manager) mirror(ctx context.Context, a agreement) {
 	}
 }
 
-// Declines says why this node must not lead, or returns "". It also puts the log's limits in
-// force, so a term that asks first begins with them. It does not block.
+// Declines says why this node must not lead, or returns "". It also applies the rate limits that
+// the log stores. So a term that calls it first begins with those limits. It does not block.
 func (m *Manager) Declines() string {
 	a := m.sync()
 	running := m.Node.InForce()
@@ -109,7 +109,7 @@ func (m *Manager) adopt(ctx context.Context, a agreement) {
 			return // the leader would accept the fingerprint, but this node's own keys may be old
 		}
 	}
-	// The leader also accepts a file that the others have been restarted with since.
+	// The leader also accepts a newer file, if the other nodes have been restarted with it.
 	_ = m.Peers.Adopt(ctx, Adoption{Node: m.Self, Reload: a.Reload, Fingerprint: m.Node.InForce().Fingerprint})
 }
 
@@ -144,7 +144,8 @@ func (m *Manager) noteUnadopted(err error) {
 	}
 }
 
-// Adoption is the word of a node that was away: it runs with this fingerprint now.
+// Adoption is the message of a node that was away. It names the fingerprint that the node runs
+// with now.
 type Adoption struct {
 	Node        string `json:"node"`
 	Reload      uint64 `json:"reload"`

@@ -27,7 +27,8 @@ const (
 type rule struct {
 	pattern string
 	effect  effect
-	// own marks keys in which the nodes of a cluster may differ. Credentials are always own.
+	// own marks keys in which the nodes of a cluster may differ. They may always differ in
+	// credentials.
 	own bool
 	// why says what keeps the key from changing while the node runs.
 	why string
@@ -111,7 +112,7 @@ var rules = []rule{
 	{pattern: "registries.*", effect: reopensDecoders},
 	{pattern: "registries.**", effect: reopensDecoders, own: true},
 
-	// A sink is built anew from its table, so each of its keys can change.
+	// A sink is rebuilt from its table, so each of its keys can change.
 	{pattern: "sinks.*.backpressure", effect: atOnce},
 	{pattern: "sinks.*.*.tls", effect: reopensSink, own: true},
 	{pattern: "sinks.*.*.tls.**", effect: reopensSink, own: true},

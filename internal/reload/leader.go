@@ -20,7 +20,8 @@ type Order struct {
 	DryRun bool   `json:"dryRun,omitempty"`
 }
 
-// decide reads the agreement for a change. Call done when the next one is written, or given up.
+// decide begins a change, and returns the current agreement. Call done after writing the next
+// agreement, or after giving up.
 func (m *Manager) decide(ctx context.Context) (a agreement, done func(), err error) {
 	select {
 	case m.deciding <- struct{}{}:

@@ -13,7 +13,7 @@ import (
 	"forebay/internal/forward"
 )
 
-// LimitOrder is an operator's request to override a receiver's maxRate, or to end that.
+// LimitOrder is an operator's request to override a receiver's maxRate, or to clear the override.
 type LimitOrder struct {
 	// Receiver may be "" if the gateway has only one.
 	Receiver string `json:"receiver"`

@@ -30,7 +30,8 @@ type Node interface {
 	Read(ctx context.Context) (*Snapshot, error)
 	// Stage checks the destinations of a new configuration, and changes nothing.
 	Stage(ctx context.Context, next *Snapshot) (Staged, error)
-	// Limit overrides the rates of receivers, in place of the last call's. It does not block.
+	// Limit overrides the rates of receivers. Each call replaces all earlier limits. It does not
+	// block.
 	Limit(limits []admin.RateLimit)
 }
 
@@ -89,7 +90,7 @@ type Manager struct {
 	staged  []attempt // newest last
 	taken   uint64    // the last reload that this process has taken or adopted
 	limits  []admin.RateLimit
-	// unadopted says why the file did not serve to adopt the last reload.
+	// unadopted says why this node could not adopt the last reload from its file.
 	unadopted string
 	// touched is the last time that a reload was staged or taken here.
 	touched time.Time

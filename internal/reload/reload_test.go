@@ -19,7 +19,7 @@ type fleet struct {
 
 	mu    sync.Mutex
 	lanes []string
-	// loses says whether a request gets lost. storeErr is returned after a write that was made.
+	// loses says whether a request gets lost. A write returns storeErr, but still takes effect.
 	loses    func(node, request string) bool
 	storeErr error
 }
@@ -117,7 +117,8 @@ func (p fakePeers) Ask(ctx context.Context, node string, request []byte) ([]byte
 
 func (p fakePeers) Adopt(ctx context.Context, a Adoption) error { return p.f.nodes["n1"].Adopt(ctx, a) }
 
-// The crash points of DESIGN.md: whatever gets lost, the log alone decides.
+// This tests the crash points of DESIGN.md. Whichever request gets lost, the log alone decides
+// whether the reload takes effect.
 func TestAllNodesThatAnswerTakeAReloadOrNone(t *testing.T) {
 	for name, c := range map[string]struct {
 		lost     []string // nodes

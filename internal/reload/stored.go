@@ -38,7 +38,7 @@ type agreement struct {
 	History []admin.ConfigEvent `json:"history,omitempty"`
 }
 
-// parse reads the value. No value is the agreement before the first write.
+// parse decodes the value. An empty text gives the zero agreement, as before the first write.
 func parse(text string) (agreement, error) {
 	var a agreement
 	if text == "" {
@@ -54,7 +54,7 @@ func parse(text string) (agreement, error) {
 func (a agreement) encode() string {
 	a.Format, a.History = format, a.History[:min(len(a.History), maxHistory)]
 	for {
-		text, _ := json.Marshal(a) // it has only strings, numbers and times of this era
+		text, _ := json.Marshal(a) // cannot fail for strings, numbers and ordinary times
 		if len(text) <= maxStored || len(a.History) == 0 {
 			return string(text)
 		}
