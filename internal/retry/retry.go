@@ -24,7 +24,7 @@ type Schedule struct {
 	Initial time.Duration
 	// Max caps every wait.
 	Max time.Duration
-	// Multiplier leads from one wait to the next. Zero means 2.
+	// Multiplier is the factor from one wait to the next. Zero means 2.
 	Multiplier float64
 	// Jitter is the share of each wait that may be taken off at random, from 0 to 1.
 	// It only shortens a wait, so Max always holds.
