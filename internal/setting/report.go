@@ -45,7 +45,8 @@ func OneOf[T ~string](report Report, key string, value T, allowed ...T) {
 	report(key, "%q is none of %s", value, strings.Join(words, ", "))
 }
 
-// Within reports a value outside least and most. The message names a bound by its text.
+// Within reports a value below least or above most. The message shows the bound as leastText or
+// mostText.
 func Within[T ~int | ~int64](report Report, key string, value, least, most T, leastText, mostText string) {
 	switch {
 	case value < least:

@@ -174,8 +174,8 @@ func (s *SASL) WarnOfTokens(encrypted bool, report Report) {
 	}
 }
 
-// Renewed returns a copy of the table with today's secrets. fresh gets a key that is relative to
-// the table, and the value from the start. A nil table gives nil.
+// Renewed returns a copy of the table with the latest secrets. The callback fresh gets each
+// secret's key, relative to the table, and its original value. A nil table gives nil.
 func (s *SASL) Renewed(fresh func(key string, loaded Secret) string) *SASL {
 	if s == nil {
 		return nil
