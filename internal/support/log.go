@@ -33,7 +33,7 @@ func (r *Recent) Handler() slog.Handler { return slog.NewTextHandler(r, nil) }
 
 // Write takes one line.
 func (r *Recent) Write(p []byte) (int, error) {
-	// Shorten may return a part of its text. The copy lets go of the rest.
+	// Shorten may return a substring. Cloning it lets the rest of the text be freed.
 	line := strings.Clone(record.Shorten(record.Redact(strings.TrimRight(string(p), "\r\n")), maxLine))
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"forebay/internal/support"
 )
 
-// addConfig adds a configuration. Of an invalid one it adds only the places of the problems,
+// addConfig adds a configuration. For an invalid one it adds only the locations of the problems,
 // because it is not known which parts of such a file are secret.
 func addConfig(r *support.Report, file *config.File, invalid error) {
 	var problems config.Problems
