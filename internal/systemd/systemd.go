@@ -1,5 +1,5 @@
-// Package systemd tells a service manager how the process does, by the protocol of sd_notify(3).
-// It keeps no state. All methods are safe for concurrent use.
+// Package systemd reports the state of the process to a service manager, by the protocol of
+// sd_notify(3). It keeps no state. All methods are safe for concurrent use.
 package systemd
 
 import (
@@ -54,12 +54,12 @@ func (m Manager) Alive(status string) error {
 	return m.send(message)
 }
 
-// Stopping says that the process is ending, and asks for at least that much time.
+// Stopping says that the process is ending, and asks for at least the given time to do so.
 func (m Manager) Stopping(within time.Duration) error {
 	return m.send(fmt.Sprintf("STOPPING=1\nEXTEND_TIMEOUT_USEC=%d", within.Microseconds()))
 }
 
-// send connects for each message, because systemd makes its socket anew when it is upgraded.
+// send connects for each message, because systemd recreates its socket when it is upgraded.
 func (m Manager) send(message string) error {
 	if m.Socket == "" {
 		return nil
