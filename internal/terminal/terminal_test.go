@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestATableTakesNothingFromARecord: a quoted record may move the cursor or look like a row.
+// A table escapes its cells. Otherwise a quoted record could move the cursor or look like a row.
 func TestATableTakesNothingFromARecord(t *testing.T) {
 	got := Render(Screen{}, func(t *Table) {
 		t.Row("SINK", "LAST ERROR", "STATE")
@@ -26,7 +26,7 @@ func TestATableTakesNothingFromARecord(t *testing.T) {
 	}
 }
 
-// TestColumnsAlignAsTabwriterDoes, because scripts were written against its output.
+// Columns must align as text/tabwriter does, because scripts rely on that layout.
 func TestColumnsAlignAsTabwriterDoes(t *testing.T) {
 	row := rapid.SliceOfN(rapid.StringMatching(`[a-cé ]{0,6}`), 0, 5)
 	rapid.Check(t, func(t *rapid.T) {
