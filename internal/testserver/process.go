@@ -144,7 +144,7 @@ func (s *Server) Boot() {
 	defer cancel()
 	var err error
 	for ctx.Err() == nil {
-		// What a killed server leaves behind can end the next one at its start, for a moment.
+		// For a moment, the leftovers of a killed server can make a new one exit at its start.
 		if !s.running() {
 			s.start()
 		}
