@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestNamedTestsExist: a document that names a test as its proof names one that is there.
+// Every test that a document names must exist.
 func TestNamedTestsExist(t *testing.T) {
 	defined, named := map[string]bool{}, map[string]string{}
 	definition := regexp.MustCompile(`(?m)^func (Test\w+)\(`)

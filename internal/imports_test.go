@@ -146,10 +146,10 @@ func roomOf(path string) string {
 	}
 	parts := strings.Split(path, "/")
 	if strings.HasPrefix(path, "internal/repair/") {
-		return path // These know more than package repair, which wal imports.
+		return path // These import more than package repair, which wal imports.
 	}
 	if strings.HasPrefix(path, "internal/support/") {
-		return path // These know more than package support, which internal/node imports.
+		return path // These import more than package support, which internal/node imports.
 	}
 	if parts[0] == "internal" && len(parts) > 1 {
 		return parts[0] + "/" + parts[1]
