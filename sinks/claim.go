@@ -8,8 +8,8 @@ import (
 )
 
 // CheckHeld returns a permanent ErrAhead if the destination holds batch seq and the log has not
-// cut it. The log's next batch with that number would count as delivered, and be lost. The advice
-// is the operator's alternative to restoring the newer data directory.
+// cut it. The log's next batch with that number would count as delivered, and be lost. The
+// argument advice describes the operator's alternative to restoring the newer data directory.
 func (id Identity) CheckHeld(seq uint64, advice string) error {
 	if seq <= id.Newest.Seq {
 		return nil
@@ -19,8 +19,8 @@ func (id Identity) CheckHeld(seq uint64, advice string) error {
 }
 
 // CheckNext returns a permanent ErrAhead if the destination's next batch lies beyond the log's
-// cursor. The log may still have those batches, for example after it lost its tail or went on from
-// another disk. The error then names the command that moves the cursor.
+// cursor. The log may still have those batches, for example after it lost its tail or was
+// continued from another disk. The error then names the command that moves the cursor.
 func (id Identity) CheckNext(next uint64, advice string) error {
 	if next <= id.Next.Seq {
 		return nil
@@ -38,8 +38,8 @@ func (id Identity) CheckNext(next uint64, advice string) error {
 		&AheadError{Next: record.BatchID{Lane: id.Lane, Seq: next}}, id.Next, lane, id.Sink, last, advice))
 }
 
-// AheadError is ErrAhead for a destination that is beyond the cursor, but has only batch numbers
-// that the log has cut.
+// AheadError is the ErrAhead of a destination that is ahead of the log's cursor. It applies only
+// if the log has cut every batch number that the destination holds.
 type AheadError struct {
 	// Next is the destination's next batch.
 	Next record.BatchID

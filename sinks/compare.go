@@ -43,8 +43,8 @@ func (id Identity) CheckHas(next uint64) error {
 	return &LacksError{From: record.BatchID{Lane: id.Lane, Seq: next}, To: record.BatchID{Lane: id.Lane, Seq: id.Held - 1}}
 }
 
-// Unclaimed decides about a destination without an owner. It returns nil if the sink may claim it,
-// and otherwise ErrAbsent. The argument describes the finding, for the message.
+// Unclaimed checks whether the sink may claim a destination that has no owner. It returns nil if
+// so, and ErrAbsent otherwise. The argument describes what the sink found, for the message.
 func (id Identity) Unclaimed(what string) error {
 	if !id.Claimed || id.Accepted {
 		return nil
@@ -65,12 +65,12 @@ type Claim struct {
 	Node string
 	// Generation is the stored [Identity.Generation].
 	Generation uint64
-	// NeverRenamed is true if the destination knows that no sink of another name has had it.
+	// NeverRenamed is true if the destination knows that its owner never had another sink name.
 	NeverRenamed bool
 }
 
-// Differs describes how the owner c differs from want. It returns "" if they match. The advice
-// shared is added if only the nodes differ.
+// Differs describes how the owner c differs from want. It returns "" if they match. If only the
+// nodes differ, it appends the advice in the argument shared.
 func (c Claim) Differs(want Claim, shared string) string {
 	switch {
 	case c.Gateway != want.Gateway:

@@ -17,10 +17,10 @@ type Kind struct {
 	Aliases []string
 	// Guarantee is the strongest delivery that the kind can do. It is also the default.
 	Guarantee Guarantee
-	// Speculates is true if two attempts at one batch may run at once. The sink is an
-	// [Overlapper]. One attempt's settle fails, or both go on and the destination takes only one
-	// of them. They both go on only if they leave out the same records. When one succeeds, the
-	// other's context ends, and its cleaning up must leave the delivered batch alone.
+	// Speculates is true if two attempts at one batch may run at once. The sink must then be an
+	// [Overlapper]. Both attempts get past settle only if they leave out the same records, and the
+	// destination then takes only one of them. Otherwise settle fails for one attempt. When one
+	// attempt succeeds, the other's context ends. Its cleanup must not touch the delivered batch.
 	Speculates bool
 	// Defaults returns a new table that holds the default of each key.
 	Defaults func() Settings
@@ -54,8 +54,8 @@ type ColumnSettings interface {
 	// NamedColumns lists the columns that the keys name. If the mapping does not compile, Check
 	// gets a placeholder mapping that has these columns.
 	NamedColumns() []string
-	// WithColumnsOf returns a copy that takes from other the keys that change with the mapping.
-	// `forebay sinks resume` reads those keys again. Other is of the same kind.
+	// WithColumnsOf returns a copy of the settings. The keys that change with the mapping are
+	// taken from other, which is of the same kind. `forebay sinks resume` rereads those keys.
 	WithColumnsOf(other Settings) Settings
 }
 
@@ -66,7 +66,7 @@ type OverlapSettings interface {
 	NoOverlap() string
 }
 
-// Setup is the rest of the configuration, as far as a kind's rules may depend on it.
+// Setup holds the other parts of the configuration that a kind's rules may depend on.
 type Setup struct {
 	// Mapping is the sink's mapping. It is zero if the sink has none.
 	Mapping Mapping
@@ -103,13 +103,14 @@ type Env struct {
 	Logger *slog.Logger
 	// Stdout is the standard output of the process.
 	Stdout io.Writer
-	// Reread reads a secret again that came from a file, or is nil. Sinks use [Env.Secret].
+	// Reread reads a secret from its file again. It may be nil, so sinks use [Env.Secret].
 	Reread func(key string) (setting.Secret, bool)
 }
 
-// Secret returns today's value of a secret. A sink calls it whenever it makes a connection.
-// The key is relative to the kind's table, such as "sasl.password". Loaded is the value from the
-// start. It is the answer if the secret came from no file, or if the file cannot be read now.
+// Secret returns the current value of a secret. A sink calls it whenever it makes a connection.
+// The key is relative to the kind's table, such as "sasl.password". loaded is the value that was
+// read at startup. Secret returns loaded if the secret did not come from a file, or if the file
+// cannot be read now.
 func (e Env) Secret(key string, loaded setting.Secret) string {
 	if e.Reread != nil {
 		if fresh, ok := e.Reread(key); ok {

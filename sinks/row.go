@@ -35,7 +35,7 @@ type Mapping struct {
 	Schema *SchemaColumns `toml:"schema,omitempty"`
 	// RefuseIDs lists schema ids and ranges of them, whose records are refused without a lookup.
 	RefuseIDs []string `toml:"refuseIDs,omitempty"`
-	// Registries are those of the configuration, if the mapping decodes.
+	// Registries holds the configured schema registries, if the mapping decodes records.
 	Registries map[string]Registry `toml:"-" json:"-"`
 }
 
@@ -52,8 +52,8 @@ type Mapper interface {
 	// never changes.
 	Columns() []string
 	// Map fills every field of row for rec. It may reuse the slices of row. If keep is false, the
-	// mapping's "when" leaves the record out. That is no refusal. An error is the reason to refuse
-	// the record, unless it is a [Missing].
+	// mapping's "when" leaves the record out. That is not a refusal. An error is the reason to
+	// refuse the record, unless it is a [Missing].
 	Map(rec *record.Record, row *Row) (keep bool, err error)
 }
 

@@ -37,7 +37,7 @@ type SchemaColumns struct {
 	Version int `toml:"version"`
 	// Message names a message of a Protobuf schema. The default is the first.
 	Message string `toml:"message"`
-	// Exclude names fields that become no column.
+	// Exclude names the fields that do not become columns.
 	Exclude []string `toml:"exclude"`
 }
 
@@ -61,7 +61,7 @@ const (
 	KindDecimal = "decimal"
 )
 
-// DecimalKind returns the kind of an exact number with so many digits and places.
+// DecimalKind returns the kind of an exact number with the given precision and scale.
 func DecimalKind(digits, places int) string { return fmt.Sprintf("decimal(%d,%d)", digits, places) }
 
 // ParseDecimalKind undoes [DecimalKind].
@@ -70,7 +70,7 @@ func ParseDecimalKind(kind string) (digits, places int, ok bool) {
 	return digits, places, err == nil
 }
 
-// Missing is an error of [Mapper.Map] that is no fault of the record. The mapper lacks something
+// Missing is an error of [Mapper.Map] that is not the record's fault. The mapper lacks something
 // from outside the process, such as a schema. Such an error never refuses a record.
 type Missing interface {
 	error

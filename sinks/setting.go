@@ -16,7 +16,7 @@ func (e *SettingError) Error() string { return e.Key + ": " + e.Err.Error() }
 // Unwrap returns the reason.
 func (e *SettingError) Unwrap() error { return e.Err }
 
-// EachSetting calls fn for each error that err joins. The key is "" for an error that is no
+// EachSetting calls fn for each error that err joins. The key is "" for an error that is not a
 // SettingError.
 func EachSetting(err error, fn func(key string, reason error)) {
 	if all, ok := err.(interface{ Unwrap() []error }); ok {

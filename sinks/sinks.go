@@ -152,8 +152,8 @@ type Identity struct {
 }
 
 // Settle records the refusals of an attempt, by the operator's policy. If it returns nil, they are
-// durable in the log, and the sink may make the batch durable without them. It keeps only the
-// strings of refused.
+// durable in the log, and the sink may make the batch durable without them. Settle may retain the
+// strings in refused, but not the slice.
 type Settle = func(ctx context.Context, refused []record.Refusal) error
 
 // Sink is a destination. See the package comment for the rules.
@@ -178,9 +178,9 @@ type Sink interface {
 	Destination() string
 }
 
-// Advancer is an optional part of a Sink. Advanced is called after each done and before the next
-// delivery. It gets the next batch, and the oldest batch that may ever come again. An error is
-// only logged, because the next call carries all the information again.
+// Advancer is an optional part of a Sink. Advanced is called after each done entry and before the
+// next delivery. It gets the next batch, and the oldest batch that may ever come again. An error
+// is only logged, because the next call carries all the information again.
 type Advancer interface {
 	Advanced(ctx context.Context, next, oldest record.BatchID) error
 }

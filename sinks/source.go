@@ -19,7 +19,8 @@ type Reader struct {
 
 // TopicSettings is an optional part of Settings, for a kind that writes to Kafka.
 type TopicSettings interface {
-	// TopicsOn lists the topics that the settings and the mapping name, if the sink has one of
-	// these brokers. A receiver's pattern leaves them out. mapping may be nil.
+	// TopicsOn lists the topics that the settings and the mapping name. The list is empty unless
+	// the sink uses one of the given brokers. A receiver's topic pattern skips the listed topics.
+	// mapping may be nil.
 	TopicsOn(brokers []string, mapping *Mapping) []string
 }
