@@ -147,7 +147,7 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 	}
 }
 
-// newestCut says that the log has cut nothing above a batch.
+// newestCut returns id with newest as the last batch that the log has cut.
 func newestCut(id sinks.Identity, newest uint64) sinks.Identity {
 	id.Newest.Seq = newest
 	return id

@@ -11,7 +11,8 @@ import (
 	"forebay/sinks/sinktest"
 )
 
-// BenchmarkDeliver delivers batches of 64 MiB, sync included. Bytes are those of the values.
+// BenchmarkDeliver delivers batches of 64 MiB, sync included. The throughput counts only the bytes
+// of the values.
 func BenchmarkDeliver(b *testing.B) {
 	const size = 64 << 20
 	for _, c := range []Config{

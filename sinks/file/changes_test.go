@@ -22,7 +22,7 @@ func deliveredBelow(term, next uint64) sinks.Identity {
 	return id
 }
 
-// advanced delivers a batch and reports its done to the sink.
+// advanced delivers a batch, and then calls Advanced to move the cursor past it.
 func advanced(t *testing.T, s *Sink, term, seq uint64) {
 	t.Helper()
 	deliver(t, s, term, seq, sinktest.Records(int64(seq)*100, 3))
@@ -77,8 +77,8 @@ func TestEmptiedWhileOpen(t *testing.T) {
 	}
 }
 
-// The old leader restores the lane's lock file. It does not overrule a higher term that restored
-// it first.
+// The directory is emptied, and a new leader recreates the lane's lock file first. The old leader
+// must be fenced when it tries to restore that file.
 func TestEmptiedUnderADeposedLeader(t *testing.T) {
 	dir := t.TempDir()
 	cfg := Config{Dir: dir, Shared: true}
@@ -137,7 +137,8 @@ func TestPutBackWithoutHiddenFiles(t *testing.T) {
 	}
 }
 
-// A consumer's `rm *` also removes the cursor while no gateway runs. The lane's mark replaces it.
+// A consumer's `rm *` also removes the cursor while no gateway runs. The next Open uses the lane's
+// mark instead.
 func TestCursorTakenAlong(t *testing.T) {
 	dir := t.TempDir()
 	s := opened(t, Config{Dir: dir}, deliveredBelow(1, 1))
@@ -152,7 +153,7 @@ func TestCursorTakenAlong(t *testing.T) {
 }
 
 // A consumer takes a file before the cursor has passed it, and the process is killed. The consumer
-// gets nothing twice, whether or not the log has the done.
+// gets nothing twice, whether or not the log has the done entry.
 func TestTakenBeforeTheCursor(t *testing.T) {
 	for _, next := range []uint64{2, 3} {
 		dir := t.TempDir()
@@ -187,8 +188,8 @@ func TestNothingSaysWhatIsThere(t *testing.T) {
 	closeSink(t, opened(t, Config{Dir: dir}, deliveredBelow(3, 2)))
 }
 
-// A directory of version 0.2 has no marks. It opens, and is compared from then on. Version 0.2 can
-// still read it.
+// A directory written by version 0.2 has no marks. The sink opens it, and compares it with the log
+// from then on. Version 0.2 can still read it.
 func TestADirectoryOf02(t *testing.T) {
 	dir := t.TempDir()
 	for name, content := range map[string]string{
@@ -216,7 +217,7 @@ func TestADirectoryOf02(t *testing.T) {
 	}
 }
 
-// The sink makes nothing, not even the directory.
+// If the disk is not mounted, the sink creates nothing, not even the directory.
 func TestNothingIsMadeWhereNothingIsMounted(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "disk", "out")
 	err := newSink(t, Config{Dir: dir}).Open(t.Context(), deliveredBelow(2, 5))

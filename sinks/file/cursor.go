@@ -11,7 +11,8 @@ import (
 )
 
 // A lane's cursor has one of two names, depending on hideState. Nodes may differ in that setting.
-// So Open reads both names and leaves only its own. DESIGN.md argues the crash points.
+// So Open reads both names and leaves only its own. DESIGN.md explains why a crash at any step is
+// safe.
 
 func isCursor(name string) bool {
 	return strings.HasPrefix(name, cursorPrefix) || strings.HasPrefix(name, hiddenCursorPrefix)

@@ -19,7 +19,8 @@ import (
 
 const nestedCursor = ".forebay.json/cursor-0"
 
-// The test looks after each step of a run, because DuckDB's dir/* reads every file.
+// With hideState, the directory's top level holds no files other than batches. The test checks
+// this after each step of a run, because DuckDB's dir/* reads every file.
 func TestHiddenStateLeavesOnlyBatchesInSight(t *testing.T) {
 	for k := 0; ; k++ {
 		w := &world{t: t, disk: newMemDisk(), done: 1, taken: map[string][]byte{}, hide: true}
@@ -102,7 +103,8 @@ func TestADeposedLeaderLeavesTheCursorsName(t *testing.T) {
 	}
 }
 
-// TestEitherCursorCounts: 0.2 writes cursor-0 and leaves .cursor-0 as it is, so both may be there.
+// If both cursor files exist, the higher cursor counts. Both may exist because version 0.2 writes
+// cursor-0 and does not remove .cursor-0.
 func TestEitherCursorCounts(t *testing.T) {
 	for _, hide := range []bool{false, true} {
 		for _, higher := range []string{"cursor-0", ".cursor-0"} {

@@ -49,7 +49,7 @@ func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle
 		d.discard()
 		return fmt.Errorf("writing batch %v: %w", b.ID, explain(err))
 	}
-	// An open batch takes a whole interval, so the check at its start says little.
+	// Check the directory again, because reading an open batch can take a whole interval.
 	if err := s.verifyDir(ctx); err != nil {
 		d.discard()
 		return err
@@ -110,8 +110,8 @@ func (s *Sink) asHolder(ctx context.Context, op func() error) error {
 }
 
 // holderCheck returns the check that runs under the lane's lock before each change. It fails if
-// the directory is another one, if its cursor has gone back, or if our term does not hold the
-// lane. The term comes last, because a restore may also bring back an older term.
+// the directory was replaced, if its cursor has gone back, or if our term does not hold the lane.
+// The term comes last, because a restore may also bring back an older term.
 func (s *Sink) holderCheck() func() error {
 	fsys, lane, term, opened := s.fs, s.lane, s.id.Term, s.dirID
 	path, stored := s.path(s.cursorName()), s.storedCursor

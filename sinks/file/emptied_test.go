@@ -11,7 +11,8 @@ import (
 	"forebay/sinks/sinktest"
 )
 
-// The sink warns that new batches go elsewhere than earlier ones, as with an unmounted volume.
+// The sink warns if the directory of the earlier batches is gone, as with an unmounted volume. New
+// batches then go to a different place than the earlier ones.
 func TestADirectoryWithoutEarlierBatchesIsSaid(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "out")
 	opens := func(term, next uint64) (said int) {

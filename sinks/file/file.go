@@ -29,8 +29,8 @@
 // A batch counts as delivered if it has a file, whatever the suffix. A batch without records makes
 // no file.
 //
-// Terms fence: once a term has opened the sink, no lower term publishes. DESIGN.md argues
-// each crash point.
+// Terms fence: once a term has opened the sink, no lower term publishes. DESIGN.md explains why a
+// crash at any step is safe.
 //
 // The file system must have exclusive rename or hard links, flock, and a working fsync. The usual
 // local file systems do, and so does NFS version 4.
@@ -67,7 +67,7 @@ type Config struct {
 	Dir string
 	// Format is the format of the files. The default is jsonl.
 	Format lines.Format
-	// Compression is that of the files. The default is none.
+	// Compression says how the files are compressed. The default is none.
 	Compression Compression
 	// Encoding applies to key, value and header values in jsonl, and to byte columns in csv. The
 	// default is base64, which carries any bytes.
@@ -302,7 +302,7 @@ func (s *Sink) removeStale(ctx context.Context) error {
 }
 
 // scan lists the directory and notes the lane's batches at or above the cursor. It passes each
-// name that is no batch to fn.
+// name that is not a batch to fn.
 func (s *Sink) scan(ctx context.Context, fn func(name string)) error {
 	published := map[uint64]struct{}{}
 	lane, from := s.id.Lane, max(s.next, s.id.Next.Seq)

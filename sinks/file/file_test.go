@@ -166,7 +166,8 @@ func TestTemporaryNames(t *testing.T) {
 	}
 }
 
-// This includes suffixes that this version does not write.
+// A batch counts as delivered if it has a file with any suffix, even one that this version does
+// not write.
 func TestAnySuffixCountsAsDelivered(t *testing.T) {
 	for _, suffix := range []string{".jsonl", ".csv.gz", ".raw.zst", ".parquet"} {
 		dir := t.TempDir()

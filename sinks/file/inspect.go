@@ -8,8 +8,8 @@ import (
 	"forebay/sinks"
 )
 
-// Inspect implements [sinks.Inspector]. It goes by the cursor and the names of the files. It does
-// not read the lane's mark, because opening the lock file would make it.
+// Inspect implements [sinks.Inspector]. It uses only the cursor and the names of the files. It
+// does not read the lane's mark, because opening the lock file would make it.
 func (s *Sink) Inspect(ctx context.Context, id sinks.Identity) error {
 	look := &Sink{cfg: s.cfg, format: s.format, fs: s.fs, id: id}
 	_, err := look.adoptIdentity(ctx)

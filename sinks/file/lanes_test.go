@@ -47,7 +47,7 @@ func TestLaneClaimsMeanwhile(t *testing.T) {
 	closeSink(t, s)
 }
 
-// TestLanesOpenAtOnce: all lanes of a process open a new directory and deliver.
+// All lanes of a process open a new directory at the same time, and deliver into it.
 func TestLanesOpenAtOnce(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b", "out")
 	var g errgroup.Group

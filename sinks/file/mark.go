@@ -150,8 +150,9 @@ func (s *Sink) verifyDir(ctx context.Context) error {
 	return s.restoreOwnFiles(ctx, identity == nil, cursor == nil, !named)
 }
 
-// dirChanged returns the error for a path that does not lead to the opened directory. err is that
-// of DirID. An error other than a missing directory proves no change, and is passed on.
+// dirChanged returns the error for a path that does not lead to the opened directory. err is the
+// error from DirID, or nil. Any error other than a missing directory is passed on, because it does
+// not prove that the directory has changed.
 func (s *Sink) dirChanged(err error) error {
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return s.errReplaced()

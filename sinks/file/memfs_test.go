@@ -63,7 +63,7 @@ const (
 	dropAll
 	// keepNames loses bytes, but not names: files turn out short.
 	keepNames
-	// keepContents loses names, but no bytes of files whose names are there.
+	// keepContents loses unsynced names. A file whose name survives keeps all its bytes.
 	keepContents
 )
 

@@ -155,7 +155,7 @@ func (w *world) check() {
 }
 
 // The sink is stopped at each step by an error, by kill -9, and by each kind of power cut. In the
-// end every batch is in exactly one file, even if the log lost its done.
+// end every batch is in exactly one file, even if the log lost its done entry.
 func TestEveryStep(t *testing.T) {
 	t.Run("flat", func(t *testing.T) { everyStep(t, false, nil) })
 	t.Run("nested", func(t *testing.T) { everyStep(t, true, nil) })
@@ -239,8 +239,8 @@ func TestErrorWithinDelivery(t *testing.T) {
 	}
 }
 
-// The batch is durable, but the process dies before the log has the done. The batch comes again
-// through another mapping, and changes nothing.
+// The batch is durable, but the process dies before the log has the done entry. The batch comes
+// again through another mapping, and changes nothing.
 func TestCrashBeforeTheDone(t *testing.T) {
 	for _, c := range []cut{keepAll, dropAll, keepNames, keepContents} {
 		t.Run(c.String(), func(t *testing.T) {

@@ -13,8 +13,9 @@ import (
 	"forebay/sinks/sinktest"
 )
 
-// `rm out/*; cp night/* out/` keeps the directory, the lock file and the temporary file. At no
-// moment of a batch does the sink hide the missing batches behind a new cursor.
+// A restore with `rm out/*; cp night/* out/` keeps the directory, the lock file and the temporary
+// file. The test restores at several moments of a batch. The sink must never write a new cursor
+// that hides the missing batches.
 func TestVisibleFilesPutBackDuringABatch(t *testing.T) {
 	t.Parallel()
 	for kind, c := range map[string]struct {

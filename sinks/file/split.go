@@ -15,9 +15,9 @@ import (
 	"forebay/sinks/format"
 )
 
-// A split batch has several files, and no call names them all at once. So the list of its files
-// is published first, and decides the batch. Whoever finds the list gives the remaining names.
-// sinks/format/DESIGN.md argues the crash points.
+// A split batch has several files, and no system call renames them all atomically. So the sink
+// first publishes a list of the files, which commits the batch. Any sink that finds the list
+// renames the remaining files. sinks/format/DESIGN.md explains why a crash at any step is safe.
 
 // listFormat is the version of fileList.
 const listFormat = 1
@@ -39,7 +39,7 @@ func (s *Sink) publishSplit(ctx context.Context, d *draft) error {
 	}
 	content, err := json.Marshal(list)
 	if err == nil {
-		err = s.sync(ctx, s.ownDir()) // the list must not outlast the temporary names
+		err = s.sync(ctx, s.ownDir()) // the temporary names must be durable before the list is
 	}
 	if err != nil {
 		d.discard()
@@ -99,7 +99,7 @@ func (s *Sink) completeList(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// A hung call may run when the list is another one.
+		// A hung call may resume after the list was replaced. So each call checks the list first.
 		whileListed := func(op func() error) error {
 			return s.asHolder(ctx, func() error {
 				if now, err := s.readIfThere(path); err != nil || !bytes.Equal(now, content) {
