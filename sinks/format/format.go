@@ -23,10 +23,11 @@ import (
 	"forebay/sinks/partition"
 )
 
-// Parquet is the format beside those of package lines.
+// Parquet is the only format that package lines does not define.
 const Parquet lines.Format = "parquet"
 
-// Compression is that of a whole file of lines, or of the pages of a Parquet file.
+// Compression is a compression method. It applies to a whole file of lines, or to each page of a
+// Parquet file.
 type Compression string
 
 // The compressions. Snappy is only for Parquet.

@@ -19,7 +19,7 @@ type File struct {
 }
 
 // Name returns the path of a file from the sink's folder, with slashes. A revision above 0 gives
-// other names to a batch that is written anew.
+// new file names to a batch that is written again.
 //
 //	[<folder>/]batch-<lane>-<20 digits>[.r<revision>][.<number>].<format>[.gz|.zst]
 //

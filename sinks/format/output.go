@@ -18,7 +18,7 @@ type compressor interface {
 	Reset(w io.Writer)
 }
 
-// tools are what one call of Write needs for itself. A later call uses them again.
+// tools holds the resources that one call of Write uses exclusively. Later calls reuse them.
 type tools struct {
 	mapper      sinks.Mapper
 	buffers     [][]byte
@@ -93,7 +93,7 @@ type output struct {
 	chunks  chunker
 	zip     compressor
 	parquet *parquet.Writer
-	// rows is the first of these that is in use.
+	// rows takes the encoded rows. It is the Parquet writer or the compressor, if there is one.
 	rows io.Writer
 }
 

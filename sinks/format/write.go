@@ -22,8 +22,9 @@ const (
 	waitingBytes = 32 << 20
 )
 
-// Create makes one file of a batch, where no consumer looks. Close means that the file is whole.
-// A Write that fails may go on reading its argument, which is never used again.
+// Create makes one file of a batch, hidden from consumers. Closing the file means that it is
+// complete. After the file's Write has failed, it may still read its argument. That buffer is
+// never reused.
 type Create func(File) (io.WriteCloser, error)
 
 // Write reads a batch through the mapping, and writes one file for each partition that has rows.
@@ -144,7 +145,7 @@ func (w *writing) encode(dst []byte) ([]byte, error) {
 	return w.lines.Append(dst, &w.row)
 }
 
-// begin returns a buffer that holds what stands before the first row of a file.
+// begin returns a buffer with the file's header, if the format has one.
 func (w *writing) begin() (rows []byte) {
 	rows, _ = pop(&w.buffers)
 	if w.lines != nil {
@@ -154,7 +155,7 @@ func (w *writing) begin() (rows []byte) {
 }
 
 // find returns the part of the current row, or nil if it has none yet. It leaves the part's folder
-// in w.folder. overflows is true if the row's own folder is one too many.
+// in w.folder. overflows is true if the row's own folder would exceed MaxPartitions.
 func (w *writing) find() (p *part, overflows bool, err error) {
 	if w.path == nil {
 		return w.byFolder[""], false, nil
@@ -185,8 +186,8 @@ func (w *writing) count(p *part, overflows bool) {
 	}
 }
 
-// grown takes the rows of a part with one more row. It writes them, keeps them, or leaves the
-// whole part to the next reading.
+// grown is called with a part's buffer after a row was appended to it. It writes the rows, keeps
+// them in memory, or defers the whole part to the next reading.
 func (w *writing) grown(p *part, rows []byte) error {
 	p.got++
 	if p.out == nil {
