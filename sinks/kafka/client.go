@@ -22,7 +22,7 @@ import (
 const (
 	// dialTimeout bounds the making of one connection, with its TLS handshake.
 	dialTimeout = 10 * time.Second
-	// askTimeout bounds one question to the brokers, with its retries.
+	// askTimeout bounds one request to the brokers, with its retries.
 	askTimeout = time.Minute
 	// requestRetries bounds the library's own retries of a request, for example while connections
 	// are refused. It does not bound those of records.
@@ -98,7 +98,7 @@ func (s *Sink) connect(ctx context.Context, network, address string) (net.Conn, 
 	return secure, nil
 }
 
-// currentSASL returns the table sasl with today's secrets.
+// currentSASL returns the SASL settings with the current values of the secrets.
 func (s *Sink) currentSASL() *setting.SASL {
 	return s.cfg.SASL.Renewed(func(key string, loaded setting.Secret) string {
 		return s.env.Secret("sasl."+key, loaded)
@@ -138,7 +138,7 @@ func transactional(key int16) bool {
 	return false
 }
 
-// explain adds to an error what the operator needs. It leaves other errors as they are.
+// explain adds advice for the operator to the errors that it knows. It leaves others unchanged.
 func (c *client) explain(err error) error {
 	switch {
 	case c.loginExpires && errors.Is(err, kerr.SaslAuthenticationFailed):

@@ -130,7 +130,7 @@ func await(t testing.TB, what string, try func() error) {
 
 func newName() string { return fmt.Sprint("out-", topicCount.Add(1)) }
 
-// makeTopic makes a topic. configs holds keys and values in turns.
+// makeTopic makes a topic. configs holds alternating keys and values.
 func (c *cluster) makeTopic(t testing.TB, name string, partitions int32, configs ...string) string {
 	t.Helper()
 	set := map[string]*string{}
@@ -274,7 +274,7 @@ func (c *cluster) settings(topic string) *Settings {
 	return cfg
 }
 
-// mappingOf takes names and expressions of columns in turns.
+// mappingOf builds a mapping from alternating column names and expressions.
 func mappingOf(columns ...string) (m sinks.Mapping) {
 	for i := 0; i < len(columns); i += 2 {
 		m.Columns = append(m.Columns, sinks.Column{Name: columns[i], Value: columns[i+1]})

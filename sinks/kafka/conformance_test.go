@@ -98,7 +98,7 @@ func faulty(armed *atomic.Pointer[sinktest.Fault]) func(context.Context, string)
 	}
 }
 
-// backUp copies a topic and its mark. restore makes the topic anew from that copy.
+// backUp copies a topic and its mark. restore recreates the topic from that copy.
 func (c *cluster) backUp(t testing.TB, topic string) (restore func(testing.TB)) {
 	records := c.committed(t, topic)
 	offset, _ := c.offset(t, topic)

@@ -48,8 +48,8 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	}
 }
 
-// attempt is one call of Deliver. It knows records by their place in the batch, because a batch
-// may hold one topic, partition and offset twice.
+// attempt is one call of Deliver. It identifies records by their index in the batch, because a
+// batch may hold one topic, partition and offset twice.
 type attempt struct {
 	s      *Sink
 	batch  record.Batch
@@ -96,8 +96,8 @@ func (a *attempt) write(ctx context.Context) error {
 		} else if len(a.places) != len(a.leftOut) {
 			return errors.New("more records were refused after the refusals were settled: the next attempt settles them")
 		}
-		// The new mark would hide a restore that came while the batch was written. A fenced leader
-		// goes on to its commit, which fails.
+		// Check the mark again. The topic may have been restored while the batch was written, and
+		// the new mark would hide that. A fenced leader goes on to its commit, which fails.
 		if err := s.ready(ctx); err != nil && !errors.Is(err, sinks.ErrFenced) {
 			return err
 		}
@@ -152,7 +152,8 @@ func (a *attempt) produce(ctx context.Context) error {
 	return w.finish(err)
 }
 
-// scan reads the batch through the mapping. It collects the refusals, and hands on all else.
+// scan reads the batch through the mapping. It collects the refusals, and passes each message to
+// take.
 func (a *attempt) scan(ctx context.Context, take func(place int, m *message) error) error {
 	a.refusals, a.places = sinks.Refusals{}, a.places[:0]
 	var row sinks.Row
@@ -190,7 +191,8 @@ func (a *attempt) prepare(ctx context.Context, place int, rec *record.Record, ro
 	if reason := a.unusable[m.Topic]; reason != nil {
 		return nil, reason, nil
 	}
-	// An earlier description may let a record pass, but never refuses one.
+	// A cached topic description is enough to accept a record. A refusal needs a description that
+	// was fetched during this attempt.
 	if t := s.producer.topics[m.Topic]; t != nil && a.began.Sub(t.asked) < topicAge {
 		if reason = s.place(t, m, rec); reason == nil {
 			return m, nil, nil
@@ -213,7 +215,7 @@ func (a *attempt) prepare(ctx context.Context, place int, rec *record.Record, ro
 	return m, nil, nil
 }
 
-// writing adds the place to an error of a record.
+// writing adds the topic and the brokers to the error of a record.
 func (s *Sink) writing(topic string, err error) error {
 	return fmt.Errorf("writing to topic %s at %s: %w", s.quoted(topic), s.brokers(), err)
 }

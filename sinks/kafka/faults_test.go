@@ -41,7 +41,8 @@ func begins(sent []byte, key kmsg.Key) bool {
 	return len(sent) > 14 && binary.BigEndian.Uint16(sent[4:]) == uint16(key) && bytes.HasPrefix(sent[14:], []byte("forebay"))
 }
 
-// requests counts the sink's requests of one kind in bytes. A busy proxy reads several at once.
+// requests counts the sink's requests with the given key in sent. A busy proxy reads several
+// requests at once.
 func requests(sent []byte, key kmsg.Key) (n int64) {
 	for i := range sent {
 		if begins(sent[i:], key) {
@@ -296,7 +297,7 @@ func TestTheBrokerAbortsWhileTheSinkSettles(t *testing.T) {
 	c.holds(t, topic, one)
 }
 
-// Both brokers allow 15 minutes.
+// Both the fake and the real broker allow a transaction time-out of 15 minutes.
 func TestTheTimeOutStaysBelowTheBrokersLimit(t *testing.T) {
 	onBoth(t, func(t *testing.T, c *cluster) {
 		cfg := c.settings(c.makeTopic(t, newName(), 1))
@@ -318,7 +319,8 @@ func TestTheTimeOutStaysBelowTheBrokersLimit(t *testing.T) {
 	})
 }
 
-// The broker is killed in mid-batch. Its disk is full by then, where that can be made.
+// The broker is killed in the middle of a batch. Its disk then fills up during the next batch.
+// That second part runs only if the test can mount a small disk.
 func TestTheBrokerIsKilledAndItsDiskIsFull(t *testing.T) {
 	c := realCluster(t)
 	topic := c.makeTopic(t, newName(), 1)

@@ -2,7 +2,8 @@
 //
 // One transaction holds a batch's records and its mark. The mark is the batch's number, stored as
 // the offset of a consumer group. Each lane has a group and a transactional id of its own. A new
-// leader fences the old one's producer, and then reads the mark. DESIGN.md argues each step.
+// leader fences the old one's producer, and then reads the mark. DESIGN.md explains why each step
+// is safe.
 //
 // One goroutine uses a Sink at a time.
 package kafka
@@ -142,7 +143,7 @@ func (s *Sink) claim(ctx context.Context) error {
 }
 
 // takeOver starts a producer, which fences the lane's earlier one. It returns the mark, or nil if
-// there is none. From then on, the mark changes only by this producer or after it was fenced.
+// there is none. Only the new producer can change the mark, until it is fenced in turn.
 func (s *Sink) takeOver(ctx context.Context) (*mark, error) {
 	for {
 		p, err := s.newProducer()
@@ -150,7 +151,8 @@ func (s *Sink) takeOver(ctx context.Context) (*mark, error) {
 			return nil, err
 		}
 		s.producer = p
-		// This first look keeps a stranger or a deposed leader from fencing the rightful producer.
+		// Check the mark first, so that another owner's sink or a deposed leader does not fence
+		// the rightful producer.
 		if _, err := s.readOwnMark(ctx, false); err != nil {
 			return nil, err
 		}
@@ -217,7 +219,8 @@ func (s *Sink) Watch(ctx context.Context) error {
 	return nil
 }
 
-// Advanced notes the log's cursor for the next mark. Open recognises an older log by it.
+// Advanced notes the log's cursor for the next mark. Open uses the stored cursor to detect a log
+// that is older than the mark.
 func (s *Sink) Advanced(_ context.Context, next, _ record.BatchID) error {
 	if !s.open {
 		return sinks.ErrNotOpen

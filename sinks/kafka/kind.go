@@ -62,7 +62,7 @@ type Settings struct {
 	Partitions  int               `toml:"partitions"`
 	Replicas    int               `toml:"replicas"`
 	TopicConfig map[string]string `toml:"topicConfig"`
-	// Group begins the name of each lane's group and transactional id. "" means "forebay-" and the
+	// Group is the prefix of each lane's group and transactional id. "" means "forebay-" and the
 	// topic.
 	Group string `toml:"group"`
 	// TransactionTimeout is the first time-out. The sink raises it for batches that take longer.
@@ -148,7 +148,8 @@ func (s *Settings) validateLoop(setup sinks.Setup, report setting.Report) {
 	}
 }
 
-// TopicsOn implements [sinks.TopicSettings]. Of the mapping it sees only a constant topic.
+// TopicsOn implements [sinks.TopicSettings]. It includes the mapping's topic only if that is a
+// string literal.
 func (s *Settings) TopicsOn(brokers []string, mapping *sinks.Mapping) []string {
 	ours := addresses(s.Brokers)
 	if !slices.ContainsFunc(addresses(brokers), func(address string) bool { return slices.Contains(ours, address) }) {

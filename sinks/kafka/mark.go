@@ -118,7 +118,7 @@ func (s *Sink) checkAgainstLog(found *mark) error {
 	return s.id.CheckHas(found.seq + 1)
 }
 
-// checkUnmarked decides whether a lane without a mark may begin one.
+// checkUnmarked decides whether a lane without a mark may write its first mark.
 func (s *Sink) checkUnmarked(ctx context.Context) error {
 	id := &s.id
 	if id.Claimed && !id.Accepted {
@@ -128,7 +128,8 @@ func (s *Sink) checkUnmarked(ctx context.Context) error {
 	if err := id.CheckHas(0); err != nil || id.Lane == 0 {
 		return err
 	}
-	// Every gateway has a lane 0. One with more lanes must not claim the groups beside it.
+	// Check the owner of lane 0, which every gateway has. Otherwise a second gateway with more
+	// lanes could claim the groups of its extra lanes.
 	first, err := s.producer.readMark(ctx, s.cfg.groupOf(0), s.cfg.Topic, false)
 	if first == nil {
 		return err

@@ -43,7 +43,7 @@ func (s *Sink) Preview(context.Context) (sinks.Preview, error) {
 	return sinks.Preview{Mapper: s.env.Mapper, Line: line}, nil
 }
 
-// readable returns bytes as text, or as {"base64":…} if they are no UTF-8.
+// readable returns bytes as text, or as {"base64":…} if they are not valid UTF-8.
 func readable(data []byte) any {
 	switch {
 	case data == nil:

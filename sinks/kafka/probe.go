@@ -10,7 +10,7 @@ import (
 	"forebay/sinks"
 )
 
-// blamesRecord tells whether the brokers have rejected records for what they are.
+// blamesRecord tells whether the brokers have rejected records because of their content or size.
 func blamesRecord(err error) bool {
 	return isAny(err, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.MessageTooLarge, kerr.RecordListTooLarge)
 }
@@ -21,9 +21,9 @@ type candidate struct {
 	record kgo.Record
 }
 
-// probe finds the records that the brokers reject, and adds them to leftOut. The brokers reject
-// many records for the fault of one. So probe sends the batch in pieces, and halves those that
-// fail. Its transaction is never committed.
+// probe finds the records that the brokers reject, and adds them to leftOut. One bad record makes
+// the brokers reject many others with it. So probe sends the batch in pieces, and halves those
+// that fail. Its transaction is never committed.
 func (a *attempt) probe(ctx context.Context) error {
 	s := a.s
 	if err := s.ready(ctx); err != nil {

@@ -65,7 +65,7 @@ func (l *load) bare(t *testing.T, client *kgo.Client, topic string, n int) {
 	check(t, client.EndTransaction(t.Context(), kgo.TryCommit))
 }
 
-// measure returns the seconds of the clock and of the processor that work takes.
+// measure returns the wall-clock time and the CPU time that work takes, in seconds.
 func measure(t *testing.T, work func()) (wall, processor float64) {
 	used := func() float64 {
 		var usage syscall.Rusage

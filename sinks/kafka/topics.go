@@ -29,7 +29,7 @@ const (
 	topicRule = `Kafka wants letters, digits, '-', '_' or '.', at most 249, and neither "." nor ".."`
 )
 
-// errStartOver asks for a new producer, because the library keeps what it knew of a topic.
+// errStartOver asks for a new producer, because the library keeps its stale view of a topic.
 var errStartOver = errors.New("the batch must be written again")
 
 // unusableError says why no record can go to a topic.
@@ -60,7 +60,8 @@ func validTopic(name string) bool {
 	return name != "" && len(name) <= 249 && name != "." && name != ".." && !strings.ContainsFunc(name, foreign)
 }
 
-// quoted shows the name of a topic. One that the mapping gave may be a part of a record.
+// quoted formats a topic name for a message. A name that comes from the mapping is private,
+// because it may contain record data.
 func (s *Sink) quoted(name string) string {
 	if name == s.cfg.Topic {
 		return strconv.Quote(name)
@@ -68,9 +69,9 @@ func (s *Sink) quoted(name string) string {
 	return record.Private(strconv.Quote(name))
 }
 
-// topic asks the brokers about a topic, and makes it if the settings allow that. If no record can
-// go there, the error is an unusableError. For the topic of the settings, that is the fault of no
-// record, and the error is another.
+// topic asks the brokers about a topic, and creates it if the settings allow that. If no record
+// can go there, the error is an unusableError. The exception is Settings.Topic, which gives a
+// permanent error instead, because no record is at fault.
 func (s *Sink) topic(ctx context.Context, name string) (*topic, error) {
 	p, own := s.producer, name == s.cfg.Topic
 	t, err := p.describe(ctx, name, false)
@@ -81,7 +82,7 @@ func (s *Sink) topic(ctx context.Context, name string) (*topic, error) {
 			sinks.ErrAbsent, name, s.id.AcceptCommand()))
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && s.cfg.Create {
-		if err = s.checkLoop(t); err == nil { // or a pattern would find the empty topic
+		if err = s.checkLoop(t); err == nil { // once created, a pattern would match the topic
 			t, err = s.create(ctx, name)
 		}
 	}
@@ -121,8 +122,8 @@ func (s *Sink) topic(ctx context.Context, name string) (*topic, error) {
 	return t, nil
 }
 
-// checkLoop refuses a topic that the gateway reads. Addresses cannot show that, because one
-// cluster has many.
+// checkLoop refuses a topic that the gateway reads. Comparing broker addresses is not enough,
+// because one cluster has many addresses.
 func (s *Sink) checkLoop(t *topic) error {
 	if s.readers == nil {
 		return nil

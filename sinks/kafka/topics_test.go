@@ -165,7 +165,7 @@ func TestRecordsThatAreTooLarge(t *testing.T) {
 	})
 }
 
-// The sink refuses no record by an earlier description of its topic.
+// The sink never refuses a record because of a stale description of its topic.
 func TestATopicChangesWhileTheSinkIsOpen(t *testing.T) {
 	onBoth(t, func(t *testing.T, c *cluster) {
 		cfg := c.settings(c.makeTopic(t, newName(), 1))
@@ -234,7 +234,7 @@ func TestTheBrokerRejectsRecords(t *testing.T) {
 	refusedAre(t, deliver(t, s, 1, recs), want)
 	c.holds(t, cfg.Topic, without(recs, want))
 
-	// A rejection that does not come again blames no record.
+	// No record is refused if the broker's rejection does not repeat.
 	c.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidRecord})
 	more := sinktest.Records(3000, 5)
 	refusedAre(t, deliver(t, s, 2, more), nil)

@@ -97,7 +97,8 @@ func (p *producer) writesTo(topic string) error {
 }
 
 // commit adds a mark to the transaction, commits it, and reads the mark back. The requests carry
-// the epoch of fence. So the brokers refuse them if anything has ended the transaction meanwhile.
+// the epoch that fence obtained. So the brokers refuse them if anything has ended the transaction
+// meanwhile.
 func (s *Sink) commit(ctx context.Context, m mark) error {
 	p := s.producer
 	m.Cursor = min(s.cursor, m.seq+1)
@@ -127,7 +128,8 @@ func (s *Sink) commit(ctx context.Context, m mark) error {
 		return sinks.Reopen(fmt.Errorf("the brokers confirmed the transaction %q, but the group lacks its offset", p.name))
 	}
 	s.mark, s.renewed = m, time.Now()
-	// A request without an answer may still arrive. It must not meet a transaction of its epoch.
+	// An unanswered request may still reach the brokers. Drop the producer, so that the request
+	// cannot affect a later transaction of the same epoch.
 	if p.spent || p.unanswered.Load() != 0 {
 		s.disconnect()
 	}
@@ -256,8 +258,9 @@ func (s *Sink) overran() error {
 		errOverrun, p.timeout, s.timeout)
 }
 
-// lowerTimeout takes an error of fence. It returns nil if a shorter time-out is worth a try. The
-// brokers do not tell their limit, so each try halves the distance to the last granted time-out.
+// lowerTimeout handles an error from fence. It returns nil if a shorter time-out is worth a try.
+// The brokers do not tell their limit, so each try halves the distance to the last granted
+// time-out.
 func (s *Sink) lowerTimeout(err error) error {
 	configured := time.Duration(s.cfg.TransactionTimeout)
 	switch {

@@ -28,7 +28,8 @@ type slab struct {
 	room int
 	// weight is the slab's share of the window, in slabs of the usual size.
 	weight int64
-	// holders counts the unanswered records, and the window while it fills the slab.
+	// holders is a reference count. Each unanswered record holds one reference. The window holds
+	// one while it fills the slab.
 	holders atomic.Int32
 }
 
@@ -123,7 +124,7 @@ func (w *window) release(b *slab) {
 	}
 }
 
-// finish takes the result of the reading. It returns nil once every record is acknowledged.
+// finish returns nil once every record is acknowledged. err is the result of reading the batch.
 func (w *window) finish(err error) error {
 	w.releaseCurrent()
 	if err == nil {
