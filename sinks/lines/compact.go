@@ -21,7 +21,7 @@ func appendCompact(dst, src []byte) ([]byte, error) {
 	return out, nil
 }
 
-// compact is appendCompact for valid UTF-8. If src is no document, it returns the offset of the
+// compact is appendCompact for valid UTF-8. If src is not valid JSON, it returns the offset of the
 // wrong byte. It allocates no error, because keys that are plain text fail here for every record.
 func compact(dst, src []byte) (out []byte, at int, ok bool) {
 	c := compactor{dst: dst, src: src}
@@ -48,7 +48,7 @@ func invalidUTF8(b []byte) int {
 	return -1
 }
 
-// compactor parses src by recursive descent. Each method tells whether its element stands at pos,
+// compactor parses src by recursive descent. Each method reports whether its element is at pos,
 // and moves past it. The bytes before copied are already in dst, or were white space.
 type compactor struct {
 	dst, src    []byte

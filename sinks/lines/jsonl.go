@@ -50,7 +50,7 @@ func (e *Encoder) appendJSONL(dst []byte, row *sinks.Row) ([]byte, error) {
 		}
 		dst = append(dst, ',')
 		if dst, err = e.header.appendTo(dst, h.Value); err != nil {
-			// Cut, because a reason has a size limit.
+			// Truncate the key, because the reason for a refusal has a size limit.
 			name := record.Private(fmt.Sprintf("%.24q", h.Key))
 			return nil, fmt.Errorf("value of header %d (%s): %w; %s", i, name, err, advice("headerEncoding", err))
 		}

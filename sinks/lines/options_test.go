@@ -95,7 +95,7 @@ func TestOptionsThatCannotBeNameTheirKey(t *testing.T) {
 	}
 }
 
-// TestReasonsKeepRecordsPrivate: each reason, redacted, holds nothing of the record.
+// A redacted reason contains no data from the record.
 func TestReasonsKeepRecordsPrivate(t *testing.T) {
 	good, bad := []byte("secret›secret"), []byte("secret\n\xff")
 	for _, rec := range []record.Record{
@@ -116,7 +116,7 @@ func TestReasonsKeepRecordsPrivate(t *testing.T) {
 	}
 }
 
-// This is the behaviour that the documents warn of.
+// CSV fields are not escaped for spreadsheets. The documentation warns about this.
 func TestCSVIsNotChangedForSpreadsheets(t *testing.T) {
 	row := &sinks.Row{Columns: []any{"=1+1", "007", "@a", "-1"}}
 	got, err := encoder(t, CSV, UTF8, "a", "b", "c", "d").Append(nil, row)

@@ -10,7 +10,7 @@ import (
 const hexDigits = "0123456789abcdef"
 
 // appendString appends s as a JSON string. It copies eight bytes at a time. If one of them needs
-// care, it takes back the copy from that byte on.
+// an escape or is not ASCII, it discards the copy from that byte on.
 func appendString(dst, s []byte) ([]byte, error) {
 	dst = append(dst, '"')
 	for i := 0; i < len(s); {
