@@ -13,7 +13,8 @@ import (
 )
 
 // WithSchema asks the registry for the schema that Config.Schema names. It returns a Program that
-// has the columns of that schema. A Program of such a Config maps nothing before that.
+// has the columns of that schema. If Config.Schema is set, the Program from Compile cannot map
+// records, so use the returned one.
 func (p *Program) WithSchema(ctx context.Context) (*Program, error) {
 	s := p.config.Schema
 	client, err := p.run.schemas.client("")

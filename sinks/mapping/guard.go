@@ -126,7 +126,7 @@ func (g *guard) arguments(name string, args []ast.Node) {
 	}
 }
 
-// decoder refuses a call of avro and its like for which there is no registry.
+// decoder refuses a call of a decoding function, such as avro, if it has no registry to use.
 func (g *guard) decoder(callee *ast.IdentifierNode, args []ast.Node) {
 	if _, decodes := decoders()[callee.Value]; !decodes {
 		return
@@ -221,8 +221,8 @@ func (g *guard) binary(node *ast.Node, n *ast.BinaryNode) {
 	}
 }
 
-// checked names the function that does the operation n with bounds. Floats get one too, because a
-// value typed as float may be an integer, as in max(n, 0.5).
+// checked returns the name of the bounds-checked function for the operation n. Operations on
+// floats are checked too, because a value typed as float may be an integer, as in max(n, 0.5).
 func checked(n *ast.BinaryNode) string {
 	switch l, r := kindOf(n.Left), kindOf(n.Right); {
 	case l == reflect.Int && r == reflect.Int:

@@ -2,7 +2,7 @@
 // or drops the record, "value" gives a new value, and each column has an expression.
 //
 // The language is a subset of expr. The same record gives the same row on every machine and in
-// every attempt. DESIGN.md argues that. docs/mapping.md lists what an expression can use.
+// every attempt. DESIGN.md explains why. docs/mapping.md lists what an expression can use.
 //
 // Compile finds the errors that need no record: syntax, unknown names, types that cannot fit, and
 // anything that is not deterministic. Map finds the rest, such as text in place of a number. Its

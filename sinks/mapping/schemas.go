@@ -22,7 +22,8 @@ const maxDecodings = 8
 // schemas holds the registries of a mapping. A Program shares it with its clones.
 type schemas struct {
 	clients map[string]*registry.Client
-	// usual names the registry of calls that name none. It is "" if there are several to choose.
+	// usual is the default registry, for calls that do not name one. It is "" if there are several
+	// registries to choose from.
 	usual   string
 	refused []idRange
 }
@@ -178,8 +179,8 @@ type decoding struct {
 	registry.Decoded
 }
 
-// decode decodes data with a schema of the registry from. If the schema is not at hand, it sets
-// r.missing, which outranks whatever the expression makes of the error.
+// decode decodes data with a schema from the named registry. If the schema is not cached, it sets
+// r.missing. That takes precedence over any result or error of the expression.
 func (r *run) decode(data, from string, want registry.Format) (none registry.Decoded, err error) {
 	d := decoding{data: data, from: from}
 	done := slices.IndexFunc(r.decodings, func(d decoding) bool { return d.from == from && d.data == data })

@@ -225,7 +225,7 @@ func TestEachCallNamesItsRegistry(t *testing.T) {
 	defer server.Close()
 	second := s.settings
 	second.URLs = []string{server.URL}
-	// The same id as the shop's key.
+	// This schema has the same id as the schema of the shop's key, but in another registry.
 	value := rt.Frame(other.Add("n", rt.Schema{Text: `"long"`}), 14)
 	both := map[string]sinks.Registry{"main": s.settings, "t": second}
 	p := s.program(mapping.Config{Registries: both, Registry: "main", Value: `avro(key) + string(avro(value, topic))`})
@@ -316,7 +316,7 @@ func TestColumnsOfASchema(t *testing.T) {
 	}
 }
 
-// Any bytes give a row or a refusal, and the same one twice.
+// Any input gives a row or a refusal. Mapping it a second time gives the same result.
 func FuzzDecode(f *testing.F) {
 	s := newShop(f)
 	seeds := [][]byte{
