@@ -23,7 +23,7 @@ type driverConn interface {
 type conn struct {
 	*dialect
 	raw driverConn
-	// lane begins the names of the locks that mark this connection.
+	// lane is the prefix of the names of the locks that mark this connection.
 	lane string
 	// collation is that of new tables. maxPacket bounds a statement, in bytes.
 	collation string

@@ -20,8 +20,8 @@ import (
 // connectWait bounds the making of a connection, unless the DSN has timeout.
 const connectWait = 10 * time.Second
 
-// driverConfig parses the settings with today's secrets, and reads the files that they name. Its
-// error never quotes the DSN.
+// driverConfig parses the settings with the current secrets, and reads the files that they name.
+// Its error never quotes the DSN.
 func (s *Settings) driverConfig(env sinks.Env) (*mysql.Config, error) {
 	config := mysql.NewConfig()
 	switch dsn := env.Secret("dsn", s.DSN); {
@@ -53,7 +53,8 @@ func (s *Settings) driverConfig(env sinks.Env) (*mysql.Config, error) {
 func parseDSN(dsn string) *mysql.Config {
 	_, parameters, _ := strings.Cut(dsn[strings.LastIndexByte(dsn, '/')+1:], "?")
 	for parameter := range strings.SplitSeq(parameters, "&") {
-		// The driver panics on strict. It would send the other as SET password = ….
+		// The driver panics on the parameter strict. It would send the parameter password to the
+		// server as SET password = ….
 		if key, _, _ := strings.Cut(parameter, "="); key == "strict" || strings.EqualFold(key, "password") {
 			return nil
 		}
@@ -126,7 +127,8 @@ func (c *conn) setUp(ctx context.Context, mark sqlsink.Mark) error {
 	if flush := rows[0][2]; (flush == "0" || flush == "2") && c.env.Logger != nil && !c.warned.Swap(true) {
 		c.env.Logger.Warn("the server does not sync its commits, so a power cut there loses batches: set innodb_flush_log_at_trx_commit = 1")
 	}
-	// Evict finds a connection by these two locks. A server without named locks goes without it.
+	// Evict finds a connection by these two locks. On a server without named locks, the sink works
+	// without eviction.
 	_, err = c.Query(ctx, "SELECT GET_LOCK(CONCAT(?, CONNECTION_ID()), 0), GET_LOCK(?, 0)", c.lane, c.lane+mark.Session)
 	return unlessRefused(err)
 }

@@ -43,7 +43,8 @@ func numberOf(err error) uint16 {
 	return 0
 }
 
-// unlessRefused returns nil if the server has only refused a statement.
+// unlessRefused returns nil if the server refused a statement and the connection still works. It
+// returns any other error unchanged.
 func unlessRefused(err error) error {
 	if numberOf(err) != 0 && !sqlsink.Lost.Is(err) {
 		return nil

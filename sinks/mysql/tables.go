@@ -53,7 +53,8 @@ func keyShare(t *sqlsink.Table) int {
 	return left / max(shares, 1)
 }
 
-// CreateSQL gives a table without a key an invisible one. Many servers require a primary key.
+// CreateSQL adds an invisible primary key to a table without a key, because many servers require a
+// primary key.
 func (c *conn) CreateSQL(t *sqlsink.Table) string {
 	columns := sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string {
 		sql := c.SQL

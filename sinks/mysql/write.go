@@ -16,7 +16,7 @@ const (
 	statementBytes = 2 << 20
 	// maxDeletes bounds the keys of one DELETE. With more, the server may scan the table.
 	maxDeletes = 500
-	// packetReserve is the room in a packet for all but the statement.
+	// packetReserve is the space in a packet that is reserved for everything except the statement.
 	packetReserve = 64
 )
 
@@ -66,14 +66,14 @@ func (c *conn) Try(ctx context.Context, t *sqlsink.Table) error {
 	s := t.Prepared.(*statements)
 	nulls := sqlsink.List(t.Columns, func(int, *sqlsink.Column) string { return "NULL" })
 	_, err := c.raw.ExecContext(ctx, "PREPARE forebay FROM ?", named([]any{s.insert + "(" + nulls + ")" + s.onConflict}))
-	if err = classify(ctx, err, true); sqlsink.BadRow.Is(err) { // the NULLs are no real row
+	if err = classify(ctx, err, true); sqlsink.BadRow.Is(err) { // the NULLs are dummy values
 		return nil
 	}
 	return err
 }
 
-// Write sends one statement, which the server applies whole or not at all. It takes the first rows
-// that are all deletes or all none.
+// Write sends one statement, which the server applies whole or not at all. It takes rows from the
+// front, and never mixes deletes with other rows.
 func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row, _ bool) (n int, err error) {
 	s, deletes := t.Prepared.(*statements), rows[0].Delete
 	head, between, tail := s.insert, ",", s.onConflict
