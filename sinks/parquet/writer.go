@@ -47,10 +47,11 @@ type Writer struct {
 func (s *Schema) NewWriter(out io.Writer, codec Codec) *Writer {
 	options := []pq.WriterOption{
 		s.root, pq.Compression(codec), pq.WriteBufferSize(0), pq.DataPageStatistics(false),
-		// Every reader knows these two. The library's defaults are newer.
+		// Every reader supports this page version and encoding. The library's defaults are newer.
 		pq.DataPageVersion(1), pq.DefaultEncodingFor(pq.ByteArray, &pq.Plain),
 	}
-	// The footer would hold the least and the greatest value of each row group, however long.
+	// Skip the bounds of byte columns, except the topic. The footer would otherwise hold the
+	// minimum and the maximum of each row group, however long those values are.
 	for _, path := range s.root.Columns() {
 		leaf, _ := s.root.Lookup(path...)
 		if isTopic := s.header != nil && leaf.ColumnIndex == 0; !isTopic && leaf.Node.Type().Kind() == pq.ByteArray {
