@@ -142,7 +142,8 @@ func parsePlaceholder(name string, columns []string) (piece, error) {
 	return piece{field: f}, nil
 }
 
-// UsesColumns tells whether the path needs the mapping's columns. It then quotes records.
+// UsesColumns tells whether the path needs the mapping's columns. Such a path contains record
+// data.
 func (t *Template) UsesColumns() bool { return t.has(func(p piece) bool { return p.field == column }) }
 
 // UsesTime tells whether the path needs the record's timestamp.

@@ -120,7 +120,8 @@ func TestBadPaths(t *testing.T) {
 	}
 }
 
-// FuzzFolder: any value gives one visible folder, from which the value can be read back.
+// FuzzFolder checks that any value gives one visible folder, from which the value can be read
+// back.
 func FuzzFolder(f *testing.F) {
 	for _, seed := range []string{"a", "..", "_", "a/b", "%41", "\xff", "cursor-1", "é"} {
 		f.Add(seed)
