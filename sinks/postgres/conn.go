@@ -20,7 +20,7 @@ const (
 	defineWait = "5s"
 )
 
-// closeWait bounds the goodbye to the server.
+// closeWait bounds the graceful close of a connection.
 const closeWait = 100 * time.Millisecond
 
 // conn is one connection. It keeps no settings at the server between transactions.
@@ -157,7 +157,7 @@ func (c *conn) Define(ctx context.Context, statement string) error {
 	if err != nil {
 		return err
 	}
-	if len(schemas) == 0 && c.settings.Create { // IF NOT EXISTS alone needs the right to make one
+	if len(schemas) == 0 && c.settings.Create { // even IF NOT EXISTS needs the CREATE privilege
 		statement = "CREATE SCHEMA IF NOT EXISTS " + quote(c.settings.Schema) + "; " + statement
 	}
 	// Several statements in one message are one transaction.

@@ -20,7 +20,7 @@ import (
 // connectWait bounds the connection to one host, unless the DSN has connect_timeout.
 const connectWait = 10 * time.Second
 
-// connString joins the DSN and the other keys, with today's secrets.
+// connString joins the DSN and the other keys, with the current secrets.
 func (s *Settings) connString(env sinks.Env) string {
 	dsn := env.Secret("dsn", s.DSN)
 	pairs := [][2]string{

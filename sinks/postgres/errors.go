@@ -107,7 +107,7 @@ func blamesRow(e *pgconn.PgError) bool {
 		return e.Routine == "ExecWithCheckOptions"
 	case "54000": // a row or a key is too large, unless the server is out of ids or of blocks
 		return !strings.HasPrefix(e.Routine, "GetNew") && !strings.HasPrefix(e.Routine, "md")
-	case "54001", "21000": // a document is too deep; the table takes two keys for one
+	case "54001", "21000": // a document is too deep; the table treats two keys as equal
 		return true
 	}
 	switch e.Code[:min(2, len(e.Code))] {

@@ -56,7 +56,7 @@ type Settings struct {
 	SSLKey      string         `toml:"sslkey" file:"pem"`
 	SSLPassword setting.Secret `toml:"sslpassword"`
 
-	// Schema holds the tables, and the sink's own.
+	// Schema is the database schema for both the target tables and the sink's own tables.
 	Schema string `toml:"schema"`
 	sqlsink.Target
 }

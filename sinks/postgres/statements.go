@@ -14,7 +14,7 @@ type statements struct {
 	// stage is the temporary table that COPY fills, or "" if it fills the table itself.
 	// Its columns are c0, c1, …, then n for the order of the rows, and gone for a delete.
 	stage, makeStage string
-	// write holds the COPY, and all that moves the rows on from the stage.
+	// write holds the COPY, and the statements that move the rows from the stage into the table.
 	write string
 }
 
@@ -51,7 +51,7 @@ func names(t *sqlsink.Table) string {
 	return sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string { return quote(c.Name) })
 }
 
-// keys lists what each column of the key gives.
+// keys builds one text per key column, and joins the texts with commas.
 func keys(t *sqlsink.Table, each func(i int, c *sqlsink.Column) string) string {
 	return sqlsink.List(t.Columns, func(i int, c *sqlsink.Column) string {
 		if !c.Key {
@@ -135,7 +135,8 @@ func (m merge) updated(c *sqlsink.Column, old string) string {
 	return "(SELECT " + value + " FROM (SELECT " + old + ".*) AS " + quote(m.t.Name) + ")"
 }
 
-// aggregate returns the function that joins the rows of one key before a column's update, or "".
+// aggregate returns the SQL aggregate that can combine the rows of one key before the column's
+// update runs. It returns "" if there is none.
 func aggregate(c *sqlsink.Column) string {
 	number := c.Class == sqlsink.Int || c.Class == sqlsink.Float || c.Class == sqlsink.Decimal
 	if !number && c.Class != sqlsink.Time {
@@ -160,8 +161,8 @@ func aggregate(c *sqlsink.Column) string {
 	return ""
 }
 
-// fold accumulates by any expressions. It applies the first row of each key to the table, the
-// others to a variable, and then stores the variable.
+// fold returns SQL that accumulates with arbitrary update expressions. It applies the first row of
+// each key to the table. It applies the other rows to a variable, and then stores the variable.
 func (m merge) fold() string {
 	t := m.t
 	totals := func(each func(int, *sqlsink.Column) string) string {
@@ -193,7 +194,8 @@ END LOOP;
 END`)
 }
 
-// Try has the server plan the statements. A fold would compile only with its first row.
+// Try has the server plan the statements. It checks the update expressions separately, because the
+// server compiles a fold only when the first row arrives.
 func (c *conn) Try(ctx context.Context, t *sqlsink.Table) error {
 	_, err := c.Write(ctx, t, nil, false)
 	if err == nil && t.Mode == sqlsink.Accumulate {
