@@ -20,8 +20,8 @@ func (c *avroCodec) decode(payload string, host Host) (Decoded, error) {
 	return Decoded{Value: v, shape: c.record}, err
 }
 
-// avroReader reads Avro's binary encoding. Each value is paid for, even one of no bytes, so the
-// budget also bounds the time.
+// avroReader reads Avro's binary encoding. Each value is charged to the budget, even if it takes
+// no bytes. So the budget also bounds the time.
 type avroReader struct {
 	data string
 	host Host
@@ -109,7 +109,7 @@ func (r *avroReader) take(n int) (taken string, err error) {
 	return taken, nil
 }
 
-// counted reads a length, and as many bytes.
+// counted reads a length, and then that many bytes.
 func (r *avroReader) counted() (string, error) {
 	n, err := r.long()
 	if err != nil {
@@ -184,7 +184,8 @@ func (r *avroReader) record(t *avroType, depth int) (any, error) {
 	return fields, nil
 }
 
-// blocks calls item for each item of an array or map. It allocates nothing by a count in the data.
+// blocks calls item for each item of an array or map. It never sizes an allocation from a count in
+// the data.
 func (r *avroReader) blocks(item func() error) error {
 	for {
 		count, err := r.long()

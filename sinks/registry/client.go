@@ -3,7 +3,7 @@
 //
 // Only a [Client] touches the network, and its errors are never the fault of a record. A [Schema]
 // decodes without I/O. The same bytes give the same value or the same error, and no bytes make it
-// panic. Clients and schemas are safe for concurrent use. DESIGN.md argues the rules.
+// panic. Clients and schemas are safe for concurrent use. DESIGN.md explains the rules.
 package registry
 
 import (
@@ -79,7 +79,7 @@ func (c *Client) Cached(id int) *Schema {
 	return e.schema
 }
 
-// keep caches a schema. It drops those that were not used for the longest time.
+// keep caches a schema. It evicts the least recently used schemas when the cache is full.
 func (c *Client) keep(s *Schema) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +122,7 @@ func (c *Client) Version(ctx context.Context, subject string, version int) (s *S
 	return s, err
 }
 
-// lookUp runs one lookup when it is its turn.
+// lookUp waits until no other lookup is running, and then runs look.
 func (c *Client) lookUp(ctx context.Context, look func() error) (err error) {
 	select {
 	case c.turn <- struct{}{}:
@@ -158,7 +158,7 @@ type reference struct {
 	Version int    `json:"version"`
 }
 
-// path includes versions that were deleted softly. Old records still need them.
+// path includes soft-deleted versions. Old records still need them.
 func (r reference) path() string {
 	return fmt.Sprintf("/subjects/%s/versions/%d?deleted=true", url.PathEscape(r.Subject), r.Version)
 }

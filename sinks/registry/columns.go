@@ -37,11 +37,12 @@ type shape struct {
 type field struct {
 	name, kind string
 	// ids identify the field across versions: Avro's name and aliases, or Protobuf's number. The
-	// first is its own.
+	// first id is the one that this version uses.
 	ids []string
 	// logical is Avro's logical type.
 	logical string
-	// optional is true if another version may lack the field. Its value is then absent.
+	// optional is true if another version may lack the field. absent holds the value to use in
+	// that case.
 	optional bool
 	absent   any
 }
@@ -203,7 +204,7 @@ func (c *Column) convertText(text string) (_ any, ok bool) {
 		at, err := time.Parse(time.RFC3339, text)
 		return at.UTC().Format(layoutMicros + "Z"), err == nil
 	}
-	// A database would round further places in silence.
+	// A database would silently round any extra decimal places.
 	whole, places, _ := strings.Cut(strings.TrimPrefix(text, "-"), ".")
 	return text, c.digits > 0 && len(strings.TrimLeft(whole, "0")) <= c.digits-c.places && len(strings.TrimRight(places, "0")) <= c.places
 }

@@ -45,8 +45,8 @@ type jsonNode struct {
 	document string
 }
 
-// resolve follows $ref, and the choice between null and one other schema. What it does not
-// understand gives an empty node, whose column holds JSON.
+// resolve follows $ref, and the choice between null and one other schema. Anything that it does
+// not understand gives an empty node, whose column holds JSON.
 func (c *jsonCodec) resolve(document string, raw json.RawMessage) jsonNode {
 	for range maxHops {
 		n := jsonNode{document: document}

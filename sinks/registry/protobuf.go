@@ -32,7 +32,7 @@ func (c *protobufCodec) decode(payload string, host Host) (Decoded, error) {
 	}
 	message := dynamicpb.NewMessage(m)
 	options := proto.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: 2 * maxDepth, Resolver: new(protoregistry.Types)}
-	if options.Unmarshal(data, message) != nil { // the library's words change from build to build
+	if options.Unmarshal(data, message) != nil { // the library's error text varies between builds
 		return Decoded{}, errors.New("a text is not valid UTF-8, a required field is missing, or a list is malformed")
 	}
 	v, err := messageValue(message, host)
@@ -95,7 +95,7 @@ func (c *protobufCodec) nested(parents []protoreflect.MessageDescriptor, i int) 
 }
 
 // prepay walks the encoded message, and pays for the memory that the library will take. It also
-// refuses a field of another wire type than its schema says, which the library would skip.
+// refuses a field whose wire type differs from the schema. The library would skip such a field.
 func prepay(m protoreflect.MessageDescriptor, data []byte, host Host, depth int) error {
 	if depth > maxDepth {
 		return errTooDeep
@@ -125,7 +125,7 @@ func prepay(m protoreflect.MessageDescriptor, data []byte, host Host, depth int)
 func prepayField(f protoreflect.FieldDescriptor, typ protowire.Type, value []byte, host Host, depth int) error {
 	switch want := wireType(f.Kind()); {
 	case f.IsList() && typ == protowire.BytesType && want != typ && want != protowire.StartGroupType:
-		// Packed.
+		// This is a packed repeated field.
 		width := map[protowire.Type]int{protowire.VarintType: 1, protowire.Fixed32Type: 4, protowire.Fixed64Type: 8}[want]
 		return host.Pay(len(value) / width * valueBytes)
 	case typ != want:
@@ -155,8 +155,8 @@ func wireType(kind protoreflect.Kind) protowire.Type {
 	}
 }
 
-// messageValue gives every field of a message. One that is not set is nil if it can tell so, and
-// has its default otherwise.
+// messageValue returns every field of a message. An unset field is nil if it tracks presence and
+// declares no default. Any other unset field has its default value.
 func messageValue(m protoreflect.Message, host Host) (any, error) {
 	all := m.Descriptor().Fields()
 	if err := host.Pay(mapBytes + all.Len()*valueBytes); err != nil {
@@ -191,7 +191,7 @@ func fieldValue(m protoreflect.Message, f protoreflect.FieldDescriptor, host Hos
 	return singleValue(f, m.Get(f), host)
 }
 
-// mapValue goes by the order of the keys, so that every attempt meets the same error first.
+// mapValue visits the keys in sorted order, so that every attempt meets the same error first.
 func mapValue(f protoreflect.FieldDescriptor, from protoreflect.Map, host Host) (_ any, err error) {
 	values := make(map[string]protoreflect.Value, from.Len())
 	from.Range(func(k protoreflect.MapKey, v protoreflect.Value) bool {

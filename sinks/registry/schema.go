@@ -23,12 +23,12 @@ func (f Format) String() string {
 }
 
 const (
-	// headerBytes are the byte 0 and the id.
+	// headerBytes is the size of the wire format's header: the magic byte 0 and the schema id.
 	headerBytes = 5
 	// maxDepth bounds the nesting of a decoded value.
 	maxDepth = 100
-	// valueBytes is the charge for one decoded value, and mapBytes that for a map besides. They
-	// are about the sizes in memory.
+	// valueBytes is the charge for one decoded value. mapBytes is the extra charge for a map. Both
+	// approximate the sizes in memory.
 	valueBytes, mapBytes = 48, 320
 )
 
@@ -82,7 +82,7 @@ type Decoded struct {
 	// Value is nil, a bool, an int, a float64, a string, a result of [Host.BigInt], or a []any or
 	// map[string]any of these.
 	Value any
-	// shape is nil if the value is no record.
+	// shape is nil if the value is not a record.
 	shape *shape
 }
 

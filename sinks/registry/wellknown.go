@@ -15,7 +15,7 @@ type known int
 
 const (
 	knownNot known = iota
-	// knownWrapper has one field, which is its value. Struct and ListValue are such too.
+	// knownWrapper has one field, which is its value. Struct and ListValue count as wrappers too.
 	knownWrapper
 	knownValue
 	knownTimestamp

@@ -1,5 +1,5 @@
-// Package registrytest has schemas and records for tests, and a registry in the process. Other
-// code than Forebay's decoders encodes the records.
+// Package registrytest has schemas and records for tests, and an in-process registry. The code
+// that encodes the records is independent of Forebay's decoders.
 package registrytest
 
 import (
@@ -35,7 +35,7 @@ type Reference struct {
 
 // Registry is an http.Handler that serves schemas. The zero value is empty and ready.
 type Registry struct {
-	// Requests counts all requests. A Status that is not 0 is the answer to each.
+	// Requests counts all requests. If Status is not 0, every request gets that HTTP status.
 	Requests, Status atomic.Int64
 
 	mu       sync.Mutex
