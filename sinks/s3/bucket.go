@@ -73,7 +73,8 @@ func newBucket(s *Settings, env sinks.Env) (*bucket, error) {
 	region := cmp.Or(s.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
 	b.credentials = credentials.New(&source{settings: s, env: env, region: region, transport: b.transport})
 	styles := map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "virtual": minio.BucketLookupDNS}
-	// The environment's region is the gateway's. The bucket may be elsewhere, and is asked.
+	// Do not pass the region from the environment. It is the gateway's region, and the bucket may
+	// be in another. Without a configured region, the client looks up the bucket's.
 	b.client, err = minio.NewCore(endpoint.Host, &minio.Options{
 		Creds: b.credentials, Secure: b.secure, Transport: b.transport, Region: s.Region,
 		BucketLookup: styles[s.AddressingStyle], MaxRetries: tries,
@@ -179,8 +180,8 @@ func (b *bucket) Abort(ctx context.Context, u store.Upload) error {
 	return unlessMissing(b.explain(b.client.AbortMultipartUpload(ctx, b.name, b.folder+u.Name, u.ID)))
 }
 
-// Unfinished implements [store.Uploads]. MinIO takes a prefix for a whole key. So other stores
-// than Amazon's are asked for the whole bucket.
+// Unfinished implements [store.Uploads]. MinIO treats a prefix as a whole key. So only Amazon gets
+// a prefix. For other stores, Unfinished lists the whole bucket and filters the result.
 func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Upload, error] {
 	return func(yield func(store.Upload, error) bool) {
 		var prefix, afterKey, afterID string
@@ -210,8 +211,8 @@ func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Upload, error] 
 // Close implements [store.Store].
 func (b *bucket) Close() { b.transport.CloseIdleConnections() }
 
-// explain prepares an error of the client for package store. Whether the client or the server
-// quotes the object's name shows only in their text.
+// explain prepares a client error for package store. It searches the error's text for a file name,
+// because nothing else shows whether the client or the server has quoted one.
 func (b *bucket) explain(err error) error {
 	if err = b.translate(err); err == nil || format.NamesFolder(err.Error()) {
 		return err
@@ -220,7 +221,7 @@ func (b *bucket) explain(err error) error {
 }
 
 // translate turns an answer into an error of package store, or adds advice. No error is permanent.
-// Credentials are read anew and policies change, so a retry can cure even a refusal.
+// Credentials are reread and policies change, so a retry can cure even a refusal.
 func (b *bucket) translate(err error) error {
 	var answer minio.ErrorResponse
 	if !errors.As(err, &answer) {

@@ -142,7 +142,7 @@ func (s *source) stsEndpoint() string {
 	return cmp.Or(s.settings.STSEndpoint, os.Getenv("AWS_ENDPOINT_URL_STS"), amazon)
 }
 
-// stsClient uses the table tls only for the service that the settings name.
+// stsClient applies the sink's TLS settings only to an STS endpoint that the settings name.
 func (s *source) stsClient() *http.Client {
 	if s.settings.STSEndpoint != "" {
 		return &http.Client{Timeout: askTimeout, Transport: s.transport}

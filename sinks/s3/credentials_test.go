@@ -36,7 +36,7 @@ func mock(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Each step sets up one more place for credentials, which comes before the earlier ones.
+// Each step sets up one more source of credentials, which takes precedence over the earlier ones.
 func TestCredentials(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(mock))
 	defer server.Close()

@@ -91,7 +91,7 @@ func opened(t testing.TB, s *Settings, term uint64) *store.Sink {
 	return sink
 }
 
-// large is the records of a file with three parts.
+// large is a number of records that makes a file of three parts.
 const large = 8000
 
 // deliveredOnce delivers batch 1 until that succeeds. It expects each record once, and no uploads.
@@ -227,7 +227,7 @@ func serverSettings(t *testing.T, server *testserver.Server) {
 	for encryption, want := range map[string]string{"s3": "AES256", "kms": "aws:kms"} {
 		s := settingsAt(server.Addr)
 		s.Encryption, s.KMSKey, s.AddressingStyle, s.Region = encryption, "test-key", "path", ""
-		if encryption == "s3" { // and a role, which MinIO gives to any user
+		if encryption == "s3" { // also assume a role, which MinIO gives to any user
 			s.RoleARN, s.STSEndpoint = "arn:aws:iam::1:role/writer", s.Endpoint
 		}
 		direct := bucketOf(t, s)
@@ -342,7 +342,7 @@ func measure(t *testing.T, s *Settings, n int) {
 	const rounds = 3
 	s.PartBytes = store.DefaultPartBytes
 	sink, direct := opened(t, s, 1), bucketOf(t, s)
-	b := formattest.Large(1, 1, n) // made once: it is no work of the sink
+	b := formattest.Large(1, 1, n) // made once, because this is not the sink's work
 	deliver := func(seq uint64) {
 		b.ID.Seq = seq
 		must(t, sink.Deliver(t.Context(), b, sinktest.Accept))
