@@ -59,7 +59,7 @@ func olderLog(t *testing.T, s *suite) {
 	sink := s.open(t, 0, Identity(1, 1))
 	s.deliver(t, sink, NewBatch(1, 1, one))
 	advance(t, sink, 2)
-	s.deliver(t, sink, NewBatch(1, 2, two)) // the process is killed before the done
+	s.deliver(t, sink, NewBatch(1, 2, two)) // the process is killed before the done entry
 	closed(t, sink)
 	id := Identity(2, 2)
 	id.Newest.Seq = 1

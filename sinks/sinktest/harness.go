@@ -15,7 +15,7 @@ import (
 
 // Harness holds one empty destination and describes its sink.
 type Harness struct {
-	// Kind is the kind of the sink. The suite holds the sink to its guarantee.
+	// Kind is the kind of the sink. The suite checks that the sink keeps the kind's guarantee.
 	Kind sinks.Kind
 	// Make returns a new, unopened sink on the destination, as a fresh process would have it.
 	// Variant 0 has the usual settings. Each other variant changes something that an operator may

@@ -10,7 +10,8 @@ import (
 	"forebay/sinks"
 )
 
-// These cases hold a sink to the rules of sinks.Overlapper and of sinks.Kind.Speculates.
+// These cases check that a sink follows the rules of sinks.Overlapper and of
+// sinks.Kind.Speculates.
 func overlapCases() []testCase {
 	return []testCase{
 		{"Overlap", overlap},
@@ -154,8 +155,8 @@ func overlapCancelled(t *testing.T, s *suite) {
 	s.clean(t)
 }
 
-// speculationOneSettles ends the losing attempt before and after the winner's write. Its cleaning
-// up must leave the batch alone.
+// speculationOneSettles ends the losing attempt before and after the winner's write. The loser's
+// cleanup must not touch the batch.
 func speculationOneSettles(t *testing.T, s *suite) {
 	sink := s.openSpeculator(t)
 	var all [][]record.Record
