@@ -31,8 +31,8 @@ var of02 = []string{
 	`INSERT INTO pages VALUES ('a', 1, 1)`,
 }
 
-// A database of version 0.2 has no marks of empty batches. It opens, and is compared from then on.
-// Version 0.2 can still use it.
+// A database written by version 0.2 has no marks of empty batches. The sink opens it, and compares
+// it with the log from then on. Version 0.2 can still use it.
 func TestADatabaseOf02(t *testing.T) {
 	path := dbPath(t)
 	run(t, path, of02...)
@@ -53,7 +53,7 @@ func TestADatabaseOf02(t *testing.T) {
 	run(t, path, `INSERT INTO forebay_sinks (target, format, gateway, log_id, sink, node) VALUES ('other', 1, 'gw', 'log-a', 'others', NULL)`)
 }
 
-// TestPutBackInPlace: a copy is written over the file that is open.
+// A backup is copied over the database file while the sink has it open.
 func TestPutBackInPlace(t *testing.T) {
 	path := dbPath(t)
 	s := newSink(t, totals(t, path))
@@ -101,7 +101,7 @@ func TestALedgerThatWasCleared(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = newSink(t, totals(t, path))
-	open(t, s, deliveredBelow(2, 2)) // killed before the done
+	open(t, s, deliveredBelow(2, 2)) // killed before the done entry
 	deliver(t, s, batch(2, 2, lines(2, "a|1")...))
 	deliver(t, s, batch(2, 3, lines(3, "a|1")...))
 	expect(t, path, `SELECT score FROM pages`, "3")
@@ -124,7 +124,7 @@ func TestATableThatIsGone(t *testing.T) {
 	if err := s.Open(t.Context(), deliveredBelow(1, 1)); !errors.Is(err, sinks.ErrAbsent) {
 		t.Errorf("got %v, want %v", err, sinks.ErrAbsent)
 	}
-	id := deliveredBelow(1, 1) // killed before the done of batch 1
+	id := deliveredBelow(1, 1) // killed before the done entry of batch 1
 	id.Accepted = true
 	open(t, s, id)
 	deliver(t, s, batch(1, 1, lines(1, "a|1")...))

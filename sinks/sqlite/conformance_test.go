@@ -52,7 +52,7 @@ func (w *world) point(life *bool) func(context.Context, string) error {
 	}
 }
 
-// patientSink is a sink whose Close outlasts a busy disk.
+// patientSink is a sink whose Close waits for a busy disk.
 type patientSink struct{ *Sink }
 
 func (p patientSink) Close() error { return closeAndWait(p.Sink) }

@@ -207,8 +207,8 @@ func (s *Sink) begin(ctx context.Context) error {
 	})
 }
 
-// retryWhileBusy is do for a step that needs a lock of the database. It retries for at most
-// lockWait.
+// retryWhileBusy wraps Sink.do for a step that needs a lock of the database. It retries for at
+// most lockWait.
 func (s *Sink) retryWhileBusy(ctx context.Context, step string, op func() error) error {
 	until := time.Now().Add(lockWait)
 	for {

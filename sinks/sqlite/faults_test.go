@@ -142,7 +142,7 @@ func TestFileReplacedUnderTheSinkIsFound(t *testing.T) {
 			open(t, s, identity(1, 1))
 			deliver(t, s, batch(1, 1, lines(0, "a|1")...))
 			replace(t, path)
-			for range 2 { // also with the connection made anew
+			for range 2 { // the second round uses a new connection
 				var r recorder
 				var again interface{ Reopens() bool }
 				if err := s.Deliver(t.Context(), batch(1, 2, lines(1, "a|1")...), r.settle); !errors.As(err, &again) || r.calls != 0 {
@@ -252,7 +252,7 @@ func TestCallLeftBehindLetsGoOfTheLock(t *testing.T) {
 	}
 }
 
-// The bound for pruning in the table counts, whatever this process was told.
+// The sink obeys the pruning bound in the database, even if this process knows a lower one.
 func TestPrunedByAnotherIsAnError(t *testing.T) {
 	path := dbPath(t)
 	s := newSink(t, totals(t, path))

@@ -57,7 +57,7 @@ func (ses *session) clearStrayWAL() {
 	}
 }
 
-// holdStrayWAL follows the end of a session. It keeps the WAL in mind only if it is stray.
+// holdStrayWAL runs after a session ends. It keeps a stray WAL open, and forgets any other WAL.
 func (p *filePair) holdStrayWAL() {
 	if p.strayWAL() == nil {
 		p.wal = nil

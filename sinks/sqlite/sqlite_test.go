@@ -69,7 +69,8 @@ func TestBatchIsAppliedOnce(t *testing.T) {
 	deliver(t, s, b)
 	deliver(t, s, b)
 	var again recorder
-	// The same batch, its mapping changed meanwhile, from a later term and a new process.
+	// A new process delivers the same batch in a later term. The rows differ, as they would after
+	// a change of the mapping.
 	other := newSink(t, totals(t, path))
 	open(t, other, identity(2, 1))
 	if err := other.Deliver(t.Context(), batch(2, 1, lines(0, "c|9")...), again.settle); err != nil || again.calls != 0 {
@@ -205,7 +206,7 @@ func TestDestinationAheadOfTheLogIsRefused(t *testing.T) {
 	if err := newSink(t, totals(t, path)).Open(t.Context(), identity(2, 2)); !errors.Is(err, sinks.ErrAhead) || !sinks.IsPermanent(err) {
 		t.Errorf("cursor 2, ledger 3: %v, want ErrAhead", err)
 	}
-	open(t, newSink(t, totals(t, path)), identity(2, 3)) // its done was lost
+	open(t, newSink(t, totals(t, path)), identity(2, 3)) // its done entry was lost
 }
 
 func TestRefusedRecordsAreSettledBeforeTheCommit(t *testing.T) {

@@ -112,7 +112,8 @@ func (ses *session) Commit(context.Context) error {
 
 // Flush copies the WAL into the database, as far as readers allow. The commit before it has synced
 // the WAL with all earlier commits. The copy matters after a failed sync: a second sync proves
-// nothing about that data, so it must be written again. The directory may have a new file.
+// nothing about that data, so it must be written again. Flush also syncs the directory, because it
+// may have a new file.
 func (ses *session) Flush(ctx context.Context) error {
 	if _, err := ses.Query(ctx, "PRAGMA wal_checkpoint(PASSIVE)"); err != nil {
 		return err
