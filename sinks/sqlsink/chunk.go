@@ -148,7 +148,8 @@ func (c *chunk) addRecord(from *sinks.Row, deletes bool) (err error) {
 	return nil
 }
 
-// textValue lends the bytes of s. They are only read, until keep has copied them.
+// textValue returns a Value that shares the memory of s. Its bytes must stay read-only until keep
+// has copied them.
 func textValue(s string) Value {
 	return Value{Class: Text, Bytes: unsafe.Slice(unsafe.StringData(s), len(s))}
 }

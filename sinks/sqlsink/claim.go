@@ -93,8 +93,8 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 	return server.Evict(ctx, "")
 }
 
-// make is the transaction of the claim. With errUndefined it has made or changed the table on a
-// server, and must run again.
+// make runs the transaction of the claim. If it returns errUndefined, it has created or altered
+// the table on a server, and must be called again.
 func (c *claim) make(ctx context.Context, tx Tx) (err error) {
 	if server, ok := tx.(ServerTx); ok {
 		err = server.Lock(ctx, "claim "+c.target.Table, false)
@@ -183,7 +183,8 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 		return nil
 	}
 	stored, err := tx.Describe(ctx, name)
-	// For version 0.2 braces are a part of the name. A file that has such a table goes on with it.
+	// Version 0.2 treats braces as part of the name. If a database file has a table with that
+	// literal name, the sink keeps using it.
 	if err != nil || stored == nil && c.names != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"forebay/sinks"
 )
 
-// maxRestarts bounds how often one attempt begins its transaction again. Each of the three
-// reasons needs one.
+// maxRestarts bounds how often one attempt begins its transaction again. A bad row, a deadlock and
+// a missing table definition each need one restart.
 const maxRestarts = 4
 
 // errCareful ends a transaction that a bad row has aborted. The next one is careful.
@@ -105,8 +105,8 @@ func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 }
 
 // look gets a session, and checks whether the batch is applied. If it is, look makes it durable,
-// because the process that committed it may have died before the sync. If it is not, the
-// transaction stays open in a file, and is ended on a server.
+// because the process that committed it may have died before the sync. If the batch is not
+// applied, look leaves the transaction open in a file database, and rolls it back on a server.
 func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
 	var lane laneRow
@@ -154,8 +154,9 @@ func checkFile(tx Tx) error {
 	return nil
 }
 
-// prepare writes the rows into a transaction and leaves it open. On a server, it begins again if
-// it has learned that it must be careful, make tables, or write alone.
+// prepare writes the rows into a transaction and leaves it open. On a server, it restarts the
+// transaction in three cases. After a bad row, it restarts in careful mode. After a deadlock, it
+// takes an exclusive lock. If a table or a column is missing, it creates that first.
 func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	for restarts := 0; ; restarts++ {
 		p := &pass{attempt: a, tables: map[string]binding{}}

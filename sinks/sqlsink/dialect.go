@@ -5,8 +5,8 @@ import (
 	"errors"
 )
 
-// Dialect is what one kind of database brings. It must be safe for concurrent use if
-// [Traits.Server] is true.
+// Dialect holds everything that is specific to one kind of database. It must be safe for
+// concurrent use if [Traits.Server] is true.
 type Dialect interface {
 	Syntax
 	Converter
@@ -21,7 +21,8 @@ type Syntax interface {
 	// Quote turns any name into an identifier. Qualify does so for a table, with its schema.
 	Quote(name string) string
 	Qualify(table string) string
-	// CheckName says why a table or a column cannot have this name. Its error does not quote it.
+	// CheckName says why a table or a column cannot have this name. Its error does not quote the
+	// name.
 	CheckName(name string) error
 	// CheckUpdate refuses an expression that could escape from its place in a statement.
 	CheckUpdate(expression string) error
@@ -46,7 +47,8 @@ type Traits struct {
 	Server bool
 	// PerNode is true if the database belongs to one node.
 	PerNode bool
-	// Aborts is true if a failed statement ends the transaction, unless it was careful.
+	// Aborts is true if a failed statement ends the transaction, unless Write was called with
+	// careful set.
 	Aborts bool
 	// Reserved is a prefix of names that the database keeps for its own tables, or "".
 	Reserved string
@@ -117,8 +119,8 @@ type RowWriter interface {
 	// Prepare readies a table for Write, until the transaction ends. It may fail with [Misfit].
 	Prepare(ctx context.Context, t *Table) error
 	// Write is the bulk path. It applies the first n rows as if one by one, and n is at least 1.
-	// With [BadRow] it has applied none of those n, and the transaction goes on. A dialect that
-	// [Traits.Aborts] promises that only if careful is true.
+	// With [BadRow] it has applied none of those n, and the transaction goes on. A dialect with
+	// [Traits.Aborts] set promises that only if careful is true.
 	//
 	// A dialect that knows the bad row may instead set its Refused and go on.
 	Write(ctx context.Context, t *Table, rows []*Row, careful bool) (n int, err error)
@@ -133,7 +135,7 @@ type FileTx interface {
 	MakeOwnTables(ctx context.Context) error
 	// CheckFile fails if the path no longer leads to the open file.
 	CheckFile() error
-	// Flush makes durable what a killed process has committed. It follows a commit.
+	// Flush makes the commits of a killed process durable. It is called after a commit.
 	Flush(ctx context.Context) error
 }
 

@@ -67,7 +67,7 @@ func SplitType(sql string) (name string, first int) {
 	return strings.Join(strings.Fields(LowerASCII(typeArguments.ReplaceAllString(sql, ""))), " "), first
 }
 
-// List joins what each column gives, with commas. It skips columns that give "".
+// List builds one text per column, and joins the texts with commas. It skips empty texts.
 func List(columns []Column, each func(i int, c *Column) string) string {
 	var parts []string
 	for i := range columns {

@@ -23,8 +23,8 @@ type Column struct {
 	Key bool
 	// Update is the expression for Accumulate. If it is "", the first value stays.
 	Update string
-	// MayBeUnset is true for an accumulated column that is NULL in rows older than itself.
-	// The first value then begins the total, as it does in a new row.
+	// MayBeUnset is true for an accumulated column that is NULL in rows which predate the column.
+	// The first value then starts the total, as it does in a new row.
 	MayBeUnset bool
 }
 
@@ -155,7 +155,7 @@ func (l *layout) declare() (errs []error) {
 	for _, name := range sorted(l.target.Types) {
 		key, declared := "types."+name, l.target.Types[name]
 		c := find(key, name)
-		// The space tells a declared "" from no declaration.
+		// The added space distinguishes a type declared as "" from no declaration.
 		if typ, err := l.dialect.Type(c, declared+" "); err != nil {
 			wrong(key, "%q: %w", declared, err)
 		} else {
@@ -201,8 +201,8 @@ func (l *layout) columnNames() string {
 	return strings.Join(names, ", ")
 }
 
-// Warnings lists settings that are valid but are probably mistakes. A whole-number column for
-// floats that are not rounded is one. It works as long as all values are whole.
+// Warnings lists settings that are valid but are probably mistakes. An example is an integer
+// column for unrounded floats, which works only while all values are whole.
 func (l *layout) Warnings() []string {
 	warnings := slices.Clone(l.doubts)
 	m, ok := l.mapper.(interface{ Fractional() []bool })
@@ -219,7 +219,7 @@ func (l *layout) Warnings() []string {
 	return warnings
 }
 
-// SameName compares two names without the case of ASCII letters.
+// SameName compares two names, ignoring the case of ASCII letters.
 func SameName(a, b string) bool { return len(a) == len(b) && LowerASCII(a) == LowerASCII(b) }
 
 // LowerASCII puts the ASCII letters of s in lower case.

@@ -18,7 +18,8 @@ const maxTarget = 512
 
 // names gives the table of each record. One goroutine uses it at a time.
 type names struct {
-	// texts stand before, between and after the expressions, which are the program's columns.
+	// texts holds the literal text before, between and after the expressions. The expressions are
+	// the columns of the program.
 	texts   []string
 	program *mapping.Program
 	row     sinks.Row

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// turnGrace is how long a batch waits for an earlier one that is neither seen nor under way. That
-// one may be about to start, or may never come, as with at-most-once.
+// turnGrace is how long a batch waits for an earlier batch that is neither known to be applied nor
+// running. The earlier batch may be about to start. With at-most-once, it may never come.
 const turnGrace = time.Second
 
 // errPreempted ends an attempt that may hold a lock which an earlier batch needs.
@@ -50,8 +50,8 @@ func (s *Sink) endLater(f *call) {
 	}
 }
 
-// awaitTurn waits until the earlier batches have ended. A later batch that has the turn gives it
-// up, because it would wait in settle for this one, with its locks.
+// awaitTurn waits until the earlier batches have ended. If a later batch has the turn, awaitTurn
+// cancels it. That batch would otherwise hold its locks while it waits in settle for this one.
 func (s *Sink) awaitTurn(ctx context.Context, f *call) error {
 	grace := time.NewTimer(turnGrace)
 	defer grace.Stop()

@@ -25,7 +25,8 @@ type pass struct {
 	badRows bool
 
 	filling, writing *chunk
-	// written gets the result for writing. It is nil if no write is under way.
+	// written receives the result of writing the chunk p.writing. It is nil if no write is under
+	// way.
 	written chan error
 }
 
@@ -43,7 +44,7 @@ func (p *pass) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
 		if cancel(); p.written != nil {
-			_ = <-p.written // an earlier error is on its way out
+			_ = <-p.written // run is already returning an earlier error
 		}
 	}()
 	if err := p.begin(ctx); err != nil {
@@ -78,8 +79,9 @@ func (p *pass) run(ctx context.Context) error {
 	return err
 }
 
-// begin starts the transaction on a server. Lanes that write by key share a lock until they have
-// met in a deadlock. Totals share their keys by nature, so those lanes never share the lock.
+// begin starts the transaction on a server. In upsert mode, lanes take a shared lock until they
+// hit a deadlock, and an exclusive lock afterwards. In accumulate mode the lock is always
+// exclusive, because lanes are expected to update the same keys.
 func (p *pass) begin(ctx context.Context) error {
 	if p.traits.Server {
 		if err := p.session.conn.Begin(ctx); err != nil {
@@ -169,8 +171,8 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	return b, nil
 }
 
-// bindTable reads a table's definition in this transaction. A definition of an earlier one could
-// be stale, and the bulk path would then write values of the wrong type.
+// bindTable reads a table's definition in this transaction. A definition from an earlier
+// transaction could be stale, and the bulk path would then write values of the wrong type.
 func (p *pass) bindTable(ctx context.Context, name string) (*Table, error) {
 	l, fixed := p.layout, p.fixed != ""
 	var t *Table
@@ -281,9 +283,9 @@ func (p *pass) wait() error {
 // search writes rows in bulk, and finds those that the database refuses.
 type search struct{ careful, aborts bool }
 
-// write applies the rows of one table in order. After a failed statement it halves the rows that
-// hold the bad one. After a bad row it begins with one row and doubles. So a bad row costs about
-// 2 log₂ d statements, where d is its distance from the one before.
+// write applies the rows of one table in order. After a failed statement it bisects the rows to
+// find the bad one. After a bad row it sends one row, and doubles the count with each statement.
+// So a bad row costs about 2 log₂ d statements, where d is its distance from the previous bad row.
 func (s search) write(ctx context.Context, tx RowWriter, rows []*Row) error {
 	window, suspects := len(rows), 0
 	for len(rows) > 0 {

@@ -33,8 +33,9 @@ func Digest(parts ...string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// start runs first on an idle session or a new one. If that succeeds, the caller must release or
-// abandon the session. An idle connection may have broken unnoticed, so first may run twice.
+// start calls the function first with an idle session or a new one. If that succeeds, the caller
+// must release or abandon the session. The function may run twice, because an idle connection may
+// have broken unnoticed.
 func (s *Sink) start(ctx context.Context, first func(*session) error) (*session, error) {
 	n := s.takeIdle()
 	for {
@@ -122,8 +123,8 @@ func (l *layout) sharesMapper() bool {
 	return l.mapper != nil && !copies
 }
 
-// ownMapper returns a mapper for one more goroutine, as far as there can be one. With DeleteOnNil
-// it maps only the key of a record that deletes.
+// ownMapper returns a copy of the mapper for another goroutine. It returns the shared mapper if
+// that cannot be cloned. With DeleteOnNil, the copy maps only the key of a record that deletes.
 func (l *layout) ownMapper() sinks.Mapper {
 	program, ok := l.mapper.(*mapping.Program)
 	switch {

@@ -20,7 +20,7 @@
 // Delivery is exactly-once, by ledger. One transaction writes the rows of a batch and its number.
 // A batch whose number is there is never applied again. The same transaction checks the term,
 // which fences older leaders. A batch without rows is in the ledger too. DESIGN.md draws the
-// tables and argues each crash point.
+// tables and explains why a crash at any step is safe.
 package sqlsink
 
 import (
@@ -60,7 +60,8 @@ type Sink struct {
 
 	// careful is true if the server refused a row of the last batch.
 	careful atomic.Bool
-	// exclusive is true once lanes have met on the same rows. They then write one after another.
+	// exclusive is true once lanes have conflicted over the same rows. They then write one after
+	// another.
 	exclusive atomic.Bool
 
 	mu       sync.Mutex

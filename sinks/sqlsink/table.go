@@ -10,8 +10,8 @@ import (
 	"forebay/sinks"
 )
 
-// Table is one table with the columns that the sink fills. On a server, the columns of an existing
-// table have its names and types.
+// Table is one table with the columns that the sink fills. If the table exists on a server, the
+// columns take their names and types from its stored definition.
 type Table struct {
 	Name    string
 	Mode    Mode
@@ -51,7 +51,8 @@ type Index struct {
 	Name string
 	// Columns has "" for an expression and for a generated column.
 	Columns []string
-	// Whole is true if it compares the whole values of all rows for equality, at once.
+	// Whole is true if the index covers all rows, compares whole values for equality, and is not
+	// deferred.
 	Whole bool
 }
 
@@ -62,8 +63,8 @@ func (x *Index) Covers(t *Table) bool {
 	})
 }
 
-// Concerns tells whether the sink's values decide on a conflict in this index. They do not in an
-// index of a serial id.
+// Concerns tells whether the values that the sink writes can cause a conflict in this index. For
+// example, it is false for an index on a serial id.
 func (x *Index) Concerns(t *Table) bool {
 	return slices.Contains(x.Columns, "") ||
 		slices.ContainsFunc(t.Columns, func(c Column) bool { return slices.Contains(x.Columns, c.Name) })
@@ -78,7 +79,7 @@ func (l *layout) newTable(name string) *Table {
 	return &Table{Name: name, Mode: l.target.Mode, Columns: slices.Clone(l.columns), Deletes: l.target.DeleteOnNil}
 }
 
-// column finds a column by its exact name, or else without case.
+// column finds a column by its exact name, or else ignoring case.
 func (s *Stored) column(name string) *StoredColumn {
 	i := slices.IndexFunc(s.Columns, func(c StoredColumn) bool { return c.Name == name })
 	if i < 0 {
@@ -112,7 +113,7 @@ func (l *layout) plan(tx Definer, name string, stored *Stored) (t *Table, change
 			return nil, nil, Misfit.Mark(fmt.Errorf("it has no column named %s, which is part of the key", c.Name))
 		case is == nil && l.traits.Server:
 			return nil, nil, Misfit.Mark(fmt.Errorf("it has no column named %s: add it, or set addColumns = true", c.Name))
-		case is == nil: // a file may have it hidden, and Prepare finds out
+		case is == nil: // in a file database the column may be hidden; Prepare checks
 		case l.traits.Server:
 			c.Name, c.Type, c.MayBeUnset = is.Name, is.Type, is.Nullable && c.Update != ""
 		default:

@@ -97,8 +97,8 @@ func (t *Target) NamedColumns() []string {
 	return slices.Concat(t.Key, sorted(t.Update), sorted(t.Types))
 }
 
-// TakeColumnsOf takes the keys that change with the mapping. The key does not change, because it
-// identifies the rows that are in the table.
+// TakeColumnsOf copies from other the settings that change with the mapping. It leaves Key
+// unchanged, because Key identifies the rows that are already in the table.
 func (t *Target) TakeColumnsOf(other *Target) {
 	t.Types, t.Update, t.AddColumns = other.Types, other.Update, other.AddColumns
 }

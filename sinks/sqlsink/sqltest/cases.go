@@ -211,8 +211,8 @@ func overlap(t *testing.T, d *DB) {
 	d.Expect(t, "SELECT * FROM keyed ORDER BY 1", "a|1 b|3")
 }
 
-// example builds the sink of a page's first block of TOML. table is the kind that it is written
-// for. Only the keys of the connection are replaced.
+// example builds a sink from the first TOML block of a documentation page. table names the kind of
+// sink that the block configures. Only the connection keys are replaced.
 func (d *DB) example(t *testing.T, file, name, table string) sinks.Sink {
 	text, err := os.ReadFile("../../" + file)
 	Must(t, err)
@@ -233,7 +233,8 @@ func (d *DB) example(t *testing.T, file, name, table string) sinks.Sink {
 	return Open(t, d.Sink(t, target, columns...), 1, 1)
 }
 
-// examples runs the kind's page, and the README's popularity with its top ten.
+// examples runs the example on the kind's documentation page. It also runs the README's sink
+// "popularity", and checks its top ten.
 func examples(t *testing.T, d *DB) {
 	Deliver(t, d.example(t, "docs/sinks/"+d.Kind.Name+".md", "pages", d.Kind.Name), 1, 1, Lines("a|1", "a|2"))
 	d.Expect(t, "SELECT * FROM pages", "a|3")

@@ -65,14 +65,14 @@ func network(t *testing.T, d *DB) {
 	p.Refuse(false)
 	Open(t, sink, 1, 1)
 
-	// The connection is cut among the rows.
+	// The connection is cut while the rows are being sent.
 	p.Judge(func(_ context.Context, sent []byte) testserver.Verdict {
 		if bytes.Contains(sent, []byte("middle")) {
 			return testserver.Cut
 		}
 		return testserver.Pass
 	})
-	// The word stands twice, because the proxy may read one in two parts.
+	// The word appears twice, because one occurrence may be split across two reads of the proxy.
 	recs := Lines(append(slices.Repeat([]string{"a|1"}, 17_000), "middle middle|1")...)
 	Temporary(t, sink.Deliver(t.Context(), sinktest.NewBatch(1, 1, recs), sinktest.Accept))
 	p.Judge(nil)
@@ -158,7 +158,8 @@ func killed(t *testing.T, d *DB) {
 	d.Expect(t, "SELECT * FROM pages", "a|11")
 }
 
-// FullDisk needs a server with a small disk. It refuses no record, and goes on when there is room.
+// FullDisk needs a server with a small disk. The sink refuses no record, and goes on when there is
+// room.
 func (f *Flavor) FullDisk(t *testing.T) {
 	d := f.New(t)
 	sink := Open(t, d.Sink(t, Raw()), 1, 1)

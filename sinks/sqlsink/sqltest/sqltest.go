@@ -144,7 +144,7 @@ func (d *DB) Exec(t testing.TB, statements ...string) {
 	}
 }
 
-// Expect compares the result of a query. Rows are parted by spaces, and columns by |.
+// Expect compares the result of a query. Rows are separated by spaces, and columns by |.
 func (d *DB) Expect(t testing.TB, query, want string) {
 	t.Helper()
 	rows, err := d.SQL.QueryContext(t.Context(), query)
@@ -194,7 +194,7 @@ type faultyConn struct {
 	*faulty
 }
 
-// Close leaves the connection open after a crash, as a machine does that has lost its power.
+// Close leaves the connection open after a crash, like a machine that has lost power.
 func (c *faultyConn) Close() {
 	if !c.crashed.Load() {
 		c.Conn.Close()
