@@ -149,7 +149,7 @@ func (s *short) Write(p []byte) (int, error) {
 	return n, errors.New("broken pipe")
 }
 
-// The next attempt's lines are whole, whatever a write left of a line.
+// After a write that stopped in the middle of a line, the next attempt still writes whole lines.
 func TestTornLine(t *testing.T) {
 	recs := sinktest.Records(0, 2)
 	want := "{\"page\":\"p0\",\"clicks\":0}\n{\"page\":\"p1\",\"clicks\":1}\n"
