@@ -192,8 +192,8 @@ func (s *Sink) put(ctx context.Context, e entry) error {
 	return nil
 }
 
-// fence puts our term, and refuses if there is a higher one. The view is one that two listings in
-// a row agree on, because a deposed leader may still be moving the cursor.
+// fence writes our term, and fails if there is a higher one. It returns a view only when two
+// consecutive listings agree, because a deposed leader may still be moving the cursor.
 func (s *Sink) fence(ctx context.Context) (*view, error) {
 	if err := s.put(ctx, s.termEntry()); err != nil {
 		return nil, err

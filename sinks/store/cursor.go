@@ -69,8 +69,9 @@ func (s *Sink) moveCursor(ctx context.Context, v *view, next uint64) error {
 	})
 }
 
-// abandon aborts the uploads of an attempt, even if its context has ended. It spares those that
-// are also in the manifest first, which may be nil. A later sweep aborts what it misses.
+// abandon aborts the uploads of an attempt, even if its context has ended. It keeps the uploads
+// that the winning manifest also lists. first is that manifest, or nil. A later sweep aborts any
+// upload that abandon misses.
 func (s *Sink) abandon(ctx context.Context, m, first *manifest) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
@@ -104,8 +105,9 @@ func (s *Sink) takeLitter(next uint64) bool {
 	return len(s.littered) < before
 }
 
-// sweep aborts the lane's uploads below the cursor. A manifest may still come for a later one, so
-// Open only notes those. Abandoned uploads cost money and do no other harm, so errors are logged.
+// sweep aborts the lane's uploads for batches below the cursor. Later batches may still get a
+// manifest, so their uploads stay. During Open, sweep notes them for a later sweep. Errors are
+// only logged, because abandoned uploads cost money but do no other harm.
 func (s *Sink) sweep(ctx context.Context, cursor uint64, opening bool) {
 	var stale []Upload
 	var failed error

@@ -56,7 +56,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 }
 
 // found tells the log which refusals the stored batch leaves out. A nil manifest means that the
-// cursor has passed the batch, so the log has its done.
+// cursor has passed the batch, so the log has its done entry.
 func found(ctx context.Context, b *record.Batch, m *manifest) error {
 	if m == nil || b.Found == nil {
 		return nil
@@ -64,8 +64,8 @@ func found(ctx context.Context, b *record.Batch, m *manifest) error {
 	return b.Found(ctx, m.LastRefusal)
 }
 
-// findEarlier looks for the work of an earlier attempt, and completes it. If that has lost an
-// upload, next becomes the revision that replaces it.
+// findEarlier looks for the work of an earlier attempt, and completes it. If the store has lost
+// one of its uploads, findEarlier sets up next as the replacing revision.
 func (s *Sink) findEarlier(ctx context.Context, b *record.Batch, next *manifest) (there bool, err error) {
 	v, err := s.verify(ctx, 0)
 	if err != nil || s.passed(v, next.seq) {
@@ -92,15 +92,15 @@ func (s *Sink) findEarlier(ctx context.Context, b *record.Batch, next *manifest)
 	return true, found(ctx, b, m)
 }
 
-// passed tells whether the cursor has passed a batch. Its manifest may then be gone, and one that
-// is there may be the late work of a deposed leader.
+// passed tells whether the cursor has passed a batch. The batch's manifest may then be gone. If
+// one exists, a deposed leader may have written it late.
 func (s *Sink) passed(v *view, seq uint64) bool {
 	cursor, _ := s.progress()
 	return seq < max(cursor, v.cursor)
 }
 
-// publish decides the batch and completes it. It returns the manifest that came first, or nil if
-// the cursor has passed the batch.
+// publish commits the batch with a manifest, and completes the uploads. It returns the manifest
+// that came first, or nil if the cursor has passed the batch.
 func (s *Sink) publish(ctx context.Context, ours *manifest) (first *manifest, err error) {
 	v, err := s.verify(ctx, ours.seq)
 	if err != nil || s.passed(v, ours.seq) {
@@ -117,7 +117,8 @@ func (s *Sink) publish(ctx context.Context, ours *manifest) (first *manifest, er
 	if putErr != nil && !errors.Is(putErr, ErrExists) {
 		return nil, fmt.Errorf("writing %s: %w", name, putErr)
 	}
-	// A put also succeeds if the first manifest has come and gone. Only this listing shows that.
+	// The put also succeeds if an earlier manifest was written and already deleted. Only a new
+	// listing can detect that.
 	if v, err = s.verify(ctx, ours.seq+1); err != nil {
 		return nil, err
 	}
@@ -130,7 +131,7 @@ func (s *Sink) publish(ctx context.Context, ours *manifest) (first *manifest, er
 		if first, err = s.readManifest(ctx, ours.seq, revision); err != nil {
 			return nil, err
 		}
-		s.abandon(ctx, ours, first) // it is ours after all, if the client has repeated the put
+		s.abandon(ctx, ours, first) // first may be our own manifest, if the client retried the put
 	}
 	if first == nil {
 		return nil, nil

@@ -16,10 +16,11 @@ import (
 // maxCalls bounds the calls of the store that one attempt makes at a time.
 const maxCalls = 16
 
-// manifest decides a batch. It lists no files for a batch without records.
+// manifest lists the files of a batch. Writing it commits the batch. It lists no files for a batch
+// without records.
 type manifest struct {
 	Format int `json:"format"`
-	// Term is that of the writer. It is only for people.
+	// Term is the writer's term. It is informational only.
 	Term uint64 `json:"term"`
 	// LastRefusal is record.Batch.LastRefusal after the writer's settle.
 	LastRefusal uint64   `json:"lastRefusal"`
@@ -32,8 +33,8 @@ type manifest struct {
 	revision int
 }
 
-// readManifest returns the manifest that decides a batch. It returns nil if the cursor has passed
-// the batch. The object may then be gone, or be the late work of a deposed leader.
+// readManifest returns the manifest that commits a batch. It returns nil if the cursor has passed
+// the batch. The object may then be gone, or a deposed leader may have written it late.
 func (s *Sink) readManifest(ctx context.Context, seq uint64, revision int) (*manifest, error) {
 	m, name := &manifest{seq: seq, revision: revision}, s.manifestName(seq, revision)
 	readErr := s.read(ctx, name, m)
@@ -100,8 +101,8 @@ func (s *Sink) completeFile(ctx context.Context, u Upload) error {
 	return errLost
 }
 
-// completeAll completes the batches of a view from one number up to another, which it leaves out.
-// It returns the first batch that is not whole.
+// completeAll completes the view's batches in the range [from, to). It returns the first batch
+// that is not whole.
 func (s *Sink) completeAll(ctx context.Context, v *view, from, to uint64) (whole uint64, err error) {
 	whole = from
 	for _, seq := range slices.Sorted(maps.Keys(v.manifests)) {
@@ -122,7 +123,7 @@ func (s *Sink) completeAll(ctx context.Context, v *view, from, to uint64) (whole
 	return whole, nil
 }
 
-// each calls fn for some items side by side, and returns the first error.
+// each calls fn for the items concurrently, and returns the first error.
 func each[T any](ctx context.Context, items []T, fn func(context.Context, T) error) error {
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(maxCalls)

@@ -31,12 +31,13 @@ type Objects interface {
 	// List gives the names that begin with prefix. An error ends the sequence. It may miss objects
 	// that come or go meanwhile.
 	List(ctx context.Context, prefix string) iter.Seq2[string, error]
-	// Delete removes an object. A missing one is no error.
+	// Delete removes an object. A missing object is not an error.
 	Delete(ctx context.Context, name string) error
 }
 
-// Uploads are PutIfAbsent in steps, for the files of batches. Nobody sees an upload before it is
-// completed. Any process may complete it, and it makes an object at most once.
+// Uploads writes the files of batches as multipart uploads, with the semantics of PutIfAbsent.
+// Nobody sees an upload before it is completed. Any process may complete it, and it makes an
+// object at most once.
 //
 // Each step is durable when it returns nil, and every later read and listing sees it. The parts
 // may be sent in any order, after Begin and before Complete.
@@ -49,7 +50,7 @@ type Uploads interface {
 	// Complete makes the object. It gives ErrExists if the name is taken. It gives ErrNotFound if
 	// the upload or one of its parts is gone, as it is after an earlier Complete.
 	Complete(ctx context.Context, u Upload) error
-	// Abort discards an upload. A missing one is no error.
+	// Abort discards an upload. A missing upload is not an error.
 	Abort(ctx context.Context, u Upload) error
 	// Unfinished gives the uploads that are neither completed nor aborted, without their tags.
 	Unfinished(ctx context.Context) iter.Seq2[Upload, error]

@@ -11,10 +11,11 @@
 //
 // # Delivery
 //
-// The files of a batch are uploaded, and not completed. After settle, the sink puts the batch's
-// manifest if it is absent. The manifest lists the uploads, and its name does not depend on the
-// format. So the first manifest decides the batch. Only its uploads are ever completed, by
-// whoever finds it. DESIGN.md argues each crash point.
+// The sink uploads the files of a batch, but does not yet complete the uploads. After settle, it
+// puts the batch's manifest, unless one exists. The manifest lists the uploads, and its name does
+// not depend on the format. So the first manifest decides the batch's content. Only the uploads in
+// that manifest are ever completed, by any sink that finds it. DESIGN.md explains why a crash at
+// any step is safe.
 package store
 
 import (

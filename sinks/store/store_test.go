@@ -105,7 +105,7 @@ func tidy(t testing.TB, s store.Store) {
 	}
 }
 
-// instead replaces the first call of one name.
+// instead returns a store that runs fn in place of the first call with the given name.
 func instead(s store.Store, name string, fn func(ctx context.Context, do func(context.Context) error) error) store.Store {
 	var used atomic.Bool
 	return storetest.Hooked{Store: s, Hook: func(ctx context.Context, call string, do func(context.Context) error) error {
@@ -214,7 +214,8 @@ func TestADeposedLeaderPublishesNoSecondForm(t *testing.T) {
 	}
 }
 
-// The old leader's put hangs. The new leader refuses a record. Then the old put lands, with it.
+// The old leader's put of its manifest hangs. The new leader refuses a record. Then the old put
+// takes effect, and its batch includes that record.
 func TestALateManifestIsReportedWithItsRefusals(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		s := storetest.NewMemory()
@@ -404,7 +405,7 @@ func TestOverlapAndSpeculation(t *testing.T) {
 	tidy(t, s)
 }
 
-// A second attempt of the same term puts its manifest after the first one has come and gone.
+// A second attempt of the same term puts its manifest after the first one was written and deleted.
 func TestALateAttemptOfTheSameTerm(t *testing.T) {
 	s := storetest.NewMemory()
 	var sink *store.Sink

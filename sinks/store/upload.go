@@ -53,8 +53,8 @@ func (d *draft) create(of format.File) (io.WriteCloser, error) {
 	return u, nil
 }
 
-// wait takes the result of writing the files. It waits for all parts, enters the uploads into the
-// manifest, and returns the first error.
+// wait waits for all parts, adds the uploads to the manifest, and returns the first error. err is
+// the result of writing the files.
 func (d *draft) wait(err error) error {
 	if err != nil {
 		d.fail(err)

@@ -11,8 +11,8 @@ import (
 	"forebay/sinks"
 )
 
-// The sink's own objects. Spark and Athena skip names that begin with an underscore. Some of them
-// look only at folders and some only at files, so both have one.
+// These name the sink's own objects. Spark and Athena skip names that begin with an underscore.
+// Some readers check only folder names and some only file names, so both begin with an underscore.
 const (
 	ownPrefix = "_forebay/_"
 
@@ -49,7 +49,8 @@ func parseEntry(name string) (e entry, ok bool) {
 	return e, err1 == nil && err2 == nil && e.name() == name
 }
 
-// termEntry is our term. Its tag tells our store from that of another log at the same term.
+// termEntry returns the entry for our term. Its tag distinguishes our store from the store of
+// another log at the same term.
 func (s *Sink) termEntry() entry {
 	tag := crc32.ChecksumIEEE([]byte(s.id.Gateway + "\n" + s.id.LogID))
 	return entry{termKind, s.id.Lane, s.id.Term, fmt.Sprintf("%08x", tag)}
@@ -117,7 +118,8 @@ func (v *view) newest() (newest uint64) {
 }
 
 // firstReplaced returns the first batch in a range that has a later revision, or the range's end.
-// An attempt may have deleted the files of a whole batch, and been cancelled before its own came.
+// Such a batch may lack its files. An attempt may have deleted the old files, and been cancelled
+// before it completed the new ones.
 func (v *view) firstReplaced(from, to uint64) uint64 {
 	for seq, revision := range v.manifests {
 		if revision > 0 && seq >= from {
@@ -136,12 +138,13 @@ func (v *view) undecided() uint64 {
 	}
 }
 
-// maxLooks bounds the listings for one decision. A listing is no snapshot: while the cursor moves,
-// it may miss both the old and the new one.
+// maxLooks bounds the listings for one decision. A listing is not a snapshot. While the cursor
+// moves, a listing may miss both the old cursor and the new one.
 const maxLooks = 4
 
 // verify checks that our term holds the lane, and that the store is still the one that we opened.
-// It must have all that we know of, and every batch below need.
+// The store must have our cursor, every batch that we know to be whole, and every batch below
+// need.
 func (s *Sink) verify(ctx context.Context, need uint64) (*view, error) {
 	for range maxLooks {
 		cursor, whole := s.progress()
