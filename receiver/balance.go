@@ -56,7 +56,7 @@ type assignmentData struct {
 // maxUnread bounds assignmentData.Unread.
 const maxUnread = 5
 
-// unreadBy returns the first of the group's topics that a member does not subscribe to.
+// unreadBy lists the group's topics that a member does not subscribe to, up to maxUnread.
 func unreadBy(member sarama.ConsumerGroupMemberMetadata, topics map[string][]int32) []string {
 	others := maps.Clone(topics)
 	for _, name := range member.Topics {
@@ -107,7 +107,7 @@ func distribute(
 			first = d.identity
 		}
 	}
-	// Of two gateways, the younger gets nothing. It is about to leave.
+	// If two gateways are in the group, the younger one gets nothing. It is about to leave.
 	maps.DeleteFunc(data, func(_ string, d memberData) bool { return d.Log != "" && d.Log != first.Log })
 	for _, d := range data {
 		lanes = max(lanes, d.Lanes)

@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestLaneIsForEver pins the formula: a changed one would move partitions
-// between logs that hold their offsets.
+// TestLaneIsForEver pins the formula. Changing it would move partitions away from the logs that
+// hold their offsets.
 func TestLaneIsForEver(t *testing.T) {
 	for _, c := range []struct {
 		topic     string
@@ -40,7 +40,8 @@ func member(t *testing.T, d memberData, topics ...string) sarama.ConsumerGroupMe
 }
 
 func TestPlan(t *testing.T) {
-	// Topic "a" has lanes 1, 2, 0, 1 of 3 for its partitions 0 to 3, and 0, 1, 0, 1 of 2.
+	// With 3 lanes, partitions 0 to 3 of topic "a" are in lanes 1, 2, 0, 1. With 2 lanes, they are
+	// in lanes 0, 1, 0, 1.
 	topics := map[string][]int32{"a": {0, 1, 2, 3}}
 	for name, c := range map[string]struct {
 		members map[string]sarama.ConsumerGroupMemberMetadata
@@ -88,7 +89,8 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-// shares adds up the shares of all members, as each learns its own from what it is assigned.
+// shares adds up the rate shares of all members. Each member derives its share from its
+// assignment.
 func shares(t *testing.T, planned int, plan map[string]map[string][]int32) (sum float64) {
 	t.Helper()
 	for _, topics := range plan {

@@ -39,19 +39,19 @@ func (b *blockage) describe() string {
 	return fmt.Sprintf("offsets %d to %d", b.offset, b.last)
 }
 
-// detail explains the blockage to the operator. k is a logKey.
+// detail explains the blockage to the operator. k must come from logKey.
 func (b *blockage) detail(k key) string {
 	return fmt.Sprintf("%s. The partition waits before it; %s passes %s and records the gap",
 		b.why, skipCommand(k), b.describe())
 }
 
-// skipCommand takes a logKey.
+// skipCommand returns the command that skips in a partition. p must come from logKey.
 func skipCommand(p key) string {
 	return hint.Command("gaps skip", []string{p.topic, fmt.Sprint(p.partition)})
 }
 
-// block stops a claim before a blockage. The claim fetches again after the time again. If that is
-// 0, it waits until the session ends. Earlier records are sealed as usual, and other claims go on.
+// block stops a claim before a blockage. again is the wait before the next fetch. If it is 0, the
+// claim waits until the session ends. Earlier records are sealed as usual, and other claims go on.
 func (c *claim) block(ctx context.Context, b blockage, again time.Duration) error {
 	c.s.r.noteBlockage(c.key, b)
 	if pos, ok := c.offsetLog.Position(c.topic, c.partition); !ok || !b.applies(pos) {

@@ -102,7 +102,7 @@ func TestSkippedRecordBehindAHole(t *testing.T) {
 	}
 }
 
-// skip skips as soon as what comes before has been written.
+// skip calls Skip, and retries until the earlier records have been written.
 func (r *running) skip(t testing.TB, topic string, partition int32) record.Advance {
 	t.Helper()
 	type answer struct {

@@ -18,8 +18,8 @@ import (
 	"forebay/internal/record"
 )
 
-// TestRebalancesLoseAndRepeatNothing: another lane's member comes and goes
-// under load; each lane gets its own partitions, once.
+// TestRebalancesLoseAndRepeatNothing: another lane's member joins and leaves under load. Each lane
+// must get the records of its own partitions exactly once.
 func TestRebalancesLoseAndRepeatNothing(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 6, "a")
@@ -178,7 +178,8 @@ func TestTopicMadeAgain(t *testing.T) {
 	if c.Old != old || c.New == old || c.Topic != "a" {
 		t.Errorf("change %+v", c)
 	}
-	// This log counts blocks as entries: none came in after the last look.
+	// This log counts only blocks as entries. No block was added after the receiver last saw the
+	// old topic.
 	if s := l.suspects[0]; s == 0 || s > uint64(l.blocks)+1 {
 		t.Errorf("suspect from entry %d on, with %d blocks in the log", s, l.blocks)
 	}
@@ -206,7 +207,7 @@ func TestPartitionsAndTopicsAreAdded(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.cl.Close()
-	b.cl = b.client() // one that knows of them from the start
+	b.cl = b.client() // a new client knows the new partitions at once
 	b.produce(numbered("a", 3, 10, 30)...)
 	l.await("the new partitions, from 0", func() bool { return l.total() == 40 })
 	if err := b.k.CreateTopic("later", 2, nil); err != nil {
@@ -273,7 +274,8 @@ func TestADeposedLeaderDoesNotJoin(t *testing.T) {
 	}
 }
 
-// TestALeaderThatIsCutOffCommitsNothing: FAULTS 21.
+// TestALeaderThatIsCutOffCommitsNothing covers FAULTS 21. The receiver commits no offset to Kafka
+// after it has lost the lead.
 func TestALeaderThatIsCutOffCommitsNothing(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
@@ -326,8 +328,8 @@ func TestBrokerRestart(t *testing.T) {
 	poll(t, "the commit", func() int64 { return b.committed("g", "a", 0) }, func(o int64) bool { return o == 550 })
 }
 
-// TestFarTimestampsFromABatch writes the deltas by hand, because no producer library at hand would
-// write them.
+// TestFarTimestampsFromABatch encodes the timestamp deltas by hand, because none of the available
+// producer libraries would write them.
 func TestFarTimestampsFromABatch(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
@@ -336,7 +338,7 @@ func TestFarTimestampsFromABatch(t *testing.T) {
 	var raw []byte
 	for i, ms := range want {
 		rec := kmsg.Record{TimestampDelta64: ms - now, OffsetDelta: int32(i), Value: fmt.Appendf(nil, "a-%d", i)}
-		body := rec.AppendTo(nil)[1:] // without the length, which is 0 and one byte long
+		body := rec.AppendTo(nil)[1:] // drop the length field: one byte, with the value 0
 		raw = append(binary.AppendVarint(raw, int64(len(body))), body...)
 	}
 	batch := kmsg.RecordBatch{

@@ -125,8 +125,9 @@ func (c *claim) takeChunk(ctx context.Context, in chunk) error {
 // reached returns the offset after the last one that the claim has taken or dropped.
 func (c *claim) reached() int64 { return max(c.next, c.batchEnd) }
 
-// takeOrDrop takes a batch, unless it is taken already, or a marker, or of an aborted transaction.
-// Damage can make a batch look like one of those, so it is checked before it is dropped.
+// takeOrDrop takes a batch. It drops one that is already taken, is a transaction marker, or
+// belongs to an aborted transaction. Damage can make a batch look like one of those, so it is
+// checked before it is dropped.
 func (c *claim) takeOrDrop(ctx context.Context, set []byte, h recordset.Header, aborts aborted) error {
 	if drop := h.Last < c.next || h.Control || c.s.committed && aborts.covers(&h); !drop {
 		return c.takeBatch(ctx, set, h)
@@ -176,7 +177,7 @@ func (c *claim) takeBatch(ctx context.Context, set []byte, h recordset.Header) e
 // batchError means that a whole batch cannot be taken.
 type batchError struct {
 	h    recordset.Header
-	lost recordset.Extent // what a skip passes; takeChunk sets it
+	lost recordset.Extent // the offsets that Skip would skip; takeChunk sets it
 	err  error
 }
 

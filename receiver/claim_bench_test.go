@@ -18,7 +18,7 @@ func (swallow) Append(_ context.Context, _ []byte, done func(error)) error {
 	return nil
 }
 
-// loneClaim is a claim that nobody fetches for, on a log that takes everything.
+// loneClaim returns a claim without a fetcher. Its log accepts every block.
 func loneClaim(tb testing.TB) (*claim, context.Context) {
 	tb.Helper()
 	r, err := New(Config{Brokers: []string{"x"}, Group: "g", Topics: []string{"a"}}, swallow{newMemLog(tb)})
@@ -45,7 +45,7 @@ func loneClaim(tb testing.TB) (*claim, context.Context) {
 	return newClaim(s, k, record.Position{}, f), ctx
 }
 
-// BenchmarkClaim takes records of 1 KiB from an answer into blocks.
+// BenchmarkClaim moves records of 1 KiB from a fetch response into blocks.
 func BenchmarkClaim(b *testing.B) {
 	c, ctx := loneClaim(b)
 	const records, size = 64, 1024

@@ -12,7 +12,7 @@ import (
 	"forebay/internal/record"
 )
 
-// plainBatch is an uncompressed batch of records with values of a size, as it travels.
+// plainBatch returns an uncompressed batch in wire format. Each value has size bytes.
 func plainBatch(records, size int) []byte {
 	var body []byte
 	for i := range records {
@@ -28,11 +28,11 @@ func plainBatch(records, size int) []byte {
 	return out
 }
 
-// renumber moves a batch to an offset, which its checksum does not cover.
+// renumber sets the first offset of a batch. The checksum does not cover that field.
 func renumber(batch []byte, first int64) { binary.BigEndian.PutUint64(batch, uint64(first)) }
 
-// TestAQuietClaimKeepsNoAnswer: a record points into its whole response, which may hold hundreds
-// of partitions.
+// TestAQuietClaimKeepsNoAnswer: an idle claim must release its last record. A record keeps its
+// whole fetch response in memory, and a response may hold hundreds of partitions.
 func TestAQuietClaimKeepsNoAnswer(t *testing.T) {
 	c, ctx := loneClaim(t)
 	freed := make(chan struct{})

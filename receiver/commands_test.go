@@ -9,7 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Another receiver may read a topic of the same name. A command must not move that one.
+// Another receiver may read a topic of the same name. A command must not move the other receiver's
+// offsets.
 func TestCommandsNameTheReceiversTopic(t *testing.T) {
 	t.Parallel()
 	const skip, set = "`forebay gaps skip eu:a 0`", "`forebay offsets set eu:a --partition 0 --to OFFSET`"

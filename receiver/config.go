@@ -56,8 +56,8 @@ type Config struct {
 	// Topics are read by exact name; see topics.go. A missing topic is reported in Status, and is
 	// read when it appears. Required without Pattern.
 	Topics []string
-	// Pattern selects further topics. It is asked about each of Kafka's topics but the internal
-	// ones, at each refresh and from any goroutine. It must answer alike in all lanes. Optional.
+	// Pattern selects further topics. It is called for each non-internal topic at each refresh,
+	// from any goroutine. It must give the same answers in all lanes. Optional.
 	Pattern func(topic string) bool
 	// InstanceID is the static member name, "<gateway>-lane-<k>". A member that joins under it
 	// replaces the previous holder. "" joins as an ordinary member.
@@ -252,7 +252,7 @@ func (c Config) protocol() sarama.KafkaVersion {
 	return v
 }
 
-// passwordLogin returns SASL with today's password, or nil without a mechanism.
+// passwordLogin returns SASL with the current password, or nil without a mechanism.
 func (c Config) passwordLogin() *setting.SASL {
 	if c.SASL.Mechanism == "" {
 		return nil

@@ -47,8 +47,8 @@ const coordinatorPause = 50 * time.Millisecond
 // askCoordinator looks the group's coordinator up, and sends it a request. franz-go's own routing
 // is not used, because it keeps sending these requests to a coordinator that is dead.
 //
-// code returns a response's error code. An error that may pass is retried for groupQueryTimeout.
-// A lookup that no broker answers is not, because the client has retried it already.
+// code returns a response's error code. A temporary error is retried for groupQueryTimeout. A
+// lookup that no broker answers is not retried, because the client has retried it already.
 func askCoordinator[R kmsg.Response](
 	ctx context.Context, k *kafka, limit time.Duration, req kmsg.Request, code func(R) int16,
 ) (R, error) {

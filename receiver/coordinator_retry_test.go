@@ -58,7 +58,7 @@ func TestARefusedQueryIsNotRepeated(t *testing.T) {
 	}
 }
 
-// At Kafka's first start there is no coordinator until the topic of the offsets is made.
+// At Kafka's first start, there is no coordinator until the offsets topic has been created.
 func TestAQueryWaitsForTheFirstCoordinator(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The brokers still list the dead coordinator, and name another one.
+// The metadata still lists the dead broker, but another broker is now the coordinator.
 func TestQueriesOfTheGroupLeaveADeadCoordinator(t *testing.T) {
 	t.Parallel()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(1, "a"))

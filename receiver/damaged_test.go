@@ -49,8 +49,9 @@ func (b *broker) serveAsStored(batches [][]byte, end int64) {
 	})
 }
 
-// TestAWrongChecksumBlocksExactlyItsBatch: the damaged header names an end beyond that of the
-// partition. So the broker sends the batch again after the skip, and the claim must pass it.
+// TestAWrongChecksumBlocksExactlyItsBatch: the damaged header says that the batch ends beyond the
+// partition's end. So the broker sends the batch again after the skip, and the claim must ignore
+// it.
 func TestAWrongChecksumBlocksExactlyItsBatch(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
@@ -98,7 +99,8 @@ func TestAWrongChecksumHoldsItsPartitionAlone(t *testing.T) {
 	awaitMore(l)
 }
 
-// TestNoBatchIsDroppedOnADamagedHeader: each of these fields can make a claim drop a batch unread.
+// TestNoBatchIsDroppedOnADamagedHeader damages the header fields that can make a claim drop a
+// batch unread. The claim must report the damage instead.
 func TestNoBatchIsDroppedOnADamagedHeader(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

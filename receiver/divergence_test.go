@@ -17,8 +17,8 @@ import (
 	"forebay/internal/record"
 )
 
-// writeEpochs writes so many records to a/0 in each leader epoch. An election lies between two
-// counts.
+// writeEpochs writes counts[i] records to a/0 in the i-th leader epoch. It forces an election
+// between two counts.
 func (b *broker) writeEpochs(counts ...int) {
 	b.t.Helper()
 	for i, n := range counts {
@@ -46,7 +46,8 @@ func (l *memLog) hasRead(b *broker, partition int32, next int64, known []record.
 	})
 }
 
-// awaitRewind waits until a/0 is read up to end. It must have gone back once, to the given offset.
+// awaitRewind waits until a/0 is read up to end. It requires exactly one rewind, to the given
+// offset.
 func (l *memLog) awaitRewind(to, end int64) {
 	l.t.Helper()
 	l.await("the end of the partition", func() bool { return l.positions[key{"a", 0}].Next == end })
@@ -245,7 +246,8 @@ func TestAMoveDoesNotGuessTheEpoch(t *testing.T) {
 	}
 }
 
-// A crash has come between the two entries of a forward move. The log has epoch 1 at its position.
+// A forward move writes two entries, and the node crashed between them. So the log says that epoch
+// 1 begins at its next offset.
 func TestAnEpochWithoutRecordsIsReplaced(t *testing.T) {
 	t.Parallel()
 	for name, known := range map[string][]record.Epoch{
@@ -339,7 +341,7 @@ func TestATruncationNamesWhatMayBeUnread(t *testing.T) {
 	if s := r.Status(); !s.hasNote(says) {
 		t.Errorf("notes %+v", s.Notes)
 	}
-	// The way out that both name.
+	// Move the offset back, as the status and the note both advise.
 	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{offset: 4}}); err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,8 @@ package receiver
 
 import "testing"
 
-// The first cluster's topic ids count as replaced by then. Reading goes on at its group's offsets.
+// The gateway switches to a standby cluster and back. By then, the log counts the first cluster's
+// topic ids as replaced. Reading resumes at the group's offsets in the first cluster.
 func TestAFailBack(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -13,8 +13,8 @@ func TestOnlyALongTransactionIsSaid(t *testing.T) {
 	for name, c := range map[string]struct {
 		committed bool
 		stable    []int64 // in responses that are 20 s apart; the last one is a minute old
-		held      int     // the offsets that the status counts; 0 if it says nothing
-		since     int     // the response whose time it names
+		held      int     // held-back offsets in the status; 0 if it reports none
+		since     int     // index of the response whose time the status reports
 	}{
 		"one stays open":            {true, []int64{0, 0, 0}, 11, 0},
 		"a second one stays open":   {true, []int64{0, 4, 4}, 7, 1},

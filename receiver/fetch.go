@@ -61,7 +61,7 @@ const (
 	longestPoll = 10 * time.Second
 	// smallestFetch is the response size for the slowest link.
 	smallestFetch = 64 << 10
-	// quietFetch is the response size for a broker that has just had nothing.
+	// quietFetch is the response size for a broker whose last response was empty.
 	quietFetch = 32 << 10
 )
 

@@ -137,9 +137,10 @@ func (f *feed) behind(committed bool) bool {
 	return f.next < f.high && (!committed || f.next < f.stable)
 }
 
-// gotNothing follows add, if a shared response had space but no whole batch for this partition.
-// first means that no partition before it got any bytes. A broker sends such a partition one batch
-// of any size, unless the batch is in tiered storage and takes longer than the request's wait.
+// gotNothing is called after add if a shared response had space, but no whole batch for this
+// partition. first means that no earlier partition in the response got any bytes. A broker
+// normally sends the first partition one batch of any size. The exception is a batch in tiered
+// storage that takes longer to load than the request waits.
 func (f *feed) gotNothing(first, committed bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -156,8 +157,8 @@ func (f *feed) gotNothing(first, committed bool) {
 // each shared request by that time.
 const slowRead = 100 * time.Millisecond
 
-// answeredAlone follows add, after a request for this partition alone. got means that a whole
-// batch came. It returns the partition's failure, or nil.
+// answeredAlone is called after add if the request was for this partition alone. got means that a
+// whole batch came. It returns the partition's failure, or nil.
 func (f *feed) answeredAlone(got, committed bool, took time.Duration) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

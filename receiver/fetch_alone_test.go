@@ -19,7 +19,8 @@ import (
 type fetched = kmsg.FetchResponseTopicPartition
 
 // answerFetches takes over the fetches of topic a. Partition 1 always has one more record.
-// Partition 0 has one record at every offset from 10 to 19. Below those, first fills the response.
+// Partition 0 has one record at every offset from 10 to 19. For its lower offsets, the function
+// first fills the response.
 func (b *broker) answerFetches(first func(*kmsg.FetchRequest, *fetched)) {
 	b.produce(numbered("a", 2, 0, 40)...)
 	b.k.ControlKey(int16(kmsg.Fetch), func(kreq kmsg.Request) (kmsg.Response, error, bool) {
@@ -53,7 +54,8 @@ func awaitMore(l *memLog) {
 	l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) >= want })
 }
 
-// checkWayOut checks that partition 0 fails alone and says why. Then it does what the status says.
+// checkWayOut checks that only partition 0 fails, and that the status gives the reason. Then it
+// follows the advice in the status.
 func checkWayOut(t *testing.T, cfg Config, says string) {
 	t.Helper()
 	l := newMemLog(t)
@@ -104,7 +106,7 @@ func TestALastingRefusalOfTheLeaderIsSaid(t *testing.T) {
 	}
 }
 
-// oversized marks a response that inflating announces as too large.
+// oversized marks a response. An inflating connection makes such a response look too large.
 const oversized = "a batch of 300 MiB"
 
 // inflating is a connection that gives marked responses a size beyond maxResponse.

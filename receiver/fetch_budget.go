@@ -100,8 +100,8 @@ func (fb *fetchBudget) changed() <-chan struct{} {
 	return fb.more
 }
 
-// sharedResponse is a response whose chunks point into it, however small they are. That saves a
-// copy of every byte when there are many partitions. A nil one ignores all calls.
+// sharedResponse is a response whose chunks point into it, even small ones. That saves a copy of
+// every byte when there are many partitions. A nil one ignores all calls.
 type sharedResponse struct {
 	budget  *fetchBudget
 	size    int64

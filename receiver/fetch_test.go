@@ -33,8 +33,8 @@ func TestOldRecordsFromATieredStorage(t *testing.T) {
 	l.await("the old records", func() bool { return l.total() == 10 })
 }
 
-// TestAQuotaIsSaid: a throttle that outlasts the session timeout shows in the status, and does not
-// cost the membership. Reading goes on after it.
+// TestAQuotaIsSaid: a throttle that outlasts the session timeout shows in the status, and the
+// receiver stays in the group. Reading resumes when the throttle ends.
 func TestAQuotaIsSaid(t *testing.T) {
 	t.Parallel()
 	const session, throttle = 2 * time.Second, 3 * time.Second

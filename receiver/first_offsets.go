@@ -12,7 +12,7 @@ import (
 	"forebay/internal/retry"
 )
 
-// firstOffset decides where a partition starts that the log does not know. committed is -1 if the
+// firstOffset decides where a partition starts if the log does not know it. committed is -1 if the
 // group has no offset.
 func firstOffset(formation, topicKnown bool, committed, oldest, newest int64, startFrom string) int64 {
 	switch {
@@ -59,7 +59,8 @@ func (r *Receiver) partitionList(name string) map[string][]int32 {
 const maxValue = 64 << 10
 
 // setPartitionList stores such a list. An empty one removes the value. Topics that do not fit are
-// left out, because a refused value would stop the lane. otherwise says what becomes of them.
+// left out, because a refused value would stop the lane. The argument otherwise tells the operator
+// what happens to those topics.
 func (r *Receiver) setPartitionList(ctx context.Context, name string, list map[string][]int32, otherwise string) error {
 	maps.DeleteFunc(list, func(_ string, partitions []int32) bool { return len(partitions) == 0 })
 	var unlisted []string
@@ -96,8 +97,9 @@ const unlistedLeaderless = "those without a leader may begin at offset 0. Offset
 // awaited returns the list stored under awaitedKey.
 func (r *Receiver) awaited() map[string][]int32 { return r.partitionList(awaitedKey) }
 
-// recordAwaited adds the leaderless partitions of new topics to that list. It must run before the
-// log learns of those topics. It drops the partitions that have begun, because a value is bounded.
+// recordAwaited adds the leaderless partitions of new topics to the awaited list. It must run
+// before the log learns of those topics. It drops the partitions that have begun, because a value
+// is bounded.
 func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map[key]bool) error {
 	list := r.awaited()
 	var more []key
@@ -123,7 +125,7 @@ func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map
 	return nil
 }
 
-// reportLeaderless says where partitions will begin that have no leader yet.
+// reportLeaderless tells the operator where the leaderless partitions will begin.
 func (r *Receiver) reportLeaderless(keys []key) {
 	if len(keys) == 0 {
 		return
@@ -296,15 +298,15 @@ func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka, newest map[key]
 	return found, nil
 }
 
-// An election is waited for in steps of electionPause, for up to electionWait.
+// The receiver waits up to electionWait for an election, and checks every electionPause.
 const (
 	electionWait  = 1500 * time.Millisecond
 	electionPause = 50 * time.Millisecond
 )
 
-// firstRanges is ranges for partitions that begin as StartFrom says. With Latest, a partition
-// without an answer would be read whole. So the query is repeated for those that have a leader. A
-// leader refuses it for a moment during an election.
+// firstRanges is like ranges, for partitions that begin as StartFrom says. With Latest, a
+// partition without an answer would be read whole. So the query is repeated for those that have a
+// leader. A leader refuses it for a moment during an election.
 func (r *Receiver) firstRanges(ctx context.Context, k *kafka, lane []key) (oldest, newest map[key]int64, err error) {
 	if oldest, newest, err = r.ranges(ctx, k, lane); err != nil || r.cfg.StartFrom != Latest {
 		return oldest, newest, err
@@ -324,7 +326,7 @@ func (r *Receiver) firstRanges(ctx context.Context, k *kafka, lane []key) (oldes
 		if _, err := r.checkedTopics(wait, k); err != nil { // the leader may have changed
 			continue
 		}
-		first, end, _ := r.ranges(wait, k, open) // after a failure they stay open
+		first, end, _ := r.ranges(wait, k, open) // the next round retries after a failure
 		maps.Copy(oldest, first)
 		maps.Copy(newest, end)
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// hideOffsets makes the broker report that one partition has no leader, until the test ends that.
-// Each partition holds offsets 0 to end-1.
+// hideOffsets makes the broker report that one partition has no leader, until show is called. Each
+// partition holds offsets 0 to end-1.
 func (b *broker) hideOffsets(partition int32, end int64) (show func()) {
 	hidden := make(chan struct{})
 	b.k.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -51,7 +51,7 @@ func TestPartitionWithoutLeaderAtTheFormation(t *testing.T) {
 	for name, c := range map[string]struct {
 		startFrom string
 		committed int64
-		want      [2]int // the older records that are read of each partition
+		want      [2]int // how many existing records are read, by partition
 	}{
 		"the group has offsets": {Latest, 40, [2]int{10, 10}},
 		"earliest":              {Earliest, -1, [2]int{50, 20}},
@@ -96,7 +96,8 @@ func TestPartitionWithoutLeaderAtTheFormation(t *testing.T) {
 	}
 }
 
-// TestPartitionWithoutLeaderInAnAcceptedCluster: it neither delays the switch nor has a gap.
+// TestPartitionWithoutLeaderInAnAcceptedCluster: the leaderless partition does not delay the
+// switch, and is later read without a gap.
 func TestPartitionWithoutLeaderInAnAcceptedCluster(t *testing.T) {
 	t.Parallel()
 	first := newBroker(t, 2, "a")
@@ -125,7 +126,7 @@ func TestPartitionWithoutLeaderInAnAcceptedCluster(t *testing.T) {
 }
 
 // TestFirstPartitionOfALane: a lane has no partition at the formation, and gets one later. That
-// one counts as added, and is read from its start whatever StartFrom says.
+// partition counts as added, and is read from its start whatever StartFrom says.
 func TestFirstPartitionOfALane(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
@@ -149,8 +150,8 @@ func TestFirstPartitionOfALane(t *testing.T) {
 	}
 }
 
-// TestAPartitionThatHadNoLeaderBeginsAtItsOldestRecord: it had no leader when its topic was first
-// seen. Retention may have removed earlier records, and that is no gap.
+// TestAPartitionThatHadNoLeaderBeginsAtItsOldestRecord: the partition had no leader when its topic
+// was first seen. Retention may have removed earlier records, and that is no gap.
 func TestAPartitionThatHadNoLeaderBeginsAtItsOldestRecord(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "a")

@@ -39,7 +39,8 @@ func withHeaders(offset int64, n int, header string) []byte {
 	return append(binary.AppendVarint(body, int64(n)), bytes.Repeat([]byte(header), n)...)
 }
 
-// allocatedBy counts for the whole process, so its test cannot be parallel.
+// allocatedBy returns the bytes allocated while f runs. It counts the whole process, so a test
+// that uses it cannot be parallel.
 func allocatedBy(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -71,7 +72,8 @@ func TestTooManyHeadersTakeNoMemory(t *testing.T) {
 	}
 }
 
-// Every claim may wait with its next record, for the rate limit or for the log.
+// All claims may wait at once for the rate limit or the log. Each then holds its next record in
+// memory.
 func TestAWaitingRecordKeepsItsHeadersEncoded(t *testing.T) {
 	t.Parallel()
 	const headers = 5000

@@ -9,8 +9,8 @@ import (
 // waits briefly. A backlog counts as held until shortly after it is gone.
 func TestHeldByTheCapThatBinds(t *testing.T) {
 	const ms, second = float64(time.Millisecond), float64(time.Second)
-	// taking lets so many records come every 20 ms, for a time, and gives what held
-	// them at the end of each of its last seconds' milliseconds.
+	// taking offers burst records every 20 ms, for the given seconds. In the last second, it calls
+	// heldBy once per millisecond. It returns how often each result came.
 	taking := func(from, seconds float64, burst int, l *limiter) map[string]int {
 		var part bucket
 		held := map[string]int{}

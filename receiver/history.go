@@ -90,7 +90,7 @@ func (k *kafka) epochEnds(ctx context.Context, asks []epochQuery) (map[key]epoch
 }
 
 // epochBisection finds the leader epoch of the offset before next. That is the lowest epoch that
-// ends at next or later. It is low once low has reached high.
+// ends at next or later. The search ends when low reaches high, and low is the result.
 type epochBisection struct {
 	next      int64
 	low, high int32
@@ -99,8 +99,8 @@ type epochBisection struct {
 // middle is the epoch to query.
 func (b *epochBisection) middle() int32 { return b.low + (b.high-b.low)/2 }
 
-// answer handles the leader's answer for the middle epoch. A leader that does not know the end
-// counts as in divergenceSearch.
+// answer handles the leader's answer for the middle epoch. If the leader does not know the end,
+// the epoch is assumed to reach next, as in divergenceSearch.
 func (b *epochBisection) answer(e epochEnd) {
 	if asked := b.middle(); e.offset < 0 || e.epoch > asked || e.offset >= b.next {
 		b.high = asked
@@ -243,7 +243,7 @@ func (s *divergenceSearch) answer(e epochEnd) {
 
 func (s *divergenceSearch) found(end int64) { s.end, s.done = end, true }
 
-// older moves on to an earlier epoch. If there is none, Kafka's epochs have begun anew. Any of its
+// older moves on to an earlier epoch. If there is none, Kafka's epochs have restarted. Any of its
 // records may then be new, so all of them are read.
 func (s *divergenceSearch) older(i int) {
 	if i >= 0 {
@@ -339,7 +339,8 @@ func (r *Receiver) warnOfDoubt(p key, doubt string) {
 	r.note(fmt.Sprintf("%s: %s. %s reads from another offset", p, doubt, set))
 }
 
-// setOffsetCommand takes a logKey. The node completes only commands in backquotes.
+// setOffsetCommand returns the command that sets a partition's offset. p must come from logKey.
+// The node completes only commands in backquotes.
 func setOffsetCommand(p key) string {
 	return hint.Command("offsets set", []string{p.topic},
 		"--partition", fmt.Sprint(p.partition), "--to", "OFFSET")

@@ -20,7 +20,7 @@ type entry struct {
 	id    int
 }
 
-// lead begins an epoch, which a broker notes before anything is written in it.
+// lead begins an epoch. A broker records the epoch before it writes any record in it.
 func (r *replica) lead(epoch int32) {
 	r.epochs = append(r.epochs, record.Epoch{Epoch: epoch, From: int64(len(r.entries))})
 }
@@ -43,7 +43,8 @@ func (r *replica) endOf(epoch, current int32) epochEnd {
 	return e
 }
 
-// search compares the replica, as the leader of the epoch current, with a log.
+// search finds where the replica diverges from a log that has read up to next. The replica acts as
+// the leader, and current is its epoch.
 func (r *replica) search(known []record.Epoch, next int, current int32) *divergenceSearch {
 	s := newDivergenceSearch(known, int64(next), r.epochs[0].From)
 	for !s.done {

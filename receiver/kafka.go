@@ -222,7 +222,7 @@ func (k *kafka) metadata(
 const lowerEpochAnswers = 5
 
 // mergeLeaders remembers the leaders of t. It corrects those of t that are older than the known
-// ones. The epochs of a recreated topic begin anew, so they are not compared with the old ones.
+// ones. The epochs of a recreated topic restart, so they are not compared with the old ones.
 func (k *kafka) mergeLeaders(t topology) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -18,8 +18,8 @@ const (
 )
 
 // unchangedKey lists the partitions at offset 0 whose topic has the same id in an accepted
-// cluster. They stay at 0. Each AcceptCluster writes the list anew, before any topic is replaced.
-// Afterwards the ids no longer tell which topics were.
+// cluster. They stay at 0. Each AcceptCluster rewrites the list before any topic is replaced.
+// Afterwards the ids no longer show which topics were unchanged.
 const unchangedKey = "receiver.kafka.unchanged"
 
 // ClusterKey names the log's value with the id of the Kafka cluster that the records come from.
@@ -85,7 +85,7 @@ func (r *Receiver) checkCluster(ctx context.Context, k *kafka, topo *topology) e
 		return other
 	}
 	r.problem(problemCluster, "")
-	if accepted != "" { // left unused, it would let a mistyped address through later
+	if accepted != "" { // an unused acceptance could let a mistyped address through later
 		if err := r.valueLog.Set(ctx, acceptKey, ""); err != nil {
 			return fmt.Errorf("recording Kafka's cluster: %w", err)
 		}
@@ -115,7 +115,7 @@ func (r *Receiver) adoptCluster(ctx context.Context, k *kafka, topo *topology) e
 		}
 	}
 	r.problem(problemCluster, "")
-	// topo may be older than the consent, and then lacks topics and leaders.
+	// topo may predate the operator's acceptance. It then lacks topics and leaders.
 	again, err := r.queryTopics(ctx, k)
 	if err != nil {
 		return fmt.Errorf("asking for topics: %w", err)
@@ -143,9 +143,9 @@ func (r *Receiver) adoptCluster(ctx context.Context, k *kafka, topo *topology) e
 	return nil
 }
 
-// resetTopicsWithoutID sets the topics to offset 0 that have no id in the log or in the new
-// cluster. No later check could tell them from the old cluster's. That includes the topics which
-// the new cluster does not have yet.
+// resetTopicsWithoutID sets a topic to offset 0 if it has no id in the log or in the new cluster.
+// No later check could distinguish such a topic from the old cluster's. This also applies to
+// topics that the new cluster does not have yet.
 func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) error {
 	none, hasIDs := record.TopicID{}, false
 	for _, m := range topo.topics {
@@ -163,7 +163,7 @@ func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) erro
 		}
 		r.retire(c)
 	}
-	r.countBlocked() // drops what blocked those topics, while their ids differ
+	r.countBlocked() // drop the blockages of those topics now, while their ids differ
 	return nil
 }
 
@@ -248,7 +248,8 @@ func (r *Receiver) addPartitions(ctx context.Context, topo topology, lane []key,
 	return nil
 }
 
-// beginAt moves a partition from offset 0 to its first offset. It leaves one that has moved alone.
+// beginAt moves a partition from offset 0 to its first offset. It does nothing if the partition
+// has already moved.
 func (r *Receiver) beginAt(ctx context.Context, p key, next int64) error {
 	pos, known := r.offsetLog.Position(p.topic, p.partition)
 	if !known || pos.Next > 0 || next == 0 {

@@ -102,7 +102,7 @@ func (l *switchLog) awaitNumbers(topic string, bounds ...int) {
 	}
 }
 
-// awaitWayOut waits until the status names the command that accepts a cluster.
+// awaitWayOut waits until the status shows the command that accepts a cluster.
 func (r *running) awaitWayOut(id string) {
 	r.t.Helper()
 	r.awaitStatus("the way out", func(s Status) bool {
@@ -176,10 +176,11 @@ func (l *switchLog) crashWhileAccepting(b *broker, id string, write int32) {
 	l.crashIn.Store(write + 1) // the command itself writes first
 	r := start(l.t, b.config("a"), l).accept(id)
 	poll(l.t, "the crash", l.crashIn.Load, func(n int32) bool { return n <= 0 })
-	_ = r.stop() // the lost lead
+	_ = r.stop() // the error is the lost lead
 }
 
-// The log has the standby's offset by then. That offset must not be used in the first cluster.
+// The node crashes during a switch, after the log has stored the standby's offset. That offset
+// must not be used in the first cluster.
 func TestBackAtTheFirstClusterAfterHalfASwitch(t *testing.T) {
 	t.Parallel()
 	first, standby := filled(t, "old", false, 0, 10, "a"), filled(t, "new", false, 100, 15, "a")
@@ -191,7 +192,8 @@ func TestBackAtTheFirstClusterAfterHalfASwitch(t *testing.T) {
 	l.awaitNumbers("a", 0, 20)
 }
 
-// A consent that was never used must not let a mistyped address through later.
+// An operator accepts a cluster, but the switch never happens. The acceptance must be cleared, or
+// a mistyped address could cause a switch later.
 func TestAnUnusedConsentEnds(t *testing.T) {
 	t.Parallel()
 	first, standby := filled(t, "old", true, 0, 10, "a"), filled(t, "new", true, 100, 15, "a")
@@ -218,7 +220,7 @@ func TestTheSameClusterIDWithOtherTopicIDs(t *testing.T) {
 	l.awaitNumbers("b", 0, 10, 100, 15)
 }
 
-// redirect leads all connections to one cluster, as a name in DNS does.
+// redirect sends all connections to one cluster, as a DNS name does.
 type redirect struct {
 	mu    sync.Mutex
 	to    string

@@ -64,7 +64,7 @@ func (b *broker) produce(recs ...*kgo.Record) {
 	}
 }
 
-// numbered makes n records, each saying its number, spread over partitions.
+// numbered makes n records, spread over the partitions. Each record contains its number.
 func numbered(topic string, partitions int32, from, n int) []*kgo.Record {
 	var recs []*kgo.Record
 	for i := from; i < from+n; i++ {
@@ -96,7 +96,7 @@ func (b *broker) commit(group, topic string, partition int32, at int64) {
 	}
 }
 
-// config is quick where the defaults are for production.
+// config returns a configuration with shorter waits than the production defaults.
 func (b *broker) config(topics ...string) Config {
 	return Config{
 		Brokers: b.k.ListenAddrs(), Group: "g", Topics: topics, InstanceID: "gw-lane-0",
@@ -107,7 +107,7 @@ func (b *broker) config(topics ...string) Config {
 	}
 }
 
-// running is a receiver at work.
+// running is a receiver that has been started.
 type running struct {
 	*Receiver
 	t    testing.TB
@@ -157,7 +157,7 @@ func (r *running) awaitStatus(what string, cond func(Status) bool) Status {
 	return poll(r.t, what, r.Status, cond)
 }
 
-// poll asks until the answer is as wanted.
+// poll calls get until the result satisfies cond.
 func poll[T any](t testing.TB, what string, get func() T, cond func(T) bool) T {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
@@ -176,7 +176,7 @@ func poll[T any](t testing.TB, what string, get func() T, cond func(T) bool) T {
 	}
 }
 
-// partition finds one in a status.
+// partition returns the status of one partition.
 func (s Status) partition(topic string, p int32) PartitionStatus {
 	i := slices.IndexFunc(s.Partitions, func(x PartitionStatus) bool { return x.Topic == topic && x.Partition == p })
 	if i < 0 {
@@ -185,8 +185,8 @@ func (s Status) partition(topic string, p int32) PartitionStatus {
 	return s.Partitions[i]
 }
 
-// onceInOrder checks that what the log has of a topic is exactly n numbered
-// records, each once, and in order within its partition.
+// onceInOrder checks that the log has exactly n numbered records of a topic. Each must appear
+// once, and in order within its partition.
 func onceInOrder(t testing.TB, l *memLog, topic string, n int) {
 	t.Helper()
 	l.mu.Lock()

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Lag tells what waits in Kafka for one partition.
+// Lag describes the backlog in Kafka for one partition.
 type Lag struct {
 	// PartitionStatus has the End that Kafka has just answered, or -1.
 	PartitionStatus

@@ -11,7 +11,7 @@ import (
 	"forebay/internal/record"
 )
 
-// hideLeaders makes the metadata name a leader for partition 0 only, until the test ends that.
+// hideLeaders makes the metadata name a leader for partition 0 only, until show is called.
 func (b *broker) hideLeaders() (show func()) {
 	b.t.Helper()
 	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(b.t.Context(), b.cl)
@@ -36,8 +36,8 @@ func (b *broker) hideLeaders() (show func()) {
 	return func() { shown.Store(true) }
 }
 
-// countRequests counts the requests of some kinds. It misses those that an earlier control
-// answers.
+// countRequests counts the requests of the given kinds. It misses requests that an earlier kfake
+// control function answers.
 func (b *broker) countRequests(kinds ...kmsg.Key) *atomic.Int64 {
 	var n atomic.Int64
 	for _, kind := range kinds {
@@ -96,8 +96,8 @@ func TestAStartWhileTheMetadataNamesNoLeader(t *testing.T) {
 	}
 }
 
-// TestPartitionsWithoutLeaderCostNoQueryEach: a start makes far fewer queries than there are such
-// partitions.
+// TestPartitionsWithoutLeaderCostNoQueryEach: a start makes far fewer queries than there are
+// leaderless partitions.
 func TestPartitionsWithoutLeaderCostNoQueryEach(t *testing.T) {
 	t.Parallel()
 	const leaderless = 60

@@ -6,8 +6,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// goleakMain runs the tests and then looks for goroutines that nobody ended.
-// The meter of sarama's metrics library is one per process, for ever.
+// goleakMain runs the tests and then looks for leaked goroutines. It ignores the meter of sarama's
+// metrics library, which starts once per process and never stops.
 func goleakMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"))
 }

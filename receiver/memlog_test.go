@@ -36,7 +36,7 @@ type memLog struct {
 	refusals  int
 	changed   chan struct{} // closed at every change, for await
 
-	refuse  int           // so many of the next blocks are refused whatever they say
+	refuse  int           // how many of the next blocks are refused, even if valid
 	gate    chan struct{} // if not nil, results wait for it
 	lost    bool
 	deposed bool // only Verify fails; the term does not know yet
@@ -285,7 +285,7 @@ func (l *memLog) Retired() []record.TopicID {
 	return ids
 }
 
-// AppliedIndex counts blocks: this log keeps nothing else as an entry.
+// AppliedIndex counts blocks, because they are this log's only entries.
 func (l *memLog) AppliedIndex() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

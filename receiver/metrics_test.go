@@ -7,8 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
-// TestLanesOfOneProcessShareARegistry: a node may lead several lanes, and each of them again and
-// again.
+// TestLanesOfOneProcessShareARegistry: a node may lead several lanes, and may win the lead of each
+// lane many times.
 func TestLanesOfOneProcessShareARegistry(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	for range 2 {

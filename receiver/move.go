@@ -17,11 +17,12 @@ import (
 var (
 	// ErrNotRead means that the receiver does not read the topic or the partition.
 	ErrNotRead = errors.New("is not read")
-	// ErrBadTarget means that Kafka does not have the offset, or that it names no one partition.
+	// ErrBadTarget means that Kafka does not have the offset. It is also returned if an order
+	// gives an offset but no partition, and the topic has several.
 	ErrBadTarget = errors.New("nothing was changed")
 )
 
-// Target is where an operator sets partitions to. Use ParseTarget.
+// Target is the position to which an operator moves partitions. Use ParseTarget.
 type Target struct {
 	offset int64 // -1 if query decides
 	query  int64 // atStart, atEnd or Unix milliseconds
@@ -80,7 +81,8 @@ func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move,
 	if err != nil || len(keys) == 0 {
 		return nil, err
 	}
-	// Positions come before ends, so that no record of the meantime puts one beyond its end.
+	// Read the log's positions before Kafka's ends. Otherwise a record that arrives in between
+	// could put a position beyond its end.
 	moves := make([]Move, len(keys))
 	recreated := slices.ContainsFunc(r.changedTopics(topo), func(c record.TopicChange) bool { return c.Topic == o.Topic })
 	for i, p := range keys {
@@ -262,8 +264,9 @@ func (r *Receiver) moveOne(ctx context.Context, p key, m Move, epoch int32) erro
 	return nil
 }
 
-// setBackKey names the value that tells an operator's rewinds from those after a loss in Kafka.
-// It holds the version "1", then a space and a hash for each of the newest maxSetBack.
+// setBackKey names the value that lists the rewinds which an operator asked for. It distinguishes
+// them from rewinds after a loss in Kafka. It holds the version "1", then a space and a hash for
+// each of the newest maxSetBack rewinds.
 const (
 	setBackKey = "receiver.setBack"
 	maxSetBack = 4096
@@ -275,7 +278,8 @@ func setBackHash(topic string, partition int32, first, last int64) string {
 	return fmt.Sprintf(" %08x", h.Sum32())
 }
 
-// markSetBack runs before the rewinds. A mark without its rewind matches nothing.
+// markSetBack records an operator's rewinds before they happen. If a rewind then fails, its mark
+// matches nothing.
 func (r *Receiver) markSetBack(ctx context.Context, topic string, moves []Move) error {
 	before, _ := r.valueLog.Value(setBackKey)
 	known := strings.TrimPrefix(before, "1")

@@ -10,7 +10,8 @@ import (
 	"forebay/internal/record"
 )
 
-// The end that a move finds is newer than the one that prepare has queried.
+// Records keep arriving, so the move finds a later end than prepare has queried. The new offset
+// must not count as out of range.
 func TestABusyPartitionSetToItsEndIsInRange(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
@@ -42,7 +43,8 @@ func TestABusyPartitionSetToItsEndIsInRange(t *testing.T) {
 	})
 }
 
-// The log keeps the zero id of a topic that it first read before Kafka 2.8.
+// The topic was first read from a Kafka older than 2.8, which has no topic ids. The log keeps the
+// zero id for it.
 func TestAMoveAfterKafkaHasLearnedTopicIDs(t *testing.T) {
 	t.Parallel()
 	b, l := newBroker(t, 1, "a"), newMemLog(t)

@@ -70,7 +70,7 @@ func (o *outOfRange) advance(p key, pos record.Position, policy string) record.A
 	}
 }
 
-// detail explains the state to the operator. p is a logKey.
+// detail explains the state to the operator. p must come from logKey.
 func (o *outOfRange) detail(p key, certain bool) string {
 	skip := skipCommand(p)
 	switch {

@@ -11,8 +11,8 @@ import (
 	"forebay/internal/record"
 )
 
-// TestBeyondTheEndCountsAfterThreeChecks: only three checks over the wait make
-// a lost end certain; an expired offset is certain at once.
+// TestBeyondTheEndCountsAfterThreeChecks: an offset beyond the end counts as truncated only after
+// three checks, spread over the wait. An expired offset counts at once.
 func TestBeyondTheEndCountsAfterThreeChecks(t *testing.T) {
 	const wait = 9 * time.Second
 	t0 := time.Unix(1000, 0)
@@ -65,7 +65,8 @@ func TestFirstOffset(t *testing.T) {
 	}
 }
 
-// TestTruncatedPartition: both policies go on at Kafka's end, and warn of what they may pass over.
+// TestTruncatedPartition: both policies resume at Kafka's end, and warn that records may have been
+// missed.
 func TestTruncatedPartition(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{Earliest, Latest} {
@@ -75,7 +76,7 @@ func TestTruncatedPartition(t *testing.T) {
 			b.produce(numbered("a", 2, 0, 20)...)
 			l := newMemLog(t)
 			info := b.k.TopicInfo("a")
-			// The log has been further than Kafka now is, as after an unclean election.
+			// The log's offset is beyond Kafka's end, as after an unclean election.
 			if err := l.SetBases(t.Context(), []record.Base{
 				{Topic: "a", TopicID: record.TopicID(info.TopicID), Next: 15},
 				{Topic: "a", TopicID: record.TopicID(info.TopicID), Partition: 1},

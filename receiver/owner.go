@@ -25,8 +25,8 @@ func (e *groupTakenError) Error() string {
 }
 
 const (
-	// pulseSilence is the age of its last pulse at which a gateway counts as stopped. Pulses come
-	// every 1 to 1.5 s.
+	// pulseSilence is how long a gateway may send no pulse before it counts as stopped. Pulses
+	// come every 1 to 1.5 s.
 	pulseSilence = 3 * time.Second
 	// ownerPause is the wait between two checks of a group whose owner is not yet known.
 	ownerPause = 200 * time.Millisecond

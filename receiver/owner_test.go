@@ -104,7 +104,7 @@ func (g *gateway) sessions() float64 { return testutil.ToFloat64(g.metrics.sessi
 // kill ends a gateway without a last commit.
 func (g *gateway) kill() {
 	g.log.set(func() { g.log.deposed = true })
-	_ = g.stop() // perhaps the lost lead
+	_ = g.stop() // the error may be the lost lead
 	g.log.set(func() { g.log.deposed = false })
 }
 
@@ -120,7 +120,7 @@ func TestASecondGatewayLeavesTheFirstInPeace(t *testing.T) {
 	t.Parallel()
 	host, _ := os.Hostname()
 	for name, c := range map[string]struct {
-		first, second int // logs
+		first, second int // the numbers of their logs
 		name, topic   string
 		word          string
 	}{
@@ -161,8 +161,8 @@ func TestASecondGatewayLeavesTheFirstInPeace(t *testing.T) {
 	}
 }
 
-// A gateway of 0.2 with the same name and topics looks like our own predecessor. It shows that it
-// runs by taking its place back, once.
+// A gateway of release 0.2 with the same name and topics looks like our own predecessor, so we
+// replace it. It takes its place back once, which proves that it is running.
 func TestAFirstGatewayOf02TakesItsPlaceBack(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "a")
@@ -175,7 +175,8 @@ func TestAFirstGatewayOf02TakesItsPlaceBack(t *testing.T) {
 	}
 }
 
-// The first is taken for stopped, and the second takes its place. The older log gets it back.
+// The first gateway is silent, so the second assumes that it has stopped and replaces it. The
+// first gets the group back, because its log is older.
 func TestAGatewayThatWasSilentKeepsItsGroup(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
@@ -188,7 +189,7 @@ func TestAGatewayThatWasSilentKeepsItsGroup(t *testing.T) {
 	first.reads()
 }
 
-// Both have seen an empty group before either has joined.
+// Both gateways see an empty group before either joins.
 func TestTwoGatewaysStartAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, topic string }{{"gw", "a"}, {"gw", "b"}, {"another", "a"}, {"another", "b"}} {
@@ -239,7 +240,7 @@ func TestNoFalseAlarm(t *testing.T) {
 	}
 	same := func(*ownership) {}
 	for name, c := range map[string]struct {
-		before, after int // logs
+		before, after int // the numbers of their logs
 		topic         string
 		killed, anew  bool
 		old, new      func(*ownership)
@@ -325,7 +326,7 @@ func TestAGroupThatCannotBeDescribedIsJoined(t *testing.T) {
 	}
 }
 
-// A member without a pulse runs if Kafka still lists it after its session timeout.
+// A member without a pulse counts as running if Kafka still lists it after its session timeout.
 func TestAMemberThatOutlastsItsSessionRuns(t *testing.T) {
 	t.Parallel()
 	cfg := Config{Group: "g", InstanceID: "gw-lane-0", LogID: "log"}.withDefaults()

@@ -25,8 +25,8 @@ func (c *Config) readsTopic(name string) bool {
 // some of those topics as internal.
 func internalName(name string) bool { return strings.HasPrefix(name, "__") }
 
-// selectedTopics queries the named topics, and those that the pattern selects. Only a named topic
-// is missing when it does not exist.
+// selectedTopics queries the named topics, and those that the pattern selects. A topic that does
+// not exist counts as missing only if it is named.
 func (r *Receiver) selectedTopics(ctx context.Context, k *kafka) (topology, error) {
 	cfg := &r.cfg
 	if cfg.Pattern == nil {
@@ -51,8 +51,8 @@ func (r *Receiver) selectedTopics(ctx context.Context, k *kafka) (topology, erro
 
 const noMatchText = "no topic matches topicsPattern: it must match a whole name, and Kafka lists only the topics that this user may describe"
 
-// matchesNothing reports whether the pattern has never found a topic. It is no problem that all
-// the topics which it found were deleted.
+// matchesNothing reports whether the pattern has never found a topic. It is false if the pattern
+// found topics and all of them were deleted later.
 func (r *Receiver) matchesNothing(topo topology) bool {
 	for name := range topo.missing {
 		if !slices.Contains(r.cfg.Topics, name) {
@@ -84,7 +84,7 @@ func (r *Receiver) reportGone(topo topology) {
 	}
 	maps.DeleteFunc(r.lastEnds, func(p key, _ int64) bool { return !topo.has(p.topic) })
 	r.mu.Unlock()
-	if first && len(unread) > 0 { // they may have been gone for years, so this is no note
+	if first && len(unread) > 0 { // only log it: they may have been gone for years
 		r.logger.Info("the log knows topics of the pattern that Kafka does not list", "topics", shortList(sortedKeys(unread)))
 		return
 	}

@@ -86,7 +86,8 @@ func TestADeletedTopicOfAPatternIsNoProblem(t *testing.T) {
 	r.awaitStatus("the new incarnation", func(s Status) bool { return s.partition("a", 0).Next == 3 })
 }
 
-// Latest is for the topics of the first start. The first topic that a pattern finds later is new.
+// Latest applies only to topics that exist at the first start. A topic that the pattern finds
+// later is read from its beginning, even if it is the first match.
 func TestAPatternThatMatchesNothingYet(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "other")
@@ -156,7 +157,7 @@ func TestStartAtATime(t *testing.T) {
 	for p, want := range map[key][]int64{
 		{"a", 0}:     {2, 3},
 		{"a", 1}:     {2},       // it began at its end
-		{"a", 2}:     {1, 2, 3}, // the group's offset comes first
+		{"a", 2}:     {1, 2, 3}, // the group's offset takes precedence
 		{"later", 0}: {1, 2},
 	} {
 		var got []int64
@@ -186,7 +187,8 @@ func TestTheLeaderOfARecreatedTopicIsNotTakenForStale(t *testing.T) {
 	}
 }
 
-// A new topic often has no leader yet. A pattern finds topics for years, and a value is bounded.
+// A new topic often has no leader yet, so its partitions go on the awaited list. They must leave
+// it again, because a pattern finds topics for years and the list's size is limited.
 func TestAwaitedPartitionsThatHaveBegunAreForgotten(t *testing.T) {
 	t.Parallel()
 	l := newMemLog(t)

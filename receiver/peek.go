@@ -23,7 +23,7 @@ const (
 	peekAgainBytes = 1 << 20
 	// peekResponseBytes bounds one response.
 	peekResponseBytes = 8 << 20
-	// peekUnpackedBytes bounds one unpacked batch. It is apart from Config.Unpacking, so that a
+	// peekUnpackedBytes bounds one unpacked batch. It is separate from Config.Unpacking, so that a
 	// peek and the claims never wait for each other.
 	peekUnpackedBytes = 32 << 20
 )
@@ -91,8 +91,8 @@ func (k *kafka) fetchOnce(
 	})
 }
 
-// firstRecord looks for the first record at or after an offset. If the set has none, next is
-// where to look on. A batch that cannot be unpacked has the timestamp -1.
+// firstRecord looks for the first record at or after an offset. If the set has none, next is the
+// offset at which to continue. A batch that cannot be unpacked has the timestamp -1.
 func firstRecord(ctx context.Context, set []byte, from int64) (g peeked, next int64, ok bool) {
 	var reader recordset.Reader
 	var rec record.Record

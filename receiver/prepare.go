@@ -19,7 +19,8 @@ type plan struct {
 	topics []string // to subscribe to
 	// want holds the partitions that the lane should be assigned.
 	want map[key]bool
-	// unchecked holds the partitions whose leader has not said whether it has what was read.
+	// unchecked holds the partitions whose leader has not confirmed that it still has the records
+	// that were read.
 	unchecked map[key]bool
 }
 

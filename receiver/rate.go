@@ -167,7 +167,7 @@ var capNames = [3]string{heldMaxRate, heldMaxBytesRate, heldMaxRatePerPartition}
 // binding is the share of about the last second in which a claim waited for a limit.
 type binding struct {
 	share     float64
-	at, until float64 // share was computed at at; a claim waits until until
+	at, until float64 // when share was computed, and when a claim's wait ends
 }
 
 const (

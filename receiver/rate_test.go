@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// event is something taken on the virtual clock.
+// event records how many units were taken at one moment of virtual time.
 type event struct {
 	at    float64 // nanoseconds
 	units float64
 }
 
-// busiest gives the most that any half-open window of a length holds.
+// busiest returns the highest sum of units in any half-open window of the given length.
 func busiest(events []event, window float64) float64 {
 	sum, most, first := 0.0, 0.0, 0
 	for _, e := range events {
@@ -29,13 +29,13 @@ func busiest(events []event, window float64) float64 {
 	return most
 }
 
-// drain takes from an endless backlog for a virtual time, by claims that wake
-// up to late nanoseconds after they should.
+// drain lets claims read an endless backlog for total nanoseconds of virtual time. Each wake-up
+// has a random delay of at most late nanoseconds.
 func drain(l *limiter, claims, size int, total, late float64) []event {
 	return drainLate(l, claims, size, total, func(rng *rand.Rand) float64 { return rng.Float64() * late })
 }
 
-// drainLate is drain by claims that wake as late as late says.
+// drainLate is like drain, but the function late gives the delay of each wake-up.
 func drainLate(l *limiter, claims, size int, total float64, late func(*rand.Rand) float64) []event {
 	rng := rand.New(rand.NewPCG(1, 2))
 	parts := make([]bucket, claims)
@@ -67,9 +67,9 @@ func drainLate(l *limiter, claims, size int, total float64, late func(*rand.Rand
 	}
 }
 
-// TestRatesInEveryWindow checks the promise. The rate is at most 3 % above the limit in a second,
-// and 1 % in five, or one record if that is more. It is at most 5 % below the limit from the first
-// second on.
+// TestRatesInEveryWindow checks the promised accuracy. The rate is at most 3 % above the limit in
+// a second, and 1 % in five, or one record if that is more. It is at most 5 % below the limit from
+// the first second on.
 func TestRatesInEveryWindow(t *testing.T) {
 	const second = float64(time.Second)
 	for _, rate := range []float64{1, 2, 3, 7, 10, 33, 34, 49, 50, 51, 99, 100, 150, 1000, 5000, 123456, 1e6} {
@@ -120,8 +120,8 @@ func TestByteRateInEveryWindow(t *testing.T) {
 	}
 }
 
-// TestRecordLargerThanTheBurstIsPaidBack: 20 MB at 1 MB/s passes at once, and
-// then nothing for 20 s.
+// TestRecordLargerThanTheBurstIsPaidBack: at 1 MB/s, a record of 20 MB passes at once. Then
+// nothing passes for 20 s.
 func TestRecordLargerThanTheBurstIsPaidBack(t *testing.T) {
 	l := newLimiter(Limits{Bytes: 1e6})
 	var part bucket

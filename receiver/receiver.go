@@ -26,7 +26,8 @@ type Receiver struct {
 	meter    meter
 	inFlight inFlight
 
-	// The log, by its parts. Claims, sealer and group are given only those that they use.
+	// These are the parts of the log. The claims, the sealer and the group get only the parts that
+	// they use.
 	lead      LeadVerifier
 	blockLog  BlockLog
 	offsetLog OffsetLog

@@ -49,7 +49,7 @@ func TestCommitWaitsForTheLog(t *testing.T) {
 	poll(t, "the first commit, of the start", func() int64 { return b.committed("g", "a", 0) }, func(o int64) bool { return o == 0 })
 	b.produce(numbered("a", 1, 0, 100)...)
 	poll(t, "a block in flight", func() int { r.inFlight.mu.Lock(); defer r.inFlight.mu.Unlock(); return r.inFlight.n }, func(n int) bool { return n > 0 })
-	quiet := time.After(10 * r.cfg.CommitInterval) // commits that would come if they were wrong
+	quiet := time.After(10 * r.cfg.CommitInterval) // long enough for a premature commit to show
 	for open := true; open; {
 		select {
 		case <-quiet:
@@ -146,7 +146,8 @@ func TestLeadLostEndsRun(t *testing.T) {
 	}
 }
 
-// TestRecordsArriveAsTheyAre: nil and empty, headers, timestamps, sizes, every codec.
+// TestRecordsArriveAsTheyAre covers nil and empty fields, headers, timestamps, sizes and every
+// codec.
 func TestRecordsArriveAsTheyAre(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
@@ -209,8 +210,8 @@ func TestRecordsArriveAsTheyAre(t *testing.T) {
 	}
 }
 
-// TestAbortedTransactionsLeaveHolesThatAreNoGaps: that includes the end of a partition, where the
-// lag must still reach 0.
+// TestAbortedTransactionsLeaveHolesThatAreNoGaps also covers holes at the end of a partition,
+// where the lag must still reach 0.
 func TestAbortedTransactionsLeaveHolesThatAreNoGaps(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
@@ -252,7 +253,7 @@ func TestAbortedTransactionsLeaveHolesThatAreNoGaps(t *testing.T) {
 	}
 	poll(t, "the commit of the end", func() int64 { return b.committed("g", "a", 0) }, func(o int64) bool { return o == end })
 	r.awaitStatus("no lag", func(s Status) bool { p := s.partition("a", 0); return p.Next == end && p.End == end })
-	inTxn(kgo.TryCommit, 2) // the claim goes on behind the advance
+	inTxn(kgo.TryCommit, 2) // the claim continues after the advance
 	l.await("two more", func() bool { return l.total() == 10 })
 }
 

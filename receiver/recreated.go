@@ -42,8 +42,9 @@ func (r *Receiver) replaceTopics(ctx context.Context, k *kafka, topo *topology) 
 	}
 }
 
-// placeholderID stands in the log for the id of a topic whose offsets were reset for another
-// cluster. Kafka never gives this id. It is replaced by whatever Kafka tells next, even by no id.
+// placeholderID returns the id that the log stores for a topic whose offsets were reset for
+// another cluster. Kafka never assigns this id. The next id that Kafka reports replaces it, even
+// the zero id.
 func placeholderID() record.TopicID {
 	return record.TopicID(bytes.Repeat([]byte{0xff}, len(record.TopicID{})))
 }

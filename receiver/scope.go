@@ -7,9 +7,9 @@ import (
 	"forebay/internal/record"
 )
 
-// scope is one receiver's view of a log that several share. The receiver knows its topics by
-// Kafka's names, and sees no topic or value of another. Blocks pass unchanged: claims name their
-// runs by logTopic.
+// scope is one receiver's view of a log that several receivers share. The receiver knows its
+// topics by Kafka's names, and sees no topic or value of another. Blocks pass unchanged: claims
+// name their runs by logTopic.
 type scope struct {
 	Log
 	prefix string

@@ -86,8 +86,8 @@ func TestVeryManyPartitionsInOneBlock(t *testing.T) {
 	}
 }
 
-// TestBuffersOfRunsAreUsedAgain: that includes the large buffer that fills while the log is busy.
-// All kept buffers together are bounded.
+// TestBuffersOfRunsAreUsedAgain also covers the large buffer that fills while the log is busy. The
+// total size of the kept buffers is bounded.
 func TestBuffersOfRunsAreUsedAgain(t *testing.T) {
 	const block = 1 << 20
 	r, err := New(Config{Brokers: []string{"x"}, Group: "g", Topics: []string{"a"}, BlockBytes: block}, swallow{newMemLog(t)})
@@ -118,7 +118,8 @@ func TestBuffersOfRunsAreUsedAgain(t *testing.T) {
 	}
 }
 
-// TestAHugeRecordBeginsItsRun: it fits a block alone, but might not fit after other records.
+// TestAHugeRecordBeginsItsRun: the record fits a block alone, but might not fit after other
+// records.
 func TestAHugeRecordBeginsItsRun(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")

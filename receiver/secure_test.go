@@ -68,7 +68,7 @@ func TestTLSAndSASL(t *testing.T) {
 		{SASL{"PLAIN", "plain", "pw"}, ""},
 		{SASL{"SCRAM-SHA-256", "s256", "pw"}, ""},
 		{SASL{"SCRAM-SHA-512", "s512", "pw"}, ""},
-		{SASL{"SCRAM-SHA-256", "square", "5m²µ"}, ""}, // as it is: SASLprep would make 5m2μ of it
+		{SASL{"SCRAM-SHA-256", "square", "5m²µ"}, ""}, // unchanged: SASLprep would give 5m2μ
 		{SASL{"PLAIN", "plain", "wrong"}, "no broker of"},
 		{SASL{"SCRAM-SHA-512", "s512", "wrong"}, "no broker of"},
 	} {

@@ -79,7 +79,7 @@ func (s *session) run(assigned map[string][]int32) error {
 	s.r.joined(s)
 	defer s.r.left(s)
 	var working, claims sync.WaitGroup
-	// It reads the epochs, so it comes before the claims, which change them.
+	// Create the sealer first, because it reads the epochs and the claims change them.
 	sealer := newSealer(s)
 	for _, f := range s.intake.feeds {
 		c := newClaim(s, f.key, s.start[f.key], f)
@@ -123,7 +123,7 @@ func (s *session) setup(assigned map[string][]int32) error {
 			epoch, _ := s.r.newestEpoch(k, pos.Next)
 			f := newFeed(k, pos, epoch)
 			if s.plan.unchecked[k] {
-				// The intake asks before it fetches.
+				// The intake checks the leader's log for divergence before it fetches.
 				f.leader = leader{broker: -1, epoch: recordset.NoEpoch}
 				notify(s.intake.leaderLost)
 			} else {

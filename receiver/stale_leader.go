@@ -45,7 +45,7 @@ func (k *kafka) withoutStaleLeaders(ctx context.Context, asks []epochQuery) (kep
 	return kept, why
 }
 
-// confirm fails if a broker has told a higher epoch than that of the query's leader. It then
+// confirm fails if a broker has reported a higher epoch than that of the query's leader. It then
 // remembers the newer leader. It also fails if only one of several brokers has answered.
 func (k *kafka) confirm(a epochQuery, told []leader, brokers int) error {
 	newest := a.leader

@@ -10,7 +10,7 @@ import (
 	"forebay/internal/record"
 )
 
-// idle returns a receiver of topic a that does not run, and a client for it.
+// idle returns a receiver of topic a, and a client for it. The receiver is not started.
 func (b *broker) idle(l Log) (*Receiver, *kafka) {
 	b.t.Helper()
 	r, err := New(b.config("a"), l)

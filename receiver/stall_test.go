@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// late is how late claims wake, in nanoseconds.
+// late returns the delay of a claim's wake-up, in nanoseconds.
 type late func(*rand.Rand) float64
 
-// stalls are wakes of which one in so many comes late, by this much.
+// stalls delays random wake-ups by the given duration. Each has a chance of 1/one.
 func stalls(one int, by time.Duration) late {
 	return func(rng *rand.Rand) float64 {
 		if rng.IntN(one) == 0 {
@@ -20,7 +20,7 @@ func stalls(one int, by time.Duration) late {
 	}
 }
 
-// once is a single late wake.
+// once delays only the nth wake-up.
 func once(nth int, by time.Duration) late {
 	n := 0
 	return func(*rand.Rand) float64 {
@@ -39,7 +39,7 @@ func TestStallsAreMadeGood(t *testing.T) {
 		for name, c := range map[string]struct {
 			claims int
 			late   late
-			least  float64 // share of the rate over all
+			least  float64 // lowest share of the rate over the whole run
 		}{
 			"8 ms each time":            {1, func(rng *rand.Rand) float64 { return rng.Float64() * 8e6 }, 0.999},
 			"16 ms each time":           {1, func(rng *rand.Rand) float64 { return rng.Float64() * 16e6 }, 0.94},
@@ -68,7 +68,7 @@ func TestStallsAreMadeGood(t *testing.T) {
 	}
 }
 
-// TestIdleTimeIsNotMadeGood: only what was wanted and not given is owed.
+// TestIdleTimeIsNotMadeGood: the limiter catches up only on time in which records were waiting.
 func TestIdleTimeIsNotMadeGood(t *testing.T) {
 	const second, rate = float64(time.Second), 5000
 	l := newLimiter(Limits{Records: rate})

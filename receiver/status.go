@@ -196,7 +196,8 @@ const (
 // problem sets the text of a problem; "" clears it. It logs only changes, not every retry.
 func (r *Receiver) problem(kind, text string) { r.problemAsking(kind, text, "") }
 
-// problemAsking is problem for a text that asks an operator to accept a cluster. "" means none.
+// problemAsking is like problem, and also records which cluster the text asks an operator to
+// accept. cluster is "" if the text asks for none.
 func (r *Receiver) problemAsking(kind, text, cluster string) {
 	r.mu.Lock()
 	if cluster == "" {

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// awaitPartition waits for a state, a word in the detail and an end.
+// awaitPartition waits until a partition has the given state and end, and its detail contains
+// word.
 func (r *running) awaitPartition(topic string, partition int32, state, word string, end int64) Status {
 	r.t.Helper()
 	return r.awaitStatus(state+" with "+word, func(s Status) bool {

@@ -29,7 +29,7 @@ func garbage() []byte {
 	return b
 }
 
-// write has the broker take a batch as it is.
+// write stores a raw batch in the broker, unchanged.
 func (b *broker) write(topic string, partition int32, batch []byte) {
 	b.t.Helper()
 	req := kmsg.NewPtrProduceRequest()
@@ -103,8 +103,8 @@ func TestABatchThatCannotBeTakenHoldsItsPartitionAlone(t *testing.T) {
 	}
 }
 
-// TestAnotherClusterIsNotRead: that holds until an operator accepts it. Back at the right cluster,
-// reading goes on unchanged.
+// TestAnotherClusterIsNotRead: another cluster is not read until an operator accepts it. If the
+// receiver returns to the right cluster, reading resumes where it stopped.
 func TestAnotherClusterIsNotRead(t *testing.T) {
 	t.Parallel()
 	right, other := newBroker(t, 1, "a"), newBroker(t, 1, "a")
@@ -158,7 +158,8 @@ func TestAnotherClusterIsNotRead(t *testing.T) {
 	}
 }
 
-// TestOldBrokers from Kafka 1.1 on: no static members, no epochs, no topic ids.
+// TestOldBrokers covers Kafka from 1.1 on. The oldest brokers have no static members, leader
+// epochs or topic ids.
 func TestOldBrokers(t *testing.T) {
 	t.Parallel()
 	for name, v := range map[string]*kversion.Versions{"1.1": kversion.V1_1_0(), "2.3": kversion.V2_3_0(), "2.7": kversion.V2_7_0(), "3.6": kversion.V3_6_0()} {
@@ -195,7 +196,8 @@ func TestOldBrokers(t *testing.T) {
 	}
 }
 
-// TestAnOpenTransactionIsSaid with how much it holds back, and the lag counts to the log's end.
+// TestAnOpenTransactionIsSaid: the receiver reports how many offsets an open transaction holds
+// back. The lag counts up to the partition's end in Kafka.
 func TestAnOpenTransactionIsSaid(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
@@ -232,8 +234,8 @@ func TestAnOpenTransactionIsSaid(t *testing.T) {
 	l.await("what it held back", func() bool { return l.total() == 7 })
 }
 
-// TestAPartitionThatLosesItsLeader: it neither holds up the others nor ends the session. It goes
-// on when it has a leader again.
+// TestAPartitionThatLosesItsLeader: the partition neither holds up the others nor ends the
+// session. It goes on when it has a leader again.
 func TestAPartitionThatLosesItsLeader(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "a")

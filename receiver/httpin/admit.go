@@ -7,12 +7,12 @@ import (
 	"forebay/internal/record"
 )
 
-// heldRetry is the wait that a client is told when nobody knows how long the cause will last.
+// heldRetry is how long a client is told to wait if the duration of the cause is unknown.
 const heldRetry = 5 * time.Second
 
 const tooNew = "records over HTTP wait until every node of the cluster runs Forebay 0.3: upgrade the others"
 
-// What can hold a receiver, as Status.HeldBy names it.
+// Values of Status.HeldBy. Each names a limit that can hold a receiver back.
 const (
 	HeldByRate         = "maxRate"
 	HeldByBytesRate    = "maxBytesRate"
@@ -27,8 +27,8 @@ type intake struct {
 	keysInFlight map[record.PostKey]bool
 }
 
-// bucket is a rate with a burst of one second. A post may overdraw it, so that none is too large
-// for ever. Later posts wait until the debt is paid.
+// bucket is a rate with a burst of one second. A post may overdraw it, so that even the largest
+// post can pass. Later posts wait until the debt is paid.
 type bucket struct {
 	balance float64
 	at      time.Time
@@ -105,7 +105,8 @@ func (w *Writer) whyClosed() string {
 	return ""
 }
 
-// isNew returns false with the answer if the log has the post's key.
+// isNew reports whether a post is new. If the log already has the post's key, it returns false and
+// the answer for the client.
 func (w *Writer) isNew(q *waiter, at *record.Posted) (Answer, bool) {
 	if !q.Keyed {
 		return Answer{}, true
@@ -120,7 +121,8 @@ func (w *Writer) isNew(q *waiter, at *record.Posted) (Answer, bool) {
 	return Answer{Outcome: Repeated, Partition: int32(w.cfg.Lane), First: receipt.First}, false
 }
 
-// roomForKey refuses a new key while the lane holds its share. No key is forgotten early.
+// roomForKey refuses a new key while the lane's share of the key limit is used up. No key is
+// forgotten early.
 func (w *Writer) roomForKey(in *intake, limits Limits, at *record.Posted) (Answer, bool) {
 	share := (limits.Keys + int(w.cfg.Lanes) - 1) / int(w.cfg.Lanes)
 	count, next := w.log.Receipts(at)

@@ -8,7 +8,7 @@ import (
 	"forebay/internal/record"
 )
 
-// clockPeriod is how often the writer stores the key clock while no block does.
+// clockPeriod is how often the writer stores the key clock while no block carries it.
 const clockPeriod = time.Minute
 
 // clock reads the key clock, in milliseconds.

@@ -50,7 +50,7 @@ type Handler struct {
 }
 
 // Server returns a server for the handler. It speaks only HTTP/1, so that a limit on its
-// connections is one on its requests too.
+// connections also limits its requests.
 func (h *Handler) Server() *http.Server {
 	s := &http.Server{
 		Handler: h, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader,
@@ -60,7 +60,7 @@ func (h *Handler) Server() *http.Server {
 	return s
 }
 
-// stored is the body of the answer 200.
+// stored is the body of a 200 response.
 type stored struct {
 	Topic   string `json:"topic"`
 	Records int    `json:"records"`

@@ -226,7 +226,8 @@ func TestAClientThatHasFinishedSendingIsServed(t *testing.T) {
 	}
 }
 
-// FuzzHandler wants 200 or 4xx, and an array split as encoding/json splits it.
+// FuzzHandler requires the status 200 or 4xx. It also requires that a JSON array is split into the
+// same elements as with encoding/json.
 func FuzzHandler(f *testing.F) {
 	f.Add("", "application/json", "", `[1, "a\"]", {"b": [2]}]`)
 	f.Add("key=k&format=lines", "", "gzip", gzipped("a\r\nb"))

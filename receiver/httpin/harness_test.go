@@ -70,8 +70,8 @@ func (l *memLog) commit(block []byte) error {
 	}
 }
 
-// endOldest ends the oldest pending block. If err is not nil, the writer hears that instead of the
-// state's answer.
+// endOldest completes the oldest pending block, and applies it if commit is set. The writer gets
+// err, joined with any error of the state machine.
 func (l *memLog) endOldest(commit bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -83,7 +83,7 @@ func (l *memLog) endOldest(commit bool, err error) {
 	p.done(err)
 }
 
-// hurry commits the pending blocks, and all later ones at once.
+// hurry commits the pending blocks. Later blocks are committed without waiting.
 func (l *memLog) hurry() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -163,8 +163,8 @@ func (l *memLog) Receipts(at *record.Posted) (count int, next int64) {
 	return count, next
 }
 
-// rig is a lane that the node "leader" or the node "heir" leads, and routers on these and on the
-// node "entry".
+// rig is one lane and three nodes: "leader", "heir" and "entry". Each node has a router. Either
+// "leader" or "heir" leads the lane.
 type rig struct {
 	t       testing.TB
 	log     *memLog

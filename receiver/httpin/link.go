@@ -100,7 +100,8 @@ func (l *link) run(ctx context.Context, conn net.Conn) {
 	both.Wait()
 }
 
-// forget returns the channel of a post that still waits, once.
+// forget removes a waiting post and returns its channel. It returns nil if the post no longer
+// waits.
 func (l *link) forget(id uint64) chan Answer {
 	l.mu.Lock()
 	defer l.mu.Unlock()

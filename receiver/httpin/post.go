@@ -28,7 +28,8 @@ type Post struct {
 	RecordKey []byte
 	// Values has at least one item.
 	Values [][]byte
-	// Keyed says that the client gave an idempotency key. Only then Key and Digest are set.
+	// Keyed says that the client gave an idempotency key. Key and Digest are set only in that
+	// case.
 	Keyed  bool
 	Key    record.PostKey
 	Digest uint64

@@ -21,7 +21,7 @@ type Cluster interface {
 	Leader(lane uint32) (local *Writer, node string)
 	// Dial opens a stream to the node's [Router.Serve].
 	Dial(ctx context.Context, node string) (net.Conn, error)
-	// Stopping tells that this node is being stopped.
+	// Stopping reports whether this node is being stopped.
 	Stopping() bool
 }
 
@@ -66,8 +66,9 @@ func (r *Router) Close() {
 	r.readers.Wait()
 }
 
-// Send stores a post, on whichever node. It waits for an election, and repeats an attempt only if
-// that cannot store the post twice. It returns soon after ctx ends, and within AnswerTimeout.
+// Send stores a post through the lane's leader, which may be another node. It waits for an
+// election, and repeats an attempt only if that cannot store the post twice. It returns soon after
+// ctx ends, and within AnswerTimeout.
 func (r *Router) Send(ctx context.Context, p *Post) Answer {
 	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
 	defer cancel()

@@ -17,8 +17,8 @@ const (
 	maxBlockPosts = 512
 	// recordOverhead estimates what a record takes in a block beyond its key and value.
 	recordOverhead = 8
-	// appendPatience bounds one wait for the log. The posts are then admitted anew, so that their
-	// clients hear of a log that has filled up meanwhile.
+	// appendPatience bounds one wait for the log. The posts then go through admit again, so that
+	// their clients learn if the log has filled up meanwhile.
 	appendPatience = time.Second
 )
 
@@ -101,8 +101,8 @@ func (w *Writer) seal(posts []*waiter, posted *record.Posted) (block []byte, nex
 	return block, next
 }
 
-// locate learns the next offset of a post's topic, and gives a new topic its position. It returns
-// false with the answer if the topic cannot take the post.
+// locate learns the next offset of a post's topic, and gives a new topic its position. If the
+// topic cannot take the post, it returns false and the answer for the client.
 func (w *Writer) locate(ctx context.Context, q *waiter) (Answer, bool) {
 	topic, partition := record.LogTopic(q.Receiver, q.Topic), int32(w.cfg.Lane)
 	if _, known := w.next[topic]; known {

@@ -34,7 +34,7 @@ func formatOf(named, contentType string) (string, *refusal) {
 	}
 	media, _, _ := mime.ParseMediaType(contentType)
 	switch media {
-	// curl sends the last type unless it is told another.
+	// curl sends the last of these types by default.
 	case "application/x-ndjson", "application/ndjson", "application/jsonl", "application/x-jsonlines",
 		"application/jsonlines", "text/plain", "text/csv", "application/x-www-form-urlencoded":
 		return formatLines, nil

@@ -42,7 +42,7 @@ const (
 type Writer struct {
 	cfg WriterConfig
 	log Log
-	// The key clock showed clockBase at began.
+	// clockBase is the reading of the key clock at the time began.
 	began     time.Time
 	clockBase int64
 	wake      chan struct{}
@@ -134,8 +134,8 @@ func (w *Writer) leadLost() Answer {
 
 func (w *Writer) notLeading() Answer { return noLeader(w.cfg.Lane) }
 
-// tooSlow answers a post whose time ended in the queue. A post with a key may be a repeat, and
-// the log may have its original or may still get it.
+// tooSlow answers a post that timed out in the queue. A post with a key may be a repeat, and the
+// log may have its original or may still get it.
 func (w *Writer) tooSlow(q *waiter) Answer {
 	if q.Keyed {
 		return w.unconfirmed()

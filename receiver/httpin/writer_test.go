@@ -17,7 +17,8 @@ import (
 	"forebay/replicate/state"
 )
 
-// everywhere runs a test in virtual time: with posts at the leader, and with forwarded posts.
+// everywhere runs a test twice in virtual time. One run posts at the leader, and the other posts
+// at a node that forwards.
 func everywhere(t *testing.T, test func(t *testing.T, r *rig, node string)) {
 	for _, node := range []string{"leader", "entry"} {
 		t.Run(node, func(t *testing.T) {
@@ -66,7 +67,7 @@ func TestAFailOverLosesAndRepeatsNothing(t *testing.T) {
 			r.log.endOldest(committed, record.ErrLeadLost)
 			r.log.hurry()
 			r.elect("heir")
-			r.want(plain, Unknown, 0) // and it is not tried again
+			r.want(plain, Unknown, 0) // a post without a key is not retried
 			if committed {
 				r.want(keyed, Repeated, 0)
 				r.has("a", "b")
@@ -247,7 +248,8 @@ func TestANewTopicBeginsAtTheFloor(t *testing.T) {
 	})
 }
 
-// Logs hold the hashes, and nodes of other releases read the frames.
+// The hashes must not change because logs store them. The frames must not change because nodes of
+// other releases read them.
 func TestTheHashesAndFramesNeverChange(t *testing.T) {
 	p := post("order-1001", "a", "b")
 	frames := slices.Concat(postFrame(request{1, p.lane(3), time.Second, p}), answerFrame(1, Answer{Repeated, 2, 3, time.Second, "why"}))

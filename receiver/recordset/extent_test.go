@@ -9,8 +9,9 @@ import (
 	"forebay/internal/record"
 )
 
-// TestAnExtentPassesNoOtherBatch, whichever bit is wrong. The first record is damaged too, so that
-// the checksum also fails when the bit is outside of it.
+// TestAnExtentPassesNoOtherBatch flips each bit of a batch's header in turn. The extent must never
+// reach into the next batch. The first record is damaged too, so the checksum fails even if it
+// does not cover the flipped bit.
 func TestAnExtentPassesNoOtherBatch(t *testing.T) {
 	t.Parallel()
 	good := batch(t, 10, 0, kgo.CodecNone, 0, record.Record{Offset: 10}, record.Record{Offset: 11}, record.Record{Offset: 12})

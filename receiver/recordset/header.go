@@ -109,7 +109,8 @@ func Next(set []byte) (Header, error) {
 			h.First, h.Records, h.Last)
 	}
 	if !h.dense() {
-		// Compaction or damage. Callers fetch on from Last, so they need to know which.
+		// The cause is compaction or damage. Callers continue after Last, so they need to know
+		// which.
 		return h, h.Check(set)
 	}
 	return h, nil

@@ -17,7 +17,8 @@ import (
 	"forebay/internal/record"
 )
 
-// allocatedBy counts for the whole process, so its test cannot be parallel.
+// allocatedBy returns the bytes allocated while f runs. It counts the whole process, so a test
+// that uses it cannot be parallel.
 func allocatedBy(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -106,8 +107,8 @@ func TestMeasureGivesTheLeastLimit(t *testing.T) {
 	}
 }
 
-// FuzzOldFormats reads arbitrary messages inside a compressed one. What the reader accepts,
-// franz-go must read alike.
+// FuzzOldFormats reads arbitrary messages inside a compressed one. If the reader accepts an input,
+// franz-go must read the same records from it.
 func FuzzOldFormats(f *testing.F) {
 	for magic := range int8(2) {
 		inner := slices.Concat(oldMessage(magic, 0, 0, nil, []byte{}), oldMessage(magic, 2, 0, []byte("k"), nil))

@@ -46,7 +46,7 @@ func (f *fields) fixed(n int) int64 {
 	return int64(binary.BigEndian.Uint64(b[:]))
 }
 
-// take is bytes for a length that is already read.
+// take is like the method bytes, but the caller has already read the length.
 func (f *fields) take(n int) []byte {
 	from := f.b
 	if n < 0 {

@@ -35,7 +35,7 @@ func batch(tb testing.TB, first int64, firstTime int64, codec kgo.CompressionCod
 			k.Headers = append(k.Headers, kmsg.Header{Key: string(h.Key), Value: h.Value})
 		}
 		body := k.AppendTo(nil)
-		_, n := binary.Varint(body) // its length, which was not known
+		_, n := binary.Varint(body) // the length field, which is still a placeholder
 		records = append(kbin.AppendVarint(records, int32(len(body)-n)), body[n:]...)
 		most = max(most, r.Timestamp)
 	}
@@ -84,7 +84,7 @@ func pack(tb testing.TB, codec kgo.CompressionCodecType, src []byte) []byte {
 	return out.Bytes()
 }
 
-// all reads a record set to its end, as a copy.
+// all reads a record set to its end, and returns copies of the records.
 func all(tb testing.TB, set []byte, limit int) []record.Record {
 	tb.Helper()
 	var out []record.Record
@@ -141,7 +141,8 @@ func TestEveryRecordIsReadAsItWasWritten(t *testing.T) {
 	}
 }
 
-// TestTheTimeOfAppendingIsThatOfAll records of a batch.
+// TestTheTimeOfAppendingIsThatOfAll: with log append time, all records of a batch have the same
+// timestamp.
 func TestTheTimeOfAppendingIsThatOfAll(t *testing.T) {
 	got := all(t, batch(t, 0, 5, kgo.CodecNone, appendTimeBit, record.Record{Offset: 0, Timestamp: 5}, record.Record{Offset: 1, Timestamp: 9}), 1)
 	if len(got) != 2 || got[0].Timestamp != 9 || got[1].Timestamp != 9 {
@@ -181,7 +182,7 @@ func TestWhatUnpacksToTooMuchIsRefused(t *testing.T) {
 	}
 }
 
-// TestBlocksOfTheJVM: its producers frame snappy in blocks.
+// TestBlocksOfTheJVM: JVM producers split snappy data into framed blocks.
 func TestBlocksOfTheJVM(t *testing.T) {
 	src := bytes.Repeat([]byte("0123456789abcdef"), 20_000)
 	packed := xerial.Encode(nil, src)
@@ -193,7 +194,7 @@ func TestBlocksOfTheJVM(t *testing.T) {
 	}
 }
 
-// TestDamageIsFound at every byte of a batch that its checksum covers.
+// TestDamageIsFound damages each byte of a batch that the checksum covers.
 func TestDamageIsFound(t *testing.T) {
 	set := batch(t, 0, 0, kgo.CodecNone, 0, record.Record{Offset: 0, Value: []byte("hello")}, record.Record{Offset: 1, Value: []byte("world")})
 	for i := range set {
@@ -214,7 +215,7 @@ func TestDamageIsFound(t *testing.T) {
 	}
 }
 
-// TestOldFormats are those of topics from before Kafka 0.11.
+// TestOldFormats reads the message formats from before Kafka 0.11.
 func TestOldFormats(t *testing.T) {
 	message := func(offset, ts int64, attributes int8, value []byte) []byte {
 		m := kmsg.MessageV1{Offset: offset, Magic: 1, Attributes: attributes, Timestamp: ts, Value: value}
