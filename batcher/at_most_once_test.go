@@ -68,8 +68,8 @@ func TestAtMostOnceLosesNothingBeforeItSettled(t *testing.T) {
 	})
 }
 
-// The done of an at-most-once batch outlasts the attempt. Otherwise a done that succeeded late
-// would lose the batch silently.
+// With at-most-once, the batcher waits for the done entry even after the attempt's timeout.
+// Otherwise an entry that succeeded late would lose the batch silently.
 func TestAtMostOnceKnowsWhetherItsDoneWasTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, sink, first := newFakeLog("a"), newFakeSink(), true

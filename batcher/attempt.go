@@ -142,8 +142,8 @@ func (a *attempt) permit(ctx context.Context, refused []record.Refusal) error {
 		return a.w.log.Verify(ctx)
 	}
 	if !a.done {
-		// The done ignores the attempt's timeout. It must be known whether the cursor has moved
-		// before the batch is written or given up.
+		// The done entry ignores the attempt's timeout. The batcher must know whether the cursor
+		// has moved before the batch is written or given up.
 		if err := a.w.appendDone(a.term, a.job); err != nil {
 			return err
 		}

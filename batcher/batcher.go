@@ -97,9 +97,9 @@ func (b *Batcher) Run(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// Drain stops new cuts and new attempts. It waits for those under way, including their dones. Run
-// then returns nil. If ctx ends first, the error names the busy sinks, and the caller must end the
-// context of Run.
+// Drain stops new cuts and new attempts. It waits for those under way, including their done
+// entries. Run then returns nil. If ctx ends first, the error names the busy sinks, and the caller
+// must end the context of Run.
 //
 // Drain makes no last cut. The open batch stays in the log for the next term.
 func (b *Batcher) Drain(ctx context.Context) error {

@@ -68,7 +68,7 @@ func (g *workerGroup) start(w *worker) {
 	})
 }
 
-// sinks returns the workers of the moment.
+// sinks returns the current workers.
 func (b *Batcher) sinks() []*worker {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -126,7 +126,7 @@ func (b *Batcher) Remove(ctx context.Context, name string) error {
 	return nil
 }
 
-// without returns a copy of the workers. The caller holds mu.
+// without returns a copy of the list of workers, without the named one. The caller holds mu.
 func (b *Batcher) without(name string) []*worker {
 	return slices.DeleteFunc(slices.Clone(b.workers), func(w *worker) bool { return w.cfg.Name == name })
 }

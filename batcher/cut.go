@@ -91,7 +91,7 @@ type cutter struct {
 	b        *Batcher
 	log      cutterLog
 	schedule schedule
-	limits   *Cuts // that schedule was made from; nil at first
+	limits   *Cuts // the limits that schedule was built from; nil at first
 	start    time.Time
 	timer    *time.Timer
 }
@@ -102,7 +102,7 @@ func (b *Batcher) newCutter() *cutter {
 	return &cutter{b: b, log: b.log, start: time.Now(), timer: timer}
 }
 
-// followLimits makes the schedule anew if the limits have changed.
+// followLimits rebuilds the schedule if the limits have changed.
 func (c *cutter) followLimits() {
 	now := c.b.limits.Load()
 	if now == c.limits {

@@ -86,13 +86,13 @@ func (w *worker) conclude(ctx context.Context, a *attempt, err error) error {
 	return w.advance(ctx)
 }
 
-// finish takes the outcome of an attempt at the cursor. After a success it appends the done. A
-// sink that was removed gives neither a delivery nor an error.
+// finish takes the outcome of an attempt at the cursor. After a success it appends the done entry.
+// It returns false and nil if the sink was removed.
 func (w *worker) finish(ctx context.Context, a *attempt, outcome error) (delivered bool, err error) {
 	err = outcome
 	if err == nil && !a.done {
-		// The end of ctx is the end of the lead, so a done could only be refused. The next
-		// leader delivers the batch again.
+		// ctx ends when the lead is lost, so the log would refuse a done entry. The next leader
+		// delivers the batch again.
 		if ctx.Err() != nil {
 			return false, context.Cause(ctx)
 		}
@@ -115,8 +115,8 @@ func (w *worker) finish(ctx context.Context, a *attempt, outcome error) (deliver
 	return true, nil
 }
 
-// appendDone appends the done, and retries for as long as the term lasts. A slow log is no reason
-// to deliver the batch again.
+// appendDone appends the done entry, and retries for as long as the term lasts. A slow log is no
+// reason to deliver the batch again.
 func (w *worker) appendDone(ctx context.Context, j *job) error {
 	for failures := 1; ; failures++ {
 		err := w.log.Done(ctx, record.Done{
@@ -171,7 +171,7 @@ func (w *worker) reportDelivered(a *attempt) {
 		"batch", j.id.String(), "records", records, "attempts", j.attempts)
 }
 
-// reportLost reports a batch that an at-most-once sink failed to write after its done.
+// reportLost reports a batch that an at-most-once sink failed to write after its done entry.
 func (w *worker) reportLost(j *job, err error) {
 	w.metrics.lost.Inc()
 	w.logger.Error("batch lost: the at-most-once sink failed after the cursor had moved",

@@ -48,7 +48,7 @@ func TestADestinationThatWentAwayIsOpenedAgain(t *testing.T) {
 		l.batch("t", 2)
 		sink.write = func(_ context.Context, n int) error {
 			if n == 2 {
-				l.set("a", func(s *record.SinkState) { s.Cursor = 1 }) // as an opening does
+				l.set("a", func(s *record.SinkState) { s.Cursor = 1 }) // as Open may do
 				return errAway
 			}
 			return nil

@@ -12,8 +12,9 @@ import (
 	"forebay/internal/retry"
 )
 
-// cursorLog shows exclusions only at the cursor, as the real log does. left has those of batches
-// that come again after a set-back.
+// cursorLog reports exclusions only for the batch at the cursor. left holds the exclusions of
+// batches that are delivered again after the cursor was set back. The real log also reports those
+// before the cursor reaches them.
 type cursorLog struct {
 	*fakeLog
 	left map[uint64][]record.RecordID
@@ -60,7 +61,8 @@ func taking(d time.Duration) step {
 	return func(ctx context.Context, _ uint64, _ int) error { return retry.Sleep(ctx, d) }
 }
 
-// at makes the n-th attempt at a batch do special instead of usual, which may be nil.
+// at returns a step that runs special in the n-th attempt at batch seq. All other attempts run
+// usual, which may be nil.
 func at(seq uint64, n int, special, usual step) step {
 	return func(ctx context.Context, s uint64, m int) error {
 		if s == seq && m == n {

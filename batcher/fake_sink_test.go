@@ -17,8 +17,8 @@ type try struct {
 	At      time.Duration // since the sink was made
 }
 
-// fakeSink makes batches durable in memory, in the order of the contract: read,
-// settle, write. Hooks are called with the number of the try, from 1; nil is none.
+// fakeSink makes batches durable in memory, in the order of the contract: read, settle, write.
+// Hooks are called with the number of the try, counted from 1. A hook may be nil.
 type fakeSink struct {
 	before  func(ctx context.Context, n int) error // before reading
 	refuse  func(rec *record.Record) string        // a reason, or ""
@@ -31,7 +31,7 @@ type fakeSink struct {
 	busy           bool
 	open           bool
 	opens, closes  int
-	nexts          []uint64 // what Open was told
+	nexts          []uint64 // the argument next of each Open
 	tries          []try
 	durable        []try
 	settleErrs     []error

@@ -16,8 +16,8 @@ import (
 	"forebay/internal/record"
 )
 
-// fakeLog is a lane in memory. Faults are set through the on… hooks, which are
-// called without its lock and before anything happens.
+// fakeLog is a lane in memory. Tests inject faults through the on… hooks. A hook runs without the
+// lock, before its operation has any effect.
 type fakeLog struct {
 	onVerify      func(context.Context) error
 	onCut, onDone func() error
@@ -64,7 +64,7 @@ func (l *fakeLog) changeLocked() {
 	l.changed = make(chan struct{})
 }
 
-// accept puts records of the given offsets of topic/0 into the open batch.
+// accept puts records of the given offsets in the topic's partition 0 into the open batch.
 func (l *fakeLog) accept(topic string, offsets ...int64) {
 	defer l.lock()()
 	for _, o := range offsets {
@@ -258,7 +258,7 @@ func (l *fakeLog) Read(ctx context.Context, seq uint64, soFar record.ReadSoFar, 
 // fakePiece is how many records ReadOpen gives at a time.
 const fakePiece = 3
 
-// ReadOpen counts records where a log counts entries.
+// ReadOpen counts its position in records. The real log counts it in entries.
 func (l *fakeLog) ReadOpen(ctx context.Context, seq uint64, soFar record.ReadSoFar, want func(string) bool, fn func(*record.Record) error) (record.ReadSoFar, error) {
 	l.mu.Lock()
 	l.calls++

@@ -22,7 +22,7 @@ func TestACutThatOthersMade(t *testing.T) {
 				l.accept("t", 1, 2)
 				pass(time.Second)
 				l.batch("t", 3)
-				l.accept("t", 2, 3) // of another history
+				l.accept("t", 2, 3) // the same offsets again, as after a rewind
 				pass(3 * time.Second)
 				first := try{Seq: 1, Offsets: []int64{1, 2, 3}, At: time.Second}
 				if d := cmp.Diff([]try{first}, sink.took()); d != "" {

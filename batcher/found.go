@@ -25,8 +25,8 @@ func (a *attempt) leavesOut(id record.RecordID) bool {
 	return excluded || leftOut
 }
 
-// lastRefusal goes by the attempt's own sets. The log of a deposed leader also shows the refusals
-// of its successor, and this attempt delivers those records.
+// lastRefusal uses the attempt's own exclusions, not the log's. The log of a deposed leader also
+// shows the refusals of its successor, and this attempt delivers those records.
 func (a *attempt) lastRefusal() uint64 {
 	count := len(a.excluded) + len(a.leftOut)
 	if count == 0 {
@@ -39,7 +39,8 @@ func (a *attempt) lastRefusal() uint64 {
 	return number
 }
 
-// found takes back the refusals that came after the attempt whose write is in the destination.
+// found is called when the destination already holds the write of an earlier attempt. It takes
+// back the refusals that were recorded after that attempt.
 func (a *attempt) found(_ context.Context, lastRefusal uint64) error {
 	name, seq := a.w.cfg.Name, a.info.ID.Seq
 	count, lastParked := int(lastRefusal>>parkedBits), lastRefusal&(1<<parkedBits-1)

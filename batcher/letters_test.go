@@ -38,7 +38,7 @@ func (l *fakeLog) LeftOutParked(sink string, seq uint64, leftOut func(record.Rec
 type letterLog struct {
 	*fakeLog
 	sendErr, unparkErr error
-	noDrops            int // if not 0, the refusals after so many are drops
+	noDrops            int // if not 0, refusals with a higher id are drops
 	sent               []string
 	unparked           []uint64
 }
@@ -142,7 +142,7 @@ func refusalsOf(offsets ...int64) (list []record.Refusal) {
 }
 
 // TestALateWriteUnparksWhatItHolds: HARD-CASES 47. The old leader refuses record 1. Its successor
-// parks records 2 and 3 and drops record 4. Only then does the old leader ask for its number.
+// parks records 2 and 3 and drops record 4. Only then does the old leader call LastRefusal.
 func TestALateWriteUnparksWhatItHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, said := &letterLog{fakeLog: newFakeLog("a"), noDrops: 3}, &transcript{}

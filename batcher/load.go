@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Load says how fast a sink works in this lane, and how much waits for it. Back-pressure follows
-// it. Records are counted as the intake counts them: all of a batch, also those that the sink
+// Load says how fast a sink works in this lane, and how much waits for it. It is the input of
+// back-pressure. Like the intake, it counts all records of a batch, including those that the sink
 // leaves out.
 type Load struct {
 	Sink string
@@ -23,7 +23,8 @@ type Load struct {
 	Next int64
 }
 
-// scannedBatches bounds the waiting batches that are counted. The rest are taken to be alike.
+// scannedBatches bounds the waiting batches that are counted. The rest are assumed to be of
+// similar size.
 const scannedBatches = 64
 
 // speedometer averages a sink's speed. Its owner's lock guards it.
@@ -93,7 +94,7 @@ func (w *worker) load() Load {
 	if l.Speed == 0 {
 		return l
 	}
-	// The sink has been at the first batch since its cut, or since the previous delivery.
+	// The sink has worked on the first batch since its cut, or since the previous delivery.
 	begun := time.Since(meter.last)
 	if sinceCut, known := w.b.cuts.since(status.Cursor.Seq, time.Now()); known {
 		begun = min(begun, sinceCut)

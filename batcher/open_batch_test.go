@@ -152,7 +152,8 @@ func TestAnOpenBatchIsGivenUp(t *testing.T) {
 	}
 }
 
-// TestASinkThatDoesNotWaitForTheCut: nothing is recorded for it, whatever it returns.
+// TestASinkThatDoesNotWaitForTheCut: the log gets no refusal or done entry before the cut,
+// whatever the sink returns.
 func TestASinkThatDoesNotWaitForTheCut(t *testing.T) {
 	for name, deliver := range map[string]func(context.Context, func(context.Context, []record.Refusal) error) error{
 		"says success": func(context.Context, func(context.Context, []record.Refusal) error) error { return nil },
@@ -218,7 +219,7 @@ func TestLeadLostWithAnOpenBatchEndsTheTerm(t *testing.T) {
 	})
 }
 
-// slowly is a sink that takes a time for each record.
+// slowly configures a sink that takes d for each record.
 func slowly(d time.Duration) SinkConfig {
 	cfg := custom(func(ctx context.Context, b record.Batch, settle func(context.Context, []record.Refusal) error) error {
 		err := b.Read(ctx, func(*record.Record) error {
@@ -257,7 +258,7 @@ func TestAStopDoesNotWaitForAnOpenBatch(t *testing.T) {
 	})
 }
 
-// TestASinkThatHangsWithABatchThatWasOpen: it does not show as idle after the cut.
+// TestASinkThatHangsWithABatchThatWasOpen: the sink does not show as idle after the cut.
 func TestASinkThatHangsWithABatchThatWasOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newFakeLog("a")
@@ -309,8 +310,8 @@ func TestAPanicWhileAnOpenBatchIsGivenUpStopsTheSink(t *testing.T) {
 	})
 }
 
-// TestAStopThatWaitsForTheLogBlamesNoSink: the batch is delivered, and the log is slow to take the
-// done.
+// TestAStopThatWaitsForTheLogBlamesNoSink: the batch is delivered, and the log is slow to store
+// the done entry.
 func TestAStopThatWaitsForTheLogBlamesNoSink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, sink := newFakeLog("a"), newFakeSink()

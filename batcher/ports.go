@@ -49,7 +49,7 @@ type CutLog interface {
 	Held() (reason string, changed <-chan struct{})
 }
 
-// CursorLog keeps the sinks' cursors. A sink's dones must come in the order of its batches.
+// CursorLog keeps the sinks' cursors. A sink's done entries must come in the order of its batches.
 type CursorLog interface {
 	// Sink returns a sink's durable state, or false if the log does not know the sink.
 	Sink(name string) (record.SinkState, bool)
@@ -72,11 +72,11 @@ type RefusalLog interface {
 }
 
 // LetterLog passes refused records on, and takes refusals back. Its writes return when they are
-// durable. A Send must come before the done of its batch.
+// durable. A Send must come before the done entry of its batch.
 type LetterLog interface {
-	// Send is Refuse for records that go to the sink to. The entry that leaves a record out also
-	// puts it into a later batch for that sink. The error wraps record.ErrTooNew while a node
-	// cannot read that entry.
+	// Send is like Refuse, but passes the records on to the sink named by to. The entry
+	// that leaves a record out also puts it into a later batch for that sink. The error wraps
+	// record.ErrTooNew while a node cannot read that entry.
 	Send(ctx context.Context, sink string, seq uint64, to string, refusals []record.Refusal) error
 	// LeftOutParked lists the ids of the parked records that a sink has refused in a batch, and
 	// that leftOut accepts. A later refusal has a higher id. leftOut must not call the log.

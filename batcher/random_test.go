@@ -15,7 +15,7 @@ import (
 	"forebay/internal/record"
 )
 
-// dice gives random faults that depend on a seed alone, one at a time.
+// dice draws random faults, one at a time. They depend only on a seed.
 type dice struct {
 	mu  sync.Mutex
 	rng *rand.Rand

@@ -16,8 +16,8 @@ import (
 )
 
 // TestRandomWindows mixes concurrency, speculation and a rate with random delays, failures,
-// refusals, pauses and ends of terms. Each record must be delivered or parked, once, and the dones
-// must come in order.
+// refusals, pauses and ends of terms. Each record must be delivered or parked, once, and the done
+// entries must come in order.
 func TestRandomWindows(t *testing.T) {
 	for seed := range uint64(200) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -61,8 +61,9 @@ func (p *pacer) book(now time.Time, records int64) booking {
 	return booking{p.bookings, records}
 }
 
-// correct replaces a booking with what the attempt was given from readAt on. So an attempt that
-// found the destination down costs nothing. Time is given back only if no later batch has begun.
+// correct replaces a booking with the number of records that the attempt really read. So an
+// attempt that found the destination down costs nothing. Time is given back only if no later batch
+// has begun. readAt is when the read began.
 func (p *pacer) correct(b booking, given int64, readAt time.Time, rate float64) {
 	if given > 0 {
 		p.spent = later(p.spent, readAt.Add(-readGrace))

@@ -104,7 +104,7 @@ func TestCrashBetweenRefuseAndDurable(t *testing.T) {
 		expect(t, "refused", l.refused, []string{"a 1 false [1 3]"})
 		expect(t, "cursor", l.cursor("a"), 1)
 
-		again := newFakeSink() // the mapping was mended: it refuses nothing
+		again := newFakeSink() // the mapping was fixed, so it refuses nothing
 		next := again.config("a")
 		r := run(t, testConfig(next), l)
 		expect(t, "read by the second attempt", again.tried()[0].Offsets, []int64{2})
@@ -190,7 +190,7 @@ func TestFullParkingBlocks(t *testing.T) {
 	})
 }
 
-// However slow the log is to record a refusal, no attempt begins before it has.
+// The next attempt does not begin until the log has recorded the refusal, however long that takes.
 func TestRefuseOutlastsTheAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, sink, cfg := refusing(Park)

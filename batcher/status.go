@@ -60,7 +60,7 @@ type SinkStatus struct {
 const (
 	// StateDone is a batch that the sink has.
 	StateDone State = "done"
-	// StateLost is a batch that an at-most-once sink failed to write after its done.
+	// StateLost is a batch that an at-most-once sink failed to write after its done entry.
 	StateLost State = "lost"
 )
 

@@ -53,7 +53,8 @@ func TestADestinationIsWatchedWhileTheBatchGrows(t *testing.T) {
 	}
 }
 
-// An operator pauses a sink to work on its destination. The check comes right after the pause.
+// An operator pauses a sink to work on its destination. The destination is not checked during the
+// pause, but right after it ends.
 func TestAPausedDestinationIsLeftAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, sink, r := watching(t, false)

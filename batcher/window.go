@@ -10,8 +10,8 @@ import (
 )
 
 // window delivers to a sink that has Concurrency, Speculation or MaxRate. It holds consecutive
-// batches, from the cursor on. Each attempt has a goroutine. All decisions, the dones and the
-// calls of Advanced are made on the worker's goroutine, which owns every field.
+// batches, from the cursor on. Each attempt has a goroutine. All decisions, the done entries and
+// the calls of Advanced are made on the worker's goroutine, which owns every field.
 //
 // Only the first batch may pass settle; see gate.go. So the log and the destination see the same
 // steps in the same order as with one batch at a time.
@@ -149,8 +149,8 @@ func (win *window) width() int {
 	return win.w.cfg.Concurrency
 }
 
-// isNext reports whether the sink needs seq after the slots. Numbers can be skipped, and only
-// the cursor tells where they go on.
+// isNext reports whether the sink needs seq after the slots. Numbers can be skipped, and only the
+// cursor shows the next one.
 func (win *window) isNext(seq uint64) bool {
 	if len(win.slots) == 0 {
 		return win.atCursor(seq)

@@ -13,7 +13,8 @@ import (
 	"forebay/internal/record"
 )
 
-// runCounted is run with metrics. has expects a series of sink a to have a value.
+// runCounted is like run, with metrics. The returned function has checks the value of one metric
+// of sink a.
 func runCounted(t *testing.T, cfg Config, l Log) (r *bench, has func(metric, value string)) {
 	t.Helper()
 	reg := prometheus.NewPedanticRegistry()
@@ -132,7 +133,7 @@ func TestParkedRecordsStayOutAfterASetBack(t *testing.T) {
 	})
 }
 
-// skippingLog has given up the number 3.
+// skippingLog has skipped batch number 3.
 type skippingLog struct{ cursorLog }
 
 func (l skippingLog) Batch(seq uint64) (record.BatchInfo, bool) {

@@ -21,8 +21,8 @@ type workerLog interface {
 	CursorLog
 }
 
-// worker delivers batches to one sink. Only its goroutine calls the sink, and the goroutines of
-// its window. Other goroutines may use calling, resumed, and the fields that mu guards.
+// worker delivers batches to one sink. Only its own goroutine and those of its window call the
+// sink. Other goroutines may use calling, resumed, and the fields that mu guards.
 type worker struct {
 	b       *Batcher
 	cfg     SinkConfig
