@@ -63,7 +63,7 @@ func TestAmend(t *testing.T) {
 		hurt        func(t *testing.T, dir string, segs []string)
 		first, last uint64
 		append      int
-		runs        []repair.Run // that Verify finds before
+		runs        []repair.Run // the runs that Verify finds before the repair
 	}{
 		"cut within a segment":   {func(t *testing.T, _ string, s []string) { flip(t, s[3], 2*frame+200) }, 1, 38, 0, []repair.Run{{1, 38}, {40, 120}}},
 		"cut and append":         {func(t *testing.T, _ string, s []string) { flip(t, s[3], 2*frame+200) }, 1, 38, 3, nil},
@@ -136,7 +136,7 @@ func sameRuns(a, b []repair.Run) bool {
 	return true
 }
 
-// otherEntries puts whole entries, which are not those that were sealed, into a segment.
+// otherEntries overwrites a segment with valid entries that differ from the sealed ones.
 func otherEntries(t *testing.T, path string) {
 	t.Helper()
 	var b []byte
@@ -150,7 +150,7 @@ func otherEntries(t *testing.T, path string) {
 	logtest.PutFile(t, path, b)
 }
 
-// contents are the bytes of all files that are the log's.
+// contents returns the bytes of the log's segments, manifest and mark, by relative path.
 func contents(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
@@ -329,7 +329,8 @@ func crashPoints(t *testing.T, hurt func(*testing.T, string), change func(*repai
 				break
 			}
 		}
-		// All is as it was, or all is done, but for the last sync.
+		// If no swap is pending, the log is unchanged or the repair lacks only its last sync. An
+		// unchanged log must still be repairable.
 		if !begun && !ended && cmp.Equal(before, contents(t, cfg.Dir)) {
 			if h := quickHold(t, cfg.Dir); change(h) != nil {
 				t.Fatalf("stop %d: not possible any more", stop)
@@ -344,7 +345,7 @@ func crashPoints(t *testing.T, hurt func(*testing.T, string), change func(*repai
 				b, _ := os.ReadFile(filepath.Join(path, rel))
 				found = found || string(b) == want
 			}
-			if !found && rel != logfile.MarkName { // an open writes the mark anew
+			if !found && rel != logfile.MarkName { // Open rewrites the mark
 				t.Fatalf("stop %d: what %s was is nowhere", stop, rel)
 			}
 		}

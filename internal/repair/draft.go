@@ -135,7 +135,8 @@ func (d *draft) endUnreadable() bool {
 	return d.unreadableEnd > known
 }
 
-// lacking lists the missing entries of frames, which are the draft's or a candidate for them.
+// lacking lists the missing entries in frames. That is either d.frames or a candidate to replace
+// it.
 func (d *draft) lacking(frames []frameRef) []Run {
 	var runs []Run
 	for i, ref := range frames {

@@ -6,7 +6,8 @@ import (
 	"forebay/internal/logfile"
 )
 
-// What the tests need of the inside. They are in package repair_test because they import wal.
+// This file exposes internals to the tests. The tests are in package repair_test because they
+// import wal.
 
 const (
 	ExportMagic    = exportMagic

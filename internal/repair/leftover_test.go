@@ -15,7 +15,7 @@ import (
 	"forebay/internal/system"
 )
 
-// badInode is a disk on which one file cannot be removed. With shut, even stat fails for it.
+// badInode is a disk on which one file cannot be removed. If shut is set, even stat fails for it.
 type badInode struct {
 	logtest.QuickFiles
 	name string
@@ -50,8 +50,9 @@ type badEntry struct {
 
 func (e badEntry) Info() (fs.FileInfo, error) { return nil, e.of.err() }
 
-// TestALeftoverWithABadInode: a leftover that only cannot be removed stays. If stat fails for it,
-// the library cannot list the directory. That is damage, and is found before anything is changed.
+// TestALeftoverWithABadInode: a leftover file stays if it cannot be removed. If stat fails for it
+// too, the library cannot list the directory. That is damage, and is found before anything is
+// changed.
 func TestALeftoverWithABadInode(t *testing.T) {
 	t.Parallel()
 	whole, from, leftovers := withLeftovers(t)

@@ -26,8 +26,8 @@ type Lost struct {
 	KnownCRC uint32
 	// Bytes is 0 if the whole run is lost. Otherwise the log has lost that many bytes at its end,
 	// and the run is the most that they can have held. Entries up to Sure are lost in any case. A
-	// later entry is lost only if the entries before it in the run take fewer than Bytes.
-	// The name Sure is released through package wal, and so stays.
+	// later entry is lost only if the entries before it in the run take fewer than Bytes. Sure
+	// keeps its name because it is part of the released API of package wal.
 	Bytes int64
 	Sure  uint64
 }
@@ -78,7 +78,7 @@ type Mended struct {
 	Quarantine string
 }
 
-// ErrNoEnd says that neither the log nor a leader tells where the log ended. The end is
+// ErrNoEnd says that neither the log nor a leader knows where the log ended. The end is
 // unreadable, or it is damaged and the mark is lost. Trying again later may help.
 var ErrNoEnd = errors.New("the end of the log cannot be read, or is damaged and its mark is lost, " +
 	"and no leader tells where it ended")
@@ -162,7 +162,7 @@ func (m *mender) inferBounds() error {
 			s.Mark, s.Synced = mark, mark.Index
 		}
 	}
-	if mark.Epoch > c.Epoch { // an old manifest came back
+	if mark.Epoch > c.Epoch { // an old manifest was restored
 		s.Mark, s.Synced = mark, max(s.Synced, mark.Index)
 	}
 	if c.First > snap+1 { // the snapshot before the log's beginning is lost

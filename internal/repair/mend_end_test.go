@@ -76,8 +76,7 @@ func TestMendAnEndThatWasNeverCommitted(t *testing.T) {
 	}
 }
 
-// wantFollows lets a mended log follow a leader with Raft's rules, and holds it against the
-// leader's.
+// wantFollows lets a mended log follow a leader by Raft's rules. Then it compares the two logs.
 func wantFollows(t *testing.T, cfg, leader wal.Config) {
 	t.Helper()
 	cfg.SnapshotIndex, cfg.SnapshotTerm = 100, 1
@@ -91,7 +90,7 @@ func wantFollows(t *testing.T, cfg, leader wal.Config) {
 	}
 	end, _ := from.LastIndex()
 	last, _ := l.LastIndex()
-	// The leader goes back until an entry is the same: then all before it must be.
+	// The leader searches backwards for a matching entry. All earlier entries must then match too.
 	match := min(last, end)
 	for get(l, match).Term != get(from, match).Term {
 		match--
@@ -145,7 +144,8 @@ func TestMendWithoutALeader(t *testing.T) {
 	})
 }
 
-// TestMendABeginningThatOthersHaveReleased: nobody has it any more, and nobody needs it.
+// TestMendABeginningThatOthersHaveReleased: no node has the damaged first entries any more, and no
+// node needs them.
 func TestMendABeginningThatOthersHaveReleased(t *testing.T) {
 	t.Parallel()
 	frame := int(logfile.DiskSize(300))
@@ -177,7 +177,7 @@ func TestMendABeginningThatOthersHaveReleased(t *testing.T) {
 	}
 }
 
-// TestMendUpToASnapshotTakenHere: an old copy of the directory came back, with a newer snapshot
+// TestMendUpToASnapshotTakenHere: an old copy of the directory was restored, with a newer snapshot
 // beside it.
 func TestMendUpToASnapshotTakenHere(t *testing.T) {
 	t.Parallel()
@@ -274,7 +274,7 @@ func TestMendWhateverIsDamaged(t *testing.T) {
 		l, err := wal.Open(cfg)
 		var damage *logfile.CorruptError
 		if err == nil {
-			logtest.MustClose(t, l) // a torn tail, or a mark in the slot that is older
+			logtest.MustClose(t, l) // the damage is a torn tail, or hit the mark's older slot
 			continue
 		}
 		if !errors.As(err, &damage) {

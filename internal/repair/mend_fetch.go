@@ -21,7 +21,7 @@ func (m *segmentMender) ask(d *draft, frames []frameRef, n int) error {
 	m.exports[x] = n
 	for _, run := range lost {
 		first := run.First
-		if first < d.first || !frames[first-d.first].missing() { // it begins with the entry before
+		if first < d.first || !frames[first-d.first].missing() { // the log has the first entry
 			if first++; !m.previousAgrees(d, frames, x, first) {
 				continue
 			}
@@ -37,8 +37,8 @@ func (m *segmentMender) ask(d *draft, frames []frameRef, n int) error {
 	return nil
 }
 
-// previousAgrees reports whether a source has shown the same entry before index as this log has.
-// Otherwise entry index must not be put in, because Raft would take all earlier entries for equal.
+// previousAgrees reports whether a source and this log agree on the entry before index. If not,
+// entry index must not be put in, because Raft would assume that all earlier entries match.
 func (m *segmentMender) previousAgrees(d *draft, frames []frameRef, x *Export, index uint64) bool {
 	own := m.previous(d, frames, index)
 	offered, ok := x.index[index-1]
@@ -61,8 +61,8 @@ func (m *segmentMender) previous(d *draft, frames []frameRef, index uint64) fram
 	return m.last
 }
 
-// matchesHeader reports whether an offered entry agrees with the header that is left of it, if
-// any.
+// matchesHeader reports whether an offered entry agrees with the damaged entry's header, if that
+// has survived.
 func (m *segmentMender) matchesHeader(d *draft, index uint64, offered frameRef) bool {
 	own, known := d.headers[index]
 	if !known || own.term == offered.term && (own.crc == offered.crc || index == 1) {

@@ -97,8 +97,9 @@ func (m *segmentMender) fill(d *draft) (bool, error) {
 	return len(m.out.Lacking) == 0, err
 }
 
-// askSources asks each source in turn for the entries that still lack. If the result contradicts
-// the log, it asks again in another order: the source that gave a wrong entry then gives less.
+// askSources asks each source in turn for the entries that are still missing. If the result
+// contradicts the log, it asks again in another order. A source that sent a wrong entry then comes
+// later, and supplies fewer entries.
 func (m *segmentMender) askSources(d *draft) error {
 	var frames []frameRef
 	for turn := range max(m.cfg.Sources, 1) {
@@ -152,8 +153,8 @@ func (m *segmentMender) resolveLacking(d *draft, frames []frameRef, lacking []Ru
 	return nil
 }
 
-// resolveDifferent handles a segment that committed entries complete, but that differs from its
-// seal or mark. The old entries were never committed, so the new ones stay. The log ends where
+// resolveDifferent handles a segment that differs from its seal or mark after committed entries
+// were put in. The old entries were never committed, so the new ones stay. The log ends where
 // terms would fall.
 func (m *segmentMender) resolveDifferent(d *draft, frames []frameRef) error {
 	var term uint64

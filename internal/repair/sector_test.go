@@ -62,8 +62,8 @@ func (f *sectorFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// TestOnlyABadSectorIsLost: the entries before and after it are read, and it is tried only a few
-// times.
+// TestOnlyABadSectorIsLost: the entries before and after it are read, and the sector is tried only
+// a few times.
 func TestOnlyABadSectorIsLost(t *testing.T) {
 	t.Parallel()
 	cfg := quickConfig(t)
@@ -129,7 +129,7 @@ func TestMendAnEndThatCannotBeRead(t *testing.T) {
 		mark []byte
 		// The leader's commit index (0: no leader), the entries put in, and the mended log's end.
 		committed, entries, last uint64
-		snapshot                 uint64 // taken here
+		snapshot                 uint64 // index of a snapshot that this node took
 	}{
 		"committed":             {old, 125, 2, 125, 0},
 		"in part":               {old, 124, 1, 124, 0},
@@ -170,7 +170,7 @@ func TestMendAnEndThatCannotBeRead(t *testing.T) {
 			}
 			done, err := h.Mend(t.Context(), m)
 			_ = h.Close()
-			// Each source also sends the entry before.
+			// Each source also sends the entry before the lost ones.
 			if most := int64(tc.entries+2) * logfile.DiskSize(300); given > most {
 				t.Errorf("%d bytes were fetched, and %d are enough", given, most)
 			}
@@ -188,7 +188,7 @@ func TestMendAnEndThatCannotBeRead(t *testing.T) {
 	}
 }
 
-// TestPatchAnEndThatCannotBeRead: the export must cover all lost bytes, because nothing else tells
+// TestPatchAnEndThatCannotBeRead: the export must cover all lost bytes, because nothing else shows
 // what was acknowledged.
 func TestPatchAnEndThatCannotBeRead(t *testing.T) {
 	t.Parallel()
@@ -222,7 +222,7 @@ func TestPatchAnEndThatCannotBeRead(t *testing.T) {
 	}
 }
 
-// linkless is a bad sector on a file system that knows no hard links.
+// linkless is a bad sector on a file system without hard links.
 type linkless struct{ badSector }
 
 func (*linkless) Link(string, string) error { return syscall.EPERM }
@@ -276,7 +276,7 @@ func TestATornTailBehindABadSector(t *testing.T) {
 		},
 	}
 	for name, run := range repairs {
-		// In the middle, and the last page that is full.
+		// The bad sector is a page in the middle, or the last full page.
 		for _, at := range []int64{logfile.PageSize, end/logfile.PageSize*logfile.PageSize - logfile.PageSize} {
 			for _, torn := range []int{20, 200} { // without a header, and with one
 				cfg := quickCopy(t, whole)
@@ -301,7 +301,7 @@ func TestATornTailBehindABadSector(t *testing.T) {
 	}
 }
 
-// TestPatchABadSectorAboveTheMark: the entries behind it are whole, and may have been
+// TestPatchABadSectorAboveTheMark: the entries after the sector are whole, and may have been
 // acknowledged. They stay.
 func TestPatchABadSectorAboveTheMark(t *testing.T) {
 	t.Parallel()
@@ -357,8 +357,9 @@ func TestPatchBehindAnOldMark(t *testing.T) {
 	wantWhole(t, cfg, 1, 125)
 }
 
-// TestPatchTrustsTheMarkInAWholeHeader: only the header of a later, damaged entry says that an
-// entry was synced. Open calls the log damaged for it, so the import must put the entry in.
+// TestPatchTrustsTheMarkInAWholeHeader: an entry is damaged, and so is the body of a later one.
+// Only the later entry's header shows that the first was synced. That makes Open report damage, so
+// the import must restore the first entry.
 func TestPatchTrustsTheMarkInAWholeHeader(t *testing.T) {
 	t.Parallel()
 	cfg := quickConfig(t)

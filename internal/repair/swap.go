@@ -137,7 +137,7 @@ func (h *Held) carryOut(sw *logfile.Swap) error {
 	return h.files.SyncDir(h.p.Dir)
 }
 
-// keepOld gives the file rel its name in the place, unless it has that name already.
+// keepOld gives the file rel a name in the quarantine directory place, unless it already has one.
 func (h *Held) keepOld(place, rel string) error {
 	kept := filepath.Join(place, rel)
 	if there, err := h.exists(kept); err != nil || there {
@@ -158,8 +158,8 @@ func (h *Held) keepOld(place, rel string) error {
 	return nil
 }
 
-// addName gives a file a second name, in the place of whatever has it. Where the file system
-// knows no links the other name gets a copy.
+// addName gives a file a second name, and replaces any file of that name. It makes a copy if the
+// file system has no hard links.
 func (h *Held) addName(rel, name string, copyWith copyFunc) error {
 	from, to, temporary := h.abs(rel), h.abs(name), h.abs(name)+logfile.TempSuffix
 	if err := h.remove(".", []string{name + logfile.TempSuffix}); err != nil {

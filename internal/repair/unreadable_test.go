@@ -17,7 +17,7 @@ import (
 	"forebay/internal/system"
 )
 
-// TestEachLookOfAReader fails each read of Entries, Verify and Scrub.
+// TestEachLookOfAReader makes each read of Entries, Verify and Scrub fail in turn.
 func TestEachLookOfAReader(t *testing.T) {
 	t.Parallel()
 	cfg := sampleLog(t)
@@ -63,8 +63,8 @@ func TestEachLookOfAReader(t *testing.T) {
 	})
 }
 
-// TestVisitSaysWhatItCouldNotLookAt: Visit skips damage, but returns an error of the system.
-// Otherwise a peer would take entries for lost that are only unavailable for a moment.
+// TestVisitSaysWhatItCouldNotLookAt: Visit skips damage, but returns system errors. Otherwise a
+// peer would treat entries as lost when they are only briefly unavailable.
 func TestVisitSaysWhatItCouldNotLookAt(t *testing.T) {
 	t.Parallel()
 	cfg := sampleLog(t)
@@ -134,15 +134,16 @@ func TestMendWhatCannotBeOpened(t *testing.T) {
 		if diff := cmp.Diff(before, logtest.Contents(t, cfg.Dir)); diff != "" {
 			t.Errorf("%s: something was changed: %s", file, diff)
 		}
-		// It is tried again each second, for as long as nobody leads.
+		// A failed Mend must leave no files behind, because it is retried every second while
+		// nobody leads.
 		if left, _ := filepath.Glob(filepath.Join(cfg.Dir, repair.QuarantineDir, "*")); len(left) > 0 {
 			t.Errorf("%s: left behind: %v", file, left)
 		}
 	}
 }
 
-// TestEachLookOfAMending: with too many open files, say, nothing is taken for lost, and all stays
-// as it was.
+// TestEachLookOfAMending makes each read of Mend fail in turn, with "too many open files". Mend
+// must not treat such an error as lost data, and must change nothing.
 func TestEachLookOfAMending(t *testing.T) {
 	t.Parallel()
 	whole := usualLog(t, 1)
@@ -158,7 +159,7 @@ func TestEachLookOfAMending(t *testing.T) {
 		done, err := h.Mend(t.Context(), mendFrom(125, source{dir: whole.Dir}))
 		_ = h.Close()
 		if _, begun := os.Stat(filepath.Join(cfg.Dir, logfile.SwapName)); begun == nil {
-			break // what follows is ended by the next one: TestMendAtEachCrashPoint
+			break // the next Mend finishes the swap; see TestMendAtEachCrashPoint
 		}
 		if files.Failed == "" || !errors.Is(err, syscall.EMFILE) {
 			t.Fatalf("look %d, at %q: %+v, %v", n, files.Failed, done, err)
@@ -229,7 +230,7 @@ func TestBackToBeforeARepair(t *testing.T) {
 	}
 }
 
-// takeBack puts what a repair took out over what is there, and removes its file.
+// takeBack copies the quarantined files back over the current ones, and removes the swap file.
 func takeBack(t *testing.T, dir string) {
 	t.Helper()
 	places, err := filepath.Glob(filepath.Join(dir, repair.QuarantineDir, "*"))

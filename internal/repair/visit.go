@@ -12,7 +12,7 @@ import (
 )
 
 // Visit passes the whole entries of a run to fn, in order, and skips the others. It returns fn's
-// error or one of the system. On a running log the entries are valid only if Unchanged returns nil
+// error or a system error. On a running log the entries are valid only if Unchanged returns nil
 // afterwards.
 func (r *Reader) Visit(run Run, fn func(*Entry) error) error {
 	return r.walk(run, false, func(h *logfile.Header, e *Entry) error { return fn(e) })

@@ -15,7 +15,8 @@ import (
 	"forebay/wal"
 )
 
-// dying is a listener whose connections break after so many bytes were sent, all together.
+// dying is a listener whose connections share a budget of bytes to send. They break when it is
+// used up.
 type dying struct {
 	net.Listener
 	left atomic.Int64
@@ -40,8 +41,8 @@ func (c *dyingConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestAPeerThatDiesInTheMiddle breaks the connection at many places of the answer: the next peer
-// gives it.
+// TestAPeerThatDiesInTheMiddle breaks the connection at many points of the answer. The next peer
+// must then supply the entries.
 func TestAPeerThatDiesInTheMiddle(t *testing.T) {
 	nodes := cluster(t, 3, 125)
 	home := nodes[0].cfg
@@ -69,7 +70,7 @@ func TestAPeerThatDiesInTheMiddle(t *testing.T) {
 	}
 }
 
-// TestAPeerThatLies gives entries that were never in this log, noise, or nothing.
+// TestAPeerThatLies: a peer sends entries that were never in this log, noise, or nothing.
 func TestAPeerThatLies(t *testing.T) {
 	other := logConfig(t.TempDir())
 	l := mustOpen(t, other)
@@ -116,7 +117,7 @@ func TestAPeerThatLies(t *testing.T) {
 	}
 }
 
-// TestAllThreeAreDamaged: all nodes lost power, and each lost other entries. No lane is open,
+// TestAllThreeAreDamaged: all nodes lost power, and each lost different entries. No lane is open,
 // nobody leads, and nothing is known to be committed. They repair one another.
 func TestAllThreeAreDamaged(t *testing.T) {
 	nodes := cluster(t, 3, 125)
@@ -131,7 +132,7 @@ func TestAllThreeAreDamaged(t *testing.T) {
 	for i := range nodes {
 		order := append(append([]*node{}, nodes[i:]...), nodes[:i]...)
 		cfg := mending(order, damageOf(t, order[0].cfg))
-		cfg.Patience = patience // another may be changing its files
+		cfg.Patience = patience // a peer may be swapping its own files
 		go func() {
 			_, err := Mend(t.Context(), cfg)
 			results <- err
@@ -147,8 +148,8 @@ func TestAllThreeAreDamaged(t *testing.T) {
 	}
 }
 
-// TestMendWaitsForALeader: only a leader can tell where the log ended, and without one the copy
-// must not be given up.
+// TestMendWaitsForALeader: only a leader knows where the log ended. While there is no leader, this
+// node's copy must not be given up.
 func TestMendWaitsForALeader(t *testing.T) {
 	nodes := cluster(t, 3, 125)
 	flip(t, nodes[0].cfg.Dir, 10, 4*frame+10)

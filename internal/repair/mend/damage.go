@@ -8,8 +8,8 @@ import (
 	"forebay/replicate"
 )
 
-// Classify tells which repair an error of a lane needs. log is damage that Mend can repair. beyond
-// is damage that needs a new copy of the lane. Both are false if the error is not damage.
+// Classify reports which repair an error of a lane needs. log is damage that Mend can repair.
+// beyond is damage that needs a new copy of the lane. Both are false if the error is not damage.
 func Classify(err error) (log, beyond bool) {
 	var corrupt *logfile.CorruptError
 	var different *DifferentError

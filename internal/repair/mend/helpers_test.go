@@ -19,7 +19,7 @@ import (
 	"forebay/wal"
 )
 
-// patience bounds waiting for what must come.
+// patience bounds each wait for an expected event.
 const patience = 60 * time.Second
 
 // node is a node with a real hub and one lane with a real log.
@@ -33,7 +33,7 @@ type node struct {
 	last      uint64
 	leads     bool
 	closed    bool
-	damaged   bool // there, but not open
+	damaged   bool // the log exists, but is not open
 }
 
 func (n *node) copies(lane uint32) (Copy, bool) {
@@ -43,21 +43,21 @@ func (n *node) copies(lane uint32) (Copy, bool) {
 	return Copy{Dir: n.cfg.Dir, Open: !n.damaged, Committed: n.committed, Last: n.last, Leads: func(context.Context) bool { return leads }}, lane == 7 && !n.closed
 }
 
-// set says how far the log is.
+// set sets the node's commit index, its last index, and whether it leads.
 func (n *node) set(committed, last uint64, leads bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.committed, n.last, n.leads = committed, last, leads
 }
 
-// setClosed takes the lane away, or gives it back.
+// setClosed sets whether the node reports that it has no copy of the lane.
 func (n *node) setClosed(closed bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.closed = closed
 }
 
-// cluster is nodes n1, n2, … with equal logs of entries 1 to last.
+// cluster returns nodes n1, n2, … whose logs all hold the same entries, 1 to last.
 func cluster(t *testing.T, size int, last uint64) []*node {
 	t.Helper()
 	dir := t.TempDir()
@@ -79,7 +79,7 @@ func cluster(t *testing.T, size int, last uint64) []*node {
 	return nodes
 }
 
-// open opens a hub for the node, which listens through wrap if that is given.
+// open opens a hub for the node. If wrap is not nil, it wraps the hub's listener.
 func (n *node) open(t *testing.T, wrap func(net.Listener) net.Listener) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -111,7 +111,7 @@ func acquaint(nodes []*node) {
 	}
 }
 
-// mending is how the first of the nodes mends its log.
+// mending returns the Config with which the first node mends its log from the others.
 func mending(nodes []*node, damage error) Config {
 	cfg := Config{Dir: nodes[0].cfg.Dir, Lane: 7, Hub: nodes[0].hub, Damage: damage, LockWait: -1, Logger: discard()}
 	for _, n := range nodes[1:] {
@@ -132,7 +132,7 @@ func mustOpen(t *testing.T, cfg wal.Config) *wal.Log {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = l.Close() }) // a second time, mostly
+	t.Cleanup(func() { _ = l.Close() }) // most tests have closed it already
 	return l
 }
 
@@ -143,12 +143,12 @@ func mustClose(t *testing.T, l *wal.Log) {
 	}
 }
 
-// entry makes an entry with bytes that only it has.
+// entry makes an entry with unique data.
 func entry(index, term uint64) *raft.Log {
 	return &raft.Log{Index: index, Term: term, Type: raft.LogCommand, Data: bytes.Repeat(fmt.Appendf(nil, "%d/%d.", index, term), 80)[:300]}
 }
 
-// frame is what an entry takes in a segment: 12 of them fill one.
+// frame is the size of an entry in a segment. Twelve entries fill a segment.
 const frame = 2 + 64 + 300
 
 func fill(t *testing.T, l *wal.Log, from, to, term uint64) {
@@ -186,7 +186,7 @@ func flip(t *testing.T, dir string, segment, at int) {
 	}
 }
 
-// damageOf opens a log that is damaged, and gives what is said.
+// damageOf tries to open a damaged log, and returns the error.
 func damageOf(t *testing.T, cfg wal.Config) error {
 	t.Helper()
 	l, err := wal.Open(cfg)
@@ -201,7 +201,7 @@ func damageOf(t *testing.T, cfg wal.Config) error {
 	return err
 }
 
-// wantWhole holds a log against entries 1 to last.
+// wantWhole requires that a log holds entries 1 to last.
 func wantWhole(t *testing.T, cfg wal.Config, last uint64) {
 	t.Helper()
 	l := mustOpen(t, cfg)

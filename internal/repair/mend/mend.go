@@ -111,8 +111,8 @@ func (e *Error) Again() bool {
 	return errors.Is(e.Err, repair.ErrNoEnd) || slices.ContainsFunc(e.Peers, func(p PeerError) bool { return p.Away })
 }
 
-// own reports whether the reason lies with this node, so that a new copy would not help. Damage
-// never does, even if it cannot be mended: a new directory does not have it.
+// own reports whether the problem is local to this node, so that a new copy would not help. Damage
+// never counts, even if it cannot be mended, because a new directory is free of it.
 func (e *Error) own() bool {
 	var differs *repair.DifferentError
 	var damage *logfile.CorruptError

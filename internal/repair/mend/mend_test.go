@@ -88,7 +88,7 @@ func TestNoMoreIsSentThanWasLost(t *testing.T) {
 	}
 }
 
-// TestTheSameEntryBadOnTwo is FAULTS 12: the third node repairs both.
+// TestTheSameEntryBadOnTwo covers FAULTS 12. The third node supplies the entry to both others.
 func TestTheSameEntryBadOnTwo(t *testing.T) {
 	nodes := cluster(t, 3, 125)
 	flip(t, nodes[0].cfg.Dir, 3, 2*frame+200) // entry 39
@@ -110,7 +110,7 @@ func TestTheSameEntryBadOnAll(t *testing.T) {
 	const want = "the log of lane 7 cannot be mended: no node has entry 39; n2: not whole there either; n3: not whole there either"
 	cfg := mending(nodes, damageOf(t, nodes[0].cfg))
 
-	// Nobody leads the lane: it is said, and nothing is given up.
+	// Nobody leads the lane. Mend logs the problem and gives nothing up.
 	ctx, cancel := context.WithCancelCause(t.Context())
 	said := &lines{want: want, met: func() { cancel(errors.New("said")) }}
 	cfg.Logger = slog.New(slog.NewTextHandler(said, nil))
@@ -118,7 +118,7 @@ func TestTheSameEntryBadOnAll(t *testing.T) {
 		t.Fatalf("without a leader: %v", err)
 	}
 
-	// Another node leads it, for it has applied the entry long ago.
+	// Now another node leads. It can do so because it applied the entry long ago.
 	nodes[2].set(125, 125, true)
 	_, err := Mend(t.Context(), cfg)
 	var failed *Error
@@ -130,7 +130,7 @@ func TestTheSameEntryBadOnAll(t *testing.T) {
 	}
 }
 
-// lines is a log that tells when it is told something.
+// lines takes a logger's output, and calls met when a line contains want.
 type lines struct {
 	want string
 	met  func()
@@ -166,7 +166,8 @@ func TestPeersThatAreAway(t *testing.T) {
 	wantWhole(t, nodes[0].cfg, 125)
 }
 
-// TestMendNeedsItsOwnDisk: a problem of this node would also stop a new copy.
+// TestMendNeedsItsOwnDisk: Mend does not ask for a rebuild if the problem is local to this node.
+// The same problem would stop a new copy.
 func TestMendNeedsItsOwnDisk(t *testing.T) {
 	nodes := cluster(t, 2, 125)
 	l := mustOpen(t, nodes[0].cfg)

@@ -39,7 +39,7 @@ func TestQuarantine(t *testing.T) {
 	}
 }
 
-// TestKeepNewest: and what is none of ours.
+// TestKeepNewest also checks that unknown files and directories are left alone.
 func TestKeepNewest(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "quarantine")
 	at := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
@@ -49,7 +49,7 @@ func TestKeepNewest(t *testing.T) {
 		write(t, filepath.Join(place, "log", "1"), "")
 		places = append(places, place)
 	}
-	// With the second of them an operator gave something up.
+	// The second repair has a loss report, because an operator gave entries up in it.
 	write(t, filepath.Join(dir, "..", "repair-"+filepath.Base(places[1])+".txt"), "")
 	write(t, filepath.Join(dir, "notes", "x"), "")
 	write(t, filepath.Join(dir, "20250101T000000.000Z"), "a file")
@@ -67,7 +67,7 @@ func TestKeepNewest(t *testing.T) {
 	}
 }
 
-// TestQuarantineOverwritesNothing: a second one of the same moment is refused.
+// TestQuarantineOverwritesNothing: a second quarantine with the same timestamp is refused.
 func TestQuarantineOverwritesNothing(t *testing.T) {
 	data := t.TempDir()
 	lane := filepath.Join(data, "lanes", "0")
@@ -94,7 +94,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// TestRepairsKeepTheNewestOnly: what they take out does not fill the disk.
+// TestRepairsKeepTheNewestOnly: the files that repairs replace must not fill the disk.
 func TestRepairsKeepTheNewestOnly(t *testing.T) {
 	nodes := cluster(t, 2, 125)
 	for i := range kept + 2 {

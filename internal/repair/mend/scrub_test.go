@@ -13,7 +13,7 @@ import (
 	"forebay/wal"
 )
 
-// scrubbing is how a node of the cluster scrubs, without a pause.
+// scrubbing returns a ScrubConfig with which node n scrubs continuously.
 func scrubbing(n *node, nodes []*node, found func(error)) ScrubConfig {
 	return ScrubConfig{
 		Node: n.id, Hub: n.hub, Lanes: []uint32{7}, Copies: n.copies, Every: time.Millisecond, BytesPerSecond: 1 << 40, Logger: discard(),
@@ -49,15 +49,15 @@ func scrub(t *testing.T, n *node, nodes []*node) error {
 	return first
 }
 
-// TestScrubFindsRot: a cold segment of an open log has rotted. It is found, mended, and whole
-// again.
+// TestScrubFindsRot: a cold segment of an open log has rotted. The scrub finds the damage, and
+// Mend repairs it.
 func TestScrubFindsRot(t *testing.T) {
 	nodes := cluster(t, 3, 125)
 	cfg := nodes[0].cfg
 	cfg.SnapshotIndex, cfg.SnapshotTerm = 100, 1
 	flip(t, cfg.Dir, 3, 2*frame+200)
 	flip(t, cfg.Dir, 5, 2*frame+200)
-	l := mustOpen(t, cfg) // which does not look there
+	l := mustOpen(t, cfg) // Open does not read those segments
 	err := scrub(t, nodes[0], nodes)
 	var damage *wal.CorruptError
 	if !errors.As(err, &damage) || damage.Index != 39 && damage.Index != 63 || !strings.HasSuffix(err.Error(), " (and 1 more)") || !strings.HasPrefix(err.Error(), "lane 7 of node n1: log is damaged: ") {
@@ -97,7 +97,7 @@ func TestScrubWaitsForTheLanesToOpen(t *testing.T) {
 }
 
 // TestScrubOfWhatCannotBeReadAgain: the lane closes before the damage is read a second time. The
-// scrub must not call it whole.
+// scrub must not report the lane as whole.
 func TestScrubOfWhatCannotBeReadAgain(t *testing.T) {
 	nodes := cluster(t, 1, 125)
 	flip(t, nodes[0].cfg.Dir, 3, 2*frame+200)
@@ -121,7 +121,7 @@ func TestScrubOfWhatCannotBeReadAgain(t *testing.T) {
 	}
 }
 
-// differing gives a node a log with another entry 39, whole as all are.
+// differing gives a node a log in which entry 39 has different data. All checksums are valid.
 func differing(t *testing.T, n *node) {
 	t.Helper()
 	n.cfg = logConfig(t.TempDir())
@@ -138,7 +138,8 @@ func differing(t *testing.T, n *node) {
 	mustClose(t, l)
 }
 
-// TestScrubFindsADifference: the odd one out is told, and mends itself from the others.
+// TestScrubFindsADifference: the node that differs from the majority gets the finding, and mends
+// its log from the others.
 func TestScrubFindsADifference(t *testing.T) {
 	nodes := cluster(t, 3, 125)
 	differing(t, nodes[0])
@@ -155,8 +156,8 @@ func TestScrubFindsADifference(t *testing.T) {
 	wantWhole(t, nodes[0].cfg, 125)
 }
 
-// TestScrubSaysWhoDiffers: another node is the odd one out, or nobody knows who is: nothing is
-// changed here.
+// TestScrubSaysWhoDiffers: either another node differs from the majority, or there is no majority.
+// In both cases nothing changes on this node.
 func TestScrubSaysWhoDiffers(t *testing.T) {
 	for _, size := range []int{2, 3} {
 		nodes := cluster(t, size, 125)
@@ -178,7 +179,7 @@ func TestScrubSaysWhoDiffers(t *testing.T) {
 	}
 }
 
-// counted gives a counter of a registry, by its label if it has one.
+// counted returns the value of a counter. If label is not empty, it selects the series.
 func counted(t *testing.T, reg *prometheus.Registry, name, label string) float64 {
 	t.Helper()
 	families, err := reg.Gather()
@@ -224,7 +225,8 @@ func TestOddOnes(t *testing.T) {
 	}
 }
 
-// TestScrubWhileTheLogChanges appends, trims and cuts under two scrubs: nothing is ever found.
+// TestScrubWhileTheLogChanges appends, trims and truncates while two scrubs run. Neither scrub may
+// report a finding.
 func TestScrubWhileTheLogChanges(t *testing.T) {
 	nodes := cluster(t, 2, 125)
 	logs := make([]*wal.Log, len(nodes))
@@ -244,8 +246,7 @@ func TestScrubWhileTheLogChanges(t *testing.T) {
 	for next := uint64(126); next < 1500; next += 40 {
 		for i, n := range nodes {
 			l := logs[i]
-			// Entries that were never committed make way for others; one node has them, and the
-			// other does not.
+			// Only the first node gets uncommitted entries, which are then replaced.
 			if i == 0 {
 				fill(t, l, next, next+19, next)
 				if err := l.DeleteRange(next, next+19); err != nil {

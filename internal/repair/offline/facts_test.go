@@ -14,7 +14,7 @@ import (
 
 var laneTopic = record.TopicID{15: 7}
 
-// TestFactsOfEntriesThatGoBack of entries that take something back.
+// TestFactsOfEntriesThatGoBack covers entries that move an offset or a cursor back.
 func TestFactsOfEntriesThatGoBack(t *testing.T) {
 	s := newFacts(nil, stopped.StableFile{})
 	at := record.Advance{Topic: "t", TopicID: laneTopic}

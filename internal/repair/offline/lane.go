@@ -25,9 +25,10 @@ type Target struct {
 	// ExpectedOwner says whom the data directory must belong to. It is nil if no configuration was
 	// named.
 	ExpectedOwner *ExpectedOwner
-	// Flags lead another `forebay wal` command to the same lane. Messages quote them.
+	// Flags are the flags that point another `forebay wal` command at the same lane. Messages
+	// quote them.
 	Flags string
-	// ConfigFlag leads another command to the node's configuration.
+	// ConfigFlag is the flag that points another command at the node's configuration.
 	ConfigFlag string
 }
 

@@ -25,8 +25,8 @@ type Loss struct {
 	Unreadable []EntryRun `json:"unreadable"`
 	// EndUnknown says that the log may have had later entries, of which nothing is known.
 	EndUnknown bool `json:"endUnknown"`
-	// Voters lists the voters of the shorter log, if they differ from today's. `operator recover`
-	// must then follow.
+	// Voters lists the voters of the shorter log, if they differ from the current ones. `operator
+	// recover` must then follow.
 	Voters []string `json:"voters,omitempty"`
 	// NewTerm is the term of a renewed stable.db, or 0 if the file stays.
 	NewTerm    uint64         `json:"newTerm,omitempty"`

@@ -49,7 +49,7 @@ type repairPlan struct {
 	remove        []string
 	// void is the last batch number that is given up, or 0.
 	void uint64
-	// voters lists the voters of the shorter log, if they differ from today's.
+	// voters lists the voters of the shorter log, if they differ from the current ones.
 	voters []string
 }
 
@@ -98,7 +98,8 @@ func planRepair(lane *Lane, report *repair.Report, facts *facts, told SinkHas) (
 	return p, nil
 }
 
-// others explains that other nodes vote on the log, or may. It returns "" if none does.
+// others returns a message if other nodes are voters of the log, or might be. Otherwise it returns
+// "".
 func (p *repairPlan) others() string {
 	if voters := p.facts.stable.Voters(); len(voters) > 1 {
 		return strings.Join(voters, ", ") + " vote on this log"
@@ -128,8 +129,8 @@ func (p *repairPlan) had(sink string) uint64 {
 	return next
 }
 
-// reached returns the next batch that a sink needs by all whole entries, including those after the
-// known state.
+// reached returns the next batch that a sink needs according to all whole entries, including those
+// after the known state.
 func (p *repairPlan) reached(k record.SinkState) uint64 {
 	next := p.facts.cursors[k.Name]
 	if p.facts.backs[k.Name] > p.known.AppliedIndex() {

@@ -1,7 +1,7 @@
 package offline
 
-// postedEnd is above every posted offset that is readable, including those of the entries that go.
-// It is 0 if nothing readable tells of posted records.
+// postedEnd returns an offset above every readable posted offset, including those in entries that
+// are dropped. It is 0 if nothing readable mentions posted records.
 func (p *repairPlan) postedEnd() int64 {
 	end := max(p.known.PostedEnd(), p.after.PostedEnd())
 	for name, next := range p.facts.next {

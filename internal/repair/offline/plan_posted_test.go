@@ -15,7 +15,7 @@ import (
 
 const postedTopic = "web:events"
 
-// postedState returns the state after that many entries of a log with one posted record.
+// postedState returns the state after the given number of entries of a log with one posted record.
 func postedState(t *testing.T, entries int, offset int64) *state.State {
 	t.Helper()
 	var run record.Run

@@ -72,8 +72,8 @@ func (f *StableFile) Voters() []string {
 // VotersAt lists the voters as they would be if the log ended at entry last.
 func (f *StableFile) VotersAt(last uint64) []string { return f.voterSetAt(last).voters }
 
-// MayHideVoters reports whether the unreadable entry lost could be a newer configuration with
-// other voters. That is possible only in a cluster.
+// MayHideVoters reports whether the unreadable entry at index lost could be a newer configuration
+// with other voters. That is possible only in a cluster.
 func (f *StableFile) MayHideVoters(lost uint64) bool {
 	return f.Member && !f.OthersLost && lost > f.voterSetAt(math.MaxUint64).at
 }

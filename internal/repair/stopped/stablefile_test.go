@@ -9,13 +9,14 @@ import (
 	"forebay/replicate/peer"
 )
 
-// TestTermAndVoteOfOneOfSeveral: they are not renewed, because a second vote in a term could elect
-// two leaders. They are not renewed either if another node is the only voter.
+// TestTermAndVoteOfOneOfSeveral: a node with other voters does not renew its term and vote,
+// because a second vote in a term could elect two leaders. They are not renewed either if another
+// node is the only voter.
 func TestTermAndVoteOfOneOfSeveral(t *testing.T) {
 	three := []peer.Identity{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}}
 	for name, voters := range map[string][]peer.Identity{"three": three, "another": three[1:2], "nobody": nil} {
 		f := &StableFile{Dir: t.TempDir(), Node: "n1", Gateway: "forebay"}
-		f.addConfiguration(1, peer.ConfigurationOf(three[:1])) // once it was alone
+		f.addConfiguration(1, peer.ConfigurationOf(three[:1])) // it was the only voter at first
 		f.addConfiguration(7, peer.ConfigurationOf(voters))
 		if term, err := f.Renewal(); !errors.Is(err, ErrNotAlone) {
 			t.Errorf("%s: term %d, %v", name, term, err)
@@ -40,7 +41,7 @@ func TestStableFileOfAnother(t *testing.T) {
 	if err := f.Check(); !errors.Is(err, lanefile.ErrLogLost) {
 		t.Errorf("without a log: %v", err)
 	}
-	f.Member = true // a leader may be about to bring it
+	f.Member = true // a leader may be about to send the log
 	if err := f.Check(); err != nil {
 		t.Errorf("of a member without a log: %v", err)
 	}
