@@ -73,7 +73,7 @@ func TestOutcomesComeInOrder(t *testing.T) {
 			t.Fatalf("block %d ended when %d was due", got, i)
 		}
 	}
-	// What waited for the first sync must have shared the next.
+	// The blocks that waited for the first sync must have shared the second.
 	if store.biggest < n/2 {
 		t.Errorf("at most %d blocks shared a sync", store.biggest)
 	}
@@ -116,7 +116,7 @@ func TestBytesInFlightAreBounded(t *testing.T) {
 	if err := add(t.Context(), 4000); err != nil {
 		t.Fatal(err)
 	}
-	// One block that is larger than the bound goes, alone.
+	// A block that is larger than the bound is proposed alone.
 	if err := add(t.Context(), 50_000); err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestBigBlocksTravelInParts(t *testing.T) {
 	}
 }
 
-// TestBlockFailsWithAnyOfItsParts: the outcome of a block whose early part is lost is its failure.
+// TestBlockFailsWithAnyOfItsParts: a block fails if one of its early parts is lost.
 func TestBlockFailsWithAnyOfItsParts(t *testing.T) {
 	store := newMemStore()
 	l := start(t, testConfig(t, t.TempDir(), store))
@@ -289,7 +289,8 @@ func TestLargeBlocksDoNotGoAtOnce(t *testing.T) {
 	}
 }
 
-// TestWhatIsNoBlockIsNotProposed: applying it would end every node, and again at each start.
+// TestWhatIsNoBlockIsNotProposed: Append refuses bytes that are not a block. Applying them would
+// stop every node, and would do so again at each start.
 func TestWhatIsNoBlockIsNotProposed(t *testing.T) {
 	cfg := testConfig(t, t.TempDir(), newMemStore())
 	cfg.Lost = func(err error) { t.Errorf("the node has to end: %v", err) }

@@ -9,7 +9,7 @@ import (
 	"forebay/internal/record"
 )
 
-// benchLane is a lane that is ready, without a test's cleanups.
+// benchLane opens a lane, waits until it leads, and sets the base of topic a.
 func benchLane(b *testing.B) (*Lane, *Term) {
 	b.Helper()
 	l, err := Open(Config{

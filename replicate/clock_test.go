@@ -8,7 +8,7 @@ import (
 	"forebay/replicate/state"
 )
 
-// clocked is a lane whose clock stands where the test puts it.
+// clocked is a lane whose clock moves only when the test sets it.
 type clocked struct {
 	*lane
 	millis *atomic.Int64
@@ -54,7 +54,8 @@ func (l clocked) wantDate(clock, want time.Time) {
 	}
 }
 
-// wantToday cuts a batch by the right clock. The first after a step back is dated 1 ms later.
+// wantToday cuts a batch with a correct clock, and checks its date. It allows 1 ms of difference,
+// because the first batch after the log's time is set back is dated 1 ms later.
 func (l clocked) wantToday(after time.Duration) {
 	l.t.Helper()
 	clock := today.Add(after)
@@ -63,8 +64,8 @@ func (l clocked) wantToday(after time.Duration) {
 	}
 }
 
-// TestAClockThatWasYearsAhead: HARD-CASES 8. While a node of 0.2 is there, the log is as 0.2
-// leaves it. It is healed after the upgrade.
+// TestAClockThatWasYearsAhead: HARD-CASES 8. While a node runs 0.2, the log's time stays ahead, as
+// it does in 0.2. The time is corrected after the upgrade.
 func TestAClockThatWasYearsAhead(t *testing.T) {
 	var version atomic.Uint32
 	version.Store(2)

@@ -15,7 +15,8 @@ import (
 	"forebay/internal/record"
 )
 
-// TestMain leaves Raft what it cannot end: see TestAHandOverThatRaftNeverFinishes.
+// TestMain checks for leaked goroutines, except two that Raft cannot end. See
+// TestAHandOverThatRaftNeverFinishes.
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/hashicorp/raft.(*Raft).leadershipTransfer"),
 		goleak.IgnoreTopFunction("github.com/hashicorp/raft.(*Raft).leaderLoop.func2"))
@@ -107,7 +108,7 @@ func seal(t *testing.T, topic string, base int64, n, size int) []byte {
 	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
 }
 
-// payload is a value that tells its offset and does not compress.
+// payload returns an incompressible value that is derived from the offset.
 func payload(offset int64, size int) []byte {
 	v := make([]byte, size)
 	x := uint64(offset)*0x9e3779b97f4a7c15 + 1
@@ -195,7 +196,7 @@ func (l *lane) mustOffsets(seq uint64) []int64 {
 	return got
 }
 
-// eventually waits for a change of the state until ok holds.
+// eventually polls until ok returns true. It fails the test on a timeout.
 func (l *lane) eventually(what string, ok func() bool) {
 	l.t.Helper()
 	deadline := time.After(patience)

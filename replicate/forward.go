@@ -7,7 +7,7 @@ import (
 )
 
 // This file forwards the names that this package exports for internal/lanefile and
-// internal/repair/stopped. Their full documentation stands with the originals.
+// internal/repair/stopped. The originals have the full documentation.
 
 // The files beside the log, and their errors.
 type (

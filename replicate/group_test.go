@@ -37,7 +37,7 @@ func newGroup(t *testing.T, edit func(*Config)) *group {
 	return g
 }
 
-// open starts a node of the group; terms of its lead come on the channel.
+// open starts a node of the group. Each term that the node leads arrives on its channel.
 func (g *group) open(id string) *lane {
 	g.t.Helper()
 	_, net := raft.NewInmemTransportWithTimeout(addressOf(id), 200*time.Millisecond)
@@ -67,7 +67,7 @@ func (g *group) heal() {
 	}
 }
 
-// cut off a node from the others, both ways.
+// cutOff disconnects a node from the others, in both directions.
 func (g *group) cutOff(id string) {
 	g.nets[id].DisconnectAll()
 	for other, net := range g.nets {
@@ -108,7 +108,7 @@ func anotherNodeTakesTheLeadOver(t *testing.T) {
 	old.bases("a")
 	old.mustAppend(seal(t, "a", 0, 10, 10))
 
-	// Cut off, it may go on proposing, and learns that it lost the lead.
+	// A leader that is cut off can still propose. The outcome says that it lost the lead.
 	g.cutOff(old.cfg.NodeID)
 	err := old.append(seal(t, "a", 10, 10, 10))
 	if !errors.Is(err, record.ErrLeadLost) {
@@ -128,7 +128,7 @@ func anotherNodeTakesTheLeadOver(t *testing.T) {
 	now.mustAppend(seal(t, "a", 10, 3, 10))
 	now.cut()
 
-	// Healed, all have the same state.
+	// After the network heals, all nodes reach the same state.
 	g.heal()
 	old.eventually("the old leader to catch up", func() bool { return old.LastSeq() == 1 })
 	if diff := cmp.Diff(seq(0, 13), old.mustOffsets(1)); diff != "" {
@@ -139,9 +139,9 @@ func anotherNodeTakesTheLeadOver(t *testing.T) {
 	}
 }
 
-// TestInstalledNodeHasTheUndeliveredTail: HARD-CASES 10, FAULTS 26. A node that
-// is too far behind gets the floor's snapshot and, entry by entry, all that any sink
-// still needs; also after a restart.
+// TestInstalledNodeHasTheUndeliveredTail: HARD-CASES 10, FAULTS 26. A node that is too far behind
+// gets the floor's snapshot. It then gets every entry that a sink still needs. This also holds
+// after a restart.
 func TestInstalledNodeHasTheUndeliveredTail(t *testing.T) {
 	synctest.Test(t, installedNodeHasTheUndeliveredTail)
 }
@@ -158,7 +158,7 @@ func installedNodeHasTheUndeliveredTail(t *testing.T) {
 			lead.mustAppend(seal(t, "a", i, 1, 10))
 			lead.done("files", lead.cut())
 		} else {
-			// Beyond 16 batches intake would be held: these are larger ones.
+			// These blocks form one large batch, because intake is held at 16 batches.
 			lead.mustAppend(seal(t, "a", i, 1, 2000))
 		}
 		if i%10 == 9 {

@@ -24,7 +24,8 @@ type heldUp struct {
 	held chan struct{} // receives when a request begins to wait
 }
 
-// AppendEntriesPipeline implements raft.Transport: as in package peer there is none.
+// AppendEntriesPipeline implements raft.Transport. Like package peer, it does not support
+// pipelining.
 func (h *heldUp) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
@@ -51,7 +52,7 @@ func (h *heldUp) Close() error {
 	return h.InmemTransport.Close()
 }
 
-// hold has entries for a node wait, from when it returns until letGo is called.
+// hold blocks the entries for a node until letGo is called. It returns once a request is blocked.
 func (h *heldUp) hold(to string) {
 	gate, held := make(chan struct{}), make(chan struct{}, 1)
 	h.mu.Lock()
@@ -108,13 +109,13 @@ func handOverNeverFinishes(t *testing.T, wonAgain bool) {
 		if err == nil {
 			t.Fatal("a node that hangs was given the lead")
 		}
-		if !errors.Is(err, record.ErrRefused) { // else Raft is still at the one before
+		if !errors.Is(err, record.ErrRefused) { // refused: the previous hand-over still runs
 			tried++
 		}
 	}
 	next := int64(10)
 	if wonAgain {
-		// The leader is cut off, and hears from the one that hung that another leads.
+		// The leader is cut off. It learns of the new leader from the node that hung.
 		g.cutOff(id)
 		now := g.leader(others...)
 		g.heal()
@@ -123,7 +124,8 @@ func handOverNeverFinishes(t *testing.T, wonAgain bool) {
 		next += 10
 		<-old.term.ctx.Done()
 		for old.Status().Role != "leader" {
-			// It may have to be caught up first. If its election is slow, another node wins.
+			// The old leader may have to catch up first. If its election is slow, another node
+			// wins.
 			for _, n := range others {
 				_ = n.HandOver(t.Context(), id)
 			}

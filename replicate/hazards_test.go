@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// The hazards of raft by their numbers in wal/RAFT.md, as far as they are met
-// here; the others are there.
+// These tests cover the hazards of raft that concern this package. wal/RAFT.md numbers and lists
+// all hazards.
 
 // TestRaftHazard1LatencyIsWaitPlusSync: raft syncs on its main loop, so whatever
 // came during one sync must share the next.
@@ -39,8 +39,8 @@ func TestRaftHazard1LatencyIsWaitPlusSync(t *testing.T) {
 	}
 }
 
-// TestRaftHazard2GroupsHaveNoLimitInBytes: raft makes one group of up to 64 entries of
-// any size; what is handed to it at once is bounded here.
+// TestRaftHazard2GroupsHaveNoLimitInBytes: raft groups up to 64 entries of any size. So the lane
+// limits the bytes that it gives to raft at once.
 func TestRaftHazard2GroupsHaveNoLimitInBytes(t *testing.T) {
 	const size = 200_000
 	store := newMemStore()
@@ -77,8 +77,8 @@ func TestRaftHazard2GroupsHaveNoLimitInBytes(t *testing.T) {
 	}
 }
 
-// TestRaftHazard7RestoringCommittedLogs: with it, opening with more entries behind the
-// snapshot than raft's channels hold can wait for ever.
+// TestRaftHazard7RestoringCommittedLogs: the option RestoreCommittedLogs must be off. With it,
+// Open can hang if more entries follow the snapshot than raft's channels hold.
 func TestRaftHazard7RestoringCommittedLogs(t *testing.T) {
 	const entries = 128*maxAppendEntries + 500
 	cfg := testConfig(t, t.TempDir(), newMemStore())

@@ -26,7 +26,7 @@ func TestNoInodesHoldsTheIntake(t *testing.T) {
 	if got := testutil.ToFloat64(l.metrics.held.WithLabelValues(HeldMinFree)); got != 1 {
 		t.Errorf("forebay_intake_held is %v for the disk", got)
 	}
-	l.cut() // still goes
+	l.cut() // cuts work while intake is held
 	out.Store(false)
 	l.mustAppend(seal(t, "a", 1, 1, 10))
 }

@@ -30,8 +30,8 @@ func entriesOf(store *memStore) Entries {
 	}
 }
 
-// TestRebuild: the state that is read from a directory is the one that the lane had, with
-// and without a snapshot, and as of any entry.
+// TestRebuild: the state that is rebuilt from a directory equals the lane's own. This holds with
+// and without a snapshot, and at any entry.
 func TestRebuild(t *testing.T) {
 	dir, store := t.TempDir(), newMemStore()
 	l := start(t, testConfig(t, dir, store))

@@ -71,8 +71,8 @@ func TestRestartKeepsTheState(t *testing.T) {
 	l.mustAppend(seal(t, "a", 101, 1, 10))
 }
 
-// TestSnapshotAndReplayAgree: a state from a snapshot and the entries after it
-// is the one from all entries, and little is replayed.
+// TestSnapshotAndReplayAgree: a snapshot plus the entries after it gives the same state as the
+// whole log. Only a few entries are replayed.
 func TestSnapshotAndReplayAgree(t *testing.T) {
 	dir, store := t.TempDir(), newMemStore()
 	cfg := testConfig(t, dir, store)
@@ -163,7 +163,8 @@ func TestBarrierBeforeLeading(t *testing.T) {
 	}
 }
 
-// TestOldNewsDoNotEndATerm: Lead may find the lead won before it reads Raft's news of it.
+// TestOldNewsDoNotEndATerm: Lead may see that this node leads before it reads Raft's notification.
+// The late notification must not end the term.
 func TestOldNewsDoNotEndATerm(t *testing.T) {
 	opened, err := Open(testConfig(t, t.TempDir(), newMemStore()))
 	if err != nil {
@@ -258,7 +259,8 @@ func TestChanged(t *testing.T) {
 	<-changed
 }
 
-// TestFailedSnapshotIsTriedAgain: nothing is counted as covered by it.
+// TestFailedSnapshotIsTriedAgain: after a failed snapshot, its entries still count towards the
+// next one.
 func TestFailedSnapshotIsTriedAgain(t *testing.T) {
 	dir := t.TempDir()
 	l := start(t, testConfig(t, dir, newMemStore()))

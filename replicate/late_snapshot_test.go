@@ -38,7 +38,7 @@ func testOlderSnapshot(t *testing.T, otherTerm bool) {
 		t.Fatal(err)
 	}
 	newer, _ := l.snapshots.newest()
-	// One more is under way when the leader's comes.
+	// Another local snapshot is being written when the leader's snapshot arrives.
 	late, err := l.machine.Snapshot()
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +89,7 @@ func testOlderSnapshot(t *testing.T, otherTerm bool) {
 	}
 }
 
-// setTerm says that a stopped lane has seen a term.
+// setTerm writes a term to the stable.db of a stopped lane.
 func setTerm(t *testing.T, cfg Config, term uint64) {
 	t.Helper()
 	stable, err := lanefile.OpenStable(cfg.Dir, lanefile.Owner{Node: cfg.NodeID, Gateway: cfg.Gateway, Lane: cfg.Lane})

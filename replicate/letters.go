@@ -44,8 +44,9 @@ func (l *Lane) parcels(seq uint64, sink string, fn func(state.Parcel) error) err
 	return nil
 }
 
-// amongLetters returns the refusals that name a letter of the batch, in the order of the letters,
-// and all other refusals. No record of the batch's blocks has the name of one of these letters.
+// amongLetters splits the refusals into those of the batch's letters and all others. The first
+// list is in the order of the letters. None of these letters shares its id with a record in the
+// batch's blocks.
 func (t *Term) amongLetters(ctx context.Context, sink string, seq uint64, refusals []record.Refusal) (letters []state.RefusedLetter, others []record.Refusal, err error) {
 	var reasons map[record.RecordID]string
 	err = t.lane.parcels(seq, sink, func(p state.Parcel) error {
@@ -75,8 +76,8 @@ func (t *Term) amongLetters(ctx context.Context, sink string, seq uint64, refusa
 	return letters, others, nil
 }
 
-// Send records that a sink leaves records out of a batch, and has a later batch carry them to the
-// sink to. It is otherwise like [Term.Refuse].
+// Send records that a sink leaves records out of a batch. A later batch carries them to the sink
+// named by to. Send is otherwise like [Term.Refuse].
 func (t *Term) Send(ctx context.Context, sink string, seq uint64, to string, refusals []record.Refusal) error {
 	refusals = t.notYetExcluded(sink, seq, refusals)
 	for len(refusals) > 0 {
@@ -111,9 +112,9 @@ func (t *Term) send(ctx context.Context, sink string, seq uint64, to string, ref
 	return nil
 }
 
-// Redrive takes records out of the parked ones, and has a later batch carry each to its sink. It
-// leaves out those that cannot be redriven now: see [Lane.Redrivable]. It returns how many it has
-// redriven, also with an error. After record.ErrLeadLost there may be more.
+// Redrive turns parked records into letters, which a later batch carries to their sinks. It skips
+// records that cannot be redriven now: see [Lane.Redrivable]. It returns the number of redriven
+// records, even with an error. After record.ErrLeadLost the true number may be higher.
 func (t *Term) Redrive(ctx context.Context, ids []uint64) (redriven int, err error) {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	for some := range slices.Chunk(ids, state.MaxLetters) {
@@ -147,7 +148,7 @@ func (v views) Redrivable(id uint64) error {
 	return query(v, func(st *state.State) error { return st.Redrivable(id) })
 }
 
-// ParkedIDs lists the parked records of a sink, or with "" those of all sinks, ascending.
+// ParkedIDs lists the ids of a sink's parked records in ascending order. "" selects all sinks.
 func (v views) ParkedIDs(sink string) []uint64 {
 	return query(v, func(st *state.State) []uint64 { return st.ParkedIDs(sink) })
 }

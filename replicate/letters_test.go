@@ -12,8 +12,8 @@ import (
 	"forebay/replicate/state"
 )
 
-// wantLetters reads a batch's letters for a sink. Each is its offset and the sinks that refused
-// it.
+// wantLetters checks a batch's letters for a sink. Each item of want is a letter's offset,
+// followed by the sinks that refused it.
 func (l *lane) wantLetters(seq uint64, sink string, want ...string) {
 	l.t.Helper()
 	var got []string

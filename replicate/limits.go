@@ -15,7 +15,7 @@ type Limits struct {
 	SnapshotBytes               int64
 }
 
-// laneLimits are Limits with what follows from them.
+// laneLimits holds the Limits, and the bounds for package keep that are derived from them.
 type laneLimits struct {
 	Limits
 	room keep.Limits

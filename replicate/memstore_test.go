@@ -30,7 +30,7 @@ type memStore struct {
 	stall        chan struct{} // receives once per held StoreLogs
 	// stored counts calls of StoreLogs; biggest is the most entries of one.
 	stored, biggest int
-	leaving         int64 // let go, and still on the disk
+	leaving         int64 // bytes that are deleted, but still on disk
 }
 
 func newMemStore() *memStore { return &memStore{first: 1, stall: make(chan struct{}, 1024)} }
@@ -65,7 +65,7 @@ func (s *memStore) GetLog(index uint64, out *raft.Log) error {
 	return nil
 }
 
-// ReadLog reads into *buf always, so that who keeps an entry too long reads another one.
+// ReadLog always reads into *buf. So a caller that keeps an entry too long sees it overwritten.
 func (s *memStore) ReadLog(index uint64, out *raft.Log, buf *[]byte) error {
 	if err := s.GetLog(index, out); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (s *memStore) ReadLog(index uint64, out *raft.Log, buf *[]byte) error {
 	return nil
 }
 
-// ReadStart never gives more of a command than is wanted.
+// ReadStart always shortens a command to the length that KeepStart asks for.
 func (s *memStore) ReadStart(index uint64, out *raft.Log) error {
 	err := s.GetLog(index, out)
 	if err == nil && out.Type == raft.LogCommand {

@@ -7,9 +7,9 @@ import (
 	"forebay/internal/record"
 )
 
-// TestOffsetsThatComeAgainAreInABatchOfTheirOwn: a topic made again, or a partition
-// that Kafka has truncated, gives the same offsets to other records. A refusal
-// names a record by its offset: with both in one batch it would leave out both.
+// TestOffsetsThatComeAgainAreInABatchOfTheirOwn: Kafka reuses offsets when a topic is recreated or
+// a partition is truncated. A refusal names a record by its offset. If the old and the new record
+// were in one batch, a refusal would leave out both.
 func TestOffsetsThatComeAgainAreInABatchOfTheirOwn(t *testing.T) {
 	topicB := record.TopicID{2}
 	for name, c := range map[string]struct {
@@ -76,7 +76,8 @@ func TestOffsetsThatComeAgainAreInABatchOfTheirOwn(t *testing.T) {
 	}
 }
 
-// TestRewindOfAnEmptyBatchCutsNothing: there is nothing to part.
+// TestRewindOfAnEmptyBatchCutsNothing: an empty open batch has no old records to separate from the
+// new ones.
 func TestRewindOfAnEmptyBatchCutsNothing(t *testing.T) {
 	l := start(t, testConfig(t, t.TempDir(), newMemStore()))
 	l.bases("a")

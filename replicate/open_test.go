@@ -119,8 +119,8 @@ func TestDamagedSnapshotIsReplacedByReplay(t *testing.T) {
 	}
 }
 
-// TestCrashWithinAnInstall: the snapshot of a leader is durable, the old log is
-// still there. The log begins anew after the snapshot, whatever its floor was.
+// TestCrashWithinAnInstall: a leader's snapshot is durable, but the old log is still there. The
+// log is emptied and begins after the snapshot, whatever its floor was.
 func TestCrashWithinAnInstall(t *testing.T) {
 	dir, store := t.TempDir(), newMemStore()
 	cfg := testConfig(t, dir, store)
@@ -128,7 +128,7 @@ func TestCrashWithinAnInstall(t *testing.T) {
 	l.bases("a")
 	work(t, l, 0)
 	at, _ := store.LastIndex()
-	term := l.term.Number() + 1 // of the leader that sends it
+	term := l.term.Number() + 1 // the term of the leader that sends the snapshot
 	l.stop()
 	data := lanefile.NewPayload(l.machine.st).At(at+10, term)
 	putTerm(t, dir, term) // as Raft does before it takes a snapshot of that term

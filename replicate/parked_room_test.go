@@ -86,7 +86,7 @@ func TestCopiesOfParkedRecordsHoldNoDeliveredLog(t *testing.T) {
 	l.mustAppend(seal(t, "a", 0, 1, 200_000))
 	l.park(0)
 	for i := range int64(250) {
-		l.mustAppend(seal(t, "a", 1+i, 1, 20_000)) // waits for good where intake is
+		l.mustAppend(seal(t, "a", 1+i, 1, 20_000)) // hangs if intake stays held
 		l.done("files", l.cut())
 		l.space.measure()
 	}

@@ -160,7 +160,7 @@ func TestParkedRecordsAreCarriedTogether(t *testing.T) {
 	if err := <-carried; err != nil {
 		t.Fatal(err)
 	}
-	if store.biggest < 2 { // how they fall into groups is Raft's affair
+	if store.biggest < 2 { // Raft decides the size of each group
 		t.Error("each copy had a sync of its own")
 	}
 	for i, ref := range l.Parked() {

@@ -190,7 +190,7 @@ func TestReadEnds(t *testing.T) {
 	})
 }
 
-// TestReadNeverGivesWrongData: what is missing or other than the state says is an error.
+// TestReadNeverGivesWrongData: a read fails if an entry is missing or does not match the state.
 func TestReadNeverGivesWrongData(t *testing.T) {
 	store := newMemStore()
 	l := start(t, testConfig(t, t.TempDir(), store))
@@ -229,7 +229,7 @@ func TestReadNeverGivesWrongData(t *testing.T) {
 	}
 }
 
-// TestReleaseWhileReading gives record.ErrReleased.
+// TestReleaseWhileReading: a read returns record.ErrReleased if its batch is released meanwhile.
 func TestReleaseWhileReading(t *testing.T) {
 	store := newMemStore()
 	cfg := testConfig(t, t.TempDir(), store)

@@ -24,8 +24,8 @@ func recoverConfig(dir string, store raft.LogStore, id string) RecoverConfig {
 }
 
 // TestRecoverGoesOnFromOneDisk: HARD-CASES 13. Two of three nodes are lost for good. The third
-// leads alone, with all that it knew; no batch gets a number that a sink may have from the others,
-// and a new node can join.
+// leads alone, and keeps all its data. It reuses no batch number that the lost nodes may have
+// delivered. A new node can join.
 func TestRecoverGoesOnFromOneDisk(t *testing.T) {
 	synctest.Test(t, recoverGoesOnFromOneDisk)
 }
@@ -45,7 +45,7 @@ func recoverGoesOnFromOneDisk(t *testing.T) {
 	}
 	id := left.cfg.NodeID
 	left.eventually("the batch to be known to the one that is left", func() bool { return left.LastSeq() == first })
-	// What comes now only the others have.
+	// Only the other two nodes get the next batch.
 	g.cutOff(id)
 	lead.mustAppend(seal(t, "a", 10, 5, 10))
 	lead.cut()
@@ -53,12 +53,12 @@ func recoverGoesOnFromOneDisk(t *testing.T) {
 		n.stop()
 	}
 
-	// As if that were not enough, its term and vote are gone.
+	// The surviving node also loses its term and vote.
 	if err := os.Truncate(filepath.Join(g.dirs[id], lanefile.StableName), 0); err != nil {
 		t.Fatal(err)
 	}
 	var did Recovered
-	for range 2 { // the second time after what may have been a crash
+	for range 2 { // Recover may be repeated after a crash
 		var err error
 		if did, err = Recover(recoverConfig(g.dirs[id], g.stores[id], id)); err != nil {
 			t.Fatal(err)
@@ -98,7 +98,7 @@ func recoverGoesOnFromOneDisk(t *testing.T) {
 	fresh.eventually("the new node to have it all", func() bool { return fresh.LastSeq() == batch })
 }
 
-// TestRecoverWithoutALog: there is nothing to go on from, and nothing is made up.
+// TestRecoverWithoutALog: Recover refuses a directory without a log, and writes no entry.
 func TestRecoverWithoutALog(t *testing.T) {
 	store := newMemStore()
 	if did, err := Recover(recoverConfig(t.TempDir(), store, "n1")); !errors.Is(err, ErrNothingThere) || did != (Recovered{}) {
@@ -109,8 +109,8 @@ func TestRecoverWithoutALog(t *testing.T) {
 	}
 }
 
-// cutShort is a store that keeps only the first of the entries that it is given at once, as a
-// power cut may.
+// cutShort is a store that keeps only the first entry of a group. A power cut can have that
+// effect.
 type cutShort struct {
 	*memStore
 	keep int

@@ -11,8 +11,8 @@ import (
 	"forebay/internal/lanefile"
 )
 
-// TestTermAndVoteAreMadeAnew: the only voter has lost them. It goes on with its whole log in a
-// term that it cannot have had, and the old file is kept.
+// TestTermAndVoteAreMadeAnew: the only voter has lost its term and vote. It keeps its whole log,
+// and continues in a term that it cannot have used before. The old file is kept.
 func TestTermAndVoteAreMadeAnew(t *testing.T) {
 	store := newMemStore()
 	cfg := testConfig(t, t.TempDir(), store)

@@ -13,14 +13,15 @@ import (
 	"forebay/replicate/keep"
 )
 
-// killed copies what a kill at this moment leaves of a running lane: its directory and its log.
+// killed copies the directory and the log of a running lane, as a kill would leave them now.
 func killed(t *testing.T, l *lane, cfg Config) Config {
 	t.Helper()
 	dir := t.TempDir()
 	// Housekeeping must not remove an old snapshot that the copy has already listed.
 	l.snapshots.mu.Lock()
 	defer l.snapshots.mu.Unlock()
-	// Snapshots come by rename, and stable.db is written by nobody while the lead is steady.
+	// Copying is safe: snapshots appear by rename, and stable.db does not change while the lead is
+	// steady.
 	if err := os.CopyFS(dir, os.DirFS(cfg.Dir)); err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +36,7 @@ func killed(t *testing.T, l *lane, cfg Config) Config {
 	return cfg
 }
 
-// replayed is how many entries lie behind the newest snapshot, and their bytes.
+// replayed returns the number and the size of the entries after the newest snapshot.
 func replayed(t *testing.T, cfg Config) (entries, bytes int64) {
 	t.Helper()
 	newest, err := NewestSnapshot(cfg.Dir)
@@ -49,15 +50,14 @@ func replayed(t *testing.T, cfg Config) (entries, bytes int64) {
 	return int64(last - newest.Index), cfg.Store.Bytes() - cfg.Store.BytesBefore(newest.Index+1)
 }
 
-// TestReplayIsBounded: what a start replays is bounded by SnapshotBytes and
-// SnapshotEntries, whatever a kill leaves and although nothing is delivered, so that
-// the floor and with it the log's beginning never move.
+// TestReplayIsBounded: SnapshotBytes and SnapshotEntries bound the replay after any kill. Nothing
+// is delivered in this test, so the floor and the log's first entry never move.
 func TestReplayIsBounded(t *testing.T) {
 	const block = 4 << 10
 	for _, tt := range []struct {
 		name           string
 		bytes, entries int64
-		least          int // snapshots that many blocks must have brought about
+		least          int // the minimum number of snapshots
 	}{
 		{"by entries", 0, 25, 8},
 		{"by bytes", 16 * block, 0, 10},
@@ -105,8 +105,8 @@ func TestReplayIsBounded(t *testing.T) {
 	}
 }
 
-// TestRestartsAloneAreReplayedNoFurther: a node that is started and killed over and over, and
-// gets nothing to do, adds some entries of Raft's at each start. They count, too.
+// TestRestartsAloneAreReplayedNoFurther: an idle node is started and killed repeatedly. Raft adds
+// some entries at each start. They count towards the next snapshot too.
 func TestRestartsAloneAreReplayedNoFurther(t *testing.T) {
 	cfg := testConfig(t, t.TempDir(), newMemStore())
 	cfg.SnapshotEntries = 20
@@ -114,7 +114,7 @@ func TestRestartsAloneAreReplayedNoFurther(t *testing.T) {
 		l := start(t, cfg)
 		l.eventually("the snapshot that is due", func() bool { return !l.snapshotDue() })
 		after := killed(t, l, cfg)
-		// What follows the last command of a start is seen with the next one's.
+		// Entries after a run's last command are counted only with the next run's commands.
 		if entries, _ := replayed(t, after); entries > cfg.SnapshotEntries+3 {
 			t.Fatalf("a start replays %d entries, want at most %d", entries, cfg.SnapshotEntries)
 		}

@@ -28,14 +28,15 @@ func (l *lane) awaitHeld(want string) {
 	l.eventually("intake held by \""+want+"\"", func() bool { got, _ := l.term.Held(); return got == want })
 }
 
-// awaitRelease waits until the first batch is released. Intake opens as soon as that is due.
+// awaitRelease waits until the first batch is released. Intake opens earlier, as soon as the
+// release is due.
 func (l *lane) awaitRelease() {
 	l.t.Helper()
 	l.eventually("a release", func() bool { return l.FirstSeq() > 1 })
 }
 
-// TestIntakeIsHeldAtMaxBytes: undelivered batches hold intake, cuts and dones
-// still go, and intake resumes by itself when there is room.
+// TestIntakeIsHeldAtMaxBytes: undelivered batches fill the log, so intake is held. Cuts and done
+// entries still work. Intake resumes by itself when there is room.
 func TestIntakeIsHeldAtMaxBytes(t *testing.T) {
 	t.Parallel()
 	store := newMemStore()
@@ -49,7 +50,7 @@ func TestIntakeIsHeldAtMaxBytes(t *testing.T) {
 	var err error
 	for range 40 {
 		wait := patience
-		if l.space.measure() != "" { // only a held block is given up
+		if l.space.measure() != "" { // time out early only while intake is held
 			wait = 300 * time.Millisecond
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), wait)
@@ -173,7 +174,7 @@ func TestIntakeIsHeldBelowMinFree(t *testing.T) {
 	free.Store(900)
 	<-changed
 	l.awaitHeld(HeldMinFree)
-	l.cut() // still goes
+	l.cut() // cuts work while intake is held
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	if err := l.term.Append(ctx, seal(t, "a", 1, 1, 10), func(error) {}); !errors.Is(err, context.DeadlineExceeded) {
@@ -193,7 +194,7 @@ func TestIntakeIsHeldBelowMinFree(t *testing.T) {
 // their disks count.
 func TestIntakeIsHeldWhileAMajorityHasNoRoom(t *testing.T) {
 	t.Parallel()
-	var free atomic.Int64 // on both others
+	var free atomic.Int64 // free bytes on each of the two other nodes
 	free.Store(1 << 20)
 	cfg := testConfig(t, t.TempDir(), newMemStore())
 	cfg.Free = func() (uint64, error) { return 1 << 20, nil }
@@ -207,7 +208,7 @@ func TestIntakeIsHeldWhileAMajorityHasNoRoom(t *testing.T) {
 	l.mustAppend(seal(t, "a", 0, 1, 10))
 	free.Store(900)
 	l.awaitHeld(HeldOthers + ": n2, n3")
-	l.cut() // still goes
+	l.cut() // cuts work while intake is held
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	if err := l.term.Append(ctx, seal(t, "a", 1, 1, 10), func(error) {}); !errors.Is(err, context.DeadlineExceeded) {
@@ -220,8 +221,8 @@ func TestIntakeIsHeldWhileAMajorityHasNoRoom(t *testing.T) {
 	l.mustAppend(seal(t, "a", 1, 1, 10))
 }
 
-// TestDeliveredBatchesGoForAnotherNodesDisk: only the leader can release batches, so it does
-// although its own disk has room.
+// TestDeliveredBatchesGoForAnotherNodesDisk: the leader releases batches although its own disk has
+// room. The node that needs the room cannot release them itself.
 func TestDeliveredBatchesGoForAnotherNodesDisk(t *testing.T) {
 	t.Parallel()
 	const minFree = 5 << 20
@@ -245,8 +246,8 @@ func TestDeliveredBatchesGoForAnotherNodesDisk(t *testing.T) {
 	l.awaitRelease()
 }
 
-// TestDrainedLogGivesTheDiskBack: with less in the log than a snapshot is
-// usually taken after, it shrinks all the same when room is short.
+// TestDrainedLogGivesTheDiskBack: the log is too small for a regular snapshot to be due. It still
+// shrinks when disk space is low.
 func TestDrainedLogGivesTheDiskBack(t *testing.T) {
 	t.Parallel()
 	store := newMemStore()
@@ -266,7 +267,8 @@ func TestDrainedLogGivesTheDiskBack(t *testing.T) {
 	l.mustAppend(seal(t, "a", next, 1, 500_000)) // waits until intake is resumed
 }
 
-// TestIntakeIsHeldWhenAReleaseFails: what should make room cannot, so it is not counted on.
+// TestIntakeIsHeldWhenAReleaseFails: a due batch that cannot be released does not count as free
+// room.
 func TestIntakeIsHeldWhenAReleaseFails(t *testing.T) {
 	t.Parallel()
 	store := newMemStore()
@@ -320,11 +322,12 @@ func TestIntakeIsHeldByTooManyBatches(t *testing.T) {
 	}
 }
 
-// TestRetentionReleasesDeliveredBatches by the leader's clock: HARD-CASES 8.
+// TestRetentionReleasesDeliveredBatches: HARD-CASES 8. Retention is measured by the leader's
+// clock.
 func TestRetentionReleasesDeliveredBatches(t *testing.T) {
 	var ahead atomic.Int64
 	cfg := testConfig(t, t.TempDir(), newMemStore())
-	began := time.Now() // the clock stands, so only the test ends the retention
+	began := time.Now() // the clock is frozen, so only the test ends the retention
 	cfg.Clock = func() time.Time { return began.Add(time.Duration(ahead.Load())) }
 	cfg.Retention = 2 * time.Second
 	l := start(t, cfg)
@@ -346,8 +349,8 @@ func TestRetentionReleasesDeliveredBatches(t *testing.T) {
 	}
 }
 
-// TestReleasedLogShrinksToASnapshot: HARD-CASES 10: the log keeps the entry at
-// the floor's snapshot, older snapshots go.
+// TestReleasedLogShrinksToASnapshot: HARD-CASES 10. The log keeps the entry at the floor's
+// snapshot. Older snapshots are deleted.
 func TestReleasedLogShrinksToASnapshot(t *testing.T) {
 	store := newMemStore()
 	cfg := testConfig(t, t.TempDir(), store)
@@ -373,8 +376,8 @@ func TestReleasedLogShrinksToASnapshot(t *testing.T) {
 	})
 }
 
-// TestFastBlocksDoNotOutrunTheLimit: between two looks at the log no more than
-// measureEvery comes in, however fast.
+// TestFastBlocksDoNotOutrunTheLimit: at most measureEvery bytes are admitted between two
+// measurements of the log, however fast the blocks arrive.
 func TestFastBlocksDoNotOutrunTheLimit(t *testing.T) {
 	const maxBytes = 8 << 20
 	store := newMemStore()

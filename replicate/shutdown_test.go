@@ -14,7 +14,8 @@ import (
 	"forebay/replicate/state"
 )
 
-// rotten has an entry that can be read while Raft starts, and not when it is to be applied.
+// rotten is a store with one bad entry. Raft can read the entry at its start, but not later to
+// apply it.
 type rotten struct {
 	*memStore
 	index uint64

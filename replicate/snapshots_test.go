@@ -27,7 +27,8 @@ func openTestSnapshots(t *testing.T, dir string) *snapshotStore {
 	return s
 }
 
-// writeSnapshot makes one as if it were taken here (or installed by a leader).
+// writeSnapshot writes a snapshot. It counts as taken on this node if here is set, and as
+// installed by a leader otherwise.
 func writeSnapshot(t *testing.T, s *snapshotStore, index uint64, data string, here bool) {
 	t.Helper()
 	conf := raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "a"}}}
@@ -94,7 +95,7 @@ func TestSnapshotThatIsNotOpened(t *testing.T) {
 	dir := t.TempDir()
 	writeSnapshot(t, openTestSnapshots(t, dir), 20, "the state", true)
 	path := filepath.Join(dir, lanefile.SnapshotDir, lanefile.SnapshotID(3, 42)+lanefile.SnapshotSuffix)
-	if err := os.Symlink(path, path); err != nil { // also root cannot open what leads to itself
+	if err := os.Symlink(path, path); err != nil { // even root cannot open a symlink loop
 		t.Fatal(err)
 	}
 	_, first := NewestSnapshot(dir)

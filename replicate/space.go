@@ -189,9 +189,9 @@ func (s *space) lowOnRoom() bool {
 // leastFree is the free space that copies of parked records must leave below HardFree.
 const leastFree = 8 << 20
 
-// roomForCopies reports whether there is room to copy left more bytes of parked records. Copies
-// may go below HardFree if all of them fit, including those of other lanes. Without the copies the
-// log could not shrink at all.
+// roomForCopies reports whether there is room to copy parked records. left is the number of bytes
+// still to copy. Copies may go below HardFree if all of them fit, including those of other lanes.
+// Without the copies the log could not shrink at all.
 func (s *space) roomForCopies(left int64) bool {
 	if s.lane.cfg.Free == nil || s.lane.limits.Load().HardFree <= 0 {
 		return true

@@ -11,7 +11,8 @@ import (
 	"forebay/internal/lanefile"
 )
 
-// stableFile notes what lies beside a lane's term and vote, without running the lane.
+// stableFile returns a StableFile that has seen the lane's entries and snapshots. It does not run
+// the lane.
 func stableFile(t *testing.T, dir string, store *memStore) *StableFile {
 	t.Helper()
 	f := &StableFile{Dir: dir, Node: "n1", Gateway: "forebay"}

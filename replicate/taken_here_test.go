@@ -10,10 +10,10 @@ import (
 	"forebay/replicate/state"
 )
 
-// TestSnapshotOfAnInstalledStateIsNotTakenHere: a snapshot was due when a
-// leader's was installed, and is taken of the state just restored, at the same index,
-// over the installed file. The log is empty: a restart must not miss entries that it
-// never held.
+// TestSnapshotOfAnInstalledStateIsNotTakenHere: a local snapshot is due while a leader's snapshot
+// is installed. The local one then has the same state and index, and overwrites the installed
+// file. It must not be marked as taken here. Otherwise a restart would expect entries that the
+// empty log never held.
 func TestSnapshotOfAnInstalledStateIsNotTakenHere(t *testing.T) {
 	for _, tt := range []struct {
 		name  string

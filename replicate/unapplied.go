@@ -14,8 +14,8 @@ type LoggedValue struct {
 	Value string
 }
 
-// UnappliedValues lists what the entries after the applied one set a key to, oldest first. A node
-// that has just started applies nothing until it hears from a leader. These entries need not be
+// UnappliedValues lists the values that unapplied entries give to a key, oldest first. A node that
+// has just started applies nothing until it hears from a leader. These entries need not be
 // committed, so the values are only hints. The call reads each of the entries.
 func (l *Lane) UnappliedValues(key string) ([]LoggedValue, error) {
 	first, last, err := bounds(l.store)

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// brokenStable takes so many writes and fails then.
+// brokenStable accepts a given number of writes, and then fails.
 type brokenStable struct {
 	*raft.InmemStore
 	left int
