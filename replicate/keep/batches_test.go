@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// steps gives n batches cut a second apart, of 10 bytes each; the log can go up to the
-// batches that snapshots allow.
+// steps returns a view of the batches from first to last. They are cut a second apart, and have 10
+// bytes each. The log shrinks only in steps of snapshotEvery batches.
 func steps(first, last, delivered uint64, snapshotEvery int64) View {
 	return View{
 		First: first, Last: last, Delivered: delivered,
@@ -78,7 +78,7 @@ func TestDueAcrossNumbersGivenUp(t *testing.T) {
 	}
 }
 
-// leaving is a view whose log has let go so many bytes that the disk has still.
+// leaving returns a view in which this many deleted bytes are still on disk.
 func leaving(v View, bytes int64) View {
 	freed := v.Freed
 	v.Freed = func(seq uint64) int64 { return bytes + freed(seq) }

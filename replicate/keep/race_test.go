@@ -2,8 +2,8 @@ package keep
 
 import "testing"
 
-// TestBatchesCutBetweenTwoLooks: the usage is read first, then a batch is cut and
-// delivered, then the batches are looked at. One more is due than was counted.
+// TestBatchesCutBetweenTwoLooks: a batch is cut and delivered after the usage is read, but before
+// the view is. So one more batch is due than the usage counts.
 func TestBatchesCutBetweenTwoLooks(t *testing.T) {
 	l := Limits{MaxBatches: 100}
 	u := Usage{Batches: 2}
