@@ -133,7 +133,8 @@ func (w *World) replicateSome() {
 	l.advance()
 }
 
-// replicate sends at most most entries, after a snapshot if the follower needs one.
+// replicate sends entries to a follower, after a snapshot if the follower needs one. most limits
+// the number of entries.
 func (n *node) replicate(f *node, most int) {
 	if !n.w.reaches(n, f) {
 		return

@@ -62,11 +62,11 @@ func (t *oracle) named(w *World, sink string, seq uint64, id record.RecordID) in
 	return found[0]
 }
 
-// post makes a letter of a record, by the entry that was committed last.
+// post turns a record into a letter of the last committed entry.
 func (t *oracle) post(w *World, serial int32) {
 	index := uint64(len(t.entries))
 	key := letterKey{index, t.entries[index-1].term, w.idOf(serial)}
-	letter, known := w.letters[key] // it is after a recovery from one disk
+	letter, known := w.letters[key] // it may be known after a recovery from one disk
 	if !known {
 		letter = int32(len(w.source.records))
 		twin := w.source.records[serial]
@@ -150,7 +150,8 @@ func (n *node) readLetters(sink string, seq uint64) (items []item) {
 			w.fail("node %d cannot read batch %d: its letters: %v", n.at, seq, err)
 		}
 	}
-	// Neighbours in one block come in the order of that block, and the oracle has the entry's.
+	// Letters from one block are read in the block's order. The oracle lists them in the order of
+	// their entry.
 	want := w.oracle.carried[sinkBatch{sink, seq}]
 	slices.SortStableFunc(items, func(a, b item) int { return slices.Index(want, a.serial) - slices.Index(want, b.serial) })
 	var got []int32
@@ -164,7 +165,8 @@ func (n *node) readLetters(sink string, seq uint64) (items []item) {
 }
 
 // refusalEntry returns the entry that records an attempt's refusals. In a world with letters it
-// often sends them to a later sink, so that they never go round.
+// often sends them to another sink. That sink is always later in the list, so letters never form a
+// cycle.
 func (n *node) refusalEntry(e state.Refuse, items []item) any {
 	w := n.w
 	if !w.withLetters || e.Drop {

@@ -9,7 +9,7 @@ import (
 )
 
 // hasQuorum reports whether a majority of voters still have the disks that the configuration
-// names. The node without does not count.
+// names. The argument without is a node that is not counted.
 func (w *World) hasQuorum(conf raft.Configuration, without *node) bool {
 	all, there := voters(conf), 0
 	for _, s := range all {

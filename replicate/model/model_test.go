@@ -79,7 +79,8 @@ func TestSeeds(t *testing.T) {
 	t.Logf("%d seeds of the modelled cluster were played, from %d on", played.Load(), first)
 }
 
-// The seeds of a plain run must reach every way of a letter, or they prove nothing about letters.
+// The seeds of a plain run must send, redrive and park letters. Otherwise they prove nothing about
+// letters.
 func TestSeedsHaveLetters(t *testing.T) {
 	seen := map[string]int{}
 	for seed := uint64(1); seed < quickSeeds; seed += 2 {

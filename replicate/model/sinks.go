@@ -152,7 +152,7 @@ func (n *node) write(d *delivery) bool {
 	return false
 }
 
-// attempt reads the batch at a sink's cursor, and settles the sink's refusals.
+// attempt reads the batch at a sink's cursor, and records the sink's refusals.
 func (n *node) attempt(d *delivery) {
 	k, known := n.st.Sink(d.sink.name)
 	if !known || k.Paused || k.Behind == 0 || !n.verify() || !n.w.claim(d.sink, d.term) {

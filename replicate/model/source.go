@@ -111,7 +111,7 @@ func (s *source) partition(topic string, number int32) *partition {
 		func(p *partition) bool { return p.topic.name == topic && p.number == number })]
 }
 
-// from returns at most most records, starting at an offset.
+// from returns the records from an offset on. most limits their number.
 func (p *partition) from(records []rec, offset int64, most int) []int32 {
 	lo, hi := 0, len(p.records)
 	for lo < hi {
