@@ -72,7 +72,7 @@ type Self struct {
 	Address string
 }
 
-// arguments names this node in a command that takes it in.
+// arguments returns this node's arguments for a command that adds it to the cluster.
 func (s Self) arguments() string { return Arguments(s.Node, s.Address) }
 
 // Decide says what a node does at its start. It is pure.

@@ -130,7 +130,7 @@ func TestARefusalThatIsOverIsSaid(t *testing.T) {
 	await(t, "both say so", func() bool {
 		return n2.log.count("peer is back", "peer=n1") == 1 && n1.log.count("peer welcome now", "peer=n2") == 1
 	})
-	// A refusal may be recorded after the next handshake. The one after that clears it.
+	// A refusal may be recorded late, after a successful handshake. The next handshake clears it.
 	await(t, "no rejection is left", func() bool { return len(n1.Rejections()) == 0 })
 	n1.Forget("n2")
 	await(t, "n2 is refused again", func() bool { return n2.status("n1").Refusal != nil })
@@ -280,7 +280,7 @@ func TestTwinsAreSaid(t *testing.T) {
 		close(held)
 		return err
 	})
-	// The twin gets no watcher. Its ping would be a short appearance with a log line of its own.
+	// The twin gets no watcher. A ping would reveal the twin briefly, and cause an extra log line.
 	twin.addresses.set("n1", n1.Addr().String(), func() {})
 	answer, err := twin.Stream(awaitCtx(t), "n1", "hold", nil)
 	if err != nil {

@@ -331,7 +331,8 @@ func testFlow() *flow {
 	return &flow{sent: c, received: c}
 }
 
-// listenAt closes instead, and listens on an address that was just released.
+// listenAt listens on an address that was just released. It first closes the listener that it
+// replaces.
 func listenAt(t testing.TB, instead net.Listener, address string) net.Listener {
 	t.Helper()
 	_ = instead.Close()

@@ -26,7 +26,7 @@ type Config struct {
 	// Listener accepts the streams of all peers. The hub closes it.
 	Listener net.Listener
 	// Address is where the others reach this node, or "" if that is unknown. It is only displayed,
-	// in the commands that take this node in.
+	// in the commands that add this node to the cluster.
 	Address string
 	// Peers maps node ids to host:port. This node's own entry is ignored.
 	Peers map[string]string

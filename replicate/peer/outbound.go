@@ -90,7 +90,8 @@ func (t *Transport) InstallSnapshot(
 }
 
 // call sends a request to the data directory at the node's address, if that directory is
-// permitted. After a stale stream or a changed incarnation it resends, up to again times.
+// permitted. After a stale stream or a changed incarnation it resends. again limits the number of
+// resends.
 func (t *Transport) call(
 	id raft.ServerID, named raft.ServerAddress, rpc RPC, again int, send func(raft.ServerAddress) error,
 ) error {

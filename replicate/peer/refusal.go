@@ -60,12 +60,13 @@ func (r *Refusal) Error() string {
 	return fmt.Sprintf("%s refuses (%s): %s", by, r.Code, r.Words)
 }
 
-// unknownAddress stands in a command for a node's address. It is part of the protocol: a refusing
-// node does not know the address of the refused one, which fills it in.
+// unknownAddress is the placeholder for a node's address in a suggested command. It is part of the
+// protocol. The refusing node does not know the address, so the refused node fills it in.
 const unknownAddress = "ADDRESS"
 
-// Arguments writes a node and its address, as the end of a command in backquotes that takes the
-// node in. An address of "" becomes a placeholder, which that node fills in if it is refused.
+// Arguments formats a node and its address for a command that adds the node to the cluster. The
+// result must end the command, and the command must be in backquotes. An empty address becomes a
+// placeholder, which the node fills in when it receives the refusal.
 func Arguments(node, address string) string { return node + " " + cmp.Or(address, unknownAddress) }
 
 // withAddress fills this node's address into a refusal that it has received. Words without the
@@ -109,7 +110,7 @@ const maxTextBytes = 512
 
 func shorten(s string) string { return clip(s, maxTextBytes) }
 
-// clip shortens s to at most most bytes, and keeps the shortened text valid UTF-8.
+// clip shortens s to the given number of bytes or fewer. The shortened text is valid UTF-8.
 func clip(s string, most int) string {
 	if len(s) <= most {
 		return s
