@@ -11,7 +11,7 @@ func cutAt(t *testing.T, l *log, at int64) {
 	l.ok(Cut{Term: 1, Seq: l.s.LastSeq() + 1, At: at})
 }
 
-// TestClockBack: HARD-CASES 8. The first three batches are what version 0.2 leaves.
+// TestClockBack: HARD-CASES 8. The first three batches are dated as version 0.2 dates them.
 func TestClockBack(t *testing.T) {
 	l := newLog(t)
 	cutAt(t, l, at0+1)

@@ -2,7 +2,7 @@ package state
 
 import "forebay/internal/record"
 
-// This file defines every kind of log entry but blocks and their parts, which package record
+// This file defines every kind of log entry except blocks and their parts, which package record
 // defines. To add a kind, start here and follow DESIGN.md, "Adding an entry".
 //
 // Each entry says what it expects of the state. If the state differs, every node refuses the
@@ -40,8 +40,8 @@ const (
 	tagReaddress
 )
 
-// kinds lists every kind of entry but blocks and parts. A row gives the first byte of the entry,
-// the first version of Forebay that reads it, and the function that applies it.
+// kinds lists every kind of entry except blocks and parts. A row gives the first byte of the
+// entry, the first version of Forebay that reads it, and the function that applies it.
 var kinds = []kind{
 	kindOf(tagForm, First, (*State).applyForm),
 	kindOf(tagBegin, First, (*State).applyBegin),
@@ -113,9 +113,9 @@ type TopicChange struct {
 	At      int64
 }
 
-// Cut ends the open batch. It expects Term to be the state's, Seq to be the next batch number, and
-// the open batch to hold at least one record, or a letter to wait. The batch takes waiting
-// letters.
+// Cut ends the open batch, which also takes waiting letters. It expects Term to be the state's,
+// and Seq to be the next batch number. The open batch must hold a record, or a letter must be
+// waiting.
 type Cut struct {
 	Term, Seq uint64
 	At        int64
@@ -270,8 +270,8 @@ type ClockBack struct {
 }
 
 // Send leaves records out of a batch for one sink, and makes them dead letters for the sink To. It
-// expects what a Refuse does, To to be another sink, and none of the records to be left out yet.
-// [Pack] splits a long list.
+// has the preconditions of a Refuse. In addition, To must be another sink, and none of the records
+// may be left out already. [Pack] splits a long list.
 type Send struct {
 	Sink, To  string
 	Term, Seq uint64
@@ -288,9 +288,10 @@ type Park struct {
 	At        int64
 }
 
-// Redrive takes records out of the parked ones, and makes them letters for their sink. It expects
-// each to be parked for that sink, at the place that its letter says, and the sink's cursor not to
-// be at its batch. The ids ascend, and the records' names differ. [State.NextRedrive] makes one.
+// Redrive turns parked records into letters for their sink. Each record must be parked for that
+// sink, at the place that its letter names. The sink's cursor must not be at the record's batch.
+// The ids must ascend, and the records' names must differ. [State.NextRedrive] makes such an
+// entry.
 type Redrive struct {
 	Sink    string
 	Letters []RedrivenLetter
@@ -313,8 +314,8 @@ type Unpark struct {
 	At        int64
 }
 
-// Readdress gives the sink To what belongs to the sink From: its letters, its parked records, and
-// its refusals in other batches than that at the cursor. It expects both cursors to be equal.
+// Readdress moves the letters, parked records and refusals of the sink From to the sink To.
+// Refusals in the batch at the cursor do not move. It expects both cursors to be equal.
 type Readdress struct {
 	From, To string
 	At       int64

@@ -9,7 +9,8 @@ import (
 	"forebay/internal/record"
 )
 
-// step is one entry on a lane of newLog. words "" means that it is accepted.
+// step is a test case that applies one entry to a lane from newLog. words is text from the
+// expected refusal, or "" if the entry must be accepted.
 type step struct {
 	name  string
 	setup func(*log)
@@ -41,7 +42,7 @@ func runSteps(t *testing.T, steps []step) {
 	}
 }
 
-// entry makes a step's entry of a plain value.
+// entry wraps a fixed value for the field step.entry.
 func entry(e any) func(*log) any { return func(*log) any { return e } }
 
 func wantNext(t *testing.T, l *log, topic string, partition int32, id record.TopicID, next int64) {

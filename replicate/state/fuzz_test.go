@@ -39,7 +39,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// FuzzUnmarshal makes the checksum right, so that what lies behind it is tried.
+// FuzzUnmarshal appends a valid checksum to its input, so that the input reaches the decoder.
 func FuzzUnmarshal(f *testing.F) {
 	skipped := fullLog(f)
 	skipped.ok(Skip{Term: 1, Seq: 12, At: at0})
@@ -59,12 +59,12 @@ func FuzzUnmarshal(f *testing.F) {
 		if !bytes.Equal(s.Marshal(nil), data) {
 			t.Fatal("the snapshot changed")
 		}
-		// What was read can go on: no entry panics, nor does a view.
+		// The decoded state must be usable: no entry and no view may panic.
 		goOn(t, s, entriesFor(s))
 	})
 }
 
-// entriesFor are entries that a state may accept, by what its views say.
+// entriesFor uses a state's views to build entries that the state may accept.
 func entriesFor(s *State) [][]byte {
 	var out [][]byte
 	add := func(e any) { out = append(out, Encode(e)) }
@@ -102,7 +102,8 @@ func entriesFor(s *State) [][]byte {
 	return out
 }
 
-// goOn applies entries to a state and looks at it from all sides.
+// goOn applies entries to a state, and calls its views after each. It then checks that the state
+// can be restored from a snapshot.
 func goOn(t *testing.T, s *State, entries [][]byte) {
 	t.Helper()
 	for _, e := range entries {
@@ -134,7 +135,7 @@ func goOn(t *testing.T, s *State, entries [][]byte) {
 	}
 }
 
-// FuzzApply takes its input for a log: entries, each after two bytes of length.
+// FuzzApply treats its input as a log. Each entry has a length prefix of two bytes.
 func FuzzApply(f *testing.F) {
 	base := fullLog(f)
 	snapshot := base.s.Marshal(nil)

@@ -15,21 +15,21 @@ func TestLostPredecessorLooksLikeAHole(t *testing.T) {
 	l := newLog(t)
 	p1, p2 := small(t, from("t", 0, 100, 100)), small(t, from("t", 0, 200, 100))
 	l.no(p2, `"t"/0 goes on at 100, not at 200`)
-	l.ok(p1) // the receiver took up again from the state's position
+	l.ok(p1) // the receiver resumes at the state's position
 	l.ok(p2)
 	l.cut()
 	wantBatch(t, l, 1, listed("t", 0, 100, 200))
 }
 
-// HARD-CASES 2: what was refused lies between two cuts and is in no batch.
+// HARD-CASES 2: a refused block stays in the log between two cuts, but belongs to no batch.
 func TestRefusedBlocksStayInTheLog(t *testing.T) {
 	l := newLog(t)
 	l.ok(small(t, from("t", 0, 100, 2)))
 	r1 := l.no(small(t, from("t", 0, 100, 2)), "goes on at 102")
 	l.ok(small(t, from("t", 0, 102, 2)))
-	l.no(small(t, from("t", 0, 100, 2)), "goes on at 104") // after the last that was accepted
+	l.no(small(t, from("t", 0, 100, 2)), "goes on at 104") // after the last block of batch 1
 	l.cut()
-	l.no(small(t, from("t", 0, 100, 2)), "goes on at 104") // before the first that is
+	l.no(small(t, from("t", 0, 100, 2)), "goes on at 104") // before the first block of batch 2
 	l.ok(small(t, from("t", 0, 104, 2)))
 	l.cut()
 	one, _ := l.s.Layout(1)
@@ -63,7 +63,7 @@ func TestEntryThatComesTwice(t *testing.T) {
 	l.no(Release{Term: 1, Seq: 1, At: at0}, "released already")
 }
 
-// HARD-CASES 3: what a deposed leader still had in flight changes nothing.
+// HARD-CASES 3: late entries of a deposed leader change nothing.
 func TestDeposedLeadersEntries(t *testing.T) {
 	l := newLog(t)
 	withSink(l)
@@ -90,8 +90,8 @@ func TestHolesAtAPartitionsEnd(t *testing.T) {
 	}
 }
 
-// HARD-CASES 4: a gap uses the same entry, is kept for ever, and parts the
-// ranges of the batch that it falls into.
+// HARD-CASES 4: an Advance entry also records a gap. The state keeps the gap, and splits the
+// batch's offset range there.
 func TestGapPartsTheRanges(t *testing.T) {
 	l := newLog(t)
 	l.ok(small(t, from("t", 0, 100, 2), from("u", 0, 0, 1)))
@@ -111,7 +111,7 @@ func TestGapPartsTheRanges(t *testing.T) {
 	diff(t, []record.Gap{{Topic: "t", TopicID: idA, First: 102, Last: 109, Reason: record.AdvanceExpired, At: at0}}, l.s.Gaps())
 }
 
-// HARD-CASES 5: old offsets are never applied to a topic that was made again.
+// HARD-CASES 5: old offsets are never applied to a topic that was recreated.
 func TestTopicMadeAgain(t *testing.T) {
 	l := newLog(t)
 	l.ok(small(t, from("t", 1, 0, 3)))
@@ -130,13 +130,13 @@ func TestTopicMadeAgain(t *testing.T) {
 	diff(t, []TopicReplaced{want}, l.s.TopicChanges())
 }
 
-// HARD-CASES 6: no block of a partition whose first offset was not recorded.
+// HARD-CASES 6: a block is refused until its partition's first offset is recorded.
 func TestFirstOffsetIsRecordedFirst(t *testing.T) {
 	l := newLog(t)
 	l.no(small(t, from("t", 2, 50, 1)), `"t"/2 has no position yet: its base comes first`)
 	l.ok(Bases{At: at0, Bases: []record.Base{{Topic: "t", TopicID: idA, Partition: 2, Next: 50}}})
 	l.ok(small(t, from("t", 2, 50, 1)))
-	// A second leader that looked at Kafka again does not move it.
+	// A later leader may find another first offset in Kafka. The position does not move.
 	l.ok(Bases{At: at0, Bases: []record.Base{{Topic: "t", TopicID: idA, Partition: 2, Next: 60}}})
 	wantNext(t, l, "t", 2, idA, 51)
 }
@@ -229,8 +229,8 @@ func TestLogIDIsMadeOnce(t *testing.T) {
 	}
 }
 
-// HARD-CASES 24: a refusal that was recorded before a crash is found by the
-// next attempt, of the next leader too.
+// HARD-CASES 24: a recorded refusal survives a crash. The next attempt finds it, even under
+// another leader.
 func TestRefusalOutlivesTheAttempt(t *testing.T) {
 	l := newLog(t)
 	withSink(l)
@@ -258,8 +258,8 @@ func parkedBlock(l *log, id uint64) []string {
 	return records(l.t, b)
 }
 
-// HARD-CASES 24: the floor stands below a parked record until it was copied,
-// and then below its copy.
+// HARD-CASES 24: the floor cannot pass a parked record until the record is copied. After that, the
+// floor cannot pass the copy.
 func TestParkedRecordHoldsTheFloor(t *testing.T) {
 	l := newLog(t)
 	withSink(l)
@@ -281,7 +281,7 @@ func TestParkedRecordHoldsTheFloor(t *testing.T) {
 	}
 	diff(t, listed("t", 0, 101, 1), parkedBlock(l, 1))
 
-	// It may move on again, and goes for good when it is discarded.
+	// The record can be copied again. Discarding it removes it for good.
 	if refs := l.s.ToCopy(2, 0, 10); len(refs) != 0 {
 		t.Errorf("to copy: %v", refs)
 	}
@@ -299,8 +299,8 @@ func TestParkedRecordHoldsTheFloor(t *testing.T) {
 	}
 }
 
-// HARD-CASES 24 and 7: a large record is parked by the parts that hold it, and
-// copied in pieces.
+// HARD-CASES 24 and 7: a large parked record refers to the parts that hold it. It is copied in
+// pieces.
 func TestLargeParkedRecord(t *testing.T) {
 	l := newLog(t)
 	l.ok(SinkAdd{Name: "a", At: at0})
@@ -317,12 +317,12 @@ func TestLargeParkedRecord(t *testing.T) {
 	copies := Copies(1, block(t, record.MaxEntry*5/2, from("t", 0, 100, 1)))
 	l.ok(copies[0])
 	l.no(copies[2], "part 2 of 3 of parked record 1 does not follow")
-	l.ok(Begin{Term: 2, Node: "n2", At: at0}) // the next leader copies anew
+	l.ok(Begin{Term: 2, Node: "n2", At: at0}) // the next leader starts the copy again
 	l.no(copies[1], "part 1 of 3 of parked record 1 does not follow")
 	first := l.ok(copies[0])
 	l.restart()
 	l.ok(copies[1])
-	diff(t, listed("t", 0, 100, 1), parkedBlock(l, 1)) // from its old place still
+	diff(t, listed("t", 0, 100, 1), parkedBlock(l, 1)) // still read from its old place
 	l.ok(copies[2])
 	diff(t, listed("t", 0, 100, 1), parkedBlock(l, 1))
 	l.done("a")
@@ -334,8 +334,8 @@ func TestLargeParkedRecord(t *testing.T) {
 	l.no(Copy{ID: 1, Part: 1, Parts: 1, Data: []byte{1}}, "cannot be")
 }
 
-// HARD-CASES 28: a sink that left the configuration still holds the floor, and
-// gives it up only from the batch that the operator named.
+// HARD-CASES 28: a sink that left the configuration still holds the floor. It is removed only if
+// the operator names the batch at its cursor.
 func TestRemovedSinkGivesUpTheFloor(t *testing.T) {
 	l := newLog(t)
 	withSink(l)

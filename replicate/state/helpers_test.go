@@ -68,7 +68,7 @@ func (l *log) ok(e any) uint64 {
 	return l.index
 }
 
-// no applies an entry that must be refused in these words, and change nothing.
+// no applies an entry that must be refused and must change nothing. The error must contain words.
 func (l *log) no(e any, words string) uint64 {
 	l.t.Helper()
 	before := l.meaning()
@@ -82,8 +82,8 @@ func (l *log) no(e any, words string) uint64 {
 	return l.index
 }
 
-// meaning is the state but for what every entry may change: the applied index,
-// and the indexes that readers skip.
+// meaning marshals the state without the two fields that even a refused entry may change: the
+// applied index, and the indexes that readers skip.
 func (l *log) meaning() string {
 	applied, skip := l.s.applied, l.s.open.skip
 	l.s.applied, l.s.open.skip = 1<<40, nil
@@ -104,7 +104,7 @@ func (l *log) done(sink string) {
 	l.ok(Done{Term: l.s.Term(), Done: record.Done{Sink: sink, Seq: k.Cursor, Attempts: 1, StartedAt: at0, DoneAt: at0}})
 }
 
-// fetch reads the log as it is after everything below the floor went.
+// fetch reads the log as if all entries below the floor were deleted.
 func (l *log) fetch(index uint64) ([]byte, error) {
 	if index < l.s.Floor() {
 		return nil, fmt.Errorf("entry %d: %w", index, record.ErrReleased)
@@ -224,7 +224,7 @@ func large(t testing.TB, c claim) [][]byte {
 	return parts
 }
 
-// golden compares with a file of testdata, or writes it.
+// golden returns the content of a file in testdata. With -update it first writes got to the file.
 func golden(t *testing.T, name string, got []byte) []byte {
 	t.Helper()
 	path := filepath.Join("testdata", name)

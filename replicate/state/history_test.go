@@ -18,7 +18,7 @@ func wantEpochs(t *testing.T, l *log, want ...record.Epoch) {
 	diff(t, want, l.s.Epochs("t", 0))
 }
 
-// epochs sets them one after another, with ten records of each.
+// epochs returns a setup that begins these leader epochs in order, with ten records in each.
 func epochs(numbers ...int32) func(*log) {
 	return func(l *log) {
 		for _, n := range numbers {
@@ -107,7 +107,8 @@ func TestRewind(t *testing.T) {
 	}
 }
 
-// TestOlderEntriesForgetEpochs: what takes a partition back takes its epochs, too.
+// TestOlderEntriesForgetEpochs: an entry that moves a partition back also drops the epochs of the
+// offsets that it takes back.
 func TestOlderEntriesForgetEpochs(t *testing.T) {
 	runSteps(t, []step{
 		{name: "truncated", setup: epochs(3, 5), entry: entry(Advance{Advance: record.Advance{Topic: "t", TopicID: idA, Base: 120, Next: 105, Reason: record.AdvanceTruncated}}), check: func(t *testing.T, l *log) {
@@ -213,7 +214,7 @@ func TestSinkPlace(t *testing.T) {
 	})
 }
 
-// withHistory is fullLog with something of everything that came with version 0.3.
+// withHistory is fullLog plus an example of everything that version 0.3 adds.
 func withHistory(t testing.TB) *log {
 	t.Helper()
 	l := fullLog(t)

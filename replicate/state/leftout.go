@@ -74,7 +74,8 @@ func (l *leftOut) remove(sink string) {
 	})
 }
 
-// rename gives the exclusions of a sink to another one, which keeps those that it has.
+// rename moves a sink's exclusions to another sink. It skips batches for which that sink has its
+// own.
 func (l *leftOut) rename(from, to string) {
 	for i := range l.batches {
 		if b := &l.batches[i]; b.sink == from && !l.shares(i, to) {

@@ -6,7 +6,7 @@ import (
 	"forebay/internal/record"
 )
 
-// TestLeftOutIsBounded: of too many runs those of the oldest batches go, whole.
+// TestLeftOutIsBounded: when there are too many runs, the oldest batches lose all of theirs.
 func TestLeftOutIsBounded(t *testing.T) {
 	scattered := func(n int) exclusions {
 		x := exclusions{records: n, partitions: []exclusion{{topic: "t"}}}

@@ -38,7 +38,7 @@ type Note struct {
 	Reason string
 }
 
-// RefusedLetter is a record that a sink refuses, as it got the record.
+// RefusedLetter is a record that a sink refuses, in the form in which the sink received it.
 type RefusedLetter struct {
 	Letter
 	Reason string
@@ -312,7 +312,7 @@ func (p *packer) fits(l *Letter, reason string) bool {
 	return true
 }
 
-// NotesBytes is about what notes take in an entry or a snapshot. ParkedBytes includes it.
+// NotesBytes estimates the size of notes in an entry or a snapshot. ParkedBytes includes it.
 func NotesBytes(notes []Note) (n int64) {
 	const numbers = 16
 	for i := range notes {

@@ -12,7 +12,8 @@ import (
 	"forebay/internal/record"
 )
 
-// lettersLog has the sinks a, b and dead at batch 1. That holds t/0 from 100 to 104, in entry 4.
+// lettersLog returns a lane whose sinks a, b and dead need batch 1. That batch holds offsets 100
+// to 104 of t/0, in entry 4.
 func lettersLog(t testing.TB) *log {
 	t.Helper()
 	l := newLog(t)
@@ -24,7 +25,7 @@ func lettersLog(t testing.TB) *log {
 	return l
 }
 
-// lettersOf are refused records of entry 4.
+// lettersOf returns refusals for the records at these offsets in entry 4.
 func lettersOf(offsets ...int64) (letters []RefusedLetter) {
 	for _, o := range offsets {
 		letters = append(letters, RefusedLetter{
@@ -72,7 +73,7 @@ func (l *log) letters(seq uint64, sink string) (got []string) {
 	return got
 }
 
-// refusedLetters are all of a batch's letters for a sink, refused.
+// refusedLetters returns a refusal for each letter that a batch carries for a sink.
 func (l *log) refusedLetters(seq uint64, sink string) (refused []RefusedLetter) {
 	l.t.Helper()
 	layout, _ := l.s.Layout(seq)
@@ -350,8 +351,8 @@ func TestGoldenLetters(t *testing.T) {
 	allowed(t, v03, want)
 }
 
-// TestLettersAtRandom: whatever the order of entries, each record that a sink is given ends in
-// exactly one place, and the floor never falls or passes what is read.
+// TestLettersAtRandom applies entries in random order. Each record that a sink is given must end
+// in exactly one place. The floor must never fall, or pass an entry that is still read.
 func TestLettersAtRandom(t *testing.T) {
 	for seed := range uint64(25) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

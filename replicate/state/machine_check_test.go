@@ -57,7 +57,7 @@ func (x *machine) check(rt *rapid.T) {
 	x.checkFloor(rt)
 }
 
-// checkNumbers: the kept batches are those of the model, however one goes through them.
+// checkNumbers checks that each way of listing the kept batches agrees with the model.
 func (x *machine) checkNumbers(rt *rapid.T, batches []record.BatchInfo) {
 	s, seq := x.log.s, uint64(0)
 	want := slices.Sorted(maps.Keys(x.m.batches)) // nil when there are none
@@ -169,8 +169,8 @@ func (x *machine) checkBatch(rt *rapid.T, b record.BatchInfo) {
 	}
 }
 
-// readBatch reads a batch from what is left of the log: it must be what the
-// model had at the cut, in the same order, however often and whenever.
+// readBatch reads a batch from the remaining log. Every read must give the records that the model
+// had at the cut, in the same order.
 func (x *machine) readBatch(rt *rapid.T, seq uint64) {
 	layout, ok := x.log.s.Layout(seq)
 	if !ok {
@@ -209,11 +209,11 @@ func (x *machine) blocks(rt *rapid.T, layout Layout, at func(indexes []uint64)) 
 
 type followed struct {
 	next    uint64
-	part    bool // it stopped at one
+	part    bool // reading stopped at a part of a large block
 	records []string
 }
 
-// follow reads what the open batch has more than at the last look.
+// follow reads the blocks that the open batch has gained since the last call.
 func (x *machine) follow(rt *rapid.T) {
 	seq := x.log.s.LastSeq() + 1
 	f := x.followed[seq]

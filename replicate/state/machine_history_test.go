@@ -9,9 +9,10 @@ import (
 	"forebay/internal/record"
 )
 
-// What came with version 0.3, in the model and the machine that plays it.
+// This file extends the model and the machine with the entries that version 0.3 adds.
 
-// history says whether one of its entries is accepted, and takes it in.
+// history applies an Epochs, Rewind, SinkBack or SinkPlace entry to the model. It reports whether
+// the entry is accepted.
 func (m *model) history(entry any) bool {
 	switch e := entry.(type) {
 	case Epochs:
@@ -60,13 +61,14 @@ func (m *model) begins(epochs []record.Epoch) bool {
 	return true
 }
 
-// written are the known epochs that have records, when another one begins.
+// written returns the partition's known epochs that have records when epoch e begins.
 func (m *model) written(e record.Epoch) []record.Epoch {
 	known := slices.Clone(m.epochs[topicPartition{e.Topic, e.Partition}])
 	return slices.DeleteFunc(known, func(k record.Epoch) bool { return k.From == e.From })
 }
 
-// lost says that Kafka has other records, or none, from one offset to another.
+// lost forgets the records and epochs in a range of offsets. Kafka now has other records there, or
+// none.
 func (m *model) lost(at topicPartition, id record.TopicID, from, to int64) {
 	for o := from; o < to; o++ {
 		delete(m.accepted, fmt.Sprint(record.RecordID{Topic: at.topic, Partition: at.partition, Offset: o}, id))
@@ -91,7 +93,8 @@ func (m *model) sinkBack(e SinkBack) bool {
 	return true
 }
 
-// checkHistory compares the fields that came with 0.3. Those of sinks are compared with the sinks.
+// checkHistory compares the fields that version 0.3 adds. The check of the sinks covers the new
+// fields of a sink.
 func (x *machine) checkHistory(rt *rapid.T) {
 	same(rt, "rewound", x.m.rewound, x.log.s.RewoundAfter(0, maxHistory))
 	for at := range x.m.positions {
@@ -135,7 +138,8 @@ func (x *machine) sinkBack(rt *rapid.T) {
 	x.propose(rt, SinkBack{Name: name, Term: x.term(rt), Cursor: cursor, To: to, At: x.now(rt)})
 }
 
-// again has a batch delivered twice, less what the sink refused the first time.
+// again delivers a batch and sets a sink back. The second delivery leaves out the records that the
+// sink refused in the first.
 func (x *machine) again(rt *rapid.T) {
 	x.block(rt)
 	x.cut(rt)

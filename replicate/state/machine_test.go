@@ -12,9 +12,8 @@ import (
 	"forebay/internal/record"
 )
 
-// machine drives a state, a second one that is never restarted, and the model
-// through the same log. Proposals may be sent late, twice and out of order, as
-// those of leaders that come and go are.
+// machine applies the same log to a state, to a twin that is never restarted, and to the model.
+// Proposals may arrive late, twice or out of order, as they do when leaders change.
 type machine struct {
 	tb        testing.TB
 	log       log
@@ -29,7 +28,7 @@ type machine struct {
 	followed map[uint64]*followed
 }
 
-// TestModel holds invariants 2 to 6 of ARCHITECTURE.md at every step of random runs.
+// TestModel checks invariants 2 to 6 of ARCHITECTURE.md at every step of random runs.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		x := &machine{tb: t, twin: New(), m: newModel(), clock: at0, followed: map[uint64]*followed{}}
@@ -54,7 +53,7 @@ func TestModel(t *testing.T) {
 			"again": x.again, "andAgain": x.again,
 			"follower": x.follower,
 			"follow":   x.follow, "followAgain": x.follow,
-			"raft": func(*rapid.T) { x.log.index++ }, // an index that is not ours
+			"raft": func(*rapid.T) { x.log.index++ }, // an entry of Raft's own
 			"":     x.check,
 		})
 		for seq := range x.m.batches {
@@ -63,7 +62,7 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// send applies a proposal everywhere and compares what came of it.
+// send applies a proposal to both states and the model, and compares the outcomes.
 func (x *machine) send(rt *rapid.T, p *proposal) {
 	b := p.bytes
 	if b == nil {
@@ -101,7 +100,8 @@ func (x *machine) proposeAll(rt *rapid.T, ps ...*proposal) {
 	}
 }
 
-// late sends what was kept: what comes first in the pool comes soonest.
+// late sends a proposal that was kept for later. Those at the front of the pool are the most
+// likely.
 func (x *machine) late(rt *rapid.T) {
 	if len(x.pool) == 0 {
 		rt.Skip("nothing was kept")
@@ -120,7 +120,7 @@ func (x *machine) now(rt *rapid.T) int64 {
 	return x.clock
 }
 
-// term is the current one, or rarely another.
+// term usually returns the current term, and rarely another.
 func (x *machine) term(rt *rapid.T) uint64 {
 	if rapid.IntRange(0, 9).Draw(rt, "old term") == 0 {
 		return x.m.term - 1
@@ -138,7 +138,8 @@ func (x *machine) place(rt *rapid.T) topicPartition {
 	return rapid.SampledFrom(all).Draw(rt, "partition")
 }
 
-// claim is one that fits, or rarely not.
+// claim returns a claim that usually continues its partition. Sometimes the offset or the topic id
+// is wrong.
 func (x *machine) claim(rt *rapid.T) claim {
 	at := x.place(rt)
 	pos := x.m.positions[at]
@@ -284,7 +285,7 @@ func (x *machine) refuse(rt *rapid.T) {
 	x.propose(rt, e)
 }
 
-// parkedID gives a record that is parked, or one that may have been.
+// parkedID returns the id of a parked record, or an unused id if no record is parked.
 func (x *machine) parkedID(rt *rapid.T) uint64 {
 	if ids := slices.Sorted(maps.Keys(x.m.parked)); len(ids) > 0 {
 		return rapid.SampledFrom(ids).Draw(rt, "parked")
@@ -324,7 +325,8 @@ func (x *machine) skip(rt *rapid.T) {
 	x.propose(rt, Skip{Term: x.term(rt), Seq: x.m.lastSeq + rapid.SampledFrom([]uint64{0, 1, 2, 1_000_000}).Draw(rt, "skip"), At: x.now(rt)})
 }
 
-// follower takes a snapshot at or below the floor and the log from there on.
+// follower restores a snapshot at or below the floor, and applies the later entries. The result
+// must equal the state.
 func (x *machine) follower(rt *rapid.T) {
 	for _, b := range slices.Backward(x.snapshots) {
 		s, err := Unmarshal(b)

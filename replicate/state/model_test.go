@@ -8,8 +8,8 @@ import (
 	"forebay/internal/record"
 )
 
-// model says in the plainest way what a lane's state must be: it keeps every
-// record, and every list in full.
+// model is the simplest reference for a lane's state. It keeps every record, and every list in
+// full.
 type model struct {
 	term       uint64
 	positions  map[topicPartition]record.Position
@@ -26,8 +26,8 @@ type model struct {
 	gaps       []record.Gap
 	epochs     map[topicPartition][]record.Epoch
 	rewound    []record.Rewound
-	// accepted are all records of the log, to find repeats; those that a
-	// truncation of Kafka took back may come again.
+	// accepted holds all records of the log, to detect repeats. A record is removed when Kafka
+	// truncates it, because its offset may come again.
 	accepted map[string]bool
 }
 
@@ -78,7 +78,7 @@ type proposal struct {
 	bytes  []byte
 }
 
-// apply says whether the proposal is accepted, and takes it in.
+// apply applies a proposal to the model, and reports whether it is accepted.
 func (m *model) apply(index uint64, p *proposal) bool {
 	switch e := p.entry.(type) {
 	case nil:
@@ -220,7 +220,7 @@ func (m *model) block(index uint64, p *proposal) bool {
 	return true
 }
 
-// void gives up the large blocks that have such a claim.
+// void abandons the unfinished large blocks that have a matching claim.
 func (m *model) void(such func(claim) bool) {
 	m.unfinished = slices.DeleteFunc(m.unfinished, func(b *modelLarge) bool { return slices.ContainsFunc(b.claims, such) })
 }

@@ -18,8 +18,8 @@ type ParkedRef struct {
 	// entries if Copied is set. [ParkedRef.Block] reads them.
 	Indexes []uint64
 	Copied  bool
-	// CopyOf and Notes are those of a [Letter] that was parked. Its batch holds it until it is
-	// copied, wherever its entries lie.
+	// CopyOf and Notes are set from a [Letter] that was parked. Until the record is copied, the
+	// letter's batch keeps its entries in the log, wherever they lie.
 	CopyOf uint64
 	Notes  []Note
 }

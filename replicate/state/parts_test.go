@@ -9,7 +9,7 @@ import (
 	"forebay/internal/record"
 )
 
-// list writes out n records of a partition.
+// listed returns the names of n consecutive records of a partition.
 func listed(topic string, partition int32, first int64, n int) []string {
 	var out []string
 	for i := range n {
@@ -96,8 +96,7 @@ func TestUnfinishedPartsAreVoid(t *testing.T) {
 	}
 }
 
-// TestRefusedEntryVoidsNothing: what is refused must not give up the parts of
-// another block.
+// TestRefusedEntryVoidsNothing: a refused entry must not abandon the parts of another block.
 func TestRefusedEntryVoidsNothing(t *testing.T) {
 	l := newLog(t)
 	parts := large(t, from("t", 0, 100, 2))
@@ -143,8 +142,8 @@ func TestPartsAcrossACut(t *testing.T) {
 	wantBatch(t, l, 3, listed("t", 0, 100, 2), listed("u", 0, 3, 1))
 }
 
-// TestEarlyPartBeforeAnOlderBatch: the first index of the oldest kept batch is
-// not the floor when a later batch has a part before it.
+// TestEarlyPartBeforeAnOlderBatch: a later batch has a part that lies before the oldest kept
+// batch. So the floor is below the first index of that oldest batch.
 func TestEarlyPartBeforeAnOlderBatch(t *testing.T) {
 	l := newLog(t)
 	parts := large(t, from("t", 0, 100, 2))
@@ -163,8 +162,8 @@ func TestEarlyPartBeforeAnOlderBatch(t *testing.T) {
 	wantBatch(t, l, 2, listed("t", 0, 100, 2))
 }
 
-// TestCompletedBlockHoldsTheFloor: the early parts of a block that the open
-// batch holds are needed when all batches before it are gone.
+// TestCompletedBlockHoldsTheFloor: the open batch holds a block with early parts. Those parts are
+// still needed after all earlier batches are released.
 func TestCompletedBlockHoldsTheFloor(t *testing.T) {
 	l := newLog(t)
 	parts := large(t, from("t", 0, 100, 2))
@@ -184,8 +183,8 @@ func TestCompletedBlockHoldsTheFloor(t *testing.T) {
 	wantBatch(t, l, 2, listed("t", 0, 100, 2))
 }
 
-// TestLayoutIsNoLargerThanItMustBe: nothing outside the first and the last
-// accepted entry is named, and all is in order.
+// TestLayoutIsNoLargerThanItMustBe: a layout skips no index outside its first and last accepted
+// entry. Its lists are sorted.
 func TestLayoutIsNoLargerThanItMustBe(t *testing.T) {
 	l := newLog(t)
 	a, b := large(t, from("t", 0, 100, 2)), large(t, from("t", 1, 0, 2))
@@ -206,8 +205,8 @@ func TestLayoutIsNoLargerThanItMustBe(t *testing.T) {
 	wantBatch(t, l, 2, listed("t", 1, 0, 2), listed("t", 0, 100, 2))
 }
 
-// TestVoidPartsOfAnEarlierBatch: parts that turn out void after the cut are
-// left out of both batches.
+// TestVoidPartsOfAnEarlierBatch: parts that are abandoned after the cut are left out of both
+// batches.
 func TestVoidPartsOfAnEarlierBatch(t *testing.T) {
 	l := newLog(t)
 	parts := large(t, from("t", 0, 100, 2))
@@ -253,8 +252,7 @@ func TestUnfinishedPartsHoldTheFloor(t *testing.T) {
 	}
 }
 
-// TestRefusalsBeforeABatchAreNotKept: a lane to which nothing but refused
-// blocks come does not grow.
+// TestRefusalsBeforeABatchAreNotKept: the state does not grow if a lane gets only refused blocks.
 func TestRefusalsBeforeABatchAreNotKept(t *testing.T) {
 	l := newLog(t)
 	stale := small(t, from("t", 0, 90, 1))

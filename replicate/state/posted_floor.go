@@ -36,8 +36,8 @@ func (s *State) PostedEnd() int64 {
 // it. seen is above every posted offset that is readable in the lost entries.
 //
 // The floor is the wall clock in microseconds. No partition takes a million records a second for
-// long, so that is also above the offsets that an earlier floor began and that are now unreadable.
-// A clock that is not above the known offsets is of no use, and the floor leaps from those.
+// long. So the clock is also above any unreadable offsets that were counted from an earlier floor.
+// If the clock is not above the known offsets, the floor is postedLeap above them instead.
 func (s *State) RaisePostedFloor(now time.Time, seen int64) (Set, bool) {
 	seen = max(seen, s.PostedEnd())
 	floor := now.UnixMicro()

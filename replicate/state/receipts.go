@@ -14,8 +14,8 @@ const (
 	// MaxReceipts bounds the idempotency keys of one receiver in a lane. The leader keeps to the
 	// configured bound, which is lower. A block beyond this one is refused.
 	MaxReceipts = 1 << 24
-	// postedLeap is how far the offsets of posted records move if no floor or clock says where.
-	// The lost end of a log cannot have held that many.
+	// postedLeap is how far the offsets of posted records jump when neither floor nor clock gives
+	// a target. The lost end of a log cannot have held that many records.
 	postedLeap = 1_000_000_000_000
 	// keyClockKey names the administrative value that holds a reading of the key clock.
 	keyClockKey = "posted.clock"
@@ -74,8 +74,8 @@ func (s *State) number(key string, most int64) int64 {
 // KeyReceivers lists the receivers that have receipts, including expired ones.
 func (s *State) KeyReceivers() []string { return slices.Sorted(maps.Keys(s.receipts.windows)) }
 
-// Receipt returns the receipt of a key, if a block with the receiver, clock and window of at would
-// be refused for that key.
+// Receipt returns a key's receipt if the key still counts, so that a block with it would be
+// refused. at gives that block's receiver, clock and window.
 func (s *State) Receipt(at *record.Posted, key record.PostKey) (record.Receipt, bool) {
 	return s.receipts.find(at, key)
 }

@@ -48,7 +48,7 @@ func (s *State) Redrivable(id uint64) error {
 	return err
 }
 
-// ParkedIDs lists the parked records of a sink, or with "" those of all sinks, ascending.
+// ParkedIDs lists the ids of a sink's parked records in ascending order. "" selects all sinks.
 func (s *State) ParkedIDs(sink string) (ids []uint64) {
 	for i := range s.parked.refs {
 		if r := &s.parked.refs[i]; sink == "" || r.Sink == sink {

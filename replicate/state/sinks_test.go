@@ -27,7 +27,7 @@ func batches(n int) func(*log) {
 	}
 }
 
-// withSink is two batches and a sink that has neither.
+// withSink cuts two batches, and adds a sink that needs both.
 func withSink(l *log) {
 	batches(2)(l)
 	l.ok(SinkAdd{Name: "a", Destination: "d", At: at0})
@@ -103,7 +103,7 @@ func TestDone(t *testing.T) {
 	})
 }
 
-// refusal is of one record of batch 1 of withSink, which lies in entry 4.
+// refusal returns a refusal for one record in batch 1 of withSink. The record lies in entry 4.
 func refusal(offset int64) RefusedRecord {
 	return RefusedRecord{
 		Refusal: record.Refusal{RecordID: record.RecordID{Topic: "t", Offset: offset}, Reason: "no number"},
@@ -221,7 +221,7 @@ func TestRelease(t *testing.T) {
 	})
 }
 
-// TestUndelivered is the entry from which on the slowest sink still reads.
+// TestUndelivered: Undelivered returns the first entry that the slowest sink still needs.
 func TestUndelivered(t *testing.T) {
 	at := func(seq uint64) func(*testing.T, *log) {
 		return func(t *testing.T, l *log) {

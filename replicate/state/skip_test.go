@@ -83,7 +83,7 @@ func TestSinksGoOverGivenUpNumbers(t *testing.T) {
 	}
 }
 
-// TestGivenUpNumbersCostNothing: a million of them leave the state as large as it was.
+// TestGivenUpNumbersCostNothing: giving up a million batch numbers does not make the state larger.
 func TestGivenUpNumbersCostNothing(t *testing.T) {
 	l := fullLog(t)
 	before := len(l.s.Marshal(nil))

@@ -163,7 +163,7 @@ func TestSnapshotThatIsNone(t *testing.T) {
 	}
 }
 
-// TestSnapshotInAnotherForm: what says the same in other bytes is no snapshot.
+// TestSnapshotInAnotherForm: Unmarshal accepts only the canonical encoding of a state.
 func TestSnapshotInAnotherForm(t *testing.T) {
 	l := newLog(t)
 	l.ok(Set{"a", "x"})
@@ -181,8 +181,8 @@ func TestSnapshotInAnotherForm(t *testing.T) {
 	}
 }
 
-// TestLengthsAllocateLittle: a length field makes nothing allocate more than
-// the bytes that are there warrant.
+// TestLengthsAllocateLittle: a huge length field must not cause an allocation that is out of
+// proportion to the input.
 func TestLengthsAllocateLittle(t *testing.T) {
 	huge := binary.AppendUvarint(nil, 1<<40)
 	var before, after runtime.MemStats
@@ -191,7 +191,7 @@ func TestLengthsAllocateLittle(t *testing.T) {
 		for skip := range 40 {
 			e := append([]byte{tag, entryVersion}, make([]byte, skip)...)
 			if _, err := Decode(append(e, huge...)); err == nil && tag != tagForm && tag != tagBegin {
-				continue // a number may be as large
+				continue // the field is a plain number, which may be this large
 			}
 		}
 	}

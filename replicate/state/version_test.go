@@ -21,7 +21,7 @@ func TestParseVersion(t *testing.T) {
 	}
 }
 
-// TestAgreedVersion: the newest that all know, and never back.
+// TestAgreedVersion: the agreed version is the newest that all members know. It never falls.
 func TestAgreedVersion(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
@@ -72,7 +72,7 @@ func TestEntriesWaitForTheirVersion(t *testing.T) {
 	allowed(t, 2, l.s.Marshal(nil))
 }
 
-// allowed checks from which version on an entry or a snapshot may be written.
+// allowed checks that since is the first version that allows an entry or a snapshot.
 func allowed(t *testing.T, since Version, data []byte) {
 	t.Helper()
 	for v := First; v <= Newest; v++ {
@@ -95,7 +95,8 @@ func TestClusterVersionOfTheState(t *testing.T) {
 	}
 }
 
-// TestUnknownEntriesEndTheNode in words that say what to do.
+// TestUnknownEntriesEndTheNode: an unknown entry is a fatal error. Its text tells the operator to
+// upgrade.
 func TestUnknownEntriesEndTheNode(t *testing.T) {
 	blockOfTomorrow := small(t, from("t", 0, 100, 1))
 	blockOfTomorrow[1] = 3

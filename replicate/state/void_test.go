@@ -29,8 +29,8 @@ func TestVoid(t *testing.T) {
 	})
 }
 
-// TestVoidKeepsTheOpenBatch: what was accepted and not cut gets the number after the
-// void ones, also through a snapshot, and the floor does not pass it.
+// TestVoidKeepsTheOpenBatch: the open batch keeps its records, and gets the number after the empty
+// batches. This survives a snapshot. The floor does not pass the open batch.
 func TestVoidKeepsTheOpenBatch(t *testing.T) {
 	for name, restart := range map[string]bool{"in one run": false, "through snapshots": true} {
 		t.Run(name, func(t *testing.T) {
