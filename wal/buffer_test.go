@@ -12,7 +12,7 @@ import (
 func TestOneBufferForAllSegments(t *testing.T) {
 	l := mustOpen(t, Config{Dir: t.TempDir(), SegmentSize: 1 << 20})
 	const entries, size = 256, 64 << 10
-	logtest.Fill(t, l, 1, 32, 1, size) // the first segments find their buffers
+	logtest.Fill(t, l, 1, 32, 1, size) // warm up, so that the buffers are allocated
 	more := logtest.Entries(33, 32+entries, 1, size)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -20,7 +20,7 @@ func TestOneBufferForAllSegments(t *testing.T) {
 		logtest.MustStore(t, l, group[:4]...)
 	}
 	runtime.ReadMemStats(&after)
-	// The bare library allocates 5.
+	// The bare library allocates 5 bytes per byte written.
 	if perByte := float64(after.TotalAlloc-before.TotalAlloc) / (entries * size); perByte > 0.5 {
 		t.Errorf("%.1f bytes are allocated for each that is written", perByte)
 	}

@@ -41,7 +41,7 @@ func TestReadersWhileTheLogChanges(t *testing.T) {
 					continue
 				}
 				if err == nil && e.Type == raft.LogNoop {
-					continue // the entry that the log was begun after
+					continue // the placeholder for the entry before the log's beginning
 				}
 				if err == nil {
 					err = logtest.SameEntry(&e, logtest.Entry(index, e.Term, int(200+e.Term%50)))
@@ -129,7 +129,7 @@ func TestFreshEntriesAreReadFromMemory(t *testing.T) {
 	if n := testing.AllocsPerRun(100, func() { _ = l.GetLog(40, &e) }); n != 0 {
 		t.Fatalf("a read from memory allocates %v times", n)
 	}
-	// One that is larger than the whole ring leaves nothing wrong in it.
+	// An entry that is larger than the whole ring must not corrupt the ring.
 	logtest.MustStore(t, l, logtest.Entry(41, 1, 10_000))
 	logtest.MustStore(t, l, logtest.Entry(42, 1, 300))
 	for i := uint64(1); i <= 42; i++ {

@@ -23,7 +23,7 @@ func TestKilledAtEachStep(t *testing.T) {
 	const term, size = 1, 300
 	cases := map[string]struct {
 		change  func(l *Log) error
-		snap    entryID // at the next open, when the change came through
+		snap    entryID // the snapshot that the next Open is given
 		allowed func(first, last uint64) bool
 	}{
 		"append": {
@@ -85,8 +85,8 @@ func TestKilledAtEachStep(t *testing.T) {
 	}
 }
 
-// dieAfter opens the log, runs change, and lets the process die before its n-th
-// file operation. It tells whether the change came through.
+// dieAfter opens the log and runs change. It simulates a kill after n file operations, and reports
+// whether the change completed.
 func dieAfter(t *testing.T, cfg Config, n int64, change func(*Log) error) bool {
 	t.Helper()
 	files, done := dyingFiles(1 << 40)
@@ -108,8 +108,8 @@ func dieAfter(t *testing.T, cfg Config, n int64, change func(*Log) error) bool {
 	return err == nil
 }
 
-// reopenKilled opens the log, killed at each step of the open, until one comes
-// through. It returns how many states it tried.
+// reopenKilled opens the log repeatedly, and kills each attempt one step later, until an attempt
+// succeeds. It returns the number of attempts.
 func reopenKilled(t *testing.T, cfg Config, allowed func(first, last uint64) bool) int {
 	t.Helper()
 	states := 0
@@ -182,8 +182,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// writeUntilKilled appends groups of growing entries and prints each index that
-// was acknowledged, and trims now and then.
+// writeUntilKilled appends groups of growing entries, and prints each acknowledged index. It trims
+// the log now and then.
 func writeUntilKilled(dir string) {
 	cfg := testConfig(dir)
 	cfg.SegmentSize = 64 << 10
@@ -227,8 +227,8 @@ func newestSnapshot(dir string) (index, term uint64) {
 	return index, 1
 }
 
-// TestKillMinusNine kills a writing process at random moments, again and again
-// on one directory: nothing that it acknowledged is ever missing.
+// TestKillMinusNine repeatedly kills a writing process at a random moment, always in the same
+// directory. No acknowledged entry may be missing.
 func TestKillMinusNine(t *testing.T) {
 	dir := t.TempDir()
 	rounds := 12
@@ -289,7 +289,7 @@ func killOnce(t *testing.T, dir string) (acked uint64) {
 			t.Errorf("the writer said %q", lines.Text())
 		}
 		if after == 0 {
-			// Not right after an answer, but somewhere in the next ones.
+			// Delay the kill, so that it hits a random point in one of the next stores.
 			time.AfterFunc(time.Duration(rand.IntN(3000))*time.Microsecond, kill)
 		}
 	}
@@ -297,9 +297,9 @@ func killOnce(t *testing.T, dir string) (acked uint64) {
 	return acked
 }
 
-// TestCopyOfARunningLog copies the directory while a writer runs (mark first,
-// then manifest, then segments): every entry that was acknowledged before is in
-// the copy. The offline reader on the running log agrees.
+// TestCopyOfARunningLog copies the directory while a writer runs: first the mark, then the
+// manifest, then the segments. The copy must hold every entry that was acknowledged before it
+// began. The offline reader must also find them in the running log.
 func TestCopyOfARunningLog(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	cfg.Files = logtest.QuickFiles{}

@@ -145,7 +145,7 @@ func TestDamageIsSaid(t *testing.T) {
 			if !strings.Contains(d.Error(), c.say) {
 				t.Errorf("does not say %q: %v", c.say, d)
 			}
-			// The offline reader says it too, and still reads the rest.
+			// The offline reader reports the damage too, and still reads the rest.
 			r, err := Inspect(cfg.Dir)
 			if err != nil {
 				t.Fatal(err)
@@ -161,8 +161,8 @@ func TestDamageIsSaid(t *testing.T) {
 	}
 }
 
-// TestDamageBelowTheSnapshotIsFoundByReading: open does not scan what the newest
-// snapshot covers; a read finds it, serves nothing, and fails the log.
+// TestDamageBelowTheSnapshotIsFoundByReading: Open does not scan the entries that the newest
+// snapshot covers. A later read finds the damage, returns no data, and fails the log.
 func TestDamageBelowTheSnapshotIsFoundByReading(t *testing.T) {
 	cfg := sampleLog(t)
 	cfg.SnapshotIndex, cfg.SnapshotTerm = 100, 1
@@ -222,7 +222,7 @@ func TestNewerVersionIsNotTouched(t *testing.T) {
 			binary.LittleEndian.PutUint32(b[at+8:], 7)
 		}
 		logtest.PutFile(t, path, b)
-		wantRefused(t, cfg) // the sums are still those of this version: it is what is damaged
+		wantRefused(t, cfg) // the checksums do not match yet, so this counts as damage
 		for _, at := range []int{0, slotSize} {
 			putSlot(b[at : at+size])
 		}

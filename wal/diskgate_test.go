@@ -23,9 +23,9 @@ func TestReadersTakeTurnsAtTheDisk(t *testing.T) {
 	stored := func(d *diskGate) { d.beginStore(); d.endStore() }
 	for name, c := range map[string]struct {
 		writer func(*diskGate)
-		first  time.Duration // that another reader takes
-		closed time.Duration // after which the log is
-		want   time.Duration // that the second waits
+		first  time.Duration // how long the first reader takes
+		closed time.Duration // when the log is closed
+		want   time.Duration // how long the second reader must wait
 	}{
 		"nothing is stored":     {func(*diskGate) {}, long, time.Hour, 0},
 		"a store runs":          {(*diskGate).beginStore, long, time.Hour, long + long/2},
@@ -65,7 +65,7 @@ type uncachedFiles struct {
 func (u *uncachedFiles) Open(name string, flag int) (File, error) {
 	f, err := u.OS.Open(name, flag)
 	if err != nil || !strings.HasSuffix(name, logfile.SegmentName(1)) {
-		return logtest.QuickFile{File: f}, err // nobody can tell what the page cache has of it
+		return logtest.QuickFile{File: f}, err // this file cannot report what is cached
 	}
 	return uncachedFile{f, u}, nil
 }
@@ -105,7 +105,7 @@ func TestReadersAtTheDiskHoldUpNoOthers(t *testing.T) {
 		}
 		logtest.Fill(t, l, 1, 60, 1, 300)
 		logtest.WantEntries(t, l, 1, 60, 1, 300)
-		time.Sleep(busyAfterStore) // all at once go to the disk
+		time.Sleep(busyAfterStore) // the log goes idle, so readers need not take turns
 		hang := make(chan struct{})
 		files.hang.Store(&hang)
 		read := func(index uint64) chan error {

@@ -41,7 +41,7 @@ func TestFailStop(t *testing.T) {
 				logtest.Fill(t, l, 1, 30, 1, 300)
 				acked, _ := l.LastIndex()
 				files.armed.Store(true)
-				// Large enough to end a segment, so that each operation is met.
+				// The group is large enough to end a segment, so every kind of operation runs.
 				err := l.StoreLogs(logtest.Entries(acked+1, acked+20, 1, 300))
 				var failed *FailedError
 				if !errors.As(err, &failed) || !errors.Is(err, errno) {
@@ -76,8 +76,8 @@ func TestFailStop(t *testing.T) {
 	}
 }
 
-// TestPartialWriteIsNotRetried: a full disk takes a part of a write. The bare
-// library, asked again, would acknowledge entries that read as others (hazard 5).
+// TestPartialWriteIsNotRetried: a full disk accepts only part of a write. After a retry, the bare
+// library would acknowledge entries that read back wrong (hazard 5).
 func TestPartialWriteIsNotRetried(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	l := mustOpen(t, cfg)
@@ -101,8 +101,8 @@ func TestPartialWriteIsNotRetried(t *testing.T) {
 	}
 }
 
-// TestHungStoreIsReported: an operation of a store hangs; the watchdog says so from a goroutine
-// of its own, and the group is not acknowledged even though the operation returns in the end.
+// TestHungStoreIsReported: one operation of a store hangs. The watchdog reports that from its own
+// goroutine. The group is not acknowledged, even though the operation returns later.
 func TestHungStoreIsReported(t *testing.T) {
 	for name, c := range map[string]struct{ op, part string }{
 		"sync of the segment":     {"sync", logfile.SegmentsDir + "/"},
@@ -145,7 +145,7 @@ func hungStore(t *testing.T, op, part string) {
 	armed = true
 	stored := make(chan error, 1)
 	began := time.Now()
-	// Large enough to end a segment, so that each operation is met.
+	// The group is large enough to end a segment, so every kind of operation runs.
 	go func() { stored <- l.StoreLogs(logtest.Entries(2, 20, 1, 300)) }()
 	got := <-reported
 	if !errors.Is(got, ErrStalled) || time.Since(began) != cfg.StallTimeout {
@@ -161,7 +161,7 @@ func hungStore(t *testing.T, op, part string) {
 	_ = l.Close() // closing a failed log may fail
 }
 
-// hungReads hang until they are let go.
+// hungReads is a file layer whose reads hang until the test releases them.
 type hungReads struct {
 	logfile.OS
 	hang atomic.Pointer[chan struct{}]
@@ -184,7 +184,7 @@ func (f hungFile) ReadAt(b []byte, off int64) (int, error) {
 	return f.File.ReadAt(b, off)
 }
 
-// TestHungReadIsReported: with nothing to store, a reader alone meets the disk that hangs.
+// TestHungReadIsReported: the log stores nothing, so only a read can notice that the disk hangs.
 func TestHungReadIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		files := &hungReads{}
@@ -263,7 +263,7 @@ func TestTheWatchdogIgnoresTheWallClock(t *testing.T) {
 	}
 }
 
-// hookedLibrary calls before in front of each write.
+// hookedLibrary runs its hook before each write.
 type hookedLibrary struct {
 	library
 	before func()
@@ -285,7 +285,8 @@ func TestDirectoryInUse(t *testing.T) {
 	logtest.MustClose(t, mustOpen(t, cfg))
 }
 
-// TestHeldLockIsWaitedFor: a predecessor that was killed lets go a moment later.
+// TestHeldLockIsWaitedFor: Open waits for the lock, because a killed process releases it a moment
+// later.
 func TestHeldLockIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(t.TempDir())

@@ -14,10 +14,11 @@ import (
 	"forebay/internal/logfile/logtest"
 )
 
-// faultyFiles fails the changes that fails chooses. A failed write writes half of its bytes.
+// faultyFiles fails a change if its hook returns an error. A failed write writes half of its
+// bytes.
 type faultyFiles struct {
 	logtest.QuickFiles
-	fails func() error // asked in front of each change, by whoever makes it
+	fails func() error // called before each change, on the goroutine that makes it
 }
 
 func (f *faultyFiles) Open(name string, flag int) (File, error) {
@@ -103,7 +104,7 @@ func (v *history) steps(l *Log) []func() error {
 	}
 }
 
-// compact lets all but the newest keep entries go, after a snapshot.
+// compact simulates a snapshot and a compaction. The newest keep+1 entries stay.
 func (v *history) compact(l *Log, keep uint64) {
 	if v.last <= keep {
 		return
@@ -123,7 +124,7 @@ func (v *history) store(l *Log, n, term uint64) error {
 	return err
 }
 
-// check holds the open log against what was acknowledged.
+// check compares the open log with the acknowledged entries.
 func (v *history) check(l *Log, what string) {
 	v.t.Helper()
 	first, _ := l.FirstIndex()
@@ -207,7 +208,7 @@ func TestFailStopAtEachOperation(t *testing.T) {
 	}
 }
 
-// run does all steps. After the first that fails none may come through.
+// run runs all steps. Once a step has failed, all later steps must fail too.
 func (v *history) run(l *Log, what string) error {
 	defer func() { _ = l.Close() }() // closing a failed log may fail
 	var first error
@@ -225,8 +226,8 @@ func (v *history) run(l *Log, what string) error {
 	return first
 }
 
-// TestFailStopAtRandomUnderLoad: a writer, a trimmer and cold readers on a disk that fails now
-// and then, over many openings of one directory.
+// TestFailStopAtRandomUnderLoad runs a writer, a trimmer and cold readers on a disk that fails at
+// random. It reopens the same directory many times.
 func TestFailStopAtRandomUnderLoad(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)

@@ -28,8 +28,8 @@ func dyingFiles(n int64) (files *logtest.HookedFiles, done *atomic.Int64) {
 	}}, done
 }
 
-// failingFiles fails one kind of operation on names that contain part, from
-// when it is armed on.
+// failingFiles fails one kind of operation once it is armed. Only files whose names contain part
+// are affected.
 type failingFiles struct {
 	logtest.HookedFiles
 	armed atomic.Bool

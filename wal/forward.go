@@ -8,8 +8,8 @@ import (
 	"forebay/internal/repair"
 )
 
-// This file forwards the names that this package exports for internal/logfile and
-// internal/repair. Their full documentation stands with the originals.
+// This file forwards the names that this package exports for internal/logfile and internal/repair.
+// The originals have the full documentation.
 
 // The formats, the file layer and their errors.
 type (

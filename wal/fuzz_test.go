@@ -12,8 +12,8 @@ import (
 	"forebay/internal/logfile/logtest"
 )
 
-// FuzzOpen damages a log at a random place of a random file: open and the reader
-// never panic, and no wrong entry is ever given out.
+// FuzzOpen damages a random place in a random file of a log. Open and the reader must never panic
+// or return a wrong entry.
 func FuzzOpen(f *testing.F) {
 	cfg := testConfig(f.TempDir())
 	cfg.Files = logtest.QuickFiles{}
@@ -68,7 +68,8 @@ func FuzzOpen(f *testing.F) {
 	})
 }
 
-// TestUnreadableSector: the system refuses the bytes; that is damage, with its cause.
+// TestUnreadableSector: a sector that the system cannot read counts as damage. The error includes
+// the cause.
 func TestUnreadableSector(t *testing.T) {
 	cfg := sampleLog(t)
 	cfg.SnapshotIndex, cfg.SnapshotTerm = 100, 1

@@ -103,10 +103,10 @@ func TestHazard3FlippedByteIsServed(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	// In old segments of ours: no entry is served wrong, and with a flipped length none
-	// of its segment is served at all.
+	// Our log never returns a wrong entry from an old segment. If a length is damaged, the log
+	// returns no entry of that segment.
 	cfg := sampleLog(t)
-	cfg.SnapshotIndex, cfg.SnapshotTerm = 100, 1 // else open finds it
+	cfg.SnapshotIndex, cfg.SnapshotTerm = 100, 1 // otherwise Open finds the damage
 	files := logtest.SegmentFiles(t, cfg.Dir)
 	flip := func(segment int, at int64) {
 		b := logtest.ReadFile(t, files[segment])
@@ -166,14 +166,14 @@ func TestHazard4MissingSegments(t *testing.T) {
 		if err := os.Remove(logtest.SegmentFiles(t, cfg.Dir)[i]); err != nil {
 			t.Fatal(err)
 		}
-		// Also when a snapshot spares open the scanning of it.
+		// Open does not scan segments below the snapshot, but still notices a missing one.
 		cfg.SnapshotIndex, cfg.SnapshotTerm = 100, 1
 		wantRefused(t, cfg)
 	}
 }
 
-// TestHazard5RetryAfterAFailedWrite: a disk that is full takes a part of a write, and
-// there is room again. TestPartialWriteIsNotRetried and TestFileSizeLimit make ours fail for real.
+// TestHazard5RetryAfterAFailedWrite: a full disk accepts part of a write, and then has room again.
+// TestPartialWriteIsNotRetried and TestFileSizeLimit test our log with real partial writes.
 func TestHazard5RetryAfterAFailedWrite(t *testing.T) {
 	var wrong int
 	var reopens bool
@@ -229,9 +229,9 @@ func TestHazard6ConcurrentColdReads(t *testing.T) {
 	readers.Wait()
 }
 
-// TestHazard7TruncationRewritesASegment: the bare library makes a file that begins
-// with the first entry that stays; ours writes a manifest header of 72 bytes in
-// place and unlinks; no byte of a segment is written.
+// TestHazard7TruncationRewritesASegment: the bare library writes a new file that begins with the
+// first kept entry. Our log overwrites a manifest header of 72 bytes, and unlinks files. It writes
+// to no segment.
 func TestHazard7TruncationRewritesASegment(t *testing.T) {
 	w, dir := bareLog(t, 20)
 	before := bareSegments(t, dir)
@@ -316,8 +316,8 @@ func TestHazard10SegmentsAreSmall(t *testing.T) {
 	}
 }
 
-// TestHazard11NothingIsPreallocated: zeros are no entries, so a file never holds
-// more than its entries.
+// TestHazard11NothingIsPreallocated: the bare library cannot continue in a file that is padded
+// with zeros. So our segments hold only their entries.
 func TestHazard11NothingIsPreallocated(t *testing.T) {
 	w, dir := bareLog(t, 1)
 	segment := bareSegments(t, dir)[0]
@@ -345,8 +345,8 @@ func TestHazard11NothingIsPreallocated(t *testing.T) {
 	}
 }
 
-// TestHazard12ReadsStallBehindSyncs: while a sync hangs, reads from memory and from
-// disk, of the segment that is synced too, go on.
+// TestHazard12ReadsStallBehindSyncs: reads from memory and from disk continue while a sync hangs.
+// That includes reads of the segment that is being synced.
 func TestHazard12ReadsStallBehindSyncs(t *testing.T) {
 	for _, ring := range []int64{-1, 1 << 20} {
 		hang, hanging := make(chan struct{}), make(chan struct{})

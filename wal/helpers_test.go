@@ -37,7 +37,7 @@ func mustOpen(t testing.TB, cfg Config) *Log {
 	return l
 }
 
-// wantRefused is wantDamage for who does not look at the damage.
+// wantRefused is wantDamage for callers that do not need the error.
 func wantRefused(t testing.TB, cfg Config) {
 	t.Helper()
 	if d := wantDamage(t, cfg); d == nil {
@@ -53,10 +53,10 @@ func waitTrim(t testing.TB, l *Log) {
 	}
 }
 
-// testWait bounds waiting for what must come.
+// testWait bounds the wait for an event that must happen.
 const testWait = 10 * time.Second
 
-// panics tells whether fn does.
+// panics reports whether fn panics.
 func panics(fn func()) (did bool) {
 	defer func() { did = recover() != nil }()
 	fn()

@@ -108,7 +108,7 @@ forebay_wal_torn_tails_total{lane="3"} 1
 	if n, err := testutil.GatherAndCount(reg); err != nil || n != 0 {
 		t.Fatalf("%d metrics after Close, %v", n, err)
 	}
-	// The same registry takes the log opened again.
+	// The reopened log can register its metrics with the same registry.
 	logtest.MustClose(t, mustOpen(t, im.cfg))
 }
 

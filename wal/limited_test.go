@@ -68,8 +68,8 @@ func writeUntilFull(dir string) {
 	}
 }
 
-// writeBareUntilFull appends to a bare log until that fails, makes room, and goes
-// on. It tells how many entries read as something else, and whether the log opens again.
+// writeBareUntilFull appends to a bare log until that fails, makes room, and goes on. It prints
+// how many entries read back wrong, and whether the log opens again.
 func writeBareUntilFull(dir string) {
 	limitFiles(fileLimit)
 	options := &wal.Options{NoSync: true, AllowEmpty: true}

@@ -84,8 +84,9 @@ func (f *meteredFile) Sync() error {
 	return f.File.Sync()
 }
 
-// TestOpenDoesNotGrowWithTheLog: a log a hundred times as long is opened with the same operations
-// and the same bytes, but for the list of names and 32 bytes a segment of the manifest.
+// TestOpenDoesNotGrowWithTheLog: opening a log that is a hundred times as long takes the same
+// operations and bytes. Only the directory listing and the manifest grow, the manifest by 32 bytes
+// per segment.
 func TestOpenDoesNotGrowWithTheLog(t *testing.T) {
 	const perSegment, size, behindSnapshot = 12, 300, 30
 	cost := func(segments uint64) (map[string]int64, int) {

@@ -18,8 +18,8 @@ import (
 // These tests cover the hazards of raft 1.8.0 that concern the log, numbered as in RAFT.md.
 // Hazards 1, 2 and 7 are tested in package replicate, and hazard 3 in replicate/peer.
 
-// TestRaftHazard4AWriteThatLandsLate: after a store that was given up, raft asks for the same
-// index again. A bare log in which the write has landed answers "out of order" for ever.
+// TestRaftHazard4AWriteThatLandsLate: raft retries the same index after a store was given up. If
+// the first write reached the disk after all, a bare log answers "out of order" for ever.
 func TestRaftHazard4AWriteThatLandsLate(t *testing.T) {
 	w, _ := bareLog(t, 2)
 	if err := w.Write(2, nil); !errors.Is(err, wal.ErrOutOfOrder) {
@@ -95,11 +95,11 @@ func TestRaftHazard5AnEntryThatCannotBeRead(t *testing.T) {
 	for _, segment := range logtest.SegmentFiles(t, cfg.Dir) {
 		first, ok := logfile.ParseSegment(segment[len(segment)-20:])
 		if !ok || first <= 96 {
-			continue // with nothing above the snapshot, or the one that holds it
+			continue // the segment lies below the snapshot, or holds the snapshot's entry
 		}
 		b := logtest.ReadFile(t, segment)
 		if len(b) == 0 {
-			continue // the newest, made when the one before it was full
+			continue // the newest segment is still empty
 		}
 		b[len(b)/2] ^= 1
 		logtest.PutFile(t, segment, b)

@@ -13,8 +13,8 @@ import (
 	"forebay/internal/logfile/logtest"
 )
 
-// TestReadLogUsesItsBuffer: entries from disk come in the caller's buffer, those from
-// memory do not, and neither is written over by the reading of the other.
+// TestReadLogUsesItsBuffer: entries from disk use the caller's buffer, and entries from memory do
+// not. Reading one kind never overwrites the other.
 func TestReadLogUsesItsBuffer(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	cfg.RingBytes = 3 * (200 + entryOverhead) // the last three
@@ -97,7 +97,7 @@ func TestReadStart(t *testing.T) {
 	}
 }
 
-// TestStartsAreBounded: what does not fit is read from the log, whole.
+// TestStartsAreBounded: an entry that does not fit into maxStarts is read whole from the log.
 func TestStartsAreBounded(t *testing.T) {
 	s := starts{}
 	keep := func(data []byte) int { return len(data) }
@@ -115,7 +115,8 @@ func TestStartsAreBounded(t *testing.T) {
 	}
 }
 
-// TestManyColdReaders: more readers than may read at once all get their turn, also after errors.
+// TestManyColdReaders runs more readers than may read at once. Each gets its turn, even after
+// errors.
 func TestManyColdReaders(t *testing.T) {
 	l := mustOpen(t, testConfig(t.TempDir()))
 	logtest.Fill(t, l, 1, 200, 1, 100)

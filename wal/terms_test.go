@@ -15,7 +15,7 @@ func TestAFallingTermIsRefused(t *testing.T) {
 	refused := func(when string, index, term uint64) {
 		t.Helper()
 		before := l.Stats()
-		// The first of a group, and one amid it.
+		// The term falls at the first entry of a group, or within the group.
 		for _, group := range [][2]uint64{{term, term}, {term + 1, term}} {
 			logs := logtest.Entries(index, index+1, group[0], 10)
 			logs[1].Term = group[1]
@@ -46,8 +46,8 @@ func TestAFallingTermIsRefused(t *testing.T) {
 		l = mustOpen(t, cfg)
 		refused("after a cut and an open", last+1, term-1)
 	}
-	logtest.Fill(t, l, 2, 3, 2, 300)                         // one of the term before the cut
-	for ended := false; !ended; ended = l.active.size == 0 { // a segment has just ended
+	logtest.Fill(t, l, 2, 3, 2, 300)                         // term 2 is accepted again
+	for ended := false; !ended; ended = l.active.size == 0 { // until a segment ends
 		logtest.Fill(t, l, l.last+1, l.last+1, 3, 10)
 	}
 	logtest.MustClose(t, l)

@@ -48,14 +48,14 @@ func newTailImage(t *testing.T, together bool) *tailImage {
 	return im
 }
 
-// put writes the segment and the mark as of entry synced.
+// put writes the segment, and a mark that names synced as the last synced entry.
 func (im *tailImage) put(t *testing.T, segment []byte, synced uint64) {
 	t.Helper()
 	logtest.PutFile(t, im.segment, segment)
 	logtest.PutFile(t, logfile.PathsOf(im.cfg.Dir).Mark, im.markOf[synced])
 }
 
-// wantTorn opens the log and requires exactly entries 1 to last, and that work goes on.
+// wantTorn opens the log. The log must hold exactly the entries 1 to last, and must still work.
 func (im *tailImage) wantTorn(t *testing.T, last uint64, torn bool) {
 	t.Helper()
 	l, err := Open(im.cfg)
@@ -103,7 +103,8 @@ func TestTornOrCorrupt(t *testing.T) {
 				}
 				im.put(t, bad, 18)
 				if !together && last == 18 {
-					// Entry 20 repeats the mark of 19: the old mark alone would call it torn.
+					// Entry 20 records that entry 19 was synced. By the old mark alone, entry 19
+					// would count as torn.
 					if d := wantDamage(t, im.cfg); d.Index != 19 {
 						t.Fatalf("flip at %d: damage at entry %d, want 19: %v", at, d.Index, d)
 					}
@@ -123,7 +124,7 @@ func TestZerosAtTheTailAreNoEntries(t *testing.T) {
 		// The last two were never synced, and their pages were not written.
 		im.put(t, append(append([]byte(nil), im.whole[:im.start19]...), make([]byte, zeros)...), 18)
 		im.wantTorn(t, 18, true)
-		// They were synced: that is no torn tail.
+		// The same entries were synced, so this is damage and not a torn tail.
 		im.put(t, append(append([]byte(nil), im.whole[:im.start19]...), make([]byte, zeros)...), 20)
 		if d := wantDamage(t, im.cfg); d.Index != 19 {
 			t.Fatalf("%d zeros: %v", zeros, d)
@@ -131,8 +132,8 @@ func TestZerosAtTheTailAreNoEntries(t *testing.T) {
 	}
 }
 
-// TestPagesInAnyOrder tears a group of many entries at every sector: a sector
-// of it is missing (zeros), what follows is there.
+// TestPagesInAnyOrder tears a group of many entries at each sector in turn. That sector holds
+// zeros, and the later ones are intact.
 func TestPagesInAnyOrder(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	cfg.Files, cfg.SegmentSize = logtest.QuickFiles{}, 1<<20
@@ -186,6 +187,6 @@ func TestUnsyncedTailIsWrittenAgain(t *testing.T) {
 	if err := os.Truncate(im.segment, int64(im.start19)); err != nil {
 		t.Fatal(err)
 	}
-	// Open has moved the mark: what it took over counts as synced from then on.
+	// Open has moved the mark, so the entries that it kept now count as synced.
 	wantRefused(t, im.cfg)
 }

@@ -112,10 +112,10 @@ func (l *Log) removeOldest() (int64, error) {
 // missed.
 const stillCached = 256 << 20
 
-// uncache evicts finished segments below SetRead's index from the page cache, except the last
-// still bytes. It leaves out those that were read before Open. Data that is read only once would
-// push out pages that others need. And the kernel writes to recycled pages faster than to new
-// ones.
+// uncache evicts finished segments below SetRead's index from the page cache. still is how many
+// bytes at the log's end stay cached. Segments that were read before Open are skipped. Without
+// eviction, data that is read only once would push out pages that others need. The kernel also
+// writes to recycled pages faster than to new ones.
 func (l *Log) uncache(still int64) {
 	files, can := l.files.(evicter)
 	read := l.read.Load()

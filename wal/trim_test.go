@@ -27,7 +27,7 @@ func TestRemovalHoldsUpNoAppend(t *testing.T) {
 				}
 				removing = removing || got == "remove"
 				if got == op && removing {
-					armed = false // that one alone
+					armed = false // hang only once
 					hanging <- struct{}{}
 					<-release
 				}
@@ -198,7 +198,7 @@ func TestResetTakesWhatARemovalLeft(t *testing.T) {
 		if left := leftAfterRemoval(t, l, 120); left == 0 {
 			t.Error("all segments were removed at once beside a store")
 		}
-		l.Installed(96, 2) // the next segment is one of those that were to go
+		l.Installed(96, 2) // the new segment gets the name of one that awaits removal
 		if err := l.DeleteRange(1, 240); err != nil {
 			t.Error(err)
 		}

@@ -118,9 +118,9 @@ func TestMiddleIsNotDeleted(t *testing.T) {
 	logtest.WantEntries(t, l, 1, 120, 1, 300)
 }
 
-// TestLogThatLostWhatASnapshotHeldDoesNotOpen: only an installed snapshot may be
-// ahead of the log. One that was taken here proves that entries are gone, perhaps
-// undelivered ones: emptying the log would hide that.
+// TestLogThatLostWhatASnapshotHeldDoesNotOpen: only an installed snapshot may be ahead of the log.
+// A local snapshot that is ahead proves that entries are lost, perhaps undelivered ones. Emptying
+// the log would hide the loss.
 func TestLogThatLostWhatASnapshotHeldDoesNotOpen(t *testing.T) {
 	for name, snapshot := range map[string]uint64{"shorter": 121, "gone": 80} {
 		t.Run(name, func(t *testing.T) {
@@ -146,8 +146,8 @@ func TestLogThatLostWhatASnapshotHeldDoesNotOpen(t *testing.T) {
 	}
 }
 
-// TestLogBeginsAfterAnInstalledSnapshot: the whole old log goes, shorter or longer than
-// the snapshot, and the log begins behind it (HARD-CASES 10).
+// TestLogBeginsAfterAnInstalledSnapshot: the whole old log is deleted, whether it ends before or
+// after the snapshot. The new log begins after the snapshot (HARD-CASES 10).
 func TestLogBeginsAfterAnInstalledSnapshot(t *testing.T) {
 	for _, snapshot := range []uint64{80, 119, 120, 121, 500} {
 		cfg := sampleLog(t)
@@ -244,7 +244,8 @@ func TestLostEndIsNoOldLog(t *testing.T) {
 	wantRefused(t, cfg)
 }
 
-// TestLibraryIsOpenedAnew: it remembers every segment that it ever wrote.
+// TestLibraryIsOpenedAnew: the log reopens the library from time to time, because the library
+// remembers every segment that it wrote.
 func TestLibraryIsOpenedAnew(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	l := mustOpen(t, cfg)

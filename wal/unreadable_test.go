@@ -11,7 +11,7 @@ import (
 	"forebay/internal/logfile/logtest"
 )
 
-// unmarked are all files but the mark, which each open writes.
+// unmarked returns the contents of all files except the mark, which each Open writes.
 func unmarked(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files := logtest.Contents(t, dir)
@@ -19,7 +19,8 @@ func unmarked(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-// TestEachLookOfAnOpen fails, for the file's sake or for the system's.
+// TestEachLookOfAnOpen fails each read of an Open in turn. The cause is either a damaged file or
+// an error of the system. Only the mark may change.
 func TestEachLookOfAnOpen(t *testing.T) {
 	cfg := sampleLog(t)
 	before := unmarked(t, cfg.Dir)
