@@ -39,8 +39,8 @@ func (n *Node) AcceptCluster(ctx context.Context, id string) error {
 	return judgeAcceptances(id, slices.Concat(lanes...), len(n.current().KafkaSources()) == 1)
 }
 
-// judgeAcceptances fails unless a receiver has accepted, and no receiver that is meant has failed.
-// A receiver is meant if it is the only one, or if it has accepted or waits in any lane. So an
+// judgeAcceptances succeeds if some receiver has accepted, and no affected receiver has failed. A
+// receiver is affected if it is the only one, or if it has accepted or waits in any lane. So an
 // unrelated receiver may be down.
 func judgeAcceptances(id string, answers []acceptance, onlyOne bool) error {
 	meant, accepted := make(map[string]bool), false

@@ -8,7 +8,8 @@ import (
 	"forebay/internal/admin"
 )
 
-// Both receivers wait for the cluster, and the brokers of one have stopped answering since.
+// Two receivers wait for an operator to accept their new Kafka cluster. The brokers of one then
+// stop answering. The error must name that receiver.
 func TestAcceptClusterNamesWhoGoesOnWaiting(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "orders") // the default receiver is down throughout

@@ -40,8 +40,8 @@ func TestADestinationThatIsMountedLater(t *testing.T) {
 	r.stop()
 }
 
-// TestAClusterCutsNothingBesideASinkThatIsAhead: the next batches would have the numbers of those
-// that the sink has, and be taken for delivered.
+// A lane cuts no batch while a sink is ahead of the log. New batches would reuse numbers that the
+// sink already has, so they would count as delivered.
 func TestAClusterCutsNothingBesideASinkThatIsAhead(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -67,8 +67,8 @@ func TestAClusterCutsNothingBesideASinkThatIsAhead(t *testing.T) {
 	p.wantValues("files", numbers(0, 10))
 }
 
-// If no node has a better destination, only that sink gets nothing. It catches up when it is
-// resumed.
+// A sink's destination belongs to another gateway, and no node has a better one. Only that sink
+// gets nothing. It catches up when it is resumed.
 func TestAForeignDestinationHoldsUpNoCluster(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -95,8 +95,8 @@ func TestAForeignDestinationHoldsUpNoCluster(t *testing.T) {
 	p.wantValues("other", numbers(0, 20))
 }
 
-// The lane goes on while a sink does not answer. The sink is later compared with the log as it was
-// then, whoever leads. Only a new sink is waited for long.
+// The lane continues while a sink does not answer. Any later leader compares the sink with the log
+// as it was when the sink stopped answering. Only a new sink gets the long timeout.
 func TestASinkIsJudgedByTheLogThatItWasLeftWith(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -156,7 +156,8 @@ func TestASinkIsJudgedByTheLogThatItWasLeftWith(t *testing.T) {
 	judged("in the same term")
 	r.stop()
 	ahead.Store(true)
-	// It gets nothing, and keeps nobody from leading: the lane has gone on without it.
+	// The sink gets nothing. It does not keep the node from leading, because the lane has already
+	// continued without it.
 	p.up().stop()
 	ahead.Store(false)
 	r = p.up()

@@ -19,7 +19,7 @@ func (p *place) wantMember(want bool) {
 	}
 }
 
-// withoutCluster is the place with [cluster] taken out of its file.
+// withoutCluster returns the place with [cluster] removed from its configuration.
 func (p *place) withoutCluster() *place {
 	plain := *p
 	plain.node, _, _ = strings.Cut(p.node, "[cluster]")
@@ -57,7 +57,7 @@ func TestANodeRunsAloneAgain(t *testing.T) {
 	}
 	c.wantOnce(60)
 
-	// Damage ends it: there is nobody to wait for.
+	// Damage ends the node, because no other node could repair it.
 	names, err := filepath.Glob(p.path("data/lanes/1/log/*"))
 	if err != nil || len(names) == 0 {
 		t.Fatalf("%v, %v", names, err)
@@ -81,7 +81,7 @@ func TestANodeRunsAloneAgain(t *testing.T) {
 	}
 	flip()
 
-	// It is no longer alone once another node is to come, before that one has answered.
+	// The node stops being alone as soon as another node is added, even before that node answers.
 	n1 = p.up()
 	n1.change(func(n clusterNode) (admin.Change, error) {
 		return n.AddMember(t.Context(), "n2", n.config.Cluster.Peers["n2"])
@@ -91,7 +91,7 @@ func TestANodeRunsAloneAgain(t *testing.T) {
 	_ = p.withoutCluster().mustFail("has no [cluster]")
 }
 
-// TestAloneIsCheckedAgainstTheLog: a node.json that is wrong does not let a member run by itself.
+// A member of a cluster must not run by itself just because node.json wrongly says "alone".
 func TestAloneIsCheckedAgainstTheLog(t *testing.T) {
 	t.Parallel()
 	c := formed(t)

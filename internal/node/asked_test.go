@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestAskingGoesOnThroughStartAndStop: whatever the node is at, a question or a change
-// is answered without a panic, and keeps nothing from ending.
+// Queries and changes get an answer at every stage of a start or a stop. They cause no panic, and
+// do not block the stop.
 func TestAskingGoesOnThroughStartAndStop(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "clicks")
@@ -37,7 +37,7 @@ func TestAskingGoesOnThroughStartAndStop(t *testing.T) {
 				for over := false; !over; {
 					select {
 					case <-r.ended:
-						over = true // once more, of a node that has ended
+						over = true // ask once more, now that the node has ended
 					default:
 					}
 					ask(t.Context())
@@ -46,10 +46,10 @@ func TestAskingGoesOnThroughStartAndStop(t *testing.T) {
 				}
 			})
 		}
-		if round != 0 { // the first is stopped while it starts
+		if round != 0 { // in round 0 the node is stopped while it starts
 			await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 })
 			for i := range answered {
-				before := answered[i].Load() + 1 // one may have been on its way
+				before := answered[i].Load() + 1 // one call may already be in flight
 				await(t, fmt.Sprintf("an answer to question %d", i), func() bool { return answered[i].Load() > before })
 			}
 			b.produce("clicks", int32(round%2), numbers(round*20, 20)...)

@@ -13,8 +13,8 @@ import (
 	"forebay/replicate"
 )
 
-// While a node is away, all others show the same of all lanes. They refuse changes that cost a
-// lane its majority.
+// While a node is away, all others report the same state for all lanes. They refuse changes that
+// cost a lane its majority.
 func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, trioPartitions, "clicks")
@@ -59,7 +59,7 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 		t.Errorf("a node that nobody knows is told to step down: %v", err)
 	}
 
-	// What was recorded while all were well is looked at again.
+	// A removal may have been recorded while all nodes were up. The leaders must check it again.
 	await(t, "the removal to be recorded", func() bool {
 		const withoutN3 = `{"lane":0,"args":{"n3":{"address":""}}}`
 		for leader, caller := range map[string]clusterNode{"n1": n3, "n3": n1} {
@@ -99,7 +99,7 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 	}, func() any { return n3.Overview(t.Context()) })
 }
 
-// says tells whether the account of the cluster names a problem.
+// says reports whether the cluster's status lists a problem with these words.
 func (n clusterNode) says(ctx context.Context, words string) bool {
 	c, err := n.Cluster(ctx)
 	said := c.Problems
@@ -109,7 +109,7 @@ func (n clusterNode) says(ctx context.Context, words string) bool {
 	return err == nil && slices.ContainsFunc(said, func(s string) bool { return strings.Contains(s, words) })
 }
 
-// account is what a failed wait prints.
+// account returns the state that a failed wait prints.
 func (n clusterNode) account() any {
 	c, err := n.Cluster(context.Background())
 	return []any{c, err}

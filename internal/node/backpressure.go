@@ -96,7 +96,7 @@ func (local *localLane) laneMaxRate(c *config.File, lead *lead) (sum float64) {
 }
 
 // capRoom is how far above the receivers' caps the throttle stays while the sinks can take more.
-// At the same rate it would be the one that holds, and the status would blame a sink.
+// At the same rate, the throttle would limit the intake, and the status would blame a sink.
 const capRoom = 2
 
 // follower sets a lane's throttle during one term.

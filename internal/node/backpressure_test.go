@@ -75,7 +75,7 @@ func TestOneDecisionForAllLanes(t *testing.T) {
 	c.start()
 	c.awaitReady()
 	c.produce(0, 3000)
-	// Only a decision for all lanes lets a lane know a rate that is well above its own.
+	// A lane sees a total rate well above its own only if the rate was decided for all lanes.
 	agreed := func(nodes ...*running) func() bool {
 		return func() bool {
 			lanes := 0

@@ -11,8 +11,8 @@ import (
 	"forebay/internal/record"
 )
 
-// TestARecordThatCannotBeKeptWaitsForAnOperator: it is listed among the gaps, a node
-// all of whose partitions wait is not ready, and a skip passes that record alone.
+// A record that the log cannot keep is listed among the gaps. The node is not ready while all its
+// partitions wait. A skip passes over only that record.
 func TestARecordThatCannotBeKeptWaitsForAnOperator(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")

@@ -54,7 +54,7 @@ func (b *broker) produce(topic string, partition int32, values ...string) {
 	}
 }
 
-// numbers makes n values that say their number.
+// numbers makes n values, each of which contains its number.
 func numbers(from, n int) []string {
 	var values []string
 	for i := from; i < from+n; i++ {

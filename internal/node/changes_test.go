@@ -10,8 +10,8 @@ import (
 	"forebay/internal/admin"
 )
 
-// TestANodeThatRestsLeadsRatherThanNobody: two were told to step down, and the third one leaves
-// the cluster.
+// Two nodes are told to step down, and the third leaves the cluster. The two must then lead after
+// all.
 func TestANodeThatRestsLeadsRatherThanNobody(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
@@ -42,7 +42,7 @@ func TestANodeThatRestsLeadsRatherThanNobody(t *testing.T) {
 	c.wantOnce(20)
 }
 
-// TestANodeIsReplaced by one that waited to be taken in, and is forgotten then.
+// A node that waits to join replaces a member. The cluster then forgets the old member.
 func TestANodeIsReplaced(t *testing.T) {
 	t.Parallel()
 	c := formed(t)

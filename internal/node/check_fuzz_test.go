@@ -19,7 +19,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(sinks)
 	}
 	f.Fuzz(func(t *testing.T, sinks string) {
-		if strings.Contains(sinks, "${") { // would read what is on this machine
+		if strings.Contains(sinks, "${") { // it would read this machine's files or environment
 			t.Skip()
 		}
 		if _, err := Parse("fuzz.toml", []byte(head+sinks)); err != nil && !errors.Is(err, config.ErrInvalid) {

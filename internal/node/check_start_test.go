@@ -10,7 +10,7 @@ import (
 	"forebay/internal/datadir"
 )
 
-// wantRefused checks that validate changes nothing, and says the same words as a start.
+// wantRefused checks that validate changes nothing, and fails with the same message as a start.
 func (p *place) wantRefused(t *testing.T, words string) {
 	t.Helper()
 	before := contents(t, p.dir)

@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// TestASinkThatNeverStartedMayMove: a new sink whose destination turns out to be
-// somebody else's is not in the log, so that the way out which the error tells,
-// another destination, is one.
+// A new sink is not recorded in the log if its destination belongs to another gateway. So the
+// operator can follow the error's advice, and choose another destination.
 func TestASinkThatNeverStartedMayMove(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")

@@ -19,9 +19,9 @@ import (
 	"forebay/sinks"
 )
 
-// TestANodeWhoseSinkPointsElsewhereLeadsNothing (HARD-CASES 16): it is not ready, so that a
-// rolling change ends at the first node, and a lead that comes to it all the same goes on to one
-// that can do the work.
+// A node whose sink points to another destination is not ready, so a rolling change stops at the
+// first node. If the node gets a lead anyway, it hands over to a node that can do the work
+// (HARD-CASES 16).
 func TestANodeWhoseSinkPointsElsewhereLeadsNothing(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
@@ -99,7 +99,8 @@ func TestALeadThatNobodyTakesGoesOnWithoutTheForeignSink(t *testing.T) {
 	p.wantValues("late", nil)
 }
 
-// TestWhatKeepsANodeFromLeadingCanBeRepaired, in a cluster: it is said, and tried again.
+// A node of a cluster reports the fault that keeps it from leading. It retries until the fault is
+// gone.
 func TestWhatKeepsANodeFromLeadingCanBeRepaired(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -127,7 +128,7 @@ func TestWhatKeepsANodeFromLeadingCanBeRepaired(t *testing.T) {
 	r.stop()
 }
 
-// TestACertificateThatCanBeReadAgain lets the node lead, without a restart.
+// The node leads as soon as its certificate is readable again. It needs no restart.
 func TestACertificateThatCanBeReadAgain(t *testing.T) {
 	t.Parallel()
 	p := newClusterOfOne(t, nil)

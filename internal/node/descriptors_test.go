@@ -6,7 +6,8 @@ import (
 	"forebay/internal/config"
 )
 
-// Clients leave the log its files under any limit. A plain node fits the default limit of Linux.
+// Under any limit of open files, clients leave enough descriptors for the log. A plain node fits
+// the default limit of Linux.
 func TestWhoConnectsLeavesTheLogItsFiles(t *testing.T) {
 	for _, c := range []struct{ files, httpConns, handshakes int }{
 		{16, 2, 8}, {32, 3, 8}, {64, 16, 8}, {256, 64, 16}, {1024, 256, 64}, {65536, 512, 64},

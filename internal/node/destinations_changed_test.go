@@ -14,9 +14,10 @@ import (
 	"forebay/sinks"
 )
 
-// What people do to destinations (HARD-CASES 41 to 46).
+// These tests cover the changes that people make to destinations (HARD-CASES 41 to 46).
 
-// TestAStorePutBackFromACopyGetsWhatItLacks (HARD-CASES 41), and no record twice.
+// A destination that is restored from a copy gets the batches that it lacks. It gets no record
+// twice (HARD-CASES 41).
 func TestAStorePutBackFromACopyGetsWhatItLacks(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -41,7 +42,7 @@ func TestAStorePutBackFromACopyGetsWhatItLacks(t *testing.T) {
 			t.Errorf("the log says of %s: %q", sink, said)
 		}
 	}
-	// And while it runs.
+	// The same works while the node runs.
 	p.copied("files", "noon/files")
 	p.take(r, b, 40, 10)
 	p.move("files", "gone/files2")
@@ -85,7 +86,8 @@ func TestWhatTheLogHasNoMoreIsAskedFor(t *testing.T) {
 			t.Errorf("the cursor is %s, want the first batch that the log has, %s", s.Cursor, want)
 		}
 		await(t, "the node to say so", func() bool { return strings.Contains(strings.Join(r.Ready(), "\n"), missing) }, func() any { return r.Ready() })
-		if err := r.PauseSink(t.Context(), "files", false); err != nil { // which accepts nothing
+		// A plain resume does not accept the missing batches.
+		if err := r.PauseSink(t.Context(), "files", false); err != nil {
 			t.Fatal(err)
 		}
 		p.wantValues("files", numbers(0, 10))
@@ -106,8 +108,8 @@ func TestWhatTheLogHasNoMoreIsAskedFor(t *testing.T) {
 	p.wantValues("files", slices.Concat(numbers(0, 10), numbers(20, 20)))
 }
 
-// TestAnUnmountedDiskIsWaitedFor (HARD-CASES 45): nothing is written in its place, status and
-// readiness say why, and the sink goes on by itself.
+// Nothing is written to the mount point of an unmounted disk. Status and readiness give the
+// reason. The sink continues by itself when the disk is back (HARD-CASES 45).
 func TestAnUnmountedDiskIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -152,7 +154,7 @@ func TestAnUnmountedDiskIsWaitedFor(t *testing.T) {
 	back()
 	r.awaitCaughtUp()
 	await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() any { return r.Ready() })
-	away() // and while it runs
+	away() // the same while the node runs
 	b.produce("clicks", 0, numbers(20, 10)...)
 	said(r)
 	back()
@@ -164,7 +166,8 @@ func TestAnUnmountedDiskIsWaitedFor(t *testing.T) {
 	}
 }
 
-// TestAnEmptyStoreIsBegunWhenToldSo, by the command that the message names.
+// A sink starts over in an emptied destination after the operator runs the command that its error
+// names.
 func TestAnEmptyStoreIsBegunWhenToldSo(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -187,15 +190,15 @@ func TestAnEmptyStoreIsBegunWhenToldSo(t *testing.T) {
 	}
 	p.take(r, b, 10, 10)
 	r.stop()
-	p.run(b, 20, 10) // nothing is asked for again
+	p.run(b, 20, 10) // the next start does not ask again
 	p.wantValues("files", numbers(10, 20))
 	if got := p.rows("rows.db"); !slices.Equal(got, numbers(10, 20)) {
 		t.Errorf("the rows are %q", got)
 	}
 }
 
-// TestEmptiedWhileItRuns (HARD-CASES 45): consumers that take everything do not stop a later
-// start.
+// Consumers may take everything from a destination while the node runs. That does not stop a later
+// start (HARD-CASES 45).
 func TestEmptiedWhileItRuns(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -217,8 +220,8 @@ func TestEmptiedWhileItRuns(t *testing.T) {
 	p.wantValues("files", numbers(10, 20))
 }
 
-// TestADestinationIsMoved (HARD-CASES 44 and 46): it is the same one at its new place. The copy
-// that was left behind is refused.
+// A moved destination is recognised at its new path. The copy that was left behind is refused
+// (HARD-CASES 44 and 46).
 func TestADestinationIsMoved(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -239,12 +242,13 @@ func TestADestinationIsMoved(t *testing.T) {
 	p.sinks = old
 	_ = p.mustFail("sink files: ", p.path("files"), "is a copy that was left behind", p.path("big/files"))
 	p.wantValues("files", numbers(0, 10))
-	p.sinks = now // which is the way out
+	p.sinks = now // this is the remedy
 	p.run(b, 30, 10)
 	p.wantValues("big/files", numbers(0, 40))
 }
 
-// TestASinkIsRenamed: it goes on where it stands, with what was left out of the batch in hand.
+// A renamed sink continues at its cursor. Records that were left out of its current batch stay
+// out.
 func TestASinkIsRenamed(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -278,7 +282,8 @@ func TestASinkIsRenamed(t *testing.T) {
 	}
 }
 
-// TestNarrowedTopicsHoldFromTheNextBatchOn: what was taken in for a sink is delivered.
+// A sink's narrower list of topics applies from the next batch on. Records that were already taken
+// in for the sink are still delivered.
 func TestNarrowedTopicsHoldFromTheNextBatchOn(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks", "views")
@@ -371,7 +376,7 @@ func TestAnotherDestinationTakesAnotherName(t *testing.T) {
 	r.stop()
 	p.wantValues("new", numbers(10, 10))
 	p.wantValues("files", numbers(0, 10))
-	// The name is free, and begins anew in another directory.
+	// The name is free again, so a new sink can use it with another directory.
 	p.sinks += p.fileSink("files", `startFrom = "newest"`)
 	p.sinks = strings.ReplaceAll(p.sinks, p.path("files"), p.path("later"))
 	p.run(b, 20, 10)

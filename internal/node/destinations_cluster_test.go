@@ -14,8 +14,8 @@ import (
 	"forebay/sinks"
 )
 
-// TestASharedDestinationIsMovedNodeByNode (HARD-CASES 44): each node gets its new configuration in
-// turn. One that still points to a copy which was left behind leads nothing.
+// A shared destination is moved, and each node gets the new configuration in turn. A node that
+// still points to the old copy leads nothing (HARD-CASES 44).
 func TestASharedDestinationIsMovedNodeByNode(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
@@ -69,14 +69,13 @@ func TestASharedDestinationIsMovedNodeByNode(t *testing.T) {
 	c.wantOnce(60)
 }
 
-// TestADiskThatOneNodeHasNotMounted: the others take its lanes, and the node is ready again once
-// it is.
+// One node has not mounted a sink's disk. The other nodes take over its lanes.
 func TestADiskThatOneNodeHasNotMounted(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")
 	var away atomic.Bool
 	for i, p := range c.places {
-		p.machine.quickOpen = patience // a probe that runs out of time declines nothing
+		p.machine.quickOpen = patience // a probe that times out would not decline the lane
 		p.with(&fakeSink{name: "disk", open: func(_ context.Context, id sinks.Identity) error {
 			if i == 0 && away.Load() {
 				return id.Unclaimed("there is nothing")
@@ -154,7 +153,7 @@ func TestEachNodeHasItsOwnDestination(t *testing.T) {
 	}
 
 	n1 := c.places[0]
-	// Elections decide who led it so far.
+	// Elections have decided who led lane 0 so far.
 	await(t, "n1 to deliver two batches of lane 0", func() bool {
 		files, _ := filepath.Glob(n1.path("own/batch-0-*"))
 		if len(files) < 2 && c.leaders()[0] == 0 {
@@ -172,7 +171,7 @@ func TestEachNodeHasItsOwnDestination(t *testing.T) {
 	if err != nil || len(files) < 2 {
 		t.Fatalf("n1 has delivered %q, %v", files, err)
 	}
-	// As a copy has it that was made when only the first of them was there.
+	// Simulate a restore from a copy that has only the first batch.
 	for _, name := range files[1:] {
 		if err := os.Remove(name); err != nil {
 			t.Fatal(err)

@@ -16,7 +16,7 @@ func (p *place) rowsSink(path, more string) string {
 	return fmt.Sprintf("[sinks.rows]\n%s\n[sinks.rows.mapping]\ncolumns = [ { name = \"v\", value = 'string(value)' } ]\n[sinks.rows.sqlite]\npath = %q\ntable = \"rows\"\n", more, p.path(path))
 }
 
-// rows reads what it has, in order.
+// rows reads the values of a rowsSink, in order.
 func (p *place) rows(path string) []string {
 	p.t.Helper()
 	db, err := sql.Open("sqlite", p.path(path))
@@ -88,7 +88,7 @@ func (p *place) take(r *running, b *broker, from, n int) {
 	r.awaitCaughtUp()
 }
 
-// release has the log let go of all that was delivered.
+// release makes the log release all delivered batches.
 func (p *place) release() {
 	p.t.Helper()
 	p.retention = time.Millisecond

@@ -16,8 +16,8 @@ import (
 	"forebay/sinks"
 )
 
-// TestAnExactlyOnceSinkKeepsItsDestination: batches that the old one has would be
-// missing in the new one.
+// An exactly-once sink cannot change its destination. The new one would lack the batches that the
+// old one has.
 func TestAnExactlyOnceSinkKeepsItsDestination(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
@@ -30,12 +30,13 @@ func TestAnExactlyOnceSinkKeepsItsDestination(t *testing.T) {
 	if _, err := os.Stat(after); !errors.Is(err, os.ErrNotExist) {
 		t.Error("the new destination was touched")
 	}
-	// Who asked for less may move.
+	// A sink with a weaker guarantee may move.
 	p.sinks = strings.Replace(p.sinks, "[sinks.files]", "[sinks.files]\ndelivery = \"at-least-once\"", 1)
 	p.start().awaitLead()
 }
 
-// TestADestinationOfAnotherStopsTheStart, whoever the other is.
+// A node does not start if a destination belongs to another gateway, log or sink. It also does not
+// start if the destination is ahead of the log.
 func TestADestinationOfAnotherStopsTheStart(t *testing.T) {
 	t.Parallel()
 	mine := func(t *testing.T) *place {
@@ -75,7 +76,7 @@ func TestADestinationOfAnotherStopsTheStart(t *testing.T) {
 	}
 }
 
-// TestTwoDestinationsOfOthersAreBothSaid, in the order of their names.
+// If two sinks have foreign destinations, the error lists both, sorted by name.
 func TestTwoDestinationsOfOthersAreBothSaid(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
@@ -88,8 +89,8 @@ func TestTwoDestinationsOfOthersAreBothSaid(t *testing.T) {
 	}
 }
 
-// TestADeadDestinationHoldsNobodyBack: the start goes on, the others deliver, and
-// the dead one gets all when it is back.
+// A dead destination delays neither the start nor the other sinks. It gets all its batches when it
+// is back.
 func TestADeadDestinationHoldsNobodyBack(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -118,7 +119,7 @@ func TestADeadDestinationHoldsNobodyBack(t *testing.T) {
 	p.wantValues("dead", numbers(0, 20))
 }
 
-// TestDestinationsAreLookedAtWithTheirOwnBatch: lane, sequence and term are the sink's.
+// The check of a destination opens the sink with its real lane, next batch and term.
 func TestDestinationsAreLookedAtWithTheirOwnBatch(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
@@ -135,8 +136,8 @@ func TestDestinationsAreLookedAtWithTheirOwnBatch(t *testing.T) {
 	}
 }
 
-// TestASinkDroppedFromTheConfigurationHoldsTheLog (HARD-CASES 28) until an operator
-// removes it, who must have looked at what that gives up.
+// A sink that is dropped from the configuration keeps its batches in the log, until an operator
+// removes it. The operator must first have seen what the removal gives up (HARD-CASES 28).
 func TestASinkDroppedFromTheConfigurationHoldsTheLog(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -195,7 +196,7 @@ func TestASinkDroppedFromTheConfigurationHoldsTheLog(t *testing.T) {
 	}
 }
 
-// TestANewSinkStartsAtTheOldestOrTheNewestBatch, as it is configured.
+// The configuration decides whether a new sink starts at the oldest or the newest batch.
 func TestANewSinkStartsAtTheOldestOrTheNewestBatch(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -214,10 +215,10 @@ func TestANewSinkStartsAtTheOldestOrTheNewestBatch(t *testing.T) {
 	p.wantValues("fresh", numbers(10, 5))
 }
 
-// foreign is what lies in the directory of another gateway's sink.
+// foreign is the .forebay.json of another gateway's sink.
 const foreign = `{"format":1,"gateway":"other","logId":"00","sink":"files"}`
 
-// overwrite changes a file, and gives what undoes it.
+// overwrite changes a file, and returns a function that restores it.
 func (p *place) overwrite(name, text string) (giveBack func()) {
 	p.t.Helper()
 	write := func(text []byte) {
@@ -234,7 +235,8 @@ func (p *place) overwrite(name, text string) (giveBack func()) {
 	return func() { write(before) }
 }
 
-// TestAPauseSurvivesARestart, holds back only its own sink, and leaves what that writes to alone.
+// A pause survives a restart, and holds back only the paused sink. The node does not touch that
+// sink's destination.
 func TestAPauseSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -266,7 +268,8 @@ func TestAPauseSurvivesARestart(t *testing.T) {
 	p.wantValues("late", numbers(0, 20))
 }
 
-// newClusterOfOne is a node that others may join, and that goes on as they do.
+// newClusterOfOne configures a cluster of one node. Others may join it, and it behaves like any
+// node of a cluster.
 func newClusterOfOne(t *testing.T, b *broker) *place {
 	t.Helper()
 	p := newPlace(t, b, "clicks")
@@ -274,8 +277,8 @@ func newClusterOfOne(t *testing.T, b *broker) *place {
 	return p
 }
 
-// TestAClusterGoesOnBesideADestinationOfAnother, where less than exactly-once is asked for: that
-// sink fails, is given nothing, and hinders nobody.
+// An at-least-once sink finds that its destination belongs to another gateway. That sink fails and
+// gets nothing. The other sinks continue.
 func TestAClusterGoesOnBesideADestinationOfAnother(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -298,9 +301,8 @@ func TestAClusterGoesOnBesideADestinationOfAnother(t *testing.T) {
 	p.wantValues("taken", numbers(0, 10))
 }
 
-// TestALaneGoesOnWhileASinkHangs (FAULTS 1 and 32): a node that takes a lane over does not wait
-// for destinations, neither for one that does not open nor for one whose links lead to where
-// nobody answers.
+// A node that takes over a lane does not wait for destinations (FAULTS 1 and 32). Here one sink
+// hangs in Open. Another hangs while it resolves the links in its path.
 func TestALaneGoesOnWhileASinkHangs(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")

@@ -9,8 +9,8 @@ import (
 	"forebay/replicate"
 )
 
-// TestTwoFullDisksOfThreeHoldTheIntake: HARD-CASES 21. The third node leads everything and has
-// room, but the other two would have to take the blocks; with one of them again it goes on.
+// Two of three disks are full. The third node leads all lanes and has space, but a block needs a
+// majority. So the intake pauses until one of the two has space again (HARD-CASES 21).
 func TestTwoFullDisksOfThreeHoldTheIntake(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")

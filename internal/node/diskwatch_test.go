@@ -13,8 +13,8 @@ import (
 	"forebay/internal/system"
 )
 
-// TestAStartThatHangsAtTheDisk ends with the reason, whichever file it waits for. A pipe that
-// nobody writes to is a file that hangs its reader.
+// A start that hangs on any file ends with the reason. A pipe without a writer stands in for the
+// hanging file.
 func TestAStartThatHangsAtTheDisk(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells the processor time of a thread")
@@ -30,7 +30,8 @@ func TestAStartThatHangsAtTheDisk(t *testing.T) {
 		r := p.start()
 		r.awaitLead()
 		r.stop()
-		p.wal = `stallTimeout = "1s"` // not for the first start, which a busy disk must not end
+		// Set only now, so that a busy disk cannot fail the first start.
+		p.wal = `stallTimeout = "1s"`
 		path := filepath.Join(p.path("data"), name)
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
@@ -48,7 +49,8 @@ func TestAStartThatHangsAtTheDisk(t *testing.T) {
 	}
 }
 
-// TestStuckOrSlow: work that gets further before its time is over is slow, however long it takes.
+// Work is not stuck as long as it makes progress within each timeout, however long it takes in
+// total.
 func TestStuckOrSlow(t *testing.T) {
 	const limit = 10 * time.Second
 	for name, c := range map[string]struct {
@@ -75,7 +77,7 @@ func TestStuckOrSlow(t *testing.T) {
 	}
 }
 
-// TestAThreadsTime goes on while the thread does.
+// A thread's processor time advances while the thread runs.
 func TestAThreadsTime(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells the processor time of a thread")

@@ -16,11 +16,11 @@ import (
 	"forebay/sinks"
 )
 
-// TestAFailureAtTheEndOfAStopIsNotLost, although all has ended by the time it is looked for.
+// A stop returns a failure even if all terms have ended before it checks for one.
 func TestAFailureAtTheEndOfAStopIsNotLost(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
-	for range 50 { // each time one of two ways that are both open
+	for range 50 { // select picks one of two ready channels at random
 		n := newNode(Options{Config: p.config(), Logger: discard(), Stdout: p.stdout}, p.machine)
 		ended := make(chan struct{})
 		n.fail(errDisk)
@@ -31,8 +31,8 @@ func TestAFailureAtTheEndOfAStopIsNotLost(t *testing.T) {
 	}
 }
 
-// TestALeadLostWhileATermIsBuilt ends the term and not the node, although the term
-// hears of it a moment later.
+// Losing the lead while a term is being built ends the term, and not the node. That holds even if
+// the term's context ends a moment later.
 func TestALeadLostWhileATermIsBuilt(t *testing.T) {
 	t.Parallel()
 	j := openJoint(t, t.TempDir(), nil)
@@ -54,8 +54,8 @@ func TestALeadLostWhileATermIsBuilt(t *testing.T) {
 	}
 }
 
-// TestAStartThatIsToldToStopAtOnce ends as it was told, whatever it was at: looking up
-// the name of node.http, for one.
+// A node that is stopped right at its start ends without an error at any step. One such step is
+// the name lookup for node.http.
 func TestAStartThatIsToldToStopAtOnce(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
@@ -71,7 +71,7 @@ func TestAStartThatIsToldToStopAtOnce(t *testing.T) {
 	}
 }
 
-// TestAFullDiskSaysWhatToDo, at the first start too.
+// The error about a full disk gives advice, even at the first start.
 func TestAFullDiskSaysWhatToDo(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")

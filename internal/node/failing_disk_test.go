@@ -17,7 +17,8 @@ import (
 	"forebay/wal"
 )
 
-// reopenedLane is one lane over many openings, with all that the test has learned of it.
+// reopenedLane is a lane that is opened many times. It holds all that the test has learned about
+// the lane.
 type reopenedLane struct {
 	t   *testing.T
 	dir string
@@ -116,7 +117,7 @@ func (v *reopenedLane) runOnce(syncs int, parts ...func(context.Context, *replic
 	}
 	closing, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	_ = l.Close(closing) // after a failure what closing says is not news
+	_ = l.Close(closing) // after a failure, this error adds nothing
 	_ = log.Close()
 }
 
@@ -134,8 +135,8 @@ func (v *reopenedLane) prepare(ctx context.Context, term *replicate.Term) error 
 	return term.SetBases(ctx, []record.Base{{Topic: "a", TopicID: record.TopicID{1}}, {Topic: "a", TopicID: record.TopicID{1}, Partition: 1}})
 }
 
-// receive is a receiver without Kafka: sessions that pipeline blocks, some of which
-// skip an offset and are refused with all that follows them.
+// receive simulates a receiver without Kafka. Each session pipelines blocks. Some blocks skip an
+// offset, so they and the blocks that follow them are refused.
 func (v *reopenedLane) receive(ctx context.Context, term *replicate.Term) {
 	for ctx.Err() == nil {
 		var refused atomic.Bool
@@ -174,7 +175,7 @@ func (v *reopenedLane) receive(ctx context.Context, term *replicate.Term) {
 	}
 }
 
-// block makes one of a few records, now and then of more than an entry holds.
+// block makes a block of a few records. Some blocks are too large for one entry.
 func (v *reopenedLane) block(p int32, base int64) ([]byte, []record.RecordID) {
 	var run record.Run
 	run.Reset("a", record.TopicID{1}, p, base)
@@ -197,7 +198,7 @@ func (v *reopenedLane) cut(ctx context.Context, term *replicate.Term) {
 	for ctx.Err() == nil {
 		changed := term.Changed()
 		if term.Open().Records > int64(v.intn(60)) {
-			// An empty batch, or the end of the term.
+			// The cut fails if the batch is empty or the term has ended.
 			_ = term.Cut(ctx, term.LastSeq()+1, time.Now().UnixMilli())
 		}
 		select {

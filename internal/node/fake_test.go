@@ -17,7 +17,7 @@ import (
 	"forebay/wal"
 )
 
-// fakeSink is a destination that does what a test wants of it. A nil function succeeds.
+// fakeSink is a sink whose behaviour a test sets. A nil function counts as success.
 type fakeSink struct {
 	name    string
 	place   func() string // where it writes; nil: "fake:" and its name
@@ -51,7 +51,7 @@ func (s *fakeSink) Destination() string {
 	return "fake:" + s.name
 }
 
-// with puts a fake in the place of the sink of its name.
+// with replaces the sink of the same name with a fake.
 func (p *place) with(fake *fakeSink) {
 	before := p.machine.sink
 	p.machine.sink = func(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.Sink, error) {

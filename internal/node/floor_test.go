@@ -80,13 +80,14 @@ func (r *floorLane) sink(name string) {
 	}
 }
 
-// batch takes in a block of about roomBlock bytes and cuts it.
+// batch takes in a block of about floorBlock bytes and cuts it.
 func (r *floorLane) batch() {
 	r.t.Helper()
 	r.batchWithin(r.t.Context())
 }
 
-// batchWithin does nothing where intake is held until the context ends.
+// batchWithin is batch with a context. It appends nothing if the intake stays paused until ctx
+// ends.
 func (r *floorLane) batchWithin(ctx context.Context) {
 	r.t.Helper()
 	var run record.Run
@@ -146,7 +147,7 @@ func (r *floorLane) awaitSnapshot(starts []uint64) {
 	await(r.t, "a snapshot", func() bool { return r.lane.Status().Snapshot > oldest }, func() any { return r.lane.Status() })
 }
 
-// onDisk is what the segments take, asked of the file system.
+// onDisk returns the size of the segments, as the file system reports it.
 func (r *floorLane) onDisk() int64 {
 	r.t.Helper()
 	names, err := filepath.Glob(filepath.Join(r.dir, "log", "*"))
@@ -155,7 +156,7 @@ func (r *floorLane) onDisk() int64 {
 	}
 	var sum int64
 	for _, name := range names {
-		if info, err := os.Stat(name); err == nil { // else it has just gone
+		if info, err := os.Stat(name); err == nil { // otherwise it was just deleted
 			sum += info.Size()
 		}
 	}
@@ -172,13 +173,13 @@ func (r *floorLane) within(what string, bound int64) {
 	})
 }
 
-// TestSpaceComesBackWithinASegmentAndASnapshotInterval of what the floor allows, in a
-// long run with a fast sink and a slow one, which lags by up to hundreds of batches;
-// and nothing that a sink still needs ever goes.
+// Disk use stays within one segment and one snapshot interval of what the floor requires. Nothing
+// that a sink still needs is deleted. The run is long, with a fast sink and a slow one that lags
+// by up to hundreds of batches.
 func TestSpaceComesBackWithinASegmentAndASnapshotInterval(t *testing.T) {
 	t.Parallel()
 	const lag, steps = 400, 4
-	// An interval ends with the entry that reaches it.
+	// The last entry of a snapshot interval may overshoot it.
 	const bound = floorSegment + floorSnapshot + floorSnapshot/4
 	r := newFloorLane(t, func(*replicate.Config) {})
 	r.sink("fast")
@@ -204,8 +205,8 @@ func TestSpaceComesBackWithinASegmentAndASnapshotInterval(t *testing.T) {
 	t.Logf("%d batches, %d bytes on disk at the end", r.next, r.onDisk())
 }
 
-// Released entries stay on the disk until their whole segment goes. The intake must not wait for
-// that, even if the log has to shrink by just so much.
+// Released entries stay on the disk until their whole segment is deleted. The intake must not wait
+// for that, even if the log has to shrink by exactly that amount.
 func TestAFullLogMakesRoomWhereverItsFloorLies(t *testing.T) {
 	t.Parallel()
 	r := newFloorLane(t, func(cfg *replicate.Config) { cfg.Retention, cfg.MaxBytes = time.Hour, 4*floorSegment })
@@ -216,7 +217,8 @@ func TestAFullLogMakesRoomWhereverItsFloorLies(t *testing.T) {
 	}
 	for range 5 {
 		for !held() {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second) // it may be held just now
+			// The intake may have just paused.
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			r.batchWithin(ctx)
 			cancel()
 		}

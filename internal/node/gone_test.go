@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestALogThatLostWhatItsSnapshotHeld does not start: "a log that ends below the
-// newest snapshot begins after it" is right only for a snapshot that a leader sent.
+// A node does not start if its log ends before a snapshot that it took itself. Such a log may
+// continue after the snapshot only if a leader sent that snapshot.
 func TestALogThatLostWhatItsSnapshotHeld(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -69,13 +69,13 @@ func TestALogThatLostWhatItsSnapshotHeld(t *testing.T) {
 			if err := errors.Join(os.RemoveAll(lane), os.CopyFS(lane, os.DirFS(whole)), c.damage()); err != nil {
 				t.Fatal(err)
 			}
-			if c.words == "" { // the log reaches back to its beginning and says all again
+			if c.words == "" { // the log is complete, so a replay restores the state
 				r := p.up()
 				r.stop()
 				return
 			}
 			_ = p.mustFail(lane, c.words)
-			_ = p.mustFail(lane) // and not at the second try either
+			_ = p.mustFail(lane) // the second start fails too
 		})
 	}
 }

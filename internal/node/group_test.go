@@ -81,7 +81,7 @@ func TestASecondGatewayIsNotReadyUntilItHasAGroupOfItsOwn(t *testing.T) {
 	await(t, "the second to be ready", func() bool { return len(own.Ready()) == 0 }, func() any { return own.Ready() })
 	await(t, "the first one's readiness", func() bool { return len(first.Ready()) == 0 })
 	if len(second.logs.lines("joined the group")) > 0 {
-		return // the first was stalled for seconds, and was taken for stopped
+		return // the first node stalled for seconds, so it seemed to have stopped
 	}
 	own.awaitDelivered("files", 10) // the first one's offsets were not taken over
 }

@@ -75,7 +75,8 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 			if err == nil && c.leaders()[0] == 1 {
 				t.Fatal("a node whose disk hangs was given the lead")
 			}
-			if !errors.Is(err, record.ErrRefused) { // refused: Raft is still at the last hand-over
+			// A refusal means that the last hand-over still runs.
+			if !errors.Is(err, record.ErrRefused) {
 				tried++
 			}
 		}

@@ -15,9 +15,9 @@ import (
 	"forebay/internal/config"
 )
 
-// TestAHungDiskEndsTheNode (HARD-CASES 22): nothing that waits for the disk keeps
-// the process, and first of all nobody takes it for alive any more: its connections
-// and its listener are closed, at once and not after a time of grace.
+// A hung disk ends the node, even though some parts still wait for the disk (HARD-CASES 22). Above
+// all, the node must not look alive. So it closes its connections and its listener at once,
+// without a grace period.
 func TestAHungDiskEndsTheNode(t *testing.T) {
 	if !inChild(t) {
 		return
@@ -98,8 +98,8 @@ func TestClosedConnectionsStayClosed(t *testing.T) {
 	cs.closeAll()
 }
 
-// TestAStartOnAHungDisk ends in any stage: when its log says so, and when it was told
-// to stop, although what builds it does not return.
+// A start on a hung disk ends at any stage, although the build function never returns. It ends
+// when the log reports the stall, or after the node is told to stop.
 func TestAStartOnAHungDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})

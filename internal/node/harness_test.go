@@ -29,11 +29,12 @@ var update = flag.Bool("update", false, "write the golden files anew")
 // patience bounds every wait of these tests.
 const patience = time.Minute
 
-// place is where one node lives over its restarts, and what it is told.
+// place holds one node's directory and configuration across restarts.
 type place struct {
 	t   testing.TB
 	dir string
-	// brokers, topics and sinks (TOML) of its configuration; node and wal are further lines.
+	// These fields make up the configuration. sinks is TOML. node and wal are extra lines for
+	// those tables.
 	brokers, topics []string
 	sinks           string
 	node, wal       string
@@ -52,7 +53,7 @@ func newPlace(t testing.TB, b *broker, topics ...string) *place {
 	p.machine.lockWait, p.machine.serveWait = 0, 0
 	// The reserve is a sparse file here. Hundreds of real ones would cost seconds.
 	p.machine.allocate = (*os.File).Truncate
-	p.brokers = []string{"127.0.0.1:1"} // nobody
+	p.brokers = []string{"127.0.0.1:1"} // nothing listens there
 	if b != nil {
 		p.brokers = b.k.ListenAddrs()
 	}
@@ -112,7 +113,7 @@ func quoted(list []string) string {
 	return strings.Join(out, ", ")
 }
 
-// running is a node at work.
+// running is a node that a test has started.
 type running struct {
 	*Node
 	t      testing.TB
@@ -150,7 +151,7 @@ func (p *place) up() *running {
 	return r
 }
 
-// view is lane 0 and its lead; nil where there is none.
+// view returns lane 0 and its lead. Either may be nil.
 func (r *running) view() (*replicate.Lane, *lead) {
 	if localLanes := r.localLanes(); len(localLanes) > 0 {
 		return localLanes[0].view()
@@ -158,14 +159,13 @@ func (r *running) view() (*replicate.Lane, *lead) {
 	return nil, nil
 }
 
-// awaitLead waits until the node leads: its state is what the log says then,
-// whether there is a Kafka or not.
+// awaitLead waits until the node leads. Its state then matches the log. This works without Kafka.
 func (r *running) awaitLead() {
 	r.t.Helper()
 	await(r.t, "the lead", func() bool { _, lead := r.view(); return lead != nil })
 }
 
-// end waits for the node to end, and gives why it did.
+// end waits for the node to end, and returns its error.
 func (r *running) end() error {
 	r.t.Helper()
 	select {
@@ -238,7 +238,7 @@ func (r *running) awaitSink(name, state string) admin.Sink {
 	return r.sink(name)
 }
 
-// batches are all that the log holds, newest first.
+// batches returns all batches that the log holds, newest first.
 func (r *running) batches() []admin.Batch {
 	page, err := r.Batches(0, 0, 1000)
 	if err != nil && !errors.Is(err, admin.ErrNotLeader) {
@@ -247,7 +247,7 @@ func (r *running) batches() []admin.Batch {
 	return page.Batches
 }
 
-// parked are the parked records, none while there is no log.
+// parked returns the parked records, or none while the log is not open.
 func (r *running) parked() []admin.Parked {
 	list, err := r.Parked()
 	if err != nil && !errors.Is(err, admin.ErrNotLeader) {
@@ -256,7 +256,7 @@ func (r *running) parked() []admin.Parked {
 	return list
 }
 
-// gaps are recorded and pending ones, none while there is no log.
+// gaps returns the recorded and the pending gaps, or none while the log is not open.
 func (r *running) gaps() []admin.Gap {
 	list, err := r.Gaps()
 	if err != nil && !errors.Is(err, admin.ErrNotLeader) {
@@ -265,7 +265,7 @@ func (r *running) gaps() []admin.Gap {
 	return list
 }
 
-// mustFail starts a node that must end with an error of these words.
+// mustFail starts a node that must end with an error that contains these words.
 func (p *place) mustFail(words ...string) error {
 	p.t.Helper()
 	r := p.start()
@@ -281,7 +281,7 @@ func (p *place) mustFail(words ...string) error {
 	return err
 }
 
-// await polls until ok; state tells, in a failure, how things stood.
+// await polls until ok is true. On a timeout it prints what state returns.
 func await(t testing.TB, what string, ok func() bool, state ...func() any) {
 	t.Helper()
 	// Long waits poll less often, because many conditions read files or ask other nodes.

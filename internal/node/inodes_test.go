@@ -41,7 +41,7 @@ func TestACountOfInodesThatIsWrong(t *testing.T) {
 	}
 }
 
-// TestSpareInodes plays a disk of 300 inodes, of which somebody else takes all that are free.
+// TestSpareInodes simulates a disk with 300 inodes. Another program takes all the free ones.
 func TestSpareInodes(t *testing.T) {
 	t.Parallel()
 	dir, others := t.TempDir(), uint64(0)

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestASinkInsideTheDataDirectory is refused: what it writes there would stand in the
-// way of the log, and whoever takes its files away would take the log's.
+// A sink inside the data directory is refused. Its files would get in the log's way, and a
+// consumer that removes them could remove the log's files too.
 func TestASinkInsideTheDataDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, c := range map[string]struct {

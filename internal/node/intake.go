@@ -24,7 +24,8 @@ import (
 type intake struct {
 	sources []*source
 	lanes   uint32
-	// beginning is held while a receiver records first offsets, so that each sees the others'.
+	// beginning is held while a receiver records first offsets, so that each sees those of the
+	// others.
 	beginning sync.Mutex
 	// narrowed says that it reads fewer topics than are configured, until all sinks have changed.
 	narrowed bool
@@ -153,7 +154,7 @@ func (in *intake) Status() receiver.Status {
 	return all
 }
 
-// withWait adds to the receivers' problem why topics wait, if any do.
+// withWait adds the reason why topics wait, if any do, to the receivers' problem.
 func withWait(problem string, waits *string) string {
 	switch {
 	case waits == nil:
@@ -164,7 +165,7 @@ func withWait(problem string, waits *string) string {
 	return problem + "; " + *waits
 }
 
-// showWait puts into the intake's problem that topics wait for the sinks, and why.
+// showWait reports that topics wait for the sinks, and why, as the intake's problem.
 func (in *intake) showWait(reasons []string) {
 	const narrowed = "the intake is narrowed to the topics that it also read before the reload, until all sinks have changed: "
 	in.waits.Store(new(narrowed + strings.Join(reasons, "; ")))

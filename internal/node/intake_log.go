@@ -26,8 +26,9 @@ type sourceLog struct {
 	refused atomic.Bool
 }
 
-// againKey names a receiver's value that is "1" from an operator's consent to read the topics of
-// another receiver, until their first offsets are recorded.
+// againKey names a value that is stored for each receiver. It becomes "1" when an operator lets
+// the receiver read another receiver's topics. It is cleared once their first offsets are
+// recorded.
 const againKey = "receiver.kafka.again"
 
 // upgraded fails while a node of the cluster may run a version before 0.3.
@@ -74,8 +75,8 @@ func (l *sourceLog) SetBases(ctx context.Context, bases []record.Base) error {
 }
 
 // checkUnread refuses a topic that the log has under the name of a receiver which no longer reads
-// it. That is what a renamed receiver looks like. It would begin somewhere else than the log ends.
-// The lane of a partition does not depend on the receiver, so each lane can tell by itself.
+// it. That is what a renamed receiver looks like. It would not continue where the log ends. The
+// lane of a partition does not depend on the receiver, so each lane can tell by itself.
 func (l *sourceLog) checkUnread(b record.Base, logged []string) error {
 	_, topic := record.SplitTopic(b.Topic)
 	cluster := l.cluster(l.from.Prefix())
@@ -95,7 +96,8 @@ func (l *sourceLog) checkUnread(b record.Base, logged []string) error {
 				return fmt.Errorf("the receiver %q reads topic %q of this Kafka cluster in the same group: set %s to another name",
 					was, topic, l.from.Key("kafka.group"))
 			}
-			// Once it has joined, it reads the cluster that the log knows: both are meant to.
+			// Once the other receiver has joined, it reads the cluster that the log knows. Both
+			// receivers are then meant to read this topic.
 			status := s.Status()
 			if status.Joined && slices.ContainsFunc(status.Partitions, func(p receiver.PartitionStatus) bool { return p.Topic == topic && p.Next >= 0 }) {
 				continue
@@ -117,8 +119,8 @@ func (l *sourceLog) cluster(prefix string) string {
 	return id
 }
 
-// acceptAgain lets refused topics begin anew, if they are of this cluster. It tells whether there
-// were any.
+// acceptAgain lets the refused topics start over, if they belong to this cluster. It reports
+// whether there were any.
 func (l *sourceLog) acceptAgain(ctx context.Context, cluster string) (bool, error) {
 	l.in.beginning.Lock()
 	defer l.in.beginning.Unlock()

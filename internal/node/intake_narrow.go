@@ -33,8 +33,9 @@ func (s selection) selector() func(topic string) bool {
 	}
 }
 
-// commonTopics returns the receivers of next, with only those topics that was selects too. It
-// leaves out a receiver that has no such topic. fewer tells that was may read more than these.
+// commonTopics returns the receivers of next, limited to the topics that both was and next select.
+// It leaves out a receiver that has no such topic. fewer is true if the old receivers may read
+// more topics than these.
 func commonTopics(was, next []selection, l *replicate.Lane) (common []selection, fewer bool) {
 	for _, s := range next {
 		at := slices.IndexFunc(was, func(old selection) bool { return old.Name == s.Name })

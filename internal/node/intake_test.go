@@ -39,8 +39,8 @@ func (p *place) startWithout() *running {
 	})
 }
 
-// awaitValues waits for a file sink to have as many values as wanted, and compares them as sets
-// with repeats.
+// awaitValues waits for a file sink to have as many values as wanted, and compares them as
+// multisets.
 func (p *place) awaitValues(dir string, want ...string) {
 	p.t.Helper()
 	await(p.t, "the values of "+dir, func() bool { return len(p.values(dir)) >= len(want) }, func() any { return p.values(dir) })
@@ -210,7 +210,8 @@ func TestTwoReceiversOnOneCluster(t *testing.T) {
 	p.awaitValues("files", "0")
 	r.stop()
 
-	// The second address hides from the configuration that twin has the first receiver's group.
+	// twin is in the first receiver's group. It uses another address, so the check of the
+	// configuration cannot see that.
 	p.sinks += kafkaReceiver("again", p.brokers, `group = "again"`) +
 		kafkaReceiver("twin", []string{testserver.NewProxy(t, p.brokers[0]).Addr}, "")
 	r = p.start()

@@ -47,7 +47,8 @@ func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (
 	if k.TopicsPattern != "" {
 		patterns := &topicPatterns{n: local.Node}
 		matches := k.Matcher()
-		// A wider pattern counts only for the next receiver. That waits for the sinks' routes.
+		// A wider pattern applies only to the receiver that replaces this one. That receiver
+		// starts after the sinks have their new routes.
 		settings.Pattern = func(topic string) bool { return matches(topic) && patterns.selects(from, topic) }
 		if out := slices.DeleteFunc(file.SinkTopics(k), func(t string) bool { return !matches(t) }); len(out) > 0 {
 			local.logger.Info("the pattern leaves out topics that the gateway's sinks write, unless the log knows them",
@@ -57,8 +58,8 @@ func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (
 	return settings, nil
 }
 
-// currentSource returns the configuration in force, and a Kafka receiver as it has it. If it
-// has no such receiver any more, it returns its arguments.
+// currentSource returns the configuration in force, and its settings for a Kafka receiver. If that
+// receiver is no longer configured, it returns its arguments.
 func (n *Node) currentSource(file *config.File, from config.Source) (*config.File, config.Source) {
 	current := n.current()
 	if now, ok := current.Source(from.Name); ok && now.Kafka != nil {

@@ -151,7 +151,7 @@ func (j *laneOnLog) done(sink string, seq uint64) {
 	}
 }
 
-// everything is all that a lane says of its batches, their records included.
+// everything is what a lane reports about its batches, including their records.
 type everything struct {
 	Positions any
 	Open      record.OpenBatch
@@ -181,8 +181,8 @@ func (j *laneOnLog) everything() everything {
 	return e
 }
 
-// copyOf is what a kill at this moment would leave, while nothing is appended. What
-// the log removes meanwhile makes the copy begin again.
+// copyOf copies the files that a kill would leave now. Nothing may be appended meanwhile. The copy
+// starts again if the log removes a file.
 func (j *laneOnLog) copyOf() string {
 	j.t.Helper()
 	for range 100 {
@@ -199,8 +199,8 @@ func (j *laneOnLog) copyOf() string {
 	return ""
 }
 
-// TestTheSameBatchesAfterAKill: over the real log, with blocks in parts, several
-// snapshots, cold reads, and an open batch.
+// A lane on the real log has the same batches after a kill. The test covers blocks of several
+// entries, several snapshots, cold reads and an open batch.
 func TestTheSameBatchesAfterAKill(t *testing.T) {
 	t.Parallel()
 	j := openJoint(t, t.TempDir()+"/lane", nil)
@@ -208,7 +208,7 @@ func TestTheSameBatchesAfterAKill(t *testing.T) {
 	for i := range 60 {
 		j.append(1+i%7, 900)
 		if i == 30 {
-			j.append(3, 700_000) // in parts
+			j.append(3, 700_000) // takes several entries
 		}
 		if i%3 == 0 {
 			j.done("files", j.cut())
@@ -224,7 +224,7 @@ func TestTheSameBatchesAfterAKill(t *testing.T) {
 	if diff := cmp.Diff(want, killed.everything()); diff != "" {
 		t.Errorf("after a kill (-before +after):\n%s", diff)
 	}
-	// It goes on where it was, and comes to the same as the one that was not killed.
+	// The killed lane continues, and reaches the same state as the lane that was not killed.
 	for _, l := range []*laneOnLog{j, killed} {
 		l.append(5, 50)
 		l.done("files", l.cut())
@@ -240,8 +240,8 @@ func TestTheSameBatchesAfterAKill(t *testing.T) {
 	}
 }
 
-// TestDeliveredBatchesLetSegmentsGo, and those that one sink still needs do not:
-// the floor of the state, the newest snapshot below it, and the log's own deletion.
+// Segments are deleted once every sink has their batches, and not before. The test covers the
+// state's floor, the newest snapshot below it, and the deletion by the log.
 func TestDeliveredBatchesLetSegmentsGo(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir() + "/lane"
@@ -265,7 +265,8 @@ func TestDeliveredBatchesLetSegmentsGo(t *testing.T) {
 		j.done("slow", seq)
 	}
 	await(t, "the batches to be released", func() bool { return j.FirstSeq() == j.LastSeq()+1 })
-	// Entries go up to the newest snapshot below the floor: more entries bring one.
+	// Entries are deleted only up to the newest snapshot below the floor. More entries trigger a
+	// new snapshot.
 	for range 50 {
 		if err := j.term.Set(t.Context(), "key", "value"); err != nil {
 			t.Fatal(err)
@@ -299,8 +300,8 @@ func TestDeliveredBatchesLetSegmentsGo(t *testing.T) {
 	}
 }
 
-// TestAStartReplaysLittle: with a snapshot every 40 entries, never more than that
-// and what came while it was written.
+// The lane takes a snapshot every 40 entries. A start replays at most those, plus the entries that
+// arrived while the snapshot was written.
 func TestAStartReplaysLittle(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir() + "/lane"
@@ -321,8 +322,8 @@ func TestAStartReplaysLittle(t *testing.T) {
 	}
 }
 
-// TestParkedRecordsOutliveTheirBatches: the batch is released and its segments are
-// gone, the record is still there, also after a restart.
+// A parked record stays after its batch is released and its segments are deleted. It also survives
+// a restart.
 func TestParkedRecordsOutliveTheirBatches(t *testing.T) {
 	t.Parallel()
 	j := openJoint(t, t.TempDir()+"/lane", func(c *replicate.Config) { c.Retention = time.Millisecond })

@@ -211,7 +211,7 @@ func (local *localLane) otherLanesBytes() (log, parked int64) {
 	return local.logBytes(local), parked
 }
 
-// logBytes sums the logs of all open lanes except but, which may be nil.
+// logBytes sums the logs of all open lanes. It skips the given lane, which may be nil.
 func (n *Node) logBytes(but *localLane) (sum int64) {
 	for _, local := range n.localLanes() {
 		if l, _ := local.view(); local != but && l != nil {

@@ -25,7 +25,7 @@ type lead struct {
 	receiver *intake
 	batcher  *batcher.Batcher
 	changes  *leadChanges
-	// joined tells that the receiver has been seen in its group.
+	// joined is true once the receiver has been seen in its group.
 	joined atomic.Bool
 }
 
@@ -243,7 +243,8 @@ func (local *localLane) newLead(ctx context.Context, l *replicate.Lane, t *repli
 		}
 		s := local.currentSetup()
 		built, err := local.buildLead(ctx, s, destinations.Lead{Lane: l, Term: t, State: &local.sinkState, LastResort: lastResort})
-		// After a reload meanwhile, the receivers could read topics that no sink is routed yet.
+		// Build again if a reload came meanwhile. Otherwise the receivers could read topics that
+		// are not yet routed to any sink.
 		if local.currentSetup() == s || ctx.Err() != nil {
 			return built, err
 		}

@@ -17,8 +17,8 @@ import (
 	"forebay/replicate"
 )
 
-// leadChanges brings reloads to the sinks and the receivers of a term that is at work. Limits do
-// not wait for it: see publish.
+// leadChanges applies reloads to the sinks and the receivers of a running term. New limits take
+// effect separately: see publish.
 type leadChanges struct {
 	claim destinations.Lead
 	// wake says that the setup may have changed. leave says that this node must stop leading.
@@ -41,7 +41,7 @@ func newLeadChanges(claim destinations.Lead, s *setup) *leadChanges {
 		receiving: s.Snapshot, running: maps.Clone(s.versions), followed: s,
 	}
 	if len(s.destinations.Unclaimed(claim.Lane)) > 0 {
-		c.followed = nil // the term may begin without them
+		c.followed = nil // the term may begin without the unclaimed sinks
 	}
 	return c
 }
@@ -63,7 +63,8 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// receive runs the term's intake, and each that replaces it, until ctx ends or one ends by itself.
+// receive runs the term's intake, and then each replacement. It returns when ctx ends or an intake
+// ends by itself.
 func (local *localLane) receive(ctx context.Context, current *lead) error {
 	for {
 		running, end := context.WithCancel(ctx)
@@ -196,7 +197,7 @@ func (c *leadChanges) behind(s *setup) (gone, added, changed []string) {
 func (local *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) error {
 	c := current.changes
 	if _, added, changed := c.behind(s); len(added)+len(changed) == 0 {
-		// An added one may be renamed.
+		// Added sinks count too, because an added sink may be a renamed one.
 		return nil
 	}
 	var running []selection
@@ -274,7 +275,7 @@ func (local *localLane) changeIntake(ctx context.Context, current *lead, s *setu
 	return c.swapIn(ctx, next)
 }
 
-// noteRound records how a setup was worked through. It tells whether there are new failures.
+// noteRound records the outcome of applying a setup. It reports whether there are new failures.
 func (c *leadChanges) noteRound(s *setup, errs []error) (news bool) {
 	failures := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return err == nil })
 	c.mu.Lock()
@@ -292,8 +293,8 @@ func sortedTexts(errs []error) (texts []string) {
 	return texts
 }
 
-// unfollowed says what of the setup in force is not at work in the lane. final is false while
-// the term is still changing it.
+// unfollowed lists the parts of the current setup that the lane has not applied. final is false
+// while the term is still applying them.
 func (local *localLane) unfollowed() (open []string, final bool) {
 	l, lead := local.view()
 	if lead == nil {
@@ -309,7 +310,7 @@ func (local *localLane) unfollowed() (open []string, final bool) {
 	return open, false
 }
 
-// awaitsTerm is unfollowed for a lane in which this node is not at work.
+// awaitsTerm gives the result of unfollowed for a lane in which this node runs no term.
 func (local *localLane) awaitsTerm(l *replicate.Lane) (open []string, final bool) {
 	if l == nil || local.isStopping() {
 		return nil, true

@@ -17,8 +17,8 @@ import (
 	"forebay/sinks"
 )
 
-// TestAGracefulStopLosesNothing: a stop under load commits what the log has, and
-// the next start delivers the rest, once and in order.
+// A stop under load commits the offsets of all records in the log. The next start delivers the
+// rest, once and in order.
 func TestAGracefulStopLosesNothing(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -35,7 +35,7 @@ func TestAGracefulStopLosesNothing(t *testing.T) {
 	r.stop()
 	producing.Wait()
 
-	// Without Kafka the log tells how far it is.
+	// A start without Kafka shows how far the log got.
 	brokers := p.brokers
 	p.brokers = []string{"127.0.0.1:1"}
 	alone := p.start()
@@ -60,8 +60,8 @@ func TestAGracefulStopLosesNothing(t *testing.T) {
 	}
 }
 
-// blocked is a sink whose deliveries wait until they are let go, or, unless it is
-// deaf, until their context ends.
+// blocked returns a sink whose deliveries wait until the test releases them. Unless deaf is set,
+// they also end with their context.
 func blocked(deaf bool) (fake *fakeSink, entered, release chan struct{}) {
 	entered, release = make(chan struct{}, 100), make(chan struct{})
 	return &fakeSink{name: "slow", deliver: func(ctx context.Context, _ record.Batch) error {
@@ -79,7 +79,7 @@ func blocked(deaf bool) (fake *fakeSink, entered, release chan struct{}) {
 	}}, entered, release
 }
 
-// TestAStopFinishesWhatIsBeingDelivered: the batch in hand is waited for, and its done.
+// A stop waits for the running delivery and for its done entry.
 func TestAStopFinishesWhatIsBeingDelivered(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -92,7 +92,7 @@ func TestAStopFinishesWhatIsBeingDelivered(t *testing.T) {
 	<-entered
 	r.cancel()
 	await(t, "the stop to begin", func() bool { return len(r.logs.lines("stopping")) > 0 })
-	await(t, "the node to be stopping", r.isStopping) // the line comes first
+	await(t, "the node to be stopping", r.isStopping) // the log line precedes the state
 	if got := r.Ready(); len(got) != 1 || got[0] != "the node is stopping" {
 		t.Errorf("reasons against being ready: %q", got)
 	}
@@ -107,7 +107,7 @@ func TestAStopFinishesWhatIsBeingDelivered(t *testing.T) {
 	}
 }
 
-// TestAStopBreaksOffASinkThatDoesNotAnswer within its time; the batch comes again.
+// A stop cancels a delivery that does not finish in time. The batch is delivered again later.
 func TestAStopBreaksOffASinkThatDoesNotAnswer(t *testing.T) {
 	// Not parallel: its stop has little time.
 	b := newBroker(t, 1, "clicks")
@@ -132,7 +132,7 @@ func TestAStopBreaksOffASinkThatDoesNotAnswer(t *testing.T) {
 	r.awaitDelivered("slow", 1)
 }
 
-// TestAStopEndsAlthoughASinkHangs: one that does not even heed its context.
+// A stop ends even if a sink hangs and ignores its context.
 func TestAStopEndsAlthoughASinkHangs(t *testing.T) {
 	if !inChild(t) {
 		return
@@ -157,7 +157,7 @@ func TestAStopEndsAlthoughASinkHangs(t *testing.T) {
 	}
 }
 
-// TestAStopWhileDestinationsAreLookedAt: it does not wait for them.
+// A stop does not wait for the checks of the destinations.
 func TestAStopWhileDestinationsAreLookedAt(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
@@ -176,7 +176,7 @@ func TestAStopWhileDestinationsAreLookedAt(t *testing.T) {
 	r.stop()
 }
 
-// TestAStopWhileTheDirectoryIsInUse is no failure: it was only told to stop.
+// A node that is stopped while it waits for its data directory ends without an error.
 func TestAStopWhileTheDirectoryIsInUse(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
@@ -196,8 +196,8 @@ func TestAStopWhileTheDirectoryIsInUse(t *testing.T) {
 	r.stop()
 }
 
-// TestAFailedSyncEndsTheNodeWithTheReason (FAULTS 17): nothing of the block is
-// acknowledged, and the next start goes on.
+// A failed sync ends the node with the reason. No record of the block is acknowledged, and the
+// next start continues (FAULTS 17).
 func TestAFailedSyncEndsTheNodeWithTheReason(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -226,7 +226,7 @@ func TestAFailedSyncEndsTheNodeWithTheReason(t *testing.T) {
 	p.wantValues("files", numbers(0, 20))
 }
 
-// TestAFailureDuringAStop is the outcome of the stop.
+// If the node fails during a stop, the stop returns that failure.
 func TestAFailureDuringAStop(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -242,13 +242,13 @@ func TestAFailureDuringAStop(t *testing.T) {
 	r.cancel()
 	await(t, "the stop to begin", func() bool { return len(r.logs.lines("stopping")) > 0 })
 	layer.onSync(func() error { return errDisk })
-	close(release) // the done cannot be written
+	close(release) // the done entry cannot be written
 	if err := r.end(); !errors.Is(err, errDisk) {
 		t.Errorf("the node ended with: %v", err)
 	}
 }
 
-// TestAPartThatEndsByItself: a node must not go on leading without it.
+// A node must not keep leading after a part of its term has ended unexpectedly.
 func TestAPartThatEndsByItself(t *testing.T) {
 	other := errors.New("other")
 	for _, c := range []struct {

@@ -10,7 +10,7 @@ import (
 	"forebay/internal/repair/offline"
 )
 
-// TestTheLogOfAStoppedNodeShowsLetters reads it as `wal cat --batch` and `wal verify` do.
+// TestTheLogOfAStoppedNodeShowsLetters reads the log as `wal cat --batch` and `wal verify` do.
 func TestTheLogOfAStoppedNodeShowsLetters(t *testing.T) {
 	t.Parallel()
 	dir := node.LaneWithALetter(t)

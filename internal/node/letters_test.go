@@ -29,8 +29,8 @@ func (r *running) awaitSent(sink string, n int64) {
 	r.awaitCaughtUp()
 }
 
-// TestDeadLettersArriveOnce follows letters through a pause, a restart, a restored destination and
-// a new name of their sink. No record comes after those that are refused.
+// TestDeadLettersArriveOnce follows dead letters through a pause, a restart, a restored
+// destination and a renaming of their sink. No further record follows the refused ones.
 func TestDeadLettersArriveOnce(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -105,8 +105,8 @@ func LaneWithALetter(t *testing.T) string {
 	return p.path("data/lanes/0")
 }
 
-// TestParkedRecordsAreRedriven: HARD-CASES 51. The records are refused once more, outlive their
-// batches, and arrive under a new mapping. No other sink sees them again.
+// Redriven records are refused once more, outlive their batches, and arrive under a new mapping.
+// No other sink sees them again (HARD-CASES 51).
 func TestParkedRecordsAreRedriven(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")

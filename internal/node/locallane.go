@@ -26,7 +26,8 @@ type localLane struct {
 	// handOvers carries membership's requests to the running term.
 	handOvers chan *membership.HandOver
 	transport atomic.Pointer[peer.Transport]
-	// caughtUp is set once the open copy has had all that the leader had half a second earlier.
+	// caughtUp is set once the open copy reaches the point where the leader was half a second
+	// earlier.
 	caughtUp atomic.Bool
 	// damaged receives damage that closes the lane for a while, and does not end the node.
 	damaged   chan error

@@ -9,8 +9,8 @@ import (
 	"forebay/internal/record"
 )
 
-// TestALostBatchIsNotShownAsDelivered: an at-most-once sink's cursor moves before
-// the write, and a write that fails after that is lost, for everyone who looks.
+// An at-most-once sink's cursor moves before the write. If the write then fails, the batch must be
+// shown as lost.
 func TestALostBatchIsNotShownAsDelivered(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestTheLowestLimitOfAControlGroupCounts, of either version, also that of a group above, and
-// within a container, where the group's own name is not there.
+// The lowest memory limit counts, with cgroup v1 or v2. It may belong to a parent group. In a
+// container, the group's own path does not exist.
 func TestTheLowestLimitOfAControlGroupCounts(t *testing.T) {
 	root := t.TempDir()
 	write := func(name, text string) {

@@ -44,7 +44,8 @@ func (n *Node) unmended(err error) error {
 	return fmt.Errorf("%w; or start the node with wal.onCorruption = \"repair\": it then takes what is bad from the other nodes", err)
 }
 
-// damage is mend.Classify, and knows that a lane whose directory is gone needs a new copy.
+// damage is like mend.Classify. It also reports that a lane whose directory is gone needs a new
+// copy.
 func damage(err error) (log, beyond bool) {
 	log, beyond = mend.Classify(err)
 	return log, beyond || errors.Is(err, datadir.ErrLaneGone)

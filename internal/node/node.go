@@ -228,7 +228,7 @@ func (n *Node) build(ctx context.Context) error {
 	}
 	n.currentSetup().destinations.Locate(ctx)
 	if os.Getenv("GOMEMLIMIT") == "" {
-		// The rest is for the program's text, which Go does not count.
+		// The last sixth is for the program's machine code, which Go does not count.
 		debug.SetMemoryLimit(int64(n.config.Node.Memory) * 5 / 6)
 	}
 	n.setStage("waiting for the address of node.http and the data directory")

@@ -93,8 +93,8 @@ func TestALogInUse(t *testing.T) {
 	}
 }
 
-// TestHTTPSpeaksForTheNode, over TLS when it has a certificate: what the handlers
-// say is tested where they are.
+// The node serves its HTTP routes, over TLS if it has a certificate. Package admin tests the
+// handlers in detail.
 func TestHTTPSpeaksForTheNode(t *testing.T) {
 	// Not parallel: another test could take its port after the stop.
 	b := newBroker(t, 1, "clicks")
@@ -125,7 +125,7 @@ func TestHTTPSpeaksForTheNode(t *testing.T) {
 	}
 }
 
-// certificate writes a certificate for loopback that signs itself, and its key.
+// certificate writes a self-signed certificate for loopback, and its key.
 func certificate(t *testing.T, cert, key string) *x509.CertPool {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

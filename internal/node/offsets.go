@@ -23,8 +23,8 @@ var (
 )
 
 const (
-	// lagTimeout bounds a receiver's questions to Kafka. With an election before them, the answer
-	// still comes within a command's patience.
+	// lagTimeout bounds a receiver's questions to Kafka. Even after a wait for an election, the
+	// answer then arrives before the command times out.
 	lagTimeout = 5 * time.Second
 	// moveTimeout bounds the wait for a receiver to stop reading.
 	moveTimeout = 15 * time.Second
@@ -133,7 +133,7 @@ func (n *Node) SetOffsets(ctx context.Context, order admin.OffsetsOrder) (admin.
 	return done, nil
 }
 
-// partlySet adds to an error what was done before it.
+// partlySet adds the moves that have already succeeded to an error.
 func partlySet(moves []admin.OffsetMove, err error) error {
 	const look = "`forebay gaps list` shows each move that was made; name the other partitions with --partition"
 	if len(moves) == 0 {
@@ -150,7 +150,8 @@ func (local *localLane) planOffsets(ctx context.Context, order admin.OffsetsOrde
 	return local.moveOffsets(ctx, order, (*receiver.Receiver).PlanMove)
 }
 
-// movedOffsets carries an error beside the moves before it, which an operation's error cannot.
+// movedOffsets carries an error together with the moves that succeeded before it. An operation's
+// own error cannot carry a result.
 type movedOffsets struct {
 	Moves []admin.OffsetMove `json:"moves"`
 	Error string             `json:"error,omitempty"`

@@ -46,7 +46,8 @@ func TestOffsetsAreSetBackAndForth(t *testing.T) {
 	}
 }
 
-// The epoch that the log knows ends within the skipped offsets. That is no loss in Kafka.
+// The leader epoch that the log knows ends within the skipped offsets. The receiver must not
+// conclude that Kafka has lost records.
 func TestASkipOverANewLeaderEpochStays(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -94,7 +95,8 @@ func TestOffsetsFromAnyNode(t *testing.T) {
 			}
 		}, func() any { return lag })
 	}
-	// An election may end an order half way. Then the operator orders the rest.
+	// An election may interrupt the request. The operator then repeats it for the remaining
+	// partitions.
 	rest := []int32{0, 1, 2}
 	await(t, "all partitions to be set back", func() bool {
 		_, err := c.nodes[2].SetOffsets(t.Context(), admin.OffsetsOrder{Topic: "eu:orders", To: "earliest", Partitions: rest})

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestAFileIsWrittenWhileItsBatchIsOpen: it waits for the cut under its temporary name, and what a
-// stop leaves undone comes with the next start.
+// The file of an open batch keeps a temporary name until the cut. The next start delivers what a
+// stop left unfinished.
 func TestAFileIsWrittenWhileItsBatchIsOpen(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")

@@ -72,7 +72,7 @@ type sinkPause struct {
 }
 
 type sinkPaused struct {
-	// Lacked tells that the destination lacked something in this lane.
+	// Lacked is true if the destination lacked something in this lane.
 	Lacked bool `json:"lacked,omitempty"`
 }
 
@@ -196,7 +196,7 @@ type topicPartition struct {
 	Partition int32  `json:"partition"`
 }
 
-// SkipGap lets a partition go on that is out of range or blocked by a record. A preview only tells
+// SkipGap unblocks a partition that is out of range or blocked by a record. A preview only reports
 // what would be skipped.
 func (n *Node) SkipGap(ctx context.Context, topic string, partition int32, preview bool) (admin.Gap, error) {
 	do := skipGap

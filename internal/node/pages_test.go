@@ -22,12 +22,12 @@ import (
 // manyParked gives each lane two pages.
 const manyParked = 6 * pageItems
 
-// Parked is the whole list, with the error that says what it may lack.
+// Parked returns the whole list. The error says what the list may lack.
 func (n *Node) Parked() ([]admin.Parked, error) {
 	return wholeList(n.ListParked(context.Background(), admin.Part{}))
 }
 
-// Gaps is the whole list, with the error that says what it may lack.
+// Gaps returns the whole list. The error says what the list may lack.
 func (n *Node) Gaps() ([]admin.Gap, error) {
 	return wholeList(n.ListGaps(context.Background(), admin.Part{}))
 }
@@ -82,8 +82,8 @@ func (c *trio) park(n int) {
 	}
 }
 
-// TestALongListOfACluster: a reader of the whole and one of pages get every record once, from all
-// lanes' leaders.
+// A reader gets every record once from the leaders of all lanes, whether it reads the whole list
+// or pages.
 func TestALongListOfACluster(t *testing.T) {
 	t.Parallel()
 	c := refusingTrio(t, "park")
@@ -131,7 +131,7 @@ func (r *running) httpAddress() string {
 	return r.address
 }
 
-// TestAListFetchesAPageAtATime is what bounds a reader's memory.
+// A list fetches one page at a time, which bounds a reader's memory.
 func TestAListFetchesAPageAtATime(t *testing.T) {
 	fetched := 0
 	more := func(_ context.Context, after uint64) ([]admin.Placed[int], error) {
@@ -155,8 +155,9 @@ func TestAListFetchesAPageAtATime(t *testing.T) {
 	t.Errorf("the list ended after %d", taken)
 }
 
-// TestBesideANodeOfTheLastRelease: what it tells is marked here, it is told no quotes, and its
-// lanes are listed although it knows no pages.
+// A node works beside a node of the last release. It marks the record data in the old node's
+// answers, and sends the old node no such data. It lists the old node's lanes, although that node
+// does not support pages.
 func TestBesideANodeOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	c := refusingTrio(t, "block")
@@ -206,7 +207,7 @@ func TestAReasonThatTheLastReleaseStoredIsMarked(t *testing.T) {
 	}
 }
 
-// TestGapsComeInPages: a page of one goes on from a recorded gap to those that wait.
+// With one item per page, the list continues from a recorded gap to the pending gaps.
 func TestGapsComeInPages(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 3, "clicks")

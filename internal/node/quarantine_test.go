@@ -11,8 +11,8 @@ import (
 	"forebay/replicate/peer"
 )
 
-// TestWhatANodeHolds: a new cluster is formed over nodes that hold nothing. One that has lost a
-// part is none of them (HARD-CASES 11).
+// Only empty nodes may form a new cluster. A node that has lost some of its data does not count as
+// empty (HARD-CASES 11).
 func TestWhatANodeHolds(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -85,7 +85,7 @@ func openNow(t *testing.T, path, node, gateway string) (*datadir.Dir, error) {
 	return d, err
 }
 
-// claimed is a data directory of node n1 of gateway g, let go of again.
+// claimed returns a closed data directory that belongs to node n1 of gateway g.
 func claimed(t *testing.T) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "data")

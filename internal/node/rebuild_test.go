@@ -33,7 +33,7 @@ func TestTwoNodesBeginAnew(t *testing.T) {
 	}
 	c.produce(50, 50)
 	c.awaitDelivered(100)
-	c.nodes[0].stop() // the two count again
+	c.nodes[0].stop() // the other two form a majority again
 	c.produce(100, 50)
 	c.awaitDelivered(150)
 	c.nodes[1].stop()
@@ -70,7 +70,7 @@ func TestTwoLanesAreForgottenTogether(t *testing.T) {
 	if len(d.Identity().Lanes) > 0 {
 		t.Errorf("lanes %d are said to be there", d.Identity().Lanes)
 	}
-	// Any other failure ends the node as ever.
+	// Any other failure still ends the node.
 	if _, err := d.MakeLane(0); err != nil {
 		t.Fatal(err)
 	}

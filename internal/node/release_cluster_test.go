@@ -19,16 +19,16 @@ import (
 	"forebay/replicate"
 )
 
-// clusterData is what the three nodes of a cluster of 0.2 left when they were stopped, and
-// told.txt, what each of them told of it before. It stays as it is for ever. A release that
-// changes a format adds its own, by its own name:
+// clusterData holds the data of three stopped nodes of a 0.2 cluster. Its told.txt has what each
+// node reported before the stop. Never change this archive. A release that changes a format adds
+// an archive named after that release:
 //
 //	FOREBAY_MAKE_DATA=1 go test -run TestTheDataOfAClusterOfTheLastRelease ./internal/node
 const clusterData = "testdata/cluster-0.2.zip"
 
-// TestTheDataOfAClusterOfTheLastRelease is gone on with: all replicas of all lanes tell of it what
-// they did, and what a sink had not got is delivered to it. There is no Kafka, which would only
-// add to it.
+// A cluster continues with the data of the last release. Every replica of every lane reports the
+// same as before, and each sink gets its undelivered batches. The test runs without Kafka, which
+// would only add records.
 func TestTheDataOfAClusterOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("FOREBAY_MAKE_DATA") != "" {
@@ -69,8 +69,8 @@ func TestTheDataOfAClusterOfTheLastRelease(t *testing.T) {
 
 func nodeName(i int) string { return fmt.Sprintf("n%d", i+1) }
 
-// newReleaseTrio has three sinks, in directories of each node: files takes all, strict no record
-// that is no value, later is to be paused.
+// newReleaseTrio gives each node three sinks with directories of their own. "files" takes every
+// record. "strict" parks values without a dash. The test pauses "later".
 func newReleaseTrio(t *testing.T, b *broker) *trio {
 	t.Helper()
 	c := newTrio(t, b, "clicks")
@@ -83,7 +83,8 @@ func newReleaseTrio(t *testing.T, b *broker) *trio {
 	return c
 }
 
-// had are the values that a sink got from any node, sorted. It may get one twice.
+// had returns the values that a sink got from any node, sorted. It drops repeats, which are
+// allowed.
 func (c *trio) had(sink string) (all []string) {
 	for _, p := range c.places {
 		all = append(all, p.values(sink)...)
@@ -92,7 +93,7 @@ func (c *trio) had(sink string) (all []string) {
 	return slices.Compact(all)
 }
 
-// told is what a node tells of all lanes, leading them or not.
+// told returns a node's description of all lanes, including those that it does not lead.
 func (c *trio) told(node int) string {
 	var text strings.Builder
 	for k, local := range c.nodes[node].localLanes() {
@@ -104,7 +105,8 @@ func (c *trio) told(node int) string {
 	return text.String()
 }
 
-// tell writes all that is to stay the same of a lane, batches record by record.
+// tell writes everything about a lane that must stay the same, including each record of each
+// batch.
 func tell(ctx context.Context, text io.Writer, lane *replicate.Lane) {
 	identity, _ := lane.Identity()
 	fmt.Fprintln(text, "log", identity.LogID)
@@ -140,8 +142,8 @@ func tell(ctx context.Context, text io.Writer, lane *replicate.Lane) {
 	}
 }
 
-// makeClusterData makes clusterData: in each lane blocks, cuts, dones, a snapshot and entries
-// behind it, a parked record and batches that wait for a sink; and a gap in one.
+// makeClusterData makes clusterData. Each lane gets blocks, cuts, done entries, a snapshot with
+// entries after it, a parked record, and undelivered batches. One lane also gets a gap.
 func makeClusterData(t *testing.T) {
 	t.Helper()
 	b := newBroker(t, trioPartitions, "clicks")
@@ -214,7 +216,7 @@ func (c *trio) stopTogether() {
 	}
 }
 
-// keep writes clusterData, without the reserve, which a start makes anew.
+// keep writes clusterData, without the reserve, which a start recreates.
 func (c *trio) keep(told string) {
 	c.t.Helper()
 	dir := c.t.TempDir()

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// destinationsData is what a node by itself of 0.2 left, with its data directory beside the
-// destinations of four exactly-once sinks. files and rows take everything, and are paused in front
-// of the last batch. views and seen take one topic, of which nothing came since the first batch:
-// 0.2 leaves no mark of what gave them nothing. It stays as it is for ever.
+// destinationsData holds the data directory of a single 0.2 node, and the destinations of its four
+// exactly-once sinks. "files" and "rows" take every record, and are paused before the last batch.
+// "views" and "seen" take one topic, which had no records after the first batch. Release 0.2
+// leaves no trace of a batch that is empty for a sink. Never change this archive.
 const destinationsData = "testdata/destinations-0.2.zip"
 
-// TestTheDestinationsOfTheLastRelease are taken as whole, at another path than they were, and
-// compared from what is delivered next on.
+// Destinations of the last release count as complete, even at another path. The node compares them
+// with the log from the next delivery on.
 func TestTheDestinationsOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	archive, err := zip.OpenReader(destinationsData)
@@ -24,7 +24,7 @@ func TestTheDestinationsOfTheLastRelease(t *testing.T) {
 	}
 	defer func() { _ = archive.Close() }()
 	p := newPlace(t, nil, "clicks", "views")
-	// Its batches are as old as the archive, and are to be there.
+	// The batches are as old as the archive, and must not expire.
 	p.retention = 250 * 365 * 24 * time.Hour
 	if err := os.CopyFS(p.dir, archive); err != nil {
 		t.Fatal(err)

@@ -11,16 +11,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// nodeData is what a node by itself of 0.2 left when it was stopped, with the destinations of its
-// sinks, and told.txt, what it told of it before. Its newest snapshot is of version 2: batch
-// numbers had been given up behind batches that a sink had not got. It stays as it is for ever.
-// With the sources of a release, this makes that of the release:
+// nodeData holds the data and the destinations of a stopped single node of 0.2. Its told.txt has
+// what the node reported before the stop. The newest snapshot has version 2, because batch numbers
+// were skipped after undelivered batches. Never change this archive. To make the archive of
+// another release, run this in that release's sources:
 //
 //	FOREBAY_MAKE_DATA=1 go test -run TestTheDataOfANodeOfTheLastRelease ./internal/node
 const nodeData = "testdata/node-0.2.zip"
 
-// TestTheDataOfANodeOfTheLastRelease is gone on with: nothing that a sink has comes again, and
-// what it had not got comes once.
+// A node continues with the data of the last release. No delivered record is repeated, and each
+// undelivered record arrives once.
 func TestTheDataOfANodeOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("FOREBAY_MAKE_DATA") != "" {
@@ -59,7 +59,7 @@ func TestTheDataOfANodeOfTheLastRelease(t *testing.T) {
 	}
 }
 
-// newReleasePlace has two sinks, of which later is to be paused.
+// newReleasePlace configures two sinks. The test pauses the sink "later".
 func newReleasePlace(t *testing.T, b *broker) *place {
 	t.Helper()
 	p := newPlace(t, b, "clicks")
@@ -81,8 +81,7 @@ func makeNodeData(t *testing.T) {
 		produced += 20
 		r.awaitDelivered("files", int64(produced))
 	}
-	// With everything still to be delivered to one sink, nothing goes by time, however old the
-	// data is.
+	// One sink still needs every batch. So no batch expires, however old the archive gets.
 	if err := r.PauseSink(t.Context(), "later", true); err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +99,7 @@ func makeNodeData(t *testing.T) {
 	r.stop()
 	err := os.WriteFile(p.path("told.txt"), []byte(told.String()), 0o600)
 	if err == nil {
-		err = os.Remove(p.path("data/reserve")) // a start makes it anew
+		err = os.Remove(p.path("data/reserve")) // a start recreates it
 	}
 	if err != nil {
 		t.Fatal(err)

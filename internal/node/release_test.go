@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestTheDataOfTheLastRelease is gone on with. testdata/release-0.1 is what a node of 0.1 left
-// when it was stopped: three batches that its sink had, one that was cut and waited for a paused
-// sink. A release that changes a format adds a directory of the one before it.
+// A node continues with the data of an earlier release. testdata/release-0.1 comes from a stopped
+// node of 0.1. It has three delivered batches, and one that waits for a paused sink. A release
+// that changes a format adds such a directory for the release before it.
 func TestTheDataOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "clicks")
@@ -21,13 +21,12 @@ func TestTheDataOfTheLastRelease(t *testing.T) {
 	if err := r.PauseSink(t.Context(), "files", false); err != nil {
 		t.Fatal(err)
 	}
-	// What its sink had is older than any retention by now, and gone; what it had not is there,
-	// however old.
+	// The delivered batches have expired by now. The undelivered batch stays, however old it is.
 	delivered := func(n int) func() bool { return func() bool { return len(p.values("files")) >= n } }
 	await(t, "what waited", delivered(50))
 	p.wantValues("files", numbers(1050, 50))
 
-	// It is another Kafka, whose topic is another one by its id: it is read from its beginning.
+	// The topic has another id in this Kafka, so it is read from its beginning.
 	b.produce("clicks", 0, numbers(0, 20)...)
 	await(t, "what came since", delivered(70))
 	r.stop()

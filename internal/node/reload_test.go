@@ -49,7 +49,7 @@ func (r *running) tryReload() (result admin.Reloaded, err error) {
 	return result, err
 }
 
-// reload must succeed. It returns when all of it is in force on this node.
+// reload runs a reload that must succeed. It returns when all changes are in force on this node.
 func (r *running) reload() admin.Reloaded {
 	r.t.Helper()
 	result, err := r.tryReload()
@@ -179,7 +179,7 @@ func TestARefusedReloadChangesNothing(t *testing.T) {
 	r.awaitDelivered("files", 10)
 }
 
-// Each limit is seen to hold the records, and to let them go again.
+// The test sees each limit hold the records back, and then let them through again.
 func TestAReloadChangesTheLimits(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -342,7 +342,7 @@ func TestALimitOverridesTheFile(t *testing.T) {
 	}
 }
 
-// HARD-CASES 58, in the order of a bad day.
+// This test plays the failures of HARD-CASES 58 one after another.
 func TestAClusterAgreesOnAReload(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")

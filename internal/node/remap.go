@@ -111,8 +111,8 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 	}
 }
 
-// remapped returns the settings is, with the mapping of file. It returns is itself if nothing
-// changed, and on an error.
+// remapped returns the given settings with the mapping of file. It returns the same pointer if
+// nothing changed, and on an error.
 func remapped(is *config.Sink, file config.Sink) (*config.Sink, error) {
 	next := withMappingOf(*is, file)
 	switch {

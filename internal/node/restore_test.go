@@ -10,8 +10,8 @@ import (
 	"forebay/internal/repair/offline"
 )
 
-// TestANodeOfAClusterLosesItsIdentity: with the copy the node is the same again. Without it the
-// others add it as a new incarnation, which keeps its log and gets a vote.
+// A node loses its node.json. With the copy of that file, it keeps its identity. Without the copy,
+// the others add it as a new incarnation, which keeps its log and gets a vote.
 func TestANodeOfAClusterLosesItsIdentity(t *testing.T) {
 	t.Parallel()
 	c := formed(t)

@@ -6,7 +6,7 @@ import (
 	"forebay/internal/record"
 )
 
-// TestWhatKafkaLostIsListed beside the gaps, as what it is.
+// Records that Kafka lost after they were read are listed with the gaps, marked as "rewound".
 func TestWhatKafkaLostIsListed(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")

@@ -2,8 +2,8 @@ package node
 
 import "testing"
 
-// TestATopicThatIsRoutedButNeverThere: batches without a record for the sink are
-// delivered all the same, so that a mistyped topic loses the sink's records in silence.
+// A node does not start if a sink names a topic that is never read. Batches without a record for
+// the sink count as delivered. So a mistyped topic would silently lose the sink's records.
 func TestATopicThatIsRoutedButNeverThere(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks", "views")
@@ -11,8 +11,8 @@ func TestATopicThatIsRoutedButNeverThere(t *testing.T) {
 	_ = p.mustFail("sink files: ", `"veiws"`, "receiver.kafka.topics")
 }
 
-// TestATopicThatIsReadNoMore goes on to the sinks that it is routed to as far as the log
-// holds it: to refuse that would lose what is not delivered.
+// A sink may name a topic that is no longer read, and gets the records that the log still has.
+// Refusing the configuration would lose those records.
 func TestATopicThatIsReadNoMore(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks", "views")

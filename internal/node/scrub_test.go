@@ -54,8 +54,8 @@ func scrubbed(t *testing.T, n *Node) (found float64, runs bool) {
 	return 0, false
 }
 
-// TestANodeByItselfLooksForRot: it finds damage in old segments and goes on. Its status shows the
-// place and the remedy for as long as the damage lasts.
+// A single node finds damage in old segments and goes on. Its status shows the place and the
+// remedy for as long as the damage lasts.
 func TestANodeByItselfLooksForRot(t *testing.T) {
 	t.Parallel()
 	r := newPlace(t, nil, "clicks").start()
@@ -107,8 +107,8 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 	}
 }
 
-// TestDamageStopsANodeThatIsToldTo: that also holds in a cluster, whoever finds the damage. The
-// error says how the other nodes could help.
+// With wal.onCorruption = "stop", damage also ends a node of a cluster, whichever part finds it.
+// The error says how the other nodes could help.
 func TestDamageStopsANodeThatIsToldTo(t *testing.T) {
 	damage := &wal.CorruptError{Dir: "d", Segment: "log/1", Index: 7}
 	for name, find := range map[string]func(local *localLane){
@@ -131,7 +131,7 @@ func TestDamageStopsANodeThatIsToldTo(t *testing.T) {
 	}
 }
 
-// TestDamageThatAReaderFindsNamesItsLane: without --lane, the command would check lane 0.
+// The error about damage names its lane. Without --lane, the suggested command would check lane 0.
 func TestDamageThatAReaderFindsNamesItsLane(t *testing.T) {
 	local := bareHost(t, "stop", true)
 	local.number = 1

@@ -94,7 +94,7 @@ func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, e
 	plan := reload.Compare(before.Snapshot, next)
 	kept := maps.Clone(before.versions)
 	maps.DeleteFunc(kept, func(name string, v *sinkVersion) bool {
-		remapped := v.remap.Load().settings != v.first // the file decides again
+		remapped := v.remap.Load().settings != v.first // a reload overrides a resume's mapping
 		return slices.Contains(plan.Sinks, name) || remapped
 	})
 	s := n.newSetup(next, before, kept)
@@ -114,8 +114,8 @@ func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, e
 	return s, s.destinations.Vet(ctx, changed)
 }
 
-// Try implements reload.Staged. A lane between two terms is not tried. A sink that it refuses
-// later fails alone.
+// Try implements reload.Staged. A lane between two terms is not tried. If that lane later refuses
+// a sink, only that sink fails.
 func (s *setup) Try(ctx context.Context) error {
 	lanes := s.n.localLanes()
 	errs := make([]error, len(lanes))

@@ -31,7 +31,8 @@ topic = "in"
 	r.stop()
 }
 
-// withPattern makes a place's receiver read by a pattern. More is further keys of its table.
+// withPattern makes a place's receiver read by a pattern. more holds further keys for the
+// receiver's table.
 func (p *place) withPattern(pattern, more string) {
 	p.kafka = fmt.Sprintf("topicsPattern = '%s'\n%s", pattern, more)
 }
@@ -84,7 +85,8 @@ kafka = { brokers = [%[3]q], topic = %[1]q, create = true, topicConfig = { "rete
 	r.stop()
 }
 
-// Neither a second address nor a topic that is being read can be left out. Those sinks fail.
+// A pattern cannot leave out a topic that a sink reaches by a second address, or one that is
+// already being read. Sinks that write such topics fail.
 func TestASinkThatAPatternCannotLeaveOutIsRefused(t *testing.T) {
 	b := newBroker(t, 1, "in")
 	p := newPlace(t, b)

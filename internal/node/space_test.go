@@ -11,8 +11,8 @@ import (
 	"forebay/internal/membership"
 )
 
-// TestLimitsAreTheNodes: HARD-CASES 21. One lane may take what the others leave, not a share of
-// its own.
+// The size limits apply to the whole node. A lane has no fixed share, and may use whatever the
+// others leave (HARD-CASES 21).
 func TestLimitsAreTheNodes(t *testing.T) {
 	t.Parallel()
 	n := newNode(Options{Config: newPlace(t, nil, "clicks").config(), Logger: discard()}, thisMachine())
@@ -26,8 +26,8 @@ func TestLimitsAreTheNodes(t *testing.T) {
 	}
 }
 
-// TestWhatWasPutAsideIsSaidOfAFullDisk: and stays there, since it may be the only copy of what it
-// holds.
+// The warning about a full disk mentions the quarantine. The quarantine is not deleted, because it
+// may hold the only copy of some records.
 func TestWhatWasPutAsideIsSaidOfAFullDisk(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()

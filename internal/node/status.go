@@ -254,7 +254,8 @@ func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo) admin.Batch {
 	for _, d := range l.Dones(info.ID.Seq) {
 		started, finished := millis(d.StartedAt), millis(d.DoneAt)
 		shown := admin.BatchSink{Name: d.Sink, State: "done", Attempts: int(d.Attempts), StartedAt: &started, DoneAt: &finished}
-		if u := underWay[d.Sink]; u.State == batcher.StateLost { // its cursor moved first
+		// The cursor moved before the write failed.
+		if u := underWay[d.Sink]; u.State == batcher.StateLost {
 			shown.State, shown.Error, shown.DoneAt = string(u.State), u.Error, nil
 		}
 		b.Sinks = append(b.Sinks, shown)

@@ -17,9 +17,8 @@ import (
 	"forebay/receiver"
 )
 
-// TestTheShapeOfTheStatus is what scripts and pages rely on (admin.Status): fields are
-// added, never renamed. What differs
-// from run to run is replaced by the kind of value that it is.
+// Scripts and pages rely on the shape of admin.Status. Fields may be added, but never renamed. The
+// test replaces each value that differs between runs with its kind.
 func TestTheShapeOfTheStatus(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -46,7 +45,7 @@ func TestTheShapeOfTheStatus(t *testing.T) {
 	golden(t, "batches.json", shape(t, admin.BatchPage{Batches: page.Batches[:1], Next: page.Next}))
 }
 
-// shape is a value's JSON with what is never twice the same replaced.
+// shape returns a value's JSON, with placeholders for the parts that differ between runs.
 func shape(t *testing.T, v any) string {
 	t.Helper()
 	var text bytes.Buffer
@@ -70,7 +69,7 @@ func shape(t *testing.T, v any) string {
 	return out
 }
 
-// TestBatchesComeInPages, newest first, each once.
+// The pages list each batch once, newest first.
 func TestBatchesComeInPages(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "clicks")
@@ -126,7 +125,7 @@ func TestBatchesComeInPages(t *testing.T) {
 	}
 }
 
-// TestBatchesAreTheSameAfterARestart: numbers, times, ranges and deliveries.
+// Batches keep their numbers, times, ranges and deliveries across a restart.
 func TestBatchesAreTheSameAfterARestart(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 3, "clicks", "views")
@@ -148,7 +147,7 @@ func TestBatchesAreTheSameAfterARestart(t *testing.T) {
 	p.wantValues("files", values)
 }
 
-// TestParkedRecords from the refusal to the discard.
+// TestParkedRecords follows parked records from the refusal to the discard.
 func TestParkedRecords(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -205,7 +204,7 @@ func TestParkedRecords(t *testing.T) {
 	if _, err := r.ParkedRecord(t.Context(), 0, parked[0].ID); !errors.Is(err, admin.ErrNotFound) {
 		t.Errorf("a discarded record: %v", err)
 	}
-	// What is left is still there after a restart, by reference and in bytes.
+	// The remaining record survives a restart. It is listed, and its value can be read.
 	r.stop()
 	r = p.up()
 	if left := r.parked(); len(left) != 1 || left[0].ID != parked[1].ID {
@@ -219,7 +218,7 @@ func TestParkedRecords(t *testing.T) {
 	}
 }
 
-// TestABlockedSinkSaysAtWhichRecord, and waits there alone.
+// A blocked sink names the record that blocks it. The other sinks continue.
 func TestABlockedSinkSaysAtWhichRecord(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -239,8 +238,8 @@ func TestABlockedSinkSaysAtWhichRecord(t *testing.T) {
 	r.stop()
 }
 
-// TestGaps: what expired while nobody looked waits for an operator, and is recorded
-// when it is passed.
+// A partition whose records expired unread waits for an operator. The gap is recorded when it is
+// skipped.
 func TestGaps(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "clicks")
@@ -284,7 +283,7 @@ func TestGaps(t *testing.T) {
 	}
 }
 
-// TestWhenAllPartitionsWaitTheNodeIsNotReady.
+// A node is not ready while all its partitions wait.
 func TestWhenAllPartitionsWaitTheNodeIsNotReady(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
@@ -325,7 +324,7 @@ func TestReasonsAgainstBeingReady(t *testing.T) {
 	r.stop()
 }
 
-// TestARebalanceIsNoReason: once a member, the leader counts as ready while it joins again.
+// A leader that has joined the consumer group once stays ready during a rebalance.
 func TestARebalanceIsNoReason(t *testing.T) {
 	l := &lead{}
 	if got := l.ready(receiver.Status{}); len(got) != 1 || got[0] != "the consumer group is being joined" {
@@ -342,7 +341,7 @@ func TestARebalanceIsNoReason(t *testing.T) {
 	}
 }
 
-// TestANodeThatHasNoLogYetSaysSo to whoever asks or wants to change something.
+// Until its log is open, a node answers queries and changes with an error that says so.
 func TestANodeThatHasNoLogYetSaysSo(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")

@@ -60,9 +60,9 @@ func (n *Node) supervised(ctx context.Context) (stop func()) {
 	}
 }
 
-// pulse says in one line how the node does. It takes the locks of the node and of each lane's log,
-// state machine, receiver and batcher. So it does not return while one of those is stuck under its
-// lock. It waits for no other node, no broker and no sink.
+// pulse says in one line how the node is doing. It takes the locks of the node and of each lane's
+// log, state machine, receiver and batcher. So it does not return while one of those is stuck
+// under its lock. It waits for no other node, no broker and no sink.
 func (n *Node) pulse() string {
 	status := n.Status()
 	if status.Ready {

@@ -202,7 +202,7 @@ func (n *Node) addMetrics(r *support.Report) {
 	r.Text("metrics.txt", text.String())
 }
 
-// DescribeSystem tells the facts of this program and its machine, for a support bundle.
+// DescribeSystem describes this program and its machine, for a support bundle.
 func DescribeSystem(dataDir string) map[string]any {
 	facts := map[string]any{
 		"version": Version, "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH, "time": time.Now(),

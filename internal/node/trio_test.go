@@ -19,11 +19,11 @@ import (
 	"forebay/wal"
 )
 
-// trio are three nodes of one cluster, over their restarts.
+// trio is a cluster of three nodes. It outlasts their restarts.
 type trio struct {
 	t      testing.TB
 	broker *broker
-	shared string // where all deliver to
+	shared string // the directory that all nodes deliver to
 	places []*place
 	nodes  []*running // nil where none runs
 }
@@ -45,7 +45,7 @@ func newTrio(t testing.TB, b *broker, topics ...string) *trio {
 	return c
 }
 
-// trioPartitions has the topic of a trio, of at most trioMost values each.
+// A trio's topic has trioPartitions partitions, each with at most trioMost values.
 const (
 	trioPartitions = 6
 	trioMost       = 10_000
@@ -90,7 +90,7 @@ func (c *trio) start(which ...int) {
 	}
 }
 
-// leaders are the nodes that lead the lanes, by their numbers, -1 where none does.
+// leaders returns the index of each lane's leader, or -1 for a lane without one.
 func (c *trio) leaders() []int {
 	leaders := []int{-1, -1, -1}
 	for i, n := range c.nodes {
@@ -120,7 +120,7 @@ func TestThreeNodesFormACluster(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
 	await(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, func() any { return c.leaders() })
-	// One node's word is not enough to replace a leader that is there (FAULTS 22).
+	// One node's suspicion is not enough to replace a live leader (FAULTS 22).
 	if c.nodes[1].hub().ConfirmDown("n1", []string{"n1", "n2", "n3"}) {
 		t.Error("n2 may stand for election although n1 leads")
 	}
@@ -139,7 +139,7 @@ func TestThreeNodesFormACluster(t *testing.T) {
 	c.wantOnce(100)
 }
 
-// produce writes n values to each of the partitions, the first of which is numbered from.
+// produce writes n values to each partition. Their numbers start at from.
 func (c *trio) produce(from, n int) {
 	c.t.Helper()
 	for p := range int32(trioPartitions) {
@@ -147,7 +147,7 @@ func (c *trio) produce(from, n int) {
 	}
 }
 
-// delivered are all values in the files, sorted.
+// delivered returns all values in the files, sorted.
 func (c *trio) delivered() []string {
 	p := *c.places[0]
 	p.dir = filepath.Dir(c.shared)
@@ -175,7 +175,7 @@ func (c *trio) wantOnce(n int) {
 	}
 }
 
-// TestAnEmptiedNodeComesBack, with a vote, after it was brought up (HARD-CASES 11).
+// A node whose directory was emptied catches up, and then votes again (HARD-CASES 11).
 func TestAnEmptiedNodeComesBack(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
@@ -188,7 +188,7 @@ func TestAnEmptiedNodeComesBack(t *testing.T) {
 	c.start(2)
 	c.awaitReady()
 	c.awaitDelivered(100)
-	// It counts: with another one gone, the two go on.
+	// Its vote counts: the cluster continues after another node stops.
 	c.nodes[0].stop()
 	c.produce(100, 50)
 	c.awaitDelivered(150)
@@ -197,8 +197,8 @@ func TestAnEmptiedNodeComesBack(t *testing.T) {
 	c.wantOnce(150)
 }
 
-// TestDamageIsMended from the other nodes at the start, and the node keeps its vote (HARD-CASES
-// 12). One that is told to stop at damage does, at every start, and leaves it as it is.
+// At its start, a node mends damage from the other nodes and keeps its vote (HARD-CASES 12). With
+// wal.onCorruption = "stop", every start fails instead and changes nothing.
 func TestDamageIsMended(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
@@ -246,7 +246,7 @@ func TestDamageIsMended(t *testing.T) {
 	c.wantOnce(250)
 }
 
-// TestALaneThatCannotBeMended is put aside, and brought up again.
+// A lane that cannot be mended goes into quarantine. The node gets a new copy from the others.
 func TestALaneThatCannotBeMended(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
@@ -273,7 +273,7 @@ func TestALaneThatCannotBeMended(t *testing.T) {
 	c.wantOnce(100)
 }
 
-// incarnation is that of the data directory.
+// incarnation returns the incarnation of the data directory.
 func (p *place) incarnation() string {
 	p.t.Helper()
 	text, err := os.ReadFile(p.path("data/node.json"))
@@ -284,8 +284,7 @@ func (p *place) incarnation() string {
 	return rest[:32]
 }
 
-// TestAllStopTogether: what is being delivered when all three are told to stop is finished, and
-// does not come again.
+// All three nodes are told to stop together. The running deliveries finish, and are not repeated.
 func TestAllStopTogether(t *testing.T) {
 	// Not parallel: an election would rightly repeat a delivery.
 	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")
