@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestTheCommandThatAMessageNames works as it is printed. Here the sink's directory is lost, and
-// the command starts an empty one.
+// TestTheCommandThatAMessageNames checks that a command in a message works as printed. Here the
+// sink's directory is lost, and the command starts an empty one.
 func TestTheCommandThatAMessageNames(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)

@@ -95,7 +95,8 @@ func newAPIClient(d *harness) *apiClient {
 	if err != nil || json.Unmarshal([]byte(text), &file) != nil || len(file.Paths) == 0 {
 		d.t.Fatalf("%v: %.200s", err, text)
 	}
-	// The file lets answers grow. This test does not: a field must be described.
+	// The OpenAPI file allows extra fields in answers. This test requires every field to be
+	// described.
 	eachObject(document, func(o object) {
 		if o["type"] == "object" && o["properties"] != nil {
 			o["additionalProperties"] = false
@@ -222,7 +223,8 @@ func TestTheAPIIsAsDescribed(t *testing.T) {
 	d.awaitReady()
 }
 
-// checkTokens: each route lets in whom the file says, and a reader sees no record.
+// checkTokens checks that a route accepts only the tokens that the OpenAPI file names, and that a
+// reader sees no record data.
 func checkTokens(c *apiClient, base string, op apiOperation) {
 	c.t.Helper()
 	want := map[string]int{"": 401, "another": 401, readToken: 403}
@@ -252,7 +254,7 @@ var examplesRefused = map[string]int{
 	"POST /api/v1/receiver/accept-cluster": 409, // Kafka has another id
 }
 
-// checkExample: the example succeeds, and it fails without a field that is required.
+// checkExample checks that the example succeeds, and that it fails without a required field.
 func checkExample(c *apiClient, base string, op apiOperation) {
 	c.t.Helper()
 	if strings.HasPrefix(op.path, "/api/v1/cluster") { // a single node refuses these
@@ -280,8 +282,8 @@ func checkExample(c *apiClient, base string, op apiOperation) {
 	}
 }
 
-// checkWrongValues gives each parameter and field values that make no sense. None is the node's
-// failure.
+// checkWrongValues gives each parameter and field values that make no sense. None may cause a 5xx
+// answer.
 func checkWrongValues(c *apiClient, base string, op apiOperation) {
 	c.t.Helper()
 	if strings.HasPrefix(op.path, "/debug/") {

@@ -67,7 +67,7 @@ func batchTable(t *terminal.Table, batches []admin.Batch) {
 		{Title: "DONE", Drop: 2},
 		{Title: "ERROR", Note: true},
 	}}
-	const letterColumn = 5 // its place; a page without letters does not show it
+	const letterColumn = 5 // the column's index; hidden if the page has no dead letters
 	letters := slices.ContainsFunc(batches, func(b admin.Batch) bool { return len(b.Letters) > 0 })
 	if letters {
 		g.Columns = slices.Insert(g.Columns, letterColumn, terminal.Column{Title: "LETTERS"})

@@ -20,7 +20,7 @@ func certificates(t *testing.T, args ...string) (int, string) {
 	return code, out.String()
 }
 
-// TestCertificatesNameTheirNode, also those that are made later: the authority stays.
+// Each certificate names its node. Certificates that are made later use the same authority.
 func TestCertificatesNameTheirNode(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "certs")
 	for _, nodes := range [][]string{{"n1", "n2"}, {"n1", "n4"}} {
@@ -62,7 +62,7 @@ func TestCertificatesNameTheirNode(t *testing.T) {
 	}
 }
 
-// TestHalfAnAuthorityIsNotReplaced: the nodes know it.
+// An authority that has lost its key is not replaced, because the nodes trust its certificate.
 func TestHalfAnAuthorityIsNotReplaced(t *testing.T) {
 	dir := t.TempDir()
 	if code, said := certificates(t, dir, "n1"); code != exitOK {

@@ -17,8 +17,9 @@ import (
 	"time"
 )
 
-// TestThousandsOfSilentConnections to a gateway with a limit on open files. It keeps taking in,
-// delivering and answering. Few connections stay open, and the closed ones are counted.
+// TestThousandsOfSilentConnections opens idle connections to a gateway with a limit on open files.
+// The gateway keeps taking in, delivering and answering. Few connections stay open, and the closed
+// ones are counted.
 func TestThousandsOfSilentConnections(t *testing.T) {
 	t.Run("1024 files", func(t *testing.T) { crowd(t, 1024, 5000) })
 	t.Run("40 files", func(t *testing.T) { crowd(t, 40, 250) })
@@ -56,7 +57,7 @@ func crowd(t *testing.T, files, silent int) {
 	}
 }
 
-// TestSilentConnectionsToThePortOfTheOtherNodes are limited as well.
+// Idle connections to cluster.listen are limited as well.
 func TestSilentConnectionsToThePortOfTheOtherNodes(t *testing.T) {
 	const silent, few = 2000, 100
 	raiseFiles(t, silent+200)
@@ -81,7 +82,7 @@ func TestSilentConnectionsToThePortOfTheOtherNodes(t *testing.T) {
 		defer func() { _ = conn.Close() }()
 		conns = append(conns, conn)
 	}
-	// The node must have few files open all the while until it has closed them.
+	// The node's number of open files must stay low while it closes these connections.
 	for _, conn := range conns[:silent-few] {
 		open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", gateway.Process.Pid))
 		if err != nil || len(open) > few {
@@ -134,7 +135,7 @@ func raiseFiles(t *testing.T, files uint64) {
 	}
 }
 
-// TestALowLimitOfOpenFiles is raised as far as allowed. The log warns if that is not enough.
+// A low limit of open files is raised as far as allowed. The log warns if that is not enough.
 func TestALowLimitOfOpenFiles(t *testing.T) {
 	t.Parallel()
 	raiseFiles(t, 1000)

@@ -82,7 +82,7 @@ func playDemo(t *testing.T, program string, args ...string) string {
 	return out.String()
 }
 
-// TestDemoInADirectoryThatIsNotEmpty is refused, because the files are somebody else's.
+// The demo refuses a directory that is not empty, because the files are somebody else's.
 func TestDemoInADirectoryThatIsNotEmpty(t *testing.T) {
 	d := t.TempDir()
 	if err := exec.Command("touch", filepath.Join(d, "mine")).Run(); err != nil {

@@ -53,7 +53,7 @@ func apiRoutes() []admin.Route {
 	return admin.Routes(admin.Options{Node: new(node.Node), Metrics: prometheus.NewRegistry()})
 }
 
-// TestDocsOpenAPIHasEveryRoute: no route is served past the table.
+// TestDocsOpenAPIHasEveryRoute checks that every served route is in the table of routes.
 func TestDocsOpenAPIHasEveryRoute(t *testing.T) {
 	var described []string
 	for _, route := range apiRoutes() {
@@ -85,7 +85,8 @@ var refusals = map[string]string{
 	"503": "The request needs a lane's leader or another node, and that does not answer.",
 }
 
-// pathExamples has a value for each wildcard, by its name or with the word before it.
+// pathExamples has a value for each wildcard. The key is the wildcard's name, or the wildcard with
+// the path segment before it.
 var pathExamples = object{"lane": uint32(0), "id": uint64(1), "batch": "0-1", "sinks/{name}": "files", "assets/{name}": "main.js"}
 
 func deriveOpenAPI(t *testing.T) object {
@@ -224,7 +225,7 @@ func (s *schemas) of(t reflect.Type) object {
 	return object{"$ref": "#/components/schemas/" + t.Name()}
 }
 
-// orNull is of for a value that may be nil.
+// orNull is like the method of, but also allows null if the type can be nil.
 func (s *schemas) orNull(t reflect.Type) object {
 	schema := s.of(t)
 	switch kind, simple := schema["type"].(string); {

@@ -78,7 +78,8 @@ func configurationKeys() []string {
 	return keys
 }
 
-// hasShortForm tells whether the entry of a key of [receiver.kafka] serves this key too.
+// hasShortForm reports whether the key also exists in [receiver.kafka]. One reference entry then
+// covers both.
 func hasShortForm(key string) bool { return strings.HasPrefix(key, "receivers.NAME.kafka.") }
 
 // commandPaths returns the commands that do something, such as "forebay wal ls". The shells

@@ -262,7 +262,8 @@ func TestDocsSchemaRefusesMistakes(t *testing.T) {
 	if whole.Validate(parseTOML(t, "[sinks.a.file]")) == nil {
 		t.Error("it takes a file sink without dir")
 	}
-	// It agrees with the program on each wrong key and type that the program has a test for.
+	// The schema agrees with the program on each wrong key and type that the program has a test
+	// for.
 	names, _ := filepath.Glob(projectRoot + "/internal/config/testdata/*.bad.txt")
 	mistake, tried := regexp.MustCompile(`unknown key|: wants (a string|a list|a table|a whole number|true or false), not`), 0
 	for _, name := range names {

@@ -33,7 +33,8 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"forebay": main})
 }
 
-// TestScripts plays testdata/script: what an operator types, and what comes back.
+// TestScripts runs the scripts in testdata/script. Each has an operator's commands and their
+// expected output.
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{
@@ -92,11 +93,11 @@ func fixture(ts *testscript.TestScript, neg bool, args []string) {
 			kind.voters = []string{"n1", "n2", "n3"}
 		case "alone": // the others were lost, and n1 went on from its disk
 			kind.alone = true
-		case "grown": // by others, that vote since
+		case "grown": // other nodes have joined, and now vote
 			kind.grown = true
 		case "undelivered": // the sink may have the batch, and the log does not know it
 			kind.undelivered = true
-		case "older": // its term and vote are from before the last one
+		case "older": // the stored term and vote are out of date
 			term = 1
 		default:
 			hurt = append(hurt, what)
@@ -132,7 +133,7 @@ func damage(ts *testscript.TestScript, segments []string, what string) {
 		flip(segments[len(segments)-1], func(size int) int { return size - 10 })
 	case "missing":
 		ts.Check(os.Remove(segments[1]))
-	case "lost": // and a start has made an empty one
+	case "lost": // the log is gone, and a start has made an empty one
 		lane := filepath.Dir(filepath.Dir(segments[0]))
 		for _, name := range []string{"log", "segments", "mark"} {
 			ts.Check(os.RemoveAll(filepath.Join(lane, name)))
@@ -145,7 +146,8 @@ func damage(ts *testscript.TestScript, segments []string, what string) {
 	}
 }
 
-// writeOwner writes what says that a data directory is node n1's, and the term that it has seen.
+// writeOwner writes the files that mark a data directory as n1's, and the last term that n1 has
+// seen.
 func writeOwner(ts *testscript.TestScript, dir string, term uint64) {
 	name := filepath.Join(dir, "node.json")
 	if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
@@ -156,7 +158,7 @@ func writeOwner(ts *testscript.TestScript, dir string, term uint64) {
 	ts.Check(err)
 }
 
-// smallLog is a log in which every kind of entry is the same each time.
+// smallLog is a log with every kind of entry. Its content is the same in each run.
 type smallLog struct {
 	id                        state.LogID
 	voters                    []string
@@ -224,7 +226,7 @@ func (k *smallLog) write(dir string) error {
 	return errors.Join(err, log.Close())
 }
 
-// TestEveryCommandSaysWhatItDoes in the list of its parent.
+// Every command has a short description for its parent's list of commands.
 func TestEveryCommandSaysWhatItDoes(t *testing.T) {
 	root := (&program{}).root()
 	for _, c := range root.Commands() {

@@ -115,7 +115,8 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 	return nil
 }
 
-// record makes the record that each line of stdin becomes the value of. Its timestamp is now.
+// record makes the template for the records from stdin. Each line supplies a value. The timestamp
+// is the current time.
 func (f *mappingFlags) record(file *config.File, hasKey bool) (record.Record, error) {
 	rec := record.Record{Topic: f.topic, Timestamp: time.Now().UnixMilli()}
 	if f.topic == "" {

@@ -80,7 +80,8 @@ update = { minutes = "minutes + excluded.minutes" }
 	}
 }
 
-// TestResumeChangesTheMappingOfASinkThatIsWell from the next batch on, and each record comes once.
+// A resume also changes the mapping of a healthy sink, from the next batch on. Each record arrives
+// once.
 func TestResumeChangesTheMappingOfASinkThatIsWell(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)
@@ -106,7 +107,8 @@ func TestResumeChangesTheMappingOfASinkThatIsWell(t *testing.T) {
 	}
 }
 
-// TestResumeReachesANodeThatLeadsNothing, which may lead after the next fail-over.
+// A resume also reaches a node that leads nothing, because that node may lead after the next
+// fail-over.
 func TestResumeReachesANodeThatLeadsNothing(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)

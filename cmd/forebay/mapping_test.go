@@ -40,7 +40,7 @@ func (d *harness) readmeExample() string {
 	return ""
 }
 
-// runText is run with a whole configuration.
+// runText is like run, but takes a whole configuration.
 func (d *harness) runText(text string) (stop func()) {
 	d.t.Helper()
 	if err := os.WriteFile(d.path("forebay.toml"), []byte(text), 0o600); err != nil {
@@ -75,7 +75,8 @@ func (d *harness) table(path, query string) map[string]string {
 	return all
 }
 
-// TestReadmeExampleGivesExactTotals on 10,000 lines with decimal minutes, over three restarts.
+// The README's example gives exact totals for 10,000 lines with decimal minutes, across three
+// restarts.
 func TestReadmeExampleGivesExactTotals(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)
@@ -124,7 +125,7 @@ func TestReadmeExampleGivesExactTotals(t *testing.T) {
 	}
 }
 
-// TestMappingTestReadsTheLog of a node that runs: batches that were cut, and the open one.
+// `mapping test` reads the log of a running node, including the open batch.
 func TestMappingTestReadsTheLog(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)

@@ -121,7 +121,7 @@ func (d *harness) run(sinks string) (stop func()) {
 	return d.start()
 }
 
-// start is run with the configuration that is there.
+// start is like run, but uses the existing configuration.
 func (d *harness) start() (stop func()) {
 	d.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -262,8 +262,8 @@ func (d *harness) plain(text string) string {
 	return text
 }
 
-// TestCommandsAgainstANode: every command that asks a node or changes it, with all
-// that it prints.
+// TestCommandsAgainstANode runs every command that queries or changes a node, and checks its whole
+// output.
 func TestCommandsAgainstANode(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)
@@ -279,7 +279,7 @@ func TestCommandsAgainstANode(t *testing.T) {
 	d.awaitSinks("idle", 3, "files", "old", "strict")
 	stop()
 
-	// Away: a sink leaves the configuration, and Kafka deletes what nobody has read.
+	// While the node is down, a sink leaves the configuration, and Kafka deletes unread records.
 	d.produce(0, "x|1", "x|2", "x|3")
 	below := kadm.Offsets{}
 	below.Add(kadm.Offset{Topic: "clicks", Partition: 0, At: 4})
@@ -320,7 +320,7 @@ func TestCommandsAgainstANode(t *testing.T) {
 	}
 }
 
-// TestARunThatFailsSaysItOnce, in the log, with its exit code.
+// A failed run reports its error once, in the log, and ends with that error's exit code.
 func TestARunThatFailsSaysItOnce(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

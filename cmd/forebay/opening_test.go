@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestNoSinksAreNotSaidOfALogThatIsBeingOpened: a script would take an empty list for
-// an answer.
+// No list of sinks is printed while the log is being opened. A script would take an empty list to
+// mean that there are no sinks.
 func TestNoSinksAreNotSaidOfALogThatIsBeingOpened(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `{"node":"n1","ready":false,"reasons":["the log is being opened"],"lanes":[]}`)

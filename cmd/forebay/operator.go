@@ -54,7 +54,7 @@ func (p *program) clusterCommand(k clusterChange) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if done.Warning != "" { // before the wait, which may not end without it
+			if done.Warning != "" { // print it first: the wait may last until someone acts on it
 				fmt.Fprintln(p.err, "warning: "+terminal.Plain(done.Warning))
 			}
 			if wait {

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestTheLastNodeIsRepaired: after `operator remove` of the others, damage ends the node, and the
-// commands that it names bring it back, also without [cluster].
+// After `operator remove` of all other nodes, damage ends the last node. The commands in its error
+// bring it back, even without [cluster].
 func TestTheLastNodeIsRepaired(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)

@@ -18,7 +18,7 @@ import (
 
 // fakeCluster answers for three nodes with three lanes. A change advances one step per question.
 type fakeCluster struct {
-	admin.Node // nil: the scripts ask for nothing of it
+	admin.Node // nil, because the scripts call none of its methods
 
 	mu      sync.Mutex
 	cluster admin.Cluster

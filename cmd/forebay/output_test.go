@@ -13,7 +13,7 @@ type full struct{}
 
 func (full) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
-// TestWhatCannotBeWrittenIsAFailure of every command that prints.
+// Every command that prints fails if its output cannot be written.
 func TestWhatCannotBeWrittenIsAFailure(t *testing.T) {
 	config := t.TempDir() + "/forebay.toml"
 	if err := os.WriteFile(config, []byte("[node]\ndataDir = \"/d\"\n[receiver.kafka]\nbrokers = [\"h:1\"]\ntopics = [\"t\"]\n[sinks.s.stdout]\n"), 0o600); err != nil {

@@ -37,7 +37,7 @@ type posters struct {
 	answers sync.Map
 }
 
-// client posts until it is enough. It repeats each POST until it gets 200.
+// client posts until c.enough is set. It repeats each POST until it gets 200.
 func (c *posters) client(ctx context.Context, id int) {
 	client := &http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()

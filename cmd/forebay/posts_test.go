@@ -165,7 +165,8 @@ func TestPostsLeaveTheLogItsFiles(t *testing.T) {
 	}
 }
 
-// TestPostsToAFullLog are refused until the sink has taken the backlog. No 200 is lost.
+// POSTs to a full log are refused until the sink has taken the backlog. No POST that got 200 is
+// lost.
 func TestPostsToAFullLog(t *testing.T) {
 	needsE2E(t, "it fills a log of 64 MiB")
 	t.Parallel()

@@ -37,7 +37,7 @@ func (d *harness) process(stdout, stderr io.Writer, through ...string) *process 
 	return p
 }
 
-// stop tells the gateway to end, and gives how that went and how long it took.
+// stop tells the gateway to end. It returns how long that took, and the process's error.
 func (p *process) stop() (time.Duration, error) {
 	p.t.Helper()
 	began := time.Now()
@@ -53,7 +53,8 @@ func (p *process) stop() (time.Duration, error) {
 	}
 }
 
-// TestAReaderOfTheLogThatHangs delays no delivery, command or stop. The lines wait for the reader.
+// A hung reader of the program's log delays no delivery, command or stop. The lines wait for the
+// reader.
 func TestAReaderOfTheLogThatHangs(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)
@@ -164,7 +165,8 @@ func numberIn(t *testing.T, pattern, text string) int {
 	return n
 }
 
-// TestTheStopDoesNotWaitForReaders of the log or of a stdout sink, not even for the last line.
+// A stop does not wait for the reader of the program's log or of a stdout sink, not even for the
+// last line.
 func TestTheStopDoesNotWaitForReaders(t *testing.T) {
 	d := newHarness(t)
 	d.configure("[sinks.out.stdout]\n")

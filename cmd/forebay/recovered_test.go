@@ -37,7 +37,7 @@ func TestTheLastDiskIsRepairedByItself(t *testing.T) {
 	}
 }
 
-// TestARecoveryThatEndsHalfWay: lane 0 would go on alone, and lane 1 with the old cluster. So the
+// After an interrupted recovery, lane 0 would go on alone, and lane 1 with the old cluster. So the
 // node refuses to start and names the command that finishes the recovery.
 func TestARecoveryThatEndsHalfWay(t *testing.T) {
 	data, config := lastDisk(t, `"lanes":[0,1],"cluster":2`)
@@ -174,7 +174,7 @@ func TestASinkKnowsMoreThanTheLastDisk(t *testing.T) {
 	stop()
 }
 
-// forgetDones cuts a log off in front of the first entry that says that a sink has a batch.
+// forgetDones truncates a log just before its first done entry.
 func forgetDones(t *testing.T, dir string) {
 	t.Helper()
 	log, err := node.OpenStoppedLog(dir, time.Second)

@@ -148,8 +148,8 @@ func TestRemediesInACluster(t *testing.T) {
 	f.stop(2)
 }
 
-// takenIn: a fourth node waits, and names the command that adds it. Each refusal after that names
-// another command, with the address of the node that was asked.
+// takenIn starts a fourth node, which waits and names the command that adds it. Each refusal after
+// that names another command, with the address of the node that was asked.
 func (f *fleet) takenIn(t *testing.T) {
 	f.start(3)
 	add := only(t, f.says(3, "forebay operator add"), "forebay operator add")
@@ -169,7 +169,8 @@ func (f *fleet) takenIn(t *testing.T) {
 	f.stop(3)
 }
 
-// identityLost: the others see n3 as a new data directory, and take it in again.
+// identityLost deletes the identity files of n3. The others see a new data directory, and add n3
+// again.
 func (f *fleet) identityLost(t *testing.T) {
 	f.stop(2)
 	for _, name := range []string{"node.json", "owner"} {
@@ -183,7 +184,7 @@ func (f *fleet) identityLost(t *testing.T) {
 	f.on(2, only(t, next, "forebay operator peers"))
 }
 
-// otherLanes: the key is left out, or set as the message says.
+// otherLanes starts n3 with a wrong cluster.lanes, and then sets the value that the error names.
 func (f *fleet) otherLanes(t *testing.T) {
 	f.stop(2)
 	f.more[2] = "lanes = 5\n"
@@ -197,8 +198,8 @@ func (f *fleet) otherLanes(t *testing.T) {
 	f.on(2, "forebay operator peers --wait")
 }
 
-// damaged: a node that stops at damage names the key for automatic repair, and the commands for a
-// repair by hand.
+// damaged checks that a node that stops at damage names the key for automatic repair, and the
+// commands for a repair by hand.
 func (f *fleet) damaged(t *testing.T) {
 	f.stop(2)
 	f.wal[2] = `onCorruption = "stop"`
@@ -230,7 +231,7 @@ func (f *fleet) damaged(t *testing.T) {
 	f.on(2, "forebay operator peers --wait")
 }
 
-// othersLost: n3 is the last one, and damaged as well.
+// othersLost covers the case that n3 is the last node, and is damaged as well.
 func (f *fleet) othersLost(t *testing.T) {
 	for i := range 3 {
 		f.stop(i)

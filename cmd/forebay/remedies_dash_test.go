@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestRemediesForNamesThatBeginWithADash: Kafka allows that in a topic and in a cluster's id. The
-// commands do not take such a name for a flag.
+// Kafka allows a leading dash in a topic and in a cluster's id. The commands do not take such a
+// name for a flag.
 func TestRemediesForNamesThatBeginWithADash(t *testing.T) {
 	t.Parallel()
 	const topic = "-clicks"

@@ -207,7 +207,7 @@ func TestRemediesForDamageThatADeliveryFinds(t *testing.T) {
 	wants(t, exitFailure, only(t, d.logLine("forebay ends"), "forebay wal verify"))
 }
 
-// TestARefusedRepairKeepsItsFlags: the command that goes on has what the operator has said.
+// A refused repair suggests another command. That command keeps the flags that the operator gave.
 func TestARefusedRepairKeepsItsFlags(t *testing.T) {
 	t.Parallel()
 	data, config := lastDisk(t, `"lanes":[0],"cluster":1`)

@@ -31,7 +31,7 @@ func (f *fleet) awaitVoter(asked, i int) {
 	})
 }
 
-// led types a command again while it meets an election, and then wants this exit code.
+// led repeats a command while it fails because of an election. It then expects this exit code.
 func (d *harness) led(want int, command string) (said string) {
 	d.t.Helper()
 	var code int
@@ -92,7 +92,7 @@ func (f *fleet) correctFiles(said string, nodes ...int) {
 	}
 }
 
-// has wants these words in a message.
+// has checks that a message contains these words.
 func (f *fleet) has(said, words string) {
 	f.t.Helper()
 	if !strings.Contains(said, words) {
@@ -114,7 +114,7 @@ func (f *fleet) incarnation(node string) string {
 	return m.Incarnation
 }
 
-// TestAMemberGetsAnotherAddress in the way that `operator add` names.
+// A member moves to another address by the steps that `operator add` describes.
 func TestAMemberGetsAnotherAddress(t *testing.T) {
 	t.Parallel()
 	t.Run("named in the files", func(t *testing.T) {
@@ -183,7 +183,7 @@ func TestAMemberGetsAnotherAddress(t *testing.T) {
 	})
 }
 
-// TestANodeReplacesItself at its recorded address, which need not be its cluster.listen.
+// A node replaces itself at its recorded address, which need not be its cluster.listen.
 func TestANodeReplacesItself(t *testing.T) {
 	t.Parallel()
 	f := formedFleet(t)

@@ -45,7 +45,7 @@ func (d *harness) nameReceiver(name string) {
 	})
 }
 
-// TestRemediesForARenamedReceiver: the new one begins at the group's offsets.
+// A renamed receiver begins at the consumer group's offsets.
 func TestRemediesForARenamedReceiver(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)

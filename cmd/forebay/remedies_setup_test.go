@@ -26,7 +26,7 @@ func TestRemediesForAWrongConfiguration(t *testing.T) {
 	d, again := withLog(t)
 	for _, c := range []struct {
 		name, lines string
-		says        string // and what follows it is the key to set, or to leave out
+		says        string // ends with the key to set or to leave out
 	}{
 		{"another node", "id = \"n2\"\n", `belongs to node \"n1\", this is node \"n2\": correct node.id or node.dataDir`},
 		{"another gateway", "gateway = \"other\"\n", `belongs to gateway \"forebay\", this is gateway \"other\": correct node.gateway or node.dataDir`},
@@ -49,8 +49,8 @@ func TestRemediesForAWrongConfiguration(t *testing.T) {
 	again()
 }
 
-// TestRemediesForAnotherProcess that holds the directory or the address. It helps to choose
-// another, or to end that process.
+// Another process holds the data directory or the address. The operator can choose a different
+// one, or end that process.
 func TestRemediesForAnotherProcess(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)
@@ -112,7 +112,7 @@ func TestRemediesForAnUnreachableNode(t *testing.T) {
 	wants(t, exitUnavailable, ask+"forebay status --addr "+address[1])
 }
 
-// TestWhatIsTypedWrongNamesItsHelp for every command, and that help exists.
+// For every command, a usage error names a help command that works.
 func TestWhatIsTypedWrongNamesItsHelp(t *testing.T) {
 	typed := 0
 	var each func(c *cobra.Command)

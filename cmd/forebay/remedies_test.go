@@ -15,7 +15,7 @@ import (
 
 var named = regexp.MustCompile("`(forebay [^`]+)`")
 
-// commandsIn are the commands that a message names.
+// commandsIn returns the commands that a message names.
 func commandsIn(message string) []string {
 	var commands []string
 	for _, found := range named.FindAllStringSubmatch(message, -1) {
@@ -106,7 +106,7 @@ func TestADataDirectoryThatLostItsNodeJSON(t *testing.T) {
 	}
 }
 
-// next is the offset that the log wants next of a partition.
+// next returns the next offset that the log expects for a partition.
 func (d *harness) next(partition int32) int64 {
 	status, err := d.client.Status(d.t.Context())
 	if err != nil || len(status.Lanes) == 0 {

@@ -65,7 +65,8 @@ func TestRemediesForRecordsParkedBeforeAnUpgrade(t *testing.T) {
 	})
 	start(away)
 	teller.await("the upgrade to end", func() bool {
-		_, _, code := teller.command("parked redrive --all --sink files") // it has none parked
+		// This sink has nothing parked.
+		_, _, code := teller.command("parked redrive --all --sink files")
 		return code == exitOK
 	})
 	// The lead may be on its way back to the preferred node.

@@ -17,7 +17,8 @@ import (
 	"forebay/internal/terminal"
 )
 
-// TestARefusedSecretIsReadWithTheTokenOnly, through a real node whose sinks block, park and drop.
+// A secret in a refused record can be read only with the token. The test uses a real node whose
+// sinks block, park and drop.
 func TestARefusedSecretIsReadWithTheTokenOnly(t *testing.T) {
 	const secret, token, why = "hunter2", "open-sesame-0123456789", "not a whole number"
 	// quoting is an expression whose error quotes the value.

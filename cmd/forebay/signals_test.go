@@ -72,7 +72,7 @@ func TestTheGatewayOutlivesTheReadersOfItsLog(t *testing.T) {
 	}
 }
 
-// TestASecondSignalEndsWhatDoesNotStop, when it comes a while after the first.
+// A second signal ends a command that does not stop, if it comes a while after the first.
 func TestASecondSignalEndsWhatDoesNotStop(t *testing.T) {
 	t.Parallel()
 	fifo := filepath.Join(t.TempDir(), "forebay.toml")
@@ -86,7 +86,7 @@ func TestASecondSignalEndsWhatDoesNotStop(t *testing.T) {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
-	reading, err := os.OpenFile(fifo, os.O_WRONLY, 0) // returns once it is read: it has begun
+	reading, err := os.OpenFile(fifo, os.O_WRONLY, 0) // returns once the command opens it
 	if err != nil {
 		t.Fatal(err)
 	}

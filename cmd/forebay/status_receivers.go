@@ -10,7 +10,7 @@ import (
 	"forebay/internal/terminal"
 )
 
-// receiversTable shows each receiver, summed over the lanes. A gateway with only the short form
+// receiversTable shows each receiver, summed over the lanes. A gateway with only [receiver.kafka]
 // has no such table.
 func receiversTable(t *terminal.Table, lanes []admin.Lane) {
 	var sums []admin.Receiver

@@ -166,7 +166,7 @@ func sinksTable(t *terminal.Table, lanes []admin.Lane, allErrors bool) {
 		{Title: "DROPPED", Drop: 3},
 		{Title: "LAST ERROR", Note: true},
 	}}
-	const letterColumns = 8 // their place; a gateway without letters does not show them
+	const letterColumns = 8 // the first one's index; hidden if there are no dead letters
 	letters := slices.ContainsFunc(entries, func(s entry) bool { return s.Sent+s.Redriven > 0 })
 	if letters {
 		g.Columns = slices.Insert(g.Columns, letterColumns, terminal.Column{Title: "SENT", Drop: 3}, terminal.Column{Title: "REDRIVEN", Drop: 1})

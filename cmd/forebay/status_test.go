@@ -150,7 +150,7 @@ func TestStatusBeginsWithAForeignGroup(t *testing.T) {
 	}
 }
 
-// TestWatchOutlivesTheNode: it shows a node that does not answer as the problem, and goes on.
+// `status --watch` shows a node that does not answer as the problem, and goes on.
 func TestWatchOutlivesTheNode(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)

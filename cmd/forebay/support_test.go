@@ -145,8 +145,8 @@ mapping.columns = [{ name = "v", value = "value" }]
 	}
 }
 
-// TestAClusterOnItsOwnCertificates: --ca verifies them, several addresses outlast a node, and a
-// bundle covers all nodes.
+// A cluster runs on its own certificates, and --ca verifies them. A command with several addresses
+// works while one node is down. A support bundle covers all nodes.
 func TestAClusterOnItsOwnCertificates(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)

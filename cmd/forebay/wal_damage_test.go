@@ -77,8 +77,8 @@ func entriesOfLog(t *testing.T, data string) string {
 	return out
 }
 
-// testEveryCommand: no reading command changes the log, succeeds where it should fail, or skips
-// damage in silence.
+// testEveryCommand checks that no reading command changes the log, succeeds where it should fail,
+// or skips damage in silence.
 func testEveryCommand(t *testing.T, data string, contents map[uint64][]string) {
 	t.Helper()
 	for _, h := range hurts() {
@@ -124,7 +124,7 @@ func testEveryCommand(t *testing.T, data string, contents map[uint64][]string) {
 	}
 }
 
-// namesIn are the records of a cat's lines, as "partition@offset".
+// namesIn returns the records in the output of `wal cat`, as "partition@offset".
 func namesIn(t *testing.T, out string) []string {
 	t.Helper()
 	var names []string
@@ -146,7 +146,8 @@ func namesIn(t *testing.T, out string) []string {
 	return names
 }
 
-// testCatOfBatches: what wal cat --batch prints is what sinks get, of each batch that is kept.
+// testCatOfBatches checks that `wal cat --batch` prints what the sinks get, for each batch that is
+// kept.
 func testCatOfBatches(t *testing.T, data string, contents map[uint64][]string) {
 	t.Helper()
 	for seq, want := range contents {
@@ -160,7 +161,7 @@ func testCatOfBatches(t *testing.T, data string, contents map[uint64][]string) {
 	}
 }
 
-// testAFrameOnItsWay: the partial frame of a running node is not a torn tail.
+// testAFrameOnItsWay checks that the partial frame of a running node is not a torn tail.
 func testAFrameOnItsWay(t *testing.T, data string) {
 	t.Helper()
 	segments, err := filepath.Glob(filepath.Join(data, "lanes", "0", "log", "*"))
@@ -188,7 +189,8 @@ func testAFrameOnItsWay(t *testing.T, data string) {
 	}
 }
 
-// testBesideARunningLane: verify finds nothing wrong, takes nothing away, and repair keeps out.
+// testBesideARunningLane runs the tools while the lane runs. `wal verify` finds nothing wrong and
+// removes nothing. `wal repair` refuses to run.
 func testBesideARunningLane(t *testing.T, data string) {
 	t.Helper()
 	l := startLane(t, data)

@@ -83,7 +83,7 @@ func (l *testLane) must(err error) {
 	}
 }
 
-// append takes in n records of a partition, from where it stands.
+// append appends n records at a partition's next offset.
 func (l *testLane) append(partition int32, n, size int) {
 	l.t.Helper()
 	pos, _ := l.lane.Position("t", partition)
@@ -123,9 +123,9 @@ func (l *testLane) batch(seq uint64) ([]string, error) {
 
 func nameOf(partition int32, offset int64) string { return fmt.Sprintf("%d@%d", partition, offset) }
 
-// fixtureLane makes a data directory whose lane has run: 40 batches, of which the sink fast has
-// all but two and slow all but twelve, several snapshots, and records that are not cut yet.
-// contents are its batches.
+// fixtureLane makes a data directory whose lane has 40 batches, several snapshots and an open
+// batch. The sink "fast" lacks the last two batches, and "slow" the last twelve. contents holds
+// the records of each batch.
 func fixtureLane(t *testing.T) (data string, contents map[uint64][]string) {
 	t.Helper()
 	data = t.TempDir()
@@ -146,7 +146,7 @@ func fixtureLane(t *testing.T) (data string, contents map[uint64][]string) {
 			}
 		}
 		if seq == 33 {
-			l.append(1, 1, record.MaxEntry+record.MaxEntry/4) // in parts
+			l.append(1, 1, record.MaxEntry+record.MaxEntry/4) // takes several entries
 		}
 		l.cut()
 		got, err := l.batch(seq)
@@ -164,7 +164,7 @@ func fixtureLane(t *testing.T) (data string, contents map[uint64][]string) {
 	return data, contents
 }
 
-// forebay runs a command line and gives its exit code, its output and what it said.
+// forebay runs a command line, and returns its exit code, stdout and stderr.
 func forebay(t *testing.T, stdin string, args ...string) (code int, out, say string) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer

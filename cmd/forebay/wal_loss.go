@@ -94,7 +94,7 @@ func rereadText(r offline.PartitionRun) string {
 	return text + fmt.Sprintf("; the log had %s", offline.RunText(r.First, r.Last))
 }
 
-// historyLine sums up the oldest batches, which go although every sink has them.
+// historyLine sums up the oldest batches, which the repair removes. Every sink already has them.
 func historyLine(t *terminal.Table, r *offline.Loss) {
 	var first, last string
 	var n, records int64

@@ -192,7 +192,7 @@ func removeReports(t *testing.T, data string) []string {
 	return texts
 }
 
-// checkRepaired starts the lane, and holds it against what it was.
+// checkRepaired starts the lane, and compares it with its contents before the damage.
 func checkRepaired(t *testing.T, data string, contents map[uint64][]string, report string) {
 	t.Helper()
 	if code, out, say := forebay(t, "", "wal", "verify", "--data-dir", data); code != exitOK {
@@ -200,7 +200,7 @@ func checkRepaired(t *testing.T, data string, contents map[uint64][]string, repo
 	}
 	last := uint64(len(contents))
 	cursors := map[string]uint64{"fast": last - 1, "slow": last - 11}
-	for sink, cursor := range cursors { // as a sink's own message tells that it is ahead
+	for sink, cursor := range cursors { // do what the error of a sink that is ahead advises
 		if mayHaveMore(report, sink) {
 			code, out, say := forebay(t, "", "wal", "repair", "--data-dir", data, "--yes-lose", "forebay",
 				"--sink-has", fmt.Sprintf("%s=0-%d", sink, cursor-1))
@@ -271,7 +271,7 @@ func checkSink(t *testing.T, l *testLane, k record.SinkState, cursor uint64, con
 	}
 }
 
-// sinkLineOf is what a report says of a sink.
+// sinkLineOf returns a report's line about a sink.
 func sinkLineOf(report, sink string) string {
 	for line := range strings.Lines(report) {
 		if strings.HasPrefix(line, "sink "+sink+" ") {

@@ -61,7 +61,7 @@ func table(t *testing.T, g *fleet, scores map[string]int64) {
 	}
 }
 
-// TestTheProofFindsWhatIsWrong: a proof that cannot fail proves nothing.
+// TestTheProofFindsWhatIsWrong checks that the proof fails when the sinks hold wrong data.
 func TestTheProofFindsWhatIsWrong(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil func(t *testing.T, p *producer, g *fleet)
