@@ -28,8 +28,8 @@ type command struct {
 }
 
 // TestCrashPointsOfTheCommands cuts the power in each operation of the commands that change a
-// stopped log. The same command, typed again, brings the log to where it would have been, and
-// nothing that was taken out is lost.
+// stopped log. Running the command again must give the same log as an uninterrupted run. Nothing
+// that the command removed from the log may be lost.
 func TestCrashPointsOfTheCommands(t *testing.T) {
 	needsE2E(t)
 	program, share := built(t), budget(t, 12)
@@ -52,7 +52,7 @@ func TestCrashPointsOfTheCommands(t *testing.T) {
 			{"lose", badSegments, []string{"repair", "--lose-acknowledged", "--yes-lose", gateway}, false},
 			{"sink has", func(*rand.Rand, string) error { return nil }, []string{"repair", "--yes-lose", gateway, "--sink-has", fmt.Sprintf("%s=0-%d", sink, last)}, false},
 		}
-		for i := range all { // all of them, however little time there is
+		for i := range all { // run every command, even after the deadline
 			b.interrupt(program, base, &all[i], share/8)
 		}
 	}
@@ -111,7 +111,7 @@ func TestAnEndThatCannotBeRead(t *testing.T) {
 	must(l.end())
 }
 
-// lastSegment is the name and the size of the one that is written to.
+// lastSegment returns the name and the size of the segment that is being written.
 func lastSegment(data string) (string, int64, error) {
 	segments, err := filepath.Glob(filepath.Join(laneDir(data), "log", "*"))
 	if err != nil {
@@ -124,7 +124,7 @@ func lastSegment(data string) (string, int64, error) {
 	return info.Name(), info.Size(), nil
 }
 
-// built is the program itself.
+// built returns the path of the compiled program.
 func built(t *testing.T) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "forebay")
@@ -134,8 +134,8 @@ func built(t *testing.T) string {
 	return program
 }
 
-// interrupt hurts a copy of a lane, records the command that puts it right, and tries its crash
-// states.
+// interrupt damages a copy of a lane, records the command that repairs it, and checks the crash
+// states of that recording.
 func (b *bench) interrupt(program, base string, c *command, share time.Duration) {
 	b.t.Helper()
 	must := func(err error) {
@@ -172,7 +172,7 @@ func (b *bench) interrupt(program, base string, c *command, share time.Duration)
 	b.wait()
 }
 
-// commandWitness knows what a command is to bring about.
+// commandWitness knows the expected result of a command.
 type commandWitness struct {
 	c          *command
 	program    string
@@ -184,7 +184,7 @@ func (w *commandWitness) begin()             {}
 func (w *commandWitness) claim(string) error { return nil }
 
 func (w *commandWitness) now() (string, uint64, func(string) error) {
-	var claim uint64 // equal states of two commands are two trials
+	var claim uint64 // differs by command, so equal states of two commands are both tried
 	for _, c := range w.hurt {
 		claim = claim*31 + uint64(c)
 	}
@@ -205,7 +205,7 @@ func said(c *exec.Cmd) error {
 	return nil
 }
 
-// judge types the command again, and looks at what is there then.
+// judge runs the command again, and checks the result.
 func (w *commandWitness) judge(data string) error {
 	if err := w.run(data); err != nil {
 		return err
@@ -223,8 +223,8 @@ func (w *commandWitness) judge(data string) error {
 	return err
 }
 
-// nothingLost wants each segment that the log had, byte for byte: in its place, or in quarantine.
-// (A torn tail is cut off, and the last segment may have grown.)
+// nothingLost checks that each original segment still exists byte for byte, in its place or in
+// quarantine. The last segment is exempt, because it may have grown or lost a torn tail.
 func nothingLost(hurt, data string) error {
 	var kept [][]byte
 	err := filepath.WalkDir(laneDir(data), func(p string, e fs.DirEntry, err error) error {
@@ -260,8 +260,8 @@ func nothingLost(hurt, data string) error {
 
 func laneDir(data string) string { return filepath.Join(data, "lanes", "0") }
 
-// smallLane makes a lane of some segments and snapshots, of which the sink has a part, and returns
-// its last batch.
+// smallLane makes a lane with some segments and snapshots, and returns its last batch. The sink
+// has only some of the batches.
 func smallLane(data string, seed uint64) (last uint64, err error) {
 	if err := os.MkdirAll(laneDir(data), 0o750); err != nil {
 		return 0, err
@@ -303,7 +303,7 @@ func smallLane(data string, seed uint64) (last uint64, err error) {
 	return last, nil
 }
 
-// take takes records from next to to in.
+// take appends the records with the offsets [next, to).
 func (l *leading) take(next, to int64) error {
 	b, err := block(next, to)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// damage is one thing that can happen to a directory at rest. It returns what it did, "" if there
-// was nothing to do it to.
+// damage is one thing that can happen to a directory at rest. It returns a description, or "" if
+// it found nothing to damage.
 type damage func(rng *rand.Rand, dir string, files []string) (string, error)
 
 // damages are all kinds, by name.
@@ -131,7 +131,7 @@ func filesOf(dir string) (files []string, err error) {
 	return files, err
 }
 
-// inflict does one damage to dir, and tells what.
+// inflict damages dir once, and describes the damage.
 func inflict(rng *rand.Rand, dir string) (kind, what string, err error) {
 	names := sortedKinds()
 	for what == "" && err == nil {
@@ -145,7 +145,7 @@ func inflict(rng *rand.Rand, dir string) (kind, what string, err error) {
 	return kind, kind + " " + what, err
 }
 
-// tally counts damages by kind and by what came of them.
+// tally counts damages by kind and by outcome.
 type tally struct {
 	total, refused, read, harmless int
 	kinds                          map[string]int
@@ -162,7 +162,7 @@ func (c *tally) print(t *testing.T, what string) {
 	t.Logf("%s: %d damages tried: %d refused at open, %d found by reading, %d of nothing that was acknowledged; %v",
 		what, c.total, c.refused, c.read, c.harmless, c.kinds)
 	for kind := range damages {
-		if c.kinds[kind] == 0 && c.total > 300 { // fewer may miss one by chance
+		if c.kinds[kind] == 0 && c.total > 300 { // a shorter run may miss a kind
 			t.Errorf("no damage of kind %q", kind)
 		}
 	}

@@ -91,7 +91,7 @@ func plainLane(t *testing.T, root string, seed uint64) laneKnown {
 	return w.known
 }
 
-// laneDamage is the child: it damages copies of a lane, opens them, and says what came of it.
+// laneDamage runs in the child. It damages copies of a lane, opens them, and reports the outcomes.
 func laneDamage(root string, seed uint64, _ *claims) error {
 	var k laneKnown
 	if err := json.Unmarshal([]byte(os.Getenv(claimEnv)), &k); err != nil {

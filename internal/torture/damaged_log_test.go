@@ -27,7 +27,7 @@ func sortedKinds() []string { return slices.Sorted(maps.Keys(damages)) }
 func TestDamagedLogs(t *testing.T) {
 	share := budget(t, 10)
 	if os.Getenv("FOREBAY_E2E") == "" {
-		share = time.Second // needs Go alone
+		share = time.Second // this test needs no FUSE, so it always runs
 	}
 	deadline := time.Now().Add(share)
 	first := firstSeed(t)
@@ -189,7 +189,7 @@ func offline(dir string, c *walClaim) (bool, error) {
 	return len(report.Damage) > 0, nil
 }
 
-// saysDamage requires an error that tells the place, what is wrong, and the way out.
+// saysDamage requires an error that names the place, the fault and the remedy.
 func saysDamage(err error, dir string) error {
 	if errors.Is(err, errWrong) {
 		return err
@@ -256,7 +256,7 @@ func TestUnreadableSectors(t *testing.T) {
 			l, err := wal.Open(cfg)
 			if err == nil {
 				_, _, err = readAround(l, &c)
-				_ = l.Close() // as above
+				_ = l.Close() // a log that met damage has already failed
 			}
 			rule.Remove()
 			tried++

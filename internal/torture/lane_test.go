@@ -21,7 +21,7 @@ func TestCrashPointsOfALane(t *testing.T) {
 	needsE2E(t)
 	share := budget(t, 40)
 	deadline := time.Now().Add(share)
-	b := newBench(t, 12) // most of their time they wait for an election
+	b := newBench(t, 12) // the trials mostly wait for an election
 	for b.seed = firstSeed(t); !b.over(deadline); b.seed++ {
 		trace := recording(t, "lane", t.TempDir(), b.seed)
 		b.replay(trace, time.Now().Add(share/2), &laneWitness{})
@@ -29,7 +29,7 @@ func TestCrashPointsOfALane(t *testing.T) {
 	}
 	b.finish("lane", 60)
 	for _, phase := range []string{"open", "append", "cut", "done", "snapshot and release", "close"} {
-		if b.phases[phase] == 0 && b.tried > 400 { // fewer may miss one by chance
+		if b.phases[phase] == 0 && b.tried > 400 { // a shorter run may miss a phase
 			t.Errorf("no crash state of %s", phase)
 		}
 	}
@@ -81,7 +81,7 @@ func (k laneKnown) with(c *laneClaim) laneKnown {
 	return k
 }
 
-// judgeLane opens a lane, twice if asked to, and holds it against what was claimed.
+// judgeLane opens a lane, twice if asked to, and checks it against the claims.
 func judgeLane(dir string, k *laneKnown, twice bool) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err
@@ -134,8 +134,8 @@ func openAndJudge(dir string, k *laneKnown) (seen laneSeen, err error) {
 	return seen, readBatches(l, &seen, k)
 }
 
-// readBatches reads every batch that is kept: their records follow one another without gap or
-// repeat, up to the open batch, and each batch reads as it did before.
+// readBatches reads every batch that is kept. The records must follow one another up to the open
+// batch, without a gap or a repeat. Each batch must read as it did before.
 func readBatches(l *leading, seen *laneSeen, k *laneKnown) error {
 	at := int64(-1)
 	for seq := seen.first; seq <= seen.cut; seq++ {

@@ -20,7 +20,7 @@ import (
 
 const (
 	topic, sink, gateway = "a", "files", "torture"
-	// laneWait bounds what a lane must do.
+	// laneWait bounds each wait for a lane.
 	laneWait = 20 * time.Second
 )
 
@@ -29,18 +29,18 @@ var topicID = record.TopicID{1}
 // laneClaim is something that must hold of a lane from now on, in addition to earlier claims.
 type laneClaim struct {
 	Phase string `json:",omitempty"`
-	// Next is the least next offset, MostNext the most that was proposed.
+	// Next is a lower bound for the next offset. MostNext is the highest that was proposed.
 	Next, MostNext int64 `json:",omitempty"`
-	// Cut is the least newest batch, MostCut the most.
+	// Cut and MostCut are the lower and upper bounds for the newest batch.
 	Cut, MostCut uint64 `json:",omitempty"`
-	// Done is the least newest batch that the sink has, MostDone the most.
+	// Done and MostDone are the lower and upper bounds for the sink's newest batch.
 	Done, MostDone uint64 `json:",omitempty"`
 	// Term is a term in which the lane was led. Later terms must be higher, because they fence
 	// sinks.
 	Term uint64 `json:",omitempty"`
-	// Sum is what batch Cut reads like.
+	// Sum is the checksum of batch Cut.
 	Sum string `json:",omitempty"`
-	// Sinks tells that the sink is there, Bases that the topic has a base.
+	// Sinks is true once the sink exists. Bases is true once the topic has a first offset.
 	Sinks, Bases bool `json:",omitempty"`
 }
 
@@ -102,7 +102,7 @@ func lead(dir string, retention time.Duration) (*leading, error) {
 	l := &leading{Lane: lane, log: log, ctx: ctx}
 	l.end = func() error {
 		cancel()
-		_ = <-led // the lane's end is the caller's wish, or was told already
+		_ = <-led // the caller asked for the end, or already has the error
 		return errors.Join(lane.Close(context.Background()), log.Close())
 	}
 	select {
@@ -117,7 +117,7 @@ func lead(dir string, retention time.Duration) (*leading, error) {
 	return nil, errors.Join(fmt.Errorf("leading: %w", err), l.end())
 }
 
-// value is that of a record: it tells its offset.
+// value returns a record's value, which identifies its offset.
 func value(offset int64, size int) []byte {
 	v := make([]byte, size)
 	rng := rand.New(rand.NewPCG(uint64(offset), 5))
@@ -177,8 +177,9 @@ type laneWork struct {
 	cuts, dones uint64
 }
 
-// laneWorkload forms a lane, takes blocks in, cuts and delivers batches, until it has taken and
-// pruned snapshots, released batches and let go of the log; closed and opened now and then.
+// laneWorkload forms a lane, appends blocks, and cuts and delivers batches. It runs until the lane
+// has taken and pruned snapshots, released batches and trimmed the log. It sometimes closes and
+// reopens the lane.
 func laneWorkload(dir string, seed uint64, said *claims) error {
 	w := &laneWork{dir: filepath.Join(dir, "lane"), said: said, rng: rand.New(rand.NewPCG(seed, 3))}
 	if err := os.Mkdir(w.dir, 0o750); err != nil {
@@ -285,7 +286,8 @@ func (w *laneWork) deliver() error {
 	return w.said.say(laneClaim{Phase: "at rest", Done: w.dones})
 }
 
-// housekeeping waits for a release, a snapshot, and the removal of what they let go.
+// housekeeping waits for a release, a snapshot, and the removal of the files that are then
+// obsolete.
 func (w *laneWork) housekeeping() error {
 	if err := w.said.say(laneClaim{Phase: "snapshot and release"}); err != nil {
 		return err
@@ -301,7 +303,7 @@ func (w *laneWork) housekeeping() error {
 			return fmt.Errorf("batch %d is not released: %w", w.dones, w.l.ctx.Err())
 		}
 	}
-	// A look of the housekeeping is enough for whatever is due now.
+	// One round of the lane's housekeeping handles whatever is due now.
 	select {
 	case <-time.After(600 * time.Millisecond):
 	case <-w.l.ctx.Done():

@@ -29,7 +29,7 @@ const (
 	claimEnv    = "FOREBAY_TORTURE_CLAIM"
 )
 
-// workload is what a child does in dir. It says what it claims to w.
+// workload is what a child does in dir. It writes its claims to w.
 type workload func(dir string, seed uint64, w *claims) error
 
 func TestMain(m *testing.M) {
@@ -85,14 +85,14 @@ func start(t *testing.T, work, dir string, seed uint64, env ...string) *exec.Cmd
 	return cmd
 }
 
-// recording has a child work in a file system that begins with what is in backing, and
-// returns what it did there.
+// recording runs a child on a file system that starts with the files of backing. It returns the
+// trace of the child's operations.
 func recording(t *testing.T, work, backing string, seed uint64, env ...string) *faultfs.Trace {
 	t.Helper()
 	return recorded(t, backing, fmt.Sprintf("%s-%d", work, seed), func(dir string) *exec.Cmd { return start(t, work, dir, seed, env...) })
 }
 
-// recorded is recording for any process; name is what it is called.
+// recorded is like recording, but for any process. name labels the recording.
 func recorded(t *testing.T, backing, name string, process func(dir string) *exec.Cmd) *faultfs.Trace {
 	t.Helper()
 	fs, err := faultfs.Mount(backing, t.TempDir())
@@ -122,7 +122,7 @@ func recorded(t *testing.T, backing, name string, process func(dir string) *exec
 	return trace
 }
 
-// needsE2E skips what needs more than Go.
+// needsE2E skips a test that needs more than Go, unless FOREBAY_E2E is set.
 func needsE2E(t *testing.T) {
 	t.Helper()
 	if os.Getenv("FOREBAY_E2E") == "" {
@@ -130,8 +130,8 @@ func needsE2E(t *testing.T) {
 	}
 }
 
-// budget is how long a test may take: its share, in percent, of FOREBAY_TORTURE, or of a quick
-// cut.
+// budget returns how long a test may take. That is a percentage of FOREBAY_TORTURE, or of a short
+// default.
 func budget(t *testing.T, percent int) time.Duration {
 	t.Helper()
 	total := 50 * time.Second
@@ -166,7 +166,7 @@ type trial struct {
 	judge func(dir string) error
 }
 
-// bench judges trials on a few goroutines, in directories in memory, and counts.
+// bench checks trials on a few goroutines, in in-memory directories, and counts the results.
 type bench struct {
 	t      *testing.T
 	root   string
@@ -176,14 +176,14 @@ type bench struct {
 	queued sync.WaitGroup // trials
 
 	mu     sync.Mutex
-	seen   map[uint64]bool // sums, with what was claimed
+	seen   map[uint64]bool // hashes of the tried states, each with its claim
 	tried  int
 	same   int
 	phases map[string]int
 	failed int
 }
 
-// maxFailures ends a run: what comes behind is likely the same again.
+// maxFailures ends a run, because further failures probably have the same cause.
 const maxFailures = 5
 
 func newBench(t *testing.T, workers int) *bench {
@@ -254,7 +254,7 @@ func (b *bench) over(deadline time.Time) bool {
 	return b.failed >= maxFailures || time.Now().After(deadline)
 }
 
-// finish waits for the queued trials, prints their count, and requires at least least.
+// finish waits for the queued trials and prints their count. It fails if the count is below least.
 func (b *bench) finish(what string, least int) {
 	close(b.trials)
 	b.wg.Wait()
@@ -323,7 +323,7 @@ func (b *bench) pass(trace *faultfs.Trace, deadline time.Time, w witness, rng *r
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// lines writes a recording, for people.
+// lines formats a recording as readable text.
 func lines(trace *faultfs.Trace) string {
 	var all strings.Builder
 	for i, e := range trace.Events {

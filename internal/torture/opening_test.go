@@ -43,7 +43,7 @@ func startGateway(t *testing.T, program, dir, stallTimeout string) *gatewayProce
 	}
 	go func() {
 		defer close(g.done)
-		_ = g.cmd.Wait() // the exit code tells
+		_ = g.cmd.Wait() // the exit code is checked instead
 		g.code = g.cmd.ProcessState.ExitCode()
 	}()
 	return g
@@ -86,7 +86,7 @@ func (g *gatewayProcess) await(what string, ok func() bool) {
 	}
 }
 
-// faultyDisk mounts a copy of a directory, on a disk that does what a test wants of it.
+// faultyDisk mounts a copy of a directory on a file system with fault injection.
 func faultyDisk(t *testing.T, from string) *faultfs.FS {
 	t.Helper()
 	backing := t.TempDir()
@@ -105,7 +105,7 @@ func faultyDisk(t *testing.T, from string) *faultfs.FS {
 	return disk
 }
 
-// TestASlowStart: a disk that is merely slow is waited for, however long all of it takes.
+// A start waits for a disk that is merely slow, however long that takes in total.
 func TestASlowStart(t *testing.T) {
 	needsE2E(t)
 	disk := faultyDisk(t, t.TempDir())
@@ -120,8 +120,8 @@ func TestASlowStart(t *testing.T) {
 	}
 }
 
-// TestStartsOnADiskThatHangs: whatever a start does on its disk, if that hangs it ends after
-// wal.stallTimeout and says why, and the next start goes on.
+// If any disk operation of a start hangs, the node ends after wal.stallTimeout and gives the
+// reason. The next start succeeds.
 func TestStartsOnADiskThatHangs(t *testing.T) {
 	needsE2E(t)
 	program, base := built(t), t.TempDir()
@@ -156,14 +156,14 @@ func TestStartsOnADiskThatHangs(t *testing.T) {
 			if hang.Hits() == 0 {
 				t.Errorf("nothing hung:\n%s", g.said)
 			}
-			hang.Remove() // until then the kernel keeps what is left of the process
+			hang.Remove() // the process cannot finish exiting while a call hangs
 			g.ends(1)
 			startGateway(t, program, disk.Dir(), "10s").leads()
 		})
 	}
 }
 
-// words is what a process says, to be read meanwhile.
+// words collects a process's output. It can be read while the process runs.
 type words struct {
 	mu  sync.Mutex
 	all bytes.Buffer

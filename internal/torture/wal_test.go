@@ -16,8 +16,8 @@ import (
 	"forebay/wal"
 )
 
-// TestCrashPointsOfTheLog cuts the power in each operation of a log that is
-// opened, written, cut, trimmed and emptied; and again while what that left torn is repaired.
+// TestCrashPointsOfTheLog cuts the power in each operation of a log that is opened, written, cut,
+// trimmed and emptied. It cuts the power again during the repair of the resulting torn tails.
 func TestCrashPointsOfTheLog(t *testing.T) {
 	needsE2E(t)
 	deadline := time.Now().Add(budget(t, 30))
@@ -41,7 +41,7 @@ func TestCrashPointsOfTheLog(t *testing.T) {
 	}
 	b.finish("log", 100)
 	for _, phase := range []string{"open", "append", "cut", "trim", "reset", "close", "repair"} {
-		if b.phases[phase] == 0 && b.tried > 1000 { // fewer may miss one by chance
+		if b.phases[phase] == 0 && b.tried > 1000 { // a shorter run may miss a phase
 			t.Errorf("no crash state of %s", phase)
 		}
 	}
@@ -70,7 +70,7 @@ func (w *walWitness) now() (string, uint64, func(string) error) {
 	return phase, maphash.Comparable(w.seed, fmt.Sprintf("%+v", c)), func(dir string) error { return judgeWAL(dir, &c, w.torn) }
 }
 
-// judgeWAL opens a log, twice, and holds it against a claim.
+// judgeWAL opens a log, twice, and checks it against a claim.
 func judgeWAL(dir string, c *walClaim, torn *tornStates) error {
 	cfg := walConfig(dir, c)
 	whole := torn.copyOf(dir)
@@ -95,7 +95,7 @@ func judgeWAL(dir string, c *walClaim, torn *tornStates) error {
 	return goesOn(cfg, max(last, c.Snap)+1, c.term(1<<60)+100)
 }
 
-// openAndRead opens a log, reads every entry, and holds it against a claim.
+// openAndRead opens a log, reads every entry, and checks the log against a claim.
 func openAndRead(cfg wal.Config, c *walClaim) (first, last uint64, tornBytes int64, err error) {
 	l, err := wal.Open(cfg)
 	if err != nil {

@@ -19,21 +19,21 @@ import (
 // walClaim is what must hold of the log until the next claim.
 type walClaim struct {
 	Phase string
-	// Least and Most bound the entry that the log ends with.
+	// Least and Most bound the log's last index.
 	Least, Most uint64
-	// First is what the log begins with at the latest.
+	// First is an upper bound for the log's first index.
 	First uint64
-	// Snap is the newest snapshot, Taken whether the log itself held all of it.
+	// Snap is the newest snapshot. Taken is true if the log itself held all its entries.
 	Snap, SnapTerm uint64
 	Taken          bool
-	// Terms says of which term each entry is.
+	// Terms gives the term of each entry.
 	Terms []termRun
 }
 
 // termRun says that entries from First on are of Term.
 type termRun struct{ First, Term uint64 }
 
-// term is that of an entry.
+// term returns the term of an entry.
 func (c *walClaim) term(index uint64) (term uint64) {
 	for _, r := range c.Terms {
 		if r.First <= index {
@@ -43,7 +43,7 @@ func (c *walClaim) term(index uint64) (term uint64) {
 	return term
 }
 
-// entry makes entry index with bytes that only it has, of any size up to nearly a segment.
+// entry makes the entry at index. Its bytes are unique, and may nearly fill a segment.
 func entry(index, term uint64) *raft.Log {
 	x := (index*31+term)*0x9e3779b97f4a7c15 + 1
 	size := 20 + x>>40%400
@@ -158,7 +158,7 @@ func (w *walWork) append() error {
 	return w.atRest()
 }
 
-// cut takes entries from the end, as for a conflict, and goes on with another term.
+// cut truncates the end of the log, as Raft does after a conflict. It continues with another term.
 func (w *walWork) cut() error {
 	low := max(w.Snap, w.First)
 	if w.last() <= low {
@@ -180,7 +180,7 @@ func (w *walWork) cut() error {
 	return w.append()
 }
 
-// trim takes a snapshot, and lets go what lies below a floor.
+// trim takes a snapshot, and deletes the entries below a floor.
 func (w *walWork) trim() error {
 	if w.last() <= w.Snap+2 || w.last() <= w.First+2 {
 		return w.append()
@@ -198,7 +198,7 @@ func (w *walWork) trim() error {
 	if err := w.log.DeleteRange(1, snap); err != nil {
 		return err
 	}
-	if w.rng.IntN(4) > 0 { // else the next change meets the removal half-way
+	if w.rng.IntN(4) > 0 { // otherwise the next change overlaps the removal
 		err = w.trimmed()
 	}
 	return errors.Join(err, w.atRest())
@@ -219,7 +219,8 @@ func (w *walWork) trimmed() error {
 	return errors.New("segments below the floor are still there after 10 s")
 }
 
-// reset installs a snapshot: beyond the log's end, or of another term in its midst.
+// reset installs a snapshot. The snapshot lies beyond the log's end, or within the log but with
+// another term.
 func (w *walWork) reset() error {
 	if w.last() <= w.Snap+1 {
 		return w.append()
