@@ -14,7 +14,7 @@ type listed map[string]string
 
 func (m *Manager) listed() listed { return m.config.Cluster.Peers }
 
-// over returns the roster with the addresses that are dialled.
+// over returns the roster with the file's addresses applied. The node dials these addresses.
 func (l listed) over(r roster) roster {
 	dialled := roster{}
 	for node, e := range r {

@@ -36,7 +36,8 @@ type election struct {
 	campaign    func()
 }
 
-// schedule has this node stand at its turn. Voters take turns by id. term is that of the leader.
+// schedule makes this node campaign when its turn comes. Voters take turns by id. term is that of
+// the leader.
 func (e election) schedule(term uint64) {
 	turn := 0
 	for _, node := range e.voters() {

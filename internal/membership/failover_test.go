@@ -23,7 +23,8 @@ func (leftLane) Members() (members []replicate.Member) {
 	return members
 }
 
-// n1 has led in term 5, and seems to be gone. One node's word is not enough (FAULTS 22).
+// n1 has led in term 5, and seems to be gone. One node's suspicion is not enough to start an
+// election (FAULTS 22).
 func TestWhenAFollowerStands(t *testing.T) {
 	for _, c := range []struct {
 		name, self string

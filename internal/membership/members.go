@@ -127,7 +127,7 @@ func (m *Manager) cluster(all Reports) (admin.Cluster, error) {
 		c.Members = append(c.Members, member)
 	}
 	if reason := m.selfReason(); reason != "" {
-		if leaderOf(0, all) == "" { // its own log is out of date since it left
+		if leaderOf(0, all) == "" { // this node's log has been stale since it left
 			c.Problems = nil
 			c.Members = slices.DeleteFunc(c.Members, func(member admin.Member) bool { return member.Node == c.Node })
 		}

@@ -29,7 +29,8 @@ func appliedRoster(l *replicate.Lane) (at rosterAt, err error) {
 type newerRosters struct {
 	// reported holds the applied rosters of the other nodes, from their last reports.
 	reported []rosterAt
-	// logged holds the rosters that were in the log but not applied, when searched was first seen.
+	// logged holds the rosters that were in the log but not yet applied, when search first saw
+	// this copy of lane 0.
 	logged   []rosterAt
 	searched *replicate.Lane
 }

@@ -19,7 +19,8 @@ type roster map[string]rosterEntry
 
 type rosterEntry struct {
 	Address string `json:"address"`
-	// Until names the node that replaces this one. This one leaves a lane once that one votes.
+	// Until names this node's replacement. This node leaves a lane once the replacement votes
+	// there.
 	Until string `json:"until,omitempty"`
 }
 

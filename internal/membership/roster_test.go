@@ -120,7 +120,8 @@ func TestPreferredLeaders(t *testing.T) {
 	}
 }
 
-// A mistyped member would be waited for, and would lead nothing.
+// Invalid ids and addresses are refused. The cluster would otherwise wait for a mistyped member,
+// which would never lead.
 func TestWhoMayJoin(t *testing.T) {
 	r := roster{"n1": {Address: "10.0.0.1:8421"}, "n3": {Address: "10.0.0.3:8421", Until: "n4"}}
 	for _, c := range []struct {
@@ -141,7 +142,7 @@ func TestWhoMayJoin(t *testing.T) {
 	}
 }
 
-// TestANodeThatLacksASinkSaysSo: HARD-CASES 16.
+// A node reports that it lacks a sink which another node has (HARD-CASES 16).
 func TestANodeThatLacksASinkSaysSo(t *testing.T) {
 	all := Reports{"n1": {Sinks: []string{"files"}}, "n2": {Sinks: []string{"files", "pages"}}}
 	if got := missingSink("n2", all); got != "" {
