@@ -20,7 +20,8 @@ import (
 	forebay "forebay/wal"
 )
 
-// ours are lanes of three nodes as internal/node builds them, without receivers and sinks.
+// ours is a cluster of three nodes. Its lanes are built as in internal/node, but without receivers
+// and sinks.
 type ours struct {
 	t     *testing.T
 	size  int

@@ -57,7 +57,7 @@ func trims(t *testing.T) (quiet, trimming []float64) {
 		files.quick.Store(true)
 		last = mustAppend(t, l, data, last, trimSegments*16)
 		files.quick.Store(false)
-		appendTimed(t, l, data, &last, trimAppends) // lets the aftermath of filling pass
+		appendTimed(t, l, data, &last, trimAppends) // lets the disk recover from the filling
 		quiet = append(quiet, appendTimed(t, l, data, &last, trimAppends)...)
 		keep := last - 64
 		l.SetFloor(keep)

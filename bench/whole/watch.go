@@ -24,8 +24,8 @@ const (
 	// sentFirst is how many bytes the broker has sent when the clock starts. It is more than
 	// joining a group takes, and less than the first answer with records.
 	sentFirst = 512 << 10
-	// standstill ends a run whose size does not tell. The files must not grow for this long,
-	// beyond the batch interval.
+	// standstill ends a run whose end cannot be seen from the files' size. The files must not grow
+	// for this long, beyond the batch interval.
 	standstill = 10 * time.Second
 	// pollInterval is how often files and processes are checked.
 	pollInterval = 20 * time.Millisecond
