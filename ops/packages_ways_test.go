@@ -48,7 +48,7 @@ func (g gateway) configured(t *testing.T, sample string) string {
 		"localhost:9092", g.broker, "user-behavior-topic", g.name, `"5s"`, `"500ms"`)
 }
 
-// as puts in front of a command what runs it as a user, outside the checkout.
+// as wraps a command, so that it runs as the given user and outside the checkout.
 func as(user string, words ...string) []string {
 	return append([]string{"setpriv", "--reuid", user, "--regid", user, "--init-groups", "--no-new-privs", "env", "-C", "/"}, words...)
 }
@@ -116,7 +116,7 @@ func (tr *trial) use(t *testing.T, prefix string) {
 	stop()
 }
 
-// gone wants that no path of a list is left, other than the system's own directories.
+// gone checks that no path of a list is left, other than the system's own directories.
 func gone(t *testing.T, list string) {
 	t.Helper()
 	contains(t, list, "/bin/forebay")
@@ -127,7 +127,7 @@ func gone(t *testing.T, list string) {
 	}
 }
 
-// dataStays wants the log and the delivered files after a removal.
+// dataStays checks that the log and the delivered files survive the package's removal.
 func dataStays(t *testing.T) {
 	t.Helper()
 	if len(filesIn(t, "/var/lib/forebay/lanes")) == 0 || len(filesIn(t, deliveredFiles)) == 0 {

@@ -114,7 +114,7 @@ func read(patterns ...string) (files []file, err error) {
 		}
 		for _, name := range names {
 			if base := filepath.Base(name); base[0] == '.' || strings.HasSuffix(base, "~") {
-				continue // an editor's
+				continue // an editor's swap or backup file
 			}
 			data, err := os.ReadFile(name)
 			if err != nil {
