@@ -247,8 +247,7 @@ func TestADestinationIsMoved(t *testing.T) {
 	p.wantValues("big/files", numbers(0, 40))
 }
 
-// A renamed sink continues at its cursor. Records that were left out of its current batch stay
-// out.
+// A renamed sink continues at its cursor.
 func TestASinkIsRenamed(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")

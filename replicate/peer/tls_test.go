@@ -120,8 +120,6 @@ func TestCertificatesThatAreNoGood(t *testing.T) {
 		files func(*testing.T) *TLSFiles
 		code  Code
 		words string
-		// back is the error that n2 finds itself. "" means that n1 finds the same.
-		back string
 	}{
 		{name: "a name of another node", code: CodeName, words: `the certificate of n2 names n3: it needs the DNS name "n2" or the URI "forebay://g/n2"`, files: func(t *testing.T) *TLSFiles {
 			return ca.issue(t, t.TempDir(), named("n3"))

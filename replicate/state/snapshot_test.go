@@ -190,9 +190,8 @@ func TestLengthsAllocateLittle(t *testing.T) {
 	for tag := tagForm; kindByTag(tag) != nil; tag++ {
 		for skip := range 40 {
 			e := append([]byte{tag, entryVersion}, make([]byte, skip)...)
-			if _, err := Decode(append(e, huge...)); err == nil && tag != tagForm && tag != tagBegin {
-				continue // the field is a plain number, which may be this large
-			}
+			// Decode may succeed, because the field may be a plain number.
+			_, _ = Decode(append(e, huge...))
 		}
 	}
 	runtime.ReadMemStats(&after)
