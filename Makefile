@@ -76,12 +76,15 @@ test:
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
 	@command -v systemd-analyze >/dev/null || echo "skipped: the checks of ops/forebay.service (they need systemd-analyze)"
 
+# Under the race detector, internal/node runs by itself. Beside another package, its clusters can
+# get too little CPU to keep a leader.
 check: tools cross
 	@unformatted=$$($(GOFUMPT) -l $$(git ls-files '*.go')); \
 	  if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
 	$(LINT) run ./...
 	$(GO) vet ./...
-	@if [ "$$($(GO) env CGO_ENABLED)" = 1 ]; then echo "$(GO) test -race ./..."; $(GO) test -race ./...; \
+	@if [ "$$($(GO) env CGO_ENABLED)" = 1 ]; then echo "$(GO) test -race ./..."; \
+	  $(GO) test -race ./internal/node && $(GO) test -race $$($(GO) list ./... | grep -vx forebay/internal/node); \
 	  else echo "WITHOUT the race detector, which needs a C compiler:"; $(GO) test ./...; fi
 
 PLATFORMS ?= darwin/arm64 darwin/amd64 linux/arm64 linux/amd64
