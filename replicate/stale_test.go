@@ -98,10 +98,26 @@ func (g *behindGroup) delayedSnapshot() (index uint64, deliver func()) {
 	}
 }
 
+// finishHousekeeping returns when a node has no snapshot to take and no entries to delete.
+func (g *behindGroup) finishHousekeeping(n *lane) {
+	g.t.Helper()
+	time.Sleep(housekeepingInterval) // virtual
+	synctest.Wait()
+	// Raft refuses a snapshot while a change of members is not applied. The node would try again
+	// only after snapshotRetry.
+	if n.snapshotDue() {
+		if err := n.snapshot(); err != nil {
+			g.t.Fatal(err)
+		}
+	}
+	time.Sleep(housekeepingInterval)
+	synctest.Wait()
+}
+
 // unharmedBy checks that an event changes nothing on a follower, and that it keeps following.
 func (g *behindGroup) unharmedBy(n *lane, event func()) {
 	g.t.Helper()
-	time.Sleep(time.Second) // virtual: housekeeping comes to rest
+	g.finishHousekeeping(n)
 	before, members := n.Status(), n.Members()
 	event()
 	if diff := cmp.Diff(before, n.Status()); diff != "" {
