@@ -31,6 +31,7 @@ func (p *program) runCommand() *cobra.Command {
 			}
 			err = node.Run(c.Context(), node.Options{
 				Config: file, Logger: log.Logger, LogLevel: log.Level, Collectors: log.Collectors(), Stdout: p.out,
+				OwnsProcess: p.ownsProcess,
 			})
 			if err != nil {
 				return &exitError{code: exitCode(err)} // the log already has the error

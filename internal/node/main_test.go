@@ -31,13 +31,6 @@ func parallelTests() int {
 
 // TestMain sets the process up for many nodes at once, and finds goroutines that outlive them.
 func TestMain(m *testing.M) {
-	// A node limits the heap of its whole process, unless GOMEMLIMIT is set. With the limit of one
-	// node for all of them, the garbage collector would run without a pause.
-	if os.Getenv("GOMEMLIMIT") == "" {
-		if err := os.Setenv("GOMEMLIMIT", "off"); err != nil {
-			panic(err)
-		}
-	}
 	// The command line is parsed later, so it still wins.
 	if err := flag.Set("test.parallel", strconv.Itoa(parallelTests())); err != nil {
 		panic(err)

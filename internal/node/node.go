@@ -66,6 +66,9 @@ type Options struct {
 	Stdout io.Writer
 	// Collectors are exported beside the node's own metrics.
 	Collectors []prometheus.Collector
+	// OwnsProcess lets the node limit the heap of the whole process. It is false where several
+	// nodes share a process, because they would not fit under the limit of one.
+	OwnsProcess bool
 }
 
 // Node is a running node, as the HTTP API sees it. Its methods are safe for concurrent use.
@@ -152,7 +155,13 @@ const (
 
 // Run runs a node. When ctx ends, it stops gracefully and returns nil. If the node fails, Run logs
 // and returns the reason. The caller must then end the process, because hung parts may remain.
-func Run(ctx context.Context, o Options) error { return newNode(o, thisMachine()).run(ctx) }
+func Run(ctx context.Context, o Options) error {
+	if o.OwnsProcess && os.Getenv("GOMEMLIMIT") == "" {
+		// The last sixth is for the program's machine code, which Go does not count.
+		debug.SetMemoryLimit(int64(o.Config.Node.Memory) * 5 / 6)
+	}
+	return newNode(o, thisMachine()).run(ctx)
+}
 
 func newNode(o Options, m machine) *Node {
 	n := &Node{
@@ -227,10 +236,6 @@ func (n *Node) build(ctx context.Context) error {
 		return err
 	}
 	n.currentSetup().destinations.Locate(ctx)
-	if os.Getenv("GOMEMLIMIT") == "" {
-		// The last sixth is for the program's machine code, which Go does not count.
-		debug.SetMemoryLimit(int64(n.config.Node.Memory) * 5 / 6)
-	}
 	n.setStage("waiting for the address of node.http and the data directory")
 	// HTTP starts first and stops last, so that it can always tell what the node is doing.
 	stopServing, err := n.serve(ctx)
