@@ -3,6 +3,7 @@ package record
 import (
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // Release 0.2 marks no quotes. Its reasons stay in logs, and its nodes report errors during an
@@ -66,12 +67,16 @@ var (
 	)
 )
 
-func anchored(patterns ...string) []*regexp.Regexp {
-	compiled := make([]*regexp.Regexp, len(patterns))
-	for i, p := range patterns {
-		compiled[i] = regexp.MustCompile(`^(?:` + p + `)$`)
-	}
-	return compiled
+// anchored compiles patterns that must match a whole text. It does so at first use, because most
+// commands never need them.
+func anchored(patterns ...string) func() []*regexp.Regexp {
+	return sync.OnceValue(func() []*regexp.Regexp {
+		compiled := make([]*regexp.Regexp, len(patterns))
+		for i, p := range patterns {
+			compiled[i] = regexp.MustCompile(`^(?:` + p + `)$`)
+		}
+		return compiled
+	})
 }
 
 // markOldReason marks the quotes in a reason of 0.2, and reports whether it knows the wording.
@@ -81,7 +86,7 @@ func markOldReason(reason string) (marked string, known bool) {
 	if at := strings.LastIndex(reason, " (at "); at >= 0 && oldPosition.MatchString(reason[at:]) {
 		reason, position = reason[:at], reason[at:]
 	}
-	for _, pattern := range oldReasons {
+	for _, pattern := range oldReasons() {
 		groups := pattern.FindStringSubmatchIndex(reason)
 		if groups == nil {
 			continue
