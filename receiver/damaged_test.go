@@ -80,9 +80,8 @@ func TestAWrongChecksumHoldsItsPartitionAlone(t *testing.T) {
 	damaged := plainBatch(10, 10)
 	damaged[len(damaged)-2] ^= 1 // in the last value
 	b.answerFetches(func(_ *kmsg.FetchRequest, part *fetched) { part.RecordBatches = damaged })
-	l, cfg := newMemLog(t), b.config("a")
-	cfg.MaxRate = 200 // partition 1 never ends, and would keep a core busy
-	r := start(t, cfg, l)
+	l := newMemLog(t)
+	r := start(t, b.config("a"), l)
 	r.awaitStatus("the batch to be found", func(s Status) bool { return s.partition("a", 0).State == StateBlocked })
 	awaitMore(l)
 	s := r.Status()

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -25,6 +26,8 @@ func (b *broker) answerFetches(first func(*kmsg.FetchRequest, *fetched)) {
 	b.produce(numbered("a", 2, 0, 40)...)
 	b.k.ControlKey(int16(kmsg.Fetch), func(kreq kmsg.Request) (kmsg.Response, error, bool) {
 		b.k.KeepControl()
+		// This is the broker's latency. Without it, partition 1 would keep a core busy.
+		time.Sleep(2 * time.Millisecond)
 		req := kreq.(*kmsg.FetchRequest)
 		resp := req.ResponseKind().(*kmsg.FetchResponse)
 		for _, topic := range req.Topics {

@@ -17,6 +17,8 @@ func TestAskingGoesOnThroughStartAndStop(t *testing.T) {
 	p := newPlace(t, b, "clicks")
 	p.sinks += p.fileSink("other", "")
 	const rounds = 4
+	// On a node that has ended, a change waits some seconds for a leader. The rounds overlap there.
+	var asking sync.WaitGroup
 	for round := range rounds {
 		r := p.start()
 		asks := []func(context.Context){
@@ -31,7 +33,6 @@ func TestAskingGoesOnThroughStartAndStop(t *testing.T) {
 			func(ctx context.Context) { _, _ = r.SkipGap(ctx, "clicks", 0, false) },
 		}
 		answered := make([]atomic.Int64, len(asks))
-		var asking sync.WaitGroup
 		for i, ask := range asks {
 			asking.Go(func() {
 				for over := false; !over; {
@@ -56,8 +57,8 @@ func TestAskingGoesOnThroughStartAndStop(t *testing.T) {
 			r.awaitDelivered("files", int64(20*round))
 		}
 		r.stop()
-		asking.Wait()
 	}
+	asking.Wait()
 	p.wantValues("files", numbers(20, 20*(rounds-1)))
 	r := p.up()
 	if err := r.PauseSink(t.Context(), "other", false); err != nil {

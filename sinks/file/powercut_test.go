@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -157,6 +158,9 @@ func (w *world) check() {
 // The sink is stopped at each step by an error, by kill -9, and by each kind of power cut. In the
 // end every batch is in exactly one file, even if the log lost its done entry.
 func TestEveryStep(t *testing.T) {
+	// The sink runs each step in a goroutine and waits for it. A second core would only be woken
+	// for nothing, at every step.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	t.Run("flat", func(t *testing.T) { everyStep(t, false, nil) })
 	t.Run("nested", func(t *testing.T) { everyStep(t, true, nil) })
 	always, first := func(uint64) bool { return true }, func(term uint64) bool { return term == 1 }
