@@ -65,12 +65,15 @@ try-packages: $(NFPM)
 # opened, which costs a tenth of the run.
 # The test programs stay in .tools/tests, so Go links only those whose code has changed. Each is
 # named after its folder, so two folders with tests cannot have the same name.
+# The program itself is built once, for all tests that start it.
 # The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. `make check` uses the disk.
-SLOWEST   = ./internal/node ./cmd/forebay ./receiver
+SLOWEST   = ./internal/node ./cmd/forebay ./receiver ./sinks/file ./replicate/peer ./replicate ./sinks/mapping ./wal
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
 test:
-	GOGC=$${GOGC:-400} $(IN_MEMORY) $(GO) test -count 1 -p 4 -ldflags='-s -w' -o '$(TOOLS)/tests/' $(SLOWEST) ./...
+	$(GO) build -ldflags='-s -w' -o '$(TOOLS)/tests/bin/' ./cmd/forebay
+	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) \
+	  $(GO) test -count 1 -p 5 -ldflags='-s -w' -o '$(TOOLS)/tests/' $(SLOWEST) ./...
 	@echo "skipped: the program on a real Kafka (make e2e: Java 17, Maven), the sinks on real servers (make sinks) and the figures (make bench)"
 	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), and the packages (make try-packages)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
@@ -78,14 +81,15 @@ test:
 
 # Under the race detector, internal/node runs by itself. Beside another package, its clusters can
 # get too little CPU to keep a leader.
+RACE = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race)
 check: tools cross
 	@unformatted=$$($(GOFUMPT) -l $$(git ls-files '*.go')); \
 	  if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
 	$(LINT) run ./...
 	$(GO) vet ./...
-	@if [ "$$($(GO) env CGO_ENABLED)" = 1 ]; then echo "$(GO) test -race ./..."; \
-	  $(GO) test -race ./internal/node && $(GO) test -race $$($(GO) list ./... | grep -vx forebay/internal/node); \
-	  else echo "WITHOUT the race detector, which needs a C compiler:"; $(GO) test ./...; fi
+	@[ -n "$(RACE)" ] || echo "WITHOUT the race detector, which needs a C compiler:"
+	$(GO) test $(RACE) ./internal/node; node=$$?; \
+	  $(GO) test $(RACE) $$($(GO) list ./... | grep -vx forebay/internal/node) && exit $$node
 
 PLATFORMS ?= darwin/arm64 darwin/amd64 linux/arm64 linux/amd64
 cross:

@@ -17,7 +17,7 @@ func TestDemoCrash(t *testing.T) {
 		t.Skip("-short: the demo with its crashes takes about 15 s")
 	}
 	t.Parallel()
-	program, err := exec.LookPath("forebay") // this binary, which TestMain has put on the PATH
+	program, err := exec.LookPath("forebay") // TestMain has put it on the PATH
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,11 +24,23 @@ import (
 
 var update = flag.Bool("update", false, "write the golden texts of the scripts anew")
 
-// TestMain lets the scripts run this binary as the program.
+// TestMain puts the program on the PATH. `make test` has built one in FOREBAY_TEST_BIN, which
+// starts faster than a test binary. Otherwise this binary acts as the program, so that -race and
+// -cover apply to it.
 func TestMain(m *testing.M) {
 	// Most tests wait for timers. The command line is parsed later, so it still wins.
 	if err := flag.Set("test.parallel", strconv.Itoa(max(6, runtime.GOMAXPROCS(0)))); err != nil {
 		panic(err)
+	}
+	if dir := os.Getenv("FOREBAY_TEST_BIN"); dir != "" {
+		// Without this check, the tests could run an installed program.
+		if _, err := exec.LookPath(filepath.Join(dir, "forebay")); err != nil {
+			panic(err)
+		}
+		if err := os.Setenv("PATH", dir+string(filepath.ListSeparator)+os.Getenv("PATH")); err != nil {
+			panic(err)
+		}
+		os.Exit(m.Run())
 	}
 	testscript.Main(m, map[string]func(){"forebay": main})
 }

@@ -36,8 +36,12 @@ func TestMain(m *testing.M) {
 // build makes the program as a user would, or with the race detector. It leaves out the data for
 // debuggers, because the program then links faster.
 func build() error {
+	race := os.Getenv("FOREBAY_E2E_RACE") != ""
+	if dir := os.Getenv("FOREBAY_TEST_BIN"); dir != "" && !race {
+		return os.CopyFS(shared.dir, os.DirFS(dir)) // `make test` has built it
+	}
 	args := []string{"build", "-ldflags=-w", "-o", shared.dir}
-	if os.Getenv("FOREBAY_E2E_RACE") != "" {
+	if race {
 		args = append(args, "-race")
 	}
 	cmd := exec.Command("go", append(args, "forebay/cmd/forebay")...)
