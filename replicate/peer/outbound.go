@@ -114,6 +114,11 @@ func (t *Transport) call(
 
 // isStale reports whether the other side has closed the stream, as happens when its process exits.
 func isStale(err error) bool {
+	// The errors of Raft's codec have Cause in place of Unwrap.
+	var coded interface{ Cause() error }
+	if errors.As(err, &coded) {
+		err = coded.Cause()
+	}
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
 		errors.Is(err, net.ErrClosed)
 }
