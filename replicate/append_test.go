@@ -278,8 +278,8 @@ func TestLargeBlocksDoNotGoAtOnce(t *testing.T) {
 	if err := errors.Join(<-appended, <-outcomes, <-outcomes); err != nil {
 		t.Fatal(err)
 	}
-	if store.biggest > 4 {
-		t.Errorf("%d parts of 1 MiB were stored at once", store.biggest)
+	if int64(store.mostBytes) > cfg.InFlightBytes {
+		t.Errorf("%d bytes were stored at once", store.mostBytes)
 	}
 	if got := store.Bytes() - before; got < 10<<20 {
 		t.Errorf("%d bytes were stored", got)

@@ -30,6 +30,7 @@ type memStore struct {
 	stall        chan struct{} // receives once per held StoreLogs
 	// stored counts calls of StoreLogs; biggest is the most entries of one.
 	stored, biggest int
+	mostBytes       int   // of one call of StoreLogs
 	leaving         int64 // bytes that are deleted, but still on disk
 }
 
@@ -100,6 +101,11 @@ func (s *memStore) StoreLogs(logs []*raft.Log) error {
 	defer s.mu.Unlock()
 	s.stored++
 	s.biggest = max(s.biggest, len(logs))
+	size := 0
+	for _, entry := range logs {
+		size += len(entry.Data)
+	}
+	s.mostBytes = max(s.mostBytes, size)
 	if s.fail != nil {
 		err := s.fail
 		s.fail = nil
