@@ -38,8 +38,8 @@ func TestMain(m *testing.M) {
 func build() error {
 	race := os.Getenv("FOREBAY_E2E_RACE") != ""
 	if dir := os.Getenv("FOREBAY_TEST_BIN"); dir != "" && !race {
-		// `make test` has built it. Another process makes the copy, because a child of another test
-		// could inherit the open file. Starting it would then fail with "text file busy".
+		// `make test` has built it. Another process makes the copy, because a child of another
+		// test could inherit the open file. The start would then fail with "text file busy".
 		return exec.Command("cp", filepath.Join(dir, "forebay"), shared.dir).Run()
 	}
 	args := []string{"build", "-ldflags=-w", "-o", shared.dir}

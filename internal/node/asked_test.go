@@ -17,7 +17,7 @@ func TestAskingGoesOnThroughStartAndStop(t *testing.T) {
 	p := newPlace(t, b, "clicks")
 	p.sinks += p.fileSink("other", "")
 	const rounds = 4
-	// On a node that has ended, a change waits some seconds for a leader. The rounds overlap there.
+	// On an ended node, a change waits some seconds for a leader. The next round does not wait.
 	var asking sync.WaitGroup
 	for round := range rounds {
 		r := p.start()
