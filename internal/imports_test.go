@@ -21,7 +21,9 @@ var allowed = map[string][]string{
 	"internal/logfile":        {},
 	"internal/repair":         {"internal/logfile"},
 	"internal/repair/stopped": {"internal/lanefile", "replicate"},
-	"internal/repair/mend":    {"internal/lanefile", "internal/logfile", "internal/repair", "replicate"},
+	"internal/repair/mend": {
+		"internal/datadir", "internal/lanefile", "internal/logfile", "internal/repair", "replicate",
+	},
 	"internal/repair/offline": {
 		"internal/config", "internal/datadir", "internal/hint", "internal/lanefile", "internal/logfile",
 		"internal/record", "internal/repair", "internal/repair/mend", "internal/repair/stopped", "replicate",

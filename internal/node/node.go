@@ -42,6 +42,7 @@ import (
 	"forebay/internal/page"
 	"forebay/internal/record"
 	"forebay/internal/reload"
+	"forebay/internal/repair/mend"
 	"forebay/internal/support"
 	"forebay/internal/system"
 	"forebay/internal/systemd"
@@ -269,7 +270,7 @@ func (n *Node) build(ctx context.Context) error {
 	for {
 		n.warnQuarantine(dir.Path())
 		err = n.runLanes(ctx, dir)
-		var lost *rebuild
+		var lost *mend.RebuildError
 		if isAbandoned(err) || !errors.As(err, &lost) || ctx.Err() != nil {
 			break
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"forebay/internal/datadir"
+	"forebay/internal/repair/mend"
 	"forebay/replicate/peer"
 )
 
@@ -23,9 +24,13 @@ func TestWhatANodeHolds(t *testing.T) {
 		"one that joined, and has got nothing yet": {lanes: 2, lose: func(d *datadir.Dir) error {
 			return errors.Join(os.Truncate(d.LanePath(0)+"/log/1", 0), os.Truncate(d.LanePath(1)+"/log/1", 0))
 		}},
-		"all lanes":                         {lanes: 3, lose: func(*datadir.Dir) error { return nil }, holds: true},
-		"the first lane was put aside":      {lanes: 3, lose: func(d *datadir.Dir) error { return quarantineLane(d, &rebuild{0, errDamaged}) }, holds: true},
-		"its only lane was put aside":       {lanes: 1, lose: func(d *datadir.Dir) error { return quarantineLane(d, &rebuild{0, errDamaged}) }, holds: true},
+		"all lanes": {lanes: 3, lose: func(*datadir.Dir) error { return nil }, holds: true},
+		"the first lane was put aside": {lanes: 3, lose: func(d *datadir.Dir) error {
+			return mend.QuarantineLane(d, &mend.RebuildError{Lane: 0, Cause: errDamaged})
+		}, holds: true},
+		"its only lane was put aside": {lanes: 1, lose: func(d *datadir.Dir) error {
+			return mend.QuarantineLane(d, &mend.RebuildError{Lane: 0, Cause: errDamaged})
+		}, holds: true},
 		"the directory of its lane is gone": {lanes: 1, lose: func(d *datadir.Dir) error { return os.RemoveAll(d.LanePath(0)) }, holds: true},
 		"nothing is left in it":             {lanes: 1, lose: func(d *datadir.Dir) error { return os.RemoveAll(d.LanePath(0) + "/log") }, holds: true},
 	} {
@@ -67,7 +72,7 @@ func TestLanesThatWerePutAsideStay(t *testing.T) {
 	for i := range before {
 		errs = append(errs, os.MkdirAll(filepath.Join(d.Path(), "quarantine", fmt.Sprintf("0-2026010%dT000000.000Z", i+1)), 0o750))
 	}
-	if err := errors.Join(append(errs, quarantineLane(d, &rebuild{0, errDamaged}))...); err != nil {
+	if err := errors.Join(append(errs, mend.QuarantineLane(d, &mend.RebuildError{Lane: 0, Cause: errDamaged}))...); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(filepath.Join(d.Path(), "quarantine")); err != nil || len(left) != before+1 {

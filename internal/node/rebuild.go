@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"forebay/internal/advice"
+	"forebay/internal/repair/mend"
 )
 
 // leaveCluster handles a lane that cannot be mended. It waits until this node is out of all lanes,
-// and then returns a *rebuild. It returns cause if no other node could supply the lane, and nil if
-// ctx ends first.
+// and then returns a *mend.RebuildError. It returns cause if no other node could supply the lane,
+// and nil if ctx ends first.
 func (local *localLane) leaveCluster(ctx context.Context, cause error) error {
 	if len(local.hub().Peers()) == 0 {
 		return cause
@@ -19,5 +20,5 @@ func (local *localLane) leaveCluster(ctx context.Context, cause error) error {
 	if local.members.Leave(ctx) != nil {
 		return nil
 	}
-	return &rebuild{local.number, cause}
+	return &mend.RebuildError{Lane: local.number, Cause: cause}
 }

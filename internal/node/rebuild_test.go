@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"forebay/internal/repair/mend"
 )
 
 // Two nodes each have a different lane that cannot be mended. If both left at once, no lane would
@@ -58,8 +60,8 @@ func TestTwoLanesAreForgottenTogether(t *testing.T) {
 		}
 	}
 	n := newNode(Options{Config: newPlace(t, nil, "clicks").config(), Logger: discard()}, thisMachine())
-	n.fail(&rebuild{1, errDamaged})
-	if err := n.quarantineLanes(d, &rebuild{0, errDamaged}); err != nil {
+	n.fail(&mend.RebuildError{Lane: 1, Cause: errDamaged})
+	if err := n.quarantineLanes(d, &mend.RebuildError{Lane: 0, Cause: errDamaged}); err != nil {
 		t.Fatal(err)
 	}
 	for k := range uint32(2) {
@@ -77,7 +79,7 @@ func TestTwoLanesAreForgottenTogether(t *testing.T) {
 	forgotten := time.Now()
 	await(t, "another name for a quarantine", func() bool { return time.Since(forgotten) > time.Millisecond })
 	n.fail(errDamaged)
-	if err := n.quarantineLanes(d, &rebuild{0, nil}); !errors.Is(err, errDamaged) {
+	if err := n.quarantineLanes(d, &mend.RebuildError{Lane: 0, Cause: nil}); !errors.Is(err, errDamaged) {
 		t.Errorf("a node whose disk fails goes on: %v", err)
 	}
 }

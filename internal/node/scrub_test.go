@@ -160,7 +160,7 @@ func TestAFileThatWasNotLookedAtIsNotBad(t *testing.T) {
 	if err := os.Symlink(path, path); err != nil {
 		t.Fatal(err)
 	}
-	var anew *rebuild
+	var anew *mend.RebuildError
 	if err := local.mend(t.Context(), &wal.CorruptError{}); !errors.Is(err, syscall.ELOOP) || errors.As(err, &anew) {
 		t.Errorf("a snapshot: %v", err)
 	}

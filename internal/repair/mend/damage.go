@@ -3,6 +3,7 @@ package mend
 import (
 	"errors"
 
+	"forebay/internal/datadir"
 	"forebay/internal/lanefile"
 	"forebay/internal/logfile"
 	"forebay/replicate"
@@ -17,6 +18,7 @@ func Classify(err error) (log, beyond bool) {
 	var snapshot *lanefile.SnapshotError
 	log = errors.As(err, &corrupt) || errors.As(err, &different) || errors.Is(err, logfile.ErrUnfinished)
 	beyond = errors.As(err, &stable) || errors.As(err, &snapshot) && !snapshot.Newer ||
-		errors.Is(err, lanefile.ErrLogLost) || errors.Is(err, replicate.ErrDiverged)
+		errors.Is(err, lanefile.ErrLogLost) || errors.Is(err, replicate.ErrDiverged) ||
+		errors.Is(err, datadir.ErrLaneGone)
 	return log, beyond
 }

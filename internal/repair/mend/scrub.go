@@ -51,9 +51,7 @@ func Scrub(ctx context.Context, cfg ScrubConfig) error {
 	if cfg.BytesPerSecond <= 0 {
 		return nil
 	}
-	if cfg.Every <= 0 {
-		cfg.Every = time.Hour
-	}
+	cfg.Every = cmp.Or(max(cfg.Every, 0), time.Hour)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	s := &scrubber{cfg: cfg, limit: newLimit(cfg.BytesPerSecond)}
 	var err error
