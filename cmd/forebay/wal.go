@@ -3,11 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"forebay/internal/datadir"
 	"forebay/internal/hint"
 	"forebay/internal/logfile"
 	"forebay/internal/node"
@@ -53,7 +53,7 @@ func (w *place) target() (offline.Target, error) {
 		dir = file.Node.DataDir
 		t.ExpectedOwner = &offline.ExpectedOwner{Node: file.Node.ID, Gateway: file.Node.Gateway, Member: file.Cluster != nil}
 	}
-	t.Dir = filepath.Join(dir, "lanes", fmt.Sprint(w.lane))
+	t.Dir = datadir.LanePath(dir, w.lane)
 	return t, nil
 }
 

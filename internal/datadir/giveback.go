@@ -51,7 +51,7 @@ func GiveBack(dir string) error {
 // the reserves, so their owner decides. Without them, the owner of the lanes or of the directory
 // itself decides.
 func nodeUser(root *os.Root) *syscall.Stat_t {
-	for _, name := range []string{SpareInodesName, ReserveName, "lanes", "."} {
+	for _, name := range []string{SpareInodesName, ReserveName, lanesName, "."} {
 		info, err := root.Lstat(name)
 		reserve := name == SpareInodesName || name == ReserveName
 		switch {
@@ -69,7 +69,7 @@ func nodeUser(root *os.Root) *syscall.Stat_t {
 
 // isOwnName tells whether a command may have made a name at the top of a data directory.
 func isOwnName(name string) bool {
-	return slices.ContainsFunc([]string{"lanes", "lock", identityName + "*", identityCopy + "*", "recover-*"}, func(pattern string) bool {
+	return slices.ContainsFunc([]string{lanesName, "lock", identityName + "*", identityCopy + "*", "recover-*"}, func(pattern string) bool {
 		matches, _ := filepath.Match(pattern, name) // the patterns are well formed
 		return matches
 	})

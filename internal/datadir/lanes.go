@@ -13,8 +13,17 @@ import (
 	"forebay/internal/lanefile"
 )
 
+// lanesName is the folder of a data directory that has one folder for each lane.
+const lanesName = "lanes"
+
+// LanesPath is the folder that holds the lanes of the data directory dir.
+func LanesPath(dir string) string { return filepath.Join(dir, lanesName) }
+
+// LanePath is where the data directory dir has the log, snapshots and vote of lane k.
+func LanePath(dir string, k uint32) string { return filepath.Join(LanesPath(dir), fmt.Sprint(k)) }
+
 // LanePath is where a lane's log, snapshots and vote are.
-func (d *Dir) LanePath(k uint32) string { return filepath.Join(d.path, "lanes", fmt.Sprint(k)) }
+func (d *Dir) LanePath(k uint32) string { return LanePath(d.path, k) }
 
 // MakeLane makes or finds the directory of a lane.
 func (d *Dir) MakeLane(k uint32) (string, error) {
@@ -47,7 +56,7 @@ func (d *Dir) RecordLane(k uint32) error {
 		return nil
 	}
 	// The lane's directory must be durable before node.json lists it.
-	for _, dir := range []string{filepath.Join(d.path, "lanes"), d.path} {
+	for _, dir := range []string{LanesPath(d.path), d.path} {
 		if err := dirs.Sync(dir); err != nil {
 			return fmt.Errorf("recording the new lane: %w", err)
 		}
@@ -94,7 +103,7 @@ func (d *Dir) EmptyLanes() (empty []bool, err error) {
 
 // lanesIn lists the lanes whose directories are not empty, in order.
 func lanesIn(dir string) ([]uint32, error) {
-	entries, err := os.ReadDir(filepath.Join(dir, "lanes"))
+	entries, err := os.ReadDir(LanesPath(dir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("looking for a log in the data directory: %w", err)
 	}
@@ -104,7 +113,7 @@ func lanesIn(dir string) ([]uint32, error) {
 		if err != nil {
 			continue
 		}
-		held, err := os.ReadDir(filepath.Join(dir, "lanes", e.Name()))
+		held, err := os.ReadDir(filepath.Join(LanesPath(dir), e.Name()))
 		if err != nil {
 			return nil, fmt.Errorf("looking into the lane's directory: %w", err)
 		}

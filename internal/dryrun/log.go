@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 
+	"forebay/internal/datadir"
 	"forebay/internal/record"
 	"forebay/internal/repair/offline"
 )
@@ -48,7 +49,7 @@ type logged struct {
 // Newest tries the newest records of all lanes, oldest first. It is an error if there are none.
 func (r *Run) Newest(ctx context.Context, log Log) error {
 	search := logSearch{Log: log, wants: log.selector()}
-	dir := filepath.Join(log.DataDir, "lanes")
+	dir := datadir.LanesPath(log.DataDir)
 	lanes, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("reading the log: %w", err)

@@ -79,7 +79,7 @@ func checkDataDir(c *config.Config) (unused bool, refused error) {
 // cannot read.
 func statesIn(dataDir string) []*state.State {
 	var all []*state.State
-	dirs, _ := filepath.Glob(filepath.Join(dataDir, "lanes", "*"))
+	dirs, _ := filepath.Glob(filepath.Join(datadir.LanesPath(dataDir), "*"))
 	for _, dir := range dirs {
 		if st, err := stateIn(dir); err == nil {
 			if _, formed := st.Identity(); formed {

@@ -23,7 +23,7 @@ var errUnreadLane = errors.New("the lane's log cannot be read to its end")
 func (r *Repair) restoreIdentity(ctx context.Context) error {
 	dir, expected := r.dataDir(), *cmp.Or(r.ExpectedOwner, &ExpectedOwner{})
 	done, err := restore(ctx, dir, expected, func(k uint32) (stopped.Ownership, error) {
-		b, err := ownershipOf(filepath.Join(dir, "lanes", fmt.Sprint(k)))
+		b, err := ownershipOf(datadir.LanePath(dir, k))
 		if err != nil {
 			err = fmt.Errorf("%w: %w", errUnreadLane, inLane(err, k))
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -91,7 +90,7 @@ func identityBy(dir string, expected ExpectedOwner, lanes map[uint32]stopped.Own
 		id.Gateway = cmp.Or(id.Gateway, found.Gateway)
 		id.Cluster = max(id.Cluster, found.Lanes)
 		says := datadir.Identity{Node: cmp.Or(found.Node, id.Node), Gateway: cmp.Or(found.Gateway, id.Gateway)}
-		if err := says.Belongs(filepath.Join(dir, "lanes", fmt.Sprint(k)), id.Node, id.Gateway); err != nil {
+		if err := says.Belongs(datadir.LanePath(dir, k), id.Node, id.Gateway); err != nil {
 			return id, nil, err
 		}
 	}

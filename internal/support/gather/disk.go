@@ -41,10 +41,10 @@ func addDataDir(r *support.Report, dir string) {
 	r.Listing(dir)
 	owner, err := datadir.OwnerOf(dir)
 	r.JSON("owner.json", owner, err)
-	lanes, _ := os.ReadDir(filepath.Join(dir, "lanes")) // the listing tells why there are none
+	lanes, _ := os.ReadDir(datadir.LanesPath(dir)) // the listing tells why there are none
 	for _, entry := range lanes {
 		name := "wal-" + entry.Name() + ".json"
-		lane, err := offline.OpenLane(filepath.Join(dir, "lanes", entry.Name()))
+		lane, err := offline.OpenLane(filepath.Join(datadir.LanesPath(dir), entry.Name()))
 		if err != nil {
 			r.Lacks(name, err)
 			continue
