@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file matches topics against the pattern, and asks Kafka which topics exist.
-// internal/config/receiver_topics.go validates the pattern.
+// This file asks Kafka which topics exist, and applies the topic pattern to them.
+// internal/config/receiver_topics.go compiles the pattern, and defines what it matches.
 
 // readsTopic reports whether the configuration selects a topic.
 func (c *Config) readsTopic(name string) bool {

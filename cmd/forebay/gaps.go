@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/admin"
 	"forebay/internal/hint"
+	"forebay/internal/record"
 )
 
 func (p *program) gapsCommand() *cobra.Command {
@@ -89,7 +90,7 @@ func (p *program) gapsSkipCommand() *cobra.Command {
 // unreadBelow warns of records that Kafka has written since it lost its end. The gap does not
 // include them.
 func unreadBelow(gap admin.Gap) string {
-	if gap.Reason != "truncated" || gap.First == 0 {
+	if gap.Reason != record.AdvanceTruncated.String() || gap.First == 0 {
 		return ""
 	}
 	set := hint.Command("offsets set", []string{gap.Topic},

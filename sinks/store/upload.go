@@ -14,8 +14,8 @@ import (
 const (
 	// maxParts is the most parts that S3 allows an upload.
 	maxParts = 10_000
-	// partsUnderWay bounds the full parts that one attempt sends at a time.
-	partsUnderWay = 4
+	// partsInFlight bounds the full parts that one attempt sends at a time.
+	partsInFlight = 4
 	// smallBytes is the size up to which a file does without a buffer for a full part.
 	smallBytes = 1 << 20
 )
@@ -127,7 +127,7 @@ func (u *upload) send() error {
 	}
 	full, units := cap(part) >= s.cfg.PartBytes, int64(1)
 	if full {
-		units = maxCalls / partsUnderWay
+		units = maxCalls / partsInFlight
 	}
 	if d.room.Acquire(d.ctx, units) != nil {
 		return context.Cause(d.ctx)
