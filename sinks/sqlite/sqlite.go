@@ -86,7 +86,8 @@ const (
 	cacheKiB = 8 << 10
 	// walLimit is the size in bytes to which the WAL file shrinks after a large batch.
 	walLimit = 64 << 20
-	// chunkRows and chunkBytes bound the rows of one call to SQLite. A larger row goes alone.
+	// chunkRows and chunkBytes bound the rows of one call to SQLite.
+	// The last row may take a chunk beyond its limit in bytes.
 	chunkRows  = 512
 	chunkBytes = 256 << 10
 )

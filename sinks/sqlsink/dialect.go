@@ -54,7 +54,8 @@ type Traits struct {
 	Reserved string
 	// Applied is the SQL for the newest applied batch, in a query of forebay_lanes.
 	Applied string
-	// ChunkRows and ChunkBytes bound the rows of one step. A larger row goes alone.
+	// ChunkRows and ChunkBytes bound the rows of one step.
+	// The last row may take a chunk beyond its limit in bytes.
 	ChunkRows, ChunkBytes int
 	// Explain adds advice to an error that leaves the sink. It may be nil.
 	Explain func(error) error

@@ -13,8 +13,8 @@ import (
 // This file decides what becomes of a damaged lane: it is mended, or it needs a new copy.
 
 // Lane reads the lane's newest snapshot, asks peers for the other nodes, and calls Mend. It sets
-// those fields of cfg itself. It returns no error if the log is mended, or if ctx ended the repair.
-// With an error, needsCopy says whether a new copy of the lane would help.
+// those fields of cfg itself. It returns no error if the log is mended, or if ctx ended the
+// repair. With an error, needsCopy says whether a new copy of the lane would help.
 func Lane(ctx context.Context, cfg Config, peers func() []string) (needsCopy bool, err error) {
 	newest, err := lanefile.NewestSnapshot(cfg.Dir)
 	if _, beyond := Classify(err); beyond {
