@@ -42,6 +42,7 @@ func (h *Held) Amend(a Amendment) (string, error) {
 		return "", err
 	}
 	am := &amender{staging: staging{h: h, s: s, noun: "repair", at: a.At}, a: a}
+	defer am.discard()
 	if err := am.prepare(); err != nil {
 		return "", err
 	}

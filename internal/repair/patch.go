@@ -34,6 +34,7 @@ func (h *Held) Patch(x *Export, at time.Time) (*Patched, error) {
 		return nil, fmt.Errorf("%w: an import puts entries in, and cannot make a manifest", s.Err())
 	}
 	p := &patcher{rebuilder{staging: staging{h: h, s: s, noun: "import", at: at}}, x}
+	defer p.discard()
 	for _, want := range p.wanted() {
 		if err := p.segment(want); err != nil {
 			return nil, fmt.Errorf("segment %s: %w", logfile.SegmentName(want.first), err)

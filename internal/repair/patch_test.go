@@ -279,3 +279,44 @@ func FuzzExport(f *testing.F) {
 		}
 	})
 }
+
+// TestAFailedRepairLeavesNoQuarantine: only the newest directories in quarantine are kept. One of
+// a failed repair would push out the files that a finished repair has replaced.
+func TestAFailedRepairLeavesNoQuarantine(t *testing.T) {
+	t.Parallel()
+	// This export agrees with the log up to entry 60.
+	other := testConfig(t.TempDir())
+	l := mustOpen(t, other)
+	logtest.Fill(t, l, 1, 60, 1, 300)
+	logtest.Fill(t, l, 61, 125, 2, 300)
+	logtest.MustClose(t, l)
+	x := exportOf(t, other.Dir, 1, 125)
+
+	for name, run := range map[string]func(*repair.Held) error{
+		"an import that is refused at its second segment": func(h *repair.Held) error {
+			_, err := h.Patch(x, time.Now())
+			return err
+		},
+		"a repair that meets damage outside its plan": func(h *repair.Held) error {
+			_, err := h.Amend(repair.Amendment{First: 1, Last: 125, At: time.Now()})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg := testConfig(t.TempDir())
+			l := mustOpen(t, cfg)
+			logtest.Fill(t, l, 1, 125, 1, 300)
+			logtest.MustClose(t, l)
+			segments := logtest.SegmentFiles(t, cfg.Dir)
+			flipBit(t, segments[1], 200)
+			flipBit(t, segments[8], 200)
+			if err := run(mustHold(t, cfg.Dir)); err == nil {
+				t.Fatal("it succeeded")
+			}
+			left, err := os.ReadDir(filepath.Join(cfg.Dir, repair.QuarantineDir))
+			if err != nil || len(left) > 0 {
+				t.Errorf("left in quarantine: %v, %v", left, err)
+			}
+		})
+	}
+}
