@@ -6,8 +6,7 @@ import (
 	"net/http"
 )
 
-// openAPI describes the routes. A test derives it from [Routes]: docs/http-api.md has the command
-// that regenerates it.
+// openAPI describes the routes. `go run ./ops/describe` derives it from [Routes].
 //
 //go:embed openapi.json
 var openAPI string

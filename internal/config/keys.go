@@ -23,7 +23,7 @@ type Key struct {
 }
 
 // Keys lists every key that holds a value, including those of each kind of sink.
-// A test compares the documents with this list.
+// ops/describe derives [Schema] from this list.
 func Keys() []Key { return keysOf(knownFields(kinds.All(), "sinks.NAME")) }
 
 func keysOf(fields []field) []Key {

@@ -2,8 +2,8 @@ package config
 
 import _ "embed" // for Schema
 
-// Schema is the JSON schema of the file, for editors. A test derives it from [Keys] and from the
-// documents: docs/http-api.md has the command that regenerates it.
+// Schema is the JSON schema of the file, for editors. `go run ./ops/describe` derives it from
+// [Keys] and from the documents.
 //
 //go:embed schema.json
 var Schema string
