@@ -51,7 +51,7 @@ type Reloaded struct {
 	Nodes []NodeFile `json:"nodes"`
 	Away  []string   `json:"away,omitempty"`
 	// NotInForce lists changes that are decided and still wait, such as for a running delivery.
-	NotInForce []string `json:"pending,omitempty"`
+	NotInForce []string `json:"notInForce,omitempty"`
 	// Limits still override the files.
 	Limits []RateLimit `json:"limits,omitempty"`
 }

@@ -45,7 +45,7 @@ type answer struct {
 	Shared      map[string]string `json:"shared,omitempty"`
 	Changes     []admin.KeyChange `json:"changes,omitempty"`
 	// NotInForce lists what is not in force yet after the last step.
-	NotInForce []string `json:"pending,omitempty"`
+	NotInForce []string `json:"notInForce,omitempty"`
 }
 
 // Answer runs one step of a reload on this node. A refusal is an answer, not an error.
