@@ -51,23 +51,22 @@ func (p *program) validateCommand() *cobra.Command {
 		Short: "Check a configuration, mappings included, and touch nothing",
 		Args:  exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			file, err := loadConfig(path)
-			if err == nil {
-				err = node.CheckPlaces(c.Context(), file)
+			warnings, err := node.Validate(c.Context(), path)
+			if err = configError(path, err); output.json {
+				return p.printValidation(path, warnings, err)
 			}
-			switch {
-			case err != nil && output.json:
-				return p.printValidation(path, nil, err)
-			case err != nil:
+			if err != nil {
 				return err
-			case output.json:
-				return p.printValidation(path, warningsOf(file), nil)
 			}
 			if _, err = fmt.Fprintf(p.out, "%s is valid\n", path); err != nil {
 				return err
 			}
-			for _, warning := range warningsOf(file) {
-				fmt.Fprintln(p.err, "forebay: "+warning.label+warning.text)
+			for _, warning := range warnings {
+				label := "warning: "
+				if warning.Notice {
+					label = ""
+				}
+				fmt.Fprintln(p.err, "forebay: "+label+warning.Text)
 			}
 			return nil
 		},
@@ -75,24 +74,6 @@ func (p *program) validateCommand() *cobra.Command {
 	configFlag(c, &path)
 	output.register(c)
 	return c
-}
-
-// configWarning is a warning of validate. JSON has only its text.
-type configWarning struct{ label, text string }
-
-// warningsOf lists what is valid and yet may be a mistake.
-func warningsOf(file *config.File) (lines []configWarning) {
-	const label = "warning: "
-	for _, warning := range file.Warnings() {
-		lines = append(lines, configWarning{label, warning.String()})
-	}
-	if warning := file.EventHubsWarning(); warning != "" {
-		lines = append(lines, configWarning{text: warning})
-	}
-	for _, warning := range node.MappingWarnings(file) {
-		lines = append(lines, configWarning{label, warning})
-	}
-	return lines
 }
 
 func (p *program) configCommand() *cobra.Command {

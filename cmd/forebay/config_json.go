@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/internal/config"
+	"forebay/internal/node"
 )
 
 func (p *program) configSchemaCommand() *cobra.Command {
@@ -59,10 +60,10 @@ type validationProblem struct {
 }
 
 // printValidation prints the result of validate as JSON. It returns the exit code as an error.
-func (p *program) printValidation(path string, warnings []configWarning, failure error) error {
+func (p *program) printValidation(path string, warnings []node.Warning, failure error) error {
 	v := validation{path, failure == nil, []validationProblem{}, []string{}}
 	for _, warning := range warnings {
-		v.Warnings = append(v.Warnings, warning.text)
+		v.Warnings = append(v.Warnings, warning.Text)
 	}
 	var problems config.Problems
 	if failure != nil && !errors.As(failure, &problems) {

@@ -63,12 +63,9 @@ func (r *remote) findIn(c *cobra.Command, path string) error {
 	if c.Flags().Changed("addr") {
 		return nil
 	}
-	address, ca := file.Address()
+	address, ca := file.PinnedAddress()
 	if address == "" {
 		return usageError{fmt.Errorf("node.http in %s has no fixed port: name the node with --addr", path)}
-	}
-	if t := file.Node.TLS; t != nil {
-		ca = t.Cert // the node must show this very certificate, whoever has signed it
 	}
 	r.target.Addresses = address
 	if !c.Flags().Changed("ca") {

@@ -55,6 +55,16 @@ func (f *File) Address() (address, ca string) {
 	return f.Node.ID + "=https://" + net.JoinHostPort(host, port), ca
 }
 
+// PinnedAddress is like Address, but trusts the certificate in node.tls, if there is one. The node
+// must then show that very certificate, whoever has signed it.
+func (f *File) PinnedAddress() (address, ca string) {
+	address, ca = f.Address()
+	if t := f.Node.TLS; t != nil {
+		ca = t.Cert
+	}
+	return address, ca
+}
+
 // certified returns a host name that the certificate in file covers. It prefers host, and also
 // falls back to it.
 func certified(host, file string) string {

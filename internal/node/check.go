@@ -12,7 +12,6 @@ import (
 
 	"forebay/internal/config"
 	"forebay/internal/kafkaauth"
-	"forebay/internal/setting"
 	"forebay/replicate/peer"
 	"forebay/sinks"
 )
@@ -73,13 +72,13 @@ func checkCertificates(f *config.File, report config.Report) {
 func checkSink(name string, c config.Sink, destinations map[string]string, report config.Report) {
 	mapper, err := newMapper(c.Mapping)
 	if err != nil {
-		reportSettings(err, report.Under("sinks."+name+".mapping"))
+		sinks.EachSetting(err, report.Under("sinks."+name+".mapping").Failure)
 		if mapper = placeholderMapper(c); mapper == nil {
 			return
 		}
 	}
 	destination, err := checkSettings(c, mapper)
-	reportSettings(err, report.Under("sinks."+name+"."+c.Kind()))
+	sinks.EachSetting(err, report.Under("sinks."+name+"."+c.Kind()).Failure)
 	if destination == "" {
 		return
 	}
@@ -159,18 +158,4 @@ func placeholderMapper(c config.Sink) sinks.Mapper {
 		panic("node: a mapping of names does not compile: " + err.Error())
 	}
 	return mapper
-}
-
-// reportSettings reports each line of each error that err joins, under the key of its setting.
-func reportSettings(err error, report config.Report) {
-	sinks.EachSetting(err, func(key string, reason error) {
-		// Such a reason has one line, and the report needs the error itself.
-		if errors.Is(reason, setting.ErrRequired) {
-			report(key, "%v", reason)
-			return
-		}
-		for line := range strings.Lines(reason.Error()) {
-			report(key, "%s", strings.TrimSpace(line))
-		}
-	})
 }

@@ -26,11 +26,11 @@ import (
 // placesTimeout bounds the check of all destinations together.
 const placesTimeout = 10 * time.Second
 
-// CheckPlaces finds what would keep a node from starting, and what the configuration alone cannot
+// checkPlaces finds what would keep a node from starting, and what the configuration alone cannot
 // show. It compares the configuration with the data directory, and each sink with the log.
 //
-// CheckPlaces changes nothing, and may run while the node runs. It skips whatever it cannot read.
-func CheckPlaces(ctx context.Context, f *config.File) error {
+// checkPlaces changes nothing, and may run while the node runs. It skips whatever it cannot read.
+func checkPlaces(ctx context.Context, f *config.File) error {
 	ctx, cancel := context.WithTimeout(ctx, placesTimeout)
 	defer cancel()
 	review := destinations.Review{File: &f.Config}

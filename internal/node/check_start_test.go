@@ -14,7 +14,7 @@ import (
 func (p *place) wantRefused(t *testing.T, words string) {
 	t.Helper()
 	before := contents(t, p.dir)
-	if err := CheckPlaces(t.Context(), p.config()); err == nil || !strings.Contains(err.Error(), words) {
+	if err := checkPlaces(t.Context(), p.config()); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("validate says %v, want %q", err, words)
 	}
 	if diff := cmp.Diff(before, contents(t, p.dir)); diff != "" {
@@ -30,7 +30,7 @@ func ranOnce(t *testing.T) *place {
 	r := p.start()
 	r.awaitLead()
 	r.stop()
-	if err := CheckPlaces(t.Context(), p.config()); err != nil {
+	if err := checkPlaces(t.Context(), p.config()); err != nil {
 		t.Fatal(err)
 	}
 	return p
@@ -82,11 +82,11 @@ func TestValidateAcceptsAnEmptiedNodeOfACluster(t *testing.T) {
 	p.move("data", "gone")
 	p.node = newClusterOfOne(t, nil).node
 	p.sinks = p.fileSink("files", "delivery = \"at-least-once\"\ntopics = [\"old\"]")
-	if err := CheckPlaces(t.Context(), p.config()); err != nil {
+	if err := checkPlaces(t.Context(), p.config()); err != nil {
 		t.Error(err)
 	}
 	p.overwrite("files/.forebay.json", foreign)
-	if err := CheckPlaces(t.Context(), p.config()); err == nil {
+	if err := checkPlaces(t.Context(), p.config()); err == nil {
 		t.Error("the directory of another gateway is valid")
 	}
 }

@@ -22,6 +22,18 @@ func (r Report) Under(table string) Report {
 	}
 }
 
+// Failure reports an error. A problem has one line, so an error of several lines becomes several
+// problems.
+func (r Report) Failure(key string, err error) {
+	if errors.Is(err, ErrRequired) { // it has one line, and the report needs the error itself
+		r(key, "%v", err)
+		return
+	}
+	for line := range strings.Lines(err.Error()) {
+		r(key, "%s", strings.TrimSpace(line))
+	}
+}
+
 // ErrRequired begins the message about a key that is missing. A [Report] gets it as an argument,
 // alone or wrapped. The configuration then knows the kind of the problem.
 var ErrRequired = errors.New("is required")

@@ -1,0 +1,33 @@
+package node
+
+import "context"
+
+// Warning is about a setting that is valid, and yet may be a mistake.
+type Warning struct {
+	Text string
+	// Notice is true if the setting is no mistake, but Forebay is untested with it.
+	Notice bool
+}
+
+// Validate runs every check of a configuration that changes nothing. These are the checks of
+// [Load], then those of the data directory and the destinations. Only a valid file has warnings.
+func Validate(ctx context.Context, path string) ([]Warning, error) {
+	f, err := Load(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkPlaces(ctx, f); err != nil {
+		return nil, err
+	}
+	var warnings []Warning
+	for _, problem := range f.Warnings() {
+		warnings = append(warnings, Warning{Text: problem.String()})
+	}
+	if text := f.EventHubsWarning(); text != "" {
+		warnings = append(warnings, Warning{Text: text, Notice: true})
+	}
+	for _, text := range MappingWarnings(f) {
+		warnings = append(warnings, Warning{Text: text})
+	}
+	return warnings, nil
+}
