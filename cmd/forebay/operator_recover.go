@@ -20,18 +20,25 @@ func (p *program) recoverCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "recover",
 		Short: "Make a cluster of one stopped node, when the others are lost for good",
-		Long: `For the day on which more than half of the disks are gone. While a majority can still be
-started, start it instead: nothing is lost then, and 'forebay operator replace' mends the rest.
+		Long: `Use this when more than half of the disks are gone. If a majority can still be
+started, start it instead. Nothing is lost then, and 'forebay operator replace'
+restores the other nodes.
 
-Of several disks that are left, take the one that knows most: this prints how far it knows the log of
-each lane, and asks; answer nothing, and nothing is changed. What only the others had is gone from the log,
-and is read from Kafka again where Kafka still has it. What came over HTTP is lost.
+If several disks are left, take the one with the longest logs. The command
+prints how far each lane's log goes, and then asks. It changes nothing unless
+you confirm.
 
-A sink may have batches that this disk knows, without knowing that they were delivered. It then refuses to start, "ahead of
-the log". --sink-has NAME=BATCH tells the log that the sink has all up to BATCH, once for each lane. A BATCH that
-it does not have is lost to it.
+Entries that only the other nodes had are gone from the log. Their records are
+read from Kafka again, if Kafka still has them. Their records that came over
+HTTP are lost.
 
-No other node of the old cluster may be started again with its old data directory.`,
+A sink may have batches that this disk does not list as delivered. It then
+refuses to start, and says "ahead of the log". --sink-has NAME=BATCH tells the
+log that the sink has all batches up to BATCH. Give it once for each lane. If
+the sink lacks one of these batches, it will never get it.
+
+No other node of the old cluster may be started again with its old data
+directory.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.recoverNode(c.Context(), path, yes, has, output) },
 	}

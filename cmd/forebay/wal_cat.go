@@ -28,21 +28,25 @@ func (p *program) walCatCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "cat",
 		Short: "The records of the log, one JSON object per line; by entry, batch, time, topic, offset",
-		Long: `Prints records, one JSON object per line, with the entry that holds them. Keys,
-values and headers are base64, null is nil. With --raw nothing but the values,
-each followed by a newline; records whose value is null are left out.
+		Long: `Prints one JSON object per record, with the entry that holds it. Keys, values
+and headers are in base64, and nil is null. --raw prints only the values, each
+followed by a newline. It leaves out records whose value is nil.
 
-By --batch or time it prints exactly the records of batches that were cut, in
-the order in which sinks get them (a sink gets those of its topics, and without what it
-refused). --since and --until choose batches by the time of their cut: a time such as
-2026-01-31T12:00:00Z, or a duration before now, such as 90m. Batches must still be kept (wal ls --batches).
-A batch's dead letters and redriven records come last, and "for" names their sink.
+With --batch, --since or --until, it prints the records of whole batches, in the
+order in which sinks get them. A sink itself gets only its topics, without the
+records that it refused. A batch's dead letters and redriven records come last,
+and "for" names their sink. The log must still keep the batches: see
+wal ls --batches.
 
-Else it prints the blocks of the log, from entry --from to entry --to. Blocks that
-the state machine refused are in the log too, and are printed as well: their
-records come again in a later entry.
+--since and --until choose batches by the time of their cut. They take a time
+such as 2026-01-31T12:00:00Z, or a duration before now such as 90m.
 
---topic, --partition and --offset A..B (also A.., ..B, A) leave out all other records.`,
+Without these flags, it prints the blocks of the entries --from to --to. That
+includes blocks that the state machine refused. Their records appear again in a
+later entry.
+
+--topic, --partition and --offset keep only the matching records. --offset takes
+A..B, A.., ..B or A.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if raw && output.json {

@@ -21,11 +21,14 @@ func (p *program) walExportCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export FILE",
 		Short: "Copy entries of the log into a file, from which wal import can put them in again",
-		Long: `Writes the entries --from to --to, or those of a batch or a range of batches, as they are in the log, with their
-checksums, into a new FILE. Also of a damaged log, or of a running node: entries that are not
-whole are left out, and told; then it exits 1, and the FILE is good for what it holds.
+		Long: `Copies entries into a new FILE, unchanged and with their checksums. Choose them
+with --from and --to, or by a batch or a range of batches. The default is the
+whole log.
 
-Without a range it is the whole log. To have the records as text: forebay wal cat.`,
+The log may be damaged, and the node may be running. Damaged entries are left
+out and reported. The exit code is then 1, but the FILE can still be imported.
+
+To get the records as text, use forebay wal cat.`,
 		Args: exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return p.walExport(c.Context(), &at, what, args[0], output)
@@ -72,13 +75,17 @@ func (p *program) walImportCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Put the entries of an export in the places of those that are damaged or missing (the node stopped)",
-		Long: `Checks the whole FILE, finds what is bad or missing in the log, and puts those entries in from the FILE, if
-they are the same ones: of the same log, and with the term, checksum and place that the log
-still tells. Everything else in the log stays as it is, and nothing is lost. Whole segments are
-replaced, by rename; the bad ones lie in quarantine/ under the lane's directory.
+		Long: `Checks the whole FILE, and finds the log's damaged or missing entries. It
+replaces each with the same entry from the FILE. That entry must come from the
+same log. Its term, checksum and position must match what the log still knows.
 
-The FILE comes from 'forebay wal export' on a copy or backup of the data directory, however old, as long as it holds the
-entries. It is no way to move a log: for that, copy the whole data directory.`,
+All other entries stay as they are, and nothing is lost. Whole segments are
+replaced, by renaming. The damaged ones go to quarantine/ in the lane's
+directory.
+
+Make the FILE with 'forebay wal export', from a copy or backup of the data
+directory. The backup may be of any age, if it holds the entries. To move a log,
+do not use this command: copy the whole data directory.`,
 		Args: exactly("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error { return p.walImport(&at, args[0], output) },
 	}

@@ -21,12 +21,14 @@ func (p *program) walListCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "ls",
 		Short: "The log's segments, snapshots and state; its batches, entries, or entries by kind",
-		Long: `Shows the segments, the snapshots, what was synced, and the state: the floor, the
-first entry that anything still needs; the batches that are kept; and what each
-sink needs next. Sizes and names are those of the files; the entries of finished
-segments are what the manifest says; the state is the newest snapshot's and
-that of the entries behind it, which are read for it. The last segment's end is known by reading only, and is
-left open.
+		Long: `Shows the segments, the snapshots, what was synced, and the state. The state has
+the batches that are kept, and the next batch of each sink. It also has the
+floor, which is the first entry that is still needed.
+
+Names and sizes come from the files. The entries of finished segments come from
+the manifest. The last segment's end is left open, because only reading that
+segment would show it. The state is computed from the newest snapshot and the
+entries after it.
 
 --batches lists the batches with the time of their cut. --kinds and --entries
 read the whole log.`,

@@ -18,31 +18,39 @@ func (p *program) walRepairCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "repair",
 		Short: "Cut off a torn tail; with --lose-acknowledged, go on without what is damaged (the node stopped)",
-		Long: `Without flags: cuts off a torn tail, as the next start would, and ends a repair that was
-interrupted. Raft's term and vote (stable.db), lost or damaged, are made anew where no other node votes on this log;
-where others do, it says how they bring the node up again. A node.json that is lost or damaged is made anew
-by its copy, or by the log. Other damage is told, and nothing is changed.
+		Long: `Without flags, it makes the repairs that lose nothing:
 
-With --lose-acknowledged: works out how the log can go on, prints exactly what that costs, writes
-it to a file beside the log, and asks. Nothing is deleted: all that is taken out of the log lies in
-quarantine/ under the lane's directory. There are two ways, and it takes the one that costs least:
+  - It cuts off a torn tail, as the next start would.
+  - It finishes a repair that was interrupted.
+  - It rebuilds a lost or damaged stable.db, which holds Raft's term and vote.
+    If other nodes vote on this log, it says how they restore the node instead.
+  - It rebuilds a lost or damaged node.json, from its copy or from the log.
 
-  - damage below everything that a sink still needs: the log then begins behind it. What goes
-    is history; nothing is lost and nothing comes twice.
-  - else the log is cut off in front of the damage, and Kafka is read again from there. What
-    Kafka has not any more is lost, and 'forebay gaps list' shows it. Sinks that had
-    batches from behind the cut get their records again, under new numbers: the old numbers are
-    given up, so that no sink takes a new batch for one that it has. Records behind the cut that
-    came over HTTP are lost.
+It reports other damage, and then changes nothing. If you have a copy of the
+log, try 'forebay wal import' next, because that loses nothing.
 
-Where the end of the log cannot be read, a sink may have more batches than the log can tell. It then refuses
-to start, "ahead of the log", and names the batch. --sink-has NAME=BATCH tells the log that the sink has all up to BATCH:
-with --lose-acknowledged, or alone on a log that is whole. A BATCH that the sink does not have is lost to it.
+With --lose-acknowledged, it plans how the log can go on without the damaged
+entries. It prints what that costs, writes the text to a file beside the log,
+and asks. Nothing is deleted: all that leaves the log goes to quarantine/ in the
+lane's directory. Of these two repairs, it takes the one that costs least:
 
-On a log on which other nodes vote all this is refused: they have what is damaged here. With --others-lost it goes on all
-the same, for the last disk of a cluster, and 'forebay operator recover' has to follow.
+  - If no sink still needs the damaged entries or earlier ones, the log begins
+    after the damage. Only history goes. Nothing is lost or repeated.
+  - Otherwise the log ends before the damage, and Kafka is read again from
+    there. Records that Kafka no longer has are lost, and 'forebay gaps list'
+    shows them. Removed records that came over HTTP are lost too. A sink that
+    had removed batches gets their records again, under new batch numbers. So
+    no sink mistakes a new batch for one that it has.
 
-A repair from a copy costs nothing: try 'forebay wal import' first.`,
+If the log's end is unreadable, a sink may have more batches than the log lists.
+It then refuses to start, says "ahead of the log", and names the batch.
+--sink-has NAME=BATCH tells the log that the sink has all batches up to BATCH.
+Use it with --lose-acknowledged, or alone on an undamaged log. If the sink lacks
+one of these batches, it will never get it.
+
+If other nodes vote on this log, the command refuses to give up entries, because
+those nodes still have them. For the last disk of a cluster, --others-lost
+overrides that. Run 'forebay operator recover' afterwards.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.repair(c.Context(), &r) },
 	}

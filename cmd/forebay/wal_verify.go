@@ -20,13 +20,16 @@ func (p *program) walVerifyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify",
 		Short: "Read and check the whole log: exits 0 whole, 1 damaged, 3 with a torn tail and nothing else",
-		Long: `Reads every segment, the manifest and the mark, the snapshots, and Raft's term and vote, and
-checks that each batch that is kept is in the log as the state says. Changes nothing, and may be
-used while the node runs: then Raft's term and vote cannot be read, which it says, and what
-was written since it began is not looked at.
+		Long: `Reads every segment, the manifest, the mark, the snapshots, and Raft's term and
+vote. Checks that the log holds each kept batch as the state describes it.
 
-Exits 0 when all is whole, 1 with damage, 3 with a torn tail and nothing else: bytes that were
-never acknowledged, which the next start cuts off.`,
+It changes nothing, and the node may be running. In that case it cannot read
+Raft's term and vote, and says so. It also ignores what is written after it
+began.
+
+The exit code is 0 if all is whole, and 1 if something is damaged. It is 3 if
+the only fault is a torn tail. Those bytes were never acknowledged, and the next
+start cuts them off.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			target, err := at.target()
