@@ -70,7 +70,7 @@ func (c *Config) validateRegistries(report Report) {
 	}
 	for _, name := range c.DecodingSinks() {
 		if len(c.Registries) > 0 && c.Sinks[name].Delivery == sinks.AtMostOnce.String() {
-			report("sinks."+name+".delivery", `"at-most-once" would lose each batch for which the schema registry is away: use "at-least-once"`)
+			report("sinks."+name+".delivery", `"at-most-once" could lose a batch while the schema registry is away: use "at-least-once"`)
 		}
 	}
 }

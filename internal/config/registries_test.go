@@ -26,7 +26,7 @@ func TestRulesOfARegistry(t *testing.T) {
 		`[registries.r]` + "\nurls = ['http://a']\nuser = 'me'":              "user and password go together",
 		`[registries.r]` + "\nuser = 'me'\ntoken = 'sesame'":                 "keep one of the two ways",
 		"mapping.schema = { subject = 's', version = 'latest' }":             "write the version's number",
-		"delivery = 'at-most-once'\n[registries.r]\nurls = ['http://a/api']": "would lose each batch",
+		"delivery = 'at-most-once'\n[registries.r]\nurls = ['http://a/api']": "could lose a batch",
 	} {
 		_, err := config.Parse("a.toml", []byte(withRegistry+text))
 		if wantWords(t, err, want); err != nil && strings.Contains(err.Error(), "sesame") {
