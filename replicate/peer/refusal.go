@@ -12,7 +12,7 @@ import (
 // Code is why one node refuses another. The numbers are on the wire.
 type Code uint8
 
-// The reasons, in the order in which they are checked.
+// The reasons for a refusal.
 const (
 	CodeTLS         Code = 1  // no trusted certificate, or TLS on one side only
 	CodeVersion     Code = 2  // no protocol version in common

@@ -32,8 +32,7 @@ func (m mark) encode() []byte {
 	return fmt.Appendf(text, "%08x\n", crc32.Checksum(text, castagnoli))
 }
 
-// parseMark returns the zero mark for invalid bytes. Version 0.2 writes no mark, and a power cut
-// can tear one.
+// parseMark returns the zero mark for missing or damaged bytes. Version 0.2 writes no mark.
 func parseMark(b []byte) (m mark) {
 	if _, err := fmt.Sscanf(string(b), "%020d %020d", &m.next, &m.delivered); err != nil || string(m.encode()) != string(b) {
 		return mark{}
