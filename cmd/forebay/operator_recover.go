@@ -24,7 +24,7 @@ func (p *program) recoverCommand() *cobra.Command {
 started, start it instead. Nothing is lost then, and 'forebay operator replace'
 restores the other nodes.
 
-If several disks are left, take the one with the longest logs. The command
+If several disks are left, take the one whose logs go furthest. The command
 prints how far each lane's log goes, and then asks. It changes nothing unless
 you confirm.
 

@@ -48,8 +48,8 @@ It then refuses to start, says "ahead of the log", and names the batch.
 Use it with --lose-acknowledged, or alone on an undamaged log. If the sink lacks
 one of these batches, it will never get it.
 
-If other nodes vote on this log, the command refuses to give up entries, because
-those nodes still have them. For the last disk of a cluster, --others-lost
+If other nodes vote on this log, all this is refused, because those nodes still
+have the damaged entries. For the last disk of a cluster, --others-lost
 overrides that. Run 'forebay operator recover' afterwards.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.repair(c.Context(), &r) },

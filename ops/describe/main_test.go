@@ -18,8 +18,12 @@ func TestTheFilesAreUpToDate(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", d.path, err)
 		}
-		if got, err := fs.ReadFile(project, d.path); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s is out of date (%v): run go run ./ops/describe", d.path, err)
+		got, err := fs.ReadFile(project, d.path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !bytes.Equal(got, want) {
+			t.Errorf("%s is out of date: regenerate it with `go run ./ops/describe`", d.path)
 		}
 	}
 }
