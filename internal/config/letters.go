@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"forebay/internal/record"
-	"forebay/internal/setting"
 )
 
 // target returns the sink that gets this sink's dead letters, or false if there is none.
@@ -30,7 +29,10 @@ func (c *Config) LettersOnly(name string) bool {
 func (c *Config) validateRefused(name string, report Report) {
 	target, sends := c.Sinks[name].target()
 	if !sends {
-		setting.OneOf(report, "refused", c.Sinks[name].Refused, "block", "park", "drop", "sink:NAME")
+		// setting.OneOf would declare a fixed list of values, and "sink:NAME" is a pattern.
+		if policy := c.Sinks[name].Refused; !slices.Contains([]string{"block", "park", "drop"}, policy) {
+			report("refused", "%q is none of block, park, drop, sink:NAME", policy)
+		}
 		return
 	}
 	if _, known := c.Sinks[target]; !known {

@@ -20,6 +20,8 @@ type Problem struct {
 	Line    int
 	Key     string
 	Message string
+	// Allowed lists the key's values, if the problem is a value outside of a fixed list.
+	Allowed []string
 	// missing says that the file lacks a required key. unknown says that no version has the key.
 	missing, unknown bool
 }
@@ -81,8 +83,19 @@ func (s *source) add(key, format string, args ...any) {
 	}
 	s.problems = append(s.problems, Problem{
 		File: s.file, Line: line, Key: key, Message: fmt.Sprintf(format, args...),
+		Allowed: wordsAmong(args),
 		missing: cites(args, setting.ErrRequired), unknown: cites(args, errUnknownKey),
 	})
+}
+
+// wordsAmong returns the list of allowed values among a message's arguments, or nil.
+func wordsAmong(args []any) []string {
+	for _, arg := range args {
+		if words, ok := arg.(setting.Words); ok {
+			return words
+		}
+	}
+	return nil
 }
 
 // cites tells whether one of a message's arguments is the error target.

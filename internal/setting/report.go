@@ -50,12 +50,18 @@ func OneOf[T ~string](report Report, key string, value T, allowed ...T) {
 	if slices.Contains(allowed, value) {
 		return
 	}
-	words := make([]string, len(allowed))
+	words := make(Words, len(allowed))
 	for i, word := range allowed {
 		words[i] = string(word)
 	}
-	report(key, "%q is none of %s", value, strings.Join(words, ", "))
+	report(key, "%q is none of %s", value, words)
 }
+
+// Words lists all values that a key allows. A [Report] gets it as an argument. The configuration
+// then keeps the list with the problem.
+type Words []string
+
+func (w Words) String() string { return strings.Join(w, ", ") }
 
 // Within reports a value below least or above most. The message shows the bound as leastText or
 // mostText.

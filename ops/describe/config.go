@@ -162,19 +162,16 @@ func allowedWords(key config.Key) []string {
 	return slices.Compact(words)
 }
 
-// refusedFor gives a key a wrong word, and returns the words that the message offers.
-// The word has a digit, so that a key which also takes a time gives another message.
+// refusedFor gives a key a wrong word, and returns the words that the problem allows.
+// The word has a digit, so that a key which also takes a time reports no fixed list.
 func refusedFor(key, beside string) []string {
 	_, err := config.Parse("forebay.toml", fmt.Appendf(nil, "%s = \"?1\"\n%s", key, beside))
 	var problems config.Problems
 	errors.As(err, &problems)
 	for _, problem := range problems {
-		list := closedList.FindStringSubmatch(problem.Message)
-		if problem.Key == key && list != nil {
-			return strings.Split(list[1], ", ")
+		if problem.Key == key && problem.Allowed != nil {
+			return problem.Allowed
 		}
 	}
 	return nil
 }
-
-var closedList = regexp.MustCompile(`^"\?1" is none of ([\w-]+(, [\w-]+)+)$`)
