@@ -38,7 +38,7 @@ func (s Source) Key(relative string) string { return join(s.Table, relative) }
 // Sources lists all receivers: the short form first, then the others by name.
 func (c *Config) Sources() []Source {
 	var list []Source
-	if r := &c.Receiver; c.hasShortForm() {
+	if r := &c.Receiver; c.HasShortForm() {
 		list = append(list, Source{record.DefaultReceiver, "receiver", NamedReceiver{MaxRate: r.MaxRate, MaxBytesRate: r.MaxBytesRate, Kafka: &r.Kafka}})
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Receivers)) {
@@ -67,7 +67,9 @@ func (c *Config) Source(name string) (Source, bool) {
 	return Source{}, false
 }
 
-func (c *Config) hasShortForm() bool {
+// HasShortForm tells whether [receiver.kafka] names a receiver. A file without [receivers] must
+// have that table.
+func (c *Config) HasShortForm() bool {
 	return len(c.Receivers) == 0 || len(c.Receiver.Kafka.Brokers) > 0
 }
 
@@ -78,7 +80,7 @@ var receiverName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,31}$`)
 // [receiver.kafka].
 func (c *Config) validateReceivers(written bool, report Report) {
 	c.Receiver.validate(report.Under("receiver"))
-	if written || c.hasShortForm() {
+	if written || c.HasShortForm() {
 		c.Receiver.Kafka.validate(report.Under("receiver.kafka"))
 		if _, twice := c.Receivers[record.DefaultReceiver]; twice {
 			report("receivers."+record.DefaultReceiver, "is the long form of [receiver.kafka], which the file has too: keep one, or give this one another name")

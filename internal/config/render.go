@@ -15,7 +15,7 @@ func (f *File) Render() (string, error) {
 		sinks[name] = withKey(sink, sink.Kind(), sink.Settings())
 	}
 	var shown any = f.shown
-	if !f.hasShortForm() {
+	if !f.HasShortForm() {
 		shown = withKey(shown, "receiver", withKey(f.shown.Receiver, "kafka", (*Kafka)(nil)))
 	}
 	text, err := toml.Marshal(withKey(shown, "sinks", sinks))

@@ -129,7 +129,7 @@ func Compare(from, to *Snapshot) Plan {
 			}
 		}
 	}
-	if hasShortForm(from.File) != hasShortForm(to.File) { // its table has no key of its own
+	if from.File.HasShortForm() != to.File.HasShortForm() { // its table has no key of its own
 		refused = append(refused, errors.New("receiver.kafka cannot change while the node runs: "+whyReceiver))
 	}
 	for name, c := range to.File.Sinks {
@@ -140,10 +140,6 @@ func Compare(from, to *Snapshot) Plan {
 	slices.Sort(p.Sinks)
 	p.Sinks, p.Refusal = slices.Compact(p.Sinks), errors.Join(refused...)
 	return p
-}
-
-func hasShortForm(f *config.File) bool {
-	return slices.ContainsFunc(f.Sources(), func(s config.Source) bool { return s.Table == "receiver" })
 }
 
 // noteSink notes a changed key of a sink. If the sink is added or removed, only its name is
