@@ -19,7 +19,8 @@ import (
 // configuration.
 type Guarantee string
 
-// Guarantees. The batcher treats the last two alike: only the sink can make a repeat harmless.
+// Guarantees. The batcher delivers the last two in the same way. Only the sink can make a repeat
+// harmless.
 const (
 	// AtMostOnce moves the cursor within settle, before the sink makes the batch durable. If the
 	// write then fails, the batch is lost and the loss is reported.

@@ -62,8 +62,8 @@
 //     sink may not make, a fenced term and a foreign destination. The sink stops and says so.
 //     Other sinks go on. Wrong credentials may count as temporary, since secrets are read again.
 //   - A record that the destination cannot take is no error of Deliver. The sink refuses it
-//     through settle, and the operator's policy decides: block, park or drop. With block, settle
-//     returns an error.
+//     through settle, and the operator's policy decides: block, park, drop, or send it to
+//     another sink. With block, settle returns an error.
 //
 // A message says what happened, where, and what the operator can do.
 //

@@ -57,7 +57,7 @@ func (r *Registry) Claim(ctx context.Context, lead Lead) ([]batcher.SinkConfig, 
 }
 
 // Unclaimed lists the sinks that a reload has added, and that have no cursor in a lane. It lists
-// none for a lane without any cursor, because nothing would keep that lane's batches.
+// none for a lane without any cursor. Such a lane does not begin its work without a sink.
 func (r *Registry) Unclaimed(l *replicate.Lane) []string {
 	return slices.DeleteFunc(slices.Clone(r.added), func(name string) bool {
 		_, known := l.Sink(name)

@@ -7,7 +7,8 @@ import (
 	"forebay/internal/record"
 )
 
-// LogID identifies a log for ever. It is chosen at random when the lane is formed.
+// LogID identifies a log for ever. It is chosen when the lane is formed. A single node draws it at
+// random. A cluster derives it from the random incarnations of its first nodes.
 type LogID [16]byte
 
 // String returns 32 hexadecimal digits.
