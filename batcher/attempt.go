@@ -159,7 +159,7 @@ func (a *attempt) outcome(err error) error {
 		return &brokenContractError{settle: a.settleErr}
 	case err != nil && errors.Is(a.settleErr, record.ErrLeadLost):
 		return a.settleErr
-	case err != nil && a.blocked != nil && !isPermanent(err):
+	case err != nil && a.blocked != nil && !record.IsPermanent(err):
 		return a.blocked
 	}
 	return err

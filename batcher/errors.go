@@ -68,11 +68,6 @@ func (e *brokenContractError) Error() string {
 
 func (e *brokenContractError) Permanent() bool { return true }
 
-func isPermanent(err error) bool {
-	var p permanent
-	return errors.As(err, &p) && p.Permanent()
-}
-
 // isBug reports whether the sink's code panicked or broke the contract.
 func isBug(err error) bool {
 	var panicked *PanicError

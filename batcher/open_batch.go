@@ -46,7 +46,7 @@ func (w *worker) deliverOpen(ctx context.Context, seq uint64) error {
 		return w.conclude(ctx, a, err)
 	case err == nil: // the sink did not wait for the cut, and would not wait next time either
 		w.awaitCut = seq
-	case a.givenUp && !isPermanent(err):
+	case a.givenUp && !record.IsPermanent(err):
 		return nil
 	}
 	return err

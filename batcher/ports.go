@@ -108,6 +108,9 @@ type Sink interface {
 	// Deliver makes a batch durable. It first calls settle once, with the records that it will
 	// leave out; usually there are none. Nothing of the batch may be durable before settle
 	// returns. If settle fails, Deliver must undo its attempt and return that error.
+	//
+	// After a permanent error ([record.IsPermanent]), the sink stops until an operator resumes it
+	// or the program restarts.
 	Deliver(ctx context.Context, b record.Batch,
 		settle func(ctx context.Context, refused []record.Refusal) error) error
 }
@@ -124,13 +127,6 @@ type Watcher interface {
 	// Watch is called periodically while there is no cut batch to deliver. The Read of an open
 	// batch calls it too, between two records. Its errors are handled like those of Deliver.
 	Watch(ctx context.Context) error
-}
-
-// permanent is implemented by errors that a retry cannot cure. The sink stops until an operator
-// resumes it or the program restarts.
-type permanent interface {
-	error
-	Permanent() bool
 }
 
 // reopens is implemented by errors after which the sink must be closed and reopened. Its

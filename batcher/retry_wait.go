@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"forebay/internal/record"
 	"forebay/internal/retry"
 )
 
@@ -78,7 +79,7 @@ func (w *worker) retryWait(err error) (State, time.Duration) {
 		slow := w.cfg.Backoff
 		slow.Initial, slow.Max = w.cfg.BlockedRetry, w.cfg.BlockedRetry
 		return StateBlocked, slow.delay(1, chance)
-	case isPermanent(err):
+	case record.IsPermanent(err):
 		return StateFailed, never
 	case isReopening(err):
 		return StateRetrying, min(w.cfg.Backoff.delay(w.status().Retries+1, chance), reopenRetry)

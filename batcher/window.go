@@ -233,7 +233,7 @@ func (win *window) collect(g *gatedAttempt) {
 // isFinal reports whether another attempt at the same batch would fail in the same way.
 func isFinal(err error) bool {
 	var blocked *BlockedError
-	return isPermanent(err) || isReopening(err) || errors.As(err, &blocked)
+	return record.IsPermanent(err) || isReopening(err) || errors.As(err, &blocked)
 }
 
 // concludeFirst withdraws the batches after a failed one. Then it concludes the first batch, if

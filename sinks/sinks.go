@@ -224,10 +224,7 @@ var ErrNotOpen = Permanent(errors.New("the sink is not open"))
 func Permanent(err error) error { return &permanentError{err} }
 
 // IsPermanent tells whether err, or one that it wraps, was marked by Permanent.
-func IsPermanent(err error) bool {
-	var p interface{ Permanent() bool }
-	return errors.As(err, &p) && p.Permanent()
-}
+func IsPermanent(err error) bool { return record.IsPermanent(err) }
 
 type permanentError struct{ err error }
 

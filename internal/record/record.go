@@ -265,3 +265,10 @@ var (
 	// ErrReleased means that a batch or entry lies below the floor.
 	ErrReleased = errors.New("no longer in the log")
 )
+
+// IsPermanent reports whether a retry cannot cure a sink's error. The first error in the chain
+// that has the method Permanent decides.
+func IsPermanent(err error) bool {
+	var p interface{ Permanent() bool }
+	return errors.As(err, &p) && p.Permanent()
+}
