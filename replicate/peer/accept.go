@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"forebay/internal/record"
 	"forebay/internal/retry"
 )
 
@@ -101,7 +102,8 @@ func (h *Hub) handleConn(socket net.Conn) {
 // recordRejection records a connection that did not become a stream. A peer gets one log line per
 // reason. All unknown clients of one host share one line.
 func (h *Hub) recordRejection(remote net.Addr, them hello, err error) {
-	s := Rejection{Host: hostOf(remote), Node: them.id.Node, Reason: printableText(clip(err.Error(), 2*maxTextBytes))}
+	reason := printableText(record.Clip(err.Error(), 2*maxTextBytes))
+	s := Rejection{Host: hostOf(remote), Node: them.id.Node, Reason: reason}
 	what := "failed"
 	var refusal *Refusal
 	if errors.As(err, &refusal) {

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf8"
+
+	"forebay/internal/record"
 )
 
 // Code is why one node refuses another. The numbers are on the wire.
@@ -108,19 +109,7 @@ func (e *Error) Unwrap() error { return e.Err }
 // maxTextBytes bounds a text that another node can put into this node's log.
 const maxTextBytes = 512
 
-func shorten(s string) string { return clip(s, maxTextBytes) }
-
-// clip shortens s to the given number of bytes or fewer. The shortened text is valid UTF-8.
-func clip(s string, most int) string {
-	if len(s) <= most {
-		return s
-	}
-	s = s[:most]
-	for !utf8.ValidString(s) {
-		s = s[:len(s)-1]
-	}
-	return s
-}
+func shorten(s string) string { return record.Clip(s, maxTextBytes) }
 
 // printable makes bytes from another node safe for a log line.
 func printable(b []byte) string { return printableText(shorten(string(b))) }
