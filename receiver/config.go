@@ -115,10 +115,8 @@ type Config struct {
 	// TLS turns encryption on when it is not nil.
 	TLS  *tls.Config
 	SASL SASL
-	// CurrentPassword is called for each new connection, from any goroutine. It replaces
-	// SASL.Password, so that a password can change while the receiver runs. Optional.
-	CurrentPassword func() string
-	// Login replaces SASL and CurrentPassword. It knows all mechanisms. Optional.
+	// Login replaces SASL. It knows all mechanisms, and its secrets can change while the receiver
+	// runs. Optional.
 	Login *kafkaauth.Login
 	// CurrentTLS replaces TLS. It is called for each new connection, from any goroutine. Optional.
 	CurrentTLS func() (*tls.Config, error)
@@ -252,13 +250,10 @@ func (c Config) protocol() sarama.KafkaVersion {
 	return v
 }
 
-// passwordLogin returns SASL with the current password, or nil without a mechanism.
+// passwordLogin returns SASL as the settings of a login, or nil without a mechanism.
 func (c Config) passwordLogin() *setting.SASL {
 	if c.SASL.Mechanism == "" {
 		return nil
-	}
-	if c.CurrentPassword != nil {
-		c.SASL.Password = c.CurrentPassword()
 	}
 	return &setting.SASL{Mechanism: c.SASL.Mechanism, User: c.SASL.User, Password: setting.Secret(c.SASL.Password)}
 }

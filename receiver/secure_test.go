@@ -17,6 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"forebay/internal/kafkaauth"
+	"forebay/internal/setting"
 )
 
 // selfSigned makes a certificate for the loopback address.
@@ -90,8 +93,11 @@ func TestTLSAndSASL(t *testing.T) {
 			var password atomic.Value
 			password.Store(old.Password)
 			cfg := b.config("a")
-			cfg.TLS, cfg.SASL, cfg.Group = client, old, "changes-"+old.Mechanism
-			cfg.CurrentPassword = func() string { return password.Load().(string) }
+			cfg.TLS, cfg.Group = client, "changes-"+old.Mechanism
+			cfg.Login = kafkaauth.NewLogin(func() *setting.SASL {
+				current := setting.Secret(password.Load().(string))
+				return &setting.SASL{Mechanism: old.Mechanism, User: old.User, Password: current}
+			})
 			l := newMemLog(t)
 			r := start(t, cfg, l)
 			r.awaitStatus("the problem", func(s Status) bool { return strings.Contains(s.Problem, "no broker of") })
