@@ -72,7 +72,8 @@ func verify(chain []*x509.Certificate, roots *x509.CertPool, host, node string) 
 	return leaf.VerifyHostname(host)
 }
 
-// namesNode looks for the DNS name node, or the URI forebay://<gateway>/<node>.
+// namesNode looks for the DNS name node, or the URI forebay://<gateway>/<node>. Any gateway will
+// do. The check between nodes, in replicate/peer, is stricter: it also compares the gateway.
 func namesNode(c *x509.Certificate, node string) bool {
 	return slices.ContainsFunc(c.DNSNames, func(name string) bool { return strings.EqualFold(name, node) }) ||
 		slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return u.Scheme == "forebay" && u.Path == "/"+node })
