@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/cmd/forebay/demo"
+	"forebay/internal/demo"
 )
 
 func (p *program) demoCommand() *cobra.Command {

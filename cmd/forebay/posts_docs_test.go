@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"forebay/cmd/forebay/demo"
+	"forebay/internal/demo"
 )
 
 // curlExamples returns the commands of a page that post to the demo.
