@@ -16,7 +16,6 @@ import (
 
 	"forebay/internal/config"
 	"forebay/internal/dryrun"
-	"forebay/internal/node"
 	"forebay/internal/record"
 )
 
@@ -86,30 +85,21 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 	if _, ok := file.Sinks[f.sink]; !ok {
 		return usageError{fmt.Errorf("--sink wants a sink of %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
 	}
-	preview, err := node.Preview(c.Context(), file, f.sink)
+	trial := dryrun.Config{
+		File: file, Sink: f.sink, Stdin: p.in, Base64: f.base64,
+		Last: cmp.Or(f.last, defaultNewest), Topic: f.topic,
+		Warn: func(warning string) { fmt.Fprintln(p.err, "forebay: warning: "+warning) },
+		Rows: p.out, Notes: p.err, JSON: f.output.json,
+	}
+	if !given("last") && (given("key") || given("header") || piped(p.in)) {
+		trial.Template = func() (record.Record, error) { return f.record(file, given("key")) }
+	}
+	n, err := dryrun.Run(c.Context(), trial)
 	if err != nil {
 		return err
 	}
-	if preview.Close != nil {
-		defer preview.Close()
-	}
-	for _, warning := range node.MappingWarnings(file, f.sink) {
-		fmt.Fprintln(p.err, "forebay: warning: "+warning)
-	}
-	run := &dryrun.Run{Preview: preview, Rows: p.out, Notes: p.err, Base64: f.base64, JSON: f.output.json}
-	if given("last") || !given("key") && !given("header") && !piped(p.in) {
-		err = run.Newest(c.Context(), f.log(file))
-	} else {
-		var rec record.Record
-		if rec, err = f.record(file, given("key")); err == nil {
-			err = run.Lines(c.Context(), p.in, rec)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(p.err, "%d would be written, %d left out, %d refused; nothing was delivered\n", run.Written, run.LeftOut, run.Refused)
-	if run.Refused > 0 {
+	fmt.Fprintf(p.err, "%d would be written, %d left out, %d refused; nothing was delivered\n", n.Written, n.LeftOut, n.Refused)
+	if n.Refused > 0 {
 		return &exitError{code: exitFailure}
 	}
 	return nil
@@ -139,14 +129,6 @@ func (f *mappingFlags) record(file *config.File, hasKey bool) (record.Record, er
 		rec.Headers = append(rec.Headers, record.Header{Key: []byte(key), Value: []byte(value)})
 	}
 	return rec, nil
-}
-
-// log selects the newest records that the sink would get.
-func (f *mappingFlags) log(file *config.File) dryrun.Log {
-	return dryrun.Log{
-		DataDir: file.Node.DataDir, Sink: f.sink, Routed: file.Sinks[f.sink].Selectors(),
-		Topic: f.topic, Last: cmp.Or(f.last, defaultNewest),
-	}
 }
 
 // piped tells whether stdin is a pipe or a file, and not a terminal or /dev/null.

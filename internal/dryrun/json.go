@@ -21,7 +21,7 @@ type outcome struct {
 }
 
 // printJSON counts and prints what try has found.
-func (r *Run) printJSON(where string, keep bool, refusal error) error {
+func (r *run) printJSON(where string, keep bool, refusal error) error {
 	o := outcome{Record: where}
 	switch {
 	case refusal != nil:
@@ -33,8 +33,8 @@ func (r *Run) printJSON(where string, keep bool, refusal error) error {
 	default:
 		row := bytes.TrimSuffix(r.line, []byte("\n"))
 		if r.Written == 0 {
-			o.Header = string(bytes.TrimSuffix(r.Preview.Header, []byte("\n")))
-			row = bytes.TrimPrefix(row, r.Preview.Header)
+			o.Header = string(bytes.TrimSuffix(r.preview.Header, []byte("\n")))
+			row = bytes.TrimPrefix(row, r.preview.Header)
 		}
 		r.Written++
 		if o.Outcome = "written"; utf8.Valid(row) {

@@ -9,16 +9,20 @@ import (
 	"fmt"
 	"io"
 
-	"forebay/internal/record"
 	"forebay/sinks"
 )
 
 // maxLine bounds one line of input, in bytes.
 const maxLine = 64 << 20
 
-// Lines tries each line of stdin as the value of a copy of rec. Offsets count from 0. Empty input
-// is an error. Lines returns soon after ctx ends, even while it waits for a line.
-func (r *Run) Lines(ctx context.Context, stdin io.Reader, rec record.Record) error {
+// lines tries each line of Stdin as the value of the template. Offsets count from 0. Empty input
+// is an error. It returns soon after ctx ends, even while it waits for a line.
+func (r *run) lines(ctx context.Context) error {
+	rec, err := r.Template()
+	if err != nil {
+		return err
+	}
+	stdin := r.Stdin
 	if stdin == nil {
 		stdin = bytes.NewReader(nil)
 	}
@@ -27,7 +31,6 @@ func (r *Run) Lines(ctx context.Context, stdin io.Reader, rec record.Record) err
 	for rec.Offset = 0; lines.Scan() && lines.Err() == nil; rec.Offset++ {
 		rec.Value = lines.Bytes()
 		if r.Base64 {
-			var err error
 			if rec.Value, err = base64.StdEncoding.DecodeString(lines.Text()); err != nil {
 				return fmt.Errorf("line %d of stdin is not base64: %w", rec.Offset+1, err)
 			}

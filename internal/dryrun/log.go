@@ -18,25 +18,12 @@ import (
 	"forebay/internal/repair/offline"
 )
 
-// Log selects the newest records of a node's log.
-type Log struct {
-	// DataDir is the node's data directory.
-	DataDir string
-	// Sink names the sink in errors.
-	Sink string
-	// Routed holds the selectors of the sink's topics. None means all topics.
-	Routed []string
-	// Topic narrows the records to one selector. "" means all that are routed.
-	Topic string
-	// Last is the number of records. They are held in memory.
-	Last int
-}
-
-// selector returns a function that tells whether the records of a topic count.
-func (l Log) selector() func(topic string) bool {
-	routed, chosen := record.SelectTopics(l.Routed), record.SelectTopics([]string{l.Topic})
+// selector returns a function that tells whether the log's records of a topic count.
+func (c Config) selector() func(topic string) bool {
+	routed := record.SelectTopics(c.File.Sinks[c.Sink].Selectors())
+	chosen := record.SelectTopics([]string{c.Topic})
 	return func(topic string) bool {
-		return (l.Topic == "" || chosen(topic)) && (routed == nil || routed(topic))
+		return (c.Topic == "" || chosen(topic)) && (routed == nil || routed(topic))
 	}
 }
 
@@ -46,10 +33,10 @@ type logged struct {
 	cutAt int64
 }
 
-// Newest tries the newest records of all lanes, oldest first. It is an error if there are none.
-func (r *Run) Newest(ctx context.Context, log Log) error {
-	search := logSearch{Log: log, wants: log.selector()}
-	dir := datadir.LanesPath(log.DataDir)
+// newest tries the newest records of all lanes, oldest first. It is an error if there are none.
+func (r *run) newest(ctx context.Context) error {
+	search := logSearch{last: r.Last, wants: r.selector()}
+	dir := datadir.LanesPath(r.File.Node.DataDir)
 	lanes, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("reading the log: %w", err)
@@ -66,10 +53,10 @@ func (r *Run) Newest(ctx context.Context, log Log) error {
 		all = append(all, records...)
 	}
 	if len(all) == 0 {
-		return fmt.Errorf("the log in %s has no records for sink %s: give lines on stdin instead", log.DataDir, log.Sink)
+		return fmt.Errorf("the log in %s has no records for sink %s: give lines on stdin instead", r.File.Node.DataDir, r.Sink)
 	}
 	slices.SortStableFunc(all, func(a, b logged) int { return cmp.Compare(a.cutAt, b.cutAt) })
-	for _, rec := range all[max(0, len(all)-log.Last):] {
+	for _, rec := range all[max(0, len(all)-r.Last):] {
 		if err := r.try(ctx, fmt.Sprintf("%s/%d@%d", rec.Topic, rec.Partition, rec.Offset), &rec.Record); err != nil {
 			return err
 		}
@@ -77,9 +64,9 @@ func (r *Run) Newest(ctx context.Context, log Log) error {
 	return nil
 }
 
-// logSearch finds the records that a Log selects.
+// logSearch finds the last records of the topics that it wants.
 type logSearch struct {
-	Log
+	last    int
 	wants   func(topic string) bool
 	decoder record.Decoder
 }
@@ -104,13 +91,13 @@ func (s *logSearch) ofLane(ctx context.Context, dir string) ([]logged, error) {
 	}
 	cutAt := int64(math.MaxInt64) // the open batch is the newest
 	for before := st.LastSeq() + 1; ctx.Err() == nil; {
-		last, err := s.lastOf(read, s.Last-len(found), cutAt)
+		last, err := s.lastOf(read, s.last-len(found), cutAt)
 		if err != nil {
 			return nil, err
 		}
 		found = append(last, found...)
 		older := st.BatchesBefore(before, 1)
-		if len(found) == s.Last || len(older) == 0 {
+		if len(found) == s.last || len(older) == 0 {
 			return found, nil
 		}
 		before, cutAt = older[0].ID.Seq, older[0].CutAt
