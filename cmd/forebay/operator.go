@@ -47,20 +47,13 @@ func (p *program) clusterCommand(k clusterChange) *cobra.Command {
 				err  error
 			)
 			if wait {
-				done, err = client.RetryChange(c.Context(), change, p.sayProgress)
-			} else {
-				done, err = change()
+				w := admin.Wait{Goal: k.goal(args), Progress: p.sayProgress, Accepted: p.sayWarning}
+				done, err = client.ChangeAndAwait(c.Context(), change, w)
+			} else if done, err = change(); err == nil {
+				p.sayWarning(done)
 			}
 			if err != nil {
 				return err
-			}
-			if done.Warning != "" { // print it first: the wait may last until someone acts on it
-				fmt.Fprintln(p.err, "warning: "+terminal.Plain(done.Warning))
-			}
-			if wait {
-				if _, err := client.Await(c.Context(), k.goal(args), p.sayProgress); err != nil {
-					return fmt.Errorf("%s; but then: %w", done.Did, err)
-				}
 			}
 			return r.output.write(p.out, done, func(t *terminal.Table) {
 				t.Line("%s", terminal.Plain(done.Did))
@@ -85,6 +78,13 @@ func (p *program) clusterCommand(k clusterChange) *cobra.Command {
 
 // sayProgress tells on stderr what --wait is waiting for.
 func (p *program) sayProgress(text string) { fmt.Fprintln(p.err, terminal.Plain(text)) }
+
+// sayWarning prints the warning of a change on stderr, if it has one.
+func (p *program) sayWarning(done admin.Change) {
+	if done.Warning != "" {
+		fmt.Fprintln(p.err, "warning: "+terminal.Plain(done.Warning))
+	}
+}
 
 func (p *program) addCommand() *cobra.Command {
 	return p.clusterCommand(clusterChange{

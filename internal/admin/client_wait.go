@@ -138,9 +138,33 @@ func (c *Client) Await(ctx context.Context, goal Goal, report func(progress stri
 	}
 }
 
-// RetryChange makes a change, and waits out a node's start or an election. It repeats the change
+// Wait says what ChangeAndAwait waits for, and whom it tells.
+type Wait struct {
+	Goal Goal
+	// Progress is called as Await calls report.
+	Progress func(progress string)
+	// Accepted gets the answer to the change, before the wait for Goal begins. That wait may last
+	// until someone acts on the answer's warning.
+	Accepted func(Change)
+}
+
+// ChangeAndAwait makes a change, and waits until the cluster has reached the goal. If the change is
+// made but the wait fails, the error says what was done.
+func (c *Client) ChangeAndAwait(ctx context.Context, change func() (Change, error), w Wait) (Change, error) {
+	done, err := c.retryChange(ctx, change, w.Progress)
+	if err != nil {
+		return done, err
+	}
+	w.Accepted(done)
+	if _, err := c.Await(ctx, w.Goal, w.Progress); err != nil {
+		return done, fmt.Errorf("%s; but then: %w", done.Did, err)
+	}
+	return done, nil
+}
+
+// retryChange makes a change, and waits out a node's start or an election. It repeats the change
 // only after a 503, because that answer means that nothing was changed.
-func (c *Client) RetryChange(ctx context.Context, change func() (Change, error), report func(progress string)) (Change, error) {
+func (c *Client) retryChange(ctx context.Context, change func() (Change, error), report func(progress string)) (Change, error) {
 	for {
 		if _, err := c.Await(ctx, Goal{}, report); err != nil {
 			return Change{}, err
