@@ -33,13 +33,8 @@ After a change of the mapping in the file, run "forebay sinks resume NAME" first
 			if err != nil {
 				return err
 			}
-			client, requests := r.client(), admin.RedrivesOf(ids)
-			if all {
-				if requests, err = client.RedrivesOfAll(c.Context(), lane.selected(), sink); err != nil {
-					return err
-				}
-			}
-			done, err := client.RedriveParkedInLanes(c.Context(), requests)
+			selected := admin.ParkedSelection{IDs: ids, All: all, Lane: lane.selected(), Sink: sink}
+			done, err := r.client().RedriveParkedInLanes(c.Context(), selected)
 			if err != nil {
 				return err
 			}

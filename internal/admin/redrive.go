@@ -37,31 +37,41 @@ func (c *Client) RedriveParked(ctx context.Context, r Redrive) (Redriven, error)
 	return call[Redriven](ctx, c, http.MethodPost, "/api/v1/parked/redrive", r)
 }
 
-// RedrivesOf returns one request for each lane that has some of the records, by lane.
-func RedrivesOf(ids []Place) (requests []Redrive) {
+// ParkedSelection selects parked records in any lanes. It has either IDs, or All.
+type ParkedSelection struct {
+	IDs []Place
+	// All selects every parked record. Lane and Sink narrow that, if they are set.
+	All  bool
+	Lane *uint32
+	Sink string
+}
+
+// redrivesOf returns one request for each lane that the selection covers.
+func (c *Client) redrivesOf(ctx context.Context, s ParkedSelection) (requests []Redrive, err error) {
+	if s.All {
+		lanes, err := c.selectLanes(ctx, s.Lane)
+		for _, lane := range lanes {
+			requests = append(requests, Redrive{Lane: lane, All: true, Sink: s.Sink})
+		}
+		return requests, err
+	}
 	lanes := map[uint32][]uint64{}
-	for _, id := range ids {
+	for _, id := range s.IDs {
 		lanes[id.Lane] = append(lanes[id.Lane], id.At)
 	}
 	for _, lane := range slices.Sorted(maps.Keys(lanes)) {
 		requests = append(requests, Redrive{Lane: lane, IDs: lanes[lane]})
 	}
-	return requests
+	return requests, nil
 }
 
-// RedrivesOfAll returns the requests that redrive all parked records, one for each lane. If only
-// is not nil, it selects one lane. If sink is not empty, it selects one sink.
-func (c *Client) RedrivesOfAll(ctx context.Context, only *uint32, sink string) (requests []Redrive, err error) {
-	lanes, err := c.selectLanes(ctx, only)
-	for _, lane := range lanes {
-		requests = append(requests, Redrive{Lane: lane, All: true, Sink: sink})
+// RedriveParkedInLanes redrives the selected records, one lane after the other, and adds up the
+// answers. After an error, the lower lanes are done.
+func (c *Client) RedriveParkedInLanes(ctx context.Context, s ParkedSelection) (sum Redriven, err error) {
+	requests, err := c.redrivesOf(ctx, s)
+	if err != nil {
+		return sum, err
 	}
-	return requests, err
-}
-
-// RedriveParkedInLanes makes the requests one after the other, and adds up the answers. After an
-// error, the earlier requests are done.
-func (c *Client) RedriveParkedInLanes(ctx context.Context, requests []Redrive) (sum Redriven, err error) {
 	for _, r := range requests {
 		done, err := c.RedriveParked(ctx, r)
 		if err != nil {
