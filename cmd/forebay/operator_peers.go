@@ -67,28 +67,13 @@ func peersTable(t *terminal.Table, c admin.Cluster) {
 		if m.Since != nil {
 			since = m.Since.UTC().Format("2006-01-02T15:04:05Z")
 		}
-		t.Row(m.Node, m.Address, memberState(m), since, m.Release, clock, strings.Join(leads, " "), behind)
+		t.Row(m.Node, m.Address, m.State(), since, m.Release, clock, strings.Join(leads, " "), behind)
 	}
 	t.Line("")
 	t.Row("LANE", "LEADER", "PREFERRED", "VOTES", "CATCHING UP")
 	for lane := range c.Lanes {
 		laneRow(t, c, lane)
 	}
-}
-
-// memberState is a member's state in one or two words.
-func memberState(m admin.Member) string {
-	switch {
-	case !m.Wanted:
-		return "leaving"
-	case !m.Reachable:
-		return "away"
-	case len(m.Closed()) > 0:
-		return "lane closed"
-	case m.Votes() < len(m.Lanes) || len(m.Lanes) == 0:
-		return "catching up"
-	}
-	return "well"
 }
 
 func laneRow(t *terminal.Table, c admin.Cluster, lane uint32) {

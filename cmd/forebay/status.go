@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -59,9 +58,9 @@ func askStatus(ctx context.Context, client *admin.Client, only *laneFlag) (admin
 	if err != nil {
 		return status, err
 	}
-	status.Problems = slices.DeleteFunc(status.Problems, func(f admin.Finding) bool {
-		return len(f.Lanes) > 0 && !slices.ContainsFunc(f.Lanes, only.wants)
-	})
+	if only.given {
+		status.Problems = status.ProblemsOf(only.lane)
+	}
 	status.Lanes, err = only.of(status)
 	return status, err
 }

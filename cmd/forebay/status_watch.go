@@ -24,9 +24,7 @@ func (p *program) watchStatus(c *cobra.Command, o output, ask func(context.Conte
 			return nil
 		}
 		if unanswered != nil {
-			status = admin.Status{Reasons: []string{unanswered.Error()}, Lanes: []admin.Lane{}, Problems: []admin.Finding{
-				{Severity: admin.SeverityError, Kind: "noAnswer", Text: unanswered.Error()},
-			}}
+			status = admin.UnansweredStatus(unanswered)
 		}
 		s := p.screenOf(c) // the window may have been resized
 		fill := func(t *terminal.Table) {

@@ -59,6 +59,21 @@ type Member struct {
 	Lanes       []MemberLane `json:"lanes"`
 }
 
+// State describes the member's health in one or two words.
+func (m Member) State() string {
+	switch {
+	case !m.Wanted:
+		return "leaving"
+	case !m.Reachable:
+		return "away"
+	case len(m.Closed()) > 0:
+		return "lane closed"
+	case m.Votes() < len(m.Lanes) || len(m.Lanes) == 0:
+		return "catching up"
+	}
+	return "well"
+}
+
 // Roles of a replica in its lane.
 const (
 	RoleLeader   = "leader"
