@@ -60,8 +60,14 @@ func (l *sourceLog) SetBases(ctx context.Context, bases []record.Base) error {
 			return fmt.Errorf("%s is longer than %d characters: list the topic in %s, and read it with the receiver %q",
 				b.Topic, record.MaxTopic, l.from.Key("kafka.topicsExclude"), record.DefaultReceiver)
 		}
+		readers := l.earlierReaders(b, logged)
+		_, topic := record.SplitTopic(b.Topic)
+		if err := l.checkOwnGroup(topic, readers); err != nil {
+			l.refused.Store(false) // an operator's consent would not help
+			return err
+		}
 		if consent == "" {
-			if err := l.checkUnread(b, logged); err != nil {
+			if err := l.checkUnread(topic, readers); err != nil {
 				l.refused.Store(true)
 				return err
 			}
@@ -74,28 +80,43 @@ func (l *sourceLog) SetBases(ctx context.Context, bases []record.Base) error {
 	return l.Set(ctx, again, "")
 }
 
-// checkUnread refuses a topic that the log has under the name of a receiver which no longer reads
-// it. That is what a renamed receiver looks like. It would not continue where the log ends. The
+// earlierReaders names the receivers for which the log already has the same Kafka topic as b. The
 // lane of a partition does not depend on the receiver, so each lane can tell by itself.
-func (l *sourceLog) checkUnread(b record.Base, logged []string) error {
+func (l *sourceLog) earlierReaders(b record.Base, logged []string) []string {
 	_, topic := record.SplitTopic(b.Topic)
 	cluster := l.cluster(l.from.Prefix())
-	accept := hint.Command("receiver accept-cluster", []string{cluster})
+	var readers []string
 	for _, other := range logged {
 		prefix, name := record.SplitTopic(other)
 		if name != topic {
 			continue
 		}
 		// Before Kafka 2.8 a topic has no id.
-		if id, _ := l.TopicID(other); id != b.TopicID || id == (record.TopicID{}) && l.cluster(prefix) != cluster {
-			continue
+		if id, _ := l.TopicID(other); id == b.TopicID && (id != record.TopicID{} || l.cluster(prefix) == cluster) {
+			readers = append(readers, record.ReceiverOf(other))
 		}
-		was := record.ReceiverOf(other)
+	}
+	return readers
+}
+
+// checkOwnGroup refuses a topic that one of the readers still reads in this receiver's consumer
+// group. Both would commit to the same offsets.
+func (l *sourceLog) checkOwnGroup(topic string, readers []string) error {
+	for _, name := range readers {
+		if s := l.in.named(name); s != nil && s.Kafka.Selects(topic) && s.Kafka.Group == l.from.Kafka.Group {
+			return fmt.Errorf("the receiver %q reads topic %q of this Kafka cluster in the same group: set %s to another name",
+				name, topic, l.from.Key("kafka.group"))
+		}
+	}
+	return nil
+}
+
+// checkUnread refuses a topic that one of the readers no longer reads. That is what a renamed
+// receiver looks like. It would not continue where the log ends.
+func (l *sourceLog) checkUnread(topic string, readers []string) error {
+	accept := hint.Command("receiver accept-cluster", []string{l.cluster(l.from.Prefix())})
+	for _, was := range readers {
 		if s := l.in.named(was); s != nil && s.Kafka.Selects(topic) {
-			if s.Kafka.Group == l.from.Kafka.Group {
-				return fmt.Errorf("the receiver %q reads topic %q of this Kafka cluster in the same group: set %s to another name",
-					was, topic, l.from.Key("kafka.group"))
-			}
 			// Once the other receiver has joined, it reads the cluster that the log knows. Both
 			// receivers are then meant to read this topic.
 			status := s.Status()

@@ -218,6 +218,10 @@ func TestTwoReceiversOnOneCluster(t *testing.T) {
 	r.awaitFinding("twin", "receivers.twin.kafka.group")
 	b.produce("orders", 0, "1")
 	p.awaitValues("files", "0", "1", "0", "1")
+
+	if err := r.AcceptCluster(t.Context(), "kfake"); !errors.Is(err, admin.ErrConflict) {
+		t.Errorf("an operator's consent lets twin share the group: %v", err)
+	}
 }
 
 func TestAGapOfANamedReceiver(t *testing.T) {
