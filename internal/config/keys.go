@@ -14,12 +14,19 @@ type Key struct {
 	// Name includes the tables, as in "wal.maxBytes" and "sinks.NAME.backoff.max".
 	// The key of a table in a list reads "sinks.NAME.mapping.columns[].name".
 	Name string
-	// Type is "string", "integer", "float", "boolean", "duration", "size", "secret" or "table",
-	// or "list of" or "table of" one of these in the plural, as in "list of strings".
-	Type string
+	Type Type
 	// Default is written as in TOML. It is "" for an empty string, list or table.
 	// So it is also "" where the key is required, or its default is decided later.
 	Default string
+}
+
+// Type describes the values of a key.
+type Type struct {
+	// Kind is "string", "integer", "float", "boolean", "duration", "size", "secret", "table",
+	// "list" or "map". A table has fixed keys. A map is a TOML table whose keys the user chooses.
+	Kind string
+	// Element is the type of the values in a list or map. It is nil for the other kinds.
+	Element *Type
 }
 
 // Keys lists every key that holds a value, including those of each kind of sink.
@@ -30,10 +37,10 @@ func keysOf(fields []field) []Key {
 	var keys []Key
 	for _, f := range fields {
 		name, t := join(f.table, f.key), f.value.Type()
-		if typeName(t) == "table" || name == "sinks" || name == "registries" || name == "receivers" {
+		if typeOf(t).Kind == "table" || name == "sinks" || name == "registries" || name == "receivers" {
 			continue // its keys are among the fields
 		}
-		keys = append(keys, Key{name, typeName(t), literal(f.value)})
+		keys = append(keys, Key{name, typeOf(t), literal(f.value)})
 		if t.Kind() == reflect.Slice {
 			keys = append(keys, keysOf(allFields(name+"[]", reflect.New(t.Elem())))...)
 		}
@@ -41,32 +48,32 @@ func keysOf(fields []field) []Key {
 	return keys
 }
 
-func typeName(t reflect.Type) string {
+func typeOf(t reflect.Type) Type {
 	switch t {
 	case reflect.TypeFor[Duration]():
-		return "duration"
+		return Type{Kind: "duration"}
 	case reflect.TypeFor[Size]():
-		return "size"
+		return Type{Kind: "size"}
 	case reflect.TypeFor[Secret]():
-		return "secret"
+		return Type{Kind: "secret"}
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return typeName(t.Elem())
+		return typeOf(t.Elem())
 	case reflect.Struct:
-		return "table"
+		return Type{Kind: "table"}
 	case reflect.Slice:
-		return "list of " + typeName(t.Elem()) + "s"
+		return Type{"list", new(typeOf(t.Elem()))}
 	case reflect.Map:
-		return "table of " + typeName(t.Elem()) + "s"
+		return Type{"map", new(typeOf(t.Elem()))}
 	case reflect.Int, reflect.Int64:
-		return "integer"
+		return Type{Kind: "integer"}
 	case reflect.Float64:
-		return "float"
+		return Type{Kind: "float"}
 	case reflect.Bool:
-		return "boolean"
+		return Type{Kind: "boolean"}
 	}
-	return "string"
+	return Type{Kind: "string"}
 }
 
 // literal writes a default as TOML. Maps and pointers have no defaults.

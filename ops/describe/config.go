@@ -119,37 +119,38 @@ func tableAt(table object, path []string) object {
 	return table
 }
 
-// valueSchema returns the schema for a [config.Key]'s type.
-func valueSchema(kind string) object {
+// valueSchema returns the schema for the values of a key.
+func valueSchema(t config.Type) object {
 	orReference := func(schema object) object {
 		return object{"anyOf": []object{schema, {"$ref": "#/definitions/reference"}}}
 	}
-	if of, ok := strings.CutPrefix(kind, "table of "); ok {
-		return object{"type": "object", "additionalProperties": valueSchema(strings.TrimSuffix(of, "s"))}
-	}
-	switch of, list := strings.CutPrefix(kind, "list of "); {
-	case list && of == "strings":
-		return orReference(object{"type": "array", "items": object{"type": "string"}})
-	case list:
-		return object{"type": "array", "items": valueSchema(strings.TrimSuffix(of, "s"))}
-	case kind == "table":
+	switch t.Kind {
+	case "map":
+		return object{"type": "object", "additionalProperties": valueSchema(*t.Element)}
+	case "list":
+		list := object{"type": "array", "items": valueSchema(*t.Element)}
+		if t.Element.Kind == "string" {
+			return orReference(list)
+		}
+		return list
+	case "table":
 		return tableSchema()
-	case kind == "string", kind == "secret":
+	case "string", "secret":
 		return object{"type": "string"}
-	case kind == "duration", kind == "size":
-		return object{"allOf": []object{{"$ref": "#/definitions/" + kind}}}
-	case kind == "integer", kind == "boolean":
-		return orReference(object{"type": kind})
-	case kind == "float":
+	case "duration", "size":
+		return object{"allOf": []object{{"$ref": "#/definitions/" + t.Kind}}}
+	case "integer", "boolean":
+		return orReference(object{"type": t.Kind})
+	case "float":
 		return orReference(object{"type": "number"})
 	}
-	panic("describe: valueSchema lacks the type " + kind + " of config.Key")
+	panic("describe: valueSchema lacks the kind " + t.Kind + " of config.Type")
 }
 
 // allowedWords asks the configuration's own rules which words a key takes. It is nil unless they
 // name a closed list. The list may depend on the key "format" of the same table.
 func allowedWords(key config.Key) []string {
-	if key.Type != "string" || strings.Contains(key.Name, "[]") {
+	if key.Type.Kind != "string" || strings.Contains(key.Name, "[]") {
 		return nil
 	}
 	words := refusedFor(key.Name, "")
