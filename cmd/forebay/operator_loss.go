@@ -14,12 +14,12 @@ func recoveryTable(t *terminal.Table, r *offline.Recovery) {
 		t.Row(l.Lane, l.Last, l.Term, timeText(&l.KnownUntil), admin.ShortBatch(l.LastBatch), count(int(l.OpenRecords), "record"))
 	}
 	t.Line("")
-	t.Line("Entries behind these, that only other nodes had, are gone. Their records are read from Kafka")
-	t.Line("again where Kafka still has them; `forebay gaps list` shows afterwards where it has not.")
-	t.Line("Records in them that came over HTTP are LOST, unless their clients post them again.")
+	t.Line("Other nodes may have had later entries. Those are gone. Forebay reads their records from Kafka")
+	t.Line("again. Afterwards, `forebay gaps list` shows the records that Kafka no longer had.")
+	t.Line("Their records that came over HTTP are LOST, unless the clients post them again.")
 	t.Line("")
-	t.Line("A sink may have got more than this disk knows. What it has from these batches on comes to it")
-	t.Line("AGAIN, what lies behind the last batch under numbers that are 1,000,000 higher:")
+	t.Line("A sink may have received more than this disk knows. Each sink continues with the batch below, so")
+	t.Line("it may get records AGAIN. The numbers of new batches jump by 1,000,000 after LAST BATCH.")
 	t.Line("")
 	behind := false
 	t.Row("SINK", "LANE", "FROM BATCH")
@@ -31,9 +31,9 @@ func recoveryTable(t *terminal.Table, r *offline.Recovery) {
 	}
 	t.Line("")
 	if behind {
-		t.Line("Where that is not behind the last batch, the sink may have those between already, and then refuses to start:")
-		t.Line("\"ahead of the log\". Look at what it has. If it has them, answer nothing now, and type the same again with")
-		t.Line("--sink-has NAME=BATCH, the last batch that it has, once for each lane.")
+		t.Line("If FROM BATCH is not after LAST BATCH, look at the sink's destination. It may have FROM BATCH already.")
+		t.Line("The sink would then refuse to start, and say \"ahead of the log\". In that case, give an empty answer now.")
+		t.Line("Repeat the command with --sink-has NAME=BATCH, once for each lane. BATCH is the last batch that the sink has.")
 		t.Line("")
 	}
 	t.Line("No other node may be started again with its old data directory: it would go on as the old cluster.")

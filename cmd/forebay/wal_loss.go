@@ -27,11 +27,11 @@ func lossTable(t *terminal.Table, r *offline.Loss) {
 		t.Line("goes: %s", offline.EntriesText(d.First, d.Last))
 	}
 	if r.EndUnknown {
-		t.Line("what came behind entry %d, if anything, nobody can tell", r.KeepsLast)
+		t.Line("it is unknown whether the log had entries after entry %d", r.KeepsLast)
 	}
 	if len(r.Voters) > 0 {
-		t.Line("by what stays %s vote on this log: once it is repaired, "+
-			"`forebay operator recover -c FILE` makes it this node's alone", strings.Join(r.Voters, ", "))
+		t.Line("the remaining entries name the voters %s: after the repair, "+
+			"`forebay operator recover -c FILE` makes this node the only voter", strings.Join(r.Voters, ", "))
 	}
 	if r.NewTerm > 0 {
 		t.Line("Raft's term and vote are made anew, with term %d", r.NewTerm)
@@ -55,7 +55,7 @@ func lossTable(t *terminal.Table, r *offline.Loss) {
 		t.Line("%s", rereadText(run))
 	}
 	if slices.ContainsFunc(r.Partitions, func(run offline.PartitionRun) bool { return !run.Posted }) {
-		t.Line("what of these Kafka has not any more is lost: `forebay gaps list` shows it once the node runs")
+		t.Line("records that Kafka no longer has are lost: `forebay gaps list` shows them once the node runs")
 	}
 	if r.VoidFrom != "" {
 		t.Line("given up, and not used again: %s", offline.BatchesText(r.VoidFrom, r.VoidTo))
@@ -66,13 +66,13 @@ func lossTable(t *terminal.Table, r *offline.Loss) {
 			text += fmt.Sprintf("; it has %s, whose records come to it AGAIN under later numbers", s.Again)
 		}
 		if s.MayHaveMore {
-			text += "; it may have more than the log can tell: records of that come AGAIN, " +
-				"and if it then says that it is ahead of the log, --sink-has tells the log what it has"
+			text += "; it may also have batches that the log no longer knows, and get their records AGAIN; " +
+				"if it then reports that it is ahead of the log, name its last batch with --sink-has"
 		}
 		t.Line("%s", text)
 	}
 	if r.Parked > 0 {
-		t.Line("%d parked records are parked no more: their sinks get and refuse them again", r.Parked)
+		t.Line("%d records are no longer parked: their sinks get and refuse them again", r.Parked)
 	}
 	for _, s := range r.Snapshots {
 		t.Line("snapshot %s goes", s)
@@ -87,7 +87,7 @@ func rereadText(r offline.PartitionRun) string {
 	}
 	switch {
 	case r.Last < r.First:
-		return text + "; whether the log had more cannot be told"
+		return text + "; it is unknown whether the log had later offsets"
 	case r.OrMore:
 		return text + fmt.Sprintf("; the log had %s, or more", offline.RunText(r.First, r.Last))
 	}
