@@ -34,7 +34,7 @@ var allowed = map[string][]string{
 	"internal/destinations": {
 		"internal/record", "internal/config", "internal/setting", "batcher", "replicate", "sinks",
 	},
-	"internal/dryrun":    {"internal/datadir", "internal/record", "internal/repair/offline", "sinks"},
+	"internal/dryrun":    {"internal/config", "internal/datadir", "internal/node", "internal/record", "internal/repair/offline", "sinks"},
 	"internal/forward":   {"internal/record", "internal/admin", "replicate"},
 	"internal/page":      {"internal/admin", "internal/record"},
 	"internal/kafkaauth": {"internal/setting"},
