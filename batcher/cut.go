@@ -69,7 +69,8 @@ func (s schedule) due(open record.OpenBatch, since time.Duration, held bool) (at
 const smallStep = 24 * time.Hour
 
 // cutAt returns the time that a cut carries: the wall clock, raised so that it grows from batch to
-// batch. After a step back beyond smallStep, the log decides which of the two times is wrong.
+// batch. If the clock is more than smallStep behind the last cut, either the clock or that cut is
+// wrong. cutAt then returns the clock unchanged, and leaves the decision to the log.
 func cutAt(wall time.Time, open record.OpenBatch) int64 {
 	if open.LastCutAt-wall.UnixMilli() > smallStep.Milliseconds() {
 		return wall.UnixMilli()

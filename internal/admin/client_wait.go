@@ -148,8 +148,8 @@ type Wait struct {
 	Accepted func(Change)
 }
 
-// ChangeAndAwait makes a change, and waits until the cluster has reached the goal. If the change is
-// made but the wait fails, the error says what was done.
+// ChangeAndAwait makes a change, and waits until the cluster has reached the goal. If the change
+// is made but the wait fails, the error says what was done.
 func (c *Client) ChangeAndAwait(ctx context.Context, change func() (Change, error), w Wait) (Change, error) {
 	done, err := c.retryChange(ctx, change, w.Progress)
 	if err != nil {

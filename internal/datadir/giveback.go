@@ -47,9 +47,9 @@ func GiveBack(dir string) error {
 	return nil
 }
 
-// nodeUser returns the user that runs the node, or nil if that is root. Only a running node makes
-// the reserves, so their owner decides. Without them, the owner of the lanes or of the directory
-// itself decides.
+// nodeUser returns the user that runs the node, or nil if that is root. Only a running node
+// creates the reserve files, so their owner is that user. If they are missing, nodeUser takes the
+// owner of the lanes' folder, or else of the data directory.
 func nodeUser(root *os.Root) *syscall.Stat_t {
 	for _, name := range []string{SpareInodesName, ReserveName, lanesName, "."} {
 		info, err := root.Lstat(name)

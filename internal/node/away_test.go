@@ -78,7 +78,7 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 		}
 	}
 
-	// A copy that cannot be mended stays closed until the others can do without it, and its node
+	// A copy that cannot be repaired stays closed until the others can do without it, and its node
 	// stays in the other lanes.
 	c.nodes[2].localLanes()[1].closeForRepair(&replicate.StableError{Path: "stable.db", What: "it is empty"})
 	for _, n := range []clusterNode{n1, n3} {

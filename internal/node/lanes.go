@@ -85,7 +85,7 @@ func (n *Node) awaitLeads(grace time.Duration, ended <-chan struct{}, failed err
 }
 
 // run opens, leads and closes the lane, until lifetime ends or the node fails. A damaged lane is
-// mended and opened again. run calls led once the lane will lead no more.
+// repaired and opened again. run calls led once the lane will lead no more.
 func (local *localLane) run(stop, lifetime context.Context, led func()) error {
 	for {
 		err := local.runOnce(stop, lifetime, led)

@@ -67,7 +67,7 @@ func (n *Node) peerNames() (names []string) {
 	return names
 }
 
-// logFailed handles the first failure of the lane's log. Damage that can be mended closes the
+// logFailed handles the first failure of the lane's log. Damage that can be repaired closes the
 // lane. Any other failure ends the node.
 func (local *localLane) logFailed(err error) {
 	if log, _ := mend.Classify(err); log && local.mends() {
@@ -86,7 +86,7 @@ func (local *localLane) lost(err error) {
 	local.fail(err)
 }
 
-// closeForRepair asks for the lane to be closed, mended and opened again. It never blocks.
+// closeForRepair asks for the lane to be closed, repaired and opened again. It never blocks.
 func (local *localLane) closeForRepair(err error) {
 	select {
 	case local.damaged <- err:
@@ -94,9 +94,9 @@ func (local *localLane) closeForRepair(err error) {
 	}
 }
 
-// quarantineLanes puts every lane that could not be mended into quarantine, in one step. If it
-// restarted after the first lane, the leaders would add the node again. The second lane would then
-// make it forget that, without having left.
+// quarantineLanes puts all lanes that could not be repaired into quarantine, before the node
+// restarts. Otherwise the node would rejoin the cluster after the first lane. It would then lose
+// the second lane while it is a member.
 func (n *Node) quarantineLanes(dir *datadir.Dir, lost *mend.RebuildError) error {
 	for {
 		if err := mend.QuarantineLane(dir, lost); err != nil {

@@ -7,9 +7,9 @@ import (
 	"forebay/internal/repair/mend"
 )
 
-// leaveCluster handles a lane that cannot be mended. It waits until this node is out of all lanes,
-// and then returns a *mend.RebuildError. It returns cause if no other node could supply the lane,
-// and nil if ctx ends first.
+// leaveCluster handles a lane that cannot be repaired. It waits until this node has left all
+// lanes, and returns a *mend.RebuildError. It returns cause if no other node could supply the
+// lane, and nil if ctx ends first.
 func (local *localLane) leaveCluster(ctx context.Context, cause error) error {
 	if len(local.hub().Peers()) == 0 {
 		return cause

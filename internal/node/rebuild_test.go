@@ -11,8 +11,8 @@ import (
 	"forebay/internal/repair/mend"
 )
 
-// Two nodes each have a different lane that cannot be mended. If both left at once, no lane would
-// have a majority.
+// Two nodes each have a different lane that cannot be repaired. If both left at once, no lane
+// would have a majority.
 func TestTwoNodesBeginAnew(t *testing.T) {
 	t.Parallel()
 	c := formed(t)

@@ -246,7 +246,7 @@ func TestDamageIsMended(t *testing.T) {
 	c.wantOnce(250)
 }
 
-// A lane that cannot be mended goes into quarantine. The node gets a new copy from the others.
+// A lane that cannot be repaired goes into quarantine. The node gets a new copy from the others.
 func TestALaneThatCannotBeMended(t *testing.T) {
 	t.Parallel()
 	c := formed(t)

@@ -76,7 +76,7 @@ func TestMendAnEndThatWasNeverCommitted(t *testing.T) {
 	}
 }
 
-// wantFollows lets a mended log follow a leader by Raft's rules. Then it compares the two logs.
+// wantFollows lets a repaired log follow a leader by Raft's rules. Then it compares the two logs.
 func wantFollows(t *testing.T, cfg, leader wal.Config) {
 	t.Helper()
 	cfg.SnapshotIndex, cfg.SnapshotTerm = 100, 1

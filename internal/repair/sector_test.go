@@ -127,7 +127,7 @@ func TestMendAnEndThatCannotBeRead(t *testing.T) {
 	logtest.MustClose(t, l)
 	for name, tc := range map[string]struct {
 		mark []byte
-		// The leader's commit index (0: no leader), the entries put in, and the mended log's end.
+		// The leader's commit index (0: no leader), the entries put in, and the log's new end.
 		committed, entries, last uint64
 		snapshot                 uint64 // index of a snapshot that this node took
 	}{

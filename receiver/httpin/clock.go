@@ -15,7 +15,8 @@ const clockPeriod = time.Minute
 func (w *Writer) clock() int64 { return w.clockBase + time.Since(w.began).Milliseconds() }
 
 // storeClock stores the key clock while keys wait to expire. A lane that is full of keys accepts
-// no block that would carry the clock. Each new term would then begin the wait again.
+// no block that would carry the clock. Without this entry, each new leader would start from the
+// old clock, so frequent changes of leader would keep the keys from expiring.
 func (w *Writer) storeClock(ctx context.Context) {
 	stored, now := w.log.KeyClock(), w.clock()
 	hasKeys := func(receiver string) bool {

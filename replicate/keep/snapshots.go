@@ -3,9 +3,10 @@ package keep
 import "slices"
 
 const (
-	// The log shrinks from one snapshot to the next, so more snapshots mean smaller steps. Between
-	// the floor's snapshot and the newest, keepBetween always stay. Up to keepMost stay if
-	// together they take at most keepBytes, or 1/keepShare of the log's limit.
+	// The log shrinks from one snapshot to the next, so more snapshots mean smaller steps. These
+	// constants limit the snapshots between the floor's snapshot and the newest one. A lane may
+	// always keep keepBetween of them. It keeps up to keepMost, if they fit into a budget. The
+	// budget is keepBytes or 1/keepShare of the log's limit, whichever is larger.
 	keepBetween = 16
 	keepMost    = 256
 	keepBytes   = 16 << 20

@@ -9,7 +9,7 @@ import (
 )
 
 // Inspect implements [sinks.Inspector]. It uses only the cursor and the names of the files. It
-// does not read the lane's mark, because opening the lock file would make it.
+// does not read the lane's mark, because that would create the lock file.
 func (s *Sink) Inspect(ctx context.Context, id sinks.Identity) error {
 	look := &Sink{cfg: s.cfg, format: s.format, fs: s.fs, id: id}
 	_, err := look.adoptIdentity(ctx)

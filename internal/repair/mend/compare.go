@@ -67,7 +67,7 @@ func (s *scrubber) compare(ctx context.Context, lane uint32, r *repair.Reader, r
 			if index := s.locate(ctx, lane, node, r, runs[i]); index > 0 {
 				t.found++
 				s.judge(ctx, lane, r, index)
-				return // the lane may have been closed and mended
+				return // the lane may have been closed and repaired
 			}
 		}
 	}

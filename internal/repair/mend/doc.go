@@ -8,7 +8,7 @@
 //   - [Serve] sends only entries that are whole here, and committed or vouched for by the asker.
 //   - [Scrub] reads every finished segment from the disk at a bounded rate, and compares it with
 //     the other nodes. Its findings name node, lane and entry.
-//   - [Quarantine] keeps a lane that could not be mended. A crash leaves it done or not done.
+//   - [Quarantine] keeps a lane that could not be repaired. A crash leaves it done or not done.
 //
 // All functions are safe for concurrent use on different lanes. Mend and Quarantine need a lane
 // that nobody has open. ../DESIGN.md, ../MEND.md and ../SCRUB.md argue each step.

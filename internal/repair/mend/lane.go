@@ -10,10 +10,10 @@ import (
 	"forebay/internal/lanefile"
 )
 
-// This file decides what becomes of a damaged lane: it is mended, or it needs a new copy.
+// This file decides what becomes of a damaged lane: it is repaired, or it needs a new copy.
 
 // Lane reads the lane's newest snapshot, asks peers for the other nodes, and calls Mend. It sets
-// those fields of cfg itself. It returns no error if the log is mended, or if ctx ended the
+// those fields of cfg itself. It returns no error if the log is repaired, or if ctx ended the
 // repair. With an error, needsCopy says whether a new copy of the lane would help.
 func Lane(ctx context.Context, cfg Config, peers func() []string) (needsCopy bool, err error) {
 	newest, err := lanefile.NewestSnapshot(cfg.Dir)
@@ -36,7 +36,7 @@ func Lane(ctx context.Context, cfg Config, peers func() []string) (needsCopy boo
 	return true, err
 }
 
-// RebuildError says that a lane cannot be mended. The node puts the lane into quarantine, and
+// RebuildError says that a lane cannot be repaired. The node puts the lane into quarantine, and
 // rejoins like a node with an empty disk.
 type RebuildError struct {
 	Lane  uint32
@@ -51,7 +51,7 @@ func (e *RebuildError) Error() string {
 // Unwrap returns the cause.
 func (e *RebuildError) Unwrap() error { return e.Cause }
 
-// QuarantineLane takes a new incarnation, and puts a lane that could not be mended into
+// QuarantineLane takes a new incarnation, and puts a lane that could not be repaired into
 // quarantine. The node has then forgotten what it acknowledged there. So it votes in no lane until
 // the leaders have added it again. Only an operator removes the quarantine, because it may hold
 // the only copy.

@@ -57,7 +57,7 @@ type Report struct {
 	Took       time.Duration
 }
 
-// Error says why a log could not be mended. Nothing was changed.
+// Error says why a log could not be repaired. Nothing was changed.
 type Error struct {
 	Lane uint32
 	// Rebuild says that another node leads the lane and can send this node a new copy. It is false
@@ -112,7 +112,7 @@ func (e *Error) Again() bool {
 }
 
 // own reports whether the problem is local to this node, so that a new copy would not help. Damage
-// never counts, even if it cannot be mended, because a new directory is free of it.
+// never counts, even if it cannot be repaired, because a new directory is free of it.
 func (e *Error) own() bool {
 	var differs *repair.DifferentError
 	var damage *logfile.CorruptError

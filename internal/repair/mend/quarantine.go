@@ -12,7 +12,7 @@ import (
 	"forebay/internal/repair"
 )
 
-// quarantineDir keeps the lanes that could not be mended. It lies in the data directory.
+// quarantineDir keeps the lanes that could not be repaired. It lies in the data directory.
 const quarantineDir = "quarantine"
 
 // Quarantine moves a lane's directory from <data>/lanes/<lane> to <data>/quarantine/<lane>-<time>,

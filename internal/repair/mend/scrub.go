@@ -157,7 +157,7 @@ func (s *scrubber) lane(ctx context.Context, lane uint32, t *tally) {
 		if len(rot.Damage) > 0 && ctx.Err() == nil {
 			t.found += len(rot.Damage)
 			s.found(lane, "damage", rot)
-			continue // the lane may have been mended meanwhile; the next round compares
+			continue // the lane may have been repaired meanwhile; the next round compares
 		}
 		s.compare(ctx, lane, r, read, t)
 	}
@@ -167,7 +167,7 @@ func (s *scrubber) lane(ctx context.Context, lane uint32, t *tally) {
 var errNotOpen = errors.New("the lane is not open any more, or cannot be looked at")
 
 // segment scrubs one segment. It returns zeros if the segment is gone or ctx has ended. After an
-// error it reads once more, because the log may have been trimmed or mended meanwhile.
+// error it reads once more, because the log may have been trimmed or repaired meanwhile.
 func (s *scrubber) segment(ctx context.Context, r *repair.Reader, lane uint32, first uint64) (got repair.Scrubbed, err error) {
 	for range 2 {
 		got, err = r.Scrub(first, func(n int) error { return s.limit.WaitN(ctx, n) })
@@ -189,7 +189,7 @@ func (s *scrubber) reader(lane uint32) *repair.Reader {
 	}
 	r, err := repair.Inspect(c.Dir)
 	if err != nil {
-		return nil // it is being closed, or mended
+		return nil // it is being closed, or repaired
 	}
 	return r
 }

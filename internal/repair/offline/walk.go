@@ -54,9 +54,11 @@ func (w *Walk) Fetch(index uint64) ([]byte, error) {
 }
 
 // wholeEntries reads a log that may be damaged before the entry at which the caller starts. It
-// ends with an error at the first gap, or at the first entry outside runs. Nil runs allow all
-// whole entries. Runs matter for a segment that contradicts its seal: its entries are whole, but
-// in no run.
+// ends with an error at the first missing entry, or at the first entry outside runs.
+//
+// runs lists the ranges of entries that can be trusted. If it is nil, a correct checksum is
+// enough. The two differ for a segment that does not match its seal. Each of its entries may have
+// a correct checksum, but no run includes them.
 func wholeEntries(reader *repair.Reader, runs []repair.Run) stopped.Entries {
 	return func(from uint64) iter.Seq2[*raft.Log, error] {
 		return func(yield func(*raft.Log, error) bool) {
