@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/demo"
+	"forebay/cmd/forebay/demo"
 )
 
 func (p *program) demoCommand() *cobra.Command {

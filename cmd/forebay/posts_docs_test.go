@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"forebay/internal/demo"
+	"forebay/cmd/forebay/demo"
 )
 
 // curlExamples returns the commands of a page that post to the demo.
