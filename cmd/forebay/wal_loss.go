@@ -66,7 +66,7 @@ func lossTable(t *terminal.Table, r *offline.Loss) {
 			text += fmt.Sprintf("; it has %s, whose records come to it AGAIN under later numbers", s.Again)
 		}
 		if s.MayHaveMore {
-			text += "; it may also have batches that the log no longer knows, and get their records AGAIN; " +
+			text += "; it may have more batches than the log knows, and get their records AGAIN; " +
 				"if it then reports that it is ahead of the log, name its last batch with --sink-has"
 		}
 		t.Line("%s", text)
