@@ -16,7 +16,7 @@ func recoveryTable(t *terminal.Table, r *offline.Recovery) {
 	t.Line("")
 	t.Line("Other nodes may have had later entries. Those are gone. Forebay reads their records from Kafka")
 	t.Line("again. Afterwards, `forebay gaps list` shows the records that Kafka no longer had.")
-	t.Line("Their records that came over HTTP are LOST, unless the clients post them again.")
+	t.Line("Records that came over HTTP are LOST with those entries, unless their clients post them again.")
 	t.Line("")
 	t.Line("A sink may have received more than this disk knows. Each sink continues with the batch below, so")
 	t.Line("it may get records AGAIN. The numbers of new batches jump by 1,000,000 after LAST BATCH.")
@@ -31,8 +31,8 @@ func recoveryTable(t *terminal.Table, r *offline.Recovery) {
 	}
 	t.Line("")
 	if behind {
-		t.Line("If FROM BATCH is not after LAST BATCH, look at the sink's destination. It may have FROM BATCH already.")
-		t.Line("The sink would then refuse to start, and say \"ahead of the log\". In that case, give an empty answer now.")
+		t.Line("If FROM BATCH is not after LAST BATCH, the sink may already have some of the batches in that range.")
+		t.Line("It can then refuse to start, and say \"ahead of the log\". If its destination has them, give an empty answer now.")
 		t.Line("Repeat the command with --sink-has NAME=BATCH, once for each lane. BATCH is the last batch that the sink has.")
 		t.Line("")
 	}
