@@ -206,12 +206,19 @@ func (p *pageTrial) aGoodDay() {
 		p.shows(view[1], view[2])
 		p.inspect(strings.ToLower(view[0]))
 	}
-	p.eval(`document.querySelector('[aria-label="Completed batches"] a[href^="#/batches/1-"]').focus()`)
-	p.press("Enter")
+	p.opensABatchOfLane1("Completed batches")
 	p.shows(`table[aria-label="Offset ranges"]`, p.topic)
 	p.shows(`table[aria-label="Deliveries"]`, `archive\s+done\s+\d`)
 	p.inspect("batch")
 	p.quiet()
+}
+
+// opensABatchOfLane1 waits for a link in a table, and follows it. A sink can fail before its next
+// batch is cut, so the link may come later than the failure.
+func (p *pageTrial) opensABatchOfLane1(table string) {
+	p.t.Helper()
+	p.until(`((a) => a && (a.focus(), a === document.activeElement))(document.querySelector('table[aria-label=%q] a[href^="#/batches/1-"]'))`, table)
+	p.press("Enter")
 }
 
 func (p *pageTrial) isPaused() bool {
@@ -279,8 +286,7 @@ func (p *pageTrial) aSinkIsDown() {
 	p.shows(`table[aria-label="Lanes of sink archive"]`, `Lane 0\s+(retrying|failed)[^]*Lane 1\s+(retrying|failed)[^]*Lane 2\s+(retrying|failed)`)
 	p.inspect("sink")
 	// Only a lane's leader knows the error, and another node usually leads lane 1.
-	p.eval(`document.querySelector('#view a[href^="#/batches/1-"]').focus()`)
-	p.press("Enter")
+	p.opensABatchOfLane1("Lanes of sink archive")
 	p.shows(`table[aria-label="Deliveries"]`, "Last failed attempt")
 	p.inspect("batch-failing")
 	p.visit("Batches")

@@ -110,6 +110,15 @@ func TestADeadDestinationHoldsNobodyBack(t *testing.T) {
 	if active := r.lane0().Batches.Active; active == 0 {
 		t.Error("no batch is active although a sink waits for all")
 	}
+	// The sink fails before it can try its next batch. The page's view of that batch says why.
+	var next admin.Batch
+	await(t, "the batch to show the sink's failure", func() bool {
+		next, _ = pagePorts{r.Node}.Batch(t.Context(), 0, 1)
+		return len(next.Sinks) == 2 && next.Sinks[0].State == "retrying"
+	}, func() any { return next })
+	if dead, files := next.Sinks[0], next.Sinks[1]; !strings.Contains(dead.Error, p.path("dead")) || files.Error != "" {
+		t.Errorf("the page shows the batch as %+v", next.Sinks)
+	}
 	if err := os.Remove(p.path("dead")); err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"forebay/batcher"
 	"forebay/internal/admin"
 	"forebay/internal/forward"
 	"forebay/internal/page"
@@ -98,7 +99,7 @@ func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (admin.Ba
 	return local.oneBatch(ctx, seq)
 }
 
-// oneBatch describes a batch. A delivery keeps the error of its last failed attempt.
+// oneBatch describes a batch. A finished delivery keeps the error of its last failed attempt.
 func (local *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, error) {
 	l, lead, err := local.opened()
 	if err != nil {
@@ -113,11 +114,26 @@ func (local *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, er
 	}
 	b := batchOf(l, lead, found[0])
 	if lead != nil {
-		for _, d := range lead.batcher.Deliveries(seq) {
-			if i := slices.IndexFunc(b.Sinks, func(s admin.BatchSink) bool { return s.Name == d.Sink }); i >= 0 {
-				b.Sinks[i].Error = local.completeCommands(d.Error, local.number)
-			}
-		}
+		local.addFailures(&b, lead.batcher)
 	}
 	return b, nil
+}
+
+// addFailures gives each sink of a batch the error of its last failed attempt.
+func (local *localLane) addFailures(b *admin.Batch, from *batcher.Batcher) {
+	deliveries, sinks := from.Deliveries(b.Seq), from.Status()
+	for i := range b.Sinks {
+		shown := &b.Sinks[i]
+		tried := slices.IndexFunc(deliveries, func(d batcher.Delivery) bool { return d.Sink == shown.Name })
+		failing := slices.IndexFunc(sinks, func(s batcher.SinkStatus) bool {
+			return s.Name == shown.Name && s.Cursor.Seq == b.Seq && s.LastError != ""
+		})
+		switch {
+		case tried >= 0:
+			shown.Error = deliveries[tried].Error
+		case failing >= 0: // the sink cannot open its destination, so it never gets to this batch
+			shown.State, shown.Error = string(sinks[failing].State), sinks[failing].LastError
+		}
+		shown.Error = local.completeCommands(shown.Error, local.number)
+	}
 }
