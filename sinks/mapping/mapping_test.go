@@ -69,6 +69,7 @@ func TestExpressions(t *testing.T) {
 		{`let f = split(value, "|"); 8*int(f[1]) + 8*int(f[2]) + 10*int(f[3])`, sample(), int64(142)},
 		{`split(value, "|", 2)[1]`, sample(), "7|12|-1"},
 		{`fields(" a  b ")[1]`, sample(), "b"},
+		{`toJSON(sort(json(value).t))`, js, "[]"}, // no list, as docs/mapping.md warns
 		{`value == nil`, tomb, true},
 		{`value ?? "gone"`, tomb, "gone"},
 		{`value == ""`, raw, true},
