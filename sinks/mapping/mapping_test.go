@@ -70,6 +70,7 @@ func TestExpressions(t *testing.T) {
 		{`split(value, "|", 2)[1]`, sample(), "7|12|-1"},
 		{`fields(" a  b ")[1]`, sample(), "b"},
 		{`toJSON(sort(json(value).t))`, js, "[]"}, // no list, as docs/mapping.md warns
+		{`toJSON(sort(json(value).missing))`, js, "[]"},
 		{`value == nil`, tomb, true},
 		{`value ?? "gone"`, tomb, "gone"},
 		{`value == ""`, raw, true},
