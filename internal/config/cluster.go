@@ -48,15 +48,10 @@ func (c *Config) fillCluster(id string) {
 	}
 }
 
-// Joins tells whether this node is not among the founding nodes. It then waits for `forebay
-// operator add`.
-func (c *Config) Joins() bool {
-	return c.Cluster != nil && c.Cluster.Peers[c.Node.ID] == ""
-}
-
-// severalNodes tells whether another node may deliver a batch.
+// severalNodes tells whether another node may deliver a batch. A node that is not among the peers
+// will join them, so even one peer makes two nodes then.
 func (c *Config) severalNodes() bool {
-	return c.Cluster != nil && (len(c.Cluster.Peers) > 1 || c.Joins())
+	return c.Cluster != nil && (len(c.Cluster.Peers) > 1 || c.Cluster.Peers[c.Node.ID] == "")
 }
 
 // validateCluster checks [cluster]. listenGiven is true if the file has the key listen.

@@ -162,12 +162,26 @@ dir = "/out"
 	}
 }
 
+// A directory must be shared as soon as two nodes may write to it.
+func TestANodeThatJoinsOnePeerNeedsASharedDirectory(t *testing.T) {
+	for id, joins := range map[string]bool{"n1": false, "n2": true} {
+		_, err := config.Parse("forebay.toml", fmt.Appendf(nil, `
+node = { id = %q, dataDir = "/var/lib/forebay" }
+cluster = { peers = { n1 = "127.0.0.1:8421" }, listen = "127.0.0.1:8421" }
+receiver.kafka = { brokers = ["localhost:9092"], topics = ["clicks"] }
+sinks.files.file.dir = "/out"
+`, id))
+		if joins && (err == nil || !strings.Contains(err.Error(), "shared")) || !joins && err != nil {
+			t.Errorf("%s: %v", id, err)
+		}
+	}
+}
+
 // All nodes have the same file, except for their ids.
 func TestAClusterFillsInWhatFollowsFromIt(t *testing.T) {
 	for _, c := range []struct {
 		id, listen string
-		joins      bool
-	}{{"n1", "", false}, {"n2", "", false}, {"n4", "127.0.0.1:8424", true}} {
+	}{{"n1", ""}, {"n2", ""}, {"n4", "127.0.0.1:8424"}} {
 		t.Setenv("FOREBAY_TEST_NODE", c.id)
 		listen, want := "", "127.0.0.1:842"+c.id[1:]
 		if c.listen != "" {
@@ -190,8 +204,8 @@ shared = true
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f.Cluster.Listen != want || f.Joins() != c.joins || f.WAL.OnCorruption != "repair" {
-			t.Errorf("%s listens at %s, not %s; joins: %v; on corruption: %s", c.id, f.Cluster.Listen, want, f.Joins(), f.WAL.OnCorruption)
+		if f.Cluster.Listen != want || f.WAL.OnCorruption != "repair" {
+			t.Errorf("%s listens at %s, not %s; on corruption: %s", c.id, f.Cluster.Listen, want, f.WAL.OnCorruption)
 		}
 		if text, err := f.Render(); err != nil || !strings.Contains(text, "listen = '"+want+"'") {
 			t.Errorf("%v, rendered as:\n%s", err, text)

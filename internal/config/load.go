@@ -54,15 +54,12 @@ func (f *File) Reload() (*File, error) {
 }
 
 // Parse is Load for a text. The path serves for messages, and to find the files that the text
-// names.
-func Parse(path string, text []byte) (*File, error) { return ParseWith(kinds.All(), path, text) }
-
-// ParseWith is Parse with a given list of the kinds of sink. The list must not be empty.
-func ParseWith(list []sinks.Kind, path string, text []byte) (*File, error) {
-	return parse(list, path, text, map[string]fileText{})
+// names. The text may use the kinds of sink in kinds.All, and those in more.
+func Parse(path string, text []byte, more ...sinks.Kind) (*File, error) {
+	return parse(append(kinds.All(), more...), path, text, map[string]fileText{})
 }
 
-// parse is ParseWith. It does not read the files that are in known, and adds the others.
+// parse does the work of Parse. It does not read the files that are in known, and adds the others.
 func parse(list []sinks.Kind, path string, text []byte, known map[string]fileText) (*File, error) {
 	var document map[string]any
 	src := &source{file: path}

@@ -7,7 +7,6 @@ import (
 	"forebay/internal/config"
 	"forebay/internal/setting"
 	"forebay/sinks"
-	"forebay/sinks/kinds"
 )
 
 // serverSettings is the table of a made-up kind that overlaps, except for upserts.
@@ -36,10 +35,10 @@ receiver.kafka = { brokers = ["127.0.0.1:9092"], topics = ["clicks"] }
 // parseWithServers knows two more kinds: table, and store, which also speculates.
 func parseWithServers(path, text string) (*config.File, error) {
 	defaults := func() sinks.Settings { return &serverSettings{} }
-	return config.ParseWith(append(kinds.All(),
+	return config.Parse(path, []byte(text),
 		sinks.Kind{Name: "table", Guarantee: sinks.ExactlyOnce, Defaults: defaults},
 		sinks.Kind{Name: "store", Guarantee: sinks.ExactlyOnce, Defaults: defaults, Speculates: true},
-	), path, []byte(text))
+	)
 }
 
 func TestWhichSinksMayOverlap(t *testing.T) {

@@ -90,7 +90,7 @@ receiver.kafka.topics = ["clicks"]
 
 // parseWithQueue is Parse with one more line in the list of kinds.
 func parseWithQueue(path, sinks string) (*config.File, error) {
-	return check(config.ParseWith(append(kinds.All(), queueKind()), path, []byte(beforeSinks+sinks)))
+	return check(config.Parse(path, []byte(beforeSinks+sinks), queueKind()))
 }
 
 func TestANewKindIsLoadedShownAndBuilt(t *testing.T) {
