@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"forebay/internal/admin"
+	"forebay/internal/page/pagetest"
 	"forebay/internal/terminal"
 )
 
@@ -31,7 +32,7 @@ func TestTablesFitTheScreen(t *testing.T) {
 			}
 			l.Partitions[0] = admin.Partition{Topic: topic, Partition: 4999, Next: offset.Draw(t, "next"), End: offset.Draw(t, "end"), State: "outOfRange"}
 		}
-		s.Problems = admin.Diagnose(s, nil)
+		s = pagetest.WithProblems(s)
 		at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 		batches := []admin.Batch{{ID: "0-00000000000123456789", CutAt: at, Records: 5e6, Bytes: 1 << 30, Sinks: []admin.BatchSink{
 			{Name: sink, State: "delivering", Attempts: 1000, StartedAt: &at, Error: strings.Join(words, " ")},

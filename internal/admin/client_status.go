@@ -17,7 +17,7 @@ func (c *Client) DiagnosedStatus(ctx context.Context) (Status, error) {
 	if known, err := c.Cluster(ctx); err == nil {
 		cluster = &known
 	}
-	status.Problems = Diagnose(status, cluster)
+	status.Problems = diagnose(status, cluster)
 	return status, nil
 }
 

@@ -62,9 +62,9 @@ func rankOf(kind string) int {
 	return slices.IndexFunc(kinds, func(k struct{ kind, severity string }) bool { return k.kind == kind })
 }
 
-// Diagnose lists what is wrong, worst first. It is a pure function. Pass a nil cluster if there is
+// diagnose lists what is wrong, worst first. It is a pure function. Pass a nil cluster if there is
 // none or it is unknown. When all is well, the list is empty but not nil.
-func Diagnose(s Status, cluster *Cluster) []Finding {
+func diagnose(s Status, cluster *Cluster) []Finding {
 	d := &diagnosis{status: s, cluster: cluster, found: []Finding{}}
 	if cluster == nil || !cluster.Outside { // an outsider's view of the lanes is stale
 		d.lanes()

@@ -179,6 +179,6 @@ func Survey(ctx context.Context, n Reporter) (Status, *Cluster) {
 	if others := <-differing; status.Config != nil && len(others) > 0 {
 		status.Config.Differing = others
 	}
-	status.Problems = Diagnose(status, cluster)
+	status.Problems = diagnose(status, cluster)
 	return status, cluster
 }

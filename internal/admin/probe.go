@@ -9,7 +9,7 @@ import (
 // ownStatus is what a node knows by itself, with its problems.
 func ownStatus(n Reporter) Status {
 	status := n.Status()
-	status.Problems = Diagnose(status, nil)
+	status.Problems = diagnose(status, nil)
 	return status
 }
 
@@ -50,7 +50,7 @@ func (p *problemCache) problems(reasons []string) []Finding {
 	if p.found != nil && time.Since(p.at) < probeAge {
 		return p.found
 	}
-	return append(Diagnose(Status{Reasons: reasons}, nil), Finding{
+	return append(diagnose(Status{Reasons: reasons}, nil), Finding{
 		Severity: SeverityWarning, Kind: "incomplete",
 		Text: "This list may lack something: a node or a disk is slow to answer.",
 		Help: "`forebay status` waits longer.",

@@ -49,14 +49,20 @@ func (p *place) awaitValues(dir string, want ...string) {
 	}
 }
 
+// survey returns the status with its problems, as the API does.
+func (r *running) survey() admin.Status {
+	status, _ := admin.Survey(r.t.Context(), r.Node)
+	return status
+}
+
 // awaitFinding waits for a problem of a receiver that has all the words.
 func (r *running) awaitFinding(receiver string, words ...string) {
 	r.t.Helper()
 	await(r.t, fmt.Sprintf("a problem of %s with %q", receiver, words), func() bool {
-		return slices.ContainsFunc(admin.Diagnose(r.Status(), nil), func(f admin.Finding) bool {
+		return slices.ContainsFunc(r.survey().Problems, func(f admin.Finding) bool {
 			return f.Subject == receiver && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(f.Text, w) })
 		})
-	}, func() any { return admin.Diagnose(r.Status(), nil) })
+	}, func() any { return r.survey().Problems })
 }
 
 func TestRecordsOfTwoReceiversStayApart(t *testing.T) {

@@ -39,9 +39,7 @@ func TestTheShapeOfTheStatus(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	status := r.Status()
-	status.Problems = admin.Diagnose(status, nil)
-	golden(t, "status.json", shape(t, status))
+	golden(t, "status.json", shape(t, r.survey()))
 	golden(t, "batches.json", shape(t, admin.BatchPage{Batches: page.Batches[:1], Next: page.Next}))
 }
 

@@ -106,9 +106,22 @@ func (n *Node) Survey(context.Context, bool) (admin.Status, *admin.Cluster) {
 	if n.Change != nil {
 		n.Change(&s)
 	}
-	s.Problems = admin.Diagnose(s, nil)
-	return s, nil
+	return WithProblems(s), nil
 }
+
+// WithProblems adds the problems that a single node would report with this status.
+func WithProblems(s admin.Status) admin.Status {
+	s, _ = admin.Survey(context.Background(), fixedStatus{status: s})
+	return s
+}
+
+// fixedStatus is a node that can only tell its status.
+type fixedStatus struct {
+	admin.Reporter
+	status admin.Status
+}
+
+func (f fixedStatus) Status() admin.Status { return f.status }
 
 // Room implements [page.Node].
 func (*Node) Room() admin.Room {
