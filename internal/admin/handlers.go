@@ -48,7 +48,7 @@ func serveStatus(node Reporter) endpoint {
 	return func(r *http.Request) (any, error) {
 		switch r.URL.Query().Get("view") {
 		case "":
-			return fullStatus(r.Context(), node), nil
+			return FullStatus(r.Context(), node), nil
 		case "node":
 			return ownStatus(node), nil
 		}

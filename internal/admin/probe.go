@@ -13,8 +13,9 @@ func ownStatus(n Reporter) Status {
 	return status
 }
 
-// fullStatus is the status with its problems. In a cluster it asks the other nodes.
-func fullStatus(ctx context.Context, n Reporter) Status {
+// FullStatus is the answer of /api/v1/status: the status with its problems. In a cluster it asks
+// the other nodes.
+func FullStatus(ctx context.Context, n Reporter) Status {
 	status, _ := Survey(ctx, n)
 	return status
 }
@@ -63,7 +64,7 @@ func (p *problemCache) search() <-chan struct{} {
 	if p.running == nil {
 		p.running = make(chan struct{})
 		go func() { // it ends, because a node limits its waits for the others
-			found := fullStatus(context.Background(), p.node).Problems
+			found := FullStatus(context.Background(), p.node).Problems
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			close(p.running)

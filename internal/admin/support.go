@@ -54,8 +54,5 @@ func (c *Client) Support(ctx context.Context, node string) (SupportReport, error
 // supportTimeout bounds the request for a report. A node asks others for several parts of it.
 const supportTimeout = 3 * readTimeout
 
-// FullStatus is the answer of /api/v1/status.
-func FullStatus(ctx context.Context, n Reporter) Status { return fullStatus(ctx, n) }
-
 // Address returns the URL that the client asks, or several with commas.
 func (c *Client) Address() string { return c.base }

@@ -49,20 +49,16 @@ func (p *place) awaitValues(dir string, want ...string) {
 	}
 }
 
-// survey returns the status with its problems, as the API does.
-func (r *running) survey() admin.Status {
-	status, _ := admin.Survey(r.t.Context(), r.Node)
-	return status
-}
-
 // awaitFinding waits for a problem of a receiver that has all the words.
 func (r *running) awaitFinding(receiver string, words ...string) {
 	r.t.Helper()
+	var found []admin.Finding
 	await(r.t, fmt.Sprintf("a problem of %s with %q", receiver, words), func() bool {
-		return slices.ContainsFunc(r.survey().Problems, func(f admin.Finding) bool {
+		found = admin.FullStatus(r.t.Context(), r.Node).Problems
+		return slices.ContainsFunc(found, func(f admin.Finding) bool {
 			return f.Subject == receiver && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(f.Text, w) })
 		})
-	}, func() any { return r.survey().Problems })
+	}, func() any { return found })
 }
 
 func TestRecordsOfTwoReceiversStayApart(t *testing.T) {

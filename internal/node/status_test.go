@@ -39,7 +39,7 @@ func TestTheShapeOfTheStatus(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden(t, "status.json", shape(t, r.survey()))
+	golden(t, "status.json", shape(t, admin.FullStatus(t.Context(), r.Node)))
 	golden(t, "batches.json", shape(t, admin.BatchPage{Batches: page.Batches[:1], Next: page.Next}))
 }
 

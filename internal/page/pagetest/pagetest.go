@@ -111,8 +111,7 @@ func (n *Node) Survey(context.Context, bool) (admin.Status, *admin.Cluster) {
 
 // WithProblems adds the problems that a single node would report with this status.
 func WithProblems(s admin.Status) admin.Status {
-	s, _ = admin.Survey(context.Background(), fixedStatus{status: s})
-	return s
+	return admin.FullStatus(context.Background(), fixedStatus{status: s})
 }
 
 // fixedStatus is a node that can only tell its status.
