@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -264,5 +265,21 @@ func TestAFolderIsFoundInTheTextsOfOthers(t *testing.T) {
 		if got := format.NamesFolder(text); got != want {
 			t.Errorf("%s: got %v", text, got)
 		}
+	}
+}
+
+// The first row of a file is not copied, because it may have many megabytes.
+func TestALargeFirstRowIsEncodedOnce(t *testing.T) {
+	const size = 15_000_000
+	f, recs := newFormat(t, format.Config{Format: lines.Raw}), sinktest.Records(0, 1)
+	recs[0].Value = bytes.Repeat([]byte("x"), size)
+	b := sinktest.NewBatch(1, 1, nil)
+	b.Read = func(_ context.Context, fn func(*record.Record) error) error { return fn(&recs[0]) }
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	discard(t, f, b)
+	runtime.ReadMemStats(&after)
+	if used := after.TotalAlloc - before.TotalAlloc; used < size || used > size*3/2 {
+		t.Errorf("a row of %d MiB allocates %d MiB", size>>20, used>>20)
 	}
 }

@@ -108,26 +108,32 @@ func (w *writing) take(ctx context.Context, rec *record.Record) error {
 	if w.pass > 1 && (p == nil || p.pass != w.pass) {
 		return nil
 	}
-	if p == nil || p.pass != w.pass || p.got == 0 {
-		// The row is encoded aside. It may be refused, and a file must not begin without a row.
+	if p != nil && p.pass != w.pass { // a later reading writes the row, and this one checks it
 		if w.scratch, err = w.encode(w.scratch[:0]); err != nil {
 			return w.refuse(rec, err)
 		}
-		if p == nil {
-			p = w.add()
-		}
 		w.count(p, overflows)
-		if p.pass != w.pass {
-			return nil
-		}
-		return w.grown(p, append(w.begin(), w.scratch...))
+		return nil
 	}
-	rows, err := w.encode(p.rows)
+	var rows []byte
+	first := p == nil || p.got == 0
+	if first {
+		rows = w.begin()
+	} else {
+		rows = p.rows
+	}
+	longer, err := w.encode(rows)
 	if err != nil {
+		if first { // a file must not begin without a row
+			w.keep(rows)
+		}
 		return w.refuse(rec, err)
 	}
+	if p == nil {
+		p = w.add()
+	}
 	w.count(p, overflows)
-	return w.grown(p, rows)
+	return w.grown(p, longer)
 }
 
 // refuse notes a refusal, if there is a reason. Later readings meet the same ones again.
