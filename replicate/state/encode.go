@@ -111,7 +111,7 @@ func EncodeAll(e any) [][]byte {
 	switch e := e.(type) {
 	case Bases:
 		l, r := e, e
-		l.Bases, r.Bases = halves(e.Bases)
+		l.Bases, r.Bases = betweenTopics(e.Bases)
 		left, right = l, r
 	case Epochs:
 		l, r := e, e
@@ -133,6 +133,21 @@ func EncodeAll(e any) [][]byte {
 }
 
 func halves[T any](s []T) (left, right []T) { return s[:len(s)/2], s[len(s)/2:] }
+
+// betweenTopics splits a list at the change of topic that is nearest to its middle. A crash
+// between the two entries then leaves no topic with only some of its partitions. A list of one
+// topic is split in halves.
+func betweenTopics(bases []record.Base) (left, right []record.Base) {
+	middle := len(bases) / 2
+	for distance := range middle + 1 {
+		for _, i := range [...]int{middle - distance, middle + distance} {
+			if i > 0 && i < len(bases) && bases[i-1].Topic != bases[i].Topic {
+				return bases[:i], bases[i:]
+			}
+		}
+	}
+	return halves(bases)
+}
 
 // copyPiece leaves room for the fields around the data of a Copy.
 const copyPiece = record.MaxEntry - 64

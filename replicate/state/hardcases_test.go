@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -139,6 +140,35 @@ func TestFirstOffsetIsRecordedFirst(t *testing.T) {
 	// A later leader may find another first offset in Kafka. The position does not move.
 	l.ok(Bases{At: at0, Bases: []record.Base{{Topic: "t", TopicID: idA, Partition: 2, Next: 60}}})
 	wantNext(t, l, "t", 2, idA, 51)
+}
+
+// A crash between two entries must not leave a part of a topic. The receiver would take the other
+// partitions for added ones, and begin them at offset 0.
+func TestBasesAreSplitBetweenTopics(t *testing.T) {
+	for _, sizes := range [][]int32{{3000, 1500}, {1, 3500, 700, 2}, {900, 900, 900, 900, 900}} {
+		var all Bases
+		for i, n := range sizes {
+			for p := range n {
+				all.Bases = append(all.Bases, record.Base{Topic: fmt.Sprintf("%0*d", record.MaxTopic, i), Partition: p})
+			}
+		}
+		entries := EncodeAll(all)
+		var joined []record.Base
+		for _, b := range entries {
+			e, err := Decode(b)
+			if err != nil {
+				t.Fatal(err)
+			}
+			part := e.(Bases).Bases
+			if part[0].Partition != 0 {
+				t.Errorf("topics of %v partitions: an entry begins with partition %d", sizes, part[0].Partition)
+			}
+			joined = append(joined, part...)
+		}
+		if len(entries) < 2 || !slices.Equal(joined, all.Bases) {
+			t.Errorf("topics of %v partitions: %d entries carry %d bases", sizes, len(entries), len(joined))
+		}
+	}
 }
 
 // HARD-CASES 7: no entry is over 1 MiB, whatever it carries.
