@@ -100,12 +100,15 @@ func (r *Receiver) awaited() map[string][]int32 { return r.partitionList(awaited
 // recordAwaited adds the leaderless partitions of new topics to the awaited list. It must run
 // before the log learns of those topics. It drops the partitions that have begun, because a value
 // is bounded.
-func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map[key]bool) error {
+func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map[key]bool, formation bool) error {
 	list := r.awaited()
 	var more []key
 	for _, p := range lane {
-		if _, known := r.topicLog.TopicID(p.topic); !known && leaderless[p] &&
-			!slices.Contains(list[p.topic], p.partition) {
+		_, known := r.topicLog.TopicID(p.topic)
+		if formation { // an unfinished one may have recorded a part of the topic
+			_, known = r.offsetLog.Position(p.topic, p.partition)
+		}
+		if !known && leaderless[p] && !slices.Contains(list[p.topic], p.partition) {
 			list[p.topic], more = append(list[p.topic], p.partition), append(more, p)
 		}
 	}
@@ -206,13 +209,13 @@ func (r *Receiver) recordBases(
 		_, ok := committed[p]
 		return ok
 	})
-	if err := r.recordAwaited(ctx, uncommitted, leaderless); err != nil || len(fresh) == 0 {
+	if err := r.recordAwaited(ctx, uncommitted, leaderless, formation); err != nil || len(fresh) == 0 {
 		return err
 	}
 	awaited := r.awaited()
 	added := func(p key) bool {
 		_, known := r.topicLog.TopicID(p.topic)
-		return known && !slices.Contains(awaited[p.topic], p.partition)
+		return known && !formation && !slices.Contains(awaited[p.topic], p.partition)
 	}
 	timed, err := r.offsetsAtStart(ctx, k, newest, slices.DeleteFunc(slices.Clone(fresh), func(p key) bool {
 		_, ok := committed[p]
@@ -245,6 +248,11 @@ func (r *Receiver) recordBases(
 	}
 	if len(bases) == 0 {
 		return nil
+	}
+	if formation {
+		if err := r.markUnfinished(ctx, bases); err != nil {
+			return err
+		}
 	}
 	if err := r.offsetLog.SetBases(ctx, bases); err != nil {
 		return fmt.Errorf("recording first offsets: %w", err)
@@ -335,7 +343,7 @@ func (r *Receiver) firstRanges(ctx context.Context, k *kafka, lane []key) (oldes
 // forming reports whether the log has yet to record its first offsets.
 func (r *Receiver) forming() bool {
 	_, formed := r.valueLog.Value(formedKey)
-	return !formed && len(r.topicLog.Topics()) == 0
+	return !formed && (len(r.topicLog.Topics()) == 0 || r.unfinished())
 }
 
 // readAllAgain tells the operator how to read the records before a group's committed offsets. The

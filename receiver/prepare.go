@@ -82,6 +82,11 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	if err := r.recordBases(ctx, k, topo, lane, leaderless, oldest, newest); err != nil {
 		return nil, err
 	}
+	if len(lane) > 0 {
+		if err := r.markFinished(ctx); err != nil {
+			return nil, err
+		}
+	}
 	diverged, unchecked, err := r.compareHistories(ctx, k, topo, present, oldest)
 	if err != nil {
 		return nil, err
