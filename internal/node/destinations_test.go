@@ -119,6 +119,13 @@ func TestADeadDestinationHoldsNobodyBack(t *testing.T) {
 	if dead, files := next.Sinks[0], next.Sinks[1]; !strings.Contains(dead.Error, p.path("dead")) || files.Error != "" {
 		t.Errorf("the page shows the batch as %+v", next.Sinks)
 	}
+	// The list of batches says the same.
+	var listed admin.BatchPage
+	await(t, "the list to show the sink's failure", func() bool {
+		listed, _ = r.Batches(0, 2, 1)
+		return len(listed.Batches) == 1 && listed.Batches[0].Sinks[0].State == "retrying" &&
+			strings.Contains(listed.Batches[0].Sinks[0].Error, p.path("dead"))
+	}, func() any { return listed })
 	if err := os.Remove(p.path("dead")); err != nil {
 		t.Fatal(err)
 	}

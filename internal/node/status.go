@@ -229,8 +229,9 @@ func (n *Node) Batches(lane uint32, before uint64, limit int) (admin.BatchPage, 
 	}
 	before = cmp.Or(before, math.MaxUint64)
 	infos := l.BatchesBefore(before, limit)
+	failing := lead.failingSinks()
 	for _, info := range slices.Backward(infos) {
-		page.Batches = append(page.Batches, batchOf(l, lead, info))
+		page.Batches = append(page.Batches, batchOf(l, lead, info, failing))
 	}
 	if len(infos) > 0 && infos[0].ID.Seq > l.FirstSeq() {
 		page.Next = &infos[0].ID.Seq
@@ -238,7 +239,23 @@ func (n *Node) Batches(lane uint32, before uint64, limit int) (admin.BatchPage, 
 	return page, nil
 }
 
-func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo) admin.Batch {
+// failingSinks returns the sinks whose last attempt failed, by name. It has only states that a
+// delivery can have too, so it leaves out a paused sink. A nil lead knows of none.
+func (l *lead) failingSinks() map[string]batcher.SinkStatus {
+	if l == nil {
+		return nil
+	}
+	failing := map[string]batcher.SinkStatus{}
+	states := []batcher.State{batcher.StateDelivering, batcher.StateRetrying, batcher.StateBlocked, batcher.StateFailed}
+	for _, s := range l.batcher.Status() {
+		if s.LastError != "" && slices.Contains(states, s.State) {
+			failing[s.Name] = s
+		}
+	}
+	return failing
+}
+
+func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo, failing map[string]batcher.SinkStatus) admin.Batch {
 	b := admin.Batch{
 		ID: info.ID.String(), Lane: info.ID.Lane, Seq: info.ID.Seq, CutAt: millis(info.CutAt),
 		Records: info.Records, Bytes: info.Bytes, Ranges: append([]record.Range{}, info.Ranges...), Sinks: []admin.BatchSink{},
@@ -268,6 +285,9 @@ func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo) admin.Batch {
 		shown := admin.BatchSink{Name: s.Name, State: "waiting"}
 		if d, ok := underWay[s.Name]; ok {
 			shown.State, shown.Attempts, shown.Error, shown.StartedAt = string(d.State), d.Attempts, d.Error, instant(d.StartedAt)
+		} else if f, ok := failing[s.Name]; ok && f.Cursor.Seq == info.ID.Seq {
+			// The sink cannot open its destination, so it never gets to this batch.
+			shown.State, shown.Error = string(f.State), f.LastError
 		}
 		b.Sinks = append(b.Sinks, shown)
 	}

@@ -112,28 +112,17 @@ func (local *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, er
 	case len(found) == 0 || found[0].ID.Seq != seq:
 		return admin.Batch{}, forward.Refuse(admin.ErrNotFound, "batch %s is no longer in the log", id)
 	}
-	b := batchOf(l, lead, found[0])
-	if lead != nil {
-		local.addFailures(&b, lead.batcher)
+	b := batchOf(l, lead, found[0], lead.failingSinks())
+	if lead == nil {
+		return b, nil
 	}
-	return b, nil
-}
-
-// addFailures gives each sink of a batch the error of its last failed attempt.
-func (local *localLane) addFailures(b *admin.Batch, from *batcher.Batcher) {
-	deliveries, sinks := from.Deliveries(b.Seq), from.Status()
+	deliveries := lead.batcher.Deliveries(seq)
 	for i := range b.Sinks {
 		shown := &b.Sinks[i]
-		tried := slices.IndexFunc(deliveries, func(d batcher.Delivery) bool { return d.Sink == shown.Name })
-		failing := slices.IndexFunc(sinks, func(s batcher.SinkStatus) bool {
-			return s.Name == shown.Name && s.Cursor.Seq == b.Seq && s.LastError != ""
-		})
-		switch {
-		case tried >= 0:
-			shown.Error = deliveries[tried].Error
-		case failing >= 0: // the sink cannot open its destination, so it never gets to this batch
-			shown.State, shown.Error = string(sinks[failing].State), sinks[failing].LastError
+		if at := slices.IndexFunc(deliveries, func(d batcher.Delivery) bool { return d.Sink == shown.Name }); at >= 0 {
+			shown.Error = deliveries[at].Error
 		}
 		shown.Error = local.completeCommands(shown.Error, local.number)
 	}
+	return b, nil
 }
