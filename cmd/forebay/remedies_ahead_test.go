@@ -81,6 +81,71 @@ func TestRemediesForASinkAheadOfTheLog(t *testing.T) {
 	}
 }
 
+// TestRemediesForADestinationOfAHigherTerm: the data directory is a copy from before several
+// starts, and no batch was delivered since. The status names the cause, and its remedy works.
+func TestRemediesForADestinationOfAHigherTerm(t *testing.T) {
+	t.Parallel()
+	d := newHarness(t)
+	stop := d.run(d.pagesSink())
+	d.produce(0, "one")
+	d.awaitSinks("idle", 2, "pages")
+	fence := d.term(0) + 4
+	stop()
+	d.pages(fmt.Sprintf(`UPDATE forebay_lanes SET term = %d`, fence))
+	restart := func() func() { d.move(); return d.run(d.pagesSink()) }
+	stop = restart()
+	d.produce(0, "two")
+	d.awaitSinks("failed", 2, "pages")
+	status, _, _ := d.command("status")
+	for _, words := range []string{"an older copy", "each start raises"} {
+		if !strings.Contains(strings.Join(strings.Fields(status), " "), words) {
+			t.Errorf("the status lacks %q:\n%s", words, status)
+		}
+	}
+	stop()
+	stop = d.startAtTerm(0, fence, restart)
+	d.awaitSinks("idle", 3, "pages")
+	stop()
+	if rows := d.pages(); rows != "one two" {
+		t.Errorf("the table has %q", rows)
+	}
+}
+
+// TestRestartsDoNotHideABatchOfANewerCopy: the sink got batch 2 after the backup. The restored node
+// cuts another batch 2 while the destination fences it. That one must not count as delivered.
+func TestRestartsDoNotHideABatchOfANewerCopy(t *testing.T) {
+	t.Parallel()
+	d := newHarness(t)
+	restart := func() func() { d.move(); return d.run(d.pagesSink()) }
+	stop := d.run(d.pagesSink())
+	d.produce(0, "one")
+	d.awaitSinks("idle", 2, "pages")
+	stop()
+	older := copyData(t, d.path("data"))
+	stop = restart()
+	d.produce(0, "two")
+	d.awaitSinks("idle", 3, "pages")
+	fence := d.term(0) + 3
+	stop()
+	d.pages(fmt.Sprintf(`UPDATE forebay_lanes SET term = %d`, fence))
+	if err := errors.Join(os.RemoveAll(d.path("data")), os.Rename(older, d.path("data"))); err != nil {
+		t.Fatal(err)
+	}
+	d.produce(0, "three")
+	stop = restart()
+	d.await("another batch 2", func() bool {
+		status, err := d.client.Status(t.Context())
+		return err == nil && len(status.Lanes[0].Sinks) == 1 && status.Lanes[0].Sinks[0].Behind > 0
+	})
+	stop()
+	stop = d.startAtTerm(0, fence, restart)
+	d.awaitSinks("failed", 2, "pages")
+	if status, _, _ := d.command("status"); !strings.Contains(status, "the data directory is older than what it delivered") {
+		t.Errorf("the status does not say that the sink is ahead:\n%s", status)
+	}
+	stop()
+}
+
 // TestRemediesForAPrunedLedger: the database changes under an open sink. It has the next batch,
 // and has pruned its ledger beyond it.
 func TestRemediesForAPrunedLedger(t *testing.T) {

@@ -61,7 +61,7 @@ func (cl *claimer) open(ctx context.Context, name string, sink sinks.Sink, place
 			if err == nil {
 				cl.shortages.clear(name)
 			}
-			return err
+			return cl.explainFence(err)
 		}
 		if errors.Is(err, sinks.ErrLacks) {
 			back, backErr := cl.setBack(ctx, name, place, lacks)
@@ -86,6 +86,17 @@ func (cl *claimer) open(ctx context.Context, name string, sink sinks.Sink, place
 		cl.shortages.clear(name)
 		return nil
 	}
+}
+
+// explainFence adds the cause to an ErrFenced on a node without a cluster. No other node can have
+// taken the lead there.
+func (cl *claimer) explainFence(err error) error {
+	if cl.node.Clustered() || !errors.Is(err, sinks.ErrFenced) {
+		return err
+	}
+	return fmt.Errorf("%w: the data directory is an older copy, or a second gateway runs on a copy of it. "+
+		"Stop this node, and use the newest copy. If there is no other, restart the node until it has the "+
+		"destination's term: each start raises its term", err)
 }
 
 // setBack moves the cursor back to the first missing batch that the log has, and returns the
