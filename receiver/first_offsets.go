@@ -100,15 +100,12 @@ func (r *Receiver) awaited() map[string][]int32 { return r.partitionList(awaited
 // recordAwaited adds the leaderless partitions of new topics to the awaited list. It must run
 // before the log learns of those topics. It drops the partitions that have begun, because a value
 // is bounded.
-func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map[key]bool, formation bool) error {
+func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map[key]bool) error {
 	list := r.awaited()
 	var more []key
 	for _, p := range lane {
-		_, known := r.topicLog.TopicID(p.topic)
-		if formation { // an unfinished one may have recorded a part of the topic
-			_, known = r.offsetLog.Position(p.topic, p.partition)
-		}
-		if !known && leaderless[p] && !slices.Contains(list[p.topic], p.partition) {
+		if _, known := r.topicLog.TopicID(p.topic); !known && leaderless[p] &&
+			!slices.Contains(list[p.topic], p.partition) {
 			list[p.topic], more = append(list[p.topic], p.partition), append(more, p)
 		}
 	}
@@ -209,13 +206,20 @@ func (r *Receiver) recordBases(
 		_, ok := committed[p]
 		return ok
 	})
-	if err := r.recordAwaited(ctx, uncommitted, leaderless, formation); err != nil || len(fresh) == 0 {
+	if err := r.recordAwaited(ctx, uncommitted, leaderless); err != nil || len(fresh) == 0 {
 		return err
 	}
 	awaited := r.awaited()
 	added := func(p key) bool {
 		_, known := r.topicLog.TopicID(p.topic)
-		return known && !formation && !slices.Contains(awaited[p.topic], p.partition)
+		_, inherited := committed[p] // only a resumed formation has both
+		return known && !inherited && !slices.Contains(awaited[p.topic], p.partition)
+	}
+	// A resumed formation cannot tell its own partitions from those that were added after the
+	// crash. So it starts none at its end.
+	startFrom := r.cfg.StartFrom
+	if !r.unformed() {
+		startFrom = Earliest
 	}
 	timed, err := r.offsetsAtStart(ctx, k, newest, slices.DeleteFunc(slices.Clone(fresh), func(p key) bool {
 		_, ok := committed[p]
@@ -242,7 +246,7 @@ func (r *Receiver) recordBases(
 		}
 		next, ok := timed[p]
 		if !ok {
-			next = firstOffset(formation, added(p), at, oldest[p], newest[p], r.cfg.StartFrom)
+			next = firstOffset(formation, added(p), at, oldest[p], newest[p], startFrom)
 		}
 		bases = append(bases, record.Base{Topic: p.topic, TopicID: id, Partition: p.partition, Next: next})
 	}
@@ -340,10 +344,13 @@ func (r *Receiver) firstRanges(ctx context.Context, k *kafka, lane []key) (oldes
 	}
 }
 
-// forming reports whether the log has yet to record its first offsets.
-func (r *Receiver) forming() bool {
+// forming reports whether the log has yet to record some of the formation's first offsets.
+func (r *Receiver) forming() bool { return r.unformed() || r.unfinished() }
+
+// unformed reports whether the formation has recorded nothing yet.
+func (r *Receiver) unformed() bool {
 	_, formed := r.valueLog.Value(formedKey)
-	return !formed && (len(r.topicLog.Topics()) == 0 || r.unfinished())
+	return !formed && len(r.topicLog.Topics()) == 0
 }
 
 // readAllAgain tells the operator how to read the records before a group's committed offsets. The

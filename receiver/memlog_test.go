@@ -326,7 +326,10 @@ func (l *memLog) Set(_ context.Context, key, value string) error {
 	if len(value) > maxValue {
 		return fmt.Errorf("%w: a value of %d bytes", record.ErrRefused, len(value))
 	}
-	l.values[key] = value
+	defer l.touch()
+	if l.values[key] = value; value == "" {
+		delete(l.values, key)
+	}
 	return nil
 }
 

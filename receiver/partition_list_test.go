@@ -17,7 +17,7 @@ func TestManyPartitionsWithoutALeaderDoNotStopTheLane(t *testing.T) {
 		p := key{fmt.Sprintf("%0200d", i), 0}
 		lane, leaderless[p] = append(lane, p), true
 	}
-	if err := r.recordAwaited(t.Context(), lane, leaderless, false); err != nil {
+	if err := r.recordAwaited(t.Context(), lane, leaderless); err != nil {
 		t.Fatal(err)
 	}
 	if n := len(r.awaited()); n < 300 || !r.Status().hasNote("cannot list") {

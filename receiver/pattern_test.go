@@ -198,7 +198,7 @@ func TestAwaitedPartitionsThatHaveBegunAreForgotten(t *testing.T) {
 	}
 	for topic, begin := range map[string]int32{"a1": 2, "a2": 1, "a3": 2} {
 		lane := []key{{topic, 0}, {topic, 1}}
-		err := r.recordAwaited(t.Context(), lane, map[key]bool{lane[0]: true, lane[1]: true}, false)
+		err := r.recordAwaited(t.Context(), lane, map[key]bool{lane[0]: true, lane[1]: true})
 		for p := range begin {
 			err = errors.Join(err, l.SetBases(t.Context(), []record.Base{{Topic: topic, Partition: p}}))
 		}
@@ -207,7 +207,7 @@ func TestAwaitedPartitionsThatHaveBegunAreForgotten(t *testing.T) {
 		}
 	}
 	last := key{"a4", 0}
-	if err := r.recordAwaited(t.Context(), []key{last}, map[key]bool{last: true}, false); err != nil {
+	if err := r.recordAwaited(t.Context(), []key{last}, map[key]bool{last: true}); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := l.Value(awaitedKey); got != `{"a2":[1],"a4":[0]}` {

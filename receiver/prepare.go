@@ -64,7 +64,7 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 		}
 	}
 	ranges := r.ranges
-	if r.forming() {
+	if r.unformed() {
 		ranges = r.firstRanges
 	}
 	oldest, newest, err := ranges(ctx, k, lane)

@@ -92,7 +92,7 @@ func New(cfg Config, log Log) (*Receiver, error) {
 	}
 	r.limiter.throttle = cfg.Throttle
 	r.caps = Limits{Records: cfg.MaxRate, Bytes: cfg.MaxBytesRate, PerPartition: cfg.MaxRatePerPartition}
-	r.owner = ownership{cfg: &r.cfg, self: cfg.identity(), silence: pulseSilence, fresh: r.forming()}
+	r.owner = ownership{cfg: &r.cfg, self: cfg.identity(), silence: pulseSilence, fresh: r.unformed()}
 	r.lane = r.knownPartitions()
 	for _, id := range log.Retired() {
 		r.retired[id] = true

@@ -29,11 +29,15 @@ type lastPartition struct {
 // markUnfinished must run before the formation records bases. It writes nothing for a short list,
 // unless the formation is already unfinished.
 func (r *Receiver) markUnfinished(ctx context.Context, bases []record.Base) error {
-	if _, marked := r.valueLog.Value(unfinishedKey); !marked && len(bases) <= basesPerEntry {
+	was, marked := r.valueLog.Value(unfinishedKey)
+	if !marked && len(bases) <= basesPerEntry {
 		return nil
 	}
 	last := bases[len(bases)-1]
 	text, _ := json.Marshal(lastPartition{last.Topic, last.Partition}) // cannot fail for this type
+	if was == string(text) {
+		return nil
+	}
 	if err := r.valueLog.Set(ctx, unfinishedKey, string(text)); err != nil {
 		return fmt.Errorf("recording that first offsets follow: %w", err)
 	}
@@ -55,8 +59,9 @@ func (r *Receiver) markFinished(ctx context.Context) error {
 // unfinished reports whether a crash has interrupted the formation's list of first offsets.
 func (r *Receiver) unfinished() bool {
 	text, marked := r.valueLog.Value(unfinishedKey)
+	_, formed := r.valueLog.Value(formedKey)
 	var last lastPartition
-	if !marked || json.Unmarshal([]byte(text), &last) != nil {
+	if !marked || formed || json.Unmarshal([]byte(text), &last) != nil {
 		return false
 	}
 	_, known := r.offsetLog.Position(last.Topic, last.Partition)

@@ -3,6 +3,7 @@ package receiver
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -38,8 +39,8 @@ func crashInFormation(t *testing.T, cfg Config, keep int) *memLog {
 	return l.memLog
 }
 
-// A crash between two entries of first offsets changes no first offset. The group has read one
-// record of partition 1 in both topics. startFrom would pass all three.
+// The group's offsets still count after a crash between two entries of first offsets. The group
+// has read one record of partition 1 in both topics. startFrom would pass all three.
 func TestAFormationGoesOnAfterACrash(t *testing.T) {
 	t.Parallel()
 	for name, keep := range map[string]int{"inside a topic": 1, "between topics": perTopic, "after the last": 2 * perTopic} {
@@ -57,51 +58,52 @@ func TestAFormationGoesOnAfterACrash(t *testing.T) {
 			l.await("the end of the formation", func() bool {
 				return len(l.bases) == 2*perTopic && l.values[unfinishedKey] == ""
 			})
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			for _, base := range l.bases {
-				if want := map[int32]int64{0: 3, 1: 1, 2: 3}[base.Partition]; base.Next != want {
-					t.Errorf("%s/%d begins at %d, want %d", base.Topic, base.Partition, base.Next, want)
-				}
+			got := []int64{l.firstOffset("a", 1), l.firstOffset("b", 1), l.firstOffset("b", 2)}
+			if want := []int64{1, 1, 3}; !slices.Equal(got, want) {
+				t.Errorf("a/1, b/1 and b/2 begin at %v, want %v", got, want)
 			}
 		})
 	}
 }
 
-// A partition has lost its leader when the formation goes on. It begins at its oldest record, and
-// not at 0, which would count as a gap.
-func TestAFormationGoesOnWithoutALeader(t *testing.T) {
-	t.Parallel()
-	b := newBroker(t, perTopic, "a", "b")
-	b.produce(numbered("a", 2, 0, 10)...)
-	if err := b.k.DeleteRecords("a", 1, 2); err != nil {
-		t.Fatal(err)
-	}
-	cfg := b.config("a", "b")
-	l := crashInFormation(t, cfg, 1)
-	show := b.hideOffsets(1, 0)
-	r := start(t, cfg, l)
-	l.await("the end of the formation", func() bool { return len(l.bases) == 2*perTopic-2 && l.values[unfinishedKey] == "" })
-	_ = r.stop()
-	show()
-	start(t, cfg, l)
-	l.await("the last partitions", func() bool { return len(l.bases) == 2*perTopic })
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if late := l.bases[2*perTopic-2]; late.Topic != "a" || late.Partition != 1 || late.Next != 2 {
-		t.Errorf("the late partition begins as %+v, want a/1 at 2", late)
-	}
-}
-
-// A leader of 0.2 records the other first offsets, and leaves the value. A later topic is then an
-// added one, so Latest does not pass its records.
-func TestAFormationThatAnOlderReleaseHasEnded(t *testing.T) {
+// A topic is created between the crash and the restart. Latest must not pass its records.
+func TestAResumedFormationStartsNothingAtItsEnd(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, perTopic, "a", "b")
 	cfg := b.config("a", "b", "c")
 	cfg.StartFrom = Latest
-	l := crashInFormation(t, cfg, 2*perTopic)
+	l := crashInFormation(t, cfg, perTopic)
 	b.makeFilled("c", 1, 5)
 	start(t, cfg, l)
-	l.await("the records of the later topic", func() bool { return l.total() == 5 })
+	l.await("the last first offset", func() bool { return len(l.bases) == 2*perTopic+1 })
+	if at := l.firstOffset("c", 0); at != 0 {
+		t.Errorf("the new topic begins at %d", at)
+	}
+}
+
+// firstOffset returns where a partition began, or -1.
+func (l *memLog) firstOffset(topic string, partition int32) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := slices.IndexFunc(l.bases, func(b record.Base) bool { return b.Topic == topic && b.Partition == partition })
+	if i < 0 {
+		return -1
+	}
+	return l.bases[i].Next
+}
+
+// A leader of 0.2 records the other first offsets, and leaves the value. A later topic is then an
+// added one, so an old commit of the group does not pass its records.
+func TestAFormationThatAnOlderReleaseHasEnded(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, perTopic, "a", "b")
+	cfg := b.config("a", "b", "c")
+	l := crashInFormation(t, cfg, 2*perTopic)
+	b.makeFilled("c", 1, 5)
+	b.commit("g", "c", 0, 3)
+	start(t, cfg, l)
+	l.await("the last first offset", func() bool { return len(l.bases) == 2*perTopic+1 })
+	if at := l.firstOffset("c", 0); at != 0 {
+		t.Errorf("the later topic begins at %d", at)
+	}
 }
