@@ -89,7 +89,7 @@ func TestRemediesForADestinationOfAHigherTerm(t *testing.T) {
 	stop := d.run(d.pagesSink())
 	d.produce(0, "one")
 	d.awaitSinks("idle", 2, "pages")
-	fence := d.term(0) + 4
+	fence := d.term(0) + 10 // more than the elections of a slow start
 	stop()
 	d.pages(fmt.Sprintf(`UPDATE forebay_lanes SET term = %d`, fence))
 	restart := func() func() { d.move(); return d.run(d.pagesSink()) }
@@ -111,8 +111,8 @@ func TestRemediesForADestinationOfAHigherTerm(t *testing.T) {
 	}
 }
 
-// TestRestartsDoNotHideABatchOfANewerCopy: the sink got batch 2 after the backup. The restored node
-// cuts another batch 2 while the destination fences it. That one must not count as delivered.
+// TestRestartsDoNotHideABatchOfANewerCopy: the sink got batch 2 after the backup. The restored
+// node cuts another batch 2 while the destination fences it. It must not count as delivered.
 func TestRestartsDoNotHideABatchOfANewerCopy(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)
@@ -125,7 +125,7 @@ func TestRestartsDoNotHideABatchOfANewerCopy(t *testing.T) {
 	stop = restart()
 	d.produce(0, "two")
 	d.awaitSinks("idle", 3, "pages")
-	fence := d.term(0) + 3
+	fence := d.term(0) + 10 // more than the elections of a slow start
 	stop()
 	d.pages(fmt.Sprintf(`UPDATE forebay_lanes SET term = %d`, fence))
 	if err := errors.Join(os.RemoveAll(d.path("data")), os.Rename(older, d.path("data"))); err != nil {
