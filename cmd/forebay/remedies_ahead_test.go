@@ -69,6 +69,9 @@ func TestRemediesForASinkAheadOfTheLog(t *testing.T) {
 	if status, _, _ := d.command("status"); !strings.Contains(status, "tell the log that the sink has those before") {
 		t.Fatal(status)
 	}
+	if batches, _, _ := d.command("batches"); !strings.Contains(batches, "`"+repair+"`") {
+		t.Errorf("the list of batches does not name `%s`:\n%s", repair, batches)
+	}
 	stop()
 	wants(t, exitOK, "echo forebay | "+repair)
 	d.move()
@@ -81,8 +84,8 @@ func TestRemediesForASinkAheadOfTheLog(t *testing.T) {
 	}
 }
 
-// TestRemediesForADestinationOfAHigherTerm: the data directory is a copy from before several
-// starts, and no batch was delivered since. The status names the cause, and its remedy works.
+// TestRemediesForADestinationOfAHigherTerm: the destination has a higher term and no newer batch,
+// as after several starts of a newer copy. The status names the cause, and its remedy works.
 func TestRemediesForADestinationOfAHigherTerm(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)

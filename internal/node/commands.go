@@ -23,6 +23,14 @@ func (n *Node) completeForLog(text string, lane uint32) string {
 	return hint.WithAddress(n.completeCommands(text, lane), n.config, n.config.Node.ID)
 }
 
+// completeBatch completes the commands in the errors of a batch's deliveries.
+func (local *localLane) completeBatch(b admin.Batch) admin.Batch {
+	for i := range b.Sinks {
+		b.Sinks[i].Error = local.completeCommands(b.Sinks[i].Error, local.number)
+	}
+	return b
+}
+
 // complete completes the commands in a lane's status.
 func (local *localLane) complete(l admin.Lane) admin.Lane {
 	l.Problem, l.Closed = local.completeCommands(l.Problem, local.number), local.completeCommands(l.Closed, local.number)

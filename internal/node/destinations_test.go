@@ -126,6 +126,17 @@ func TestADeadDestinationHoldsNobodyBack(t *testing.T) {
 		return len(listed.Batches) == 1 && listed.Batches[0].Sinks[0].State == "retrying" &&
 			strings.Contains(listed.Batches[0].Sinks[0].Error, p.path("dead"))
 	}, func() any { return listed })
+	// "paused" is not among the released states of a delivery.
+	if err := r.PauseSink(t.Context(), "dead", true); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the sink to pause", func() bool { return r.sink("dead").State == "paused" })
+	if listed, _ = r.Batches(0, 2, 1); listed.Batches[0].Sinks[0].State == "paused" {
+		t.Errorf("the list shows the batch as %+v", listed.Batches[0].Sinks)
+	}
+	if err := r.PauseSink(t.Context(), "dead", false); err != nil {
+		t.Fatal(err)
+	}
 	if err := os.Remove(p.path("dead")); err != nil {
 		t.Fatal(err)
 	}

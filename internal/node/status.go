@@ -231,7 +231,7 @@ func (n *Node) Batches(lane uint32, before uint64, limit int) (admin.BatchPage, 
 	infos := l.BatchesBefore(before, limit)
 	failing := lead.failingSinks()
 	for _, info := range slices.Backward(infos) {
-		page.Batches = append(page.Batches, batchOf(l, lead, info, failing))
+		page.Batches = append(page.Batches, local.completeBatch(batchOf(l, lead, info, failing)))
 	}
 	if len(infos) > 0 && infos[0].ID.Seq > l.FirstSeq() {
 		page.Next = &infos[0].ID.Seq

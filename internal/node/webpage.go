@@ -122,7 +122,6 @@ func (local *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, er
 		if at := slices.IndexFunc(deliveries, func(d batcher.Delivery) bool { return d.Sink == shown.Name }); at >= 0 {
 			shown.Error = deliveries[at].Error
 		}
-		shown.Error = local.completeCommands(shown.Error, local.number)
 	}
-	return b, nil
+	return local.completeBatch(b), nil
 }
