@@ -16,10 +16,6 @@ import (
 // even a leader of 0.2, which does not remove the value.
 const unfinishedKey = "receiver.forming"
 
-// basesPerEntry is a number of first offsets that always fits into one entry. Besides its topic,
-// each takes less than 64 bytes.
-const basesPerEntry = record.MaxEntry / (record.MaxTopic + 64)
-
 // lastPartition is the JSON of unfinishedKey.
 type lastPartition struct {
 	Topic     string `json:"topic"`
@@ -30,7 +26,7 @@ type lastPartition struct {
 // unless the formation is already unfinished.
 func (r *Receiver) markUnfinished(ctx context.Context, bases []record.Base) error {
 	was, marked := r.valueLog.Value(unfinishedKey)
-	if !marked && len(bases) <= basesPerEntry {
+	if !marked && len(bases) <= record.BasesPerEntry {
 		return nil
 	}
 	last := bases[len(bases)-1]

@@ -23,7 +23,7 @@ func (l *splitLog) SetBases(ctx context.Context, bases []record.Base) error {
 }
 
 // perTopic is the number of partitions of each of two topics. Together they may need two entries.
-const perTopic = basesPerEntry/2 + 1
+const perTopic = record.BasesPerEntry/2 + 1
 
 // crashInFormation leaves a log that has only the first keep of all first offsets.
 func crashInFormation(t *testing.T, cfg Config, keep int) *memLog {

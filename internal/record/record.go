@@ -192,6 +192,10 @@ type Base struct {
 	Next      int64
 }
 
+// BasesPerEntry is a number of first offsets that always fits into one log entry. Besides its
+// topic, each takes less than 64 bytes.
+const BasesPerEntry = MaxEntry / (MaxTopic + 64)
+
 // AdvanceReason says why offsets are skipped.
 type AdvanceReason uint8
 

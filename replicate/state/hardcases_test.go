@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -168,6 +169,15 @@ func TestBasesAreSplitBetweenTopics(t *testing.T) {
 		if len(entries) < 2 || !slices.Equal(joined, all.Bases) {
 			t.Errorf("topics of %v partitions: %d entries carry %d bases", sizes, len(entries), len(joined))
 		}
+	}
+}
+
+// The receiver takes no precaution against a crash inside a list of this length.
+func TestAShortListOfBasesIsOneEntry(t *testing.T) {
+	largest := record.Base{Topic: strings.Repeat("t", record.MaxTopic), TopicID: idA, Partition: math.MaxInt32, Next: record.MaxOffset}
+	all := Bases{At: at0, Bases: slices.Repeat([]record.Base{largest}, record.BasesPerEntry)}
+	if n := len(EncodeAll(all)); n != 1 {
+		t.Errorf("%d first offsets take %d entries", len(all.Bases), n)
 	}
 }
 
