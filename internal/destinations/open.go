@@ -95,8 +95,8 @@ func (cl *claimer) explainFence(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w: the data directory is an older copy, or a second gateway runs on a copy of it. "+
-		"Stop this node, and use the newest copy. If there is no other, restart the node until it has the "+
-		"destination's term: each start raises its term", err)
+		"Stop this node, and use the newest copy. If there is no newer one, restart the node until "+
+		"it has the destination's term: each start raises its term", err)
 }
 
 // setBack moves the cursor back to the first missing batch that the log has, and returns the
