@@ -135,8 +135,8 @@ func (c *claim) takeOrDrop(ctx context.Context, set []byte, h recordset.Header, 
 	if err := h.Check(set); err != nil {
 		return &batchError{h: h, err: err}
 	}
-	if h.Last >= c.next && h.Control && h.Aborts(set) {
-		aborts.ended(h.Producer)
+	if h.Control && h.Aborts(set) {
+		aborts.ended(&h)
 	}
 	return nil
 }

@@ -2,11 +2,9 @@ package receiver
 
 import (
 	"encoding/binary"
-	"hash/crc32"
 	"runtime"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
@@ -16,16 +14,12 @@ import (
 func plainBatch(records, size int) []byte {
 	var body []byte
 	for i := range records {
-		r := kmsg.Record{OffsetDelta: int32(i), Key: []byte("key"), Value: make([]byte, size)}
-		one := r.AppendTo(nil)
-		_, n := binary.Varint(one)
-		body = append(kbin.AppendVarint(body, int32(len(one)-n)), one[n:]...)
+		body = append(body, wireRecords(kmsg.Record{OffsetDelta: int32(i), Key: []byte("key"), Value: make([]byte, size)})...)
 	}
-	b := kmsg.RecordBatch{Magic: 2, LastOffsetDelta: int32(records - 1), FirstTimestamp: 1_763_700_000_123, ProducerID: -1, NumRecords: int32(records), Records: body}
-	out := b.AppendTo(nil)
-	binary.BigEndian.PutUint32(out[8:], uint32(len(out)-12))
-	binary.BigEndian.PutUint32(out[17:], crc32.Checksum(out[21:], crc32.MakeTable(crc32.Castagnoli)))
-	return out
+	return wireBatch(kmsg.RecordBatch{
+		Magic: 2, LastOffsetDelta: int32(records - 1), FirstTimestamp: 1_763_700_000_123, ProducerID: -1,
+		NumRecords: int32(records), Records: body,
+	})
 }
 
 // renumber sets the first offset of a batch. The checksum does not cover that field.
@@ -65,9 +59,7 @@ func TestAnEndOfEmptiedBatches(t *testing.T) {
 	l := c.offsetLog.(scope).Log.(swallow).memLog
 	l.set(func() { l.positions[c.key] = record.Position{} })
 	emptied := kmsg.RecordBatch{Magic: 2, LastOffsetDelta: 41, ProducerID: -1, PartitionLeaderEpoch: 3}
-	set := emptied.AppendTo(nil)
-	binary.BigEndian.PutUint32(set[8:], uint32(len(set)-12))
-	binary.BigEndian.PutUint32(set[17:], crc32.Checksum(set[21:], crc32.MakeTable(crc32.Castagnoli)))
+	set := wireBatch(emptied)
 	part := kmsg.NewFetchResponseTopicPartition()
 	part.RecordBatches = set
 	c.feed.add(&part, nil, c.s.began)

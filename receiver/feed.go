@@ -220,33 +220,3 @@ func (f *feed) openFor() time.Duration {
 	}
 	return f.answered.Sub(f.openSince)
 }
-
-// aborted lists the aborted transactions of a response: their first offsets by producer, sorted.
-type aborted map[int64][]int64
-
-func abortedOf(part *kmsg.FetchResponseTopicPartition) aborted {
-	if len(part.AbortedTransactions) == 0 {
-		return nil
-	}
-	a := make(aborted, len(part.AbortedTransactions))
-	for _, t := range part.AbortedTransactions {
-		a[t.ProducerID] = append(a[t.ProducerID], t.FirstOffset)
-	}
-	for _, firsts := range a {
-		slices.Sort(firsts) // not every broker sorts them
-	}
-	return a
-}
-
-// covers reports whether a batch belongs to an aborted transaction.
-func (a aborted) covers(h *recordset.Header) bool {
-	firsts := a[h.Producer]
-	return h.Transactional && len(firsts) > 0 && h.First >= firsts[0]
-}
-
-// ended removes a producer's oldest aborted transaction when its marker is read.
-func (a aborted) ended(producer int64) {
-	if firsts := a[producer]; len(firsts) > 0 {
-		a[producer] = firsts[1:]
-	}
-}
