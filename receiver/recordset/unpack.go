@@ -2,7 +2,6 @@ package recordset
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/s2"
-	"github.com/klauspost/compress/snappy/xerial"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -136,14 +134,15 @@ func streamPooled(src []byte, codec kgo.CompressionCodecType, read func(io.Reade
 	case kgo.CodecGzip:
 		z, _ := gzips.Get().(*gzip.Reader)
 		defer gzips.Put(z)
-		if err := z.Reset(bytes.NewReader(src)); err != nil {
+		members := &gzipMembers{z: z, rest: *bytes.NewBuffer(src)}
+		if err := members.nextMember(); err != nil {
 			return err
 		}
-		return read(z)
+		return read(members)
 	case kgo.CodecLz4:
 		z, _ := lz4s.Get().(*lz4.Reader)
 		defer lz4s.Put(z)
-		z.Reset(bytes.NewReader(src))
+		z.Reset(bytes.NewReader(lz4Frames(src)))
 		return read(z)
 	case kgo.CodecZstd:
 		z, _ := zstds.Get().(*zstd.Decoder)
@@ -188,12 +187,6 @@ func grow(b []byte, most int) []byte {
 	return larger
 }
 
-// xerialHeader is the length of the header that JVM producers put before their snappy blocks: 8
-// bytes of magic and two versions.
-const xerialHeader = 16
-
-var xerialMagic = []byte("\x82SNAPPY\x00")
-
 // unpackSnappy checks the size before it unpacks, because each snappy block declares its size.
 func unpackSnappy(dst, src []byte, limit int) ([]byte, error) {
 	size, err := snappySize(src)
@@ -202,29 +195,23 @@ func unpackSnappy(dst, src []byte, limit int) ([]byte, error) {
 		return nil, err
 	case size > limit:
 		return nil, errLarge
-	case cap(dst) <= size:
-		dst = make([]byte, 0, size+1) // nil would be refused
+	case cap(dst) < size:
+		dst = make([]byte, 0, size)
 	}
-	return xerial.DecodeCapped(dst, src)
+	err = eachSnappyBlock(src, func(block []byte) error {
+		one, err := s2.Decode(dst[len(dst):size], block) // it fits, so it is decoded in place
+		dst = dst[:len(dst)+len(one)]
+		return err
+	})
+	return dst, err
 }
 
-// snappySize returns the unpacked size. JVM producers write a header and several blocks. Other
-// producers write one block without a header.
+// snappySize returns the unpacked size.
 func snappySize(src []byte) (size int, err error) {
-	if !bytes.HasPrefix(src, xerialMagic) {
-		return s2.DecodedLen(src)
-	}
-	for blocks := src[min(len(src), xerialHeader):]; len(blocks) >= 4; {
-		n := int64(binary.BigEndian.Uint32(blocks))
-		if n > int64(len(blocks)-4) {
-			return 0, io.ErrUnexpectedEOF
-		}
-		one, err := s2.DecodedLen(blocks[4 : 4+n])
-		if err != nil {
-			return 0, err
-		}
+	err = eachSnappyBlock(src, func(block []byte) error {
+		one, err := s2.DecodedLen(block)
 		size += one
-		blocks = blocks[4+n:]
-	}
-	return size, nil
+		return err
+	})
+	return size, err
 }
