@@ -29,6 +29,7 @@ type claim struct {
 	batchEnd   int64 // the offset after the last finished batch
 	batchEpoch int32 // the leader epoch of that batch
 	tries      int   // how often the current batch has failed
+	renumbered bool  // a batch with wrong offsets has been reported
 
 	mu    sync.Mutex
 	run   *record.Run // nil while the claim has no unsealed record
@@ -157,6 +158,9 @@ func (c *claim) takeBatch(ctx context.Context, set []byte, h recordset.Header) e
 		return &batchError{h: h, err: err}
 	}
 	defer func() {
+		if c.reader.Renumbered() {
+			c.reportRenumbered()
+		}
 		c.reader.Drop(c.s.keptUnpacked())
 		c.rec, c.more = record.Record{Headers: c.rec.Headers}, false
 		clear(c.rec.Headers[:cap(c.rec.Headers)])
@@ -172,6 +176,18 @@ func (c *claim) takeBatch(ctx context.Context, set []byte, h recordset.Header) e
 	}
 	c.tries = 0
 	return nil
+}
+
+// reportRenumbered warns of the claim's first batch whose records state wrong offsets.
+func (c *claim) reportRenumbered() {
+	if c.renumbered {
+		return
+	}
+	c.renumbered = true
+	c.s.r.logger.Warn("a producer numbers the records in its batches wrongly; they get the offsets of their places, and other consumers may miss some",
+		"topic", c.topic, "partition", c.partition, "from", c.batch.First, "to", c.batch.Last)
+	c.s.r.note(fmt.Sprintf("%s: the records of offsets %d to %d state wrong offsets, and got those of their places",
+		c.key, c.batch.First, c.batch.Last))
 }
 
 // batchError means that a whole batch cannot be taken.

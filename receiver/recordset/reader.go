@@ -19,7 +19,8 @@ type Reader struct {
 	last  int64  // offset of the previous record
 	space []byte // buffer for the unpacked batch
 
-	deferred deferredHeaders // of the record that Next has read
+	deferred   deferredHeaders // of the record that Next has read
+	renumbered bool
 
 	// These are for messages in a format before Kafka 0.11.
 	base    int64 // what to add to their offsets
@@ -53,6 +54,8 @@ func (r *Reader) Open(batch []byte, h Header, limit int) error {
 		return nil
 	case h.magic < 2:
 		return r.openOld(batch, limit)
+	case int64(h.Records) > h.Last-h.First+1:
+		return r.miswritten("it has %d records for the offsets %d to %d", h.Records, h.First, h.Last)
 	}
 	r.rest, r.left = batch[atRecords:], h.Records
 	codec := kgo.CompressionCodecType(h.attributes & codecBits)
@@ -132,12 +135,38 @@ func (r *Reader) Next(rec *record.Record) (bool, error) {
 			rec.Headers = append(rec.Headers, record.Header{Key: f.bytes(), Value: f.bytes()})
 		}
 	}
-	if f.bad || rec.Offset <= r.last || rec.Offset > r.h.Last {
+	if f.bad {
 		return false, r.broken()
+	}
+	if rec.Offset != r.last+1 || r.left == 1 {
+		if err := r.place(rec); err != nil {
+			return false, err
+		}
 	}
 	r.left, r.last = r.left-1, rec.Offset
 	return true, nil
 }
+
+// place checks the offset that a record states, because a broker does not in an uncompressed
+// batch. No record gets the batch's last offset while more of the batch is left. A caller would
+// take the batch for finished, and lose the rest.
+func (r *Reader) place(rec *record.Record) error {
+	switch h := &r.h; {
+	case r.left == 1 && len(r.rest) > 0:
+		return r.miswritten("at offsets %d to %d it holds more than the %d records that it counts", h.First, h.Last, h.Records)
+	case r.last < rec.Offset && rec.Offset <= h.Last-int64(r.left-1):
+	case h.dense():
+		rec.Offset, r.renumbered = r.last+1, true
+	default:
+		return r.miswritten("a record states the offset %d, so its %d records cannot ascend within %d to %d",
+			rec.Offset, h.Records, h.First, h.Last)
+	}
+	return nil
+}
+
+// Renumbered reports whether Next has corrected an offset in this batch. If a batch has as many
+// records as offsets, each record gets the offset of its place, whatever it states.
+func (r *Reader) Renumbered() bool { return r.renumbered }
 
 // Deferred returns how many headers Next has left out of its last record, and the bytes of their
 // keys and values.
@@ -155,6 +184,12 @@ func (r *Reader) DeferredHeaders() []record.Header {
 func (r *Reader) broken() error {
 	r.left, r.rest = 0, nil
 	return fmt.Errorf("%w: a record of offsets %d to %d cannot be read", ErrCorrupt, r.h.First, r.h.Last)
+}
+
+// miswritten ends a batch whose checksum is right, and whose content contradicts its header.
+func (r *Reader) miswritten(format string, args ...any) error {
+	r.left, r.rest = 0, nil
+	return fmt.Errorf("%w by its producer: %s", ErrCorrupt, fmt.Sprintf(format, args...))
 }
 
 // fields reads a record's fields. After the first error, bad is set and all reads return zero.

@@ -294,6 +294,12 @@ func FuzzAgainstTheLibrary(f *testing.F) {
 			}
 			got = append(got, rec)
 		}
+		if reader.Renumbered() { // the library drops records whose offsets do not ascend
+			if len(got) != h.Records || got[0].Offset != h.First || got[len(got)-1].Offset != h.Last {
+				t.Fatalf("%+v is renumbered as %+v", h, got)
+			}
+			return
+		}
 		if want.Err != nil || h.Control {
 			return
 		}
