@@ -14,14 +14,14 @@ import (
 
 // firstOffset decides where a partition starts if the log does not know it. committed is -1 if the
 // group has no offset.
-func firstOffset(formation, topicKnown bool, committed, oldest, newest int64, startFrom string) int64 {
+func firstOffset(formation, topicKnown bool, committed, oldest, latest int64, startFrom string) int64 {
 	switch {
 	case topicKnown:
 		return 0 // the partition was added, so all its records are new
 	case formation && committed >= 0:
 		return committed
 	case formation && startFrom == Latest:
-		return newest
+		return latest
 	default:
 		return oldest
 	}
@@ -149,7 +149,7 @@ func (r *Receiver) reportLeaderless(keys []key) {
 // placeUnplaced begins the partitions of unplacedKey that have a leader. They leave the list
 // before their first fetch, so that offsets which expire later count as a gap.
 func (r *Receiver) placeUnplaced(
-	ctx context.Context, k *kafka, lane []key, leaderless map[key]bool, oldest, newest map[key]int64,
+	ctx context.Context, k *kafka, lane []key, leaderless map[key]bool, ranges offsetRanges,
 ) error {
 	list := r.partitionList(unplacedKey)
 	var back []key
@@ -158,14 +158,14 @@ func (r *Receiver) placeUnplaced(
 			list[p.topic], back = slices.Delete(list[p.topic], i, i+1), append(back, p)
 		}
 	}
-	timed, err := r.offsetsAtStart(ctx, k, newest, back)
+	timed, err := r.offsetsAtStart(ctx, k, ranges, back)
 	if err != nil {
 		return err
 	}
 	for _, p := range back {
 		next, ok := timed[p]
 		if !ok {
-			next = oldest[p]
+			next = ranges[p].oldest
 		}
 		if err := r.beginAt(ctx, p, next); err != nil {
 			return err
@@ -182,13 +182,13 @@ func (r *Receiver) placeUnplaced(
 // include records that were written after the gateway began.
 func (r *Receiver) recordBases(
 	ctx context.Context, k *kafka, topo topology, lane []key, leaderless map[key]bool,
-	oldest, newest map[key]int64,
+	ranges offsetRanges,
 ) error {
 	formation := r.forming()
 	if len(lane) == 0 {
 		return r.recordEmptyLane(ctx, topo, formation)
 	}
-	if err := r.placeUnplaced(ctx, k, lane, leaderless, oldest, newest); err != nil {
+	if err := r.placeUnplaced(ctx, k, lane, leaderless, ranges); err != nil {
 		return err
 	}
 	fresh := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
@@ -221,7 +221,7 @@ func (r *Receiver) recordBases(
 	if !r.unformed() {
 		startFrom = Earliest
 	}
-	timed, err := r.offsetsAtStart(ctx, k, newest, slices.DeleteFunc(slices.Clone(fresh), func(p key) bool {
+	timed, err := r.offsetsAtStart(ctx, k, ranges, slices.DeleteFunc(slices.Clone(fresh), func(p key) bool {
 		_, ok := committed[p]
 		return ok || leaderless[p] || added(p)
 	}))
@@ -240,13 +240,13 @@ func (r *Receiver) recordBases(
 		case leaderless[p]:
 			continue // it starts at its oldest record once it has a leader
 		case slices.Contains(awaited[p.topic], p.partition):
-			at = oldest[p] // the formation goes on while no partition has a leader
+			at = ranges[p].oldest // the formation goes on while no partition has a leader
 		default:
 			at = -1
 		}
 		next, ok := timed[p]
 		if !ok {
-			next = firstOffset(formation, added(p), at, oldest[p], newest[p], startFrom)
+			next = firstOffset(formation, added(p), at, ranges[p].oldest, ranges[p].latest, startFrom)
 		}
 		bases = append(bases, record.Base{Topic: p.topic, TopicID: id, Partition: p.partition, Next: next})
 	}
@@ -264,7 +264,7 @@ func (r *Receiver) recordBases(
 	r.logger.Info("new partitions", "partitions", len(bases),
 		"first", fmt.Sprintf("%s/%d at %d", bases[0].Topic, bases[0].Partition, bases[0].Next),
 		"formation", formation)
-	r.logInherited(bases, committed, oldest)
+	r.logInherited(bases, committed, ranges)
 	return nil
 }
 
@@ -287,9 +287,9 @@ func (r *Receiver) recordEmptyLane(ctx context.Context, topo topology, formation
 }
 
 // offsetsAtStart returns each partition's first offset at StartAt or later, or nothing without
-// StartAt. A partition without such a record starts at its end. newest must have been queried
+// StartAt. A partition without such a record starts at its end. ranges must have been queried
 // before this call, or a record that came in between would be passed.
-func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka, newest map[key]int64, keys []key) (map[key]int64, error) {
+func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka, ranges offsetRanges, keys []key) (map[key]int64, error) {
 	if r.cfg.StartAt.IsZero() || len(keys) == 0 {
 		return nil, nil //nolint:nilnil // no partition starts at a time
 	}
@@ -299,12 +299,12 @@ func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka, newest map[key]
 	}
 	for _, p := range keys {
 		at, answered := found[p]
-		end, ended := newest[p]
+		in, ended := ranges[p]
 		switch {
 		case !answered || !ended:
 			return nil, fmt.Errorf("the leader of %s does not tell its offset at %s", p, r.cfg.StartAt.Format(time.RFC3339))
 		case at < 0:
-			found[p] = end
+			found[p] = in.latest
 		}
 	}
 	return found, nil
@@ -319,28 +319,27 @@ const (
 // firstRanges is like ranges, for partitions that begin as StartFrom says. With Latest, a
 // partition without an answer would be read whole. So the query is repeated for those that have a
 // leader. A leader refuses it for a moment during an election.
-func (r *Receiver) firstRanges(ctx context.Context, k *kafka, lane []key) (oldest, newest map[key]int64, err error) {
-	if oldest, newest, err = r.ranges(ctx, k, lane); err != nil || r.cfg.StartFrom != Latest {
-		return oldest, newest, err
+func (r *Receiver) firstRanges(ctx context.Context, k *kafka, lane []key) (offsetRanges, error) {
+	ranges, err := r.ranges(ctx, k, lane)
+	if err != nil || r.cfg.StartFrom != Latest {
+		return ranges, err
 	}
 	wait, cancel := context.WithTimeout(ctx, electionWait)
 	defer cancel()
 	for open := slices.Clone(lane); ; {
 		open = slices.DeleteFunc(open, func(p key) bool {
-			_, hasOldest := oldest[p]
-			_, hasNewest := newest[p]
+			_, answered := ranges[p]
 			_, led := k.leader(p)
-			return hasOldest && hasNewest || !led
+			return answered || !led
 		})
 		if len(open) == 0 || retry.Sleep(wait, electionPause) != nil {
-			return oldest, newest, ctx.Err()
+			return ranges, ctx.Err()
 		}
 		if _, err := r.checkedTopics(wait, k); err != nil { // the leader may have changed
 			continue
 		}
-		first, end, _ := r.ranges(wait, k, open) // the next round retries after a failure
-		maps.Copy(oldest, first)
-		maps.Copy(newest, end)
+		more, _ := r.ranges(wait, k, open) // the next round retries after a failure
+		maps.Copy(ranges, more)
 	}
 }
 
@@ -362,14 +361,14 @@ func (c Config) readAllAgain() string {
 }
 
 // logInherited warns, in one line, that a new log does not start at Kafka's oldest records.
-func (r *Receiver) logInherited(bases []record.Base, committed, oldest map[key]int64) {
+func (r *Receiver) logInherited(bases []record.Base, committed map[key]int64, ranges offsetRanges) {
 	var first []string
 	var passed int64
 	for _, b := range bases {
 		p := key{b.Topic, b.Partition}
-		if at, ok := committed[p]; ok && at != oldest[p] {
+		if at, ok := committed[p]; ok && at != ranges[p].oldest {
 			first = append(first, fmt.Sprintf("%s at %d", p, at))
-			passed += max(0, at-oldest[p])
+			passed += max(0, at-ranges[p].oldest)
 		}
 	}
 	if len(first) > 0 {

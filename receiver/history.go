@@ -260,13 +260,13 @@ func (s *divergenceSearch) older(i int) {
 // compareHistories finds the partitions in which Kafka has lost records that were read. It returns
 // the finished search of each, and the partitions whose leader did not answer.
 func (r *Receiver) compareHistories(
-	ctx context.Context, k *kafka, topo topology, present []key, oldest map[key]int64,
+	ctx context.Context, k *kafka, topo topology, present []key, ranges offsetRanges,
 ) (diverged map[key]*divergenceSearch, unchecked map[key]bool, err error) {
 	searches := make(map[key]*divergenceSearch)
 	for _, p := range present {
 		if pos, ok := r.offsetLog.Position(p.topic, p.partition); ok && topo.leaders[p].epoch >= 0 {
 			known, _ := r.usedEpochs(p, pos.Next)
-			if s := newDivergenceSearch(known, pos.Next, oldest[p]); !s.done {
+			if s := newDivergenceSearch(known, pos.Next, ranges[p].oldest); !s.done {
 				searches[p] = s
 			}
 		}

@@ -179,7 +179,7 @@ func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) 
 		pos, known := r.offsetLog.Position(p.topic, p.partition)
 		return !known || pos.Next > 0 || slices.Contains(unchanged[p.topic], p.partition)
 	})
-	oldest, newest, err := r.firstRanges(ctx, k, lane)
+	ranges, err := r.firstRanges(ctx, k, lane)
 	if err != nil {
 		return err
 	}
@@ -192,18 +192,17 @@ func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) 
 	unplaced := make(map[string][]int32)
 	for _, p := range begin {
 		at, ok := committed[p]
-		_, hasOldest := oldest[p]
-		_, hasNewest := newest[p]
+		in, answered := ranges[p]
 		switch {
 		case ok:
 			first[p] = at
-		case hasOldest && hasNewest:
-			first[p], led = firstOffset(true, false, -1, oldest[p], newest[p], r.cfg.StartFrom), append(led, p)
+		case answered:
+			first[p], led = firstOffset(true, false, -1, in.oldest, in.latest, r.cfg.StartFrom), append(led, p)
 		default:
 			unplaced[p.topic], leaderless = append(unplaced[p.topic], p.partition), append(leaderless, p)
 		}
 	}
-	timed, err := r.offsetsAtStart(ctx, k, newest, led)
+	timed, err := r.offsetsAtStart(ctx, k, ranges, led)
 	if err != nil {
 		return err
 	}

@@ -42,16 +42,16 @@ func (r *Receiver) Lag(ctx context.Context) ([]Lag, error) {
 	if _, err := r.checkedTopics(ctx, k); err != nil {
 		return list, err
 	}
-	oldest, newest, err := r.ranges(ctx, k, keys)
+	ranges, err := r.ranges(ctx, k, keys)
 	if err != nil {
 		return list, err
 	}
 	from := make(map[key]int64)
 	for i := range list {
 		p := key{list[i].Topic, list[i].Partition}
-		if end, ok := newest[p]; ok {
-			list[i].End = end
-			if next := max(list[i].Next, oldest[p]); list[i].Next >= 0 && next < end {
+		if in, ok := ranges[p]; ok {
+			list[i].End = in.end
+			if next := max(list[i].Next, in.oldest); list[i].Next >= 0 && next < in.end {
 				from[p] = next
 			}
 		}

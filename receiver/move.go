@@ -92,33 +92,32 @@ func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move,
 		}
 		moves[i] = Move{Partition: p.partition, From: pos.Next, id: pos.TopicID}
 	}
-	oldest, newest, err := r.ranges(ctx, k, keys)
+	ranges, err := r.ranges(ctx, k, keys)
 	if err != nil {
 		return nil, err
 	}
-	found := newest
-	switch {
-	case o.To.offset >= 0 || o.To.query == atEnd:
-	case o.To.query == atStart:
-		found = oldest
-	default:
-		if found, err = k.offsets(ctx, keys, o.To.query); err != nil {
+	var timed map[key]int64
+	byTime := o.To.offset < 0 && o.To.query >= 0
+	if byTime {
+		if timed, err = k.offsets(ctx, keys, o.To.query); err != nil {
 			return nil, err
 		}
 	}
 	for i, p := range keys {
-		first, ok1 := oldest[p]
-		end, ok2 := newest[p]
-		to, ok3 := found[p]
+		in, answered := ranges[p]
+		to, found := timed[p]
 		switch {
-		case !ok1 || !ok2 || !ok3:
+		case !answered || byTime && !found:
 			return nil, fmt.Errorf("the leader of %s does not answer", p)
-		case o.To.offset >= 0 && (o.To.offset < first || o.To.offset > end):
-			return nil, fmt.Errorf("%s can be set to the offsets from %d to %d, and not to %d: %w", p, first, end, o.To.offset, ErrBadTarget)
+		case o.To.offset >= 0 && (o.To.offset < in.oldest || o.To.offset > in.end):
+			return nil, fmt.Errorf("%s can be set to the offsets from %d to %d, and not to %d: %w", p, in.oldest, in.end, o.To.offset, ErrBadTarget)
 		case o.To.offset >= 0:
 			to = o.To.offset
-		case to < 0: // no record is that new
-			to = end
+		case o.To.query == atStart:
+			to = in.oldest
+		case o.To.query == atEnd || to < 0: // or no record is that new
+			// A position inside an open transaction stays, because going back could repeat records.
+			to = max(in.latest, min(moves[i].From, in.end))
 		}
 		moves[i].To = to
 	}

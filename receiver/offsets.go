@@ -21,11 +21,19 @@ const (
 // offset is -1 if no record is that late. Partitions without a leader or an answer are left out. A
 // failure is returned only if no partition was answered.
 func (k *kafka) offsets(ctx context.Context, keys []key, at int64) (map[key]int64, error) {
+	return k.offsetsUnder(ctx, ReadUncommitted, keys, at)
+}
+
+// offsetsUnder is offsets under an isolation level.
+func (k *kafka) offsetsUnder(ctx context.Context, level string, keys []key, at int64) (map[key]int64, error) {
 	found := make(map[key]int64, len(keys))
 	var refused error
 	begin := func() *kmsg.ListOffsetsRequest {
 		req := kmsg.NewPtrListOffsetsRequest()
 		req.ReplicaID = -1
+		if level == ReadCommitted {
+			req.IsolationLevel = 1
+		}
 		return req
 	}
 	add := func(req *kmsg.ListOffsetsRequest, p key, _ leader) {
@@ -97,17 +105,52 @@ func (k *kafka) committed(ctx context.Context, keys []key) (map[key]int64, error
 	return found, nil
 }
 
-func (r *Receiver) ranges(ctx context.Context, k *kafka, lane []key) (oldest, newest map[key]int64, err error) {
-	if len(lane) == 0 {
-		return nil, nil, nil
+// offsetRange is what Kafka has of a partition.
+type offsetRange struct {
+	oldest int64
+	// latest is where a start at the end begins. Under ReadCommitted that is the last stable
+	// offset, so that an open transaction is read whole.
+	latest int64
+	// end is the high watermark. Only a position beyond it is truncated.
+	end int64
+}
+
+// offsetRanges holds the partitions whose leader has answered.
+type offsetRanges map[key]offsetRange
+
+func (r *Receiver) ranges(ctx context.Context, k *kafka, lane []key) (offsetRanges, error) {
+	var asking sync.WaitGroup
+	var oldest, stable map[key]int64
+	var noOldest, noStable error
+	committed := r.cfg.IsolationLevel == ReadCommitted
+	asking.Go(func() { oldest, noOldest = k.offsets(ctx, lane, atStart) })
+	if committed {
+		asking.Go(func() { stable, noStable = k.offsetsUnder(ctx, ReadCommitted, lane, atEnd) })
 	}
-	var both sync.WaitGroup
-	var failed error
-	both.Go(func() { oldest, failed = k.offsets(ctx, lane, atStart) })
-	newest, err = k.offsets(ctx, lane, atEnd)
-	both.Wait()
-	if err = cmp.Or(err, failed); err != nil {
-		return nil, nil, err
+	ends, err := k.offsets(ctx, lane, atEnd)
+	asking.Wait()
+	if err = cmp.Or(err, noOldest, noStable); err != nil {
+		return nil, err
 	}
-	return oldest, newest, nil
+	if !committed {
+		stable = ends
+	}
+	found := make(offsetRanges, len(ends))
+	for p, end := range ends {
+		first, hasOldest := oldest[p]
+		if latest, ok := stable[p]; ok && hasOldest {
+			// The answers are of different moments, and all three offsets only grow.
+			found[p] = offsetRange{oldest: first, latest: max(first, latest), end: max(first, latest, end)}
+		}
+	}
+	return found, nil
+}
+
+// ends returns the high watermarks.
+func (all offsetRanges) ends() map[key]int64 {
+	ends := make(map[key]int64, len(all))
+	for p, in := range all {
+		ends[p] = in.end
+	}
+	return ends
 }

@@ -14,11 +14,11 @@ const truncationChecks = 3
 // outOfRange describes a partition whose next offset Kafka does not have. The receiver's lock
 // guards it.
 type outOfRange struct {
-	reason         record.AdvanceReason // AdvanceExpired or AdvanceTruncated
-	next           int64                // the log's next offset
-	oldest, newest int64                // Kafka's range
-	first, last    time.Time            // times of the first and the last check
-	checks         int
+	offsetRange
+	reason      record.AdvanceReason // AdvanceExpired or AdvanceTruncated
+	next        int64                // the log's next offset
+	first, last time.Time            // times of the first and the last check
+	checks      int
 }
 
 // examine compares the log's offset with Kafka's range, and returns nil if it lies within. seen is
@@ -27,12 +27,12 @@ type outOfRange struct {
 // An offset below the oldest is expired at once. An offset beyond the end is truncated only after
 // three checks spread over wait. A newly elected broker may report an end that it is about to
 // raise.
-func examine(seen *outOfRange, next, oldest, newest int64, now time.Time, wait time.Duration) *outOfRange {
-	found := outOfRange{next: next, oldest: oldest, newest: newest, first: now, last: now, checks: 1}
+func examine(seen *outOfRange, next int64, in offsetRange, now time.Time, wait time.Duration) *outOfRange {
+	found := outOfRange{offsetRange: in, next: next, first: now, last: now, checks: 1}
 	switch {
-	case next < oldest:
+	case next < in.oldest:
 		found.reason = record.AdvanceExpired
-	case next > newest:
+	case next > in.end:
 		found.reason = record.AdvanceTruncated
 	default:
 		return nil
@@ -56,8 +56,11 @@ func (o *outOfRange) certain(wait time.Duration) bool {
 // resume returns the offset at which a policy resumes. A truncated partition always resumes at its
 // end, because the log already has records with the earlier offsets.
 func (o *outOfRange) resume(policy string) int64 {
-	if o.reason == record.AdvanceTruncated || policy == Latest {
-		return o.newest
+	switch {
+	case o.reason == record.AdvanceTruncated:
+		return o.end
+	case policy == Latest:
+		return o.latest
 	}
 	return o.oldest
 }
@@ -76,13 +79,13 @@ func (o *outOfRange) detail(p key, certain bool) string {
 	switch {
 	case o.reason == record.AdvanceExpired:
 		return fmt.Sprintf("Kafka has deleted offsets %d to %d before they were read; it has %d to %d. %s goes on at %d and records the gap",
-			o.next, o.oldest-1, o.oldest, o.newest-1, skip, o.oldest)
+			o.next, o.oldest-1, o.oldest, o.end-1, skip, o.oldest)
 	case !certain:
 		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d; checking again before that is believed",
-			o.next, o.newest)
+			o.next, o.end)
 	default:
 		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d: Kafka has lost its end, as after an unclean election. %s goes on at %d and records it. But %s. %s reads from an earlier offset",
-			o.next, o.newest, skip, o.newest, truncationDoubt(o.newest), setOffsetCommand(p))
+			o.next, o.end, skip, o.end, truncationDoubt(o.end), setOffsetCommand(p))
 	}
 }
 
@@ -95,7 +98,7 @@ func truncationDoubt(end int64) string {
 // applyPolicy compares each partition's next offset with Kafka's range. It advances those that are
 // out of range if the policy allows that. It returns the others that are out of range.
 func (r *Receiver) applyPolicy(
-	ctx context.Context, k *kafka, present []key, oldest, newest map[key]int64,
+	ctx context.Context, k *kafka, present []key, ranges offsetRanges,
 ) (map[key]*outOfRange, error) {
 	r.mu.Lock()
 	seen := r.excluded
@@ -108,7 +111,7 @@ func (r *Receiver) applyPolicy(
 			return nil, fmt.Errorf("%w: the log does not know %s after its first offset was recorded",
 				record.ErrRefused, p)
 		}
-		o := examine(seen[p], pos.Next, oldest[p], newest[p], time.Now(), r.cfg.TruncationWait)
+		o := examine(seen[p], pos.Next, ranges[p], time.Now(), r.cfg.TruncationWait)
 		if o == nil {
 			continue
 		}
@@ -117,7 +120,7 @@ func (r *Receiver) applyPolicy(
 			if seen[p] == nil {
 				r.logger.Warn("partition is out of range and kept out",
 					"topic", p.topic, "partition", p.partition, "reason", o.reason.String(),
-					"next", o.next, "oldest", o.oldest, "end", o.newest)
+					"next", o.next, "oldest", o.oldest, "end", o.end)
 			}
 			continue
 		}

@@ -63,23 +63,22 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 			return nil, err
 		}
 	}
-	ranges := r.ranges
+	ask := r.ranges
 	if r.unformed() {
-		ranges = r.firstRanges
+		ask = r.firstRanges
 	}
-	oldest, newest, err := ranges(ctx, k, lane)
+	ranges, err := ask(ctx, k, lane)
 	if err != nil {
 		return nil, err
 	}
 	leaderless := make(map[key]bool)
 	present := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
-		_, ok1 := oldest[p]
-		_, ok2 := newest[p]
+		_, answered := ranges[p]
 		_, led := topo.leaders[p]
-		leaderless[p] = !ok1 || !ok2 || !led
+		leaderless[p] = !answered || !led
 		return leaderless[p]
 	})
-	if err := r.recordBases(ctx, k, topo, lane, leaderless, oldest, newest); err != nil {
+	if err := r.recordBases(ctx, k, topo, lane, leaderless, ranges); err != nil {
 		return nil, err
 	}
 	if len(lane) > 0 {
@@ -87,7 +86,7 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 			return nil, err
 		}
 	}
-	diverged, unchecked, err := r.compareHistories(ctx, k, topo, present, oldest)
+	diverged, unchecked, err := r.compareHistories(ctx, k, topo, present, ranges)
 	if err != nil {
 		return nil, err
 	}
@@ -95,16 +94,16 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 		return nil, err
 	}
 	if r.applyMove(ctx, k) {
-		return r.prepare(ctx, k) // a new offset may be beyond newest, and would look out of range
+		return r.prepare(ctx, k) // a new offset may be beyond the end, and would look out of range
 	}
 	// An unchecked partition that is out of range may need a rewind instead of a gap. It waits for
 	// the next prepare.
 	present = slices.DeleteFunc(present, func(p key) bool {
 		pos, _ := r.offsetLog.Position(p.topic, p.partition)
-		leaderless[p] = unchecked[p] && (pos.Next < oldest[p] || pos.Next > newest[p])
+		leaderless[p] = unchecked[p] && (pos.Next < ranges[p].oldest || pos.Next > ranges[p].end)
 		return leaderless[p]
 	})
-	excluded, err := r.applyPolicy(ctx, k, present, oldest, newest)
+	excluded, err := r.applyPolicy(ctx, k, present, ranges)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +114,7 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 		}
 	}
 	r.setPlan(p, lane, excluded, leaderless)
-	r.updateEnds(k, lane, newest, nil)
+	r.updateEnds(k, lane, ranges.ends(), nil)
 	r.countBlocked()
 	r.noteSeen(topo)
 	return p, nil

@@ -44,17 +44,16 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 	if seen == nil || k == nil {
 		return record.Advance{}, fmt.Errorf("%s: %w", p, ErrNotOutOfRange)
 	}
-	oldest, newest, err := r.ranges(ctx, k, []key{p})
+	ranges, err := r.ranges(ctx, k, []key{p})
 	if err != nil {
 		return record.Advance{}, err
 	}
-	_, ok1 := oldest[p]
-	_, ok2 := newest[p]
-	if !ok1 || !ok2 {
+	in, answered := ranges[p]
+	if !answered {
 		return record.Advance{}, fmt.Errorf("%s has no leader, so nothing was skipped: try again when it has one", p)
 	}
 	pos, ok := r.offsetLog.Position(p.topic, p.partition)
-	now := examine(seen, pos.Next, oldest[p], newest[p], time.Now(), r.cfg.TruncationWait)
+	now := examine(seen, pos.Next, in, time.Now(), r.cfg.TruncationWait)
 	if !ok || now == nil || !now.certain(r.cfg.TruncationWait) {
 		return record.Advance{}, fmt.Errorf("%s: %w", p, ErrNotOutOfRange)
 	}

@@ -58,7 +58,7 @@ func TestALowerEpochNeedsTheOtherBrokers(t *testing.T) {
 				}
 				return nil, nil, false
 			})
-			diverged, _, err := r.compareHistories(t.Context(), k, topo, []key{p}, map[key]int64{p: 0})
+			diverged, _, err := r.compareHistories(t.Context(), k, topo, []key{p}, offsetRanges{p: {}})
 			if (diverged[p] != nil) != c.wants {
 				t.Errorf("diverged %+v, error %v", diverged[p], err)
 			}

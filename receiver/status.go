@@ -127,7 +127,7 @@ func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 	case r.excluded[k] != nil:
 		is := r.excluded[k]
 		p.State, p.Detail = StateOutOfRange, is.detail(r.logKey(k), is.certain(r.cfg.TruncationWait))
-		p.Oldest, p.End = is.oldest, is.newest
+		p.Oldest, p.End = is.oldest, is.end
 	case r.blockageOf(k) != nil:
 		is := r.blocked[k]
 		p.State, p.Detail, p.Blocking, p.BlockingLast = StateBlocked, is.detail(r.logKey(k)), is.offset, is.last

@@ -104,7 +104,7 @@ func (r *Receiver) measureLag(ends map[key]int64) {
 // can now be applied to it.
 func (r *Receiver) recheckExcluded(ctx context.Context, k *kafka, session *session, kept []key) {
 	slices.SortFunc(kept, compareKeys)
-	oldest, newest, err := r.ranges(ctx, k, kept)
+	ranges, err := r.ranges(ctx, k, kept)
 	if err != nil {
 		return
 	}
@@ -112,13 +112,12 @@ func (r *Receiver) recheckExcluded(ctx context.Context, k *kafka, session *sessi
 	r.mu.Lock()
 	for _, p := range kept {
 		pos, ok := r.offsetLog.Position(p.topic, p.partition)
-		old, ok1 := oldest[p]
-		end, ok2 := newest[p]
+		in, answered := ranges[p]
 		was := r.excluded[p]
-		if !ok || !ok1 || !ok2 || was == nil {
+		if !ok || !answered || was == nil {
 			continue
 		}
-		is := examine(was, pos.Next, old, end, time.Now(), r.cfg.TruncationWait)
+		is := examine(was, pos.Next, in, time.Now(), r.cfg.TruncationWait)
 		switch {
 		case is == nil:
 			again = fmt.Sprintf("%s is in range again", p)
