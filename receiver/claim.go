@@ -48,40 +48,41 @@ func newClaim(s *session, k key, pos record.Position, f *feed) *claim {
 
 // loop takes records until the session ends, and then returns nil.
 func (c *claim) loop(ctx context.Context) error {
-	idle := time.NewTicker(c.s.r.cfg.MetadataRefresh)
-	defer idle.Stop()
-	quiet := false
+	var holes holeTimer
 	for {
-		if chunk, ok := c.feed.take(); ok {
-			quiet = false
-			err := c.takeChunk(ctx, chunk)
-			c.feed.done(chunk)
-			c.s.intake.budget.buffer(-chunk.size)
-			c.s.intake.wakeFetcher(c.feed)
-			if err != nil {
-				err = c.handleError(ctx, err)
-			}
-			if ctx.Err() != nil {
-				return nil
-			}
-			if err != nil {
-				return err
-			}
-			continue
-		}
+		var err error
 		select {
 		case <-ctx.Done():
-			return nil
 		case <-c.feed.wake:
-		case <-idle.C:
-			if quiet {
-				if err := c.advanceOverHoles(ctx); err != nil {
-					return err
-				}
-			}
-			quiet = true
+			err = c.takeNext(ctx)
+		case <-holes.due:
+			holes.due = nil
+			err = c.advanceOverHoles(ctx)
 		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		holes.watch(c.next, c.batchEnd, c.s.r.cfg.CommitInterval)
 	}
+}
+
+// takeNext takes the feed's next chunk, if there is one.
+func (c *claim) takeNext(ctx context.Context) error {
+	in, ok := c.feed.take()
+	if !ok {
+		return nil
+	}
+	err := c.takeChunk(ctx, in)
+	c.feed.done(in)
+	c.s.intake.budget.buffer(-in.size)
+	c.s.intake.wakeFetcher(c.feed)
+	if err != nil {
+		return c.handleError(ctx, err)
+	}
+	return nil
 }
 
 // takeChunk takes the batches of a chunk.
@@ -324,35 +325,4 @@ func (c *claim) takeRun() (*record.Run, int32) {
 	full := c.run
 	c.run = nil
 	return full, c.epoch
-}
-
-// rebase moves an empty claim to the offset that an Advance has reached.
-func (c *claim) rebase(next int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.next = next
-}
-
-// advanceOverHoles moves the log over the holes at the end of a quiet partition: transaction
-// markers, aborted records and compacted records. It runs on the claim's goroutine, so no record
-// of this claim can come in between.
-func (c *claim) advanceOverHoles(ctx context.Context) error {
-	pos, ok := c.offsetLog.Position(c.topic, c.partition)
-	if !ok || pos.TopicID != c.id || pos.Next != c.next || c.batchEnd <= c.next || !c.empty() || c.s.heldBy() != "" {
-		return nil // there are no holes, or records are still on their way to the log
-	}
-	a := record.Advance{
-		Topic: c.topic, TopicID: c.id, Partition: c.partition, Base: c.next, Next: c.batchEnd,
-		Reason: record.AdvanceControl,
-	}
-	// A marker may be the first thing that a new leader writes.
-	if err := c.s.r.advance(ctx, a, c.batchEpoch); err != nil {
-		if ctx.Err() != nil {
-			return nil //nolint:nilerr // the session is over
-		}
-		return fmt.Errorf("passing the holes at the end of %s: %w", c.key, err)
-	}
-	c.rebase(c.batchEnd)
-	c.s.mark(c.key, c.batchEnd)
-	return nil
 }

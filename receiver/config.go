@@ -128,7 +128,8 @@ type Config struct {
 	// (5 s) and RequestTimeout (30 s) apply to connections.
 	SessionTimeout, Heartbeat, DialTimeout, RequestTimeout time.Duration
 
-	// CommitInterval is the time between commits to Kafka; default 1 s.
+	// CommitInterval is the time between commits to Kafka; default 1 s. Offsets without a record
+	// wait as long for one, before the log passes them.
 	CommitInterval time.Duration
 	// StopGrace bounds how long Run takes to return after its context ends; default 5 s.
 	StopGrace time.Duration

@@ -18,7 +18,7 @@ import (
 type feed struct {
 	key
 	id   record.TopicID
-	wake chan struct{} // wakes the claim; capacity 1
+	wake chan struct{} // a chunk waits for the claim; capacity 1
 
 	mu          sync.Mutex
 	chunks      []chunk
@@ -128,7 +128,9 @@ func (f *feed) take() (chunk, bool) {
 		return chunk{}, false
 	}
 	c := f.chunks[0]
-	f.chunks = slices.Delete(f.chunks, 0, 1)
+	if f.chunks = slices.Delete(f.chunks, 0, 1); len(f.chunks) > 0 {
+		notify(f.wake)
+	}
 	return c, true
 }
 

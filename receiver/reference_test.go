@@ -136,11 +136,10 @@ func (r reading) session(t *testing.T, receiver *Receiver, l *memLog, pos record
 	for range 1 + r.m.random.IntN(8) {
 		c.feed.askedLeader = c.feed.leader
 		c.feed.add(r.m.fetch(c.feed.next, r.committed()), nil, time.Now())
-		for in, ok := c.feed.take(); ok; in, ok = c.feed.take() {
-			if err := c.takeChunk(s.ctx, in); err != nil {
-				t.Fatal(err)
+		for len(c.feed.chunks) > 0 {
+			if err := c.takeNext(s.ctx); err != nil || c.tries > 0 {
+				t.Fatalf("the claim fails at offset %d: %v", c.next, err)
 			}
-			c.feed.done(in)
 		}
 	}
 	l.await("the records that were taken", func() bool { return l.positions[k].Next == c.next })

@@ -78,12 +78,14 @@ func (s *session) run(assigned map[string][]int32) error {
 	s.rejoinIfIncomplete()
 	s.r.joined(s)
 	defer s.r.left(s)
-	var working, claims sync.WaitGroup
+	var working sync.WaitGroup
+	var claims []*claim
 	// Create the sealer first, because it reads the epochs and the claims change them.
 	sealer := newSealer(s)
 	for _, f := range s.intake.feeds {
 		c := newClaim(s, f.key, s.start[f.key], f)
-		claims.Go(func() {
+		claims = append(claims, c)
+		working.Go(func() {
 			if err := c.loop(s.ctx); err != nil {
 				s.cancel(fmt.Errorf("%s: %w", c.key, err))
 			}
@@ -94,9 +96,8 @@ func (s *session) run(assigned map[string][]int32) error {
 	working.Go(func() { s.watchHold(s.ctx) })
 	working.Go(func() { s.verifyOwner(s.ctx) })
 	s.heartbeatLoop(s.ctx)
-	claims.Wait()
 	working.Wait()
-	s.leave()
+	s.leave(claims)
 	return context.Cause(s.ctx)
 }
 
@@ -161,9 +162,9 @@ func (s *session) rejoinIfIncomplete() {
 	})
 }
 
-// leave waits for the blocks in flight, then commits. Unsealed records are dropped, and the next
-// session fetches them again.
-func (s *session) leave() {
+// leave waits for the blocks in flight, passes the holes after them, and commits. Unsealed records
+// are dropped, and the next session fetches them again.
+func (s *session) leave(claims []*claim) {
 	s.mu.Lock()
 	if s.rejoin != nil {
 		s.rejoin.Stop()
@@ -174,6 +175,7 @@ func (s *session) leave() {
 	_ = s.r.inFlight.wait(ctx) // the next prepare waits for the rest
 	var taken *groupTakenError
 	if cause := context.Cause(s.ctx); !errors.Is(cause, record.ErrLeadLost) && !errors.As(cause, &taken) {
+		passLastHoles(ctx, claims, s.r.cfg.StopGrace/2) // the commit needs time too
 		_ = s.commit(ctx)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -29,10 +28,8 @@ func (b *broker) begin(recs ...*kgo.Record) (end func(kgo.TransactionEndTry, ...
 // deleteBelow deletes the offsets of a/0 below the given one.
 func (b *broker) deleteBelow(below int64) {
 	b.t.Helper()
-	offsets := make(kadm.Offsets)
-	offsets.AddOffset("a", 0, below, -1)
-	if deleted, err := b.adm.DeleteRecords(b.t.Context(), offsets); err != nil || deleted.Error() != nil {
-		b.t.Fatal(err, deleted.Error())
+	if err := b.k.DeleteRecords("a", 0, below); err != nil {
+		b.t.Fatal(err)
 	}
 }
 
