@@ -31,6 +31,10 @@ type claim struct {
 	tries      int   // how often the current batch has failed
 	renumbered bool  // a batch with wrong offsets has been reported
 
+	keep    func(*claim) int // excerptSize, except in tests
+	largest int              // the most bytes that excerptSize has seen of one batch
+	cutFrom int64            // the first offset at which another excerpt may begin
+
 	mu    sync.Mutex
 	run   *record.Run // nil while the claim has no unsealed record
 	next  int64       // the offset after the last record in a run: the base of the next run
@@ -40,7 +44,7 @@ type claim struct {
 // newClaim returns a claim that starts at pos.
 func newClaim(s *session, k key, pos record.Position, f *feed) *claim {
 	return &claim{
-		key: k, s: s, id: pos.TopicID, feed: f, offsetLog: s.r.offsetLog,
+		key: k, s: s, id: pos.TopicID, feed: f, offsetLog: s.r.offsetLog, keep: excerptSize,
 		next: pos.Next, epoch: recordset.NoEpoch,
 		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch, logged: s.r.logTopic(k.topic),
 	}
@@ -77,6 +81,10 @@ func (c *claim) takeNext(ctx context.Context) error {
 	}
 	err := c.takeChunk(ctx, in)
 	c.feed.done(in)
+	if kept, ok := errors.AsType[*excerpt](err); ok {
+		c.s.intake.budget.buffer(c.feed.replace(kept))
+		err = nil
+	}
 	c.s.intake.budget.buffer(-in.size)
 	c.s.intake.wakeFetcher(c.feed)
 	if err != nil {
@@ -171,6 +179,9 @@ func (c *claim) takeBatch(ctx context.Context, set []byte, h recordset.Header) e
 		return err
 	}
 	for c.more {
+		if kept := c.cutExcerpt(c.keep(c)); kept != nil {
+			return kept
+		}
 		if err := c.takeGrant(ctx); err != nil {
 			return err
 		}

@@ -34,6 +34,10 @@ type feed struct {
 	failure     error  // of the last fetch
 	refusal     refusal
 
+	askedBytes int  // the partition's limit in the last request
+	batchBytes int  // what a request must allow for one batch, as far as responses have shown
+	excerpted  bool // the only chunk is an excerpt: fetch nothing until it is done
+
 	alone    bool          // ask for this partition in requests of its own
 	wait     time.Duration // how long the broker may take for such a request
 	retryAt  time.Time     // the earliest time for the next such request
@@ -120,6 +124,13 @@ func (f *feed) nextOffset() int64 {
 	return f.next
 }
 
+// size returns the buffered bytes.
+func (f *feed) size() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.buffered
+}
+
 // take returns the next chunk, or false if there is none.
 func (f *feed) take() (chunk, bool) {
 	f.mu.Lock()
@@ -138,7 +149,7 @@ func (f *feed) take() (chunk, bool) {
 func (f *feed) done(c chunk) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.buffered -= c.size
+	f.buffered, f.excerpted = f.buffered-c.size, false
 	c.from.release()
 }
 
@@ -147,6 +158,21 @@ func (f *feed) done(c chunk) {
 func (f *feed) restart(next int64, stop bool) (dropped int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	return f.drop(next, stop)
+}
+
+// replace puts an excerpt in the place of the buffered chunks. It returns the change in size.
+func (f *feed) replace(e *excerpt) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	dropped, size := f.drop(e.next, false), len(e.batch)
+	f.chunks, f.buffered, f.excerpted = []chunk{{set: e.batch, size: size}}, f.buffered+size, true
+	notify(f.wake)
+	return size - dropped
+}
+
+// drop is restart for a caller that holds the lock.
+func (f *feed) drop(next int64, stop bool) (dropped int) {
 	for _, c := range f.chunks {
 		dropped += c.size
 		c.from.release()
@@ -184,7 +210,7 @@ func (f *feed) add(part *kmsg.FetchResponseTopicPartition, from *sharedResponse,
 			size, f.stopped = len(set), true
 			break
 		}
-		size += h.Size
+		size, f.batchBytes = size+h.Size, max(f.batchBytes, h.Size)
 		next = max(next, h.Last+1)
 		f.epoch = max(f.epoch, h.Epoch)
 	}

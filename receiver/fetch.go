@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -20,15 +21,19 @@ import (
 // fetcher is the state of the fetching from one broker. Most partitions share their requests. A
 // partition that would hold those up is fetched alone, on a second connection.
 type fetcher struct {
-	id   int32
-	wake chan struct{} // a partition may be ready for more; capacity 1
-	turn int           // index of the feed that comes first in the next shared request
+	id    int32
+	wake  chan struct{} // a partition may be ready for more; capacity 1
+	queue []*feed       // all feeds, in the order of their turns in the shared requests
 
 	wakeAlone chan struct{} // like wake, for the partitions that are fetched alone
 
 	mu     sync.Mutex
 	cancel context.CancelFunc // ends the requests under way; nil before the first
 	period context.Context    //nolint:containedctx // cancel ends it
+}
+
+func (in *intake) newFetcher(id int32) *fetcher {
+	return &fetcher{id: id, wake: make(chan struct{}, 1), wakeAlone: make(chan struct{}, 1), queue: slices.Clone(in.feeds)}
 }
 
 // requestContext returns the context for a request. It ends with ctx, or by cancel.
@@ -67,26 +72,14 @@ const (
 
 // fetchLoop fetches from one broker until ctx ends.
 func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
-	b.wakeAlone = make(chan struct{}, 1)
 	var alone sync.WaitGroup
 	defer alone.Wait()
 	alone.Go(func() { in.fetchAloneLoop(ctx, b) })
 	l := &link{fetcher: b, client: in.s.kafka.client}
 	for failed := 0; ctx.Err() == nil; {
-		more := in.budget.changed()
-		feeds, all := in.chooseFeeds(b)
-		most := int64(0)
-		if len(feeds) > 0 {
-			most = in.budget.reserve(l.want())
-		}
+		feeds, all, most := in.awaitTurn(ctx, l)
 		if most == 0 {
-			in.clearRequested(feeds)
-			select {
-			case <-b.wake:
-			case <-more:
-			case <-ctx.Done():
-			}
-			continue
+			return
 		}
 		wait := shortPoll
 		if all {
@@ -109,38 +102,38 @@ func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
 	}
 }
 
-// chooseFeeds lists the partitions for a broker's next shared request. all is false if one that is
-// left out may soon be ready. A response can fill up, so partitions take turns in front.
-// Partitions that got no whole batch come before all others.
-func (in *intake) chooseFeeds(b *fetcher) (feeds []*feed, all bool) {
-	if in.s.heldBy() != "" {
-		return nil, false // the data might wait in memory for hours
-	}
-	most := in.s.r.cfg.fetchSize(len(in.feeds))
-	all = true
-	var partial []*feed
-	for i := range in.feeds {
-		f := in.feeds[(i+b.turn)%len(in.feeds)]
-		f.mu.Lock()
-		switch {
-		case !f.fetchedFrom(b):
-		case f.alone:
-			all = all && f.failure != nil
-			if !f.requested && f.buffered < int(most) && !time.Now().Before(f.retryAt) {
-				notify(b.wakeAlone)
-			}
-		case f.requested, f.buffered >= int(most):
-			all = false
-		case f.partial:
-			f.requested = true
-			partial = append(partial, f)
+// awaitTurn waits until there are partitions to fetch, and reserves most bytes for them. most is 0
+// if ctx has ended.
+func (in *intake) awaitTurn(ctx context.Context, l *link) (feeds []*feed, all bool, most int64) {
+	var overdue <-chan time.Time
+	for overdraft := false; ; {
+		more := in.budget.changed()
+		switch feeds, all = in.chooseFeeds(l.fetcher, overdraft); {
+		case len(feeds) == 0:
+		case overdraft:
+			most = in.budget.overdraw(l.want())
 		default:
-			f.requested = true
-			feeds = append(feeds, f)
+			most = in.budget.reserve(l.want())
 		}
-		f.mu.Unlock()
+		if most > 0 {
+			return feeds, all, most
+		}
+		if in.clearRequested(feeds); overdraft {
+			overdraft = false
+			continue
+		}
+		if overdue == nil && len(feeds) > 0 {
+			overdue = time.After(overdraftAfter)
+		}
+		select {
+		case <-l.wake:
+		case <-more:
+		case <-overdue:
+			overdraft, overdue = true, nil
+		case <-ctx.Done():
+			return nil, false, 0
+		}
 	}
-	return append(partial, feeds...), all
 }
 
 // clearRequested marks the feeds as having no request under way.
@@ -199,13 +192,13 @@ func (in *intake) request(feeds []*feed, most int64) (req *kmsg.FetchRequest, by
 	if in.s.r.cfg.IsolationLevel == ReadCommitted {
 		req.IsolationLevel = 1
 	}
-	each := int32(min(most, in.s.r.cfg.fetchSize(len(in.feeds))))
+	usual, limit := in.readAhead(), int(min(most, in.s.r.cfg.fetchSize(len(in.feeds))))
 	byID = true
 	for _, f := range feeds {
 		part := kmsg.NewFetchRequestTopicPartition()
 		f.mu.Lock()
-		f.askedLeader = f.leader
-		part.Partition, part.FetchOffset, part.CurrentLeaderEpoch, part.PartitionMaxBytes = f.partition, f.next, f.leader.epoch, each
+		f.askedLeader, f.askedBytes = f.leader, min(limit, max(usual, f.batchBytes))
+		part.Partition, part.FetchOffset, part.CurrentLeaderEpoch, part.PartitionMaxBytes = f.partition, f.next, f.leader.epoch, int32(f.askedBytes)
 		f.mu.Unlock()
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != f.topic {
 			topic := kmsg.NewFetchRequestTopic()
@@ -241,8 +234,11 @@ func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse, mos
 			total += len(resp.Topics[i].Partitions[j].RecordBatches)
 		}
 	}
-	now, served, before := time.Now(), 0, 0
-	in.budget.adapt(int64(total), most, in.s.r.capsPartitions())
+	var served []*feed
+	now, before := time.Now(), 0
+	if in.ration.Load() == 0 {
+		in.budget.adapt(int64(total), most)
+	}
 	shared := in.budget.share(total)
 	defer shared.release()
 	for i := range resp.Topics {
@@ -264,7 +260,7 @@ func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse, mos
 			n := f.add(part, shared, now)
 			if n > 0 {
 				in.budget.buffer(n)
-				served++
+				served = append(served, f)
 			}
 			switch {
 			case l.alone:
@@ -278,7 +274,7 @@ func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse, mos
 		}
 	}
 	if !l.alone {
-		l.turn = (l.turn + served) % len(in.feeds)
+		l.requeue(served, in.s.committed)
 	}
 	return total
 }

@@ -44,8 +44,8 @@ func (in *intake) chooseAlone(b *fetcher) (chosen *feed, due <-chan time.Time) {
 	if in.s.heldBy() != "" {
 		return nil, nil
 	}
-	most := int(in.s.r.cfg.fetchSize(len(in.feeds)))
-	ready := func(f *feed) bool { return f.alone && f.fetchedFrom(b) && !f.requested && f.buffered < most }
+	most := in.readAhead()
+	ready := func(f *feed) bool { return f.alone && f.fetchedFrom(b) && !f.requested && !f.full(most) }
 	var at time.Time
 	for _, f := range in.feeds {
 		f.mu.Lock()
@@ -133,8 +133,14 @@ func (f *feed) setAlone() {
 }
 
 // behind reports whether the broker has records that may be read. The caller holds the lock.
-func (f *feed) behind(committed bool) bool {
-	return f.next < f.high && (!committed || f.next < f.stable)
+func (f *feed) behind(committed bool) bool { return f.unfetched(committed) > 0 }
+
+// unfetched counts the offsets that may be read. The caller holds the lock.
+func (f *feed) unfetched(committed bool) int64 {
+	if committed {
+		return min(f.high, f.stable) - f.next
+	}
+	return f.high - f.next
 }
 
 // gotNothing is called after add if a shared response had space, but no whole batch for this
@@ -149,7 +155,7 @@ func (f *feed) gotNothing(first, committed bool) {
 	case first:
 		f.alone, f.wait = true, max(f.wait, 2*longPoll)
 	default:
-		f.partial = true
+		f.partial, f.batchBytes = true, max(f.batchBytes, 2*f.askedBytes)
 	}
 }
 

@@ -42,6 +42,16 @@ func (fb *fetchBudget) reserve(want int64) int64 {
 	return n
 }
 
+// overdraw is like reserve, for a small response while the window is full. It may exceed the limit
+// by an eighth.
+func (fb *fetchBudget) overdraw(want int64) int64 {
+	fb.mu.Lock()
+	defer fb.mu.Unlock()
+	n := max(0, min(want, fb.window/32, fb.limit+fb.limit/8-fb.used))
+	fb.used += n
+	return n
+}
+
 // free gives n reserved bytes back.
 func (fb *fetchBudget) free(n int64) {
 	fb.mu.Lock()
@@ -62,20 +72,32 @@ func (fb *fetchBudget) buffer(n int) {
 // adapt sizes the window before a response of total bytes is buffered. Its request allowed most.
 //
 // Data that only waits costs memory, and is out of the processor's cache when its turn comes. So
-// the window grows only if the claims have run dry, as on a link with a long round trip. With
-// uneven set, some partitions are slower than others, and their data would fill a small window.
-func (fb *fetchBudget) adapt(total, most int64, uneven bool) {
+// the window grows only if the claims have run dry, as on a link with a long round trip.
+func (fb *fetchBudget) adapt(total, most int64) {
 	fb.mu.Lock()
 	defer fb.mu.Unlock()
 	switch {
-	case uneven:
-		fb.window = fb.limit
 	case total >= most/2 && most >= fb.window/8 && fb.buffered == 0:
 		fb.window = min(fb.limit, 2*fb.window)
 	case fb.buffered > fb.window/4:
 		fb.window = max(min(fb.limit, smallestWindow), fb.window-fb.window/4)
 	}
 	fb.wakeIfFree()
+}
+
+// widen makes the whole limit the window.
+func (fb *fetchBudget) widen() {
+	fb.mu.Lock()
+	defer fb.mu.Unlock()
+	fb.window = fb.limit
+	fb.wakeIfFree()
+}
+
+// awaited reports whether a fetcher waits for space.
+func (fb *fetchBudget) awaited() bool {
+	fb.mu.Lock()
+	defer fb.mu.Unlock()
+	return fb.waiting
 }
 
 // size returns the present window, in bytes.

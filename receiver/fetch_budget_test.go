@@ -44,27 +44,38 @@ func TestTheWindowGrowsOnlyForClaimsThatRunDry(t *testing.T) {
 			t.Errorf("%s, a response may have %d bytes, want %d", when, got, (window-buffered)/2)
 		}
 	}
-	budget.adapt(100, maxFetch, false)
-	budget.adapt(quietFetch, quietFetch, false)
+	budget.adapt(100, maxFetch)
+	budget.adapt(quietFetch, quietFetch)
 	want("while the broker has little", smallestWindow, 0)
 	for range 3 {
-		budget.adapt(maxFetch, maxFetch, false)
+		budget.adapt(maxFetch, maxFetch)
 	}
 	want("after the claims ran dry", limit, 0)
 
 	budget.buffer(limit / 2)
 	for range 10 {
-		budget.adapt(maxFetch, maxFetch, false)
+		budget.adapt(maxFetch, maxFetch)
 	}
 	more := budget.changed()
 	if allowed() != 0 {
 		t.Error("it reads further ahead of claims that are busy")
 	}
-	budget.adapt(maxFetch, maxFetch, true)
+	budget.widen()
 	select {
 	case <-more:
 	default:
 		t.Error("a larger window wakes no fetcher")
 	}
 	want("with a cap on each partition", limit, limit/2)
+}
+
+func TestAnOverdraftIsBounded(t *testing.T) {
+	budget, total := newFetchBudget(800), int64(0)
+	budget.buffer(800)
+	for range 100 {
+		total += budget.overdraw(maxFetch)
+	}
+	if total != 100 {
+		t.Errorf("a full budget of 800 bytes gives %d more", total)
+	}
 }

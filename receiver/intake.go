@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"forebay/internal/retry"
@@ -17,6 +18,8 @@ type intake struct {
 	s      *session
 	budget *fetchBudget
 	feeds  []*feed // fixed, and sorted
+	// ration is a busy partition's part of the budget, in bytes. It is 0 without a cap on each.
+	ration atomic.Int64
 
 	mu         sync.Mutex
 	brokers    map[int32]*fetcher
@@ -77,7 +80,7 @@ func (in *intake) wakeAll(begin func(*fetcher)) {
 		in.mu.Lock()
 		b := in.brokers[id]
 		if b == nil && begin != nil {
-			b = &fetcher{id: id, wake: make(chan struct{}, 1)}
+			b = in.newFetcher(id)
 			in.brokers[id] = b
 			begin(b)
 		}

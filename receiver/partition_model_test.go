@@ -274,11 +274,3 @@ func wireRecords(records ...kmsg.Record) (out []byte) {
 	}
 	return out
 }
-
-// wireBatch encodes a batch with its length and checksum.
-func wireBatch(b kmsg.RecordBatch) []byte {
-	out := b.AppendTo(nil)
-	binary.BigEndian.PutUint32(out[8:], uint32(len(out)-12))
-	binary.BigEndian.PutUint32(out[17:], crc32.Checksum(out[21:], crc32.MakeTable(crc32.Castagnoli)))
-	return out
-}

@@ -118,12 +118,17 @@ func (r reading) byForebay(t *testing.T) (records []string) {
 	return records
 }
 
-// session takes a few responses.
+// session takes a few responses. Some sessions cut them down to excerpts.
 func (r reading) session(t *testing.T, receiver *Receiver, l *memLog, pos record.Position) {
 	t.Helper()
 	k, s := key{"a", 0}, newSession(t.Context(), receiver, nil, nil, &plan{})
 	s.start[k] = pos
 	c := newClaim(s, k, pos, newFeed(k, pos, recordset.NoEpoch))
+	receiver.huge = hugeRecord
+	if r.m.random.IntN(3) == 0 {
+		receiver.huge = 50 // such a record ends a grant, and an excerpt may follow
+		c.keep = func(*claim) int { return r.m.random.IntN(2) * r.m.random.IntN(400) }
+	}
 	sealer, sealed := newSealer(s), make(chan struct{})
 	go func() {
 		defer close(sealed)

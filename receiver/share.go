@@ -37,9 +37,9 @@ func (r *Receiver) applyLimits() {
 	r.metrics.limit.Set(r.limits.Records)
 }
 
-// capsPartitions reports whether each partition has a rate limit of its own.
-func (r *Receiver) capsPartitions() bool {
+// partitionCap returns the records per second of each partition, or 0 without such a limit.
+func (r *Receiver) partitionCap() float64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.caps.PerPartition > 0
+	return r.caps.PerPartition
 }

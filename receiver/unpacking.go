@@ -95,6 +95,13 @@ func (u *Unpacking) acquire(ctx context.Context, n int) (*lease, error) {
 	}
 }
 
+// awaited reports whether a batch waits for memory.
+func (u *Unpacking) awaited() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.waiting) > 0
+}
+
 // grant gives a lease its memory, if there is enough. first means that no other waits before it.
 // The caller holds the lock.
 func (u *Unpacking) grant(l *lease, first bool) bool {
