@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -163,6 +164,15 @@ func (p *producer) stream(ctx context.Context, perSecond int, makeRecord func(*r
 		}
 	}()
 	return func() { <-done }
+}
+
+// produceBatch writes records as one batch, if the client flushes manually.
+func produceBatch(ctx context.Context, client *kgo.Client, records ...*kgo.Record) error {
+	var results kgo.FirstErrPromise
+	for _, r := range records {
+		client.Produce(ctx, r, results.Promise())
+	}
+	return errors.Join(client.Flush(ctx), results.Err())
 }
 
 // mixed makes records of every kind, up to 2 KiB.
