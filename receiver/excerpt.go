@@ -10,9 +10,9 @@ import (
 	"forebay/internal/record"
 )
 
-// A broker sends only whole batches. Under a cap on each partition, one batch can last for minutes,
-// while other partitions wait for its memory. Its claim then keeps an excerpt, drops the rest, and
-// fetches that again later.
+// A broker sends only whole batches. Under a cap on each partition, one batch can last for
+// minutes, while other partitions wait for its memory. Its claim then keeps an excerpt, drops the
+// rest, and fetches that again later.
 
 // maxExcerpts is about the most excerpts of one batch. Each costs a fetch of the whole batch.
 const maxExcerpts = 16

@@ -116,7 +116,7 @@ func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move,
 		case o.To.query == atStart:
 			to = in.oldest
 		case o.To.query == atEnd || to < 0: // or no record is that new
-			// A position inside an open transaction stays, because going back could repeat records.
+			// A position inside an open transaction stays. Going back could repeat records.
 			to = max(in.latest, min(moves[i].From, in.end))
 		}
 		moves[i].To = to

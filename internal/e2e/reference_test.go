@@ -23,7 +23,7 @@ func TestReadingEqualsAnotherConsumers(t *testing.T) {
 	topics := []string{created.topic, appended.topic, compacted.topic}
 	for i, m := range []*medley{created, appended, compacted} {
 		m.end(m.begin(m.steady), i != 0)
-		m.begin(m.transactional("slow", kgo.TransactionTimeout(2*time.Second))) // the broker aborts it
+		m.begin(m.transactional("slow", kgo.TransactionTimeout(2*time.Second))) // it times out
 		m.round()
 		m.round()
 	}
