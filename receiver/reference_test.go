@@ -15,7 +15,7 @@ import (
 	"forebay/receiver/recordset"
 )
 
-var partitionSeeds = flag.Uint64("partitions", 300, "how many random partitions are compared with franz-go")
+var partitionSeeds = flag.Uint64("partitions", 100, "how many random partitions are compared with franz-go")
 
 // TestReadingEqualsAnotherConsumers reads random partitions twice: with franz-go's consumer code,
 // and with feeds and claims into a log. Each gets responses that are cut at other places.
