@@ -57,7 +57,7 @@ packages: $(NFPM)
 # `.ci/install-packaging --all` installs the tools. A part: make try-packages ARCHES=amd64 ONLY=Deb
 try-packages: $(NFPM)
 	FOREBAY_E2E=1 FOREBAY_TRY_PACKAGES='$(ARCHES)' FOREBAY_NFPM='$(NFPM)' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^TestPackages$$/($(ONLY))|^TestKubeconform' ./ops
+	  $(GO) test -count 1 -timeout 60m -v -run '^TestPackages$$/($(ONLY))|^TestKubeconform' ./gateway/internal/opstest
 
 # Many tests wait for timers. So more packages run at once than a small machine has cores, and the
 # slowest start first. A higher GOGC saves the linker and the tests some work.
@@ -67,7 +67,7 @@ try-packages: $(NFPM)
 # named after its folder, so two folders with tests cannot have the same name.
 # The program itself is built once, for all tests that start it.
 # The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. `make check` uses the disk.
-SLOWEST   = ./internal/node ./cmd/forebay ./receiver ./sinks/file ./replicate/peer ./replicate ./sinks/mapping ./wal
+SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./receiver ./sinks/file ./replicate/peer ./replicate ./sinks/mapping ./wal
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
 test:
@@ -79,7 +79,7 @@ test:
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
 	@command -v systemd-analyze >/dev/null || echo "skipped: the checks of ops/forebay.service (they need systemd-analyze)"
 
-# Under the race detector, internal/node runs by itself. Beside another package, its clusters can
+# Under the race detector, gateway/internal/node runs by itself. Beside another package, its clusters can
 # get too little CPU to keep a leader.
 RACE = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race)
 check: tools cross
@@ -88,8 +88,8 @@ check: tools cross
 	$(LINT) run ./...
 	$(GO) vet ./...
 	@[ -n "$(RACE)" ] || echo "WITHOUT the race detector, which needs a C compiler:"
-	$(GO) test $(RACE) ./internal/node; node=$$?; \
-	  $(GO) test $(RACE) $$($(GO) list ./... | grep -vx forebay/internal/node) && exit $$node
+	$(GO) test $(RACE) ./gateway/internal/node; node=$$?; \
+	  $(GO) test $(RACE) $$($(GO) list ./... | grep -vx forebay/gateway/internal/node) && exit $$node
 
 PLATFORMS ?= darwin/arm64 darwin/amd64 linux/arm64 linux/amd64
 cross:
@@ -102,9 +102,9 @@ fmt: tools
 	$(GOFUMPT) -w $$(git ls-files '*.go')
 
 e2e:
-	FOREBAY_E2E=1 $(GO) test -count 1 ./ops
-	FOREBAY_E2E=1 $(GO) test -count 1 -run '^TestPosts' ./cmd/forebay
-	FOREBAY_E2E=1 $(GO) test -timeout 40m -p 1 ./internal/e2e/...
+	FOREBAY_E2E=1 $(GO) test -count 1 ./gateway/internal/opstest
+	FOREBAY_E2E=1 $(GO) test -count 1 -run '^TestPosts' ./gateway/internal/cli
+	FOREBAY_E2E=1 $(GO) test -timeout 40m -p 1 ./gateway/internal/e2e/...
 
 # The rooms whose tests use a real server or a reader of others.
 WITH_SERVERS = ./sinks/postgres ./sinks/mysql ./sinks/kafka ./sinks/s3 ./sinks/format
@@ -112,29 +112,29 @@ sinks:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(WITH_SERVERS)
 
 soak-sinks:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 60m -v -run '^TestStoresThroughKills$$' ./internal/e2e
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 60m -v -run '^TestStoresThroughKills$$' ./gateway/internal/e2e
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -v -run '^TestKafkaKeepsTheMarkOfAnIdleSink$$' ./sinks/kafka
 
 # The long versions: 50 rounds of kill -9, a million records, …
 soak:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -timeout 180m -p 1 -v ./internal/e2e/...
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 30m -v -run '^TestPostsOfAThousand' ./cmd/forebay
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -timeout 180m -p 1 -v ./gateway/internal/e2e/...
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 30m -v -run '^TestPostsOfAThousand' ./gateway/internal/cli
 
-# The scenarios of three nodes; then the tests of one gateway that internal/e2e/FAULTS.md names for three nodes, too.
-ON_THREE = $(shell awk -F'|' '/^\|/ { print $$5 }' internal/e2e/FAULTS.md | grep -o 'Test[A-Za-z]*' | grep -v '^TestCluster' | sort -u | paste -sd'|')
+# The scenarios of three nodes; then the tests of one gateway that gateway/internal/e2e/FAULTS.md names for three nodes, too.
+ON_THREE = $(shell awk -F'|' '/^\|/ { print $$5 }' gateway/internal/e2e/FAULTS.md | grep -o 'Test[A-Za-z]*' | grep -v '^TestCluster' | sort -u | paste -sd'|')
 faults:
-	FOREBAY_E2E=1 FOREBAY_FAULTS=1 $(GO) test -count 1 -timeout 90m -v -run '^TestCluster' ./internal/e2e
-	FOREBAY_E2E=1 FOREBAY_NODES=3 $(GO) test -count 1 -timeout 60m -v -run '^($(ON_THREE))$$' ./internal/e2e
+	FOREBAY_E2E=1 FOREBAY_FAULTS=1 $(GO) test -count 1 -timeout 90m -v -run '^TestCluster' ./gateway/internal/e2e
+	FOREBAY_E2E=1 FOREBAY_NODES=3 $(GO) test -count 1 -timeout 60m -v -run '^($(ON_THREE))$$' ./gateway/internal/e2e
 
 soak-cluster:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 180m -v -run '^TestClusterKilledAHundredTimes$$' ./internal/e2e
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 180m -v -run '^TestClusterKilledAHundredTimes$$' ./gateway/internal/e2e
 
 # How long to try crash states and damages, and each fuzz target.
 TORTURE      ?= 6m
 TORTURE_FUZZ ?= 5s
 torture:
 	@out=$$(mktemp); trap 'rm -f $$out $$out.failed' EXIT; \
-	  { FOREBAY_E2E=1 FOREBAY_TORTURE=$(TORTURE) $(GO) test -count 1 -timeout 60m -v ./internal/torture 2>&1 || touch $$out.failed; \
+	  { FOREBAY_E2E=1 FOREBAY_TORTURE=$(TORTURE) $(GO) test -count 1 -timeout 60m -v ./internal/test/torture 2>&1 || touch $$out.failed; \
 	    $(MAKE) --no-print-directory fuzz FUZZTIME=$(TORTURE_FUZZ) 2>&1 || touch $$out.failed; } | tee $$out; \
 	  echo; echo "in all:"; grep -E '(states|damages|sectors) tried' $$out; \
 	  awk '/^fuzz: elapsed/ { for (i = 1; i < NF; i++) if ($$i == "execs:") n = $$(i+1) } \
@@ -142,8 +142,8 @@ torture:
 	  [ ! -e $$out.failed ]
 
 torture-quick:
-	FOREBAY_E2E=1 $(GO) test -count 1 ./internal/faultfs
-	FOREBAY_E2E=1 $(GO) test -count 1 -v ./internal/torture
+	FOREBAY_E2E=1 $(GO) test -count 1 ./internal/test/faultfs
+	FOREBAY_E2E=1 $(GO) test -count 1 -v ./internal/test/torture
 
 # What failed is played again by its number: FOREBAY_SEED=n FOREBAY_SEEDS=1, or FOREBAY_RUN=n FOREBAY_RUNS=1.
 SEEDS ?= 10000
@@ -151,7 +151,7 @@ RUNS  ?= 500
 seeds:
 	FOREBAY_SEEDS=$(SEEDS) $(GO) test -count 1 -timeout 60m -v -run TestSeeds ./replicate/model
 	@out=$$(mktemp); trap 'rm -f $$out' EXIT; [ ! -d /dev/shm ] || export TMPDIR=/dev/shm; \
-	  FOREBAY_RUNS=$(RUNS) $(GO) test -count 1 -timeout 60m -v -run TestRuns ./internal/seeds >$$out 2>&1; code=$$?; \
+	  FOREBAY_RUNS=$(RUNS) $(GO) test -count 1 -timeout 60m -v -run TestRuns ./internal/test/seeds >$$out 2>&1; code=$$?; \
 	  grep -vE '^ *(=== |--- PASS)' $$out; exit $$code
 
 # A part, or a small run: make bench ONLY=Latency SCALE=0.05; make peers SCALE=0.1 ROUNDS=1 ONLY='1 KiB/Kafka'. OUT gets the tables, peers.json and peers.svg.
@@ -183,7 +183,7 @@ fuzz:
 # Keeps, of what fuzzing has found interesting in the formats, the small inputs: `go test` tries them all.
 corpus:
 	@cache=$$($(GO) env GOCACHE)/fuzz/forebay; \
-	for at in $$(cd $$cache && find wal internal/logfile internal/lanefile internal/repair internal/record replicate -type d -name 'Fuzz*'); do \
+	for at in $$(cd $$cache && find wal internal/storage/logfile internal/storage/lanefile internal/storage/repair internal/record replicate -type d -name 'Fuzz*'); do \
 	  to=$$(dirname $$at)/testdata/fuzz/$$(basename $$at); mkdir -p $$to; \
 	  ls -Sr $$cache/$$at | head -24 | while read -r name; do cp -n $$cache/$$at/$$name $$to/; done; done
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // job is the delivery of one cut batch to one sink, over all attempts of this term.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // cursorLog reports exclusions only for the batch at the cursor. left holds the exclusions of

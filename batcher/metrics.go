@@ -3,7 +3,7 @@ package batcher
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/internal/metrics"
+	"forebay/internal/base/metrics"
 )
 
 // laneMetrics are those of one lane. Counters and histograms outlive a term. A sink's state,

@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // eager configures a fake sink that takes open batches. Cuts fall at multiples of 5 s.

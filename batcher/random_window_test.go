@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // TestRandomWindows mixes concurrency, speculation and a rate with random delays, failures,

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // This file decides how long a sink waits after a failed delivery. Operators set Initial and Max
-// with a sink's key backoff, whose defaults are in internal/retry.
+// with a sink's key backoff, whose defaults are in internal/base/retry.
 
 const (
 	// DefaultBlockedRetry is the default of SinkConfig.BlockedRetry.

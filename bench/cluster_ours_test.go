@@ -20,7 +20,7 @@ import (
 	forebay "forebay/wal"
 )
 
-// ours is a cluster of three nodes. Its lanes are built as in internal/node, but without receivers
+// ours is a cluster of three nodes. Its lanes are built as in gateway/internal/node, but without receivers
 // and sinks.
 type ours struct {
 	t     *testing.T

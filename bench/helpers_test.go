@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"forebay/internal/loopback"
+	"forebay/internal/base/loopback"
 )
 
 // noise returns n incompressible bytes, always the same.

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tidwall/wal"
 
-	"forebay/internal/system"
+	"forebay/internal/base/system"
 	forebay "forebay/wal"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/system"
+	"forebay/internal/base/system"
 	"forebay/wal"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"forebay/internal/admin"
+	"forebay/internal/base/system"
 	"forebay/internal/record"
-	"forebay/internal/system"
 	"forebay/replicate"
 )
 

@@ -8,78 +8,78 @@ import (
 )
 
 // allowed lists the rooms that each room may import, besides those of anyRoom. The rooms of the
-// pipeline do not import one another: internal/node joins them.
+// pipeline do not import one another: gateway/internal/node joins them.
 var allowed = map[string][]string{
-	"receiver":  {"internal/hint", "internal/kafkaauth", "internal/setting", "internal/record"},
-	"wal":       {"internal/logfile", "internal/repair"},
-	"replicate": {"internal/hold", "internal/lanefile", "internal/record", "internal/repair/stopped"},
+	"receiver":  {"internal/base/hint", "internal/base/kafkaauth", "internal/base/setting", "internal/record"},
+	"wal":       {"internal/storage/logfile", "internal/storage/repair"},
+	"replicate": {"internal/base/hold", "internal/storage/lanefile", "internal/record", "internal/storage/repair/stopped"},
 	"batcher":   {"internal/record"},
-	"sinks":     {"internal/kafkaauth", "internal/record", "internal/setting", "internal/testserver"},
+	"sinks":     {"internal/base/kafkaauth", "internal/record", "internal/base/setting", "internal/test/testserver"},
 
-	"internal/datadir":        {"internal/lanefile", "replicate"},
-	"internal/lanefile":       {"replicate"},
-	"internal/logfile":        {},
-	"internal/repair":         {"internal/logfile"},
-	"internal/repair/stopped": {"internal/lanefile", "replicate"},
-	"internal/repair/mend": {
-		"internal/datadir", "internal/lanefile", "internal/logfile", "internal/repair", "replicate",
+	"internal/storage/datadir":        {"internal/storage/lanefile", "replicate"},
+	"internal/storage/lanefile":       {"replicate"},
+	"internal/storage/logfile":        {},
+	"internal/storage/repair":         {"internal/storage/logfile"},
+	"internal/storage/repair/stopped": {"internal/storage/lanefile", "replicate"},
+	"internal/storage/repair/mend": {
+		"internal/storage/datadir", "internal/storage/lanefile", "internal/storage/logfile", "internal/storage/repair", "replicate",
 	},
-	"internal/repair/offline": {
-		"internal/config", "internal/datadir", "internal/hint", "internal/lanefile", "internal/logfile",
-		"internal/record", "internal/repair", "internal/repair/mend", "internal/repair/stopped", "replicate",
+	"gateway/internal/offline": {
+		"gateway/internal/config", "internal/storage/datadir", "internal/base/hint", "internal/storage/lanefile", "internal/storage/logfile",
+		"internal/record", "internal/storage/repair", "internal/storage/repair/mend", "internal/storage/repair/stopped", "replicate",
 	},
 
-	"internal/admin":  {"internal/certs", "internal/hint", "internal/hold", "internal/record"},
-	"internal/config": {"internal/hint", "internal/record", "internal/setting", "sinks"},
-	"internal/destinations": {
-		"internal/record", "internal/config", "internal/setting", "batcher", "replicate", "sinks",
+	"internal/admin":          {"internal/base/certs", "internal/base/hint", "internal/base/hold", "internal/record"},
+	"gateway/internal/config": {"internal/base/hint", "internal/record", "internal/base/setting", "sinks"},
+	"gateway/internal/destinations": {
+		"internal/record", "gateway/internal/config", "internal/base/setting", "batcher", "replicate", "sinks",
 	},
-	"internal/dryrun":    {"internal/config", "internal/datadir", "internal/node", "internal/record", "internal/repair/offline", "sinks"},
-	"internal/forward":   {"internal/record", "internal/admin", "replicate"},
-	"internal/page":      {"internal/admin", "internal/record"},
-	"internal/kafkaauth": {"internal/setting"},
-	"internal/reload":    {"internal/admin", "internal/config", "internal/forward", "internal/record"},
-	"internal/support":   {"internal/record", "internal/admin"},
-	"internal/membership": {
-		"internal/admin", "internal/config", "internal/datadir", "internal/forward", "internal/record",
+	"gateway/internal/dryrun":          {"gateway/internal/config", "internal/storage/datadir", "gateway/internal/node", "internal/record", "gateway/internal/offline", "sinks"},
+	"gateway/internal/cluster/forward": {"internal/record", "internal/admin", "replicate"},
+	"internal/page":                    {"internal/admin", "internal/record"},
+	"internal/base/kafkaauth":          {"internal/base/setting"},
+	"gateway/internal/cluster/reload":  {"internal/admin", "gateway/internal/config", "gateway/internal/cluster/forward", "internal/record"},
+	"gateway/internal/support":         {"internal/record", "internal/admin"},
+	"gateway/internal/cluster/membership": {
+		"internal/admin", "gateway/internal/config", "internal/storage/datadir", "gateway/internal/cluster/forward", "internal/record",
 		"replicate",
 	},
 
-	"internal/support/gather": {
-		"internal/admin", "internal/config", "internal/datadir", "internal/node",
-		"internal/repair/offline", "internal/support",
+	"gateway/internal/support/gather": {
+		"internal/admin", "gateway/internal/config", "internal/storage/datadir", "gateway/internal/node",
+		"gateway/internal/offline", "gateway/internal/support",
 	},
 
-	"internal/advice":       {},
-	"internal/backpressure": {},
-	"internal/certs":        {},
-	"internal/dirs":         {},
-	"internal/hint":         {},
-	"internal/hold":         {},
-	"internal/logwriter":    {},
-	"internal/metrics":      {},
-	"internal/record":       {},
-	"internal/retry":        {},
-	"internal/setting":      {},
-	"internal/system":       {},
-	"internal/systemd":      {},
-	"internal/terminal":     {},
+	"internal/base/advice":          {},
+	"gateway/internal/backpressure": {},
+	"internal/base/certs":           {},
+	"internal/base/dirs":            {},
+	"internal/base/hint":            {},
+	"internal/base/hold":            {},
+	"internal/base/logwriter":       {},
+	"internal/base/metrics":         {},
+	"internal/record":               {},
+	"internal/base/retry":           {},
+	"internal/base/setting":         {},
+	"internal/base/system":          {},
+	"internal/base/systemd":         {},
+	"internal/base/terminal":        {},
 }
 
 // anyRoom lists small rooms that every room may import.
 var anyRoom = []string{
-	"internal/advice", "internal/dirs", "internal/metrics", "internal/retry", "internal/system",
+	"internal/base/advice", "internal/base/dirs", "internal/base/metrics", "internal/base/retry", "internal/base/system",
 }
 
 // allowedInTests lists the further rooms that a room's tests may import.
 var allowedInTests = map[string][]string{
-	"receiver":                {"replicate"},
-	"internal/admin":          {"internal/page"},
-	"internal/membership":     {"wal"},
-	"internal/repair":         {"wal"},
-	"internal/repair/mend":    {"wal"},
-	"internal/repair/offline": {"wal"},
-	"sinks":                   {"internal/e2e"},
+	"receiver":                            {"replicate"},
+	"internal/admin":                      {"internal/page"},
+	"gateway/internal/cluster/membership": {"wal"},
+	"internal/storage/repair":             {"wal"},
+	"internal/storage/repair/mend":        {"wal"},
+	"gateway/internal/offline":            {"wal"},
+	"sinks":                               {"gateway/internal/e2e"},
 }
 
 func TestImportsGoOneWay(t *testing.T) {
@@ -90,7 +90,7 @@ func TestImportsGoOneWay(t *testing.T) {
 // TestRepairNeedsNeitherNodeNorLiveLog also follows the imports through other rooms.
 func TestRepairNeedsNeitherNodeNorLiveLog(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-f",
-		`{{.ImportPath}}: {{join .Deps " "}}`, "forebay/internal/repair/...").Output()
+		`{{.ImportPath}}: {{join .Deps " "}}`, "forebay/internal/storage/repair/...").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestRepairNeedsNeitherNodeNorLiveLog(t *testing.T) {
 	for line := range strings.Lines(string(out)) {
 		path, deps, _ := strings.Cut(line, ":")
 		for dep := range strings.FieldsSeq(deps) {
-			if room := roomOf(dep); room == "wal" || room == "internal/node" {
+			if room := roomOf(dep); room == "wal" || room == "gateway/internal/node" {
 				t.Errorf("%s depends on %s", path, dep)
 			}
 		}
@@ -147,11 +147,11 @@ func roomOf(path string) string {
 		return ""
 	}
 	parts := strings.Split(path, "/")
-	if strings.HasPrefix(path, "internal/repair/") {
+	if strings.HasPrefix(path, "internal/storage/repair/") {
 		return path // These import more than package repair, which wal imports.
 	}
-	if strings.HasPrefix(path, "internal/support/") {
-		return path // These import more than package support, which internal/node imports.
+	if strings.HasPrefix(path, "gateway/internal/support/") {
+		return path // These import more than package support, which gateway/internal/node imports.
 	}
 	if parts[0] == "internal" && len(parts) > 1 {
 		return parts[0] + "/" + parts[1]

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"forebay/internal/hint"
+	"forebay/internal/base/hint"
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 	"forebay/receiver/recordset"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/internal/kafkaauth"
+	"forebay/internal/base/kafkaauth"
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
 )
 
 // Values of Config.OffsetOutOfRange and Config.StartFrom.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 func (k *kafka) findCoordinator(ctx context.Context) (*kmsg.FindCoordinatorResponse, error) {

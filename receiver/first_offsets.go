@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // firstOffset decides where a partition starts if the log does not know it. committed is -1 if the

@@ -11,7 +11,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 // rebalanceTimeout is how long Kafka waits for all members of a group to join again.

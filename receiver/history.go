@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"forebay/internal/hint"
+	"forebay/internal/base/hint"
 	"forebay/internal/record"
 	"forebay/receiver/recordset"
 )

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 // intake fetches a session's partitions from their leaders. It runs one goroutine per broker, and

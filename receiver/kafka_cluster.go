@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"forebay/internal/hint"
+	"forebay/internal/base/hint"
 	"forebay/internal/record"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // member joins the group and runs one session after another. It returns when the lead is lost, ctx

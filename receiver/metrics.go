@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/internal/metrics"
+	"forebay/internal/base/metrics"
 )
 
 // laneMetrics are those of one lane's receiver. Later terms reuse the registered collectors.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 // groupTakenError means that the consumer group belongs to someone else, or may do so.

@@ -14,7 +14,7 @@ import (
 )
 
 // This file asks Kafka which topics exist, and applies the topic pattern to them.
-// internal/config/receiver_topics.go compiles the pattern, and defines what it matches.
+// gateway/internal/config/receiver_topics.go compiles the pattern, and defines what it matches.
 
 // readsTopic reports whether the configuration selects a topic.
 func (c *Config) readsTopic(name string) bool {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 const (

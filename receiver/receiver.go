@@ -10,8 +10,8 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // ErrNotOutOfRange is returned by Skip for a partition that has nothing to skip.

@@ -8,8 +8,8 @@ import (
 	"maps"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // replaceTopics records recreated topics in the log. A new id counts only when two queries agree.

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"forebay/internal/kafkaauth"
-	"forebay/internal/setting"
+	"forebay/internal/base/kafkaauth"
+	"forebay/internal/base/setting"
 )
 
 // selfSigned makes a certificate for the loopback address.

@@ -1,13 +1,13 @@
 package replicate
 
 import (
-	"forebay/internal/lanefile"
-	"forebay/internal/repair/stopped"
+	"forebay/internal/storage/lanefile"
+	"forebay/internal/storage/repair/stopped"
 	"forebay/replicate/state"
 )
 
-// This file forwards the names that this package exports for internal/lanefile and
-// internal/repair/stopped. The originals have the full documentation.
+// This file forwards the names that this package exports for internal/storage/lanefile and
+// internal/storage/repair/stopped. The originals have the full documentation.
 
 // The files beside the log, and their errors.
 type (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 // HandOver gives the lead to a voter. "" means the voter with the longest log. Every block of the

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"forebay/internal/lanefile"
+	"forebay/internal/storage/lanefile"
 )
 
 // installer is the state machine that the running Raft uses. Open restores the local snapshot

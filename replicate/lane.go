@@ -12,9 +12,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/advice"
-	"forebay/internal/lanefile"
+	"forebay/internal/base/advice"
 	"forebay/internal/record"
+	"forebay/internal/storage/lanefile"
 	"forebay/replicate/peer"
 )
 

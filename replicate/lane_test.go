@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/lanefile"
 	"forebay/internal/record"
+	"forebay/internal/storage/lanefile"
 	"forebay/replicate/state"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/lanefile"
+	"forebay/internal/storage/lanefile"
 )
 
 // TestOlderSnapshotIsInstalled: Restore gets a snapshot that is older than the state. If the log

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/lanefile"
 	"forebay/internal/record"
+	"forebay/internal/storage/lanefile"
 	"forebay/replicate/state"
 )
 

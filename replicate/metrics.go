@@ -6,8 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/internal/hold"
-	"forebay/internal/metrics"
+	"forebay/internal/base/hold"
+	"forebay/internal/base/metrics"
 	"forebay/replicate/keep"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/lanefile"
 	"forebay/internal/record"
+	"forebay/internal/storage/lanefile"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
 )

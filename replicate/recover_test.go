@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/lanefile"
+	"forebay/internal/storage/lanefile"
 	"forebay/replicate/peer"
 )
 

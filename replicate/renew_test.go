@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/lanefile"
+	"forebay/internal/storage/lanefile"
 )
 
 // TestTermAndVoteAreMadeAnew: the only voter has lost its term and vote. It keeps its whole log,

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/lanefile"
+	"forebay/internal/storage/lanefile"
 	"forebay/replicate/keep"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"forebay/internal/lanefile"
+	"forebay/internal/storage/lanefile"
 	"forebay/replicate/keep"
 )
 

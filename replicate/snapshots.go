@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/dirs"
-	"forebay/internal/lanefile"
+	"forebay/internal/base/dirs"
+	"forebay/internal/storage/lanefile"
 	"forebay/replicate/keep"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/lanefile"
+	"forebay/internal/storage/lanefile"
 )
 
 var quiet = slog.New(slog.DiscardHandler)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/dirs"
-	"forebay/internal/lanefile"
+	"forebay/internal/base/dirs"
+	"forebay/internal/storage/lanefile"
 )
 
 // damagedSuffix is added to the name of a damaged snapshot that is put aside.

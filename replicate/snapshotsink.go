@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"forebay/internal/dirs"
-	"forebay/internal/lanefile"
+	"forebay/internal/base/dirs"
+	"forebay/internal/storage/lanefile"
 )
 
 // snapshotSink implements raft.SnapshotSink. It writes a snapshot under a temporary name. Close

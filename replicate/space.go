@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"forebay/internal/hold"
+	"forebay/internal/base/hold"
 	"forebay/replicate/keep"
 )
 

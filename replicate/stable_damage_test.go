@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/advice"
-	"forebay/internal/lanefile"
+	"forebay/internal/base/advice"
+	"forebay/internal/storage/lanefile"
 )
 
 // stableFile returns a StableFile that has seen the lane's entries and snapshots. It does not run

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/advice"
+	"forebay/internal/base/advice"
 )
 
 // Store is the log on this node's disk. All methods are safe for concurrent use.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/lanefile"
+	"forebay/internal/storage/lanefile"
 	"forebay/replicate/state"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/lanefile"
+	"forebay/internal/storage/lanefile"
 )
 
 // raftStable wraps the stable store for Raft. Raft panics if it cannot write its term, and carries

@@ -5,7 +5,7 @@ import (
 	"io"
 	"log/slog"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 )
 
 // Kind describes one type of sink. Each sink's folder has one in kind.go, and package kinds lists

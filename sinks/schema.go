@@ -7,8 +7,8 @@ import (
 	"regexp"
 	"slices"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
 )
 
 // Registry is the table [registries.NAME]: a schema registry with Confluent's API.

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tidwall/wal"
 
-	"forebay/internal/logfile"
+	"forebay/internal/storage/logfile"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // benchSizes are the sizes of the entries that the gateway writes, in bytes.

@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"testing"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestOneBufferForAllSegments: writing allocates far less than it writes. This fails if a new

@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"sync"
 
-	"forebay/internal/logfile"
+	"forebay/internal/storage/logfile"
 )
 
 // coldSegments is how many finished segments stay open with their index of offsets. An index takes

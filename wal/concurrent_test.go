@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestReadersWhileTheLogChanges reads at random while the log is appended to, trimmed, cut and

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestKilledAtEachStep kills each change of the log before each of its file operations. It then

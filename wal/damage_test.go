@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // The sizes in manifest and mark, as DESIGN.md draws them.

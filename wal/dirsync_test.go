@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestNoSegmentBeforeItsPredecessorIsDurable stores groups that fill several segments. Each sync

@@ -12,8 +12,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestReadersTakeTurnsAtTheDisk: readers take turns only while the log is storing. They never wait

@@ -16,5 +16,5 @@
 // syncs.
 //
 // [Inspect] reads a log without owning it, and [Hold] repairs a stopped one. Both forward to
-// internal/repair. DESIGN.md draws the bytes and argues each crash point.
+// internal/storage/repair. DESIGN.md draws the bytes and argues each crash point.
 package wal

@@ -3,7 +3,7 @@ package wal
 import (
 	"testing"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 func TestAFailureKeepsItsContextInASummary(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tidwall/wal"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestFailStop fails each operation of an append. The group is not acknowledged, nothing is

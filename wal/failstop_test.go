@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // faultyFiles fails a change if its hook returns an error. A failed write writes half of its

@@ -9,8 +9,8 @@ import (
 
 	"github.com/tidwall/wal"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // errDead is what a process that was killed would see.

@@ -4,11 +4,11 @@ import (
 	"io"
 	"time"
 
-	"forebay/internal/logfile"
-	"forebay/internal/repair"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/repair"
 )
 
-// This file forwards the names that this package exports for internal/logfile and internal/repair.
+// This file forwards the names that this package exports for internal/storage/logfile and internal/storage/repair.
 // The originals have the full documentation.
 
 // The formats, the file layer and their errors.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // FuzzOpen damages a random place in a random file of a log. Open and the reader must never panic

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tidwall/wal"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // These tests cover the hazards of tidwall/wal 1.2.1, numbered as in LIBRARY.md. Each first shows

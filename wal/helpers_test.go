@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // smallSegments makes segments end often.

@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestVerifyTellsTornFromDamaged: a torn tail alone is no damage, and damage in

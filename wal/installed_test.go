@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestNoHoleAfterAnInstalledSnapshot: raft installs snapshot 80 over a log with an uncommitted end

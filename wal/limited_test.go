@@ -12,7 +12,7 @@ import (
 	"github.com/tidwall/wal"
 	"golang.org/x/sys/unix"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // A limit on the file size makes a process's writes fail part-way, as a full disk does. That also

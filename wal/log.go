@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/tidwall/wal"
 
-	"forebay/internal/logfile"
+	"forebay/internal/storage/logfile"
 )
 
 // Config says where the log is and how it behaves. Only Dir must be set.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 func TestStoredEntriesComeBack(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/internal/metrics"
+	"forebay/internal/base/metrics"
 )
 
 // logMetrics are the metrics of one log. They are always counted, and exported only if there is a

@@ -12,10 +12,10 @@ import (
 
 	"github.com/tidwall/wal"
 
-	"forebay/internal/advice"
-	"forebay/internal/dirs"
-	"forebay/internal/logfile"
-	"forebay/internal/system"
+	"forebay/internal/base/advice"
+	"forebay/internal/base/dirs"
+	"forebay/internal/base/system"
+	"forebay/internal/storage/logfile"
 )
 
 // applyDefaults fills in the defaults and checks the configuration.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"forebay/internal/logfile"
+	"forebay/internal/storage/logfile"
 )
 
 // counted counts the files that are read ahead.

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // countFSM counts the commands that were applied, and sums them up.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile"
+	"forebay/internal/storage/logfile"
 )
 
 // handle is an open file that is closed when its last user releases it.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile"
+	"forebay/internal/storage/logfile"
 )
 
 // maxStarts bounds the memory that Open keeps for ReadStart, in bytes.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestAFallingTermIsRefused: no leader has such a log, and Open would call it damage.

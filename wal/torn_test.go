@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // tailImage is a log of 20 entries in one segment, and the bytes around its end.

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"forebay/internal/logfile"
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 // TestRemovalHoldsUpNoAppend: a trim hangs at each step after the manifest's sync. Appends go on,

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile"
-	"forebay/internal/system"
+	"forebay/internal/base/system"
+	"forebay/internal/storage/logfile"
 )
 
 // DeleteRange deletes entries lo to hi, both included. There are three cases:

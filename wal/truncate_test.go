@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/logfile/logtest"
+	"forebay/internal/storage/logfile/logtest"
 )
 
 func TestFloorDecidesWhatCompactionDeletes(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"forebay/internal/admin"
-	"forebay/internal/testserver"
+	"forebay/internal/test/testserver"
 )
 
 const (

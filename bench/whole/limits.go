@@ -14,7 +14,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"forebay/internal/system"
+	"forebay/internal/base/system"
 )
 
 // bare is the upper bound for Forebay: its Kafka client alone, discarding all records. It runs as

@@ -15,8 +15,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/klauspost/compress/s2"
-
-	"forebay/internal/config"
 )
 
 func TestCountTellsWhatIsLostAndRepeated(t *testing.T) {
@@ -54,6 +52,7 @@ func TestValuesHoldTheirNumber(t *testing.T) {
 }
 
 func TestForebaysConfigurationsAreValid(t *testing.T) {
+	program := buildProgram(t)
 	for _, p := range peers {
 		f, ours := p.program.(forebay)
 		if !ours {
@@ -68,8 +67,9 @@ func TestForebaysConfigurationsAreValid(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, cmd := range plan.commands {
-			if _, err := config.Load(cmd.Args[len(cmd.Args)-1]); err != nil {
-				t.Errorf("%s: %v", p.name, err)
+			show := exec.CommandContext(t.Context(), program, "config", "show", "-c", cmd.Args[len(cmd.Args)-1])
+			if out, err := show.CombinedOutput(); err != nil {
+				t.Errorf("%s: %v\n%s", p.name, err, out)
 			}
 		}
 	}

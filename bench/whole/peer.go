@@ -10,7 +10,7 @@ import (
 	"text/template"
 	"time"
 
-	"forebay/internal/e2e/realkafka"
+	"forebay/internal/test/realkafka"
 )
 
 // A peer is one line of the table.

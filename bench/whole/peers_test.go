@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/e2e/realkafka"
+	"forebay/internal/test/realkafka"
 )
 
 func TestMain(m *testing.M) {
@@ -87,12 +87,22 @@ func newHarness(t *testing.T, set ...string) *harness {
 	t.Helper()
 	// The delay lets members that start together join together. Kafka's default is 3 s.
 	h := &harness{cluster: realkafka.Start(t, realkafka.Options{Set: append(set, "group.initial.rebalance.delay.ms=1000")})}
-	h.program = filepath.Join(t.TempDir(), "forebay")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", h.program,
+	h.program = buildProgram(t)
+	return h
+}
+
+// buildProgram builds Forebay, unless FOREBAY_TEST_BIN has it.
+func buildProgram(t *testing.T) string {
+	t.Helper()
+	if dir := os.Getenv("FOREBAY_TEST_BIN"); dir != "" {
+		return filepath.Join(dir, "forebay")
+	}
+	program := filepath.Join(t.TempDir(), "forebay")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program,
 		"forebay/cmd/forebay").CombinedOutput(); err != nil {
 		t.Fatalf("building the program: %v\n%s", err, out)
 	}
-	return h
+	return program
 }
 
 // measure fills a topic, and runs each peer once per round.

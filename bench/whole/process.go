@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"forebay/internal/system"
+	"forebay/internal/base/system"
 )
 
 // processes are the processes of one run. They die with the test, however that ends.

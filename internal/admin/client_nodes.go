@@ -16,7 +16,7 @@ import (
 	"time"
 	"unicode"
 
-	"forebay/internal/certs"
+	"forebay/internal/base/certs"
 )
 
 // Target says where a client finds the nodes of one gateway.

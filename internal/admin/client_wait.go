@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 const (

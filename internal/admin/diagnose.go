@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"forebay/internal/hint"
-	"forebay/internal/hold"
+	"forebay/internal/base/hint"
+	"forebay/internal/base/hold"
 	"forebay/internal/record"
 )
 

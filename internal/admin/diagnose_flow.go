@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"forebay/internal/hint"
+	"forebay/internal/base/hint"
 	"forebay/internal/record"
 )
 

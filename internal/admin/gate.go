@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"forebay/internal/system"
+	"forebay/internal/base/system"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"net/http"
 )
 
-// openAPI describes the routes. `go run ./ops/describe` derives it from [Routes].
+// openAPI describes the routes. `go run ./gateway/internal/describe` derives it from [Routes].
 //
 //go:embed openapi.json
 var openAPI string

@@ -10,7 +10,7 @@ import (
 )
 
 // Route is one address of the server. Its entry is also the source of openapi.json. After a
-// change, run `go run ./ops/describe`.
+// change, run `go run ./gateway/internal/describe`.
 type Route struct {
 	// Pattern is that of [http.ServeMux], with a method.
 	Pattern string

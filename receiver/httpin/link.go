@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 // LinkKind names the tunnel between two nodes.

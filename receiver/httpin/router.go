@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 // Cluster tells a [Router] where the lanes are led. Only Dial blocks.

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 const (

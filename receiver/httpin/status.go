@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/internal/metrics"
+	"forebay/internal/base/metrics"
 )
 
 // Status describes one receiver in one lane.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // Limits are those of one receiver, for the whole gateway.

@@ -3,7 +3,7 @@ package keep
 import (
 	"sort"
 
-	"forebay/internal/hold"
+	"forebay/internal/base/hold"
 )
 
 // The reasons for holding intake. Each names the limit that was reached.

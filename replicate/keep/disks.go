@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/internal/hold"
+	"forebay/internal/base/hold"
 )
 
 // HeldOthers is the reason for holding intake while the leader has room but a majority has none. A

@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
 )
 
 // accept takes connections until the listener is closed.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 // Formation asks the listed nodes in rounds, until Decide returns anything but Wait or ctx ends.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 const (

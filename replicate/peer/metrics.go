@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/internal/metrics"
+	"forebay/internal/base/metrics"
 )
 
 // hubMetrics are always counted, and exported only with a registerer. Labels are bounded: they are

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"forebay/internal/system"
+	"forebay/internal/base/system"
 )
 
 // Limits on the connections that peers hold open.

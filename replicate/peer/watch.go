@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 // watch checks one peer's reachability, identity and clock until ctx ends. Each check is a new

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"forebay/internal/dirs"
+	"forebay/internal/base/dirs"
 )
 
 // fsys is the file system as the sink uses it. Tests replace it to fail, hang or cut the power

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/format"
 	"forebay/sinks/lines"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 	"forebay/sinks"
 )
 

@@ -15,8 +15,8 @@ import (
 	"slices"
 	"sync"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
 	"forebay/sinks"
 	"forebay/sinks/lines"
 	"forebay/sinks/parquet"

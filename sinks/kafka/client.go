@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"forebay/internal/retry"
-	"forebay/internal/setting"
+	"forebay/internal/base/retry"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
 

@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"forebay/internal/e2e/realkafka"
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
+	"forebay/internal/test/realkafka"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"

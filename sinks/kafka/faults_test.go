@@ -18,9 +18,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
-	"forebay/internal/testserver"
+	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/sinktest"
 )

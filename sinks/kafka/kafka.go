@@ -19,9 +19,9 @@ import (
 	"sync"
 	"time"
 
-	"forebay/internal/kafkaauth"
+	"forebay/internal/base/kafkaauth"
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
 	"forebay/sinks"
 )
 

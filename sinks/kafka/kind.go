@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"forebay/internal/kafkaauth"
-	"forebay/internal/setting"
+	"forebay/internal/base/kafkaauth"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"forebay/internal/e2e/realkafka"
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
+	"forebay/internal/test/realkafka"
 	"forebay/sinks"
 	"forebay/sinks/sinktest"
 )

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"forebay/internal/e2e/realkafka"
 	"forebay/internal/record"
+	"forebay/internal/test/realkafka"
 	"forebay/sinks"
 	"forebay/sinks/sinktest"
 )

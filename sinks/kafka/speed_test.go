@@ -14,8 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/e2e/realkafka"
 	"forebay/internal/record"
+	"forebay/internal/test/realkafka"
 	"forebay/sinks/sinktest"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/registry"
 )

@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
 	rt "forebay/sinks/registry/registrytest"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/setting"
-	"forebay/internal/testserver"
+	"forebay/internal/base/setting"
+	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/sqltest"
 )

@@ -8,7 +8,7 @@ import (
 	"context"
 	"errors"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
-	"forebay/internal/testserver"
+	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 	"forebay/sinks/sqlsink/sqltest"

@@ -9,7 +9,7 @@ import (
 	"errors"
 	"strings"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )

@@ -15,9 +15,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	_ "github.com/jackc/pgx/v5/stdlib"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
-	"forebay/internal/testserver"
+	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 	"forebay/sinks/sqlsink/sqltest"

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 	"forebay/sinks"
 )
 

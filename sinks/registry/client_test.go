@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 	rt "forebay/sinks/registry/registrytest"
 )

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/format"
 	"forebay/sinks/lines"

@@ -21,9 +21,9 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/pelletier/go-toml/v2"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
-	"forebay/internal/testserver"
+	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/format"
 	"forebay/sinks/format/formattest"

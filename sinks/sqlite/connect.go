@@ -13,7 +13,7 @@ import (
 
 	"modernc.org/sqlite"
 
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 	"forebay/sinks"
 )
 

@@ -3,7 +3,7 @@ package sqlite
 import (
 	"context"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )

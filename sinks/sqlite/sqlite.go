@@ -17,8 +17,8 @@ import (
 	"strings"
 	"time"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )

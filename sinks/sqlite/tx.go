@@ -9,7 +9,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"forebay/internal/dirs"
+	"forebay/internal/base/dirs"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )

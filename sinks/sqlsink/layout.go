@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/internal/setting"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
 )

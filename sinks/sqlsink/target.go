@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
 

@@ -3,7 +3,7 @@ package stdout
 import (
 	"context"
 
-	"forebay/internal/setting"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/lines"
 )

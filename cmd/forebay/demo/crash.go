@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"forebay/internal/admin"
-	"forebay/internal/retry"
+	"forebay/internal/base/retry"
 )
 
 // awaitHealthy waits until every node votes in every lane and every lane has a leader. Only then

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"forebay/internal/admin"
-	"forebay/internal/loopback"
+	"forebay/internal/base/loopback"
 )
 
 // fleet is the gateway's processes: a single node or a cluster. All share the same destinations.

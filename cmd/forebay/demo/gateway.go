@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"forebay/internal/admin"
-	"forebay/internal/retry"
-	"forebay/internal/system"
+	"forebay/internal/base/retry"
+	"forebay/internal/base/system"
 )
 
 // pollInterval is how often the demo checks a condition that it waits for.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"forebay/internal/admin"
-	"forebay/internal/loopback"
+	"forebay/internal/base/loopback"
 	"forebay/internal/record"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"forebay/internal/loopback"
+	"forebay/internal/base/loopback"
 )
 
 func TestTwoDemosNeverShareAnAddress(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	pq "github.com/parquet-go/parquet-go"
 
 	"forebay/internal/record"
-	"forebay/internal/testserver"
+	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/format"
 	"forebay/sinks/sinktest"

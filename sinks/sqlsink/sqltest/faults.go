@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/internal/retry"
-	"forebay/internal/testserver"
+	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/sinktest"
 )

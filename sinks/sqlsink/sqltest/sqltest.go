@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"forebay/internal/record"
-	"forebay/internal/testserver"
+	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"errors"
+	"io"
+
+	"github.com/pelletier/go-toml/v2"
+	"github.com/spf13/cobra"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/node"
+)
+
+func (p *program) configSchemaCommand() *cobra.Command {
+	var output textOutput
+	c := &cobra.Command{
+		Use:   "schema",
+		Short: "The JSON schema of the configuration, for editors",
+		Long: `Prints a JSON schema with every key, its type, its default and its meaning. Save it
+beside the configuration, and begin that with the line
+
+  #:schema ./forebay.schema.json
+
+Editors that use Taplo or Tombi then complete keys and mark mistakes. The schema
+knows no rules between keys: forebay validate checks those.`,
+		Args: exactly(),
+		RunE: func(*cobra.Command, []string) error {
+			_, err := io.WriteString(p.out, config.Schema) // both forms are JSON
+			return err
+		},
+	}
+	output.register(c)
+	return c
+}
+
+// writeTOML prints a TOML document as it is, or as JSON.
+func (o *textOutput) writeTOML(w io.Writer, text string) error {
+	var document map[string]any
+	if o.json {
+		if err := toml.Unmarshal([]byte(text), &document); err != nil {
+			return err
+		}
+	}
+	return o.write(w, document, "%s", text)
+}
+
+// validation is what `validate -o json` prints.
+type validation struct {
+	File     string              `json:"file"`
+	Valid    bool                `json:"valid"`
+	Problems []validationProblem `json:"problems"`
+	Warnings []string            `json:"warnings"`
+}
+
+// validationProblem has the line 0 and no key if it is about the whole file.
+type validationProblem struct {
+	Line    int    `json:"line"`
+	Key     string `json:"key"`
+	Message string `json:"message"`
+}
+
+// printValidation prints the result of validate as JSON. It returns the exit code as an error.
+func (p *program) printValidation(path string, warnings []node.Warning, failure error) error {
+	v := validation{path, failure == nil, []validationProblem{}, []string{}}
+	for _, warning := range warnings {
+		v.Warnings = append(v.Warnings, warning.Text)
+	}
+	var problems config.Problems
+	if failure != nil && !errors.As(failure, &problems) {
+		problems = config.Problems{{Message: failure.Error()}}
+	}
+	for _, problem := range problems {
+		v.Problems = append(v.Problems, validationProblem{problem.Line, problem.Key, problem.Message})
+	}
+	if err := outputJSON.write(p.out, v, nil); err != nil || failure == nil {
+		return err
+	}
+	return &exitError{code: exitCode(failure)}
+}

@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"forebay/internal/admin"
+	"forebay/internal/base/terminal"
+	"forebay/internal/record"
+)
+
+func TestTablesShowLetters(t *testing.T) {
+	var (
+		format output
+		out    strings.Builder
+	)
+	err := format.write(&out, nil, func(table *terminal.Table) {
+		sinksTable(table, []admin.Lane{{Sinks: []admin.Sink{{Name: "a", Configured: true, Dropped: 5, Sent: 6, Redriven: 7}}}}, true)
+		table.Line("")
+		batchTable(table, []admin.Batch{{
+			Sinks:   []admin.BatchSink{{Name: "a", State: "done"}, {Name: "dead", State: "waiting"}},
+			Letters: []record.LetterCount{{Sink: "dead", DeadLetters: 2, Redriven: 1}},
+		}})
+	})
+	for _, want := range []string{`DROPPED +SENT +REDRIVEN +LAST ERROR`, ` 5 +6 +7\b`, `SINK +LETTERS +STATE`, `a +0 +done`, `dead +3 +waiting`} {
+		if err != nil || !regexp.MustCompile(want).MatchString(out.String()) {
+			t.Errorf("%v, or no %q in:\n%s", err, want, &out)
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/dryrun"
+	"forebay/internal/record"
+)
+
+const (
+	// defaultNewest is how many records of the log are tried without --last.
+	defaultNewest = 10
+	// maxNewest bounds --last: the records are held in memory.
+	maxNewest = 100_000
+)
+
+func (p *program) mappingCommand() *cobra.Command {
+	return group("mapping", "Try a sink's mapping without delivering anything", p.mappingTestCommand())
+}
+
+// mappingFlags are the flags of mapping test.
+type mappingFlags struct {
+	path, sink string
+	last       int
+	topic, key string
+	headers    []string
+	base64     bool
+	output     textOutput
+}
+
+func (p *program) mappingTestCommand() *cobra.Command {
+	var f mappingFlags
+	c := &cobra.Command{
+		Use:   "test --sink NAME",
+		Short: "Print what a sink would write for some records, or why it would refuse them",
+		Long: `Runs a sink's mapping and prints what the sink would write. Nothing is delivered
+and nothing is created. The node may be running.
+
+Each line of stdin is the value of one record. With --last N the records are the
+newest N that the log holds for the sink. Without a pipe or file on stdin, they
+are the newest 10. A mapping that decodes asks its schema registry.
+
+Rows go to stdout. Records that are refused or left out are named on stderr.
+The exit code is 1 if a record is refused, or if there is none to try.`,
+		Example: `  echo 'page37|5|1.5119122|-1' | forebay mapping test --sink popularity
+  forebay mapping test -c forebay.toml --sink popularity --last 100`,
+		Args: exactly(),
+		RunE: func(c *cobra.Command, _ []string) error { return p.testMapping(c, &f) },
+	}
+	configFlag(c, &f.path)
+	f.output.register(c)
+	c.Flags().StringVar(&f.sink, "sink", "", "the `NAME` of the sink")
+	c.Flags().IntVar(&f.last, "last", 0, "take the newest `N` records of the log, not stdin")
+	c.Flags().StringVar(&f.topic, "topic", "", "the `TOPIC` of the records (stdin: the sink's first)")
+	c.Flags().StringVar(&f.key, "key", "", "the `KEY` of the records from stdin (default nil)")
+	c.Flags().StringArrayVar(&f.headers, "header", nil, "a header of the records from stdin, as `KEY=VALUE`")
+	c.Flags().BoolVar(&f.base64, "base64", false, "the lines of stdin and --key are in base64, for binary records")
+	return c
+}
+
+func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
+	given := c.Flags().Changed
+	if given("last") && (f.last < 1 || f.last > maxNewest) {
+		return usageError{fmt.Errorf("--last %d: want 1 to %d", f.last, maxNewest)}
+	}
+	if given("last") && (given("key") || given("header")) {
+		return usageError{errors.New("--key and --header are for lines from stdin, and --last reads the log: not both")}
+	}
+	file, err := loadConfig(f.path)
+	if err != nil {
+		return err
+	}
+	if _, ok := file.Sinks[f.sink]; !ok {
+		return usageError{fmt.Errorf("--sink wants a sink of %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
+	}
+	trial := dryrun.Config{
+		File: file, Sink: f.sink, Stdin: p.in, Base64: f.base64,
+		Last: cmp.Or(f.last, defaultNewest), Topic: f.topic,
+		Warn: func(warning string) { fmt.Fprintln(p.err, "forebay: warning: "+warning) },
+		Rows: p.out, Notes: p.err, JSON: f.output.json,
+	}
+	if !given("last") && (given("key") || given("header") || piped(p.in)) {
+		trial.Template = func() (record.Record, error) { return f.record(file, given("key")) }
+	}
+	n, err := dryrun.Run(c.Context(), trial)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(p.err, "%d would be written, %d left out, %d refused; nothing was delivered\n", n.Written, n.LeftOut, n.Refused)
+	if n.Refused > 0 {
+		return &exitError{code: exitFailure}
+	}
+	return nil
+}
+
+// record makes the template for the records from stdin. Each line supplies a value. The timestamp
+// is the current time.
+func (f *mappingFlags) record(file *config.File, hasKey bool) (record.Record, error) {
+	rec := record.Record{Topic: f.topic, Timestamp: time.Now().UnixMilli()}
+	if f.topic == "" {
+		rec.Topic = file.ExampleTopic(f.sink)
+	}
+	if hasKey {
+		rec.Key = []byte(f.key)
+	}
+	if hasKey && f.base64 {
+		var err error
+		if rec.Key, err = base64.StdEncoding.DecodeString(f.key); err != nil {
+			return rec, usageError{fmt.Errorf("--key is not base64: %w", err)}
+		}
+	}
+	for _, header := range f.headers {
+		key, value, ok := strings.Cut(header, "=")
+		if !ok {
+			return rec, usageError{fmt.Errorf("--header %q: want KEY=VALUE", header)}
+		}
+		rec.Headers = append(rec.Headers, record.Header{Key: []byte(key), Value: []byte(value)})
+	}
+	return rec, nil
+}
+
+// piped tells whether stdin is a pipe or a file, and not a terminal or /dev/null.
+func piped(in io.Reader) bool {
+	f, ok := in.(*os.File)
+	if !ok {
+		return in != nil
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice == 0
+}

@@ -1,0 +1,157 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"forebay/internal/admin"
+	"forebay/internal/base/terminal"
+	"forebay/receiver"
+)
+
+func (p *program) lagCommand() *cobra.Command {
+	var r remote
+	c := &cobra.Command{
+		Use:   "lag",
+		Short: "What waits in Kafka for each partition, and the age of the oldest record that waits",
+		Long: `What waits in Kafka for each partition, and the age of the oldest record that waits.
+
+The figures come from Kafka, now. LAG counts offsets, so it includes transaction
+markers and the holes of compaction. AGE goes by the record's own timestamp.
+If some lag is not known, the command prints the rest and exits with 1.`,
+		Args: exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			lag, err := r.client().Lag(c.Context())
+			if err != nil {
+				return err
+			}
+			if err := r.output.write(p.out, lag, func(t *terminal.Table) { lagTable(t, lag) }); err != nil || len(lag.Problems) == 0 {
+				return err
+			}
+			return errors.New(strings.Join(lag.Problems, "; "))
+		},
+	}
+	r.register(c)
+	return c
+}
+
+func lagTable(t *terminal.Table, lag admin.Lag) {
+	if len(lag.Partitions) == 0 {
+		if len(lag.Problems) == 0 {
+			t.Line("no partition of Kafka is read")
+		}
+		return
+	}
+	t.Row("TOPIC", "PARTITION", "NEXT", "END", "LAG", "AGE", "OLDEST WAITING", "STATE")
+	var total admin.PartitionLag
+	for _, q := range lag.Partitions {
+		t.Row(q.Topic, offsetText(int64(q.Partition)), offsetText(q.Next), offsetText(q.End), offsetText(q.Lag), ageText(q), timeText(q.Oldest), q.State)
+		total.Lag += max(q.Lag, 0)
+		if q.Oldest != nil && (total.Oldest == nil || q.Oldest.Before(*total.Oldest)) {
+			total.Oldest, total.AgeSeconds = q.Oldest, q.AgeSeconds
+		}
+	}
+	if len(lag.Problems) == 0 {
+		t.Row("all", "", "", "", total.Lag, ageText(total), timeText(total.Oldest), "")
+	}
+}
+
+func ageText(q admin.PartitionLag) string {
+	if q.Oldest == nil {
+		return ""
+	}
+	return admin.Age(q.AgeSeconds)
+}
+
+func (p *program) offsetsCommand() *cobra.Command {
+	return group("offsets", "Where the receivers read in Kafka", p.offsetsSetCommand())
+}
+
+func (p *program) offsetsSetCommand() *cobra.Command {
+	var (
+		r     remote
+		order admin.OffsetsOrder
+	)
+	c := &cobra.Command{
+		Use:   "set TOPIC --to WHERE",
+		Short: "Read a topic again from an earlier place, or skip to a later one",
+		Long: `Read a topic again from an earlier place, or skip to a later one.
+
+--to takes earliest, latest, an offset, a time such as 2026-01-31T12:00:00Z, or a
+duration before now such as 90m. A time means the first record that is not older.
+An offset needs --partition, unless the topic has only one.
+
+Skipped offsets are recorded as a gap. Repeated records are delivered again to
+every sink of the topic, also to those that are exactly-once. --dry-run shows both.
+
+TOPIC is named as in "forebay lag": NAME:topic for the receiver NAME.`,
+		Example: "  forebay offsets set clicks --to 2h --dry-run\n  forebay offsets set eu:orders --partition 3 --to 41200",
+		Args:    exactly("TOPIC"),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			order.Topic = args[0]
+			if order.To, err = targetOf(order.To, time.Now()); err != nil {
+				return usageError{err}
+			}
+			if slices.ContainsFunc(order.Partitions, func(p int32) bool { return p < 0 }) {
+				return usageError{errors.New("--partition takes numbers from 0")}
+			}
+			set, err := r.client().SetOffsets(c.Context(), order)
+			if err != nil {
+				return err
+			}
+			return r.output.write(p.out, set, func(t *terminal.Table) { movesTable(t, set) })
+		},
+	}
+	c.Flags().StringVar(&order.To, "to", "", "`WHERE` to read next: earliest, latest, an offset, a time, or a duration before now")
+	c.Flags().Int32SliceVar(&order.Partitions, "partition", nil, "only these `PARTITIONS`, such as 0,3")
+	c.Flags().BoolVar(&order.DryRun, "dry-run", false, "show what would be repeated or skipped, and change nothing")
+	r.register(c)
+	return c
+}
+
+// targetOf checks the flag --to, and turns a duration into a time.
+func targetOf(typed string, now time.Time) (string, error) {
+	_, err := receiver.ParseTarget(typed)
+	switch ago, bad := time.ParseDuration(typed); {
+	case err == nil:
+		return typed, nil
+	case typed == "":
+		return "", errors.New("say where to read next: --to earliest, latest, an offset, a time, or a duration before now")
+	case bad == nil && ago > 0:
+		return now.Add(-ago).UTC().Format(time.RFC3339Nano), nil
+	}
+	return "", fmt.Errorf("--to: %w", err)
+}
+
+func movesTable(t *terminal.Table, set admin.OffsetsSet) {
+	t.Row("TOPIC", "PARTITION", "FROM", "TO", "EFFECT")
+	var skips, repeats int64
+	for _, m := range set.Moves {
+		effect := "none"
+		switch {
+		case m.Skips > 0:
+			effect = fmt.Sprintf("skips %d: offsets %d to %d", m.Skips, m.From, m.To-1)
+		case m.Repeats > 0:
+			effect = fmt.Sprintf("repeats %d: offsets %d to %d", m.Repeats, m.To, m.From-1)
+		}
+		t.Row(m.Topic, m.Partition, m.From, m.To, effect)
+		skips, repeats = skips+m.Skips, repeats+m.Repeats
+	}
+	t.Line("")
+	if set.DryRun {
+		t.Line("offsets that would be repeated: %d, skipped: %d; nothing was changed", repeats, skips)
+		return
+	}
+	t.Line("offsets that are repeated: %d, skipped: %d", repeats, skips)
+	if repeats > 0 {
+		t.Line("every sink of the topic gets the repeated records again")
+	}
+	if skips > 0 {
+		t.Line("the skipped offsets are recorded: `forebay gaps list` shows them")
+	}
+}

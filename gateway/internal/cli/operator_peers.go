@@ -1,0 +1,110 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"forebay/internal/admin"
+	"forebay/internal/base/terminal"
+)
+
+func (p *program) peersCommand() *cobra.Command {
+	var (
+		r    remote
+		wait bool
+	)
+	c := &cobra.Command{
+		Use:   "peers",
+		Short: "The nodes of the cluster, who leads which lane, and who has yet to catch up",
+		Args:  exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			ask := r.client().Cluster
+			if wait {
+				ask = func(ctx context.Context) (admin.Cluster, error) {
+					return r.client().Await(ctx, admin.Goal{AllWell: true}, p.sayProgress)
+				}
+			}
+			cluster, err := ask(c.Context())
+			if err != nil {
+				return err
+			}
+			return r.output.write(p.out, cluster, func(t *terminal.Table) { peersTable(t, cluster) })
+		},
+	}
+	r.register(c)
+	c.Flags().BoolVar(&wait, "wait", false, "return when every node is well and every lane is led, and say on stderr what is not")
+	return c
+}
+
+func peersTable(t *terminal.Table, c admin.Cluster) {
+	t.Line("gateway %s: %s, %s; %s answers", c.Gateway, count(len(c.Members), "node"), count(int(c.Lanes), "lane"), c.Node)
+	for _, problem := range c.Problems {
+		t.Line("problem: %s", terminal.Plain(problem))
+	}
+	for _, m := range c.Members {
+		if m.Problem != "" {
+			t.Line("problem: %s: %s", m.Node, terminal.Plain(m.Problem))
+		}
+	}
+	t.Line("")
+	t.Row("NODE", "ADDRESS", "STATE", "SINCE", "RELEASE", "CLOCK", "LEADS", "BEHIND")
+	for _, m := range c.Members {
+		clock, leads, most, behind := "", []string{}, uint64(0), ""
+		for _, l := range m.Lanes {
+			if l.Role == admin.RoleLeader {
+				leads = append(leads, fmt.Sprint(l.Lane))
+			}
+			most = max(most, l.Behind)
+		}
+		if m.Reachable { // otherwise both are unknown
+			clock, behind = fmt.Sprintf("%+d ms", m.ClockSkewMs), fmt.Sprint(most)
+		}
+		since := ""
+		if m.Since != nil {
+			since = m.Since.UTC().Format("2006-01-02T15:04:05Z")
+		}
+		t.Row(m.Node, m.Address, m.State(), since, m.Release, clock, strings.Join(leads, " "), behind)
+	}
+	t.Line("")
+	t.Row("LANE", "LEADER", "PREFERRED", "VOTES", "CATCHING UP")
+	for lane := range c.Lanes {
+		laneRow(t, c, lane)
+	}
+}
+
+func laneRow(t *terminal.Table, c admin.Cluster, lane uint32) {
+	preferred := ""
+	var votes, learners []string
+	for _, m := range c.Members {
+		for _, l := range m.Lanes {
+			if l.Lane != lane {
+				continue
+			}
+			if l.Preferred {
+				preferred = m.Node
+			}
+			if l.Voter && l.Closed != "" {
+				votes = append(votes, m.Node+" (closed)")
+			} else if l.Voter {
+				votes = append(votes, m.Node)
+			} else if m.Wanted && !m.Reachable {
+				learners = append(learners, m.Node+" (away)")
+			} else if m.Wanted {
+				learners = append(learners, fmt.Sprintf("%s (%d to go)", m.Node, l.Behind))
+			}
+		}
+	}
+	t.Row(lane, cmp.Or(c.Leader(lane), "none"), preferred, strings.Join(votes, " "), strings.Join(learners, ", "))
+}
+
+// count formats a number with its noun: "1 node", "3 nodes".
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}

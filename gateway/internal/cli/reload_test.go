@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"forebay/internal/base/certs"
+)
+
+func (d *harness) edit(from, to string) {
+	d.t.Helper()
+	change(d.t, d.path("forebay.toml"), func(text []byte) []byte { return bytes.Replace(text, []byte(from), []byte(to), 1) })
+}
+
+func TestReloadHistoryAndLimit(t *testing.T) {
+	t.Parallel()
+	d := newHarness(t)
+	d.run(fmt.Sprintf("[sinks.files.file]\ndir = %q\n", d.path("files")))
+	var said strings.Builder
+	play := func(lines ...string) {
+		for _, line := range lines {
+			out, errs, code := d.command(line)
+			fmt.Fprintf(&said, "$ %s (%d)\n%s%s", line, code, out, errs)
+		}
+	}
+	play("config history", "config reload")
+	d.edit("maxRate = 5000", "maxRate = 7000")
+	play("config reload --dry-run", "config reload", "receiver limit --max-rate 20000 --for 1h")
+	if out, _, _ := d.command("status"); !strings.Contains(out, "override: maxRate is 20000/s until") || !strings.Contains(out, "limit 20000/s") {
+		t.Errorf("the status does not show the limit:\n%s", out)
+	}
+	d.edit("[node]", "[node]\nmemory = \"1GiB\"")
+	play("config reload", "receiver limit --for 1h", "receiver limit --receiver web --max-rate 1", "receiver limit --clear", "receiver limit", "config history")
+	got := strings.NewReplacer(d.dir, "DIR", operatorName()[:min(len(operatorName()), 48)], "ME").Replace(said.String())
+	got = regexp.MustCompile(`\d{4}-\S+Z`).ReplaceAllString(got, "TIME")
+	got = regexp.MustCompile(`fingerprint \w{16}`).ReplaceAllString(got, "fingerprint F")
+	const want = `$ config history (0)
+no reload and no limit so far
+$ config reload (0)
+nothing to change: n1 already runs with what DIR/forebay.toml says
+$ config reload --dry-run (0)
+a reload would change this on n1:
+  receiver.maxRate: 5000 -> 7000
+$ config reload (0)
+reloaded on n1: revision 1, fingerprint F
+  receiver.maxRate: 5000 -> 7000
+$ receiver limit --max-rate 20000 --for 1h (0)
+override: maxRate is 20000/s until TIME, in place of the file's (7000/s); set by ME from 127.0.0.1
+$ config reload (1)
+forebay: nothing was changed: on n1: node.memory cannot change while the node runs: the buffers get their sizes at the start; put that back in DIR/forebay.toml, or restart the node
+$ receiver limit --for 1h (2)
+forebay: --for goes with --max-rate, and takes a time such as 1h
+$ receiver limit --receiver web --max-rate 1 (1)
+forebay: there is no receiver "web"; the configuration has: default
+$ receiver limit --clear (0)
+no limit overrides the file
+$ receiver limit (0)
+no limit overrides the file
+$ config history (0)
+revision 3, TIME: limit by ME from 127.0.0.1
+  receiver.maxRate: 20000 until TIME -> 7000 (the file's)
+revision 2, TIME: limit by ME from 127.0.0.1
+  receiver.maxRate: 7000 (the file's) -> 20000 until TIME
+revision 1, TIME: reload by ME from 127.0.0.1, fingerprint F
+  receiver.maxRate: 5000 -> 7000
+`
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// sharedText is a log that a test can read while it is written.
+type sharedText struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (s *sharedText) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.text.Write(p)
+}
+
+func (s *sharedText) has(words string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return strings.Contains(s.text.String(), words)
+}
+
+// The unit's ExecReload knows only the file. The token and the certificate in it are both new.
+func TestAReloadFindsTheNodeInItsFile(t *testing.T) {
+	t.Parallel()
+	d := newHarness(t)
+	for _, dir := range []string{"tls", "renewed"} {
+		if err := certs.Make(d.path(dir), []string{"localhost"}, time.Hour); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d.configure(fmt.Sprintf("[sinks.files.file]\ndir = %q\n", d.path("files")))
+	d.edit("[node]", fmt.Sprintf("[node]\ntoken = \"old-token\"\ntls = { cert = %q, key = %q }", d.path("tls/localhost.crt"), d.path("tls/localhost.key")))
+	ctx, cancel := context.WithCancel(t.Context())
+	var log sharedText
+	var running sync.WaitGroup
+	running.Go(func() { (&program{out: &log, err: &log}).run(ctx, []string{"run", "-c", d.path("forebay.toml")}) })
+	defer running.Wait()
+	defer cancel()
+	reload := func(file string) (string, int) {
+		var out bytes.Buffer
+		code := (&program{out: &out, err: &out}).run(t.Context(), []string{"config", "reload", "-c", file})
+		return out.String(), code
+	}
+	d.await("a reload", func() bool { _, code := reload(d.path("forebay.toml")); return code == exitOK })
+
+	for _, name := range []string{"localhost.crt", "localhost.key"} {
+		copyFile(t, d.path("renewed/"+name), d.path("tls/"+name))
+	}
+	copyFile(t, d.path("forebay.toml"), d.path("old.toml"))
+	d.edit(`"old-token"`, "\"new-token\"\nlogLevel = \"debug\"")
+	out, code := reload(d.path("forebay.toml"))
+	if code != exitOK || !strings.Contains(out, `node.token: "[redacted]", with new content`) || !strings.Contains(out, "node.tls.cert") {
+		t.Fatalf("exit code %d: %s", code, out)
+	}
+	if out, code := reload(d.path("old.toml")); code == exitOK || !strings.Contains(out, "needs the token") {
+		t.Errorf("with the old token, exit code %d: %s", code, out)
+	}
+	d.produce(0, "a")
+	d.await("a line of the level debug", func() bool { return log.has("batch delivered") })
+	if log.has("-token") || strings.Contains(out, "-token") {
+		t.Error("a token was shown")
+	}
+}
+
+func copyFile(t *testing.T, from, to string) {
+	t.Helper()
+	text, err := os.ReadFile(from)
+	if err == nil {
+		err = os.WriteFile(to, text, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,274 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"forebay/internal/admin"
+	"forebay/internal/base/hold"
+	"forebay/internal/base/terminal"
+)
+
+func statusTable(t *terminal.Table, s admin.Status) {
+	problemLines(t, s.Problems)
+	t.Wrapped("", fmt.Sprintf("gateway %s, node %s, version %s", s.Gateway, s.Node, s.Version))
+	// The list of problems already holds the reasons. A pipe gets them again, because scripts look
+	// for these lines.
+	repeatProblems := t.Screen.Width == 0
+	switch {
+	case s.Ready:
+		t.Line("ready")
+	case repeatProblems:
+		for _, reason := range s.Reasons {
+			t.Wrapped("not ready: ", reason)
+		}
+	default:
+		t.Line("not ready")
+	}
+	overrideLines(t, s.Config)
+	switch len(s.Lanes) {
+	case 0:
+		return
+	case 1:
+		laneLines(t, s.Node, s.Lanes[0], repeatProblems)
+	default:
+		lanesTable(t, s.Node, s.Lanes, repeatProblems)
+	}
+	receiversTable(t, s.Lanes)
+	t.Line("")
+	sinksTable(t, s.Lanes, repeatProblems)
+	t.Line("")
+	partitionsTable(t, s.Lanes, repeatProblems)
+}
+
+func problemLines(t *terminal.Table, problems []admin.Finding) {
+	for _, f := range problems {
+		t.Wrapped(fmt.Sprintf("%-8s ", strings.ToUpper(terminal.Plain(f.Severity))), f.Text)
+		if f.Help != "" {
+			t.Wrapped("         ", f.Help)
+		}
+	}
+	if len(problems) > 0 {
+		t.Line("")
+	}
+}
+
+func laneLines(t *terminal.Table, node string, lane admin.Lane, repeatProblems bool) {
+	t.Line("")
+	t.Wrapped("", fmt.Sprintf("lane %d: %s, leader %s, term %d", lane.Lane, lane.Role, cmp.Or(lane.Leader, "unknown"), lane.Term))
+	if lane.Problem != "" && repeatProblems {
+		t.Wrapped("problem: ", lane.Problem)
+	}
+	if lane.Closed != "" && repeatProblems {
+		t.Wrapped("closed on "+node+": ", lane.Closed)
+	}
+	limit := "no limit"
+	if lane.Intake.Limit > 0 {
+		limit = fmt.Sprintf("limit %d/s", lane.Intake.Limit)
+	}
+	if lane.Intake.HeldBy != "" {
+		limit += ", held by " + lane.Intake.HeldBy
+	}
+	t.Wrapped("intake   ", fmt.Sprintf("%.0f records/s, %s/s, %s", lane.Intake.RecordsPerSecond, bytesText(int64(lane.Intake.BytesPerSecond)), limit))
+	t.Wrapped("log      ", fmt.Sprintf("%s, entries %d to %d, floor %d", bytesText(lane.Log.Bytes), lane.Log.First, lane.Log.Last, lane.Log.Floor))
+	t.Wrapped("batches  ", fmt.Sprintf("last cut %s, %d active", cmp.Or(lane.Batches.LastCut, "none yet"), lane.Batches.Active))
+}
+
+// lanesTable shows several lanes side by side: who leads, what comes in, what waits.
+func lanesTable(t *terminal.Table, node string, lanes []admin.Lane, repeatProblems bool) {
+	g := &terminal.Grid{Columns: []terminal.Column{
+		{Title: "LANE"},
+		{Title: "LEADER"},
+		{Title: "RECORDS/S"},
+		{Title: "BYTES/S", Drop: 2},
+		{Title: "HELD BY", Drop: 5},
+		{Title: "LAG"},
+		{Title: "LOG", Drop: 4},
+		{Title: "LAST CUT", Drop: 3},
+		{Title: "ACTIVE", Drop: 1},
+	}}
+	var total admin.Lane
+	for _, l := range lanes {
+		leader := cmp.Or(l.Leader, "none")
+		if l.Preferred != "" && l.Preferred != l.Leader {
+			leader += " for " + l.Preferred
+		}
+		held := hold.Short(l.Intake.HeldBy)
+		g.Row(l.Lane, leader, fmt.Sprintf("%.0f", l.Intake.RecordsPerSecond), bytesText(int64(l.Intake.BytesPerSecond)), terminal.Brief{Full: l.Intake.HeldBy, Short: held},
+			lagText(l), bytesText(l.Log.Bytes), admin.ShortBatch(l.Batches.LastCut), l.Batches.Active)
+		total.Intake.RecordsPerSecond += l.Intake.RecordsPerSecond
+		total.Intake.BytesPerSecond += l.Intake.BytesPerSecond
+		total.Log.Bytes += l.Log.Bytes
+		total.Batches.Active += l.Batches.Active
+	}
+	var limit terminal.Brief
+	if most := lanes[0].Intake.Limit; most > 0 {
+		limit = terminal.Brief{Full: fmt.Sprintf("at most %d/s", most), Short: fmt.Sprintf("<=%d/s", most)}
+	}
+	g.Row("all", "", fmt.Sprintf("%.0f", total.Intake.RecordsPerSecond), bytesText(int64(total.Intake.BytesPerSecond)), limit,
+		lagText(lanes...), bytesText(total.Log.Bytes), "", total.Batches.Active)
+	t.Line("")
+	t.Grid(g)
+	for _, l := range lanes {
+		if l.Problem != "" && repeatProblems {
+			t.Wrapped(fmt.Sprintf("lane %d: ", l.Lane), l.Problem)
+		}
+		if l.Closed != "" && repeatProblems {
+			t.Wrapped(fmt.Sprintf("lane %d: closed on %s: ", l.Lane, node), l.Closed)
+		}
+	}
+}
+
+// lagText counts the records that wait in Kafka for these lanes. It is "" if any lag is unknown.
+func lagText(lanes ...admin.Lane) string {
+	var lag int64
+	for _, l := range lanes {
+		// Only a working leader knows the lane's partitions. A healthy lane may have none.
+		if l.Leader == "" || l.From != "" && l.From != l.Leader || len(l.Partitions) == 0 && (l.Problem != "" || l.Intake.Problem != "") {
+			return ""
+		}
+		for _, q := range l.Partitions {
+			if q.End < 0 || q.Next < 0 {
+				return ""
+			}
+			lag += max(q.End-q.Next, 0)
+		}
+	}
+	return fmt.Sprint(lag)
+}
+
+// sinksTable shows each sink with its cursor in every lane. Without allErrors it leaves out the
+// errors that the list of problems already shows.
+func sinksTable(t *terminal.Table, lanes []admin.Lane, allErrors bool) {
+	type entry struct {
+		admin.Sink
+		behind string
+	}
+	var entries []entry
+	for _, l := range lanes {
+		for _, s := range l.Sinks {
+			entries = append(entries, entry{s, behindText(s, l)})
+		}
+	}
+	if len(lanes) > 1 {
+		slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.Name, b.Name) })
+	}
+	g := &terminal.Grid{Columns: []terminal.Column{
+		{Title: "SINK", Name: true},
+		{Title: "NEXT BATCH"},
+		{Title: "STATE"},
+		{Title: "BEHIND", ScreenOnly: true, Drop: 5},
+		{Title: "RETRIES", Drop: 1},
+		{Title: "LAST SUCCESS", Drop: 2},
+		{Title: "PARKED", Drop: 4},
+		{Title: "DROPPED", Drop: 3},
+		{Title: "LAST ERROR", Note: true},
+	}}
+	const letterColumns = 8 // the first one's index; hidden if there are no dead letters
+	letters := slices.ContainsFunc(entries, func(s entry) bool { return s.Sent+s.Redriven > 0 })
+	if letters {
+		g.Columns = slices.Insert(g.Columns, letterColumns, terminal.Column{Title: "SENT", Drop: 3}, terminal.Column{Title: "REDRIVEN", Drop: 1})
+	}
+	last := ""
+	for _, s := range entries {
+		name, cursor := s.Name, batchCell(s.Cursor)
+		if len(lanes) > 1 {
+			cursor.Full = cursor.Short
+		}
+		if name == last {
+			name = " "
+		}
+		last = s.Name
+		if !allErrors && s.State != "idle" && s.State != "paused" {
+			s.LastError = ""
+		}
+		cells := []any{name, cursor, sinkState(s.Sink), s.behind, s.Retries, timeCell(t.Screen, s.LastSuccess), s.Parked, s.Dropped}
+		if letters {
+			cells = append(cells, s.Sent, s.Redriven)
+		}
+		g.Row(append(cells, s.LastError)...)
+	}
+	g.NotesBelow = !allErrors
+	t.Grid(g)
+}
+
+// behindText is how many batches wait for a sink, and the age of the oldest.
+func behindText(s admin.Sink, l admin.Lane) string {
+	switch {
+	case l.Batches.IntervalSeconds == 0: // a node of 0.2 does not tell
+		return ""
+	case s.Behind == 0:
+		return "0"
+	}
+	return fmt.Sprintf("%d, %s", s.Behind, admin.Age(s.BehindSeconds))
+}
+
+func sinkState(s admin.Sink) terminal.Brief {
+	switch {
+	case s.HeldBy != "":
+		return terminal.Brief{Full: s.State + ", held by " + s.HeldBy, Short: s.State + ", held"}
+	case s.Configured:
+		return terminal.Brief{Full: s.State, Short: s.State}
+	case s.State == "paused":
+		return terminal.Brief{Full: "paused, not configured, holds the log", Short: "not configured"}
+	}
+	return terminal.Brief{Full: "not configured, holds the log", Short: "not configured"}
+}
+
+// partitionsTable shows all partitions. Without allDetails it leaves out the details that the list
+// of problems already shows.
+func partitionsTable(t *terminal.Table, lanes []admin.Lane, allDetails bool) {
+	type entry struct {
+		admin.Partition
+		lane uint32
+	}
+	var entries []entry
+	for _, l := range lanes {
+		for _, q := range l.Partitions {
+			entries = append(entries, entry{q, l.Lane})
+		}
+	}
+	slices.SortFunc(entries, func(a, b entry) int {
+		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition.Partition, b.Partition.Partition))
+	})
+	const laneColumn = 2
+	g := &terminal.Grid{Columns: []terminal.Column{
+		{Title: "TOPIC", Name: true},
+		{Title: "PARTITION"},
+		{Title: "LANE", Drop: 2},
+		{Title: "NEXT", Drop: 3},
+		{Title: "END", Drop: 1},
+		{Title: "LAG"},
+		{Title: "STATE"},
+		{Title: "DETAIL", Note: true},
+	}}
+	if len(lanes) == 1 {
+		g.Columns = slices.Delete(g.Columns, laneColumn, laneColumn+1)
+	}
+	for _, q := range entries {
+		lag := int64(-1)
+		if q.End >= 0 && q.Next >= 0 {
+			lag = max(q.End-q.Next, 0)
+		}
+		if !allDetails && q.State != "consuming" {
+			q.Detail = ""
+		}
+		cells := []any{q.Topic, offsetText(int64(q.Partition.Partition)), q.lane, offsetText(q.Next), offsetText(q.End), offsetText(lag), q.State, q.Detail}
+		if len(lanes) == 1 {
+			cells = slices.Delete(cells, laneColumn, laneColumn+1)
+		}
+		g.Row(cells...)
+	}
+	g.NotesBelow = !allDetails
+	t.Grid(g)
+}
+
+// offsetText writes an offset or a partition number. It is "" for one that is unknown.
+func offsetText(offset int64) string {
+	if offset < 0 {
+		return ""
+	}
+	return fmt.Sprint(offset)
+}

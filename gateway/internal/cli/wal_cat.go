@@ -1,0 +1,181 @@
+package cli
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"forebay/gateway/internal/offline"
+	"forebay/internal/admin"
+	"forebay/internal/record"
+)
+
+func (p *program) walCatCommand() *cobra.Command {
+	var (
+		at     place
+		what   selection
+		raw    bool
+		output textOutput
+	)
+	c := &cobra.Command{
+		Use:   "cat",
+		Short: "The records of the log, one JSON object per line; by entry, batch, time, topic, offset",
+		Long: `Prints one JSON object per record, with the entry that holds it. Keys, values
+and headers are in base64, and nil is null. --raw prints only the values, each
+followed by a newline. It leaves out records whose value is nil.
+
+With --batch, --since or --until, it prints the records of whole batches, in the
+order in which sinks get them. A sink itself gets only its topics, without the
+records that it refused. A batch's dead letters and redriven records come last,
+and "for" names their sink. The log must still keep the batches: see
+wal ls --batches.
+
+--since and --until choose batches by the time of their cut. They take a time
+such as 2026-01-31T12:00:00Z, or a duration before now such as 90m.
+
+Without these flags, it prints the blocks of the entries --from to --to. That
+includes blocks that the state machine refused. Their records appear again in a
+later entry.
+
+--topic, --partition and --offset keep only the matching records. --offset takes
+A..B, A.., ..B or A.`,
+		Args: exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			if raw && output.json {
+				return usageError{errors.New("--raw prints bare values, and -o json prints JSON: not both")}
+			}
+			what.ranges = c.Flags().Changed("from") || c.Flags().Changed("to")
+			what.OnePartition = c.Flags().Changed("partition")
+			if err := what.parse(at.lane, time.Now()); err != nil {
+				return err
+			}
+			lane, err := at.open()
+			if err != nil {
+				return err
+			}
+			out := bufio.NewWriterSize(p.out, 64<<10)
+			err = lane.Records(&what.Selection, recordPrinter(out, raw))
+			return errors.Join(out.Flush(), damageIsFailure(err))
+		},
+	}
+	at.register(c)
+	what.register(c)
+	output.register(c) // without --raw, its text is JSON too
+	c.Flags().BoolVar(&raw, "raw", false, "print the values only, each followed by a newline")
+	return c
+}
+
+// recordPrinter prints each record as a line of JSON, or with raw only its value.
+func recordPrinter(out io.Writer, raw bool) offline.RecordFunc {
+	if raw {
+		return func(_ uint64, _, _ string, r *record.Record) error {
+			if r.Value == nil {
+				return nil
+			}
+			if _, err := out.Write(r.Value); err != nil {
+				return err
+			}
+			_, err := out.Write([]byte{'\n'})
+			return err
+		}
+	}
+	encoder := json.NewEncoder(out)
+	encoder.SetEscapeHTML(false)
+	return func(index uint64, batch, sink string, r *record.Record) error {
+		return encoder.Encode(struct {
+			Index uint64 `json:"index"`
+			Batch string `json:"batch,omitempty"`
+			For   string `json:"for,omitempty"`
+			admin.Record
+		}{index, batch, sink, admin.ShowRecord(*r)})
+	}
+}
+
+// selection holds the flags of wal cat that choose records.
+type selection struct {
+	offline.Selection
+	ranges                      bool // --from or --to was given
+	batch, since, until, offset string
+}
+
+func (s *selection) register(c *cobra.Command) {
+	c.Flags().Uint64Var(&s.From, "from", 0, "the first `ENTRY`")
+	c.Flags().Uint64Var(&s.To, "to", 0, "the last `ENTRY` (0: to the end)")
+	c.Flags().StringVar(&s.batch, "batch", "", "one batch, or a range of them: `ID` or ID..ID")
+	c.Flags().StringVar(&s.since, "since", "", "batches cut at this `TIME` or later")
+	c.Flags().StringVar(&s.until, "until", "", "batches cut before this `TIME`")
+	c.Flags().StringVar(&s.Topic, "topic", "", "only records of this `TOPIC`, or of RECEIVER:TOPIC")
+	c.Flags().Int32Var(&s.Partition, "partition", 0, "only records of this `PARTITION`")
+	c.Flags().StringVar(&s.offset, "offset", "", "only records with offsets in this `RANGE`, both ends included")
+}
+
+// parse fills the Selection from the flags.
+func (s *selection) parse(lane uint32, now time.Time) error {
+	s.MustBeKept = s.batch != ""
+	s.ByBatch = s.MustBeKept || s.since != "" || s.until != ""
+	if s.ByBatch && s.ranges {
+		return usageError{errors.New("--from and --to choose entries, --batch, " +
+			"--since and --until choose batches: not both")}
+	}
+	s.FirstBatch, s.LastBatch, s.Since, s.Before = 0, math.MaxUint64, math.MinInt64, math.MaxInt64
+	var err error
+	if s.batch != "" {
+		if s.FirstBatch, s.LastBatch, err = offline.ParseBatchRange(s.batch, lane); err != nil {
+			return offlineError(err)
+		}
+	}
+	if s.since != "" {
+		if s.Since, err = momentOf(s.since, now); err != nil {
+			return err
+		}
+	}
+	if s.until != "" {
+		if s.Before, err = momentOf(s.until, now); err != nil {
+			return err
+		}
+	}
+	s.FirstOffset, s.LastOffset, err = offsetRange(s.offset)
+	return err
+}
+
+// momentOf reads a time, or a duration before now, as Unix milliseconds.
+func momentOf(text string, now time.Time) (int64, error) {
+	if ago, err := time.ParseDuration(text); err == nil {
+		return now.Add(-ago).UnixMilli(), nil
+	}
+	at, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil {
+		return 0, usageError{fmt.Errorf("%q is neither a time such as 2026-01-31T12:00:00Z nor a duration such as 90m", text)}
+	}
+	return at.UnixMilli(), nil
+}
+
+// offsetRange reads A..B, A.., ..B or A. An empty text means all offsets.
+func offsetRange(text string) (first, last int64, err error) {
+	first, last = 0, math.MaxInt64
+	if text == "" {
+		return first, last, nil
+	}
+	a, b, two := strings.Cut(text, "..")
+	if !two {
+		b = a
+	}
+	if a != "" {
+		first, err = strconv.ParseInt(a, 10, 64)
+	}
+	if b != "" && err == nil {
+		last, err = strconv.ParseInt(b, 10, 64)
+	}
+	if err != nil || first > last || a+b == "" {
+		return 0, 0, usageError{fmt.Errorf("offsets %q: want A..B, A.., ..B or A", text)}
+	}
+	return first, last, nil
+}

@@ -1,0 +1,141 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"forebay/gateway/internal/offline"
+	"forebay/internal/base/terminal"
+	"forebay/internal/storage/repair"
+)
+
+func (p *program) walListCommand() *cobra.Command {
+	var (
+		at      place
+		output  output
+		entries bool
+		list    offline.ListOptions
+	)
+	c := &cobra.Command{
+		Use:   "ls",
+		Short: "The log's segments, snapshots and state; its batches, entries, or entries by kind",
+		Long: `Shows the segments, the snapshots, what was synced, and the state. The state has
+the batches that are kept, and the next batch of each sink. It also has the
+floor, which is the first entry that is still needed.
+
+Names and sizes come from the files. The entries of finished segments come from
+the manifest. The last segment's end is left open, because only reading that
+segment would show it. The state is computed from the newest snapshot and the
+entries after it.
+
+--batches lists the batches with the time of their cut. --kinds and --entries
+read the whole log.`,
+		Args: exactly(),
+		RunE: func(*cobra.Command, []string) error {
+			lane, err := at.open()
+			if err != nil {
+				return err
+			}
+			if entries {
+				return p.listEntries(lane.Reader, output)
+			}
+			l, err := offline.List(lane, list)
+			if err != nil {
+				return damageIsFailure(err)
+			}
+			err = output.write(p.out, l, func(t *terminal.Table) { listingTable(t, l) })
+			if damage := lane.Reader.Damage(); err == nil && len(damage) > 0 {
+				return damage[0]
+			}
+			return err
+		},
+	}
+	at.register(c)
+	output.register(c)
+	c.Flags().BoolVar(&entries, "entries", false, "list every entry, a line each, and nothing else")
+	c.Flags().BoolVar(&list.Batches, "batches", false, "list the batches that are kept")
+	c.Flags().BoolVar(&list.Kinds, "kinds", false, "count the entries by kind")
+	return c
+}
+
+func listingTable(t *terminal.Table, l *offline.Listing) {
+	t.Row("SEGMENT", "FIRST", "LAST", "BYTES", "SEALED")
+	for _, s := range l.Segments {
+		last := ""
+		if s.Last > 0 {
+			last = fmt.Sprint(s.Last)
+		}
+		t.Row(s.Name, s.First, last, s.Bytes, s.Sealed)
+	}
+	for _, s := range l.Snapshots {
+		if s.Error != "" {
+			t.Line("damaged: %s: the next start puts it aside if the log can replace it", s.Error)
+			continue
+		}
+		t.Line("snapshot of the state after entry %d, term %d, %s", s.Index, s.Term, bytesText(s.Bytes))
+	}
+	t.Line("%d segments, %s, synced up to entry %d", len(l.Segments), bytesText(l.Bytes), l.Synced)
+	if s := l.State; s != nil {
+		t.Line("log %s of gateway %s; applied up to entry %d, term %d; floor: entry %d", s.LogID, s.Gateway,
+			s.Applied, s.Term, s.Floor)
+		if s.FirstBatch > s.LastBatch {
+			t.Line("no batch kept, the last was %d; %d records not cut yet; %d parked", s.LastBatch, s.OpenRecords, s.Parked)
+		} else {
+			t.Line("batches kept: %s; %d records not cut yet; %d parked",
+				offline.RunText(s.FirstBatch, s.LastBatch), s.OpenRecords, s.Parked)
+		}
+		for _, k := range s.Sinks {
+			t.Line("sink %s needs batch %s next", k.Name, k.Next)
+		}
+	} else {
+		t.Line("the state is not known: %s", l.Unknown)
+	}
+	if len(l.Batches) > 0 {
+		t.Line("")
+		t.Row("BATCH", "CUT AT", "RECORDS", "BYTES", "ENTRIES")
+		for _, b := range l.Batches {
+			t.Row(b.ID, timeText(&b.CutAt), b.Records, b.Bytes, offline.RunText(b.FirstIndex, b.LastIndex))
+		}
+	}
+	if len(l.Kinds) > 0 {
+		t.Line("")
+		t.Row("KIND", "ENTRIES", "BYTES")
+		for _, k := range l.Kinds {
+			t.Row(k.Kind, k.Entries, k.Bytes)
+		}
+	}
+}
+
+// entryLine is one line of `wal ls --entries -o json`.
+type entryLine struct {
+	Index  uint64 `json:"index"`
+	Term   uint64 `json:"term"`
+	Kind   string `json:"kind"`
+	Bytes  int    `json:"bytes"`
+	Detail string `json:"detail"`
+}
+
+// listEntries prints each entry as soon as it is read, because a log may be large.
+func (p *program) listEntries(reader *repair.Reader, output output) error {
+	encoder := json.NewEncoder(p.out)
+	encoder.SetEscapeHTML(false)
+	for entry, err := range reader.Entries(0) {
+		if err != nil {
+			return damageIsFailure(err)
+		}
+		line := entryLine{Index: entry.Index, Term: entry.Term, Bytes: len(entry.Data)}
+		line.Kind, line.Detail = offline.Describe(&entry)
+		if output == outputJSON {
+			err = encoder.Encode(line)
+		} else {
+			_, err = fmt.Fprintf(p.out, "%d\tterm %d\t%s\t%d bytes\t%s\n", line.Index, line.Term, line.Kind,
+				line.Bytes, line.Detail)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"forebay/gateway/internal/offline"
+	"forebay/internal/base/terminal"
+)
+
+func (p *program) walVerifyCommand() *cobra.Command {
+	var (
+		at       place
+		output   output
+		progress bool
+	)
+	c := &cobra.Command{
+		Use:   "verify",
+		Short: "Read and check the whole log: exits 0 whole, 1 damaged, 3 with a torn tail and nothing else",
+		Long: `Reads every segment, the manifest, the mark, the snapshots, and Raft's term and
+vote. Checks that the log holds each kept batch as the state describes it.
+
+It changes nothing, and the node may be running. In that case it cannot read
+Raft's term and vote, and says so. It also ignores what is written after it
+began.
+
+The exit code is 0 if all is whole, and 1 if something is damaged. It is 3 if
+the only fault is a torn tail. Those bytes were never acknowledged, and the next
+start cuts them off.`,
+		Args: exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			target, err := at.target()
+			if err != nil {
+				return err
+			}
+			m := &meter{out: p.rawErr, on: progress || terminal.IsTerminal(p.rawErr), begun: time.Now()}
+			v, err := offline.Verify(c.Context(), target, m)
+			if err != nil {
+				return err
+			}
+			if err := output.write(p.out, v, func(t *terminal.Table) { verificationTable(t, v) }); err != nil {
+				return err
+			}
+			switch {
+			case len(v.Damage) > 0:
+				return &exitError{code: exitFailure}
+			case v.Torn != "":
+				return &exitError{code: exitTorn}
+			}
+			return nil
+		},
+	}
+	at.register(c)
+	output.register(c)
+	c.Flags().BoolVar(&progress, "progress", false, "say on stderr how far it is, also when that is no terminal")
+	return c
+}
+
+func verificationTable(t *terminal.Table, v *offline.Verification) {
+	t.Line("%s: entries %d to %d, %d segments, %s", v.Dir, v.First, v.Last, v.Segments, bytesText(v.Bytes))
+	for _, damage := range v.Damage {
+		t.Line("damaged: %s", damage)
+	}
+	for _, what := range v.Unread {
+		t.Line("not read: %s", what)
+	}
+	switch {
+	case len(v.Damage) > 0:
+		t.Line("nothing was changed; what to do next, the node stopped:")
+		for _, advice := range v.Next {
+			t.Line("  %s", advice)
+		}
+	case v.Torn != "":
+		t.Line("%s", v.Torn)
+	default:
+		t.Line("whole: every entry was read and its checksum agrees; so do %d snapshots and %d batches",
+			v.Snapshots, v.Batches)
+	}
+}
+
+// meter shows progress on stderr.
+type meter struct {
+	out   io.Writer
+	on    bool
+	begun time.Time
+	shown time.Time
+}
+
+// Show implements offline.Meter.
+func (m *meter) Show(done, total int64) {
+	if !m.on || time.Since(m.shown) < 200*time.Millisecond && done < total {
+		return
+	}
+	m.shown = time.Now()
+	rate := float64(done) / 1e6 / max(time.Since(m.begun).Seconds(), 1e-6)
+	fmt.Fprintf(m.out, "\r%s of %s read, %.0f MB/s ", bytesText(done), bytesText(total), rate)
+}
+
+// End implements offline.Meter.
+func (m *meter) End() {
+	if m.on {
+		fmt.Fprintln(m.out)
+	}
+}

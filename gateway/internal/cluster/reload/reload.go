@@ -1,0 +1,118 @@
+// Package reload changes the configuration of running nodes.
+//
+// Each node reads its own file. The leader of lane 0 checks that the files agree in their shared
+// keys, and records their fingerprint in the log. The package promises:
+//
+//   - All nodes that answer take a change, or none does.
+//   - A key that cannot change while the node runs refuses the whole reload.
+//   - A node that missed a reload adopts it, or takes no lead and says why.
+//   - Any other node follows its file at a start.
+//   - The log holds no secret, and no digest of one.
+//
+// DESIGN.md has the steps, the stored value and the crash points.
+package reload
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/internal/admin"
+)
+
+// Node is the process whose configuration changes. It must be safe for concurrent use.
+type Node interface {
+	// InForce returns the configuration that was last taken. It does not block.
+	InForce() *Snapshot
+	// Read reads the node's file, with all checks of a start that touch nothing outside.
+	Read(ctx context.Context) (*Snapshot, error)
+	// Stage checks the destinations of a new configuration, and changes nothing.
+	Stage(ctx context.Context, next *Snapshot) (Staged, error)
+	// Limit overrides the rates of receivers. Each call replaces all earlier limits. It does not
+	// block.
+	Limit(limits []admin.RateLimit)
+}
+
+// Staged is a configuration that has passed its checks, and is not in force yet.
+type Staged interface {
+	// Try opens the destinations of added sinks, for the lanes that this node leads.
+	Try(ctx context.Context) error
+	// Take puts the configuration in force. It neither blocks nor fails.
+	Take()
+	// Await waits until the node's lanes have followed. It lists what is still left when ctx ends,
+	// and what has failed.
+	Await(ctx context.Context) []string
+}
+
+// Log is this node's view of the lanes and their members.
+type Log interface {
+	// Stored returns the value under Key of each lane, by number. It is "" for a closed lane.
+	Stored() []string
+	// Store writes the value of a lane. It is durable when it returns nil. The error is
+	// admin.ErrNotLeader unless this node leads the lane and is at work in it.
+	Store(ctx context.Context, lane uint32, text string) error
+	// Members names the members of lane 0.
+	Members() []string
+}
+
+// Peers reaches the other nodes.
+type Peers interface {
+	// Ask has a node run [Manager.Answer]. It fails soon if the node cannot be reached.
+	Ask(ctx context.Context, node string, request []byte) ([]byte, error)
+	// Adopt has the leader of lane 0 run [Manager.Adopt].
+	Adopt(ctx context.Context, a Adoption) error
+}
+
+// Config holds what a manager needs. All fields are required.
+type Config struct {
+	// Self is this node's id.
+	Self   string
+	Node   Node
+	Log    Log
+	Peers  Peers
+	Logger *slog.Logger
+}
+
+// Manager is one node's part in reloads. It lasts as long as the process, and is safe for
+// concurrent use.
+type Manager struct {
+	Config
+	// deciding is a semaphore of one. The leader of lane 0 holds it from reading the agreement
+	// until it has written the next.
+	deciding chan struct{}
+
+	mu      sync.Mutex
+	seen    []string  // the values that agreed was read from, by lane
+	mirrors []uint64  // their revisions
+	agreed  agreement // the newest that this process has seen, without history
+	staged  []attempt // newest last
+	taken   uint64    // the last reload that this process has taken or adopted
+	limits  []admin.RateLimit
+	// unadopted says why this node could not adopt the last reload from its file.
+	unadopted string
+	// touched is the last time that a reload was staged or taken here.
+	touched time.Time
+}
+
+// attempt is a staged configuration, which waits for the log to name its id.
+type attempt struct {
+	id string
+	Staged
+}
+
+// maxStaged bounds the waiting attempts. A deposed leader may still stage one beside its
+// successor's.
+const maxStaged = 3
+
+// New makes a manager. It calls nothing of the node yet.
+func New(c Config) *Manager { return &Manager{Config: c, deciding: make(chan struct{}, 1)} }
+
+// File returns the configuration with the limits applied.
+func File(f *config.File, limits []admin.RateLimit) *config.File {
+	for _, l := range limits {
+		f = f.WithMaxRate(l.Receiver, l.MaxRate)
+	}
+	return f
+}

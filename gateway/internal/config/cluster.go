@@ -1,0 +1,138 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"forebay/internal/base/setting"
+)
+
+// Cluster is the table [cluster]: several nodes that keep the same log. All of them have the same
+// file, except for node.id.
+type Cluster struct {
+	// Listen is the address that this node listens on for other nodes. The default is its own
+	// address in Peers.
+	Listen string `toml:"listen"`
+	// Peers maps the id of each founding node to the address at which the others reach it. It
+	// names 1, 3 or 5 nodes, including this one unless it joins later. A formed cluster knows its
+	// members itself, and uses Peers only to find them.
+	Peers map[string]string `toml:"peers"`
+	// Lanes is the number of logs that are written side by side. 0 means one lane for each
+	// founding node. That number is recorded at formation and then stays.
+	Lanes int64 `toml:"lanes"`
+	// TLS authenticates the nodes to each other. An address beyond loopback requires it.
+	TLS *ClusterTLS `toml:"tls"`
+	// Insecure lifts that requirement.
+	Insecure bool `toml:"insecure"`
+}
+
+// ClusterTLS names three PEM files: a certificate for this node's id, its key, and the authority
+// that signed the certificates of all nodes.
+type ClusterTLS struct {
+	Cert string `toml:"cert" file:"pem"`
+	Key  string `toml:"key" file:"pem"`
+	CA   string `toml:"ca" file:"pem"`
+}
+
+// maxLanes is far more than nodes can use, because each lane costs every node a log.
+const maxLanes = 64
+
+// fillCluster sets the default of listen. id is the id of this node.
+func (c *Config) fillCluster(id string) {
+	if c.Cluster != nil && c.Cluster.Listen == "" {
+		c.Cluster.Listen = c.Cluster.Peers[id]
+	}
+}
+
+// severalNodes tells whether another node may deliver a batch. A node that is not among the peers
+// will join them, so even one peer makes two nodes then.
+func (c *Config) severalNodes() bool {
+	return c.Cluster != nil && (len(c.Cluster.Peers) > 1 || c.Cluster.Peers[c.Node.ID] == "")
+}
+
+// validateCluster checks [cluster]. listenGiven is true if the file has the key listen.
+func (c *Config) validateCluster(listenGiven bool, report Report) {
+	k := c.Cluster
+	setting.Within(report, "lanes", k.Lanes, 0, maxLanes, "0 (one for each node)", "64")
+	if k.TLS != nil {
+		setting.Required(report, "tls.cert", k.TLS.Cert, `"n1.crt"`)
+		setting.Required(report, "tls.key", k.TLS.Key, `"n1.key"`)
+		setting.Required(report, "tls.ca", k.TLS.CA, `"ca.crt"`)
+	}
+	if len(k.Peers) == 0 {
+		report("peers", `%v, such as { n1 = "10.0.0.1:8421", n2 = "10.0.0.2:8421", n3 = "10.0.0.3:8421" }`, setting.ErrRequired)
+		return
+	}
+	validatePeers(k.Peers, report)
+	if k.Listen == "" {
+		if _, named := k.Peers[c.Node.ID]; !named {
+			report("peers", `does not name this node, %s: add its address, or set cluster.listen if it is to join a cluster that is there, by "forebay operator add"`, c.Node.ID)
+		}
+		return
+	}
+	listen := "listen"
+	if !listenGiven {
+		listen = "peers." + c.Node.ID
+	}
+	host, port, err := net.SplitHostPort(k.Listen)
+	switch {
+	case err != nil || !isPort(port):
+		if !listenGiven {
+			return // validatePeers has reported it
+		}
+		report(listen, `%q wants an address with its port, such as "10.0.0.1:8421"`, k.Listen)
+	case !isLoopback(host) && k.TLS == nil && !k.Insecure:
+		report(listen, "listens beyond this machine, which takes cluster.tls (or cluster.insecure = true, if whoever reaches that port may read and change the log)")
+	}
+}
+
+func validatePeers(peers map[string]string, report Report) {
+	ids := slices.Sorted(maps.Keys(peers))
+	if n := len(ids); n != 1 && n != 3 && n != 5 {
+		report("peers", `has %d nodes: a cluster is formed of 1, 3 or 5, since it goes on while more than half of them do; leave out those that join later, by "forebay operator add"`, n)
+	}
+	taken := map[string]string{}
+	for _, id := range ids {
+		key, address := "peers."+id, peers[id]
+		if !validName.MatchString(id) {
+			report(key, "a node's id "+nameRule)
+		}
+		switch problem := addressProblem(address); {
+		case problem != "":
+			report(key, "%s", problem)
+		case taken[address] != "":
+			report(key, "%s is the address of %s too", address, taken[address])
+		default:
+			taken[address] = id
+		}
+	}
+}
+
+// addressProblem says why other nodes cannot reach a node at an address. It returns "" for a good
+// address.
+func addressProblem(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	ip := net.ParseIP(host)
+	switch {
+	case err != nil || host == "" || !isPort(port) || strings.Trim(port, "0") == "":
+		return fmt.Sprintf(`%q wants host and port, such as "10.0.0.1:8421"`, address)
+	case ip != nil && ip.IsUnspecified():
+		return fmt.Sprintf("%s is where a node listens, not where the others reach it: put its address here, and %q in cluster.listen", host, address)
+	}
+	return ""
+}
+
+// CheckPeer checks a joining node against the rules of cluster.peers.
+func CheckPeer(id, address string) error {
+	if !validName.MatchString(id) {
+		return fmt.Errorf("%q: a node's id %s", id, nameRule)
+	}
+	if problem := addressProblem(address); problem != "" {
+		return errors.New(problem)
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+package config_test
+
+import (
+	"strings"
+	"testing"
+
+	"forebay/gateway/internal/config"
+)
+
+func TestOtherFormatsLeadOn(t *testing.T) {
+	for _, c := range []struct{ name, text, words string }{
+		{"a.properties", "# client\nbootstrap.servers=localhost:9092\n", "looks like a .properties file"},
+		{"a.toml", "sasl.password=hunter2\n", "looks like a .properties file"},
+		{"a.toml", "node:\n  dataDir: data\n", "looks like YAML"},
+		{"a.yml", "---\nkafka: {}\n", "looks like YAML"},
+		{"a.toml", "\ufeff{\n\"node\": {}}", "looks like JSON"},
+		{"a.toml", "<?xml version=\"1.0\"?>", "looks like XML"},
+		{"a.toml", "[\x00n\x00", "save the file as UTF-8"},
+		{"a.toml", least + "# gr\xfcn\n", "save the file as UTF-8"},
+		{"a.toml", least + "group = hunter2", "stand in quotes"},
+		{"a.toml", least + "sessionTimeout = 30s", "stand in quotes"},
+		{"a.toml", least + "group: hunter2", "with an equals sign"},
+		{"a.toml", least + "group = “a”", "straight quotes"},
+		{"a.toml", least + "group\u00a0= 'a'", "invisible character"},
+		{"a.toml", least + "maxRatePerPartition = ${env:RATE}", "a reference stands in quotes"},
+		{"a.toml", least + `tls.ca = "C:\certs\ca.pem"`, "single quotes"},
+		{"a.toml", "```toml\n" + least + "```", "Markdown fence"},
+		{"a.toml", least + "// note", "a comment begins with #"},
+		{"a.toml", strings.ReplaceAll(least, "\n", "\r"), "LF or CRLF"},
+	} {
+		_, err := config.Parse(c.name, []byte(c.text))
+		wantWords(t, err, c.words)
+		if err != nil && strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("a value is quoted in %v", err)
+		}
+	}
+}
+
+func TestTheSmallestConfigurationWorksAsTold(t *testing.T) {
+	_, err := config.Parse("a.json", []byte("{}"))
+	if err == nil {
+		t.Fatal("JSON was taken")
+	}
+	_, lines, _ := strings.Cut(err.Error(), "has the lines ")
+	if _, err := config.Parse("a.toml", []byte(strings.NewReplacer(", ", "\n", " and ", "\n").Replace(lines))); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestWordsOfOtherToolsLeadOn(t *testing.T) {
+	const brokers = `write brokers = ["host:9092"] in [receiver.kafka]`
+	for line, words := range map[string]string{
+		`bootstrap_servers = "a:1"`:          brokers,
+		`bootstrap.servers = "a:1"`:          brokers,
+		`"bootstrap.servers" = "a:1"`:        brokers,
+		`group.id = "a"`:                     `write group = "name"`,
+		`group_id = "a"`:                     `write group = "name"`,
+		`client.id = "a"`:                    "write clientID in [receiver.kafka]",
+		`auto.offset.reset = "earliest"`:     "write startFrom",
+		`security.protocol = "SSL"`:          "add [receiver.kafka.tls]",
+		`sasl.jaas.config = "a"`:             "write mechanism, user and password",
+		`isolation_level = "a"`:              "did you mean isolationLevel?",
+		`topic = "a"`:                        "did you mean topics?",
+		`retention = "1h"`:                   "write retention in [wal]",
+		"[kafka]\nx = 1":                     "is written in [receiver.kafka]",
+		"[output.file]":                      "[sinks.NAME.file]",
+		"[sinks.a]\ntype = \"file\"":         "write [sinks.a.file] in place of this line",
+		"[sinks.a]\ntype = \"hdfs\"":         "this version has [sinks.a.file], ",
+		"[sinks.a]\ndir = \"out\"":           "write dir in [sinks.a.file]",
+		"[sinks.a.file]\npath = \"out\"":     "did you mean dir?",
+		"[sinks.a]\ntopics = \"a\"":          "write it in brackets",
+		"[sinks.a.file]\nrefused = \"park\"": "write refused in [sinks.a]",
+	} {
+		_, err := config.Parse("a.toml", []byte(least+line))
+		wantWords(t, err, words)
+	}
+	_, err := config.Parse("a.toml", []byte("[[sinks]]\ntype = \"file\""))
+	wantWords(t, err, "not [[sinks]]")
+}
+
+func TestSecretsInClearText(t *testing.T) {
+	const open = "node.http = \"0.0.0.0:8420\"\nnode.insecure = true\n"
+	for text, want := range map[string]string{
+		withPassword("p"):              "receiver.kafka.sasl",
+		withPassword("p") + "tls = {}": "",
+		strings.Replace(withPassword("p"), "PLAIN", "SCRAM-SHA-256", 1): "",
+		open + "node.token = \"t\"\n" + least:                           "node.token",
+		open + least:                                                    "",
+		"node.token = \"t\"\n" + least:                                  "",
+	} {
+		f, err := config.Parse("a.toml", []byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		for _, warning := range f.Warnings() {
+			got += warning.Key
+		}
+		if got != want {
+			t.Errorf("a warning about %q, want %q, for:\n%s", got, want, text)
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package config
+
+import (
+	"math"
+	"net"
+	"time"
+
+	"forebay/internal/base/setting"
+)
+
+// Node is the table [node]: this process.
+type Node struct {
+	// ID names the node.
+	ID string `toml:"id"`
+	// Gateway names the whole cluster. Sinks store it beside each batch.
+	Gateway string `toml:"gateway"`
+	// DataDir holds the log and the state. It is required.
+	DataDir string `toml:"dataDir"`
+	// HTTP is the address of the API, the metrics and the health checks.
+	HTTP string `toml:"http"`
+	// Token is required of every command that changes something. If it is not set, only a client
+	// on loopback may change anything.
+	Token Secret `toml:"token"`
+	// ReadToken may read, but sees no records. If it is not set, reading needs no token.
+	ReadToken Secret `toml:"readToken"`
+	// TLS serves HTTP with a certificate. An address beyond loopback requires TLS and Token.
+	TLS *ServerTLS `toml:"tls"`
+	// ClusterTLS serves HTTP with the certificate of cluster.tls, in place of TLS.
+	ClusterTLS bool `toml:"clusterTLS"`
+	// Insecure lifts the requirement of TLS and Token.
+	Insecure bool `toml:"insecure"`
+	// Memory is the budget for buffers and a soft limit of the process.
+	// The Go heap gets five sixths of it.
+	Memory Size `toml:"memory"`
+	// StopTimeout bounds a graceful stop.
+	StopTimeout Duration `toml:"stopTimeout"`
+	LogLevel    string   `toml:"logLevel"`
+	LogFormat   string   `toml:"logFormat"`
+	// LagSeries is the most series of lag that a lane exports. 0 means one for each partition.
+	LagSeries int `toml:"lagSeries"`
+}
+
+// ServerTLS names the PEM files of a certificate and its key.
+type ServerTLS struct {
+	Cert string `toml:"cert" file:"pem"`
+	Key  string `toml:"key" file:"pem"`
+}
+
+func defaultNode() Node {
+	return Node{
+		ID:          "n1",
+		Gateway:     "forebay",
+		HTTP:        "127.0.0.1:8420",
+		Memory:      256 << 20,
+		StopTimeout: Duration(30 * time.Second),
+		LogLevel:    "info",
+		LogFormat:   "text",
+		LagSeries:   1000,
+	}
+}
+
+// HTTPCertificate returns the files with which HTTP is served. It is nil for plain HTTP.
+func (c *Config) HTTPCertificate() *ServerTLS {
+	if c.Node.ClusterTLS && c.Cluster != nil && c.Cluster.TLS != nil {
+		return &ServerTLS{Cert: c.Cluster.TLS.Cert, Key: c.Cluster.TLS.Key}
+	}
+	return c.Node.TLS
+}
+
+// validateClusterTLS checks node.clusterTLS. cluster is nil for a single node.
+func (n *Node) validateClusterTLS(cluster *Cluster, report Report) {
+	switch {
+	case !n.ClusterTLS:
+	case n.TLS != nil:
+		report("clusterTLS", "and node.tls both name a certificate for HTTP: keep one of them")
+	case cluster == nil || cluster.TLS == nil:
+		report("clusterTLS", "takes the certificate of [cluster.tls], and there is none: add it, or use node.tls")
+	}
+}
+
+func (n *Node) validate(cluster *Cluster, report Report) {
+	n.validateClusterTLS(cluster, report)
+	if !validName.MatchString(n.ID) {
+		report("id", nameRule)
+	}
+	if !validName.MatchString(n.Gateway) {
+		report("gateway", nameRule)
+	}
+	setting.Required(report, "dataDir", n.DataDir, `"/var/lib/forebay"`)
+	setting.OneOf(report, "logLevel", n.LogLevel, "debug", "info", "warn", "error")
+	setting.OneOf(report, "logFormat", n.LogFormat, "text", "json")
+	setting.Within(report, "memory", n.Memory, 64<<20, math.MaxInt64, "64MiB", "")
+	setting.Within(report, "stopTimeout", n.StopTimeout, Duration(time.Second), Duration(time.Hour), "1s", "1h")
+	setting.Within(report, "lagSeries", n.LagSeries, 0, math.MaxInt, "0", "")
+	switch {
+	case n.ReadToken != "" && n.Token == "":
+		report("readToken", "needs node.token too: without it, every user of this machine may change things and see records")
+	case n.ReadToken != "" && n.ReadToken == n.Token:
+		report("readToken", "is the same as node.token: choose another, so that a reader cannot change anything")
+	}
+	if n.TLS != nil {
+		setting.Required(report, "tls.cert", n.TLS.Cert, `"node.crt"`)
+		setting.Required(report, "tls.key", n.TLS.Key, `"node.key"`)
+	}
+	host, port, err := net.SplitHostPort(n.HTTP)
+	if err != nil || !isPort(port) {
+		report("http", `wants an address with its port, such as "127.0.0.1:8420"`)
+		return
+	}
+	if !isLoopback(host) && !n.Insecure && (n.Token == "" || n.TLS == nil && !n.ClusterTLS) {
+		report("http", "listens beyond this machine, which takes node.token and node.tls (or node.insecure = true, if that is really wanted)")
+	}
+}

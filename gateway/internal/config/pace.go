@@ -1,0 +1,67 @@
+package config
+
+import (
+	"math"
+	"time"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+)
+
+// Speculation is the table speculation of a sink. Its keys are Spark's. batcher.Speculation says
+// what they mean, and what differs from Spark.
+type Speculation struct {
+	Enabled    bool     `toml:"enabled"`
+	Interval   Duration `toml:"interval"`
+	Quantile   float64  `toml:"quantile"`
+	Multiplier float64  `toml:"multiplier"`
+}
+
+func defaultSpeculation() Speculation {
+	return Speculation{Interval: Duration(100 * time.Millisecond), Quantile: 0.9, Multiplier: 1.5}
+}
+
+// maxConcurrency bounds a sink's concurrent batches. Each has its own buffers and connection.
+const maxConcurrency = 64
+
+// validatePace checks maxRate, concurrency and speculation.
+func (s Sink) validatePace(kinds kindList, report Report) {
+	setting.Within(report, "maxRate", s.MaxRate, 0, math.MaxInt64, "0 (no cap)", "")
+	setting.Within(report, "concurrency", s.Concurrency, 1, maxConcurrency, "1", "64")
+	s.Speculation.validate(report.Under("speculation"))
+	if len(s.Tables) != 1 {
+		return // validateKind reports that
+	}
+	kind := kinds.named(s.Kind())
+	settings, overlaps := s.Settings().(sinks.OverlapSettings)
+	why := ""
+	if overlaps {
+		why = settings.NoOverlap()
+	}
+	switch {
+	case s.Concurrency <= 1 || s.Concurrency > maxConcurrency:
+	case !overlaps && !kind.Speculates:
+		report("concurrency", "a %s sink works on one batch at a time: leave the key out", kind.Name)
+	case why != "":
+		report("concurrency", "this sink must work on one batch at a time: %s; leave the key out", why)
+	}
+	switch {
+	case !s.Speculation.Enabled:
+	case !kind.Speculates:
+		report("speculation.enabled", "a %s sink cannot make two attempts at one batch at a time: turn it off", kind.Name)
+	case why != "":
+		report("speculation.enabled", "this sink must make one attempt at a time: %s; turn it off", why)
+	case s.Delivery == sinks.AtMostOnce.String():
+		report("speculation.enabled", "a second attempt may repeat a batch, and delivery is at-most-once: turn it off, or change delivery")
+	}
+}
+
+func (s Speculation) validate(report Report) {
+	setting.Within(report, "interval", s.Interval, Duration(time.Millisecond), Duration(time.Hour), "1ms", "1h")
+	if !(s.Quantile >= 0 && s.Quantile <= 1) { // the negation also refuses NaN
+		report("quantile", "wants a share from 0 to 1, such as 0.9")
+	}
+	if !(s.Multiplier >= 1 && s.Multiplier <= 1000) {
+		report("multiplier", "wants a number from 1 to 1000, such as 1.5")
+	}
+}

@@ -1,0 +1,112 @@
+package config
+
+import (
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"forebay/internal/base/setting"
+)
+
+// HTTPReceiver is the table [receivers.NAME.http].
+type HTTPReceiver struct {
+	// Listen is the address of the receiver's own listener.
+	Listen string `toml:"listen"`
+	// Topics lists the topics that may be posted to. See [Source.PostedTopics].
+	Topics []string `toml:"topics"`
+	// Tokens lists the bearer tokens of the clients. Without any, everybody may post.
+	Tokens []Secret `toml:"tokens"`
+	// TLS serves the listener with a certificate.
+	TLS *ServerTLS `toml:"tls"`
+	// MaxBodyBytes bounds a body, before and after decompression.
+	MaxBodyBytes Size `toml:"maxBodyBytes"`
+	// BodyTimeout bounds the arrival of a body.
+	BodyTimeout Duration `toml:"bodyTimeout"`
+	// MaxConnections bounds the connections to this node's listener.
+	MaxConnections int `toml:"maxConnections"`
+	// KeyWindow is how long an idempotency key counts, at least.
+	KeyWindow Duration `toml:"keyWindow"`
+	// MaxKeys bounds the keys within their window, in the whole gateway.
+	MaxKeys int `toml:"maxKeys"`
+}
+
+func defaultHTTPReceiver() HTTPReceiver {
+	return HTTPReceiver{
+		MaxBodyBytes: 8 << 20, BodyTimeout: Duration(30 * time.Second), MaxConnections: 2048,
+		KeyWindow: Duration(5 * time.Minute), MaxKeys: 500_000,
+	}
+}
+
+// PostedTopics lists the topics of an HTTP receiver. By default it has one, named like itself.
+func (s Source) PostedTopics() []string {
+	if len(s.HTTP.Topics) == 0 {
+		return []string{s.Name}
+	}
+	return s.HTTP.Topics
+}
+
+// maxPostedTopic leaves room for the receiver's name within record.MaxTopic. Otherwise a posted
+// topic follows Kafka's rule, so that every sink can use the name.
+const maxPostedTopic = 200
+
+// validate reports keys relative to the table.
+func (h *HTTPReceiver) validate(report Report) {
+	if _, port, err := net.SplitHostPort(h.Listen); h.Listen == "" {
+		report("listen", `%v, such as "127.0.0.1:8080"`, setting.ErrRequired)
+	} else if err != nil || !isPort(port) {
+		report("listen", `wants an address with its port, such as "127.0.0.1:8080"`)
+	}
+	for i, topic := range h.Topics {
+		if !isTopicName(topic) || len(topic) > maxPostedTopic {
+			report("topics", "%q is no name for a topic: use letters, digits, '.', '-' or '_', at most 200", topic)
+		} else if slices.Contains(h.Topics[:i], topic) {
+			report("topics", "%q is there twice", topic)
+		}
+	}
+	for i, token := range h.Tokens {
+		if text := string(token); text == "" || strings.ContainsAny(text, " \t\r\n") {
+			report("tokens", "token %d is empty or has white space, so no client could send it", i+1)
+		}
+	}
+	if h.TLS != nil {
+		setting.Required(report, "tls.cert", h.TLS.Cert, `"receiver.crt"`)
+		setting.Required(report, "tls.key", h.TLS.Key, `"receiver.key"`)
+	}
+	setting.Within(report, "maxBodyBytes", h.MaxBodyBytes, 1<<10, 64<<20, "1KiB", "64MiB")
+	setting.Within(report, "bodyTimeout", h.BodyTimeout, Duration(100*time.Millisecond), Duration(time.Hour), "100ms", "1h")
+	setting.Within(report, "maxConnections", h.MaxConnections, 1, 100_000, "1", "100000")
+	setting.Within(report, "keyWindow", h.KeyWindow, Duration(time.Second), Duration(7*24*time.Hour), "1s", "168h")
+	setting.Within(report, "maxKeys", h.MaxKeys, 1, 10_000_000, "1", "10000000")
+}
+
+// validateListeners reports HTTP receivers whose address is that of another listener.
+func (c *Config) validateListeners(report Report) {
+	taken := map[string]string{c.Node.HTTP: "node.http"}
+	if c.Cluster != nil {
+		taken[c.Cluster.Listen] = "cluster.listen"
+	}
+	for _, s := range c.HTTPSources() {
+		key, address := s.Key("http.listen"), s.HTTP.Listen
+		if other, twice := taken[address]; twice && address != "" && !strings.HasSuffix(address, ":0") {
+			report(key, "%s is also the address of %s: each receiver has a listener of its own", address, other)
+		}
+		taken[address] = key
+	}
+}
+
+// ListenerWarnings lists the HTTP receivers that other machines reach without a token or TLS.
+func (f *File) ListenerWarnings() []Problem {
+	s := &source{file: f.source.file, lines: f.source.lines}
+	for _, from := range f.HTTPSources() {
+		host, _, err := net.SplitHostPort(from.HTTP.Listen)
+		switch {
+		case err != nil || isLoopback(host):
+		case len(from.HTTP.Tokens) == 0:
+			s.add(from.Key("http.listen"), "whoever reaches this address can add records, since it lies beyond this machine and has no token: add %s", from.Key("http.tokens"))
+		case from.HTTP.TLS == nil:
+			s.add(from.Key("http.tokens"), "the tokens would travel in clear text, since the receiver listens beyond this machine without TLS: add %s", from.Key("http.tls"))
+		}
+	}
+	return s.problems
+}

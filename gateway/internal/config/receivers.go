@@ -1,0 +1,152 @@
+package config
+
+import (
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+
+	"forebay/internal/base/setting"
+	"forebay/internal/record"
+)
+
+// NamedReceiver is one table [receivers.NAME]. It has one of the tables kafka and http.
+type NamedReceiver struct {
+	// MaxRate caps this receiver's records per second in the whole gateway. 0 means no cap.
+	MaxRate int64 `toml:"maxRate"`
+	// MaxBytesRate caps its bytes per second in the same way.
+	MaxBytesRate Size          `toml:"maxBytesRate"`
+	Kafka        *Kafka        `toml:"kafka"`
+	HTTP         *HTTPReceiver `toml:"http"`
+}
+
+// Source is one receiver, in whichever form the file has it.
+type Source struct {
+	// Name is record.DefaultReceiver for the short form.
+	Name string
+	// Table is where the file has its keys: "receiver" or "receivers.NAME".
+	Table string
+	NamedReceiver
+}
+
+// Prefix is what the log puts before the receiver's topics. See record.LogTopic.
+func (s Source) Prefix() string { return record.PrefixOf(s.Name) }
+
+// Key returns the full name of one of the receiver's keys, such as "kafka.tls".
+func (s Source) Key(relative string) string { return join(s.Table, relative) }
+
+// Sources lists all receivers: the short form first, then the others by name.
+func (c *Config) Sources() []Source {
+	var list []Source
+	if r := &c.Receiver; c.HasShortForm() {
+		list = append(list, Source{record.DefaultReceiver, "receiver", NamedReceiver{MaxRate: r.MaxRate, MaxBytesRate: r.MaxBytesRate, Kafka: &r.Kafka}})
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Receivers)) {
+		list = append(list, Source{name, "receivers." + name, c.Receivers[name]})
+	}
+	return list
+}
+
+// KafkaSources lists the receivers that read Kafka. There may be none.
+func (c *Config) KafkaSources() []Source {
+	return slices.DeleteFunc(c.Sources(), func(s Source) bool { return s.Kafka == nil })
+}
+
+// HTTPSources lists the receivers that take records over HTTP.
+func (c *Config) HTTPSources() []Source {
+	return slices.DeleteFunc(c.Sources(), func(s Source) bool { return s.HTTP == nil })
+}
+
+// Source returns the receiver with this name.
+func (c *Config) Source(name string) (Source, bool) {
+	for _, s := range c.Sources() {
+		if s.Name == name {
+			return s, true
+		}
+	}
+	return Source{}, false
+}
+
+// HasShortForm tells whether [receiver.kafka] names a receiver. A file without [receivers] must
+// have that table.
+func (c *Config) HasShortForm() bool {
+	return len(c.Receivers) == 0 || len(c.Receiver.Kafka.Brokers) > 0
+}
+
+// receiverName has no dot and no colon, because it is a part of keys and of topics in the log.
+var receiverName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,31}$`)
+
+// validateReceivers checks [receiver] and [receivers]. written is true if the file has the table
+// [receiver.kafka].
+func (c *Config) validateReceivers(written bool, report Report) {
+	c.Receiver.validate(report.Under("receiver"))
+	if written || c.HasShortForm() {
+		c.Receiver.Kafka.validate(report.Under("receiver.kafka"))
+		if _, twice := c.Receivers[record.DefaultReceiver]; twice {
+			report("receivers."+record.DefaultReceiver, "is the long form of [receiver.kafka], which the file has too: keep one, or give this one another name")
+		}
+	} else {
+		const alone = "caps only the receiver of [receiver.kafka], which the file does not have: write it in [receivers.NAME]"
+		if c.Receiver.MaxRate != 0 {
+			report("receiver.maxRate", alone)
+		}
+		if c.Receiver.MaxBytesRate != 0 {
+			report("receiver.maxBytesRate", alone)
+		}
+	}
+	c.validateListeners(report)
+	sources := c.Sources()
+	for i, s := range sources {
+		if s.Table != "receiver" {
+			s.validate(report.Under(s.Table))
+		}
+		for _, earlier := range sources[:i] {
+			if s.sharesGroupWith(earlier) {
+				report(s.Key("kafka.group"), "%q is also the group of [%s], on the same brokers: give each receiver a group of its own", s.Kafka.Group, earlier.Key("kafka"))
+			}
+		}
+	}
+}
+
+func (s Source) validate(report Report) {
+	if !receiverName.MatchString(s.Name) {
+		report("", "a receiver's name wants letters, digits, '-' or '_', at most 32, beginning with a letter or digit")
+	}
+	setting.Within(report, "maxRate", s.MaxRate, 0, math.MaxInt64, "0 (no cap)", "")
+	setting.Within(report, "maxBytesRate", s.MaxBytesRate, 0, math.MaxInt64, "0 (no cap)", "")
+	switch {
+	case s.Kafka == nil && s.HTTP == nil:
+		report("", "does not say what it is: add [%s] or [%s]", s.Key("kafka"), s.Key("http"))
+	case s.Kafka != nil && s.HTTP != nil:
+		report("", "is kafka and http at once: make two receivers of it")
+	case s.HTTP != nil && s.Name == record.DefaultReceiver:
+		report("", "the name %q is kept for a receiver that reads Kafka: choose another", s.Name)
+	case s.HTTP != nil:
+		s.HTTP.validate(report.Under("http"))
+	default:
+		s.Kafka.validate(report.Under("kafka"))
+		for _, topic := range s.Kafka.Topics {
+			if len(topic) <= record.MaxTopic && len(record.LogTopic(s.Prefix(), topic)) > record.MaxTopic {
+				report("kafka.topics", "%q and the receiver's name are longer than %d characters together: shorten the name, or read this topic with the receiver %q",
+					topic, record.MaxTopic-1, record.DefaultReceiver)
+			}
+		}
+	}
+}
+
+// sharesGroupWith reports whether two receivers have the same group and a broker in common. It
+// compares the brokers' addresses as text. Kafka reveals the other cases at run time.
+func (s Source) sharesGroupWith(other Source) bool {
+	return s.Kafka != nil && other.Kafka != nil && s.Kafka.Group == other.Kafka.Group &&
+		slices.ContainsFunc(s.Kafka.Brokers, func(b string) bool { return slices.Contains(other.Kafka.Brokers, b) })
+}
+
+// setTableDefaults gives a receiver's table its defaults. It ignores other types.
+func setTableDefaults(table any) {
+	switch t := table.(type) {
+	case *Kafka:
+		*t = defaultKafka()
+	case *HTTPReceiver:
+		*t = defaultHTTPReceiver()
+	}
+}

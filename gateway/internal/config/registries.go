@@ -1,0 +1,93 @@
+package config
+
+import (
+	"maps"
+	"net/url"
+	"reflect"
+	"slices"
+	"time"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+)
+
+// Registry is the table [registries.NAME]: a schema registry.
+type Registry = sinks.Registry
+
+func defaultRegistry() Registry { return Registry{Timeout: Duration(10 * time.Second)} }
+
+// decodeRegistry decodes [registries.NAME] over its defaults.
+func (d *decoder) decodeRegistry(key string, value any, registry *Registry) {
+	table, ok := value.(map[string]any)
+	if !ok {
+		d.mismatch(key, "a table", value)
+		return
+	}
+	*registry = defaultRegistry()
+	d.decodeTable(key, table, fieldsOf(key, reflect.ValueOf(registry).Elem()))
+	registry.Secrets = d.secrets.under(key)
+}
+
+// registryFields returns the keys of all registries. The fields under tls are settable.
+func (c *Config) registryFields() (fields []field) {
+	for name, registry := range c.Registries {
+		fields = append(fields, allFields("registries."+name, reflect.ValueOf(&registry))...)
+	}
+	return fields
+}
+
+// DecodingSinks names the sinks whose mappings may use a registry, in order.
+func (c *Config) DecodingSinks() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Sinks)), func(name string) bool {
+		m := c.Sinks[name].Mapping
+		return m == nil || !m.Decodes()
+	})
+}
+
+// fillRegistries gives the registries to each mapping that decodes. So a sink's settings are
+// complete, and a change of a registry is a change of just these sinks.
+func (c *Config) fillRegistries() {
+	for _, name := range c.DecodingSinks() {
+		c.Sinks[name].Mapping.Registries = c.Registries
+	}
+}
+
+func (c *Config) validateRegistries(report Report) {
+	for _, name := range slices.Sorted(maps.Keys(c.Registries)) {
+		r, report := c.Registries[name], report.Under("registries."+name)
+		if !validName.MatchString(name) {
+			report("", "a registry's name "+nameRule)
+		}
+		validateRegistryURLs(r, report)
+		switch {
+		case r.Token != "" && (r.User != "" || r.Password != ""):
+			report("token", "stands beside user and password: keep one of the two ways")
+		case (r.User == "") != (r.Password == ""):
+			report("", "user and password go together")
+		}
+		setting.Within(report, "timeout", r.Timeout, Duration(100*time.Millisecond), Duration(5*time.Minute), "100ms", "5m")
+		r.TLS.Validate(report.Under("tls"))
+	}
+	for _, name := range c.DecodingSinks() {
+		if len(c.Registries) > 0 && c.Sinks[name].Delivery == sinks.AtMostOnce.String() {
+			report("sinks."+name+".delivery", `"at-most-once" could lose a batch while the schema registry is away: use "at-least-once"`)
+		}
+	}
+}
+
+// validateRegistryURLs quotes no URL, because a wrong one may hold a password.
+func validateRegistryURLs(r Registry, report Report) {
+	if len(r.URLs) == 0 {
+		report("urls", `%v, such as ["http://localhost:8081"]`, setting.ErrRequired)
+	}
+	for i, text := range r.URLs {
+		switch u, err := url.Parse(text); {
+		case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
+			report("urls", `URL %d wants http or https, a host and perhaps a path, such as "http://localhost:8081"`, i+1)
+		case u.User != nil:
+			report("urls", "URL %d holds credentials: put them into user and password", i+1)
+		case u.Scheme == "http" && r.TLS != nil:
+			report("urls", "URL %d begins with http, so the table tls has no effect: write https", i+1)
+		}
+	}
+}

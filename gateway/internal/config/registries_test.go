@@ -1,0 +1,53 @@
+package config_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"forebay/gateway/internal/config"
+)
+
+const withRegistry = `
+node.dataDir = "data"
+receiver.kafka = { brokers = ["localhost:9092"], topics = ["t"] }
+[sinks.s]
+stdout = {}
+mapping.value = "avro(value)"
+`
+
+func TestRulesOfARegistry(t *testing.T) {
+	for text, want := range map[string]string{
+		`[registries.r]`: "registries.r.urls: is required",
+		`[registries.r]` + "\nurls = ['localhost:8081']":                     "URL 1 wants http or https",
+		`[registries.r]` + "\nurls = ['http://a', 'http://me:sesame@b']":     "URL 2 holds credentials",
+		`[registries.r]` + "\nurls = ['http://a']\ntls = {}":                 "write https",
+		`[registries.r]` + "\nurls = ['http://a']\nuser = 'me'":              "user and password go together",
+		`[registries.r]` + "\nuser = 'me'\ntoken = 'sesame'":                 "keep one of the two ways",
+		"mapping.schema = { subject = 's', version = 'latest' }":             "write the version's number",
+		"delivery = 'at-most-once'\n[registries.r]\nurls = ['http://a/api']": "could lose a batch",
+	} {
+		_, err := config.Parse("a.toml", []byte(withRegistry+text))
+		if wantWords(t, err, want); err != nil && strings.Contains(err.Error(), "sesame") {
+			t.Errorf("the error shows a secret: %v", err)
+		}
+	}
+}
+
+func TestARegistryReachesItsSinksAndHidesItsSecret(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "ca.crt"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f, err := config.Parse(filepath.Join(dir, "a.toml"), []byte(withRegistry+"[registries.r]\nurls = ['https://a']\ntoken = 'sesame'\ntls.ca = 'ca.crt'"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := f.Sinks["s"].Mapping.Registries["r"]; r.Token != "sesame" || r.TLS.CA != filepath.Join(dir, "ca.crt") || r.Timeout.String() != "10s" {
+		t.Errorf("the mapping has %+v", r)
+	}
+	if shown, err := f.Render(); err != nil || strings.Contains(shown, "sesame") || !strings.Contains(shown, "[registries.r]") {
+		t.Errorf("%v\n%s", err, shown)
+	}
+}

@@ -1,0 +1,225 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"forebay/internal/base/retry"
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+)
+
+// Sink is the table [sinks.NAME]: the keys that all sinks have, and the table of one kind.
+type Sink struct {
+	// Topics are routed to this sink. An empty list means all topics.
+	Topics []string `toml:"topics"`
+	// Receivers narrow the topics to those of some receivers. An empty list means all receivers.
+	Receivers []string `toml:"receivers,omitempty"`
+	// Delivery is the guarantee. The default is the strongest that the kind can do.
+	Delivery string `toml:"delivery"`
+	// Refused says what happens to a record that the sink cannot take.
+	Refused string `toml:"refused"`
+	// StartFrom is where a sink begins that is new to the log.
+	StartFrom string `toml:"startFrom"`
+	// Timeout bounds one attempt. Waiting for records, earlier batches or MaxRate does not count.
+	Timeout Duration `toml:"timeout"`
+	// MaxRate caps the records per second that the sink gets from all lanes. 0 means no cap.
+	MaxRate int64 `toml:"maxRate"`
+	// Backpressure says whether the intake follows this sink, if receiver.backpressure is enabled.
+	Backpressure bool `toml:"backpressure"`
+	// Concurrency is how many batches of a lane the sink works on at a time.
+	Concurrency int            `toml:"concurrency"`
+	Speculation Speculation    `toml:"speculation"`
+	Backoff     Backoff        `toml:"backoff"`
+	Mapping     *sinks.Mapping `toml:"mapping"`
+
+	// Tables are the kinds' tables that the file gives for this sink. A valid sink has one.
+	Tables []Table `toml:"-"`
+	// Secrets are the secrets of the kind's table that came from files.
+	Secrets FileSecrets `toml:"-"`
+}
+
+// Table is the table of one kind of sink.
+type Table struct {
+	// Kind is the name of the kind.
+	Kind     string
+	Settings sinks.Settings
+}
+
+// Backoff bounds the wait between two attempts. The wait has jitter.
+type Backoff struct {
+	Initial Duration `toml:"initial"`
+	Max     Duration `toml:"max"`
+}
+
+func defaultSink() Sink {
+	return Sink{
+		Refused:   "block",
+		StartFrom: "oldest",
+		Timeout:   Duration(5 * time.Minute),
+		Backoff:   Backoff{Initial: Duration(retry.SinkInitial), Max: Duration(retry.SinkMax)},
+
+		Backpressure: true,
+		Concurrency:  1,
+		Speculation:  defaultSpeculation(),
+	}
+}
+
+// Kind returns the name of the sink's kind, or "" if it has none.
+func (s Sink) Kind() string { return s.table().Kind }
+
+// Settings returns the table of the sink's kind, or nil if it has none.
+func (s Sink) Settings() sinks.Settings { return s.table().Settings }
+
+// Place says where the sink's destination lies. It is zero if the sink has no kind.
+func (s Sink) Place() sinks.Place {
+	if settings := s.Settings(); settings != nil {
+		return settings.Place()
+	}
+	return sinks.Place{}
+}
+
+func (s Sink) table() Table {
+	if len(s.Tables) == 0 {
+		return Table{}
+	}
+	return s.Tables[0]
+}
+
+// kindList holds the kinds of sink that a configuration may use. It is never empty.
+type kindList []sinks.Kind
+
+// named returns the kind with this name, which must be in the list.
+func (l kindList) named(name string) sinks.Kind {
+	return l[slices.IndexFunc(l, func(k sinks.Kind) bool { return k.Name == name })]
+}
+
+// guarantee returns the strongest delivery of the kind with this name.
+func (l kindList) guarantee(name string) sinks.Guarantee { return l.named(name).Guarantee }
+
+// tables lists the table of each kind under a sink, for a message. The conjunction stands before
+// the last one.
+func (l kindList) tables(sink, conjunction string) string {
+	var list strings.Builder
+	for i, kind := range l {
+		switch i {
+		case 0:
+		case len(l) - 1:
+			list.WriteString(" " + conjunction + " ")
+		default:
+			list.WriteString(", ")
+		}
+		list.WriteString("[" + sink + "." + kind.Name + "]")
+	}
+	return list.String()
+}
+
+// fillSinks sets the default of delivery, which depends on the kind.
+func (c *Config) fillSinks(kinds kindList) {
+	for name, sink := range c.Sinks {
+		if sink.Delivery == "" && sink.Kind() != "" {
+			sink.Delivery = kinds.guarantee(sink.Kind()).String()
+			c.Sinks[name] = sink
+		}
+	}
+}
+
+func (c *Config) validateSinks(kinds kindList, report Report) {
+	if len(c.Sinks) == 0 {
+		report("sinks", "no sink is configured: add at least one, such as [sinks.files] with [sinks.files.%s]", kinds[0].Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
+		sink, report := c.Sinks[name], report.Under("sinks."+name)
+		sink.validateKind(name, kinds, report)
+		c.validateRefused(name, report)
+		c.validateRoutes(sink, report)
+		sink.validateCommonKeys(report)
+		sink.validatePace(kinds, report)
+		setup := c.setupOf(sink)
+		for _, table := range sink.Tables {
+			c.validateTable(table, setup, report.Under(table.Kind))
+		}
+		if setup.Cluster && setup.Delivery == sinks.ExactlyOnce {
+			sink.validateShared(kinds, report)
+		}
+	}
+}
+
+// validateTable checks a kind's table against each receiver that reads Kafka. It reports a problem
+// only once.
+func (c *Config) validateTable(table Table, setup sinks.Setup, report Report) {
+	sources := c.KafkaSources()
+	if len(sources) == 0 {
+		table.Settings.Validate(setup, report)
+	}
+	said := map[[2]string]bool{}
+	for _, from := range sources {
+		setup.Brokers, setup.Topics, setup.Table = from.Kafka.Brokers, from.Kafka.Topics, from.Key("kafka")
+		table.Settings.Validate(setup, func(key, format string, args ...any) {
+			text := fmt.Sprintf(format, args...)
+			if !said[[2]string{key, text}] {
+				said[[2]string{key, text}] = true
+				report(key, format, args...)
+			}
+		})
+	}
+}
+
+// setupOf collects what the rules of a sink's kind may depend on.
+func (c *Config) setupOf(sink Sink) sinks.Setup {
+	setup := sinks.Setup{Cluster: c.severalNodes()}
+	setup.Delivery, _ = sinks.ParseGuarantee(sink.Delivery) // validateKind reports a wrong one
+	if sink.Mapping != nil {
+		setup.Mapping = *sink.Mapping
+	}
+	return setup
+}
+
+// validateKind checks the sink's name, that it has one kind, and that the kind suits the delivery.
+func (s Sink) validateKind(name string, kinds kindList, report Report) {
+	if !validName.MatchString(name) {
+		report("", "a sink's name "+nameRule)
+	}
+	var given []string
+	for _, table := range s.Tables {
+		given = append(given, table.Kind)
+	}
+	switch {
+	case len(given) == 0:
+		report("", "does not say what it is: add one of %s", kinds.tables("sinks."+name, "or"))
+	case len(given) > 1:
+		report("", "is %s at once: keep one of them", strings.Join(given, " and "))
+	}
+	if s.Delivery != "" { // a sink without a kind has no default
+		setting.OneOf(report, "delivery", s.Delivery, "at-most-once", "at-least-once", "exactly-once")
+	}
+	if wanted, err := sinks.ParseGuarantee(s.Delivery); err == nil && len(given) > 0 {
+		if strongest := kinds.guarantee(s.Kind()); wanted > strongest {
+			report("delivery", "a %s sink cannot do %s; the strongest it can do is %s", s.Kind(), wanted, strongest)
+		}
+	}
+}
+
+func (s Sink) validateCommonKeys(report Report) {
+	setting.OneOf(report, "startFrom", s.StartFrom, "oldest", "newest")
+	setting.Within(report, "timeout", s.Timeout, Duration(time.Second), Duration(24*time.Hour), "1s", "24h")
+	setting.Within(report, "backoff.initial", s.Backoff.Initial, Duration(time.Millisecond), s.Backoff.Max, "1ms", "backoff.max")
+	setting.Within(report, "backoff.max", s.Backoff.Max, Duration(10*time.Millisecond), Duration(time.Hour), "10ms", "1h")
+}
+
+// validateShared refuses exactly-once in a cluster if each node has a destination of its own.
+// After a fail-over, the new leader would not see what the old one wrote.
+func (s Sink) validateShared(kinds kindList, report Report) {
+	for _, table := range s.Tables {
+		place := table.Settings.Place()
+		if place.Shared || kinds.guarantee(table.Kind) != sinks.ExactlyOnce {
+			continue // validateKind reports a kind that can never do exactly-once
+		}
+		report(table.Kind, "cannot do exactly-once in a cluster: after a fail-over another node writes the batch again, to its own disk: "+
+			`set shared = true if %s, or delivery = "at-least-once" if each node has one of its own`, place.SharedIf)
+		return
+	}
+}

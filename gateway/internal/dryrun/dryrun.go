@@ -1,0 +1,111 @@
+// Package dryrun runs records through a sink's mapping without delivering them. It does the work
+// of `forebay mapping test`.
+//
+// Records come from lines of text or from the log on disk. The package changes nothing on disk,
+// so the node may be running.
+package dryrun
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/node"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// Config says which records to try on which sink, and where the outcomes go.
+type Config struct {
+	// File is the node's configuration. Sink names one of its sinks.
+	File *config.File
+	Sink string
+
+	// Template returns the record that each line of Stdin completes with a value. If Template is
+	// nil, the records come from the log.
+	Template func() (record.Record, error)
+	Stdin    io.Reader
+	// Base64 says that each line of Stdin is a value in base64.
+	Base64 bool
+
+	// Last is how many of the log's newest records are tried. They are held in memory.
+	Last int
+	// Topic narrows the log's records to one selector. "" means all that the sink gets.
+	Topic string
+
+	// Warn gets each warning about the sink's settings, before the first record is tried.
+	Warn func(warning string)
+	// Rows gets what the sink would write.
+	Rows io.Writer
+	// Notes gets a line for each record that is refused or left out.
+	Notes io.Writer
+	// JSON gives Rows a line of JSON for each record, in place of rows and notes.
+	JSON bool
+}
+
+// Counts holds the number of records with each outcome.
+type Counts struct{ Written, LeftOut, Refused int }
+
+// Run tries the records on the sink. It is an error if there are none. A refused record is only
+// counted.
+func Run(ctx context.Context, c Config) (Counts, error) {
+	preview, err := node.Preview(ctx, c.File, c.Sink)
+	if err != nil {
+		return Counts{}, err
+	}
+	if preview.Close != nil {
+		defer preview.Close()
+	}
+	for _, warning := range node.MappingWarnings(c.File, c.Sink) {
+		c.Warn(warning)
+	}
+	r := &run{Config: c, preview: preview}
+	if c.Template == nil {
+		err = r.newest(ctx)
+	} else {
+		err = r.lines(ctx)
+	}
+	return r.Counts, err
+}
+
+// run is the state of one call of Run.
+type run struct {
+	Config
+	Counts
+
+	preview sinks.Preview
+	row     sinks.Row
+	line    []byte
+}
+
+// try prints the row of one record, or the reason why there is none. The reason may quote the
+// record, because the caller can read the records anyway.
+func (r *run) try(ctx context.Context, where string, rec *record.Record) error {
+	keep, err, held := sinks.Apply(ctx, r.preview.Mapper, rec, &r.row)
+	if held != nil {
+		return fmt.Errorf("%s: the sink would be held: %s", where, record.Reveal(errors.Unwrap(held).Error()))
+	}
+	if keep && err == nil {
+		if r.line = r.line[:0]; r.Written == 0 {
+			r.line = append(r.line, r.preview.Header...)
+		}
+		r.line, err = r.preview.Line(r.line, &r.row)
+	}
+	switch {
+	case r.JSON:
+		return r.printJSON(where, keep, err)
+	case err != nil:
+		r.Refused++
+		fmt.Fprintf(r.Notes, "%s: refused: %s\n", where, record.Reveal(err.Error()))
+	case !keep:
+		r.LeftOut++
+		fmt.Fprintf(r.Notes, "%s: left out: when is false\n", where)
+	default:
+		r.Written++
+		_, err = r.Rows.Write(r.line)
+		return err
+	}
+	return nil
+}

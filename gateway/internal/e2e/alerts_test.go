@@ -1,0 +1,171 @@
+package e2e_test
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"forebay/internal/admin"
+	"forebay/internal/base/certs"
+)
+
+// alerted is a cluster that Prometheus watches.
+type alerted struct {
+	*cluster
+	*monitoring
+	t         *testing.T
+	kafka     *broker
+	topic     string
+	odd       string // a topic that does not exist at first
+	keys, out string // directories of the certificates, and of the sinks
+	disk      string // of the first node
+}
+
+// TestAlerts causes the fault behind each alert, and then removes it. Each alert must fire and
+// resolve.
+func TestAlerts(t *testing.T) {
+	a := newAlerted(t)
+	a.missingTopicAndOldCertificates()
+	a.refusalsAndAFullLog()
+	a.nodesDie()
+	a.checkDashboard()
+	if len(a.unproven) > 0 {
+		t.Errorf("never seen to fire and to resolve: %v", a.unproven)
+	}
+}
+
+func newAlerted(t *testing.T) *alerted {
+	t.Helper()
+	a := &alerted{t: t, kafka: newBroker(t, sharedKafka(t)), keys: t.TempDir(), out: t.TempDir(), disk: smallDisk(t, 512<<20)}
+	a.odd = a.kafka.prefix + "-odd"
+	a.issue(10)
+	node := 0
+	a.cluster = newCluster(t, 190, clusterOptions{
+		wal: "compression = \"none\"\nmaxBytes = \"64MiB\"\nscrubRate = \"16MiB\"\nsnapshotBytes = \"1MiB\"",
+		settings: func(s *settings) {
+			a.topic = s.topics[0]
+			s.topics = append(s.topics, a.odd)
+			s.receiver = "backpressure = { enabled = true, initialRate = 100000, minRate = 100000 }"
+			own := filepath.Join(a.keys, nodeID(node))
+			s.cluster += fmt.Sprintf("\ntls = { cert = %q, key = %q, ca = %q }", own+".crt", own+".key", filepath.Join(a.keys, "ca.crt"))
+			s.sinks = ""
+			for _, policy := range []string{"block", "park", "drop"} {
+				s.sinks += fmt.Sprintf("[sinks.%s]\ntopics = [%q]\nrefused = %[1]q\nfile = { dir = %[3]q, shared = true, encoding = \"utf8\" }\n",
+					policy, a.odd, filepath.Join(a.out, policy))
+			}
+			s.sinks += fmt.Sprintf("[sinks.files]\nbackoff.max = \"500ms\"\nfile = { dir = %q, shared = true }\n", filepath.Join(a.out, "files"))
+			if node == 0 {
+				s.dataDir = filepath.Join(a.disk, "data")
+			}
+			node++
+		},
+	})
+	for _, n := range a.nodes {
+		n.start()
+	}
+	a.monitoring = newMonitoring(t, a.nodes)
+	return a
+}
+
+func (a *alerted) issue(days time.Duration) {
+	a.must(certs.Make(a.keys, []string{"n1", "n2", "n3"}, days*24*time.Hour))
+}
+
+func (a *alerted) must(errs ...error) {
+	a.t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		a.t.Fatal(err)
+	}
+}
+
+// do repeats a command until it succeeds, because an election may be under way.
+func (a *alerted) do(args ...string) {
+	a.t.Helper()
+	var said string
+	await(a.t, fmt.Sprint(args), time.Minute, func() bool {
+		var code int
+		_, said, code = a.nodes[0].command(args...)
+		return code == 0
+	}, func() string { return said })
+}
+
+func (a *alerted) missingTopicAndOldCertificates() {
+	alerts := []string{"ReceiverInTrouble", "PartitionStopped", "NodeNotReady", "CertificateExpires"}
+	a.fire(alerts...)
+	a.kafka.create(a.odd, 1)
+	a.issue(365)
+	a.resolve(alerts...)
+}
+
+func small(*rand.Rand) *kgo.Record { return &kgo.Record{Value: []byte("x")} }
+
+func (a *alerted) refusalsAndAFullLog() {
+	a.p.send(a.t.Context(), 100, small)
+	await(a.t, "the sinks to be known", time.Minute, func() bool {
+		return a.had("count(job_sink_lane:forebay_sink_dropped_records:max) == 12") && a.had("sum(forebay_sink_delivered_records_total) == 100")
+	})
+	a.must(a.kafka.client.ProduceSync(a.t.Context(), &kgo.Record{Topic: a.odd, Value: []byte{0xff}}).FirstErr())
+	makeRoom := ballast(a.t, a.disk, 100<<20)
+	a.fire("RecordsDropped")
+	a.fire("SinkStopped", "RecordsParked", "DiskFillsUp")
+	makeRoom()
+	var parked []admin.Parked
+	a.nodes[0].ask(&parked, "parked", "list")
+	a.do("parked", "discard", "--lane", fmt.Sprint(parked[0].Lane), fmt.Sprint(parked[0].ID))
+
+	files := filepath.Join(a.out, "files")
+	a.must(os.Rename(files, files+".away"))
+	for os.WriteFile(files, nil, 0o600) != nil { // the sink has made the directory again
+		a.must(os.RemoveAll(files))
+	}
+	a.p.send(a.t.Context(), 2400, heavy)
+	a.p.send(a.t.Context(), 60000, small)
+	a.loadOf(200, small)
+	full := []string{"SinkFailing", "SinkBehind", "LogFillsUp", "IntakeHeld", "KafkaLagGrows"}
+	a.fire(full...)
+	a.resolve("RecordsDropped", "RecordsParked", "DiskFillsUp")
+	for _, n := range a.nodes {
+		a.lint(n)
+	}
+
+	a.stopLoad()
+	a.must(os.Remove(files), os.Rename(files+".away", files))
+	for _, n := range a.nodes {
+		n.settings.sinks = strings.Replace(n.settings.sinks, `refused = "block"`, `refused = "park"`, 1)
+		n.configure()
+	}
+	a.do("config", "reload")
+	a.resolve(append(full, "SinkStopped")...)
+}
+
+// nodesDie kills one node after the other. Meanwhile Kafka deletes unread records, and a disk
+// flips bits.
+func (a *alerted) nodesDie() {
+	a.nodes[2].kill9()
+	a.fire("NodeDown", "PeerUnreachable")
+	a.nodes[1].kill9()
+	a.fire("LaneWithoutLeader")
+	a.nodes[0].kill9()
+	a.must(a.kafka.client.ProduceSync(a.t.Context(), &kgo.Record{Topic: a.odd, Value: []byte("unread")}).FirstErr())
+	a.kafka.deleteBelow(a.kafka.ends(a.odd))
+	for lane := range uint32(nodes) {
+		if segments := a.nodes[1].segments(lane); len(segments) > 1 {
+			flip(a.t, segments[len(segments)-2], 1<<10)
+		}
+	}
+	a.fire("GatewayDown")
+	for _, n := range a.nodes {
+		n.start()
+	}
+	a.fire("LogDamaged")
+	a.do("gaps", "skip", a.odd, "0")
+	a.fire("GapRecorded")
+	a.resolve("GatewayDown", "NodeDown", "PeerUnreachable", "LaneWithoutLeader", "GapRecorded", "LogDamaged")
+}

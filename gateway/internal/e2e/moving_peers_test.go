@@ -1,0 +1,134 @@
+package e2e_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+
+	"forebay/bench/whole"
+	"forebay/internal/base/system"
+)
+
+// peerLimit bounds each wait for a program in Java.
+const peerLimit = 5 * time.Minute
+
+// peerProcess is a running peer.
+type peerProcess struct {
+	cmd  *exec.Cmd
+	done chan struct{}
+}
+
+func (m *move) peerLog() string {
+	text, _ := os.ReadFile(filepath.Join(m.dir, "peer.log"))
+	return string(text[max(0, len(text)-6000):])
+}
+
+// java starts a program in the move's directory. It ends with the test.
+func (m *move) java(args ...string) *peerProcess {
+	out, err := os.OpenFile(filepath.Join(m.dir, "peer.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	must(m.t, err)
+	defer out.Close()
+	p := &peerProcess{exec.Command("java", append([]string{"-XX:TieredStopAtLevel=1"}, args...)...), make(chan struct{})}
+	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = m.dir, out, out, system.Child(true)
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // Linux kills a child when the thread that started it ends.
+		defer close(p.done)
+		started <- p.cmd.Start()
+		_ = p.cmd.Wait()
+	}()
+	must(m.t, <-started)
+	m.t.Cleanup(func() { _ = p.cmd.Process.Kill(); <-p.done })
+	return p
+}
+
+func (p *peerProcess) ended() bool {
+	select {
+	case <-p.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// output returns the lines of the files that match a pattern.
+func (m *move) output(pattern string) (lines []string) {
+	names, err := filepath.Glob(filepath.Join(m.dir, pattern))
+	must(m.t, err)
+	for _, name := range names {
+		text, _ := os.ReadFile(name) // a running peer may have moved it
+		lines = append(lines, strings.Fields(string(text))...)
+	}
+	return lines
+}
+
+// stopUnderLoad sends SIGTERM once the peer is at work. Records arrive until it has ended.
+func (m *move) stopUnderLoad(p *peerProcess, files string) {
+	before := len(m.sent)
+	await(m.t, "the peer to write", peerLimit, func() bool {
+		if p.ended() {
+			m.t.Fatalf("the peer has ended:\n%s", m.peerLog())
+		}
+		m.send(4)
+		return len(m.output(files)) > before
+	}, m.peerLog)
+	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
+	await(m.t, "the peer to end", peerLimit, func() bool { m.send(4); return p.ended() }, m.peerLog)
+	m.written = m.output(files)
+}
+
+// peer returns the arguments of a peer of the benchmarks, and the pattern of its files.
+func (m *move) peer(name string) (args []string, files string) {
+	cmd, files, err := whole.Peer(name, m.dir, m.b.cluster.Brokers()[0], m.topic, m.group)
+	must(m.t, err)
+	return cmd.Args[1:], files
+}
+
+func (m *move) runConnect() {
+	args, files := m.peer("connect")
+	m.stopUnderLoad(m.java(args...), files)
+}
+
+// runSparkReceiver pauses the producer, because a graceful stop may leave stored blocks unwritten.
+func (m *move) runSparkReceiver() {
+	args, files := m.peer("spark")
+	p := m.java(args...)
+	await(m.t, "no lag and no waiting batch", peerLimit, func() bool {
+		m.written = m.output(files)
+		return len(m.written) >= len(m.sent) && m.committed() == len(m.sent)
+	}, m.peerLog)
+	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
+	await(m.t, "the job to end", peerLimit, p.ended, m.peerLog)
+	m.written = m.output(files)
+}
+
+// committed counts the records below the group's offsets.
+func (m *move) committed() (records int) {
+	for _, next := range m.b.committed(m.group) {
+		records += int(next)
+	}
+	return records
+}
+
+func (m *move) runFlume() {
+	args, files := m.peer("flume")
+	m.stopUnderLoad(m.java(args...), files)
+	stopped := len(m.written)
+
+	agent, err := os.ReadFile(filepath.Join(m.dir, "agent.conf"))
+	must(m.t, err)
+	m.file("agent.conf", regexp.MustCompile(`(?m)^a\.sources +=.*$`).ReplaceAllString(string(agent), "a.sources ="))
+	p, committed := m.java(args...), m.committed()
+	// Count the output instead of reading the metric ChannelSize, because Flume would serve its
+	// metrics on all addresses.
+	await(m.t, "the channels to be empty", peerLimit, func() bool { return len(m.output(files)) >= committed }, m.peerLog)
+	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
+	await(m.t, "the agent to end", peerLimit, p.ended, m.peerLog)
+	m.written = m.output(files)
+	m.t.Logf("the channels held %d records", len(m.written)-stopped)
+}

@@ -1,0 +1,232 @@
+package node
+
+import (
+	"context"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"forebay/gateway/internal/backpressure"
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/config"
+	"forebay/internal/admin"
+	"forebay/internal/base/metrics"
+	"forebay/internal/base/retry"
+)
+
+// decideRate runs on the leader of lane 0, which decides for all lanes.
+var decideRate = forward.New("decideRate", func(local *localLane, _ context.Context, r backpressure.Report) (backpressure.Decision, error) {
+	return local.pressure.decide(local.pressureSettings(local.current()), r), nil
+})
+
+// decideAloneAfter is how long a lane keeps its rate without an answer from the leader of lane 0.
+// Then it follows its own sinks.
+const decideAloneAfter = 5 * time.Second
+
+// lanePressure is a lane's part in back-pressure. gateway/internal/backpressure/DESIGN.md describes it.
+type lanePressure struct {
+	shown atomic.Pointer[admin.Backpressure] // nil while there is no limit
+
+	mu       sync.Mutex
+	governor *backpressure.Governor
+}
+
+func (p *lanePressure) decide(s backpressure.Settings, r backpressure.Report) backpressure.Decision {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.governor == nil {
+		p.governor = &backpressure.Governor{}
+	}
+	return p.governor.Decide(s, time.Now(), r)
+}
+
+// forget drops what was measured.
+func (p *lanePressure) forget() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.governor = nil
+}
+
+func (local *localLane) pressureSettings(c *config.File) backpressure.Settings {
+	b := &c.Receiver.Backpressure
+	return backpressure.Settings{
+		InitialRate: float64(b.InitialRate), MinRate: float64(b.MinRate), MaxRate: gatewayMaxRate(c),
+		Proportional: b.Proportional, Integral: b.Integral, Derived: b.Derived,
+		Interval: time.Duration(c.Batch.Interval), Lanes: int(local.bootstrap.Lanes),
+	}
+}
+
+// admitPost books the records of a POST with the throttle, or returns how long its client waits.
+// That is at most an interval, because the rate may have risen by then.
+func (local *localLane) admitPost(records int) (retryAfter time.Duration) {
+	if wait := local.throttle.Admit(records); wait > 0 {
+		return min(wait, time.Duration(local.current().Batch.Interval))
+	}
+	return 0
+}
+
+// gatewayMaxRate is the sum of the receivers' caps, or 0 if one has none.
+func gatewayMaxRate(c *config.File) (sum float64) {
+	for _, from := range c.Sources() {
+		if from.MaxRate == 0 {
+			return 0
+		}
+		sum += float64(from.MaxRate)
+	}
+	return sum
+}
+
+// laneMaxRate is the lane's part of gatewayMaxRate, as its receivers enforce it. lead may be nil.
+func (local *localLane) laneMaxRate(c *config.File, lead *lead) (sum float64) {
+	for _, from := range c.Sources() {
+		share := 1 / float64(local.bootstrap.Lanes)
+		if lead != nil {
+			if s := lead.receiver.named(from.Name); s != nil {
+				if own, all := s.CountPartitions(nil); all > 0 {
+					share = float64(own) / float64(all)
+				}
+			}
+		}
+		sum += float64(from.MaxRate) * share
+	}
+	return sum
+}
+
+// capRoom is how far above the receivers' caps the throttle stays while the sinks can take more.
+// At the same rate, the throttle would limit the intake, and the status would blame a sink.
+const capRoom = 2
+
+// follower sets a lane's throttle during one term.
+type follower struct {
+	local    *localLane
+	enabled  bool
+	decision backpressure.Decision
+	answered time.Time
+
+	limit, holds *prometheus.GaugeVec
+}
+
+// followSinks sets the lane's throttle until stop is called. The initial rate is in force when it
+// returns, so that the first batch is no flood.
+func (local *localLane) followSinks(term context.Context) (stop func()) {
+	shared := &metrics.Shared{Registerer: local.metrics}
+	f := &follower{
+		local: local,
+		limit: metrics.Share(shared, prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "forebay_backpressure_limit_records_per_second",
+			Help: "This lane's part of the rate that back-pressure allows, with the sink that sets it.",
+		}, []string{"lane", "sink"})),
+		holds: metrics.Share(shared, prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "forebay_backpressure_holding",
+			Help: "1 while records wait for the rate that back-pressure allows.",
+		}, []string{"lane"})),
+	}
+	ctx, cancel := context.WithCancel(term)
+	period := f.follow(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for retry.Sleep(ctx, period) == nil {
+			period = f.follow(ctx)
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+		f.turnOff()
+	}
+}
+
+// follow takes one step, and returns the time until the next.
+func (f *follower) follow(ctx context.Context) time.Duration {
+	c := f.local.current()
+	s := f.local.pressureSettings(c)
+	_, lead := f.local.view()
+	switch {
+	case !c.Receiver.Backpressure.Enabled:
+		if f.enabled {
+			f.turnOff()
+		}
+		return time.Second
+	case !f.enabled:
+		f.enabled, f.answered = true, time.Now()
+		f.apply(s.Initial())
+	case lead != nil:
+		f.apply(f.ask(ctx, s, f.report(c, lead)))
+	default:
+		f.apply(f.decision) // the caps may have changed
+	}
+	return s.Period()
+}
+
+func (f *follower) report(c *config.File, lead *lead) backpressure.Report {
+	r := backpressure.Report{Lane: f.local.number, Rate: f.decision.LaneRate, DebtSeconds: f.local.throttle.Debt().Seconds()}
+	for _, l := range lead.batcher.Loads() {
+		if c.Sinks[l.Sink].Backpressure {
+			r.Sinks = append(r.Sinks, backpressure.Load{
+				Sink: l.Sink, AtWork: l.AtWork, Speed: l.Speed, Delivered: l.Delivered,
+				DelaySeconds: l.Delay.Seconds(), Next: l.Next,
+			})
+		}
+	}
+	return r
+}
+
+// ask gets the decision of lane 0's leader.
+func (f *follower) ask(ctx context.Context, s backpressure.Settings, r backpressure.Report) backpressure.Decision {
+	if f.local.number == 0 {
+		return f.local.pressure.decide(s, r)
+	}
+	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	defer cancel()
+	d, err := decideRate.Call(ctx, ports{f.local.Node}, 0, r)
+	switch {
+	case err == nil:
+		f.answered = time.Now()
+		f.local.pressure.forget()
+		return d
+	case time.Since(f.answered) < decideAloneAfter:
+		return f.decision
+	}
+	d = f.local.pressure.decide(s, r)
+	d.Rate = 0 // the other lanes' rates are unknown
+	return d
+}
+
+func (f *follower) turnOff() {
+	f.enabled = false
+	f.apply(backpressure.Decision{})
+	f.local.pressure.forget()
+}
+
+// apply puts a decision in force, and shows it. What it shows is never above the caps.
+func (f *follower) apply(d backpressure.Decision) {
+	lane, before := strconv.FormatUint(uint64(f.local.number), 10), f.decision
+	f.decision = d
+	shown, throttle := admin.Backpressure{Rate: d.Rate, LaneRate: d.LaneRate, Sink: d.Sink, Measured: d.Measured}, d.LaneRate
+	if c := f.local.current(); d.LaneRate > 0 && gatewayMaxRate(c) > 0 {
+		_, lead := f.local.view()
+		shown.Rate = min(d.Rate, gatewayMaxRate(c))
+		if most := f.local.laneMaxRate(c, lead); d.LaneRate >= most {
+			shown.LaneRate, throttle = most, max(d.LaneRate, capRoom*most)
+		}
+	}
+	f.local.throttle.SetRate(throttle)
+	if d.Sink != before.Sink || d.LaneRate == 0 {
+		f.limit.DeleteLabelValues(lane, before.Sink)
+	}
+	if d.LaneRate == 0 {
+		f.local.pressure.shown.Store(nil)
+		f.holds.DeleteLabelValues(lane)
+		return
+	}
+	f.local.pressure.shown.Store(&shown)
+	f.limit.WithLabelValues(lane, d.Sink).Set(shown.LaneRate)
+	holds := 0.0
+	if f.local.throttle.Holds() {
+		holds = 1
+	}
+	f.holds.WithLabelValues(lane).Set(holds)
+}

@@ -1,0 +1,161 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"forebay/gateway/internal/config"
+	"forebay/internal/base/kafkaauth"
+	"forebay/replicate/peer"
+	"forebay/sinks"
+)
+
+// Load reads a configuration and checks it, without changing anything. Besides the rules of
+// package config, it finds:
+//   - certificates that cannot be read,
+//   - mappings that do not compile,
+//   - settings that a sink does not accept,
+//   - two sinks with one destination.
+//
+// The error is a config.Problems with every problem and its line. If the file cannot be read, the
+// error is that of the operating system.
+func Load(path string) (*config.File, error) { return check(config.Load(path)) }
+
+// check adds this package's findings to the known problems. f is nil if the file did not parse.
+func check(f *config.File, known error) (*config.File, error) {
+	if f == nil {
+		return nil, known
+	}
+	err := f.Check(known, func(report config.Report) {
+		checkCertificates(f, report)
+		destinations := map[string]string{}
+		for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
+			if f.CheckSinkFiles(name, report) {
+				checkSink(name, f.Sinks[name], destinations, report)
+			}
+			checkOutsideDataDir(name, f.Sinks[name], f.Node.DataDir, report)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// checkCertificates loads the certificates and keys of each table that names some.
+func checkCertificates(f *config.File, report config.Report) {
+	try := func(table string, load func() error) {
+		if err := f.CheckTLS(table, load); err != nil {
+			report(table, "%v", err)
+		}
+	}
+	try("node.tls", func() error { _, err := serverTLS(f.Node.TLS); return err })
+	for _, from := range f.KafkaSources() {
+		try(from.Key("kafka.tls"), func() error { _, err := from.Kafka.TLS.Load(); return err })
+		try(from.Key("kafka.sasl"), func() error { return kafkaauth.Check(from.Kafka.SASL) })
+	}
+	checkRegistries(f, try)
+	if k := f.Cluster; k != nil && k.TLS != nil {
+		files := peer.TLSFiles{Cert: k.TLS.Cert, Key: k.TLS.Key, CA: k.TLS.CA}
+		try("cluster.tls", func() error { return files.Check(f.Node.Gateway, f.Node.ID) })
+	}
+}
+
+// checkSink checks the mapping, then the settings, then that no other sink has the same
+// destination. destinations maps the destinations seen so far to their sinks.
+func checkSink(name string, c config.Sink, destinations map[string]string, report config.Report) {
+	mapper, err := newMapper(c.Mapping)
+	if err != nil {
+		sinks.EachSetting(err, report.Under("sinks."+name+".mapping").Failure)
+		if mapper = placeholderMapper(c); mapper == nil {
+			return
+		}
+	}
+	destination, err := checkSettings(c, mapper)
+	sinks.EachSetting(err, report.Under("sinks."+name+"."+c.Kind()).Failure)
+	if destination == "" {
+		return
+	}
+	if other, taken := destinations[destination]; taken {
+		report(destinationKey(name, c), "writes to the same place as sinks.%s (%s): give each sink a destination of its own", other, destination)
+	}
+	destinations[destination] = name
+}
+
+// destinationKey returns the key that names a sink's destination, or else the table of its kind.
+func destinationKey(name string, c config.Sink) string {
+	table := "sinks." + name + "." + c.Kind()
+	if key := c.Place().Key; key != "" {
+		return table + "." + key
+	}
+	return table
+}
+
+// checkOutsideDataDir refuses a destination inside the data directory. Its files would take the
+// log's space, and a consumer that removes them could remove the log's files too.
+func checkOutsideDataDir(name string, c config.Sink, dataDir string, report config.Report) {
+	path := c.Place().Path
+	if path == "" || dataDir == "" {
+		return
+	}
+	place, err1 := filepath.Abs(path)
+	data, err2 := filepath.Abs(dataDir)
+	within, err3 := filepath.Rel(data, place)
+	if errors.Join(err1, err2, err3) == nil && filepath.IsLocal(within) {
+		report(destinationKey(name, c), "lies in node.dataDir (%s), where nothing but the log may be: give it a place outside", data)
+	}
+}
+
+// checkSettings runs the check of the sink's kind. See sinks.Settings.
+func checkSettings(c config.Sink, mapper sinks.Mapper) (destination string, err error) {
+	settings := c.Settings()
+	if settings == nil {
+		return "", nil // package config has reported that
+	}
+	if takesSchema(c) {
+		mapper = standInMapper(c)
+	}
+	env := sinks.Env{Mapper: mapper, Logger: slog.New(slog.DiscardHandler), Stdout: io.Discard}
+	return settings.Check(context.Background(), env)
+}
+
+// maxPlaceholders bounds the columns that placeholderMapper takes from the mapping, and those
+// that it takes from the settings. Both together stay below mapping.MaxColumns.
+const maxPlaceholders = 2000
+
+// placeholderMapper replaces a mapping that does not compile, so that the settings can still be
+// checked. It has every column that the mapping or the settings name. It is nil if they name too
+// many.
+func placeholderMapper(c config.Sink) sinks.Mapper {
+	var named []string
+	if columns, ok := c.Settings().(sinks.ColumnSettings); ok {
+		named = columns.NamedColumns()
+	}
+	if len(c.Mapping.Columns) > maxPlaceholders || len(named) > maxPlaceholders {
+		return nil
+	}
+	m := sinks.Mapping{When: "true"}
+	add := func(name string) {
+		same := func(column sinks.Column) bool { return strings.EqualFold(column.Name, name) }
+		if name != "" && !slices.ContainsFunc(m.Columns, same) {
+			m.Columns = append(m.Columns, sinks.Column{Name: name, Value: "nil"})
+		}
+	}
+	for _, column := range c.Mapping.Columns {
+		add(column.Name)
+	}
+	for _, name := range named {
+		add(name)
+	}
+	mapper, err := newMapper(&m)
+	if err != nil { // cannot happen: each name occurs once, and each value is nil
+		panic("node: a mapping of names does not compile: " + err.Error())
+	}
+	return mapper
+}

@@ -1,0 +1,29 @@
+package node
+
+import (
+	"testing"
+
+	"forebay/gateway/internal/config"
+	"forebay/sinks/kafka"
+)
+
+func TestPostsLeaveTheSinksTheirConnections(t *testing.T) {
+	t.Parallel()
+	const files, lanes = 4096, 8
+	for name, c := range map[string]struct {
+		sink  config.Sink
+		conns int
+	}{
+		"concurrency": {config.Sink{Concurrency: 64}, 64},
+		"speculation": {config.Sink{Concurrency: 64, Speculation: config.Speculation{Enabled: true}}, 128},
+		"brokers":     {config.Sink{Tables: []config.Table{{Settings: &kafka.Settings{Brokers: make([]string, 50)}}}}, 100},
+	} {
+		needed := filesNeeded(&config.Config{
+			Sinks:   map[string]config.Sink{"a": c.sink},
+			Cluster: &config.Cluster{Lanes: lanes, Peers: map[string]string{"n1": ""}},
+		})
+		if left := files - postConns(files, needed, 1) - httpConns(files); left < lanes*c.conns+leastFiles {
+			t.Errorf("%s: clients leave %d files, and the sink opens %d", name, left, lanes*c.conns)
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"forebay/gateway/internal/cluster/membership"
+	"forebay/gateway/internal/config"
+	"forebay/internal/base/release"
+	"forebay/internal/storage/datadir"
+	"forebay/internal/storage/repair/mend"
+	"forebay/receiver/httpin"
+	"forebay/replicate/peer"
+)
+
+// join finds out how many lanes there are and how to create them. With [cluster] it asks the other
+// nodes. Call leave after the lanes have ended.
+func (n *Node) join(ctx context.Context, dir *datadir.Dir) (boot membership.Bootstrap, leave func(), err error) {
+	n.alone.Store(dir.Identity().Alone)
+	if n.config.Cluster == nil {
+		boot, err = membership.WithoutCluster(dir)
+		return boot, func() {}, err
+	}
+	n.setStage("the other nodes are being asked what there is")
+	if err := n.members.Inspect(dir); err != nil {
+		return boot, nil, err
+	}
+	hub, err := n.openHub(ctx, dir)
+	if err != nil {
+		return boot, nil, err
+	}
+	leave = func() { _ = hub.Close() }
+	if boot, err = n.members.Join(ctx, dir, func() { n.setFormationWait("") }); err != nil {
+		leave()
+		return boot, nil, err
+	}
+	return boot, leave, nil
+}
+
+// openHub listens for the other nodes.
+func (n *Node) openHub(ctx context.Context, dir *datadir.Dir) (*peer.Hub, error) {
+	c, self := n.config.Cluster, n.members.Describe()
+	listener, err := listen(ctx, "cluster.listen", c.Listen, n.machine.serveWait, func() {
+		n.logger.Warn("waiting: another process has the address of cluster.listen", "address", c.Listen, "at_most", n.machine.serveWait)
+	})
+	if err != nil {
+		return nil, err
+	}
+	hub, err := peer.Open(peer.Config{
+		ID: peer.Identity{Node: n.config.Node.ID, Incarnation: dir.Incarnation()}, Gateway: n.config.Node.Gateway, Lanes: self.Lanes,
+		Release: release.Version, Listener: listener, Address: n.peerAddress(), Peers: c.Peers, TLS: peerTLS(c.TLS), Describe: n.members.Describe, Gone: n.members.PeerGone,
+		Former: n.members.Former, Waits: n.setFormationWait,
+		MaxGreetings: handshakes(openFiles()), Logger: n.partLogger, Registerer: n.metrics,
+	})
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("cluster: %w", err), listener.Close())
+	}
+	n.peerHub.Store(hub)
+	n.connections.addHub(hub)
+	n.serveOperations(hub)
+	n.members.Serve()
+	hub.HandleTunnel(httpin.LinkKind, n.posts.router.Serve)
+	n.serveSupport(hub)
+	mend.Serve(hub, n.copies, mendRate)
+	n.logger.Info("listening for the other nodes", "address", listener.Addr().String(), "peers", self.Listed)
+	return hub, nil
+}
+
+// peerAddress returns where the other nodes reach this one. It is "" for a wildcard such as
+// 0.0.0.0, which does not say that.
+func (n *Node) peerAddress() string {
+	c, id := n.config.Cluster, n.config.Node.ID
+	if address := cmp.Or(c.Peers[id], c.Listen); config.CheckPeer(id, address) == nil {
+		return address
+	}
+	return ""
+}
+
+func peerTLS(c *config.ClusterTLS) *peer.TLSFiles {
+	if c == nil {
+		return nil
+	}
+	return &peer.TLSFiles{Cert: c.Cert, Key: c.Key, CA: c.CA}
+}
+
+// setFormationWait notes what the formation waits for. /-/ready shows it, and so do all commands
+// that need a lane.
+func (n *Node) setFormationWait(words string) {
+	words = n.completeCommands(words, 0)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.stage, n.formationWait = words, words
+}
+
+// connect makes the lane's Raft transport.
+func (local *localLane) connect(elects peer.Elects) (raft.Transport, error) {
+	t, err := local.hub().Transport(local.number, elects)
+	if err != nil {
+		return nil, err
+	}
+	local.transport.Store(t)
+	return t, nil
+}

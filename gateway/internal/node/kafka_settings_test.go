@@ -1,0 +1,28 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"forebay/gateway/internal/config"
+)
+
+func TestALoginUsesTheConfigurationInForce(t *testing.T) {
+	p := newPlace(t, nil, "in")
+	withPassword := func(password string) *config.File {
+		p.kafka = fmt.Sprintf(`sasl = { mechanism = "PLAIN", user = "u", password = %q }`, password)
+		return p.config()
+	}
+	first := withPassword("old")
+	local := &localLane{Node: newNode(Options{Config: first, Logger: discard()}, p.machine)}
+	local.bootstrap.Lanes = 1
+	settings, err := local.receiverConfig(first.Sources()[0], 0, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	local.reloaded.Store(withPassword("new"))
+	if _, sent, err := settings.Login.Authenticate(t.Context(), ""); err != nil || !strings.HasSuffix(string(sent), "new") {
+		t.Errorf("the login sends %q, %v; want the new password", sent, err)
+	}
+}

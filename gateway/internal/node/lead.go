@@ -1,0 +1,279 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"forebay/batcher"
+	"forebay/gateway/internal/cluster/membership"
+	"forebay/gateway/internal/destinations"
+	"forebay/internal/base/retry"
+	"forebay/internal/record"
+	"forebay/replicate"
+)
+
+// lead holds the parts that receive, cut and deliver during one term. A reload that replaces the
+// receivers makes a copy: see with.
+type lead struct {
+	term     *replicate.Term
+	receiver *intake
+	batcher  *batcher.Batcher
+	changes  *leadChanges
+	// joined is true once the receiver has been seen in its group.
+	joined atomic.Bool
+}
+
+// leadUntil runs the lane's terms until lifetime ends. When stop ends, it returns after the
+// present term has ended gracefully.
+func (local *localLane) leadUntil(stop, lifetime context.Context, l *replicate.Lane) error {
+	terms, end := context.WithCancel(lifetime)
+	defer end()
+	// A stop ends a term at once if its work has not begun. runTerm does the same for a later
+	// term.
+	defer context.AfterFunc(stop, func() {
+		if _, lead := local.view(); lead == nil {
+			local.members.StayForLeader(terms, local.number, l)
+			end()
+		}
+	})()
+	led := make(chan error, 1)
+	go func() {
+		led <- l.Lead(terms, func(term context.Context, t *replicate.Term) {
+			if err := local.runTerm(stop, term, l, t); err != nil && term.Err() == nil {
+				local.fail(err)
+			}
+			if stop.Err() != nil {
+				end()
+			}
+		})
+	}()
+	select {
+	case err := <-led:
+		if terms.Err() != nil {
+			return nil
+		}
+		return err
+	case err := <-local.damaged:
+		end()
+		_ = <-led
+		return err
+	}
+}
+
+// waitForStop waits until the node fails or is told to stop. It returns the failure, if any.
+func (n *Node) waitForStop(ctx context.Context, ended <-chan struct{}) error {
+	select {
+	case err := <-n.fatal:
+		return err
+	case <-ctx.Done():
+		return n.stopLeading(ended)
+	}
+}
+
+// stopLeading waits up to node.stopTimeout for the terms to end. It returns early if the node
+// fails.
+func (n *Node) stopLeading(ended <-chan struct{}) error {
+	limit := time.Duration(n.config.Node.StopTimeout)
+	n.logger.Info("stopping", "within", limit)
+	n.mu.Lock()
+	n.stopping = true
+	n.mu.Unlock()
+	patience := time.NewTimer(limit)
+	defer patience.Stop()
+	select {
+	case <-ended:
+		select { // a failure may have ended them
+		case err := <-n.fatal:
+			return err
+		default:
+		}
+	case err := <-n.fatal:
+		return err
+	case <-patience.C:
+	}
+	return nil
+}
+
+// whatHangs names the parts that have not ended.
+func (n *Node) whatHangs() string {
+	var busy []string
+	for _, local := range n.localLanes() {
+		if _, lead := local.view(); lead != nil {
+			busy = append(busy, lead.batcher.Busy()...)
+		}
+	}
+	if len(busy) == 0 {
+		return "the log or the receiver does not return"
+	}
+	slices.Sort(busy)
+	return "no answer from sink " + strings.Join(slices.Compact(busy), ", ")
+}
+
+// runTerm receives, cuts and delivers until the term or stop ends. After a failed hand-over it
+// starts the work again. If the work cannot start, a single node returns the reason, and a node of
+// a cluster declines the lane.
+func (local *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t *replicate.Term) error {
+	if local.hub() != nil {
+		reconciling, endReconciling := context.WithCancel(term)
+		var reconciler sync.WaitGroup
+		reconciler.Go(func() { local.members.Reconcile(reconciling, local.number, lanePorts{local}, l) })
+		defer reconciler.Wait()
+		defer endReconciling()
+		defer context.AfterFunc(stop, endReconciling)()
+	}
+	defer local.followSinks(term)()
+	lastResort := false
+	for stop.Err() == nil && term.Err() == nil {
+		current, err := local.newLead(term, l, t, lastResort)
+		var asked *membership.HandOver
+		switch {
+		case err == nil:
+			if asked, err = local.work(stop, term, current); err != nil {
+				return err
+			}
+		case termEnded(term, err):
+			return nil
+		case local.hub() == nil:
+			return err
+		default:
+			asked = local.decline(stop, term, l, err)
+			lastResort = true
+		}
+		if local.hub() != nil && asked != nil {
+			lastResort = local.members.Transfer(term, local.number, l, asked) != nil
+		}
+	}
+	return nil
+}
+
+// handOverDrain bounds a hand-over's wait for deliveries. The next leader finishes the rest.
+const handOverDrain = 5 * time.Second
+
+// work runs a term's receiver and batcher, and ends both. By then appended blocks are
+// acknowledged, and their offsets are committed. Deliveries are finished or stay in the log. It
+// returns the hand-over to make next, or nil.
+func (local *localLane) work(stop, term context.Context, current *lead) (*membership.HandOver, error) {
+	local.setLead(current)
+	defer local.setLead(nil)
+	receiving, endIntake := context.WithCancel(term)
+	defer local.takePosts(receiving, current.term)()
+	defer endIntake()
+	work, endWork := context.WithCancel(term)
+	defer endWork()
+	received, delivered := make(chan error, 1), make(chan error, 1)
+	go func() { received <- local.receive(receiving, current) }()
+	go func() { delivered <- current.batcher.Run(work) }()
+	defer local.followReloads(work, current)()
+
+	asked := &membership.HandOver{} // to any node
+	var failure error
+	select {
+	case <-stop.Done():
+		if local.hub() == nil {
+			// Intake and deliveries end together, because neither needs the other.
+			endIntake()
+		}
+		// In a cluster the intake goes on until the lead can be handed over.
+		local.drain(term, current.batcher, time.Duration(local.config.Node.StopTimeout)*2/3)
+	case asked = <-local.handOvers:
+		local.drain(term, current.batcher, handOverDrain)
+	case <-current.changes.leave:
+		local.drain(term, current.batcher, handOverDrain)
+		asked = nil // the next attempt to work declines the lane
+	case <-term.Done():
+	case err := <-received:
+		failure = unexpectedEnd(term, "receiving", err)
+		received <- err
+	case err := <-delivered:
+		failure = unexpectedEnd(term, "delivering", err)
+		delivered <- err
+	}
+	endIntake()
+	endWork()
+	_ = <-received
+	_ = <-delivered
+	return asked, failure
+}
+
+// drain waits for the running deliveries. A stop gives it two thirds of its time, and keeps the
+// rest for breaking deliveries off.
+func (local *localLane) drain(term context.Context, b *batcher.Batcher, most time.Duration) {
+	ctx, cancel := context.WithTimeout(term, most)
+	defer cancel()
+	if err := b.Drain(ctx); errors.Is(err, context.DeadlineExceeded) {
+		local.logger.Warn("stopped before all that was under way was delivered; it stays in the log", "error", err)
+	}
+}
+
+// leadLostGrace bounds the wait for a term's end after one of its parts has lost the lead.
+const leadLostGrace = 5 * time.Second
+
+// unexpectedEnd returns the failure of a part that ended by itself, or nil if the term is over. A
+// term must not go on without the part.
+func unexpectedEnd(term context.Context, doing string, err error) error {
+	switch {
+	case termEnded(term, err):
+		return nil
+	case err == nil:
+		return fmt.Errorf("%s ended although nobody told it to: please report this", doing)
+	}
+	return fmt.Errorf("%s: %w", doing, err)
+}
+
+// termEnded tells whether the term is over. If err says that the lead is lost, it first waits for
+// the term, which may hear of that a moment later.
+func termEnded(term context.Context, err error) bool {
+	if errors.Is(err, record.ErrLeadLost) {
+		_ = retry.Sleep(term, leadLostGrace)
+	}
+	return term.Err() != nil
+}
+
+// newLead builds a term's receiver and batcher, and gives new sinks their cursors.
+func (local *localLane) newLead(ctx context.Context, l *replicate.Lane, t *replicate.Term, lastResort bool) (*lead, error) {
+	for {
+		if why := local.reloads.Declines(); why != "" {
+			return nil, errors.New(why)
+		}
+		s := local.currentSetup()
+		built, err := local.buildLead(ctx, s, destinations.Lead{Lane: l, Term: t, State: &local.sinkState, LastResort: lastResort})
+		// Build again if a reload came meanwhile. Otherwise the receivers could read topics that
+		// are not yet routed to any sink.
+		if local.currentSetup() == s || ctx.Err() != nil {
+			return built, err
+		}
+	}
+}
+
+func (local *localLane) buildLead(ctx context.Context, s *setup, claim destinations.Lead) (*lead, error) {
+	identity, _ := claim.Lane.Identity()
+	t, changes := claim.Term, newLeadChanges(claim, s)
+	local.setStage("the destinations of the sinks are being looked at")
+	defer local.setStage("")
+	configured, err := s.destinations.Claim(ctx, claim)
+	if err != nil {
+		return nil, err
+	}
+	c := local.current()
+	b, err := batcher.New(batcher.Config{
+		Lane: identity.Lane, Gateway: identity.Gateway, LogID: identity.LogID.String(), Term: t.Number(),
+		Interval: time.Duration(c.Batch.Interval), MaxBytes: int64(c.Batch.MaxBytes), MaxRecords: c.Batch.MaxRecords,
+		Share: func(topics []string) float64 { return changes.intake.Load().ShareOf(topics) },
+		Sinks: configured, Logger: local.partLogger, Registerer: local.metrics,
+	}, t)
+	if err != nil {
+		return nil, fmt.Errorf("building the batcher: %w", err)
+	}
+	r, err := local.newIntake(identity, t)
+	if err != nil {
+		return nil, err
+	}
+	changes.intake.Store(r)
+	return &lead{term: t, receiver: r, batcher: b, changes: changes}, nil
+}

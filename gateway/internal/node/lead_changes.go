@@ -1,0 +1,335 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"forebay/batcher"
+	"forebay/gateway/internal/cluster/reload"
+	"forebay/gateway/internal/destinations"
+	"forebay/internal/base/retry"
+	"forebay/replicate"
+)
+
+// leadChanges applies reloads to the sinks and the receivers of a running term. New limits take
+// effect separately: see publish.
+type leadChanges struct {
+	claim destinations.Lead
+	// wake says that the setup may have changed. leave says that this node must stop leading.
+	wake, leave chan struct{}
+	// swap carries the next intake to receive. intake is the one that runs.
+	swap   chan *intake
+	intake atomic.Pointer[intake]
+	// receiving is what the intake was built from. Only the goroutine of followReloads uses it.
+	receiving *reload.Snapshot
+
+	mu       sync.Mutex
+	running  map[string]*sinkVersion // nil for a sink that is stopped, or could not be claimed
+	followed *setup                  // the last one that was worked through
+	failures []error                 // of that round
+}
+
+func newLeadChanges(claim destinations.Lead, s *setup) *leadChanges {
+	c := &leadChanges{
+		claim: claim, wake: make(chan struct{}, 1), leave: make(chan struct{}, 1), swap: make(chan *intake),
+		receiving: s.Snapshot, running: maps.Clone(s.versions), followed: s,
+	}
+	if len(s.destinations.Unclaimed(claim.Lane)) > 0 {
+		c.followed = nil // the term may begin without the unclaimed sinks
+	}
+	return c
+}
+
+// forgetUnclaimed drops the sinks that the term has begun without, so that they count as added.
+func (c *leadChanges) forgetUnclaimed(b *batcher.Batcher) {
+	begun := b.Status()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.running, func(name string, _ *sinkVersion) bool {
+		return !slices.ContainsFunc(begun, func(s batcher.SinkStatus) bool { return s.Name == name })
+	})
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// receive runs the term's intake, and then each replacement. It returns when ctx ends or an intake
+// ends by itself.
+func (local *localLane) receive(ctx context.Context, current *lead) error {
+	for {
+		running, end := context.WithCancel(ctx)
+		ended := make(chan error, 1)
+		go func() { ended <- current.receiver.Run(running) }()
+		select {
+		case err := <-ended:
+			end()
+			return err
+		case next := <-current.changes.swap:
+			end()
+			if err := <-ended; err != nil || ctx.Err() != nil {
+				return err
+			}
+			current = current.with(next)
+			local.setLead(current)
+			local.catchUp()
+			local.logger.Info("the receivers connect again, with their new settings", "lane", local.number)
+		}
+	}
+}
+
+// with returns a copy of the lead that has another intake.
+func (l *lead) with(in *intake) *lead {
+	next := &lead{term: l.term, receiver: in, batcher: l.batcher, changes: l.changes}
+	next.joined.Store(l.joined.Load())
+	l.changes.intake.Store(in)
+	return next
+}
+
+// followReloads applies each new setup to the term, until stop is called or ctx ends. What fails
+// is tried again, and never ends the term.
+func (local *localLane) followReloads(ctx context.Context, current *lead) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	c := current.changes
+	c.forgetUnclaimed(current.batcher)
+	var following sync.WaitGroup
+	following.Go(func() {
+		var again <-chan time.Time
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-c.wake:
+			case <-again:
+			}
+			s := local.currentSetup()
+			var errs []error
+			if err := local.narrowIntake(ctx, current, s); err != nil {
+				errs = append(errs, err)
+			}
+			c.showWait(s)
+			errs = append(errs, local.changeSinks(ctx, current, s)...)
+			errs = append(errs, local.changeIntake(ctx, current, s, len(errs) == 0))
+			err := errors.Join(errs...)
+			if ctx.Err() != nil || errors.Is(err, batcher.ErrStopped) {
+				return // the next term begins with the new setup
+			}
+			if c.noteRound(s, errs) {
+				local.logger.Error("a part of the reload is not in force, and is tried again", "lane", local.number, "error", err)
+			}
+			c.showWait(s)
+			if again = nil; err != nil {
+				again = time.After(local.machine.retryLead)
+			}
+		}
+	})
+	local.catchUp()
+	return func() {
+		cancel()
+		following.Wait()
+	}
+}
+
+// changeSinks stops the sinks that are taken out, starts the added ones, and replaces the changed
+// ones. An added sink may be a renamed one, so it waits for the first step. A changed sink may
+// send dead letters to an added one, so it waits for the second.
+func (local *localLane) changeSinks(ctx context.Context, current *lead, s *setup) (errs []error) {
+	c := current.changes
+	gone, added, changed := c.behind(s)
+	atOnce := func(names []string, change func(name string) error) {
+		var changing sync.WaitGroup
+		for _, name := range names {
+			changing.Go(func() {
+				err := change(name)
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				switch version, configured := s.versions[name]; {
+				case err != nil:
+					errs, c.running[name] = append(errs, err), nil
+				case configured:
+					c.running[name] = version
+				default:
+					delete(c.running, name)
+				}
+			})
+		}
+		changing.Wait()
+	}
+	replace := func(name string) error {
+		return current.batcher.Replace(ctx, name, func() (batcher.SinkConfig, error) { return s.destinations.ClaimSink(ctx, c.claim, name) })
+	}
+	atOnce(gone, func(name string) error { return current.batcher.Remove(ctx, name) })
+	atOnce(added, replace)
+	atOnce(changed, replace)
+	return errs
+}
+
+// behind lists the sinks in which the term differs from a setup.
+func (c *leadChanges) behind(s *setup) (gone, added, changed []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name := range c.running {
+		if s.versions[name] == nil {
+			gone = append(gone, name)
+		}
+	}
+	for name, version := range s.versions {
+		if running, known := c.running[name]; !known {
+			added = append(added, name)
+		} else if running != version {
+			changed = append(changed, name)
+		}
+	}
+	return gone, added, changed
+}
+
+// narrowIntake stops reading the topics that a reload drops, before a sink changes. A sink that
+// drops them too would pass over what is read meanwhile, and lack it if the topic comes back.
+func (local *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) error {
+	c := current.changes
+	if _, added, changed := c.behind(s); len(added)+len(changed) == 0 {
+		// Added sinks count too, because an added sink may be a renamed one.
+		return nil
+	}
+	var running []selection
+	for _, source := range c.intake.Load().sources {
+		running = append(running, source.selection)
+	}
+	kept, drops := commonTopics(running, selectionsOf(s.File), c.claim.Lane)
+	if !drops {
+		return nil
+	}
+	identity, _ := c.claim.Lane.Identity()
+	next, err := local.newIntakeOf(kept, identity, current.term)
+	if err != nil {
+		return err
+	}
+	next.narrowed = true
+	return c.swapIn(ctx, next)
+}
+
+// swapIn replaces the intake, and waits until the old one has ended. It fails only if ctx ends.
+func (c *leadChanges) swapIn(ctx context.Context, next *intake) error {
+	select {
+	case c.swap <- next:
+	case <-ctx.Done():
+	}
+	for c.intake.Load() != next {
+		if err := retry.Sleep(ctx, 5*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// topicsWait tells whether the intake reads other topics than those of a setup.
+func (c *leadChanges) topicsWait(s *setup) bool {
+	return c.intake.Load().narrowed || reload.Compare(c.receiving, s.Snapshot).Topics
+}
+
+// showWait keeps the intake's problem up to date. It names the failures of the last round, or
+// else the sinks that have yet to change.
+func (c *leadChanges) showWait(s *setup) {
+	reasons := c.waiting(s)
+	c.mu.Lock()
+	if c.followed == s && len(c.failures) > 0 {
+		reasons = sortedTexts(slices.DeleteFunc(slices.Clone(c.failures), func(err error) bool { return errors.Is(err, errTopicsWait) }))
+	}
+	c.mu.Unlock()
+	if in := c.intake.Load(); len(reasons) > 0 && c.topicsWait(s) {
+		in.showWait(reasons)
+	} else {
+		in.waits.Store(nil)
+	}
+}
+
+var errTopicsWait = errors.New("the receivers get their new topics once all sinks have changed")
+
+// changeIntake replaces the receivers if their keys have changed. Other topics wait until all
+// sinks have their new routes. Otherwise a sink could pass over a batch with records that it is to
+// get.
+func (local *localLane) changeIntake(ctx context.Context, current *lead, s *setup, sinksFollow bool) error {
+	c := current.changes
+	plan := reload.Compare(c.receiving, s.Snapshot)
+	switch {
+	case !plan.Reconnects && !c.topicsWait(s):
+		return nil
+	case c.topicsWait(s) && !sinksFollow:
+		return errTopicsWait
+	}
+	identity, _ := c.claim.Lane.Identity()
+	next, err := local.newIntakeOf(selectionsOf(local.current()), identity, current.term)
+	if err != nil || local.currentSetup() != s { // a later reload wakes the loop again
+		return err
+	}
+	c.receiving = s.Snapshot
+	return c.swapIn(ctx, next)
+}
+
+// noteRound records the outcome of applying a setup. It reports whether there are new failures.
+func (c *leadChanges) noteRound(s *setup, errs []error) (news bool) {
+	failures := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return err == nil })
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	news = len(failures) > 0 && !slices.Equal(sortedTexts(failures), sortedTexts(c.failures))
+	c.followed, c.failures = s, failures
+	return news
+}
+
+func sortedTexts(errs []error) (texts []string) {
+	for _, err := range errs {
+		texts = append(texts, err.Error())
+	}
+	slices.Sort(texts)
+	return texts
+}
+
+// unfollowed lists the parts of the current setup that the lane has not applied. final is false
+// while the term is still applying them.
+func (local *localLane) unfollowed() (open []string, final bool) {
+	l, lead := local.view()
+	if lead == nil {
+		return local.awaitsTerm(l)
+	}
+	s, c := local.currentSetup(), lead.changes
+	open = c.waiting(s)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.followed == s {
+		return sortedTexts(c.failures), true
+	}
+	return open, false
+}
+
+// awaitsTerm gives the result of unfollowed for a lane in which this node runs no term.
+func (local *localLane) awaitsTerm(l *replicate.Lane) (open []string, final bool) {
+	if l == nil || local.isStopping() {
+		return nil, true
+	}
+	leader := l.Status().Leader
+	if leader != "" && leader != local.config.Node.ID {
+		return nil, true // that node answers for the lane
+	}
+	if why := local.declines(); why != "" && leader != "" {
+		return []string{"this node cannot lead it: " + why}, true
+	}
+	return []string{"no leader is at work; the next one begins with the new configuration"}, false
+}
+
+// waiting has a sentence for each sink in which the term differs from a setup.
+func (c *leadChanges) waiting(s *setup) (open []string) {
+	gone, added, changed := c.behind(s)
+	for _, name := range slices.Sorted(slices.Values(slices.Concat(gone, added, changed))) {
+		open = append(open, fmt.Sprintf("sink %s changes once the attempts that are under way have ended", name))
+	}
+	return open
+}

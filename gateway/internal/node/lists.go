@@ -1,0 +1,229 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/internal/admin"
+	"forebay/internal/record"
+	"forebay/receiver"
+	"forebay/replicate"
+)
+
+var parkedList = longList[admin.Parked]{
+	led: forward.New("parkedPage", (*localLane).parkedPage),
+	own: (*localLane).parkedPage,
+	// A leader of 0.2 would build the whole list for each reader. This node's copy has the same
+	// records a moment later.
+	old: func(local *localLane, _ context.Context) (pager[admin.Parked], error) { return local.parkedPage, nil },
+}
+
+// ListParked lists the parked records.
+func (n *Node) ListParked(ctx context.Context, part admin.Part) (admin.List[admin.Parked], error) {
+	return parkedList.open(ctx, n, part)
+}
+
+// parkedPage is a pager over this node's copy of the lane.
+func (local *localLane) parkedPage(_ context.Context, after uint64) ([]admin.Placed[admin.Parked], error) {
+	l, _, err := local.opened()
+	if err != nil {
+		return nil, err
+	}
+	refs := l.ParkedAfter(after, pageItems)
+	page := make([]admin.Placed[admin.Parked], len(refs))
+	for i, p := range refs {
+		page[i] = admin.Placed[admin.Parked]{Place: admin.Place{Lane: local.number, At: p.ID}, Item: shownParked(p.Parked)}
+	}
+	return page, nil
+}
+
+// parked is the lane's whole list, for a node of 0.2. Quotes are redacted, because that node would
+// show them to everybody.
+func (local *localLane) parked() []admin.Parked {
+	l, _ := local.view()
+	if l == nil {
+		return nil
+	}
+	var list []admin.Parked
+	for _, p := range l.Parked() {
+		shown := shownParked(p.Parked)
+		shown.Reason = record.Redact(shown.Reason)
+		list = append(list, shown)
+	}
+	return list
+}
+
+func shownParked(p record.Parked) admin.Parked {
+	return admin.Parked{
+		ID: p.ID, Lane: p.Batch.Lane, Sink: p.Sink, Batch: p.Batch.String(), Topic: p.Record.Topic, Partition: p.Record.Partition,
+		Offset: p.Record.Offset, Reason: record.MarkedReason(p.Reason), Bytes: p.Bytes, At: millis(p.At),
+	}
+}
+
+// ParkedRecord reads one parked record. It asks the leader, which knows first of discards. If the
+// leader cannot answer, it reads this node's copy.
+func (n *Node) ParkedRecord(ctx context.Context, lane uint32, id uint64) (record.Record, error) {
+	local, err := n.laneAt(lane)
+	if err != nil {
+		return record.Record{}, err
+	}
+	asking, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	defer cancel()
+	if found, err := parkedRecord.Call(asking, ports{n}, lane, id); err == nil || errors.Is(err, admin.ErrNotFound) || errors.Is(err, record.ErrReleased) {
+		return found, err
+	}
+	return local.parkedRecord(ctx, id)
+}
+
+func (local *localLane) parkedRecord(ctx context.Context, id uint64) (record.Record, error) {
+	l, _, err := local.opened()
+	if err != nil {
+		return record.Record{}, err
+	}
+	if _, ok := l.ParkedRecord(id); !ok {
+		return record.Record{}, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s", local.parkedID(id))
+	}
+	_, found, err := l.ReadParked(ctx, id)
+	if err != nil {
+		return record.Record{}, local.completed(err)
+	}
+	return *found, nil
+}
+
+// parkedID formats a parked record's number as commands take it. It includes the lane if there are
+// several.
+func (local *localLane) parkedID(id uint64) string {
+	if len(local.localLanes()) == 1 {
+		return fmt.Sprint(id)
+	}
+	return fmt.Sprintf("%d-%d", local.number, id)
+}
+
+// reasonUnkeepable marks a partition that waits before a record that the log cannot keep. After
+// the skip, the gap's reason is "skipped".
+const reasonUnkeepable = "unkeepable"
+
+// reasonRewound marks a partition that went back, because Kafka lost records that had been read.
+const reasonRewound = "rewound"
+
+func rewindReason(l *replicate.Lane, r record.Rewound) string {
+	if receiver.WasSetBack(l.Value, r) {
+		return admin.ReasonSetBack
+	}
+	return reasonRewound
+}
+
+// A lane's list of gaps has three sections: recorded gaps, rewinds, and partitions that wait. The
+// place of an item is the start of its section plus its number in it, from 1.
+const (
+	rewindsAt = 1e15
+	waitingAt = 2e15
+)
+
+var gapList = longList[admin.Gap]{
+	led: forward.New("gapsPage", (*localLane).gapsPage),
+	own: func(local *localLane, _ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
+		l, _, err := local.opened()
+		if err != nil {
+			return nil, err
+		}
+		return local.gapsAfter(l, nil, after, pageItems), nil
+	},
+	old: (*localLane).oldLeadersGaps,
+}
+
+// ListGaps lists recorded gaps, records that Kafka lost after they were read, and partitions that
+// wait before a gap.
+func (n *Node) ListGaps(ctx context.Context, part admin.Part) (admin.List[admin.Gap], error) {
+	return gapList.open(ctx, n, part)
+}
+
+// gapsPage is the leader's pager: only the leader knows which partitions wait.
+func (local *localLane) gapsPage(_ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
+	l, lead, err := local.leading()
+	if err != nil {
+		return nil, err
+	}
+	return local.gapsAfter(l, local.waitingGaps(lead), after, pageItems), nil
+}
+
+// allGaps is the lane's whole list, for a node of 0.2.
+func (local *localLane) allGaps(context.Context, struct{}) ([]admin.Gap, error) {
+	l, lead, err := local.leading()
+	if err != nil {
+		return nil, err
+	}
+	var all []admin.Gap
+	for _, g := range local.gapsAfter(l, local.waitingGaps(lead), 0, math.MaxInt) {
+		all = append(all, g.Item)
+	}
+	return all, nil
+}
+
+// oldLeadersGaps asks a leader of 0.2 which partitions wait, and reads the rest from this node's
+// copy.
+func (local *localLane) oldLeadersGaps(ctx context.Context) (pager[admin.Gap], error) {
+	told, err := laneGaps.Call(ctx, ports{local.Node}, local.number, struct{}{})
+	if err != nil {
+		return nil, err
+	}
+	waiting := slices.Clone(slices.DeleteFunc(told, func(g admin.Gap) bool { return !g.Pending }))
+	return func(_ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
+		l, _, err := local.opened()
+		if err != nil {
+			return nil, err
+		}
+		return local.gapsAfter(l, waiting, after, pageItems), nil
+	}, nil
+}
+
+// gapsAfter lists up to limit items that follow a place.
+func (local *localLane) gapsAfter(l *replicate.Lane, waiting []admin.Gap, after uint64, limit int) []admin.Placed[admin.Gap] {
+	var page []admin.Placed[admin.Gap]
+	add := func(at uint64, g admin.Gap) {
+		if at > after && len(page) < limit {
+			page = append(page, admin.Placed[admin.Gap]{Place: admin.Place{Lane: local.number, At: at}, Item: g})
+		}
+	}
+	gaps, before := l.GapsAfter(after, limit)
+	for i, g := range gaps {
+		add(before+uint64(i)+1, admin.Gap{
+			Lane: local.number, Topic: g.Topic, Partition: g.Partition, First: g.First, Last: g.Last, Reason: g.Reason.String(), At: new(millis(g.At)),
+		})
+	}
+	before = max(after, rewindsAt)
+	for i, r := range l.RewoundAfter(before-rewindsAt, limit-len(page)) {
+		add(before+uint64(i)+1, admin.Gap{
+			Lane: local.number, Topic: r.Topic, Partition: r.Partition, First: r.First, Last: r.Last, Reason: rewindReason(l, r), At: new(millis(r.At)), Rewound: true,
+		})
+	}
+	for i, g := range waiting {
+		add(waitingAt+uint64(i)+1, g)
+	}
+	return page
+}
+
+// waitingGaps lists the partitions that wait for an operator.
+func (local *localLane) waitingGaps(lead *lead) []admin.Gap {
+	var list []admin.Gap
+	for _, p := range lead.receiver.Status().Partitions {
+		switch p.State {
+		case receiver.StateBlocked:
+			list = append(list, admin.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Blocking, Last: p.BlockingLast, Reason: reasonUnkeepable, Pending: true})
+		case receiver.StateOutOfRange:
+			gap := admin.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Next, Last: p.Oldest - 1, Reason: record.AdvanceExpired.String(), Pending: true}
+			if p.Next > p.End {
+				gap.First, gap.Last, gap.Reason = p.End, p.Next-1, record.AdvanceTruncated.String()
+			}
+			// A partition that was just skipped may still be listed as out of range.
+			if gap.First <= gap.Last {
+				list = append(list, gap)
+			}
+		}
+	}
+	return list
+}

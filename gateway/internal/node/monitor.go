@@ -1,0 +1,85 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"forebay/gateway/internal/cluster/membership"
+	"forebay/replicate/state"
+)
+
+// monitor keeps this node's picture of the cluster up to date, until lifetime ends.
+func (n *Node) monitor(lifetime context.Context, running *sync.WaitGroup) {
+	// Locate has its own goroutine, because it may have to wait for a file system.
+	running.Go(func() {
+		every(lifetime, membership.Interval, func() { n.currentSetup().destinations.Locate(lifetime) })
+	})
+	running.Go(func() {
+		before := map[uint32]membership.LaneReport{}
+		every(lifetime, membership.Interval, func() {
+			n.noteCaughtUp(n.members.Refresh(lifetime), before)
+			n.readCertificates()
+		})
+	})
+}
+
+// every calls do at once and then at each interval, until ctx ends.
+func every(ctx context.Context, interval time.Duration, do func()) {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		do()
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// noteCaughtUp marks the lanes that have stored and applied all that their leaders had at the
+// previous call. before keeps the leaders' reports between calls.
+func (n *Node) noteCaughtUp(all membership.Reports, before map[uint32]membership.LaneReport) {
+	for _, local := range n.localLanes() {
+		l, _ := local.view()
+		if l == nil || local.caughtUp.Load() {
+			continue
+		}
+		at := l.Status()
+		leader, there := all[at.Leader]
+		if !there || int(local.number) >= len(leader.Lanes) {
+			continue
+		}
+		if end := before[local.number]; end.Last > 0 && at.Last >= end.Last && at.Applied >= end.Applied {
+			local.caughtUp.Store(true)
+		}
+		before[local.number] = leader.Lanes[local.number]
+	}
+}
+
+// readable refuses an entry that some node of the cluster cannot read yet.
+func (local *localLane) readable(entry []byte) error {
+	l, _ := local.localLanes()[0].view()
+	if l == nil {
+		return state.First.Allows(entry)
+	}
+	return l.ClusterVersion().Allows(entry)
+}
+
+// maxClockSkew is how far a clock may differ from the median of all. Beyond that, the node
+// releases nothing by age (HARD-CASES 8).
+const maxClockSkew = 5 * time.Second
+
+// clockSkewed tells whether this node's clock is too far off to judge ages. It logs each change.
+func (n *Node) clockSkewed() bool {
+	ahead, clocks := n.hub().ClockOffset()
+	is := clocks > 2 && ahead.Abs() > maxClockSkew
+	if n.skewed.Swap(is) != is {
+		if is {
+			n.logger.Warn("this node's clock is off those of the others: it releases no batches by time until that is fixed", "ahead", ahead.Round(time.Millisecond))
+		} else {
+			n.logger.Info("this node's clock agrees with the others again")
+		}
+	}
+	return is
+}

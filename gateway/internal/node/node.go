@@ -1,0 +1,369 @@
+// Package node builds a node from its configuration, runs it, and takes it down in reverse order.
+// The order is: HTTP, data directory, the other nodes, each lane's log and Raft group, and a
+// receiver and a batcher for each term that the node leads.
+//
+// [Run] promises:
+//
+//   - Nothing is written before the data directory is locked and known to be this node's. An
+//     incomplete directory or log does not start.
+//   - A stop ends the intake and the deliveries. Appended blocks are acknowledged, and their
+//     offsets are committed. Running deliveries are finished, and the rest stays in the log. That
+//     takes at most node.stopTimeout and some seconds to close, even if a sink or the disk hangs.
+//   - A failed log, an untrustworthy state or a foreign destination ends the node, and it says
+//     why. A destination that is merely dead does not.
+//
+// Package membership decides who belongs to the cluster. Package destinations ties sinks to their
+// destinations. Package datadir owns the data directory, and argues its crash points.
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"forebay/gateway/internal/cluster/membership"
+	"forebay/gateway/internal/cluster/reload"
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/support"
+	"forebay/internal/base/release"
+	"forebay/internal/base/system"
+	"forebay/internal/base/systemd"
+	"forebay/internal/page"
+	"forebay/internal/record"
+	"forebay/internal/storage/datadir"
+	"forebay/internal/storage/repair/mend"
+	"forebay/receiver"
+	"forebay/replicate/peer"
+	"forebay/sinks"
+	"forebay/wal"
+)
+
+// Options configures a node. All fields but LogLevel and Collectors are required.
+type Options struct {
+	Config *config.File
+	// Logger gets all lines of the node. It must not wait for the log's reader, because rooms log
+	// while they hold locks.
+	Logger *slog.Logger
+	// LogLevel is the level of Logger. A reload sets it.
+	LogLevel *slog.LevelVar
+	// Stdout is where stdout sinks write.
+	Stdout io.Writer
+	// Collectors are exported beside the node's own metrics.
+	Collectors []prometheus.Collector
+	// OwnsProcess lets the node limit the heap of the whole process. It is false where several
+	// nodes share a process, because they would not fit under the limit of one.
+	OwnsProcess bool
+}
+
+// Node is a running node, as the HTTP API sees it. Its methods are safe for concurrent use.
+type Node struct {
+	// config is the file that the node started with. reloaded is the last one taken since, with
+	// the limits that override it.
+	config   *config.File
+	reloaded atomic.Pointer[config.File]
+	logger   *slog.Logger
+	// partLogger is the logger of the other rooms. It drops their errors once the node has failed,
+	// because those are only consequences. The cause is logged once, at the end.
+	partLogger *slog.Logger
+	failed     atomic.Bool
+	stdout     io.Writer
+	metrics    *prometheus.Registry
+	machine    machine
+	// fatal receives the first reason to end the process; see fail. hung receives a reason that
+	// leaves no time to close anything; see stalled.
+	fatal, hung  chan error
+	connections  connections
+	webPage      *page.Page
+	namedMetrics namedMetrics
+	posts        posts
+	members      *membership.Manager
+	unpacking    *receiver.Unpacking // shared by all lanes
+	peerHub      atomic.Pointer[peer.Hub]
+	skewed       atomic.Bool  // the last answer of clockSkewed
+	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
+	reloads      *reload.Manager
+	setups       setups
+	fileToken    fileToken
+	damagedAt    atomic.Int64 // Unix time of the last damage that closed a lane, or 0
+	// alone mirrors datadir.Identity.Alone.
+	alone atomic.Bool
+	// recent keeps the newest lines of the logger, for a support bundle.
+	recent support.Recent
+
+	mu            sync.Mutex
+	address       string       // of HTTP, once it listens
+	stage         string       // the present step of the start; "" afterwards
+	formationWait string       // what the formation waits for, or ""
+	stopping      bool         // the node was told to stop
+	lanes         []*localLane // by number, once their count is known
+}
+
+// machine holds the timeouts and system calls that tests replace.
+type machine struct {
+	// lockWait and serveWait bound the wait for a predecessor that still holds the directory or
+	// the port. A killed process keeps both while the kernel waits for its disk.
+	lockWait, serveWait time.Duration
+	// endGrace is how long the parts may take to end after a failure, or after a graceful stop has
+	// timed out.
+	endGrace time.Duration
+	// retryLead is how long a leader that cannot work waits before it tries again.
+	retryLead time.Duration
+	// quickOpen is destinations.Config.QuickOpenTimeout.
+	quickOpen time.Duration
+	// free gives the disk space that may still be written at a path, in bytes.
+	free func(path string) (int64, error)
+	// allocate extends an empty file to a size, and takes the disk space for it.
+	allocate func(f *os.File, size int64) error
+	// files is the log's file layer, nil for the operating system.
+	files wal.Files
+	// sink makes a sink from its configuration.
+	sink func(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.Sink, error)
+	// manager is the service manager that started the process, if one did.
+	manager systemd.Manager
+}
+
+func thisMachine() machine {
+	return machine{
+		lockWait: 5 * time.Second, serveWait: 5 * time.Second, endGrace: 3 * time.Second,
+		retryLead: 10 * time.Second, quickOpen: time.Second, free: freeBytes, sink: newSink,
+		allocate: system.Allocate, manager: systemd.FromEnvironment(),
+	}
+}
+
+const (
+	// closeTimeout bounds closing the lane once nothing uses it any more.
+	closeTimeout = 10 * time.Second
+	// shutdownTimeout bounds the wait for running requests when HTTP goes down.
+	shutdownTimeout = 2 * time.Second
+)
+
+// Run runs a node. When ctx ends, it stops gracefully and returns nil. If the node fails, Run logs
+// and returns the reason. The caller must then end the process, because hung parts may remain.
+func Run(ctx context.Context, o Options) error {
+	if o.OwnsProcess && os.Getenv("GOMEMLIMIT") == "" {
+		// The last sixth is for the program's machine code, which Go does not count.
+		debug.SetMemoryLimit(int64(o.Config.Node.Memory) * 5 / 6)
+	}
+	return newNode(o, thisMachine()).run(ctx)
+}
+
+func newNode(o Options, m machine) *Node {
+	n := &Node{
+		config: o.Config, stdout: o.Stdout, machine: m,
+		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1),
+		unpacking: receiver.NewUnpacking(min(record.MaxBody, availableMemory()/unpackShare)),
+	}
+	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})
+	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
+	n.webPage = page.New(pagePorts{n})
+	n.prepareReloads(o)
+	n.members = membership.New(membership.Config{
+		File: &o.Config.Config, Sinks: n.sinksInForce, Missed: n.reloads.Declines, Release: release.Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
+	})
+	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
+	n.metrics.MustRegister(o.Collectors...)
+	n.preparePosts()
+	return n
+}
+
+// current returns the configuration in force. Keys that a reload can change are read from it.
+func (n *Node) current() *config.File { return cmp.Or(n.reloaded.Load(), n.config) }
+
+// run logs the node's start and its end, with the reason.
+func (n *Node) run(ctx context.Context) error {
+	began := time.Now()
+	c := &n.config.Node
+	n.logger.Info("forebay starts", "version", release.Version, "gateway", c.Gateway, "node", c.ID,
+		"data_dir", c.DataDir, "config", n.config.Path(), "sinks", n.sinkList())
+	n.warnUnreadTopics()
+	n.warnFewFiles()
+	err := n.unlessHung(ctx, n.build)
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		err = diskFull(err, c.DataDir, spaceAt)
+	}
+	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		err = fmt.Errorf("%w: %s", err, moreFiles)
+	}
+	ran := time.Since(began).Round(time.Millisecond)
+	if err != nil {
+		n.logger.Error("forebay ends", "error", err, "ran", ran)
+		return err
+	}
+	n.logger.Info("forebay ends", "reason", "told to stop", "cause", context.Cause(ctx), "ran", ran)
+	return nil
+}
+
+// warnUnreadTopics warns of topics that are routed to a sink but not read. That is no error,
+// because the log may still hold records of such a topic.
+func (n *Node) warnUnreadTopics() {
+	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
+		for _, topic := range n.config.UnreadTopics(name) {
+			n.logger.Warn("a sink is routed a topic that no receiver reads; it gets what the log still holds of it, and nothing else",
+				"sink", name, "topic", topic, "see", n.config.TopicsKey())
+		}
+	}
+}
+
+// sinkList names the configured sinks with their kinds.
+func (n *Node) sinkList() string {
+	var list []string
+	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
+		c := n.config.Sinks[name]
+		list = append(list, fmt.Sprintf("%s (%s)", name, c.Kind()))
+	}
+	return strings.Join(list, ", ")
+}
+
+// build sets up what the lanes need, runs them, and takes everything down.
+func (n *Node) build(ctx context.Context) error {
+	if err := n.currentSetup().destinations.Prepare(); err != nil {
+		return err
+	}
+	n.currentSetup().destinations.Locate(ctx)
+	n.setStage("waiting for the address of node.http and the data directory")
+	// HTTP starts first and stops last, so that it can always tell what the node is doing.
+	stopServing, err := n.serve(ctx)
+	if err != nil {
+		return unlessStopped(ctx, err)
+	}
+	defer stopServing()
+	taken := n.watchDisk("taking the data directory")
+	defer taken()
+	dir, err := datadir.Open(ctx, n.config.Node.DataDir, n.config.Node.ID, n.config.Node.Gateway, datadir.Wait{Limit: n.machine.lockWait, Notify: func(holder string) {
+		n.logger.Warn("waiting: another process has the data directory", "data_dir", n.config.Node.DataDir, "holder", holder, "at_most", n.machine.lockWait)
+	}})
+	if err != nil {
+		return unlessStopped(ctx, datadir.WithRepair(err, n.config.Flag()))
+	}
+	if dir.Identity().Recovering {
+		dir.Close()
+		return fmt.Errorf("starting on %s: %w; "+
+			"or, if the other nodes are back and go on without this one, start it with an empty data directory", dir.Path(), datadir.ErrRecoverAgain)
+	}
+	n.logger.Info("serving HTTP", "address", n.address)
+	n.keepReserve(dir.Path())
+	taken()
+	stopPosts, err := n.servePosts(ctx)
+	if err != nil {
+		dir.Close()
+		return unlessStopped(ctx, err)
+	}
+	defer stopPosts()
+	defer n.supervised(ctx)()
+	for {
+		n.warnQuarantine(dir.Path())
+		err = n.runLanes(ctx, dir)
+		var lost *mend.RebuildError
+		if isAbandoned(err) || !errors.As(err, &lost) || ctx.Err() != nil {
+			break
+		}
+		if err = n.quarantineLanes(dir, lost); err != nil {
+			break
+		}
+		n.failed.Store(false)
+		n.members.Rejoin()
+	}
+	if !isAbandoned(err) {
+		dir.Close()
+	}
+	return err
+}
+
+// unlessStopped drops an error that only says that a waiting start was told to stop.
+func unlessStopped(ctx context.Context, err error) error {
+	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
+		return nil
+	}
+	return err
+}
+
+// abandoned is the error of a node whose parts did not stop in time. Nothing more is closed after
+// it, because those parts may still use it.
+type abandoned struct{ error }
+
+func (a abandoned) Unwrap() error { return a.error }
+
+func isAbandoned(err error) bool {
+	var a abandoned
+	return errors.As(err, &a)
+}
+
+// fail ends the node. The first reason counts. It never blocks.
+func (n *Node) fail(err error) {
+	n.failed.Store(true)
+	select {
+	case n.fatal <- err:
+	default:
+	}
+}
+
+// afterFailure keeps errors out of the log once the node has failed.
+type afterFailure struct {
+	slog.Handler
+	failed *atomic.Bool
+}
+
+func (h afterFailure) Enabled(ctx context.Context, level slog.Level) bool {
+	return h.Handler.Enabled(ctx, level) && (level < slog.LevelError || !h.failed.Load())
+}
+
+func (h afterFailure) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return afterFailure{h.Handler.WithAttrs(attrs), h.failed}
+}
+
+func (h afterFailure) WithGroup(name string) slog.Handler {
+	return afterFailure{h.Handler.WithGroup(name), h.failed}
+}
+
+// logFailed ends the node because its log failed.
+func (n *Node) logFailed(err error) {
+	var write *wal.FailedError
+	switch {
+	case errors.Is(err, wal.ErrStalled):
+		n.stalled(err)
+		return
+	case errors.As(err, &write):
+		err = fmt.Errorf("%w; what was acknowledged is on disk: see to the disk and start the node again, which repairs what was being written", err)
+	}
+	n.fail(err)
+}
+
+// hub connects to the other nodes. It is nil without [cluster].
+func (n *Node) hub() *peer.Hub { return n.peerHub.Load() }
+
+// setStage notes the present step of the start, for /-/ready.
+func (n *Node) setStage(stage string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.stage = stage
+}
+
+func (n *Node) isStopping() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.stopping
+}
+
+func buildInfo() prometheus.Collector {
+	info := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "forebay_build_info", Help: "Always 1; the version is in the label.",
+		ConstLabels: prometheus.Labels{"version": release.Version},
+	})
+	info.Set(1)
+	return info
+}

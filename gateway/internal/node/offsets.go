@@ -1,0 +1,205 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/internal/admin"
+	"forebay/internal/record"
+	"forebay/receiver"
+)
+
+var (
+	laneLag     = forward.New("lag", (*localLane).lag)
+	planOffsets = forward.New("planOffsets", (*localLane).planOffsets)
+	setOffsets  = forward.New("setOffsets", (*localLane).setOffsets)
+)
+
+const (
+	// lagTimeout bounds a receiver's questions to Kafka. Even after a wait for an election, the
+	// answer then arrives before the command times out.
+	lagTimeout = 5 * time.Second
+	// moveTimeout bounds the wait for a receiver to stop reading.
+	moveTimeout = 15 * time.Second
+)
+
+// Lag asks the leaders of all lanes at once.
+func (n *Node) Lag(ctx context.Context) (admin.Lag, error) {
+	if _, err := n.laneAt(0); err != nil {
+		return admin.Lag{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, lagTimeout+forward.ElectionWait+time.Second)
+	defer cancel()
+	parts := make([]admin.Lag, len(n.localLanes()))
+	var asking sync.WaitGroup
+	for k := range parts {
+		asking.Go(func() {
+			var err error
+			if parts[k], err = laneLag.Retry(ctx, ports{n}, uint32(k), struct{}{}); err != nil {
+				parts[k].Problems = []string{fmt.Sprintf("the partitions of lane %d are missing: %v", k, err)}
+			}
+		})
+	}
+	asking.Wait()
+	return joinLags(parts), nil
+}
+
+func joinLags(parts []admin.Lag) admin.Lag {
+	all := admin.Lag{Partitions: []admin.PartitionLag{}, Problems: []string{}}
+	for _, part := range parts {
+		all.Partitions, all.Problems = append(all.Partitions, part.Partitions...), append(all.Problems, part.Problems...)
+	}
+	slices.SortFunc(all.Partitions, func(a, b admin.PartitionLag) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	slices.Sort(all.Problems)
+	all.Problems = slices.Compact(all.Problems)
+	return all
+}
+
+func (local *localLane) lag(ctx context.Context, _ struct{}) (admin.Lag, error) {
+	_, lead, err := local.leading()
+	if err != nil {
+		return admin.Lag{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
+	defer cancel()
+	sources := lead.receiver.sources
+	parts := make([]admin.Lag, len(sources))
+	var asking sync.WaitGroup
+	for i, s := range sources {
+		asking.Go(func() { parts[i] = s.lag(ctx, local.number) })
+	}
+	asking.Wait()
+	return joinLags(parts), nil
+}
+
+func (s *source) lag(ctx context.Context, lane uint32) (part admin.Lag) {
+	list, err := s.Lag(ctx)
+	if err != nil {
+		part.Problems = []string{fmt.Sprintf("the lag of receiver %s is not known: %v", s.Name, err)}
+	}
+	for _, l := range list {
+		p := admin.PartitionLag{
+			Receiver: s.Name, Topic: record.LogTopic(s.Prefix(), l.Topic), Partition: l.Partition, Lane: lane,
+			Next: l.Next, End: l.End, Lag: -1, State: l.State, Oldest: instant(l.Waiting),
+		}
+		switch {
+		case l.Next >= 0 && l.End >= 0:
+			p.Lag = max(l.End-l.Next, 0)
+		case err == nil:
+			part.Problems = append(part.Problems, fmt.Sprintf("the lag of some partitions of %s is not known: `forebay status` tells why", p.Topic))
+		}
+		if p.Oldest != nil {
+			p.AgeSeconds = max(time.Since(l.Waiting).Round(time.Millisecond).Seconds(), 0)
+		}
+		part.Partitions = append(part.Partitions, p)
+	}
+	return part
+}
+
+// SetOffsets first has every lane check the order, so that a mistake changes nothing. Then each
+// lane that has one of the partitions carries it out.
+func (n *Node) SetOffsets(ctx context.Context, order admin.OffsetsOrder) (admin.OffsetsSet, error) {
+	done := admin.OffsetsSet{DryRun: order.DryRun, Moves: []admin.OffsetMove{}}
+	if _, err := receiver.ParseTarget(order.To); err != nil {
+		return done, forward.Refuse(admin.ErrInvalid, "%w", err)
+	}
+	plans, err := onAllLanes(ctx, n, planOffsets, order)
+	if err != nil {
+		return done, err
+	}
+	for k, moves := range plans {
+		if !order.DryRun && len(moves) > 0 {
+			// No retry after an election: a second move back would repeat records again.
+			moved, err := setOffsets.Call(ctx, ports{n}, uint32(k), order)
+			if err == nil && moved.Error != "" {
+				err = forward.Refuse(admin.ErrConflict, "%s", moved.Error)
+			}
+			if moves = moved.Moves; err != nil {
+				return done, partlySet(append(done.Moves, moves...), err)
+			}
+		}
+		done.Moves = append(done.Moves, moves...)
+	}
+	slices.SortFunc(done.Moves, func(a, b admin.OffsetMove) int { return cmp.Compare(a.Partition, b.Partition) })
+	return done, nil
+}
+
+// partlySet adds the moves that have already succeeded to an error.
+func partlySet(moves []admin.OffsetMove, err error) error {
+	const look = "`forebay gaps list` shows each move that was made; name the other partitions with --partition"
+	if len(moves) == 0 {
+		return fmt.Errorf("%w; %s", err, look)
+	}
+	var set []string
+	for _, m := range moves {
+		set = append(set, fmt.Sprint(m.Partition))
+	}
+	return fmt.Errorf("partitions %s were set, then: %w; %s", strings.Join(set, ","), err, look)
+}
+
+func (local *localLane) planOffsets(ctx context.Context, order admin.OffsetsOrder) ([]admin.OffsetMove, error) {
+	return local.moveOffsets(ctx, order, (*receiver.Receiver).PlanMove)
+}
+
+// movedOffsets carries an error together with the moves that succeeded before it. An operation's
+// own error cannot carry a result.
+type movedOffsets struct {
+	Moves []admin.OffsetMove `json:"moves"`
+	Error string             `json:"error,omitempty"`
+}
+
+func (local *localLane) setOffsets(ctx context.Context, order admin.OffsetsOrder) (movedOffsets, error) {
+	moves, err := local.moveOffsets(ctx, order, (*receiver.Receiver).Move)
+	if err != nil && len(moves) > 0 {
+		return movedOffsets{moves, err.Error()}, nil
+	}
+	return movedOffsets{Moves: moves}, err
+}
+
+func (local *localLane) moveOffsets(
+	ctx context.Context, order admin.OffsetsOrder, do func(*receiver.Receiver, context.Context, receiver.MoveOrder) ([]receiver.Move, error),
+) ([]admin.OffsetMove, error) {
+	_, lead, err := local.leading()
+	if err != nil {
+		return nil, err
+	}
+	if err := local.upgraded(); err != nil {
+		return nil, forward.Refuse(admin.ErrConflict, "setting offsets: %w", err)
+	}
+	from, topic, err := lead.receiver.readerOf(order.Topic)
+	if err != nil {
+		return nil, err
+	}
+	target, err := receiver.ParseTarget(order.To)
+	if err != nil {
+		return nil, forward.Refuse(admin.ErrInvalid, "%w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
+	defer cancel()
+	moves, err := do(from.Receiver, ctx, receiver.MoveOrder{Topic: topic, Partitions: order.Partitions, To: target})
+	var shown []admin.OffsetMove
+	for _, m := range moves {
+		shown = append(shown, admin.OffsetMove{
+			Topic: record.LogTopic(from.Prefix(), topic), Partition: m.Partition, Lane: local.number, From: m.From, To: m.To,
+			Skips: max(m.To-m.From, 0), Repeats: max(m.From-m.To, 0),
+		})
+	}
+	switch {
+	case err == nil, errors.Is(err, record.ErrLeadLost):
+		return shown, err
+	case errors.Is(err, receiver.ErrNotRead):
+		return shown, forward.Refuse(admin.ErrNotFound, "%w (`forebay lag` lists what is read)", err)
+	case errors.Is(err, receiver.ErrBadTarget):
+		return shown, forward.Refuse(admin.ErrInvalid, "%w", err)
+	}
+	return shown, forward.Refuse(admin.ErrConflict, "%s", err.Error())
+}

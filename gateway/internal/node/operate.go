@@ -1,0 +1,251 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/destinations"
+	"forebay/internal/admin"
+	"forebay/internal/record"
+	"forebay/receiver"
+	"forebay/replicate"
+	"forebay/replicate/peer"
+)
+
+// These operations run on the leader of the lane that they concern.
+var (
+	pauseSink     = forward.New("pauseSink", (*localLane).pauseSink)
+	removeSink    = forward.New("removeSink", (*localLane).removeSink)
+	discardParked = forward.New("discard", (*localLane).discard)
+	skipGap       = forward.New("skipGap", (*localLane).skipGap)
+	previewSkip   = forward.New("previewSkip", (*localLane).previewSkip)
+	laneGaps      = forward.New("gaps", (*localLane).allGaps)
+	laneParked    = forward.New("parked", func(local *localLane, _ context.Context, _ struct{}) ([]admin.Parked, error) {
+		return local.parked(), nil
+	})
+	parkedRecord = forward.New("parkedRecord", (*localLane).parkedRecord)
+	laneStatus   = forward.New("status", func(local *localLane, _ context.Context, _ struct{}) (admin.Lane, error) { return local.status(), nil })
+)
+
+// serveOperations offers the node's operations to the other nodes.
+func (n *Node) serveOperations(hub *peer.Hub) {
+	type served interface {
+		Serve(forward.Router[*localLane])
+	}
+	for _, op := range []served{
+		pauseSink, removeSink, discardParked, redriveParked, skipGap, previewSkip, acceptCluster,
+		oneBatch,
+		laneLag, planOffsets, setOffsets,
+		laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate,
+	} {
+		op.Serve(ports{n})
+	}
+	n.serveReread(hub)
+	n.serveReloads(hub)
+}
+
+// onAllLanes runs an operation on the leader of each lane in turn, and stops at the first error.
+// The operation must be safe to run twice, because a repetition starts at lane 0 again.
+func onAllLanes[A, R any](ctx context.Context, n *Node, op forward.Op[*localLane, A, R], args A) ([]R, error) {
+	if _, err := n.laneAt(0); err != nil {
+		return nil, err
+	}
+	var results []R
+	for k := range n.localLanes() {
+		r, err := op.Retry(ctx, ports{n}, uint32(k), args)
+		if err != nil {
+			return results, err
+		}
+		results = append(results, r)
+	}
+	return results, nil
+}
+
+type sinkPause struct {
+	Name   string `json:"name"`
+	Paused bool   `json:"paused"`
+	// AcceptMissing gives up the delivered batches that the destination lacks.
+	AcceptMissing bool `json:"acceptMissing,omitempty"`
+}
+
+type sinkPaused struct {
+	// Lacked is true if the destination lacked something in this lane.
+	Lacked bool `json:"lacked,omitempty"`
+}
+
+// PauseSink pauses or resumes a sink, in all lanes.
+func (n *Node) PauseSink(ctx context.Context, name string, paused bool) error {
+	if !paused {
+		n.rereadEverywhere(ctx, name)
+	}
+	_, err := onAllLanes(ctx, n, pauseSink, sinkPause{Name: name, Paused: paused})
+	return err
+}
+
+// AcceptMissing resumes a sink, in all lanes, and gives up what its destination lacks.
+func (n *Node) AcceptMissing(ctx context.Context, name string) error {
+	n.rereadEverywhere(ctx, name)
+	lanes, err := onAllLanes(ctx, n, pauseSink, sinkPause{Name: name, AcceptMissing: true})
+	if err == nil && !slices.ContainsFunc(lanes, func(l sinkPaused) bool { return l.Lacked }) {
+		err = forward.Refuse(admin.ErrConflict, "the destination of sink %q lacks nothing that was delivered, as far as is known: nothing was given up", name)
+	}
+	return err
+}
+
+func (local *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPaused, err error) {
+	lane, lead, err := local.leading()
+	if err != nil {
+		return done, err
+	}
+	if _, ok := lane.Sink(p.Name); !ok {
+		return done, unknownSink(lane, p.Name)
+	}
+	if err := lead.term.PauseSink(ctx, p.Name, p.Paused); err != nil {
+		return done, err
+	}
+	if p.Paused {
+		local.logger.Info("sink paused by an operator", "sink", p.Name, "lane", local.number)
+	} else {
+		local.logger.Info("sink resumed by an operator", "sink", p.Name, "lane", local.number)
+	}
+	done.Lacked = p.AcceptMissing && local.sinkState.AcceptMissing(p.Name)
+	if _, configured := local.current().Sinks[p.Name]; !p.Paused && configured {
+		return done, lead.batcher.Resume(p.Name)
+	}
+	return done, nil
+}
+
+func unknownSink(lane *replicate.Lane, name string) error {
+	var known []string
+	for _, s := range lane.Sinks() {
+		known = append(known, s.Name)
+	}
+	if len(known) == 0 {
+		known = []string{"none yet"}
+	}
+	return forward.Refuse(admin.ErrNotFound, "there is no sink %q; the log knows: %s", name, strings.Join(known, ", "))
+}
+
+type sinkRemoval struct {
+	Name string `json:"name"`
+	From uint64 `json:"from"`
+}
+
+// RemoveSink forgets a sink in one lane.
+func (n *Node) RemoveSink(ctx context.Context, name string, from record.BatchID) error {
+	_, err := removeSink.Call(ctx, ports{n}, from.Lane, sinkRemoval{name, from.Seq})
+	return err
+}
+
+func (local *localLane) removeSink(ctx context.Context, r sinkRemoval) (none struct{}, err error) {
+	lane, lead, err := local.leading()
+	if err != nil {
+		return none, err
+	}
+	state, ok := lane.Sink(r.Name)
+	if !ok {
+		return none, unknownSink(lane, r.Name)
+	}
+	if _, configured := local.current().Sinks[r.Name]; configured {
+		return none, forward.Refuse(admin.ErrConflict, "sink %q is configured: take it out of the configuration and reload that, then remove it", r.Name)
+	}
+	from := record.BatchID{Lane: local.number, Seq: r.From}
+	if state.Cursor != from.Seq {
+		return none, forward.Refuse(admin.ErrConflict, "sink %q stands at batch %s, not at %s: it would give up other batches than you looked at",
+			r.Name, record.BatchID{Lane: local.number, Seq: state.Cursor}, from)
+	}
+	if err := lead.term.RemoveSink(ctx, r.Name, from.Seq); err != nil {
+		return none, err
+	}
+	local.logger.Warn("sink removed by an operator", "sink", r.Name, "gives_up_from", from.String())
+	return none, destinations.Forget(ctx, lane, lead.term, r.Name)
+}
+
+// DiscardParked forgets parked records.
+func (n *Node) DiscardParked(ctx context.Context, lane uint32, ids []uint64) error {
+	_, err := discardParked.Call(ctx, ports{n}, lane, ids)
+	return err
+}
+
+func (local *localLane) discard(ctx context.Context, ids []uint64) (none struct{}, err error) {
+	l, lead, err := local.leading()
+	if err != nil {
+		return none, err
+	}
+	if len(ids) == 0 {
+		return none, forward.Refuse(admin.ErrInvalid, "say which parked records to discard by their IDs")
+	}
+	for _, id := range ids {
+		if _, ok := l.ParkedRecord(id); !ok {
+			return none, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s; nothing was discarded", local.parkedID(id))
+		}
+	}
+	if err := lead.term.Discard(ctx, ids); err != nil {
+		return none, err
+	}
+	local.logger.Warn("parked records discarded by an operator", "records", len(ids))
+	return none, nil
+}
+
+// topicPartition names a partition.
+type topicPartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
+// SkipGap unblocks a partition that is out of range or blocked by a record. A preview only reports
+// what would be skipped.
+func (n *Node) SkipGap(ctx context.Context, topic string, partition int32, preview bool) (admin.Gap, error) {
+	do := skipGap
+	if preview {
+		// A separate operation, because an older leader would ignore a flag and skip.
+		do = previewSkip
+	}
+	_, inKafka := record.SplitTopic(topic)
+	return do.Call(ctx, ports{n}, receiver.Lane(inKafka, partition, uint32(len(n.localLanes()))), topicPartition{topic, partition})
+}
+
+func (local *localLane) skipGap(ctx context.Context, p topicPartition) (admin.Gap, error) {
+	gap, err := local.skip(ctx, p, (*receiver.Receiver).Skip)
+	if err == nil {
+		local.logger.Warn("gap skipped by an operator", "topic", p.Topic, "partition", p.Partition, "first", gap.First, "last", gap.Last)
+	}
+	return gap, err
+}
+
+func (local *localLane) previewSkip(ctx context.Context, p topicPartition) (admin.Gap, error) {
+	return local.skip(ctx, p, (*receiver.Receiver).PreviewSkip)
+}
+
+func (local *localLane) skip(ctx context.Context, p topicPartition, do func(*receiver.Receiver, context.Context, string, int32) (record.Advance, error)) (admin.Gap, error) {
+	_, lead, err := local.leading()
+	if err != nil {
+		return admin.Gap{}, err
+	}
+	from, topic, err := lead.receiver.readerOf(p.Topic)
+	if err != nil {
+		return admin.Gap{}, err
+	}
+	a, err := do(from.Receiver, ctx, topic, p.Partition)
+	read := from.Status().Partitions
+	if err != nil && len(read) > 0 && !slices.ContainsFunc(read, func(q receiver.PartitionStatus) bool { return q.Topic == topic && q.Partition == p.Partition }) {
+		return admin.Gap{}, forward.Refuse(admin.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)
+	}
+	if errors.Is(err, receiver.ErrNotOutOfRange) {
+		return admin.Gap{}, forward.Refuse(admin.ErrConflict, "%w: there is nothing to skip (`forebay gaps list` shows what waits)", err)
+	}
+	if errors.Is(err, receiver.ErrNotYet) {
+		return admin.Gap{}, forward.Refuse(admin.ErrConflict, "%w: ask again in a moment", err)
+	}
+	if err != nil {
+		return admin.Gap{}, err
+	}
+	gap := admin.Gap{Lane: local.number, Topic: record.LogTopic(from.Prefix(), topic), Partition: a.Partition, First: a.Base, Last: a.Next - 1, Reason: a.Reason.String()}
+	if a.Reason == record.AdvanceTruncated {
+		gap.First, gap.Last = a.Next, a.Base-1
+	}
+	return gap, nil
+}

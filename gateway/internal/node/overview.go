@@ -1,0 +1,64 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/cluster/membership"
+	"forebay/internal/admin"
+)
+
+// clusterNode is a node of a cluster, as the HTTP API sees it.
+type clusterNode struct {
+	*Node
+	*membership.Manager
+}
+
+var _ admin.ClusterNode = clusterNode{}
+
+func (n *Node) inCluster() clusterNode { return clusterNode{n, n.members} }
+
+// Overview is the status, with each lane as its leader reports it.
+func (n clusterNode) Overview(ctx context.Context) admin.Status {
+	s := n.Status()
+	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	defer cancel()
+	var asking sync.WaitGroup
+	for i := range s.Lanes {
+		own := &s.Lanes[i]
+		if own.Leader == s.Node {
+			continue
+		}
+		asking.Go(func() {
+			l, err := laneStatus.Call(ctx, ports{n.Node}, own.Lane, struct{}{})
+			if err != nil {
+				own.Problem = err.Error()
+				if about, ok := errors.AsType[*forward.LaneError](err); ok {
+					own.Problem = about.What // the status names the lane already
+				}
+				return
+			}
+			l.Role, l.Closed = own.Role, own.Closed
+			fillBehind(&l, *own)
+			*own = l
+		})
+	}
+	asking.Wait()
+	return s
+}
+
+// fillBehind adds the fields that a leader of 0.2 does not report, from this node's copy.
+func fillBehind(told *admin.Lane, own admin.Lane) {
+	if told.Batches.IntervalSeconds > 0 {
+		return
+	}
+	told.Batches.IntervalSeconds = own.Batches.IntervalSeconds
+	for _, s := range own.Sinks {
+		if i := slices.IndexFunc(told.Sinks, func(t admin.Sink) bool { return t.Name == s.Name }); i >= 0 {
+			told.Sinks[i].Behind, told.Sinks[i].BehindSeconds = s.Behind, s.BehindSeconds
+		}
+	}
+}

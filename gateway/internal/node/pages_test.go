@@ -1,0 +1,241 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/internal/admin"
+	"forebay/internal/record"
+	"forebay/replicate/peer"
+)
+
+// manyParked gives each lane two pages.
+const manyParked = 6 * pageItems
+
+// Parked returns the whole list. The error says what the list may lack.
+func (n *Node) Parked() ([]admin.Parked, error) {
+	return wholeList(n.ListParked(context.Background(), admin.Part{}))
+}
+
+// Gaps returns the whole list. The error says what the list may lack.
+func (n *Node) Gaps() ([]admin.Gap, error) {
+	return wholeList(n.ListGaps(context.Background(), admin.Part{}))
+}
+
+func wholeList[T any](list admin.List[T], err error) ([]T, error) {
+	if err != nil {
+		return nil, err
+	}
+	all := []T{}
+	for item, err := range list.Items {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, item.Item)
+	}
+	return all, list.Lacks
+}
+
+// refusingTrio has a sink "strict" that refuses every record, by a policy.
+func refusingTrio(t *testing.T, policy string) *trio {
+	t.Helper()
+	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")
+	for _, p := range c.places {
+		p.sinks = fmt.Sprintf("[sinks.strict]\nrefused = %q\n[sinks.strict.file]\ndir = %q\nshared = true\n"+
+			"[sinks.strict.mapping]\nvalue = 'string(int(value))'\n", policy, c.shared)
+	}
+	c.start()
+	c.awaitReady()
+	return c
+}
+
+// park has n records parked, and waits until every node knows.
+func (c *trio) park(n int) {
+	c.t.Helper()
+	records := make([]*kgo.Record, n)
+	for i := range records {
+		records[i] = &kgo.Record{Topic: "clicks", Partition: int32(i % trioPartitions), Value: fmt.Appendf(nil, "no number %d", i)}
+	}
+	if err := c.broker.cl.ProduceSync(c.t.Context(), records...).FirstErr(); err != nil {
+		c.t.Fatal(err)
+	}
+	for _, node := range c.nodes {
+		await(c.t, "the records to be parked", func() bool {
+			var parked int64
+			for _, l := range node.Status().Lanes {
+				for _, s := range l.Sinks {
+					parked += s.Parked
+				}
+			}
+			return parked == int64(n)
+		})
+	}
+}
+
+// A reader gets every record once from the leaders of all lanes, whether it reads the whole list
+// or pages.
+func TestALongListOfACluster(t *testing.T) {
+	t.Parallel()
+	c := refusingTrio(t, "park")
+	c.park(manyParked)
+	client := admin.NewClient(c.nodes[0].httpAddress(), "")
+	var readers sync.WaitGroup
+	for reader := range 2 {
+		readers.Go(func() {
+			page, n := admin.Page{}, 0
+			if reader == 1 {
+				page.Limit = 1700
+			}
+			var last admin.Place
+			for began := time.Now(); ; {
+				from, count := last, n
+				listed, err := client.EachParked(t.Context(), page, func(p admin.Parked) error {
+					at := admin.Place{Lane: p.Lane, At: p.ID}
+					if !(admin.Part{After: last}).Wants(at) || !strings.Contains(p.Reason, "no number") {
+						t.Errorf("behind %s: %+v", last, p)
+					}
+					last, n = at, n+1
+					return nil
+				})
+				// A leader was slow, or changed.
+				if err != nil && time.Since(began) < patience && !t.Failed() {
+					last, n = from, count
+					continue
+				}
+				if err != nil || listed.Next == "" {
+					if err != nil || n != manyParked {
+						t.Errorf("%d records, %v", n, err)
+					}
+					return
+				}
+				page.After, _ = admin.ParsePlace(listed.Next, 0)
+			}
+		})
+	}
+	readers.Wait()
+}
+
+func (r *running) httpAddress() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.address
+}
+
+// A list fetches one page at a time, which bounds a reader's memory.
+func TestAListFetchesAPageAtATime(t *testing.T) {
+	fetched := 0
+	more := func(_ context.Context, after uint64) ([]admin.Placed[int], error) {
+		page := make([]admin.Placed[int], pageItems)
+		for i := range page {
+			page[i].Place.At = after + uint64(i) + 1
+		}
+		fetched += pageItems
+		return page, nil
+	}
+	first, _ := more(t.Context(), 0)
+	taken := 0
+	for item, err := range itemsOf(t.Context(), []laneList[int]{{}, {first, more}}) {
+		if taken++; err != nil || item.Place.At != uint64(taken) || fetched-taken >= pageItems {
+			t.Fatalf("item %d is %+v, %v, with %d fetched", taken, item, err, fetched)
+		}
+		if taken == 5*pageItems {
+			return
+		}
+	}
+	t.Errorf("the list ended after %d", taken)
+}
+
+// A node works beside a node of the last release. It marks the record data in the old node's
+// answers, and sends the old node no such data. It lists the old node's lanes, although that node
+// does not support pages.
+func TestBesideANodeOfTheLastRelease(t *testing.T) {
+	t.Parallel()
+	c := refusingTrio(t, "block")
+	c.broker.produce("clicks", 0, "4111 x")
+	n1 := c.nodes[0]
+	const said = `record clicks/0@0 of batch 0-1 was refused: mapping value: int("4111 x"): not a whole number`
+	c.nodes[1].hub().Handle("lane.oldStatus", func(_ context.Context, _ peer.Call, out io.Writer) error {
+		return json.NewEncoder(out).Encode(map[string]any{"result": admin.Lane{Sinks: []admin.Sink{{LastError: said}}}})
+	})
+	await(t, "the old node's status", func() bool {
+		told, err := forward.Op[*localLane, struct{}, admin.Lane]{Name: "oldStatus"}.CallNode(t.Context(), n1.hub(), 0, "n2", struct{}{})
+		return err == nil && record.Redact(told.Sinks[0].LastError) == strings.Replace(said, `"4111 x"`, record.Redacted, 1)
+	})
+
+	quoting := forward.New("quoting", func(*localLane, context.Context, struct{}) (admin.Lane, error) {
+		return admin.Lane{Sinks: []admin.Sink{{LastError: "int(" + record.Private("4111") + ")"}}}, nil
+	})
+	for _, n := range c.nodes {
+		quoting.Serve(ports{n.Node})
+	}
+	// leader gives a node that leads lane 0, and one that does not.
+	leader := func() (string, *running) {
+		k := max(c.leaders()[0], 0)
+		return fmt.Sprint("n", k+1), c.nodes[(k+1)%3]
+	}
+	await(t, "a redacted answer to an old node, and a marked one to a new node", func() bool {
+		id, other := leader()
+		old, _ := other.hub().Call(t.Context(), id, "lane.quoting", []byte(`{"lane":0,"args":{}}`))
+		now, err := quoting.Call(t.Context(), ports{other.Node}, 0, struct{}{})
+		return strings.Contains(string(old), `"int(‹…›)"`) && err == nil && now.Sinks[0].LastError == "int(‹4111›)"
+	})
+
+	oldParked, oldGaps := parkedList, gapList
+	oldParked.led.Name, oldGaps.led.Name = "unknownToIt", "unknownToIt"
+	await(t, "both lists to be whole", func() bool {
+		_, other := leader()
+		parked, err1 := wholeList(oldParked.open(t.Context(), other.Node, admin.Part{}))
+		gaps, err2 := wholeList(oldGaps.open(t.Context(), other.Node, admin.Part{}))
+		return err1 == nil && err2 == nil && len(parked)+len(gaps) == 0
+	})
+}
+
+func TestAReasonThatTheLastReleaseStoredIsMarked(t *testing.T) {
+	got := shownParked(record.Parked{Reason: `mapping value: int("4111 x"): not a whole number`}).Reason
+	if want := `mapping value: int(‹"4111 x"›): not a whole number`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// With one item per page, the list continues from a recorded gap to the pending gaps.
+func TestGapsComeInPages(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 3, "clicks")
+	p := newPlace(t, b, "clicks")
+	r := p.up()
+	for k := range int32(3) {
+		b.produce("clicks", k, "a")
+		r.awaitNext("clicks", k, 1)
+	}
+	r.stop()
+	for k := range int32(3) {
+		b.produce("clicks", k, "b", "c", "d")
+		b.expire("clicks", k, 3)
+	}
+	r = p.start()
+	await(t, "three gaps", func() bool { return len(r.gaps()) == 3 })
+	await(t, "the skip", func() bool { _, err := r.SkipGap(t.Context(), "clicks", 1, false); return err == nil })
+	await(t, "one recorded gap", func() bool { g := r.gaps(); return len(g) == 3 && !g[0].Pending })
+	client, page := admin.NewClient(r.httpAddress(), ""), admin.Page{Limit: 1}
+	var got []admin.Gap
+	for i := range 3 {
+		listed, err := client.EachGap(t.Context(), page, func(g admin.Gap) error { got = append(got, g); return nil })
+		if err != nil || (listed.Next == "") != (i == 2) {
+			t.Fatalf("page %d: %+v, %v", i, listed, err)
+		}
+		page.After, _ = admin.ParsePlace(listed.Next, 0)
+	}
+	if diff := cmp.Diff(r.gaps(), got); diff != "" {
+		t.Errorf("(-whole +pages):\n%s", diff)
+	}
+}

@@ -1,0 +1,118 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/internal/admin"
+	"forebay/replicate"
+	"forebay/replicate/state"
+)
+
+var redriveParked = forward.New("redrive", (*localLane).redrive)
+
+// underWayWait bounds the wait for records that were parked a moment ago. Their batch is usually
+// done within milliseconds.
+const underWayWait = 3 * time.Second
+
+// RedriveParked gives parked records of one lane to their sinks again.
+func (n *Node) RedriveParked(ctx context.Context, r admin.Redrive) (admin.Redriven, error) {
+	if _, err := n.laneAt(r.Lane); err != nil {
+		return admin.Redriven{}, err
+	}
+	// A leader of 0.2 would only say that it does not know the call.
+	if v := (ports{n}).ClusterVersion(); n.hub() != nil && v != 0 {
+		if err := v.Allows(state.Encode(state.Redrive{})); err != nil {
+			return admin.Redriven{}, forward.Refuse(admin.ErrConflict, "%w", err)
+		}
+	}
+	return redriveParked.Call(ctx, ports{n}, r.Lane, r)
+}
+
+func (local *localLane) redrive(ctx context.Context, r admin.Redrive) (done admin.Redriven, err error) {
+	l, lead, err := local.leading()
+	if err != nil {
+		return done, err
+	}
+	ids, err := local.selectParked(l, r)
+	if err != nil {
+		return done, err
+	}
+	if done.Why = local.awaitRedrivable(ctx, l, ids); done.Why != "" && !r.All {
+		return admin.Redriven{}, forward.Refuse(admin.ErrConflict, "%s; nothing was redriven", done.Why)
+	}
+	done.Redriven, err = lead.term.Redrive(ctx, ids)
+	if done.Redriven > 0 {
+		local.logger.Info("parked records redriven by an operator", "records", done.Redriven, "lane", local.number)
+	}
+	switch {
+	case errors.Is(err, state.ErrTooNew):
+		return done, forward.Refuse(admin.ErrConflict, "%w", err)
+	case err != nil:
+		return done, fmt.Errorf("%d or more records were redriven, and `forebay parked list` shows the rest: %w", done.Redriven, err)
+	}
+	for _, id := range ids {
+		if _, parked := l.ParkedRecord(id); parked {
+			done.Left++
+		}
+	}
+	if done.Left == 0 {
+		done.Why = ""
+	}
+	return done, nil
+}
+
+// selectParked returns the ids that a request selects.
+func (local *localLane) selectParked(l *replicate.Lane, r admin.Redrive) ([]uint64, error) {
+	if r.All == (len(r.IDs) > 0) || r.Sink != "" && !r.All {
+		return nil, forward.Refuse(admin.ErrInvalid, `say which parked records to redrive: either "ids", or "all" with an optional "sink"`)
+	}
+	if r.All {
+		ids := l.ParkedIDs(r.Sink)
+		if _, known := l.Sink(r.Sink); len(ids) == 0 && r.Sink != "" && !known {
+			return nil, unknownSink(l, r.Sink)
+		}
+		return ids, nil
+	}
+	for _, id := range r.IDs {
+		if _, ok := l.ParkedRecord(id); !ok {
+			return nil, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s; nothing was redriven", local.parkedID(id))
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(r.IDs))), nil
+}
+
+// awaitRedrivable waits a little for batches that are under way. It then says why one of the
+// records cannot be redriven, or returns "" if all can.
+func (local *localLane) awaitRedrivable(ctx context.Context, l *replicate.Lane, ids []uint64) (why string) {
+	ctx, cancel := context.WithTimeout(ctx, underWayWait)
+	defer cancel()
+	for _, id := range ids {
+		err := l.Redrivable(id)
+		for errors.Is(err, state.ErrUnderWay) && ctx.Err() == nil {
+			changed := l.Changed()
+			if err = l.Redrivable(id); errors.Is(err, state.ErrUnderWay) {
+				select {
+				case <-changed:
+				case <-ctx.Done():
+				}
+			}
+		}
+		if err == nil || why != "" {
+			continue
+		}
+		switch p, parked := l.ParkedRecord(id); {
+		case !parked: // somebody else was faster
+		case errors.Is(err, state.ErrUnderWay):
+			why = fmt.Sprintf("parked record %s is of batch %s, which sink %q has not finished: ask again when `forebay sinks list` shows a later batch",
+				local.parkedID(id), p.Batch, p.Sink)
+		default:
+			why = fmt.Sprintf("parked record %s is of sink %q, which was removed: configure a sink of that name, or discard the record", local.parkedID(id), p.Sink)
+		}
+	}
+	return why
+}

@@ -1,0 +1,125 @@
+package node
+
+import (
+	"archive/zip"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// nodeData holds the data and the destinations of a stopped single node of 0.2. Its told.txt has
+// what the node reported before the stop. The newest snapshot has version 2, because batch numbers
+// were skipped after undelivered batches. Never change this archive. To make the archive of
+// another release, run this in that release's sources:
+//
+//	FOREBAY_MAKE_DATA=1 go test -run TestTheDataOfANodeOfTheLastRelease ./gateway/internal/node
+const nodeData = "testdata/node-0.2.zip"
+
+// A node continues with the data of the last release. No delivered record is repeated, and each
+// undelivered record arrives once.
+func TestTheDataOfANodeOfTheLastRelease(t *testing.T) {
+	t.Parallel()
+	if os.Getenv("FOREBAY_MAKE_DATA") != "" {
+		makeNodeData(t)
+	}
+	archive, err := zip.OpenReader(nodeData)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = archive.Close() }()
+	p := newReleasePlace(t, nil)
+	if err := os.CopyFS(p.dir, archive); err != nil {
+		t.Fatal(err)
+	}
+	want, err := fs.ReadFile(archive, "told.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := p.values("files")
+	r := p.start()
+	told := func() string {
+		var text strings.Builder
+		if lane, _ := r.view(); lane != nil {
+			tell(t.Context(), &text, lane)
+		}
+		return text.String()
+	}
+	await(t, "the log to tell what was told", func() bool { return told() == string(want) }, func() any { return cmp.Diff(string(want), told()) })
+	await(t, "the sink to be resumed", func() bool { return r.PauseSink(t.Context(), "later", false) == nil })
+	await(t, "what waited for a sink", func() bool { return len(p.values("later")) >= len(before) }, func() any { return r.sink("later") })
+	r.stop()
+	p.wantValues("files", before)
+	p.wantValues("later", before)
+	if len(before) == 0 || !slices.IsSorted(before) {
+		t.Errorf("it has %v", before)
+	}
+}
+
+// newReleasePlace configures two sinks. The test pauses the sink "later".
+func newReleasePlace(t *testing.T, b *broker) *place {
+	t.Helper()
+	p := newPlace(t, b, "clicks")
+	const weak = `delivery = "at-least-once"`
+	p.snapshotBytes = 4000
+	p.sinks = p.fileSink("files", weak) + p.fileSink("later", weak)
+	return p
+}
+
+// makeNodeData makes nodeData.
+func makeNodeData(t *testing.T) {
+	t.Helper()
+	b := newBroker(t, 1, "clicks")
+	p := newReleasePlace(t, b)
+	r := p.up()
+	produced := 0
+	produce := func() {
+		b.produce("clicks", 0, numbers(1000+produced, 20)...)
+		produced += 20
+		r.awaitDelivered("files", int64(produced))
+	}
+	// One sink still needs every batch. So no batch expires, however old the archive gets.
+	if err := r.PauseSink(t.Context(), "later", true); err != nil {
+		t.Fatal(err)
+	}
+	produce()
+	lane, lead := r.view()
+	if err := lead.term.Skip(t.Context(), lane.LastSeq()+1_000_000); err != nil {
+		t.Fatal(err)
+	}
+	for given := lane.AppliedIndex(); lane.Status().Snapshot <= given; {
+		produce()
+	}
+	produce()
+	var told strings.Builder
+	tell(t.Context(), &told, lane)
+	r.stop()
+	err := os.WriteFile(p.path("told.txt"), []byte(told.String()), 0o600)
+	if err == nil {
+		err = os.Remove(p.path("data/reserve")) // a start recreates it
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	archived(t, nodeData, p.dir)
+}
+
+// archived writes a directory to a file.
+func archived(t testing.TB, name, dir string) {
+	t.Helper()
+	file, err := os.Create(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	w := zip.NewWriter(file)
+	if err := w.AddFS(os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+}

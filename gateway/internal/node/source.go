@@ -1,0 +1,88 @@
+package node
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"forebay/gateway/internal/config"
+	"forebay/internal/record"
+	"forebay/receiver"
+	"forebay/sinks"
+)
+
+// topicPatterns tells which topics the receivers' patterns select, by the configuration in force.
+// Receivers and sinks ask the same question here, so no sink writes what a receiver reads. It is
+// safe for concurrent use.
+type topicPatterns struct {
+	n        *Node
+	compiled atomic.Pointer[compiledPatterns]
+}
+
+// compiledPatterns holds the patterns of one configuration, by receiver.
+type compiledPatterns struct {
+	file *config.File
+	of   map[string]compiledPattern
+}
+
+type compiledPattern struct {
+	matches func(topic string) bool
+	written []string // the topics of the gateway's sinks on the receiver's brokers
+}
+
+func (t *topicPatterns) current() *compiledPatterns {
+	file := t.n.current()
+	if c := t.compiled.Load(); c != nil && c.file == file {
+		return c
+	}
+	c := &compiledPatterns{file: file, of: map[string]compiledPattern{}}
+	for _, from := range file.KafkaSources() {
+		c.of[from.Name] = compiledPattern{from.Kafka.Matcher(), file.SinkTopics(from.Kafka)}
+	}
+	t.compiled.Store(c)
+	return c
+}
+
+// selects tells whether a receiver's pattern selects a topic. It leaves out what the sinks write.
+// But a topic that the log knows stays selected, because a new sink must not end its reading in
+// silence. That sink is refused instead.
+func (t *topicPatterns) selects(from config.Source, topic string) bool {
+	pattern, ok := t.current().of[from.Name]
+	if !ok || !pattern.matches(topic) {
+		return false
+	}
+	if !slices.Contains(pattern.written, topic) {
+		return true
+	}
+	for lane := range (ports{t.n}).OpenLanes() {
+		if _, known := lane.TopicID(record.LogTopic(from.Prefix(), topic)); known {
+			return true
+		}
+	}
+	return false
+}
+
+// readers lists the receivers that read a topic of this name.
+func (t *topicPatterns) readers(topic string) []sinks.Reader {
+	var readers []sinks.Reader
+	for _, from := range t.n.current().KafkaSources() {
+		named := slices.Contains(from.Kafka.Topics, topic)
+		if !named && !t.selects(from, topic) {
+			continue
+		}
+		reader := sinks.Reader{Table: from.Key("kafka"), ByPattern: !named}
+		for lane := range (ports{t.n}).OpenLanes() {
+			if id, _ := lane.Value(receiver.ValueKey(from.Prefix(), receiver.ClusterKey)); id != "" {
+				reader.Clusters = append(reader.Clusters, id)
+			}
+		}
+		readers = append(readers, reader)
+	}
+	return readers
+}
+
+// tellSource tells a sink what the gateway reads, if the sink could write there.
+func (p ports) tellSource(sink sinks.Sink) {
+	if guard, ok := sink.(sinks.LoopGuard); ok {
+		guard.SetSource((&topicPatterns{n: p.n}).readers)
+	}
+}

@@ -1,0 +1,306 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"forebay/batcher"
+	"forebay/internal/admin"
+	"forebay/internal/base/release"
+	"forebay/internal/record"
+	"forebay/receiver"
+	"forebay/replicate"
+)
+
+// Ready lists what keeps the node from being ready.
+func (n *Node) Ready() []string {
+	n.mu.Lock()
+	stage, stopping, lanes := n.stage, n.stopping, n.lanes
+	n.mu.Unlock()
+	switch {
+	case stopping:
+		return []string{"the node is stopping"}
+	case stage != "":
+		return []string{stage}
+	case len(lanes) == 0:
+		return []string{"the log is being opened"}
+	}
+	var reasons []string
+	if missing := n.members.MissingSink(); missing != "" {
+		reasons = append(reasons, missing)
+	}
+	for _, local := range lanes {
+		if reason := local.completeCommands(local.declines(), local.number); reason != "" && !slices.Contains(reasons, reason) {
+			// All lanes usually share one reason.
+			reasons = append(reasons, reason)
+		}
+		for _, reason := range local.ready() {
+			reason = local.completeCommands(reason, local.number)
+			if len(lanes) > 1 {
+				reason = fmt.Sprintf("lane %d: %s", local.number, reason)
+			}
+			reasons = append(reasons, reason)
+		}
+	}
+	return reasons
+}
+
+// ready lists what keeps the lane from being ready: to receive if this node leads it, otherwise to
+// take over.
+func (local *localLane) ready() []string {
+	local.mu.Lock()
+	stage, l, lead := local.stage, local.lane, local.lead
+	local.mu.Unlock()
+	switch {
+	case lead != nil:
+		return append(local.intakeReady(lead), local.sinkState.Problems(l)...)
+	case stage != "":
+		return []string{stage}
+	case l == nil:
+		return []string{"the log is being opened"}
+	}
+	at := l.Status()
+	switch {
+	case at.Leader == "" || at.Leader == local.config.Node.ID:
+		return []string{admin.ReasonNoLeader}
+	case !l.Elects():
+		return []string{"the log is being caught up, and this node has no vote yet"}
+	case !local.caughtUp.Load():
+		return []string{"the log is being caught up with the leader's"}
+	}
+	return nil
+}
+
+// ready lists what keeps a leader from receiving. A rebalance does not count, because a receiver
+// that has joined once in this term will join again.
+func (l *lead) ready(s receiver.Status) []string {
+	if s.Joined {
+		l.joined.Store(true)
+	}
+	out, blocked := 0, 0
+	for _, p := range s.Partitions {
+		switch p.State {
+		case receiver.StateOutOfRange:
+			out++
+		case receiver.StateBlocked:
+			blocked++
+		}
+	}
+	switch {
+	case s.Problem != "":
+		return []string{s.Problem}
+	case out > 0 && out == len(s.Partitions):
+		return []string{"Kafka has no partition's next offset any more, so all of them wait: see `forebay gaps list`"}
+	case blocked > 0 && out+blocked == len(s.Partitions):
+		return []string{"every partition waits for an operator: see `forebay gaps list`"}
+	case !l.joined.Load():
+		return []string{"the consumer group is being joined"}
+	}
+	return nil
+}
+
+// Status tells what the node is doing.
+func (n *Node) Status() admin.Status {
+	reasons := n.Ready()
+	s := admin.Status{
+		Gateway: n.config.Node.Gateway, Node: n.config.Node.ID, Version: release.Version,
+		Ready: len(reasons) == 0, Reasons: append([]string{}, reasons...), Lanes: []admin.Lane{},
+	}
+	s.Config = n.reloads.Status()
+	for _, local := range n.localLanes() {
+		lane, _ := local.view()
+		if lane == nil && n.hub() == nil {
+			continue // a single node shows no lane until it is open
+		}
+		if lane != nil {
+			if identity, formed := lane.Identity(); formed {
+				s.LogID = identity.LogID.String()
+			}
+		}
+		s.Lanes = append(s.Lanes, local.status())
+	}
+	return s
+}
+
+// status describes the lane as this node knows it. For a closed lane it gives only the reason.
+func (local *localLane) status() admin.Lane { return local.complete(local.rawStatus()) }
+
+func (local *localLane) rawStatus() admin.Lane {
+	local.mu.Lock()
+	lane, lead, damage := local.lane, local.lead, local.damage
+	local.mu.Unlock()
+	if lane == nil {
+		return admin.Lane{Lane: local.number, Role: admin.RoleClosed, Closed: local.whyClosed(), Sinks: []admin.Sink{}, Partitions: []admin.Partition{}}
+	}
+	at := lane.Status()
+	l := admin.Lane{
+		Lane: local.number, Role: at.Role, Leader: at.Leader, Term: at.Term, Problem: damage,
+		Log:    admin.Log{First: at.First, Last: at.Last, Floor: at.Floor, Bytes: at.Bytes},
+		Intake: admin.Intake{Limit: int64(gatewayMaxRate(local.current())), HeldBy: at.Held},
+		Batches: admin.Batches{
+			LastCut:         record.BatchID{Lane: local.number, Seq: lane.LastSeq()}.String(),
+			IntervalSeconds: time.Duration(local.current().Batch.Interval).Seconds(),
+		},
+		Sinks: []admin.Sink{}, Partitions: []admin.Partition{},
+	}
+	if local.hub() != nil {
+		l.Preferred, l.From = local.members.Preferred(local.number), local.config.Node.ID
+	}
+	l.Sinks = local.sinkStatus(lane, lead)
+	for _, s := range lane.Sinks() {
+		l.Batches.Active = max(l.Batches.Active, int(s.Behind))
+	}
+	if lead == nil {
+		if at.Leader == local.config.Node.ID {
+			l.Problem = cmp.Or(damage, local.declines())
+		}
+		return l
+	}
+	l.Intake.Backpressure = local.pressure.shown.Load()
+	local.showIntake(&l, lead.receiver)
+	return l
+}
+
+// stateNotConfigured is the state of a sink that the log knows and the configuration does not. Its
+// batches stay in the log until it comes back or is removed.
+const stateNotConfigured = "notConfigured"
+
+// sinkStatus joins the cursors of the log with what the batcher is doing.
+func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []admin.Sink {
+	doing := map[string]batcher.SinkStatus{}
+	if lead != nil {
+		for _, s := range lead.batcher.Status() {
+			doing[s.Name] = s
+		}
+	}
+	list := []admin.Sink{}
+	for _, s := range lane.Sinks() {
+		_, configured := local.current().Sinks[s.Name]
+		shown := admin.Sink{
+			Name: s.Name, Cursor: record.BatchID{Lane: local.number, Seq: s.Cursor}.String(), State: "idle",
+			Parked: s.Parked, Dropped: s.Dropped, Configured: configured, Behind: s.Behind,
+			Sent: s.Sent, Redriven: s.Redriven,
+		}
+		if oldest := lane.Batches(s.Cursor, 1); len(oldest) > 0 {
+			shown.BehindSeconds = max(time.Since(millis(oldest[0].CutAt)).Round(time.Millisecond).Seconds(), 0)
+		}
+		switch {
+		case s.Paused:
+			shown.State = string(batcher.StatePaused)
+		case !configured:
+			shown.State = stateNotConfigured
+		}
+		if at, ok := doing[s.Name]; ok {
+			shown.State, shown.Retries, shown.LastError = string(at.State), at.Retries, at.LastError
+			shown.LastSuccess, shown.HeldBy = instant(at.LastSuccess), at.HeldBy
+		}
+		list = append(list, shown)
+		delete(doing, s.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(doing)) {
+		list = append(list, admin.Sink{Name: name, State: string(doing[name].State), LastError: doing[name].LastError, Configured: true})
+	}
+	return list
+}
+
+func instant(t time.Time) *time.Time {
+	if t.IsZero() {
+		return nil
+	}
+	t = t.UTC()
+	return &t
+}
+
+func millis(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
+
+// Batches lists batches that the log holds, newest first.
+func (n *Node) Batches(lane uint32, before uint64, limit int) (admin.BatchPage, error) {
+	page := admin.BatchPage{Batches: []admin.Batch{}}
+	local, err := n.laneAt(lane)
+	if err != nil {
+		return page, err
+	}
+	l, lead, err := local.opened()
+	if err != nil {
+		return page, err
+	}
+	before = cmp.Or(before, math.MaxUint64)
+	infos := l.BatchesBefore(before, limit)
+	failing := lead.failingSinks()
+	for _, info := range slices.Backward(infos) {
+		page.Batches = append(page.Batches, local.completeBatch(batchOf(l, lead, info, failing)))
+	}
+	if len(infos) > 0 && infos[0].ID.Seq > l.FirstSeq() {
+		page.Next = &infos[0].ID.Seq
+	}
+	return page, nil
+}
+
+// failingSinks returns the sinks whose last attempt failed, by name. It has only states that a
+// delivery can have too, so it leaves out a paused sink. A nil lead knows of none.
+func (l *lead) failingSinks() map[string]batcher.SinkStatus {
+	if l == nil {
+		return nil
+	}
+	failing := map[string]batcher.SinkStatus{}
+	states := []batcher.State{batcher.StateDelivering, batcher.StateRetrying, batcher.StateBlocked, batcher.StateFailed}
+	for _, s := range l.batcher.Status() {
+		if s.LastError != "" && slices.Contains(states, s.State) {
+			failing[s.Name] = s
+		}
+	}
+	return failing
+}
+
+func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo, failing map[string]batcher.SinkStatus) admin.Batch {
+	b := admin.Batch{
+		ID: info.ID.String(), Lane: info.ID.Lane, Seq: info.ID.Seq, CutAt: millis(info.CutAt),
+		Records: info.Records, Bytes: info.Bytes, Ranges: append([]record.Range{}, info.Ranges...), Sinks: []admin.BatchSink{},
+		Letters: info.Letters,
+	}
+	underWay := map[string]batcher.Delivery{}
+	if lead != nil {
+		for _, d := range lead.batcher.Deliveries(info.ID.Seq) {
+			underWay[d.Sink] = d
+		}
+	}
+	done := map[string]bool{}
+	for _, d := range l.Dones(info.ID.Seq) {
+		started, finished := millis(d.StartedAt), millis(d.DoneAt)
+		shown := admin.BatchSink{Name: d.Sink, State: "done", Attempts: int(d.Attempts), StartedAt: &started, DoneAt: &finished}
+		// The cursor moved before the write failed.
+		if u := underWay[d.Sink]; u.State == batcher.StateLost {
+			shown.State, shown.Error, shown.DoneAt = string(u.State), u.Error, nil
+		}
+		b.Sinks = append(b.Sinks, shown)
+		done[d.Sink] = true
+	}
+	for _, s := range l.Sinks() {
+		if done[s.Name] || s.Cursor > info.ID.Seq {
+			continue
+		}
+		shown := admin.BatchSink{Name: s.Name, State: "waiting"}
+		if d, ok := underWay[s.Name]; ok {
+			shown.State, shown.Attempts, shown.Error, shown.StartedAt = string(d.State), d.Attempts, d.Error, instant(d.StartedAt)
+		} else if f, ok := failing[s.Name]; ok && f.Cursor.Seq == info.ID.Seq {
+			// The sink cannot open its destination, so it never gets to this batch.
+			shown.State, shown.Error = string(f.State), f.LastError
+		}
+		b.Sinks = append(b.Sinks, shown)
+	}
+	slices.SortFunc(b.Sinks, func(x, y admin.BatchSink) int { return cmp.Compare(x.Name, y.Name) })
+	return b
+}
+
+// Config is the configuration in force, secrets redacted.
+func (n *Node) Config() string {
+	text, err := n.current().Render()
+	if err != nil {
+		return "# " + err.Error() + "\n"
+	}
+	return text
+}

@@ -1,0 +1,112 @@
+package node
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"forebay/internal/admin"
+	"forebay/internal/base/metrics"
+)
+
+// scraped returns the metrics for /metrics.
+func (n *Node) scraped() prometheus.Gatherer {
+	status := prometheus.NewRegistry()
+	status.MustRegister(statusMetrics{n})
+	lagSeries := func() int { return n.current().Node.LagSeries }
+	return prometheus.Gatherers{metrics.Bounded(n.metrics, "forebay_receiver_lag_records", lagSeries, "partition", "topic"), status}
+}
+
+// statusMetrics exports what the alerts need of the status. It reads the state at each scrape, so
+// the values outlast restarts and fail-overs.
+type statusMetrics struct{ n *Node }
+
+// Describe describes nothing, which makes the collector an unchecked one.
+func (statusMetrics) Describe(chan<- *prometheus.Desc) {}
+
+// gauges sends gauges that have the same labels.
+type gauges struct {
+	to     chan<- prometheus.Metric
+	labels prometheus.Labels
+}
+
+func (g gauges) with(label, value string) gauges {
+	labels := prometheus.Labels{label: value}
+	for name, value := range g.labels {
+		labels[name] = value
+	}
+	return gauges{g.to, labels}
+}
+
+func (g gauges) set(name, help string, value float64) {
+	g.to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, g.labels), prometheus.GaugeValue, value)
+}
+
+func (g gauges) flag(name, help string, on bool) {
+	value := 0.0
+	if on {
+		value = 1
+	}
+	g.set(name, help, value)
+}
+
+// Collect implements prometheus.Collector.
+func (m statusMetrics) Collect(to chan<- prometheus.Metric) {
+	g, c := gauges{to: to}, m.n.current()
+	g.flag("forebay_ready", "1 while /-/ready answers 200.", len(m.n.Ready()) == 0)
+	g.set("forebay_batch_interval_seconds", "The value of batch.interval.", time.Duration(c.Batch.Interval).Seconds())
+	g.set("forebay_log_limit_bytes", "The value of wal.maxBytes.", float64(c.WAL.MaxBytes))
+	g.set("forebay_last_damage_timestamp_seconds", "Unix time at which this process last began to repair a lane, or 0.", float64(m.n.damagedAt.Load()))
+	if free, err := m.n.machine.free(c.Node.DataDir); err == nil {
+		g.set("forebay_disk_free_bytes", "Free space on the disk of the data directory.", float64(free))
+		g.set("forebay_disk_min_free_bytes", "The free space below which the intake is held.", float64(m.n.minFree()))
+	}
+	for _, local := range m.n.localLanes() {
+		local.collect(g.with("lane", strconv.FormatUint(uint64(local.number), 10)))
+	}
+}
+
+func (local *localLane) collect(g gauges) {
+	local.mu.Lock()
+	lane, lead, damage := local.lane, local.lead, local.damage
+	local.mu.Unlock()
+	status := local.rawStatus()
+	// A node that declines the lane stays Raft's leader until another one takes over.
+	idle := status.Leader == local.config.Node.ID && lead == nil
+	g.flag("forebay_lane_has_leader", "1 while this node knows a leader of the lane. On the leader, 1 only while it is at work.", status.Leader != "" && !idle)
+	g.flag("forebay_log_damaged", "1 while a single node goes on with a damaged log.", damage != "")
+	if lane == nil {
+		return
+	}
+	g.set("forebay_log_undelivered_bytes", "The part of the log that some sink still needs.", float64(lane.UndeliveredBytes()))
+	var lastGap int64
+	for _, gap := range lane.Gaps() {
+		lastGap = gap.At
+	}
+	g.set("forebay_last_gap_timestamp_seconds", "Unix time at which the last gap was recorded, or 0.", float64(lastGap)/1e3)
+	parked := lane.ParkedBySink()
+	for _, s := range status.Sinks {
+		sink := g.with("sink", s.Name)
+		sink.set("forebay_sink_behind_seconds", "Age of the oldest batch that the sink lacks.", s.BehindSeconds)
+		sink.set("forebay_sink_parked_records", "Records of the sink that are parked now.", float64(parked[s.Name]))
+		sink.set("forebay_sink_dropped_records", "Records that the sink has ever dropped, as the log counts them.", float64(s.Dropped))
+		if lead != nil {
+			sink.set("forebay_sink_retries", "Failed attempts in a row.", float64(s.Retries))
+		}
+	}
+	if lead != nil {
+		collectIntake(g, status)
+	}
+}
+
+func collectIntake(g gauges, status admin.Lane) {
+	g.flag("forebay_intake_problem", "1 while the status names trouble with a receiver.", status.Intake.Problem != "")
+	states := map[string]float64{}
+	for _, p := range status.Partitions {
+		states[p.State]++
+	}
+	for state, count := range states {
+		g.with("state", state).set("forebay_intake_partitions", "Partitions, by their state.", count)
+	}
+}

@@ -1,0 +1,127 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"forebay/batcher"
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/internal/admin"
+	"forebay/internal/page"
+	"forebay/internal/record"
+	"forebay/replicate"
+)
+
+var oneBatch = forward.New("batch", (*localLane).oneBatch)
+
+// Page implements [admin.PageNode].
+func (n *Node) Page() admin.WebPage { return n.webPage }
+
+// runPage takes the samples of the web page until stop is called. A sample may wait for a disk
+// that hangs, so stop does not wait long for it.
+func (n *Node) runPage() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		n.webPage.Run(ctx)
+	}()
+	return func() {
+		cancel()
+		select {
+		case <-ended:
+		case <-time.After(shutdownTimeout):
+		}
+	}
+}
+
+// pagePorts is the node, as its web page sees it.
+type pagePorts struct{ n *Node }
+
+func (p pagePorts) Survey(ctx context.Context, watched bool) (admin.Status, *admin.Cluster) {
+	switch {
+	case p.n.config.Cluster == nil:
+		return admin.Survey(ctx, p.n)
+	case watched:
+		return admin.Survey(ctx, p.n.inCluster())
+	}
+	return p.n.inCluster().Overview(ctx), nil
+}
+
+func (p pagePorts) Logs() []page.Log {
+	lanes := p.n.localLanes()
+	logs := make([]page.Log, len(lanes))
+	for k, local := range lanes {
+		if l, _ := local.view(); l != nil {
+			logs[k] = l
+		}
+	}
+	return logs
+}
+
+func (p pagePorts) Room() admin.Room {
+	c, disk := p.n.current(), ports(p).Disk()
+	room := admin.Room{
+		Log: disk.Log, MaxLog: disk.MaxLog, Free: disk.Free, MinFree: disk.MinFree,
+		MaxParked: int64(min(c.Parked.MaxBytes, c.WAL.MaxBytes/4)), MaxBatches: replicate.MaxBatches,
+		RetentionSeconds: time.Duration(c.WAL.Retention).Seconds(), ParkedRecords: map[string][]int64{},
+	}
+	lanes := p.n.localLanes()
+	for k, local := range lanes {
+		if l, _ := local.view(); l != nil {
+			room.Parked += l.ParkedBytes()
+			room.Batches = max(room.Batches, l.KeptBatches())
+			room.Gaps += l.GapsEver()
+			for sink, records := range l.ParkedBySink() {
+				if room.ParkedRecords[sink] == nil {
+					room.ParkedRecords[sink] = make([]int64, len(lanes))
+				}
+				room.ParkedRecords[sink][k] = records
+			}
+		}
+	}
+	return room
+}
+
+// Batch asks the leader, which alone knows failed attempts. A leader of 0.2 cannot be asked.
+func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (admin.Batch, error) {
+	local, err := p.n.laneAt(lane)
+	if err != nil {
+		return admin.Batch{}, err
+	}
+	asking, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	defer cancel()
+	if b, err := oneBatch.Call(asking, ports(p), lane, seq); err == nil || errors.Is(err, admin.ErrNotFound) {
+		return b, err
+	}
+	return local.oneBatch(ctx, seq)
+}
+
+// oneBatch describes a batch. A finished delivery keeps the error of its last failed attempt.
+func (local *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, error) {
+	l, lead, err := local.opened()
+	if err != nil {
+		return admin.Batch{}, err
+	}
+	found := l.Batches(seq, 1)
+	switch id := admin.ShortBatch(record.BatchID{Lane: local.number, Seq: seq}.String()); {
+	case seq > l.LastSeq():
+		return admin.Batch{}, forward.Refuse(admin.ErrNotFound, "batch %s has not been cut yet", id)
+	case len(found) == 0 || found[0].ID.Seq != seq:
+		return admin.Batch{}, forward.Refuse(admin.ErrNotFound, "batch %s is no longer in the log", id)
+	}
+	b := batchOf(l, lead, found[0], lead.failingSinks())
+	if lead == nil {
+		return b, nil
+	}
+	deliveries := lead.batcher.Deliveries(seq)
+	for i := range b.Sinks {
+		shown := &b.Sinks[i]
+		if at := slices.IndexFunc(deliveries, func(d batcher.Delivery) bool { return d.Sink == shown.Name }); at >= 0 {
+			shown.Error = deliveries[at].Error
+		}
+	}
+	return local.completeBatch(b), nil
+}

@@ -1,0 +1,304 @@
+package opstest_test
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"go.yaml.in/yaml/v3"
+
+	"forebay/gateway/internal/config"
+	"forebay/internal/base/loopback"
+	"forebay/internal/base/release"
+	"forebay/internal/base/systemd/systemdtest"
+)
+
+const manifests = "kubernetes/forebay.yaml"
+
+// object is a piece of a manifest.
+type object struct{ value any }
+
+// at follows a path such as "spec.ports". What is missing gives the zero object.
+func (o object) at(path string) object {
+	for key := range strings.SplitSeq(path, ".") {
+		table, _ := o.value.(map[string]any)
+		o.value = table[key]
+	}
+	return o
+}
+
+func (o object) String() string { return fmt.Sprint(o.value) }
+
+func (o object) items() (items []object) {
+	list, _ := o.value.([]any)
+	for _, item := range list {
+		items = append(items, object{item})
+	}
+	return items
+}
+
+// named returns the item of a list that has a name.
+func (o object) named(name string) object {
+	for _, item := range o.items() {
+		if item.at("name").String() == name {
+			return item
+		}
+	}
+	return object{}
+}
+
+// deployment holds the manifests.
+type deployment struct {
+	kinds          map[string]object
+	pod, container object
+	config         string
+}
+
+func readDeployment(t *testing.T) deployment {
+	t.Helper()
+	d := deployment{kinds: map[string]object{}}
+	for text := range strings.SplitSeq(read(t, manifests), "\n---\n") {
+		var o object
+		must(t, yaml.Unmarshal([]byte(text), &o.value))
+		d.kinds[o.at("kind").String()] = o
+	}
+	d.pod = d.kinds["StatefulSet"].at("spec.template")
+	d.container = d.pod.at("spec.containers").named("forebay")
+	d.config, _ = d.kinds["ConfigMap"].at("data").value.(map[string]any)["forebay.toml"].(string)
+	return d
+}
+
+// below moves the paths of the volumes below a directory.
+func (d deployment) below(dir, text string) string {
+	var pairs []string
+	for _, mount := range d.container.at("volumeMounts").items() {
+		if path := mount.at("mountPath").String() + "/"; path != "/tmp/" {
+			pairs = append(pairs, path, dir+path)
+		}
+	}
+	return strings.NewReplacer(pairs...).Replace(text)
+}
+
+func TestTheManifestsFitTogether(t *testing.T) {
+	d, dir := readDeployment(t), t.TempDir()
+	write(t, dir+"/etc/forebay-token/token", "a-token-for-this-test")
+	t.Setenv("POD_NAME", "forebay-1")
+	file, err := config.Parse("forebay.toml", []byte(d.below(dir, d.config)))
+	must(t, err)
+	set, service, labels := d.kinds["StatefulSet"], d.kinds["Service"], d.pod.at("metadata.labels")
+	port := func(name string) object { return d.container.at("ports").named(name).at("containerPort") }
+	peers := map[string]string{}
+	for i := range set.at("spec.replicas").value.(int) {
+		pod := fmt.Sprintf("%s-%d", set.at("metadata.name"), i)
+		peers[pod] = fmt.Sprintf("%s.%s:%s", pod, service.at("metadata.name"), port("peers"))
+	}
+	for what, pair := range map[string][2]any{
+		"the peers":                    {file.Cluster.Peers, peers},
+		"the node's id":                {file.Node.ID, "forebay-1"},
+		"the source of the id":         {d.container.at("env").named("POD_NAME").at("valueFrom.fieldRef.fieldPath"), "metadata.name"},
+		"the port of HTTP":             {file.Node.HTTP, ":" + port("https").String()},
+		"the port of the peers":        {file.Cluster.Listen, ":" + port("peers").String()},
+		"the governing service":        {set.at("spec.serviceName"), service.at("metadata.name")},
+		"a headless service":           {service.at("spec.clusterIP"), "None"},
+		"names before readiness":       {service.at("spec.publishNotReadyAddresses"), true},
+		"all pods at once":             {set.at("spec.podManagementPolicy"), "Parallel"},
+		"the pods of the service":      {service.at("spec.selector"), labels},
+		"the pods of the set":          {set.at("spec.selector.matchLabels"), labels},
+		"the pods of the budget":       {d.kinds["PodDisruptionBudget"].at("spec.selector.matchLabels"), labels},
+		"a majority stays":             {d.kinds["PodDisruptionBudget"].at("spec.maxUnavailable"), 1},
+		"the image":                    {d.container.at("image"), "forebay:" + release.Version},
+		"not root":                     {d.pod.at("spec.securityContext.runAsNonRoot"), true},
+		"a Secret among the manifests": {d.kinds["Secret"], nil},
+	} {
+		if got, want := fmt.Sprint(pair[0]), fmt.Sprint(pair[1]); got != want {
+			t.Errorf("%s: %s, want %s", what, got, want)
+		}
+	}
+	if grace := d.pod.at("spec.terminationGracePeriodSeconds").value.(int); time.Duration(grace)*time.Second <= time.Duration(file.Node.StopTimeout) {
+		t.Errorf("%d s are too few for node.stopTimeout", grace)
+	}
+	secret := regexp.MustCompile(`(?i)token|password|secret`)
+	for _, variable := range d.container.at("env").items() {
+		if secret.MatchString(variable.at("name").String()) && variable.at("valueFrom.secretKeyRef").value == nil {
+			t.Errorf("%s does not come from a Secret", variable.at("name"))
+		}
+	}
+	if shown, err := file.Render(); err != nil || strings.Contains(shown, "[redacted]") {
+		t.Errorf("a secret is written in the configuration: %v\n%s", err, shown)
+	}
+}
+
+func TestKubeconformPassesTheManifests(t *testing.T) {
+	needE2E(t)
+	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers") + "/kubernetes"
+	versions, _ := filepath.Glob(home + "/schemas/*")
+	if len(versions) == 0 {
+		t.Fatalf("%s has no schemas: run .ci/install-packaging", home)
+	}
+	misspelt := filepath.Join(t.TempDir(), "misspelt.yaml")
+	write(t, misspelt, replaced(t, read(t, manifests), "livenessProbe:", "lifenessProbe:"))
+	for _, schemas := range versions {
+		check := []string{home + "/kubeconform", "-summary", "-schema-location", schemas + "/{{.ResourceKind}}{{.KindSuffix}}.json"}
+		contains(t, run(t, append(check, manifests)...), "Valid: 5, Invalid: 0, Errors: 0, Skipped: 0")
+		out, _ := command(t, append(check, misspelt)...).CombinedOutput()
+		contains(t, string(out), "lifenessProbe", "Invalid: 1")
+	}
+}
+
+// pod is a process in place of a pod. Its volumes are below dir.
+type pod struct {
+	deployment
+	name, dir, http string
+	socket          *systemdtest.Socket
+}
+
+// secrets makes the Secrets by the commands of the manual, and returns their files by name.
+func secrets(t *testing.T) map[string]map[string]string {
+	t.Helper()
+	manual, dir := strings.ReplaceAll(read(t, "../docs/installing.md"), "\\\n", ""), t.TempDir()
+	made := command(t, append([]string{program(t)}, strings.Fields(regexp.MustCompile(`(?m)^forebay (operator certificates .*)`).FindStringSubmatch(manual)[1])...)...)
+	made.Dir = dir
+	succeed(t, made)
+	write(t, dir+"/token", "a-token-for-this-test\n")
+	all := map[string]map[string]string{}
+	for _, typed := range regexp.MustCompile(`kubectl create secret generic (\S+) (.*)`).FindAllStringSubmatch(manual, -1) {
+		all[typed[1]] = map[string]string{}
+		for flag := range strings.FieldsSeq(run(t, "bash", "-c", "echo "+typed[2])) {
+			name := strings.TrimPrefix(flag, "--from-file=")
+			all[typed[1]][filepath.Base(name)] = read(t, filepath.Join(dir, name))
+		}
+	}
+	if _, there := all["forebay-tls"]["ca.key"]; there {
+		t.Error("the pods get the key of the authority")
+	}
+	return all
+}
+
+// mount fills the volumes. It stands in for the kubelet.
+func (p pod) mount(t *testing.T, config string, secrets map[string]map[string]string) {
+	t.Helper()
+	for _, mount := range p.container.at("volumeMounts").items() {
+		dir, volume := p.dir+mount.at("mountPath").String(), p.pod.at("spec.volumes").named(mount.at("name").String())
+		must(t, os.MkdirAll(dir, 0o755))
+		for name, text := range secrets[volume.at("secret.secretName").String()] {
+			write(t, filepath.Join(dir, name), text)
+		}
+		if volume.at("configMap.name") == p.kinds["ConfigMap"].at("metadata.name") {
+			write(t, dir+"/forebay.toml", p.below(p.dir, config))
+		}
+	}
+}
+
+// command is the program with the container's variables.
+func (p pod) command(t *testing.T, secrets map[string]map[string]string, args ...string) *exec.Cmd {
+	cmd := command(t, append([]string{program(t)}, strings.Fields(p.below(p.dir, strings.Join(args, " ")))...)...)
+	cmd.Env = []string{"NOTIFY_SOCKET=" + p.socket.Path, "WATCHDOG_USEC=400000"}
+	for _, variable := range p.container.at("env").items() {
+		value := strings.ReplaceAll(p.below(p.dir, variable.at("value").String()), "127.0.0.1:8420", p.http)
+		if from := variable.at("valueFrom.secretKeyRef"); from.value != nil {
+			value = secrets[from.at("name").String()][from.at("key").String()]
+		} else if variable.at("valueFrom.fieldRef").value != nil {
+			value = p.name
+		}
+		cmd.Env = append(cmd.Env, variable.at("name").String()+"="+value)
+	}
+	return cmd
+}
+
+// probe asks as the kubelet does, which checks no certificate and has no token.
+func (p pod) probe(t *testing.T, kind string) error {
+	get := p.container.at(kind + ".httpGet")
+	url := strings.ToLower(get.at("scheme").String()) + "://" + p.http + get.at("path").String()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+	must(t, err)
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
+	answer, err := (&http.Client{Transport: transport, Timeout: patience}).Do(request)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s answers %s", url, answer.Status)
+	}
+	return nil
+}
+
+// newPods lays out three pods. Only paths, addresses and the free space differ from the manifest.
+func newPods(t *testing.T, broker, shared string, secrets map[string]map[string]string) (pods []pod) {
+	t.Helper()
+	d := readDeployment(t)
+	var free []string
+	for range 6 {
+		address, err := loopback.Free(free...)
+		must(t, err)
+		free = append(free, address)
+	}
+	for i := range 3 {
+		p := pod{deployment: d, name: fmt.Sprint("forebay-", i), dir: t.TempDir(), http: free[3+i], socket: systemdtest.Listen(t)}
+		p.mount(t, replaced(t, d.config,
+			`":8420"`, `"`+p.http+`"`, `":8421"`, `"`+free[i]+`"`, "kafka:9092", broker, "[wal]", "[wal]\nminFree = '1MiB'",
+			"forebay-0.forebay:8421", free[0], "forebay-1.forebay:8421", free[1], "forebay-2.forebay:8421", free[2],
+			"/mnt/forebay-out/", shared+"/",
+		), secrets)
+		pods = append(pods, p)
+	}
+	return pods
+}
+
+// TestTheManifestsConfigurationFormsACluster also listens as systemd would. A node that waits for
+// the others has started, is alive, and feeds the watchdog.
+func TestTheManifestsConfigurationFormsACluster(t *testing.T) {
+	secrets, shared := secrets(t), t.TempDir()
+	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(6, "user-behavior-topic"))
+	must(t, err)
+	t.Cleanup(kafka.Close)
+	clicks := newTopic(t, kafka.ListenAddrs(), "user-behavior-topic")
+	clicks.produce(t, 300)
+	pods := newPods(t, kafka.ListenAddrs()[0], shared, secrets)
+	var args []string
+	for _, arg := range pods[0].container.at("args").items() {
+		args = append(args, arg.String())
+	}
+	var stops []func()
+	for i, p := range pods {
+		stops = append(stops, start(t, p.command(t, secrets, args...)))
+		p.socket.Await("READY=1", 1)
+		must(t, p.probe(t, "startupProbe"))
+		must(t, p.probe(t, "livenessProbe"))
+		if i < 2 {
+			p.socket.Await("WATCHDOG=1", 5)
+			if p.probe(t, "readinessProbe") == nil {
+				t.Errorf("%s is ready before the cluster has formed", p.name)
+			}
+		}
+	}
+	allReady := func() {
+		for _, p := range pods {
+			await(t, p.name+" to be ready", func() error { return p.probe(t, "readinessProbe") })
+		}
+	}
+	allReady()
+	succeed(t, pods[0].command(t, secrets, "health -c /etc/forebay/forebay.toml"))
+	for _, verb := range []string{"pause", "resume"} { // as by kubectl exec; it needs the token
+		await(t, "sinks "+verb, func() error {
+			if out, err := pods[1].command(t, secrets, "sinks", verb, "files").CombinedOutput(); err != nil {
+				return fmt.Errorf("%w: %s", err, out)
+			}
+			return nil
+		})
+	}
+	stops[2]() // the first step of a rolling update
+	clicks.produce(t, 300)
+	start(t, pods[2].command(t, secrets, args...))
+	allReady()
+	clicks.awaitDelivered(t, shared+"/files")
+}

@@ -1,0 +1,56 @@
+package kafkaauth
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/aws/aws-msk-iam-sasl-signer-go/signer"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+
+	"forebay/internal/base/setting"
+)
+
+// roleSession names the session of an assumed role. It is part of the principal, and a broker
+// refuses a connection whose principal changes when it logs in again.
+const roleSession = "forebay"
+
+// signForMSK makes a token with AWS's signer library. It has not been tested against a real MSK.
+func signForMSK(ctx context.Context, a *setting.AWS) (token, error) {
+	provider, err := awsCredentials(ctx, a)
+	if err != nil {
+		return token{}, err
+	}
+	text, expires, err := signer.GenerateAuthTokenFromCredentialsProvider(ctx, a.Region, provider)
+	return token{text, time.UnixMilli(expires)}, err
+}
+
+func awsCredentials(ctx context.Context, a *setting.AWS) (aws.CredentialsProvider, error) {
+	options := []func(*config.LoadOptions) error{
+		config.WithRegion(a.Region), config.WithSharedConfigProfile(a.Profile),
+		config.WithWebIdentityRoleCredentialOptions(func(o *stscreds.WebIdentityRoleOptions) {
+			o.RoleSessionName = cmp.Or(o.RoleSessionName, roleSession)
+		}),
+		config.WithAssumeRoleCredentialOptions(nameSession),
+	}
+	if a.AccessKey != "" {
+		keys := credentials.NewStaticCredentialsProvider(a.AccessKey, string(a.SecretKey), string(a.SessionToken))
+		if a.RoleARN == "" {
+			return keys, nil
+		}
+		options = append(options, config.WithCredentialsProvider(keys))
+	}
+	found, err := config.LoadDefaultConfig(ctx, options...)
+	if err != nil || a.RoleARN == "" {
+		return found.Credentials, err
+	}
+	return stscreds.NewAssumeRoleProvider(sts.NewFromConfig(found), a.RoleARN, nameSession), nil
+}
+
+func nameSession(o *stscreds.AssumeRoleOptions) {
+	o.RoleSessionName = cmp.Or(o.RoleSessionName, roleSession)
+}

@@ -1,0 +1,5 @@
+// Package release names the release that this source builds.
+package release
+
+// Version is the program's version. Its first two numbers are those of state.Newest.
+const Version = "0.3.0"

@@ -1,6 +1,0 @@
-package node
-
-import "forebay/internal/config"
-
-// Parse is Load for a text.
-func Parse(path string, text []byte) (*config.File, error) { return check(config.Parse(path, text)) }

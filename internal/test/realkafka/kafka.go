@@ -1,0 +1,320 @@
+// Package realkafka starts a real Apache Kafka for tests: KRaft, with one node or three. It uses
+// Maven Central's jars, free ports of 127.0.0.1, and the test's own directory. The brokers die
+// with the test process, however that ends.
+package realkafka
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"forebay/internal/base/system"
+)
+
+// The credentials of the only user of a cluster with SASL.
+const (
+	User     = "forebay"
+	Password = "forebay-secret"
+)
+
+// Options configure a cluster. The zero value is one node with plaintext.
+type Options struct {
+	// Nodes is 1 or 3. 0 means 1.
+	Nodes int
+	// TLS encrypts the clients' listener; MutualTLS also asks for a certificate.
+	TLS, MutualTLS bool
+	// SASL is "", "PLAIN", "SCRAM-SHA-256" or "SCRAM-SHA-512".
+	SASL string
+	// Set adds or replaces broker properties, as "key=value".
+	Set []string
+	// Listeners are further listeners of a single node, as "NAME:PROTOCOL". Set secures them.
+	Listeners []string
+	// Java holds further options for the brokers' virtual machine.
+	Java []string
+	// DiskBytes puts the nodes' data on a tmpfs of this size, which a test can fill. It is ignored
+	// where that cannot be mounted: see Cluster.SmallDisk.
+	DiskBytes int64
+}
+
+// Cluster is a running Kafka. It is not safe for concurrent use.
+type Cluster struct {
+	tb      testing.TB
+	options Options
+	dir     string
+	jars    string
+	disk    string // the mount point of the small disk, or ""
+	id      string
+	ports   []int // three per node: clients, controller, internal; then those of Options.Listeners
+	nodes   []*node
+}
+
+type node struct {
+	cmd  *exec.Cmd
+	done chan struct{} // closed when the process is gone
+	log  string
+}
+
+// Start starts a cluster, and returns when every node serves. If Kafka is not available, it skips
+// or fails the test: see Require.
+func Start(tb testing.TB, options Options) *Cluster {
+	tb.Helper()
+	if options.Nodes == 0 {
+		options.Nodes = 1
+	}
+	c := &Cluster{tb: tb, options: options, jars: jars(tb), dir: tb.TempDir(), id: clusterID()}
+	c.ports = FreePorts(tb, 3*options.Nodes+len(options.Listeners))
+	c.nodes = make([]*node, options.Nodes)
+	if options.TLS || options.MutualTLS {
+		MakeCertificates(tb, c.tlsDir())
+	}
+	c.mountDisk()
+	c.format()
+	for i := range c.nodes {
+		c.start(i)
+	}
+	tb.Cleanup(func() {
+		for i := range c.nodes {
+			c.Kill9(i)
+		}
+	})
+	for i := range c.nodes {
+		c.await(i)
+	}
+	return c
+}
+
+// Brokers returns the addresses of the clients' listener, which is secured as Options say.
+func (c *Cluster) Brokers() []string { return c.addresses(0) }
+
+// Internal returns the addresses of a plaintext listener that needs no credentials.
+func (c *Cluster) Internal() []string { return c.addresses(2) }
+
+// Listener returns the address of the i-th of Options.Listeners.
+func (c *Cluster) Listener(i int) string {
+	return fmt.Sprintf("127.0.0.1:%d", c.ports[3*len(c.nodes)+i])
+}
+
+// CA is the PEM file of the authority that signed a TLS cluster's certificates.
+func (c *Cluster) CA() string { return filepath.Join(c.tlsDir(), "ca.crt") }
+
+// ClientCert is the certificate that a cluster with MutualTLS asks for.
+func (c *Cluster) ClientCert() string { return filepath.Join(c.tlsDir(), "client.crt") }
+
+// ClientKey belongs to ClientCert.
+func (c *Cluster) ClientKey() string { return filepath.Join(c.tlsDir(), "client.key") }
+
+// PID returns the process id of a running node, counted from 0.
+func (c *Cluster) PID(i int) int { return c.nodes[i].cmd.Process.Pid }
+
+// Kill9 kills a node, counted from 0. It does nothing if the node does not run.
+func (c *Cluster) Kill9(i int) {
+	if n := c.nodes[i]; n != nil {
+		_ = n.cmd.Process.Kill()
+		<-n.done
+		c.nodes[i] = nil
+	}
+}
+
+// Pause stops a node with SIGSTOP.
+func (c *Cluster) Pause(i int) { _ = c.nodes[i].cmd.Process.Signal(syscall.SIGSTOP) }
+
+// Resume undoes Pause.
+func (c *Cluster) Resume(i int) { _ = c.nodes[i].cmd.Process.Signal(syscall.SIGCONT) }
+
+// Restart kills a node if it runs, starts it, and waits until it serves.
+func (c *Cluster) Restart(i int) {
+	c.tb.Helper()
+	c.Kill9(i)
+	c.Boot(i)
+}
+
+// Boot starts a killed node and waits until it serves.
+func (c *Cluster) Boot(i int) {
+	c.tb.Helper()
+	c.start(i)
+	c.await(i)
+}
+
+// Tool runs one of Kafka's tools, such as org.apache.kafka.tools.ProducerPerformance. It returns
+// the tool's output.
+func (c *Cluster) Tool(ctx context.Context, class string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, "java", append([]string{
+		"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m",
+		"-Dlog4j2.configurationFile=" + filepath.Join(c.jars, "log4j2.properties"),
+		"-cp", filepath.Join(c.jars, "lib", "*"), class,
+	}, args...)...)
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Run(); err != nil {
+		return out.String(), fmt.Errorf("%s: %w\n%s", class, err, out.String())
+	}
+	return out.String(), nil
+}
+
+func (c *Cluster) addresses(listener int) []string {
+	var addresses []string
+	for i := range c.nodes {
+		addresses = append(addresses, fmt.Sprintf("127.0.0.1:%d", c.ports[3*i+listener]))
+	}
+	return addresses
+}
+
+func (c *Cluster) tlsDir() string { return filepath.Join(c.dir, "tls") }
+
+func (c *Cluster) nodeDir(i int) string { return filepath.Join(c.dir, fmt.Sprintf("node-%d", i+1)) }
+
+// SmallDisk returns a directory on the disk of Options.DiskBytes. It is "" if there is none,
+// because mounting needs root on Linux.
+func (c *Cluster) SmallDisk() string { return c.disk }
+
+func (c *Cluster) mountDisk() {
+	dir, size := filepath.Join(c.dir, "disk"), fmt.Sprint("size=", c.options.DiskBytes)
+	if c.options.DiskBytes == 0 || runtime.GOOS != "linux" || os.Geteuid() != 0 || os.Mkdir(dir, 0o755) != nil {
+		return
+	}
+	if exec.Command("mount", "-t", "tmpfs", "-o", size, "tmpfs", dir).Run() == nil {
+		c.disk = dir
+		c.tb.Cleanup(func() { _ = exec.Command("umount", "-l", dir).Run() })
+	}
+}
+
+func (c *Cluster) dataDir(i int) string {
+	if c.disk != "" {
+		return filepath.Join(c.disk, fmt.Sprintf("node-%d", i+1))
+	}
+	return filepath.Join(c.nodeDir(i), "data")
+}
+
+func (c *Cluster) format() {
+	c.tb.Helper()
+	for i := range c.nodes {
+		if err := os.MkdirAll(c.nodeDir(i), 0o755); err != nil {
+			c.tb.Fatal(err)
+		}
+		properties := filepath.Join(c.nodeDir(i), "server.properties")
+		if err := os.WriteFile(properties, []byte(c.properties(i)), 0o644); err != nil {
+			c.tb.Fatal(err)
+		}
+		args := []string{"format", "-t", c.id, "-c", properties, "--ignore-formatted"}
+		if strings.HasPrefix(c.options.SASL, "SCRAM") {
+			args = append(args, "--add-scram", fmt.Sprintf("%s=[name=%s,password=%s]", c.options.SASL, User, Password))
+		}
+		if _, err := c.Tool(c.tb.Context(), "kafka.tools.StorageTool", args...); err != nil {
+			c.tb.Fatal(err)
+		}
+	}
+}
+
+// start starts a node's process. Linux kills the process when the starting thread ends, so that
+// thread lives as long as the process.
+func (c *Cluster) start(i int) {
+	c.tb.Helper()
+	n := &node{done: make(chan struct{}), log: filepath.Join(c.nodeDir(i), "kafka.log")}
+	out, err := os.Create(n.log)
+	if err != nil {
+		c.tb.Fatal(err)
+	}
+	n.cmd = exec.Command("java", append(slices.Clone(c.options.Java), "-Xmx512m", "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError",
+		"-Dlog4j2.configurationFile="+filepath.Join(c.jars, "log4j2.properties"),
+		"-cp", filepath.Join(c.jars, "lib", "*"), "kafka.Kafka", filepath.Join(c.nodeDir(i), "server.properties"))...)
+	n.cmd.Stdout, n.cmd.Stderr = out, out
+	n.cmd.SysProcAttr = system.Child(true)
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread()
+		err := n.cmd.Start()
+		started <- err
+		if err == nil {
+			_ = n.cmd.Wait()
+			close(n.done)
+		}
+		out.Close()
+	}()
+	if err := <-started; err != nil {
+		c.tb.Fatal(err)
+	}
+	c.nodes[i] = n
+}
+
+// await waits until a node logs that it serves.
+func (c *Cluster) await(i int) {
+	c.tb.Helper()
+	n := c.nodes[i]
+	deadline := time.After(90 * time.Second)
+	poll := time.NewTicker(50 * time.Millisecond)
+	defer poll.Stop()
+	for {
+		text, _ := os.ReadFile(n.log)
+		if bytes.Contains(text, []byte("Kafka Server started")) {
+			return
+		}
+		select {
+		case <-poll.C:
+		case <-n.done:
+			c.tb.Fatalf("Kafka ended at its start:\n%s", tail(text))
+		case <-deadline:
+			c.tb.Fatalf("Kafka did not start within 90 s:\n%s", tail(text))
+		}
+	}
+}
+
+func tail(text []byte) []byte { return text[max(0, len(text)-8000):] }
+
+func clusterID() string {
+	var id [16]byte
+	_, _ = rand.Read(id[:])
+	id[0] &= 0x7f // the tool would take an id that begins with '-' for an option
+	return base64.RawURLEncoding.EncodeToString(id[:])
+}
+
+// FreePort returns a free port of 127.0.0.1: see FreePorts.
+func FreePort(tb testing.TB) int {
+	tb.Helper()
+	return FreePorts(tb, 1)[0]
+}
+
+// FreePorts returns free ports of 127.0.0.1. They lie below the ephemeral range, so no outgoing
+// connection can take them meanwhile.
+func FreePorts(tb testing.TB, count int) []int {
+	tb.Helper()
+	var b [2]byte
+	for range 200 {
+		_, _ = rand.Read(b[:])
+		base := 20000 + (int(b[0])<<8|int(b[1]))%12000
+		if taken := firstTaken(base, count); taken == nil {
+			ports := make([]int, count)
+			for i := range ports {
+				ports[i] = base + i
+			}
+			return ports
+		}
+	}
+	tb.Fatal("no free ports")
+	return nil
+}
+
+func firstTaken(base, count int) error {
+	var errs []error
+	for port := base; port < base+count; port++ {
+		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		l.Close()
+	}
+	return errors.Join(errs...)
+}

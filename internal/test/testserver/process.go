@@ -1,0 +1,232 @@
+// Package testserver starts real servers for tests: PostgreSQL, MariaDB, MySQL and MinIO.
+// Each listens on a free port of 127.0.0.1, and ends with its test. A [Proxy] in front of a
+// server breaks its connections.
+//
+// A test that needs a server is skipped unless FOREBAY_E2E is set, so `go test ./...` needs
+// Go alone. With FOREBAY_E2E a missing server fails the test. `.ci/servers` installs them all.
+package testserver
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"forebay/internal/base/loopback"
+	"forebay/internal/base/retry"
+	"forebay/internal/base/system"
+)
+
+// Require is the environment variable that asks for the tests with real servers.
+const Require = "FOREBAY_E2E"
+
+const (
+	// nobody runs the servers when the test runs as root. PostgreSQL refuses root.
+	nobody = 65534
+	// startLimit bounds the start of a server on a busy machine.
+	startLimit = 3 * time.Minute
+)
+
+// Options shape a server. The zero value is a plain one.
+type Options struct {
+	// Args are added to the server's command line.
+	Args []string
+	// DiskBytes puts the server's data on a tmpfs of this size, which a test can fill.
+	// It needs root on Linux.
+	DiskBytes int64
+}
+
+// Server is a running server. One goroutine at a time may call its methods.
+type Server struct {
+	// Addr is where it listens, as "127.0.0.1:port". A restart keeps it.
+	Addr string
+	// Dir holds its data. The server's user owns it.
+	Dir string
+
+	tb      testing.TB
+	log     string
+	command []string
+	env     []string
+	ready   func(ctx context.Context) error
+	pid     int
+	gone    chan struct{}
+}
+
+// Needed skips the test unless real servers were asked for.
+func Needed(tb testing.TB, what string) {
+	tb.Helper()
+	if os.Getenv(Require) == "" {
+		tb.Skipf("skipped: needs %s; run .ci/servers, then the test with %s=1", what, Require)
+	}
+}
+
+// Program finds a program in the folders that match the patterns, then in those of
+// `.ci/servers`, then on the path.
+func Program(tb testing.TB, name string, patterns ...string) string {
+	tb.Helper()
+	Needed(tb, name)
+	home := os.Getenv("FOREBAY_TEST_SERVERS")
+	if home == "" {
+		home = "/var/tmp/forebay-test-servers"
+	}
+	for _, pattern := range append(patterns, filepath.Join(home, "*", "bin")) {
+		if found, _ := filepath.Glob(filepath.Join(pattern, name)); len(found) > 0 {
+			return found[len(found)-1]
+		}
+	}
+	path, err := exec.LookPath(name)
+	if err != nil {
+		tb.Fatalf("%s is set, but there is no %s: run .ci/servers", Require, name)
+	}
+	return path
+}
+
+// newServer makes the directory of a server and chooses its address.
+func newServer(tb testing.TB, o Options) *Server {
+	tb.Helper()
+	//nolint:usetesting // Another user cannot enter tb.TempDir().
+	top, err := os.MkdirTemp("", "forebay-server-")
+	check(tb, err)
+	tb.Cleanup(func() { os.RemoveAll(top) })
+	s := &Server{tb: tb, Dir: filepath.Join(top, "disk"), log: filepath.Join(top, "log")}
+	check(tb, os.Chmod(top, 0o755))
+	check(tb, os.Mkdir(s.Dir, 0o755))
+	if o.DiskBytes > 0 {
+		size := fmt.Sprint("size=", o.DiskBytes)
+		out, err := exec.Command("mount", "-t", "tmpfs", "-o", size, "tmpfs", s.Dir).CombinedOutput()
+		if err != nil {
+			tb.Fatalf("mounting a small disk: %v: %s", err, out)
+		}
+		tb.Cleanup(func() { _ = exec.Command("umount", "-l", s.Dir).Run() })
+	}
+	if os.Geteuid() == 0 {
+		check(tb, os.Chown(s.Dir, nobody, nobody))
+	}
+	s.Addr, err = loopback.Free()
+	check(tb, err)
+	tb.Cleanup(s.Kill9)
+	return s
+}
+
+// Command prepares a program to run as the server's user, in the server's directory.
+func (s *Server) Command(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Dir = s.Dir
+	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.Dir}, s.env...)
+	cmd.SysProcAttr = system.Child(true)
+	if os.Geteuid() == 0 {
+		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
+	}
+	return cmd
+}
+
+// run runs a program of the server to its end.
+func (s *Server) run(ctx context.Context, args ...string) error {
+	runtime.LockOSThread() // Linux kills a child when the thread that started it ends.
+	defer runtime.UnlockOSThread()
+	if out, err := s.Command(ctx, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", args[0], err, out)
+	}
+	return nil
+}
+
+// Boot starts a server that was killed, and waits until it serves.
+func (s *Server) Boot() {
+	s.tb.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
+	defer cancel()
+	var err error
+	for ctx.Err() == nil {
+		// For a moment, the leftovers of a killed server can make a new one exit at its start.
+		if !s.running() {
+			s.start()
+		}
+		if err = s.ready(ctx); err == nil {
+			return
+		}
+		_ = retry.Sleep(ctx, 100*time.Millisecond)
+	}
+	s.tb.Fatalf("%s did not start: %v\n%s", s.command[0], err, s.Log())
+}
+
+func (s *Server) running() bool {
+	select {
+	case <-s.gone:
+		return false
+	default:
+		return s.gone != nil
+	}
+}
+
+func (s *Server) start() {
+	s.tb.Helper()
+	out, err := os.OpenFile(s.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	check(s.tb, err)
+	defer out.Close()
+	cmd := s.Command(context.Background(), s.command...)
+	cmd.Stdout, cmd.Stderr = out, out
+	started, gone := make(chan error), make(chan struct{})
+	go func() {
+		runtime.LockOSThread() // Linux kills a child when the thread that started it ends.
+		defer close(gone)
+		err := cmd.Start()
+		started <- err
+		if err == nil {
+			_ = cmd.Wait()
+		}
+	}()
+	check(s.tb, <-started)
+	s.pid, s.gone = cmd.Process.Pid, gone
+}
+
+// Kill9 ends the server and the processes that it started, at once.
+func (s *Server) Kill9() {
+	if !s.running() {
+		return
+	}
+	// PostgreSQL's children have process groups of their own. A stopped parent starts no more.
+	_ = syscall.Kill(s.pid, syscall.SIGSTOP)
+	for _, pid := range append(children(s.pid), -s.pid) {
+		_ = syscall.Kill(pid, syscall.SIGKILL)
+	}
+	<-s.gone
+}
+
+// Restart kills the server, starts it again and waits until it serves.
+func (s *Server) Restart() {
+	s.tb.Helper()
+	s.Kill9()
+	s.Boot()
+}
+
+// Log is the end of what the server has printed.
+func (s *Server) Log() string {
+	text, _ := os.ReadFile(s.log)
+	return string(text[max(0, len(text)-4000):])
+}
+
+// children lists the children of a process.
+func children(parent int) []int {
+	out, _ := exec.Command("pgrep", "-P", strconv.Itoa(parent)).Output()
+	var pids []int
+	for field := range strings.FieldsSeq(string(out)) {
+		if pid, err := strconv.Atoi(field); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+func check(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
