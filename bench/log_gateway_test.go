@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/system"
 	"forebay/internal/record"
 	"forebay/replicate"
@@ -24,7 +24,7 @@ type gateway struct {
 	program, config string
 	dir, data, lane string
 	node, name      string
-	client          *admin.Client
+	client          *apiclient.Client
 }
 
 // newGateway lets the program create the data directory. Afterwards the lane is formed, the sink
@@ -48,7 +48,7 @@ func newGateway(t *testing.T) *gateway {
 	}
 	t.Cleanup(cluster.Close)
 	address := freeAddress(t)
-	g.client = admin.NewClient(address, "")
+	g.client = apiclient.New(address, "")
 	text := fmt.Sprintf("[node]\ngateway = %q\ndataDir = %q\nhttp = %q\n[wal]\nmaxBytes = \"40GiB\"\nminFree = \"64MiB\"\n[receiver.kafka]\nbrokers = [%q]\ntopics = [%q]\n[sinks.files.file]\ndir = %q\nformat = \"raw\"\n",
 		g.name, g.data, address, cluster.ListenAddrs()[0], "bench", filepath.Join(dir, "files"))
 	if err := os.WriteFile(g.config, []byte(text), 0o644); err != nil {

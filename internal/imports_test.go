@@ -29,24 +29,24 @@ var allowed = map[string][]string{
 		"internal/record", "internal/storage/repair", "internal/storage/repair/mend", "internal/storage/repair/stopped", "replicate",
 	},
 
-	"internal/admin":          {"internal/base/certs", "internal/base/hint", "internal/base/hold", "internal/record"},
+	"gateway/internal/admin":  {"internal/base/certs", "internal/base/hint", "internal/base/hold", "internal/record"},
 	"gateway/internal/config": {"internal/base/hint", "internal/record", "internal/base/setting", "sinks"},
 	"gateway/internal/destinations": {
 		"internal/record", "gateway/internal/config", "internal/base/setting", "batcher", "replicate", "sinks",
 	},
 	"gateway/internal/dryrun":          {"gateway/internal/config", "internal/storage/datadir", "gateway/internal/node", "internal/record", "gateway/internal/offline", "sinks"},
-	"gateway/internal/cluster/forward": {"internal/record", "internal/admin", "replicate"},
-	"internal/page":                    {"internal/admin", "internal/record"},
+	"gateway/internal/cluster/forward": {"internal/record", "gateway/internal/admin", "replicate"},
+	"gateway/internal/page":            {"gateway/internal/admin", "internal/record"},
 	"internal/base/kafkaauth":          {"internal/base/setting"},
-	"gateway/internal/cluster/reload":  {"internal/admin", "gateway/internal/config", "gateway/internal/cluster/forward", "internal/record"},
-	"gateway/internal/support":         {"internal/record", "internal/admin"},
+	"gateway/internal/cluster/reload":  {"gateway/internal/admin", "gateway/internal/config", "gateway/internal/cluster/forward", "internal/record"},
+	"gateway/internal/support":         {"internal/record", "gateway/internal/admin"},
 	"gateway/internal/cluster/membership": {
-		"internal/admin", "gateway/internal/config", "internal/storage/datadir", "gateway/internal/cluster/forward", "internal/record",
+		"gateway/internal/admin", "gateway/internal/config", "internal/storage/datadir", "gateway/internal/cluster/forward", "internal/record",
 		"replicate",
 	},
 
 	"gateway/internal/support/gather": {
-		"internal/admin", "gateway/internal/config", "internal/storage/datadir", "gateway/internal/node",
+		"gateway/internal/admin", "gateway/internal/config", "internal/storage/datadir", "gateway/internal/node",
 		"gateway/internal/offline", "gateway/internal/support",
 	},
 
@@ -74,7 +74,7 @@ var anyRoom = []string{
 // allowedInTests lists the further rooms that a room's tests may import.
 var allowedInTests = map[string][]string{
 	"receiver":                            {"replicate"},
-	"internal/admin":                      {"internal/page"},
+	"gateway/internal/admin":              {"gateway/internal/page"},
 	"gateway/internal/cluster/membership": {"wal"},
 	"internal/storage/repair":             {"wal"},
 	"internal/storage/repair/mend":        {"wal"},

@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/time/rate"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/test/testserver"
 )
 
@@ -111,7 +111,7 @@ func (r *stepRun) start(t *testing.T, j job, database string) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r.live = &live{plan: &plan{commands: []*exec.Cmd{exec.Command(j.Forebay, "run", "-c", path)}}, job: j, client: admin.NewClient(j.address(1), "")}
+	r.live = &live{plan: &plan{commands: []*exec.Cmd{exec.Command(j.Forebay, "run", "-c", path)}}, job: j, client: apiclient.New(j.address(1), "")}
 	r.begin(t)
 	t.Cleanup(func() { r.stop() })
 	r.until(t, "the gateway to consume", r.has(0))

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 )
 
 // live is a gateway of one node that a test starts, watches and stops itself.
@@ -18,7 +18,7 @@ type live struct {
 	*plan
 	job
 	processes
-	client *admin.Client
+	client *apiclient.Client
 }
 
 // live starts a gateway on a topic. With down, its sink fails until restart, because a file takes
@@ -35,7 +35,7 @@ func (h *harness) live(t *testing.T, s scenario, topic string, down bool) *live 
 			t.Fatal(err)
 		}
 	}
-	l := &live{plan: p, job: j, client: admin.NewClient(j.address(1), "")}
+	l := &live{plan: p, job: j, client: apiclient.New(j.address(1), "")}
 	l.begin(t)
 	t.Cleanup(func() { l.stop() })
 	return l

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/retry"
 )
 
@@ -17,7 +18,7 @@ func (f *fleet) awaitHealthy(ctx context.Context) error {
 		return nil
 	}
 	return f.until(ctx, func() bool {
-		c, err := ask(f, func(c *admin.Client) (admin.Cluster, error) { return c.Cluster(ctx) })
+		c, err := ask(f, func(c *apiclient.Client) (api.Cluster, error) { return c.Cluster(ctx) })
 		if err != nil || len(c.Members) < len(f.nodes) {
 			return false
 		}
@@ -27,7 +28,7 @@ func (f *fleet) awaitHealthy(ctx context.Context) error {
 				return false
 			}
 			for _, l := range m.Lanes {
-				if l.Role == admin.RoleLeader {
+				if l.Role == api.RoleLeader {
 					led++
 				}
 			}
@@ -50,7 +51,7 @@ func (f *fleet) until(ctx context.Context, ok func() bool) error {
 }
 
 // ledBy returns the lanes that a node leads. For "" it returns those without a leader.
-func ledBy(s admin.Status, node string) []string {
+func ledBy(s api.Status, node string) []string {
 	var lanes []string
 	for _, l := range s.Lanes {
 		if l.Leader == node {

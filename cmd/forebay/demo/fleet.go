@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/loopback"
 )
 
@@ -31,7 +32,7 @@ func newFleet(c Config, brokers []string) (*fleet, error) {
 			return nil, err
 		}
 		taken = append(taken, address)
-		g := &gateway{name: fmt.Sprintf("n%d", i+1), program: c.Program, dir: c.Dir, address: address, client: admin.NewClient(address, "")}
+		g := &gateway{name: fmt.Sprintf("n%d", i+1), program: c.Program, dir: c.Dir, address: address, client: apiclient.New(address, "")}
 		if g.listen, err = c.listenAddress(i, taken); err != nil {
 			return nil, err
 		}
@@ -152,7 +153,7 @@ func (f *fleet) ready(ctx context.Context) error {
 }
 
 // ask asks the first process that answers.
-func ask[T any](f *fleet, question func(*admin.Client) (T, error)) (answer T, err error) {
+func ask[T any](f *fleet, question func(*apiclient.Client) (T, error)) (answer T, err error) {
 	for _, g := range f.nodes {
 		if answer, err = question(g.client); err == nil {
 			return answer, nil
@@ -162,8 +163,8 @@ func ask[T any](f *fleet, question func(*admin.Client) (T, error)) (answer T, er
 }
 
 // status returns the status of all lanes. It fails if any lane has a problem.
-func (f *fleet) status(ctx context.Context) (admin.Status, error) {
-	return ask(f, func(c *admin.Client) (admin.Status, error) {
+func (f *fleet) status(ctx context.Context) (api.Status, error) {
+	return ask(f, func(c *apiclient.Client) (api.Status, error) {
 		s, err := c.Status(ctx)
 		if err == nil && len(s.Lanes) == 0 {
 			err = errors.New("the log is not open yet")
@@ -177,6 +178,6 @@ func (f *fleet) status(ctx context.Context) (admin.Status, error) {
 	})
 }
 
-func (f *fleet) batches(ctx context.Context, lane uint32, before uint64, limit int) (admin.BatchPage, error) {
-	return ask(f, func(c *admin.Client) (admin.BatchPage, error) { return c.Batches(ctx, lane, before, limit) })
+func (f *fleet) batches(ctx context.Context, lane uint32, before uint64, limit int) (api.BatchPage, error) {
+	return ask(f, func(c *apiclient.Client) (api.BatchPage, error) { return c.Batches(ctx, lane, before, limit) })
 }

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/retry"
 	"forebay/internal/base/system"
 )
@@ -21,7 +21,7 @@ const pollInterval = 50 * time.Millisecond
 // gateway is a `forebay run` in its own process, so that it can be killed.
 type gateway struct {
 	name, program, dir, address string
-	client                      *admin.Client
+	client                      *apiclient.Client
 	// listen is the address of the HTTP receiver.
 	listen string
 

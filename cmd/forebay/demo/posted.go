@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/loopback"
 	"forebay/internal/record"
 )
@@ -53,7 +53,7 @@ func isPosted(name string) bool {
 }
 
 // producedIn counts the records of a batch that came from the producer.
-func producedIn(b admin.Batch) (records int64) {
+func producedIn(b api.Batch) (records int64) {
 	for _, r := range b.Ranges {
 		if r.Topic == topic {
 			records += r.Last - r.First + 1

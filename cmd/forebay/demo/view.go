@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // view reports what happens, once after each batch.
@@ -38,13 +38,13 @@ func (v *view) look(ctx context.Context, p *producer, f *fleet) {
 	if len(status.Lanes) > 1 {
 		v.leaders(status)
 	}
-	var fresh []admin.Batch
+	var fresh []api.Batch
 	for _, lane := range status.Lanes {
 		page, err := f.batches(ctx, lane.Lane, 0, 5)
 		if err != nil {
 			return
 		}
-		i := slices.IndexFunc(page.Batches, func(b admin.Batch) bool { _, done := deliveredAfter(b); return done })
+		i := slices.IndexFunc(page.Batches, func(b api.Batch) bool { _, done := deliveredAfter(b); return done })
 		if i >= 0 && page.Batches[i].Seq > v.last[lane.Lane] {
 			fresh = append(fresh, page.Batches[i])
 		}
@@ -70,7 +70,7 @@ func (v *view) look(ctx context.Context, p *producer, f *fleet) {
 }
 
 // leaders shows who leads which lane, when that has changed.
-func (v *view) leaders(s admin.Status) {
+func (v *view) leaders(s api.Status) {
 	var words []string
 	for _, l := range s.Lanes {
 		words = append(words, fmt.Sprintf("%s leads lane %d", cmp.Or(l.Leader, "nobody"), l.Lane))
@@ -82,7 +82,7 @@ func (v *view) leaders(s admin.Status) {
 }
 
 // deliveredAfter returns the time from a batch's cut to its last delivery, if all are done.
-func deliveredAfter(b admin.Batch) (time.Duration, bool) {
+func deliveredAfter(b api.Batch) (time.Duration, bool) {
 	var delay time.Duration
 	for _, s := range b.Sinks {
 		if s.DoneAt == nil {
@@ -94,7 +94,7 @@ func deliveredAfter(b admin.Batch) (time.Duration, bool) {
 }
 
 // intake shows what comes in, over all lanes.
-func (v *view) intake(s admin.Status, p *producer) {
+func (v *view) intake(s api.Status, p *producer) {
 	var rate float64
 	var waiting, size int64
 	held := ""

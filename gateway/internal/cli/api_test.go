@@ -16,7 +16,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/certs"
 )
 
@@ -176,7 +176,7 @@ func (c *apiClient) validate(op apiOperation, response, text string) {
 func troubledNode(t *testing.T, moreSinks string) (d *harness, stop func()) {
 	t.Helper()
 	d = newHarness(t)
-	d.client = admin.NewClient(d.address, changeToken)
+	d.client = apiclient.New(d.address, changeToken)
 	d.configure(fmt.Sprintf("[sinks.files]\nrefused = \"park\"\nfile.dir = %q\nmapping.value = 'string(int(value))'\n", d.path("files")) + moreSinks)
 	d.withNode(fmt.Sprintf("token = %q\nreadToken = %q\n", changeToken, readToken))
 	stop = d.start()
@@ -320,8 +320,8 @@ func TestCommandsWithTheReadToken(t *testing.T) {
 func TestAReloadChangesTheTokensAndTheCertificate(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)
-	client := func(authority, token string) *admin.Client {
-		return admin.Connect(admin.Target{Addresses: d.address, CA: d.path(authority + "/ca.crt"), Token: token})
+	client := func(authority, token string) *apiclient.Client {
+		return apiclient.Connect(apiclient.Target{Addresses: d.address, CA: d.path(authority + "/ca.crt"), Token: token})
 	}
 	configure := func(authority, more string) {
 		if err := certs.Make(d.path(authority), []string{"n1"}, time.Hour); err != nil {

@@ -7,7 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
 )
 
@@ -24,7 +25,7 @@ func (p *program) batchesCommand() *cobra.Command {
 		Args:  exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			pages, err := r.client().BatchPages(c.Context(), only.selected(), before, limit)
-			if ambiguous, ok := errors.AsType[*admin.AmbiguousBatchError](err); ok {
+			if ambiguous, ok := errors.AsType[*apiclient.AmbiguousBatchError](err); ok {
 				return usageError{fmt.Errorf("--before goes with --lane: %w", ambiguous)}
 			}
 			if err != nil {
@@ -38,7 +39,7 @@ func (p *program) batchesCommand() *cobra.Command {
 					}
 				})
 			}
-			all := admin.MergeBatches(pages, limit)
+			all := apiclient.MergeBatches(pages, limit)
 			return r.output.writeOn(p.out, p.screenOf(c), all, func(t *terminal.Table) {
 				batchTable(t, all.Batches)
 				for _, older := range all.Older {
@@ -54,7 +55,7 @@ func (p *program) batchesCommand() *cobra.Command {
 	return c
 }
 
-func batchTable(t *terminal.Table, batches []admin.Batch) {
+func batchTable(t *terminal.Table, batches []api.Batch) {
 	g := &terminal.Grid{Columns: []terminal.Column{
 		{Title: "BATCH"},
 		{Title: "CUT AT"},
@@ -68,7 +69,7 @@ func batchTable(t *terminal.Table, batches []admin.Batch) {
 		{Title: "ERROR", Note: true},
 	}}
 	const letterColumn = 5 // the column's index; hidden if the page has no dead letters
-	letters := slices.ContainsFunc(batches, func(b admin.Batch) bool { return len(b.Letters) > 0 })
+	letters := slices.ContainsFunc(batches, func(b api.Batch) bool { return len(b.Letters) > 0 })
 	if letters {
 		g.Columns = slices.Insert(g.Columns, letterColumn, terminal.Column{Title: "LETTERS"})
 	}
@@ -89,7 +90,7 @@ func batchTable(t *terminal.Table, batches []admin.Batch) {
 }
 
 // lettersFor counts the dead letters and redriven records that a batch has for a sink.
-func lettersFor(b admin.Batch, sink string) int64 {
+func lettersFor(b api.Batch, sink string) int64 {
 	for _, l := range b.Letters {
 		if l.Sink == sink {
 			return l.DeadLetters + l.Redriven

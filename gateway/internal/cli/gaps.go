@@ -8,7 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/hint"
 	"forebay/internal/record"
 )
@@ -19,8 +20,8 @@ func (p *program) gapsCommand() *cobra.Command {
 
 func (p *program) gapsListCommand() *cobra.Command {
 	var f listFlags
-	list := longList[admin.Gap]{
-		name: "gaps", each: (*admin.Client).EachGap, lane: func(g admin.Gap) uint32 { return g.Lane },
+	list := longList[api.Gap]{
+		name: "gaps", each: (*apiclient.Client).EachGap, lane: func(g api.Gap) uint32 { return g.Lane },
 		header: []string{"TOPIC", "PARTITION", "FIRST", "LAST", "REASON", "RECORDED AT", "STATE"}, rows: gapRows,
 	}
 	c := &cobra.Command{
@@ -33,14 +34,14 @@ func (p *program) gapsListCommand() *cobra.Command {
 	return c
 }
 
-func gapRows(gaps []admin.Gap) (rows [][]any) {
+func gapRows(gaps []api.Gap) (rows [][]any) {
 	for _, g := range gaps {
 		state := "passed"
 		switch {
 		case g.Pending:
 			state = "pending: the partition waits for " +
 				hint.Command("gaps skip", []string{g.Topic, fmt.Sprint(g.Partition)})
-		case g.Reason == admin.ReasonSetBack:
+		case g.Reason == api.ReasonSetBack:
 			state = "no gap: an operator had it read again"
 		case g.Rewound:
 			state = "no gap: read before Kafka lost it"
@@ -89,7 +90,7 @@ func (p *program) gapsSkipCommand() *cobra.Command {
 
 // unreadBelow warns of records that Kafka has written since it lost its end. The gap does not
 // include them.
-func unreadBelow(gap admin.Gap) string {
+func unreadBelow(gap api.Gap) string {
 	if gap.Reason != record.AdvanceTruncated.String() || gap.First == 0 {
 		return ""
 	}

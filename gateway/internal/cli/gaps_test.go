@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 func TestASkipSaysThatRecordsMayBeUnread(t *testing.T) {
@@ -15,7 +15,7 @@ func TestASkipSaysThatRecordsMayBeUnread(t *testing.T) {
 	for reason, want := range map[string]bool{"truncated": true, "expired": false} {
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(admin.Gap{Topic: "clicks", Partition: 2, First: 70, Last: 99, Reason: reason})
+			_ = json.NewEncoder(w).Encode(api.Gap{Topic: "clicks", Partition: 2, First: 70, Last: 99, Reason: reason})
 		}))
 		t.Cleanup(node.Close)
 		for _, flag := range []string{"", " --dry-run"} {

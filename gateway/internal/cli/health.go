@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 )
 
 func (p *program) healthCommand() *cobra.Command {
@@ -20,7 +20,7 @@ learn whether it does its work, use forebay status --check.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			file, err := readConfig(path)
 			if err == nil {
-				err = admin.AskHealth(c.Context(), file.Node.HTTP, file.HTTPCertificate() != nil)
+				err = apiclient.AskHealth(c.Context(), file.Node.HTTP, file.HTTPCertificate() != nil)
 			}
 			if err != nil {
 				return &exitError{exitFailure, err} // Docker knows only 0 and 1

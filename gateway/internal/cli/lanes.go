@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // laneFlag is --lane of a command that covers all lanes by default.
@@ -59,8 +59,8 @@ func (f *laneFlag) selected() *uint32 {
 func (f *laneFlag) wants(lane uint32) bool { return !f.given || f.lane == lane }
 
 // of returns the selected lanes of a status.
-func (f *laneFlag) of(s admin.Status) ([]admin.Lane, error) {
-	lanes := slices.DeleteFunc(s.Lanes, func(l admin.Lane) bool { return !f.wants(l.Lane) })
+func (f *laneFlag) of(s api.Status) ([]api.Lane, error) {
+	lanes := slices.DeleteFunc(s.Lanes, func(l api.Lane) bool { return !f.wants(l.Lane) })
 	if f.given && len(lanes) == 0 {
 		return nil, fmt.Errorf("there is no lane %d", f.lane)
 	}

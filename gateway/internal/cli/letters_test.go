@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
 )
@@ -16,10 +16,10 @@ func TestTablesShowLetters(t *testing.T) {
 		out    strings.Builder
 	)
 	err := format.write(&out, nil, func(table *terminal.Table) {
-		sinksTable(table, []admin.Lane{{Sinks: []admin.Sink{{Name: "a", Configured: true, Dropped: 5, Sent: 6, Redriven: 7}}}}, true)
+		sinksTable(table, []api.Lane{{Sinks: []api.Sink{{Name: "a", Configured: true, Dropped: 5, Sent: 6, Redriven: 7}}}}, true)
 		table.Line("")
-		batchTable(table, []admin.Batch{{
-			Sinks:   []admin.BatchSink{{Name: "a", State: "done"}, {Name: "dead", State: "waiting"}},
+		batchTable(table, []api.Batch{{
+			Sinks:   []api.BatchSink{{Name: "a", State: "done"}, {Name: "dead", State: "waiting"}},
 			Letters: []record.LetterCount{{Sink: "dead", DeadLetters: 2, Redriven: 1}},
 		}})
 	})

@@ -11,7 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
 )
 
@@ -26,19 +27,19 @@ type listFlags struct {
 func (f *listFlags) register(c *cobra.Command) {
 	f.remote.register(c)
 	f.only.register(c)
-	c.Flags().Uint64Var(&f.limit, "limit", 0, fmt.Sprintf("show a page of at most `N` (default: all, or %d with --after)", admin.DefaultPage))
+	c.Flags().Uint64Var(&f.limit, "limit", 0, fmt.Sprintf("show a page of at most `N` (default: all, or %d with --after)", api.DefaultPage))
 	c.Flags().StringVar(&f.after, "after", "", "begin after this `PLACE`, as printed by the previous page")
 }
 
-func (f *listFlags) page() (admin.Page, error) {
-	page := admin.Page{Limit: f.limit}
+func (f *listFlags) page() (apiclient.Page, error) {
+	page := apiclient.Page{Limit: f.limit}
 	page.Lane = f.only.selected()
 	if f.after != "" {
 		var err error
-		if page.After, err = admin.ParsePlace(f.after, 0); err != nil {
+		if page.After, err = api.ParsePlace(f.after, 0); err != nil {
 			return page, usageError{fmt.Errorf("--after %q: %w", f.after, err)}
 		}
-		page.Limit = cmp.Or(page.Limit, admin.DefaultPage)
+		page.Limit = cmp.Or(page.Limit, api.DefaultPage)
 	}
 	return page, nil
 }
@@ -50,7 +51,7 @@ const listChunk = 1000
 type longList[T any] struct {
 	name   string // names the command's group, and the array in a JSON page
 	header []string
-	each   func(*admin.Client, context.Context, admin.Page, func(T) error) (admin.Listed, error)
+	each   func(*apiclient.Client, context.Context, apiclient.Page, func(T) error) (apiclient.Listed, error)
 	lane   func(T) uint32
 	rows   func(chunk []T) [][]any
 }
@@ -69,7 +70,7 @@ func (l longList[T]) print(ctx context.Context, w io.Writer, f *listFlags) error
 		chunk []T
 		text  bytes.Buffer
 	)
-	flush := func(end *admin.Listed) error {
+	flush := func(end *apiclient.Listed) error {
 		text.Reset()
 		if err := form.add(&text, chunk); err != nil {
 			return err

@@ -8,39 +8,40 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/gateway/internal/admin"
+	"forebay/internal/api"
 )
 
 // listOf makes a list of a slice.
-func listOf[T any](all []T, lacks error, part admin.Part, place func(int, T) admin.Place) (admin.List[T], error) {
-	return admin.List[T]{Lacks: lacks, Items: func(yield func(admin.Placed[T], error) bool) {
+func listOf[T any](all []T, lacks error, part api.Part, place func(int, T) api.Place) (api.List[T], error) {
+	return api.List[T]{Lacks: lacks, Items: func(yield func(api.Placed[T], error) bool) {
 		for i, item := range all {
-			if at := place(i, item); part.Wants(at) && !yield(admin.Placed[T]{Place: at, Item: item}, nil) {
+			if at := place(i, item); part.Wants(at) && !yield(api.Placed[T]{Place: at, Item: item}, nil) {
 				return
 			}
 		}
 	}}, nil
 }
 
-func parkedPlace(_ int, p admin.Parked) admin.Place { return admin.Place{Lane: p.Lane, At: p.ID} }
+func parkedPlace(_ int, p api.Parked) api.Place { return api.Place{Lane: p.Lane, At: p.ID} }
 
-func (f *fakeCluster) ListParked(_ context.Context, part admin.Part) (admin.List[admin.Parked], error) {
+func (f *fakeCluster) ListParked(_ context.Context, part api.Part) (api.List[api.Parked], error) {
 	all, lacks := f.Parked()
 	return listOf(all, lacks, part, parkedPlace)
 }
 
-func (f *fakeCluster) ListGaps(_ context.Context, part admin.Part) (admin.List[admin.Gap], error) {
+func (f *fakeCluster) ListGaps(_ context.Context, part api.Part) (api.List[api.Gap], error) {
 	all, lacks := f.Gaps()
-	return listOf(all, lacks, part, func(i int, g admin.Gap) admin.Place { return admin.Place{Lane: g.Lane, At: uint64(i) + 1} })
+	return listOf(all, lacks, part, func(i int, g api.Gap) api.Place { return api.Place{Lane: g.Lane, At: uint64(i) + 1} })
 }
 
 // parkingNode has nothing but parked records.
 type parkingNode struct {
 	admin.Node
-	parked []admin.Parked
+	parked []api.Parked
 }
 
-func (n parkingNode) ListParked(_ context.Context, part admin.Part) (admin.List[admin.Parked], error) {
+func (n parkingNode) ListParked(_ context.Context, part api.Part) (api.List[api.Parked], error) {
 	return listOf(n.parked, nil, part, parkedPlace)
 }
 
@@ -58,7 +59,7 @@ func (c *countedWrites) Write(p []byte) (int, error) {
 func TestALongListIsPrintedInChunksAndPages(t *testing.T) {
 	node := parkingNode{}
 	for id := range uint64(2*listChunk + 1) {
-		node.parked = append(node.parked, admin.Parked{ID: id + 1, Reason: "a < b"})
+		node.parked = append(node.parked, api.Parked{ID: id + 1, Reason: "a < b"})
 	}
 	server := httptest.NewServer(apiOf(node, ""))
 	defer server.Close()
@@ -70,12 +71,12 @@ func TestALongListIsPrintedInChunksAndPages(t *testing.T) {
 		return &out
 	}
 	type page struct {
-		Parked []admin.Parked `json:"parked"`
-		Next   json.Token     `json:"next"`
+		Parked []api.Parked `json:"parked"`
+		Next   json.Token   `json:"next"`
 	}
 	for flags, data := range map[string]any{
-		"": node.parked, "--lane 1": []admin.Parked{}, "--limit 2": page{node.parked[:2], "0-2"},
-		"--after 0-1999": page{node.parked[1999:], nil}, "--after 2001": page{[]admin.Parked{}, nil},
+		"": node.parked, "--lane 1": []api.Parked{}, "--limit 2": page{node.parked[:2], "0-2"},
+		"--after 0-1999": page{node.parked[1999:], nil}, "--after 2001": page{[]api.Parked{}, nil},
 	} {
 		var want bytes.Buffer
 		if err := outputJSON.write(&want, data, nil); err != nil {

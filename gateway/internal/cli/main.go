@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/storage/datadir"
 )
 
@@ -119,18 +119,18 @@ func exitCode(err error) int {
 	var (
 		exit    *exitError
 		usage   usageError
-		refused *admin.AnswerError
+		refused *apiclient.AnswerError
 	)
 	switch {
 	case errors.As(err, &exit):
 		return exit.code
-	case errors.As(err, &usage), errors.Is(err, admin.ErrTarget):
+	case errors.As(err, &usage), errors.Is(err, apiclient.ErrTarget):
 		return exitUsage
 	case errors.Is(err, config.ErrInvalid):
 		return exitBadConfig
-	case errors.Is(err, datadir.ErrInUse), errors.Is(err, admin.ErrWaitEnded):
+	case errors.Is(err, datadir.ErrInUse), errors.Is(err, apiclient.ErrWaitEnded):
 		return exitTryAgain
-	case errors.Is(err, admin.ErrUnavailable):
+	case errors.Is(err, apiclient.ErrUnavailable):
 		return exitUnavailable
 	case errors.As(err, &refused) && refused.Status == http.StatusServiceUnavailable:
 		return exitTryAgain

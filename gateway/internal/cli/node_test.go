@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/loopback"
 	"forebay/internal/record"
 	"forebay/internal/storage/datadir"
@@ -36,7 +36,7 @@ type harness struct {
 	t       *testing.T
 	dir     string
 	address string
-	client  *admin.Client
+	client  *apiclient.Client
 	kafka   *kfake.Cluster
 	cl      *kgo.Client
 }
@@ -87,7 +87,7 @@ func freeAddress(t *testing.T) string {
 func (d *harness) move() {
 	d.t.Helper()
 	d.address = freeAddress(d.t)
-	d.client = admin.NewClient(d.address, "")
+	d.client = apiclient.New(d.address, "")
 }
 
 // anywhere makes the next start listen on any port. Use it for a start that must fail.
@@ -380,9 +380,9 @@ func TestExitCodes(t *testing.T) {
 		{usageError{fmt.Errorf("what")}, exitUsage},
 		{fmt.Errorf("loading: %w", config.Problems{{}}), exitBadConfig},
 		{fmt.Errorf("starting: %w", datadir.ErrInUse), exitTryAgain},
-		{fmt.Errorf("asking: %w", admin.ErrUnavailable), exitUnavailable},
-		{&admin.AnswerError{Status: 503}, exitTryAgain},
-		{&admin.AnswerError{Status: 409}, exitFailure},
+		{fmt.Errorf("asking: %w", apiclient.ErrUnavailable), exitUnavailable},
+		{&apiclient.AnswerError{Status: 503}, exitTryAgain},
+		{&apiclient.AnswerError{Status: 409}, exitFailure},
 	} {
 		if got := exitCode(c.err); got != c.want {
 			t.Errorf("%v: exit code %d, want %d", c.err, got, c.want)

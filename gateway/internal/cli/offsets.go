@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/receiver"
 )
@@ -40,7 +40,7 @@ If some lag is not known, the command prints the rest and exits with 1.`,
 	return c
 }
 
-func lagTable(t *terminal.Table, lag admin.Lag) {
+func lagTable(t *terminal.Table, lag api.Lag) {
 	if len(lag.Partitions) == 0 {
 		if len(lag.Problems) == 0 {
 			t.Line("no partition of Kafka is read")
@@ -48,7 +48,7 @@ func lagTable(t *terminal.Table, lag admin.Lag) {
 		return
 	}
 	t.Row("TOPIC", "PARTITION", "NEXT", "END", "LAG", "AGE", "OLDEST WAITING", "STATE")
-	var total admin.PartitionLag
+	var total api.PartitionLag
 	for _, q := range lag.Partitions {
 		t.Row(q.Topic, offsetText(int64(q.Partition)), offsetText(q.Next), offsetText(q.End), offsetText(q.Lag), ageText(q), timeText(q.Oldest), q.State)
 		total.Lag += max(q.Lag, 0)
@@ -61,11 +61,11 @@ func lagTable(t *terminal.Table, lag admin.Lag) {
 	}
 }
 
-func ageText(q admin.PartitionLag) string {
+func ageText(q api.PartitionLag) string {
 	if q.Oldest == nil {
 		return ""
 	}
-	return admin.Age(q.AgeSeconds)
+	return api.Age(q.AgeSeconds)
 }
 
 func (p *program) offsetsCommand() *cobra.Command {
@@ -75,7 +75,7 @@ func (p *program) offsetsCommand() *cobra.Command {
 func (p *program) offsetsSetCommand() *cobra.Command {
 	var (
 		r     remote
-		order admin.OffsetsOrder
+		order api.OffsetsOrder
 	)
 	c := &cobra.Command{
 		Use:   "set TOPIC --to WHERE",
@@ -128,7 +128,7 @@ func targetOf(typed string, now time.Time) (string, error) {
 	return "", fmt.Errorf("--to: %w", err)
 }
 
-func movesTable(t *terminal.Table, set admin.OffsetsSet) {
+func movesTable(t *terminal.Table, set api.OffsetsSet) {
 	t.Row("TOPIC", "PARTITION", "FROM", "TO", "EFFECT")
 	var skips, repeats int64
 	for _, m := range set.Moves {

@@ -7,7 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
 )
 
@@ -27,9 +28,9 @@ recover and certificates ask no node.`
 type clusterChange struct {
 	use, short, long string
 	args             cobra.PositionalArgs
-	change           func(ctx context.Context, client *admin.Client, args []string) (admin.Change, error)
+	change           func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error)
 	// goal is what --wait waits for. It is nil for a change that is done when it is answered.
-	goal func(args []string) admin.Goal
+	goal func(args []string) apiclient.Goal
 }
 
 func (p *program) clusterCommand(k clusterChange) *cobra.Command {
@@ -41,13 +42,13 @@ func (p *program) clusterCommand(k clusterChange) *cobra.Command {
 		Use: k.use, Short: k.short, Long: k.long, Args: k.args,
 		RunE: func(c *cobra.Command, args []string) error {
 			client := r.client()
-			change := func() (admin.Change, error) { return k.change(c.Context(), client, args) }
+			change := func() (api.Change, error) { return k.change(c.Context(), client, args) }
 			var (
-				done admin.Change
+				done api.Change
 				err  error
 			)
 			if wait {
-				w := admin.Wait{Goal: k.goal(args), Progress: p.sayProgress, Accepted: p.sayWarning}
+				w := apiclient.Wait{Goal: k.goal(args), Progress: p.sayProgress, Accepted: p.sayWarning}
 				done, err = client.ChangeAndAwait(c.Context(), change, w)
 			} else if done, err = change(); err == nil {
 				p.sayWarning(done)
@@ -80,7 +81,7 @@ func (p *program) clusterCommand(k clusterChange) *cobra.Command {
 func (p *program) sayProgress(text string) { fmt.Fprintln(p.err, terminal.Plain(text)) }
 
 // sayWarning prints the warning of a change on stderr, if it has one.
-func (p *program) sayWarning(done admin.Change) {
+func (p *program) sayWarning(done api.Change) {
 	if done.Warning != "" {
 		fmt.Fprintln(p.err, "warning: "+terminal.Plain(done.Warning))
 	}
@@ -95,10 +96,10 @@ ADDRESS is where the other nodes reach its cluster.listen.
 Start the node before or after this command. Give it the configuration of the
 others, with its own node.id and with cluster.listen set.`,
 		args: exactly("NODE", "ADDRESS"),
-		change: func(ctx context.Context, client *admin.Client, args []string) (admin.Change, error) {
+		change: func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error) {
 			return client.AddMember(ctx, args[0], args[1])
 		},
-		goal: func(args []string) admin.Goal { return admin.Goal{In: args[0]} },
+		goal: func(args []string) apiclient.Goal { return apiclient.Goal{In: args[0]} },
 	})
 }
 
@@ -106,10 +107,10 @@ func (p *program) removeCommand() *cobra.Command {
 	return p.clusterCommand(clusterChange{
 		use: "remove NODE", short: "Take a node out of the cluster, unless a lane would stand still without it",
 		args: exactly("NODE"),
-		change: func(ctx context.Context, client *admin.Client, args []string) (admin.Change, error) {
+		change: func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error) {
 			return client.RemoveMember(ctx, args[0])
 		},
-		goal: func(args []string) admin.Goal { return admin.Goal{Out: args[0]} },
+		goal: func(args []string) apiclient.Goal { return apiclient.Goal{Out: args[0]} },
 	})
 }
 
@@ -125,17 +126,17 @@ data directory is lost.`,
 			}
 			return nil
 		},
-		change: func(ctx context.Context, client *admin.Client, args []string) (admin.Change, error) {
+		change: func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error) {
 			if len(args) == 3 {
 				return client.ReplaceMember(ctx, args[0], args[1], args[2])
 			}
 			return client.ReplaceInPlace(ctx, args[0])
 		},
-		goal: func(args []string) admin.Goal {
+		goal: func(args []string) apiclient.Goal {
 			if len(args) == 1 || args[0] == args[1] {
-				return admin.Goal{In: args[0]}
+				return apiclient.Goal{In: args[0]}
 			}
-			return admin.Goal{In: args[1], Out: args[0]}
+			return apiclient.Goal{In: args[1], Out: args[0]}
 		},
 	})
 }
@@ -149,10 +150,10 @@ func (p *program) transferCommand() *cobra.Command {
 			}
 			return nil
 		},
-		change: func(ctx context.Context, client *admin.Client, args []string) (admin.Change, error) {
+		change: func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error) {
 			lane, err := strconv.ParseUint(args[0], 10, 32)
 			if err != nil {
-				return admin.Change{}, usageError{fmt.Errorf("%q is no lane's number (see `forebay operator peers`)", args[0])}
+				return api.Change{}, usageError{fmt.Errorf("%q is no lane's number (see `forebay operator peers`)", args[0])}
 			}
 			return client.TransferLead(ctx, uint32(lane), append(args, "")[1])
 		},
@@ -163,7 +164,7 @@ func (p *program) stepDownCommand() *cobra.Command {
 	return p.clusterCommand(clusterChange{
 		use: "step-down NODE", short: "Move all leads away from a node, and keep them away for a while",
 		args: exactly("NODE"),
-		change: func(ctx context.Context, client *admin.Client, args []string) (admin.Change, error) {
+		change: func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error) {
 			return client.StepDown(ctx, args[0])
 		},
 	})

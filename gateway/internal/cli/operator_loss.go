@@ -2,7 +2,7 @@ package cli
 
 import (
 	"forebay/gateway/internal/offline"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
 
@@ -11,7 +11,7 @@ func recoveryTable(t *terminal.Table, r *offline.Recovery) {
 	t.Line("")
 	t.Row("LANE", "LAST ENTRY", "TERM", "KNOWN UNTIL", "LAST BATCH", "NOT CUT YET")
 	for _, l := range r.Lanes {
-		t.Row(l.Lane, l.Last, l.Term, timeText(&l.KnownUntil), admin.ShortBatch(l.LastBatch), count(int(l.OpenRecords), "record"))
+		t.Row(l.Lane, l.Last, l.Term, timeText(&l.KnownUntil), api.ShortBatch(l.LastBatch), count(int(l.OpenRecords), "record"))
 	}
 	t.Line("")
 	t.Line("Other nodes may have had later entries. Those are gone. Forebay reads their records from Kafka")
@@ -26,7 +26,7 @@ func recoveryTable(t *terminal.Table, r *offline.Recovery) {
 	for _, l := range r.Lanes {
 		behind = behind || l.Behind
 		for _, s := range l.Sinks {
-			t.Row(s.Name, l.Lane, admin.ShortBatch(s.Next))
+			t.Row(s.Name, l.Lane, api.ShortBatch(s.Next))
 		}
 	}
 	t.Line("")

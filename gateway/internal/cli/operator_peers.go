@@ -8,7 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
 )
 
@@ -24,8 +25,8 @@ func (p *program) peersCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			ask := r.client().Cluster
 			if wait {
-				ask = func(ctx context.Context) (admin.Cluster, error) {
-					return r.client().Await(ctx, admin.Goal{AllWell: true}, p.sayProgress)
+				ask = func(ctx context.Context) (api.Cluster, error) {
+					return r.client().Await(ctx, apiclient.Goal{AllWell: true}, p.sayProgress)
 				}
 			}
 			cluster, err := ask(c.Context())
@@ -40,7 +41,7 @@ func (p *program) peersCommand() *cobra.Command {
 	return c
 }
 
-func peersTable(t *terminal.Table, c admin.Cluster) {
+func peersTable(t *terminal.Table, c api.Cluster) {
 	t.Line("gateway %s: %s, %s; %s answers", c.Gateway, count(len(c.Members), "node"), count(int(c.Lanes), "lane"), c.Node)
 	for _, problem := range c.Problems {
 		t.Line("problem: %s", terminal.Plain(problem))
@@ -55,7 +56,7 @@ func peersTable(t *terminal.Table, c admin.Cluster) {
 	for _, m := range c.Members {
 		clock, leads, most, behind := "", []string{}, uint64(0), ""
 		for _, l := range m.Lanes {
-			if l.Role == admin.RoleLeader {
+			if l.Role == api.RoleLeader {
 				leads = append(leads, fmt.Sprint(l.Lane))
 			}
 			most = max(most, l.Behind)
@@ -76,7 +77,7 @@ func peersTable(t *terminal.Table, c admin.Cluster) {
 	}
 }
 
-func laneRow(t *terminal.Table, c admin.Cluster, lane uint32) {
+func laneRow(t *terminal.Table, c api.Cluster, lane uint32) {
 	preferred := ""
 	var votes, learners []string
 	for _, m := range c.Members {

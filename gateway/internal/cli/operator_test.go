@@ -13,7 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"forebay/internal/admin"
+	"forebay/gateway/internal/admin"
+	"forebay/internal/api"
 )
 
 // fakeCluster answers for three nodes with three lanes. A change advances one step per question.
@@ -21,8 +22,8 @@ type fakeCluster struct {
 	admin.Node // nil, because the scripts call none of its methods
 
 	mu      sync.Mutex
-	cluster admin.Cluster
-	status  admin.Status
+	cluster api.Cluster
+	status  api.Status
 	steps   []func()
 }
 
@@ -41,15 +42,15 @@ func clusterCommand(ts *testscript.TestScript, neg bool, args []string) {
 // closed on n1.
 func newFakeCluster(away bool) *fakeCluster {
 	since := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	f := &fakeCluster{cluster: admin.Cluster{Gateway: "clicks", LogID: "01020300", Version: "0.2", Node: "n1", Lanes: 3, Problems: []string{}}}
+	f := &fakeCluster{cluster: api.Cluster{Gateway: "clicks", LogID: "01020300", Version: "0.2", Node: "n1", Lanes: 3, Problems: []string{}}}
 	for i, name := range []string{"n1", "n2", "n3"} {
 		m := f.member(name, fmt.Sprintf("10.0.0.%d:8421", i+1))
 		m.Since, m.ClockSkewMs = &since, int64(-4*i)
 		for k := range m.Lanes {
 			l := &m.Lanes[k]
-			l.Role, l.Voter, l.Preferred, l.Term = admin.RoleFollower, true, k == i, 7
+			l.Role, l.Voter, l.Preferred, l.Term = api.RoleFollower, true, k == i, 7
 			if k == i {
-				l.Role = admin.RoleLeader
+				l.Role = api.RoleLeader
 			}
 		}
 		f.cluster.Members = append(f.cluster.Members, m)
@@ -57,28 +58,28 @@ func newFakeCluster(away bool) *fakeCluster {
 	f.status = manyLanes()
 	if away {
 		gone := &f.cluster.Members[2]
-		gone.Reachable, gone.Lanes[2].Role = false, admin.RoleFollower
+		gone.Reachable, gone.Lanes[2].Role = false, api.RoleFollower
 		gone.Problem = "10.0.0.3:8421 refuses connections"
 		f.cluster.Problems = []string{"lane 2 has no leader: n3 is away, and n2 has yet to win the election"}
 		f.status.Lanes[2].Leader, f.status.Lanes[2].From = "", "n1"
 		f.status.Lanes[2].Problem = "it has no leader at the moment"
-		f.status.Lanes[2].Intake = admin.Intake{}
+		f.status.Lanes[2].Intake = api.Intake{}
 		const why = "the log is damaged, and is being mended from the other nodes"
 		f.cluster.Members[0].Lanes[2].Closed, f.cluster.Members[0].Problem = why, "lane 2 is closed: "+why
-		f.status.Lanes[2].Role, f.status.Lanes[2].Closed = admin.RoleClosed, why
+		f.status.Lanes[2].Role, f.status.Lanes[2].Closed = api.RoleClosed, why
 	}
 	return f
 }
 
-func (f *fakeCluster) member(name, address string) admin.Member {
-	m := admin.Member{Node: name, Address: address, Wanted: true, Reachable: true, Release: "0.2.0", Incarnation: "a1"}
+func (f *fakeCluster) member(name, address string) api.Member {
+	m := api.Member{Node: name, Address: address, Wanted: true, Reachable: true, Release: "0.2.0", Incarnation: "a1"}
 	for lane := range f.cluster.Lanes {
-		m.Lanes = append(m.Lanes, admin.MemberLane{Lane: lane, Role: admin.RoleAbsent, Last: 5000})
+		m.Lanes = append(m.Lanes, api.MemberLane{Lane: lane, Role: api.RoleAbsent, Last: 5000})
 	}
 	return m
 }
 
-func (f *fakeCluster) Cluster(context.Context) (admin.Cluster, error) {
+func (f *fakeCluster) Cluster(context.Context) (api.Cluster, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.steps) > 0 {
@@ -90,10 +91,10 @@ func (f *fakeCluster) Cluster(context.Context) (admin.Cluster, error) {
 	return c, nil
 }
 
-func (f *fakeCluster) Overview(context.Context) admin.Status { return f.status }
+func (f *fakeCluster) Overview(context.Context) api.Status { return f.status }
 
-func (f *fakeCluster) at(node string) *admin.Member {
-	return &f.cluster.Members[slices.IndexFunc(f.cluster.Members, func(m admin.Member) bool { return m.Node == node })]
+func (f *fakeCluster) at(node string) *api.Member {
+	return &f.cluster.Members[slices.IndexFunc(f.cluster.Members, func(m api.Member) bool { return m.Node == node })]
 }
 
 // joins queues the steps of a new node: it is away, it catches up, it votes.
@@ -106,7 +107,7 @@ func (f *fakeCluster) joins(node string) {
 	f.steps = append(f.steps, func() {}, func() {
 		f.at(node).Reachable = true
 		for k := range f.at(node).Lanes {
-			f.at(node).Lanes[k].Role, f.at(node).Lanes[k].Behind = admin.RoleLearner, 400
+			f.at(node).Lanes[k].Role, f.at(node).Lanes[k].Behind = api.RoleLearner, 400
 		}
 	}, func() {
 		for k := range f.at(node).Lanes {
@@ -118,33 +119,33 @@ func (f *fakeCluster) joins(node string) {
 
 func (f *fakeCluster) leaves(node string) {
 	f.steps = append(f.steps, func() { f.at(node).Wanted = false }, func() {
-		f.cluster.Members = slices.DeleteFunc(f.cluster.Members, func(m admin.Member) bool { return m.Node == node })
+		f.cluster.Members = slices.DeleteFunc(f.cluster.Members, func(m api.Member) bool { return m.Node == node })
 	})
 }
 
-func (f *fakeCluster) AddMember(_ context.Context, node, address string) (admin.Change, error) {
+func (f *fakeCluster) AddMember(_ context.Context, node, address string) (api.Change, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.cluster.Members = append(f.cluster.Members, f.member(node, address))
 	f.joins(node)
-	return admin.Change{Did: node + " belongs to the cluster now", Then: []string{"it gets the log of 3 lanes, and a vote in each once it has caught up"}}, nil
+	return api.Change{Did: node + " belongs to the cluster now", Then: []string{"it gets the log of 3 lanes, and a vote in each once it has caught up"}}, nil
 }
 
-func (f *fakeCluster) RemoveMember(_ context.Context, node string) (admin.Change, error) {
+func (f *fakeCluster) RemoveMember(_ context.Context, node string) (api.Change, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err := f.cluster.Removable(node); err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
 	f.leaves(node)
-	return admin.Change{Did: node + " is to leave the cluster", Then: []string{}}, nil
+	return api.Change{Did: node + " is to leave the cluster", Then: []string{}}, nil
 }
 
-func (f *fakeCluster) ReplaceMember(_ context.Context, old, node, address string) (admin.Change, error) {
+func (f *fakeCluster) ReplaceMember(_ context.Context, old, node, address string) (api.Change, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err := f.cluster.Replaceable(old, node); err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
 	if old != node {
 		f.cluster.Members = append(f.cluster.Members, f.member(node, address))
@@ -153,47 +154,47 @@ func (f *fakeCluster) ReplaceMember(_ context.Context, old, node, address string
 	if old != node {
 		f.leaves(old)
 	}
-	return admin.Change{Did: fmt.Sprintf("%s takes the place of %s", node, old), Then: []string{"it has a vote once it has caught up"}}, nil
+	return api.Change{Did: fmt.Sprintf("%s takes the place of %s", node, old), Then: []string{"it has a vote once it has caught up"}}, nil
 }
 
-func (f *fakeCluster) TransferLead(_ context.Context, lane uint32, to string) (admin.Change, error) {
+func (f *fakeCluster) TransferLead(_ context.Context, lane uint32, to string) (api.Change, error) {
 	switch {
 	case lane >= f.cluster.Lanes:
-		return admin.Change{}, fmt.Errorf("%w: there are lanes 0 to 2", admin.ErrNotFound)
+		return api.Change{}, fmt.Errorf("%w: there are lanes 0 to 2", api.ErrNotFound)
 	case f.status.Lanes[lane].Leader == "":
-		return admin.Change{}, fmt.Errorf("%w of lane %d at the moment: try again in some seconds", admin.ErrNotLeader, lane)
+		return api.Change{}, fmt.Errorf("%w of lane %d at the moment: try again in some seconds", api.ErrNotLeader, lane)
 	case to == "":
 		to = fmt.Sprintf("n%d", lane+1)
 	}
-	return admin.Change{Did: fmt.Sprintf("%s leads lane %d", to, lane)}, nil
+	return api.Change{Did: fmt.Sprintf("%s leads lane %d", to, lane)}, nil
 }
 
-func (f *fakeCluster) StepDown(_ context.Context, node string) (admin.Change, error) {
-	return admin.Change{Did: node + " leads nothing", Then: []string{"it takes nothing back for 5m"}}, nil
+func (f *fakeCluster) StepDown(_ context.Context, node string) (api.Change, error) {
+	return api.Change{Did: node + " leads nothing", Then: []string{"it takes nothing back for 5m"}}, nil
 }
 
 // manyLanes is the status of three lanes in full work.
-func manyLanes() admin.Status {
+func manyLanes() api.Status {
 	success := time.Date(2026, 3, 1, 12, 30, 5, 10e6, time.UTC)
-	s := admin.Status{Gateway: "clicks", Node: "n1", Version: "0.2.0", LogID: "01020300", Ready: true, Reasons: []string{}}
+	s := api.Status{Gateway: "clicks", Node: "n1", Version: "0.2.0", LogID: "01020300", Ready: true, Reasons: []string{}}
 	for k := range uint32(3) {
 		leader := fmt.Sprintf("n%d", k+1)
-		lane := admin.Lane{
-			Lane: k, Role: admin.RoleFollower, Leader: leader, Preferred: leader, From: leader, Term: 7,
-			Log:     admin.Log{First: 1, Last: 90_000, Floor: 80_000, Bytes: int64(k+1) << 30},
-			Intake:  admin.Intake{RecordsPerSecond: 1700, BytesPerSecond: 1.7 * (1 << 20), Limit: 5000, HeldBy: "maxRate"},
-			Batches: admin.Batches{LastCut: fmt.Sprintf("%d-%020d", k, 42+k), Active: int(k), IntervalSeconds: 5},
-			Sinks: []admin.Sink{
+		lane := api.Lane{
+			Lane: k, Role: api.RoleFollower, Leader: leader, Preferred: leader, From: leader, Term: 7,
+			Log:     api.Log{First: 1, Last: 90_000, Floor: 80_000, Bytes: int64(k+1) << 30},
+			Intake:  api.Intake{RecordsPerSecond: 1700, BytesPerSecond: 1.7 * (1 << 20), Limit: 5000, HeldBy: "maxRate"},
+			Batches: api.Batches{LastCut: fmt.Sprintf("%d-%020d", k, 42+k), Active: int(k), IntervalSeconds: 5},
+			Sinks: []api.Sink{
 				{Name: "files", Cursor: fmt.Sprintf("%d-%020d", k, 43), State: "idle", LastSuccess: &success, Configured: true},
 				{Name: "pages", Cursor: fmt.Sprintf("%d-%020d", k, 41+k), State: "delivering", Configured: true, Behind: 2, BehindSeconds: 6},
 			},
 		}
 		for p := int32(k); p < 4; p += 3 {
-			lane.Partitions = append(lane.Partitions, admin.Partition{Topic: "user-behavior-topic", Partition: p, Next: 1000, End: 1010 + int64(k), State: "consuming"})
+			lane.Partitions = append(lane.Partitions, api.Partition{Topic: "user-behavior-topic", Partition: p, Next: 1000, End: 1010 + int64(k), State: "consuming"})
 		}
 		s.Lanes = append(s.Lanes, lane)
 	}
-	s.Lanes[0].Role = admin.RoleLeader
+	s.Lanes[0].Role = api.RoleLeader
 	return s
 }
 

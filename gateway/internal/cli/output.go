@@ -13,14 +13,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/hint"
 	"forebay/internal/base/terminal"
 )
 
 // remote holds the flags of every command that asks a running node.
 type remote struct {
-	target admin.Target
+	target apiclient.Target
 	output output
 }
 
@@ -66,7 +67,7 @@ func (o *output) String() string { return string(*o) }
 // Type implements pflag.Value.
 func (o *output) Type() string { return "table|json" }
 
-func (r *remote) client() *admin.Client { return admin.Connect(r.target) }
+func (r *remote) client() *apiclient.Client { return apiclient.Connect(r.target) }
 
 // write prints data as JSON, or as the table that fill makes.
 func (o output) write(w io.Writer, data any, fill func(*terminal.Table)) error {
@@ -133,5 +134,5 @@ func timeCell(s terminal.Screen, at *time.Time) terminal.Brief {
 }
 
 func batchCell(name string) terminal.Brief {
-	return terminal.Brief{Full: name, Short: admin.ShortBatch(name)}
+	return terminal.Brief{Full: name, Short: api.ShortBatch(name)}
 }

@@ -8,7 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
 )
@@ -23,15 +24,15 @@ func (p *program) parkedListCommand() *cobra.Command {
 		f                 listFlags
 		several, redacted bool
 	)
-	list := longList[admin.Parked]{
-		name: "parked", each: (*admin.Client).EachParked, lane: func(q admin.Parked) uint32 { return q.Lane },
+	list := longList[api.Parked]{
+		name: "parked", each: (*apiclient.Client).EachParked, lane: func(q api.Parked) uint32 { return q.Lane },
 		header: []string{"ID", "SINK", "BATCH", "TOPIC", "PARTITION", "OFFSET", "BYTES", "PARKED AT", "REASON"},
-		rows: func(chunk []admin.Parked) (rows [][]any) {
-			several = several || slices.ContainsFunc(chunk, func(q admin.Parked) bool { return q.Lane != 0 })
+		rows: func(chunk []api.Parked) (rows [][]any) {
+			several = several || slices.ContainsFunc(chunk, func(q api.Parked) bool { return q.Lane != 0 })
 			for _, q := range chunk {
 				id := fmt.Sprint(q.ID)
 				if several {
-					id = admin.Place{Lane: q.Lane, At: q.ID}.String()
+					id = api.Place{Lane: q.Lane, At: q.ID}.String()
 				}
 				redacted = redacted || record.IsRedacted(q.Reason)
 				rows = append(rows, []any{id, q.Sink, q.Batch, q.Topic, q.Partition, q.Offset, q.Bytes, timeText(&q.At), q.Reason})
@@ -81,7 +82,7 @@ func (p *program) parkedShowCommand() *cobra.Command {
 	return c
 }
 
-func recordTable(t *terminal.Table, r admin.Record) {
+func recordTable(t *terminal.Table, r api.Record) {
 	quoted := func(b []byte) string {
 		if b == nil {
 			return "nil"
@@ -132,10 +133,10 @@ func (p *program) parkedDiscardCommand() *cobra.Command {
 
 // parkedIDs reads IDs as the list shows them: "7", or "2-7" with a lane. An ID without a lane
 // belongs to --lane, or to lane 0. An ID that contradicts --lane is refused.
-func parkedIDs(args []string, lane *laneFlag) ([]admin.Place, error) {
-	var ids []admin.Place
+func parkedIDs(args []string, lane *laneFlag) ([]api.Place, error) {
+	var ids []api.Place
 	for _, arg := range args {
-		at, err := admin.ParsePlace(arg, lane.lane)
+		at, err := api.ParsePlace(arg, lane.lane)
 		if err != nil || !lane.wants(at.Lane) {
 			return nil, usageError{fmt.Errorf("%q is no ID of a parked record (see `forebay parked list`)", arg)}
 		}

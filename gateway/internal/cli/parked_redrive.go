@@ -3,9 +3,9 @@ package cli
 import (
 	"fmt"
 
-	"github.com/spf13/cobra"
+	"forebay/internal/api/apiclient"
 
-	"forebay/internal/admin"
+	"github.com/spf13/cobra"
 )
 
 func (p *program) parkedRedriveCommand() *cobra.Command {
@@ -33,7 +33,7 @@ After a change of the mapping in the file, run "forebay sinks resume NAME" first
 			if err != nil {
 				return err
 			}
-			selected := admin.ParkedSelection{IDs: ids, All: all, Lane: lane.selected(), Sink: sink}
+			selected := apiclient.ParkedSelection{IDs: ids, All: all, Lane: lane.selected(), Sink: sink}
 			done, err := r.client().RedriveParkedInLanes(c.Context(), selected)
 			if err != nil {
 				return err

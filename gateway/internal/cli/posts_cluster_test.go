@@ -17,7 +17,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/retry"
 )
 
@@ -107,7 +107,7 @@ func (c *posters) awaitRecords(more int64) {
 func (g *postGateway) leader(lane int) (leader *postNode) {
 	g.t.Helper()
 	g.await("a lane has a leader", func() bool {
-		s, err := admin.NewClient(g.nodes[0].admin, "").Status(g.t.Context())
+		s, err := apiclient.New(g.nodes[0].admin, "").Status(g.t.Context())
 		for _, n := range g.nodes {
 			if err == nil && len(s.Lanes) > lane && s.Lanes[lane].Leader == n.name {
 				leader = n
@@ -254,7 +254,7 @@ func TestPostFigures(t *testing.T) {
 		t.Logf("%s load: %.0f records/s; a POST takes %s at p50, %s at p99", load, rate*records, l[len(l)/2].Round(time.Microsecond), l[len(l)*99/100].Round(time.Microsecond))
 		gap = time.Duration(2 / rate * float64(time.Second))
 		n.await("the sink has caught up", func() bool {
-			s, err := admin.NewClient(n.admin, "").Status(t.Context())
+			s, err := apiclient.New(n.admin, "").Status(t.Context())
 			return err == nil && s.Lanes[0].Batches.Active == 0
 		})
 	}

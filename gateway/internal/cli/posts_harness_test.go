@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/system"
 )
 
@@ -150,7 +150,7 @@ func (g *postGateway) await(what string, ok func() bool) {
 func (n *postNode) awaitReady() {
 	n.t.Helper()
 	n.await(n.name+" is ready", func() bool {
-		reasons, err := admin.NewClient(n.admin, "").Ready(n.t.Context())
+		reasons, err := apiclient.New(n.admin, "").Ready(n.t.Context())
 		return err == nil && len(reasons) == 0
 	})
 }

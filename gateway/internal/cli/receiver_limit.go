@@ -7,7 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
 )
@@ -15,7 +16,7 @@ import (
 func (p *program) receiverLimitCommand() *cobra.Command {
 	var (
 		r       remote
-		request admin.LimitRequest
+		request api.LimitRequest
 		rate    int64
 		during  time.Duration
 	)
@@ -50,7 +51,7 @@ the cap. Without flags, the command lists the limits in force.`,
 				if len(limits.Limits) == 0 {
 					t.Line("no limit overrides the file")
 				}
-				overrideLines(t, &admin.ConfigStatus{Limits: limits.Limits})
+				overrideLines(t, &api.ConfigStatus{Limits: limits.Limits})
 			})
 		},
 	}
@@ -63,7 +64,7 @@ the cap. Without flags, the command lists the limits in force.`,
 }
 
 // askLimits makes the change, if the request has one, and returns the limits in force.
-func askLimits(c *cobra.Command, client *admin.Client, request admin.LimitRequest) (admin.RateLimits, error) {
+func askLimits(c *cobra.Command, client *apiclient.Client, request api.LimitRequest) (api.RateLimits, error) {
 	if request.MaxRate != nil || request.Clear {
 		return client.LimitRate(c.Context(), request)
 	}
@@ -71,7 +72,7 @@ func askLimits(c *cobra.Command, client *admin.Client, request admin.LimitReques
 }
 
 // overrideLines shows the limits that override the file. c may be nil.
-func overrideLines(t *terminal.Table, c *admin.ConfigStatus) {
+func overrideLines(t *terminal.Table, c *api.ConfigStatus) {
 	if c == nil {
 		return
 	}

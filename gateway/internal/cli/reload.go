@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
 
@@ -39,7 +39,7 @@ that file. The node still reads the file that it was started with.`,
 					return err
 				}
 			}
-			result, err := r.client().Reload(c.Context(), admin.ReloadRequest{By: operatorName(), DryRun: dryRun})
+			result, err := r.client().Reload(c.Context(), api.ReloadRequest{By: operatorName(), DryRun: dryRun})
 			if err != nil {
 				return err
 			}
@@ -84,7 +84,7 @@ func operatorName() string {
 	return strings.Trim(name+"@"+host, "@")
 }
 
-func reloadedLines(t *terminal.Table, r admin.Reloaded) {
+func reloadedLines(t *terminal.Table, r api.Reloaded) {
 	var nodes []string
 	for _, n := range r.Nodes {
 		nodes = append(nodes, n.Node)
@@ -106,10 +106,10 @@ func reloadedLines(t *terminal.Table, r admin.Reloaded) {
 	for _, text := range r.NotInForce {
 		t.Wrapped("not in force yet: ", text)
 	}
-	overrideLines(t, &admin.ConfigStatus{Limits: r.Limits})
+	overrideLines(t, &api.ConfigStatus{Limits: r.Limits})
 }
 
-func changeLines(t *terminal.Table, changes []admin.KeyChange) {
+func changeLines(t *terminal.Table, changes []api.KeyChange) {
 	for _, c := range changes {
 		text := fmt.Sprintf("%s: %s -> %s", c.Key, cmp.Or(c.Old, "(none)"), cmp.Or(c.New, "(none)"))
 		if c.Renewed {
@@ -150,13 +150,13 @@ func (p *program) configHistoryCommand() *cobra.Command {
 	return c
 }
 
-func historyLines(t *terminal.Table, events []admin.ConfigEvent) {
+func historyLines(t *terminal.Table, events []api.ConfigEvent) {
 	if len(events) == 0 {
 		t.Line("no reload and no limit so far")
 	}
 	for _, e := range events {
 		line := fmt.Sprintf("revision %d, %s: %s by %s", e.Revision, timeText(&e.At), e.Kind, e.Who)
-		if e.Kind == admin.EventAdopt {
+		if e.Kind == api.EventAdopt {
 			line = fmt.Sprintf("revision %d, %s: %s has adopted the configuration", e.Revision, timeText(&e.At), e.Who)
 		}
 		if e.Fingerprint != "" {

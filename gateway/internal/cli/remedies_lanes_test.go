@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -44,7 +44,7 @@ func (d *twoLanes) produceIn(lane uint32, value string) {
 }
 
 // awaitSink waits until a sink of a lane meets the condition.
-func (d *twoLanes) awaitSink(lane uint32, name string, ok func(admin.Sink) bool) {
+func (d *twoLanes) awaitSink(lane uint32, name string, ok func(api.Sink) bool) {
 	d.t.Helper()
 	d.await(fmt.Sprintf("sink %s in lane %d", name, lane), func() bool {
 		status, err := d.client.Status(d.t.Context())
@@ -63,7 +63,7 @@ func (d *twoLanes) awaitSink(lane uint32, name string, ok func(admin.Sink) bool)
 func (d *twoLanes) awaitCursor(lane uint32, name string, seq uint64) {
 	d.t.Helper()
 	cursor := record.BatchID{Lane: lane, Seq: seq}.String()
-	d.awaitSink(lane, name, func(s admin.Sink) bool { return s.Cursor == cursor })
+	d.awaitSink(lane, name, func(s api.Sink) bool { return s.Cursor == cursor })
 }
 
 // TestRemediesForASinkAheadInLaneOne: the command moves the cursor of that lane. Both messages
@@ -74,10 +74,10 @@ func TestRemediesForASinkAheadInLaneOne(t *testing.T) {
 	at := " --addr " + d.address
 	stop := d.runWith(d.pagesSink())
 	d.types("forebay sinks pause pages" + at)
-	d.awaitSink(1, "pages", func(s admin.Sink) bool { return s.State == "paused" })
+	d.awaitSink(1, "pages", func(s api.Sink) bool { return s.State == "paused" })
 	for i, value := range []string{"one", "two"} {
 		d.produceIn(1, value)
-		d.awaitSink(1, "pages", func(s admin.Sink) bool { return int(s.Behind) == i+1 })
+		d.awaitSink(1, "pages", func(s api.Sink) bool { return int(s.Behind) == i+1 })
 	}
 	stop()
 	older := copyData(t, d.path("data"))
@@ -177,13 +177,13 @@ func TestRemediesForDamageThatADeliveryFinds(t *testing.T) {
 	d := newTwoLanes(t)
 	stop := d.runWith(d.textSink())
 	d.types("forebay sinks pause files --addr " + d.address)
-	d.awaitSink(1, "files", func(s admin.Sink) bool { return s.State == "paused" })
+	d.awaitSink(1, "files", func(s api.Sink) bool { return s.State == "paused" })
 	var value strings.Builder
 	for value.Len() < 64<<10 { // the record fills the middle of the segment
 		value.WriteString(rand.Text())
 	}
 	d.produceIn(1, value.String())
-	d.awaitSink(1, "files", func(s admin.Sink) bool { return s.Behind == 1 })
+	d.awaitSink(1, "files", func(s api.Sink) bool { return s.Behind == 1 })
 	stop()
 	gateway := d.logged()
 	d.awaitReady()

@@ -8,24 +8,25 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/replicate/state"
 )
 
 // awaitVoter waits until a node sees another as a voter of every lane, at its present address.
 func (f *fleet) awaitVoter(asked, i int) {
 	f.t.Helper()
-	var last admin.Cluster
+	var last api.Cluster
 	defer func() {
 		if f.t.Failed() {
 			f.t.Logf("n%d said last: %+v", asked+1, last)
 		}
 	}()
-	client, node := admin.NewClient(f.http[asked], ""), fmt.Sprintf("n%d", i+1)
+	client, node := apiclient.New(f.http[asked], ""), fmt.Sprintf("n%d", i+1)
 	f.await(fmt.Sprintf("%s to vote at %s", node, f.peers[i]), func() bool {
 		var err error
 		last, err = client.Cluster(f.t.Context())
-		return err == nil && slices.ContainsFunc(last.Members, func(m admin.Member) bool {
+		return err == nil && slices.ContainsFunc(last.Members, func(m api.Member) bool {
 			return m.Node == node && m.Address == f.peers[i] && m.Reachable && m.Votes() == int(last.Lanes)
 		})
 	})
@@ -59,7 +60,7 @@ func formedFleet(t *testing.T) *fleet {
 	f.awaitVoter(0, 2)
 	f.on(0, "forebay operator peers --wait")
 	f.await("the roster, which is recorded before the version", func() bool {
-		c, err := admin.NewClient(f.http[0], "").Cluster(t.Context())
+		c, err := apiclient.New(f.http[0], "").Cluster(t.Context())
 		return err == nil && c.Version == state.Newest.String()
 	})
 	return f
@@ -86,7 +87,7 @@ func (f *fleet) correctFiles(said string, nodes ...int) {
 		f.stop(i)
 		f.start(i)
 		f.await(fmt.Sprintf("leaders after the restart of n%d", i+1), func() bool {
-			c, err := admin.NewClient(f.http[i], "").Cluster(f.t.Context())
+			c, err := apiclient.New(f.http[i], "").Cluster(f.t.Context())
 			return err == nil && c.Leader(0) != "" && c.Leader(1) != "" && c.Leader(2) != ""
 		})
 	}
@@ -103,7 +104,7 @@ func (f *fleet) has(said, words string) {
 // incarnation returns the id of a member's data directory, as n1 knows it.
 func (f *fleet) incarnation(node string) string {
 	f.t.Helper()
-	c, err := admin.NewClient(f.http[0], "").Cluster(f.t.Context())
+	c, err := apiclient.New(f.http[0], "").Cluster(f.t.Context())
 	if err != nil {
 		f.t.Fatal(err)
 	}

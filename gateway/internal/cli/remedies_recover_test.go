@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 )
 
 // stoppedFleet returns three nodes that have formed a cluster and are stopped. Each log of n1
@@ -16,15 +17,15 @@ import (
 func stoppedFleet(t *testing.T) *fleet {
 	t.Helper()
 	f := formedFleet(t)
-	client := admin.NewClient(f.http[0], "")
+	client := apiclient.New(f.http[0], "")
 	f.await("each lane to know the sink", func() bool {
 		s, err := client.Status(t.Context())
-		return err == nil && !slices.ContainsFunc(s.Lanes, func(l admin.Lane) bool { return len(l.Sinks) == 0 })
+		return err == nil && !slices.ContainsFunc(s.Lanes, func(l api.Lane) bool { return len(l.Sinks) == 0 })
 	})
 	f.await("n1 to have all entries", func() bool {
 		c, err := client.Cluster(t.Context())
 		n1, missing := c.Member("n1")
-		return err == nil && missing == nil && !slices.ContainsFunc(n1.Lanes, func(l admin.MemberLane) bool {
+		return err == nil && missing == nil && !slices.ContainsFunc(n1.Lanes, func(l api.MemberLane) bool {
 			return l.Behind > 0 || c.Leader(l.Lane) == ""
 		})
 	})

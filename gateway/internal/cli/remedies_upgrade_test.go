@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/replicate/state"
 	"forebay/wal"
 )
@@ -88,7 +88,7 @@ func withDeadLetters(t *testing.T) []*harness {
 	taken := freeAddresses(t, 6)
 	var nodes []*harness
 	for i, address := range taken[3:] {
-		d := &harness{t: t, dir: t.TempDir(), address: address, client: admin.NewClient(address, ""), kafka: first.kafka, cl: first.cl}
+		d := &harness{t: t, dir: t.TempDir(), address: address, client: apiclient.New(address, ""), kafka: first.kafka, cl: first.cl}
 		d.configure(fmt.Sprintf(`[cluster]
 insecure = true
 lanes = 1

@@ -8,9 +8,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"forebay/internal/admin"
+	"forebay/gateway/internal/page/pagetest"
+	"forebay/internal/api"
 	"forebay/internal/base/terminal"
-	"forebay/internal/page/pagetest"
 )
 
 // TestTablesFitTheScreen for any names and numbers. No line is wider than the screen. No name,
@@ -26,15 +26,15 @@ func TestTablesFitTheScreen(t *testing.T) {
 		for i := range s.Lanes {
 			l := &s.Lanes[i]
 			l.Batches.IntervalSeconds, l.Intake.HeldBy = 5, rapid.SampledFrom([]string{"", "maxRatePerPartition", "wal.minFree of others: n2, n3 is away"}).Draw(t, "held")
-			l.Sinks[1] = admin.Sink{
+			l.Sinks[1] = api.Sink{
 				Name: sink, Cursor: "0-00000000000123456789", State: "retrying", LastError: strings.Join(words, " "), Configured: true,
 				Behind: rapid.Uint64Range(1, 200_000).Draw(t, "behind"), BehindSeconds: 1e6, Parked: offset.Draw(t, "parked"), LastSuccess: l.Sinks[0].LastSuccess,
 			}
-			l.Partitions[0] = admin.Partition{Topic: topic, Partition: 4999, Next: offset.Draw(t, "next"), End: offset.Draw(t, "end"), State: "outOfRange"}
+			l.Partitions[0] = api.Partition{Topic: topic, Partition: 4999, Next: offset.Draw(t, "next"), End: offset.Draw(t, "end"), State: "outOfRange"}
 		}
 		s = pagetest.WithProblems(s)
 		at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-		batches := []admin.Batch{{ID: "0-00000000000123456789", CutAt: at, Records: 5e6, Bytes: 1 << 30, Sinks: []admin.BatchSink{
+		batches := []api.Batch{{ID: "0-00000000000123456789", CutAt: at, Records: 5e6, Bytes: 1 << 30, Sinks: []api.BatchSink{
 			{Name: sink, State: "delivering", Attempts: 1000, StartedAt: &at, Error: strings.Join(words, " ")},
 		}}}
 		on := terminal.Screen{Width: rapid.IntRange(80, 200).Draw(t, "width"), Now: at}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 )
 
 // TestTheGatewayOutlivesTheReadersOfItsLog: a dead log shipper or a closed pipe does not end it.
@@ -111,7 +111,7 @@ func TestASecondSignalEndsWhatDoesNotStop(t *testing.T) {
 }
 
 // unjoined returns the command for a gateway whose Kafka is not there, and a client for it.
-func unjoined(t *testing.T) (*exec.Cmd, *admin.Client) {
+func unjoined(t *testing.T) (*exec.Cmd, *apiclient.Client) {
 	t.Helper()
 	address, dir := freeAddress(t), t.TempDir()
 	text := fmt.Sprintf("[node]\ndataDir = %q\nhttp = %q\n[wal]\nminFree = \"1MiB\"\n[receiver.kafka]\nbrokers = [\"127.0.0.1:1\"]\ntopics = [\"clicks\"]\n[sinks.files.file]\ndir = %q\n",
@@ -120,5 +120,5 @@ func unjoined(t *testing.T) (*exec.Cmd, *admin.Client) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return exec.CommandContext(t.Context(), "forebay", "run", "-c", path), admin.NewClient(address, "")
+	return exec.CommandContext(t.Context(), "forebay", "run", "-c", path), apiclient.New(address, "")
 }

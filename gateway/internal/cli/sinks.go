@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
 )
@@ -41,7 +41,7 @@ func (p *program) sinksListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			sinks := []admin.Sink{}
+			sinks := []api.Sink{}
 			for _, lane := range lanes {
 				sinks = append(sinks, lane.Sinks...)
 			}

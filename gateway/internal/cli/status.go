@@ -6,7 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
 )
 
@@ -27,7 +28,7 @@ The tables fit the terminal, or COLUMNS. A pipe gets every column in full.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			client := r.client()
-			ask := func(ctx context.Context) (admin.Status, error) { return askStatus(ctx, client, &only) }
+			ask := func(ctx context.Context) (api.Status, error) { return askStatus(ctx, client, &only) }
 			if watch && check {
 				return usageError{errors.New("--watch never ends by itself, so --check has no exit code to give: take one of them")}
 			}
@@ -53,7 +54,7 @@ The tables fit the terminal, or COLUMNS. A pipe gets every column in full.`,
 }
 
 // askStatus returns the status of the selected lanes, with their problems.
-func askStatus(ctx context.Context, client *admin.Client, only *laneFlag) (admin.Status, error) {
+func askStatus(ctx context.Context, client *apiclient.Client, only *laneFlag) (api.Status, error) {
 	status, err := client.DiagnosedStatus(ctx)
 	if err != nil {
 		return status, err
@@ -66,11 +67,11 @@ func askStatus(ctx context.Context, client *admin.Client, only *laneFlag) (admin
 }
 
 // checkResult returns the exit code of --check as an error. The worst problem comes first.
-func checkResult(problems []admin.Finding) error {
+func checkResult(problems []api.Finding) error {
 	switch {
 	case len(problems) == 0:
 		return nil
-	case problems[0].Severity == admin.SeverityWarning:
+	case problems[0].Severity == api.SeverityWarning:
 		return &exitError{code: exitWarnings}
 	}
 	return &exitError{code: exitErrors}

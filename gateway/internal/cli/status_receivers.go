@@ -5,18 +5,18 @@ import (
 	"fmt"
 	"slices"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/hold"
 	"forebay/internal/base/terminal"
 )
 
 // receiversTable shows each receiver, summed over the lanes. A gateway with only [receiver.kafka]
 // has no such table.
-func receiversTable(t *terminal.Table, lanes []admin.Lane) {
-	var sums []admin.Receiver
+func receiversTable(t *terminal.Table, lanes []api.Lane) {
+	var sums []api.Receiver
 	for _, l := range lanes {
 		for _, r := range l.Receivers {
-			i := slices.IndexFunc(sums, func(s admin.Receiver) bool { return s.Name == r.Name })
+			i := slices.IndexFunc(sums, func(s api.Receiver) bool { return s.Name == r.Name })
 			if i < 0 {
 				sums = append(sums, r)
 				continue

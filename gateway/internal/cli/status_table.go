@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/hold"
 	"forebay/internal/base/terminal"
 )
 
-func statusTable(t *terminal.Table, s admin.Status) {
+func statusTable(t *terminal.Table, s api.Status) {
 	problemLines(t, s.Problems)
 	t.Wrapped("", fmt.Sprintf("gateway %s, node %s, version %s", s.Gateway, s.Node, s.Version))
 	// The list of problems already holds the reasons. A pipe gets them again, because scripts look
@@ -43,7 +43,7 @@ func statusTable(t *terminal.Table, s admin.Status) {
 	partitionsTable(t, s.Lanes, repeatProblems)
 }
 
-func problemLines(t *terminal.Table, problems []admin.Finding) {
+func problemLines(t *terminal.Table, problems []api.Finding) {
 	for _, f := range problems {
 		t.Wrapped(fmt.Sprintf("%-8s ", strings.ToUpper(terminal.Plain(f.Severity))), f.Text)
 		if f.Help != "" {
@@ -55,7 +55,7 @@ func problemLines(t *terminal.Table, problems []admin.Finding) {
 	}
 }
 
-func laneLines(t *terminal.Table, node string, lane admin.Lane, repeatProblems bool) {
+func laneLines(t *terminal.Table, node string, lane api.Lane, repeatProblems bool) {
 	t.Line("")
 	t.Wrapped("", fmt.Sprintf("lane %d: %s, leader %s, term %d", lane.Lane, lane.Role, cmp.Or(lane.Leader, "unknown"), lane.Term))
 	if lane.Problem != "" && repeatProblems {
@@ -77,7 +77,7 @@ func laneLines(t *terminal.Table, node string, lane admin.Lane, repeatProblems b
 }
 
 // lanesTable shows several lanes side by side: who leads, what comes in, what waits.
-func lanesTable(t *terminal.Table, node string, lanes []admin.Lane, repeatProblems bool) {
+func lanesTable(t *terminal.Table, node string, lanes []api.Lane, repeatProblems bool) {
 	g := &terminal.Grid{Columns: []terminal.Column{
 		{Title: "LANE"},
 		{Title: "LEADER"},
@@ -89,7 +89,7 @@ func lanesTable(t *terminal.Table, node string, lanes []admin.Lane, repeatProble
 		{Title: "LAST CUT", Drop: 3},
 		{Title: "ACTIVE", Drop: 1},
 	}}
-	var total admin.Lane
+	var total api.Lane
 	for _, l := range lanes {
 		leader := cmp.Or(l.Leader, "none")
 		if l.Preferred != "" && l.Preferred != l.Leader {
@@ -97,7 +97,7 @@ func lanesTable(t *terminal.Table, node string, lanes []admin.Lane, repeatProble
 		}
 		held := hold.Short(l.Intake.HeldBy)
 		g.Row(l.Lane, leader, fmt.Sprintf("%.0f", l.Intake.RecordsPerSecond), bytesText(int64(l.Intake.BytesPerSecond)), terminal.Brief{Full: l.Intake.HeldBy, Short: held},
-			lagText(l), bytesText(l.Log.Bytes), admin.ShortBatch(l.Batches.LastCut), l.Batches.Active)
+			lagText(l), bytesText(l.Log.Bytes), api.ShortBatch(l.Batches.LastCut), l.Batches.Active)
 		total.Intake.RecordsPerSecond += l.Intake.RecordsPerSecond
 		total.Intake.BytesPerSecond += l.Intake.BytesPerSecond
 		total.Log.Bytes += l.Log.Bytes
@@ -122,7 +122,7 @@ func lanesTable(t *terminal.Table, node string, lanes []admin.Lane, repeatProble
 }
 
 // lagText counts the records that wait in Kafka for these lanes. It is "" if any lag is unknown.
-func lagText(lanes ...admin.Lane) string {
+func lagText(lanes ...api.Lane) string {
 	var lag int64
 	for _, l := range lanes {
 		// Only a working leader knows the lane's partitions. A healthy lane may have none.
@@ -141,9 +141,9 @@ func lagText(lanes ...admin.Lane) string {
 
 // sinksTable shows each sink with its cursor in every lane. Without allErrors it leaves out the
 // errors that the list of problems already shows.
-func sinksTable(t *terminal.Table, lanes []admin.Lane, allErrors bool) {
+func sinksTable(t *terminal.Table, lanes []api.Lane, allErrors bool) {
 	type entry struct {
-		admin.Sink
+		api.Sink
 		behind string
 	}
 	var entries []entry
@@ -195,17 +195,17 @@ func sinksTable(t *terminal.Table, lanes []admin.Lane, allErrors bool) {
 }
 
 // behindText is how many batches wait for a sink, and the age of the oldest.
-func behindText(s admin.Sink, l admin.Lane) string {
+func behindText(s api.Sink, l api.Lane) string {
 	switch {
 	case l.Batches.IntervalSeconds == 0: // a node of 0.2 does not tell
 		return ""
 	case s.Behind == 0:
 		return "0"
 	}
-	return fmt.Sprintf("%d, %s", s.Behind, admin.Age(s.BehindSeconds))
+	return fmt.Sprintf("%d, %s", s.Behind, api.Age(s.BehindSeconds))
 }
 
-func sinkState(s admin.Sink) terminal.Brief {
+func sinkState(s api.Sink) terminal.Brief {
 	switch {
 	case s.HeldBy != "":
 		return terminal.Brief{Full: s.State + ", held by " + s.HeldBy, Short: s.State + ", held"}
@@ -219,9 +219,9 @@ func sinkState(s admin.Sink) terminal.Brief {
 
 // partitionsTable shows all partitions. Without allDetails it leaves out the details that the list
 // of problems already shows.
-func partitionsTable(t *terminal.Table, lanes []admin.Lane, allDetails bool) {
+func partitionsTable(t *terminal.Table, lanes []api.Lane, allDetails bool) {
 	type entry struct {
-		admin.Partition
+		api.Partition
 		lane uint32
 	}
 	var entries []entry

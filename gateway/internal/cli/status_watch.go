@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
 
@@ -15,7 +15,7 @@ const watchEvery = time.Second
 
 // watchStatus shows the status until the command's context ends. If the node does not answer, it
 // shows that as a problem and asks again, because people often watch a restart.
-func (p *program) watchStatus(c *cobra.Command, o output, ask func(context.Context) (admin.Status, error)) error {
+func (p *program) watchStatus(c *cobra.Command, o output, ask func(context.Context) (api.Status, error)) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	for first := true; ; first = false {
@@ -24,7 +24,7 @@ func (p *program) watchStatus(c *cobra.Command, o output, ask func(context.Conte
 			return nil
 		}
 		if unanswered != nil {
-			status = admin.UnansweredStatus(unanswered)
+			status = api.UnansweredStatus(unanswered)
 		}
 		s := p.screenOf(c) // the window may have been resized
 		fill := func(t *terminal.Table) {

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 )
 
 // bundle runs support bundle and returns its files, by their names within the top folder.
@@ -170,7 +170,7 @@ func TestAClusterOnItsOwnCertificates(t *testing.T) {
 		wantIn(t, files, map[string]string{"nodes/" + node + "/log.txt": "node=" + node, "nodes/" + node + "/status-own.json": `"node": "` + node})
 	}
 	f.stop(0)
-	client := admin.Connect(admin.Target{Addresses: all, CA: ca})
+	client := apiclient.Connect(apiclient.Target{Addresses: all, CA: ca})
 	f.await("a change through another node", func() bool { return client.PauseSink(t.Context(), "out", true) == nil })
 	wants(t, exitOK, "forebay status"+flags)
 	wantIn(t, bundle(t, "", "--ca", ca, "--addr", f.http[2]), map[string]string{

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // hostileText has one of each kind: C0, DEL, C1, and characters that reorder or break the line.
@@ -28,12 +28,12 @@ func TestNoCommandPrintsAControlCharacter(t *testing.T) {
 		var body any
 		switch r.URL.Path {
 		case "/api/v1/status":
-			body = admin.Status{Gateway: hostileText, Reasons: []string{hostileText}, Lanes: []admin.Lane{{Problem: hostileText, Sinks: []admin.Sink{{Name: hostileText}}}}}
+			body = api.Status{Gateway: hostileText, Reasons: []string{hostileText}, Lanes: []api.Lane{{Problem: hostileText, Sinks: []api.Sink{{Name: hostileText}}}}}
 		case "/api/v1/parked":
-			body = []admin.Parked{{Reason: hostileText}}
+			body = []api.Parked{{Reason: hostileText}}
 		default:
 			w.WriteHeader(http.StatusConflict)
-			body = admin.Problem{Error: hostileText}
+			body = api.Problem{Error: hostileText}
 		}
 		_ = json.NewEncoder(w).Encode(body)
 	}))
@@ -52,7 +52,7 @@ func TestNoCommandPrintsAControlCharacter(t *testing.T) {
 		if wantSafe(t, line, out.String()); !strings.Contains(out.String(), "[2J") {
 			t.Errorf("%q leaves the text out: %q", line, &out)
 		}
-		var parked []admin.Parked
+		var parked []api.Parked
 		if line == "parked list -o json" && (json.Unmarshal(out.Bytes(), &parked) != nil || parked[0].Reason != hostileText) {
 			t.Errorf("the JSON has another meaning: %s", &out)
 		}

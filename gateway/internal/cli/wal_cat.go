@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/offline"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -94,8 +94,8 @@ func recordPrinter(out io.Writer, raw bool) offline.RecordFunc {
 			Index uint64 `json:"index"`
 			Batch string `json:"batch,omitempty"`
 			For   string `json:"for,omitempty"`
-			admin.Record
-		}{index, batch, sink, admin.ShowRecord(*r)})
+			api.Record
+		}{index, batch, sink, api.ShowRecord(*r)})
 	}
 }
 

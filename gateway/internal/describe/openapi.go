@@ -10,8 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/node"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 const apiDescription = "Fields of answers are added, but never renamed: a client must ignore those that it does not know. " +
@@ -46,7 +47,7 @@ func openAPI(project fs.FS) (object, error) {
 		paths[address].(object)[strings.ToLower(method)] = s.operation(route, method, address)
 	}
 	for status, meaning := range refusals {
-		responses["Status"+status] = object{"description": meaning, "content": s.content(admin.Problem{})}
+		responses["Status"+status] = object{"description": meaning, "content": s.content(api.Problem{})}
 	}
 	bearer := func(meaning string) object { return object{"type": "http", "scheme": "bearer", "description": meaning} }
 	return object{
@@ -77,7 +78,7 @@ func (s *schemas) operation(route admin.Route, method, address string) object {
 			responses[status] = object{"$ref": "#/components/responses/Status" + status}
 		}
 	}
-	if _, probe := route.Answer.(admin.Readiness); probe {
+	if _, probe := route.Answer.(api.Readiness); probe {
 		responses["503"] = object{"description": "The node is not ready.", "content": s.content(route.Answer)}
 	}
 	var parameters []object

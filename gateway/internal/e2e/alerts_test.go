@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/certs"
 )
 
@@ -116,7 +116,7 @@ func (a *alerted) refusalsAndAFullLog() {
 	a.fire("RecordsDropped")
 	a.fire("SinkStopped", "RecordsParked", "DiskFillsUp")
 	makeRoom()
-	var parked []admin.Parked
+	var parked []api.Parked
 	a.nodes[0].ask(&parked, "parked", "list")
 	a.do("parked", "discard", "--lane", fmt.Sprint(parked[0].Lane), fmt.Sprint(parked[0].ID))
 

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // peakMemory returns the peak resident memory of the running process, in bytes.
@@ -104,7 +104,7 @@ func (g *gateway) awaitLog(words string, within time.Duration) {
 }
 
 // status asks the API. It returns the zero Status if nobody answers.
-func (g *gateway) status() admin.Status {
+func (g *gateway) status() api.Status {
 	ctx, cancel := context.WithTimeout(g.t.Context(), 5*time.Second)
 	defer cancel()
 	s, _ := g.client.Status(ctx)
@@ -112,33 +112,33 @@ func (g *gateway) status() admin.Status {
 }
 
 // lane returns lane 0 of the status, or the zero Lane if there is none yet.
-func (g *gateway) lane() admin.Lane {
+func (g *gateway) lane() api.Lane {
 	if s := g.status(); len(s.Lanes) > 0 {
 		return s.Lanes[0]
 	}
-	return admin.Lane{}
+	return api.Lane{}
 }
 
 // partitions returns the partitions of all lanes.
-func (g *gateway) partitions() (out []admin.Partition) {
+func (g *gateway) partitions() (out []api.Partition) {
 	for _, lane := range g.status().Lanes {
 		out = append(out, lane.Partitions...)
 	}
 	return out
 }
 
-func (g *gateway) partition(topic string, partition int32) admin.Partition {
+func (g *gateway) partition(topic string, partition int32) api.Partition {
 	for _, p := range g.partitions() {
 		if p.Topic == topic && p.Partition == partition {
 			return p
 		}
 	}
-	return admin.Partition{Next: -1, End: -1}
+	return api.Partition{Next: -1, End: -1}
 }
 
 // sink returns a sink's status in the lane where it has had the most trouble.
-func (g *gateway) sink(name string) (out admin.Sink) {
-	met := func(s admin.Sink) int64 { return int64(s.Retries+len(s.LastError)) + s.Parked + s.Dropped }
+func (g *gateway) sink(name string) (out api.Sink) {
+	met := func(s api.Sink) int64 { return int64(s.Retries+len(s.LastError)) + s.Parked + s.Dropped }
 	for _, lane := range g.status().Lanes {
 		for _, s := range lane.Sinks {
 			if s.Name == name && (out.Name == "" || met(s) > met(out)) {
@@ -181,7 +181,7 @@ func (g *gateway) ask(answer any, args ...string) {
 }
 
 // localStatus returns this node's own view of the status.
-func (g *gateway) localStatus(ctx context.Context) (s admin.Status, err error) {
+func (g *gateway) localStatus(ctx context.Context) (s api.Status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+g.http+"/api/v1/status?view=node", nil)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/test/faultfs"
 )
 
@@ -96,7 +96,7 @@ func TestClusterTwoDisksAreFull(t *testing.T) {
 	held := func() (n int) {
 		status, err := third.localStatus(t.Context())
 		for _, lane := range status.Lanes {
-			if err == nil && lane.Role == admin.RoleLeader && lane.Intake.HeldBy == "wal.minFree of others: n1, n2" {
+			if err == nil && lane.Role == api.RoleLeader && lane.Intake.HeldBy == "wal.minFree of others: n1, n2" {
 				n++
 			}
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/test/faultfs"
 )
 
@@ -198,7 +198,7 @@ func (c *cluster) leaders() []int {
 			for int(l.Lane) >= len(leaders) {
 				leaders, terms = append(leaders, -1), append(terms, 0)
 			}
-			if l.Role == admin.RoleLeader && l.Term >= terms[l.Lane] {
+			if l.Role == api.RoleLeader && l.Term >= terms[l.Lane] {
 				leaders[l.Lane], terms[l.Lane] = i, l.Term
 			}
 		}

@@ -9,7 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/test/realkafka"
 )
 
@@ -21,7 +22,7 @@ func TestCommands(t *testing.T) {
 	s.node = `token = "hunter2-token"`
 	g := newGateway(t, s)
 	t.Setenv("FOREBAY_TOKEN", "hunter2-token")
-	g.client = admin.NewClient(g.http, "hunter2-token")
+	g.client = apiclient.New(g.http, "hunter2-token")
 	if out, errs, code := g.command("validate", "-c", g.path("forebay.toml")); code != 0 {
 		t.Fatalf("validate exits %d: %s%s", code, out, errs)
 	}
@@ -95,7 +96,7 @@ func (g *gateway) checkWalCat(o *oracle) {
 	}
 	got, h := ledger{}, newHasher()
 	for text := range strings.Lines(out) {
-		var r admin.Record
+		var r api.Record
 		if err := json.Unmarshal([]byte(text), &r); err != nil {
 			g.t.Fatalf("wal cat: %v: %.300s", err, text)
 		}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/system"
 	"forebay/internal/test/realkafka"
 )
@@ -44,7 +44,7 @@ type gateway struct {
 	dir      string
 	settings settings
 	http     string
-	client   *admin.Client
+	client   *apiclient.Client
 	host     *host           // its network namespace; nil is the machine's
 	prepare  func(*exec.Cmd) // may change how the program is started
 	run      *run            // nil while it does not run
@@ -95,7 +95,7 @@ func newNode(t *testing.T, s settings) *gateway {
 	t.Helper()
 	program(t)
 	g := &gateway{t: t, dir: t.TempDir(), settings: s, http: fmt.Sprintf("127.0.0.1:%d", realkafka.FreePort(t))}
-	g.client = admin.NewClient(g.http, "")
+	g.client = apiclient.New(g.http, "")
 	g.configure()
 	t.Cleanup(g.cleanup)
 	return g

@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // A record that repeats one letter a billion times compresses to a few hundred KiB, so Kafka
@@ -82,7 +82,7 @@ func TestOneMessageStopsNobody(t *testing.T) {
 	letter(1, 10)
 	await(t, "the other partition to go on", time.Minute,
 		func() bool { return g.partition(topic, 1).Next == 2 }, g.show)
-	var gap admin.Gap
+	var gap api.Gap
 	g.ask(&gap, "gaps", "skip", topic, "0")
 	if gap.First != 0 || gap.Last != 0 {
 		t.Errorf("skipped %+v", gap)

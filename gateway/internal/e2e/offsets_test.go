@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // HARD-CASES "first offsets": a new gateway starts at the group's committed offset, or by
@@ -83,7 +83,7 @@ func TestACompactedTopic(t *testing.T) {
 		}
 	}
 	g.up()
-	var gaps []admin.Gap
+	var gaps []api.Gap
 	g.ask(&gaps, "gaps", "list")
 	if len(gaps) > 0 {
 		t.Errorf("gaps: %+v", gaps)

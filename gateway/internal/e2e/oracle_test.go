@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -136,9 +136,9 @@ func (o *oracle) numberedLane(lane uint32) {
 }
 
 // batches returns the batches of a lane that the API lists, oldest first.
-func (o *oracle) batches(lane uint32) []admin.Batch {
+func (o *oracle) batches(lane uint32) []api.Batch {
 	o.t.Helper()
-	var out []admin.Batch
+	var out []api.Batch
 	for before := uint64(0); ; {
 		page, err := o.g.client.Batches(o.t.Context(), lane, before, 1000)
 		if err != nil {

@@ -11,8 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/admin"
-	"forebay/internal/page/pagetest"
+	"forebay/gateway/internal/admin"
+	"forebay/gateway/internal/page/pagetest"
+	"forebay/internal/api"
 )
 
 // serveDay serves the real page for a gateway that has run for a day. It has several receivers,
@@ -24,15 +25,15 @@ func serveDay(t *testing.T, partitions int32) (url string) {
 	for _, l := range n.Lanes {
 		l.Waves = true
 	}
-	n.Change = func(s *admin.Status) {
-		s.Config = &admin.ConfigStatus{Limits: []admin.RateLimit{{Receiver: "shop", MaxRate: 20000, Who: "ada", Since: n.Lanes[0].Began}}}
+	n.Change = func(s *api.Status) {
+		s.Config = &api.ConfigStatus{Limits: []api.RateLimit{{Receiver: "shop", MaxRate: 20000, Who: "ada", Since: n.Lanes[0].Began}}}
 		for k := range s.Lanes {
 			l := &s.Lanes[k]
-			l.Receivers = []admin.Receiver{
-				{Name: "shop", Kind: admin.ReceiverKafka, RecordsPerSecond: l.Intake.RecordsPerSecond - 9, HeldBy: "backpressure"},
-				{Name: "hooks", Kind: admin.ReceiverHTTP, RecordsPerSecond: 9, Limit: 500},
+			l.Receivers = []api.Receiver{
+				{Name: "shop", Kind: api.ReceiverKafka, RecordsPerSecond: l.Intake.RecordsPerSecond - 9, HeldBy: "backpressure"},
+				{Name: "hooks", Kind: api.ReceiverHTTP, RecordsPerSecond: 9, Limit: 500},
 			}
-			l.Intake.HeldBy, l.Intake.Backpressure = "backpressure", &admin.Backpressure{Rate: 900, Sink: "files"}
+			l.Intake.HeldBy, l.Intake.Backpressure = "backpressure", &api.Backpressure{Rate: 900, Sink: "files"}
 		}
 	}
 	server, stop := n.Start(admin.Tokens{})

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"forebay/internal/api/apiclient"
 
-	"forebay/internal/admin"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
@@ -49,7 +49,7 @@ func newPageTrial(t *testing.T) *pageTrial {
 		},
 	})
 	for _, n := range c.nodes {
-		n.client = admin.NewClient(n.http, pageToken)
+		n.client = apiclient.New(n.http, pageToken)
 	}
 	c.up()
 	c.loadOf(400, click)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/test/realkafka"
 )
 
@@ -147,7 +147,7 @@ func TestLagAndOffsetsSet(t *testing.T) {
 	g.up()
 	await(t, "the first records", time.Minute, func() bool { return g.partition(topic, 0).Next > 0 && g.partition(topic, 1).Next > 0 }, g.show)
 
-	var lag admin.Lag
+	var lag api.Lag
 	g.ask(&lag, "lag")
 	for _, p := range lag.Partitions {
 		if p.End != records || p.Lag != records-p.Next || p.Oldest == nil || !p.Oldest.Equal(at(int(p.Next))) || p.AgeSeconds < 3600 {
@@ -162,14 +162,14 @@ func TestLagAndOffsetsSet(t *testing.T) {
 	if code != 0 || !strings.Contains(out, "to 499") || !strings.Contains(out, "nothing was changed") {
 		t.Errorf("the dry run exits with %d and says\n%s%s", code, out, errs)
 	}
-	var set admin.OffsetsSet
+	var set api.OffsetsSet
 	g.ask(&set, "offsets", "set", topic, "--to", "latest")
-	var gaps []admin.Gap
+	var gaps []api.Gap
 	g.ask(&gaps, "gaps", "list")
 	var want []string
 	for _, m := range set.Moves {
 		want = append(want, numberedOrigins("", topic, int(m.Partition), "v", 0, int(m.From))...)
-		if m.To != records || m.Skips == 0 || !slices.ContainsFunc(gaps, func(g admin.Gap) bool {
+		if m.To != records || m.Skips == 0 || !slices.ContainsFunc(gaps, func(g api.Gap) bool {
 			return g.Partition == m.Partition && g.First == m.From && g.Last == records-1 && g.Reason == "skipped"
 		}) {
 			t.Errorf("%+v has no gap among %+v", m, gaps)

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // The main job delivers what franz-go's consumer reads, under both isolation levels. Reading
@@ -67,7 +67,7 @@ func TestReadingEqualsAnotherConsumers(t *testing.T) {
 	}
 	for _, o := range oracles {
 		o.delivered(time.Minute)
-		var gaps []admin.Gap
+		var gaps []api.Gap
 		if o.g.ask(&gaps, "gaps", "list"); len(gaps) > 0 {
 			t.Errorf("gaps: %+v", gaps)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // offsetsIn returns the offsets of all lines in a sink's directory, for any encoding of values.
@@ -117,7 +117,7 @@ func offsetsOf(entries []entry) []int64 {
 // showParked shows the one parked record with the commands, and discards it.
 func showParked(t *testing.T, g *gateway, want *kgo.Record, offset int64) {
 	t.Helper()
-	var parked []admin.Parked
+	var parked []api.Parked
 	g.ask(&parked, "parked", "list")
 	if len(parked) != 1 {
 		t.Fatalf("parked: %+v, want one record", parked)
@@ -127,9 +127,9 @@ func showParked(t *testing.T, g *gateway, want *kgo.Record, offset int64) {
 		t.Errorf("parked: %+v", q)
 	}
 	id := nameOf(parked[0])
-	var shown admin.Record
+	var shown api.Record
 	g.ask(&shown, "parked", "show", id)
-	expected := admin.Record{
+	expected := api.Record{
 		Topic: want.Topic, Offset: offset, Timestamp: want.Timestamp.UnixMilli(), Key: want.Key, Value: want.Value,
 		Headers: [][2][]byte{{[]byte(want.Headers[0].Key), want.Headers[0].Value}},
 	}
@@ -149,7 +149,7 @@ func showParked(t *testing.T, g *gateway, want *kgo.Record, offset int64) {
 }
 
 // nameOf returns the id by which commands name a parked record, for any number of lanes.
-func nameOf(p admin.Parked) string { return fmt.Sprintf("%d-%d", p.Lane, p.ID) }
+func nameOf(p api.Parked) string { return fmt.Sprintf("%d-%d", p.Lane, p.ID) }
 
 // FAULTS row 32, in short: a sink that is down hinders nobody, and gets the same batches when it
 // is back.
@@ -259,12 +259,12 @@ func TestAHeaderKeyThatIsNotTextIsRefusedByName(t *testing.T) {
 	p.send(t.Context(), 1, func(*rand.Rand) *kgo.Record {
 		return &kgo.Record{Value: []byte("v"), Headers: []kgo.RecordHeader{{Key: "\xff\xfe", Value: []byte("x")}}}
 	})
-	var parked []admin.Parked
+	var parked []api.Parked
 	await(t, "the record to be parked", 20*time.Second, func() bool {
 		g.ask(&parked, "parked", "list")
 		return len(parked) == 1
 	}, g.show)
-	var shown admin.Record
+	var shown api.Record
 	g.ask(&shown, "parked", "show", nameOf(parked[0]))
 	if diff := cmp.Diff([][2][]byte{{{0xff, 0xfe}, []byte("x")}}, shown.Headers); diff != "" {
 		t.Errorf("headers (-want +got):\n%s", diff)

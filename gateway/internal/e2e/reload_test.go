@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 )
 
 const reloads = 50
@@ -45,7 +46,7 @@ func (g *gateway) awaitDelivery() {
 	g.t.Helper()
 	cursors := func() (all []string) {
 		for _, l := range g.status().Lanes {
-			if at := slices.IndexFunc(l.Sinks, func(s admin.Sink) bool { return s.Name == "files" }); at >= 0 {
+			if at := slices.IndexFunc(l.Sinks, func(s api.Sink) bool { return s.Name == "files" }); at >= 0 {
 				all = append(all, l.Sinks[at].Cursor)
 			}
 		}
@@ -104,7 +105,7 @@ func TestFiftyReloads(t *testing.T) {
 	base := b.settings(topic)
 	base.node = `token = "hunter2-token"`
 	g := newNode(t, base)
-	g.client = admin.NewClient(g.http, "hunter2-token")
+	g.client = apiclient.New(g.http, "hunter2-token")
 	sink := func(name string) string { return fileSink(name, g.path(name), "") }
 	g.write(reloadRound(base, 0, sink))
 	g.up()
@@ -139,7 +140,7 @@ func TestFiftyReloads(t *testing.T) {
 	o.delivered(time.Minute)
 	o.acknowledged(p)
 	o.checkExtra(g.path("extra"))
-	var history []admin.ConfigEvent
+	var history []api.ConfigEvent
 	if g.ask(&history, "config", "history"); len(history) != reloads {
 		t.Errorf("the history has %d entries", len(history))
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // FAULTS row 30: retention overtakes a gateway that is down. Each policy records the right gap,
@@ -36,7 +36,7 @@ func TestRetentionOvertakes(t *testing.T) {
 			o.expected.update()
 			b.deleteBelow(map[partitionID]int64{lost: to})
 
-			wants := admin.Gap{Topic: topic, Partition: 1, First: from[lost], Last: to - 1, Reason: "expired"}
+			wants := api.Gap{Topic: topic, Partition: 1, First: from[lost], Last: to - 1, Reason: "expired"}
 			if policy == "latest" {
 				wants.Last = ends[lost] - 1
 			}
@@ -44,7 +44,7 @@ func TestRetentionOvertakes(t *testing.T) {
 			g.start()
 			if policy == "pause" {
 				o.othersGoOn(lost, from[lost])
-				var pending []admin.Gap
+				var pending []api.Gap
 				await(t, "the gap to be shown", 20*time.Second, func() bool {
 					g.ask(&pending, "gaps", "list")
 					return len(pending) == 1
@@ -61,10 +61,10 @@ func TestRetentionOvertakes(t *testing.T) {
 				}
 			}
 			o.delivered(30 * time.Second)
-			var gaps []admin.Gap
+			var gaps []api.Gap
 			g.ask(&gaps, "gaps", "list")
-			if diff := cmp.Diff([]admin.Gap{wants}, gaps,
-				cmpopts.IgnoreFields(admin.Gap{}, "At", "Reason", "Lane")); diff != "" {
+			if diff := cmp.Diff([]api.Gap{wants}, gaps,
+				cmpopts.IgnoreFields(api.Gap{}, "At", "Reason", "Lane")); diff != "" {
 				t.Errorf("gaps (-want +got):\n%s", diff)
 			}
 			if len(gaps) == 1 && (gaps[0].Reason == "" || gaps[0].At == nil) {
@@ -134,7 +134,7 @@ func TestRetentionOfWhatIsThereIsNoGap(t *testing.T) {
 		p.transaction(t.Context(), 50, false, mixed)
 		o.delivered(30 * time.Second)
 	}
-	var gaps []admin.Gap
+	var gaps []api.Gap
 	g.ask(&gaps, "gaps", "list")
 	if len(gaps) > 0 {
 		t.Errorf("gaps: %+v", gaps)

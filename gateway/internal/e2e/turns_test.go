@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // The backlogs are three times the fetch budget, and each lasts over two minutes at its cap. Half
@@ -36,7 +36,7 @@ func TestCappedBacklogsHoldUpNobody(t *testing.T) {
 	g.up()
 	began := time.Now()
 	await(t, "every backlog to move", time.Minute, func() bool {
-		moved := slices.DeleteFunc(g.partitions(), func(p admin.Partition) bool { return p.Next <= 0 })
+		moved := slices.DeleteFunc(g.partitions(), func(p api.Partition) bool { return p.Next <= 0 })
 		return len(moved) == partitions
 	}, g.show)
 	t.Logf("all partitions moved after %v", time.Since(began))

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -56,16 +56,16 @@ func judgeAcceptances(id string, answers []acceptance, onlyOne bool) error {
 	}
 	switch {
 	case len(failed) > 0 && accepted:
-		return forward.Refuse(admin.ErrConflict, "the Kafka cluster %s was accepted, except by %s. Repeat the command when that is fixed",
+		return forward.Refuse(api.ErrConflict, "the Kafka cluster %s was accepted, except by %s. Repeat the command when that is fixed",
 			id, strings.Join(failed, "; "))
 	case len(failed) > 0:
-		return forward.Refuse(admin.ErrConflict, "the Kafka cluster %s was not accepted by %s", id, strings.Join(failed, "; "))
+		return forward.Refuse(api.ErrConflict, "the Kafka cluster %s was not accepted by %s", id, strings.Join(failed, "; "))
 	case accepted:
 		return nil
 	case !onlyOne:
-		return forward.Refuse(admin.ErrConflict, "no receiver waits for the Kafka cluster %s, or its brokers do not answer: `forebay status` shows which", id)
+		return forward.Refuse(api.ErrConflict, "no receiver waits for the Kafka cluster %s, or its brokers do not answer: `forebay status` shows which", id)
 	}
-	return forward.Refuse(admin.ErrConflict, "%w: there is nothing to accept", receiver.ErrNoOtherCluster)
+	return forward.Refuse(api.ErrConflict, "%w: there is nothing to accept", receiver.ErrNoOtherCluster)
 }
 
 func (local *localLane) acceptCluster(ctx context.Context, id string) ([]acceptance, error) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // Two receivers wait for an operator to accept their new Kafka cluster. The brokers of one then
@@ -33,7 +33,7 @@ func TestAcceptClusterNamesWhoGoesOnWaiting(t *testing.T) {
 	r.awaitFinding("us", "accept-cluster")
 	us.k.Close()
 	err := r.AcceptCluster(t.Context(), "kfake")
-	if !errors.Is(err, admin.ErrConflict) || !strings.Contains(err.Error(), "lane 0, receiver us") ||
+	if !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "lane 0, receiver us") ||
 		strings.Contains(err.Error(), "receiver default") {
 		t.Errorf("the command gives %v", err)
 	}

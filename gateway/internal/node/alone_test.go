@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/storage/datadir"
 	"forebay/wal"
 )
@@ -83,7 +83,7 @@ func TestANodeRunsAloneAgain(t *testing.T) {
 
 	// The node stops being alone as soon as another node is added, even before that node answers.
 	n1 = p.up()
-	n1.change(func(n clusterNode) (admin.Change, error) {
+	n1.change(func(n clusterNode) (api.Change, error) {
 		return n.AddMember(t.Context(), "n2", n.config.Cluster.Peers["n2"])
 	})
 	p.wantMember(true)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 )
 
@@ -42,7 +42,7 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 		var err error
 		await(t, what+" to be refused", func() bool {
 			err = do()
-			return errors.Is(err, admin.ErrConflict) && strings.Contains(err.Error(), words)
+			return errors.Is(err, api.ErrConflict) && strings.Contains(err.Error(), words)
 		}, func() any { return err })
 	}
 	for _, to := range []string{"n3", "n4"} {
@@ -55,7 +55,7 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 		_, err := n1.TransferLead(t.Context(), 0, "n2")
 		return err
 	})
-	if _, err := n3.StepDown(t.Context(), "n9"); !errors.Is(err, admin.ErrNotFound) {
+	if _, err := n3.StepDown(t.Context(), "n9"); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("a node that nobody knows is told to step down: %v", err)
 	}
 
@@ -90,12 +90,12 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 		}
 		await(t, "the gaps to be told in part", func() bool {
 			gaps, err := n.Gaps()
-			return len(gaps) == 1 && errors.Is(err, admin.ErrNotLeader) && strings.Contains(err.Error(), "lane 1") && !strings.Contains(err.Error(), "lane 0")
+			return len(gaps) == 1 && errors.Is(err, api.ErrNotLeader) && strings.Contains(err.Error(), "lane 1") && !strings.Contains(err.Error(), "lane 0")
 		}, func() any { _, err := n.Gaps(); return err })
 	}
 	await(t, "the lane to be shown as closed", func() bool {
 		lanes := n3.Overview(t.Context()).Lanes
-		return len(lanes) == 3 && lanes[1].Role == admin.RoleClosed && strings.Contains(lanes[1].Closed, "it is empty") && lanes[1].Problem != "" && lanes[2].Closed == ""
+		return len(lanes) == 3 && lanes[1].Role == api.RoleClosed && strings.Contains(lanes[1].Closed, "it is empty") && lanes[1].Problem != "" && lanes[2].Closed == ""
 	}, func() any { return n3.Overview(t.Context()) })
 }
 

@@ -12,7 +12,7 @@ import (
 	"forebay/gateway/internal/backpressure"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/metrics"
 	"forebay/internal/base/retry"
 )
@@ -28,7 +28,7 @@ const decideAloneAfter = 5 * time.Second
 
 // lanePressure is a lane's part in back-pressure. gateway/internal/backpressure/DESIGN.md describes it.
 type lanePressure struct {
-	shown atomic.Pointer[admin.Backpressure] // nil while there is no limit
+	shown atomic.Pointer[api.Backpressure] // nil while there is no limit
 
 	mu       sync.Mutex
 	governor *backpressure.Governor
@@ -205,7 +205,7 @@ func (f *follower) turnOff() {
 func (f *follower) apply(d backpressure.Decision) {
 	lane, before := strconv.FormatUint(uint64(f.local.number), 10), f.decision
 	f.decision = d
-	shown, throttle := admin.Backpressure{Rate: d.Rate, LaneRate: d.LaneRate, Sink: d.Sink, Measured: d.Measured}, d.LaneRate
+	shown, throttle := api.Backpressure{Rate: d.Rate, LaneRate: d.LaneRate, Sink: d.Sink, Measured: d.Measured}, d.LaneRate
 	if c := f.local.current(); d.LaneRate > 0 && gatewayMaxRate(c) > 0 {
 		_, lead := f.local.view()
 		shown.Rate = min(d.Rate, gatewayMaxRate(c))

@@ -7,15 +7,15 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
-func (r *running) backpressure(lane int) admin.Backpressure {
+func (r *running) backpressure(lane int) api.Backpressure {
 	if shown := r.Status().Lanes[lane].Intake.Backpressure; shown != nil {
 		return *shown
 	}
-	return admin.Backpressure{}
+	return api.Backpressure{}
 }
 
 // metricLabel returns a label's values in the series of a metric.

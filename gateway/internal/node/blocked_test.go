@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -36,10 +36,10 @@ func TestARecordThatCannotBeKeptWaitsForAnOperator(t *testing.T) {
 	if why := r.Ready(); len(why) != 1 || !strings.Contains(why[0], "gaps list") {
 		t.Errorf("ready says %q", why)
 	}
-	var gap admin.Gap
+	var gap api.Gap
 	await(t, "the skip", func() bool {
 		gap, err = r.SkipGap(t.Context(), "clicks", 0, false)
-		return !errors.Is(err, admin.ErrConflict)
+		return !errors.Is(err, api.ErrConflict)
 	})
 	if err != nil || gap.First != 3 || gap.Last != 3 || gap.Reason != "skipped" || gap.Pending {
 		t.Fatalf("skipping gave %+v, %v", gap, err)

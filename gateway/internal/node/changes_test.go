@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // Two nodes are told to step down, and the third leaves the cluster. The two must then lead after
@@ -17,7 +17,7 @@ func TestANodeThatRestsLeadsRatherThanNobody(t *testing.T) {
 	c := formed(t)
 	n1 := c.nodes[0].inCluster()
 	for _, node := range []string{"n1", "n2"} {
-		c.nodes[0].change(func(n clusterNode) (admin.Change, error) { return n.StepDown(t.Context(), node) })
+		c.nodes[0].change(func(n clusterNode) (api.Change, error) { return n.StepDown(t.Context(), node) })
 	}
 	await(t, "the third node to lead everything", func() bool { return slices.Equal(c.leaders(), []int{2, 2, 2}) }, func() any { return c.leaders() })
 	await(t, "a member at another address to be refused", func() bool {
@@ -25,10 +25,10 @@ func TestANodeThatRestsLeadsRatherThanNobody(t *testing.T) {
 		if err == nil {
 			t.Fatal("a member was added again, at another address")
 		}
-		return errors.Is(err, admin.ErrConflict)
+		return errors.Is(err, api.ErrConflict)
 	})
 	c.nodes[0].remove("n3")
-	var members admin.Cluster
+	var members api.Cluster
 	await(t, "the third node to be gone", func() bool {
 		var err error
 		members, err = n1.Cluster(t.Context())
@@ -55,8 +55,8 @@ func TestANodeIsReplaced(t *testing.T) {
 	await(t, "the fourth node to wait", func() bool { return len(n4.logs.lines("waits until it is taken in")) == 1 }, func() any { return n4.logs.lines("") })
 	c.nodes[2].stop()
 	n1 := c.nodes[0].inCluster()
-	c.nodes[0].change(func(n clusterNode) (admin.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })
-	var now admin.Cluster
+	c.nodes[0].change(func(n clusterNode) (api.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })
+	var now api.Cluster
 	await(t, "the fourth node to have the third one's place", func() bool {
 		now, _ = n1.Cluster(t.Context())
 		m, err := now.Member("n4")

@@ -5,7 +5,7 @@ import (
 	"context"
 	"log/slog"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/hint"
 )
 
@@ -24,7 +24,7 @@ func (n *Node) completeForLog(text string, lane uint32) string {
 }
 
 // completeBatch completes the commands in the errors of a batch's deliveries.
-func (local *localLane) completeBatch(b admin.Batch) admin.Batch {
+func (local *localLane) completeBatch(b api.Batch) api.Batch {
 	for i := range b.Sinks {
 		b.Sinks[i].Error = local.completeCommands(b.Sinks[i].Error, local.number)
 	}
@@ -32,7 +32,7 @@ func (local *localLane) completeBatch(b admin.Batch) admin.Batch {
 }
 
 // complete completes the commands in a lane's status.
-func (local *localLane) complete(l admin.Lane) admin.Lane {
+func (local *localLane) complete(l api.Lane) api.Lane {
 	l.Problem, l.Closed = local.completeCommands(l.Problem, local.number), local.completeCommands(l.Closed, local.number)
 	for i := range l.Sinks {
 		l.Sinks[i].LastError = local.completeCommands(l.Sinks[i].LastError, local.number)

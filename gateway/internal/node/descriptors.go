@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
+	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
 )
 
 // LimitNOFILE, or ulimit -n, bounds the open files and connections of the process. Clients must

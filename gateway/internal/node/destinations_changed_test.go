@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/sinks"
 )
 
@@ -100,7 +100,7 @@ func TestWhatTheLogHasNoMoreIsAskedFor(t *testing.T) {
 	}
 	r.awaitCaughtUp()
 	await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() any { return r.Ready() })
-	if err := r.AcceptMissing(t.Context(), "files"); !errors.Is(err, admin.ErrConflict) {
+	if err := r.AcceptMissing(t.Context(), "files"); !errors.Is(err, api.ErrConflict) {
 		t.Errorf("accepting what is not missing: %v", err)
 	}
 	r.stop()

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -111,7 +111,7 @@ func TestADeadDestinationHoldsNobodyBack(t *testing.T) {
 		t.Error("no batch is active although a sink waits for all")
 	}
 	// The sink fails before it can try its next batch. The page's view of that batch says why.
-	var next admin.Batch
+	var next api.Batch
 	await(t, "the batch to show the sink's failure", func() bool {
 		next, _ = pagePorts{r.Node}.Batch(t.Context(), 0, 1)
 		return len(next.Sinks) == 2 && next.Sinks[0].State == "retrying"
@@ -120,7 +120,7 @@ func TestADeadDestinationHoldsNobodyBack(t *testing.T) {
 		t.Errorf("the page shows the batch as %+v", next.Sinks)
 	}
 	// The list of batches says the same.
-	var listed admin.BatchPage
+	var listed api.BatchPage
 	await(t, "the list to show the sink's failure", func() bool {
 		listed, _ = r.Batches(0, 2, 1)
 		return len(listed.Batches) == 1 && listed.Batches[0].Sinks[0].State == "retrying" &&
@@ -174,7 +174,7 @@ func TestASinkDroppedFromTheConfigurationHoldsTheLog(t *testing.T) {
 	r := p.up()
 	b.produce("clicks", 0, numbers(0, 10)...)
 	r.awaitDelivered("old", 10)
-	if err := r.RemoveSink(t.Context(), "old", batchID(2)); !errors.Is(err, admin.ErrConflict) || !strings.Contains(err.Error(), "take it out of the configuration") {
+	if err := r.RemoveSink(t.Context(), "old", batchID(2)); !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "take it out of the configuration") {
 		t.Errorf("removing a configured sink: %v", err)
 	}
 	stands := r.awaitSink("old", "idle").Cursor
@@ -204,9 +204,9 @@ func TestASinkDroppedFromTheConfigurationHoldsTheLog(t *testing.T) {
 		want  error
 		words string
 	}{
-		{"none", at, admin.ErrNotFound, `no sink "none"; the log knows: files, old`},
-		{"old", batchID(at.Seq + 1), admin.ErrConflict, "stands at batch " + stands},
-		{"old", record.BatchID{Lane: 3, Seq: at.Seq}, admin.ErrNotFound, "no lane 3"},
+		{"none", at, api.ErrNotFound, `no sink "none"; the log knows: files, old`},
+		{"old", batchID(at.Seq + 1), api.ErrConflict, "stands at batch " + stands},
+		{"old", record.BatchID{Lane: 3, Seq: at.Seq}, api.ErrNotFound, "no lane 3"},
 	} {
 		if err := r.RemoveSink(t.Context(), c.name, c.from); !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
 			t.Errorf("removing %s from %s: %v, want %v and %q", c.name, c.from, err, c.want, c.words)
@@ -273,7 +273,7 @@ func TestAPauseSurvivesARestart(t *testing.T) {
 	if err := r.PauseSink(t.Context(), "late", true); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.PauseSink(t.Context(), "none", true); !errors.Is(err, admin.ErrNotFound) {
+	if err := r.PauseSink(t.Context(), "none", true); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("pausing a sink that is not there: %v", err)
 	}
 	r.awaitSink("late", "paused")

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/cluster/membership"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -23,7 +23,7 @@ func askHandOver(t *testing.T, local *localLane, to string) <-chan error {
 			return true
 		default:
 		}
-		if l, _ := local.view(); l != nil && l.Status().Role == admin.RoleLeader {
+		if l, _ := local.view(); l != nil && l.Status().Role == api.RoleLeader {
 			return false
 		}
 		answer = make(chan error, 1)

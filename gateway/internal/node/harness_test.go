@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
 	"forebay/replicate"
@@ -187,20 +187,20 @@ func (r *running) stop() {
 }
 
 // lane0 is lane 0 of the status, empty while there is none.
-func (r *running) lane0() admin.Lane {
+func (r *running) lane0() api.Lane {
 	if s := r.Status(); len(s.Lanes) > 0 {
 		return s.Lanes[0]
 	}
-	return admin.Lane{}
+	return api.Lane{}
 }
 
-func (r *running) sink(name string) admin.Sink {
+func (r *running) sink(name string) api.Sink {
 	for _, s := range r.lane0().Sinks {
 		if s.Name == name {
 			return s
 		}
 	}
-	return admin.Sink{}
+	return api.Sink{}
 }
 
 // awaitNext waits until the log has all of a partition below next.
@@ -232,34 +232,34 @@ func (r *running) awaitDelivered(sink string, records int64) {
 	}, func() any { return r.batches() })
 }
 
-func (r *running) awaitSink(name, state string) admin.Sink {
+func (r *running) awaitSink(name, state string) api.Sink {
 	r.t.Helper()
 	await(r.t, fmt.Sprintf("sink %s to be %s", name, state), func() bool { return r.sink(name).State == state }, func() any { return r.sink(name) })
 	return r.sink(name)
 }
 
 // batches returns all batches that the log holds, newest first.
-func (r *running) batches() []admin.Batch {
+func (r *running) batches() []api.Batch {
 	page, err := r.Batches(0, 0, 1000)
-	if err != nil && !errors.Is(err, admin.ErrNotLeader) {
+	if err != nil && !errors.Is(err, api.ErrNotLeader) {
 		r.t.Error(err)
 	}
 	return page.Batches
 }
 
 // parked returns the parked records, or none while the log is not open.
-func (r *running) parked() []admin.Parked {
+func (r *running) parked() []api.Parked {
 	list, err := r.Parked()
-	if err != nil && !errors.Is(err, admin.ErrNotLeader) {
+	if err != nil && !errors.Is(err, api.ErrNotLeader) {
 		r.t.Error(err)
 	}
 	return list
 }
 
 // gaps returns the recorded and the pending gaps, or none while the log is not open.
-func (r *running) gaps() []admin.Gap {
+func (r *running) gaps() []api.Gap {
 	list, err := r.Gaps()
-	if err != nil && !errors.Is(err, admin.ErrNotLeader) {
+	if err != nil && !errors.Is(err, api.ErrNotLeader) {
 		r.t.Error(err)
 	}
 	return list

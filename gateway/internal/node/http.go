@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
 	"forebay/internal/base/certs"
 	"forebay/internal/base/retry"
 	"forebay/internal/storage/datadir"

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/gateway/internal/admin"
 )
 
 // requestMaker makes requests with bad ids, lanes and bodies. No value is a network address.
@@ -118,7 +118,7 @@ func TestBadRequestsGetNoServerErrorAndLeaveNothing(t *testing.T) {
 	await(t, "the goroutines of the requests to end", func() bool {
 		stacks.Reset()
 		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2)
-		return !strings.Contains(stacks.String(), "net/http.(*conn).serve") && !strings.Contains(stacks.String(), "created by forebay/internal/admin.")
+		return !strings.Contains(stacks.String(), "net/http.(*conn).serve") && !strings.Contains(stacks.String(), "created by forebay/gateway/internal/admin.")
 	}, func() any { return &stacks })
 	r.stop()
 }

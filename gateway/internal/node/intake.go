@@ -13,7 +13,7 @@ import (
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"
 	"forebay/replicate"
@@ -128,13 +128,13 @@ func (in *intake) readerOf(named string) (*source, string, error) {
 		return s, topic, nil
 	}
 	if len(in.sources) == 0 {
-		return nil, "", forward.Refuse(admin.ErrNotFound, "no receiver reads Kafka")
+		return nil, "", forward.Refuse(api.ErrNotFound, "no receiver reads Kafka")
 	}
 	var names []string
 	for _, s := range in.sources {
 		names = append(names, record.LogTopic(s.Prefix(), topic))
 	}
-	return nil, "", forward.Refuse(admin.ErrNotFound, "%s names no receiver that reads Kafka: write %s", named, strings.Join(names, " or "))
+	return nil, "", forward.Refuse(api.ErrNotFound, "%s names no receiver that reads Kafka: write %s", named, strings.Join(names, " or "))
 }
 
 // status is the receiver's status, with the log's names of its topics.

@@ -4,22 +4,22 @@ import (
 	"cmp"
 	"slices"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
 // showIntake adds what the receivers of a term are doing to a lane's status.
-func (local *localLane) showIntake(l *admin.Lane, in *intake) {
+func (local *localLane) showIntake(l *api.Lane, in *intake) {
 	all, each := in.receiverStatuses()
 	l.Intake.RecordsPerSecond, l.Intake.BytesPerSecond = all.RecordsPerSecond, all.BytesPerSecond
 	l.Intake.Share, l.Intake.HeldBy = all.Share, cmp.Or(l.Intake.HeldBy, all.HeldBy)
 	waits := in.waits.Load()
 	l.Intake.Problem = local.completeCommands(withWait(all.Problem, waits), local.number)
 	if waits != nil {
-		l.Intake.Narrowed = &admin.Narrowed{Reason: local.completeCommands(*waits, local.number), Trouble: local.completeCommands(all.Problem, local.number)}
+		l.Intake.Narrowed = &api.Narrowed{Reason: local.completeCommands(*waits, local.number), Trouble: local.completeCommands(all.Problem, local.number)}
 	}
 	for _, p := range all.Partitions {
-		l.Partitions = append(l.Partitions, admin.Partition{
+		l.Partitions = append(l.Partitions, api.Partition{
 			Topic: p.Topic, Partition: p.Partition, Next: p.Next, End: p.End, State: string(p.State), Detail: p.Detail,
 		})
 	}
@@ -31,13 +31,13 @@ func (local *localLane) showIntake(l *admin.Lane, in *intake) {
 		l.Partitions[i].Receiver = record.ReceiverOf(l.Partitions[i].Topic)
 	}
 	for _, from := range c.Sources() {
-		shown := admin.Receiver{Name: from.Name, Kind: admin.ReceiverKafka, Limit: from.MaxRate}
+		shown := api.Receiver{Name: from.Name, Kind: api.ReceiverKafka, Limit: from.MaxRate}
 		if i := slices.Index(in.sources, in.named(from.Name)); i >= 0 {
 			s := each[i]
 			shown.RecordsPerSecond, shown.BytesPerSecond, shown.HeldBy, shown.Problem = s.RecordsPerSecond, s.BytesPerSecond, s.HeldBy, s.Problem
 		}
 		if from.HTTP != nil {
-			shown.Kind = admin.ReceiverHTTP
+			shown.Kind = api.ReceiverHTTP
 		}
 		if w := local.writerOf(local.number); w != nil && from.HTTP != nil {
 			s := w.Status(from.Name)

@@ -13,8 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/testserver"
 )
@@ -52,10 +53,10 @@ func (p *place) awaitValues(dir string, want ...string) {
 // awaitFinding waits for a problem of a receiver that has all the words.
 func (r *running) awaitFinding(receiver string, words ...string) {
 	r.t.Helper()
-	var found []admin.Finding
+	var found []api.Finding
 	await(r.t, fmt.Sprintf("a problem of %s with %q", receiver, words), func() bool {
 		found = admin.FullStatus(r.t.Context(), r.Node).Problems
-		return slices.ContainsFunc(found, func(f admin.Finding) bool {
+		return slices.ContainsFunc(found, func(f api.Finding) bool {
 			return f.Subject == receiver && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(f.Text, w) })
 		})
 	}, func() any { return found })
@@ -194,7 +195,7 @@ func TestARenamedReceiverIsRefused(t *testing.T) {
 	p.sinks = renamed
 	r = p.startWithout()
 	r.awaitFinding("eu", "accept-cluster")
-	if err := r.AcceptCluster(t.Context(), "another"); !errors.Is(err, admin.ErrConflict) {
+	if err := r.AcceptCluster(t.Context(), "another"); !errors.Is(err, api.ErrConflict) {
 		t.Errorf("accepting another id gives %v", err)
 	}
 	if err := r.AcceptCluster(t.Context(), "kfake"); err != nil {
@@ -221,7 +222,7 @@ func TestTwoReceiversOnOneCluster(t *testing.T) {
 	b.produce("orders", 0, "1")
 	p.awaitValues("files", "0", "1", "0", "1")
 
-	if err := r.AcceptCluster(t.Context(), "kfake"); !errors.Is(err, admin.ErrConflict) {
+	if err := r.AcceptCluster(t.Context(), "kfake"); !errors.Is(err, api.ErrConflict) {
 		t.Errorf("an operator's consent lets twin share the group: %v", err)
 	}
 }
@@ -236,7 +237,7 @@ func TestAGapOfANamedReceiver(t *testing.T) {
 	eu.expire("orders", 0, 2)
 	r := p.start()
 	r.awaitFinding("eu:orders", "`forebay gaps skip eu:orders 0`")
-	if _, err := r.SkipGap(t.Context(), "orders", 0, false); !errors.Is(err, admin.ErrConflict) {
+	if _, err := r.SkipGap(t.Context(), "orders", 0, false); !errors.Is(err, api.ErrConflict) {
 		t.Errorf("skipping the other receiver's partition gives %v", err)
 	}
 	if gap, err := r.SkipGap(t.Context(), "eu:orders", 0, false); err != nil || gap.Topic != "eu:orders" || gap.Last != 1 {
@@ -299,7 +300,7 @@ func TestAGatewayWithoutKafkaIsReady(t *testing.T) {
 	p.sinks += fmt.Sprintf("[receivers.web.http]\nlisten = %q\n", freeAddress(t))
 	r := p.startWithout()
 	await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() any { return r.Ready() })
-	if got := r.lane0().Receivers; len(got) != 1 || got[0].Name != "web" || got[0].Kind != admin.ReceiverHTTP {
+	if got := r.lane0().Receivers; len(got) != 1 || got[0].Name != "web" || got[0].Kind != api.ReceiverHTTP {
 		t.Errorf("the receivers are %+v", got)
 	}
 	if lag, err := r.Lag(t.Context()); err != nil || len(lag.Partitions)+len(lag.Problems) > 0 {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -114,14 +114,14 @@ func TestParkedRecordsAreRedriven(t *testing.T) {
 	p.sinks += p.pickyRows(`refused = "park"`)
 	r := p.up()
 	p.take(r, b, 0, 22)
-	for want, request := range map[error]admin.Redrive{
-		admin.ErrInvalid: {}, admin.ErrNotFound: {IDs: []uint64{1, 9}},
+	for want, request := range map[error]api.Redrive{
+		api.ErrInvalid: {}, api.ErrNotFound: {IDs: []uint64{1, 9}},
 	} {
 		if _, err := r.RedriveParked(t.Context(), request); !errors.Is(err, want) {
 			t.Errorf("%+v gave %v", request, err)
 		}
 	}
-	if done, err := r.RedriveParked(t.Context(), admin.Redrive{IDs: []uint64{1}}); err != nil || done.Redriven != 1 {
+	if done, err := r.RedriveParked(t.Context(), api.Redrive{IDs: []uint64{1}}); err != nil || done.Redriven != 1 {
 		t.Fatalf("%+v, %v", done, err)
 	}
 	r.awaitCaughtUp()
@@ -136,7 +136,7 @@ func TestParkedRecordsAreRedriven(t *testing.T) {
 	if err := r.PauseSink(t.Context(), "rows", true); err != nil {
 		t.Fatal(err)
 	}
-	if done, err := r.RedriveParked(t.Context(), admin.Redrive{All: true, Sink: "rows"}); err != nil || done != (admin.Redriven{Redriven: 3}) {
+	if done, err := r.RedriveParked(t.Context(), api.Redrive{All: true, Sink: "rows"}); err != nil || done != (api.Redriven{Redriven: 3}) {
 		t.Fatalf("%+v, %v", done, err)
 	}
 	r.stop()
@@ -220,7 +220,7 @@ func TestLettersInACluster(t *testing.T) {
 	redrive := func() {
 		for lane := range uint32(3) {
 			// A lane may have no leader.
-			_, _ = c.nodes[0].RedriveParked(t.Context(), admin.Redrive{Lane: lane, All: true})
+			_, _ = c.nodes[0].RedriveParked(t.Context(), api.Redrive{Lane: lane, All: true})
 		}
 	}
 	redrive()

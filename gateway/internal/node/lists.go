@@ -8,47 +8,47 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"
 	"forebay/replicate"
 )
 
-var parkedList = longList[admin.Parked]{
+var parkedList = longList[api.Parked]{
 	led: forward.New("parkedPage", (*localLane).parkedPage),
 	own: (*localLane).parkedPage,
 	// A leader of 0.2 would build the whole list for each reader. This node's copy has the same
 	// records a moment later.
-	old: func(local *localLane, _ context.Context) (pager[admin.Parked], error) { return local.parkedPage, nil },
+	old: func(local *localLane, _ context.Context) (pager[api.Parked], error) { return local.parkedPage, nil },
 }
 
 // ListParked lists the parked records.
-func (n *Node) ListParked(ctx context.Context, part admin.Part) (admin.List[admin.Parked], error) {
+func (n *Node) ListParked(ctx context.Context, part api.Part) (api.List[api.Parked], error) {
 	return parkedList.open(ctx, n, part)
 }
 
 // parkedPage is a pager over this node's copy of the lane.
-func (local *localLane) parkedPage(_ context.Context, after uint64) ([]admin.Placed[admin.Parked], error) {
+func (local *localLane) parkedPage(_ context.Context, after uint64) ([]api.Placed[api.Parked], error) {
 	l, _, err := local.opened()
 	if err != nil {
 		return nil, err
 	}
 	refs := l.ParkedAfter(after, pageItems)
-	page := make([]admin.Placed[admin.Parked], len(refs))
+	page := make([]api.Placed[api.Parked], len(refs))
 	for i, p := range refs {
-		page[i] = admin.Placed[admin.Parked]{Place: admin.Place{Lane: local.number, At: p.ID}, Item: shownParked(p.Parked)}
+		page[i] = api.Placed[api.Parked]{Place: api.Place{Lane: local.number, At: p.ID}, Item: shownParked(p.Parked)}
 	}
 	return page, nil
 }
 
 // parked is the lane's whole list, for a node of 0.2. Quotes are redacted, because that node would
 // show them to everybody.
-func (local *localLane) parked() []admin.Parked {
+func (local *localLane) parked() []api.Parked {
 	l, _ := local.view()
 	if l == nil {
 		return nil
 	}
-	var list []admin.Parked
+	var list []api.Parked
 	for _, p := range l.Parked() {
 		shown := shownParked(p.Parked)
 		shown.Reason = record.Redact(shown.Reason)
@@ -57,8 +57,8 @@ func (local *localLane) parked() []admin.Parked {
 	return list
 }
 
-func shownParked(p record.Parked) admin.Parked {
-	return admin.Parked{
+func shownParked(p record.Parked) api.Parked {
+	return api.Parked{
 		ID: p.ID, Lane: p.Batch.Lane, Sink: p.Sink, Batch: p.Batch.String(), Topic: p.Record.Topic, Partition: p.Record.Partition,
 		Offset: p.Record.Offset, Reason: record.MarkedReason(p.Reason), Bytes: p.Bytes, At: millis(p.At),
 	}
@@ -73,7 +73,7 @@ func (n *Node) ParkedRecord(ctx context.Context, lane uint32, id uint64) (record
 	}
 	asking, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
-	if found, err := parkedRecord.Call(asking, ports{n}, lane, id); err == nil || errors.Is(err, admin.ErrNotFound) || errors.Is(err, record.ErrReleased) {
+	if found, err := parkedRecord.Call(asking, ports{n}, lane, id); err == nil || errors.Is(err, api.ErrNotFound) || errors.Is(err, record.ErrReleased) {
 		return found, err
 	}
 	return local.parkedRecord(ctx, id)
@@ -85,7 +85,7 @@ func (local *localLane) parkedRecord(ctx context.Context, id uint64) (record.Rec
 		return record.Record{}, err
 	}
 	if _, ok := l.ParkedRecord(id); !ok {
-		return record.Record{}, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s", local.parkedID(id))
+		return record.Record{}, forward.Refuse(api.ErrNotFound, "no parked record has the ID %s", local.parkedID(id))
 	}
 	_, found, err := l.ReadParked(ctx, id)
 	if err != nil {
@@ -112,7 +112,7 @@ const reasonRewound = "rewound"
 
 func rewindReason(l *replicate.Lane, r record.Rewound) string {
 	if receiver.WasSetBack(l.Value, r) {
-		return admin.ReasonSetBack
+		return api.ReasonSetBack
 	}
 	return reasonRewound
 }
@@ -124,9 +124,9 @@ const (
 	waitingAt = 2e15
 )
 
-var gapList = longList[admin.Gap]{
+var gapList = longList[api.Gap]{
 	led: forward.New("gapsPage", (*localLane).gapsPage),
-	own: func(local *localLane, _ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
+	own: func(local *localLane, _ context.Context, after uint64) ([]api.Placed[api.Gap], error) {
 		l, _, err := local.opened()
 		if err != nil {
 			return nil, err
@@ -138,12 +138,12 @@ var gapList = longList[admin.Gap]{
 
 // ListGaps lists recorded gaps, records that Kafka lost after they were read, and partitions that
 // wait before a gap.
-func (n *Node) ListGaps(ctx context.Context, part admin.Part) (admin.List[admin.Gap], error) {
+func (n *Node) ListGaps(ctx context.Context, part api.Part) (api.List[api.Gap], error) {
 	return gapList.open(ctx, n, part)
 }
 
 // gapsPage is the leader's pager: only the leader knows which partitions wait.
-func (local *localLane) gapsPage(_ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
+func (local *localLane) gapsPage(_ context.Context, after uint64) ([]api.Placed[api.Gap], error) {
 	l, lead, err := local.leading()
 	if err != nil {
 		return nil, err
@@ -152,12 +152,12 @@ func (local *localLane) gapsPage(_ context.Context, after uint64) ([]admin.Place
 }
 
 // allGaps is the lane's whole list, for a node of 0.2.
-func (local *localLane) allGaps(context.Context, struct{}) ([]admin.Gap, error) {
+func (local *localLane) allGaps(context.Context, struct{}) ([]api.Gap, error) {
 	l, lead, err := local.leading()
 	if err != nil {
 		return nil, err
 	}
-	var all []admin.Gap
+	var all []api.Gap
 	for _, g := range local.gapsAfter(l, local.waitingGaps(lead), 0, math.MaxInt) {
 		all = append(all, g.Item)
 	}
@@ -166,13 +166,13 @@ func (local *localLane) allGaps(context.Context, struct{}) ([]admin.Gap, error) 
 
 // oldLeadersGaps asks a leader of 0.2 which partitions wait, and reads the rest from this node's
 // copy.
-func (local *localLane) oldLeadersGaps(ctx context.Context) (pager[admin.Gap], error) {
+func (local *localLane) oldLeadersGaps(ctx context.Context) (pager[api.Gap], error) {
 	told, err := laneGaps.Call(ctx, ports{local.Node}, local.number, struct{}{})
 	if err != nil {
 		return nil, err
 	}
-	waiting := slices.Clone(slices.DeleteFunc(told, func(g admin.Gap) bool { return !g.Pending }))
-	return func(_ context.Context, after uint64) ([]admin.Placed[admin.Gap], error) {
+	waiting := slices.Clone(slices.DeleteFunc(told, func(g api.Gap) bool { return !g.Pending }))
+	return func(_ context.Context, after uint64) ([]api.Placed[api.Gap], error) {
 		l, _, err := local.opened()
 		if err != nil {
 			return nil, err
@@ -182,22 +182,22 @@ func (local *localLane) oldLeadersGaps(ctx context.Context) (pager[admin.Gap], e
 }
 
 // gapsAfter lists up to limit items that follow a place.
-func (local *localLane) gapsAfter(l *replicate.Lane, waiting []admin.Gap, after uint64, limit int) []admin.Placed[admin.Gap] {
-	var page []admin.Placed[admin.Gap]
-	add := func(at uint64, g admin.Gap) {
+func (local *localLane) gapsAfter(l *replicate.Lane, waiting []api.Gap, after uint64, limit int) []api.Placed[api.Gap] {
+	var page []api.Placed[api.Gap]
+	add := func(at uint64, g api.Gap) {
 		if at > after && len(page) < limit {
-			page = append(page, admin.Placed[admin.Gap]{Place: admin.Place{Lane: local.number, At: at}, Item: g})
+			page = append(page, api.Placed[api.Gap]{Place: api.Place{Lane: local.number, At: at}, Item: g})
 		}
 	}
 	gaps, before := l.GapsAfter(after, limit)
 	for i, g := range gaps {
-		add(before+uint64(i)+1, admin.Gap{
+		add(before+uint64(i)+1, api.Gap{
 			Lane: local.number, Topic: g.Topic, Partition: g.Partition, First: g.First, Last: g.Last, Reason: g.Reason.String(), At: new(millis(g.At)),
 		})
 	}
 	before = max(after, rewindsAt)
 	for i, r := range l.RewoundAfter(before-rewindsAt, limit-len(page)) {
-		add(before+uint64(i)+1, admin.Gap{
+		add(before+uint64(i)+1, api.Gap{
 			Lane: local.number, Topic: r.Topic, Partition: r.Partition, First: r.First, Last: r.Last, Reason: rewindReason(l, r), At: new(millis(r.At)), Rewound: true,
 		})
 	}
@@ -208,14 +208,14 @@ func (local *localLane) gapsAfter(l *replicate.Lane, waiting []admin.Gap, after 
 }
 
 // waitingGaps lists the partitions that wait for an operator.
-func (local *localLane) waitingGaps(lead *lead) []admin.Gap {
-	var list []admin.Gap
+func (local *localLane) waitingGaps(lead *lead) []api.Gap {
+	var list []api.Gap
 	for _, p := range lead.receiver.Status().Partitions {
 		switch p.State {
 		case receiver.StateBlocked:
-			list = append(list, admin.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Blocking, Last: p.BlockingLast, Reason: reasonUnkeepable, Pending: true})
+			list = append(list, api.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Blocking, Last: p.BlockingLast, Reason: reasonUnkeepable, Pending: true})
 		case receiver.StateOutOfRange:
-			gap := admin.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Next, Last: p.Oldest - 1, Reason: record.AdvanceExpired.String(), Pending: true}
+			gap := api.Gap{Lane: local.number, Topic: p.Topic, Partition: p.Partition, First: p.Next, Last: p.Oldest - 1, Reason: record.AdvanceExpired.String(), Pending: true}
 			if p.Next > p.End {
 				gap.First, gap.Last, gap.Reason = p.End, p.Next-1, record.AdvanceTruncated.String()
 			}

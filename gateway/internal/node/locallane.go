@@ -9,7 +9,7 @@ import (
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/destinations"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/storage/datadir"
 	"forebay/receiver"
 	"forebay/replicate"
@@ -98,9 +98,9 @@ func (n *Node) laneAt(k uint32) (*localLane, error) {
 	defer n.mu.Unlock()
 	switch {
 	case len(n.lanes) == 0:
-		return nil, forward.Refuse(admin.ErrNotLeader, "%s", cmp.Or(n.formationWait, "the log is still being opened"))
+		return nil, forward.Refuse(api.ErrNotLeader, "%s", cmp.Or(n.formationWait, "the log is still being opened"))
 	case int(k) >= len(n.lanes):
-		return nil, forward.Refuse(admin.ErrNotFound, "there is no lane %d", k)
+		return nil, forward.Refuse(api.ErrNotFound, "there is no lane %d", k)
 	}
 	return n.lanes[k], nil
 }
@@ -111,9 +111,9 @@ func (local *localLane) opened() (*replicate.Lane, *lead, error) {
 	stopping := local.isStopping()
 	switch {
 	case l == nil && stopping:
-		return nil, nil, forward.Refuse(admin.ErrNotLeader, "the node is stopping: its log is closed already")
+		return nil, nil, forward.Refuse(api.ErrNotLeader, "the node is stopping: its log is closed already")
 	case l == nil:
-		return nil, nil, forward.Refuse(admin.ErrNotLeader, "the log is still being opened")
+		return nil, nil, forward.Refuse(api.ErrNotLeader, "the log is still being opened")
 	}
 	return l, lead, nil
 }
@@ -122,9 +122,9 @@ func (local *localLane) opened() (*replicate.Lane, *lead, error) {
 func (local *localLane) leading() (*replicate.Lane, *lead, error) {
 	l, lead, err := local.opened()
 	if why := local.declines(); err == nil && why != "" {
-		err = forward.Refuse(admin.ErrNotLeader, "this node cannot lead lane %d: %s", local.number, why)
+		err = forward.Refuse(api.ErrNotLeader, "this node cannot lead lane %d: %s", local.number, why)
 	} else if err == nil && lead == nil {
-		err = forward.Refuse(admin.ErrNotLeader, "this node does not lead lane %d at the moment", local.number)
+		err = forward.Refuse(api.ErrNotLeader, "this node does not lead lane %d at the moment", local.number)
 	}
 	return l, lead, err
 }

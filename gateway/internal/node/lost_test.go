@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -24,13 +24,13 @@ func TestALostBatchIsNotShownAsDelivered(t *testing.T) {
 	}})
 	r := p.up()
 	b.produce("clicks", 0, "a")
-	shown := func() admin.BatchSink {
+	shown := func() api.BatchSink {
 		for _, b := range r.batches() {
 			if b.Seq == 1 && len(b.Sinks) == 1 {
 				return b.Sinks[0]
 			}
 		}
-		return admin.BatchSink{}
+		return api.BatchSink{}
 	}
 	await(t, "the batch to be shown as lost", func() bool { return shown().State == "lost" }, func() any { return shown() })
 	if s := shown(); s.Error != "the pipe broke" || s.DoneAt != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -31,13 +31,13 @@ const (
 )
 
 // Lag asks the leaders of all lanes at once.
-func (n *Node) Lag(ctx context.Context) (admin.Lag, error) {
+func (n *Node) Lag(ctx context.Context) (api.Lag, error) {
 	if _, err := n.laneAt(0); err != nil {
-		return admin.Lag{}, err
+		return api.Lag{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, lagTimeout+forward.ElectionWait+time.Second)
 	defer cancel()
-	parts := make([]admin.Lag, len(n.localLanes()))
+	parts := make([]api.Lag, len(n.localLanes()))
 	var asking sync.WaitGroup
 	for k := range parts {
 		asking.Go(func() {
@@ -51,12 +51,12 @@ func (n *Node) Lag(ctx context.Context) (admin.Lag, error) {
 	return joinLags(parts), nil
 }
 
-func joinLags(parts []admin.Lag) admin.Lag {
-	all := admin.Lag{Partitions: []admin.PartitionLag{}, Problems: []string{}}
+func joinLags(parts []api.Lag) api.Lag {
+	all := api.Lag{Partitions: []api.PartitionLag{}, Problems: []string{}}
 	for _, part := range parts {
 		all.Partitions, all.Problems = append(all.Partitions, part.Partitions...), append(all.Problems, part.Problems...)
 	}
-	slices.SortFunc(all.Partitions, func(a, b admin.PartitionLag) int {
+	slices.SortFunc(all.Partitions, func(a, b api.PartitionLag) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	slices.Sort(all.Problems)
@@ -64,15 +64,15 @@ func joinLags(parts []admin.Lag) admin.Lag {
 	return all
 }
 
-func (local *localLane) lag(ctx context.Context, _ struct{}) (admin.Lag, error) {
+func (local *localLane) lag(ctx context.Context, _ struct{}) (api.Lag, error) {
 	_, lead, err := local.leading()
 	if err != nil {
-		return admin.Lag{}, err
+		return api.Lag{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
 	defer cancel()
 	sources := lead.receiver.sources
-	parts := make([]admin.Lag, len(sources))
+	parts := make([]api.Lag, len(sources))
 	var asking sync.WaitGroup
 	for i, s := range sources {
 		asking.Go(func() { parts[i] = s.lag(ctx, local.number) })
@@ -81,13 +81,13 @@ func (local *localLane) lag(ctx context.Context, _ struct{}) (admin.Lag, error) 
 	return joinLags(parts), nil
 }
 
-func (s *source) lag(ctx context.Context, lane uint32) (part admin.Lag) {
+func (s *source) lag(ctx context.Context, lane uint32) (part api.Lag) {
 	list, err := s.Lag(ctx)
 	if err != nil {
 		part.Problems = []string{fmt.Sprintf("the lag of receiver %s is not known: %v", s.Name, err)}
 	}
 	for _, l := range list {
-		p := admin.PartitionLag{
+		p := api.PartitionLag{
 			Receiver: s.Name, Topic: record.LogTopic(s.Prefix(), l.Topic), Partition: l.Partition, Lane: lane,
 			Next: l.Next, End: l.End, Lag: -1, State: l.State, Oldest: instant(l.Waiting),
 		}
@@ -107,10 +107,10 @@ func (s *source) lag(ctx context.Context, lane uint32) (part admin.Lag) {
 
 // SetOffsets first has every lane check the order, so that a mistake changes nothing. Then each
 // lane that has one of the partitions carries it out.
-func (n *Node) SetOffsets(ctx context.Context, order admin.OffsetsOrder) (admin.OffsetsSet, error) {
-	done := admin.OffsetsSet{DryRun: order.DryRun, Moves: []admin.OffsetMove{}}
+func (n *Node) SetOffsets(ctx context.Context, order api.OffsetsOrder) (api.OffsetsSet, error) {
+	done := api.OffsetsSet{DryRun: order.DryRun, Moves: []api.OffsetMove{}}
 	if _, err := receiver.ParseTarget(order.To); err != nil {
-		return done, forward.Refuse(admin.ErrInvalid, "%w", err)
+		return done, forward.Refuse(api.ErrInvalid, "%w", err)
 	}
 	plans, err := onAllLanes(ctx, n, planOffsets, order)
 	if err != nil {
@@ -121,7 +121,7 @@ func (n *Node) SetOffsets(ctx context.Context, order admin.OffsetsOrder) (admin.
 			// No retry after an election: a second move back would repeat records again.
 			moved, err := setOffsets.Call(ctx, ports{n}, uint32(k), order)
 			if err == nil && moved.Error != "" {
-				err = forward.Refuse(admin.ErrConflict, "%s", moved.Error)
+				err = forward.Refuse(api.ErrConflict, "%s", moved.Error)
 			}
 			if moves = moved.Moves; err != nil {
 				return done, partlySet(append(done.Moves, moves...), err)
@@ -129,12 +129,12 @@ func (n *Node) SetOffsets(ctx context.Context, order admin.OffsetsOrder) (admin.
 		}
 		done.Moves = append(done.Moves, moves...)
 	}
-	slices.SortFunc(done.Moves, func(a, b admin.OffsetMove) int { return cmp.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(done.Moves, func(a, b api.OffsetMove) int { return cmp.Compare(a.Partition, b.Partition) })
 	return done, nil
 }
 
 // partlySet adds the moves that have already succeeded to an error.
-func partlySet(moves []admin.OffsetMove, err error) error {
+func partlySet(moves []api.OffsetMove, err error) error {
 	const look = "`forebay gaps list` shows each move that was made; name the other partitions with --partition"
 	if len(moves) == 0 {
 		return fmt.Errorf("%w; %s", err, look)
@@ -146,18 +146,18 @@ func partlySet(moves []admin.OffsetMove, err error) error {
 	return fmt.Errorf("partitions %s were set, then: %w; %s", strings.Join(set, ","), err, look)
 }
 
-func (local *localLane) planOffsets(ctx context.Context, order admin.OffsetsOrder) ([]admin.OffsetMove, error) {
+func (local *localLane) planOffsets(ctx context.Context, order api.OffsetsOrder) ([]api.OffsetMove, error) {
 	return local.moveOffsets(ctx, order, (*receiver.Receiver).PlanMove)
 }
 
 // movedOffsets carries an error together with the moves that succeeded before it. An operation's
 // own error cannot carry a result.
 type movedOffsets struct {
-	Moves []admin.OffsetMove `json:"moves"`
-	Error string             `json:"error,omitempty"`
+	Moves []api.OffsetMove `json:"moves"`
+	Error string           `json:"error,omitempty"`
 }
 
-func (local *localLane) setOffsets(ctx context.Context, order admin.OffsetsOrder) (movedOffsets, error) {
+func (local *localLane) setOffsets(ctx context.Context, order api.OffsetsOrder) (movedOffsets, error) {
 	moves, err := local.moveOffsets(ctx, order, (*receiver.Receiver).Move)
 	if err != nil && len(moves) > 0 {
 		return movedOffsets{moves, err.Error()}, nil
@@ -166,14 +166,14 @@ func (local *localLane) setOffsets(ctx context.Context, order admin.OffsetsOrder
 }
 
 func (local *localLane) moveOffsets(
-	ctx context.Context, order admin.OffsetsOrder, do func(*receiver.Receiver, context.Context, receiver.MoveOrder) ([]receiver.Move, error),
-) ([]admin.OffsetMove, error) {
+	ctx context.Context, order api.OffsetsOrder, do func(*receiver.Receiver, context.Context, receiver.MoveOrder) ([]receiver.Move, error),
+) ([]api.OffsetMove, error) {
 	_, lead, err := local.leading()
 	if err != nil {
 		return nil, err
 	}
 	if err := local.upgraded(); err != nil {
-		return nil, forward.Refuse(admin.ErrConflict, "setting offsets: %w", err)
+		return nil, forward.Refuse(api.ErrConflict, "setting offsets: %w", err)
 	}
 	from, topic, err := lead.receiver.readerOf(order.Topic)
 	if err != nil {
@@ -181,14 +181,14 @@ func (local *localLane) moveOffsets(
 	}
 	target, err := receiver.ParseTarget(order.To)
 	if err != nil {
-		return nil, forward.Refuse(admin.ErrInvalid, "%w", err)
+		return nil, forward.Refuse(api.ErrInvalid, "%w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
 	moves, err := do(from.Receiver, ctx, receiver.MoveOrder{Topic: topic, Partitions: order.Partitions, To: target})
-	var shown []admin.OffsetMove
+	var shown []api.OffsetMove
 	for _, m := range moves {
-		shown = append(shown, admin.OffsetMove{
+		shown = append(shown, api.OffsetMove{
 			Topic: record.LogTopic(from.Prefix(), topic), Partition: m.Partition, Lane: local.number, From: m.From, To: m.To,
 			Skips: max(m.To-m.From, 0), Repeats: max(m.From-m.To, 0),
 		})
@@ -197,9 +197,9 @@ func (local *localLane) moveOffsets(
 	case err == nil, errors.Is(err, record.ErrLeadLost):
 		return shown, err
 	case errors.Is(err, receiver.ErrNotRead):
-		return shown, forward.Refuse(admin.ErrNotFound, "%w (`forebay lag` lists what is read)", err)
+		return shown, forward.Refuse(api.ErrNotFound, "%w (`forebay lag` lists what is read)", err)
 	case errors.Is(err, receiver.ErrBadTarget):
-		return shown, forward.Refuse(admin.ErrInvalid, "%w", err)
+		return shown, forward.Refuse(api.ErrInvalid, "%w", err)
 	}
-	return shown, forward.Refuse(admin.ErrConflict, "%s", err.Error())
+	return shown, forward.Refuse(api.ErrConflict, "%s", err.Error())
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -19,14 +19,14 @@ func TestOffsetsAreSetBackAndForth(t *testing.T) {
 	p := newPlace(t, b, "clicks")
 	r := p.up()
 	p.awaitValues("files", "a", "b", "c")
-	for order, want := range map[*admin.OffsetsOrder]error{
-		{Topic: "clicks", To: "1"}:                                admin.ErrInvalid,
-		{Topic: "clicks", To: "4", Partitions: []int32{0}}:        admin.ErrInvalid,
-		{Topic: "clicks", To: "1", Partitions: []int32{0, 1}}:     admin.ErrInvalid,
-		{Topic: "clicks", To: "yesterday"}:                        admin.ErrInvalid,
-		{Topic: "clicks", To: "earliest", Partitions: []int32{2}}: admin.ErrNotFound,
-		{Topic: "views", To: "earliest"}:                          admin.ErrNotFound,
-		{Topic: "eu:clicks", To: "earliest"}:                      admin.ErrNotFound,
+	for order, want := range map[*api.OffsetsOrder]error{
+		{Topic: "clicks", To: "1"}:                                api.ErrInvalid,
+		{Topic: "clicks", To: "4", Partitions: []int32{0}}:        api.ErrInvalid,
+		{Topic: "clicks", To: "1", Partitions: []int32{0, 1}}:     api.ErrInvalid,
+		{Topic: "clicks", To: "yesterday"}:                        api.ErrInvalid,
+		{Topic: "clicks", To: "earliest", Partitions: []int32{2}}: api.ErrNotFound,
+		{Topic: "views", To: "earliest"}:                          api.ErrNotFound,
+		{Topic: "eu:clicks", To: "earliest"}:                      api.ErrNotFound,
 		{Topic: "clicks", To: "earliest", DryRun: true}:           nil,
 	} {
 		if _, err := r.SetOffsets(t.Context(), *order); !errors.Is(err, want) {
@@ -36,12 +36,12 @@ func TestOffsetsAreSetBackAndForth(t *testing.T) {
 	if gaps := r.gaps(); len(gaps) > 0 {
 		t.Fatalf("refused orders and a dry run have recorded %+v", gaps)
 	}
-	set, err := r.SetOffsets(t.Context(), admin.OffsetsOrder{Topic: "clicks", To: "1", Partitions: []int32{0}})
-	if want := []admin.OffsetMove{{Topic: "clicks", From: 3, To: 1, Repeats: 2}}; err != nil || !slices.Equal(set.Moves, want) {
+	set, err := r.SetOffsets(t.Context(), api.OffsetsOrder{Topic: "clicks", To: "1", Partitions: []int32{0}})
+	if want := []api.OffsetMove{{Topic: "clicks", From: 3, To: 1, Repeats: 2}}; err != nil || !slices.Equal(set.Moves, want) {
 		t.Fatalf("moved %+v, %v", set.Moves, err)
 	}
 	p.awaitValues("files", "a", "b", "c", "b", "c")
-	if gaps := r.gaps(); len(gaps) != 1 || gaps[0].Reason != admin.ReasonSetBack || gaps[0].First != 1 || gaps[0].Last != 2 {
+	if gaps := r.gaps(); len(gaps) != 1 || gaps[0].Reason != api.ReasonSetBack || gaps[0].First != 1 || gaps[0].Last != 2 {
 		t.Errorf("the gaps are %+v", gaps)
 	}
 }
@@ -61,7 +61,7 @@ func TestASkipOverANewLeaderEpochStays(t *testing.T) {
 	b.produce("clicks", 0, "skipped", "z")
 	r = p.startChanged(func(f *config.File) { f.Receiver.MaxRate = 5 })
 	r.awaitNext("clicks", 0, 2)
-	set, err := r.SetOffsets(t.Context(), admin.OffsetsOrder{Topic: "clicks", To: "1002"})
+	set, err := r.SetOffsets(t.Context(), api.OffsetsOrder{Topic: "clicks", To: "1002"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,10 +87,10 @@ func TestOffsetsFromAnyNode(t *testing.T) {
 	c.awaitReady()
 	await(t, "all records", func() bool { return len(c.delivered()) == 3 })
 	for _, n := range c.nodes {
-		var lag admin.Lag
+		var lag api.Lag
 		await(t, "each node to tell the lag of all lanes", func() bool {
 			lag, _ = n.Lag(t.Context())
-			return len(lag.Problems) == 0 && len(lag.Partitions) == 4 && lag.Partitions[3] == admin.PartitionLag{
+			return len(lag.Problems) == 0 && len(lag.Partitions) == 4 && lag.Partitions[3] == api.PartitionLag{
 				Receiver: "eu", Topic: "eu:orders", Partition: 2, Lane: lag.Partitions[3].Lane, Next: 1, End: 1, State: "consuming",
 			}
 		}, func() any { return lag })
@@ -99,8 +99,8 @@ func TestOffsetsFromAnyNode(t *testing.T) {
 	// partitions.
 	rest := []int32{0, 1, 2}
 	await(t, "all partitions to be set back", func() bool {
-		_, err := c.nodes[2].SetOffsets(t.Context(), admin.OffsetsOrder{Topic: "eu:orders", To: "earliest", Partitions: rest})
-		var gaps []admin.Gap
+		_, err := c.nodes[2].SetOffsets(t.Context(), api.OffsetsOrder{Topic: "eu:orders", To: "earliest", Partitions: rest})
+		var gaps []api.Gap
 		await(t, "the gaps", func() bool { var err error; gaps, err = c.nodes[2].Gaps(); return err == nil })
 		for _, g := range gaps {
 			rest = slices.DeleteFunc(rest, func(p int32) bool { return p == g.Partition })

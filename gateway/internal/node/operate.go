@@ -8,7 +8,7 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/destinations"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"
 	"forebay/replicate"
@@ -23,11 +23,11 @@ var (
 	skipGap       = forward.New("skipGap", (*localLane).skipGap)
 	previewSkip   = forward.New("previewSkip", (*localLane).previewSkip)
 	laneGaps      = forward.New("gaps", (*localLane).allGaps)
-	laneParked    = forward.New("parked", func(local *localLane, _ context.Context, _ struct{}) ([]admin.Parked, error) {
+	laneParked    = forward.New("parked", func(local *localLane, _ context.Context, _ struct{}) ([]api.Parked, error) {
 		return local.parked(), nil
 	})
 	parkedRecord = forward.New("parkedRecord", (*localLane).parkedRecord)
-	laneStatus   = forward.New("status", func(local *localLane, _ context.Context, _ struct{}) (admin.Lane, error) { return local.status(), nil })
+	laneStatus   = forward.New("status", func(local *localLane, _ context.Context, _ struct{}) (api.Lane, error) { return local.status(), nil })
 )
 
 // serveOperations offers the node's operations to the other nodes.
@@ -90,7 +90,7 @@ func (n *Node) AcceptMissing(ctx context.Context, name string) error {
 	n.rereadEverywhere(ctx, name)
 	lanes, err := onAllLanes(ctx, n, pauseSink, sinkPause{Name: name, AcceptMissing: true})
 	if err == nil && !slices.ContainsFunc(lanes, func(l sinkPaused) bool { return l.Lacked }) {
-		err = forward.Refuse(admin.ErrConflict, "the destination of sink %q lacks nothing that was delivered, as far as is known: nothing was given up", name)
+		err = forward.Refuse(api.ErrConflict, "the destination of sink %q lacks nothing that was delivered, as far as is known: nothing was given up", name)
 	}
 	return err
 }
@@ -126,7 +126,7 @@ func unknownSink(lane *replicate.Lane, name string) error {
 	if len(known) == 0 {
 		known = []string{"none yet"}
 	}
-	return forward.Refuse(admin.ErrNotFound, "there is no sink %q; the log knows: %s", name, strings.Join(known, ", "))
+	return forward.Refuse(api.ErrNotFound, "there is no sink %q; the log knows: %s", name, strings.Join(known, ", "))
 }
 
 type sinkRemoval struct {
@@ -150,11 +150,11 @@ func (local *localLane) removeSink(ctx context.Context, r sinkRemoval) (none str
 		return none, unknownSink(lane, r.Name)
 	}
 	if _, configured := local.current().Sinks[r.Name]; configured {
-		return none, forward.Refuse(admin.ErrConflict, "sink %q is configured: take it out of the configuration and reload that, then remove it", r.Name)
+		return none, forward.Refuse(api.ErrConflict, "sink %q is configured: take it out of the configuration and reload that, then remove it", r.Name)
 	}
 	from := record.BatchID{Lane: local.number, Seq: r.From}
 	if state.Cursor != from.Seq {
-		return none, forward.Refuse(admin.ErrConflict, "sink %q stands at batch %s, not at %s: it would give up other batches than you looked at",
+		return none, forward.Refuse(api.ErrConflict, "sink %q stands at batch %s, not at %s: it would give up other batches than you looked at",
 			r.Name, record.BatchID{Lane: local.number, Seq: state.Cursor}, from)
 	}
 	if err := lead.term.RemoveSink(ctx, r.Name, from.Seq); err != nil {
@@ -176,11 +176,11 @@ func (local *localLane) discard(ctx context.Context, ids []uint64) (none struct{
 		return none, err
 	}
 	if len(ids) == 0 {
-		return none, forward.Refuse(admin.ErrInvalid, "say which parked records to discard by their IDs")
+		return none, forward.Refuse(api.ErrInvalid, "say which parked records to discard by their IDs")
 	}
 	for _, id := range ids {
 		if _, ok := l.ParkedRecord(id); !ok {
-			return none, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s; nothing was discarded", local.parkedID(id))
+			return none, forward.Refuse(api.ErrNotFound, "no parked record has the ID %s; nothing was discarded", local.parkedID(id))
 		}
 	}
 	if err := lead.term.Discard(ctx, ids); err != nil {
@@ -198,7 +198,7 @@ type topicPartition struct {
 
 // SkipGap unblocks a partition that is out of range or blocked by a record. A preview only reports
 // what would be skipped.
-func (n *Node) SkipGap(ctx context.Context, topic string, partition int32, preview bool) (admin.Gap, error) {
+func (n *Node) SkipGap(ctx context.Context, topic string, partition int32, preview bool) (api.Gap, error) {
 	do := skipGap
 	if preview {
 		// A separate operation, because an older leader would ignore a flag and skip.
@@ -208,7 +208,7 @@ func (n *Node) SkipGap(ctx context.Context, topic string, partition int32, previ
 	return do.Call(ctx, ports{n}, receiver.Lane(inKafka, partition, uint32(len(n.localLanes()))), topicPartition{topic, partition})
 }
 
-func (local *localLane) skipGap(ctx context.Context, p topicPartition) (admin.Gap, error) {
+func (local *localLane) skipGap(ctx context.Context, p topicPartition) (api.Gap, error) {
 	gap, err := local.skip(ctx, p, (*receiver.Receiver).Skip)
 	if err == nil {
 		local.logger.Warn("gap skipped by an operator", "topic", p.Topic, "partition", p.Partition, "first", gap.First, "last", gap.Last)
@@ -216,34 +216,34 @@ func (local *localLane) skipGap(ctx context.Context, p topicPartition) (admin.Ga
 	return gap, err
 }
 
-func (local *localLane) previewSkip(ctx context.Context, p topicPartition) (admin.Gap, error) {
+func (local *localLane) previewSkip(ctx context.Context, p topicPartition) (api.Gap, error) {
 	return local.skip(ctx, p, (*receiver.Receiver).PreviewSkip)
 }
 
-func (local *localLane) skip(ctx context.Context, p topicPartition, do func(*receiver.Receiver, context.Context, string, int32) (record.Advance, error)) (admin.Gap, error) {
+func (local *localLane) skip(ctx context.Context, p topicPartition, do func(*receiver.Receiver, context.Context, string, int32) (record.Advance, error)) (api.Gap, error) {
 	_, lead, err := local.leading()
 	if err != nil {
-		return admin.Gap{}, err
+		return api.Gap{}, err
 	}
 	from, topic, err := lead.receiver.readerOf(p.Topic)
 	if err != nil {
-		return admin.Gap{}, err
+		return api.Gap{}, err
 	}
 	a, err := do(from.Receiver, ctx, topic, p.Partition)
 	read := from.Status().Partitions
 	if err != nil && len(read) > 0 && !slices.ContainsFunc(read, func(q receiver.PartitionStatus) bool { return q.Topic == topic && q.Partition == p.Partition }) {
-		return admin.Gap{}, forward.Refuse(admin.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)
+		return api.Gap{}, forward.Refuse(api.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)
 	}
 	if errors.Is(err, receiver.ErrNotOutOfRange) {
-		return admin.Gap{}, forward.Refuse(admin.ErrConflict, "%w: there is nothing to skip (`forebay gaps list` shows what waits)", err)
+		return api.Gap{}, forward.Refuse(api.ErrConflict, "%w: there is nothing to skip (`forebay gaps list` shows what waits)", err)
 	}
 	if errors.Is(err, receiver.ErrNotYet) {
-		return admin.Gap{}, forward.Refuse(admin.ErrConflict, "%w: ask again in a moment", err)
+		return api.Gap{}, forward.Refuse(api.ErrConflict, "%w: ask again in a moment", err)
 	}
 	if err != nil {
-		return admin.Gap{}, err
+		return api.Gap{}, err
 	}
-	gap := admin.Gap{Lane: local.number, Topic: record.LogTopic(from.Prefix(), topic), Partition: a.Partition, First: a.Base, Last: a.Next - 1, Reason: a.Reason.String()}
+	gap := api.Gap{Lane: local.number, Topic: record.LogTopic(from.Prefix(), topic), Partition: a.Partition, First: a.Base, Last: a.Next - 1, Reason: a.Reason.String()}
 	if a.Reason == record.AdvanceTruncated {
 		gap.First, gap.Last = a.Next, a.Base-1
 	}

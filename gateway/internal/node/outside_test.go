@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate/peer"
 	"forebay/sinks"
 )
@@ -44,25 +44,25 @@ func (r *running) awaitMembers(nodes ...string) {
 	n := r.inCluster()
 	await(r.t, fmt.Sprint("the members to be ", nodes), func() bool {
 		c, err := n.Cluster(context.Background())
-		return err == nil && slices.EqualFunc(c.Members, nodes, func(m admin.Member, node string) bool {
+		return err == nil && slices.EqualFunc(c.Members, nodes, func(m api.Member, node string) bool {
 			return m.Node == node && m.Reachable && m.Votes() == int(c.Lanes)
 		})
 	}, n.account)
 }
 
 // change repeats a change of members until it is recorded: an election may come between.
-func (r *running) change(do func(clusterNode) (admin.Change, error)) {
+func (r *running) change(do func(clusterNode) (api.Change, error)) {
 	r.t.Helper()
 	var err error
 	await(r.t, "the change to be recorded", func() bool {
 		_, err = do(r.inCluster())
-		return err == nil || errors.Is(err, admin.ErrNotFound) // an earlier try has done it
+		return err == nil || errors.Is(err, api.ErrNotFound) // an earlier try has done it
 	}, func() any { return err })
 }
 
 func (r *running) remove(node string) {
 	r.t.Helper()
-	r.change(func(n clusterNode) (admin.Change, error) { return n.RemoveMember(r.t.Context(), node) })
+	r.change(func(n clusterNode) (api.Change, error) { return n.RemoveMember(r.t.Context(), node) })
 }
 
 // awaitRecorded waits until the log knows the data directories of three nodes.
@@ -136,7 +136,7 @@ func TestANodeThatFormsSaysWhoIsMissing(t *testing.T) {
 	c.nodes[0].awaitSays("start Forebay on n2 and n3", "`forebay operator peers --wait")
 	c.start(1)
 	c.nodes[0].awaitSays("start Forebay on n3,")
-	if _, err := c.nodes[0].inCluster().Cluster(t.Context()); !errors.Is(err, admin.ErrNotLeader) {
+	if _, err := c.nodes[0].inCluster().Cluster(t.Context()); !errors.Is(err, api.ErrNotLeader) {
 		t.Errorf("who asks is not told to try again: %v", err)
 	}
 }
@@ -150,7 +150,7 @@ func TestAReplacedNodeComesBack(t *testing.T) {
 	n4 := fourth.start()
 	n4.awaitSays("waits until it is taken in", "`forebay operator add n4 "+address+"`")
 	c.nodes[2].stop()
-	n1.change(func(n clusterNode) (admin.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })
+	n1.change(func(n clusterNode) (api.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })
 	n1.awaitMembers("n1", "n2", "n4")
 	c.nodes[2] = n4
 
@@ -169,7 +169,7 @@ func TestAReplacedNodeComesBack(t *testing.T) {
 	// While only one of them refuses it, n4 may take the members of a lane from its own old copy.
 	await(t, "`operator remove n4 --wait` to return on n4", func() bool {
 		now, err := n4.inCluster().Cluster(t.Context())
-		return err == nil && !slices.ContainsFunc(now.Members, func(m admin.Member) bool { return m.Node == "n4" })
+		return err == nil && !slices.ContainsFunc(now.Members, func(m api.Member) bool { return m.Node == "n4" })
 	}, n4.inCluster().account)
 }
 
@@ -200,7 +200,7 @@ func TestANodeThatWasRemovedWhileItWasDown(t *testing.T) {
 	}
 	c.start(2)
 	c.nodes[2].awaitSays("this node waits to be added", "`forebay operator add n3 "+address+"`")
-	n1.change(func(n clusterNode) (admin.Change, error) { return n.AddMember(t.Context(), "n3", address) })
+	n1.change(func(n clusterNode) (api.Change, error) { return n.AddMember(t.Context(), "n3", address) })
 	n1.awaitMembers("n1", "n2", "n3")
 	c.awaitReady()
 	c.wantOnce(20)
@@ -245,7 +245,7 @@ func TestAnOldDataDirectoryComesBack(t *testing.T) {
 	old.node, old.sinks = p.node, p.sinks
 	n3, idle = c.comeBack(old)
 	n3.awaitSays("this node runs on a data directory that was replaced")
-	member := func() admin.Member {
+	member := func() api.Member {
 		now, _ := n1.inCluster().Cluster(t.Context())
 		m, _ := now.Member("n3")
 		return m

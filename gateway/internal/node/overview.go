@@ -6,9 +6,10 @@ import (
 	"slices"
 	"sync"
 
+	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/membership"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // clusterNode is a node of a cluster, as the HTTP API sees it.
@@ -22,7 +23,7 @@ var _ admin.ClusterNode = clusterNode{}
 func (n *Node) inCluster() clusterNode { return clusterNode{n, n.members} }
 
 // Overview is the status, with each lane as its leader reports it.
-func (n clusterNode) Overview(ctx context.Context) admin.Status {
+func (n clusterNode) Overview(ctx context.Context) api.Status {
 	s := n.Status()
 	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
@@ -51,13 +52,13 @@ func (n clusterNode) Overview(ctx context.Context) admin.Status {
 }
 
 // fillBehind adds the fields that a leader of 0.2 does not report, from this node's copy.
-func fillBehind(told *admin.Lane, own admin.Lane) {
+func fillBehind(told *api.Lane, own api.Lane) {
 	if told.Batches.IntervalSeconds > 0 {
 		return
 	}
 	told.Batches.IntervalSeconds = own.Batches.IntervalSeconds
 	for _, s := range own.Sinks {
-		if i := slices.IndexFunc(told.Sinks, func(t admin.Sink) bool { return t.Name == s.Name }); i >= 0 {
+		if i := slices.IndexFunc(told.Sinks, func(t api.Sink) bool { return t.Name == s.Name }); i >= 0 {
 			told.Sinks[i].Behind, told.Sinks[i].BehindSeconds = s.Behind, s.BehindSeconds
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate/peer"
 )
 
@@ -16,29 +16,29 @@ import (
 const pageItems = 1000
 
 // A pager gives up to pageItems items that follow a place. A shorter page ends the list.
-type pager[T any] func(ctx context.Context, after uint64) ([]admin.Placed[T], error)
+type pager[T any] func(ctx context.Context, after uint64) ([]api.Placed[T], error)
 
 // longList is a list of which each lane has a part.
 type longList[T any] struct {
 	// led gives a page as the lane's leader knows it.
-	led forward.Op[*localLane, uint64, []admin.Placed[T]]
+	led forward.Op[*localLane, uint64, []api.Placed[T]]
 	// own gives a page from this node's copy of the lane.
-	own func(*localLane, context.Context, uint64) ([]admin.Placed[T], error)
+	own func(*localLane, context.Context, uint64) ([]api.Placed[T], error)
 	// old stands in for a leader of 0.2, which knows no pages.
 	old func(*localLane, context.Context) (pager[T], error)
 }
 
 // laneList is one lane's part of a list that is being read.
 type laneList[T any] struct {
-	page []admin.Placed[T]
+	page []api.Placed[T]
 	more pager[T]
 }
 
 // open asks all lanes for their first page, so it is known at once whether the list is complete.
 // If a lane's leader cannot be asked, this node's copy is listed.
-func (l longList[T]) open(ctx context.Context, n *Node, part admin.Part) (admin.List[T], error) {
+func (l longList[T]) open(ctx context.Context, n *Node, part api.Part) (api.List[T], error) {
 	if _, err := n.laneAt(0); err != nil {
-		return admin.List[T]{}, err
+		return api.List[T]{}, err
 	}
 	first, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
@@ -46,7 +46,7 @@ func (l longList[T]) open(ctx context.Context, n *Node, part admin.Part) (admin.
 	lanes, unasked := make([]laneList[T], len(localLanes)), make([]error, len(localLanes))
 	var asking sync.WaitGroup
 	for k, local := range localLanes {
-		if !part.Wants(admin.Place{Lane: local.number, At: math.MaxUint64}) {
+		if !part.Wants(api.Place{Lane: local.number, At: math.MaxUint64}) {
 			continue
 		}
 		var after uint64
@@ -56,16 +56,16 @@ func (l longList[T]) open(ctx context.Context, n *Node, part admin.Part) (admin.
 		asking.Go(func() { lanes[k], unasked[k] = l.begin(first, local, after) })
 	}
 	asking.Wait()
-	list := admin.List[T]{Items: itemsOf(ctx, lanes)}
+	list := api.List[T]{Items: itemsOf(ctx, lanes)}
 	if err := errors.Join(unasked...); err != nil {
-		list.Lacks = forward.Refuse(admin.ErrNotLeader, "this is not all that there may be: %s", admin.OneLine(err))
+		list.Lacks = forward.Refuse(api.ErrNotLeader, "this is not all that there may be: %s", api.OneLine(err))
 	}
 	return list, nil
 }
 
 // begin gets a lane's first page. An error says why the page does not come from the leader.
 func (l longList[T]) begin(ctx context.Context, local *localLane, after uint64) (lane laneList[T], err error) {
-	lane.more = func(ctx context.Context, after uint64) ([]admin.Placed[T], error) {
+	lane.more = func(ctx context.Context, after uint64) ([]api.Placed[T], error) {
 		ctx, cancel := context.WithTimeout(ctx, forward.ElectionWait+forward.AskTimeout)
 		defer cancel()
 		return l.led.Retry(ctx, ports{local.Node}, local.number, after)
@@ -84,12 +84,12 @@ func (l longList[T]) begin(ctx context.Context, local *localLane, after uint64) 
 }
 
 func (l longList[T]) ownPages(local *localLane) pager[T] {
-	return func(ctx context.Context, after uint64) ([]admin.Placed[T], error) { return l.own(local, ctx, after) }
+	return func(ctx context.Context, after uint64) ([]api.Placed[T], error) { return l.own(local, ctx, after) }
 }
 
 // itemsOf yields the items of all lanes. It fetches a page only after the previous one is used up.
-func itemsOf[T any](ctx context.Context, lanes []laneList[T]) iter.Seq2[admin.Placed[T], error] {
-	return func(yield func(admin.Placed[T], error) bool) {
+func itemsOf[T any](ctx context.Context, lanes []laneList[T]) iter.Seq2[api.Placed[T], error] {
+	return func(yield func(api.Placed[T], error) bool) {
 		for k := range lanes {
 			for lane := &lanes[k]; len(lane.page) > 0; {
 				page := lane.page
@@ -104,7 +104,7 @@ func itemsOf[T any](ctx context.Context, lanes []laneList[T]) iter.Seq2[admin.Pl
 				}
 				var err error
 				if lane.page, err = lane.more(ctx, page[len(page)-1].Place.At); err != nil {
-					yield(admin.Placed[T]{}, err)
+					yield(api.Placed[T]{}, err)
 					return
 				}
 			}

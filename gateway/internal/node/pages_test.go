@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/record"
 	"forebay/replicate/peer"
 )
@@ -23,16 +24,16 @@ import (
 const manyParked = 6 * pageItems
 
 // Parked returns the whole list. The error says what the list may lack.
-func (n *Node) Parked() ([]admin.Parked, error) {
-	return wholeList(n.ListParked(context.Background(), admin.Part{}))
+func (n *Node) Parked() ([]api.Parked, error) {
+	return wholeList(n.ListParked(context.Background(), api.Part{}))
 }
 
 // Gaps returns the whole list. The error says what the list may lack.
-func (n *Node) Gaps() ([]admin.Gap, error) {
-	return wholeList(n.ListGaps(context.Background(), admin.Part{}))
+func (n *Node) Gaps() ([]api.Gap, error) {
+	return wholeList(n.ListGaps(context.Background(), api.Part{}))
 }
 
-func wholeList[T any](list admin.List[T], err error) ([]T, error) {
+func wholeList[T any](list api.List[T], err error) ([]T, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -88,20 +89,20 @@ func TestALongListOfACluster(t *testing.T) {
 	t.Parallel()
 	c := refusingTrio(t, "park")
 	c.park(manyParked)
-	client := admin.NewClient(c.nodes[0].httpAddress(), "")
+	client := apiclient.New(c.nodes[0].httpAddress(), "")
 	var readers sync.WaitGroup
 	for reader := range 2 {
 		readers.Go(func() {
-			page, n := admin.Page{}, 0
+			page, n := apiclient.Page{}, 0
 			if reader == 1 {
 				page.Limit = 1700
 			}
-			var last admin.Place
+			var last api.Place
 			for began := time.Now(); ; {
 				from, count := last, n
-				listed, err := client.EachParked(t.Context(), page, func(p admin.Parked) error {
-					at := admin.Place{Lane: p.Lane, At: p.ID}
-					if !(admin.Part{After: last}).Wants(at) || !strings.Contains(p.Reason, "no number") {
+				listed, err := client.EachParked(t.Context(), page, func(p api.Parked) error {
+					at := api.Place{Lane: p.Lane, At: p.ID}
+					if !(api.Part{After: last}).Wants(at) || !strings.Contains(p.Reason, "no number") {
 						t.Errorf("behind %s: %+v", last, p)
 					}
 					last, n = at, n+1
@@ -118,7 +119,7 @@ func TestALongListOfACluster(t *testing.T) {
 					}
 					return
 				}
-				page.After, _ = admin.ParsePlace(listed.Next, 0)
+				page.After, _ = api.ParsePlace(listed.Next, 0)
 			}
 		})
 	}
@@ -134,8 +135,8 @@ func (r *running) httpAddress() string {
 // A list fetches one page at a time, which bounds a reader's memory.
 func TestAListFetchesAPageAtATime(t *testing.T) {
 	fetched := 0
-	more := func(_ context.Context, after uint64) ([]admin.Placed[int], error) {
-		page := make([]admin.Placed[int], pageItems)
+	more := func(_ context.Context, after uint64) ([]api.Placed[int], error) {
+		page := make([]api.Placed[int], pageItems)
 		for i := range page {
 			page[i].Place.At = after + uint64(i) + 1
 		}
@@ -165,15 +166,15 @@ func TestBesideANodeOfTheLastRelease(t *testing.T) {
 	n1 := c.nodes[0]
 	const said = `record clicks/0@0 of batch 0-1 was refused: mapping value: int("4111 x"): not a whole number`
 	c.nodes[1].hub().Handle("lane.oldStatus", func(_ context.Context, _ peer.Call, out io.Writer) error {
-		return json.NewEncoder(out).Encode(map[string]any{"result": admin.Lane{Sinks: []admin.Sink{{LastError: said}}}})
+		return json.NewEncoder(out).Encode(map[string]any{"result": api.Lane{Sinks: []api.Sink{{LastError: said}}}})
 	})
 	await(t, "the old node's status", func() bool {
-		told, err := forward.Op[*localLane, struct{}, admin.Lane]{Name: "oldStatus"}.CallNode(t.Context(), n1.hub(), 0, "n2", struct{}{})
+		told, err := forward.Op[*localLane, struct{}, api.Lane]{Name: "oldStatus"}.CallNode(t.Context(), n1.hub(), 0, "n2", struct{}{})
 		return err == nil && record.Redact(told.Sinks[0].LastError) == strings.Replace(said, `"4111 x"`, record.Redacted, 1)
 	})
 
-	quoting := forward.New("quoting", func(*localLane, context.Context, struct{}) (admin.Lane, error) {
-		return admin.Lane{Sinks: []admin.Sink{{LastError: "int(" + record.Private("4111") + ")"}}}, nil
+	quoting := forward.New("quoting", func(*localLane, context.Context, struct{}) (api.Lane, error) {
+		return api.Lane{Sinks: []api.Sink{{LastError: "int(" + record.Private("4111") + ")"}}}, nil
 	})
 	for _, n := range c.nodes {
 		quoting.Serve(ports{n.Node})
@@ -194,8 +195,8 @@ func TestBesideANodeOfTheLastRelease(t *testing.T) {
 	oldParked.led.Name, oldGaps.led.Name = "unknownToIt", "unknownToIt"
 	await(t, "both lists to be whole", func() bool {
 		_, other := leader()
-		parked, err1 := wholeList(oldParked.open(t.Context(), other.Node, admin.Part{}))
-		gaps, err2 := wholeList(oldGaps.open(t.Context(), other.Node, admin.Part{}))
+		parked, err1 := wholeList(oldParked.open(t.Context(), other.Node, api.Part{}))
+		gaps, err2 := wholeList(oldGaps.open(t.Context(), other.Node, api.Part{}))
 		return err1 == nil && err2 == nil && len(parked)+len(gaps) == 0
 	})
 }
@@ -226,14 +227,14 @@ func TestGapsComeInPages(t *testing.T) {
 	await(t, "three gaps", func() bool { return len(r.gaps()) == 3 })
 	await(t, "the skip", func() bool { _, err := r.SkipGap(t.Context(), "clicks", 1, false); return err == nil })
 	await(t, "one recorded gap", func() bool { g := r.gaps(); return len(g) == 3 && !g[0].Pending })
-	client, page := admin.NewClient(r.httpAddress(), ""), admin.Page{Limit: 1}
-	var got []admin.Gap
+	client, page := apiclient.New(r.httpAddress(), ""), apiclient.Page{Limit: 1}
+	var got []api.Gap
 	for i := range 3 {
-		listed, err := client.EachGap(t.Context(), page, func(g admin.Gap) error { got = append(got, g); return nil })
+		listed, err := client.EachGap(t.Context(), page, func(g api.Gap) error { got = append(got, g); return nil })
 		if err != nil || (listed.Next == "") != (i == 2) {
 			t.Fatalf("page %d: %+v, %v", i, listed, err)
 		}
-		page.After, _ = admin.ParsePlace(listed.Next, 0)
+		page.After, _ = api.ParsePlace(listed.Next, 0)
 	}
 	if diff := cmp.Diff(r.gaps(), got); diff != "" {
 		t.Errorf("(-whole +pages):\n%s", diff)

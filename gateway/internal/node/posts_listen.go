@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
+	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
 	"forebay/receiver/httpin"
 )
 

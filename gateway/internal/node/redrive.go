@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/state"
 )
@@ -20,20 +20,20 @@ var redriveParked = forward.New("redrive", (*localLane).redrive)
 const underWayWait = 3 * time.Second
 
 // RedriveParked gives parked records of one lane to their sinks again.
-func (n *Node) RedriveParked(ctx context.Context, r admin.Redrive) (admin.Redriven, error) {
+func (n *Node) RedriveParked(ctx context.Context, r api.Redrive) (api.Redriven, error) {
 	if _, err := n.laneAt(r.Lane); err != nil {
-		return admin.Redriven{}, err
+		return api.Redriven{}, err
 	}
 	// A leader of 0.2 would only say that it does not know the call.
 	if v := (ports{n}).ClusterVersion(); n.hub() != nil && v != 0 {
 		if err := v.Allows(state.Encode(state.Redrive{})); err != nil {
-			return admin.Redriven{}, forward.Refuse(admin.ErrConflict, "%w", err)
+			return api.Redriven{}, forward.Refuse(api.ErrConflict, "%w", err)
 		}
 	}
 	return redriveParked.Call(ctx, ports{n}, r.Lane, r)
 }
 
-func (local *localLane) redrive(ctx context.Context, r admin.Redrive) (done admin.Redriven, err error) {
+func (local *localLane) redrive(ctx context.Context, r api.Redrive) (done api.Redriven, err error) {
 	l, lead, err := local.leading()
 	if err != nil {
 		return done, err
@@ -43,7 +43,7 @@ func (local *localLane) redrive(ctx context.Context, r admin.Redrive) (done admi
 		return done, err
 	}
 	if done.Why = local.awaitRedrivable(ctx, l, ids); done.Why != "" && !r.All {
-		return admin.Redriven{}, forward.Refuse(admin.ErrConflict, "%s; nothing was redriven", done.Why)
+		return api.Redriven{}, forward.Refuse(api.ErrConflict, "%s; nothing was redriven", done.Why)
 	}
 	done.Redriven, err = lead.term.Redrive(ctx, ids)
 	if done.Redriven > 0 {
@@ -51,7 +51,7 @@ func (local *localLane) redrive(ctx context.Context, r admin.Redrive) (done admi
 	}
 	switch {
 	case errors.Is(err, state.ErrTooNew):
-		return done, forward.Refuse(admin.ErrConflict, "%w", err)
+		return done, forward.Refuse(api.ErrConflict, "%w", err)
 	case err != nil:
 		return done, fmt.Errorf("%d or more records were redriven, and `forebay parked list` shows the rest: %w", done.Redriven, err)
 	}
@@ -67,9 +67,9 @@ func (local *localLane) redrive(ctx context.Context, r admin.Redrive) (done admi
 }
 
 // selectParked returns the ids that a request selects.
-func (local *localLane) selectParked(l *replicate.Lane, r admin.Redrive) ([]uint64, error) {
+func (local *localLane) selectParked(l *replicate.Lane, r api.Redrive) ([]uint64, error) {
 	if r.All == (len(r.IDs) > 0) || r.Sink != "" && !r.All {
-		return nil, forward.Refuse(admin.ErrInvalid, `say which parked records to redrive: either "ids", or "all" with an optional "sink"`)
+		return nil, forward.Refuse(api.ErrInvalid, `say which parked records to redrive: either "ids", or "all" with an optional "sink"`)
 	}
 	if r.All {
 		ids := l.ParkedIDs(r.Sink)
@@ -80,7 +80,7 @@ func (local *localLane) selectParked(l *replicate.Lane, r admin.Redrive) ([]uint
 	}
 	for _, id := range r.IDs {
 		if _, ok := l.ParkedRecord(id); !ok {
-			return nil, forward.Refuse(admin.ErrNotFound, "no parked record has the ID %s; nothing was redriven", local.parkedID(id))
+			return nil, forward.Refuse(api.ErrNotFound, "no parked record has the ID %s; nothing was redriven", local.parkedID(id))
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(r.IDs))), nil

@@ -8,11 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
@@ -23,16 +24,16 @@ import (
 
 // These operations run on the leader of lane 0.
 var (
-	reloadAll = forward.New("reload", func(local *localLane, ctx context.Context, o reload.Order) (admin.Reloaded, error) {
+	reloadAll = forward.New("reload", func(local *localLane, ctx context.Context, o reload.Order) (api.Reloaded, error) {
 		return local.reloads.Reload(ctx, o)
 	})
-	limitRate = forward.New("limitRate", func(local *localLane, ctx context.Context, o reload.LimitOrder) ([]admin.RateLimit, error) {
+	limitRate = forward.New("limitRate", func(local *localLane, ctx context.Context, o reload.LimitOrder) ([]api.RateLimit, error) {
 		return local.reloads.Limit(ctx, o)
 	})
 	adoptReload = forward.New("adoptReload", func(local *localLane, ctx context.Context, a reload.Adoption) (struct{}, error) {
 		return struct{}{}, local.reloads.Adopt(ctx, a)
 	})
-	configHistory = forward.New("configHistory", func(local *localLane, _ context.Context, _ struct{}) ([]admin.ConfigEvent, error) {
+	configHistory = forward.New("configHistory", func(local *localLane, _ context.Context, _ struct{}) ([]api.ConfigEvent, error) {
 		return local.reloads.History()
 	})
 )
@@ -101,19 +102,19 @@ func onFirstLeader[A, R any](ctx context.Context, n *Node, op forward.Op[*localL
 func (n *Node) allCanFollow() error {
 	const since state.Version = 0<<16 | 3
 	if v := (ports{n}).ClusterVersion(); n.hub() != nil && v != 0 && v < since {
-		return forward.Refuse(admin.ErrNotLeader,
+		return forward.Refuse(api.ErrNotLeader,
 			"this needs version %v on every node, and the cluster has recorded %v: start or upgrade the other nodes first", since, v)
 	}
 	return nil
 }
 
 // Reload implements admin.Reloader.
-func (n *Node) Reload(ctx context.Context, who string, dryRun bool) (admin.Reloaded, error) {
+func (n *Node) Reload(ctx context.Context, who string, dryRun bool) (api.Reloaded, error) {
 	return onFirstLeader(ctx, n, reloadAll, reload.Order{Who: who, DryRun: dryRun})
 }
 
 // LimitRate implements admin.Reloader. The limit then shows in current, as the receiver's maxRate.
-func (n *Node) LimitRate(ctx context.Context, who, receiver string, rate *int64, during time.Duration) ([]admin.RateLimit, error) {
+func (n *Node) LimitRate(ctx context.Context, who, receiver string, rate *int64, during time.Duration) ([]api.RateLimit, error) {
 	o := reload.LimitOrder{Receiver: receiver, For: during, Clear: rate == nil, Who: who}
 	if rate != nil {
 		o.MaxRate = *rate
@@ -122,7 +123,7 @@ func (n *Node) LimitRate(ctx context.Context, who, receiver string, rate *int64,
 }
 
 // ConfigHistory implements admin.Reloader. If the leader does not answer, this node's copy does.
-func (n *Node) ConfigHistory(ctx context.Context) ([]admin.ConfigEvent, error) {
+func (n *Node) ConfigHistory(ctx context.Context) ([]api.ConfigEvent, error) {
 	local, err := n.laneAt(0)
 	if err != nil {
 		return nil, err
@@ -205,7 +206,7 @@ func (p reloadPorts) Stage(ctx context.Context, next *reload.Snapshot) (reload.S
 	return p.n.stageSetup(ctx, next)
 }
 
-func (p reloadPorts) Limit(limits []admin.RateLimit) {
+func (p reloadPorts) Limit(limits []api.RateLimit) {
 	p.n.setups.mu.Lock()
 	defer p.n.setups.mu.Unlock()
 	p.n.setups.limits = limits
@@ -230,7 +231,7 @@ func (p reloadPorts) Store(ctx context.Context, lane uint32, text string) error 
 	}
 	_, lead := local.view()
 	if lead == nil {
-		return forward.Refuse(admin.ErrNotLeader, "this node does not lead lane %d at the moment", lane)
+		return forward.Refuse(api.ErrNotLeader, "this node does not lead lane %d at the moment", lane)
 	}
 	if err := local.allCanFollow(); err != nil && lane == 0 {
 		return err

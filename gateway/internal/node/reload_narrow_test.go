@@ -8,7 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/gateway/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -20,10 +21,10 @@ func (r *running) awaitProblem(kind string, words ...string) {
 	if r.config.Cluster != nil {
 		node = r.inCluster()
 	}
-	var found []admin.Finding
+	var found []api.Finding
 	await(r.t, fmt.Sprintf("a problem %s with %q", kind, words), func() bool {
 		found = admin.FullStatus(r.t.Context(), node).Problems
-		return slices.ContainsFunc(found, func(f admin.Finding) bool {
+		return slices.ContainsFunc(found, func(f api.Finding) bool {
 			return f.Kind == kind && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(f.Text, w) })
 		})
 	}, func() any { return found })

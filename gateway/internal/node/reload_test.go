@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"forebay/gateway/internal/cluster/reload"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -40,17 +40,17 @@ func (p *place) save(edits ...string) {
 }
 
 // tryReload asks again while the cluster holds an election.
-func (r *running) tryReload() (result admin.Reloaded, err error) {
+func (r *running) tryReload() (result api.Reloaded, err error) {
 	r.t.Helper()
 	await(r.t, "a leader to decide on the reload", func() bool {
 		result, err = r.Reload(r.t.Context(), "ada", false)
-		return !errors.Is(err, admin.ErrNotLeader) && !errors.Is(err, record.ErrLeadLost)
+		return !errors.Is(err, api.ErrNotLeader) && !errors.Is(err, record.ErrLeadLost)
 	}, func() any { return err })
 	return result, err
 }
 
 // reload runs a reload that must succeed. It returns when all changes are in force on this node.
-func (r *running) reload() admin.Reloaded {
+func (r *running) reload() api.Reloaded {
 	r.t.Helper()
 	result, err := r.tryReload()
 	if err != nil {
@@ -65,7 +65,7 @@ func (r *running) refusesReload(words ...string) {
 	r.t.Helper()
 	before := r.currentSetup()
 	_, err := r.tryReload()
-	if !errors.Is(err, admin.ErrConflict) {
+	if !errors.Is(err, api.ErrConflict) {
 		r.t.Fatalf("the reload gave %v, want a refusal", err)
 	}
 	for _, w := range append(words, "nothing was changed") {
@@ -78,7 +78,7 @@ func (r *running) refusesReload(words ...string) {
 	}
 }
 
-func changedKeys(changes []admin.KeyChange) (keys []string) {
+func changedKeys(changes []api.KeyChange) (keys []string) {
 	for _, c := range changes {
 		keys = append(keys, c.Key)
 	}
@@ -104,7 +104,7 @@ func TestAReloadAddsChangesRenamesAndTakesOutSinks(t *testing.T) {
 
 	p.sinks = base + p.fileSink("more", "")
 	p.save()
-	want := []admin.KeyChange{{Key: "sinks.more", New: "a file sink"}}
+	want := []api.KeyChange{{Key: "sinks.more", New: "a file sink"}}
 	if diff := cmp.Diff(want, r.reload().Changes); diff != "" {
 		t.Error(diff)
 	}
@@ -289,7 +289,7 @@ func TestAReloadWaitsForTheAttemptAndAStopEndsIt(t *testing.T) {
 	await(t, "the attempt", func() bool { return attempts.Load() == 1 })
 	p.save(`"4m"`, `"3m"`)
 	asking, hangUp := context.WithCancel(t.Context())
-	answered := make(chan admin.Reloaded)
+	answered := make(chan api.Reloaded)
 	go func() {
 		result, _ := r.Reload(asking, "ada", false)
 		answered <- result
@@ -317,7 +317,7 @@ func TestALimitOverridesTheFile(t *testing.T) {
 	b := newBroker(t, 1, "clicks")
 	p := reloadablePlace(t, b, "clicks")
 	r := p.up()
-	if _, err := r.LimitRate(t.Context(), "ada", "other", new(int64(1)), 0); !errors.Is(err, admin.ErrNotFound) {
+	if _, err := r.LimitRate(t.Context(), "ada", "other", new(int64(1)), 0); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("a limit for a receiver that is not there: %v", err)
 	}
 	if _, err := r.LimitRate(t.Context(), "ada", "", new(int64(1)), time.Hour); err != nil {

@@ -13,7 +13,7 @@ import (
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate/peer"
 	"forebay/sinks"
 )
@@ -97,7 +97,7 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 			now.settings, now.rejected = remapped(was.settings, file.Sinks[name])
 		}
 		if now.rejected != nil {
-			now.rejected = fmt.Errorf("the mapping in %s was not taken at the last resume: %s", path, admin.OneLine(now.rejected))
+			now.rejected = fmt.Errorf("the mapping in %s was not taken at the last resume: %s", path, api.OneLine(now.rejected))
 		}
 		if !version.remap.CompareAndSwap(was, now) { // two resumes at once
 			continue

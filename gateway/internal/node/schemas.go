@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
@@ -99,7 +99,7 @@ func (s *schemaSink) build(ctx context.Context) error {
 	}
 	if err != nil {
 		// This is not permanent: the registry may be the wrong one for now.
-		return fmt.Errorf("the settings do not fit the columns of the schema: %s", admin.OneLine(err))
+		return fmt.Errorf("the settings do not fit the columns of the schema: %s", api.OneLine(err))
 	}
 	s.real.Store(&sink)
 	return nil

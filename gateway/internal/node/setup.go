@@ -14,7 +14,7 @@ import (
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/replicate"
 	"forebay/sinks"
@@ -44,7 +44,7 @@ type setups struct {
 	now atomic.Pointer[setup]
 	// mu is held while either changes, and while the running parts are told.
 	mu     sync.Mutex
-	limits []admin.RateLimit
+	limits []api.RateLimit
 	level  *slog.LevelVar // may be nil
 
 	staged stagedFiles

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"forebay/batcher"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/release"
 	"forebay/internal/record"
 	"forebay/receiver"
@@ -66,7 +66,7 @@ func (local *localLane) ready() []string {
 	at := l.Status()
 	switch {
 	case at.Leader == "" || at.Leader == local.config.Node.ID:
-		return []string{admin.ReasonNoLeader}
+		return []string{api.ReasonNoLeader}
 	case !l.Elects():
 		return []string{"the log is being caught up, and this node has no vote yet"}
 	case !local.caughtUp.Load():
@@ -104,11 +104,11 @@ func (l *lead) ready(s receiver.Status) []string {
 }
 
 // Status tells what the node is doing.
-func (n *Node) Status() admin.Status {
+func (n *Node) Status() api.Status {
 	reasons := n.Ready()
-	s := admin.Status{
+	s := api.Status{
 		Gateway: n.config.Node.Gateway, Node: n.config.Node.ID, Version: release.Version,
-		Ready: len(reasons) == 0, Reasons: append([]string{}, reasons...), Lanes: []admin.Lane{},
+		Ready: len(reasons) == 0, Reasons: append([]string{}, reasons...), Lanes: []api.Lane{},
 	}
 	s.Config = n.reloads.Status()
 	for _, local := range n.localLanes() {
@@ -127,25 +127,25 @@ func (n *Node) Status() admin.Status {
 }
 
 // status describes the lane as this node knows it. For a closed lane it gives only the reason.
-func (local *localLane) status() admin.Lane { return local.complete(local.rawStatus()) }
+func (local *localLane) status() api.Lane { return local.complete(local.rawStatus()) }
 
-func (local *localLane) rawStatus() admin.Lane {
+func (local *localLane) rawStatus() api.Lane {
 	local.mu.Lock()
 	lane, lead, damage := local.lane, local.lead, local.damage
 	local.mu.Unlock()
 	if lane == nil {
-		return admin.Lane{Lane: local.number, Role: admin.RoleClosed, Closed: local.whyClosed(), Sinks: []admin.Sink{}, Partitions: []admin.Partition{}}
+		return api.Lane{Lane: local.number, Role: api.RoleClosed, Closed: local.whyClosed(), Sinks: []api.Sink{}, Partitions: []api.Partition{}}
 	}
 	at := lane.Status()
-	l := admin.Lane{
+	l := api.Lane{
 		Lane: local.number, Role: at.Role, Leader: at.Leader, Term: at.Term, Problem: damage,
-		Log:    admin.Log{First: at.First, Last: at.Last, Floor: at.Floor, Bytes: at.Bytes},
-		Intake: admin.Intake{Limit: int64(gatewayMaxRate(local.current())), HeldBy: at.Held},
-		Batches: admin.Batches{
+		Log:    api.Log{First: at.First, Last: at.Last, Floor: at.Floor, Bytes: at.Bytes},
+		Intake: api.Intake{Limit: int64(gatewayMaxRate(local.current())), HeldBy: at.Held},
+		Batches: api.Batches{
 			LastCut:         record.BatchID{Lane: local.number, Seq: lane.LastSeq()}.String(),
 			IntervalSeconds: time.Duration(local.current().Batch.Interval).Seconds(),
 		},
-		Sinks: []admin.Sink{}, Partitions: []admin.Partition{},
+		Sinks: []api.Sink{}, Partitions: []api.Partition{},
 	}
 	if local.hub() != nil {
 		l.Preferred, l.From = local.members.Preferred(local.number), local.config.Node.ID
@@ -170,17 +170,17 @@ func (local *localLane) rawStatus() admin.Lane {
 const stateNotConfigured = "notConfigured"
 
 // sinkStatus joins the cursors of the log with what the batcher is doing.
-func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []admin.Sink {
+func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []api.Sink {
 	doing := map[string]batcher.SinkStatus{}
 	if lead != nil {
 		for _, s := range lead.batcher.Status() {
 			doing[s.Name] = s
 		}
 	}
-	list := []admin.Sink{}
+	list := []api.Sink{}
 	for _, s := range lane.Sinks() {
 		_, configured := local.current().Sinks[s.Name]
-		shown := admin.Sink{
+		shown := api.Sink{
 			Name: s.Name, Cursor: record.BatchID{Lane: local.number, Seq: s.Cursor}.String(), State: "idle",
 			Parked: s.Parked, Dropped: s.Dropped, Configured: configured, Behind: s.Behind,
 			Sent: s.Sent, Redriven: s.Redriven,
@@ -202,7 +202,7 @@ func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []admin.Sin
 		delete(doing, s.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(doing)) {
-		list = append(list, admin.Sink{Name: name, State: string(doing[name].State), LastError: doing[name].LastError, Configured: true})
+		list = append(list, api.Sink{Name: name, State: string(doing[name].State), LastError: doing[name].LastError, Configured: true})
 	}
 	return list
 }
@@ -218,8 +218,8 @@ func instant(t time.Time) *time.Time {
 func millis(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
 
 // Batches lists batches that the log holds, newest first.
-func (n *Node) Batches(lane uint32, before uint64, limit int) (admin.BatchPage, error) {
-	page := admin.BatchPage{Batches: []admin.Batch{}}
+func (n *Node) Batches(lane uint32, before uint64, limit int) (api.BatchPage, error) {
+	page := api.BatchPage{Batches: []api.Batch{}}
 	local, err := n.laneAt(lane)
 	if err != nil {
 		return page, err
@@ -256,10 +256,10 @@ func (l *lead) failingSinks() map[string]batcher.SinkStatus {
 	return failing
 }
 
-func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo, failing map[string]batcher.SinkStatus) admin.Batch {
-	b := admin.Batch{
+func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo, failing map[string]batcher.SinkStatus) api.Batch {
+	b := api.Batch{
 		ID: info.ID.String(), Lane: info.ID.Lane, Seq: info.ID.Seq, CutAt: millis(info.CutAt),
-		Records: info.Records, Bytes: info.Bytes, Ranges: append([]record.Range{}, info.Ranges...), Sinks: []admin.BatchSink{},
+		Records: info.Records, Bytes: info.Bytes, Ranges: append([]record.Range{}, info.Ranges...), Sinks: []api.BatchSink{},
 		Letters: info.Letters,
 	}
 	underWay := map[string]batcher.Delivery{}
@@ -271,7 +271,7 @@ func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo, failing map[s
 	done := map[string]bool{}
 	for _, d := range l.Dones(info.ID.Seq) {
 		started, finished := millis(d.StartedAt), millis(d.DoneAt)
-		shown := admin.BatchSink{Name: d.Sink, State: "done", Attempts: int(d.Attempts), StartedAt: &started, DoneAt: &finished}
+		shown := api.BatchSink{Name: d.Sink, State: "done", Attempts: int(d.Attempts), StartedAt: &started, DoneAt: &finished}
 		// The cursor moved before the write failed.
 		if u := underWay[d.Sink]; u.State == batcher.StateLost {
 			shown.State, shown.Error, shown.DoneAt = string(u.State), u.Error, nil
@@ -283,7 +283,7 @@ func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo, failing map[s
 		if done[s.Name] || s.Cursor > info.ID.Seq {
 			continue
 		}
-		shown := admin.BatchSink{Name: s.Name, State: "waiting"}
+		shown := api.BatchSink{Name: s.Name, State: "waiting"}
 		if d, ok := underWay[s.Name]; ok {
 			shown.State, shown.Attempts, shown.Error, shown.StartedAt = string(d.State), d.Attempts, d.Error, instant(d.StartedAt)
 		} else if f, ok := failing[s.Name]; ok && f.Cursor.Seq == info.ID.Seq {
@@ -292,7 +292,7 @@ func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo, failing map[s
 		}
 		b.Sinks = append(b.Sinks, shown)
 	}
-	slices.SortFunc(b.Sinks, func(x, y admin.BatchSink) int { return cmp.Compare(x.Name, y.Name) })
+	slices.SortFunc(b.Sinks, func(x, y api.BatchSink) int { return cmp.Compare(x.Name, y.Name) })
 	return b
 }
 

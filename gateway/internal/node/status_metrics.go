@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/metrics"
 )
 
@@ -100,7 +100,7 @@ func (local *localLane) collect(g gauges) {
 	}
 }
 
-func collectIntake(g gauges, status admin.Lane) {
+func collectIntake(g gauges, status api.Lane) {
 	g.flag("forebay_intake_problem", "1 while the status names trouble with a receiver.", status.Intake.Problem != "")
 	states := map[string]float64{}
 	for _, p := range status.Partitions {

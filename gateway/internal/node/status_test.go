@@ -12,12 +12,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"forebay/internal/admin"
+	"forebay/gateway/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
 
-// Scripts and pages rely on the shape of admin.Status. Fields may be added, but never renamed. The
+// Scripts and pages rely on the shape of api.Status. Fields may be added, but never renamed. The
 // test replaces each value that differs between runs with its kind.
 func TestTheShapeOfTheStatus(t *testing.T) {
 	t.Parallel()
@@ -40,7 +41,7 @@ func TestTheShapeOfTheStatus(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "status.json", shape(t, admin.FullStatus(t.Context(), r.Node)))
-	golden(t, "batches.json", shape(t, admin.BatchPage{Batches: page.Batches[:1], Next: page.Next}))
+	golden(t, "batches.json", shape(t, api.BatchPage{Batches: page.Batches[:1], Next: page.Next}))
 }
 
 // shape returns a value's JSON, with placeholders for the parts that differ between runs.
@@ -96,7 +97,7 @@ func TestBatchesComeInPages(t *testing.T) {
 		}
 	}
 	for limit := 1; limit <= batches+1; limit++ {
-		var got []admin.Batch
+		var got []api.Batch
 		before := uint64(0)
 		for pages := 1; ; pages++ {
 			page, err := r.Batches(0, before, limit)
@@ -118,7 +119,7 @@ func TestBatchesComeInPages(t *testing.T) {
 			t.Errorf("before %d: %d batches (%v), want %d", before, len(page.Batches), err, want)
 		}
 	}
-	if _, err := r.Batches(1, 0, 10); !errors.Is(err, admin.ErrNotFound) {
+	if _, err := r.Batches(1, 0, 10); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("a lane that is not there: %v", err)
 	}
 }
@@ -187,7 +188,7 @@ func TestParkedRecords(t *testing.T) {
 		ids  []uint64
 		want error
 	}{
-		{0, []uint64{parked[0].ID, 99}, admin.ErrNotFound}, {7, []uint64{parked[0].ID}, admin.ErrNotFound}, {0, nil, admin.ErrInvalid},
+		{0, []uint64{parked[0].ID, 99}, api.ErrNotFound}, {7, []uint64{parked[0].ID}, api.ErrNotFound}, {0, nil, api.ErrInvalid},
 	} {
 		if err := r.DiscardParked(t.Context(), c.lane, c.ids); !errors.Is(err, c.want) {
 			t.Errorf("discarding %v of lane %d: %v, want %v", c.ids, c.lane, err, c.want)
@@ -199,7 +200,7 @@ func TestParkedRecords(t *testing.T) {
 	if err := r.DiscardParked(t.Context(), 0, []uint64{parked[0].ID}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.ParkedRecord(t.Context(), 0, parked[0].ID); !errors.Is(err, admin.ErrNotFound) {
+	if _, err := r.ParkedRecord(t.Context(), 0, parked[0].ID); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("a discarded record: %v", err)
 	}
 	// The remaining record survives a restart. It is listed, and its value can be read.
@@ -229,7 +230,7 @@ func TestABlockedSinkSaysAtWhichRecord(t *testing.T) {
 	if !strings.Contains(s.LastError, "clicks/0@1") {
 		t.Errorf("the sink shows as %+v", s)
 	}
-	i := slices.IndexFunc(r.batches()[0].Sinks, func(s admin.BatchSink) bool { return s.Name == "strict" })
+	i := slices.IndexFunc(r.batches()[0].Sinks, func(s api.BatchSink) bool { return s.Name == "strict" })
 	if got := r.batches()[0].Sinks[i]; got.State != "blocked" || got.Attempts == 0 || got.StartedAt == nil || got.DoneAt != nil || !strings.Contains(got.Error, "clicks/0@1") {
 		t.Errorf("the batch shows it as %+v", got)
 	}
@@ -248,7 +249,7 @@ func TestGaps(t *testing.T) {
 	if gaps := r.gaps(); gaps == nil || len(gaps) != 0 {
 		t.Errorf("no gaps show as %v, want an empty list", gaps)
 	}
-	if _, err := r.SkipGap(t.Context(), "clicks", 0, false); !errors.Is(err, admin.ErrConflict) || !strings.Contains(err.Error(), "nothing to skip") {
+	if _, err := r.SkipGap(t.Context(), "clicks", 0, false); !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "nothing to skip") {
 		t.Errorf("skipping what does not wait: %v", err)
 	}
 	r.stop()
@@ -269,7 +270,7 @@ func TestGaps(t *testing.T) {
 		t.Fatalf("skipping gave %+v, %v", gap, err)
 	}
 	r.awaitDelivered("files", 12)
-	passed := []admin.Gap{{Topic: "clicks", Partition: 0, First: 5, Last: 8, Reason: "expired"}}
+	passed := []api.Gap{{Topic: "clicks", Partition: 0, First: 5, Last: 8, Reason: "expired"}}
 	r.stop()
 	r = p.up()
 	got := r.gaps()
@@ -359,7 +360,7 @@ func TestANodeThatHasNoLogYetSaysSo(t *testing.T) {
 		"sinks pause": n.PauseSink(t.Context(), "files", true), "sinks remove": n.RemoveSink(t.Context(), "files", batchID(1)),
 		"parked discard": n.DiscardParked(t.Context(), 0, []uint64{1}),
 	} {
-		if !errors.Is(err, admin.ErrNotLeader) {
+		if !errors.Is(err, api.ErrNotLeader) {
 			t.Errorf("%s: %v, want ErrNotLeader", what, err)
 		}
 	}

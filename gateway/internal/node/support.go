@@ -16,10 +16,11 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 
+	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/support"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/release"
 	"forebay/replicate/peer"
 )
@@ -45,13 +46,13 @@ func (n *Node) serveSupport(hub *peer.Hub) {
 }
 
 // Support implements admin.Supporter.
-func (n *Node) Support(ctx context.Context, node string) (r admin.SupportReport, err error) {
+func (n *Node) Support(ctx context.Context, node string) (r api.SupportReport, err error) {
 	if node == "" || node == n.config.Node.ID {
 		return n.supportReport(ctx), nil
 	}
 	hub := n.hub()
 	if hub == nil || !slices.Contains(n.memberNames(), node) {
-		return r, forward.Refuse(admin.ErrNotFound, "this node knows no member %q", node)
+		return r, forward.Refuse(api.ErrNotFound, "this node knows no member %q", node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*supportTimeout)
 	defer cancel()
@@ -62,9 +63,9 @@ func (n *Node) Support(ctx context.Context, node string) (r admin.SupportReport,
 	}
 	switch {
 	case errors.Is(err, peer.ErrUnknownKind):
-		return r, forward.Refuse(admin.ErrConflict, "%s makes no report: it runs 0.2, or is still starting", node)
+		return r, forward.Refuse(api.ErrConflict, "%s makes no report: it runs 0.2, or is still starting", node)
 	case err != nil:
-		return r, forward.Refuse(admin.ErrNotLeader, "%s does not answer: %w", node, err)
+		return r, forward.Refuse(api.ErrNotLeader, "%s does not answer: %w", node, err)
 	}
 	return r, nil
 }
@@ -119,7 +120,7 @@ func (n *Node) scrubber() func(string) string {
 }
 
 // supportReport gathers what this node knows. A part that fails or hangs is noted in the report.
-func (n *Node) supportReport(ctx context.Context) admin.SupportReport {
+func (n *Node) supportReport(ctx context.Context) api.SupportReport {
 	patience, giveUp := context.WithTimeout(ctx, supportTimeout+supportGrace)
 	defer giveUp()
 	ctx, cancel := context.WithTimeout(ctx, supportTimeout)
@@ -169,8 +170,8 @@ func (n *Node) statusParts(ctx context.Context) []support.Part {
 }
 
 // addList adds the first items of a long list.
-func addList[T any](ctx context.Context, r *support.Report, name string, open func(context.Context, admin.Part) (admin.List[T], error)) {
-	list, err := open(ctx, admin.Part{})
+func addList[T any](ctx context.Context, r *support.Report, name string, open func(context.Context, api.Part) (api.List[T], error)) {
+	list, err := open(ctx, api.Part{})
 	if err != nil {
 		r.Lacks(name, err)
 		return

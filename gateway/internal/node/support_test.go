@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 func TestAStuckNodeStillGivesItsGoroutines(t *testing.T) {
@@ -17,7 +17,7 @@ func TestAStuckNodeStillGivesItsGoroutines(t *testing.T) {
 	defer local.mu.Unlock()
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	made := make(chan admin.SupportReport, 1)
+	made := make(chan api.SupportReport, 1)
 	go func() { made <- r.supportReport(ctx) }()
 	await(t, "the report", func() bool { return len(made) > 0 })
 	report := <-made

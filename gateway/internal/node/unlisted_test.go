@@ -5,16 +5,16 @@ import (
 	"slices"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // awaitVoters waits until a node sees leaders in all lanes, and that many members with all votes.
 func (r *running) awaitVoters(t *testing.T, want int) {
 	t.Helper()
-	var now admin.Cluster
+	var now api.Cluster
 	await(t, fmt.Sprintf("%d voters, and leaders", want), func() bool {
 		now, _ = r.inCluster().Cluster(t.Context())
-		lacksVotes := func(m admin.Member) bool { return m.Votes() != 3 }
+		lacksVotes := func(m api.Member) bool { return m.Votes() != 3 }
 		return len(now.Members) == want && !slices.ContainsFunc(now.Members, lacksVotes) &&
 			now.Leader(0) != "" && now.Leader(1) != "" && now.Leader(2) != ""
 	}, func() any { return now })
@@ -28,7 +28,7 @@ func TestAStartKnowsAMemberThatNoFileNames(t *testing.T) {
 	fourth, address := c.another("n4")
 	n4 := fourth.start()
 	c.nodes[2].stop()
-	c.nodes[0].change(func(n clusterNode) (admin.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })
+	c.nodes[0].change(func(n clusterNode) (api.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })
 	await(t, "n1 to have the last change of lane 0", func() bool {
 		return slices.Equal(c.nodes[0].votersOfLane0(), []string{"n1", "n2", "n4"})
 	})
@@ -50,10 +50,10 @@ func TestANodeLearnsOfAMemberThatWasAddedWhileItWasDown(t *testing.T) {
 	c.nodes[0].stop()
 	fourth, address := c.another("n4")
 	n4 := fourth.start()
-	c.nodes[1].change(func(n clusterNode) (admin.Change, error) { return n.AddMember(t.Context(), "n4", address) })
+	c.nodes[1].change(func(n clusterNode) (api.Change, error) { return n.AddMember(t.Context(), "n4", address) })
 	n4.awaitVoters(t, 4)
 	for _, node := range []string{"n2", "n3"} {
-		n4.change(func(n clusterNode) (admin.Change, error) { return n.StepDown(t.Context(), node) })
+		n4.change(func(n clusterNode) (api.Change, error) { return n.StepDown(t.Context(), node) })
 	}
 	await(t, "n4 to lead lane 0", func() bool {
 		_, lead := n4.localLanes()[0].view()

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"forebay/batcher"
+	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
-	"forebay/internal/page"
+	"forebay/gateway/internal/page"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/replicate"
 )
@@ -40,7 +41,7 @@ func (n *Node) runPage() (stop func()) {
 // pagePorts is the node, as its web page sees it.
 type pagePorts struct{ n *Node }
 
-func (p pagePorts) Survey(ctx context.Context, watched bool) (admin.Status, *admin.Cluster) {
+func (p pagePorts) Survey(ctx context.Context, watched bool) (api.Status, *api.Cluster) {
 	switch {
 	case p.n.config.Cluster == nil:
 		return admin.Survey(ctx, p.n)
@@ -61,9 +62,9 @@ func (p pagePorts) Logs() []page.Log {
 	return logs
 }
 
-func (p pagePorts) Room() admin.Room {
+func (p pagePorts) Room() api.Room {
 	c, disk := p.n.current(), ports(p).Disk()
-	room := admin.Room{
+	room := api.Room{
 		Log: disk.Log, MaxLog: disk.MaxLog, Free: disk.Free, MinFree: disk.MinFree,
 		MaxParked: int64(min(c.Parked.MaxBytes, c.WAL.MaxBytes/4)), MaxBatches: replicate.MaxBatches,
 		RetentionSeconds: time.Duration(c.WAL.Retention).Seconds(), ParkedRecords: map[string][]int64{},
@@ -86,31 +87,31 @@ func (p pagePorts) Room() admin.Room {
 }
 
 // Batch asks the leader, which alone knows failed attempts. A leader of 0.2 cannot be asked.
-func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (admin.Batch, error) {
+func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (api.Batch, error) {
 	local, err := p.n.laneAt(lane)
 	if err != nil {
-		return admin.Batch{}, err
+		return api.Batch{}, err
 	}
 	asking, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
-	if b, err := oneBatch.Call(asking, ports(p), lane, seq); err == nil || errors.Is(err, admin.ErrNotFound) {
+	if b, err := oneBatch.Call(asking, ports(p), lane, seq); err == nil || errors.Is(err, api.ErrNotFound) {
 		return b, err
 	}
 	return local.oneBatch(ctx, seq)
 }
 
 // oneBatch describes a batch. A finished delivery keeps the error of its last failed attempt.
-func (local *localLane) oneBatch(_ context.Context, seq uint64) (admin.Batch, error) {
+func (local *localLane) oneBatch(_ context.Context, seq uint64) (api.Batch, error) {
 	l, lead, err := local.opened()
 	if err != nil {
-		return admin.Batch{}, err
+		return api.Batch{}, err
 	}
 	found := l.Batches(seq, 1)
-	switch id := admin.ShortBatch(record.BatchID{Lane: local.number, Seq: seq}.String()); {
+	switch id := api.ShortBatch(record.BatchID{Lane: local.number, Seq: seq}.String()); {
 	case seq > l.LastSeq():
-		return admin.Batch{}, forward.Refuse(admin.ErrNotFound, "batch %s has not been cut yet", id)
+		return api.Batch{}, forward.Refuse(api.ErrNotFound, "batch %s has not been cut yet", id)
 	case len(found) == 0 || found[0].ID.Seq != seq:
-		return admin.Batch{}, forward.Refuse(admin.ErrNotFound, "batch %s is no longer in the log", id)
+		return api.Batch{}, forward.Refuse(api.ErrNotFound, "batch %s is no longer in the log", id)
 	}
 	b := batchOf(l, lead, found[0], lead.failingSinks())
 	if lead == nil {

@@ -17,7 +17,8 @@ import (
 	"strings"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 )
 
 // Manifest is the file manifest.json of a bundle.
@@ -49,7 +50,7 @@ func NewBundle(program string, scrub func(string) string) *Bundle {
 }
 
 // Add puts the files of a report into a folder.
-func (b *Bundle) Add(folder string, r admin.SupportReport) {
+func (b *Bundle) Add(folder string, r api.SupportReport) {
 	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
 		// The names come from the network, and tar would follow a "..".
 		if !filepath.IsLocal(name) || !filepath.IsLocal(folder) {
@@ -70,15 +71,15 @@ func (b *Bundle) lacks(what string, why error) {
 
 // Ask adds the report of each address. It then asks those nodes for the reports of the other
 // members. The error tells why no node gave one.
-func (b *Bundle) Ask(ctx context.Context, client *admin.Client) error {
+func (b *Bundle) Ask(ctx context.Context, client *apiclient.Client) error {
 	var (
-		answering []*admin.Client
+		answering []*apiclient.Client
 		members   []string
 		failures  []error
 	)
 	for _, c := range client.Nodes() {
 		r, err := c.Support(ctx, "")
-		if refused := new(admin.AnswerError); errors.As(err, &refused) && refused.Status == http.StatusNotFound {
+		if refused := new(apiclient.AnswerError); errors.As(err, &refused) && refused.Status == http.StatusNotFound {
 			err = fmt.Errorf("%w: a node of 0.2 makes no report: run this command on its machine, with --config", err)
 		}
 		if err != nil {
@@ -103,10 +104,10 @@ func (b *Bundle) Ask(ctx context.Context, client *admin.Client) error {
 }
 
 // askFor asks one node after the other for a member's report.
-func (b *Bundle) askFor(ctx context.Context, member string, nodes []*admin.Client) {
+func (b *Bundle) askFor(ctx context.Context, member string, nodes []*apiclient.Client) {
 	var err error
 	for _, c := range nodes {
-		var r admin.SupportReport
+		var r api.SupportReport
 		if r, err = c.Support(ctx, member); err == nil {
 			b.addNode(r)
 			return
@@ -115,7 +116,7 @@ func (b *Bundle) askFor(ctx context.Context, member string, nodes []*admin.Clien
 	b.lacks(member, fmt.Errorf("%w; run this command on its machine too, with --config", err))
 }
 
-func (b *Bundle) addNode(r admin.SupportReport) {
+func (b *Bundle) addNode(r api.SupportReport) {
 	if !slices.Contains(b.Nodes, r.Node) { // two addresses may lead to one node
 		b.Nodes = append(b.Nodes, r.Node)
 		b.Add("nodes/"+r.Node, r)

@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -32,13 +32,13 @@ const (
 
 // Report gathers the files of one node. It is not safe for concurrent use.
 type Report struct {
-	admin.SupportReport
+	api.SupportReport
 	scrub func(string) string
 }
 
 // NewReport begins a report. scrub takes the secrets out of a text, and is called concurrently.
 func NewReport(node string, scrub func(string) string) *Report {
-	return &Report{admin.SupportReport{Node: node, Members: []string{}, Files: map[string]string{}, Missing: []string{}}, scrub}
+	return &Report{api.SupportReport{Node: node, Members: []string{}, Files: map[string]string{}, Missing: []string{}}, scrub}
 }
 
 // Part adds some files to a report. Name says which, for the note that they are missing.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -35,8 +35,8 @@ func TestTheRestOfALongRecordIsNoLineOfTheLog(t *testing.T) {
 
 func TestANameCannotLeaveTheBundle(t *testing.T) {
 	b := NewBundle("", unchanged)
-	b.addNode(admin.SupportReport{Node: "n1", Files: map[string]string{"../../../x": "", "/x": "", "good": ""}})
-	b.addNode(admin.SupportReport{Node: "../..", Files: map[string]string{"x": ""}})
+	b.addNode(api.SupportReport{Node: "n1", Files: map[string]string{"../../../x": "", "/x": "", "good": ""}})
+	b.addNode(api.SupportReport{Node: "../..", Files: map[string]string{"x": ""}})
 	if fmt.Sprint(b.Files) != "[nodes/n1/good]" || len(b.Missing) != 3 {
 		t.Errorf("%q, %q", b.Files, b.Missing)
 	}

@@ -13,7 +13,7 @@ import (
 	"io"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
 	"forebay/replicate/peer"
@@ -55,10 +55,10 @@ func New[L, A, R any](name string, do func(L, context.Context, A) (R, error)) Op
 
 // errorKinds are the errors that keep their meaning between nodes, by their name on the wire.
 var errorKinds = map[string]error{
-	"notFound":  admin.ErrNotFound,
-	"conflict":  admin.ErrConflict,
-	"notLeader": admin.ErrNotLeader,
-	"invalid":   admin.ErrInvalid,
+	"notFound":  api.ErrNotFound,
+	"conflict":  api.ErrConflict,
+	"notLeader": api.ErrNotLeader,
+	"invalid":   api.ErrInvalid,
 	"refused":   record.ErrRefused,
 	"leadLost":  record.ErrLeadLost,
 	"released":  record.ErrReleased,
@@ -82,7 +82,7 @@ type response[R any] struct {
 // rewriteSinkErrors changes the errors of sinks in a result. Apart from the reasons of parked
 // records, no other text of a result can quote a record.
 func rewriteSinkErrors(result any, change func(string) string) {
-	if lane, ok := result.(admin.Lane); ok {
+	if lane, ok := result.(api.Lane); ok {
 		for i := range lane.Sinks {
 			lane.Sinks[i].LastError = change(lane.Sinks[i].LastError)
 		}
@@ -152,7 +152,7 @@ func (o Op[L, A, R]) CallNode(ctx context.Context, hub *peer.Hub, lane uint32, l
 		_ = answer.Close()
 	}
 	if err != nil {
-		return none, Refuse(admin.ErrNotLeader, "%s, which leads lane %d, does not answer: %w", leader, lane, err)
+		return none, Refuse(api.ErrNotLeader, "%s, which leads lane %d, does not answer: %w", leader, lane, err)
 	}
 	var a response[R]
 	if err := json.Unmarshal(text, &a); err != nil {
@@ -179,14 +179,14 @@ func (o Op[L, A, R]) Retry(ctx context.Context, r Router[L], lane uint32, args A
 func DuringElection[R any](ctx context.Context, do func() (R, error)) (R, error) {
 	for began := time.Now(); ; {
 		r, err := do()
-		leaderless := errors.Is(err, admin.ErrNotLeader) || errors.Is(err, record.ErrLeadLost)
+		leaderless := errors.Is(err, api.ErrNotLeader) || errors.Is(err, record.ErrLeadLost)
 		if !leaderless || time.Since(began) > ElectionWait || retry.Sleep(ctx, electionPoll) != nil {
 			return r, err
 		}
 	}
 }
 
-// Refuse makes an error that matches kind, such as admin.ErrConflict. Its text is the formatted
+// Refuse makes an error that matches kind, such as api.ErrConflict. Its text is the formatted
 // message alone, for the operator.
 func Refuse(kind error, format string, args ...any) error {
 	return &refusal{kind, fmt.Errorf(format, args...)}

@@ -5,26 +5,26 @@ import (
 	"fmt"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // AddMember adds a node to the roster.
-func (m *Manager) AddMember(ctx context.Context, node, address string) (admin.Change, error) {
+func (m *Manager) AddMember(ctx context.Context, node, address string) (api.Change, error) {
 	now, err := getRoster.Retry(ctx, router{m}, 0, struct{}{})
 	if err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
 	listed := m.listed()
 	if e, ok := now[node]; ok && e.Until == "" {
 		return listed.addAgain(now, node, address)
 	}
 	if err := listed.admits(now, node, address); err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
 	if _, err := changeRoster.Retry(ctx, router{m}, 0, roster{node: {Address: address}}); err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
-	return admin.Change{
+	return api.Change{
 		Did:     fmt.Sprintf("%s at %s is recorded as a member", node, address),
 		Then:    []string{"each lane's leader sends it the log as soon as it answers", "it has a vote once it has caught up"},
 		Warning: listed.warning(node, address),
@@ -53,38 +53,38 @@ func (led ledLane) checkDeparture(ctx context.Context, d departure) (none struct
 }
 
 // RemoveMember removes a node from the roster, unless a lane needs it.
-func (m *Manager) RemoveMember(ctx context.Context, node string) (admin.Change, error) {
+func (m *Manager) RemoveMember(ctx context.Context, node string) (api.Change, error) {
 	if _, err := checkDeparture.Retry(ctx, router{m}, 0, departure{Node: node}); err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
 	if _, err := changeRoster.Retry(ctx, router{m}, 0, roster{node: {}}); err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
-	return admin.Change{
+	return api.Change{
 		Did:  fmt.Sprintf("%s is no member any more", node),
 		Then: []string{"each lane's leader takes it out; what it leads itself, it hands over first", "stop it once it is gone from `forebay operator peers`"},
 	}, nil
 }
 
 // ReplaceMember gives a node's place to another node, or to the same id with an empty disk.
-func (m *Manager) ReplaceMember(ctx context.Context, old, node, address string) (admin.Change, error) {
+func (m *Manager) ReplaceMember(ctx context.Context, old, node, address string) (api.Change, error) {
 	now, err := getRoster.Retry(ctx, router{m}, 0, struct{}{})
 	if err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
 	if _, ok := now[old]; !ok {
-		return admin.Change{}, errNoMember(old, now)
+		return api.Change{}, errNoMember(old, now)
 	}
 	if _, ok := now[node]; ok && old != node && now[old].Until != node {
-		return admin.Change{}, forward.Refuse(admin.ErrConflict, "%s is a member already, and has a place of its own: to go on without %s, `forebay operator remove %s`", node, old, old)
+		return api.Change{}, forward.Refuse(api.ErrConflict, "%s is a member already, and has a place of its own: to go on without %s, `forebay operator remove %s`", node, old, old)
 	}
 	change := now.replacing(old, node, address)
 	if err := m.listed().admits(now.with(change), node, address); err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
 	if now[old].Until != node { // otherwise it was checked when it was recorded
 		if _, err := checkDeparture.Retry(ctx, router{m}, 0, departure{old, node}); err != nil {
-			return admin.Change{}, err
+			return api.Change{}, err
 		}
 	}
 	then := []string{"each lane's leader sends it the log as soon as it answers", "it has a vote once it has caught up"}
@@ -94,9 +94,9 @@ func (m *Manager) ReplaceMember(ctx context.Context, old, node, address string) 
 		then = append(then, fmt.Sprintf("%s leaves a lane when %s votes there", old, node))
 	}
 	if _, err := changeRoster.Retry(ctx, router{m}, 0, change); err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
-	return admin.Change{
+	return api.Change{
 		Did: fmt.Sprintf("%s at %s takes the place of %s", node, address, old), Then: then,
 		Warning: m.listed().warning(node, address),
 	}, nil

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // listed is cluster.peers of this node's file. An address there wins over the roster's, because an
@@ -33,15 +33,15 @@ func (l listed) admits(r roster, node, address string) error {
 
 // addAgain answers `operator add` for a member. It changes nothing. For another address, it says
 // how to move this member.
-func (l listed) addAgain(r roster, node, address string) (admin.Change, error) {
+func (l listed) addAgain(r roster, node, address string) (api.Change, error) {
 	dialled := l.over(r)
 	at := dialled[node].Address
 	if address == at || address == r[node].Address {
 		did := fmt.Sprintf("%s at %s is a member already", node, at)
-		return admin.Change{Did: did, Warning: l.warning(node, address)}, nil
+		return api.Change{Did: did, Warning: l.warning(node, address)}, nil
 	}
 	if err := dialled.admits(node, address); err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
 	advice := fmt.Sprintf("`forebay operator replace %s %s %s`", node, node, address)
 	switch {
@@ -51,7 +51,7 @@ func (l listed) addAgain(r roster, node, address string) (admin.Change, error) {
 		advice = fmt.Sprintf("set peers = { %q = %q } under [cluster] in its file, and restart it. %s",
 			node, address, keepsData(node))
 	}
-	return admin.Change{}, forward.Refuse(admin.ErrConflict,
+	return api.Change{}, forward.Refuse(api.ErrConflict,
 		"%s is a member already, at %s: if its address is to change, %s", node, at, advice)
 }
 

@@ -3,7 +3,7 @@ package membership
 import (
 	"fmt"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/storage/datadir"
 	"forebay/replicate"
 	"forebay/replicate/peer"
@@ -28,7 +28,7 @@ func names(member replicate.Member, who peer.Identity) bool {
 func (m *Manager) isAlone() bool {
 	for k, own := range m.node.Lanes() {
 		l, _ := own.View()
-		if l == nil || l.Status().Role != admin.RoleLeader || !onlyMember(l, m.node.Hub().ID()) {
+		if l == nil || l.Status().Role != api.RoleLeader || !onlyMember(l, m.node.Hub().ID()) {
 			return false
 		}
 		if k > 0 {

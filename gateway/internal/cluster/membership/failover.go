@@ -3,7 +3,7 @@ package membership
 import (
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 )
 
@@ -71,7 +71,7 @@ func (e election) stand(last leaderTerm) {
 		return
 	}
 	at := e.lane.Status()
-	if at.Role == admin.RoleLeader {
+	if at.Role == api.RoleLeader {
 		return
 	}
 	now := leaderTerm{at.Leader, at.Term}

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 )
@@ -36,7 +36,7 @@ func TestWhenAFollowerStands(t *testing.T) {
 		{"the second voter", "n4", true, replicate.Status{Leader: "n1", Term: 5}, []time.Duration{electionStagger}},
 		{"another candidate has not won", "n4", true, replicate.Status{Term: 6}, []time.Duration{2 * electionStagger}},
 		{"another candidate has won", "n4", true, replicate.Status{Leader: "n2", Term: 6}, nil},
-		{"this node has won", "n4", true, replicate.Status{Role: admin.RoleLeader, Term: 6}, nil},
+		{"this node has won", "n4", true, replicate.Status{Role: api.RoleLeader, Term: 6}, nil},
 		{"only this node misses the leader", "n2", false, replicate.Status{Leader: "n1", Term: 5}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {

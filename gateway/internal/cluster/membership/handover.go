@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/replicate"
 )
@@ -40,7 +40,7 @@ type Group interface {
 // The node hands over one lane at a time.
 func (led ledLane) handOver(ctx context.Context, to string) error {
 	if to == "" || to == led.config.Node.ID {
-		return forward.Refuse(admin.ErrNotLeader, "no other node can lead lane %d at the moment", led.number)
+		return forward.Refuse(api.ErrNotLeader, "no other node can lead lane %d at the moment", led.number)
 	}
 	select {
 	case led.handingOver <- struct{}{}:
@@ -73,7 +73,7 @@ func (led ledLane) request(ctx context.Context, r HandOver) error {
 		case led.own.HandOvers() <- &r:
 			return nil
 		case <-tick.C:
-			if l, _ := led.own.View(); l == nil || l.Status().Role != admin.RoleLeader {
+			if l, _ := led.own.View(); l == nil || l.Status().Role != api.RoleLeader {
 				return record.ErrLeadLost
 			}
 		case <-ctx.Done():

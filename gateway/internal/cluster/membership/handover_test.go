@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/replicate"
 )
@@ -21,7 +21,7 @@ func startHandOver(ctx context.Context, n *fakeNode, lane uint32, to string) <-c
 
 func TestAHandOverNeedsAnotherNode(t *testing.T) {
 	for _, to := range []string{"", "n1"} {
-		if err := <-startHandOver(t.Context(), newFakeNode(1), 0, to); !errors.Is(err, admin.ErrNotLeader) {
+		if err := <-startHandOver(t.Context(), newFakeNode(1), 0, to); !errors.Is(err, api.ErrNotLeader) {
 			t.Errorf("to %q: %v", to, err)
 		}
 	}

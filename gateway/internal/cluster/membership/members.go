@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 )
@@ -62,9 +62,9 @@ func (m *Manager) recordedRoster(all Reports) (roster, string, error) {
 }
 
 // Cluster lists the members, with the state of each in each lane.
-func (m *Manager) Cluster(ctx context.Context) (admin.Cluster, error) {
+func (m *Manager) Cluster(ctx context.Context) (api.Cluster, error) {
 	if _, err := m.node.Lane(0); err != nil {
-		return admin.Cluster{}, err
+		return api.Cluster{}, err
 	}
 	c, err := m.cluster(m.reports(ctx))
 	if err != nil {
@@ -82,10 +82,10 @@ func (m *Manager) Cluster(ctx context.Context) (admin.Cluster, error) {
 }
 
 // cluster builds the answer of Cluster from reports.
-func (m *Manager) cluster(all Reports) (admin.Cluster, error) {
-	c := admin.Cluster{
+func (m *Manager) cluster(all Reports) (api.Cluster, error) {
+	c := api.Cluster{
 		Gateway: m.config.Node.Gateway, LogID: m.logID(), Node: m.config.Node.ID,
-		Lanes: uint32(len(m.node.Lanes())), Members: []admin.Member{}, Problems: []string{},
+		Lanes: uint32(len(m.node.Lanes())), Members: []api.Member{}, Problems: []string{},
 	}
 	recorded, version, err := m.recordedRoster(all)
 	if err != nil {
@@ -129,7 +129,7 @@ func (m *Manager) cluster(all Reports) (admin.Cluster, error) {
 	if reason := m.selfReason(); reason != "" {
 		if leaderOf(0, all) == "" { // this node's log has been stale since it left
 			c.Problems = nil
-			c.Members = slices.DeleteFunc(c.Members, func(member admin.Member) bool { return member.Node == c.Node })
+			c.Members = slices.DeleteFunc(c.Members, func(member api.Member) bool { return member.Node == c.Node })
 		}
 		// A waiting client shows the first problem as the reason.
 		c.Problems, c.Outside = append([]string{reason}, c.Problems...), true
@@ -138,7 +138,7 @@ func (m *Manager) cluster(all Reports) (admin.Cluster, error) {
 }
 
 // problemOf says what keeps a reachable node from doing its part, or returns "".
-func problemOf(member admin.Member, s Report) string {
+func problemOf(member api.Member, s Report) string {
 	for _, l := range member.Closed() {
 		return fmt.Sprintf("lane %d is closed: %s", l.Lane, l.Closed)
 	}
@@ -154,8 +154,8 @@ func problemOf(member admin.Member, s Report) string {
 }
 
 // member describes a node, without its lanes.
-func (m *Manager) member(node string, p peer.Status, all Reports) admin.Member {
-	member := admin.Member{Node: node, Address: m.addressOf(node)}
+func (m *Manager) member(node string, p peer.Status, all Reports) api.Member {
+	member := api.Member{Node: node, Address: m.addressOf(node)}
 	if node == m.config.Node.ID {
 		member.Reachable, member.Release = true, m.release
 		incarnation := m.node.Hub().ID().Incarnation
@@ -182,20 +182,20 @@ func (m *Manager) member(node string, p peer.Status, all Reports) admin.Member {
 }
 
 // replicaOf describes a node's replica of the lane.
-func (g group) replicaOf(node, incarnation string, all Reports) admin.MemberLane {
-	member := admin.MemberLane{Lane: g.lane, Role: admin.RoleAbsent}
+func (g group) replicaOf(node, incarnation string, all Reports) api.MemberLane {
+	member := api.MemberLane{Lane: g.lane, Role: api.RoleAbsent}
 	for _, in := range g.members {
 		if in.Node != node {
 			continue
 		}
-		member.Role = admin.RoleLearner
+		member.Role = api.RoleLearner
 		if in.Voter {
-			member.Role = admin.RoleFollower
+			member.Role = api.RoleFollower
 			member.Voter = incarnation == "" || incarnation == hex.EncodeToString(in.Incarnation[:]) || in.Incarnation == [16]byte{}
 		}
 	}
 	if node == g.leader {
-		member.Role = admin.RoleLeader
+		member.Role = api.RoleLeader
 	}
 	s, answers := all[node]
 	switch {

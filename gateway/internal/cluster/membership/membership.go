@@ -23,7 +23,7 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 )
@@ -82,7 +82,7 @@ type Replica interface {
 
 // Lead is this node's leadership of a lane.
 type Lead interface {
-	// Leading is View for a leader at work. Any other node gets admin.ErrNotLeader.
+	// Leading is View for a leader at work. Any other node gets api.ErrNotLeader.
 	Leading() (*replicate.Lane, *replicate.Term, error)
 	// Declines says why this node could not work as the lane's leader. "" means that it could.
 	Declines() string
@@ -191,7 +191,7 @@ func (m *Manager) Leader(ctx context.Context, number uint32) (string, error) {
 		leader = leaderOf(number, m.reports(ctx))
 	}
 	if leader == "" || leader == m.config.Node.ID {
-		return "", forward.Refuse(admin.ErrNotLeader, "%w", &forward.LaneError{
+		return "", forward.Refuse(api.ErrNotLeader, "%w", &forward.LaneError{
 			Lane: number, What: "has no leader at the moment: try again, and see `forebay operator peers` if that lasts",
 		})
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 )
@@ -77,7 +77,7 @@ func (v view) explain(s status, file listed, subject, node, address, dir string)
 	add := fmt.Sprintf("`forebay operator add %s` on a member%s", peer.Arguments(node, address), taken)
 	members := joinNames(slices.Sorted(maps.Keys(v.roster)))
 	again := fmt.Sprintf("stop it. To take it in again, move %s away, start it, and type %s", dir, add)
-	say := func(format string, args ...any) string { return admin.AboutNode(subject, fmt.Sprintf(format, args...)) }
+	say := func(format string, args ...any) string { return api.AboutNode(subject, fmt.Sprintf(format, args...)) }
 	switch s {
 	case notAdded:
 		return say("waits to be added to the cluster of %s: type %s", members, add)
@@ -137,7 +137,7 @@ func (m *Manager) Former(who peer.Identity) string {
 const refusedRecently = 15 * time.Second
 
 // outsiders lists the running nodes outside the cluster, as problems.
-func (m *Manager) outsiders(c admin.Cluster) (problems []string) {
+func (m *Manager) outsiders(c api.Cluster) (problems []string) {
 	listed := map[string]bool{}
 	for _, p := range m.node.Hub().Peers() {
 		reason := m.whyOutside(identityOf(p))

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
@@ -135,7 +135,7 @@ func (r *reconciler) needs(node string, members []replicate.Member, all Reports)
 		err = c.Sparable(r.number, node)
 	}
 	if err != nil {
-		stays := admin.AboutNode(node, fmt.Sprintf("stays in lane %d for now", r.number))
+		stays := api.AboutNode(node, fmt.Sprintf("stays in lane %d for now", r.number))
 		return &stillNeeded{fmt.Errorf("%s: %w", stays, err)}
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 )
@@ -103,7 +103,7 @@ func (m *Manager) report() Report {
 	if l := m.firstLane(); l != nil {
 		applied, _ := appliedRoster(l) // the reconciler reports an unreadable roster
 		r.Applied = &applied
-		if len(r.Lanes) > 0 && r.Lanes[0].Role == admin.RoleLeader {
+		if len(r.Lanes) > 0 && r.Lanes[0].Role == api.RoleLeader {
 			r.Roster = applied.Roster
 			r.Directories = readDirectories(l)
 			r.Version = l.ClusterVersion().String()
@@ -136,7 +136,7 @@ func (m *Manager) laneReport(number uint32, own Lane) LaneReport {
 		Role: at.Role, Elects: l.Elects(), Works: term != nil, Declines: own.Declines(),
 		Term: at.Term, Last: at.Last, Applied: at.Applied,
 	}
-	if at.Role == admin.RoleLeader {
+	if at.Role == api.RoleLeader {
 		r.Members = l.Members()
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -149,7 +149,7 @@ func (m *Manager) laneReport(number uint32, own Lane) LaneReport {
 func leaderOf(lane uint32, all Reports) string {
 	leader, term := "", uint64(0)
 	for node, r := range all {
-		if int(lane) < len(r.Lanes) && r.Lanes[lane].Role == admin.RoleLeader && r.Lanes[lane].Term >= term {
+		if int(lane) < len(r.Lanes) && r.Lanes[lane].Role == api.RoleLeader && r.Lanes[lane].Term >= term {
 			leader, term = node, r.Lanes[lane].Term
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 )
 
@@ -187,17 +187,17 @@ func (m *Manager) Preferred(lane uint32) string {
 }
 
 func errNoMember(node string, r roster) error {
-	return forward.Refuse(admin.ErrNotFound, "%s is no node of this cluster, which has %s", node, strings.Join(slices.Sorted(maps.Keys(r)), ", "))
+	return forward.Refuse(api.ErrNotFound, "%s is no node of this cluster, which has %s", node, strings.Join(slices.Sorted(maps.Keys(r)), ", "))
 }
 
 // admits refuses an invalid id, an invalid address, and the address of another node.
 func (r roster) admits(node, address string) error {
 	if err := config.CheckPeer(node, address); err != nil {
-		return forward.Refuse(admin.ErrInvalid, "%w", err)
+		return forward.Refuse(api.ErrInvalid, "%w", err)
 	}
 	for other, e := range r {
 		if other != node && e.Until != node && e.Address == address {
-			return forward.Refuse(admin.ErrConflict, "%s is the address of %s", address, other)
+			return forward.Refuse(api.ErrConflict, "%s is the address of %s", address, other)
 		}
 	}
 	return nil

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 )
@@ -131,10 +131,10 @@ func TestWhoMayJoin(t *testing.T) {
 		{"n4", "10.0.0.4:8421", nil},
 		{"n4", "10.0.0.3:8421", nil}, // on the same machine, in the place of n3
 		{"n1", "10.0.0.1:8421", nil},
-		{"n5", "10.0.0.3:8421", admin.ErrConflict},
-		{"n5", "10.0.0.5", admin.ErrInvalid},
-		{"n5", "0.0.0.0:8421", admin.ErrInvalid},
-		{"n 5", "10.0.0.5:8421", admin.ErrInvalid},
+		{"n5", "10.0.0.3:8421", api.ErrConflict},
+		{"n5", "10.0.0.5", api.ErrInvalid},
+		{"n5", "0.0.0.0:8421", api.ErrInvalid},
+		{"n 5", "10.0.0.5:8421", api.ErrInvalid},
 	} {
 		if err := r.admits(c.node, c.address); !errors.Is(err, c.want) {
 			t.Errorf("%s at %s: %v, want %v", c.node, c.address, err, c.want)

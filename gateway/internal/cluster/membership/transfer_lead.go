@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 )
@@ -49,24 +49,24 @@ func (led ledLane) canLead(to string, wanted roster, members []replicate.Member,
 	case wanted[to].Address == "":
 		return errNoMember(to, wanted)
 	case !votes(members, to):
-		return forward.Refuse(admin.ErrConflict, "%s has no vote in lane %d, so it cannot lead it (see `forebay operator peers`)", to, led.number)
+		return forward.Refuse(api.ErrConflict, "%s has no vote in lane %d, so it cannot lead it (see `forebay operator peers`)", to, led.number)
 	case !answers:
-		return forward.Refuse(admin.ErrConflict, "%s does not answer, so it cannot lead lane %d (see `forebay operator peers`)", to, led.number)
+		return forward.Refuse(api.ErrConflict, "%s does not answer, so it cannot lead lane %d (see `forebay operator peers`)", to, led.number)
 	case s.Missed != "":
-		return forward.Refuse(admin.ErrConflict, "%s cannot lead lane %d. It says: %s", to, led.number, s.Missed)
+		return forward.Refuse(api.ErrConflict, "%s cannot lead lane %d. It says: %s", to, led.number, s.Missed)
 	case int(led.number) >= len(s.Lanes) || s.Lanes[led.number].Role == "":
-		return forward.Refuse(admin.ErrConflict, "%s has lane %d closed, so it cannot lead it (see `forebay operator peers`)", to, led.number)
+		return forward.Refuse(api.ErrConflict, "%s has lane %d closed, so it cannot lead it (see `forebay operator peers`)", to, led.number)
 	}
 	return nil
 }
 
 // TransferLead moves a lane's lead, and waits for that.
-func (m *Manager) TransferLead(ctx context.Context, lane uint32, to string) (admin.Change, error) {
+func (m *Manager) TransferLead(ctx context.Context, lane uint32, to string) (api.Change, error) {
 	got, err := moveLead.Retry(ctx, router{m}, lane, to)
 	if err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
-	done := admin.Change{Did: fmt.Sprintf("%s leads lane %d", got, lane), Then: []string{}}
+	done := api.Change{Did: fmt.Sprintf("%s leads lane %d", got, lane), Then: []string{}}
 	if home := m.Preferred(lane); home != "" && home != got {
 		done.Then = append(done.Then, fmt.Sprintf("the lane goes back to %s, which is to have it, when that has been well for some seconds", home))
 	}
@@ -77,24 +77,24 @@ func (m *Manager) TransferLead(ctx context.Context, lane uint32, to string) (adm
 const stepDownCall = "stepDown"
 
 // StepDown has a node give up all leads.
-func (m *Manager) StepDown(ctx context.Context, node string) (admin.Change, error) {
+func (m *Manager) StepDown(ctx context.Context, node string) (api.Change, error) {
 	var err error
 	if node == m.config.Node.ID {
 		err = m.stepDown(ctx)
 	} else if !slices.ContainsFunc(m.node.Hub().Peers(), func(p peer.Status) bool { return p.Node == node }) {
-		err = forward.Refuse(admin.ErrNotFound, "%s is no node of this cluster (see `forebay operator peers`)", node)
+		err = forward.Refuse(api.ErrNotFound, "%s is no node of this cluster (see `forebay operator peers`)", node)
 	} else if _, err = m.node.Hub().Call(ctx, node, stepDownCall, nil); err != nil {
 		var said *peer.RemoteError
 		if errors.As(err, &said) {
-			err = forward.Refuse(admin.ErrNotLeader, "%s: %s", node, said.Words)
+			err = forward.Refuse(api.ErrNotLeader, "%s: %s", node, said.Words)
 		} else {
-			err = forward.Refuse(admin.ErrNotLeader, "%s does not answer, and may not have been told; what it leads goes to another node by itself if it is gone: %w", node, err)
+			err = forward.Refuse(api.ErrNotLeader, "%s does not answer, and may not have been told; what it leads goes to another node by itself if it is gone: %w", node, err)
 		}
 	}
 	if err != nil {
-		return admin.Change{}, err
+		return api.Change{}, err
 	}
-	return admin.Change{Did: node + " leads no lane", Then: []string{fmt.Sprintf("it takes none back for %s, unless no other node can lead", RestTime)}}, nil
+	return api.Change{Did: node + " leads no lane", Then: []string{fmt.Sprintf("it takes none back for %s, unless no other node can lead", RestTime)}}, nil
 }
 
 func (m *Manager) stepDown(ctx context.Context) error {
@@ -108,8 +108,8 @@ func (m *Manager) stepDown(ctx context.Context) error {
 			}
 			return ledLane{m, own, uint32(k)}.moveLead(ctx, "")
 		})
-		if errors.Is(err, admin.ErrNotLeader) {
-			return forward.Refuse(admin.ErrNotLeader, "%w; it goes as soon as one can", err)
+		if errors.Is(err, api.ErrNotLeader) {
+			return forward.Refuse(api.ErrNotLeader, "%w; it goes as soon as one can", err)
 		}
 		if err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // Snapshot is a configuration with its certificates, as they were at one moment. It never changes.
@@ -78,7 +78,7 @@ func (s *Snapshot) shared() map[string]string {
 // Plan describes the change from one snapshot to another.
 type Plan struct {
 	// Changes are sorted by key. A sink that is added or removed is one change.
-	Changes []admin.KeyChange
+	Changes []api.KeyChange
 	// Sinks lists the sinks that must be rebuilt, sorted. It includes the added ones.
 	Sinks []string
 	// Reconnects is true if the Kafka receivers must be rebuilt.
@@ -108,7 +108,7 @@ func Compare(from, to *Snapshot) Plan {
 		if sameValue && was.SameContent(is.Value) || whole != "" && strings.HasPrefix(name, whole+".") && k.sink == "" {
 			continue
 		}
-		change := admin.KeyChange{Key: name, Old: was.Shown, New: is.Shown, Renewed: was.Shown == is.Shown}
+		change := api.KeyChange{Key: name, Old: was.Shown, New: is.Shown, Renewed: was.Shown == is.Shown}
 		if k.sink != "" {
 			var listed bool
 			if change, listed = p.noteSink(from, to, k, change); !listed {
@@ -144,7 +144,7 @@ func Compare(from, to *Snapshot) Plan {
 
 // noteSink notes a changed key of a sink. If the sink is added or removed, only its name is
 // listed.
-func (p *Plan) noteSink(from, to *Snapshot, k key, change admin.KeyChange) (_ admin.KeyChange, listed bool) {
+func (p *Plan) noteSink(from, to *Snapshot, k key, change api.KeyChange) (_ api.KeyChange, listed bool) {
 	was, had := from.File.Sinks[k.sink]
 	is, has := to.File.Sinks[k.sink]
 	if has && (!had || k.effect == reopensSink) {

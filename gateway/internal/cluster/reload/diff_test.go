@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 const base = `
@@ -65,7 +65,7 @@ func (f files) snapshot(edits ...string) *Snapshot {
 }
 
 func TestCompare(t *testing.T) {
-	type change = admin.KeyChange
+	type change = api.KeyChange
 	for name, c := range map[string]struct {
 		old, new string
 		want     Plan

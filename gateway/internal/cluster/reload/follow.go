@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/base/retry"
 )
 
@@ -164,17 +164,17 @@ func (m *Manager) Adopt(ctx context.Context, by Adoption) error {
 		return nil
 	}
 	if by.Fingerprint != a.Fingerprint && by.Fingerprint != m.Node.InForce().Fingerprint {
-		return forward.Refuse(admin.ErrConflict, "%s runs with another configuration", by.Node)
+		return forward.Refuse(api.ErrConflict, "%s runs with another configuration", by.Node)
 	}
-	a = a.next(admin.ConfigEvent{Kind: admin.EventAdopt, At: time.Now().UTC(), Who: by.Node, Fingerprint: by.Fingerprint})
+	a = a.next(api.ConfigEvent{Kind: api.EventAdopt, At: time.Now().UTC(), Who: by.Node, Fingerprint: by.Fingerprint})
 	a.Away = slices.DeleteFunc(slices.Clone(a.Away), func(node string) bool { return node == by.Node })
 	return m.record(ctx, a)
 }
 
 // Status tells which configuration this node runs with.
-func (m *Manager) Status() *admin.ConfigStatus {
+func (m *Manager) Status() *api.ConfigStatus {
 	a := m.sync()
-	return &admin.ConfigStatus{
+	return &api.ConfigStatus{
 		Revision: a.Reload, Fingerprint: m.Node.InForce().Fingerprint, Away: a.Away, Limits: m.withFileRates(inForce(a.Limits, time.Now())),
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // Order is an operator's request for a reload.
@@ -26,7 +26,7 @@ func (m *Manager) decide(ctx context.Context) (a agreement, done func(), err err
 	select {
 	case m.deciding <- struct{}{}:
 	case <-ctx.Done():
-		return a, nil, forward.Refuse(admin.ErrNotLeader, "another change of the configuration is still under way: try again")
+		return a, nil, forward.Refuse(api.ErrNotLeader, "another change of the configuration is still under way: try again")
 	}
 	done = func() { <-m.deciding }
 	stored, err := m.first()
@@ -61,17 +61,17 @@ func (m *Manager) record(ctx context.Context, a agreement) error {
 }
 
 // Reload makes all nodes take their files. It runs on the leader of lane 0.
-func (m *Manager) Reload(ctx context.Context, o Order) (admin.Reloaded, error) {
+func (m *Manager) Reload(ctx context.Context, o Order) (api.Reloaded, error) {
 	agreed, done, err := m.decide(ctx)
 	if err != nil {
-		return admin.Reloaded{}, err
+		return api.Reloaded{}, err
 	}
 	defer done()
 	q := request{Format: format, Step: stepRead, Attempt: rand.Text(), Agreed: agreed.head()}
 	members := m.Log.Members()
 	answers, away := m.askAll(ctx, members, q, readTimeout)
 	if err := judge(answers, away); err != nil {
-		return admin.Reloaded{}, m.refused(o, err)
+		return api.Reloaded{}, m.refused(o, err)
 	}
 	result := summarize(answers, away)
 	result.Revision, result.DryRun, result.Limits = agreed.Reload, o.DryRun, m.withFileRates(inForce(agreed.Limits, time.Now()))
@@ -83,17 +83,17 @@ func (m *Manager) Reload(ctx context.Context, o Order) (admin.Reloaded, error) {
 	q.Step = stepTry
 	tried, silent := m.askAll(ctx, present, q, tryTimeout)
 	if len(silent) > 0 {
-		return admin.Reloaded{}, m.refused(o, forward.Refuse(admin.ErrNotLeader, "nothing was changed: %s stopped answering; try again", strings.Join(silent, ", ")))
+		return api.Reloaded{}, m.refused(o, forward.Refuse(api.ErrNotLeader, "nothing was changed: %s stopped answering; try again", strings.Join(silent, ", ")))
 	}
 	if err := refusals(tried); err != nil {
-		return admin.Reloaded{}, m.refused(o, err)
+		return api.Reloaded{}, m.refused(o, err)
 	}
-	next := agreed.next(admin.ConfigEvent{
-		Kind: admin.EventReload, At: time.Now().UTC(), Who: o.Who, Fingerprint: result.Fingerprint, Changes: result.Changes, Away: away,
+	next := agreed.next(api.ConfigEvent{
+		Kind: api.EventReload, At: time.Now().UTC(), Who: o.Who, Fingerprint: result.Fingerprint, Changes: result.Changes, Away: away,
 	})
 	next.Reload, next.Attempt, next.Fingerprint, next.Away = next.Revision, q.Attempt, result.Fingerprint, away
 	if err := m.record(ctx, next); err != nil {
-		return admin.Reloaded{}, err
+		return api.Reloaded{}, err
 	}
 	q.Step, q.Agreed = stepTake, next.head()
 	result.Revision, result.Recorded, result.NotInForce = next.Reload, true, notInForce(m.askAll(ctx, present, q, takeTimeout))
@@ -139,11 +139,11 @@ func judge(answers []answer, away []string) error {
 		return err
 	}
 	if len(away) >= len(answers) {
-		return forward.Refuse(admin.ErrNotLeader, "nothing was changed: a reload needs more than half of the nodes, and there is no answer from %s", strings.Join(away, ", "))
+		return forward.Refuse(api.ErrNotLeader, "nothing was changed: a reload needs more than half of the nodes, and there is no answer from %s", strings.Join(away, ", "))
 	}
 	for _, a := range answers[1:] {
 		if a.Fingerprint != answers[0].Fingerprint {
-			return forward.Refuse(admin.ErrConflict, "nothing was changed: the files of the nodes differ: %s. Bring the change to the file of each node, then reload again", differences(answers[0], a))
+			return forward.Refuse(api.ErrConflict, "nothing was changed: the files of the nodes differ: %s. Bring the change to the file of each node, then reload again", differences(answers[0], a))
 		}
 	}
 	return nil
@@ -168,16 +168,16 @@ func refusals(answers []answer) error {
 	for i, reason := range reasons {
 		reasons[i] = "on " + strings.Join(nodes[reason], ", ") + ": " + reason
 	}
-	return forward.Refuse(admin.ErrConflict, "nothing was changed: %s", strings.Join(reasons, "; "))
+	return forward.Refuse(api.ErrConflict, "nothing was changed: %s", strings.Join(reasons, "; "))
 }
 
 // summarize joins the changes of all nodes. A change names its nodes unless all have it.
-func summarize(answers []answer, away []string) admin.Reloaded {
-	r := admin.Reloaded{Fingerprint: answers[0].Fingerprint, Away: away, Changes: []admin.KeyChange{}}
+func summarize(answers []answer, away []string) api.Reloaded {
+	r := api.Reloaded{Fingerprint: answers[0].Fingerprint, Away: away, Changes: []api.KeyChange{}}
 	for _, a := range answers {
-		r.Nodes = append(r.Nodes, admin.NodeFile{Node: a.Node, File: a.File})
+		r.Nodes = append(r.Nodes, api.NodeFile{Node: a.Node, File: a.File})
 		for _, c := range a.Changes {
-			at := slices.IndexFunc(r.Changes, func(o admin.KeyChange) bool { return o.Key == c.Key && o.Old == c.Old && o.New == c.New })
+			at := slices.IndexFunc(r.Changes, func(o api.KeyChange) bool { return o.Key == c.Key && o.Old == c.Old && o.New == c.New })
 			if at < 0 {
 				at, r.Changes = len(r.Changes), append(r.Changes, c)
 			}
@@ -189,7 +189,7 @@ func summarize(answers []answer, away []string) admin.Reloaded {
 			r.Changes[i].Nodes = nil
 		}
 	}
-	slices.SortStableFunc(r.Changes, func(a, b admin.KeyChange) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortStableFunc(r.Changes, func(a, b api.KeyChange) int { return strings.Compare(a.Key, b.Key) })
 	return r
 }
 
@@ -210,7 +210,7 @@ func notInForce(answers []answer, silent []string) (all []string) {
 }
 
 // History lists the changes that this node's copy of lane 0 has, newest first.
-func (m *Manager) History() ([]admin.ConfigEvent, error) {
+func (m *Manager) History() ([]api.ConfigEvent, error) {
 	a, err := m.first()
-	return append([]admin.ConfigEvent{}, a.History...), err
+	return append([]api.ConfigEvent{}, a.History...), err
 }

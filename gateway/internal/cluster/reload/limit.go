@@ -10,7 +10,7 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // LimitOrder is an operator's request to override a receiver's maxRate, or to clear the override.
@@ -26,7 +26,7 @@ type LimitOrder struct {
 
 // Limit sets or clears a limit, and returns all that are in force. It runs on the leader of
 // lane 0. The other nodes follow within a moment.
-func (m *Manager) Limit(ctx context.Context, o LimitOrder) ([]admin.RateLimit, error) {
+func (m *Manager) Limit(ctx context.Context, o LimitOrder) ([]api.RateLimit, error) {
 	a, done, err := m.decide(ctx)
 	if err != nil {
 		return nil, err
@@ -36,13 +36,13 @@ func (m *Manager) Limit(ctx context.Context, o LimitOrder) ([]admin.RateLimit, e
 	limits := inForce(a.Limits, now)
 	// A limit can be cleared after its receiver has left the file.
 	source := config.Source{Name: o.Receiver, Table: "receivers." + o.Receiver}
-	isIt := func(l admin.RateLimit) bool { return l.Receiver == source.Name }
+	isIt := func(l api.RateLimit) bool { return l.Receiver == source.Name }
 	if found, err := receiverOf(m.Node.InForce().File, o.Receiver); err == nil {
 		source = found
 	} else if !o.Clear || !slices.ContainsFunc(limits, isIt) {
 		return nil, err
 	}
-	change := admin.KeyChange{Key: source.Key("maxRate"), Old: fromFile(source), New: fromFile(source)}
+	change := api.KeyChange{Key: source.Key("maxRate"), Old: fromFile(source), New: fromFile(source)}
 	if at := slices.IndexFunc(limits, isIt); at >= 0 {
 		change.Old = limitText(limits[at])
 		limits = slices.Delete(limits, at, at+1)
@@ -50,13 +50,13 @@ func (m *Manager) Limit(ctx context.Context, o LimitOrder) ([]admin.RateLimit, e
 		return m.withFileRates(limits), nil
 	}
 	if !o.Clear {
-		l := admin.RateLimit{Receiver: source.Name, MaxRate: o.MaxRate, Who: shorten(o.Who), Since: now}
+		l := api.RateLimit{Receiver: source.Name, MaxRate: o.MaxRate, Who: shorten(o.Who), Since: now}
 		if o.For > 0 {
 			l.Until = new(now.Add(o.For))
 		}
 		limits, change.New = append(limits, l), limitText(l)
 	}
-	a = a.next(admin.ConfigEvent{Kind: admin.EventLimit, At: now, Who: o.Who, Changes: []admin.KeyChange{change}})
+	a = a.next(api.ConfigEvent{Kind: api.EventLimit, At: now, Who: o.Who, Changes: []api.KeyChange{change}})
 	a.Limits = limits
 	return m.withFileRates(limits), m.record(ctx, a)
 }
@@ -71,14 +71,14 @@ func receiverOf(f *config.File, name string) (config.Source, error) {
 		names = append(names, s.Name)
 	}
 	if name == "" {
-		return config.Source{}, forward.Refuse(admin.ErrInvalid, "say which receiver, with --receiver: there are %s", strings.Join(names, ", "))
+		return config.Source{}, forward.Refuse(api.ErrInvalid, "say which receiver, with --receiver: there are %s", strings.Join(names, ", "))
 	}
-	return config.Source{}, forward.Refuse(admin.ErrNotFound, "there is no receiver %q; the configuration has: %s", shorten(name), strings.Join(names, ", "))
+	return config.Source{}, forward.Refuse(api.ErrNotFound, "there is no receiver %q; the configuration has: %s", shorten(name), strings.Join(names, ", "))
 }
 
 func fromFile(s config.Source) string { return fmt.Sprintf("%d (the file's)", s.MaxRate) }
 
-func limitText(l admin.RateLimit) string {
+func limitText(l api.RateLimit) string {
 	if l.Until == nil {
 		return fmt.Sprintf("%d until it is cleared", l.MaxRate)
 	}
@@ -86,8 +86,8 @@ func limitText(l admin.RateLimit) string {
 }
 
 // withFileRates returns a copy of the limits that also has the rates which they override.
-func (m *Manager) withFileRates(limits []admin.RateLimit) []admin.RateLimit {
-	shown := append([]admin.RateLimit{}, limits...)
+func (m *Manager) withFileRates(limits []api.RateLimit) []api.RateLimit {
+	shown := append([]api.RateLimit{}, limits...)
 	for i, l := range shown {
 		s, _ := m.Node.InForce().File.Source(l.Receiver)
 		shown[i].FileRate = s.MaxRate
@@ -96,14 +96,14 @@ func (m *Manager) withFileRates(limits []admin.RateLimit) []admin.RateLimit {
 }
 
 // inForce returns a copy without the limits that have ended.
-func inForce(limits []admin.RateLimit, now time.Time) []admin.RateLimit {
-	return slices.DeleteFunc(slices.Clone(limits), func(l admin.RateLimit) bool { return l.Until != nil && !now.Before(*l.Until) })
+func inForce(limits []api.RateLimit, now time.Time) []api.RateLimit {
+	return slices.DeleteFunc(slices.Clone(limits), func(l api.RateLimit) bool { return l.Until != nil && !now.Before(*l.Until) })
 }
 
-func sameLimit(a, b admin.RateLimit) bool { return a.Receiver == b.Receiver && a.MaxRate == b.MaxRate }
+func sameLimit(a, b api.RateLimit) bool { return a.Receiver == b.Receiver && a.MaxRate == b.MaxRate }
 
 // describe lists limits for the program's log.
-func describe(limits []admin.RateLimit) string {
+func describe(limits []api.RateLimit) string {
 	var texts []string
 	for _, l := range limits {
 		texts = append(texts, l.Receiver+": "+limitText(l))

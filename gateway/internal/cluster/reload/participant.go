@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // The steps of a reload. Their names are part of the protocol.
@@ -43,7 +43,7 @@ type answer struct {
 	File        string            `json:"file,omitempty"`
 	Fingerprint string            `json:"fingerprint,omitempty"`
 	Shared      map[string]string `json:"shared,omitempty"`
-	Changes     []admin.KeyChange `json:"changes,omitempty"`
+	Changes     []api.KeyChange   `json:"changes,omitempty"`
 	// NotInForce lists what is not in force yet after the last step.
 	NotInForce []string `json:"notInForce,omitempty"`
 }

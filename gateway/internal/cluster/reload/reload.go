@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // Node is the process whose configuration changes. It must be safe for concurrent use.
@@ -32,7 +32,7 @@ type Node interface {
 	Stage(ctx context.Context, next *Snapshot) (Staged, error)
 	// Limit overrides the rates of receivers. Each call replaces all earlier limits. It does not
 	// block.
-	Limit(limits []admin.RateLimit)
+	Limit(limits []api.RateLimit)
 }
 
 // Staged is a configuration that has passed its checks, and is not in force yet.
@@ -51,7 +51,7 @@ type Log interface {
 	// Stored returns the value under Key of each lane, by number. It is "" for a closed lane.
 	Stored() []string
 	// Store writes the value of a lane. It is durable when it returns nil. The error is
-	// admin.ErrNotLeader unless this node leads the lane and is at work in it.
+	// api.ErrNotLeader unless this node leads the lane and is at work in it.
 	Store(ctx context.Context, lane uint32, text string) error
 	// Members names the members of lane 0.
 	Members() []string
@@ -89,7 +89,7 @@ type Manager struct {
 	agreed  agreement // the newest that this process has seen, without history
 	staged  []attempt // newest last
 	taken   uint64    // the last reload that this process has taken or adopted
-	limits  []admin.RateLimit
+	limits  []api.RateLimit
 	// unadopted says why this node could not adopt the last reload from its file.
 	unadopted string
 	// touched is the last time that a reload was staged or taken here.
@@ -110,7 +110,7 @@ const maxStaged = 3
 func New(c Config) *Manager { return &Manager{Config: c, deciding: make(chan struct{}, 1)} }
 
 // File returns the configuration with the limits applied.
-func File(f *config.File, limits []admin.RateLimit) *config.File {
+func File(f *config.File, limits []api.RateLimit) *config.File {
 	for _, l := range limits {
 		f = f.WithMaxRate(l.Receiver, l.MaxRate)
 	}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 )
 
 // fleet is three managers on one log of two lanes. It can lose any step of a reload.
@@ -91,7 +91,7 @@ type fakeProcess struct{ n *fakeNode }
 
 func (p fakeProcess) InForce() *Snapshot                      { return p.n.running }
 func (p fakeProcess) Read(context.Context) (*Snapshot, error) { return p.n.file, nil }
-func (p fakeProcess) Limit([]admin.RateLimit)                 {}
+func (p fakeProcess) Limit([]api.RateLimit)                   {}
 
 func (p fakeProcess) Stage(_ context.Context, next *Snapshot) (Staged, error) {
 	return fakeStaged{p.n, next}, nil
@@ -179,7 +179,7 @@ func TestOnlyANodeThatWasAwayIsHeldToTheLog(t *testing.T) {
 	}
 	n.file, n.blind = next, false
 	n.adopt(t.Context(), n.sync())
-	if events, _ := n.History(); n.Declines() != "" || n.running != next || len(n.sync().Away) > 0 || events[0].Kind != admin.EventAdopt {
+	if events, _ := n.History(); n.Declines() != "" || n.running != next || len(n.sync().Away) > 0 || events[0].Kind != api.EventAdopt {
 		t.Errorf("with the new file it says %q; history %+v", n.Declines(), events)
 	}
 }
@@ -189,7 +189,7 @@ func TestTheHistoryIsBounded(t *testing.T) {
 	for _, changes := range []int{1, 100} {
 		var a agreement
 		for range 2 * maxHistory / min(changes, 20) {
-			e := admin.ConfigEvent{Who: long, Changes: slices.Repeat([]admin.KeyChange{{Key: "k", Old: long[:changes*3], New: long[:changes*3]}}, changes)}
+			e := api.ConfigEvent{Who: long, Changes: slices.Repeat([]api.KeyChange{{Key: "k", Old: long[:changes*3], New: long[:changes*3]}}, changes)}
 			a = a.next(e)
 		}
 		text := a.encode()

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"forebay/internal/admin"
+	"forebay/internal/api"
 	"forebay/internal/record"
 )
 
@@ -32,10 +32,10 @@ type agreement struct {
 	Attempt     string `json:"attempt,omitempty"`
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// Away lists the members that have missed the last reload and not adopted it yet.
-	Away   []string          `json:"away,omitempty"`
-	Limits []admin.RateLimit `json:"limits,omitempty"`
+	Away   []string        `json:"away,omitempty"`
+	Limits []api.RateLimit `json:"limits,omitempty"`
 	// History is newest first. Only lane 0 has it.
-	History []admin.ConfigEvent `json:"history,omitempty"`
+	History []api.ConfigEvent `json:"history,omitempty"`
 }
 
 // parse decodes the value. An empty text gives the zero agreement, as before the first write.
@@ -69,7 +69,7 @@ func (a agreement) head() agreement {
 }
 
 // next returns the following revision, with its entry in the history.
-func (a agreement) next(e admin.ConfigEvent) agreement {
+func (a agreement) next(e api.ConfigEvent) agreement {
 	a.Revision++
 	e.Revision, e.Who = a.Revision, shorten(e.Who)
 	e.More = max(0, len(e.Changes)-maxChanges)
@@ -78,7 +78,7 @@ func (a agreement) next(e admin.ConfigEvent) agreement {
 		c := &e.Changes[i]
 		c.Key, c.Old, c.New = shorten(c.Key), shorten(c.Old), shorten(c.New)
 	}
-	a.History = append([]admin.ConfigEvent{e}, a.History...)
+	a.History = append([]api.ConfigEvent{e}, a.History...)
 	return a
 }
 

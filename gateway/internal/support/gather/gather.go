@@ -13,7 +13,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/support"
-	"forebay/internal/admin"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/base/release"
 )
 
@@ -28,7 +28,7 @@ type Sources struct {
 	Log   string
 	Stdin io.Reader
 	// Target names the nodes to ask. Addressed says that the operator has typed its addresses.
-	Target    admin.Target
+	Target    apiclient.Target
 	Addressed bool
 }
 
@@ -57,11 +57,11 @@ func Bundle(ctx context.Context, from Sources) (*support.Bundle, error) {
 		b.Missing = append(b.Missing, "running nodes: none was asked: name one with --addr")
 		return b, nil
 	}
-	err := b.Ask(ctx, admin.Connect(target))
+	err := b.Ask(ctx, apiclient.Connect(target))
 	switch {
 	case ctx.Err() != nil:
 		return nil, errors.New("interrupted: no bundle was written")
-	case errors.Is(err, admin.ErrTarget):
+	case errors.Is(err, apiclient.ErrTarget):
 		return nil, err
 	case err != nil && len(b.Files) == 0:
 		return nil, fmt.Errorf("%w\nno bundle was written; for a node that is down, run this on its machine with --config FILE", err)
@@ -71,14 +71,14 @@ func Bundle(ctx context.Context, from Sources) (*support.Bundle, error) {
 
 // target returns the nodes to ask, or false if none is known. With a configuration or a data
 // directory it ignores the default address, which may be that of another gateway on this machine.
-func (s *Sources) target() (admin.Target, bool) {
+func (s *Sources) target() (apiclient.Target, bool) {
 	if s.Addressed || !s.hasConfig() && s.DataDir == "" {
 		return s.Target, true
 	}
 	if s.Config == nil {
-		return admin.Target{}, false
+		return apiclient.Target{}, false
 	}
 	address, ca := s.Config.Address()
 	token := cmp.Or(string(s.Config.Node.Token), s.Target.Token)
-	return admin.Target{Addresses: address, CA: cmp.Or(s.Target.CA, ca), Token: token}, address != ""
+	return apiclient.Target{Addresses: address, CA: cmp.Or(s.Target.CA, ca), Token: token}, address != ""
 }

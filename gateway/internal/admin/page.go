@@ -1,0 +1,185 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"forebay/internal/api"
+	"forebay/internal/record"
+)
+
+// pagePolicy lets the page load only its own files and talk only to its node. No other site may
+// frame it, and no script may turn text into HTML.
+const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+
+// pageRoutes answer 404 for a node without a page.
+func pageRoutes(node Node) []Route {
+	var page WebPage
+	if n, ok := node.(PageNode); ok {
+		page = n.Page()
+	}
+	all := []Route{{
+		Pattern: "GET /{$}", Who: Anybody, Summary: "The web page.",
+		Answer: Media("text/html"), Serve: servePageFile(page),
+	}, {
+		Pattern: "GET /assets/{name}", Who: Anybody, Summary: "A script, style sheet or icon of the web page.",
+		Answer: Media("*/*"), Serve: servePageFile(page),
+	}, {
+		Pattern: "GET /api/v1/page/events", Who: Readers, Summary: "Server-sent events: the state of the gateway, once a second.",
+		Answer: Media(eventType), Serve: &eventStreams{page: page},
+	}, {
+		Pattern: "GET /api/v1/page/history", Who: Readers, Summary: "Timelines of rates, delays, lag and the log's size.",
+		Query: []Parameter{
+			{"span", "1h", "How far back, from 1m to 24h. The default is 5m."},
+			{"sink", "files", "The delays of this sink alone, and its rate."},
+		},
+		Answer: api.History{}, Serve: serveHistory(page),
+	}, {
+		Pattern: "GET /api/v1/page/partitions", Who: Readers, Summary: "100 partitions of all lanes, worst first.",
+		Query: []Parameter{
+			{"match", "clicks", "Words that must each match the topic, the number or the state."},
+			{"skip", uint32(100), "How many partitions to leave out at the start."},
+		},
+		Answer: api.PartitionRows{}, Serve: servePartitionRows(page),
+	}, {
+		Pattern: "GET /api/v1/page/batches", Who: Readers, Summary: "25 batches of all lanes, without their ranges.",
+		Query: []Parameter{
+			{"state", "active", `"active" lists oldest first. "completed", the default, lists newest first.`},
+			{"from", "12.40.33", `The "next" of the page before.`},
+		},
+		Answer: api.BatchRows{}, Serve: serveBatchRows(page),
+	}, {
+		Pattern: "GET /api/v1/page/batches/{batch}", Who: Readers, Summary: "One batch, as the leader of its lane knows it.",
+		Answer: api.Batch{}, Serve: serveOneBatch(page),
+	}}
+	if page == nil {
+		for i := range all {
+			all[i].Serve = endpoint(func(*http.Request) (any, error) { return nil, errNoFile })
+		}
+	}
+	return all
+}
+
+var errNoFile = fmt.Errorf("%w: there is nothing at this address", api.ErrNotFound)
+
+// fileTypes does not depend on the machine's mime.types, which may be wrong about scripts.
+var fileTypes = map[string]string{
+	".html": "text/html; charset=utf-8", ".js": "text/javascript; charset=utf-8",
+	".css": "text/css; charset=utf-8", ".svg": "image/svg+xml",
+}
+
+func servePageFile(page WebPage) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		name := cmp.Or(r.PathValue("name"), "index.html")
+		content, err := fs.ReadFile(page.Files(), name)
+		if err != nil {
+			fail(w, errNoFile)
+			return
+		}
+		h := w.Header()
+		h.Set("Content-Type", fileTypes[path.Ext(name)])
+		h.Set("Content-Security-Policy", pagePolicy)
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("Referrer-Policy", "same-origin")
+		h.Set("Cache-Control", "no-cache") // the browser asks each time, so an upgrade shows
+		h.Set("ETag", fmt.Sprintf(`"%.8x"`, sha256.Sum256(content)))
+		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
+	}
+}
+
+func serveHistory(page PageUpdates) endpoint {
+	return func(r *http.Request) (any, error) {
+		query := r.URL.Query()
+		span, err := time.ParseDuration(cmp.Or(query.Get("span"), "5m"))
+		if err != nil || span < time.Minute || span > 24*time.Hour {
+			return nil, invalid("span takes a duration from 1m to 24h")
+		}
+		return page.History(span, query.Get("sink")), nil
+	}
+}
+
+func servePartitionRows(page PageLists) endpoint {
+	const maxMatch = 300 // bytes: the longest name of a topic, and a few words
+	return func(r *http.Request) (any, error) {
+		query := r.URL.Query()
+		skip, err := strconv.ParseUint(cmp.Or(query.Get("skip"), "0"), 10, 31)
+		switch {
+		case err != nil:
+			return nil, invalid("skip takes a whole number")
+		case len(query.Get("match")) > maxMatch:
+			return nil, invalid(fmt.Sprintf("match takes at most %d bytes", maxMatch))
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), eventWait)
+		defer cancel()
+		return page.Partitions(ctx, query.Get("match"), int(skip))
+	}
+}
+
+func serveBatchRows(page PageLists) endpoint {
+	return func(r *http.Request) (any, error) {
+		query := r.URL.Query()
+		state := cmp.Or(query.Get("state"), "completed")
+		if state != "active" && state != "completed" {
+			return nil, invalid("state takes active or completed")
+		}
+		var from []uint64
+		for text := range strings.FieldsFuncSeq(query.Get("from"), func(r rune) bool { return r == '.' }) {
+			seq, err := strconv.ParseUint(text, 10, 64)
+			if err != nil {
+				return nil, invalid(`from takes the "next" of the page before, such as 12.40.33`)
+			}
+			from = append(from, seq)
+		}
+		return page.Batches(state == "active", from), nil
+	}
+}
+
+func serveOneBatch(page PageLists) endpoint {
+	return func(r *http.Request) (any, error) {
+		id, err := record.ParseBatchID(r.PathValue("batch"))
+		if err != nil {
+			return nil, invalid(err.Error())
+		}
+		return page.Batch(r.Context(), id.Lane, id.Seq)
+	}
+}
+
+// Survey returns the status with its problems, and the cluster if there is one and it answers.
+func Survey(ctx context.Context, n Reporter) (api.Status, *api.Cluster) {
+	node, clustered := n.(ClusterNode)
+	if !clustered {
+		return ownStatus(n), nil
+	}
+	members := make(chan *api.Cluster, 1)
+	go func() {
+		// The error is dropped: such a node is not ready, and its status gives the reason.
+		if c, err := node.Cluster(ctx); err == nil {
+			members <- &c
+		}
+		close(members)
+	}()
+	differing := make(chan map[string]string, 1)
+	go func() {
+		if comparer, ok := n.(ConfigComparer); ok {
+			differing <- comparer.DifferingConfigs(ctx)
+		}
+		close(differing)
+	}()
+	status := node.Overview(ctx)
+	cluster := <-members
+	if others := <-differing; status.Config != nil && len(others) > 0 {
+		status.Config.Differing = others
+	}
+	status.Problems = api.Diagnose(status, cluster)
+	return status, cluster
+}

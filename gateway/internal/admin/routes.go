@@ -1,0 +1,209 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"net/http/pprof"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"forebay/internal/api"
+)
+
+// Route is one address of the server. Its entry is also the source of openapi.json. After a
+// change, run `go run ./gateway/internal/describe`.
+type Route struct {
+	// Pattern is that of [http.ServeMux], with a method.
+	Pattern string
+	Who     Access
+	// Summary says in one sentence what the route does.
+	Summary string
+	// Query lists the parameters of the URL. Those of the path come from Pattern.
+	Query []Parameter
+	// Body is an example of the request's body, or nil if there is none.
+	// Its type gives the schema.
+	Body any
+	// Needs names the fields that the body must have.
+	Needs []string
+	// Answer is a value of the type that a success has, or a [Media], or a [OneOf].
+	Answer any
+	Serve  http.Handler
+	// nextToken, if not nil, returns one more token that may use the route.
+	nextToken func(context.Context) string
+}
+
+// Access says who may use a route.
+type Access int
+
+// The zero value is the strictest, so a route is never open by omission.
+const (
+	// Operators pass the guard: they have node.token, or are on loopback if none is set.
+	Operators Access = iota
+	// Readers have either token. Without node.readToken, everybody is a reader.
+	Readers
+	// Anybody needs no token.
+	Anybody
+)
+
+// Parameter is a parameter of a URL. Example is a valid value, and its type gives the schema.
+type Parameter struct {
+	Name    string
+	Example any
+	Meaning string
+}
+
+// Media is the content type of an answer that is not JSON.
+type Media string
+
+// OneOf lists the forms that an answer can have.
+type OneOf []any
+
+// routes lists every route of the server. A group of routes has a function, in its own file.
+func routes(o Options, g *guard) []Route {
+	return slices.Concat(
+		readingRoutes(o, g),
+		sinkRoutes(o.Node),
+		parkedRoutes(o.Node),
+		intakeRoutes(o.Node),
+		offsetRoutes(o.Node),
+		clusterRoutes(o.Node),
+		reloadRoutes(o.Node),
+		profileRoutes(),
+		pageRoutes(o.Node),
+		supportRoutes(o.Node),
+		openAPIRoutes(),
+		o.Routes,
+	)
+}
+
+func readingRoutes(o Options, g *guard) []Route {
+	return []Route{{
+		Pattern: "GET /-/healthy", Who: Anybody, Summary: "Answers while the process runs.",
+		Answer: api.Health{}, Serve: endpoint(serveHealthy),
+	}, {
+		Pattern: "GET /-/ready", Who: Anybody, Summary: "Answers 200 if the node is ready, and else 503 with the same body.",
+		Answer: api.Readiness{}, Serve: serveReady(o.Node, g),
+	}, {
+		Pattern: "GET /metrics", Who: Readers, Summary: "The metrics, for Prometheus.",
+		Answer: Media("text/plain"), Serve: promhttp.HandlerFor(o.Metrics, promhttp.HandlerOpts{}),
+	}, {
+		Pattern: "GET /api/v1/status", Who: Readers, Summary: "The problems, and the state of all lanes.",
+		Query:  []Parameter{{"view", "node", `With "node", only what this node knows itself.`}},
+		Answer: api.Status{}, Serve: serveStatus(o.Node),
+	}, {
+		Pattern: "GET /api/v1/batches", Who: Readers, Summary: "The batches of one lane, newest first.",
+		Query: []Parameter{
+			{"lane", uint32(0), "The lane. The default is 0."},
+			{"limit", uint32(50), "The size of the page. The default is 50, and 1,000 is the most."},
+			{"before", uint64(100), `The "next" of the page before.`},
+		},
+		Answer: api.BatchPage{}, Serve: serveBatches(o.Node),
+	}, {
+		Pattern: "GET /api/v1/config", Who: Readers, Summary: "The configuration in force, with secrets redacted.",
+		Answer: Media("application/toml"), Serve: serveConfig(o.Node),
+	}}
+}
+
+// paging lists the parameters of a route that [serveList] serves.
+func paging() []Parameter {
+	return []Parameter{
+		{"lane", uint32(0), "Only this lane."},
+		{"limit", uint64(100), "Asks for a page of at most this many items."},
+		{"after", "0-0", `Asks for the page after the one that had this "next".`},
+	}
+}
+
+func sinkRoutes(sinks SinkControl) []Route {
+	return []Route{{
+		Pattern: "POST /api/v1/sinks/{name}/pause", Summary: "Stops deliveries to a sink.",
+		Answer: struct{}{}, Serve: servePause(sinks),
+	}, {
+		Pattern: "POST /api/v1/sinks/{name}/resume", Summary: "Lets a sink go on, or retries it at once.",
+		Body: api.SinkResumption{}, Answer: struct{}{}, Serve: serveResume(sinks),
+	}, {
+		Pattern: "POST /api/v1/sinks/{name}/remove", Summary: "Forgets a sink that is no longer configured, in one lane.",
+		Body: api.SinkRemoval{GivesUpFrom: "0-42"}, Needs: []string{"givesUpFrom"},
+		Answer: struct{}{}, Serve: serveRemoveSink(sinks),
+	}}
+}
+
+func parkedRoutes(parked ParkedStore) []Route {
+	return []Route{{
+		Pattern: "GET /api/v1/parked", Who: Readers, Summary: "References to the parked records: all as an array, or a page.",
+		Query: paging(), Answer: OneOf{[]api.Parked{}, api.ParkedPage{}}, Serve: serveList("parked", parked.ListParked),
+	}, {
+		// Kafka restricts who reads a record, so this server must not show it to everyone.
+		Pattern: "GET /api/v1/parked/{lane}/{id}", Who: Operators, Summary: "One parked record, with its contents.",
+		Answer: api.Record{}, Serve: serveParkedRecord(parked),
+	}, {
+		Pattern: "POST /api/v1/parked/discard", Summary: "Forgets parked records of one lane for good.",
+		Body: api.Discard{IDs: []uint64{1}}, Answer: struct{}{}, Serve: serveDiscard(parked),
+	}, {
+		Pattern: "POST /api/v1/parked/redrive", Summary: "Gives parked records of one lane to their sinks again.",
+		Body: api.Redrive{IDs: []uint64{1}}, Answer: api.Redriven{}, Serve: serveRedrive(parked),
+	}}
+}
+
+func intakeRoutes(intake IntakeControl) []Route {
+	return []Route{{
+		Pattern: "GET /api/v1/gaps", Who: Readers, Summary: "The gaps: all as an array, or a page.",
+		Query: paging(), Answer: OneOf{[]api.Gap{}, api.GapPage{}}, Serve: serveList("gaps", intake.ListGaps),
+	}, {
+		Pattern: "POST /api/v1/gaps/skip", Summary: "Lets a waiting partition go on, and records the gap.",
+		Body: api.Skip{Topic: "clicks", Partition: new(int32(0))}, Needs: []string{"topic", "partition"},
+		Answer: api.Gap{}, Serve: serveSkip(intake),
+	}, {
+		Pattern: "POST /api/v1/receiver/accept-cluster", Summary: "Goes on with another Kafka cluster.",
+		Body: api.AcceptCluster{Cluster: "MkU3OEVBNTcwNTJENDM2Qk"}, Needs: []string{"cluster"},
+		Answer: struct{}{}, Serve: serveAcceptCluster(intake),
+	}}
+}
+
+// clusterRoutes answer with ErrAlone on a node without [cluster].
+func clusterRoutes(node Node) []Route {
+	cluster, clustered := node.(ClusterNode)
+	all := []Route{{
+		Pattern: "GET /api/v1/cluster", Who: Readers, Summary: "The members, and the state of their replicas.",
+		Answer: api.Cluster{}, Serve: serveCluster(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/add", Summary: "Takes a node into the cluster.",
+		Body: api.MemberAddition{Node: "n4", Address: "10.0.0.4:8421"}, Needs: []string{"node", "address"},
+		Answer: api.Change{}, Serve: serveAdd(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/remove", Summary: "Takes a node out, unless a lane would lose its majority.",
+		Body: api.MemberName{Node: "n3"}, Needs: []string{"node"}, Answer: api.Change{}, Serve: serveRemoveMember(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/replace", Summary: "Gives a node's place to another, or to itself with an empty disk.",
+		Body: api.MemberReplacement{Old: "n3", Node: "n4", Address: "10.0.0.4:8421"}, Needs: []string{"old", "node", "address"},
+		Answer: api.Change{}, Serve: serveReplace(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/transfer", Summary: "Hands over the lead of a lane.",
+		Body: api.LeadTransfer{Lane: new(uint32(0)), To: "n1"}, Needs: []string{"lane"},
+		Answer: api.Change{}, Serve: serveTransfer(cluster),
+	}, {
+		Pattern: "POST /api/v1/cluster/step-down", Summary: "Hands over all lanes of a node.",
+		Body: api.MemberName{Node: "n3"}, Needs: []string{"node"}, Answer: api.Change{}, Serve: serveStepDown(cluster),
+	}}
+	if !clustered {
+		for i := range all {
+			all[i].Serve = endpoint(func(*http.Request) (any, error) { return nil, api.ErrAlone })
+		}
+	}
+	return all
+}
+
+// profileRoutes are for operators, because profiles reveal much and cost time.
+func profileRoutes() []Route {
+	seconds := []Parameter{{"seconds", uint32(1), "How long to measure."}}
+	return []Route{{
+		Pattern: "GET /debug/pprof/", Summary: "The index of Go's profiles. Each profile is below it.",
+		Answer: Media("text/html"), Serve: http.HandlerFunc(pprof.Index),
+	}, {
+		Pattern: "GET /debug/pprof/profile", Summary: "A CPU profile.",
+		Query: seconds, Answer: Media("application/octet-stream"), Serve: http.HandlerFunc(pprof.Profile),
+	}, {
+		Pattern: "GET /debug/pprof/trace", Summary: "An execution trace.",
+		Query: seconds, Answer: Media("application/octet-stream"), Serve: http.HandlerFunc(pprof.Trace),
+	}}
+}

@@ -1,0 +1,202 @@
+// Package page is the web page of a node: its files, its history, and the updates that it shows.
+// Package admin serves them.
+//
+// One loop takes samples: every second while somebody watches, and otherwise every five. All
+// viewers share a sample. The history covers 24 hours in bounded memory. Nothing is written to
+// disk. DESIGN.md tells where each timeline comes from.
+//
+// All methods of [Page] are safe for concurrent use.
+package page
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"sync"
+	"time"
+
+	"forebay/internal/api"
+	"forebay/internal/record"
+)
+
+//go:embed assets
+var assets embed.FS
+
+// Node is what the page asks of its process.
+type Node interface {
+	// Survey returns the status of all lanes, and the cluster if there is one. The problems are
+	// only needed if watched is true. The caller may change the result.
+	Survey(ctx context.Context, watched bool) (api.Status, *api.Cluster)
+	// Room compares the node's log with its limits.
+	Room() api.Room
+	// Logs returns this node's copy of each lane, by number. A closed one is nil.
+	Logs() []Log
+	// Batch describes one batch, with the attempts that only its lane's leader knows.
+	Batch(ctx context.Context, lane uint32, seq uint64) (api.Batch, error)
+}
+
+// Log is a copy of one lane. Both lists of batches are oldest first.
+type Log interface {
+	Batches(from uint64, limit int) []record.BatchInfo
+	BatchesBefore(before uint64, limit int) []record.BatchInfo
+	Dones(seq uint64) []record.Done
+	Sinks() []record.SinkState
+}
+
+const (
+	// watchedEvery and idleEvery are the times between two samples, with and without a viewer.
+	watchedEvery = time.Second
+	idleEvery    = 5 * time.Second
+	// watchedFor is how long a viewer counts after its last question.
+	watchedFor = 3 * time.Second
+	// freshFor is the age up to which a sample is given to a new viewer.
+	freshFor = 1500 * time.Millisecond
+)
+
+var errStopped = fmt.Errorf("%w: the node stops", api.ErrNotLeader)
+
+// Page implements [admin.WebPage].
+type Page struct {
+	node    Node
+	history *history
+	wake    chan struct{} // tells the loop that a viewer has come
+	stopped chan struct{}
+
+	mu      sync.Mutex
+	asked   time.Time     // when a viewer last asked
+	latest  *sample       // nil while nobody watches
+	changed chan struct{} // closed and replaced with each sample
+}
+
+// sample is what viewers see of one moment. It never changes.
+type sample struct {
+	number uint64
+	at     time.Time
+	update []byte
+	// partitions sorts the partitions at its first call, worst first.
+	partitions func() []api.PartitionRow
+}
+
+// New makes a page. It shows nothing before [Page.Run] runs.
+func New(node Node) *Page {
+	return &Page{
+		node: node, history: newHistory(),
+		wake: make(chan struct{}, 1), stopped: make(chan struct{}), changed: make(chan struct{}),
+	}
+}
+
+// Run takes samples until ctx ends. Viewers are let go at once then, even if a sample hangs.
+// Call it once.
+func (p *Page) Run(ctx context.Context) {
+	context.AfterFunc(ctx, func() { close(p.stopped) })
+	timer := time.NewTimer(idleEvery)
+	defer timer.Stop()
+	for number := uint64(1); ; number++ {
+		var wake chan struct{}
+		if !p.publishing() {
+			wake = p.wake
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		case <-wake:
+		}
+		began, every := time.Now(), idleEvery
+		if p.take(ctx, number) {
+			every = watchedEvery
+		}
+		// A slow sample is followed by a rest, so that the loop never takes a whole core.
+		timer.Reset(max(every-time.Since(began), watchedEvery/4))
+	}
+}
+
+func (p *Page) publishing() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.latest != nil
+}
+
+// take takes one sample, and reports whether somebody watches.
+func (p *Page) take(ctx context.Context, number uint64) (watched bool) {
+	p.mu.Lock()
+	watched = time.Since(p.asked) < watchedFor
+	p.mu.Unlock()
+	status, cluster := p.node.Survey(ctx, watched)
+	now := time.Now()
+	p.history.observe(now, status)
+	p.history.follow(ctx, now, p.node.Logs())
+	var s *sample
+	if watched {
+		rows := takePartitions(&status)
+		u := api.Update{At: now.UTC(), Status: status, Cluster: cluster, SinkRates: p.history.sinkRates(now), Room: p.node.Room()}
+		u.Topics, u.Total = sumTopics(rows)
+		s = &sample{number: number, at: time.Now(), partitions: sync.OnceValue(func() []api.PartitionRow { return worstFirst(rows) })}
+		var err error
+		if s.update, err = json.Marshal(u); err != nil {
+			s.update, _ = json.Marshal(api.Problem{Error: "encoding the status: " + err.Error()})
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.latest = s
+	close(p.changed)
+	p.changed = make(chan struct{})
+	return watched
+}
+
+// await waits for a fresh sample with a number above after.
+func (p *Page) await(ctx context.Context, after uint64) (*sample, error) {
+	for {
+		p.mu.Lock()
+		p.asked = time.Now()
+		s, changed := p.latest, p.changed
+		p.mu.Unlock()
+		if s != nil && s.number > after && time.Since(s.at) < freshFor {
+			return s, nil
+		}
+		if s == nil {
+			select {
+			case p.wake <- struct{}{}:
+			default:
+			}
+		}
+		select {
+		case <-changed:
+		case <-p.stopped:
+			return nil, errStopped
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: its disk or another node is slow to answer", api.ErrNotLeader)
+		}
+	}
+}
+
+// Next implements [admin.WebPage].
+func (p *Page) Next(ctx context.Context, after uint64) (uint64, []byte, error) {
+	s, err := p.await(ctx, after)
+	if err != nil {
+		return 0, nil, err
+	}
+	return s.number, s.update, nil
+}
+
+// Stopped implements [admin.WebPage].
+func (p *Page) Stopped() <-chan struct{} { return p.stopped }
+
+// Files implements [admin.WebPage].
+func (*Page) Files() fs.FS {
+	files, _ := fs.Sub(assets, "assets") // fails only for a malformed name
+	return files
+}
+
+// History implements [admin.WebPage].
+func (p *Page) History(span time.Duration, sink string) api.History {
+	return p.history.read(time.Now(), span, sink)
+}
+
+// Batch implements [admin.WebPage].
+func (p *Page) Batch(ctx context.Context, lane uint32, seq uint64) (api.Batch, error) {
+	return p.node.Batch(ctx, lane, seq)
+}

@@ -1,0 +1,355 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"forebay/internal/base/hint"
+	"forebay/internal/base/hold"
+	"forebay/internal/record"
+)
+
+// Finding is one thing that is wrong: an entry of "problems" in /api/v1/status and /-/ready.
+type Finding struct {
+	Severity string `json:"severity"`
+	// Kind is for programs, and is stable across releases. The texts may change.
+	Kind string `json:"kind"`
+	// Subject is the affected sink, topic or node, if there is one.
+	Subject string `json:"subject,omitempty"`
+	// Lanes lists the affected lanes. It is left out for a finding about a node or the cluster.
+	Lanes []uint32 `json:"lanes,omitempty"`
+	Text  string   `json:"text"`
+	// Help says what to do, with commands in backquotes. It is "" if Text already says that.
+	Help string `json:"help,omitempty"`
+}
+
+// Severities of a Finding.
+const (
+	SeverityError   = "error"   // something stands still, or data is in danger
+	SeverityWarning = "warning" // all goes on, but late or with less to spare
+)
+
+// ReasonNoLeader is the reason that a lane without a leader gives for not being ready.
+const ReasonNoLeader = "there is no leader yet"
+
+// Kinds of findings, worst first.
+var kinds = []struct{ kind, severity string }{
+	{"notReady", SeverityError},
+	{"laneWithoutLeader", SeverityError},
+	{"lane", SeverityError},
+	{"intake", SeverityError},
+	{"logFull", SeverityError},
+	{"sinkFailed", SeverityError},
+	{"sinkBlocked", SeverityError},
+	{"partitionOutOfRange", SeverityError},
+	{"partitionBlocked", SeverityError},
+	{"sinkFailing", SeverityError},
+	{"partitionWithoutLeader", SeverityError},
+	{"partitionUnread", SeverityError},
+	{"nodeAway", SeverityWarning},
+	{"node", SeverityWarning},
+	{"cluster", SeverityWarning},
+	{"config", SeverityWarning},
+	{"sinkNotConfigured", SeverityWarning},
+	{"sinkPaused", SeverityWarning},
+	{"sinkBehind", SeverityWarning},
+}
+
+func rankOf(kind string) int {
+	return slices.IndexFunc(kinds, func(k struct{ kind, severity string }) bool { return k.kind == kind })
+}
+
+// Diagnose lists what is wrong, worst first. It is a pure function. Pass a nil cluster if there is
+// none or it is unknown. When all is well, the list is empty but not nil.
+func Diagnose(s Status, cluster *Cluster) []Finding {
+	d := &diagnosis{status: s, cluster: cluster, found: []Finding{}}
+	if cluster == nil || !cluster.Outside { // an outsider's view of the lanes is stale
+		d.lanes()
+		d.intake()
+		d.sinks()
+		d.partitions()
+		d.members()
+		d.configs()
+	}
+	d.reasons()
+	for i := range d.found {
+		d.found[i].Severity = kinds[rankOf(d.found[i].Kind)].severity
+	}
+	slices.SortStableFunc(d.found, func(a, b Finding) int { return cmp.Compare(rankOf(a.Kind), rankOf(b.Kind)) })
+	return d.found
+}
+
+type diagnosis struct {
+	status  Status
+	cluster *Cluster
+	found   []Finding
+	// quoted holds the node's texts that findings already contain, so that none appears twice.
+	quoted []string
+}
+
+// add appends a finding. It drops the help if the text already names a command.
+func (d *diagnosis) add(f Finding) {
+	if hint.NamesCommand(record.Redact(f.Text)) {
+		f.Help = ""
+	}
+	d.found = append(d.found, f)
+}
+
+// quote turns a text of the node into a sentence, and remembers it as reported.
+func (d *diagnosis) quote(text string) string {
+	if text == "" {
+		return ""
+	}
+	d.quoted = append(d.quoted, text)
+	return strings.TrimRight(text, ". ") + "."
+}
+
+// repeatsQuote tells whether a text contains one that a finding quotes. A node may put the lane or
+// the sink in front of it, so the two need not be equal. No wording matters here.
+//
+// It compares texts because a status has no field that ties a reason to its lane or sink. The
+// status, or a lane's part of it, can come from a node of 0.2.
+func (d *diagnosis) repeatsQuote(text string) bool {
+	return slices.ContainsFunc(d.quoted, func(q string) bool { return strings.Contains(text, q) })
+}
+
+// groupLanes collects the lanes that give the same text. Lanes that give "" are left out.
+func (d *diagnosis) groupLanes(textOf func(Lane) string, each func(text string, lanes []uint32)) {
+	var texts []string
+	lanes := map[string][]uint32{}
+	for _, l := range d.status.Lanes {
+		text := textOf(l)
+		if text == "" {
+			continue
+		}
+		if lanes[text] == nil {
+			texts = append(texts, text)
+		}
+		lanes[text] = append(lanes[text], l.Lane)
+	}
+	for _, text := range texts {
+		each(text, lanes[text])
+	}
+}
+
+// in names some lanes, as in " in lanes 0, 2". It returns "" if they are all the lanes.
+func (d *diagnosis) in(lanes []uint32) string {
+	if len(lanes) == len(d.status.Lanes) {
+		return ""
+	}
+	return " in " + plural(len(lanes), "lane ", "lanes ") + numbers(lanes)
+}
+
+// lookHelp names the command that tells more about lanes and nodes.
+func (d *diagnosis) lookHelp() string {
+	if d.cluster != nil || len(d.status.Lanes) > 1 {
+		return "`forebay operator peers` shows each node."
+	}
+	return "`forebay status --watch` shows when that changes. The node's log tells more."
+}
+
+// leaderless tells whether nobody leads a lane. A single node that is starting does not count.
+func (d *diagnosis) leaderless(l Lane) bool {
+	return l.Leader == "" && (d.cluster != nil || len(d.status.Lanes) > 1)
+}
+
+func (d *diagnosis) lanes() {
+	var none []uint32
+	for _, l := range d.status.Lanes {
+		if d.leaderless(l) {
+			none = append(none, l.Lane)
+		}
+	}
+	if len(none) > 0 {
+		d.quoted = append(d.quoted, ReasonNoLeader)
+		f := Finding{Kind: "laneWithoutLeader", Lanes: none, Help: d.lookHelp()}
+		f.Text = fmt.Sprintf("%s %s %s no leader: nothing is taken in or delivered there.",
+			plural(len(none), "Lane", "Lanes"), numbers(none), plural(len(none), "has", "have"))
+		if away := d.away(); len(away) > 0 {
+			f.Text += fmt.Sprintf(" %s %s away.", strings.Join(away, " and "), plural(len(away), "is", "are"))
+			f.Help = "More than half of the nodes must run: start them. " + f.Help
+		}
+		d.add(f)
+	}
+	d.groupLanes(func(l Lane) string {
+		if d.leaderless(l) {
+			return ""
+		}
+		return l.Problem
+	}, func(text string, lanes []uint32) {
+		d.add(Finding{Kind: "lane", Lanes: lanes, Help: d.lookHelp(), Text: lanesText(lanes) + ": " + d.quote(text)})
+	})
+	d.groupLanes(func(l Lane) string { return l.Closed }, func(text string, lanes []uint32) {
+		d.add(Finding{
+			Kind: "node", Subject: d.status.Node, Lanes: lanes, Help: d.lookHelp(),
+			Text: fmt.Sprintf("%s %s closed on %s: %s", lanesText(lanes), plural(len(lanes), "is", "are"), d.status.Node, d.quote(text)),
+		})
+	})
+}
+
+func (d *diagnosis) intake() {
+	d.receivers()
+	d.groupLanes(func(l Lane) string {
+		if len(l.Receivers) > 0 {
+			return ""
+		}
+		return l.problemOf("")
+	}, func(text string, lanes []uint32) {
+		d.add(Finding{
+			Kind: "intake", Lanes: lanes, Text: "Trouble with Kafka" + d.in(lanes) + ": " + d.quote(text),
+			Help: "`forebay config show` prints receiver.kafka as it is in force.",
+		})
+	})
+	d.groupLanes(func(l Lane) string {
+		if narrowed := l.Intake.Narrowed; narrowed != nil {
+			return narrowed.Reason
+		}
+		return ""
+	}, func(text string, lanes []uint32) {
+		d.add(Finding{
+			Kind: "intake", Lanes: lanes, Text: lanesText(lanes) + ": " + d.quote(text),
+			Help: "The other topics wait in Kafka. If a sink keeps failing, mend it, or undo its change in the file and run `forebay config reload`.",
+		})
+	})
+	d.groupLanes(func(l Lane) string {
+		if !hold.Parse(l.Intake.HeldBy).ByLog() { // a cap on the rate is no problem
+			return ""
+		}
+		return l.Intake.HeldBy
+	}, d.logFull)
+}
+
+// receivers reports each receiver by itself, in a gateway that names them.
+func (d *diagnosis) receivers() {
+	var seen []string
+	for _, l := range d.status.Lanes {
+		for _, r := range l.Receivers {
+			if slices.Contains(seen, r.Name) {
+				continue
+			}
+			seen = append(seen, r.Name)
+			d.groupLanes(func(l Lane) string { return l.problemOf(r.Name) }, func(text string, lanes []uint32) {
+				d.add(Finding{
+					Kind: "intake", Subject: r.Name, Lanes: lanes, Text: "Receiver " + r.Name + " has trouble" + d.in(lanes) + ": " + d.quote(text),
+					Help: "`forebay config show` prints its table as it is in force.",
+				})
+			})
+		}
+	}
+}
+
+// problemOf returns what hinders a receiver in this lane, or "". The name is "" in a gateway that
+// does not name its receivers.
+func (l Lane) problemOf(receiver string) string {
+	for _, r := range l.Receivers {
+		if r.Name == receiver {
+			return r.Problem
+		}
+	}
+	switch {
+	case receiver != "":
+		return ""
+	case l.Intake.Narrowed != nil:
+		return l.Intake.Narrowed.Trouble
+	}
+	return l.Intake.Problem
+}
+
+func (d *diagnosis) logFull(heldBy string, lanes []uint32) {
+	why, room := "the disk of the data directory is nearly full", "Make room on it."
+	switch reason := hold.Parse(heldBy); {
+	case reason.Limit == hold.MaxBytes:
+		why, room = "the log is full", "Or raise wal.maxBytes and reload the configuration."
+	case reason.Limit == hold.MaxBatches:
+		why, room = "the log has as many batches as it can keep", ""
+	case heldBy == hold.NoInodes:
+		why, room = "the disk of the data directory is full", "Delete files on it: `df -i` counts them."
+	case reason.Limit == hold.Others:
+		why, room = "too few of the other nodes have room on their disks", "Make room on one of them."
+	}
+	f := Finding{Kind: "logFull", Lanes: lanes}
+	f.Text = fmt.Sprintf("The intake is held%s: %s (%s). Records wait in Kafka.", d.in(lanes), why, heldBy)
+	help := "`forebay status --watch` shows when the intake goes on."
+	if last := d.furthestBehind(lanes); last != "" {
+		f.Text += fmt.Sprintf(" Sink %s holds the log.", last)
+		help = fmt.Sprintf("Get sink %s going: `forebay sinks list` shows where it stands.", last)
+	}
+	f.Help = strings.TrimSpace(help + " " + room)
+	d.add(f)
+}
+
+// configs reports the members that run with other settings than this node.
+func (d *diagnosis) configs() {
+	c := d.status.Config
+	if c == nil || d.cluster == nil {
+		return
+	}
+	var others []string
+	for _, m := range d.cluster.Members {
+		switch fingerprint, differs := c.Differing[m.Node]; {
+		case !slices.Contains(c.Away, m.Node):
+			if differs {
+				others = append(others, m.Node+" has "+fingerprint)
+			}
+		case m.Reachable && m.Problem == "": // otherwise members has reported it
+			d.add(Finding{
+				Kind: "config", Subject: m.Node, Help: "Its log says why. It reads its file again every second.",
+				Text: fmt.Sprintf("Node %s has not adopted the reload of revision %d. It may run with old tokens or passwords.", m.Node, c.Revision),
+			})
+		}
+	}
+	if len(others) > 0 && !slices.Contains(c.Away, d.status.Node) {
+		d.add(Finding{
+			Kind: "config",
+			Text: fmt.Sprintf("The nodes run with different shared settings: %s has the fingerprint %s, %s.", d.status.Node, c.Fingerprint, strings.Join(others, ", ")),
+			Help: "That is normal during a rolling restart. Otherwise `forebay config reload --dry-run` names the keys. Make the files agree, and reload.",
+		})
+	}
+}
+
+// reasons adds the reasons for not being ready that no finding has reported yet.
+func (d *diagnosis) reasons() {
+	var unreported []string
+	for _, reason := range d.status.Reasons {
+		if !d.repeatsQuote(reason) {
+			unreported = append(unreported, reason)
+		}
+	}
+	if len(unreported) > 0 {
+		text := "Not ready: " + d.quote(strings.Join(unreported, "; "))
+		d.add(Finding{Kind: "notReady", Subject: d.status.Node, Text: text, Help: d.lookHelp()})
+	}
+}
+
+func lanesText(lanes []uint32) string { return plural(len(lanes), "Lane ", "Lanes ") + numbers(lanes) }
+
+func plural[N int | uint64](n N, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
+
+func prefixed(prefix, text string) string {
+	if text == "" {
+		return ""
+	}
+	return prefix + text
+}
+
+// numbers lists the first few, and counts the rest.
+func numbers[N int32 | uint32](all []N) string {
+	const most = 8
+	var words []string
+	for _, n := range all[:min(len(all), most)] {
+		words = append(words, strconv.FormatInt(int64(n), 10))
+	}
+	text := strings.Join(words, ", ")
+	if len(all) > most {
+		text += fmt.Sprintf(" and %d more", len(all)-most)
+	}
+	return text
+}

@@ -1,0 +1,219 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"forebay/internal/base/hint"
+	"forebay/internal/record"
+)
+
+// A working sink is late when its oldest batch has waited longer than both of these.
+const (
+	behindIntervals = 2
+	behindAtLeast   = 10 * time.Second
+)
+
+// sinkProblem is one problem of one sink, summed over the lanes that have it.
+type sinkProblem struct {
+	kind, name string
+	lanes      []uint32
+	batches    uint64
+	seconds    float64
+	lastError  string
+	held       bool // by its maxRate, in some lane
+	cursors    []string
+}
+
+// sinkKind returns the kind of a sink's problem in one lane, or "" if it has none.
+func sinkKind(s Sink, l Lane) string {
+	switch {
+	case !s.Configured:
+		return "sinkNotConfigured"
+	case s.State == "failed":
+		return "sinkFailed"
+	case s.State == "blocked":
+		return "sinkBlocked"
+	case s.State == "paused":
+		return "sinkPaused"
+	case s.State == "retrying", s.State == "delivering" && s.Retries > 0:
+		return "sinkFailing"
+	case s.BehindSeconds > max(behindIntervals*l.Batches.IntervalSeconds, behindAtLeast.Seconds()):
+		return "sinkBehind"
+	}
+	return ""
+}
+
+func (d *diagnosis) sinks() {
+	var all []*sinkProblem
+	for _, l := range d.status.Lanes {
+		for _, s := range l.Sinks {
+			kind := sinkKind(s, l)
+			if kind == "" {
+				continue
+			}
+			i := slices.IndexFunc(all, func(t *sinkProblem) bool { return t.kind == kind && t.name == s.Name })
+			if i < 0 {
+				i, all = len(all), append(all, &sinkProblem{kind: kind, name: s.Name})
+			}
+			t := all[i]
+			t.lanes, t.cursors = append(t.lanes, l.Lane), append(t.cursors, ShortBatch(s.Cursor))
+			t.batches, t.seconds = t.batches+s.Behind, max(t.seconds, s.BehindSeconds)
+			t.lastError, t.held = cmp.Or(t.lastError, s.LastError), t.held || s.HeldBy != ""
+			d.quote(s.LastError) // one lane's error stands for those of the others
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *sinkProblem) int { return cmp.Compare(b.seconds, a.seconds) })
+	for _, t := range all {
+		d.sink(t)
+	}
+}
+
+func (d *diagnosis) sink(t *sinkProblem) {
+	f := Finding{Kind: t.kind, Subject: t.name, Lanes: t.lanes}
+	is, why := "", prefixed(": ", d.quote(t.lastError))
+	resume := "`forebay sinks resume " + t.name + "`"
+	switch t.kind {
+	case "sinkFailed":
+		is, f.Help = "has failed", "Remove the cause, then "+resume+"."
+	case "sinkBlocked":
+		is = "is blocked"
+		f.Help = "Mend the mapping in the file, or the destination, then " + resume + ". " +
+			`To go on without such records, set refused = "park" and reload the configuration.`
+	case "sinkFailing":
+		is, f.Help = "is failing", "It tries again by itself. After a repair, "+resume+" tries at once."
+	case "sinkPaused":
+		is, why, f.Help = "is paused", "", resume+" lets it go on."
+	case "sinkNotConfigured":
+		is, why = "is not configured", ": the log keeps its batches."
+		f.Help = fmt.Sprintf("Configure it again, or give them up: `forebay sinks remove %s --gives-up-from %s`.",
+			t.name, strings.Join(t.cursors, ","))
+	case "sinkBehind":
+		is, why, f.Help = "is late", "", "`forebay batches` shows how long its deliveries take."
+		if t.held {
+			why, f.Help = ": its maxRate holds it.", "Wait, or raise sinks."+t.name+".maxRate and reload the configuration."
+		}
+	}
+	f.Text = "Sink " + t.name + " " + is + d.in(t.lanes)
+	if t.batches > 0 {
+		f.Text += fmt.Sprintf(", %d %s and %s behind", t.batches, plural(t.batches, "batch", "batches"), Age(t.seconds))
+	}
+	f.Text += cmp.Or(why, ".")
+	d.add(f)
+}
+
+// furthestBehind names the sink that has waited longest in these lanes, "" when none is behind.
+func (d *diagnosis) furthestBehind(lanes []uint32) string {
+	var last Sink
+	for _, l := range d.status.Lanes {
+		for _, s := range l.Sinks {
+			if slices.Contains(lanes, l.Lane) && s.Behind > 0 && (last.Name == "" || s.BehindSeconds > last.BehindSeconds) {
+				last = s
+			}
+		}
+	}
+	return last.Name
+}
+
+// partitionProblem holds the partitions of one topic that are in the same state.
+type partitionProblem struct {
+	lanes      []uint32
+	partitions []Partition
+}
+
+// maxTopics bounds the findings for one state, so that they fit on one screen.
+const maxTopics = 3
+
+func (d *diagnosis) partitions() {
+	byState := map[string]map[string]*partitionProblem{}
+	for _, l := range d.status.Lanes {
+		for _, p := range l.Partitions {
+			// The lane's intake problem already covers an unreachable Kafka, group or topic.
+			said := l.problemOf(p.Receiver) != "" && slices.Contains([]string{"unassigned", "unreachable", "noTopic"}, p.State)
+			if said || p.State == "consuming" || p.State == "paused" {
+				continue
+			}
+			if byState[p.State] == nil {
+				byState[p.State] = map[string]*partitionProblem{}
+			}
+			t := cmp.Or(byState[p.State][p.Topic], &partitionProblem{})
+			byState[p.State][p.Topic] = t
+			if t.partitions = append(t.partitions, p); !slices.Contains(t.lanes, l.Lane) {
+				t.lanes = append(t.lanes, l.Lane)
+			}
+		}
+	}
+	for _, state := range slices.Sorted(maps.Keys(byState)) {
+		topics := slices.Sorted(maps.Keys(byState[state]))
+		for i, topic := range topics[:min(len(topics), maxTopics)] {
+			f := d.partitionFinding(byState[state][topic])
+			if more := len(topics) - maxTopics; i == maxTopics-1 && more > 0 {
+				f.Text += fmt.Sprintf(" The same holds in %d more %s.", more, plural(more, "topic", "topics"))
+				f.Lanes = nil
+			}
+			d.found = append(d.found, f)
+		}
+	}
+}
+
+func (d *diagnosis) partitionFinding(t *partitionProblem) Finding {
+	slices.SortFunc(t.partitions, func(a, b Partition) int { return cmp.Compare(a.Partition, b.Partition) })
+	first, n := t.partitions[0], len(t.partitions)
+	var all []int32
+	for _, p := range t.partitions {
+		all = append(all, p.Partition)
+	}
+	f := Finding{Subject: first.Topic, Lanes: t.lanes}
+	is, detail := plural(n, "is", "are"), d.quote(first.Detail)
+	switch first.State {
+	case "outOfRange":
+		f.Kind, is, f.Help = "partitionOutOfRange", is+" out of range", "`forebay gaps list` shows all that wait."
+	case "blocked":
+		f.Kind, is, f.Help = "partitionBlocked", is+" blocked", "`forebay gaps list` shows all that wait."
+	case "noLeader":
+		f.Kind, is, detail = "partitionWithoutLeader", plural(n, "has", "have")+" no leader in Kafka", ""
+		f.Help = "Bring back the brokers: `kafka-topics.sh --describe --unavailable-partitions` names them. " +
+			"`forebay status --watch` shows when reading goes on."
+	case "unassigned":
+		f.Kind, is = "partitionUnread", is+" not assigned"
+		f.Help = "A rebalance ends within seconds: `forebay status --watch` shows it."
+	default:
+		f.Kind, is = "partitionUnread", is+" not read"
+		f.Help = "See to it in Kafka. `forebay status --watch` shows when reading goes on."
+	}
+	f.Text = fmt.Sprintf("%s %s of %s %s", plural(n, "Partition", "Partitions"), numbers(all), first.Topic, is)
+	switch {
+	case detail == "":
+		f.Text += "."
+	case n == 1:
+		f.Text += ": " + detail
+		if hint.NamesCommand(detail) {
+			f.Help = ""
+		}
+	default:
+		f.Text += fmt.Sprintf(". Partition %d: %s", first.Partition, detail)
+	}
+	return f
+}
+
+// Age writes seconds for people: 42s, 3m10s, 5h2m.
+func Age(seconds float64) string {
+	age := time.Duration(seconds * float64(time.Second)).Round(time.Second)
+	if age < time.Hour {
+		return age.String()
+	}
+	return strings.TrimSuffix(age.Round(time.Minute).String(), "0s")
+}
+
+// ShortBatch writes a batch's name without leading zeros. Every command accepts that form.
+func ShortBatch(name string) string {
+	id, err := record.ParseBatchID(name)
+	if err != nil {
+		return name
+	}
+	return fmt.Sprintf("%d-%d", id.Lane, id.Seq)
+}

@@ -1,0 +1,66 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// away names the members that do not answer.
+func (d *diagnosis) away() []string {
+	var names []string
+	if d.cluster != nil {
+		for _, m := range d.cluster.Members {
+			if !m.Reachable {
+				names = append(names, m.Node)
+			}
+		}
+	}
+	return names
+}
+
+func (d *diagnosis) members() {
+	if d.cluster == nil {
+		return
+	}
+	for _, m := range d.cluster.Members {
+		f := Finding{Kind: "node", Subject: m.Node, Help: "`forebay operator peers` shows each node."}
+		switch lacks := int(d.cluster.Lanes) - m.Votes(); {
+		case !m.Reachable:
+			f.Kind, f.Text = "nodeAway", fmt.Sprintf("Node %s (%s) is away", m.Node, m.Address)
+			if m.Since != nil {
+				f.Text += " since " + m.Since.UTC().Format("2006-01-02 15:04:05 UTC")
+			}
+			f.Text += cmp.Or(prefixed(": ", d.quote(m.Problem)), ".")
+			f.Help = d.awayHelp(m.Node)
+		case m.Problem != "":
+			if m.Node == d.status.Node && d.repeatsQuote(m.Problem) {
+				continue
+			}
+			f.Text = fmt.Sprintf("Node %s: %s", m.Node, d.quote(m.Problem))
+		case m.Wanted && lacks > 0:
+			f.Text = fmt.Sprintf("Node %s is catching up: it has no vote yet in %d of %d lanes.", m.Node, lacks, d.cluster.Lanes)
+			f.Help = "`forebay operator peers --wait` returns when it has."
+		default:
+			continue
+		}
+		d.add(f)
+	}
+	if slices.ContainsFunc(d.status.Lanes, d.leaderless) {
+		return // the cluster's problems would repeat the missing leader, or follow from it
+	}
+	for _, text := range d.cluster.Problems {
+		d.add(Finding{Kind: "cluster", Text: "The cluster: " + d.quote(text), Help: d.lookHelp()})
+	}
+}
+
+// awayHelp says how a node comes back. Only a leader can fill an empty data directory.
+func (d *diagnosis) awayHelp(node string) string {
+	if slices.ContainsFunc(d.status.Lanes, d.leaderless) {
+		return fmt.Sprintf("Start %s again with its data directory: an empty one gets no vote without a leader. "+
+			"Only if half of the disks or more are lost for good: stop a node that has its disk, "+
+			"and type `forebay operator recover -c FILE` there.", node)
+	}
+	return fmt.Sprintf("Start %s again, with an empty data directory if its disk is lost. "+
+		"`forebay operator peers --wait` returns when it is back.", node)
+}
