@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/node"
+	"forebay/gateway/internal/validate"
 	"forebay/internal/base/release"
 	"forebay/sinks/kinds"
 )
 
 // loadConfig reads a configuration. It runs all checks that touch nothing outside.
 func loadConfig(path string) (*config.File, error) {
-	file, err := node.Load(path)
+	file, err := validate.Load(path)
 	return file, configError(path, err)
 }
 
@@ -52,7 +52,7 @@ func (p *program) validateCommand() *cobra.Command {
 		Short: "Check a configuration, mappings included, and touch nothing",
 		Args:  exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			warnings, err := node.Validate(c.Context(), path)
+			warnings, err := validate.All(c.Context(), path)
 			if err = configError(path, err); output.json {
 				return p.printValidation(path, warnings, err)
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/node"
+	"forebay/gateway/internal/validate"
 )
 
 func (p *program) configSchemaCommand() *cobra.Command {
@@ -60,7 +60,7 @@ type validationProblem struct {
 }
 
 // printValidation prints the result of validate as JSON. It returns the exit code as an error.
-func (p *program) printValidation(path string, warnings []node.Warning, failure error) error {
+func (p *program) printValidation(path string, warnings []validate.Warning, failure error) error {
 	v := validation{path, failure == nil, []validationProblem{}, []string{}}
 	for _, warning := range warnings {
 		v.Warnings = append(v.Warnings, warning.Text)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/node"
+	"forebay/gateway/internal/validate"
 	"forebay/sinks/kinds"
 )
 
@@ -27,7 +27,7 @@ topics = ["clicks"]
 		if err := os.WriteFile(path, []byte(before+out.String()), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		f, err := node.Load(path)
+		f, err := validate.Load(path)
 		if err != nil {
 			t.Errorf("%s: %v", kind.Name, err)
 			continue

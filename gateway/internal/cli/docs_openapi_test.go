@@ -14,7 +14,7 @@ import (
 
 // apiRoutes is the table of routes, as a real node has it.
 func apiRoutes() []admin.Route {
-	return admin.Routes(admin.Options{Node: new(node.Node), Metrics: prometheus.NewRegistry()})
+	return admin.Routes(admin.Options{Node: node.Unstarted(), Metrics: prometheus.NewRegistry()})
 }
 
 // TestDocsOpenAPIHasEveryRoute checks that every served route is in the table of routes.

@@ -38,7 +38,7 @@ var pathExamples = object{"lane": uint32(0), "id": uint64(1), "batch": "0-1", "s
 func openAPI(project fs.FS) (object, error) {
 	s := &schemas{project: project, named: object{}, types: map[string]reflect.Type{}, comments: map[string]map[string]string{}}
 	paths, responses := object{}, object{}
-	for _, route := range admin.Routes(admin.Options{Node: new(node.Node), Metrics: prometheus.NewRegistry()}) {
+	for _, route := range admin.Routes(admin.Options{Node: node.Unstarted(), Metrics: prometheus.NewRegistry()}) {
 		method, address, _ := strings.Cut(route.Pattern, " ")
 		address = strings.NewReplacer("{$}", "", "...}", "}").Replace(address)
 		if paths[address] == nil {

@@ -12,7 +12,7 @@ import (
 	"io"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/node"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -51,14 +51,14 @@ type Counts struct{ Written, LeftOut, Refused int }
 // Run tries the records on the sink. It is an error if there are none. A refused record is only
 // counted.
 func Run(ctx context.Context, c Config) (Counts, error) {
-	preview, err := node.Preview(ctx, c.File, c.Sink)
+	preview, err := sinkbuild.Preview(ctx, c.File, c.Sink)
 	if err != nil {
 		return Counts{}, err
 	}
 	if preview.Close != nil {
 		defer preview.Close()
 	}
-	for _, warning := range node.MappingWarnings(c.File, c.Sink) {
+	for _, warning := range sinkbuild.Warnings(c.File, c.Sink) {
 		c.Warn(warning)
 	}
 	r := &run{Config: c, preview: preview}

@@ -32,7 +32,7 @@ func newSite(t *testing.T, seed uint64) *site {
 	t.Helper()
 	s := &site{
 		machines: map[string]*gateway{}, homes: map[string]string{}, mnt: t.TempDir(),
-		runbook: read(t, "../../../ops/RUNBOOK.md"), sample: read(t, "../../ops/cluster.toml"),
+		runbook: read(t, "../../../ops/RUNBOOK.md"), sample: read(t, "../../../ops/cluster.toml"),
 	}
 	unit := regexp.MustCompile(`(?m)^ExecStart=/usr/bin/(forebay .*)$`).FindStringSubmatch(read(t,
 		"../../../ops/forebay.service"))

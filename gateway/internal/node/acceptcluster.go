@@ -28,15 +28,15 @@ type acceptance struct {
 
 // AcceptCluster lets all lanes go on with a Kafka cluster other than the one that the log's
 // records came from. It may be repeated.
-func (n *Node) AcceptCluster(ctx context.Context, id string) error {
-	lanes, err := onAllLanes(ctx, n, acceptCluster, id)
+func (ops *operations) AcceptCluster(ctx context.Context, id string) error {
+	lanes, err := onAllLanes(ctx, ops.n, acceptCluster, id)
 	switch {
 	case err != nil && len(lanes) > 0:
 		return fmt.Errorf("lane %d and the lanes after it did not accept the Kafka cluster %s: %w", len(lanes), id, err)
 	case err != nil:
 		return err
 	}
-	return judgeAcceptances(id, slices.Concat(lanes...), len(n.current().KafkaSources()) == 1)
+	return judgeAcceptances(id, slices.Concat(lanes...), len(ops.n.current().KafkaSources()) == 1)
 }
 
 // judgeAcceptances succeeds if some receiver has accepted, and no affected receiver has failed. A

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"forebay/gateway/internal/validate"
 )
 
 // The check of a destination gives the same answer as a start does.
@@ -15,7 +17,7 @@ func TestValidateKnowsWhatWouldNotStart(t *testing.T) {
 	p.sinks += p.rowsSink("rows.db", "")
 	check := func(words string) {
 		t.Helper()
-		err := checkPlaces(t.Context(), p.config())
+		err := validate.Places(t.Context(), p.config())
 		if words == "" && err != nil || words != "" && (err == nil || !strings.Contains(err.Error(), words)) {
 			t.Errorf("it says %v, want %q", err, words)
 		}
@@ -25,7 +27,7 @@ func TestValidateKnowsWhatWouldNotStart(t *testing.T) {
 			_ = p.mustFail()
 		}
 	}
-	if err := checkPlaces(t.Context(), p.config()); err != nil { // before the first start
+	if err := validate.Places(t.Context(), p.config()); err != nil { // before the first start
 		t.Error(err)
 	}
 	p.run(b, 0, 10)
@@ -63,7 +65,7 @@ func TestValidateBesideARunningNode(t *testing.T) {
 	r := p.up()
 	p.take(r, b, 0, 10)
 	began := time.Now()
-	if err := checkPlaces(t.Context(), p.config()); err != nil || time.Since(began) > placesTimeout {
+	if err := validate.Places(t.Context(), p.config()); err != nil || time.Since(began) > validate.PlacesTimeout {
 		t.Errorf("after %v: %v", time.Since(began), err)
 	}
 	p.take(r, b, 10, 10)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"forebay/gateway/internal/validate"
 	"forebay/internal/storage/datadir"
 )
 
@@ -14,7 +15,7 @@ import (
 func (p *place) wantRefused(t *testing.T, words string) {
 	t.Helper()
 	before := contents(t, p.dir)
-	if err := checkPlaces(t.Context(), p.config()); err == nil || !strings.Contains(err.Error(), words) {
+	if err := validate.Places(t.Context(), p.config()); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("validate says %v, want %q", err, words)
 	}
 	if diff := cmp.Diff(before, contents(t, p.dir)); diff != "" {
@@ -30,7 +31,7 @@ func ranOnce(t *testing.T) *place {
 	r := p.start()
 	r.awaitLead()
 	r.stop()
-	if err := checkPlaces(t.Context(), p.config()); err != nil {
+	if err := validate.Places(t.Context(), p.config()); err != nil {
 		t.Fatal(err)
 	}
 	return p
@@ -82,11 +83,11 @@ func TestValidateAcceptsAnEmptiedNodeOfACluster(t *testing.T) {
 	p.move("data", "gone")
 	p.node = newClusterOfOne(t, nil).node
 	p.sinks = p.fileSink("files", "delivery = \"at-least-once\"\ntopics = [\"old\"]")
-	if err := checkPlaces(t.Context(), p.config()); err != nil {
+	if err := validate.Places(t.Context(), p.config()); err != nil {
 		t.Error(err)
 	}
 	p.overwrite("files/.forebay.json", foreign)
-	if err := checkPlaces(t.Context(), p.config()); err == nil {
+	if err := validate.Places(t.Context(), p.config()); err == nil {
 		t.Error("the directory of another gateway is valid")
 	}
 }

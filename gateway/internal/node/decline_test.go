@@ -146,8 +146,8 @@ func TestACertificateThatCanBeReadAgain(t *testing.T) {
 		}
 	}()
 	await(t, "the certificate to be named", func() bool {
-		return slices.ContainsFunc(n.Ready(), func(reason string) bool { return strings.Contains(reason, path) })
-	}, func() any { return n.Ready() })
+		return slices.ContainsFunc(n.views.Ready(), func(reason string) bool { return strings.Contains(reason, path) })
+	}, func() any { return n.views.Ready() })
 
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
@@ -155,5 +155,5 @@ func TestACertificateThatCanBeReadAgain(t *testing.T) {
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the lead", func() bool { _, lead := n.localLanes()[0].view(); return lead != nil }, func() any { return n.Ready() })
+	await(t, "the lead", func() bool { _, lead := n.localLanes()[0].view(); return lead != nil }, func() any { return n.views.Ready() })
 }

@@ -1,6 +1,11 @@
 package node
 
-import "forebay/gateway/internal/config"
+import (
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/validate"
+)
 
 // Parse is Load for a text.
-func Parse(path string, text []byte) (*config.File, error) { return check(config.Parse(path, text)) }
+func Parse(path string, text []byte) (*config.File, error) {
+	return validate.Check(config.Parse(path, text))
+}

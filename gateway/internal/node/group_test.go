@@ -17,6 +17,7 @@ func (p *place) startChanged(change func(*config.File)) *running {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &running{t: p.t, logs: &logs{}, cancel: cancel, ended: make(chan struct{})}
 	r.Node = newNode(Options{Config: f, Logger: slog.New(slog.NewTextHandler(r.logs, nil)), Stdout: p.stdout}, p.machine)
+	r.API = r.api()
 	go func() {
 		defer close(r.ended)
 		r.err = r.run(ctx)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"forebay/gateway/internal/listen"
 )
 
 // unlessHung returns the result of build, but never waits for a hung disk. If the log hangs, it
@@ -36,7 +38,7 @@ func (n *Node) unlessHung(ctx context.Context, build func(context.Context) error
 
 // stopBound is longer than any stop on a disk that answers.
 func (n *Node) stopBound() time.Duration {
-	return time.Duration(n.config.Node.StopTimeout) + n.machine.endGrace + closeTimeout + 2*shutdownTimeout
+	return time.Duration(n.config.Node.StopTimeout) + n.machine.endGrace + closeTimeout + 2*listen.ShutdownTimeout
 }
 
 // stalled ends the node because its disk hangs. It never blocks.

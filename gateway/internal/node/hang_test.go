@@ -7,7 +7,11 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
+	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -124,4 +128,40 @@ func TestAStartOnAHungDisk(t *testing.T) {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})
+}
+
+// A start that hangs on any file ends with the reason. A pipe without a writer stands in for the
+// hanging file.
+func TestAStartThatHangsAtTheDisk(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux tells the processor time of a thread")
+	}
+	if !inChild(t) {
+		return
+	}
+	starts := map[string]*running{}
+	for name, says := range map[string]string{
+		"node.json": "taking the data directory", "lanes/0/segments": "opening the log", "lanes/0/mark": "opening the log",
+	} {
+		p := newPlace(t, nil, "clicks")
+		r := p.start()
+		r.awaitLead()
+		r.stop()
+		// Set only now, so that a busy disk cannot fail the first start.
+		p.wal = `stallTimeout = "1s"`
+		path := filepath.Join(p.path("data"), name)
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+		if err := syscall.Mkfifo(path, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		starts[says+" in "+p.path("data")+" gets no further"] = p.start()
+	}
+	for says, r := range starts {
+		err := r.end()
+		if err == nil || !strings.Contains(err.Error(), "has not answered within wal.stallTimeout (1s)") || !strings.Contains(err.Error(), says) {
+			t.Errorf("ended with %v, want %q", err, says)
+		}
+	}
 }

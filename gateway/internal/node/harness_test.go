@@ -116,6 +116,7 @@ func quoted(list []string) string {
 // running is a node that a test has started.
 type running struct {
 	*Node
+	API
 	t      testing.TB
 	logs   *logs
 	cancel context.CancelFunc
@@ -129,6 +130,7 @@ func (p *place) start() *running {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &running{t: p.t, logs: &logs{}, cancel: cancel, ended: make(chan struct{})}
 	r.Node = newNode(Options{Config: p.config(), Logger: slog.New(slog.NewTextHandler(r.logs, nil)), Stdout: p.stdout}, p.machine)
+	r.API = r.api()
 	go func() {
 		defer close(r.ended)
 		r.err = r.run(ctx)

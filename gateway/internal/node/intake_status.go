@@ -39,7 +39,7 @@ func (local *localLane) showIntake(l *api.Lane, in *intake) {
 		if from.HTTP != nil {
 			shown.Kind = api.ReceiverHTTP
 		}
-		if w := local.writerOf(local.number); w != nil && from.HTTP != nil {
+		if w := local.posts.Writer(local.number); w != nil && from.HTTP != nil {
 			s := w.Status(from.Name)
 			shown.RecordsPerSecond, shown.BytesPerSecond, shown.HeldBy, shown.Problem = s.RecordsPerSecond, s.BytesPerSecond, s.HeldBy, s.Problem
 			l.Intake.RecordsPerSecond += s.RecordsPerSecond

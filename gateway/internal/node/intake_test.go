@@ -55,7 +55,7 @@ func (r *running) awaitFinding(receiver string, words ...string) {
 	r.t.Helper()
 	var found []api.Finding
 	await(r.t, fmt.Sprintf("a problem of %s with %q", receiver, words), func() bool {
-		found = admin.FullStatus(r.t.Context(), r.Node).Problems
+		found = admin.FullStatus(r.t.Context(), r.API).Problems
 		return slices.ContainsFunc(found, func(f api.Finding) bool {
 			return f.Subject == receiver && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(f.Text, w) })
 		})

@@ -10,6 +10,8 @@ import (
 
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/listen"
+	"forebay/gateway/internal/resources"
 	"forebay/internal/base/release"
 	"forebay/internal/storage/datadir"
 	"forebay/internal/storage/repair/mend"
@@ -44,7 +46,7 @@ func (n *Node) join(ctx context.Context, dir *datadir.Dir) (boot membership.Boot
 // openHub listens for the other nodes.
 func (n *Node) openHub(ctx context.Context, dir *datadir.Dir) (*peer.Hub, error) {
 	c, self := n.config.Cluster, n.members.Describe()
-	listener, err := listen(ctx, "cluster.listen", c.Listen, n.machine.serveWait, func() {
+	listener, err := listen.On(ctx, "cluster.listen", c.Listen, n.machine.serveWait, func() {
 		n.logger.Warn("waiting: another process has the address of cluster.listen", "address", c.Listen, "at_most", n.machine.serveWait)
 	})
 	if err != nil {
@@ -54,17 +56,17 @@ func (n *Node) openHub(ctx context.Context, dir *datadir.Dir) (*peer.Hub, error)
 		ID: peer.Identity{Node: n.config.Node.ID, Incarnation: dir.Incarnation()}, Gateway: n.config.Node.Gateway, Lanes: self.Lanes,
 		Release: release.Version, Listener: listener, Address: n.peerAddress(), Peers: c.Peers, TLS: peerTLS(c.TLS), Describe: n.members.Describe, Gone: n.members.PeerGone,
 		Former: n.members.Former, Waits: n.setFormationWait,
-		MaxGreetings: handshakes(openFiles()), Logger: n.partLogger, Registerer: n.metrics,
+		MaxGreetings: resources.Handshakes(resources.OpenFiles()), Logger: n.partLogger, Registerer: n.metrics,
 	})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("cluster: %w", err), listener.Close())
 	}
 	n.peerHub.Store(hub)
 	n.connections.addHub(hub)
-	n.serveOperations(hub)
+	n.operations.serveOperations(hub)
 	n.members.Serve()
-	hub.HandleTunnel(httpin.LinkKind, n.posts.router.Serve)
-	n.serveSupport(hub)
+	hub.HandleTunnel(httpin.LinkKind, n.posts.Router().Serve)
+	n.reports.serveSupport(hub)
 	mend.Serve(hub, n.copies, mendRate)
 	n.logger.Info("listening for the other nodes", "address", listener.Addr().String(), "peers", self.Listed)
 	return hub, nil

@@ -133,7 +133,7 @@ func (local *localLane) runOnce(stop, lifetime context.Context, led func()) (err
 func (local *localLane) open() (*replicate.Lane, *wal.Log, error) {
 	local.setStage("the log is being opened")
 	defer local.setStage("")
-	defer local.watchDisk("opening the log")()
+	defer local.disk.Watch("opening the log")()
 	path, err := local.dir.MakeLane(local.number)
 	if err != nil {
 		return nil, nil, err
@@ -185,9 +185,9 @@ func (local *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
 		LogID: b.LogID, Voters: b.Voters, Join: b.Join,
 		InFlightBytes: int64(c.WAL.InFlightBytes), SnapshotBytes: limits.SnapshotBytes,
 		Retention: limits.Retention, MaxBytes: limits.MaxBytes, MinFree: limits.MinFree,
-		HardFree: limits.HardFree, Free: local.laneFree(path),
+		HardFree: limits.HardFree, Free: local.disk.LaneFree(path),
 		ParkedMaxBytes: limits.ParkedMaxBytes, Beside: local.otherLanesBytes, Logger: local.partLogger, Registerer: local.metrics, Lost: local.lost,
-		AtDisk: func() func() { return local.watchDisk("keeping the term, the vote or a snapshot") },
+		AtDisk: func() func() { return local.disk.Watch("keeping the term, the vote or a snapshot") },
 	}
 	if local.hub() != nil {
 		cfg.Connect, cfg.Readable, cfg.Astray, cfg.Others = local.connect, local.readable, local.clockSkewed, local.otherDisks

@@ -162,7 +162,7 @@ func (local *localLane) work(stop, term context.Context, current *lead) (*member
 	local.setLead(current)
 	defer local.setLead(nil)
 	receiving, endIntake := context.WithCancel(term)
-	defer local.takePosts(receiving, current.term)()
+	defer local.posts.Take(receiving, current.term, local.admitPost)()
 	defer endIntake()
 	work, endWork := context.WithCancel(term)
 	defer endWork()

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks/sinktest"
 )
@@ -38,7 +39,7 @@ func TestLineSettingsReachTheSinks(t *testing.T) {
 		recs[0].Headers = []record.Header{{Key: []byte("traceparent"), Value: []byte("00-abc-01")}}
 		var out bytes.Buffer
 		for name, c := range f.Sinks {
-			s, err := newSink(name, c, &out, slog.New(slog.DiscardHandler))
+			s, err := sinkbuild.New(name, c, &out, slog.New(slog.DiscardHandler))
 			if err == nil {
 				err = s.Open(t.Context(), sinktest.Identity(1, 1))
 			}

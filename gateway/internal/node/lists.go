@@ -23,8 +23,8 @@ var parkedList = longList[api.Parked]{
 }
 
 // ListParked lists the parked records.
-func (n *Node) ListParked(ctx context.Context, part api.Part) (api.List[api.Parked], error) {
-	return parkedList.open(ctx, n, part)
+func (v *views) ListParked(ctx context.Context, part api.Part) (api.List[api.Parked], error) {
+	return parkedList.open(ctx, v.n, part)
 }
 
 // parkedPage is a pager over this node's copy of the lane.
@@ -66,14 +66,14 @@ func shownParked(p record.Parked) api.Parked {
 
 // ParkedRecord reads one parked record. It asks the leader, which knows first of discards. If the
 // leader cannot answer, it reads this node's copy.
-func (n *Node) ParkedRecord(ctx context.Context, lane uint32, id uint64) (record.Record, error) {
-	local, err := n.laneAt(lane)
+func (v *views) ParkedRecord(ctx context.Context, lane uint32, id uint64) (record.Record, error) {
+	local, err := v.n.laneAt(lane)
 	if err != nil {
 		return record.Record{}, err
 	}
 	asking, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
-	if found, err := parkedRecord.Call(asking, ports{n}, lane, id); err == nil || errors.Is(err, api.ErrNotFound) || errors.Is(err, record.ErrReleased) {
+	if found, err := parkedRecord.Call(asking, ports{v.n}, lane, id); err == nil || errors.Is(err, api.ErrNotFound) || errors.Is(err, record.ErrReleased) {
 		return found, err
 	}
 	return local.parkedRecord(ctx, id)
@@ -138,8 +138,8 @@ var gapList = longList[api.Gap]{
 
 // ListGaps lists recorded gaps, records that Kafka lost after they were read, and partitions that
 // wait before a gap.
-func (n *Node) ListGaps(ctx context.Context, part api.Part) (api.List[api.Gap], error) {
-	return gapList.open(ctx, n, part)
+func (v *views) ListGaps(ctx context.Context, part api.Part) (api.List[api.Gap], error) {
+	return gapList.open(ctx, v.n, part)
 }
 
 // gapsPage is the leader's pager: only the leader knows which partitions wait.

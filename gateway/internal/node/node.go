@@ -30,7 +30,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -40,11 +39,12 @@ import (
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/page"
-	"forebay/gateway/internal/support"
+	"forebay/gateway/internal/posts"
+	"forebay/gateway/internal/resources"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/base/release"
 	"forebay/internal/base/system"
 	"forebay/internal/base/systemd"
-	"forebay/internal/record"
 	"forebay/internal/storage/datadir"
 	"forebay/internal/storage/repair/mend"
 	"forebay/receiver"
@@ -70,7 +70,7 @@ type Options struct {
 	OwnsProcess bool
 }
 
-// Node is a running node, as the HTTP API sees it. Its methods are safe for concurrent use.
+// Node starts, runs and stops the lanes of one process. Its methods are safe for concurrent use.
 type Node struct {
 	// config is the file that the node started with. reloaded is the last one taken since, with
 	// the limits that override it.
@@ -84,13 +84,16 @@ type Node struct {
 	stdout     io.Writer
 	metrics    *prometheus.Registry
 	machine    machine
+	disk       resources.Disk
 	// fatal receives the first reason to end the process; see fail. hung receives a reason that
 	// leaves no time to close anything; see stalled.
 	fatal, hung  chan error
 	connections  connections
-	webPage      *page.Page
+	views        *views
+	operations   *operations
+	reports      *reports
 	namedMetrics namedMetrics
-	posts        posts
+	posts        *posts.Service
 	members      *membership.Manager
 	unpacking    *receiver.Unpacking // shared by all lanes
 	peerHub      atomic.Pointer[peer.Hub]
@@ -98,12 +101,9 @@ type Node struct {
 	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
 	reloads      *reload.Manager
 	setups       setups
-	fileToken    fileToken
 	damagedAt    atomic.Int64 // Unix time of the last damage that closed a lane, or 0
 	// alone mirrors datadir.Identity.Alone.
 	alone atomic.Bool
-	// recent keeps the newest lines of the logger, for a support bundle.
-	recent support.Recent
 
 	mu            sync.Mutex
 	address       string       // of HTTP, once it listens
@@ -140,17 +140,13 @@ type machine struct {
 func thisMachine() machine {
 	return machine{
 		lockWait: 5 * time.Second, serveWait: 5 * time.Second, endGrace: 3 * time.Second,
-		retryLead: 10 * time.Second, quickOpen: time.Second, free: freeBytes, sink: newSink,
+		retryLead: 10 * time.Second, quickOpen: time.Second, free: resources.FreeBytes, sink: sinkbuild.New,
 		allocate: system.Allocate, manager: systemd.FromEnvironment(),
 	}
 }
 
-const (
-	// closeTimeout bounds closing the lane once nothing uses it any more.
-	closeTimeout = 10 * time.Second
-	// shutdownTimeout bounds the wait for running requests when HTTP goes down.
-	shutdownTimeout = 2 * time.Second
-)
+// closeTimeout bounds closing the lane once nothing uses it any more.
+const closeTimeout = 10 * time.Second
 
 // Run runs a node. When ctx ends, it stops gracefully and returns nil. If the node fails, Run logs
 // and returns the reason. The caller must then end the process, because hung parts may remain.
@@ -166,18 +162,27 @@ func newNode(o Options, m machine) *Node {
 	n := &Node{
 		config: o.Config, stdout: o.Stdout, machine: m,
 		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1),
-		unpacking: receiver.NewUnpacking(min(record.MaxBody, availableMemory()/unpackShare)),
+		unpacking: receiver.NewUnpacking(resources.MaxUnpacked()),
 	}
-	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recent.Handler()), n, 0})
+	n.reports = &reports{n: n}
+	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.reports.recent.Handler()), n, 0})
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
-	n.webPage = page.New(pagePorts{n})
+	n.disk = resources.Disk{
+		Config: n.current, Lanes: func() int { return len(n.localLanes()) },
+		Free: m.free, Allocate: m.allocate, Stalled: n.stalled, Logger: n.logger,
+	}
+	n.views = &views{n: n, page: page.New(pagePorts{n})}
+	n.operations = &operations{n: n, fileToken: fileToken{turn: make(chan struct{}, 1)}}
 	n.prepareReloads(o)
 	n.members = membership.New(membership.Config{
 		File: &o.Config.Config, Sinks: n.sinksInForce, Missed: n.reloads.Declines, Release: release.Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
 	})
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
-	n.preparePosts()
+	n.posts = posts.New(posts.Config{
+		File: o.Config, Current: n.current, Cluster: postPorts{n}, AddressWait: m.serveWait,
+		Track: n.connections.addReceiver, Fail: n.fail, Registerer: n.metrics, Logger: n.logger,
+	})
 	return n
 }
 
@@ -191,14 +196,8 @@ func (n *Node) run(ctx context.Context) error {
 	n.logger.Info("forebay starts", "version", release.Version, "gateway", c.Gateway, "node", c.ID,
 		"data_dir", c.DataDir, "config", n.config.Path(), "sinks", n.sinkList())
 	n.warnUnreadTopics()
-	n.warnFewFiles()
-	err := n.unlessHung(ctx, n.build)
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		err = diskFull(err, c.DataDir, spaceAt)
-	}
-	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
-		err = fmt.Errorf("%w: %s", err, moreFiles)
-	}
+	resources.WarnFewFiles(&n.config.Config, n.logger)
+	err := resources.Advise(n.unlessHung(ctx, n.build), c.DataDir)
 	ran := time.Since(began).Round(time.Millisecond)
 	if err != nil {
 		n.logger.Error("forebay ends", "error", err, "ran", ran)
@@ -242,7 +241,7 @@ func (n *Node) build(ctx context.Context) error {
 		return unlessStopped(ctx, err)
 	}
 	defer stopServing()
-	taken := n.watchDisk("taking the data directory")
+	taken := n.disk.Watch("taking the data directory")
 	defer taken()
 	dir, err := datadir.Open(ctx, n.config.Node.DataDir, n.config.Node.ID, n.config.Node.Gateway, datadir.Wait{Limit: n.machine.lockWait, Notify: func(holder string) {
 		n.logger.Warn("waiting: another process has the data directory", "data_dir", n.config.Node.DataDir, "holder", holder, "at_most", n.machine.lockWait)
@@ -256,9 +255,9 @@ func (n *Node) build(ctx context.Context) error {
 			"or, if the other nodes are back and go on without this one, start it with an empty data directory", dir.Path(), datadir.ErrRecoverAgain)
 	}
 	n.logger.Info("serving HTTP", "address", n.address)
-	n.keepReserve(dir.Path())
+	n.disk.KeepReserve(dir.Path())
 	taken()
-	stopPosts, err := n.servePosts(ctx)
+	stopPosts, err := n.posts.Serve(ctx)
 	if err != nil {
 		dir.Close()
 		return unlessStopped(ctx, err)
@@ -266,7 +265,7 @@ func (n *Node) build(ctx context.Context) error {
 	defer stopPosts()
 	defer n.supervised(ctx)()
 	for {
-		n.warnQuarantine(dir.Path())
+		n.disk.WarnQuarantine(dir.Path())
 		err = n.runLanes(ctx, dir)
 		var lost *mend.RebuildError
 		if isAbandoned(err) || !errors.As(err, &lost) || ctx.Err() != nil {

@@ -31,18 +31,18 @@ const (
 )
 
 // Lag asks the leaders of all lanes at once.
-func (n *Node) Lag(ctx context.Context) (api.Lag, error) {
-	if _, err := n.laneAt(0); err != nil {
+func (v *views) Lag(ctx context.Context) (api.Lag, error) {
+	if _, err := v.n.laneAt(0); err != nil {
 		return api.Lag{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, lagTimeout+forward.ElectionWait+time.Second)
 	defer cancel()
-	parts := make([]api.Lag, len(n.localLanes()))
+	parts := make([]api.Lag, len(v.n.localLanes()))
 	var asking sync.WaitGroup
 	for k := range parts {
 		asking.Go(func() {
 			var err error
-			if parts[k], err = laneLag.Retry(ctx, ports{n}, uint32(k), struct{}{}); err != nil {
+			if parts[k], err = laneLag.Retry(ctx, ports{v.n}, uint32(k), struct{}{}); err != nil {
 				parts[k].Problems = []string{fmt.Sprintf("the partitions of lane %d are missing: %v", k, err)}
 			}
 		})
@@ -107,19 +107,19 @@ func (s *source) lag(ctx context.Context, lane uint32) (part api.Lag) {
 
 // SetOffsets first has every lane check the order, so that a mistake changes nothing. Then each
 // lane that has one of the partitions carries it out.
-func (n *Node) SetOffsets(ctx context.Context, order api.OffsetsOrder) (api.OffsetsSet, error) {
+func (ops *operations) SetOffsets(ctx context.Context, order api.OffsetsOrder) (api.OffsetsSet, error) {
 	done := api.OffsetsSet{DryRun: order.DryRun, Moves: []api.OffsetMove{}}
 	if _, err := receiver.ParseTarget(order.To); err != nil {
 		return done, forward.Refuse(api.ErrInvalid, "%w", err)
 	}
-	plans, err := onAllLanes(ctx, n, planOffsets, order)
+	plans, err := onAllLanes(ctx, ops.n, planOffsets, order)
 	if err != nil {
 		return done, err
 	}
 	for k, moves := range plans {
 		if !order.DryRun && len(moves) > 0 {
 			// No retry after an election: a second move back would repeat records again.
-			moved, err := setOffsets.Call(ctx, ports{n}, uint32(k), order)
+			moved, err := setOffsets.Call(ctx, ports{ops.n}, uint32(k), order)
 			if err == nil && moved.Error != "" {
 				err = forward.Refuse(api.ErrConflict, "%s", moved.Error)
 			}

@@ -15,6 +15,12 @@ import (
 	"forebay/replicate/peer"
 )
 
+// operations carries out an operator's changes, on the leaders that they concern.
+type operations struct {
+	n         *Node
+	fileToken fileToken
+}
+
 // These operations run on the leader of the lane that they concern.
 var (
 	pauseSink     = forward.New("pauseSink", (*localLane).pauseSink)
@@ -31,7 +37,7 @@ var (
 )
 
 // serveOperations offers the node's operations to the other nodes.
-func (n *Node) serveOperations(hub *peer.Hub) {
+func (ops *operations) serveOperations(hub *peer.Hub) {
 	type served interface {
 		Serve(forward.Router[*localLane])
 	}
@@ -41,10 +47,10 @@ func (n *Node) serveOperations(hub *peer.Hub) {
 		laneLag, planOffsets, setOffsets,
 		laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate,
 	} {
-		op.Serve(ports{n})
+		op.Serve(ports{ops.n})
 	}
-	n.serveReread(hub)
-	n.serveReloads(hub)
+	ops.serveReread(hub)
+	ops.serveReloads(hub)
 }
 
 // onAllLanes runs an operation on the leader of each lane in turn, and stops at the first error.
@@ -77,18 +83,18 @@ type sinkPaused struct {
 }
 
 // PauseSink pauses or resumes a sink, in all lanes.
-func (n *Node) PauseSink(ctx context.Context, name string, paused bool) error {
+func (ops *operations) PauseSink(ctx context.Context, name string, paused bool) error {
 	if !paused {
-		n.rereadEverywhere(ctx, name)
+		ops.rereadEverywhere(ctx, name)
 	}
-	_, err := onAllLanes(ctx, n, pauseSink, sinkPause{Name: name, Paused: paused})
+	_, err := onAllLanes(ctx, ops.n, pauseSink, sinkPause{Name: name, Paused: paused})
 	return err
 }
 
 // AcceptMissing resumes a sink, in all lanes, and gives up what its destination lacks.
-func (n *Node) AcceptMissing(ctx context.Context, name string) error {
-	n.rereadEverywhere(ctx, name)
-	lanes, err := onAllLanes(ctx, n, pauseSink, sinkPause{Name: name, AcceptMissing: true})
+func (ops *operations) AcceptMissing(ctx context.Context, name string) error {
+	ops.rereadEverywhere(ctx, name)
+	lanes, err := onAllLanes(ctx, ops.n, pauseSink, sinkPause{Name: name, AcceptMissing: true})
 	if err == nil && !slices.ContainsFunc(lanes, func(l sinkPaused) bool { return l.Lacked }) {
 		err = forward.Refuse(api.ErrConflict, "the destination of sink %q lacks nothing that was delivered, as far as is known: nothing was given up", name)
 	}
@@ -135,8 +141,8 @@ type sinkRemoval struct {
 }
 
 // RemoveSink forgets a sink in one lane.
-func (n *Node) RemoveSink(ctx context.Context, name string, from record.BatchID) error {
-	_, err := removeSink.Call(ctx, ports{n}, from.Lane, sinkRemoval{name, from.Seq})
+func (ops *operations) RemoveSink(ctx context.Context, name string, from record.BatchID) error {
+	_, err := removeSink.Call(ctx, ports{ops.n}, from.Lane, sinkRemoval{name, from.Seq})
 	return err
 }
 
@@ -165,8 +171,8 @@ func (local *localLane) removeSink(ctx context.Context, r sinkRemoval) (none str
 }
 
 // DiscardParked forgets parked records.
-func (n *Node) DiscardParked(ctx context.Context, lane uint32, ids []uint64) error {
-	_, err := discardParked.Call(ctx, ports{n}, lane, ids)
+func (ops *operations) DiscardParked(ctx context.Context, lane uint32, ids []uint64) error {
+	_, err := discardParked.Call(ctx, ports{ops.n}, lane, ids)
 	return err
 }
 
@@ -198,14 +204,14 @@ type topicPartition struct {
 
 // SkipGap unblocks a partition that is out of range or blocked by a record. A preview only reports
 // what would be skipped.
-func (n *Node) SkipGap(ctx context.Context, topic string, partition int32, preview bool) (api.Gap, error) {
+func (ops *operations) SkipGap(ctx context.Context, topic string, partition int32, preview bool) (api.Gap, error) {
 	do := skipGap
 	if preview {
 		// A separate operation, because an older leader would ignore a flag and skip.
 		do = previewSkip
 	}
 	_, inKafka := record.SplitTopic(topic)
-	return do.Call(ctx, ports{n}, receiver.Lane(inKafka, partition, uint32(len(n.localLanes()))), topicPartition{topic, partition})
+	return do.Call(ctx, ports{ops.n}, receiver.Lane(inKafka, partition, uint32(len(ops.n.localLanes()))), topicPartition{topic, partition})
 }
 
 func (local *localLane) skipGap(ctx context.Context, p topicPartition) (api.Gap, error) {

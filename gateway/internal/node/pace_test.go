@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/kinds"
@@ -91,6 +92,7 @@ func TestConcurrencyOnTheRealLog(t *testing.T) {
 	f.Sinks["a"] = settings
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &running{Node: newNode(Options{Config: f, Logger: discard(), Stdout: io.Discard}, p.machine), t: t, cancel: cancel, ended: make(chan struct{})}
+	r.API = r.api()
 	go func() { defer close(r.ended); r.err = r.run(ctx) }()
 	t.Cleanup(func() { <-r.ended })
 	r.awaitLead()
@@ -123,7 +125,7 @@ func TestKindsThatAllowOverlapBuildOverlappers(t *testing.T) {
 			if settings, ok := c.Settings().(sinks.OverlapSettings); ok {
 				allowed = settings.NoOverlap() == ""
 			}
-			sink, err := quietSink(f, name)
+			sink, err := sinkbuild.Quiet(f, name)
 			if _, overlaps := sink.(sinks.Overlapper); err != nil || allowed && !overlaps {
 				t.Errorf("the configuration allows concurrency for %s, and its sink is a %T: %v", kind.Name, sink, err)
 			}
@@ -146,7 +148,7 @@ sasl = { mechanism = "PLAIN", user = "u", password = "${file:password}" }
 	if err != nil {
 		t.Fatal(err)
 	}
-	sink, err := quietSink(f, "q")
+	sink, err := sinkbuild.Quiet(f, "q")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,13 +24,13 @@ import (
 const manyParked = 6 * pageItems
 
 // Parked returns the whole list. The error says what the list may lack.
-func (n *Node) Parked() ([]api.Parked, error) {
-	return wholeList(n.ListParked(context.Background(), api.Part{}))
+func (v *views) Parked() ([]api.Parked, error) {
+	return wholeList(v.ListParked(context.Background(), api.Part{}))
 }
 
 // Gaps returns the whole list. The error says what the list may lack.
-func (n *Node) Gaps() ([]api.Gap, error) {
-	return wholeList(n.ListGaps(context.Background(), api.Part{}))
+func (v *views) Gaps() ([]api.Gap, error) {
+	return wholeList(v.ListGaps(context.Background(), api.Part{}))
 }
 
 func wholeList[T any](list api.List[T], err error) ([]T, error) {

@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"iter"
+	"net"
 
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
+	"forebay/receiver/httpin"
 	"forebay/replicate"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
@@ -46,15 +48,12 @@ func (p ports) Lane(number uint32) (membership.Lane, error) {
 func (p ports) Disk() replicate.Disk {
 	disk := replicate.Disk{Log: p.n.logBytes(nil), MaxLog: int64(p.n.current().WAL.MaxBytes)}
 	if free, err := p.n.machine.free(p.n.config.Node.DataDir); err == nil {
-		disk.Free, disk.MinFree = free, p.n.minFree()
+		disk.Free, disk.MinFree = free, p.n.disk.MinFree()
 	}
 	return disk
 }
 
-func (p ports) OutOfInodes() bool {
-	left, err := spaceAt(p.n.config.Node.DataDir)
-	return err == nil && left.outOfInodes()
-}
+func (p ports) OutOfInodes() bool { return p.n.disk.OutOfInodes() }
 
 func (p ports) Leader(ctx context.Context, number uint32) (string, error) {
 	return p.n.members.Leader(ctx, number)
@@ -122,4 +121,27 @@ func (p lanePorts) Leading() (*replicate.Lane, *replicate.Term, error) {
 		return nil, nil, err
 	}
 	return l, lead.term, nil
+}
+
+// postPorts implements posts.Cluster.
+type postPorts struct{ n *Node }
+
+func (p postPorts) Lanes() uint32  { return uint32(len(p.n.localLanes())) }
+func (p postPorts) Stopping() bool { return p.n.isStopping() }
+
+func (p postPorts) Dial(ctx context.Context, node string) (net.Conn, error) {
+	return p.n.hub().Tunnel(ctx, node, httpin.LinkKind)
+}
+
+func (p postPorts) OtherLeader(lane uint32) string {
+	local, err := p.n.laneAt(lane)
+	if err != nil || p.n.hub() == nil {
+		return ""
+	}
+	if l, _ := local.view(); l != nil {
+		if leader := l.Leader(); leader != p.n.config.Node.ID {
+			return leader
+		}
+	}
+	return ""
 }

@@ -10,7 +10,7 @@ import (
 
 // post sends that many records to the receiver web.
 func (r *running) post(topic string, records int) httpin.Answer {
-	return r.posts.router.Send(r.t.Context(), &httpin.Post{
+	return r.posts.Router().Send(r.t.Context(), &httpin.Post{
 		Receiver: "web", Topic: topic, Values: slices.Repeat([][]byte{[]byte("v")}, records),
 	})
 }

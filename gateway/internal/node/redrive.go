@@ -20,17 +20,17 @@ var redriveParked = forward.New("redrive", (*localLane).redrive)
 const underWayWait = 3 * time.Second
 
 // RedriveParked gives parked records of one lane to their sinks again.
-func (n *Node) RedriveParked(ctx context.Context, r api.Redrive) (api.Redriven, error) {
-	if _, err := n.laneAt(r.Lane); err != nil {
+func (ops *operations) RedriveParked(ctx context.Context, r api.Redrive) (api.Redriven, error) {
+	if _, err := ops.n.laneAt(r.Lane); err != nil {
 		return api.Redriven{}, err
 	}
 	// A leader of 0.2 would only say that it does not know the call.
-	if v := (ports{n}).ClusterVersion(); n.hub() != nil && v != 0 {
+	if v := (ports{ops.n}).ClusterVersion(); ops.n.hub() != nil && v != 0 {
 		if err := v.Allows(state.Encode(state.Redrive{})); err != nil {
 			return api.Redriven{}, forward.Refuse(api.ErrConflict, "%w", err)
 		}
 	}
-	return redriveParked.Call(ctx, ports{n}, r.Lane, r)
+	return redriveParked.Call(ctx, ports{ops.n}, r.Lane, r)
 }
 
 func (local *localLane) redrive(ctx context.Context, r api.Redrive) (done api.Redriven, err error) {

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/validate"
 	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/replicate/peer"
@@ -41,27 +41,24 @@ var (
 // reloadStepKind is the call that runs a step of a reload on a node.
 const reloadStepKind = "reloadStep"
 
-var _ admin.Reloader = (*Node)(nil)
-
 func (n *Node) prepareReloads(o Options) {
 	n.setups.level = o.LogLevel
 	n.setups.now.Store(n.newSetup(reload.NewSnapshot(o.Config), nil, nil))
-	n.fileToken.turn = make(chan struct{}, 1)
 	p := reloadPorts{n}
 	n.reloads = reload.New(reload.Config{Self: o.Config.Node.ID, Node: p, Log: p, Peers: p, Logger: n.logger})
 }
 
-func (n *Node) serveReloads(hub *peer.Hub) {
-	reloadAll.Serve(ports{n})
-	limitRate.Serve(ports{n})
-	adoptReload.Serve(ports{n})
-	configHistory.Serve(ports{n})
-	n.serveFingerprint(hub)
+func (ops *operations) serveReloads(hub *peer.Hub) {
+	reloadAll.Serve(ports{ops.n})
+	limitRate.Serve(ports{ops.n})
+	adoptReload.Serve(ports{ops.n})
+	configHistory.Serve(ports{ops.n})
+	ops.n.serveFingerprint(hub)
 	hub.Handle(reloadStepKind, func(ctx context.Context, call peer.Call, out io.Writer) error {
-		if len(n.localLanes()) == 0 {
+		if len(ops.n.localLanes()) == 0 {
 			return errors.New("the node is starting") // it counts as away, and adopts the reload
 		}
-		text, err := n.reloads.Answer(ctx, call.Request)
+		text, err := ops.n.reloads.Answer(ctx, call.Request)
 		if err == nil {
 			_, err = out.Write(text)
 		}
@@ -109,34 +106,34 @@ func (n *Node) allCanFollow() error {
 }
 
 // Reload implements admin.Reloader.
-func (n *Node) Reload(ctx context.Context, who string, dryRun bool) (api.Reloaded, error) {
-	return onFirstLeader(ctx, n, reloadAll, reload.Order{Who: who, DryRun: dryRun})
+func (ops *operations) Reload(ctx context.Context, who string, dryRun bool) (api.Reloaded, error) {
+	return onFirstLeader(ctx, ops.n, reloadAll, reload.Order{Who: who, DryRun: dryRun})
 }
 
 // LimitRate implements admin.Reloader. The limit then shows in current, as the receiver's maxRate.
-func (n *Node) LimitRate(ctx context.Context, who, receiver string, rate *int64, during time.Duration) ([]api.RateLimit, error) {
+func (ops *operations) LimitRate(ctx context.Context, who, receiver string, rate *int64, during time.Duration) ([]api.RateLimit, error) {
 	o := reload.LimitOrder{Receiver: receiver, For: during, Clear: rate == nil, Who: who}
 	if rate != nil {
 		o.MaxRate = *rate
 	}
-	return onFirstLeader(ctx, n, limitRate, o)
+	return onFirstLeader(ctx, ops.n, limitRate, o)
 }
 
 // ConfigHistory implements admin.Reloader. If the leader does not answer, this node's copy does.
-func (n *Node) ConfigHistory(ctx context.Context) ([]api.ConfigEvent, error) {
-	local, err := n.laneAt(0)
+func (v *views) ConfigHistory(ctx context.Context) ([]api.ConfigEvent, error) {
+	local, err := v.n.laneAt(0)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
-	if events, err := configHistory.Call(ctx, ports{n}, 0, struct{}{}); err == nil {
+	if events, err := configHistory.Call(ctx, ports{v.n}, 0, struct{}{}); err == nil {
 		return events, nil
 	}
 	if _, _, err := local.opened(); err != nil {
 		return nil, err
 	}
-	return n.reloads.History()
+	return v.n.reloads.History()
 }
 
 // fileToken is node.token as the file had it at the last look.
@@ -151,8 +148,8 @@ type fileToken struct {
 const fileTokenPause = 250 * time.Millisecond
 
 // FileToken implements admin.Reloader.
-func (n *Node) FileToken(ctx context.Context) string {
-	f, asked := &n.fileToken, time.Now()
+func (ops *operations) FileToken(ctx context.Context) string {
+	f, asked := &ops.fileToken, time.Now()
 	ctx, cancel := context.WithTimeout(ctx, destinations.OpenTimeout)
 	defer cancel()
 	select {
@@ -170,7 +167,7 @@ func (n *Node) FileToken(ctx context.Context) string {
 	var file *config.File
 	f.token, f.readAt = "", time.Now()
 	// An invalid file may still have its token. The reload then says what is wrong.
-	if f.reading.Do(ctx, func() error { file, _ = n.current().ReadAgain(); return nil }) == nil && file != nil {
+	if f.reading.Do(ctx, func() error { file, _ = ops.n.current().ReadAgain(); return nil }) == nil && file != nil {
 		f.token = file.Node.Token
 	}
 	return string(f.token)
@@ -187,7 +184,7 @@ func (p reloadPorts) Read(ctx context.Context) (*reload.Snapshot, error) {
 	var next *reload.Snapshot
 	var reading sinks.Stubborn // so that a hung disk does not block the reload
 	err := reading.Do(ctx, func() error {
-		file, err := check(p.n.current().ReadAgain())
+		file, err := validate.Check(p.n.current().ReadAgain())
 		if err == nil {
 			next = reload.NewSnapshot(file)
 		}

@@ -17,7 +17,7 @@ import (
 // awaitProblem waits until the status has a problem of this kind with all these words.
 func (r *running) awaitProblem(kind string, words ...string) {
 	r.t.Helper()
-	var node admin.Reporter = r.Node
+	var node admin.Reporter = r.API
 	if r.config.Cluster != nil {
 		node = r.inCluster()
 	}

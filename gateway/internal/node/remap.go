@@ -13,6 +13,7 @@ import (
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/api"
 	"forebay/replicate/peer"
 	"forebay/sinks"
@@ -33,20 +34,20 @@ type remap struct {
 // rereadKind is the call that makes a node reread a sink's mapping. Its body is the sink's name.
 const rereadKind = "rereadMapping"
 
-func (n *Node) serveReread(hub *peer.Hub) {
+func (ops *operations) serveReread(hub *peer.Hub) {
 	hub.Handle(rereadKind, func(ctx context.Context, call peer.Call, _ io.Writer) error {
-		n.rereadMapping(ctx, string(call.Request))
+		ops.rereadMapping(ctx, string(call.Request))
 		return nil
 	})
 }
 
 // rereadEverywhere makes all reachable nodes reread the mapping. That includes followers, so a
 // fail-over does not bring the old mapping back.
-func (n *Node) rereadEverywhere(ctx context.Context, name string) {
+func (ops *operations) rereadEverywhere(ctx context.Context, name string) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	asking.Go(func() { n.rereadMapping(ctx, name) })
-	hub := n.hub()
+	asking.Go(func() { ops.rereadMapping(ctx, name) })
+	hub := ops.n.hub()
 	if hub == nil {
 		return
 	}
@@ -58,7 +59,7 @@ func (n *Node) rereadEverywhere(ctx context.Context, name string) {
 			ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 			defer cancel()
 			if _, err := hub.Call(ctx, p.Node, rereadKind, []byte(name)); err != nil {
-				n.logger.Warn("a node has not read the sink's mapping again: if that was changed, resume once more or restart the node",
+				ops.n.logger.Warn("a node has not read the sink's mapping again: if that was changed, resume once more or restart the node",
 					"sink", name, "peer", p.Node, "error", err)
 			}
 		})
@@ -67,13 +68,13 @@ func (n *Node) rereadEverywhere(ctx context.Context, name string) {
 
 // rereadMapping takes the sink's mapping from the file. A bad file does not stop the resume. The
 // sink keeps its mapping, and shows the reason while it is blocked.
-func (n *Node) rereadMapping(ctx context.Context, name string) {
-	s := n.currentSetup()
+func (ops *operations) rereadMapping(ctx context.Context, name string) {
+	s := ops.n.currentSetup()
 	version := s.versions[name]
 	if version == nil {
 		return
 	}
-	path := n.config.Path()
+	path := ops.n.config.Path()
 	var file *config.File
 	var reading sinks.Stubborn // so that a hung disk does not block the resume
 	ctx, cancel := context.WithTimeout(ctx, destinations.OpenTimeout)
@@ -103,9 +104,9 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 			continue
 		}
 		if now.rejected != nil {
-			n.logger.Warn("sink goes on with its former mapping", "sink", name, "reason", now.rejected)
+			ops.n.logger.Warn("sink goes on with its former mapping", "sink", name, "reason", now.rejected)
 		} else if now.settings != was.settings {
-			n.logger.Info("sink takes its changed mapping", "sink", name, "file", path)
+			ops.n.logger.Info("sink takes its changed mapping", "sink", name, "file", path)
 		}
 		return
 	}
@@ -114,7 +115,7 @@ func (n *Node) rereadMapping(ctx context.Context, name string) {
 // remapped returns the given settings with the mapping of file. It returns the same pointer if
 // nothing changed, and on an error.
 func remapped(is *config.Sink, file config.Sink) (*config.Sink, error) {
-	next := withMappingOf(*is, file)
+	next := sinkbuild.WithMappingOf(*is, file)
 	switch {
 	case reflect.DeepEqual(&next, is):
 		return is, nil
@@ -123,9 +124,9 @@ func remapped(is *config.Sink, file config.Sink) (*config.Sink, error) {
 	case is.Delivery == sinks.AtMostOnce.String(): // reopening it would cost a batch
 		return is, errors.New("an at-most-once sink takes a new mapping at a start or a reload only: restart the node, or reload its configuration")
 	}
-	mapper, err := newMapper(next.Mapping)
+	mapper, err := sinkbuild.Mapper(next.Mapping)
 	if err == nil {
-		_, err = checkSettings(next, mapper)
+		_, err = sinkbuild.CheckSettings(next, mapper)
 	}
 	if err != nil {
 		return is, firstJoined(err)

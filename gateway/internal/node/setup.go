@@ -46,8 +46,6 @@ type setups struct {
 	mu     sync.Mutex
 	limits []api.RateLimit
 	level  *slog.LevelVar // may be nil
-
-	staged stagedFiles
 }
 
 func (n *Node) currentSetup() *setup { return n.setups.now.Load() }
@@ -89,7 +87,7 @@ func (s *setup) Build(name string, settings config.Sink) (sinks.Sink, error) {
 
 // stageSetup builds the setup of a new configuration, and checks its destinations.
 func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, error) {
-	n.rememberSecrets(next.File)
+	n.reports.rememberSecrets(next.File)
 	before := n.currentSetup()
 	plan := reload.Compare(before.Snapshot, next)
 	kept := maps.Clone(before.versions)
@@ -185,7 +183,7 @@ func (local *localLane) publishLocked() {
 func (n *Node) laneLimits() replicate.Limits {
 	c := n.current()
 	return replicate.Limits{
-		Retention: time.Duration(c.WAL.Retention), MaxBytes: int64(c.WAL.MaxBytes), MinFree: n.minFree(), HardFree: n.hardFree(),
+		Retention: time.Duration(c.WAL.Retention), MaxBytes: int64(c.WAL.MaxBytes), MinFree: n.disk.MinFree(), HardFree: n.disk.HardFree(),
 		ParkedMaxBytes: int64(min(c.Parked.MaxBytes, c.WAL.MaxBytes/4)), SnapshotBytes: int64(c.WAL.SnapshotBytes),
 	}
 }

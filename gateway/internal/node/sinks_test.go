@@ -15,6 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/sinkbuild"
+	"forebay/gateway/internal/validate"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/kinds"
@@ -90,7 +92,7 @@ receiver.kafka.topics = ["clicks"]
 
 // parseWithQueue is Parse with one more line in the list of kinds.
 func parseWithQueue(path, sinks string) (*config.File, error) {
-	return check(config.Parse(path, []byte(beforeSinks+sinks), queueKind()))
+	return validate.Check(config.Parse(path, []byte(beforeSinks+sinks), queueKind()))
 }
 
 func TestANewKindIsLoadedShownAndBuilt(t *testing.T) {
@@ -121,7 +123,7 @@ sasl = { mechanism = "PLAIN", user = "u", password = "${file:password}" }
 		t.Fatal(err)
 	}
 
-	sink, err := newSink("q", f.Sinks["q"], io.Discard, slog.New(slog.DiscardHandler))
+	sink, err := sinkbuild.New("q", f.Sinks["q"], io.Discard, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

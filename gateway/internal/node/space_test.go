@@ -40,8 +40,8 @@ func TestWhatWasPutAsideIsSaidOfAFullDisk(t *testing.T) {
 		m.free = func(string) (int64, error) { return free, nil }
 		var said logs
 		n := newNode(Options{Config: newPlace(t, nil, "clicks").config(), Logger: slog.New(slog.NewTextHandler(&said, nil))}, m)
-		free = n.minFree() + beyond
-		n.warnQuarantine(data)
+		free = n.disk.MinFree() + beyond
+		n.disk.WarnQuarantine(data)
 		if got := said.lines("level=WARN", "may be deleted", filepath.Join(data, "quarantine"), "bytes=1234"); len(got) != want {
 			t.Errorf("with %d bytes free it is said %d times in %s", free, len(got), &said)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/batcher"
+	"forebay/gateway/internal/page"
 	"forebay/internal/api"
 	"forebay/internal/base/release"
 	"forebay/internal/record"
@@ -16,11 +17,17 @@ import (
 	"forebay/replicate"
 )
 
+// views answers what the API, the page and the metrics ask about a node. It changes nothing.
+type views struct {
+	n    *Node
+	page *page.Page
+}
+
 // Ready lists what keeps the node from being ready.
-func (n *Node) Ready() []string {
-	n.mu.Lock()
-	stage, stopping, lanes := n.stage, n.stopping, n.lanes
-	n.mu.Unlock()
+func (v *views) Ready() []string {
+	v.n.mu.Lock()
+	stage, stopping, lanes := v.n.stage, v.n.stopping, v.n.lanes
+	v.n.mu.Unlock()
 	switch {
 	case stopping:
 		return []string{"the node is stopping"}
@@ -30,7 +37,7 @@ func (n *Node) Ready() []string {
 		return []string{"the log is being opened"}
 	}
 	var reasons []string
-	if missing := n.members.MissingSink(); missing != "" {
+	if missing := v.n.members.MissingSink(); missing != "" {
 		reasons = append(reasons, missing)
 	}
 	for _, local := range lanes {
@@ -104,16 +111,16 @@ func (l *lead) ready(s receiver.Status) []string {
 }
 
 // Status tells what the node is doing.
-func (n *Node) Status() api.Status {
-	reasons := n.Ready()
+func (v *views) Status() api.Status {
+	reasons := v.Ready()
 	s := api.Status{
-		Gateway: n.config.Node.Gateway, Node: n.config.Node.ID, Version: release.Version,
+		Gateway: v.n.config.Node.Gateway, Node: v.n.config.Node.ID, Version: release.Version,
 		Ready: len(reasons) == 0, Reasons: append([]string{}, reasons...), Lanes: []api.Lane{},
 	}
-	s.Config = n.reloads.Status()
-	for _, local := range n.localLanes() {
+	s.Config = v.n.reloads.Status()
+	for _, local := range v.n.localLanes() {
 		lane, _ := local.view()
-		if lane == nil && n.hub() == nil {
+		if lane == nil && v.n.hub() == nil {
 			continue // a single node shows no lane until it is open
 		}
 		if lane != nil {
@@ -218,9 +225,9 @@ func instant(t time.Time) *time.Time {
 func millis(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
 
 // Batches lists batches that the log holds, newest first.
-func (n *Node) Batches(lane uint32, before uint64, limit int) (api.BatchPage, error) {
+func (v *views) Batches(lane uint32, before uint64, limit int) (api.BatchPage, error) {
 	page := api.BatchPage{Batches: []api.Batch{}}
-	local, err := n.laneAt(lane)
+	local, err := v.n.laneAt(lane)
 	if err != nil {
 		return page, err
 	}
@@ -297,8 +304,8 @@ func batchOf(l *replicate.Lane, lead *lead, info record.BatchInfo, failing map[s
 }
 
 // Config is the configuration in force, secrets redacted.
-func (n *Node) Config() string {
-	text, err := n.current().Render()
+func (v *views) Config() string {
+	text, err := v.n.current().Render()
 	if err != nil {
 		return "# " + err.Error() + "\n"
 	}

@@ -11,11 +11,11 @@ import (
 )
 
 // scraped returns the metrics for /metrics.
-func (n *Node) scraped() prometheus.Gatherer {
+func (v *views) scraped() prometheus.Gatherer {
 	status := prometheus.NewRegistry()
-	status.MustRegister(statusMetrics{n})
-	lagSeries := func() int { return n.current().Node.LagSeries }
-	return prometheus.Gatherers{metrics.Bounded(n.metrics, "forebay_receiver_lag_records", lagSeries, "partition", "topic"), status}
+	status.MustRegister(statusMetrics{v.n})
+	lagSeries := func() int { return v.n.current().Node.LagSeries }
+	return prometheus.Gatherers{metrics.Bounded(v.n.metrics, "forebay_receiver_lag_records", lagSeries, "partition", "topic"), status}
 }
 
 // statusMetrics exports what the alerts need of the status. It reads the state at each scrape, so
@@ -54,13 +54,13 @@ func (g gauges) flag(name, help string, on bool) {
 // Collect implements prometheus.Collector.
 func (m statusMetrics) Collect(to chan<- prometheus.Metric) {
 	g, c := gauges{to: to}, m.n.current()
-	g.flag("forebay_ready", "1 while /-/ready answers 200.", len(m.n.Ready()) == 0)
+	g.flag("forebay_ready", "1 while /-/ready answers 200.", len(m.n.views.Ready()) == 0)
 	g.set("forebay_batch_interval_seconds", "The value of batch.interval.", time.Duration(c.Batch.Interval).Seconds())
 	g.set("forebay_log_limit_bytes", "The value of wal.maxBytes.", float64(c.WAL.MaxBytes))
 	g.set("forebay_last_damage_timestamp_seconds", "Unix time at which this process last began to repair a lane, or 0.", float64(m.n.damagedAt.Load()))
 	if free, err := m.n.machine.free(c.Node.DataDir); err == nil {
 		g.set("forebay_disk_free_bytes", "Free space on the disk of the data directory.", float64(free))
-		g.set("forebay_disk_min_free_bytes", "The free space below which the intake is held.", float64(m.n.minFree()))
+		g.set("forebay_disk_min_free_bytes", "The free space below which the intake is held.", float64(m.n.disk.MinFree()))
 	}
 	for _, local := range m.n.localLanes() {
 		local.collect(g.with("lane", strconv.FormatUint(uint64(local.number), 10)))

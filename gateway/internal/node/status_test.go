@@ -40,7 +40,7 @@ func TestTheShapeOfTheStatus(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden(t, "status.json", shape(t, admin.FullStatus(t.Context(), r.Node)))
+	golden(t, "status.json", shape(t, admin.FullStatus(t.Context(), r.API)))
 	golden(t, "batches.json", shape(t, api.BatchPage{Batches: page.Batches[:1], Next: page.Next}))
 }
 
@@ -344,7 +344,7 @@ func TestARebalanceIsNoReason(t *testing.T) {
 func TestANodeThatHasNoLogYetSaysSo(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
-	n := newNode(Options{Config: p.config(), Logger: discard(), Stdout: p.stdout}, p.machine)
+	n := newNode(Options{Config: p.config(), Logger: discard(), Stdout: p.stdout}, p.machine).api()
 	s := n.Status()
 	if s.Ready || s.Gateway != "forebay" || s.Lanes == nil || len(s.Lanes) != 0 || s.LogID != "" {
 		t.Errorf("the status says %+v", s)

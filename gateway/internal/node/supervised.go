@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"forebay/gateway/internal/listen"
 	"forebay/internal/record"
 )
 
@@ -55,7 +56,7 @@ func (n *Node) supervised(ctx context.Context) (stop func()) {
 		// A pulse may hang in the very part that ends the node.
 		select {
 		case <-done(&reporting):
-		case <-time.After(shutdownTimeout):
+		case <-time.After(listen.ShutdownTimeout):
 		}
 	}
 }
@@ -64,7 +65,7 @@ func (n *Node) supervised(ctx context.Context) (stop func()) {
 // log, state machine, receiver and batcher. So it does not return while one of those is stuck
 // under its lock. It waits for no other node, no broker and no sink.
 func (n *Node) pulse() string {
-	status := n.Status()
+	status := n.views.Status()
 	if status.Ready {
 		return "ready"
 	}

@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -21,7 +18,6 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/support"
 	"forebay/internal/api"
-	"forebay/internal/base/release"
 	"forebay/replicate/peer"
 )
 
@@ -38,20 +34,28 @@ const (
 	supportItems = 200
 )
 
+// reports makes a node's part of a support bundle.
+type reports struct {
+	n *Node
+	// recent keeps the newest lines of the logger.
+	recent support.Recent
+	staged stagedFiles
+}
+
 // serveSupport offers this node's report to the other nodes.
-func (n *Node) serveSupport(hub *peer.Hub) {
+func (rs *reports) serveSupport(hub *peer.Hub) {
 	hub.Handle(supportCall, func(ctx context.Context, _ peer.Call, out io.Writer) error {
-		return json.NewEncoder(out).Encode(n.supportReport(ctx))
+		return json.NewEncoder(out).Encode(rs.supportReport(ctx))
 	})
 }
 
 // Support implements admin.Supporter.
-func (n *Node) Support(ctx context.Context, node string) (r api.SupportReport, err error) {
-	if node == "" || node == n.config.Node.ID {
-		return n.supportReport(ctx), nil
+func (rs *reports) Support(ctx context.Context, node string) (r api.SupportReport, err error) {
+	if node == "" || node == rs.n.config.Node.ID {
+		return rs.supportReport(ctx), nil
 	}
-	hub := n.hub()
-	if hub == nil || !slices.Contains(n.memberNames(), node) {
+	hub := rs.n.hub()
+	if hub == nil || !slices.Contains(rs.memberNames(), node) {
 		return r, forward.Refuse(api.ErrNotFound, "this node knows no member %q", node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*supportTimeout)
@@ -71,8 +75,8 @@ func (n *Node) Support(ctx context.Context, node string) (r api.SupportReport, e
 }
 
 // memberNames lists the members of lane 0. While that is not known, it lists cluster.peers.
-func (n *Node) memberNames() []string {
-	self := n.members.Describe()
+func (rs *reports) memberNames() []string {
+	self := rs.n.members.Describe()
 	if len(self.Members) == 0 {
 		return append([]string{}, self.Listed...)
 	}
@@ -95,8 +99,8 @@ type stagedFiles struct {
 
 // rememberSecrets keeps a configuration for scrubber. Before it forgets the oldest one, it takes
 // that one's secrets out of the kept lines of the log.
-func (n *Node) rememberSecrets(file *config.File) {
-	s := &n.setups.staged
+func (rs *reports) rememberSecrets(file *config.File) {
+	s := &rs.staged
 	s.mu.Lock()
 	s.files = append(s.files, file)
 	oldest, full := s.files[0], len(s.files) > maxStagedFiles
@@ -104,65 +108,65 @@ func (n *Node) rememberSecrets(file *config.File) {
 	if !full {
 		return
 	}
-	n.recent.Scrub(config.Scrubber(oldest)) // it reads files, so the lock is not held
+	rs.recent.Scrub(config.Scrubber(oldest)) // it reads files, so the lock is not held
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.files = slices.DeleteFunc(s.files, func(f *config.File) bool { return f == oldest })
 }
 
 // scrubber returns a function that takes the secrets of all known configurations out of a text.
-func (n *Node) scrubber() func(string) string {
-	s := &n.setups.staged
+func (rs *reports) scrubber() func(string) string {
+	s := &rs.staged
 	s.mu.Lock()
-	files := append(slices.Clone(s.files), n.config, n.current())
+	files := append(slices.Clone(s.files), rs.n.config, rs.n.current())
 	s.mu.Unlock()
 	return config.Scrubber(files...)
 }
 
 // supportReport gathers what this node knows. A part that fails or hangs is noted in the report.
-func (n *Node) supportReport(ctx context.Context) api.SupportReport {
+func (rs *reports) supportReport(ctx context.Context) api.SupportReport {
 	patience, giveUp := context.WithTimeout(ctx, supportTimeout+supportGrace)
 	defer giveUp()
 	ctx, cancel := context.WithTimeout(ctx, supportTimeout)
 	defer cancel()
-	r := support.NewReport(n.config.Node.ID, n.scrubber())
+	r := support.NewReport(rs.n.config.Node.ID, rs.scrubber())
 	r.Profiles() // first, so that they do not show this work
-	r.Text("log.txt", n.recent.String())
-	r.Text("config.toml", n.Config())
-	r.Gather(patience, append(n.statusParts(ctx),
-		support.Part{Name: "system.json", Add: func(r *support.Report) { r.JSON("system.json", DescribeSystem(n.config.Node.DataDir), nil) }},
+	r.Text("log.txt", rs.recent.String())
+	r.Text("config.toml", rs.n.views.Config())
+	r.Gather(patience, append(rs.statusParts(ctx),
+		support.Part{Name: "system.json", Add: func(r *support.Report) { r.JSON("system.json", support.DescribeSystem(rs.n.config.Node.DataDir), nil) }},
 		support.Part{Name: "config-history.json", Add: func(r *support.Report) {
-			history, err := n.ConfigHistory(ctx)
+			history, err := rs.n.views.ConfigHistory(ctx)
 			r.JSON("config-history.json", history, err)
 		}},
-		support.Part{Name: "gaps.json", Add: func(r *support.Report) { addList(ctx, r, "gaps.json", n.ListGaps) }},
-		support.Part{Name: "parked.json", Add: func(r *support.Report) { addList(ctx, r, "parked.json", n.ListParked) }},
-		support.Part{Name: "metrics.txt", Add: n.addMetrics},
-		support.Part{Name: "files.txt", Add: func(r *support.Report) { r.Listing(n.config.Node.DataDir) }},
+		support.Part{Name: "gaps.json", Add: func(r *support.Report) { addList(ctx, r, "gaps.json", rs.n.views.ListGaps) }},
+		support.Part{Name: "parked.json", Add: func(r *support.Report) { addList(ctx, r, "parked.json", rs.n.views.ListParked) }},
+		support.Part{Name: "metrics.txt", Add: rs.addMetrics},
+		support.Part{Name: "files.txt", Add: func(r *support.Report) { r.Listing(rs.n.config.Node.DataDir) }},
 	)...)
 	return r.SupportReport
 }
 
 // statusParts lists the parts of a report that describe the lanes and the cluster.
-func (n *Node) statusParts(ctx context.Context) []support.Part {
+func (rs *reports) statusParts(ctx context.Context) []support.Part {
 	batches := support.Part{Name: "batches-*.json", Add: func(r *support.Report) {
-		for _, lane := range n.Status().Lanes {
-			page, err := n.Batches(lane.Lane, 0, supportItems)
+		for _, lane := range rs.n.views.Status().Lanes {
+			page, err := rs.n.views.Batches(lane.Lane, 0, supportItems)
 			r.JSON(fmt.Sprintf("batches-%d.json", lane.Lane), page, err)
 		}
 	}}
 	status := func(of admin.Reporter) support.Part {
 		return support.Part{Name: "status.json", Add: func(r *support.Report) { r.JSON("status.json", admin.FullStatus(ctx, of), nil) }}
 	}
-	if n.config.Cluster == nil {
-		return []support.Part{status(n), batches}
+	if rs.n.config.Cluster == nil {
+		return []support.Part{status(rs.n.views), batches}
 	}
 	return []support.Part{
-		status(n.inCluster()),
-		{Name: "the list of members", Add: func(r *support.Report) { r.Members = n.memberNames() }},
-		{Name: "status-own.json", Add: func(r *support.Report) { r.JSON("status-own.json", n.Status(), nil) }},
+		status(rs.n.inCluster()),
+		{Name: "the list of members", Add: func(r *support.Report) { r.Members = rs.memberNames() }},
+		{Name: "status-own.json", Add: func(r *support.Report) { r.JSON("status-own.json", rs.n.views.Status(), nil) }},
 		{Name: "cluster.json", Add: func(r *support.Report) {
-			cluster, err := n.members.Cluster(ctx)
+			cluster, err := rs.n.members.Cluster(ctx)
 			r.JSON("cluster.json", cluster, err)
 		}},
 		batches,
@@ -192,8 +196,8 @@ func addList[T any](ctx context.Context, r *support.Report, name string, open fu
 	}
 }
 
-func (n *Node) addMetrics(r *support.Report) {
-	families, err := n.scraped().Gather()
+func (rs *reports) addMetrics(r *support.Report) {
+	families, err := rs.n.views.scraped().Gather()
 	if err != nil {
 		r.Lacks("metrics.txt", err)
 	}
@@ -202,26 +206,4 @@ func (n *Node) addMetrics(r *support.Report) {
 		_, _ = expfmt.MetricFamilyToText(&text, family) // a Builder does not fail
 	}
 	r.Text("metrics.txt", text.String())
-}
-
-// DescribeSystem describes this program and its machine, for a support bundle.
-func DescribeSystem(dataDir string) map[string]any {
-	facts := map[string]any{
-		"version": release.Version, "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH, "time": time.Now(),
-		"cpus": runtime.NumCPU(), "gomaxprocs": runtime.GOMAXPROCS(0), "memoryBytes": availableMemory(), "openFilesLimit": openFiles(),
-	}
-	if release, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
-		facts["kernel"] = strings.TrimSpace(string(release))
-	}
-	if free, err := freeBytes(dataDir); err == nil {
-		facts["diskFreeBytes"] = free
-	}
-	if build, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range build.Settings {
-			if strings.HasPrefix(s.Key, "vcs.") {
-				facts[s.Key] = s.Value
-			}
-		}
-	}
-	return facts
 }

@@ -9,6 +9,7 @@ import (
 	"forebay/batcher"
 	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/listen"
 	"forebay/gateway/internal/page"
 	"forebay/internal/api"
 	"forebay/internal/record"
@@ -18,22 +19,22 @@ import (
 var oneBatch = forward.New("batch", (*localLane).oneBatch)
 
 // Page implements [admin.PageNode].
-func (n *Node) Page() admin.WebPage { return n.webPage }
+func (v *views) Page() admin.WebPage { return v.page }
 
 // runPage takes the samples of the web page until stop is called. A sample may wait for a disk
 // that hangs, so stop does not wait long for it.
-func (n *Node) runPage() (stop func()) {
+func (v *views) runPage() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		n.webPage.Run(ctx)
+		v.page.Run(ctx)
 	}()
 	return func() {
 		cancel()
 		select {
 		case <-ended:
-		case <-time.After(shutdownTimeout):
+		case <-time.After(listen.ShutdownTimeout):
 		}
 	}
 }
@@ -44,7 +45,7 @@ type pagePorts struct{ n *Node }
 func (p pagePorts) Survey(ctx context.Context, watched bool) (api.Status, *api.Cluster) {
 	switch {
 	case p.n.config.Cluster == nil:
-		return admin.Survey(ctx, p.n)
+		return admin.Survey(ctx, p.n.views)
 	case watched:
 		return admin.Survey(ctx, p.n.inCluster())
 	}

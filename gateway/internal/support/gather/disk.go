@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/node"
 	"forebay/gateway/internal/offline"
 	"forebay/gateway/internal/support"
 	"forebay/internal/storage/datadir"
@@ -37,7 +36,7 @@ func addConfig(r *support.Report, file *config.File, invalid error) {
 
 // addDataDir adds what `wal ls` shows of each lane. The node may be running.
 func addDataDir(r *support.Report, dir string) {
-	r.JSON("system.json", node.DescribeSystem(dir), nil)
+	r.JSON("system.json", support.DescribeSystem(dir), nil)
 	r.Listing(dir)
 	owner, err := datadir.OwnerOf(dir)
 	r.JSON("owner.json", owner, err)

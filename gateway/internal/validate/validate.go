@@ -1,6 +1,12 @@
-package node
+// Package validate finds what would keep a node from starting, beyond the rules of package config.
+// It changes nothing, and may run beside the node.
+package validate
 
-import "context"
+import (
+	"context"
+
+	"forebay/gateway/internal/sinkbuild"
+)
 
 // Warning is about a setting that is valid, and yet may be a mistake.
 type Warning struct {
@@ -9,14 +15,14 @@ type Warning struct {
 	Notice bool
 }
 
-// Validate runs every check of a configuration that changes nothing. These are the checks of
+// All runs every check of a configuration that changes nothing. These are the checks of
 // [Load], then those of the data directory and the destinations. Only a valid file has warnings.
-func Validate(ctx context.Context, path string) ([]Warning, error) {
+func All(ctx context.Context, path string) ([]Warning, error) {
 	f, err := Load(path)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkPlaces(ctx, f); err != nil {
+	if err := Places(ctx, f); err != nil {
 		return nil, err
 	}
 	var warnings []Warning
@@ -26,7 +32,7 @@ func Validate(ctx context.Context, path string) ([]Warning, error) {
 	if text := f.EventHubsWarning(); text != "" {
 		warnings = append(warnings, Warning{Text: text, Notice: true})
 	}
-	for _, text := range MappingWarnings(f) {
+	for _, text := range sinkbuild.Warnings(f) {
 		warnings = append(warnings, Warning{Text: text})
 	}
 	return warnings, nil

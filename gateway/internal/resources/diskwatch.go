@@ -1,4 +1,4 @@
-package node
+package resources
 
 import (
 	"fmt"
@@ -13,22 +13,22 @@ import (
 // so a process that was suspended does not blame the disk.
 const stallChecks = 10
 
-// watchDisk watches work that waits only for the disk, such as opening a log. If the work makes no
+// Watch watches work that waits only for the disk, such as opening a log. If the work makes no
 // progress for wal.stallTimeout, the node ends as with a hung log. The same goroutine must call
 // done afterwards. Further calls of done do nothing.
 //
 // Progress is measured as processor time, because the work consists of many calls in other rooms
 // and libraries. The goroutine is locked to its thread meanwhile. A slow disk still lets the
 // thread use some time. A thread that hangs in a call, or on a mapped page, uses none.
-func (n *Node) watchDisk(work string) (done func()) {
+func (d Disk) Watch(work string) (done func()) {
 	runtime.LockOSThread()
 	clock := system.ThreadClock()
 	over, watched := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(watched)
-		limit := time.Duration(n.config.WAL.StallTimeout)
+		limit := time.Duration(d.Config().WAL.StallTimeout)
 		if stuck(over, limit, func() int64 { return processorTime(clock) }) {
-			n.stalled(fmt.Errorf("%s in %s gets no further", work, n.config.Node.DataDir))
+			d.Stalled(fmt.Errorf("%s in %s gets no further", work, d.Config().Node.DataDir))
 		}
 	}()
 	return sync.OnceFunc(func() {

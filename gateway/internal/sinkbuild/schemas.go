@@ -1,11 +1,9 @@
-package node
+package sinkbuild
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sync/atomic"
 
 	"forebay/gateway/internal/config"
@@ -22,14 +20,7 @@ func takesSchema(c config.Sink) bool { return c.Mapping != nil && c.Mapping.Sche
 // With it the settings are checked, and the destination is found, without the registry.
 func standInMapper(c config.Sink) sinks.Mapper {
 	c.Mapping = &sinks.Mapping{Columns: append([]sinks.Column{{Name: "mapping.schema"}}, c.Mapping.Columns...)}
-	return placeholderMapper(c)
-}
-
-// checkRegistries loads the certificates of each registry.
-func checkRegistries(f *config.File, try func(table string, load func() error)) {
-	for _, name := range slices.Sorted(maps.Keys(f.Registries)) {
-		try("registries."+name+".tls", func() error { _, err := f.Registries[name].TLS.Load(); return err })
-	}
+	return PlaceholderMapper(c)
 }
 
 // schemaSink is a sink whose columns come from a schema. The real sink is built at the first Open

@@ -1,4 +1,4 @@
-package node
+package validate
 
 import (
 	"errors"
@@ -22,7 +22,7 @@ func FuzzParse(f *testing.F) {
 		if strings.Contains(sinks, "${") { // it would read this machine's files or environment
 			t.Skip()
 		}
-		if _, err := Parse("fuzz.toml", []byte(head+sinks)); err != nil && !errors.Is(err, config.ErrInvalid) {
+		if _, err := Check(config.Parse("fuzz.toml", []byte(head+sinks))); err != nil && !errors.Is(err, config.ErrInvalid) {
 			t.Errorf("no Problems: %v", err)
 		}
 	})

@@ -1,4 +1,4 @@
-package node
+package resources
 
 import (
 	"errors"
@@ -24,8 +24,8 @@ type reserve struct {
 	allocate func(f *os.File, size int64) error
 }
 
-func newReserve(dataDir string, m machine) *reserve {
-	return &reserve{filepath.Join(dataDir, datadir.ReserveName), m.free, spaceAt, m.allocate}
+func newReserve(dataDir string, d Disk) *reserve {
+	return &reserve{filepath.Join(dataDir, datadir.ReserveName), d.Free, spaceAt, d.Allocate}
 }
 
 // take makes the file, and tells whether it exists. It needs twice the file's size free, so that

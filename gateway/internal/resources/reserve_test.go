@@ -1,10 +1,12 @@
-package node
+package resources
 
 import (
 	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"forebay/internal/base/system"
 )
 
 func TestTheReserve(t *testing.T) {
@@ -36,9 +38,9 @@ func TestTheReserve(t *testing.T) {
 				}
 			}
 			var asked string
-			m := thisMachine()
-			m.free = func(path string) (int64, error) { asked = path; return c.free, c.err }
-			r := newReserve(dir, m)
+			d := Disk{Allocate: system.Allocate}
+			d.Free = func(path string) (int64, error) { asked = path; return c.free, c.err }
+			r := newReserve(dir, d)
 			given, err1 := r.give()
 			taken := false
 			var err2 error
@@ -76,10 +78,10 @@ func TestTheReserveTakesRealSpace(t *testing.T) {
 	if info, err := f.Stat(); err != nil || info.Size() != reserveBytes {
 		t.Errorf("filled to %d bytes (%v), want %d", info.Size(), err, reserveBytes)
 	}
-	if free, err := freeBytes(dir); err != nil || free <= 0 {
+	if free, err := FreeBytes(dir); err != nil || free <= 0 {
 		t.Errorf("free space %d, %v", free, err)
 	}
-	if _, err := freeBytes(filepath.Join(dir, "nowhere")); err == nil {
+	if _, err := FreeBytes(filepath.Join(dir, "nowhere")); err == nil {
 		t.Error("the free space of nowhere was told")
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package resources
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"forebay/internal/base/system"
 	"forebay/internal/storage/datadir"
 	"forebay/replicate"
 )
@@ -50,9 +51,9 @@ func TestSpareInodes(t *testing.T) {
 		return uint64(len(files))
 	}
 	ask := func(string) (diskSpace, error) { return diskSpace{1 << 30, 300, 300 - others - spare()}, nil }
-	m := thisMachine()
-	m.free = func(path string) (int64, error) { left, err := ask(path); return left.usable(), err }
-	r := newReserve(dir, m)
+	d := Disk{Allocate: system.Allocate}
+	d.Free = func(path string) (int64, error) { left, err := ask(path); return left.usable(), err }
+	r := newReserve(dir, d)
 	r.space = ask
 	take := func() {
 		t.Helper()

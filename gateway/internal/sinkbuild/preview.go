@@ -1,4 +1,4 @@
-package node
+package sinkbuild
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 // Preview shows what a configured sink would write. It touches no destination.
 func Preview(ctx context.Context, f *config.File, name string) (sinks.Preview, error) {
-	sink, err := quietSink(f, name)
+	sink, err := Quiet(f, name)
 	if err != nil {
 		return sinks.Preview{}, err
 	}
@@ -23,14 +23,14 @@ func Preview(ctx context.Context, f *config.File, name string) (sinks.Preview, e
 	return previewer.Preview(ctx)
 }
 
-// MappingWarnings lists the warnings of the named sinks, or of all sinks. See sinks.Warner.
-func MappingWarnings(f *config.File, names ...string) []string {
+// Warnings lists the warnings of the named sinks, or of all sinks. See sinks.Warner.
+func Warnings(f *config.File, names ...string) []string {
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(f.Sinks))
 	}
 	var all []string
 	for _, name := range names {
-		sink, err := quietSink(f, name)
+		sink, err := Quiet(f, name)
 		if warner, ok := sink.(sinks.Warner); ok && err == nil {
 			for _, warning := range warner.Warnings() {
 				all = append(all, "sinks."+name+": "+warning)

@@ -12,15 +12,36 @@ import (
 	"forebay/internal/api"
 )
 
+// API is a node, as the HTTP API sees it.
+type API struct {
+	*views
+	*operations
+	*reports
+}
+
+// The server finds these interfaces by assertion.
+var _ interface {
+	admin.OffsetControl
+	admin.PageNode
+	admin.Reloader
+	admin.Supporter
+} = API{}
+
+func (n *Node) api() API { return API{n.views, n.operations, n.reports} }
+
+// Unstarted returns an API that serves only to list the routes.
+func Unstarted() API { return API{views: &views{}} }
+
 // clusterNode is a node of a cluster, as the HTTP API sees it.
 type clusterNode struct {
 	*Node
+	API
 	*membership.Manager
 }
 
 var _ admin.ClusterNode = clusterNode{}
 
-func (n *Node) inCluster() clusterNode { return clusterNode{n, n.members} }
+func (n *Node) inCluster() clusterNode { return clusterNode{n, n.api(), n.members} }
 
 // Overview is the status, with each lane as its leader reports it.
 func (n clusterNode) Overview(ctx context.Context) api.Status {

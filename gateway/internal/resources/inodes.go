@@ -1,4 +1,4 @@
-package node
+package resources
 
 import (
 	"errors"
@@ -64,22 +64,10 @@ func (d diskSpace) checked(dir string) diskSpace {
 	return d
 }
 
-// freeBytes is what an ordinary user may still write on the disk of a path.
-func freeBytes(path string) (int64, error) {
+// FreeBytes is what an ordinary user may still write on the disk of a path.
+func FreeBytes(path string) (int64, error) {
 	d, err := spaceAt(path)
 	return d.usable(), err
-}
-
-// laneFree returns the function for a lane's replicate.Config.Free.
-func (n *Node) laneFree(path string) func() (uint64, error) {
-	spare := newReserve(n.config.Node.DataDir, n.machine)
-	return func() (uint64, error) {
-		free, err := n.machine.free(path)
-		if err == nil && free == 0 {
-			err = spare.checkInodes()
-		}
-		return uint64(free), err
-	}
 }
 
 // checkInodes returns replicate.ErrNoInodes if the disk is out of inodes. If hardly any are left,

@@ -1,4 +1,4 @@
-package node
+package resources
 
 import (
 	"math"
@@ -10,12 +10,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"forebay/internal/base/system"
+	"forebay/internal/record"
 )
 
-// availableMemory is the most memory that this process may use, in bytes. It is the least of the
+// AvailableMemory is the most memory that this process may use, in bytes. It is the least of the
 // machine's memory, the limits of the process, and those of its control groups. node.memory plays
 // no part: it is only a budget for buffers.
-func availableMemory() int64 {
+func AvailableMemory() int64 {
 	least := int64(math.MaxInt64)
 	if machine, err := system.Memory(); err == nil {
 		least = machine
@@ -59,3 +60,6 @@ func controlGroups(root, groups string, least int64) int64 {
 // unpackShare bounds an unpacked producer batch to this fraction of the available memory. A record
 // passes about ten buffers of its size, in the receiver, the log and each sink.
 const unpackShare = 16
+
+// MaxUnpacked bounds an unpacked producer batch, in bytes.
+func MaxUnpacked() int64 { return min(record.MaxBody, AvailableMemory()/unpackShare) }

@@ -1,16 +1,14 @@
-package node
+package validate
 
 import (
-	"context"
 	"errors"
-	"io"
-	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/sinkbuild"
+	"forebay/internal/base/certs"
 	"forebay/internal/base/kafkaauth"
 	"forebay/replicate/peer"
 	"forebay/sinks"
@@ -25,10 +23,10 @@ import (
 //
 // The error is a config.Problems with every problem and its line. If the file cannot be read, the
 // error is that of the operating system.
-func Load(path string) (*config.File, error) { return check(config.Load(path)) }
+func Load(path string) (*config.File, error) { return Check(config.Load(path)) }
 
-// check adds this package's findings to the known problems. f is nil if the file did not parse.
-func check(f *config.File, known error) (*config.File, error) {
+// Check adds this package's findings to the known problems. f is nil if the file did not parse.
+func Check(f *config.File, known error) (*config.File, error) {
 	if f == nil {
 		return nil, known
 	}
@@ -55,7 +53,9 @@ func checkCertificates(f *config.File, report config.Report) {
 			report(table, "%v", err)
 		}
 	}
-	try("node.tls", func() error { _, err := serverTLS(f.Node.TLS); return err })
+	if c := f.Node.TLS; c != nil {
+		try("node.tls", func() error { _, err := certs.ReadPair(c.Cert, c.Key); return err })
+	}
 	for _, from := range f.KafkaSources() {
 		try(from.Key("kafka.tls"), func() error { _, err := from.Kafka.TLS.Load(); return err })
 		try(from.Key("kafka.sasl"), func() error { return kafkaauth.Check(from.Kafka.SASL) })
@@ -70,14 +70,14 @@ func checkCertificates(f *config.File, report config.Report) {
 // checkSink checks the mapping, then the settings, then that no other sink has the same
 // destination. destinations maps the destinations seen so far to their sinks.
 func checkSink(name string, c config.Sink, destinations map[string]string, report config.Report) {
-	mapper, err := newMapper(c.Mapping)
+	mapper, err := sinkbuild.Mapper(c.Mapping)
 	if err != nil {
 		sinks.EachSetting(err, report.Under("sinks."+name+".mapping").Failure)
-		if mapper = placeholderMapper(c); mapper == nil {
+		if mapper = sinkbuild.PlaceholderMapper(c); mapper == nil {
 			return
 		}
 	}
-	destination, err := checkSettings(c, mapper)
+	destination, err := sinkbuild.CheckSettings(c, mapper)
 	sinks.EachSetting(err, report.Under("sinks."+name+"."+c.Kind()).Failure)
 	if destination == "" {
 		return
@@ -112,50 +112,9 @@ func checkOutsideDataDir(name string, c config.Sink, dataDir string, report conf
 	}
 }
 
-// checkSettings runs the check of the sink's kind. See sinks.Settings.
-func checkSettings(c config.Sink, mapper sinks.Mapper) (destination string, err error) {
-	settings := c.Settings()
-	if settings == nil {
-		return "", nil // package config has reported that
+// checkRegistries loads the certificates of each registry.
+func checkRegistries(f *config.File, try func(table string, load func() error)) {
+	for _, name := range slices.Sorted(maps.Keys(f.Registries)) {
+		try("registries."+name+".tls", func() error { _, err := f.Registries[name].TLS.Load(); return err })
 	}
-	if takesSchema(c) {
-		mapper = standInMapper(c)
-	}
-	env := sinks.Env{Mapper: mapper, Logger: slog.New(slog.DiscardHandler), Stdout: io.Discard}
-	return settings.Check(context.Background(), env)
-}
-
-// maxPlaceholders bounds the columns that placeholderMapper takes from the mapping, and those
-// that it takes from the settings. Both together stay below mapping.MaxColumns.
-const maxPlaceholders = 2000
-
-// placeholderMapper replaces a mapping that does not compile, so that the settings can still be
-// checked. It has every column that the mapping or the settings name. It is nil if they name too
-// many.
-func placeholderMapper(c config.Sink) sinks.Mapper {
-	var named []string
-	if columns, ok := c.Settings().(sinks.ColumnSettings); ok {
-		named = columns.NamedColumns()
-	}
-	if len(c.Mapping.Columns) > maxPlaceholders || len(named) > maxPlaceholders {
-		return nil
-	}
-	m := sinks.Mapping{When: "true"}
-	add := func(name string) {
-		same := func(column sinks.Column) bool { return strings.EqualFold(column.Name, name) }
-		if name != "" && !slices.ContainsFunc(m.Columns, same) {
-			m.Columns = append(m.Columns, sinks.Column{Name: name, Value: "nil"})
-		}
-	}
-	for _, column := range c.Mapping.Columns {
-		add(column.Name)
-	}
-	for _, name := range named {
-		add(name)
-	}
-	mapper, err := newMapper(&m)
-	if err != nil { // cannot happen: each name occurs once, and each value is nil
-		panic("node: a mapping of names does not compile: " + err.Error())
-	}
-	return mapper
 }

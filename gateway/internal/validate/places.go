@@ -1,4 +1,4 @@
-package node
+package validate
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/storage/datadir"
 	"forebay/internal/storage/repair/stopped"
 	"forebay/replicate/state"
@@ -23,15 +24,15 @@ import (
 	"forebay/wal"
 )
 
-// placesTimeout bounds the check of all destinations together.
-const placesTimeout = 10 * time.Second
+// PlacesTimeout bounds the check of all destinations together.
+const PlacesTimeout = 10 * time.Second
 
-// checkPlaces finds what would keep a node from starting, and what the configuration alone cannot
+// Places finds what would keep a node from starting, and what the configuration alone cannot
 // show. It compares the configuration with the data directory, and each sink with the log.
 //
-// checkPlaces changes nothing, and may run while the node runs. It skips whatever it cannot read.
-func checkPlaces(ctx context.Context, f *config.File) error {
-	ctx, cancel := context.WithTimeout(ctx, placesTimeout)
+// Places changes nothing, and may run while the node runs. It skips whatever it cannot read.
+func Places(ctx context.Context, f *config.File) error {
+	ctx, cancel := context.WithTimeout(ctx, PlacesTimeout)
 	defer cancel()
 	review := destinations.Review{File: &f.Config}
 	var refused error
@@ -52,7 +53,7 @@ func checkPlaces(ctx context.Context, f *config.File) error {
 			return
 		}
 		for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
-			sink, err := quietSink(f, name)
+			sink, err := sinkbuild.Quiet(f, name)
 			if err != nil {
 				continue // Load has reported it
 			}

@@ -1,4 +1,4 @@
-package node
+package resources
 
 import (
 	"testing"
@@ -18,11 +18,11 @@ func TestPostsLeaveTheSinksTheirConnections(t *testing.T) {
 		"speculation": {config.Sink{Concurrency: 64, Speculation: config.Speculation{Enabled: true}}, 128},
 		"brokers":     {config.Sink{Tables: []config.Table{{Settings: &kafka.Settings{Brokers: make([]string, 50)}}}}, 100},
 	} {
-		needed := filesNeeded(&config.Config{
+		needed := FilesNeeded(&config.Config{
 			Sinks:   map[string]config.Sink{"a": c.sink},
 			Cluster: &config.Cluster{Lanes: lanes, Peers: map[string]string{"n1": ""}},
 		})
-		if left := files - postConns(files, needed, 1) - httpConns(files); left < lanes*c.conns+leastFiles {
+		if left := files - PostConns(files, needed, 1) - HTTPConns(files); left < lanes*c.conns+leastFiles {
 			t.Errorf("%s: clients leave %d files, and the sink opens %d", name, left, lanes*c.conns)
 		}
 	}

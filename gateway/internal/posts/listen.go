@@ -1,0 +1,145 @@
+package posts
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
+
+	"forebay/gateway/internal/admin"
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/listen"
+	"forebay/gateway/internal/resources"
+	"forebay/receiver/httpin"
+)
+
+const (
+	// bodyShare and forwardedShare are the fractions of node.memory for the bodies of POSTs, and
+	// for the POSTs that other nodes pass on.
+	bodyShare, forwardedShare = 4, 8
+	// certificateCheck is how often a receiver's certificate is read again, at most.
+	certificateCheck = time.Second
+)
+
+// Serve runs the listeners of the HTTP receivers until stop is called. They answer 503 until
+// the lanes have leaders.
+func (s *Service) Serve(ctx context.Context) (stop func(), err error) {
+	var stops []func()
+	stop = func() {
+		var all sync.WaitGroup
+		for _, stop := range stops {
+			all.Go(stop)
+		}
+		all.Wait()
+		s.router.Close()
+	}
+	for _, warning := range s.cfg.File.ListenerWarnings() {
+		s.cfg.Logger.Warn("an HTTP receiver is not protected", "reason", warning.String())
+	}
+	sources := s.cfg.File.HTTPSources()
+	memory := httpin.NewMemory(int64(s.cfg.File.Node.Memory) / bodyShare)
+	for _, from := range sources {
+		most := resources.PostConns(resources.OpenFiles(), resources.FilesNeeded(&s.cfg.File.Config), len(sources))
+		if most < from.HTTP.MaxConnections {
+			s.cfg.Logger.Warn("an HTTP receiver takes fewer connections than its maxConnections, so that the log keeps its files: "+resources.MoreFiles,
+				"receiver", from.Name, "takes", most)
+		}
+		stopOne, err := s.serveOne(ctx, from, memory, min(most, from.HTTP.MaxConnections))
+		if err != nil {
+			stop()
+			return nil, err
+		}
+		stops = append(stops, stopOne)
+	}
+	return stop, nil
+}
+
+// serveOne serves one receiver, with at most that many connections.
+func (s *Service) serveOne(ctx context.Context, from config.Source, memory *httpin.Memory, conns int) (stop func(), err error) {
+	server := (&httpin.Handler{
+		Receiver: from.Name, Settings: func() httpin.Settings { return s.settings(from) },
+		Send: s.router.Send, Memory: memory, Metrics: s.metrics,
+	}).Server()
+	server.ErrorLog = slog.NewLogLogger(s.cfg.Logger.Handler(), slog.LevelDebug)
+	if server.TLSConfig, err = s.tlsConfig(from); err != nil {
+		return nil, fmt.Errorf("%s: %w", from.Key("http.tls"), err)
+	}
+	key := from.Key("http.listen")
+	listener, err := listen.On(ctx, key, from.HTTP.Listen, s.cfg.AddressWait, func() {
+		s.cfg.Logger.Warn("waiting: another process has the address of an HTTP receiver", "key", key, "address", from.HTTP.Listen, "at_most", s.cfg.AddressWait)
+	})
+	if err != nil {
+		return nil, err
+	}
+	once := rate.Sometimes{Interval: time.Hour}
+	gate := admin.NewGate(listener, conns, func() {
+		once.Do(func() {
+			s.cfg.Logger.Warn("more connections to an HTTP receiver than it takes: idle ones are closed", "receiver", from.Name, "takes", conns)
+		})
+	})
+	gate.Guard(server)
+	s.cfg.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "forebay_post_connections", Help: "Connections to an HTTP receiver that are open.",
+		ConstLabels: prometheus.Labels{"receiver": from.Name},
+	}, func() float64 { return float64(gate.Open()) }))
+	s.cfg.Track(server)
+	s.cfg.Logger.Info("taking records over HTTP", "receiver", from.Name, "address", listener.Addr().String(), "topics", from.PostedTopics())
+	return listen.Serve(server, gate, func(err error) { s.cfg.Fail(fmt.Errorf("serving %s: %w", key, err)) }), nil
+}
+
+// inForce returns an HTTP receiver as the configuration in force has it.
+func (s *Service) inForce(from config.Source) config.Source {
+	if now := s.cfg.Current().Receivers[from.Name]; now.HTTP != nil {
+		from.NamedReceiver = now
+	}
+	return from
+}
+
+func (s *Service) settings(from config.Source) httpin.Settings {
+	from = s.inForce(from)
+	set := httpin.Settings{
+		Topics: from.PostedTopics(), MaxBodyBytes: int64(from.HTTP.MaxBodyBytes), BodyTimeout: time.Duration(from.HTTP.BodyTimeout),
+	}
+	for _, token := range from.HTTP.Tokens {
+		set.Tokens = append(set.Tokens, string(token))
+	}
+	return set
+}
+
+// tlsConfig returns nil for plain HTTP. New connections get a renewed certificate. While its files
+// cannot be read, they get the last one that could.
+func (s *Service) tlsConfig(from config.Source) (*tls.Config, error) {
+	if from.HTTP.TLS == nil {
+		return nil, nil
+	}
+	var current atomic.Pointer[tls.Certificate]
+	load := func() error {
+		files := from.HTTP.TLS
+		if now := s.inForce(from).HTTP.TLS; now != nil {
+			files = now
+		}
+		pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
+		if err != nil {
+			return fmt.Errorf("reading the certificate %s and its key %s: %w", files.Cert, files.Key, err)
+		}
+		current.Store(&pair)
+		return nil
+	}
+	check, warn := rate.Sometimes{Interval: certificateCheck}, rate.Sometimes{Interval: time.Hour}
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		check.Do(func() {
+			if err := load(); err != nil {
+				warn.Do(func() {
+					s.cfg.Logger.Warn("an HTTP receiver keeps its old certificate", "receiver", from.Name, "error", err)
+				})
+			}
+		})
+		return current.Load(), nil
+	}}, load()
+}
