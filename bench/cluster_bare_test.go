@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tidwall/wal"
 
+	"forebay/internal/test/await"
 	forebay "forebay/wal"
 )
 
@@ -75,16 +77,12 @@ func newBare(t *testing.T, lanes, size int) *bareGroups {
 
 func leaderOf(t *testing.T, group []*raft.Raft) *raft.Raft {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
-		for _, r := range group {
-			if r.State() == raft.Leader {
-				return r
-			}
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	t.Fatal("nobody leads")
-	return nil
+	var at int
+	await.That(t, "a leader", func() bool {
+		at = slices.IndexFunc(group, func(r *raft.Raft) bool { return r.State() == raft.Leader })
+		return at >= 0
+	})
+	return group[at]
 }
 
 func (b *bareGroups) prepare(int) {}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // patience bounds every wait of these tests.
@@ -160,20 +161,9 @@ func (r *running) awaitStatus(what string, cond func(Status) bool) Status {
 // poll calls get until the result satisfies cond.
 func poll[T any](t testing.TB, what string, get func() T, cond func(T) bool) T {
 	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(patience)
-	for {
-		v := get()
-		if cond(v) {
-			return v
-		}
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("waited in vain for %s; last: %+v", what, v)
-		}
-	}
+	var last T
+	await.That(t, what, func() bool { last = get(); return cond(last) }, func() string { return fmt.Sprintf("%+v", last) })
+	return last
 }
 
 // partition returns the status of one partition.

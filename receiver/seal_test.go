@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // TestBlocksThatAReaderTakes: runs are split into blocks, in order, so that no body and no summary
@@ -161,11 +162,7 @@ func TestAnIdleLogIsNotWaitedFor(t *testing.T) {
 	gate := make(chan struct{})
 	l.set(func() { l.gate = gate })
 	b.produce(numbered("a", 1, 10, 1)...)
-	for deadline := time.Now().Add(patience); r.inFlight.none(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("nothing in flight")
-		}
-	}
+	await.That(t, "a block in flight", func() bool { return !r.inFlight.none() })
 	b.produce(numbered("a", 1, 11, 5)...)
 	l.set(func() { l.gate = nil })
 	close(gate)

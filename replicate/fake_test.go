@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // TestMain checks for leaked goroutines, except two that Raft cannot end. See
@@ -199,16 +200,7 @@ func (l *lane) mustOffsets(seq uint64) []int64 {
 // eventually polls until ok returns true. It fails the test on a timeout.
 func (l *lane) eventually(what string, ok func() bool) {
 	l.t.Helper()
-	deadline := time.After(patience)
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for !ok() {
-		select {
-		case <-poll.C:
-		case <-deadline:
-			l.t.Fatalf("not within %s: %s", patience, what)
-		}
-	}
+	await.That(l.t, what, ok)
 }
 
 func seq(from, n int64) []int64 {

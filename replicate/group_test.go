@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
 )
@@ -80,21 +81,19 @@ func (g *group) cutOff(id string) {
 // leader waits until one of the nodes leads, and gives it with its term.
 func (g *group) leader(nodes ...*lane) *lane {
 	g.t.Helper()
-	deadline := time.After(patience)
-	for {
+	var leader *lane
+	await.That(g.t, "a leader", func() bool {
 		for _, n := range nodes {
 			select {
 			case n.term = <-n.terms:
-				return n
+				leader = n
+				return true
 			default:
 			}
 		}
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-deadline:
-			g.t.Fatalf("no leader within %s", patience)
-		}
-	}
+		return false
+	})
+	return leader
 }
 
 func TestAnotherNodeTakesTheLeadOver(t *testing.T) {

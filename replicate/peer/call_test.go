@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 func pairOf(t testing.TB, change func(*Config)) (n1, n2 *testHub) {
@@ -175,7 +177,7 @@ func TestTooManyCallsAreRefused(t *testing.T) {
 	for range maxCalls {
 		go func() { _, err := n1.Call(ctx, "n2", "wait", nil); results <- err }()
 	}
-	await(t, "all run", func() bool { return running.Load() == maxCalls })
+	await.That(t, "all run", func() bool { return running.Load() == maxCalls })
 	if _, err := n1.Call(ctx, "n2", "wait", nil); !errors.Is(err, ErrBusy) {
 		t.Errorf("error %v, want ErrBusy", err)
 	}

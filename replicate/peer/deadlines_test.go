@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -150,10 +152,10 @@ func TestStreamsOfAPeerAreBounded(t *testing.T) {
 	}
 	other := open(n3)
 	first := open(n2)
-	await(t, "n1 has both", func() bool { return count("n3") == 1 && count("n2") == 1 })
+	await.That(t, "n1 has both", func() bool { return count("n3") == 1 && count("n2") == 1 })
 	for i := range maxRaftStreams + 5 {
 		open(n2)
-		await(t, "n1 has it", func() bool { return count("n2") == min(i+2, maxRaftStreams) })
+		await.That(t, "n1 has it", func() bool { return count("n2") == min(i+2, maxRaftStreams) })
 	}
 	if _, err := first.Read(make([]byte, 1)); err == nil {
 		t.Error("the oldest is still open")
@@ -162,7 +164,7 @@ func TestStreamsOfAPeerAreBounded(t *testing.T) {
 		t.Error("another node's stream was closed")
 	}
 	_ = other.Close()
-	await(t, "it is gone", func() bool { return count("n3") == 0 })
+	await.That(t, "it is gone", func() bool { return count("n3") == 0 })
 }
 
 // The acceptor closes an idle stream, and no request is lost by that.
@@ -184,7 +186,7 @@ func TestIdleStreamsGo(t *testing.T) {
 			&raft.AppendEntriesResponse{}); err != nil {
 			t.Fatalf("after the stream had idled: %v", err)
 		}
-		await(t, "it is closed", func() bool { return n1.streams.total(forRaft, true) == 0 })
+		await.That(t, "it is closed", func() bool { return n1.streams.total(forRaft, true) == 0 })
 	}
 }
 
@@ -204,7 +206,7 @@ func TestMetrics(t *testing.T) {
 	if _, err := n1.Call(awaitCtx(t), "n2", "touch", nil); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "both are up", func() bool { return n1.status("n2").Reachable && n2.status("n1").Reachable })
+	await.That(t, "both are up", func() bool { return n1.status("n2").Reachable && n2.status("n1").Reachable })
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -20,12 +22,12 @@ func emptied(t *testing.T, atB Elects, bare ...raft.ServerAddress) (c, b *raftNo
 		addresses[n.ID().Node] = n.Addr().String()
 	}
 	commitOn(t, "before", nodes...)
-	await(t, "all have it", func() bool {
+	await.That(t, "all have it", func() bool {
 		return a.fsm.has("before") && old.fsm.has("before") && behind.fsm.has("before")
 	})
 	behind.crash(t)
 	commitOn(t, "E", a, old)
-	await(t, "both have it", func() bool { return a.fsm.has("E") && old.fsm.has("E") })
+	await.That(t, "both have it", func() bool { return a.fsm.has("E") && old.fsm.has("E") })
 	old.crash(t)
 	a.crash(t)
 	again := func(node string, n byte) *testHub {
@@ -59,7 +61,7 @@ func TestAnEmptiedNodeDoesNotVote(t *testing.T) {
 	kept := func() bool {
 		return c.log.count("kept out of the lane", "direction=out", "n2/ee02") == 1
 	}
-	await(t, "C has asked for votes", kept)
+	await.That(t, "C has asked for votes", kept)
 	// Wait for several rounds of elections.
 	asked := time.NewTimer(1500 * time.Millisecond)
 	defer asked.Stop()
@@ -92,8 +94,8 @@ func TestAnEmptiedNodeComesBack(t *testing.T) {
 	connectAll(h, c.testHub, b.testHub)
 	a := startRaft(t, h, diskOfA, nil, 0)
 	leader := awaitLeader(t, a) // C lacks E, so it cannot lead
-	await(t, "C has E", func() bool { return c.fsm.has("E") })
-	await(t, "A has met the emptied node", func() bool {
+	await.That(t, "C has E", func() bool { return c.fsm.has("E") })
+	await.That(t, "A has met the emptied node", func() bool {
 		return a.log.count("kept out of the lane", "n2/ee02", "direction=out") == 1
 	})
 	if b.fsm.count() != 0 || b.CurrentTerm() != 0 {
@@ -105,7 +107,7 @@ func TestAnEmptiedNodeComesBack(t *testing.T) {
 	if err := leader.AddNonvoter("n2", AddressOf(b.ID()), 0, testTimeout).Error(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "it is caught up", func() bool { return b.fsm.has("E") })
+	await.That(t, "it is caught up", func() bool { return b.fsm.has("E") })
 	if IsVoter(b.GetConfiguration().Configuration(), b.ID()) {
 		t.Error("it votes before it is promoted")
 	}
@@ -113,8 +115,8 @@ func TestAnEmptiedNodeComesBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	commit(t, leader, "F")
-	await(t, "it has all", func() bool { return b.fsm.has("F") })
-	await(t, "it is said to take part", func() bool {
+	await.That(t, "it has all", func() bool { return b.fsm.has("F") })
+	await.That(t, "it is said to take part", func() bool {
 		return a.log.count("node takes part in the lane", "n2/ee02", "direction=out") == 1
 	})
 	a.crash(t)
@@ -135,11 +137,11 @@ func TestAPromotionThatOnlyTheLeaderKnows(t *testing.T) {
 	if err := a.AddNonvoter("n2", AddressOf(b.ID()), 0, testTimeout).Error(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "it is caught up", func() bool { return b.fsm.has("E") })
+	await.That(t, "it is caught up", func() bool { return b.fsm.has("E") })
 	addresses := map[string]string{"n1": a.Addr().String(), "n2": b.Addr().String()}
 	b.crash(t)
 	a.AddVoter("n2", AddressOf(b.ID()), 0, testTimeout)
-	await(t, "the promotion is in the leader's log", func() bool {
+	await.That(t, "the promotion is in the leader's log", func() bool {
 		return IsVoter(a.GetConfiguration().Configuration(), b.ID())
 	})
 	a.crash(t)
@@ -151,7 +153,7 @@ func TestAPromotionThatOnlyTheLeaderKnows(t *testing.T) {
 	}
 	a, b = again(a), again(b)
 	commitOn(t, "F", a, b)
-	await(t, "both have it", func() bool { return a.fsm.has("F") && b.fsm.has("F") })
+	await.That(t, "both have it", func() bool { return a.fsm.has("F") && b.fsm.has("F") })
 }
 
 // An emptied node replays old configurations. They list it as a voter with its old directory.

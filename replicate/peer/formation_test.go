@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
@@ -228,7 +230,7 @@ func TestNodesFormByThemselves(t *testing.T) {
 			ctx := awaitCtx(t)
 			for i, h := range hubs {
 				if i == size-1 && size > 1 {
-					await(t, "the first says whom it waits for", func() bool {
+					await.That(t, "the first says whom it waits for", func() bool {
 						return hubs[0].log.count("waiting to form a cluster", listed[i]) > 0
 					})
 				}

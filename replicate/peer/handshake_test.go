@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 func TestPeersFindEachOther(t *testing.T) {
@@ -17,7 +19,7 @@ func TestPeersFindEachOther(t *testing.T) {
 	n3 := openHub(t, "n3", nil)
 	connectAll(n1, n2, n3)
 	for _, pair := range [][2]*testHub{{n1, n2}, {n2, n1}, {n1, n3}, {n3, n1}} {
-		await(t, "they are reachable", func() bool { return pair[0].status(pair[1].ID().Node).Reachable })
+		await.That(t, "they are reachable", func() bool { return pair[0].status(pair[1].ID().Node).Reachable })
 	}
 	s := n1.status("n2")
 	if s.Incarnation != n2.ID().Incarnation || s.Release != "0.2.0" || s.Protocol != 1 || s.Refusal != nil ||
@@ -30,11 +32,11 @@ func TestPeersFindEachOther(t *testing.T) {
 	if off := s.Skew - time.Hour; off.Abs() > time.Second {
 		t.Errorf("skew %s, want an hour", s.Skew)
 	}
-	await(t, "n2 knows both", func() bool { _, n := n2.ClockOffset(); return n == 3 })
+	await.That(t, "n2 knows both", func() bool { _, n := n2.ClockOffset(); return n == 3 })
 	if ahead, _ := n2.ClockOffset(); (ahead - time.Hour).Abs() > time.Second {
 		t.Errorf("n2 is ahead of the median by %s, want an hour", ahead)
 	}
-	await(t, "n1 knows both", func() bool { _, n := n1.ClockOffset(); return n == 3 })
+	await.That(t, "n1 knows both", func() bool { _, n := n1.ClockOffset(); return n == 3 })
 	if ahead, _ := n1.ClockOffset(); ahead.Abs() > time.Second {
 		t.Errorf("n1 is ahead of the median by %s, want nothing", ahead)
 	}
@@ -91,8 +93,8 @@ func TestBothSidesSayWhyOnce(t *testing.T) {
 				}
 				return nil
 			}
-			await(t, "n1 has refused it several times", func() bool { s := refused(); return s != nil && s.Times > 3 })
-			await(t, "n1 says so", func() bool { return n1.log.count("peer refused", "remote=") > 0 })
+			await.That(t, "n1 has refused it several times", func() bool { s := refused(); return s != nil && s.Times > 3 })
+			await.That(t, "n1 says so", func() bool { return n1.log.count("peer refused", "remote=") > 0 })
 			var seen *Refusal
 			for _, s := range n2.Peers() {
 				seen = s.Refusal
@@ -113,9 +115,9 @@ func TestBothSidesSayWhyOnce(t *testing.T) {
 func TestAnAddressThatLeadsBack(t *testing.T) {
 	n1 := openHub(t, "n1", nil)
 	n1.SetPeer("n2", n1.Addr().String())
-	await(t, "it is said", func() bool { return n1.log.count("n1 has connected to itself") > 0 })
+	await.That(t, "it is said", func() bool { return n1.log.count("n1 has connected to itself") > 0 })
 	// The accepting end may log before the dialling end records the refusal.
-	await(t, "it is recorded", func() bool { return n1.status("n2").LastError != "" })
+	await.That(t, "it is recorded", func() bool { return n1.status("n2").LastError != "" })
 	if s := n1.status("n2"); s.Reachable || s.Refusal == nil || s.Refusal.Code != CodeSelf {
 		t.Errorf("status %+v", s)
 	}
@@ -124,23 +126,23 @@ func TestAnAddressThatLeadsBack(t *testing.T) {
 func TestARefusalThatIsOverIsSaid(t *testing.T) {
 	n1, n2 := openHub(t, "n1", nil), openHub(t, "n2", nil)
 	n2.SetPeer("n1", n1.Addr().String())
-	await(t, "n2 is refused", func() bool { return n2.status("n1").Refusal != nil })
+	await.That(t, "n2 is refused", func() bool { return n2.status("n1").Refusal != nil })
 	n1.SetPeer("n2", n2.Addr().String())
-	await(t, "n2 is welcome", func() bool { return n2.status("n1").Reachable })
-	await(t, "both say so", func() bool {
+	await.That(t, "n2 is welcome", func() bool { return n2.status("n1").Reachable })
+	await.That(t, "both say so", func() bool {
 		return n2.log.count("peer is back", "peer=n1") == 1 && n1.log.count("peer welcome now", "peer=n2") == 1
 	})
 	// A refusal may be recorded late, after a successful handshake. The next handshake clears it.
-	await(t, "no rejection is left", func() bool { return len(n1.Rejections()) == 0 })
+	await.That(t, "no rejection is left", func() bool { return len(n1.Rejections()) == 0 })
 	n1.Forget("n2")
-	await(t, "n2 is refused again", func() bool { return n2.status("n1").Refusal != nil })
+	await.That(t, "n2 is refused again", func() bool { return n2.status("n1").Refusal != nil })
 }
 
 func TestAPeerThatIsAway(t *testing.T) {
 	n1 := openHub(t, "n1", nil)
 	gone := refusingAddress(t)
 	n1.SetPeer("n2", gone)
-	await(t, "it is noticed and said", func() bool {
+	await.That(t, "it is noticed and said", func() bool {
 		return n1.status("n2").LastError != "" && n1.log.count("peer is away") > 0
 	})
 	start := time.Now()
@@ -163,9 +165,9 @@ func TestAPeerMoves(t *testing.T) {
 	n1, n2 := openHub(t, "n1", nil), openHub(t, "n2", nil)
 	n2.SetPeer("n1", n1.Addr().String())
 	n1.SetPeer("n2", "127.0.0.1:1")
-	await(t, "it is away", func() bool { return n1.status("n2").LastError != "" })
+	await.That(t, "it is away", func() bool { return n1.status("n2").LastError != "" })
 	n1.SetPeer("n2", n2.Addr().String())
-	await(t, "it is found", func() bool { return n1.status("n2").Reachable })
+	await.That(t, "it is found", func() bool { return n1.status("n2").Reachable })
 }
 
 func TestWhoConnectsAndSaysNothing(t *testing.T) {
@@ -211,7 +213,7 @@ func TestSilentConnectionsDoNotKeepPeersOut(t *testing.T) {
 		dialRaw(t, n1)
 	}
 	connectAll(n1, n2)
-	await(t, "n2 gets through", func() bool { return n2.status("n1").Reachable })
+	await.That(t, "n2 gets through", func() bool { return n2.status("n1").Reachable })
 	n1.streams.mu.Lock()
 	defer n1.streams.mu.Unlock()
 	if n := len(n1.streams.handshaking); n > defaultMaxHandshakes {
@@ -231,8 +233,8 @@ func TestGarbageIsAnsweredAndSaidOnce(t *testing.T) {
 			t.Errorf("answer %+v, %v", back, err)
 		}
 	}
-	await(t, "all were noticed", func() bool { s := n1.Rejections(); return len(s) == 1 && s[0].Times == 5 })
-	await(t, "it is said", func() bool { return n1.log.count("came to nothing") > 0 })
+	await.That(t, "all were noticed", func() bool { s := n1.Rejections(); return len(s) == 1 && s[0].Times == 5 })
+	await.That(t, "it is said", func() bool { return n1.log.count("came to nothing") > 0 })
 	if n := n1.log.count("came to nothing"); n != 1 {
 		t.Errorf("said %d times:\n%s", n, n1.log)
 	}
@@ -259,7 +261,7 @@ func TestNoStreamWithoutConfirmation(t *testing.T) {
 	q := request{kind: "touch"}
 	_ = q.write(c)
 	_, _ = io.Copy(io.Discard, c)
-	await(t, "the acceptor knows why", func() bool {
+	await.That(t, "the acceptor knows why", func() bool {
 		return n1.log.count("peer refused", "n2 refuses (misdirected): n9 was meant") == 1
 	})
 	select {
@@ -286,7 +288,7 @@ func TestTwinsAreSaid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(t, "it is said", func() bool { return n1.log.count("two processes run under one node id", "peer=n2") == 1 })
+	await.That(t, "it is said", func() bool { return n1.log.count("two processes run under one node id", "peer=n2") == 1 })
 	if !n1.status("n2").Twin {
 		t.Error("the status does not say so")
 	}
@@ -295,7 +297,7 @@ func TestTwinsAreSaid(t *testing.T) {
 	}
 	_ = answer.Close()
 	<-held
-	await(t, "it is over", func() bool { return !n1.status("n2").Twin })
+	await.That(t, "it is over", func() bool { return !n1.status("n2").Twin })
 }
 
 // Abort closes hanging calls without waiting for them.

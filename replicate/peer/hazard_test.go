@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -36,14 +38,14 @@ func TestRaftHazard3OneErrorOfAStoreEndsReplication(t *testing.T) {
 		}
 		since := time.Now()
 		g.commit(t, "behind it")
-		await(t, "heartbeats go on", func() bool {
+		await.That(t, "heartbeats go on", func() bool {
 			return g.follower.LastContact().After(since.Add(500 * time.Millisecond))
 		})
 		if g.applied.has("behind it") {
 			t.Fatal("the follower caught up by itself: hazard 3 of wal/RAFT.md is gone")
 		}
 		own.closePipeline()
-		await(t, "it catches up, once somebody closes the pipeline", func() bool { return g.applied.has("behind it") })
+		await.That(t, "it catches up, once somebody closes the pipeline", func() bool { return g.applied.has("behind it") })
 	})
 	t.Run("ours", func(t *testing.T) {
 		t.Parallel()
@@ -55,11 +57,11 @@ func TestRaftHazard3OneErrorOfAStoreEndsReplication(t *testing.T) {
 		for round := range 8 {
 			fail := g.store.failNext(t)
 			g.commit(t, fmt.Sprint("refused", round))
-			await(t, "the store is asked", fail.reached.Load)
+			await.That(t, "the store is asked", fail.reached.Load)
 			g.commit(t, fmt.Sprint("next", round))
 			g.commit(t, fmt.Sprint("last", round))
 			fail.answer()
-			await(t, "it catches up", func() bool { return g.applied.has(fmt.Sprint("last", round)) })
+			await.That(t, "it catches up", func() bool { return g.applied.has(fmt.Sprint("last", round)) })
 		}
 		if want := 1 + 3*8; g.applied.count() != want {
 			t.Errorf("%d entries were applied, want %d", g.applied.count(), want)
@@ -102,12 +104,12 @@ func startPair(t testing.TB, to, from raft.Transport) *pair {
 	}
 	p.follower = start("n2", from, p.store, p.applied, false)
 	p.leader = start("n1", to, raft.NewInmemStore(), &counter{}, true)
-	await(t, "one leads", func() bool { return p.leader.State() == raft.Leader })
+	await.That(t, "one leads", func() bool { return p.leader.State() == raft.Leader })
 	if err := p.leader.AddNonvoter("n2", from.LocalAddr(), 0, testTimeout).Error(); err != nil {
 		t.Fatal(err)
 	}
 	p.commit(t, "first")
-	await(t, "it is replicated", func() bool { return p.applied.has("first") })
+	await.That(t, "it is replicated", func() bool { return p.applied.has("first") })
 	return p
 }
 
@@ -126,18 +128,18 @@ func (p *pair) commit(t testing.TB, entry string) uint64 {
 func (p *pair) wedge(t testing.TB, own *watchedTransport, round int) bool {
 	t.Helper()
 	var pipe *watchedPipeline
-	await(t, "there is a pipeline", func() bool {
+	await.That(t, "there is a pipeline", func() bool {
 		pipe = own.current.Load()
 		return pipe != nil && !pipe.state().closed
 	})
 	fail := p.store.failNext(t)
 	refused := p.commit(t, fmt.Sprint("refused", round))
-	await(t, "the store is asked", fail.reached.Load)
-	await(t, "the next request waits", func() bool { return pipe.state().after >= refused })
+	await.That(t, "the store is asked", fail.reached.Load)
+	await.That(t, "the next request waits", func() bool { return pipe.state().after >= refused })
 	calls := pipe.state().calls
 	p.commit(t, fmt.Sprint("last", round))
 	fail.answer()
-	await(t, "the sender goes on, or gives up", func() bool { s := pipe.state(); return s.calls > calls || s.closed })
+	await.That(t, "the sender goes on, or gives up", func() bool { s := pipe.state(); return s.calls > calls || s.closed })
 	return pipe.state().calls > calls && !pipe.state().closed
 }
 

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 )
@@ -149,22 +151,6 @@ func connectAll(hubs ...*testHub) {
 
 // testTimeout bounds every wait of a test.
 const testTimeout = 10 * time.Second
-
-// await waits until a condition holds.
-func await(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.NewTimer(testTimeout)
-	defer deadline.Stop()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-deadline.C:
-			t.Fatalf("not within %s: %s", testTimeout, what)
-		case <-tick.C:
-		}
-	}
-}
 
 // awaitCtx returns the context for one wait.
 func awaitCtx(t testing.TB) context.Context {
@@ -337,7 +323,7 @@ func listenAt(t testing.TB, instead net.Listener, address string) net.Listener {
 	t.Helper()
 	_ = instead.Close()
 	var l net.Listener
-	await(t, "the port is free", func() bool {
+	await.That(t, "the port is free", func() bool {
 		var err error
 		l, err = net.Listen("tcp", address)
 		return err == nil

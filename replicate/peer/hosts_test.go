@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode"
 
+	"forebay/internal/test/await"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -40,7 +42,7 @@ func TestUnknownClientsGetOneLineAHost(t *testing.T) {
 		_, _ = io.Copy(io.Discard, c)
 		_ = c.Close()
 	}
-	await(t, "all are counted", func() bool {
+	await.That(t, "all are counted", func() bool {
 		families, _ := registry.Gather()
 		counted := 0.0
 		for _, f := range families {
@@ -53,7 +55,7 @@ func TestUnknownClientsGetOneLineAHost(t *testing.T) {
 		}
 		return int(counted) == len(sent)
 	})
-	await(t, "one is said", func() bool { return n1.log.count("remote=") > 0 })
+	await.That(t, "one is said", func() bool { return n1.log.count("remote=") > 0 })
 	if n := n1.log.count("remote="); n != 1 || strings.Contains(n1.log.String(), `\x1b`) {
 		t.Errorf("%d lines, want one without control characters:\n%s", n, n1.log)
 	}

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"forebay/internal/test/await"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -41,7 +43,7 @@ func TestAProcessThatIsGoneIsNotWaitedFor(t *testing.T) {
 	proxy.cut(true)
 	_ = proxy.Close()
 	n2.Abort()
-	await(t, "n2 is known to be gone", func() bool { return gone.Load() > 0 })
+	await.That(t, "n2 is known to be gone", func() bool { return gone.Load() > 0 })
 }
 
 // An exiting process may still accept connections after its streams have ended, because the kernel
@@ -86,7 +88,7 @@ func TestALeaderThatRefusesOneNodeIsNotGone(t *testing.T) {
 		t.Error("n1 takes a node for gone that it hears from")
 	}
 	n1.streams.closeAll(func(s *stream) bool { return s.inbound })
-	await(t, "n1 takes the leader for gone", func() bool { return gone.Load() == 1 && n1.seemsDown("n2") })
+	await.That(t, "n1 takes the leader for gone", func() bool { return gone.Load() == 1 && n1.seemsDown("n2") })
 	if n1.ConfirmDown("n2", voters) {
 		t.Error("n3 could have said that the leader is there")
 	}
@@ -95,7 +97,7 @@ func TestALeaderThatRefusesOneNodeIsNotGone(t *testing.T) {
 		t.Error("n3 is refused as well, and still hears from the leader")
 	}
 	leader.Abort()
-	await(t, "both miss it", func() bool { return n1.ConfirmDown("n2", voters) })
+	await.That(t, "both miss it", func() bool { return n1.ConfirmDown("n2", voters) })
 	n3.Abort()
 	if n1.ConfirmDown("n2", voters) {
 		t.Error("one of three took its own word for that of most")

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -180,7 +182,7 @@ func (n *raftNode) crash(t testing.TB) {
 func awaitLeader(t testing.TB, nodes ...*raftNode) *raftNode {
 	t.Helper()
 	var leader *raftNode
-	await(t, "one leads", func() bool {
+	await.That(t, "one leads", func() bool {
 		for _, n := range nodes {
 			if n.State() == raft.Leader && n.VerifyLeader().Error() == nil {
 				leader = n
@@ -281,7 +283,7 @@ func TestThreeNodesReplicate(t *testing.T) {
 				commit(t, leader, fmt.Sprint("e", i))
 			}
 			for _, n := range nodes {
-				await(t, "all have it", func() bool { return n.fsm.count() == 50 })
+				await.That(t, "all have it", func() bool { return n.fsm.count() == 50 })
 				if addr, id := n.LeaderWithID(); string(addr) != string(id) || string(id) != leader.ID().Node {
 					t.Errorf("%s takes %s at %s for the leader", n.ID().Node, id, addr)
 				}
@@ -316,7 +318,7 @@ func TestLeadersDieAndComeBack(t *testing.T) {
 				nodes[i] = back
 			}
 		}
-		await(t, "it has caught up", func() bool { return back.fsm.has(fmt.Sprint("after", round)) })
+		await.That(t, "it has caught up", func() bool { return back.fsm.has(fmt.Sprint("after", round)) })
 	}
 }
 
@@ -332,19 +334,19 @@ func TestHalfOpenConnections(t *testing.T) {
 	commitOn(t, "before", a, b)
 	to1.stall()
 	to2.stall()
-	await(t, "nobody leads", func() bool { return a.State() != raft.Leader && b.State() != raft.Leader })
-	await(t, "both notice", func() bool { return !n1.status("n2").Reachable && !n2.status("n1").Reachable })
+	await.That(t, "nobody leads", func() bool { return a.State() != raft.Leader && b.State() != raft.Leader })
+	await.That(t, "both notice", func() bool { return !n1.status("n2").Reachable && !n2.status("n1").Reachable })
 	to1.resume()
 	to2.resume()
 	commitOn(t, "after", a, b)
-	await(t, "both notice", func() bool { return n1.status("n2").Reachable && n2.status("n1").Reachable })
+	await.That(t, "both notice", func() bool { return n1.status("n2").Reachable && n2.status("n1").Reachable })
 	to1.cut(true)
 	to2.cut(true)
-	await(t, "nobody leads", func() bool { return a.State() != raft.Leader && b.State() != raft.Leader })
+	await.That(t, "nobody leads", func() bool { return a.State() != raft.Leader && b.State() != raft.Leader })
 	to1.cut(false)
 	to2.cut(false)
 	commitOn(t, "at last", a, b)
-	await(t, "both have it", func() bool { return a.fsm.has("at last") && b.fsm.has("at last") })
+	await.That(t, "both have it", func() bool { return a.fsm.has("at last") && b.fsm.has("at last") })
 }
 
 func quickly(c *Config) {
@@ -369,7 +371,7 @@ func TestASnapshotIsInstalled(t *testing.T) {
 	if err := a.AddNonvoter("n2", "n2", 0, testTimeout).Error(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "it has all", func() bool { return b.fsm.has("tail") && b.fsm.count() == 21 })
+	await.That(t, "it has all", func() bool { return b.fsm.has("tail") && b.fsm.count() == 21 })
 	if snaps, _ := b.disk.snapshots.List(); len(snaps) == 0 || snaps[0].Size < padding {
 		t.Errorf("no snapshot came: %+v", snaps)
 	}
@@ -390,7 +392,7 @@ func TestALaneIsClosedAndOpened(t *testing.T) {
 		t.Errorf("a lane that is not open is taken for a refusal of the peer: %+v", s.Refusal)
 	}
 	back := startRaft(t, follower.testHub, follower.disk, everybody, 0)
-	await(t, "it has caught up", func() bool { return back.fsm.has("meanwhile") })
+	await.That(t, "it has caught up", func() bool { return back.fsm.has("meanwhile") })
 }
 
 // A forgotten peer is cut off at once.
@@ -408,9 +410,9 @@ func TestAForgottenPeerIsCutOff(t *testing.T) {
 		t.Errorf("%d streams are left", n)
 	}
 	// A handshake that was under way registers its stream, and then closes it.
-	await(t, "no stream is left", func() bool { return len(leader.streams.matching(ofGone)) == 0 })
+	await.That(t, "no stream is left", func() bool { return len(leader.streams.matching(ofGone)) == 0 })
 	commitOn(t, "without it", others(gone, nodes...)...)
-	await(t, "it learns why", func() bool {
+	await.That(t, "it learns why", func() bool {
 		r := gone.status(leader.ID().Node).Refusal
 		return r != nil && r.Code == CodeUnknown
 	})

@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // authority signs test certificates.
@@ -105,7 +107,7 @@ func TestMutualTLS(t *testing.T) {
 	n1 := openHub(t, "n1", withTLS(ca.issue(t, t.TempDir(), named("other", "N1"))))
 	n2 := openHub(t, "n_2", withTLS(ca.issue(t, t.TempDir(), uri)))
 	connectAll(n1, n2)
-	await(t, "they are reachable", func() bool { return n1.status("n_2").Reachable && n2.status("n1").Reachable })
+	await.That(t, "they are reachable", func() bool { return n1.status("n_2").Reachable && n2.status("n1").Reachable })
 	if n := len(n1.Rejections()) + len(n2.Rejections()); n != 0 {
 		t.Errorf("rejections %+v %+v", n1.Rejections(), n2.Rejections())
 	}
@@ -162,13 +164,13 @@ func TestCertificatesThatAreNoGood(t *testing.T) {
 			n2 := openHub(t, "n2", withTLS(tc.files(t)))
 			n1.SetPeer("n2", "127.0.0.1:1") // before n2 dials, or n1 refuses it as unknown
 			n2.SetPeer("n1", n1.Addr().String())
-			await(t, "n2 knows why", func() bool { r := n2.status("n1").Refusal; return r != nil })
-			await(t, "n1 says why", func() bool { return n1.log.count("peer refused", "reason="+tc.code.String()) > 0 })
+			await.That(t, "n2 knows why", func() bool { r := n2.status("n1").Refusal; return r != nil })
+			await.That(t, "n1 says why", func() bool { return n1.log.count("peer refused", "reason="+tc.code.String()) > 0 })
 			if r := n2.status("n1").Refusal; r.Code != tc.code {
 				t.Errorf("n2 knows %+v, want %s", r, tc.code)
 			}
 			mustFail(t, n2.status("n1").Refusal, tc.words)
-			await(t, "n2 tries again", func() bool { return n1.Rejections()[0].Times > 2 })
+			await.That(t, "n2 tries again", func() bool { return n1.Rejections()[0].Times > 2 })
 			if n := n1.log.count("peer refused"); n != 1 {
 				t.Errorf("n1 says it %d times:\n%s", n, n1.log)
 			}
@@ -181,9 +183,9 @@ func TestTLSMeetsNone(t *testing.T) {
 	n1 := openHub(t, "n1", withTLS(newAuthority(t).issue(t, t.TempDir(), named("n1"))))
 	n2 := openHub(t, "n2", nil)
 	n1.SetPeer("n2", n2.Addr().String())
-	await(t, "n1 knows why", func() bool { r := n1.status("n2").Refusal; return r != nil && r.Code == CodeTLS })
+	await.That(t, "n1 knows why", func() bool { r := n1.status("n2").Refusal; return r != nil && r.Code == CodeTLS })
 	mustFail(t, n1.status("n2").Refusal, "it speaks no TLS")
-	await(t, "n2 noticed", func() bool { return n2.log.count("came to nothing") == 1 })
+	await.That(t, "n2 noticed", func() bool { return n2.log.count("came to nothing") == 1 })
 }
 
 func TestCertificatesAreSwappedWithoutRestart(t *testing.T) {
@@ -193,18 +195,18 @@ func TestCertificatesAreSwappedWithoutRestart(t *testing.T) {
 	n1 := openHub(t, "n1", withTLS(ca.issue(t, t.TempDir(), named("n1"))))
 	n2 := openHub(t, "n2", withTLS(files))
 	connectAll(n1, n2)
-	await(t, "it is refused", func() bool { r := n2.status("n1").Refusal; return r != nil && r.Code == CodeName })
+	await.That(t, "it is refused", func() bool { r := n2.status("n1").Refusal; return r != nil && r.Code == CodeName })
 
 	ca.issue(t, dir, named("n2"))
-	await(t, "it is welcome", func() bool { return n2.status("n1").Reachable && n1.status("n2").Reachable })
+	await.That(t, "it is welcome", func() bool { return n2.status("n1").Reachable && n1.status("n2").Reachable })
 
 	// A pair that does not load changes nothing, and is logged once.
 	place(t, files.Key, []byte("rubbish"))
-	await(t, "it is said", func() bool {
+	await.That(t, "it is said", func() bool {
 		return n2.log.count("the new certificates cannot be used", "failed to find any PEM data") == 1
 	})
 	since := n1.status("n2").Contact
-	await(t, "it goes on", func() bool { return n1.status("n2").Contact.Sub(since) > 200*time.Millisecond })
+	await.That(t, "it goes on", func() bool { return n1.status("n2").Contact.Sub(since) > 200*time.Millisecond })
 	if !n2.status("n1").Reachable {
 		t.Errorf("status %+v", n2.status("n1"))
 	}
@@ -214,12 +216,12 @@ func TestCertificatesAreSwappedWithoutRestart(t *testing.T) {
 	if err := os.Remove(files.CA); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "that is said too", func() bool {
+	await.That(t, "that is said too", func() bool {
 		return n2.log.count("the new certificates cannot be used", "ca.crt") == 1
 	})
 
 	since = n1.status("n2").Contact
-	await(t, "it goes on", func() bool { return n1.status("n2").Contact.Sub(since) > 200*time.Millisecond })
+	await.That(t, "it goes on", func() bool { return n1.status("n2").Contact.Sub(since) > 200*time.Millisecond })
 	if n := n2.log.count("the new certificates cannot be used", "ca.crt"); n != 1 {
 		t.Errorf("that is said %d times:\n%s", n, n2.log)
 	}
@@ -227,9 +229,9 @@ func TestCertificatesAreSwappedWithoutRestart(t *testing.T) {
 	// The CA changes on both nodes. They refuse each other while only one has the new CA.
 	other := newAuthority(t)
 	other.issue(t, dir, named("n2"))
-	await(t, "it is not trusted", func() bool { r := n2.status("n1").Refusal; return r != nil && r.Code == CodeTLS })
+	await.That(t, "it is not trusted", func() bool { r := n2.status("n1").Refusal; return r != nil && r.Code == CodeTLS })
 	other.issue(t, filepath.Dir(n1.cfg.TLS.CA), named("n1"))
-	await(t, "it is welcome again", func() bool { return n2.status("n1").Reachable && n1.status("n2").Reachable })
+	await.That(t, "it is welcome again", func() bool { return n2.status("n1").Reachable && n1.status("n2").Reachable })
 }
 
 // A good certificate stays in use while peers would refuse its replacement.

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"forebay/internal/base/retry"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
@@ -111,21 +111,16 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// await calls try until it returns nil.
-func await(t testing.TB, what string, try func() error) {
+// retried calls try until it returns nil.
+func retried(t testing.TB, what string, try func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	schedule := retry.Schedule{Initial: time.Millisecond, Max: 200 * time.Millisecond}
-	for n := 1; ; n++ {
+	await.Success(t, what, func() error {
 		err := try()
-		if err == nil {
-			return
-		}
-		if sinks.IsPermanent(err) || retry.Sleep(ctx, schedule.Delay(n)) != nil {
+		if sinks.IsPermanent(err) {
 			t.Fatalf("%s: %v", what, err)
 		}
-	}
+		return err
+	})
 }
 
 func newName() string { return fmt.Sprint("out-", topicCount.Add(1)) }
@@ -152,7 +147,7 @@ func (c *cluster) deleteTopic(t testing.TB, name string) {
 	if c.fake != nil {
 		_, _ = c.admin.DeleteGroup(t.Context(), "forebay-"+name+":0")
 	}
-	await(t, "the end of the mark", func() error {
+	retried(t, "the end of the mark", func() error {
 		if _, there := c.offset(t, name); there {
 			return errors.New("it is still there")
 		}
@@ -162,7 +157,7 @@ func (c *cluster) deleteTopic(t testing.TB, name string) {
 
 func (c *cluster) awaitPartitions(t testing.TB, name string, want int) {
 	t.Helper()
-	await(t, "the partitions of "+name, func() error {
+	retried(t, "the partitions of "+name, func() error {
 		if n := c.partitions(t, name); n != want {
 			return fmt.Errorf("it has %d, want %d", n, want)
 		}
@@ -173,7 +168,7 @@ func (c *cluster) awaitPartitions(t testing.TB, name string, want int) {
 // partitions returns 0 for a topic that does not exist.
 func (c *cluster) partitions(t testing.TB, name string) (n int) {
 	t.Helper()
-	await(t, "asking about "+name, func() error {
+	retried(t, "asking about "+name, func() error {
 		req := kmsg.NewPtrMetadataRequest()
 		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
 		resp, err := req.RequestWith(t.Context(), c.client)
@@ -188,7 +183,7 @@ func (c *cluster) partitions(t testing.TB, name string) (n int) {
 // offset returns the mark of lane 0, for a sink with the default group.
 func (c *cluster) offset(t testing.TB, topic string) (o kadm.Offset, there bool) {
 	t.Helper()
-	await(t, "reading the mark", func() error {
+	retried(t, "reading the mark", func() error {
 		all, err := c.admin.FetchOffsets(t.Context(), "forebay-"+topic+":0")
 		found, ok := all.Lookup(topic, 0)
 		if o, there = found.Offset, ok && found.At >= 0; errors.Is(err, kerr.GroupIDNotFound) {
@@ -203,12 +198,12 @@ func (c *cluster) setOffset(t testing.TB, o kadm.Offset) {
 	t.Helper()
 	var all kadm.Offsets
 	all.Add(o)
-	await(t, "writing the mark", func() error { return c.admin.CommitAllOffsets(t.Context(), "forebay-"+o.Topic+":0", all) })
+	retried(t, "writing the mark", func() error { return c.admin.CommitAllOffsets(t.Context(), "forebay-"+o.Topic+":0", all) })
 }
 
 func (c *cluster) fetch(t testing.TB, topic string, partition int32, from int64) (got kgo.FetchPartition, next int64) {
 	t.Helper()
-	await(t, "reading "+topic, func() error {
+	retried(t, "reading "+topic, func() error {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, from, 8<<20
 		req := kmsg.NewPtrFetchRequest()
@@ -243,7 +238,7 @@ func (c *cluster) committed(t testing.TB, topic string) (all []*kgo.Record) {
 // returns the partition's end, which counts aborted records too.
 func (c *cluster) awaitNoTransaction(t testing.TB, topic string) (end int64) {
 	t.Helper()
-	await(t, "the end of the transaction", func() error {
+	retried(t, "the end of the transaction", func() error {
 		got, _ := c.fetch(t, topic, 0, 0)
 		if end = got.HighWatermark; got.LastStableOffset != end {
 			return errors.New("it is still open")
@@ -332,7 +327,7 @@ func deliver(t testing.TB, s *Sink, seq uint64, recs []record.Record) (refused [
 // insist delivers as the batcher does: again after each temporary error.
 func insist(t testing.TB, s *Sink, b record.Batch) {
 	t.Helper()
-	await(t, "delivering", func() error { return s.Deliver(t.Context(), b, sinktest.Accept) })
+	retried(t, "delivering", func() error { return s.Deliver(t.Context(), b, sinktest.Accept) })
 }
 
 func temporary(t testing.TB, err error) {

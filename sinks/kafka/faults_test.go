@@ -118,7 +118,7 @@ func TestTimeOutAfterTheCommitTookEffect(t *testing.T) {
 		defer cancel()
 		done := make(chan error, 1)
 		go func() { done <- s.Deliver(ctx, sinktest.NewBatch(1, 1, one), sinktest.Accept) }()
-		await(t, "the commit", func() error {
+		retried(t, "the commit", func() error {
 			if len(c.committed(t, topic)) == 0 {
 				return errors.New("nothing is visible")
 			}
@@ -330,7 +330,7 @@ func TestTheBrokerIsKilledAndItsDiskIsFull(t *testing.T) {
 	one, two, three := large(0, 100), large(1000, 3000), large(5000, 3000)
 	deliver(t, s, 1, one)
 	written := func() {
-		await(t, "the first records", func() error {
+		retried(t, "the first records", func() error {
 			if got, _ := c.fetch(t, topic, 0, 0); got.HighWatermark == got.LastStableOffset {
 				return errors.New("no transaction is open")
 			}

@@ -118,7 +118,7 @@ func TestKafkaKeepsTheMarkOfAnIdleSink(t *testing.T) {
 	deliver(t, idle, 1, sinktest.Records(0, 5))
 	deliver(t, stopped, 1, sinktest.Records(0, 5))
 	check(t, stopped.Close())
-	await(t, "the end of the stopped sink's mark", func() error {
+	retried(t, "the end of the stopped sink's mark", func() error {
 		check(t, idle.Watch(t.Context()))
 		if _, there := c.offset(t, "stopped"); there {
 			return errors.New("it is still there")

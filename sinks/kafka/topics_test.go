@@ -186,7 +186,7 @@ func TestATopicChangesWhileTheSinkIsOpen(t *testing.T) {
 		asker, err := s.newProducer() // the sink may have dropped its own
 		check(t, err)
 		defer asker.Close()
-		await(t, "the lower limit", func() error {
+		retried(t, "the lower limit", func() error {
 			described := &topic{name: cfg.Topic}
 			if err := asker.readRules(t.Context(), described); err != nil || described.maxBytes == 2000 {
 				return err

@@ -16,13 +16,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/pelletier/go-toml/v2"
 
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/format"
@@ -98,13 +98,13 @@ const large = 8000
 func deliveredOnce(t *testing.T, sink *store.Sink, term uint64, direct *bucket, records int) {
 	t.Helper()
 	b := formattest.Large(term, 1, records)
-	for end := time.Now().Add(2 * time.Minute); ; {
-		if err := sink.Deliver(t.Context(), b, sinktest.Accept); err == nil {
-			break
-		} else if sinks.IsPermanent(err) || time.Now().After(end) {
+	await.Success(t, "the delivery", func() error {
+		err := sink.Deliver(t.Context(), b, sinktest.Accept)
+		if sinks.IsPermanent(err) {
 			t.Fatal(err)
 		}
-	}
+		return err
+	})
 	b.ID.Seq++
 	must(t, sink.Advanced(t.Context(), b.ID, b.ID))
 	seen := storetest.Read(t, direct)

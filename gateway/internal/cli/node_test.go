@@ -25,6 +25,7 @@ import (
 	"forebay/internal/base/loopback"
 	"forebay/internal/record"
 	"forebay/internal/storage/datadir"
+	"forebay/internal/test/await"
 	"forebay/internal/test/fakekafka"
 )
 
@@ -173,15 +174,7 @@ interval = "100ms"
 
 func (d *harness) await(what string, ok func() bool) {
 	d.t.Helper()
-	deadline := time.After(patience)
-	// A check may start a process or ask every node, so a long wait checks less often.
-	for pause := 10 * time.Millisecond; !ok(); pause = min(pause*5/4, 100*time.Millisecond) {
-		select {
-		case <-time.After(pause):
-		case <-deadline:
-			d.t.Fatalf("waited in vain: %s", what)
-		}
-	}
+	await.That(d.t, what, ok)
 }
 
 // awaitSinks waits until every named sink is in the state, with its cursor at seq.

@@ -18,6 +18,7 @@ import (
 
 	"forebay/internal/api/apiclient"
 	"forebay/internal/base/system"
+	"forebay/internal/test/await"
 )
 
 // postPatience bounds every wait of the tests of the HTTP receiver.
@@ -140,11 +141,7 @@ func (n *postNode) stop() {
 
 func (g *postGateway) await(what string, ok func() bool) {
 	g.t.Helper()
-	for began := time.Now(); !ok(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(began) > postPatience {
-			g.t.Fatalf("waited in vain until %s", what)
-		}
-	}
+	await.That(g.t, what, ok)
 }
 
 func (n *postNode) awaitReady() {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"forebay/internal/api/apiclient"
+	"forebay/internal/test/await"
 )
 
 // TestTheGatewayOutlivesTheReadersOfItsLog: a dead log shipper or a closed pipe does not end it.
@@ -37,20 +38,16 @@ func TestTheGatewayOutlivesTheReadersOfItsLog(t *testing.T) {
 			ended := make(chan error, 1)
 			go func() { ended <- cmd.Wait() }()
 			t.Cleanup(func() { _ = cmd.Process.Kill() })
+			await.That(t, "the node to come up", func() bool {
+				if len(ended) > 0 {
+					t.Fatalf("ended by itself: %v", <-ended)
+				}
+				status, err := client.Status(t.Context())
+				return err == nil && len(status.Lanes) > 0
+			})
 			tick := time.NewTicker(10 * time.Millisecond)
 			defer tick.Stop()
 			deadline := time.After(patience)
-			for up := false; !up; {
-				select {
-				case <-tick.C:
-					status, err := client.Status(t.Context())
-					up = err == nil && len(status.Lanes) > 0
-				case err := <-ended:
-					t.Fatalf("ended by itself: %v", err)
-				case <-deadline:
-					t.Fatal("does not come up")
-				}
-			}
 			// Repeat the signal, as timeout(1) and a shell whose terminal hangs up do.
 			for began := time.Now(); ; {
 				select {

@@ -14,6 +14,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/base/certs"
+	"forebay/internal/test/await"
 )
 
 // alerted is a cluster that Prometheus watches.
@@ -89,7 +90,7 @@ func (a *alerted) must(errs ...error) {
 func (a *alerted) do(args ...string) {
 	a.t.Helper()
 	var said string
-	await(a.t, fmt.Sprint(args), time.Minute, func() bool {
+	await.That(a.t, fmt.Sprint(args), func() bool {
 		var code int
 		_, said, code = a.nodes[0].command(args...)
 		return code == 0
@@ -108,7 +109,7 @@ func small(*rand.Rand) *kgo.Record { return &kgo.Record{Value: []byte("x")} }
 
 func (a *alerted) refusalsAndAFullLog() {
 	a.p.send(a.t.Context(), 100, small)
-	await(a.t, "the sinks to be known", time.Minute, func() bool {
+	await.That(a.t, "the sinks to be known", func() bool {
 		return a.had("count(job_sink_lane:forebay_sink_dropped_records:max) == 12") && a.had("sum(forebay_sink_delivered_records_total) == 100")
 	})
 	a.must(a.kafka.client.ProduceSync(a.t.Context(), &kgo.Record{Topic: a.odd, Value: []byte{0xff}}).FirstErr())

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // The main job: records of every kind, codec and producer arrive once, byte for byte, in order.
@@ -49,7 +51,7 @@ func TestEveryRecordArrivesOnce(t *testing.T) {
 	}
 	t.Logf("%d records in %d batches, peak memory %d MiB", o.output.got.count(), len(o.output.files),
 		g.peakMemory()>>20)
-	await(t, "no lag by Kafka's own tool", time.Minute, func() bool { return noLag(t, b, 6) })
+	await.That(t, "no lag by Kafka's own tool", func() bool { return noLag(t, b, 6) })
 	g.stop()
 	o.verify()
 }

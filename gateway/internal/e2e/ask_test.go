@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 // peakMemory returns the peak resident memory of the running process, in bytes.
@@ -98,7 +99,7 @@ func (g *gateway) sinceStart() string {
 // awaitLog waits until the output since the last start contains the words.
 func (g *gateway) awaitLog(words string, within time.Duration) {
 	g.t.Helper()
-	await(g.t, fmt.Sprintf("the log to say %q", words), within, func() bool {
+	await.Within(g.t, fmt.Sprintf("the log to say %q", words), within, func() bool {
 		return slices.ContainsFunc(g.all(), func(n *gateway) bool { return strings.Contains(n.sinceStart(), words) })
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 )
 
@@ -129,7 +130,7 @@ func TestTheCoordinatorDies(t *testing.T) {
 func (o *oracle) caughtUpTo(within time.Duration) {
 	o.t.Helper()
 	ends := o.b.ends(o.expected.topics...)
-	await(o.t, "the commits to go on", within, func() bool {
+	await.Within(o.t, "the commits to go on", within, func() bool {
 		committed, _ := o.offsets()
 		for p, end := range ends {
 			if committed[p] < end {

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // browser is one tab of a real Chromium. It speaks the DevTools protocol over a pair of pipes:
@@ -153,7 +155,7 @@ func (b *browser) eval(format string, args ...any) any {
 func (b *browser) until(format string, args ...any) {
 	b.t.Helper()
 	expression := fmt.Sprintf(format, args...)
-	await(b.t, expression, browserWait, func() bool {
+	await.That(b.t, expression, func() bool {
 		return b.eval("new Promise((done) => setTimeout(done, 50)).then(() => Boolean((%s)))", expression) == true
 	}, func() string { return fmt.Sprint(b.eval("document.body.innerText"), b.complained()) })
 }
@@ -195,7 +197,7 @@ func (b *browser) typeText(text string) {
 // tabTo presses Tab until the focus is on the element with that name.
 func (b *browser) tabTo(name string) {
 	b.t.Helper()
-	await(b.t, "Tab to reach "+name, browserWait, func() bool {
+	await.That(b.t, "Tab to reach "+name, func() bool {
 		if b.eval("((e) => e.ariaLabel ?? (e.name || e.textContent))(document.activeElement)") == name {
 			return true
 		}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // segments lists the files of a lane's log, oldest first.
@@ -50,7 +52,7 @@ func (c *cluster) awaitIntact(node int, within time.Duration) time.Duration {
 	c.t.Helper()
 	at, said := time.Now(), ""
 	for lane := range uint32(nodes) {
-		await(c.t, fmt.Sprintf("lane %d of %s to be whole", lane, nodeID(node)), within, func() bool {
+		await.Within(c.t, fmt.Sprintf("lane %d of %s to be whole", lane, nodeID(node)), within, func() bool {
 			c.nodes[node].alive()
 			var code int
 			said, code = c.nodes[node].verify(lane)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 	"forebay/internal/test/faultfs"
 )
 
@@ -20,7 +21,7 @@ func TestClusterADiskIsFull(t *testing.T) {
 	c.form(1000)
 	for node := range nodes {
 		f := c.failNode(node, func() { c.disks[node].SetCapacity(c.disks[node].Used()) })
-		await(t, "the node with the full disk to lead nothing", time.Minute,
+		await.That(t, "the node with the full disk to lead nothing",
 			func() bool { return len(c.leads(node)) == 0 }, c.show)
 		t.Logf("row 15: disk of %s full: %s", nodeID(node), f)
 		c.limit("row 15: others lead", diskGone, f.intake...)
@@ -69,13 +70,13 @@ func TestClusterAllDisksAreNearlyFull(t *testing.T) {
 		return n
 	}
 	c.heavy(1000)
-	await(t, "the intake of all lanes to be held", 2*time.Minute, func() bool { return held() == nodes }, c.show)
+	await.That(t, "the intake of all lanes to be held", func() bool { return held() == nodes }, c.show)
 	c.stopLoad()
 	for _, disk := range c.disks {
 		disk.SetCapacity(0)
 	}
 	at := time.Now()
-	await(t, "the intake to go on", time.Minute, func() bool { return held() == 0 }, c.show)
+	await.That(t, "the intake to go on", func() bool { return held() == 0 }, c.show)
 	pause := span{at, time.Now()}
 	t.Logf("row 16: the intake goes on %s after there is room", pause)
 	c.limit("row 16: the intake goes on", healed, pause)
@@ -106,7 +107,7 @@ func TestClusterTwoDisksAreFull(t *testing.T) {
 	for _, node := range full {
 		c.disks[node].SetCapacity(c.disks[node].Used())
 	}
-	await(t, "the third node to lead all and hold the intake", 2*time.Minute, func() bool {
+	await.That(t, "the third node to lead all and hold the intake", func() bool {
 		for _, node := range full {
 			c.restartEnded(node)
 		}
@@ -126,7 +127,7 @@ func TestClusterTwoDisksAreFull(t *testing.T) {
 		c.disks[node].SetCapacity(c.disks[node].Used() + 100<<20) // wal.minFree is 64 MiB
 	}
 	c.heavy(1000)
-	await(t, "the third node to hold the intake of all", 2*time.Minute, func() bool { return held() == nodes }, c.show)
+	await.That(t, "the third node to hold the intake of all", func() bool { return held() == nodes }, c.show)
 	c.load(1000)
 	for _, node := range full {
 		c.nodes[node].alive()

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // back starts a node, and waits until it has caught up and votes in all lanes.
@@ -97,7 +99,7 @@ retention = "1s"`})
 func (c *cluster) change(args ...string) {
 	c.t.Helper()
 	said := ""
-	await(c.t, "a command", 30*time.Second, func() bool {
+	await.That(c.t, "a command", func() bool {
 		out, errs, code := c.g.command(args...)
 		said = out + errs
 		return code == 0

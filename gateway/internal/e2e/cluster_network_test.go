@@ -3,6 +3,8 @@ package e2e_test
 import (
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // FAULTS row 21: a leader is cut off from the other nodes, but not from Kafka or the sink. Others
@@ -13,7 +15,7 @@ func TestClusterACutOffLeader(t *testing.T) {
 	for node := range size(2, 9) {
 		node %= nodes
 		f := c.failNode(node, func() { c.network.set(link{cut: true}, c.network.between(node)...) })
-		await(t, "the node that is cut off to give up its leads", 30*time.Second, func() bool {
+		await.That(t, "the node that is cut off to give up its leads", func() bool {
 			status, err := c.nodes[node].localStatus(t.Context())
 			for _, lane := range status.Lanes {
 				if lane.Role == "leader" {

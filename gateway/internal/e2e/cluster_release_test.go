@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/test/await"
 	"forebay/replicate/state"
 	"forebay/wal"
 )
@@ -68,7 +69,7 @@ func TestClusterOfTheLastRelease(t *testing.T) {
 	c.writes(lastVersion)
 	c.restartAs(2, nil)
 	c.awaitVersion(state.Newest)
-	await(t, "entries that came with this version", time.Minute, func() bool { return c.newest() == state.Newest })
+	await.That(t, "entries that came with this version", func() bool { return c.newest() == state.Newest })
 
 	// This downgrade is too late. The node changes nothing, and continues once it is upgraded.
 	stopTogether(t, c.nodes[1])
@@ -98,7 +99,7 @@ func (c *cluster) restartAs(at int, prepare func(*exec.Cmd)) {
 func (c *cluster) awaitVersion(want state.Version) {
 	c.t.Helper()
 	got := ""
-	await(c.t, "the cluster's version", 30*time.Second, func() bool {
+	await.That(c.t, "the cluster's version", func() bool {
 		account, err := c.g.client.Cluster(c.t.Context())
 		got = account.Version
 		return err == nil && got == want.String()

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 	"forebay/internal/test/faultfs"
 )
 
@@ -136,7 +137,7 @@ func (c *cluster) awaitInSync() { c.t.Helper(); c.within(0, time.Minute) }
 func (c *cluster) within(entries uint64, within time.Duration) {
 	c.t.Helper()
 	var said []string
-	await(c.t, "the cluster to be well", within, func() bool {
+	await.Within(c.t, "the cluster to be well", within, func() bool {
 		said = said[:0]
 		running := c.running()
 		for _, i := range running {
@@ -219,7 +220,7 @@ func (c *cluster) leads(node int) (lanes []uint32) {
 // awaitBalanced waits until each node leads its preferred lane. Until then, leaders still change.
 func (c *cluster) awaitBalanced(within time.Duration) {
 	c.t.Helper()
-	await(c.t, "each node to lead its lane", within,
+	await.Within(c.t, "each node to lead its lane", within,
 		func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, c.show)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 )
 
@@ -131,7 +132,7 @@ func TestStdout(t *testing.T) {
 	p.send(t.Context(), 200, mixed)
 	p.acked.sort()
 	got := ledger{}
-	await(t, "the records on stdout", 20*time.Second, func() bool {
+	await.That(t, "the records on stdout", func() bool {
 		got = ledger{}
 		for text := range strings.Lines(g.log()) {
 			if at, r, err := parseLine([]byte(text)); err == nil {

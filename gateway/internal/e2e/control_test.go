@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // The time limits that FAULTS sets for three nodes. `make faults` fails if one is exceeded. Other
@@ -137,7 +139,7 @@ func (c *cluster) limit(what string, most time.Duration, spans ...span) {
 		return
 	}
 	for _, s := range spans {
-		await(c.t, "the control", time.Minute, func() bool { return c.control.knows(s.to) })
+		await.That(c.t, "the control", func() bool { return c.control.knows(s.to) })
 		if c.control.exceeds(s, most) {
 			c.t.Errorf("%s: %s, the limit is %s; the machine cost %s of it", what, s, most,
 				c.control.cost(s).Round(time.Millisecond))
@@ -153,7 +155,7 @@ func (c *cluster) goesOn(since time.Time) {
 	}
 	for lane := range uint32(nodes) {
 		var taken []time.Time
-		await(c.t, "work to go on", time.Minute, func() bool {
+		await.That(c.t, "work to go on", func() bool {
 			taken = c.monitor.taken(lane, since)
 			return len(taken) > 0
 		}, c.show)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/base/system"
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 )
 
@@ -151,7 +152,7 @@ func TestADiskNearlyFullPausesTheIntake(t *testing.T) {
 		t.Errorf("the disk went down to %d MiB free, far below wal.minFree", low>>20)
 	}
 	remove()
-	await(t, "the intake to go on", 10*time.Second, func() bool { return g.lane().Intake.HeldBy == "" }, g.show)
+	await.Within(t, "the intake to go on", 10*time.Second, func() bool { return g.lane().Intake.HeldBy == "" }, g.show)
 	if now := g.generation(); now != generation {
 		t.Errorf("%v sessions of the group, before %v: it rebalanced", now, generation)
 	}
@@ -183,7 +184,7 @@ compression = "none"`
 		t.Fatalf("sinks pause exits %d: %s%s", code, out, errs)
 	}
 	p.send(t.Context(), 4000, heavy) // some 100 MB
-	await(t, "the intake to be held", 30*time.Second,
+	await.That(t, "the intake to be held",
 		func() bool { return g.lane().Intake.HeldBy == "wal.maxBytes" }, g.show)
 	// The size is checked every 4 MiB, and blocks in flight are still written.
 	if bytes := g.lane().Log.Bytes; bytes > 70<<20 {
@@ -191,7 +192,7 @@ compression = "none"`
 	}
 	g.kill9()
 	g.up()
-	await(t, "the intake to be held after a restart", 30*time.Second,
+	await.That(t, "the intake to be held after a restart",
 		func() bool { return g.lane().Intake.HeldBy == "wal.maxBytes" }, g.show)
 	if out, errs, code := g.command("sinks", "resume", "files"); code != 0 {
 		t.Fatalf("sinks resume exits %d: %s%s", code, out, errs)
@@ -273,10 +274,10 @@ func TestADiskFilledByOthers(t *testing.T) {
 	p := b.producer(topic, 19)
 	ctx, cancel := context.WithCancel(t.Context())
 	wait := p.stream(ctx, 3000, mixed)
-	await(t, "some batches", 30*time.Second, func() bool { o.output.scan(t); return len(o.output.files) >= 3 })
+	await.That(t, "some batches", func() bool { o.output.scan(t); return len(o.output.files) >= 3 })
 	remove := ballast(t, disk, 0)
 	ended := false
-	await(t, "the full disk to be noticed", 20*time.Second, func() bool {
+	await.That(t, "the full disk to be noticed", func() bool {
 		select {
 		case <-g.run.done:
 			ended = true
@@ -302,7 +303,7 @@ func TestADiskFilledByOthers(t *testing.T) {
 	b.deleteBelow(b.committed(g.settings.group))
 	// Start on the full disk. The node must run on its reserve and hold the intake.
 	g.start()
-	await(t, "the start on a full disk to be decided", 20*time.Second, func() bool {
+	await.That(t, "the start on a full disk to be decided", func() bool {
 		select {
 		case <-g.run.done:
 			ended = true

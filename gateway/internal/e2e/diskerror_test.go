@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/faultfs"
 )
 
@@ -92,7 +93,7 @@ compression = "none"`)
 		// The fault stays until it is logged. A single fault can go unnoticed: in the second part
 		// of a write it only makes the write short, and Go writes the rest.
 		rule := f.inject(faultfs.Rule{Path: c.path, Op: c.op, Errno: c.errno})
-		await(t, c.name+" to fail", 30*time.Second, func() bool {
+		await.That(t, c.name+" to fail", func() bool {
 			f.g.alive()
 			return rule.Hits() > 0 && strings.Contains(f.g.log()[before:], c.words)
 		}, f.g.show)

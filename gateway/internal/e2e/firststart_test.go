@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/faultfs"
 	"forebay/internal/test/realkafka"
 )
@@ -50,7 +51,7 @@ func TestAFirstStartThatFailsAnywhere(t *testing.T) {
 				return false
 			}
 		}
-		await(t, "the start to end or to get through", 20*time.Second, func() bool {
+		await.That(t, "the start to end or to get through", func() bool {
 			select {
 			case <-cut:
 				return true
@@ -72,7 +73,7 @@ func TestAFirstStartThatFailsAnywhere(t *testing.T) {
 			break
 		}
 		g.start()
-		await(t, "the next start to get through", 20*time.Second, func() bool { g.alive(); return up() },
+		await.That(t, "the next start to get through", func() bool { g.alive(); return up() },
 			func() string { return g.log()[before:] })
 		g.kill9()
 		for _, name := range []string{s.dataDir, s.files} {
@@ -107,7 +108,7 @@ func TestAFirstStartThatCannotKeepItsName(t *testing.T) {
 	f.ends(20*time.Second, "input/output error", dir)
 	injection.Remove()
 	g.start()
-	await(t, "the next start to get through", 20*time.Second, func() bool {
+	await.That(t, "the next start to get through", func() bool {
 		g.alive()
 		code, _ := g.answer("/-/ready")
 		return code == 503 && strings.Contains(g.log(), "lane formed")

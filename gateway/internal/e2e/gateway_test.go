@@ -15,6 +15,7 @@ import (
 
 	"forebay/internal/api/apiclient"
 	"forebay/internal/base/system"
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 )
 
@@ -255,7 +256,7 @@ func (g *gateway) ready(within time.Duration) {
 	g.t.Helper()
 	var reasons []string
 	var err error
-	await(g.t, "the gateway to be ready", within, func() bool {
+	await.Within(g.t, "the gateway to be ready", within, func() bool {
 		g.alive()
 		for _, n := range g.all() {
 			if reasons, err = n.client.Ready(g.t.Context()); err != nil || len(reasons) > 0 {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // FAULTS row 18 for every disk operation of the log and the lane, not only appends. If any hangs,
@@ -32,7 +34,7 @@ compression = "none"`)
 		case <-time.After(time.Minute):
 			t.Fatalf("%s: never came", step.name)
 		}
-		await(t, "the reason", 30*time.Second, func() bool {
+		await.That(t, "the reason", func() bool {
 			return strings.Contains(f.g.log()[logged:], "has not answered within wal.stallTimeout (2s)")
 		}, f.g.show)
 		hang.Remove()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 )
 
@@ -78,21 +79,21 @@ func TestKafkaLosesItsEnd(t *testing.T) {
 		return int(p.Leader) - 1, follower, len(p.ISR)
 	}
 	put("first", 100)
-	await(t, "the first records", time.Minute, func() bool { return g.wordsIn("first") == 100 }, g.show)
+	await.That(t, "the first records", func() bool { return g.wordsIn("first") == 100 }, g.show)
 	leader, follower, _ := partition()
 	cluster.Kill9(follower)
-	await(t, "one replica to be left", time.Minute, func() bool { _, _, isr := partition(); return isr == 1 }, g.show)
+	await.That(t, "one replica to be left", func() bool { _, _, isr := partition(); return isr == 1 }, g.show)
 	put("lost", 50)
-	await(t, "the records that will be lost", time.Minute, func() bool { return g.wordsIn("lost") == 50 }, g.show)
+	await.That(t, "the records that will be lost", func() bool { return g.wordsIn("lost") == 50 }, g.show)
 	cluster.Kill9(leader)
 	cluster.Boot(follower)
-	await(t, "the other replica to lead", time.Minute,
+	await.That(t, "the other replica to lead",
 		func() bool { now, _, _ := partition(); return now == follower }, g.show)
 	put("new", 20)
-	await(t, "the records that took their offsets", time.Minute, func() bool { return g.wordsIn("new") == 20 }, g.show)
+	await.That(t, "the records that took their offsets", func() bool { return g.wordsIn("new") == 20 }, g.show)
 	cluster.Boot(leader)
 	put("last", 10)
-	await(t, "the last records", time.Minute, func() bool { return g.wordsIn("last") == 10 }, g.show)
+	await.That(t, "the last records", func() bool { return g.wordsIn("last") == 10 }, g.show)
 	if first, lost, fresh := g.wordsIn("first"), g.wordsIn("lost"), g.wordsIn("new"); first != 100 ||
 		lost != 50 || fresh != 20 {
 		t.Errorf("delivered: %d, %d and %d", first, lost, fresh)
@@ -147,7 +148,7 @@ func TestTheCoordinatorHangs(t *testing.T) {
 	goOn := func(what string, within time.Duration) {
 		t.Helper()
 		began, before := time.Now(), g.partitions()
-		await(t, what, within, func() bool {
+		await.Within(t, what, within, func() bool {
 			now := g.partitions()
 			for i := range before {
 				if i >= len(now) || now[i].Next < before[i].Next+20 {
@@ -158,7 +159,7 @@ func TestTheCoordinatorHangs(t *testing.T) {
 		}, g.show)
 		t.Logf("%s: %s", what, time.Since(began).Round(time.Millisecond))
 	}
-	await(t, "the partitions", time.Minute, func() bool { return len(g.partitions()) == 6 }, g.show)
+	await.That(t, "the partitions", func() bool { return len(g.partitions()) == 6 }, g.show)
 	goOn("all partitions, with three brokers", 30*time.Second)
 	coordinators := b.admin.FindGroupCoordinators(t.Context(), g.settings.group)
 	if err := coordinators.Error(); err != nil {

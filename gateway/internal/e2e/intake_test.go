@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // intakeMonitor polls every running node for each partition's next offset. It thereby records when
@@ -136,7 +138,7 @@ func (c *cluster) intake(lanes []uint32, since time.Time, within time.Duration) 
 // did.
 func (c *cluster) intakeBeyond(marks map[partitionID]int64, lane uint32, within time.Duration) (at time.Time) {
 	c.t.Helper()
-	await(c.t, fmt.Sprintf("the intake of lane %d to go on", lane), within, func() bool {
+	await.Within(c.t, fmt.Sprintf("the intake of lane %d to go on", lane), within, func() bool {
 		at = c.monitor.passed(lane, marks)
 		return !at.IsZero()
 	}, c.show)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 )
 
@@ -53,7 +54,7 @@ func (b *broker) create(topic string, partitions int32, configs ...string) {
 	}
 	// A topic that was just deleted may be there for another moment.
 	var err error
-	await(b.t, "topic "+topic+" to be made", 20*time.Second, func() bool {
+	await.That(b.t, "topic "+topic+" to be made", func() bool {
 		_, err = b.admin.CreateTopic(b.t.Context(), partitions, -1, set, topic)
 		return err == nil
 	}, func() string { return fmt.Sprint(err) })
@@ -68,7 +69,7 @@ func (b *broker) settings(topics ...string) settings {
 func (b *broker) retry(what string, ask func() error) {
 	b.t.Helper()
 	var err error
-	await(b.t, what, 30*time.Second, func() bool {
+	await.That(b.t, what, func() bool {
 		err = ask()
 		return err == nil
 	}, func() string { return fmt.Sprint(err) })
@@ -93,7 +94,7 @@ func (b *broker) ends(topics ...string) map[partitionID]int64 {
 // transaction's end before every partition does.
 func (b *broker) stableEnds(topics ...string) (ends map[partitionID]int64) {
 	b.t.Helper()
-	await(b.t, "the transactions to end in all partitions", 30*time.Second, func() bool {
+	await.That(b.t, "the transactions to end in all partitions", func() bool {
 		high, err := b.admin.ListEndOffsets(b.t.Context(), topics...)
 		if err != nil || high.Error() != nil {
 			return false
@@ -239,7 +240,7 @@ func (b *broker) emptyGroup(group string) {
 			b.t.Fatal(err)
 		}
 	}
-	await(b.t, "the group to be empty", 30*time.Second, func() bool {
+	await.That(b.t, "the group to be empty", func() bool {
 		described, err := b.admin.DescribeGroups(b.t.Context(), group)
 		return err == nil && len(described[group].Members) == 0
 	})

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
 	_ "modernc.org/sqlite" // reads what the program wrote
@@ -47,7 +49,7 @@ compression = "none"`
 	o.surviveKills(size(8, 50), func(ctx context.Context) func() { return p.stream(ctx, 600, heavy) })
 	o.acknowledged(p)
 	g.up()
-	await(t, "the log to be trimmed", time.Minute, func() bool { return g.lane().Log.First > 1 }, g.show)
+	await.That(t, "the log to be trimmed", func() bool { return g.lane().Log.First > 1 }, g.show)
 	if out, errs, code := g.command("wal", "verify", "--data-dir", g.dataDir()); code != 0 {
 		t.Errorf("wal verify exits %d:\n%s%s", code, out, errs)
 	}
@@ -173,7 +175,7 @@ update = { tenths = "tenths + excluded.tenths", records = "records + excluded.re
 	<-done
 	g.up()
 	var got map[string]total
-	await(t, "the totals", time.Minute, func() bool {
+	await.That(t, "the totals", func() bool {
 		g.alive()
 		got = totals(t, db)
 		return count(got) >= count(want)
@@ -247,7 +249,7 @@ func TestFullReplayHasTheSameCuts(t *testing.T) {
 	g.configure()
 	g.up()
 	again := newSinkDir(g.path("again"))
-	await(t, "the new sink to have all", time.Minute, func() bool {
+	await.That(t, "the new sink to have all", func() bool {
 		again.scan(t)
 		return again.got.count() >= o.expected.got.count()
 	}, g.show)
@@ -287,7 +289,7 @@ func TestNothingIsMissingWhenKafkaForgetsWhatWasAcknowledged(t *testing.T) {
 		wait := p.stream(ctx, 3000, mixed)
 		g.up()
 		before := sum(b.committed(g.settings.group))
-		await(t, "more to be committed", 30*time.Second,
+		await.That(t, "more to be committed",
 			func() bool { return sum(b.committed(g.settings.group)) > before+100 }, g.show)
 		g.killSoon(random)
 		cancel()

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/receiver"
 )
 
@@ -126,7 +127,7 @@ func (l *leader) dial(ctx context.Context, network, address string) (net.Conn, e
 func (l *leader) first() time.Duration {
 	l.t.Helper()
 	var at time.Time
-	await(l.t, "the new leader's first block", time.Minute, func() bool {
+	await.That(l.t, "the new leader's first block", func() bool {
 		for _, b := range l.term.blocks() {
 			if b.term == l.term.number {
 				at = b.at
@@ -193,7 +194,7 @@ func (g *lanes) caughtUp(topics ...string) {
 		}
 		return all
 	}
-	await(g.t, "the lanes to have all", time.Minute, func() bool { return len(missing()) == 0 },
+	await.That(g.t, "the lanes to have all", func() bool { return len(missing()) == 0 },
 		func() string { return lines(missing()) }, g.show)
 }
 
@@ -311,7 +312,7 @@ func TestLanesShareTheRate(t *testing.T) {
 	var samples []sample
 	look := func(within time.Duration, until func() bool) {
 		t.Helper()
-		await(t, "the intake to go on", within, func() bool {
+		await.Within(t, "the intake to go on", within, func() bool {
 			s := sample{asked: time.Now()}
 			for _, l := range all {
 				s.taken += l.counted("records_total")

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 // A record that repeats one letter a billion times compresses to a few hundred KiB, so Kafka
@@ -53,13 +53,13 @@ func TestOneMessageStopsNobody(t *testing.T) {
 	}
 	letter(0, 1000<<20)
 	letter(1, limit-1<<20)
-	await(t, "the record to be found", time.Minute,
+	await.That(t, "the record to be found",
 		func() bool { return g.partition(topic, 0).State == "blocked" }, g.show)
 	if detail := g.partition(topic, 0).Detail; !strings.Contains(detail,
 		fmt.Sprintf("unpacks to more than %d MiB", limit>>20)) {
 		t.Errorf("it says %q", detail)
 	}
-	await(t, "the largest record that is always taken", 2*time.Minute,
+	await.That(t, "the largest record that is always taken",
 		func() bool {
 			g.alive()
 			return len(linesIn(t, g.dir, "files")) == 1
@@ -71,7 +71,7 @@ func TestOneMessageStopsNobody(t *testing.T) {
 		n.prepare = limited(memory, fullPipe(t))
 	}
 	g.start()
-	await(t, "the record to be found again", time.Minute, func() bool {
+	await.That(t, "the record to be found again", func() bool {
 		g.alive()
 		return g.partition(topic, 0).State == "blocked"
 	}, g.show)
@@ -80,15 +80,15 @@ func TestOneMessageStopsNobody(t *testing.T) {
 	}
 	letter(0, 10)
 	letter(1, 10)
-	await(t, "the other partition to go on", time.Minute,
+	await.That(t, "the other partition to go on",
 		func() bool { return g.partition(topic, 1).Next == 2 }, g.show)
 	var gap api.Gap
 	g.ask(&gap, "gaps", "skip", topic, "0")
 	if gap.First != 0 || gap.Last != 0 {
 		t.Errorf("skipped %+v", gap)
 	}
-	await(t, "what lies behind it", time.Minute, func() bool { return g.partition(topic, 0).Next == 2 }, g.show)
-	await(t, "the sink to have everything", time.Minute,
+	await.That(t, "what lies behind it", func() bool { return g.partition(topic, 0).Next == 2 }, g.show)
+	await.That(t, "the sink to have everything",
 		func() bool { return len(linesIn(t, g.dir, "files")) == 3 }, g.show)
 	g.stop()
 }

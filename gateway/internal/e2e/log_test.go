@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // lastSegment returns the newest file of the log.
@@ -30,7 +32,7 @@ func killedUnderLoad(t *testing.T, b *broker, seed uint64) *oracle {
 	p := b.producer(topic, seed)
 	ctx, cancel := context.WithCancel(t.Context())
 	wait := p.stream(ctx, 3000, mixed)
-	await(t, "some batches", 30*time.Second, func() bool { o.output.scan(t); return len(o.output.files) >= 3 })
+	await.That(t, "some batches", func() bool { o.output.scan(t); return len(o.output.files) >= 3 })
 	g.kill9()
 	cancel()
 	wait()

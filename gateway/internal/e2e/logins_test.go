@@ -13,6 +13,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"forebay/internal/base/retry"
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 	"forebay/internal/test/testserver"
 )
@@ -108,7 +109,7 @@ func (l *logins) check(t *testing.T, how login) {
 		p.send(t.Context(), 50, mixed)
 		sent += 50
 		o.delivered(time.Minute)
-		await(t, "the Kafka sink to have all", time.Minute, func() bool {
+		await.That(t, "the Kafka sink to have all", func() bool {
 			copied := b.view(out)
 			copied.update()
 			return int64(copied.got.count()) == sent

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"time"
 
 	"forebay/internal/test/realkafka"
 )
@@ -77,27 +76,4 @@ func size(quick, long int) int {
 		return long
 	}
 	return quick
-}
-
-// await polls until ok is true, and fails the test after within. The failure message includes the
-// results of state.
-func await(t *testing.T, what string, within time.Duration, ok func() bool, state ...func() string) {
-	t.Helper()
-	deadline := time.Now().Add(within)
-	tick := time.NewTicker(25 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		if time.Now().After(deadline) {
-			text := ""
-			for _, f := range state {
-				text += "\n" + f()
-			}
-			t.Fatalf("waited %s in vain: %s%s", within, what, text)
-		}
-		select {
-		case <-tick.C:
-		case <-t.Context().Done():
-			t.Fatalf("the test ended while waiting: %s", what)
-		}
-	}
 }

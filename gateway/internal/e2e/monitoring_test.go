@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 	"forebay/internal/test/testserver"
 )
@@ -87,7 +88,7 @@ alerting: { alertmanagers: [{ static_configs: [{ targets: [%q] }] }] }`, list(ta
 func (m *monitoring) await(status string, alerts []string) {
 	m.t.Helper()
 	began, said := time.Now(), ""
-	await(m.t, fmt.Sprint(alerts, " to be ", status), 2*time.Minute, func() bool {
+	await.That(m.t, fmt.Sprint(alerts, " to be ", status), func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		said = fmt.Sprint(m.status)

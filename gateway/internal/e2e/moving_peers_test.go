@@ -12,6 +12,7 @@ import (
 
 	"forebay/bench/whole"
 	"forebay/internal/base/system"
+	"forebay/internal/test/await"
 )
 
 // peerLimit bounds each wait for a program in Java.
@@ -70,7 +71,7 @@ func (m *move) output(pattern string) (lines []string) {
 // stopUnderLoad sends SIGTERM once the peer is at work. Records arrive until it has ended.
 func (m *move) stopUnderLoad(p *peerProcess, files string) {
 	before := len(m.sent)
-	await(m.t, "the peer to write", peerLimit, func() bool {
+	await.Within(m.t, "the peer to write", peerLimit, func() bool {
 		if p.ended() {
 			m.t.Fatalf("the peer has ended:\n%s", m.peerLog())
 		}
@@ -78,7 +79,7 @@ func (m *move) stopUnderLoad(p *peerProcess, files string) {
 		return len(m.output(files)) > before
 	}, m.peerLog)
 	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
-	await(m.t, "the peer to end", peerLimit, func() bool { m.send(4); return p.ended() }, m.peerLog)
+	await.Within(m.t, "the peer to end", peerLimit, func() bool { m.send(4); return p.ended() }, m.peerLog)
 	m.written = m.output(files)
 }
 
@@ -98,12 +99,12 @@ func (m *move) runConnect() {
 func (m *move) runSparkReceiver() {
 	args, files := m.peer("spark")
 	p := m.java(args...)
-	await(m.t, "no lag and no waiting batch", peerLimit, func() bool {
+	await.Within(m.t, "no lag and no waiting batch", peerLimit, func() bool {
 		m.written = m.output(files)
 		return len(m.written) >= len(m.sent) && m.committed() == len(m.sent)
 	}, m.peerLog)
 	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
-	await(m.t, "the job to end", peerLimit, p.ended, m.peerLog)
+	await.Within(m.t, "the job to end", peerLimit, p.ended, m.peerLog)
 	m.written = m.output(files)
 }
 
@@ -126,9 +127,9 @@ func (m *move) runFlume() {
 	p, committed := m.java(args...), m.committed()
 	// Count the output instead of reading the metric ChannelSize, because Flume would serve its
 	// metrics on all addresses.
-	await(m.t, "the channels to be empty", peerLimit, func() bool { return len(m.output(files)) >= committed }, m.peerLog)
+	await.Within(m.t, "the channels to be empty", peerLimit, func() bool { return len(m.output(files)) >= committed }, m.peerLog)
 	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
-	await(m.t, "the agent to end", peerLimit, p.ended, m.peerLog)
+	await.Within(m.t, "the agent to end", peerLimit, p.ended, m.peerLog)
 	m.written = m.output(files)
 	m.t.Logf("the channels held %d records", len(m.written)-stopped)
 }

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"forebay/internal/test/await"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -192,7 +193,7 @@ func (m *move) leaveCheckpoint() {
 func (m *move) takeOver() {
 	t := m.t
 	var group kadm.DescribedGroups
-	await(t, "the group to be empty", 2*time.Minute, func() bool {
+	await.That(t, "the group to be empty", func() bool {
 		group, _ = m.b.admin.DescribeGroups(t.Context(), m.group)
 		return group[m.group].State == "Empty"
 	}, func() string { return fmt.Sprintf("%+v", group) })
@@ -206,7 +207,7 @@ func (m *move) takeOver() {
 	g.up()
 	m.send(movingPartitions)
 	last := m.sent[len(m.sent)-movingPartitions:]
-	await(t, "the last record of each partition", 2*time.Minute, func() bool {
+	await.That(t, "the last record of each partition", func() bool {
 		got := linesIn(t, m.dir, "forebay")
 		return !slices.ContainsFunc(last, func(value string) bool { return !slices.Contains(got, value) })
 	}, g.show)

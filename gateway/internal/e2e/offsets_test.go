@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 // HARD-CASES "first offsets": a new gateway starts at the group's committed offset, or by
@@ -55,7 +56,7 @@ func TestACompactedTopic(t *testing.T) {
 	p.send(t.Context(), 100, keyed)
 	o.delivered(30 * time.Second)
 	g.kill9()
-	await(t, "the topic to be compacted", time.Minute, func() bool {
+	await.That(t, "the topic to be compacted", func() bool {
 		p.send(t.Context(), 50, keyed) // a segment ends only when another record comes
 		fresh := b.view(topic)
 		fresh.update()
@@ -108,7 +109,7 @@ func TestAnEndThatCompactionHasEmptied(t *testing.T) {
 	// The wait makes the marker begin a segment, so the records before it can be compacted.
 	p.linger = time.Second
 	p.transaction(t.Context(), 20, false, mixedWithKeys)
-	await(t, "the aborted records to be compacted away", time.Minute, func() bool {
+	await.That(t, "the aborted records to be compacted away", func() bool {
 		all := b.view(topic)
 		all.uncommitted, all.next[partitionID{topic, 0}] = true, end
 		all.update()

@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // oracle checks one gateway whose default sink gets all records of some topics.
@@ -40,7 +41,7 @@ func (o *oracle) delivered(within time.Duration) {
 func (o *oracle) complete(within time.Duration) {
 	o.t.Helper()
 	want := o.expected.got.count()
-	await(o.t, fmt.Sprintf("%d records in the files", want), within, func() bool {
+	await.Within(o.t, fmt.Sprintf("%d records in the files", want), within, func() bool {
 		o.g.alive()
 		o.output.scan(o.t)
 		return o.output.got.count() >= want
@@ -71,7 +72,7 @@ func (o *oracle) caughtUp(within time.Duration) {
 	o.t.Helper()
 	ends := o.b.ends(o.expected.topics...)
 	var behind []string
-	await(o.t, "log and group to reach the ends", within, func() bool {
+	await.Within(o.t, "log and group to reach the ends", within, func() bool {
 		behind = behind[:0]
 		committed, next := o.offsets()
 		for p, end := range ends {

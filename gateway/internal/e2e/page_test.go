@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"forebay/internal/api/apiclient"
+	"forebay/internal/test/await"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -131,7 +132,7 @@ func (p *pageTrial) confirm(button, verb string) {
 // insist presses a dialog's button until that works. An election may refuse it for a moment.
 func (p *pageTrial) insist(verb string) {
 	p.t.Helper()
-	await(p.t, verb+" to be done", browserWait, func() bool {
+	await.That(p.t, verb+" to be done", func() bool {
 		p.focus(verb)
 		p.press("Enter")
 		p.until("!document.querySelector('dialog[open] [aria-disabled=true]')")
@@ -330,7 +331,7 @@ func (p *pageTrial) aPartitionIsOutOfRange() {
 	lost := partitionID{p.topic, 1}
 	read := p.c.b.ends(p.topic)[lost] // the log has no more than this
 	var end int64
-	await(p.t, "Kafka to get more records", browserWait, func() bool {
+	await.That(p.t, "Kafka to get more records", func() bool {
 		end = p.c.b.ends(p.topic)[lost]
 		return end > read+20
 	})

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -36,7 +38,7 @@ func TestLanesFollowAPattern(t *testing.T) {
 
 	later := b.topic("later", 4)
 	b.producer(later, 7).send(t.Context(), 100, mixed)
-	await(t, "the sink's topic to have all", time.Minute, func() bool {
+	await.That(t, "the sink's topic to have all", func() bool {
 		copied := b.view(own)
 		copied.update()
 		return copied.got.count() >= 200
@@ -49,7 +51,7 @@ func TestLanesFollowAPattern(t *testing.T) {
 	if _, err := b.admin.DeleteTopic(t.Context(), later); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the deleted topic to leave the status", time.Minute, func() bool {
+	await.That(t, "the deleted topic to leave the status", func() bool {
 		return slices.Equal(g.topicsRead(), []string{first})
 	}, c.show)
 	c.awaitHealthy(time.Minute)
@@ -81,7 +83,7 @@ func TestStartFromATime(t *testing.T) {
 	files := newSinkDir(g.files())
 	awaitFiles := func(records int, next map[string]int64) {
 		t.Helper()
-		await(t, fmt.Sprint(records, " records, and the offsets ", next), time.Minute, func() bool {
+		await.That(t, fmt.Sprint(records, " records, and the offsets ", next), func() bool {
 			for topic, want := range next {
 				if g.partition(topic, 0).Next != want {
 					return false

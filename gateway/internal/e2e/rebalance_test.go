@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -81,7 +83,7 @@ func TestRebalances(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	wait := p.stream(ctx, 3000, mixed)
-	await(t, "the first records", 20*time.Second,
+	await.That(t, "the first records",
 		func() bool { o.output.scan(t); return o.output.got.count() > 0 }, g.show)
 	rounds, before := size(3, 20), g.generation()
 	for i := range rounds {
@@ -93,7 +95,7 @@ func TestRebalances(t *testing.T) {
 			}
 			// The gateway's old claims continue until it notices. The next visitor must not come
 			// first.
-			await(t, "the gateway to join again", 30*time.Second,
+			await.That(t, "the gateway to join again",
 				func() bool { return b.inGroup(g.settings.group, "forebay-lane-0") }, g.show)
 		}
 		o.offsets()
@@ -116,7 +118,7 @@ func TestRebalances(t *testing.T) {
 func (o *oracle) goesOn(within time.Duration) {
 	o.t.Helper()
 	ends := o.b.ends(o.expected.topics...)
-	await(o.t, "new records to arrive", within, func() bool {
+	await.Within(o.t, "new records to arrive", within, func() bool {
 		o.g.alive()
 		o.output.scan(o.t)
 		for p, end := range ends {
@@ -141,7 +143,7 @@ func TestAnotherGatewayUnderTheSameName(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	wait := p.stream(ctx, 1000, mixed)
-	await(t, "the first records", 20*time.Second,
+	await.That(t, "the first records",
 		func() bool { o.output.scan(t); return o.output.got.count() > 0 }, g.show)
 	sessions := g.generation()
 	other := newGateway(t, b.settings(topic))

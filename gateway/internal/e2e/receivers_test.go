@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 )
 
@@ -72,7 +73,7 @@ func numberedOrigins(receiver, topic string, partition int, word string, from, t
 
 func awaitOrigins(t *testing.T, dir string, want []string) {
 	t.Helper()
-	await(t, "the records of "+dir, time.Minute, func() bool { return len(origins(t, dir)) >= len(want) },
+	await.That(t, "the records of "+dir, func() bool { return len(origins(t, dir)) >= len(want) },
 		func() string { return fmt.Sprintf("%d of %d", len(origins(t, dir)), len(want)) })
 	if got := origins(t, dir); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		t.Fatalf("%s has\n%s\nwant\n%s", dir, lines(got), lines(want))
@@ -104,17 +105,17 @@ func TestTwoClustersWithTheSameTopic(t *testing.T) {
 		fileSink("files", g.files(), "") + text + fileSink("ofUS", g.path("us"), `receivers = ["us"]`) + text
 	g.configure()
 	g.up()
-	await(t, "some records of the slower receiver", time.Minute, func() bool { return g.partition("us:orders", 0).Next > 0 }, g.show)
+	await.That(t, "some records of the slower receiver", func() bool { return g.partition("us:orders", 0).Next > 0 }, g.show)
 	g.kill9()
 	g.up()
 	awaitOrigins(t, g.files(), slices.Concat(both("", "home", 100), both("us", "us", 100)))
 	awaitOrigins(t, g.path("us"), both("us", "us", 100))
 	for _, b := range []*broker{home, us} {
-		await(t, "the group's offsets in each cluster", time.Minute, func() bool { return b.committed(b.prefix)[partitionID{"orders", 1}] == 100 })
+		await.That(t, "the group's offsets in each cluster", func() bool { return b.committed(b.prefix)[partitionID{"orders", 1}] == 100 })
 	}
 
 	second.Kill9(0)
-	await(t, "status to name the receiver that is down", time.Minute, func() bool {
+	await.That(t, "status to name the receiver that is down", func() bool {
 		out, _, _ := g.command("status")
 		return strings.Contains(out, "Receiver us has trouble") && strings.Contains(out, "us:orders") && !strings.Contains(out, "Receiver default has")
 	}, g.show)
@@ -145,7 +146,7 @@ func TestLagAndOffsetsSet(t *testing.T) {
 	g.settings.sinks = fileSink("files", g.files(), "") + "encoding = \"utf8\"\n"
 	g.configure()
 	g.up()
-	await(t, "the first records", time.Minute, func() bool { return g.partition(topic, 0).Next > 0 && g.partition(topic, 1).Next > 0 }, g.show)
+	await.That(t, "the first records", func() bool { return g.partition(topic, 0).Next > 0 && g.partition(topic, 1).Next > 0 }, g.show)
 
 	var lag api.Lag
 	g.ask(&lag, "lag")
@@ -180,7 +181,7 @@ func TestLagAndOffsetsSet(t *testing.T) {
 	g.configure()
 	g.up()
 	awaitOrigins(t, g.files(), want)
-	await(t, "the group's offsets to follow", time.Minute, func() bool { return b.committed(s.group)[partitionID{topic, 1}] == records })
+	await.That(t, "the group's offsets to follow", func() bool { return b.committed(s.group)[partitionID{topic, 1}] == records })
 	if g.ask(&lag, "lag"); lag.Partitions[0].Lag != 0 || lag.Partitions[0].Oldest != nil {
 		t.Errorf("after the skip the lag is %+v", lag)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 // The main job delivers what franz-go's consumer reads, under both isolation levels. Reading
@@ -59,7 +60,7 @@ func TestReadingEqualsAnotherConsumers(t *testing.T) {
 			o.output.scan(t)
 			before := o.output.got.count()
 			o.g.up()
-			await(t, "more records", time.Minute, func() bool {
+			await.That(t, "more records", func() bool {
 				o.output.scan(t)
 				return o.output.got.count() > before
 			}, o.g.show)
@@ -91,7 +92,7 @@ func TestTransactionsAtAStartAndAStop(t *testing.T) {
 	o.g.up()
 	m.write(m.steady)
 	m.end(m.begin(m.transactional("other")), false)
-	await(t, "the abort marker", time.Minute, func() bool {
+	await.That(t, "the abort marker", func() bool {
 		ends, _ := b.admin.ListEndOffsets(t.Context(), m.topic)
 		return ends[m.topic][0].Offset == 10+3*medleyBatch+1
 	})
@@ -206,5 +207,5 @@ func (m *medley) compact() {
 	before := count()
 	_, err := m.b.admin.AlterTopicConfigs(m.t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, m.topic)
 	m.must(err)
-	await(m.t, "the topic to be compacted", time.Minute, func() bool { return count() < before })
+	await.That(m.t, "the topic to be compacted", func() bool { return count() < before })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 // offsetsIn returns the offsets of all lines in a sink's directory, for any encoding of values.
@@ -70,12 +71,12 @@ func TestASinkRefusesOneRecord(t *testing.T) {
 	all := offsetsOf(o.expected.got[partitionID{topic, 0}])
 	without := append(append([]int64{}, all[:10]...), all[11:]...)
 	for _, name := range []string{"park", "drop"} {
-		await(t, name+" to go on", 20*time.Second, func() bool { return len(offsetsIn(t, g.path(name))) >= 20 }, g.show)
+		await.That(t, name+" to go on", func() bool { return len(offsetsIn(t, g.path(name))) >= 20 }, g.show)
 		if diff := cmp.Diff(without, offsetsIn(t, g.path(name))); diff != "" {
 			t.Errorf("offsets in %s (-want +got):\n%s", name, diff)
 		}
 	}
-	await(t, "the blocking sink to say so", 20*time.Second,
+	await.That(t, "the blocking sink to say so",
 		func() bool { return g.sink("block").State == "blocked" }, g.show)
 	for _, word := range []string{topic, "10", "UTF-8"} {
 		if said := g.sink("block").LastError; !strings.Contains(said, word) {
@@ -97,7 +98,7 @@ func TestASinkRefusesOneRecord(t *testing.T) {
 	g.settings.sinks = strings.Replace(g.settings.sinks, `refused = "block"`, `refused = "park"`, 1)
 	g.configure()
 	g.up()
-	await(t, "the blocked sink to go on", 20*time.Second,
+	await.That(t, "the blocked sink to go on",
 		func() bool { return len(offsetsIn(t, g.path("block"))) >= 20 }, g.show)
 	if diff := cmp.Diff(without, offsetsIn(t, g.path("block"))); diff != "" {
 		t.Errorf("offsets in the sink that blocked (-want +got):\n%s", diff)
@@ -177,7 +178,7 @@ func TestASinkThatIsDownHindersNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := newSinkDir(down)
-	await(t, "the sink to have all", 30*time.Second, func() bool {
+	await.That(t, "the sink to have all", func() bool {
 		other.scan(t)
 		return other.got.count() >= o.expected.got.count()
 	}, g.show)
@@ -260,7 +261,7 @@ func TestAHeaderKeyThatIsNotTextIsRefusedByName(t *testing.T) {
 		return &kgo.Record{Value: []byte("v"), Headers: []kgo.RecordHeader{{Key: "\xff\xfe", Value: []byte("x")}}}
 	})
 	var parked []api.Parked
-	await(t, "the record to be parked", 20*time.Second, func() bool {
+	await.That(t, "the record to be parked", func() bool {
 		g.ask(&parked, "parked", "list")
 		return len(parked) == 1
 	}, g.show)

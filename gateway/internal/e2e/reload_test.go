@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
+	"forebay/internal/test/await"
 )
 
 const reloads = 50
@@ -31,7 +32,7 @@ func reloadRound(s settings, round int, sink func(name string) string) settings 
 func (g *gateway) reload() {
 	g.t.Helper()
 	var errs string
-	await(g.t, "a reload", time.Minute, func() bool {
+	await.That(g.t, "a reload", func() bool {
 		var code int
 		_, errs, code = g.command("config", "reload", "-c", g.path("forebay.toml"))
 		if code != 0 && code != 75 {
@@ -53,7 +54,7 @@ func (g *gateway) awaitDelivery() {
 		return all
 	}
 	before := cursors()
-	await(g.t, "a delivery", time.Minute, func() bool { return !slices.Equal(cursors(), before) }, g.show)
+	await.That(g.t, "a delivery", func() bool { return !slices.Equal(cursors(), before) }, g.show)
 }
 
 // paced waits for a delivery after some of the rounds, so that the reloads meet batches in all
@@ -178,7 +179,7 @@ func TestClusterFiftyReloadsWithANodeAway(t *testing.T) {
 
 	away.start()
 	var reasons []string
-	await(t, "the node to say why it leads nothing", time.Minute, func() bool {
+	await.That(t, "the node to say why it leads nothing", func() bool {
 		reasons, _ = away.client.Ready(t.Context())
 		return len(reasons) == 1 && strings.Contains(reasons[0], "missed the reload") && strings.Contains(reasons[0], away.path("forebay.toml"))
 	}, func() string { return lines(reasons) })

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/replicate"
 	"forebay/replicate/state"
 	"forebay/wal"
@@ -150,7 +151,7 @@ func TestASinkAheadOfARepairedLog(t *testing.T) {
 	for range 6 { // these batches are later delivered back to back
 		before := newest()
 		p.send(t.Context(), 20, mixed)
-		await(t, "a batch", time.Minute, func() bool { return newest() > before })
+		await.That(t, "a batch", func() bool { return newest() > before })
 	}
 	g.sinks("resume", "files")
 	o.delivered(time.Minute)
@@ -169,7 +170,7 @@ func TestASinkAheadOfARepairedLog(t *testing.T) {
 	p.send(t.Context(), 200, mixed)
 	o.expected.update()
 	once := ledger{}
-	await(t, "all records", time.Minute, func() bool {
+	await.That(t, "all records", func() bool {
 		g.alive()
 		o.output.scan(t)
 		once = firstOnly(o.output.got)

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 // FAULTS row 30: retention overtakes a gateway that is down. Each policy records the right gap,
@@ -45,7 +46,7 @@ func TestRetentionOvertakes(t *testing.T) {
 			if policy == "pause" {
 				o.othersGoOn(lost, from[lost])
 				var pending []api.Gap
-				await(t, "the gap to be shown", 20*time.Second, func() bool {
+				await.That(t, "the gap to be shown", func() bool {
 					g.ask(&pending, "gaps", "list")
 					return len(pending) == 1
 				}, g.show)
@@ -95,7 +96,7 @@ func forget(l ledger, p partitionID, first, last int64) {
 func (o *oracle) othersGoOn(lost partitionID, at int64) {
 	o.t.Helper()
 	ends := o.b.ends(o.expected.topics...)
-	await(o.t, "the other partitions to go on", 20*time.Second, func() bool {
+	await.That(o.t, "the other partitions to go on", func() bool {
 		for p, end := range ends {
 			if got := o.g.partition(p.topic, p.partition); p != lost && got.Next != end {
 				return false
@@ -176,7 +177,7 @@ func TestATopicMadeAgain(t *testing.T) {
 			second := newOracle(g, b, topic, other)
 			second.expected.update()
 			want := before + second.expected.got.count()
-			await(t, "all of the new topic", 30*time.Second, func() bool {
+			await.That(t, "all of the new topic", func() bool {
 				g.alive()
 				first.output.scan(t)
 				return first.output.got.count() >= want
@@ -218,7 +219,7 @@ func TestPartitionsAreAdded(t *testing.T) {
 		if !running {
 			g.up()
 		}
-		await(t, "the new partitions", 30*time.Second, func() bool { return len(g.partitions()) == partitions }, g.show)
+		await.That(t, "the new partitions", func() bool { return len(g.partitions()) == partitions }, g.show)
 		o.delivered(30 * time.Second)
 	}
 	g.stop()

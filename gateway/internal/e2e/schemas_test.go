@@ -16,11 +16,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/testserver"
 	"forebay/sinks/format/formattest"
 	rt "forebay/sinks/registry/registrytest"
@@ -141,12 +141,12 @@ func TestSchemasFromTheRegistry(t *testing.T) {
 	}
 	hasLines := func(sink string, n int) {
 		t.Helper()
-		await(t, fmt.Sprint(n, " lines of sink ", sink), 2*time.Minute, func() bool { return len(linesIn(t, dir, sink)) >= n }, g.show)
+		await.That(t, fmt.Sprint(n, " lines of sink ", sink), func() bool { return len(linesIn(t, dir, sink)) >= n }, g.show)
 	}
 	isHeld := func(words string, names ...string) {
 		t.Helper()
 		for _, name := range names {
-			await(t, name+" to say "+words, 2*time.Minute, func() bool { return strings.Contains(g.sink(name).LastError, words) }, g.show)
+			await.That(t, name+" to say "+words, func() bool { return strings.Contains(g.sink(name).LastError, words) }, g.show)
 		}
 	}
 
@@ -181,7 +181,7 @@ func TestSchemasFromTheRegistry(t *testing.T) {
 		t.Fatalf("the next id is %d, not %d", id, next)
 	}
 	hasLines("json", 7)
-	await(t, "all sinks to have all batches", 2*time.Minute, func() bool {
+	await.That(t, "all sinks to have all batches", func() bool {
 		return g.sink("json").Dropped == 2 && g.sink("table").Dropped == 1 && g.sink("lake").Dropped == 1 &&
 			g.sink("json").Behind+g.sink("table").Behind+g.sink("lake").Behind+g.sink("csv").Behind == 0
 	}, g.show)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // HARD-CASES "ways out": a sink that was removed from the configuration still holds the log, and
@@ -105,7 +107,7 @@ func TestFilesThatWereTakenAwayDoNotComeAgain(t *testing.T) {
 	for range size(5, 20) {
 		g.up()
 		before := o.output.last[0]
-		await(t, "more files", 30*time.Second,
+		await.That(t, "more files",
 			func() bool { o.output.scan(t); return o.output.last[0] >= before+2 }, g.show)
 		g.killSoon(random)
 		o.output.scan(t)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/faultfs"
 )
 
@@ -60,7 +61,7 @@ func (f *faulty) hangs(rule faultfs.Rule) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	wait := f.p.stream(ctx, 2000, mixed)
 	had := len(f.output.files)
-	await(f.t, "some batches", 30*time.Second, func() bool { f.output.scan(f.t); return len(f.output.files) >= had+3 })
+	await.That(f.t, "some batches", func() bool { f.output.scan(f.t); return len(f.output.files) >= had+3 })
 	pid, logged := f.g.run.cmd.Process.Pid, len(f.g.log())
 	if n := sockets(f.t, pid); n < 2 {
 		f.t.Fatalf("%d sockets", n)
@@ -68,10 +69,10 @@ func (f *faulty) hangs(rule faultfs.Rule) {
 	hang := f.inject(rule)
 	<-hang.Hit()
 	at := time.Now()
-	await(f.t, "the reason", 10*time.Second, func() bool {
+	await.Within(f.t, "the reason", 10*time.Second, func() bool {
 		return strings.Contains(f.g.log()[logged:], "has not answered within wal.stallTimeout (2s)")
 	})
-	await(f.t, "the sockets to be closed", 2*time.Second, func() bool { return sockets(f.t, pid) == 0 })
+	await.Within(f.t, "the sockets to be closed", 2*time.Second, func() bool { return sockets(f.t, pid) == 0 })
 	if took := time.Since(at); took > 4*time.Second {
 		f.t.Errorf("took %s, wal.stallTimeout is 2s", took)
 	}
@@ -103,7 +104,7 @@ func TestASlowDisk(t *testing.T) {
 	at := time.Now()
 	f.p.send(t.Context(), records, heavy) // some 50 KB each
 	bytes := int64(records) * 50_000
-	await(t, "all to be in the log", time.Duration(size(2, 10))*time.Minute, func() bool {
+	await.Within(t, "all to be in the log", time.Duration(size(2, 10))*time.Minute, func() bool {
 		f.g.alive()
 		return f.g.lane().Log.Bytes-before >= bytes
 	}, f.g.show)

@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // FAULTS row 36: on SIGTERM under load the gateway drains in time and exits with 0. Nothing is
@@ -23,7 +25,7 @@ func TestSigtermUnderLoad(t *testing.T) {
 	for range size(3, 15) {
 		g.up()
 		before := o.output.got.count()
-		await(t, "some records", 30*time.Second,
+		await.That(t, "some records",
 			func() bool { o.output.scan(t); return o.output.got.count() > before+500 }, g.show)
 		_, next := o.offsets()
 		at := time.Now()

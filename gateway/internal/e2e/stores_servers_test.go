@@ -6,7 +6,6 @@ import (
 	"io"
 	"strconv"
 	"testing"
-	"time"
 
 	_ "github.com/go-sql-driver/mysql"
 	_ "github.com/jackc/pgx/v5/stdlib"
@@ -14,6 +13,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 	"forebay/internal/test/testserver"
 	"forebay/sinks/format/formattest"
@@ -145,7 +145,7 @@ func s3Store(t *testing.T) store {
 		Creds: credentials.NewStaticV4(testserver.AccessKey, testserver.SecretKey, ""),
 	})
 	must(t, err)
-	await(t, "a bucket", time.Minute, func() bool {
+	await.That(t, "a bucket", func() bool {
 		return client.MakeBucket(t.Context(), "lake", minio.MakeBucketOptions{}) == nil
 	})
 	sinks := fmt.Sprintf(`

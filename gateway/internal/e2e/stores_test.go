@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -87,7 +89,7 @@ func (c *cluster) sinksGoOn() {
 	c.t.Helper()
 	owed := map[string]uint64{} // by lane and sink: the cursor to reach
 	var late []string
-	await(c.t, "all sinks to deliver", 3*time.Minute, func() bool {
+	await.That(c.t, "all sinks to deliver", func() bool {
 		late = late[:0]
 		lanes := c.g.status().Lanes
 		for _, lane := range lanes {
@@ -113,7 +115,7 @@ func (c *cluster) sinksGoOn() {
 // awaitDelivery returns at a random moment after a cut, while a store's sink is likely at work.
 func (c *cluster) awaitDelivery(name string, random *rand.Rand) {
 	c.t.Helper()
-	await(c.t, name+" to get a batch", time.Minute, func() bool {
+	await.That(c.t, name+" to get a batch", func() bool {
 		for _, lane := range c.g.status().Lanes {
 			for _, sink := range lane.Sinks {
 				if strings.HasPrefix(sink.Name, name) && sink.Behind > 0 {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
 )
 
@@ -46,7 +47,7 @@ func (g *gateway) unready(words string) {
 	g.t.Helper()
 	var code int
 	var body string
-	await(g.t, "/-/ready to say "+words, 20*time.Second, func() bool {
+	await.That(g.t, "/-/ready to say "+words, func() bool {
 		g.alive()
 		code, body = g.answer("/-/ready")
 		return code == http.StatusServiceUnavailable && strings.Contains(body, words)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,7 +45,7 @@ func TestTimestampsFarAway(t *testing.T) {
 		want = append(want, batch...)
 	}
 	var got []int64
-	await(t, "all records", 30*time.Second, func() bool {
+	await.That(t, "all records", func() bool {
 		got = timestampsIn(t, g.files())
 		return len(got) >= len(want)
 	}, func() string { return fmt.Sprint(got) }, g.show)

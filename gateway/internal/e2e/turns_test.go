@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 // The backlogs are three times the fetch budget, and each lasts over two minutes at its cap. Half
@@ -35,14 +36,14 @@ func TestCappedBacklogsHoldUpNobody(t *testing.T) {
 	g := newGateway(t, s)
 	g.up()
 	began := time.Now()
-	await(t, "every backlog to move", time.Minute, func() bool {
+	await.That(t, "every backlog to move", func() bool {
 		moved := slices.DeleteFunc(g.partitions(), func(p api.Partition) bool { return p.Next <= 0 })
 		return len(moved) == partitions
 	}, g.show)
 	t.Logf("all partitions moved after %v", time.Since(began))
 	b.producer(quiet, 2).send(t.Context(), 1, mixed)
 	began = time.Now()
-	await(t, "the quiet topic's record", time.Minute, func() bool { return g.partition(quiet, 0).Next == 1 }, g.show)
+	await.That(t, "the quiet topic's record", func() bool { return g.partition(quiet, 0).Next == 1 }, g.show)
 	t.Logf("the quiet topic's record waited %v", time.Since(began))
 	g.stop()
 }

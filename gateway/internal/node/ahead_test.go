@@ -2,12 +2,14 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"forebay/gateway/internal/destinations"
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -25,9 +27,9 @@ func TestADestinationThatIsMountedLater(t *testing.T) {
 	r.stop()
 	place.Store("not mounted")
 	r = p.start()
-	await(t, "the reason to be said", func() bool {
+	await.That(t, "the reason to be said", func() bool {
 		return strings.Contains(strings.Join(r.Ready(), "\n"), "was mounted and is now not mounted")
-	}, func() any { return r.Ready() })
+	}, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	place.Store("mounted")
 	r.awaitLead()
 	if err := r.PauseSink(t.Context(), "files", true); err != nil {
@@ -55,9 +57,9 @@ func TestAClusterCutsNothingBesideASinkThatIsAhead(t *testing.T) {
 	r.stop()
 	giveBack := p.overwrite("files/cursor-0", "0-00000000000000000777\n")
 	r = p.start()
-	await(t, "the node to say that the sink is ahead", func() bool {
+	await.That(t, "the node to say that the sink is ahead", func() bool {
 		return strings.Contains(strings.Join(r.Ready(), "\n"), sinks.ErrAhead.Error())
-	}, func() any { return r.Ready() })
+	}, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	if l, lead := r.view(); lead != nil || l.LastSeq() != last {
 		t.Errorf("the lane goes on: %+v", r.lane0())
 	}
@@ -83,9 +85,9 @@ func TestAForeignDestinationHoldsUpNoCluster(t *testing.T) {
 	r = p.up()
 	b.produce("clicks", 0, numbers(10, 10)...)
 	r.awaitDelivered("files", 20)
-	await(t, "the reason to be said", func() bool {
+	await.That(t, "the reason to be said", func() bool {
 		return strings.Contains(r.sink("other").LastError, `it is of gateway "other"`)
-	}, func() any { return r.sink("other") })
+	}, func() string { return fmt.Sprintf("%+v", r.sink("other")) })
 	giveBack()
 	if err := r.PauseSink(t.Context(), "other", false); err != nil {
 		t.Fatal(err)
@@ -148,7 +150,7 @@ func TestASinkIsJudgedByTheLogThatItWasLeftWith(t *testing.T) {
 	judged := func(when string) {
 		t.Helper()
 		last.Store(nil)
-		await(t, "the sink to be tried again", func() bool { return last.Load() != nil })
+		await.That(t, "the sink to be tried again", func() bool { return last.Load() != nil })
 		if now := last.Load().newest; now != began.newest {
 			t.Errorf("%s the sink may have batches up to %d, of a log that ended at %d", when, now, began.newest)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/storage/datadir"
+	"forebay/internal/test/await"
 	"forebay/wal"
 )
 
@@ -108,5 +109,5 @@ func TestAloneIsCheckedAgainstTheLog(t *testing.T) {
 	}
 	_ = p.withoutCluster().mustFail("n1, n2 and n3", "`forebay operator recover -c ")
 	p.start()
-	await(t, "node.json to be corrected", func() bool { own, _ := datadir.OwnerOf(p.path("data")); return own.Member })
+	await.That(t, "node.json to be corrected", func() bool { own, _ := datadir.OwnerOf(p.path("data")); return own.Member })
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"forebay/internal/test/await"
 )
 
 // Queries and changes get an answer at every stage of a start or a stop. They cause no panic, and
@@ -48,10 +50,10 @@ func TestAskingGoesOnThroughStartAndStop(t *testing.T) {
 			})
 		}
 		if round != 0 { // in round 0 the node is stopped while it starts
-			await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 })
+			await.That(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 })
 			for i := range answered {
 				before := answered[i].Load() + 1 // one call may already be in flight
-				await(t, fmt.Sprintf("an answer to question %d", i), func() bool { return answered[i].Load() > before })
+				await.That(t, fmt.Sprintf("an answer to question %d", i), func() bool { return answered[i].Load() > before })
 			}
 			b.produce("clicks", int32(round%2), numbers(round*20, 20)...)
 			r.awaitDelivered("files", int64(20*round))

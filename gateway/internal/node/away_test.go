@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 	"forebay/replicate"
 )
 
@@ -29,10 +31,10 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 	c.start()
 	c.awaitReady()
 	for i, n := range c.nodes {
-		await(t, "the gap that waits to be known everywhere", func() bool {
+		await.That(t, "the gap that waits to be known everywhere", func() bool {
 			gaps, err := n.Gaps()
 			return err == nil && len(gaps) == 1 && gaps[0].Pending && gaps[0].First == 1 && gaps[0].Last == 2
-		}, func() any { return i })
+		}, func() string { return fmt.Sprintf("%+v", i) })
 	}
 
 	c.nodes[1].stop()
@@ -40,10 +42,10 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 	refused := func(what, words string, do func() error) {
 		t.Helper()
 		var err error
-		await(t, what+" to be refused", func() bool {
+		await.That(t, what+" to be refused", func() bool {
 			err = do()
 			return errors.Is(err, api.ErrConflict) && strings.Contains(err.Error(), words)
-		}, func() any { return err })
+		}, func() string { return fmt.Sprintf("%+v", err) })
 	}
 	for _, to := range []string{"n3", "n4"} {
 		refused(to+" in the place of n3", "bring back or replace n2 first", func() error {
@@ -60,7 +62,7 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 	}
 
 	// A removal may have been recorded while all nodes were up. The leaders must check it again.
-	await(t, "the removal to be recorded", func() bool {
+	await.That(t, "the removal to be recorded", func() bool {
 		const withoutN3 = `{"lane":0,"args":{"n3":{"address":""}}}`
 		for leader, caller := range map[string]clusterNode{"n1": n3, "n3": n1} {
 			answer, err := caller.hub().Call(t.Context(), leader, "lane.changeRoster", []byte(withoutN3))
@@ -72,7 +74,7 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 	})
 	for _, n := range []clusterNode{n1, n3} {
 		for _, words := range []string{"n3 stays in lane 0", "n3 stays in lane 1", "n3 stays in lane 2"} {
-			await(t, words, func() bool {
+			await.That(t, words, func() bool {
 				return n.says(t.Context(), words) && n.says(t.Context(), "bring back or replace n2 first")
 			})
 		}
@@ -82,21 +84,21 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 	// stays in the other lanes.
 	c.nodes[2].localLanes()[1].closeForRepair(&replicate.StableError{Path: "stable.db", What: "it is empty"})
 	for _, n := range []clusterNode{n1, n3} {
-		await(t, "lane 1 to stand still", func() bool {
+		await.That(t, "lane 1 to stand still", func() bool {
 			return n.says(t.Context(), "lane 1 has no leader") && n.says(t.Context(), "n3: lane 1 is closed: it cannot be mended")
 		}, n.account)
 		for _, words := range []string{"n3 stays in lane 0", "n3 stays in lane 2"} {
-			await(t, words, func() bool { return n.says(t.Context(), words) }, n.account)
+			await.That(t, words, func() bool { return n.says(t.Context(), words) }, n.account)
 		}
-		await(t, "the gaps to be told in part", func() bool {
+		await.That(t, "the gaps to be told in part", func() bool {
 			gaps, err := n.Gaps()
 			return len(gaps) == 1 && errors.Is(err, api.ErrNotLeader) && strings.Contains(err.Error(), "lane 1") && !strings.Contains(err.Error(), "lane 0")
-		}, func() any { _, err := n.Gaps(); return err })
+		}, func() string { _, err := n.Gaps(); return fmt.Sprint(err) })
 	}
-	await(t, "the lane to be shown as closed", func() bool {
+	await.That(t, "the lane to be shown as closed", func() bool {
 		lanes := n3.Overview(t.Context()).Lanes
 		return len(lanes) == 3 && lanes[1].Role == api.RoleClosed && strings.Contains(lanes[1].Closed, "it is empty") && lanes[1].Problem != "" && lanes[2].Closed == ""
-	}, func() any { return n3.Overview(t.Context()) })
+	}, func() string { return fmt.Sprintf("%+v", n3.Overview(t.Context())) })
 }
 
 // says reports whether the cluster's status lists a problem with these words.
@@ -110,7 +112,7 @@ func (n clusterNode) says(ctx context.Context, words string) bool {
 }
 
 // account returns the state that a failed wait prints.
-func (n clusterNode) account() any {
+func (n clusterNode) account() string {
 	c, err := n.Cluster(context.Background())
-	return []any{c, err}
+	return fmt.Sprintf("%+v %v", c, err)
 }

@@ -1,8 +1,10 @@
 package node
 
 import (
+	"fmt"
 	"testing"
 
+	"forebay/internal/test/await"
 	"forebay/receiver/httpin"
 )
 
@@ -15,12 +17,12 @@ func TestALargePostDoesNotStopTheIntakeForLong(t *testing.T) {
 	if a := r.post("events", 10_000); a.Outcome != httpin.Stored {
 		t.Fatalf("%+v", a)
 	}
-	await(t, "the next POST to be stored", func() bool {
+	await.That(t, "the next POST to be stored", func() bool {
 		a := r.post("events", 1)
 		if a.RetryAfter > p.interval {
 			t.Fatalf("the client is told to wait %s", a.RetryAfter)
 		}
 		return a.Outcome == httpin.Stored
-	}, func() any { return r.backpressure(0) })
+	}, func() string { return fmt.Sprintf("%+v", r.backpressure(0)) })
 	r.stop()
 }

@@ -3,12 +3,14 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
 
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 func (r *running) backpressure(lane int) api.Backpressure {
@@ -52,11 +54,11 @@ func TestTheSlowestSinkAtWorkHoldsTheIntake(t *testing.T) {
 	all := numbers(0, 2000)
 	b.produce("clicks", 0, all...)
 	r := p.up()
-	await(t, "the slow sink to hold the intake", func() bool {
+	await.That(t, "the slow sink to hold the intake", func() bool {
 		shown := r.backpressure(0)
 		return shown.Sink == "slow" && shown.Measured && r.lane0().Intake.HeldBy == "backpressure" &&
 			slices.Equal(r.metricLabel("forebay_backpressure_limit_records_per_second", "sink"), []string{"slow"})
-	}, func() any { return r.backpressure(0) })
+	}, func() string { return fmt.Sprintf("%+v", r.backpressure(0)) })
 	if shown, next := r.backpressure(0), r.lane0().Partitions[0].Next; shown.Rate > 5.01 || next >= 2000 {
 		t.Errorf("%d records were taken in at %+v", next, shown)
 	}
@@ -89,10 +91,10 @@ func TestOneDecisionForAllLanes(t *testing.T) {
 			return lanes == 3
 		}
 	}
-	await(t, "all lanes to share one rate", agreed(c.nodes...))
+	await.That(t, "all lanes to share one rate", agreed(c.nodes...))
 	first := max(0, c.leaders()[0])
 	c.nodes[first].stop()
-	await(t, "the next leader of lane 0 to decide", agreed(slices.Delete(slices.Clone(c.nodes), first, first+1)...))
+	await.That(t, "the next leader of lane 0 to decide", agreed(slices.Delete(slices.Clone(c.nodes), first, first+1)...))
 	if len(c.delivered()) == 0 {
 		t.Error("nothing was delivered")
 	}
@@ -122,13 +124,13 @@ func TestBackpressureStaysBelowAnOperatorsLimit(t *testing.T) {
 	}
 	c.start()
 	c.awaitReady()
-	await(t, "a limit to be set", func() bool {
+	await.That(t, "a limit to be set", func() bool {
 		_, err := c.nodes[0].LimitRate(t.Context(), "ada", "", new(int64(30)), 0)
 		return err == nil
 	})
 	c.produce(0, 6000)
 	var sum float64
-	await(t, "the limit to hold all lanes, and to bound their rates", func() bool {
+	await.That(t, "the limit to hold all lanes, and to bound their rates", func() bool {
 		lanes := 0
 		sum = 0
 		for _, n := range c.nodes {
@@ -140,5 +142,5 @@ func TestBackpressureStaysBelowAnOperatorsLimit(t *testing.T) {
 			}
 		}
 		return lanes == 3 && sum < 30.01
-	}, func() any { return sum })
+	}, func() string { return fmt.Sprintf("%+v", sum) })
 }

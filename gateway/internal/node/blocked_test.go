@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // A record that the log cannot keep is listed among the gaps. The node is not ready while all its
@@ -29,7 +30,7 @@ func TestARecordThatCannotBeKeptWaitsForAnOperator(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.produce("clicks", 0, numbers(3, 2)...)
-	await(t, "the gap that waits", func() bool { return len(r.gaps()) == 1 })
+	await.That(t, "the gap that waits", func() bool { return len(r.gaps()) == 1 })
 	if g := r.gaps()[0]; !g.Pending || g.First != 3 || g.Last != 3 || g.Reason != "unkeepable" || g.At != nil {
 		t.Errorf("the gap that waits: %+v", g)
 	}
@@ -37,7 +38,7 @@ func TestARecordThatCannotBeKeptWaitsForAnOperator(t *testing.T) {
 		t.Errorf("ready says %q", why)
 	}
 	var gap api.Gap
-	await(t, "the skip", func() bool {
+	await.That(t, "the skip", func() bool {
 		gap, err = r.SkipGap(t.Context(), "clicks", 0, false)
 		return !errors.Is(err, api.ErrConflict)
 	})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 // Two nodes are told to step down, and the third leaves the cluster. The two must then lead after
@@ -19,8 +20,8 @@ func TestANodeThatRestsLeadsRatherThanNobody(t *testing.T) {
 	for _, node := range []string{"n1", "n2"} {
 		c.nodes[0].change(func(n clusterNode) (api.Change, error) { return n.StepDown(t.Context(), node) })
 	}
-	await(t, "the third node to lead everything", func() bool { return slices.Equal(c.leaders(), []int{2, 2, 2}) }, func() any { return c.leaders() })
-	await(t, "a member at another address to be refused", func() bool {
+	await.That(t, "the third node to lead everything", func() bool { return slices.Equal(c.leaders(), []int{2, 2, 2}) }, func() string { return fmt.Sprintf("%+v", c.leaders()) })
+	await.That(t, "a member at another address to be refused", func() bool {
 		_, err := n1.AddMember(t.Context(), "n2", "127.0.0.1:1")
 		if err == nil {
 			t.Fatal("a member was added again, at another address")
@@ -29,11 +30,11 @@ func TestANodeThatRestsLeadsRatherThanNobody(t *testing.T) {
 	})
 	c.nodes[0].remove("n3")
 	var members api.Cluster
-	await(t, "the third node to be gone", func() bool {
+	await.That(t, "the third node to be gone", func() bool {
 		var err error
 		members, err = n1.Cluster(t.Context())
 		return err == nil && len(members.Members) == 2 && !slices.Contains(c.leaders(), -1)
-	}, func() any { return members })
+	}, func() string { return fmt.Sprintf("%+v", members) })
 	c.nodes[2].stop()
 	c.produce(0, 20)
 	c.awaitDelivered(20)
@@ -52,16 +53,16 @@ func TestANodeIsReplaced(t *testing.T) {
 	fourth.node = strings.Replace(c.places[0].node, `id = "n1"`, `id = "n4"`, 1) + fmt.Sprintf("\nlisten = %q", address)
 	fourth.sinks = c.places[0].sinks
 	n4 := fourth.start()
-	await(t, "the fourth node to wait", func() bool { return len(n4.logs.lines("waits until it is taken in")) == 1 }, func() any { return n4.logs.lines("") })
+	await.That(t, "the fourth node to wait", func() bool { return len(n4.logs.lines("waits until it is taken in")) == 1 }, func() string { return fmt.Sprintf("%+v", n4.logs.lines("")) })
 	c.nodes[2].stop()
 	n1 := c.nodes[0].inCluster()
 	c.nodes[0].change(func(n clusterNode) (api.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })
 	var now api.Cluster
-	await(t, "the fourth node to have the third one's place", func() bool {
+	await.That(t, "the fourth node to have the third one's place", func() bool {
 		now, _ = n1.Cluster(t.Context())
 		m, err := now.Member("n4")
 		return err == nil && len(now.Members) == 3 && m.Votes() == 3
-	}, func() any { return now })
+	}, func() string { return fmt.Sprintf("%+v", now) })
 	c.awaitDelivered(20)
 	for _, n := range []*running{n4, c.nodes[1], c.nodes[0]} {
 		n.stop()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -32,18 +34,18 @@ func TestANodeWhoseSinkPointsElsewhereLeadsNothing(t *testing.T) {
 	c.places[0].sinks = strings.Replace(before, c.shared, after, 1)
 	c.start(0)
 	n1 := c.nodes[0]
-	await(t, "the node to say where its sink points", func() bool {
+	await.That(t, "the node to say where its sink points", func() bool {
 		reasons := n1.Ready()
 		if len(reasons) == 0 {
 			t.Fatal("the node says that it is ready")
 		}
 		return strings.Contains(strings.Join(reasons, "\n"), "is now file:"+after)
-	}, func() any { return n1.Ready() })
+	}, func() string { return fmt.Sprintf("%+v", n1.Ready()) })
 
-	await(t, "the node to be given a lead", func() bool {
+	await.That(t, "the node to be given a lead", func() bool {
 		_, _ = c.nodes[1].inCluster().TransferLead(t.Context(), 0, "n1")
 		return len(n1.logs.lines("this node cannot lead the lane", "lane=0", after)) > 0
-	}, func() any { return c.leaders() })
+	}, func() string { return fmt.Sprintf("%+v", c.leaders()) })
 	c.produce(20, 20)
 	c.awaitDelivered(40)
 	if c.leaders()[0] == 0 {
@@ -86,15 +88,15 @@ func TestALeadThatNobodyTakesGoesOnWithoutTheForeignSink(t *testing.T) {
 	_ = p.overwrite("late/.forebay.json", foreign)
 	p.machine.retryLead, p.machine.quickOpen = time.Hour, patience
 	r := p.start()
-	await(t, "the lead to be declined", func() bool {
+	await.That(t, "the lead to be declined", func() bool {
 		return strings.Contains(strings.Join(r.Ready(), "\n"), p.path("late"))
-	}, func() any { return r.Ready() })
+	}, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	if err := <-askHandOver(t, r.localLanes()[0], "n9"); err == nil {
 		t.Fatal("a node that is not there took the lead")
 	}
 	b.produce("clicks", 0, numbers(0, 10)...)
 	r.awaitDelivered("files", 10)
-	await(t, "the foreign sink to say so", func() bool { return strings.Contains(r.sink("late").LastError, p.path("late")) }, func() any { return r.sink("late") })
+	await.That(t, "the foreign sink to say so", func() bool { return strings.Contains(r.sink("late").LastError, p.path("late")) }, func() string { return fmt.Sprintf("%+v", r.sink("late")) })
 	r.stop()
 	p.wantValues("late", nil)
 }
@@ -115,13 +117,13 @@ func TestWhatKeepsANodeFromLeadingCanBeRepaired(t *testing.T) {
 		return build(name, c, out, logger)
 	}
 	r := p.start()
-	await(t, "the reason to be said", func() bool {
+	await.That(t, "the reason to be said", func() bool {
 		return strings.Contains(strings.Join(r.Ready(), "\n"), errDisk.Error()) && strings.Contains(r.lane0().Problem, errDisk.Error())
-	}, func() any { return r.Status() })
+	}, func() string { return fmt.Sprintf("%+v", r.Status()) })
 	whole.Store(true)
 	b.produce("clicks", 0, numbers(0, 10)...)
 	r.awaitDelivered("files", 10)
-	await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() any { return r.Ready() })
+	await.That(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	if said := r.logs.lines("this node cannot lead the lane"); len(said) != 1 {
 		t.Errorf("said %d times: %q", len(said), said)
 	}
@@ -145,9 +147,9 @@ func TestACertificateThatCanBeReadAgain(t *testing.T) {
 			t.Errorf("the node ended with: %v", err)
 		}
 	}()
-	await(t, "the certificate to be named", func() bool {
+	await.That(t, "the certificate to be named", func() bool {
 		return slices.ContainsFunc(n.views.Ready(), func(reason string) bool { return strings.Contains(reason, path) })
-	}, func() any { return n.views.Ready() })
+	}, func() string { return fmt.Sprintf("%+v", n.views.Ready()) })
 
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
@@ -155,5 +157,5 @@ func TestACertificateThatCanBeReadAgain(t *testing.T) {
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the lead", func() bool { _, lead := n.localLanes()[0].view(); return lead != nil }, func() any { return n.views.Ready() })
+	await.That(t, "the lead", func() bool { _, lead := n.localLanes()[0].view(); return lead != nil }, func() string { return fmt.Sprintf("%+v", n.views.Ready()) })
 }

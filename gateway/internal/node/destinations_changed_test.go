@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -85,7 +86,7 @@ func TestWhatTheLogHasNoMoreIsAskedFor(t *testing.T) {
 		if want := batchID(gone + 1).String(); s.Cursor != want {
 			t.Errorf("the cursor is %s, want the first batch that the log has, %s", s.Cursor, want)
 		}
-		await(t, "the node to say so", func() bool { return strings.Contains(strings.Join(r.Ready(), "\n"), missing) }, func() any { return r.Ready() })
+		await.That(t, "the node to say so", func() bool { return strings.Contains(strings.Join(r.Ready(), "\n"), missing) }, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 		// A plain resume does not accept the missing batches.
 		if err := r.PauseSink(t.Context(), "files", false); err != nil {
 			t.Fatal(err)
@@ -99,7 +100,7 @@ func TestWhatTheLogHasNoMoreIsAskedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.awaitCaughtUp()
-	await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() any { return r.Ready() })
+	await.That(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	if err := r.AcceptMissing(t.Context(), "files"); !errors.Is(err, api.ErrConflict) {
 		t.Errorf("accepting what is not missing: %v", err)
 	}
@@ -140,10 +141,10 @@ func TestAnUnmountedDiskIsWaitedFor(t *testing.T) {
 	said := func(r *running) {
 		t.Helper()
 		for _, sink := range []string{"files", "rows"} {
-			await(t, sink+" to say so", func() bool { return strings.Contains(r.sink(sink).LastError, sinks.ErrAbsent.Error()) }, func() any { return r.sink(sink) })
-			await(t, "the node to say so", func() bool {
+			await.That(t, sink+" to say so", func() bool { return strings.Contains(r.sink(sink).LastError, sinks.ErrAbsent.Error()) }, func() string { return fmt.Sprintf("%+v", r.sink(sink)) })
+			await.That(t, "the node to say so", func() bool {
 				return slices.ContainsFunc(r.Ready(), func(reason string) bool { return strings.HasPrefix(reason, "sink "+sink+": ") })
-			}, func() any { return r.Ready() })
+			}, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 		}
 	}
 	away()
@@ -153,7 +154,7 @@ func TestAnUnmountedDiskIsWaitedFor(t *testing.T) {
 	r.awaitNext("clicks", 0, 20) // the intake goes on
 	back()
 	r.awaitCaughtUp()
-	await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() any { return r.Ready() })
+	await.That(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	away() // the same while the node runs
 	b.produce("clicks", 0, numbers(20, 10)...)
 	said(r)
@@ -181,9 +182,9 @@ func TestAnEmptyStoreIsBegunWhenToldSo(t *testing.T) {
 	}
 	r := p.start()
 	for _, sink := range []string{"files", "rows"} {
-		await(t, sink+" to ask", func() bool {
+		await.That(t, sink+" to ask", func() bool {
 			return strings.Contains(r.sink(sink).LastError, "`forebay sinks resume "+sink+" --accept-missing`")
-		}, func() any { return r.sink(sink) })
+		}, func() string { return fmt.Sprintf("%+v", r.sink(sink)) })
 		if err := r.AcceptMissing(t.Context(), sink); err != nil {
 			t.Fatal(err)
 		}

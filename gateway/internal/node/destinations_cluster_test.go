@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -55,9 +56,9 @@ func TestASharedDestinationIsMovedNodeByNode(t *testing.T) {
 	now := c.places[0].sinks
 	c.places[0].sinks = strings.Replace(now, after, before, 1)
 	c.start(0)
-	await(t, "the node to say that it has a copy", func() bool {
+	await.That(t, "the node to say that it has a copy", func() bool {
 		return strings.Contains(strings.Join(c.nodes[0].Ready(), "\n"), "a copy that was left behind")
-	}, func() any { return c.nodes[0].Ready() })
+	}, func() string { return fmt.Sprintf("%+v", c.nodes[0].Ready()) })
 	c.produce(50, 10)
 	c.awaitDelivered(60)
 	if slices.Contains(c.leaders(), 0) {
@@ -86,19 +87,19 @@ func TestADiskThatOneNodeHasNotMounted(t *testing.T) {
 	}
 	c.start()
 	c.awaitReady()
-	await(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, func() any { return c.leaders() })
+	await.That(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, func() string { return fmt.Sprintf("%+v", c.leaders()) })
 	c.produce(0, 10)
 	c.awaitDelivered(10)
 	c.nodes[0].stop()
 	away.Store(true)
 	c.start(0)
-	await(t, "the node to be given a lead", func() bool {
+	await.That(t, "the node to be given a lead", func() bool {
 		_, _ = c.nodes[1].inCluster().TransferLead(t.Context(), 0, "n1")
 		return len(c.nodes[0].logs.lines("this node cannot lead the lane", "lane=0", "is its disk mounted?")) > 0
-	}, func() any { return c.leaders() })
+	}, func() string { return fmt.Sprintf("%+v", c.leaders()) })
 	c.produce(10, 10)
 	c.awaitDelivered(20)
-	await(t, "another node to lead its lane", func() bool { return c.leaders()[0] > 0 }, func() any { return c.leaders() })
+	await.That(t, "another node to lead its lane", func() bool { return c.leaders()[0] > 0 }, func() string { return fmt.Sprintf("%+v", c.leaders()) })
 	for _, n := range c.nodes {
 		n.stop()
 	}
@@ -124,7 +125,7 @@ func TestEachNodeHasItsOwnDestination(t *testing.T) {
 	}
 	arrive := func(n int) {
 		t.Helper()
-		await(t, "all records somewhere", func() bool { return len(had()) >= n*trioPartitions }, func() any { return len(had()) })
+		await.That(t, "all records somewhere", func() bool { return len(had()) >= n*trioPartitions }, func() string { return fmt.Sprintf("%+v", len(had())) })
 	}
 	total := 0
 	for i := range 2 * len(c.nodes) { // each lane is led by each node, twice
@@ -154,7 +155,7 @@ func TestEachNodeHasItsOwnDestination(t *testing.T) {
 
 	n1 := c.places[0]
 	// Elections have decided who led lane 0 so far.
-	await(t, "n1 to deliver two batches of lane 0", func() bool {
+	await.That(t, "n1 to deliver two batches of lane 0", func() bool {
 		files, _ := filepath.Glob(n1.path("own/batch-0-*"))
 		if len(files) < 2 && c.leaders()[0] == 0 {
 			c.produce(total, 10)
@@ -182,7 +183,7 @@ func TestEachNodeHasItsOwnDestination(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.start(0)
-	await(t, "n1 to get back what it had", func() bool { return len(n1.values("own")) >= had1 }, func() any { return len(n1.values("own")) })
+	await.That(t, "n1 to get back what it had", func() bool { return len(n1.values("own")) >= had1 }, func() string { return fmt.Sprintf("%+v", len(n1.values("own"))) })
 	if said := c.nodes[0].logs.lines("put back from a copy", "lane=0"); len(said) != 1 {
 		t.Errorf("n1 says %q", said)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -66,7 +67,7 @@ func TestTheLeadMovesDuringARedelivery(t *testing.T) {
 			c.start()
 			c.awaitReady()
 			for _, n := range c.nodes {
-				await(t, "all nodes to record what is delivered", func() bool { return (ports{n.Node}).ClusterVersion() >= 3 })
+				await.That(t, "all nodes to record what is delivered", func() bool { return (ports{n.Node}).ClusterVersion() >= 3 })
 			}
 			// It asks each time, because the lead returns to n1 by itself.
 			leads := func(i int) bool {
@@ -77,11 +78,11 @@ func TestTheLeadMovesDuringARedelivery(t *testing.T) {
 			}
 			lead := func(i int) {
 				t.Helper()
-				await(t, "the lead to move", func() bool { return leads(i) })
+				await.That(t, "the lead to move", func() bool { return leads(i) })
 			}
 			awaitCursor := func(i int, seq uint64) {
 				t.Helper()
-				await(t, "the cursor", func() bool { return leads(i) && c.nodes[i].sink("files").Cursor == batchID(seq).String() }, func() any { return c.nodes[i].sink("files") })
+				await.That(t, "the cursor", func() bool { return leads(i) && c.nodes[i].sink("files").Cursor == batchID(seq).String() }, func() string { return fmt.Sprintf("%+v", c.nodes[i].sink("files")) })
 			}
 			deliver := func(i int, seq uint64) {
 				t.Helper()
@@ -98,10 +99,10 @@ func TestTheLeadMovesDuringARedelivery(t *testing.T) {
 			lead(1)
 			if stuckAt == 2 {
 				var said string
-				await(t, "n2 to say what it waits for", func() bool {
+				await.That(t, "n2 to say what it waits for", func() bool {
 					said = strings.Join(c.nodes[1].Ready(), "\n")
 					return leads(1) && strings.Contains(said, "`forebay operator transfer 0 n1`")
-				}, func() any { return c.nodes[1].sink("files") })
+				}, func() string { return fmt.Sprintf("%+v", c.nodes[1].sink("files")) })
 				awaitCursor(1, 2)
 				if name == leadsAgain {
 					stores[0].change(func() { stores[0].refuses, stores[0].got = 0, nil })
@@ -112,11 +113,11 @@ func TestTheLeadMovesDuringARedelivery(t *testing.T) {
 					if _, err := fmt.Sscan(words, &lane, &to); err != nil {
 						t.Fatal(err)
 					}
-					await(t, "the transfer to succeed", func() bool {
+					await.That(t, "the transfer to succeed", func() bool {
 						_, err := c.nodes[1].inCluster().TransferLead(t.Context(), lane, to)
 						return err == nil
 					})
-					await(t, "n1 to get the batch that it lacks", func() (has bool) {
+					await.That(t, "n1 to get the batch that it lacks", func() (has bool) {
 						stores[0].change(func() { has = slices.Contains(stores[0].got, 2) })
 						return has
 					})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // rowsSink is a SQLite sink that keeps the values.
@@ -94,7 +95,7 @@ func (p *place) release() {
 	p.retention = time.Millisecond
 	r := p.up()
 	l, _ := r.view()
-	await(p.t, "what was delivered to be released", func() bool { return l.FirstSeq() > l.LastSeq() })
+	await.That(p.t, "what was delivered to be released", func() bool { return l.FirstSeq() > l.LastSeq() })
 	r.stop()
 	p.retention = 0
 }
@@ -102,7 +103,7 @@ func (p *place) release() {
 // awaitCaughtUp waits until every configured sink has all that was taken in.
 func (r *running) awaitCaughtUp() {
 	r.t.Helper()
-	await(r.t, "the sinks to have all", func() bool {
+	await.That(r.t, "the sinks to have all", func() bool {
 		l, _ := r.view()
 		if l == nil || l.Open().Records > 0 {
 			return false
@@ -113,5 +114,5 @@ func (r *running) awaitCaughtUp() {
 			}
 		}
 		return true
-	}, func() any { return r.lane0() })
+	}, func() string { return fmt.Sprintf("%+v", r.lane0()) })
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"forebay/internal/test/await"
 )
 
 // One --accept-missing is enough for all lanes, although the first lane claims the directory and
@@ -21,16 +23,16 @@ func TestLanesAcceptAnEmptiedDirectoryAtOnce(t *testing.T) {
 		t.Helper()
 		b.produce("clicks", 0, numbers(from, 1)...)
 		b.produce("clicks", 1, numbers(from+1, 1)...)
-		await(t, "both lanes to deliver", func() bool { return len(p.values("files")) == 2 }, func() any { return r.Status().Lanes })
+		await.That(t, "both lanes to deliver", func() bool { return len(p.values("files")) == 2 }, func() string { return fmt.Sprintf("%+v", r.Status().Lanes) })
 	}
-	await(t, "the lanes to record what is delivered", func() bool { return (ports{r.Node}).ClusterVersion() >= 3 })
+	await.That(t, "the lanes to record what is delivered", func() bool { return (ports{r.Node}).ClusterVersion() >= 3 })
 	deliver(0)
 	r.stop()
 	if err := os.RemoveAll(p.path("files")); err != nil {
 		t.Fatal(err)
 	}
 	r = p.start()
-	await(t, "both lanes to ask", func() bool {
+	await.That(t, "both lanes to ask", func() bool {
 		asking := 0
 		for _, l := range r.Status().Lanes {
 			if len(l.Sinks) > 0 && strings.Contains(l.Sinks[0].LastError, "--accept-missing") {
@@ -43,10 +45,10 @@ func TestLanesAcceptAnEmptiedDirectoryAtOnce(t *testing.T) {
 		if _, err := local.pauseSink(t.Context(), sinkPause{Name: "files", AcceptMissing: true}); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "the lane to begin anew", func() bool {
+		await.That(t, "the lane to begin anew", func() bool {
 			_, err := os.Stat(p.path(fmt.Sprint("files/cursor-", k)))
 			return err == nil
-		}, func() any { return r.Status().Lanes[k].Sinks })
+		}, func() string { return fmt.Sprintf("%+v", r.Status().Lanes[k].Sinks) })
 	}
 	deliver(2)
 	if got := slices.Sorted(slices.Values(p.values("files"))); !slices.Equal(got, numbers(2, 2)) {

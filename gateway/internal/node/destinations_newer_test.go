@@ -1,9 +1,12 @@
 package node
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"testing"
+
+	"forebay/internal/test/await"
 )
 
 // The error for a hole advises to put back a newer copy and to resume. That works for each newer
@@ -54,7 +57,7 @@ func TestANewerCopyIsPutBack(t *testing.T) {
 				}
 			}
 			p.take(r, b, 20, 5)
-			await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() any { return r.Ready() })
+			await.That(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 			r.stop()
 			p.wantValues("files", numbers(0, 25))
 			if got := p.rows("db/rows.db"); !slices.Equal(got, numbers(0, 25)) {

@@ -13,6 +13,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -112,25 +113,25 @@ func TestADeadDestinationHoldsNobodyBack(t *testing.T) {
 	}
 	// The sink fails before it can try its next batch. The page's view of that batch says why.
 	var next api.Batch
-	await(t, "the batch to show the sink's failure", func() bool {
+	await.That(t, "the batch to show the sink's failure", func() bool {
 		next, _ = pagePorts{r.Node}.Batch(t.Context(), 0, 1)
 		return len(next.Sinks) == 2 && next.Sinks[0].State == "retrying"
-	}, func() any { return next })
+	}, func() string { return fmt.Sprintf("%+v", next) })
 	if dead, files := next.Sinks[0], next.Sinks[1]; !strings.Contains(dead.Error, p.path("dead")) || files.Error != "" {
 		t.Errorf("the page shows the batch as %+v", next.Sinks)
 	}
 	// The list of batches says the same.
 	var listed api.BatchPage
-	await(t, "the list to show the sink's failure", func() bool {
+	await.That(t, "the list to show the sink's failure", func() bool {
 		listed, _ = r.Batches(0, 2, 1)
 		return len(listed.Batches) == 1 && listed.Batches[0].Sinks[0].State == "retrying" &&
 			strings.Contains(listed.Batches[0].Sinks[0].Error, p.path("dead"))
-	}, func() any { return listed })
+	}, func() string { return fmt.Sprintf("%+v", listed) })
 	// "paused" is not among the released states of a delivery.
 	if err := r.PauseSink(t.Context(), "dead", true); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the sink to pause", func() bool { return r.sink("dead").State == "paused" })
+	await.That(t, "the sink to pause", func() bool { return r.sink("dead").State == "paused" })
 	if listed, _ = r.Batches(0, 2, 1); listed.Batches[0].Sinks[0].State == "paused" {
 		t.Errorf("the list shows the batch as %+v", listed.Batches[0].Sinks)
 	}
@@ -362,12 +363,12 @@ func TestALaneGoesOnWhileASinkHangs(t *testing.T) {
 	answer := sync.OnceFunc(func() { close(answers) })
 	t.Cleanup(answer)
 	c.awaitReady()
-	await(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, func() any { return c.leaders() })
+	await.That(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, func() string { return fmt.Sprintf("%+v", c.leaders()) })
 	c.produce(0, 10)
 	c.awaitDelivered(10)
 	for k, n := range c.nodes {
 		l, _ := n.localLanes()[k].view()
-		await(t, "the slow sink to have all", func() bool { s, _ := l.Sink("slow"); return l.LastSeq() > 0 && s.Cursor > l.LastSeq() })
+		await.That(t, "the slow sink to have all", func() bool { s, _ := l.Sink("slow"); return l.LastSeq() > 0 && s.Cursor > l.LastSeq() })
 	}
 	const leader = 0
 	hangs.Store(true)

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"forebay/internal/test/await"
 	"forebay/replicate"
 )
 
@@ -38,7 +40,7 @@ func TestTwoFullDisksOfThreeHoldTheIntake(t *testing.T) {
 	}
 	full[1].Store(true)
 	full[2].Store(true)
-	await(t, "the intake of all lanes to be held", all(replicate.HeldOthers+": n2, n3"), func() any { return held() })
+	await.That(t, "the intake of all lanes to be held", all(replicate.HeldOthers+": n2, n3"), func() string { return fmt.Sprintf("%+v", held()) })
 	c.produce(20, 20)
 	if said := c.nodes[0].logs.lines("intake held"); !strings.Contains(strings.Join(said, ""), "n2, n3") {
 		t.Errorf("the log does not name the nodes: %q", said)

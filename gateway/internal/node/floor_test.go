@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/replicate"
 	"forebay/wal"
 )
@@ -144,7 +145,7 @@ func (r *floorLane) awaitSnapshot(starts []uint64) {
 		return
 	}
 	oldest := starts[len(starts)-perInterval]
-	await(r.t, "a snapshot", func() bool { return r.lane.Status().Snapshot > oldest }, func() any { return r.lane.Status() })
+	await.That(r.t, "a snapshot", func() bool { return r.lane.Status().Snapshot > oldest }, func() string { return fmt.Sprintf("%+v", r.lane.Status()) })
 }
 
 // onDisk returns the size of the segments, as the file system reports it.
@@ -168,7 +169,7 @@ func (r *floorLane) within(what string, bound int64) {
 	r.t.Helper()
 	const batch = floorBlock + 1<<10 // its cut, dones and frames included
 	needed := int64(r.term.LastSeq()+1-r.term.FirstSeq()) * batch
-	await(r.t, what, func() bool { return r.onDisk() <= needed+bound }, func() any {
+	await.That(r.t, what, func() bool { return r.onDisk() <= needed+bound }, func() string {
 		return fmt.Sprintf("%d bytes on disk, %d needed, bound %d more; floor %d, the log is %+v", r.onDisk(), needed, bound, r.term.Floor(), r.log.Stats())
 	})
 }
@@ -198,7 +199,7 @@ func TestSpaceComesBackWithinASegmentAndASnapshotInterval(t *testing.T) {
 		for step := range steps {
 			r.deliver("slow", lag/steps)
 			slow, _ := r.term.Sink("slow")
-			await(t, "what both sinks have to be released", func() bool { return r.term.FirstSeq() == slow.Cursor }, func() any { return r.term.FirstSeq() })
+			await.That(t, "what both sinks have to be released", func() bool { return r.term.FirstSeq() == slow.Cursor }, func() string { return fmt.Sprintf("%+v", r.term.FirstSeq()) })
 			r.within(fmt.Sprintf("round %d, step %d: space to come back", round, step), bound)
 		}
 	}
@@ -212,7 +213,7 @@ func TestAFullLogMakesRoomWhereverItsFloorLies(t *testing.T) {
 	r := newFloorLane(t, func(cfg *replicate.Config) { cfg.Retention, cfg.MaxBytes = time.Hour, 4*floorSegment })
 	r.sink("files")
 	held := func() bool { reason, _ := r.term.Held(); return reason != "" }
-	state := func() any {
+	state := func() string {
 		return fmt.Sprintf("batches %d to %d, floor %d, the log is %+v", r.term.FirstSeq(), r.term.LastSeq(), r.term.Floor(), r.log.Stats())
 	}
 	for range 5 {
@@ -224,6 +225,6 @@ func TestAFullLogMakesRoomWhereverItsFloorLies(t *testing.T) {
 		}
 		sink, _ := r.term.Sink("files")
 		r.deliver("files", int(r.term.LastSeq()+1-sink.Cursor))
-		await(t, "the intake to go on", func() bool { return !held() }, state)
+		await.That(t, "the intake to go on", func() bool { return !held() }, state)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"forebay/internal/test/await"
 )
 
 // A node does not start if its log ends before a snapshot that it took itself. Such a log may
@@ -29,7 +31,7 @@ func TestALogThatLostWhatItsSnapshotHeld(t *testing.T) {
 		b.produce("clicks", 0, strings.Repeat(fmt.Sprintf("%d ", i), 2000))
 	}
 	r.awaitDelivered("files", 30)
-	await(t, "a snapshot", func() bool {
+	await.That(t, "a snapshot", func() bool {
 		lane, _ := r.view()
 		return lane.Status().Snapshot > 0
 	})

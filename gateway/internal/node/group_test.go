@@ -2,11 +2,13 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
 
 	"forebay/gateway/internal/config"
+	"forebay/internal/test/await"
 )
 
 // startChanged starts a node whose configuration was changed by hand.
@@ -68,19 +70,19 @@ func TestASecondGatewayIsNotReadyUntilItHasAGroupOfItsOwn(t *testing.T) {
 	b.produce("clicks", 0, numbers(0, 10)...)
 	first := newPlace(t, b, "clicks").up()
 	first.awaitDelivered("files", 10)
-	await(t, "the first one's commit", func() bool { return b.committed("clicks", 0) == 10 })
+	await.That(t, "the first one's commit", func() bool { return b.committed("clicks", 0) == 10 })
 
 	p := newPlace(t, b, "clicks")
 	second := p.start()
-	await(t, "the second to say whose the group is", func() bool {
+	await.That(t, "the second to say whose the group is", func() bool {
 		return strings.Contains(strings.Join(second.Ready(), "\n"), `belongs to another gateway, "forebay"`)
-	}, func() any { return second.Ready() })
+	}, func() string { return fmt.Sprintf("%+v", second.Ready()) })
 	second.stop()
 
 	own := p.startChanged(func(f *config.File) { f.Receiver.Kafka.Group = "own" })
 	own.awaitLead()
-	await(t, "the second to be ready", func() bool { return len(own.Ready()) == 0 }, func() any { return own.Ready() })
-	await(t, "the first one's readiness", func() bool { return len(first.Ready()) == 0 })
+	await.That(t, "the second to be ready", func() bool { return len(own.Ready()) == 0 }, func() string { return fmt.Sprintf("%+v", own.Ready()) })
+	await.That(t, "the first one's readiness", func() bool { return len(first.Ready()) == 0 })
 	if len(second.logs.lines("joined the group")) > 0 {
 		return // the first node stalled for seconds, so it seemed to have stopped
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // askHandOver gives a lane's term a request without membership's checks. The term goes on only
@@ -17,7 +19,7 @@ func askHandOver(t *testing.T, local *localLane, to string) <-chan error {
 	t.Helper()
 	done := make(chan error)
 	answer := done
-	await(t, "the term to receive the request", func() bool {
+	await.That(t, "the term to receive the request", func() bool {
 		select {
 		case local.handOvers <- &membership.HandOver{To: to, Done: done}:
 			return true
@@ -46,7 +48,7 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 	c.places[1].machine.files, c.places[1].wal = disk, `stallTimeout = "5m"`
 	c.start()
 	c.awaitReady()
-	await(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) })
+	await.That(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) })
 	c.produce(0, 100)
 	c.awaitDelivered(100)
 
@@ -61,7 +63,7 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 	for reopened() == 0 { // once, unless an election ends the term first
 		var lane *localLane
 		var term uint64
-		await(t, "a node with a good disk to lead lane 0", func() bool {
+		await.That(t, "a node with a good disk to lead lane 0", func() bool {
 			for _, i := range []int{0, 2} {
 				if _, lead := c.nodes[i].view(); lead != nil {
 					lane, term = c.nodes[i].localLanes()[0], lead.term.Number()
@@ -80,7 +82,7 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 				tried++
 			}
 		}
-		await(t, "the lane to be opened again", func() bool {
+		await.That(t, "the lane to be opened again", func() bool {
 			l, _ := lane.view()
 			return reopened() > 0 || l != nil && l.Status().Term > term
 		})
@@ -88,7 +90,7 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 	if times := reopened(); times != 1 {
 		t.Errorf("the lane was opened again %d times", times)
 	}
-	await(t, "lane 0 to be led", func() bool { at := c.leaders()[0]; return at == 0 || at == 2 }, func() any { return c.leaders() })
+	await.That(t, "lane 0 to be led", func() bool { at := c.leaders()[0]; return at == 0 || at == 2 }, func() string { return fmt.Sprintf("%+v", c.leaders()) })
 	c.produce(200, 100)
 	release()
 	c.awaitDelivered(300)

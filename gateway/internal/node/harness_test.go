@@ -19,8 +19,8 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/api"
-	"forebay/internal/base/retry"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/replicate"
 )
 
@@ -149,7 +149,7 @@ func (p *place) start() *running {
 func (p *place) up() *running {
 	p.t.Helper()
 	r := p.start()
-	await(p.t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() any { return r.Ready() })
+	await.That(p.t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	return r
 }
 
@@ -164,7 +164,7 @@ func (r *running) view() (*replicate.Lane, *lead) {
 // awaitLead waits until the node leads. Its state then matches the log. This works without Kafka.
 func (r *running) awaitLead() {
 	r.t.Helper()
-	await(r.t, "the lead", func() bool { _, lead := r.view(); return lead != nil })
+	await.That(r.t, "the lead", func() bool { _, lead := r.view(); return lead != nil })
 }
 
 // end waits for the node to end, and returns its error.
@@ -208,20 +208,20 @@ func (r *running) sink(name string) api.Sink {
 // awaitNext waits until the log has all of a partition below next.
 func (r *running) awaitNext(topic string, partition int32, next int64) {
 	r.t.Helper()
-	await(r.t, fmt.Sprintf("%s/%d to be taken in up to %d", topic, partition, next), func() bool {
+	await.That(r.t, fmt.Sprintf("%s/%d to be taken in up to %d", topic, partition, next), func() bool {
 		for _, p := range r.lane0().Partitions {
 			if p.Topic == topic && p.Partition == partition {
 				return p.Next >= next
 			}
 		}
 		return false
-	}, func() any { return r.lane0() })
+	}, func() string { return fmt.Sprintf("%+v", r.lane0()) })
 }
 
 // awaitDelivered waits until a sink has so many records in batches.
 func (r *running) awaitDelivered(sink string, records int64) {
 	r.t.Helper()
-	await(r.t, fmt.Sprintf("%d records delivered to %s", records, sink), func() bool {
+	await.That(r.t, fmt.Sprintf("%d records delivered to %s", records, sink), func() bool {
 		var done int64
 		for _, b := range r.batches() {
 			for _, s := range b.Sinks {
@@ -231,12 +231,12 @@ func (r *running) awaitDelivered(sink string, records int64) {
 			}
 		}
 		return done >= records
-	}, func() any { return r.batches() })
+	}, func() string { return fmt.Sprintf("%+v", r.batches()) })
 }
 
 func (r *running) awaitSink(name, state string) api.Sink {
 	r.t.Helper()
-	await(r.t, fmt.Sprintf("sink %s to be %s", name, state), func() bool { return r.sink(name).State == state }, func() any { return r.sink(name) })
+	await.That(r.t, fmt.Sprintf("sink %s to be %s", name, state), func() bool { return r.sink(name).State == state }, func() string { return fmt.Sprintf("%+v", r.sink(name)) })
 	return r.sink(name)
 }
 
@@ -281,25 +281,6 @@ func (p *place) mustFail(words ...string) error {
 		}
 	}
 	return err
-}
-
-// await polls until ok is true. On a timeout it prints what state returns.
-func await(t testing.TB, what string, ok func() bool, state ...func() any) {
-	t.Helper()
-	// Long waits poll less often, because many conditions read files or ask other nodes.
-	pause := retry.Schedule{Initial: 2 * time.Millisecond, Max: 25 * time.Millisecond, Multiplier: 1.2}
-	deadline := time.After(patience)
-	for polls := 1; !ok(); polls++ {
-		select {
-		case <-time.After(pause.Delay(polls)):
-		case <-deadline:
-			text := ""
-			for _, s := range state {
-				text += fmt.Sprintf("\n%+v", s())
-			}
-			t.Fatalf("waited in vain: %s%s", what, text)
-		}
-	}
 }
 
 // logs is a log that a test can read while it is written.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"maps"
 	"math/rand/v2"
@@ -14,6 +15,7 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/admin"
+	"forebay/internal/test/await"
 )
 
 // requestMaker makes requests with bad ids, lanes and bodies. No value is a network address.
@@ -115,10 +117,10 @@ func TestBadRequestsGetNoServerErrorAndLeaveNothing(t *testing.T) {
 	client.CloseIdleConnections()
 	// This finds the handlers and their goroutines. TestMain finds whatever outlasts the node.
 	var stacks strings.Builder
-	await(t, "the goroutines of the requests to end", func() bool {
+	await.That(t, "the goroutines of the requests to end", func() bool {
 		stacks.Reset()
 		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2)
 		return !strings.Contains(stacks.String(), "net/http.(*conn).serve") && !strings.Contains(stacks.String(), "created by forebay/gateway/internal/admin.")
-	}, func() any { return &stacks })
+	}, func() string { return fmt.Sprintf("%+v", &stacks) })
 	r.stop()
 }

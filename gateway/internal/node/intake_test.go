@@ -17,6 +17,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/internal/test/testserver"
 )
 
@@ -44,7 +45,7 @@ func (p *place) startWithout() *running {
 // multisets.
 func (p *place) awaitValues(dir string, want ...string) {
 	p.t.Helper()
-	await(p.t, "the values of "+dir, func() bool { return len(p.values(dir)) >= len(want) }, func() any { return p.values(dir) })
+	await.That(p.t, "the values of "+dir, func() bool { return len(p.values(dir)) >= len(want) }, func() string { return fmt.Sprintf("%+v", p.values(dir)) })
 	if got := slices.Sorted(slices.Values(p.values(dir))); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		p.t.Errorf("%s has %q, want %q", dir, got, want)
 	}
@@ -54,12 +55,12 @@ func (p *place) awaitValues(dir string, want ...string) {
 func (r *running) awaitFinding(receiver string, words ...string) {
 	r.t.Helper()
 	var found []api.Finding
-	await(r.t, fmt.Sprintf("a problem of %s with %q", receiver, words), func() bool {
+	await.That(r.t, fmt.Sprintf("a problem of %s with %q", receiver, words), func() bool {
 		found = admin.FullStatus(r.t.Context(), r.API).Problems
 		return slices.ContainsFunc(found, func(f api.Finding) bool {
 			return f.Subject == receiver && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(f.Text, w) })
 		})
-	}, func() any { return found })
+	}, func() string { return fmt.Sprintf("%+v", found) })
 }
 
 func TestRecordsOfTwoReceiversStayApart(t *testing.T) {
@@ -101,7 +102,7 @@ func TestRecordsOfTwoReceiversStayApart(t *testing.T) {
 	if got := r.metricLabel("forebay_receiver_records_total", "lane"); len(got) != 2 {
 		t.Errorf("the records are counted in %d series, want 2", len(got))
 	}
-	await(t, "both groups to have their offsets", func() bool { return home.committed("orders", 0) == 2 && eu.committed("orders", 0) == 2 })
+	await.That(t, "both groups to have their offsets", func() bool { return home.committed("orders", 0) == 2 && eu.committed("orders", 0) == 2 })
 	r.awaitDelivered("table", 4)
 	r.stop()
 	db, err := sql.Open("sqlite", p.path("t.db"))
@@ -155,7 +156,7 @@ func TestASinkNarrowsItsReceivers(t *testing.T) {
 	}
 	eu.produce("orders", 0, "e0")
 	r.awaitNext("eu:orders", 0, 1)
-	await(t, "the cut", func() bool { return len(r.batches()) > 0 })
+	await.That(t, "the cut", func() bool { return len(r.batches()) > 0 })
 	r.stop()
 
 	p.sinks = second + p.fileSink("files", `receivers = ["default"]`)
@@ -299,7 +300,7 @@ func TestAGatewayWithoutKafkaIsReady(t *testing.T) {
 	p := newPlace(t, nil)
 	p.sinks += fmt.Sprintf("[receivers.web.http]\nlisten = %q\n", freeAddress(t))
 	r := p.startWithout()
-	await(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() any { return r.Ready() })
+	await.That(t, "the node to be ready", func() bool { return len(r.Ready()) == 0 }, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	if got := r.lane0().Receivers; len(got) != 1 || got[0].Name != "web" || got[0].Kind != api.ReceiverHTTP {
 		t.Errorf("the receivers are %+v", got)
 	}

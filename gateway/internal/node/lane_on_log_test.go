@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/replicate"
 	"forebay/wal"
 )
@@ -215,7 +216,7 @@ func TestTheSameBatchesAfterAKill(t *testing.T) {
 		}
 	}
 	j.append(2, 100)
-	await(t, "a snapshot", func() bool { return j.Status().Snapshot > 0 })
+	await.That(t, "a snapshot", func() bool { return j.Status().Snapshot > 0 })
 	want := j.everything()
 	if want.Open.Records == 0 || len(want.Infos) != 20 {
 		t.Fatalf("%d batches, open %+v", len(want.Infos), want.Open)
@@ -256,7 +257,7 @@ func TestDeliveredBatchesLetSegmentsGo(t *testing.T) {
 		}
 	}
 	fill(j)
-	await(t, "a snapshot", func() bool { return j.Status().Snapshot > 40 })
+	await.That(t, "a snapshot", func() bool { return j.Status().Snapshot > 40 })
 	if first, err := j.log.FirstIndex(); err != nil || first != 1 || j.FirstSeq() != 1 {
 		t.Fatalf("the log begins at %d and batch %d (%v) while a sink has nothing", first, j.FirstSeq(), err)
 	}
@@ -264,7 +265,7 @@ func TestDeliveredBatchesLetSegmentsGo(t *testing.T) {
 	for seq := j.Sinks()[1].Cursor; seq <= j.LastSeq(); seq++ {
 		j.done("slow", seq)
 	}
-	await(t, "the batches to be released", func() bool { return j.FirstSeq() == j.LastSeq()+1 })
+	await.That(t, "the batches to be released", func() bool { return j.FirstSeq() == j.LastSeq()+1 })
 	// Entries are deleted only up to the newest snapshot below the floor. More entries trigger a
 	// new snapshot.
 	for range 50 {
@@ -272,10 +273,10 @@ func TestDeliveredBatchesLetSegmentsGo(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "segments to go", func() bool {
+	await.That(t, "segments to go", func() bool {
 		now := j.log.Stats()
 		return now.Segments < full.Segments/4 && now.Bytes < full.Bytes/4
-	}, func() any { return j.log.Stats() })
+	}, func() string { return fmt.Sprintf("%+v", j.log.Stats()) })
 	if err := j.ReadBatch(t.Context(), 1, nil, nil); !errors.Is(err, record.ErrReleased) {
 		t.Errorf("a released batch: %v", err)
 	}
@@ -310,7 +311,7 @@ func TestAStartReplaysLittle(t *testing.T) {
 	for range 300 {
 		j.append(1, 100)
 	}
-	await(t, "the newest snapshot", func() bool { s := j.Status(); return s.Applied-s.Snapshot <= 80 }, func() any { return j.Status() })
+	await.That(t, "the newest snapshot", func() bool { s := j.Status(); return s.Applied-s.Snapshot <= 80 }, func() string { return fmt.Sprintf("%+v", j.Status()) })
 	j.end()
 	newest, err := replicate.NewestSnapshot(dir)
 	if err != nil || !newest.TakenHere || newest.Index < 200 {
@@ -344,8 +345,8 @@ func TestParkedRecordsOutliveTheirBatches(t *testing.T) {
 		j.done("files", done)
 	}
 	// A release that is appended during copyOf would leave a mark beyond the copied log.
-	await(t, "all batches to be released", func() bool { return j.FirstSeq() > last })
-	await(t, "the log to begin later", func() bool { first, err := j.log.FirstIndex(); return err == nil && first > 10 }, func() any { return j.Status() })
+	await.That(t, "all batches to be released", func() bool { return j.FirstSeq() > last })
+	await.That(t, "the log to begin later", func() bool { first, err := j.log.FirstIndex(); return err == nil && first > 10 }, func() string { return fmt.Sprintf("%+v", j.Status()) })
 	check := func(j *laneOnLog) {
 		t.Helper()
 		parked := j.Parked()

@@ -14,6 +14,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/internal/record"
 	"forebay/internal/storage/datadir"
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -91,8 +92,8 @@ func TestAStopFinishesWhatIsBeingDelivered(t *testing.T) {
 	b.produce("clicks", 0, "one")
 	<-entered
 	r.cancel()
-	await(t, "the stop to begin", func() bool { return len(r.logs.lines("stopping")) > 0 })
-	await(t, "the node to be stopping", r.isStopping) // the log line precedes the state
+	await.That(t, "the stop to begin", func() bool { return len(r.logs.lines("stopping")) > 0 })
+	await.That(t, "the node to be stopping", r.isStopping) // the log line precedes the state
 	if got := r.Ready(); len(got) != 1 || got[0] != "the node is stopping" {
 		t.Errorf("reasons against being ready: %q", got)
 	}
@@ -187,7 +188,7 @@ func TestAStopWhileTheDirectoryIsInUse(t *testing.T) {
 	}
 	defer holder.Close()
 	r := p.start()
-	await(t, "the wait to be said", func() bool {
+	await.That(t, "the wait to be said", func() bool {
 		return len(r.logs.lines("waiting: another process has the data directory", p.path("data"), fmt.Sprint("pid ", os.Getpid()), "at_most=1h")) == 1
 	})
 	if got := r.Ready(); len(got) != 1 || !strings.Contains(got[0], "waiting for") {
@@ -240,7 +241,7 @@ func TestAFailureDuringAStop(t *testing.T) {
 	b.produce("clicks", 0, "one")
 	<-entered
 	r.cancel()
-	await(t, "the stop to begin", func() bool { return len(r.logs.lines("stopping")) > 0 })
+	await.That(t, "the stop to begin", func() bool { return len(r.logs.lines("stopping")) > 0 })
 	layer.onSync(func() error { return errDisk })
 	close(release) // the done entry cannot be written
 	if err := r.end(); !errors.Is(err, errDisk) {

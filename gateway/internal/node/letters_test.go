@@ -13,6 +13,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // noOnes is a mapping's expression that gives the value, and refuses those that end in 1.
@@ -25,7 +26,7 @@ func (p *place) pickyRows(more string) string {
 
 func (r *running) awaitSent(sink string, n int64) {
 	r.t.Helper()
-	await(r.t, "the letters to be sent", func() bool { return r.sink(sink).Sent == n }, func() any { return r.lane0() })
+	await.That(r.t, "the letters to be sent", func() bool { return r.sink(sink).Sent == n }, func() string { return fmt.Sprintf("%+v", r.lane0()) })
 	r.awaitCaughtUp()
 }
 
@@ -52,7 +53,7 @@ func TestDeadLettersArriveOnce(t *testing.T) {
 	}
 	r.awaitSink("dead", "paused")
 	b.produce("clicks", 0, numbers(5, 17)...)
-	await(t, "the sink to go on without its target", func() bool { return r.sink("rows").Sent == 3 })
+	await.That(t, "the sink to go on without its target", func() bool { return r.sink("rows").Sent == 3 })
 	r.stop()
 	p.copied("dead", "backup")
 
@@ -68,14 +69,14 @@ func TestDeadLettersArriveOnce(t *testing.T) {
 	p.move("dead", "newer")
 	p.move("backup", "dead")
 	r = p.up()
-	await(t, "the restored directory to get its letters", func() bool { return len(p.values("dead")) == 3 })
+	await.That(t, "the restored directory to get its letters", func() bool { return len(p.values("dead")) == 3 })
 	r.awaitCaughtUp()
 	if err := r.PauseSink(t.Context(), "dead", true); err != nil {
 		t.Fatal(err)
 	}
 	r.awaitSink("dead", "paused")
 	b.produce("clicks", 0, numbers(22, 10)...)
-	await(t, "one more letter", func() bool { return r.sink("rows").Sent == 4 })
+	await.That(t, "one more letter", func() bool { return r.sink("rows").Sent == 4 })
 	r.stop()
 
 	p.sinks = strings.NewReplacer("sink:dead", "sink:errors", "sinks.dead", "sinks.errors").Replace(p.sinks)
@@ -204,14 +205,14 @@ func TestLettersInACluster(t *testing.T) {
 	c.start()
 	c.awaitReady()
 	for _, n := range c.nodes {
-		await(t, "all nodes to know that all run 0.3", func() bool { return (ports{n.Node}).ClusterVersion() >= 3 })
+		await.That(t, "all nodes to know that all run 0.3", func() bool { return (ports{n.Node}).ClusterVersion() >= 3 })
 	}
 	c.produce(0, 20)
 	for i := range c.nodes {
 		c.nodes[i].stop()
 		c.produce(20+10*i, 10)
 		if i == 0 {
-			await(t, "the first letters to be parked", func() bool { list, _ := c.nodes[1].Parked(); return len(list) > 0 })
+			await.That(t, "the first letters to be parked", func() bool { list, _ := c.nodes[1].Parked(); return len(list) > 0 })
 		}
 		c.places[i].sinks = strings.Replace(c.places[i].sinks, picky+`refused = "park"`, `refused = "park"`, 1)
 		c.start(i)
@@ -225,10 +226,10 @@ func TestLettersInACluster(t *testing.T) {
 	}
 	redrive()
 	c.nodes[2].stop()
-	await(t, "all records and letters", func() bool {
+	await.That(t, "all records and letters", func() bool {
 		redrive()
 		return len(dead.values("dead")) >= 5*trioPartitions && len(c.delivered()) >= 45*trioPartitions
-	}, func() any { return dead.values("dead") })
+	}, func() string { return fmt.Sprintf("%+v", dead.values("dead")) })
 	c.nodes[0].stop()
 	c.nodes[1].stop()
 	var want []string

@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // An at-most-once sink's cursor moves before the write. If the write then fails, the batch must be
@@ -32,7 +34,7 @@ func TestALostBatchIsNotShownAsDelivered(t *testing.T) {
 		}
 		return api.BatchSink{}
 	}
-	await(t, "the batch to be shown as lost", func() bool { return shown().State == "lost" }, func() any { return shown() })
+	await.That(t, "the batch to be shown as lost", func() bool { return shown().State == "lost" }, func() string { return fmt.Sprintf("%+v", shown()) })
 	if s := shown(); s.Error != "the pipe broke" || s.DoneAt != nil {
 		t.Errorf("the lost batch shows as %+v", s)
 	}

@@ -10,6 +10,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 func TestOffsetsAreSetBackAndForth(t *testing.T) {
@@ -85,29 +86,29 @@ func TestOffsetsFromAnyNode(t *testing.T) {
 	}
 	c.start()
 	c.awaitReady()
-	await(t, "all records", func() bool { return len(c.delivered()) == 3 })
+	await.That(t, "all records", func() bool { return len(c.delivered()) == 3 })
 	for _, n := range c.nodes {
 		var lag api.Lag
-		await(t, "each node to tell the lag of all lanes", func() bool {
+		await.That(t, "each node to tell the lag of all lanes", func() bool {
 			lag, _ = n.Lag(t.Context())
 			return len(lag.Problems) == 0 && len(lag.Partitions) == 4 && lag.Partitions[3] == api.PartitionLag{
 				Receiver: "eu", Topic: "eu:orders", Partition: 2, Lane: lag.Partitions[3].Lane, Next: 1, End: 1, State: "consuming",
 			}
-		}, func() any { return lag })
+		}, func() string { return fmt.Sprintf("%+v", lag) })
 	}
 	// An election may interrupt the request. The operator then repeats it for the remaining
 	// partitions.
 	rest := []int32{0, 1, 2}
-	await(t, "all partitions to be set back", func() bool {
+	await.That(t, "all partitions to be set back", func() bool {
 		_, err := c.nodes[2].SetOffsets(t.Context(), api.OffsetsOrder{Topic: "eu:orders", To: "earliest", Partitions: rest})
 		var gaps []api.Gap
-		await(t, "the gaps", func() bool { var err error; gaps, err = c.nodes[2].Gaps(); return err == nil })
+		await.That(t, "the gaps", func() bool { var err error; gaps, err = c.nodes[2].Gaps(); return err == nil })
 		for _, g := range gaps {
 			rest = slices.DeleteFunc(rest, func(p int32) bool { return p == g.Partition })
 		}
 		return err == nil || len(rest) == 0
 	})
-	await(t, "all records again", func() bool { return len(c.delivered()) >= 6 })
+	await.That(t, "all records again", func() bool { return len(c.delivered()) >= 6 })
 	if got := strings.Join(c.delivered(), " "); got != "p0 p0 p1 p1 p2 p2" {
 		t.Errorf("delivered %s", got)
 	}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"forebay/internal/test/await"
 )
 
 // The file of an open batch keeps a temporary name until the cut. The next start delivers what a
@@ -30,7 +32,7 @@ func TestAFileIsWrittenWhileItsBatchIsOpen(t *testing.T) {
 		}
 		return size
 	}
-	await(t, "the open batch to be written", func() bool { return temporary() > 1<<20 })
+	await.That(t, "the open batch to be written", func() bool { return temporary() > 1<<20 })
 	if values := p.values("files"); len(values) > 0 {
 		t.Errorf("%d records are there before the cut", len(values))
 	}
@@ -40,7 +42,7 @@ func TestAFileIsWrittenWhileItsBatchIsOpen(t *testing.T) {
 	}
 	p.interval = 100 * time.Millisecond
 	r = p.up()
-	await(t, "all records", func() bool { return len(p.values("files")) >= len(all) })
+	await.That(t, "all records", func() bool { return len(p.values("files")) >= len(all) })
 	r.stop()
 	p.wantValues("files", all)
 }

@@ -16,6 +16,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 	"forebay/replicate/peer"
 	"forebay/sinks"
 )
@@ -28,21 +29,21 @@ func holdsAll(text string, words []string) bool {
 // log.
 func (r *running) awaitSays(words ...string) {
 	r.t.Helper()
-	said := func() any {
+	said := func() []string {
 		c, err := r.inCluster().Cluster(context.Background())
 		return []string{strings.Join(r.Ready(), "; "), fmt.Sprint(c.Problems, err)}
 	}
-	await(r.t, fmt.Sprintf("%s to say %q", r.config.Node.ID, words), func() bool {
-		texts := said().([]string)
+	await.That(r.t, fmt.Sprintf("%s to say %q", r.config.Node.ID, words), func() bool {
+		texts := said()
 		return holdsAll(texts[0], words) && holdsAll(texts[1], words) && len(r.logs.lines(words...)) > 0
-	}, said)
+	}, func() string { return strings.Join(said(), "\n") })
 }
 
 // awaitMembers waits until a node reports that exactly these nodes vote in all lanes.
 func (r *running) awaitMembers(nodes ...string) {
 	r.t.Helper()
 	n := r.inCluster()
-	await(r.t, fmt.Sprint("the members to be ", nodes), func() bool {
+	await.That(r.t, fmt.Sprint("the members to be ", nodes), func() bool {
 		c, err := n.Cluster(context.Background())
 		return err == nil && slices.EqualFunc(c.Members, nodes, func(m api.Member, node string) bool {
 			return m.Node == node && m.Reachable && m.Votes() == int(c.Lanes)
@@ -54,10 +55,10 @@ func (r *running) awaitMembers(nodes ...string) {
 func (r *running) change(do func(clusterNode) (api.Change, error)) {
 	r.t.Helper()
 	var err error
-	await(r.t, "the change to be recorded", func() bool {
+	await.That(r.t, "the change to be recorded", func() bool {
 		_, err = do(r.inCluster())
 		return err == nil || errors.Is(err, api.ErrNotFound) // an earlier try has done it
-	}, func() any { return err })
+	}, func() string { return fmt.Sprintf("%+v", err) })
 }
 
 func (r *running) remove(node string) {
@@ -68,7 +69,7 @@ func (r *running) remove(node string) {
 // awaitRecorded waits until the log knows the data directories of three nodes.
 func (r *running) awaitRecorded() {
 	r.t.Helper()
-	await(r.t, "the data directories to be recorded", func() bool {
+	await.That(r.t, "the data directories to be recorded", func() bool {
 		l, _ := r.view()
 		text, _ := l.Value("directories")
 		return strings.Count(text, `"now"`) == 3
@@ -114,7 +115,7 @@ func (r *running) awaitRefused(outside *running, words string) {
 	n := r.inCluster()
 	for _, local := range outside.localLanes() {
 		var err error
-		await(r.t, "a request to be refused", func() bool {
+		await.That(r.t, "a request to be refused", func() bool {
 			t := local.transport.Load()
 			if t == nil {
 				return false
@@ -122,9 +123,9 @@ func (r *running) awaitRefused(outside *running, words string) {
 			err = t.InstallSnapshot(raft.ServerID(r.config.Node.ID), peer.AddressOf(r.hub().ID()),
 				&raft.InstallSnapshotRequest{}, &raft.InstallSnapshotResponse{}, strings.NewReader(""))
 			return err != nil && strings.Contains(err.Error(), words)
-		}, func() any { return err })
+		}, func() string { return fmt.Sprintf("%+v", err) })
 	}
-	await(r.t, "a member to say "+words, func() bool {
+	await.That(r.t, "a member to say "+words, func() bool {
 		return len(r.logs.lines("peer refused", "reason=former", words)) > 0 && n.says(r.t.Context(), words)
 	}, n.account)
 }
@@ -167,7 +168,7 @@ func TestAReplacedNodeComesBack(t *testing.T) {
 	n1.remove("n4")
 	n4.awaitSays("was removed from the cluster", "stop it")
 	// While only one of them refuses it, n4 may take the members of a lane from its own old copy.
-	await(t, "`operator remove n4 --wait` to return on n4", func() bool {
+	await.That(t, "`operator remove n4 --wait` to return on n4", func() bool {
 		now, err := n4.inCluster().Cluster(t.Context())
 		return err == nil && !slices.ContainsFunc(now.Members, func(m api.Member) bool { return m.Node == "n4" })
 	}, n4.inCluster().account)
@@ -220,7 +221,7 @@ func TestAnOldDataDirectoryComesBack(t *testing.T) {
 	c.awaitReady()
 	successor := p.incarnation()
 	for _, n := range c.nodes[:2] {
-		await(t, "the successor to be recorded", func() bool {
+		await.That(t, "the successor to be recorded", func() bool {
 			l, _ := n.view()
 			text, _ := l.Value("directories")
 			return strings.Contains(text, successor)
@@ -250,7 +251,7 @@ func TestAnOldDataDirectoryComesBack(t *testing.T) {
 		m, _ := now.Member("n3")
 		return m
 	}
-	await(t, "n1 to say who answers", func() bool { return strings.Contains(member().Problem, "was replaced") }, func() any { return member() })
+	await.That(t, "n1 to say who answers", func() bool { return strings.Contains(member().Problem, "was replaced") }, func() string { return fmt.Sprintf("%+v", member()) })
 	c.produce(20, 20)
 	c.awaitDelivered(40)
 	idle()

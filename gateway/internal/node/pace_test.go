@@ -16,6 +16,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/sinks"
 	"forebay/sinks/kinds"
 )
@@ -28,7 +29,7 @@ func TestStatusSaysWhenTheRateHoldsASink(t *testing.T) {
 	all := numbers(0, 2000)
 	b.produce("clicks", 0, all...)
 	r := p.up()
-	await(t, "the rate to hold the sink", func() bool { return r.sink("slow").HeldBy == "maxRate" })
+	await.That(t, "the rate to hold the sink", func() bool { return r.sink("slow").HeldBy == "maxRate" })
 	r.awaitDelivered("fast", int64(len(all)))
 	r.stop()
 	p.wantValues("fast", all)
@@ -102,7 +103,7 @@ func TestConcurrencyOnTheRealLog(t *testing.T) {
 			b.produce("clicks", 0, strconv.Itoa(offset))
 			want = append(want, int64(offset))
 		}
-		await(t, "a batch to begin", func() bool { return int(sink.begun.Load()) > i })
+		await.That(t, "a batch to begin", func() bool { return int(sink.begun.Load()) > i })
 	}
 	r.awaitDelivered("a", 30)
 	parked := len(r.parked())

@@ -17,6 +17,7 @@ import (
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/replicate/peer"
 )
 
@@ -71,7 +72,7 @@ func (c *trio) park(n int) {
 		c.t.Fatal(err)
 	}
 	for _, node := range c.nodes {
-		await(c.t, "the records to be parked", func() bool {
+		await.That(c.t, "the records to be parked", func() bool {
 			var parked int64
 			for _, l := range node.Status().Lanes {
 				for _, s := range l.Sinks {
@@ -168,7 +169,7 @@ func TestBesideANodeOfTheLastRelease(t *testing.T) {
 	c.nodes[1].hub().Handle("lane.oldStatus", func(_ context.Context, _ peer.Call, out io.Writer) error {
 		return json.NewEncoder(out).Encode(map[string]any{"result": api.Lane{Sinks: []api.Sink{{LastError: said}}}})
 	})
-	await(t, "the old node's status", func() bool {
+	await.That(t, "the old node's status", func() bool {
 		told, err := forward.Op[*localLane, struct{}, api.Lane]{Name: "oldStatus"}.CallNode(t.Context(), n1.hub(), 0, "n2", struct{}{})
 		return err == nil && record.Redact(told.Sinks[0].LastError) == strings.Replace(said, `"4111 x"`, record.Redacted, 1)
 	})
@@ -184,7 +185,7 @@ func TestBesideANodeOfTheLastRelease(t *testing.T) {
 		k := max(c.leaders()[0], 0)
 		return fmt.Sprint("n", k+1), c.nodes[(k+1)%3]
 	}
-	await(t, "a redacted answer to an old node, and a marked one to a new node", func() bool {
+	await.That(t, "a redacted answer to an old node, and a marked one to a new node", func() bool {
 		id, other := leader()
 		old, _ := other.hub().Call(t.Context(), id, "lane.quoting", []byte(`{"lane":0,"args":{}}`))
 		now, err := quoting.Call(t.Context(), ports{other.Node}, 0, struct{}{})
@@ -193,7 +194,7 @@ func TestBesideANodeOfTheLastRelease(t *testing.T) {
 
 	oldParked, oldGaps := parkedList, gapList
 	oldParked.led.Name, oldGaps.led.Name = "unknownToIt", "unknownToIt"
-	await(t, "both lists to be whole", func() bool {
+	await.That(t, "both lists to be whole", func() bool {
 		_, other := leader()
 		parked, err1 := wholeList(oldParked.open(t.Context(), other.Node, api.Part{}))
 		gaps, err2 := wholeList(oldGaps.open(t.Context(), other.Node, api.Part{}))
@@ -224,9 +225,9 @@ func TestGapsComeInPages(t *testing.T) {
 		b.expire("clicks", k, 3)
 	}
 	r = p.start()
-	await(t, "three gaps", func() bool { return len(r.gaps()) == 3 })
-	await(t, "the skip", func() bool { _, err := r.SkipGap(t.Context(), "clicks", 1, false); return err == nil })
-	await(t, "one recorded gap", func() bool { g := r.gaps(); return len(g) == 3 && !g[0].Pending })
+	await.That(t, "three gaps", func() bool { return len(r.gaps()) == 3 })
+	await.That(t, "the skip", func() bool { _, err := r.SkipGap(t.Context(), "clicks", 1, false); return err == nil })
+	await.That(t, "one recorded gap", func() bool { g := r.gaps(); return len(g) == 3 && !g[0].Pending })
 	client, page := apiclient.New(r.httpAddress(), ""), apiclient.Page{Limit: 1}
 	var got []api.Gap
 	for i := range 3 {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/storage/repair/mend"
+	"forebay/internal/test/await"
 )
 
 // Two nodes each have a different lane that cannot be repaired. If both left at once, no lane
@@ -77,7 +78,7 @@ func TestTwoLanesAreForgottenTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	forgotten := time.Now()
-	await(t, "another name for a quarantine", func() bool { return time.Since(forgotten) > time.Millisecond })
+	await.That(t, "another name for a quarantine", func() bool { return time.Since(forgotten) > time.Millisecond })
 	n.fail(errDamaged)
 	if err := n.quarantineLanes(d, &mend.RebuildError{Lane: 0, Cause: nil}); !errors.Is(err, errDamaged) {
 		t.Errorf("a node whose disk fails goes on: %v", err)

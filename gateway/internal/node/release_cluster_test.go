@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/replicate"
 )
 
@@ -56,15 +57,15 @@ func TestTheDataOfAClusterOfTheLastRelease(t *testing.T) {
 	c.start()
 	want := string(text)
 	for i := range c.nodes {
-		await(t, nodeName(i)+" to tell what was told", func() bool { return c.told(i) == want }, func() any { return cmp.Diff(want, c.told(i)) })
+		await.That(t, nodeName(i)+" to tell what was told", func() bool { return c.told(i) == want }, func() string { return cmp.Diff(want, c.told(i)) })
 	}
-	await(t, "the sink to be resumed", func() bool { return c.nodes[0].PauseSink(t.Context(), "later", false) == nil })
+	await.That(t, "the sink to be resumed", func() bool { return c.nodes[0].PauseSink(t.Context(), "later", false) == nil })
 	var waited []string
 	for _, line := range regexp.MustCompile(`(?m)^  record \S+ (.*)$`).FindAllStringSubmatch(want, -1) {
 		waited = append(waited, line[1])
 	}
 	slices.Sort(waited)
-	await(t, "what waited for a sink", func() bool { return slices.Equal(c.had("later"), waited) }, func() any { return cmp.Diff(waited, c.had("later")) })
+	await.That(t, "what waited for a sink", func() bool { return slices.Equal(c.had("later"), waited) }, func() string { return cmp.Diff(waited, c.had("later")) })
 }
 
 func nodeName(i int) string { return fmt.Sprintf("n%d", i+1) }
@@ -157,7 +158,7 @@ func makeClusterData(t *testing.T) {
 	produce := func(n int) {
 		c.produce(produced, n)
 		produced += n
-		await(t, "the files", func() bool { return len(c.had("files")) >= produced*trioPartitions }, func() any { return len(c.had("files")) })
+		await.That(t, "the files", func() bool { return len(c.had("files")) >= produced*trioPartitions }, func() string { return fmt.Sprintf("%+v", len(c.had("files"))) })
 	}
 	snapshots := func() bool {
 		for _, n := range c.nodes {
@@ -177,7 +178,7 @@ func makeClusterData(t *testing.T) {
 	b.expire("clicks", 0, int64(produced+5))
 	c.start()
 	c.awaitReady()
-	await(t, "the gap", func() bool { return len(c.nodes[0].gaps()) == 1 })
+	await.That(t, "the gap", func() bool { return len(c.nodes[0].gaps()) == 1 })
 	if _, err := c.nodes[0].SkipGap(t.Context(), "clicks", 0, false); err != nil {
 		t.Fatal(err)
 	}
@@ -185,7 +186,7 @@ func makeClusterData(t *testing.T) {
 		b.produce("clicks", p, fmt.Sprint("no value of ", p))
 	}
 	all := (produced+10+1)*trioPartitions - 5
-	await(t, "everything to be delivered, and known to all", func() bool {
+	await.That(t, "everything to be delivered, and known to all", func() bool {
 		for i, n := range c.nodes {
 			for _, local := range n.localLanes() {
 				l, _ := local.view()
@@ -200,7 +201,7 @@ func makeClusterData(t *testing.T) {
 			}
 		}
 		return len(c.had("files")) == all
-	}, func() any { return c.told(0) })
+	}, func() string { return c.told(0) })
 	told := c.told(0)
 	c.stopTogether()
 	c.keep(told)

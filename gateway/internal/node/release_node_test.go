@@ -2,11 +2,14 @@ package node
 
 import (
 	"archive/zip"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"forebay/internal/test/await"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -48,9 +51,9 @@ func TestTheDataOfANodeOfTheLastRelease(t *testing.T) {
 		}
 		return text.String()
 	}
-	await(t, "the log to tell what was told", func() bool { return told() == string(want) }, func() any { return cmp.Diff(string(want), told()) })
-	await(t, "the sink to be resumed", func() bool { return r.PauseSink(t.Context(), "later", false) == nil })
-	await(t, "what waited for a sink", func() bool { return len(p.values("later")) >= len(before) }, func() any { return r.sink("later") })
+	await.That(t, "the log to tell what was told", func() bool { return told() == string(want) }, func() string { return cmp.Diff(string(want), told()) })
+	await.That(t, "the sink to be resumed", func() bool { return r.PauseSink(t.Context(), "later", false) == nil })
+	await.That(t, "what waited for a sink", func() bool { return len(p.values("later")) >= len(before) }, func() string { return fmt.Sprintf("%+v", r.sink("later")) })
 	r.stop()
 	p.wantValues("files", before)
 	p.wantValues("later", before)

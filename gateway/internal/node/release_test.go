@@ -3,6 +3,8 @@ package node
 import (
 	"os"
 	"testing"
+
+	"forebay/internal/test/await"
 )
 
 // A node continues with the data of an earlier release. testdata/release-0.1 comes from a stopped
@@ -23,12 +25,12 @@ func TestTheDataOfTheLastRelease(t *testing.T) {
 	}
 	// The delivered batches have expired by now. The undelivered batch stays, however old it is.
 	delivered := func(n int) func() bool { return func() bool { return len(p.values("files")) >= n } }
-	await(t, "what waited", delivered(50))
+	await.That(t, "what waited", delivered(50))
 	p.wantValues("files", numbers(1050, 50))
 
 	// The topic has another id in this Kafka, so it is read from its beginning.
 	b.produce("clicks", 0, numbers(0, 20)...)
-	await(t, "what came since", delivered(70))
+	await.That(t, "what came since", delivered(70))
 	r.stop()
 	p.wantValues("files", append(numbers(1050, 50), numbers(0, 20)...))
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -41,7 +42,7 @@ func TestASinkThatIsAddedDuringAHandOverFailsAlone(t *testing.T) {
 	// The next term begins when the answer is read.
 	handOver := func(meanwhile func()) {
 		answer := askHandOver(t, local, "n9")
-		await(t, "the work to end", func() bool { _, lead := local.view(); return lead == nil })
+		await.That(t, "the work to end", func() bool { _, lead := local.view(); return lead == nil })
 		meanwhile()
 		_ = <-answer // there is no such node
 	}

@@ -11,6 +11,7 @@ import (
 	"forebay/gateway/internal/admin"
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -22,12 +23,12 @@ func (r *running) awaitProblem(kind string, words ...string) {
 		node = r.inCluster()
 	}
 	var found []api.Finding
-	await(r.t, fmt.Sprintf("a problem %s with %q", kind, words), func() bool {
+	await.That(r.t, fmt.Sprintf("a problem %s with %q", kind, words), func() bool {
 		found = admin.FullStatus(r.t.Context(), node).Problems
 		return slices.ContainsFunc(found, func(f api.Finding) bool {
 			return f.Kind == kind && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(f.Text, w) })
 		})
-	}, func() any { return found })
+	}, func() string { return fmt.Sprintf("%+v", found) })
 }
 
 func (r *running) topicsRead() (topics []string) {
@@ -67,7 +68,7 @@ func TestTheCommonTopicsAreReadWhileTheSinksChange(t *testing.T) {
 			p.save("topics = []", c.before)
 			r.reload()
 			b.produce("kept", 0, "first")
-			await(t, "the slow sink's attempt", busy.Load)
+			await.That(t, "the slow sink's attempt", busy.Load)
 
 			b.produce("new", 0, "third")
 			p.save("topics = []", c.after, `timeout = "1h"`, `timeout = "2h"`)
@@ -77,7 +78,7 @@ func TestTheCommonTopicsAreReadWhileTheSinksChange(t *testing.T) {
 				_, err := r.Reload(t.Context(), "ada", false)
 				reloaded <- err
 			}()
-			await(t, "the intake to be narrowed", func() bool { _, now := r.view(); return now != before })
+			await.That(t, "the intake to be narrowed", func() bool { _, now := r.view(); return now != before })
 			b.produce("kept", 0, "second")
 			r.awaitDelivered("files", 2)
 			r.awaitProblem("intake", "narrowed", "slow")
@@ -89,7 +90,7 @@ func TestTheCommonTopicsAreReadWhileTheSinksChange(t *testing.T) {
 				t.Fatal(err)
 			}
 			r.awaitDelivered("files", 3)
-			await(t, "the problem to end", func() bool { return r.lane0().Intake.Problem == "" }, func() any { return r.lane0() })
+			await.That(t, "the problem to end", func() bool { return r.lane0().Intake.Problem == "" }, func() string { return fmt.Sprintf("%+v", r.lane0()) })
 			r.stop()
 			p.wantValues("files", []string{"first", "second", "third"})
 		})

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/test/await"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,9 +35,9 @@ sasl = { mechanism = "PLAIN", user = "writer", password = %q }
 	r := p.up()
 	b.produce("clicks", 0, numbers(0, 5)...)
 	r.awaitDelivered("files", 5)
-	await(t, "Kafka to refuse the login", func() bool {
+	await.That(t, "Kafka to refuse the login", func() bool {
 		return r.sink("copy").LastError != ""
-	}, func() any { return r.sink("copy") })
+	}, func() string { return fmt.Sprintf("%+v", r.sink("copy")) })
 	if end := target.PartitionInfo("copies", 0).HighWatermark; end != 0 {
 		t.Fatalf("the sink wrote up to offset %d with a wrong password", end)
 	}

@@ -19,6 +19,7 @@ import (
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -42,10 +43,10 @@ func (p *place) save(edits ...string) {
 // tryReload asks again while the cluster holds an election.
 func (r *running) tryReload() (result api.Reloaded, err error) {
 	r.t.Helper()
-	await(r.t, "a leader to decide on the reload", func() bool {
+	await.That(r.t, "a leader to decide on the reload", func() bool {
 		result, err = r.Reload(r.t.Context(), "ada", false)
 		return !errors.Is(err, api.ErrNotLeader) && !errors.Is(err, record.ErrLeadLost)
-	}, func() any { return err })
+	}, func() string { return fmt.Sprintf("%+v", err) })
 	return result, err
 }
 
@@ -56,7 +57,7 @@ func (r *running) reload() api.Reloaded {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	await(r.t, "the reload to be in force", func() bool { return len(r.currentSetup().Await(r.t.Context())) == 0 })
+	await.That(r.t, "the reload to be in force", func() bool { return len(r.currentSetup().Await(r.t.Context())) == 0 })
 	return result
 }
 
@@ -197,17 +198,17 @@ func TestAReloadChangesTheLimits(t *testing.T) {
 
 	p.save(`minFree = "1MiB"`, `minFree = "1500MiB"`)
 	r.reload()
-	await(t, "wal.minFree to hold the intake", func() bool { return strings.Contains(r.lane0().Intake.HeldBy, "minFree") })
+	await.That(t, "wal.minFree to hold the intake", func() bool { return strings.Contains(r.lane0().Intake.HeldBy, "minFree") })
 	p.save(blockInterval, blockInterval+"\nmaxRate = 1")
 	r.reload()
 	b.produce("clicks", 0, numbers(5, 500)...)
-	await(t, "maxRate to hold the intake", func() bool { return strings.Contains(r.lane0().Intake.HeldBy, "maxRate") }, func() any { return r.lane0() })
+	await.That(t, "maxRate to hold the intake", func() bool { return strings.Contains(r.lane0().Intake.HeldBy, "maxRate") }, func() string { return fmt.Sprintf("%+v", r.lane0()) })
 	p.save()
 	r.reload()
 	r.awaitDelivered("files", 505)
 	p.save(`retention = "1h"`, `retention = "1ms"`)
 	r.reload()
-	await(t, "wal.retention to release the batches", func() bool { return len(r.batches()) == 0 })
+	await.That(t, "wal.retention to release the batches", func() bool { return len(r.batches()) == 0 })
 	if _, now := r.view(); now != before {
 		t.Error("a limit has replaced the receiver")
 	}
@@ -226,7 +227,7 @@ func TestAReloadMakesRoomForParkedRecords(t *testing.T) {
 	if err := r.PauseSink(t.Context(), "files", false); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the record to be parked", func() bool { return len(r.parked()) == 1 })
+	await.That(t, "the record to be parked", func() bool { return len(r.parked()) == 1 })
 }
 
 func TestAReloadBringsNewCredentialsForKafka(t *testing.T) {
@@ -240,10 +241,10 @@ func TestAReloadBringsNewCredentialsForKafka(t *testing.T) {
 	p := reloadablePlace(t, &broker{k: k}, "clicks")
 	p.sinks += "[receiver.kafka.sasl]\nmechanism = \"PLAIN\"\nuser = \"old\"\npassword = \"hunter2\"\n"
 	r := p.start()
-	await(t, "Kafka to refuse the login", func() bool { return r.lane0().Intake.Problem != "" })
+	await.That(t, "Kafka to refuse the login", func() bool { return r.lane0().Intake.Problem != "" })
 	p.save(`"old"`, `"new"`, "hunter2", "hunter3")
 	result := r.reload()
-	await(t, "the receiver to read", func() bool { return len(r.Ready()) == 0 && len(r.lane0().Partitions) == 1 }, func() any { return r.Ready() })
+	await.That(t, "the receiver to read", func() bool { return len(r.Ready()) == 0 && len(r.lane0().Partitions) == 1 }, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	if said := fmt.Sprint(result, r.logs); strings.Contains(said, "hunter") {
 		t.Errorf("a password shows: %s", said)
 	}
@@ -286,7 +287,7 @@ func TestAReloadWaitsForTheAttemptAndAStopEndsIt(t *testing.T) {
 	p.sinks += "[sinks.slow]\ntimeout = \"4m\"\n[sinks.slow.stdout]\n"
 	r := p.up()
 	b.produce("clicks", 0, "first")
-	await(t, "the attempt", func() bool { return attempts.Load() == 1 })
+	await.That(t, "the attempt", func() bool { return attempts.Load() == 1 })
 	p.save(`"4m"`, `"3m"`)
 	asking, hangUp := context.WithCancel(t.Context())
 	answered := make(chan api.Reloaded)
@@ -294,7 +295,7 @@ func TestAReloadWaitsForTheAttemptAndAStopEndsIt(t *testing.T) {
 		result, _ := r.Reload(asking, "ada", false)
 		answered <- result
 	}()
-	await(t, "the reload to be taken", func() bool { return r.reloaded.Load() != nil })
+	await.That(t, "the reload to be taken", func() bool { return r.reloaded.Load() != nil })
 	b.produce("clicks", 0, "second")
 	r.awaitDelivered("files", 2)
 	hangUp()
@@ -302,7 +303,7 @@ func TestAReloadWaitsForTheAttemptAndAStopEndsIt(t *testing.T) {
 		t.Errorf("the answer is %+v", result)
 	}
 	r.cancel()
-	await(t, "the stop to begin", r.isStopping)
+	await.That(t, "the stop to begin", r.isStopping)
 	close(goOn)
 	r.stop()
 	r = p.up()
@@ -328,7 +329,7 @@ func TestALimitOverridesTheFile(t *testing.T) {
 	r = p.up()
 	p.save(blockInterval, blockInterval+"\nmaxRate = 90000")
 	r.reload()
-	await(t, "the limit to hold the intake", func() bool { return strings.Contains(r.lane0().Intake.HeldBy, "maxRate") })
+	await.That(t, "the limit to hold the intake", func() bool { return strings.Contains(r.lane0().Intake.HeldBy, "maxRate") })
 	s := r.Status()
 	if l := s.Config.Limits; len(l) != 1 || l[0].MaxRate != 1 || l[0].FileRate != 90000 || l[0].Who != "ada" || s.Lanes[0].Intake.Limit != 1 {
 		t.Errorf("after a restart and a reload the limits are %+v, and the intake is %+v", l, s.Lanes[0].Intake)
@@ -372,22 +373,22 @@ func TestAClusterAgreesOnAReload(t *testing.T) {
 	c.places[0].node = strings.Replace(c.places[0].node, "secret-of-0", "secret-new", 1)
 	c.places[0].save()
 	c.nodes[1].reload()
-	await(t, "a limit to be set", func() bool {
+	await.That(t, "a limit to be set", func() bool {
 		_, err := c.nodes[1].LimitRate(t.Context(), "ada", "", new(int64(50_000)), 0)
 		return err == nil
 	})
 	c.start(2)
-	await(t, "n3 to say why it leads nothing", func() bool {
+	await.That(t, "n3 to say why it leads nothing", func() bool {
 		said := strings.Join(c.nodes[2].Ready(), "\n")
 		return strings.Contains(said, "missed the reload of revision 1") && strings.Contains(said, c.places[2].path("forebay.toml"))
-	}, func() any { return c.nodes[2].Ready() })
+	}, func() string { return fmt.Sprintf("%+v", c.nodes[2].Ready()) })
 	c.produce(0, 10)
 	c.awaitDelivered(10)
 	if slices.ContainsFunc(c.nodes[2].localLanes(), func(local *localLane) bool { _, lead := local.view(); return lead != nil }) {
 		t.Error("n3 works with its old file")
 	}
 	change(150*time.Millisecond, 2)
-	await(t, "n3 to adopt the reload", func() bool { return len(away()) == 0 })
+	await.That(t, "n3 to adopt the reload", func() bool { return len(away()) == 0 })
 	c.awaitReady()
 	if now := c.nodes[2].current(); time.Duration(now.Batch.Interval) != 150*time.Millisecond || now.Receiver.MaxRate != 50_000 {
 		t.Errorf("n3 runs with %+v and the rate %d", now.Batch, now.Receiver.MaxRate)
@@ -440,8 +441,8 @@ func TestAReloadWaitsForTheUpgradeOfAllNodes(t *testing.T) {
 		}
 	}
 	c.start(0, 1)
-	await(t, "the reload to be refused for the version", func() bool {
+	await.That(t, "the reload to be refused for the version", func() bool {
 		_, err = c.nodes[0].Reload(t.Context(), "ada", false)
 		return err != nil && strings.Contains(err.Error(), "needs version 0.3 on every node, and the cluster has recorded 0.2")
-	}, func() any { return err })
+	}, func() string { return fmt.Sprintf("%+v", err) })
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 )
 
 // A slow sink holds up the reload. Meanwhile no record is taken in that a faster sink has just
@@ -31,7 +32,7 @@ func TestADroppedTopicIsNotReadWhileTheSinksChange(t *testing.T) {
 	r := p.up()
 	b.produce("clicks", 0, numbers(0, 2)...)
 	r.awaitDelivered("fast", 2)
-	await(t, "the slow sink's attempt", busy.Load)
+	await.That(t, "the slow sink's attempt", busy.Load)
 
 	p.save(`"clicks", "orders"`, `"orders"`, `timeout = "1h"`, `timeout = "2h"`)
 	reloaded := make(chan error, 1)
@@ -39,7 +40,7 @@ func TestADroppedTopicIsNotReadWhileTheSinksChange(t *testing.T) {
 		_, err := r.Reload(t.Context(), "ada", false)
 		reloaded <- err
 	}()
-	await(t, "the fast sink alone to have changed", func() bool {
+	await.That(t, "the fast sink alone to have changed", func() bool {
 		_, lead := r.view()
 		_, _, changed := lead.changes.behind(r.currentSetup())
 		return slices.Equal(changed, []string{"slow"})

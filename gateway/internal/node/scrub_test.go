@@ -13,6 +13,7 @@ import (
 
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/internal/storage/repair/mend"
+	"forebay/internal/test/await"
 	"forebay/replicate/peer"
 	"forebay/wal"
 )
@@ -59,7 +60,7 @@ func scrubbed(t *testing.T, n *Node) (found float64, runs bool) {
 func TestANodeByItselfLooksForRot(t *testing.T) {
 	t.Parallel()
 	r := newPlace(t, nil, "clicks").start()
-	await(t, "a scrub to begin", func() bool { _, runs := scrubbed(t, r.Node); return runs })
+	await.That(t, "a scrub to begin", func() bool { _, runs := scrubbed(t, r.Node); return runs })
 	r.stop()
 
 	local := bareHost(t, "stop", false)
@@ -91,7 +92,7 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 	defer running.Wait()
 	defer end()
 	local.scrub(lifetime, &running)
-	await(t, "the rot to be shown", func() bool { return local.status().Problem != "" })
+	await.That(t, "the rot to be shown", func() bool { return local.status().Problem != "" })
 	for _, word := range []string{"log is damaged", names[1], "entry ", "`forebay wal verify -c "} {
 		if said := local.status().Problem; !strings.Contains(said, word) {
 			t.Errorf("it does not say %q: %s", word, said)
@@ -101,7 +102,7 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 		t.Error("it is not counted")
 	}
 	flip()
-	await(t, "the problem to be gone", func() bool { return local.status().Problem == "" })
+	await.That(t, "the problem to be gone", func() bool { return local.status().Problem == "" })
 	if len(local.fatal) > 0 {
 		t.Errorf("the node ends: %v", <-local.fatal)
 	}

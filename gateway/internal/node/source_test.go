@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/testserver"
 )
 
@@ -66,7 +67,7 @@ kafka = { brokers = [%[3]q], topic = %[1]q, create = true, topicConfig = { "rete
 	for _, name := range []string{"own", "constant", "excluded"} {
 		r.awaitDelivered(name, 10)
 	}
-	await(t, "the loop to be refused", func() bool { return r.sink("loop").Parked == 10 })
+	await.That(t, "the loop to be refused", func() bool { return r.sink("loop").Parked == 10 })
 	if got := r.parked()[0].Reason; !strings.Contains(got, "matches receiver.kafka.topicsPattern") {
 		t.Errorf("the reason is %q, want it to name the pattern", got)
 	}

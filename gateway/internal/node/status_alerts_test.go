@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/sinks"
 )
 
@@ -32,10 +33,10 @@ func TestALeaderThatDeclinesCountsAsNoLeader(t *testing.T) {
 		}
 		return -1
 	}
-	await(t, "the lane to be declined", func() bool { return r.lane0().Problem != "" })
+	await.That(t, "the lane to be declined", func() bool { return r.lane0().Problem != "" })
 	if has, leading := gauge("forebay_lane_has_leader"), gauge("forebay_lane_leading"); has != 0 || leading != 1 {
 		t.Errorf("forebay_lane_has_leader is %v, and forebay_lane_leading is %v", has, leading)
 	}
 	mended.Store(true)
-	await(t, "the lane to have a leader", func() bool { return gauge("forebay_lane_has_leader") == 1 })
+	await.That(t, "the lane to have a leader", func() bool { return gauge("forebay_lane_has_leader") == 1 })
 }

@@ -2,6 +2,8 @@ package node
 
 import (
 	"testing"
+
+	"forebay/internal/test/await"
 )
 
 // This test is not parallel. Its thousands of partitions would starve the nodes of other tests.
@@ -13,7 +15,7 @@ func TestSeriesStayBoundedWithManyPartitions(t *testing.T) {
 		r := p.up()
 		b.produce("clicks", 0, "a")
 		r.awaitDelivered("files", 1)
-		await(t, "the lag of all partitions", func() bool {
+		await.That(t, "the lag of all partitions", func() bool {
 			return len(r.metricLabel("forebay_receiver_lag_records", "partition")) == int(partitions)
 		})
 		families, err := r.scraped().Gather()

@@ -15,6 +15,7 @@ import (
 	"forebay/gateway/internal/admin"
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/receiver"
 )
 
@@ -35,7 +36,7 @@ func TestTheShapeOfTheStatus(t *testing.T) {
 	b.produce("clicks", 0, numbers(7, 3)...)
 	r.awaitDelivered("files", 10)
 	r.awaitSink("files", "idle")
-	await(t, "the end of the partition to be known", func() bool { return r.lane0().Partitions[0].End == 10 })
+	await.That(t, "the end of the partition to be known", func() bool { return r.lane0().Partitions[0].End == 10 })
 	page, err := r.Batches(0, 0, 1000)
 	if err != nil {
 		t.Fatal(err)
@@ -294,20 +295,20 @@ func TestWhenAllPartitionsWaitTheNodeIsNotReady(t *testing.T) {
 	b.produce("clicks", 0, numbers(0, 5)...)
 	b.expire("clicks", 0, 3)
 	r = p.start()
-	await(t, "the reason", func() bool {
+	await.That(t, "the reason", func() bool {
 		reasons := r.Ready()
 		return len(reasons) == 1 && strings.Contains(reasons[0], "gaps list")
-	}, func() any { return r.Ready() })
+	}, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 }
 
 func TestReasonsAgainstBeingReady(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, nil, "clicks")
 	r := p.start()
-	await(t, "the broker to be missed", func() bool {
+	await.That(t, "the broker to be missed", func() bool {
 		reasons := r.Ready()
 		return len(reasons) == 1 && strings.Contains(reasons[0], "127.0.0.1:1")
-	}, func() any { return r.Ready() })
+	}, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	if s := r.Status(); s.Ready || len(s.Reasons) != 1 {
 		t.Errorf("the status says %+v", s)
 	}
@@ -316,10 +317,10 @@ func TestReasonsAgainstBeingReady(t *testing.T) {
 	b := newBroker(t, 1, "clicks")
 	p = newPlace(t, b, "clicks", "missing")
 	r = p.start()
-	await(t, "the topic to be missed", func() bool {
+	await.That(t, "the topic to be missed", func() bool {
 		reasons := r.Ready()
 		return len(reasons) == 1 && strings.Contains(reasons[0], "missing")
-	}, func() any { return r.Ready() })
+	}, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	r.stop()
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/base/systemd"
 	"forebay/internal/base/systemd/systemdtest"
+	"forebay/internal/test/await"
 	"forebay/wal"
 )
 
@@ -87,7 +88,7 @@ func TestANodeThatHangsStopsFeedingTheWatchdog(t *testing.T) {
 		lane := r.localLanes()[0]
 		lane.mu.Lock()
 		defer lane.mu.Unlock()
-		await(t, "the feeder to wait for the lane", pulseIsStuck)
+		await.That(t, "the feeder to wait for the lane", pulseIsStuck)
 		flush(t, socket)
 		fed := socket.Count("WATCHDOG=1")
 		// Another node with the same watchdog is the clock.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 func TestAStuckNodeStillGivesItsGoroutines(t *testing.T) {
@@ -19,7 +20,7 @@ func TestAStuckNodeStillGivesItsGoroutines(t *testing.T) {
 	defer cancel()
 	made := make(chan api.SupportReport, 1)
 	go func() { made <- r.supportReport(ctx) }()
-	await(t, "the report", func() bool { return len(made) > 0 })
+	await.That(t, "the report", func() bool { return len(made) > 0 })
 	report := <-made
 	if report.Files["goroutine.txt"] == "" || !strings.Contains(strings.Join(report.Missing, "\n"), "status.json") {
 		t.Errorf("the report has %d files, and lacks %q", len(report.Files), report.Missing)

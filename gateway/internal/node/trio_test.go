@@ -16,6 +16,7 @@ import (
 
 	"forebay/internal/base/loopback"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/wal"
 )
 
@@ -111,7 +112,7 @@ func (c *trio) awaitReady() {
 	c.t.Helper()
 	for _, n := range c.nodes {
 		if n != nil {
-			await(c.t, "a node to be ready", func() bool { return len(n.Ready()) == 0 }, func() any { return n.Ready() })
+			await.That(c.t, "a node to be ready", func() bool { return len(n.Ready()) == 0 }, func() string { return fmt.Sprintf("%+v", n.Ready()) })
 		}
 	}
 }
@@ -119,14 +120,14 @@ func (c *trio) awaitReady() {
 func TestThreeNodesFormACluster(t *testing.T) {
 	t.Parallel()
 	c := formed(t)
-	await(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, func() any { return c.leaders() })
+	await.That(t, "each node to lead its lane", func() bool { return slices.Equal(c.leaders(), []int{0, 1, 2}) }, func() string { return fmt.Sprintf("%+v", c.leaders()) })
 	// One node's suspicion is not enough to replace a live leader (FAULTS 22).
 	if c.nodes[1].hub().ConfirmDown("n1", []string{"n1", "n2", "n3"}) {
 		t.Error("n2 may stand for election although n1 leads")
 	}
 	c.produce(0, 100)
 	c.awaitDelivered(100)
-	await(t, "a lane to know what the others take", func() bool {
+	await.That(t, "a lane to know what the others take", func() bool {
 		lanes := c.nodes[1].localLanes()
 		first, _ := lanes[1].view()
 		second, _ := lanes[2].view()
@@ -159,7 +160,7 @@ func (c *trio) delivered() []string {
 // awaitDelivered waits until the files have n values of each partition.
 func (c *trio) awaitDelivered(n int) {
 	c.t.Helper()
-	await(c.t, "all records in the files", func() bool { return len(c.delivered()) >= n*trioPartitions }, func() any { return len(c.delivered()) })
+	await.That(c.t, "all records in the files", func() bool { return len(c.delivered()) >= n*trioPartitions }, func() string { return fmt.Sprintf("%+v", len(c.delivered())) })
 }
 
 // wantOnce checks that the files have the first n values of each partition, each once.
@@ -317,7 +318,7 @@ func TestAllStopTogether(t *testing.T) {
 		n.cancel()
 	}
 	for _, n := range c.nodes {
-		await(t, "a node to be stopping", func() bool { return n.isStopping() })
+		await.That(t, "a node to be stopping", func() bool { return n.isStopping() })
 	}
 	// By then a follower that does not stay for its leader has closed its lanes.
 	time.AfterFunc(600*time.Millisecond, func() { close(goOn) })

@@ -6,18 +6,19 @@ import (
 	"testing"
 
 	"forebay/internal/api"
+	"forebay/internal/test/await"
 )
 
 // awaitVoters waits until a node sees leaders in all lanes, and that many members with all votes.
 func (r *running) awaitVoters(t *testing.T, want int) {
 	t.Helper()
 	var now api.Cluster
-	await(t, fmt.Sprintf("%d voters, and leaders", want), func() bool {
+	await.That(t, fmt.Sprintf("%d voters, and leaders", want), func() bool {
 		now, _ = r.inCluster().Cluster(t.Context())
 		lacksVotes := func(m api.Member) bool { return m.Votes() != 3 }
 		return len(now.Members) == want && !slices.ContainsFunc(now.Members, lacksVotes) &&
 			now.Leader(0) != "" && now.Leader(1) != "" && now.Leader(2) != ""
-	}, func() any { return now })
+	}, func() string { return fmt.Sprintf("%+v", now) })
 }
 
 // A node that starts has applied nothing since its snapshot. It must still know the member that it
@@ -29,7 +30,7 @@ func TestAStartKnowsAMemberThatNoFileNames(t *testing.T) {
 	n4 := fourth.start()
 	c.nodes[2].stop()
 	c.nodes[0].change(func(n clusterNode) (api.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })
-	await(t, "n1 to have the last change of lane 0", func() bool {
+	await.That(t, "n1 to have the last change of lane 0", func() bool {
 		return slices.Equal(c.nodes[0].votersOfLane0(), []string{"n1", "n2", "n4"})
 	})
 	c.nodes[0].awaitVoters(t, 3)
@@ -55,12 +56,12 @@ func TestANodeLearnsOfAMemberThatWasAddedWhileItWasDown(t *testing.T) {
 	for _, node := range []string{"n2", "n3"} {
 		n4.change(func(n clusterNode) (api.Change, error) { return n.StepDown(t.Context(), node) })
 	}
-	await(t, "n4 to lead lane 0", func() bool {
+	await.That(t, "n4 to lead lane 0", func() bool {
 		_, lead := n4.localLanes()[0].view()
 		return lead != nil
 	})
 	n1 := c.places[0].start()
-	await(t, "n1 to get lane 0", func() bool { return slices.Contains(n1.votersOfLane0(), "n4") })
+	await.That(t, "n1 to get lane 0", func() bool { return slices.Contains(n1.votersOfLane0(), "n4") })
 	for _, n := range []*running{n4, n1, c.nodes[1], c.nodes[2]} {
 		n.stop()
 	}

@@ -20,6 +20,7 @@ import (
 	"forebay/internal/base/loopback"
 	"forebay/internal/base/release"
 	"forebay/internal/base/systemd/systemdtest"
+	"forebay/internal/test/await"
 )
 
 const manifests = "kubernetes/forebay.yaml"
@@ -283,13 +284,13 @@ func TestTheManifestsConfigurationFormsACluster(t *testing.T) {
 	}
 	allReady := func() {
 		for _, p := range pods {
-			await(t, p.name+" to be ready", func() error { return p.probe(t, "readinessProbe") })
+			await.Success(t, p.name+" to be ready", func() error { return p.probe(t, "readinessProbe") })
 		}
 	}
 	allReady()
 	succeed(t, pods[0].command(t, secrets, "health -c /etc/forebay/forebay.toml"))
 	for _, verb := range []string{"pause", "resume"} { // as by kubectl exec; it needs the token
-		await(t, "sinks "+verb, func() error {
+		await.Success(t, "sinks "+verb, func() error {
 			if out, err := pods[1].command(t, secrets, "sinks", verb, "files").CombinedOutput(); err != nil {
 				return fmt.Errorf("%w: %s", err, out)
 			}

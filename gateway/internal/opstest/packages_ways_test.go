@@ -16,6 +16,7 @@ import (
 	"forebay/internal/base/loopback"
 	"forebay/internal/base/release"
 	"forebay/internal/base/systemd/systemdtest"
+	"forebay/internal/test/await"
 )
 
 const (
@@ -196,7 +197,7 @@ func (tr *trial) upgrade(t *testing.T) {
 	run(t, "/usr/bin/forebay", "sinks", "pause", "files", "--addr", g.http)
 	g.produce(t, 500)
 	admin := kadm.NewClient(g.client)
-	await(t, "the old node to acknowledge all records", func() error {
+	await.Success(t, "the old node to acknowledge all records", func() error {
 		committed, err := admin.FetchOffsets(t.Context(), g.name)
 		var sum int64
 		committed.Each(func(o kadm.OffsetResponse) { sum += o.At })
@@ -304,7 +305,7 @@ func (tr *trial) image(t *testing.T) {
 	write(t, root+installedConfig, g.configured(t, read(t, "forebay.toml")))
 	healthy := func() error { return command(t, slices.Concat(inside, c.Healthcheck.Test[1:])...).Run() }
 	stop := start(t, command(t, slices.Concat(inside, c.Entrypoint, c.Cmd)...))
-	await(t, "the health check", healthy)
+	await.Success(t, "the health check", healthy)
 	g.produce(t, 500)
 	g.awaitDelivered(t, root+deliveredFiles)
 	contains(t, run(t, "stat", "-c", "%u:%g", root+deliveredFiles), c.User)

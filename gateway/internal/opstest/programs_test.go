@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -123,19 +125,6 @@ func contains(t *testing.T, text string, parts ...string) {
 	}
 }
 
-// await polls until check returns nil.
-func await(t *testing.T, what string, check func() error) {
-	t.Helper()
-	deadline := time.After(patience)
-	for err := check(); err != nil; err = check() {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-deadline:
-			t.Fatalf("waited in vain for %s: %v", what, err)
-		}
-	}
-}
-
 // start starts a node. stop ends it as systemd and Kubernetes do, and wants the exit code 0.
 func start(t *testing.T, cmd *exec.Cmd) (stop func()) {
 	t.Helper()
@@ -184,7 +173,7 @@ func (p *topic) produce(t *testing.T, count int) {
 // awaitDelivered waits until the files in dir have all records. None may be there twice.
 func (p *topic) awaitDelivered(t *testing.T, dir string) {
 	t.Helper()
-	await(t, "all records in "+dir, func() error {
+	await.Success(t, "all records in "+dir, func() error {
 		names, err := filepath.Glob(filepath.Join(dir, "batch-*.jsonl"))
 		must(t, err)
 		seen := map[string]bool{}

@@ -1,16 +1,14 @@
 package repair_test
 
 import (
-	"context"
 	"errors"
 	"io"
 	"log/slog"
 	"os"
 	"testing"
-	"time"
 
-	"forebay/internal/base/retry"
 	"forebay/internal/storage/logfile/logtest"
+	"forebay/internal/test/await"
 	"forebay/wal"
 )
 
@@ -64,11 +62,5 @@ func wantRefused(t testing.TB, cfg wal.Config) {
 // awaitRemoval waits until a trim has removed the segment at path.
 func awaitRemoval(t *testing.T, path string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for _, err := os.Stat(path); err == nil; _, err = os.Stat(path) {
-		if retry.Sleep(ctx, time.Millisecond) != nil {
-			t.Fatalf("%s is not removed", path)
-		}
-	}
+	await.That(t, "the removal of "+path, func() bool { _, err := os.Stat(path); return err != nil })
 }

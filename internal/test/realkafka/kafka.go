@@ -19,9 +19,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"forebay/internal/base/system"
+	"forebay/internal/test/await"
 )
 
 // The credentials of the only user of a cluster with SASL.
@@ -253,22 +253,16 @@ func (c *Cluster) start(i int) {
 func (c *Cluster) await(i int) {
 	c.tb.Helper()
 	n := c.nodes[i]
-	deadline := time.After(90 * time.Second)
-	poll := time.NewTicker(50 * time.Millisecond)
-	defer poll.Stop()
-	for {
-		text, _ := os.ReadFile(n.log)
-		if bytes.Contains(text, []byte("Kafka Server started")) {
-			return
-		}
+	var text []byte
+	await.That(c.tb, "Kafka to start", func() bool {
+		text, _ = os.ReadFile(n.log)
 		select {
-		case <-poll.C:
 		case <-n.done:
 			c.tb.Fatalf("Kafka ended at its start:\n%s", tail(text))
-		case <-deadline:
-			c.tb.Fatalf("Kafka did not start within 90 s:\n%s", tail(text))
+		default:
 		}
-	}
+		return bytes.Contains(text, []byte("Kafka Server started"))
+	}, func() string { return string(tail(text)) })
 }
 
 func tail(text []byte) []byte { return text[max(0, len(text)-8000):] }

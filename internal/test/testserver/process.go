@@ -17,11 +17,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"forebay/internal/base/loopback"
-	"forebay/internal/base/retry"
 	"forebay/internal/base/system"
+	"forebay/internal/test/await"
 )
 
 // Require is the environment variable that asks for the tests with real servers.
@@ -30,8 +29,6 @@ const Require = "FOREBAY_E2E"
 const (
 	// nobody runs the servers when the test runs as root. PostgreSQL refuses root.
 	nobody = 65534
-	// startLimit bounds the start of a server on a busy machine.
-	startLimit = 3 * time.Minute
 )
 
 // Options shape a server. The zero value is a plain one.
@@ -140,20 +137,17 @@ func (s *Server) run(ctx context.Context, args ...string) error {
 // Boot starts a server that was killed, and waits until it serves.
 func (s *Server) Boot() {
 	s.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), await.Patience)
 	defer cancel()
 	var err error
-	for ctx.Err() == nil {
+	await.That(s.tb, s.command[0]+" to start", func() bool {
 		// For a moment, the leftovers of a killed server can make a new one exit at its start.
 		if !s.running() {
 			s.start()
 		}
-		if err = s.ready(ctx); err == nil {
-			return
-		}
-		_ = retry.Sleep(ctx, 100*time.Millisecond)
-	}
-	s.tb.Fatalf("%s did not start: %v\n%s", s.command[0], err, s.Log())
+		err = s.ready(ctx)
+		return err == nil
+	}, func() string { return fmt.Sprintf("%v\n%s", err, s.Log()) })
 }
 
 func (s *Server) running() bool {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/await"
 	"forebay/internal/test/faultfs"
 )
 
@@ -75,15 +76,7 @@ func (g *gatewayProcess) leads() {
 
 func (g *gatewayProcess) await(what string, ok func() bool) {
 	g.t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.After(openingWait); !ok(); {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			g.t.Fatalf("waited in vain for %s:\n%s", what, g.said)
-		}
-	}
+	await.That(g.t, what, ok, g.said.String)
 }
 
 // faultyDisk mounts a copy of a directory on a file system with fault injection.

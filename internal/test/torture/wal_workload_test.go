@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/test/await"
 	"forebay/wal"
 )
 
@@ -206,7 +207,7 @@ func (w *walWork) trim() error {
 
 // trimmed waits until the segments below the first entry are gone.
 func (w *walWork) trimmed() error {
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(await.Patience); time.Now().Before(deadline); {
 		names, err := os.ReadDir(filepath.Join(w.dir, "log", "log"))
 		if err != nil || len(names) < 2 {
 			return err
@@ -216,7 +217,7 @@ func (w *walWork) trimmed() error {
 			return err
 		}
 	}
-	return errors.New("segments below the floor are still there after 10 s")
+	return errors.New("segments below the floor are still there")
 }
 
 // reset installs a snapshot. The snapshot lies beyond the log's end, or within the log but with

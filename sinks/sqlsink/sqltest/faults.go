@@ -10,10 +10,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"forebay/internal/base/retry"
 	"forebay/internal/record"
+	"forebay/internal/test/await"
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/sinktest"
@@ -41,13 +40,9 @@ func OnCommit(p *testserver.Proxy, rule func(context.Context) testserver.Verdict
 // Await waits until a query gives a row.
 func (d *DB) Await(t testing.TB, query string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
 	defer cancel()
-	for d.SQL.QueryRowContext(ctx, query).Scan(new(any)) != nil {
-		if retry.Sleep(ctx, 20*time.Millisecond) != nil {
-			t.Fatalf("no row for %s", query)
-		}
-	}
+	await.Success(t, "a row for "+query, func() error { return d.SQL.QueryRowContext(ctx, query).Scan(new(any)) })
 }
 
 // Start delivers one line in the background.

@@ -2,6 +2,7 @@
 package systemdtest
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -9,7 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"forebay/internal/test/await"
 )
 
 // Socket collects what is sent to it, until the test ends.
@@ -79,12 +81,6 @@ func (s *Socket) Count(prefix string) (count int) {
 // Await waits until count fields have begun with prefix.
 func (s *Socket) Await(prefix string, count int) {
 	s.tb.Helper()
-	deadline := time.After(2 * time.Minute)
-	for s.Count(prefix) < count {
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-deadline:
-			s.tb.Fatalf("waited in vain for %d times %s: %q", count, prefix, slices.Compact(s.Fields()))
-		}
-	}
+	await.That(s.tb, fmt.Sprint(count, " times ", prefix), func() bool { return s.Count(prefix) >= count },
+		func() string { return fmt.Sprintf("%q", slices.Compact(s.Fields())) })
 }

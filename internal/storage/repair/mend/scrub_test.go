@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"forebay/internal/test/await"
 	"forebay/wal"
 )
 
@@ -168,7 +169,7 @@ func TestScrubSaysWhoDiffers(t *testing.T) {
 		cfg.Registerer = reg
 		ended := make(chan error, 1)
 		go func() { ended <- Scrub(ctx, cfg) }()
-		await(t, "a difference is counted", func() bool { return counted(t, reg, "forebay_scrub_found_total", "elsewhere") > 0 })
+		await.That(t, "a difference is counted", func() bool { return counted(t, reg, "forebay_scrub_found_total", "elsewhere") > 0 })
 		cancel()
 		if err := <-ended; err != nil {
 			t.Error(err)
@@ -194,15 +195,6 @@ func counted(t *testing.T, reg *prometheus.Registry, name, label string) float64
 		}
 	}
 	return 0
-}
-
-func await(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !condition(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %s: %s", patience, what)
-		}
-	}
 }
 
 func TestOddOnes(t *testing.T) {
@@ -263,7 +255,7 @@ func TestScrubWhileTheLogChanges(t *testing.T) {
 		}
 	}
 	for _, reg := range regs {
-		await(t, "something was read", func() bool { return counted(t, reg, "forebay_scrub_bytes_total", "") > 0 })
+		await.That(t, "something was read", func() bool { return counted(t, reg, "forebay_scrub_bytes_total", "") > 0 })
 		if n := counted(t, reg, "forebay_scrub_found_total", "elsewhere"); n > 0 {
 			t.Errorf("%v differences", n)
 		}
