@@ -83,7 +83,7 @@ func TestSinkGoesBack(t *testing.T) {
 // newer entries wait.
 func TestAnOlderClusterKeepsItsEntries(t *testing.T) {
 	cfg := testConfig(t, t.TempDir(), newMemStore())
-	older := state.Newest - 1
+	const older state.Version = 0<<16 | 2
 	cfg.Readable = older.Allows
 	l := start(t, cfg)
 	l.bases("a")

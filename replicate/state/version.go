@@ -24,8 +24,9 @@ const (
 	First Version = 0<<16 | 1
 	v02   Version = 0<<16 | 2
 	v03   Version = 0<<16 | 3
+	v04   Version = 0<<16 | 4
 	// Newest is the version whose entries this program knows.
-	Newest = v03
+	Newest = v04
 )
 
 // String returns a text such as "0.2".

@@ -17,6 +17,9 @@ type Value struct {
 	Shown string
 	// Credential marks a secret, or the path of a certificate or a key.
 	Credential bool
+	// NewDefault marks the default of a key that an earlier release lacks. The field of such a key,
+	// or of a table around it, has a tag such as since:"0.4".
+	NewDefault bool
 	// actual has its references resolved. content is a digest of the file that a path names.
 	// Neither may leave the process.
 	actual  Secret
@@ -42,6 +45,8 @@ func (f *File) Values() map[string]Value {
 		if value.actual == "" {
 			return
 		}
+		_, written := f.source.lines[key]
+		value.NewDefault = tag.Get("since") != "" && !written
 		if tag.Get("file") != "" && v.Kind() == reflect.String {
 			value.Credential = true
 			// A token file is renewed all the time, and is read at each login.
@@ -89,6 +94,9 @@ func walk(key string, tag reflect.StructTag, v reflect.Value, visit func(string,
 		}
 	case v.Kind() == reflect.Struct:
 		for _, f := range fieldsOf(key, v) {
+			if since := tag.Get("since"); since != "" {
+				f.tag += reflect.StructTag(fmt.Sprintf(" since:%q", since))
+			}
 			walk(join(key, f.key), f.tag, f.value, visit)
 		}
 		if sink, ok := v.Interface().(Sink); ok && sink.Kind() != "" {

@@ -15,67 +15,88 @@ import (
 	"forebay/wal"
 )
 
-// The version and the commit of the last release.
-const (
-	lastVersion state.Version = 0<<16 | 2
-	lastCommit                = "071d9610a6f5b19a34c368c80fcef5b661116b8f"
-)
+// released is an earlier version of Forebay.
+type released struct {
+	version state.Version
+	commit  string
+}
 
-// lastRelease returns the program of the last release. FOREBAY_LAST_RELEASE names it. Otherwise it
-// is built from this repository's history.
-func lastRelease(t *testing.T) (program string) {
+// releases lists those that upgrades start from, oldest first.
+var releases = []released{
+	{0<<16 | 2, "071d9610a6f5b19a34c368c80fcef5b661116b8f"},
+	{0<<16 | 3, "5a0b01059ffcaf2e17148f020a30477481eeab83"},
+}
+
+// lastEntries is the newest version that brought entries which every cluster writes.
+const lastEntries state.Version = 0<<16 | 3
+
+// program builds the release from this repository's history. FOREBAY_LAST_RELEASE may name the
+// program of the last one instead.
+func (r released) program(t *testing.T) (program string) {
 	t.Helper()
-	if program = os.Getenv("FOREBAY_LAST_RELEASE"); program != "" {
+	if program = os.Getenv("FOREBAY_LAST_RELEASE"); program != "" && r == releases[len(releases)-1] {
 		return program
 	}
-	dir := filepath.Join(shared.dir, "last-release")
+	dir := filepath.Join(shared.dir, "release-"+r.version.String())
 	program = filepath.Join(dir, "forebay")
 	if _, err := os.Stat(program); err == nil {
 		return program
 	}
 	root := filepath.Dir(answer(t, "go", "env", "GOMOD"))
 	if err := exec.CommandContext(t.Context(), "git", "-C", root, "cat-file", "-e",
-		lastCommit+"^{commit}").Run(); err != nil {
-		t.Skipf("SKIPPED, AND NOTHING ELSE UPGRADES THE LAST RELEASE: git has no commit %s here; FOREBAY_LAST_RELEASE may name a program of version %s", lastCommit, lastVersion)
+		r.commit+"^{commit}").Run(); err != nil {
+		t.Skipf("SKIPPED, AND NOTHING ELSE UPGRADES %s: git has no commit %s here", r.version, r.commit)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	sources := filepath.Join(dir, "sources.tar")
-	answer(t, "git", "-C", root, "archive", "-o", sources, lastCommit)
+	answer(t, "git", "-C", root, "archive", "-o", sources, r.commit)
 	answer(t, "tar", "-C", dir, "-xf", sources)
 	answer(t, "go", "-C", dir, "build", "-o", program, "./cmd/forebay")
 	return program
 }
 
-// TestClusterOfTheLastRelease upgrades three nodes of the last release one by one, under load. It
-// also downgrades one on the way. Nothing is lost or repeated. Entries that the last release
-// cannot read are written only after its last node is gone. A node of that release that starts
-// later exits and says why. HARD-CASES 59.
-func TestClusterOfTheLastRelease(t *testing.T) {
+func TestClusterOfTheLastRelease(t *testing.T) { upgrade(t, releases[len(releases)-1]) }
+
+func TestClusterOfEarlierReleases(t *testing.T) {
+	for _, from := range releases[:len(releases)-1] {
+		t.Run(from.version.String(), func(t *testing.T) { upgrade(t, from) })
+	}
+}
+
+// upgrade upgrades three nodes of a release one by one, under load. It also downgrades one on the
+// way. Nothing is lost or repeated. Entries that the release cannot read are written only after its
+// last node is gone. A node of it that starts later exits and says why. HARD-CASES 59.
+func upgrade(t *testing.T, from released) {
 	c := newCluster(t, 182, clusterOptions{}) // without Kafka this skips, before a long build
-	old := lastRelease(t)
+	old := from.program(t)
 	older := func(cmd *exec.Cmd) { cmd.Path = old }
 	for _, n := range c.nodes {
 		n.prepare = older
 	}
 	c.form(1000)
-	c.awaitVersion(lastVersion)
+	c.awaitVersion(from.version)
 	c.restartAs(0, nil)
 	c.restartAs(1, nil)
 	c.restartAs(1, older)
+	if from != releases[0] { // 0.2 has no reloads
+		c.g.reload() // both releases must find their files equal
+	}
 	c.restartAs(1, nil)
-	c.awaitVersion(lastVersion)
-	c.writes(lastVersion)
+	c.awaitVersion(from.version)
+	c.writes(from.version)
 	c.restartAs(2, nil)
 	c.awaitVersion(state.Newest)
-	await.That(t, "entries that came with this version", func() bool { return c.newest() == state.Newest })
+	if from.version < lastEntries {
+		await.That(t, "entries that the release cannot read", func() bool { return c.newest() == lastEntries })
 
-	// This downgrade is too late. The node changes nothing, and continues once it is upgraded.
-	stopTogether(t, c.nodes[1])
-	c.nodes[1].prepare = older
-	c.nodes[1].fails(1, "a newer version of Forebay wrote it: upgrade this node")
-	c.nodes[1].prepare = nil
+		// This downgrade is too late. The node changes nothing, and continues once it is upgraded.
+		stopTogether(t, c.nodes[1])
+		c.nodes[1].prepare = older
+		c.nodes[1].fails(1, "a newer version of Forebay wrote it: upgrade this node")
+		c.nodes[1].prepare = nil
+	}
 	c.finish()
 }
 

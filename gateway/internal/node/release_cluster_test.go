@@ -18,16 +18,17 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/test/await"
 	"forebay/replicate"
+	"forebay/replicate/state"
 )
 
-// clusterData holds the data of three stopped nodes of a 0.2 cluster. Its told.txt has what each
-// node reported before the stop. Never change this archive. A release that changes a format adds
+// clusterData holds the data of three stopped nodes of a release. Its told.txt has what each
+// node reported before the stop. Never change an archive. A release that changes a format adds
 // an archive named after that release:
 //
 //	FOREBAY_MAKE_DATA=1 go test -run TestTheDataOfAClusterOfTheLastRelease ./gateway/internal/node
-const clusterData = "testdata/cluster-0.2.zip"
+const clusterData = "testdata/cluster-%s.zip"
 
-// A cluster continues with the data of the last release. Every replica of every lane reports the
+// A cluster continues with the data of each release. Every replica of every lane reports the
 // same as before, and each sink gets its undelivered batches. The test runs without Kafka, which
 // would only add records.
 func TestTheDataOfAClusterOfTheLastRelease(t *testing.T) {
@@ -35,7 +36,11 @@ func TestTheDataOfAClusterOfTheLastRelease(t *testing.T) {
 	if os.Getenv("FOREBAY_MAKE_DATA") != "" {
 		makeClusterData(t)
 	}
-	archive, err := zip.OpenReader(clusterData)
+	eachRelease(t, clusterData, clusterContinues)
+}
+
+func clusterContinues(t *testing.T, path string) {
+	archive, err := zip.OpenReader(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -233,5 +238,5 @@ func (c *trio) keep(told string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	archived(c.t, clusterData, dir)
+	archived(c.t, fmt.Sprintf(clusterData, state.Newest), dir)
 }

@@ -9,27 +9,33 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/base/release"
 	"forebay/internal/test/await"
+	"forebay/replicate/state"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-// nodeData holds the data and the destinations of a stopped single node of 0.2. Its told.txt has
+// nodeData holds the data and the destinations of a release's stopped node. Its told.txt has
 // what the node reported before the stop. The newest snapshot has version 2, because batch numbers
-// were skipped after undelivered batches. Never change this archive. To make the archive of
+// were skipped after undelivered batches. Never change an archive. To make the archive of
 // another release, run this in that release's sources:
 //
 //	FOREBAY_MAKE_DATA=1 go test -run TestTheDataOfANodeOfTheLastRelease ./gateway/internal/node
-const nodeData = "testdata/node-0.2.zip"
+const nodeData = "testdata/node-%s.zip"
 
-// A node continues with the data of the last release. No delivered record is repeated, and each
+// A node continues with the data of each release. No delivered record is repeated, and each
 // undelivered record arrives once.
 func TestTheDataOfANodeOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("FOREBAY_MAKE_DATA") != "" {
 		makeNodeData(t)
 	}
-	archive, err := zip.OpenReader(nodeData)
+	eachRelease(t, nodeData, nodeContinues)
+}
+
+func nodeContinues(t *testing.T, path string) {
+	archive, err := zip.OpenReader(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +113,7 @@ func makeNodeData(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	archived(t, nodeData, p.dir)
+	archived(t, fmt.Sprintf(nodeData, state.Newest), p.dir)
 }
 
 // archived writes a directory to a file.
@@ -124,5 +130,21 @@ func archived(t testing.TB, name, dir string) {
 	}
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// eachRelease runs a test on the archive of each release.
+func eachRelease(t *testing.T, pattern string, test func(t *testing.T, path string)) {
+	for _, version := range []string{"0.2", "0.3"} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			test(t, fmt.Sprintf(pattern, version))
+		})
+	}
+}
+
+func TestTheProgramKnowsTheEntriesOfItsOwnVersion(t *testing.T) {
+	if v, err := state.ParseVersion(release.Version); err != nil || v != state.Newest {
+		t.Errorf("release.Version is %s and state.Newest is %s (%v): raise them together", release.Version, state.Newest, err)
 	}
 }

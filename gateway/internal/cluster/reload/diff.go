@@ -64,11 +64,12 @@ func localPlace(name string, c config.Sink) string {
 }
 
 // shared returns the keys that all nodes must agree on. They are as the file spells them, because
-// a reference may stand for a secret.
+// a reference may stand for a secret. New keys count only if the file sets them, so that equal
+// files agree during an upgrade.
 func (s *Snapshot) shared() map[string]string {
 	shared := map[string]string{}
 	for name, k := range s.keys {
-		if !k.own {
+		if !k.own && !k.NewDefault {
 			shared[name] = k.Shown
 		}
 	}

@@ -1,0 +1,56 @@
+package reload
+
+import (
+	"testing"
+
+	"forebay/gateway/internal/config"
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+)
+
+func TestAFileOfTheLastReleaseKeepsItsFingerprint(t *testing.T) {
+	const of03 = "9fda1ec654244b18" // as commit 5a0b0105 computes it
+	f, err := config.Load("testdata/tables-0.3.toml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := NewSnapshot(f).Fingerprint; got != of03 {
+		t.Errorf("the fingerprint is %s, want %s: tag new keys with since, and keep old defaults", got, of03)
+	}
+}
+
+// plainSettings is a sink's table in one release, and grownSettings in the next.
+type (
+	plainSettings struct{ inert }
+	grownSettings struct {
+		inert
+		Rows  int `toml:"rows" since:"0.4"`
+		Flush struct {
+			Every int `toml:"every"`
+		} `toml:"flush" since:"0.4"`
+	}
+	inert struct{ sinks.Settings }
+)
+
+func (inert) Validate(sinks.Setup, setting.Report) {}
+func (inert) Place() sinks.Place                   { return sinks.Place{Shared: true} }
+
+func TestNewKeysCountOnlyIfTheyAreSet(t *testing.T) {
+	fingerprint := func(defaults func() sinks.Settings, keys string) string {
+		t.Helper()
+		const head = "node.dataDir = '/d'\nreceiver.kafka = { brokers = ['h:1'], topics = ['t'] }\n[sinks.s.queue]\n"
+		f, err := config.Parse("forebay.toml", []byte(head+keys), sinks.Kind{Name: "queue", Guarantee: sinks.AtLeastOnce, Defaults: defaults})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return NewSnapshot(f).Fingerprint
+	}
+	old := fingerprint(func() sinks.Settings { return &plainSettings{} }, "")
+	for keys, same := range map[string]bool{
+		"": true, "rows = 7": false, "flush.every = 2": false, "flush = { every = 2 }": false,
+	} {
+		if got := fingerprint(func() sinks.Settings { return &grownSettings{Rows: 5} }, keys); (got == old) != same {
+			t.Errorf("with %q the fingerprint is %s, and the earlier release has %s", keys, got, old)
+		}
+	}
+}
