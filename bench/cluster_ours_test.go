@@ -20,8 +20,8 @@ import (
 	forebay "forebay/wal"
 )
 
-// ours is a cluster of three nodes. Its lanes are built as in gateway/internal/node, but without receivers
-// and sinks.
+// ours is a cluster of three nodes. Its lanes are built as in gateway/internal/node, but without
+// receivers and sinks.
 type ours struct {
 	t     *testing.T
 	size  int

@@ -77,7 +77,7 @@ func (b *balancer) setAssignment(data []byte) {
 }
 
 // share returns a lane's share of the gateway's rate limits, by its number of partitions. known is
-// the total to use if the assignment names none. FETCHING.md shows why the shares never add up to
+// the total to use if the assignment names none. DESIGN.md shows why the shares never add up to
 // more than 1.
 func (b *balancer) share(partitions, known int) float64 {
 	return float64(partitions) / float64(max(1, partitions, cmp.Or(b.assigned.Of, known)))

@@ -32,7 +32,7 @@ const (
 	ownerPause = 200 * time.Millisecond
 )
 
-// ownership decides who owns the consumer group, by the rules in OWNERSHIP.md. It does no I/O
+// ownership decides who owns the consumer group, by the rules in DESIGN.md. It does no I/O
 // except through its arguments. One goroutine uses it at a time.
 type ownership struct {
 	cfg     *Config

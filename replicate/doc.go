@@ -30,6 +30,6 @@
 //
 // A lane's directory holds stable.db and snapshots/<term>-<index>.snap. stable.db records Raft's
 // term and vote, and the directory's owner. The log beside them belongs to the [Store]. DESIGN.md
-// draws the bytes and argues the crash points. Package internal/storage/lanefile reads and writes the two
-// formats.
+// draws the bytes and argues the crash points. Package internal/storage/lanefile reads and writes
+// the two formats.
 package replicate

@@ -48,7 +48,7 @@ const (
 
 // watchHandOver starts a watchdog after Raft has refused a proposal because of a hand-over. The
 // watchdog proposes barriers until Raft accepts one or stops leading. Raft can refuse for ever
-// (RAFT.md, "A hand-over that does not end"), and then the lane must be opened again.
+// (DESIGN.md, "A hand-over that does not end"), and then the lane must be opened again.
 func (l *Lane) watchHandOver() {
 	if !l.handingOver.CompareAndSwap(false, true) {
 		return

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// These tests cover the hazards of raft that concern this package. wal/RAFT.md numbers and lists
+// These tests cover the hazards of raft that concern this package. wal/DESIGN.md numbers and lists
 // all hazards.
 
 // TestRaftHazard1LatencyIsWaitPlusSync: raft syncs on its main loop, so whatever

@@ -8,7 +8,7 @@ import (
 
 // This file keeps Raft from installing a snapshot of entries that this node already has. Raft
 // would drop the later entries, although the leader may have counted them for a majority.
-// See RAFT.md, "A snapshot that comes late".
+// See DESIGN.md, "A snapshot that comes late".
 
 // filteredTransport gives Raft the requests that filterRequests has passed.
 type filteredTransport struct {

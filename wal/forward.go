@@ -8,8 +8,8 @@ import (
 	"forebay/internal/storage/repair"
 )
 
-// This file forwards the names that this package exports for internal/storage/logfile and internal/storage/repair.
-// The originals have the full documentation.
+// This file forwards the names that this package exports for internal/storage/logfile and
+// internal/storage/repair. The originals have the full documentation.
 
 // The formats, the file layer and their errors.
 type (

@@ -15,7 +15,7 @@ import (
 	"forebay/internal/storage/logfile/logtest"
 )
 
-// These tests cover the hazards of tidwall/wal 1.2.1, numbered as in LIBRARY.md. Each first shows
+// These tests cover the hazards of tidwall/wal 1.2.1, numbered as in DESIGN.md. Each first shows
 // the hazard on the bare library, so that we notice when a new version fixes it. It then shows
 // that the log is not affected.
 

@@ -15,7 +15,7 @@ import (
 	"forebay/internal/storage/logfile/logtest"
 )
 
-// These tests cover the hazards of raft 1.8.0 that concern the log, numbered as in RAFT.md.
+// These tests cover the hazards of raft 1.8.0 that concern the log, numbered as in DESIGN.md.
 // Hazards 1, 2 and 7 are tested in package replicate, and hazard 3 in replicate/peer.
 
 // TestRaftHazard4AWriteThatLandsLate: raft retries the same index after a store was given up. If

@@ -318,8 +318,8 @@ func TestReusedIsAsNew(t *testing.T) {
 	}
 }
 
-// A block cannot be split if its summary leaves too little room in each part. DESIGN.md says how
-// many partitions that takes.
+// A block cannot be split if its summary leaves too little room in each part. replicate/FORMATS.md
+// says how many partitions that takes.
 func TestASummaryThatFillsParts(t *testing.T) {
 	runs := func(n int) []*record.Run {
 		var runs []*record.Run

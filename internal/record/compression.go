@@ -18,7 +18,8 @@ const (
 	Zstd
 )
 
-// DefaultCompression applies when wal.compression is not set. DESIGN.md gives the reasons.
+// DefaultCompression applies when wal.compression is not set. replicate/FORMATS.md gives the
+// reasons.
 const DefaultCompression = S2
 
 var compressionNames = [...]string{None: "none", S2: "s2", Zstd: "zstd"}

@@ -22,7 +22,8 @@ type span struct {
 	topic, partition, base, first, last, records, bytes, size uint64
 }
 
-// layout describes a block. It is encoded from DESIGN.md, not by the encoder under test.
+// layout describes a block. It is encoded from replicate/FORMATS.md, not by the encoder under
+// test.
 type layout struct {
 	tag, version, compression byte
 	topics                    []string

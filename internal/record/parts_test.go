@@ -60,7 +60,7 @@ func TestSmallPartsAreJoined(t *testing.T) {
 	}
 }
 
-// Split and divided agree, so the bytes are those drawn in DESIGN.md.
+// Split and divided agree, so the bytes are those drawn in replicate/FORMATS.md.
 func TestPartsAsDrawn(t *testing.T) {
 	block := seal(t, make([]byte, 3*record.MaxEntry))
 	// Topic "t", one span with two sizes of 4 bytes, and the length of the body.

@@ -28,7 +28,7 @@ type oracle struct {
 	// the record.
 	forgotten map[refusedBy]bool
 	// doubtful are batches that only the surviving disk had cut. Sinks may hold other batches
-	// under their numbers (see internal/storage/repair/RECOVERY.md). unproven is true while
+	// under their numbers (see internal/storage/repair/DESIGN.md). unproven is true while
 	// such entries are being applied.
 	doubtful map[uint64]bool
 	unproven bool

@@ -34,7 +34,7 @@ func TestRaftHazard3OneErrorOfAStoreEndsReplication(t *testing.T) {
 			wedged = g.wedge(t, own, round)
 		}
 		if !wedged {
-			t.Fatal("raft's pipeline has survived all errors of a store: hazard 3 of wal/RAFT.md is gone")
+			t.Fatal("raft's pipeline has survived all errors of a store: hazard 3 of wal/DESIGN.md is gone")
 		}
 		since := time.Now()
 		g.commit(t, "behind it")
@@ -42,7 +42,7 @@ func TestRaftHazard3OneErrorOfAStoreEndsReplication(t *testing.T) {
 			return g.follower.LastContact().After(since.Add(500 * time.Millisecond))
 		})
 		if g.applied.has("behind it") {
-			t.Fatal("the follower caught up by itself: hazard 3 of wal/RAFT.md is gone")
+			t.Fatal("the follower caught up by itself: hazard 3 of wal/DESIGN.md is gone")
 		}
 		own.closePipeline()
 		await.That(t, "it catches up, once somebody closes the pipeline", func() bool { return g.applied.has("behind it") })

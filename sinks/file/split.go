@@ -17,7 +17,7 @@ import (
 
 // A split batch has several files, and no system call renames them all atomically. So the sink
 // first publishes a list of the files, which commits the batch. Any sink that finds the list
-// renames the remaining files. sinks/format/DESIGN.md explains why a crash at any step is safe.
+// renames the remaining files. DESIGN.md explains why a crash at any step is safe.
 
 // listFormat is the version of fileList.
 const listFormat = 1

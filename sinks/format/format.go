@@ -3,7 +3,7 @@
 //
 // The package knows no destination. It writes into what its caller creates, and the caller makes
 // the files of a batch visible. Memory is bounded for any size of batch and any number of
-// partitions. DESIGN.md says how.
+// partitions. sinks/file/DESIGN.md says how.
 package format
 
 import (

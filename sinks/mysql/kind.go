@@ -1,7 +1,8 @@
 // Package mysql is the sink that keeps tables in MySQL or MariaDB.
 //
 // Package sqlsink has the modes, the ledger and the delivery. This package brings the connection,
-// the types, and INSERT with many rows as the bulk path. DESIGN.md says what differs.
+// the types, and INSERT with many rows as the bulk path. sinks/sqlsink/DESIGN.md says what
+// differs.
 package mysql
 
 import (

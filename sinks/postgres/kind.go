@@ -1,7 +1,7 @@
 // Package postgres is the sink that keeps tables in PostgreSQL.
 //
 // Package sqlsink has the modes, the ledger and the delivery. This package brings the connection,
-// the types, and binary COPY as the bulk path. DESIGN.md says what differs.
+// the types, and binary COPY as the bulk path. sinks/sqlsink/DESIGN.md says what differs.
 package postgres
 
 import (

@@ -3,7 +3,8 @@
 //
 // Only a [Client] touches the network, and its errors are never the fault of a record. A [Schema]
 // decodes without I/O. The same bytes give the same value or the same error, and no bytes make it
-// panic. Clients and schemas are safe for concurrent use. DESIGN.md explains the rules.
+// panic. Clients and schemas are safe for concurrent use. sinks/mapping/DESIGN.md explains the
+// rules.
 package registry
 
 import (

@@ -8,7 +8,8 @@ import (
 )
 
 // SQLite finds a WAL by its name alone, and applies it to whatever database has the matching name.
-// So the WAL must not stay when its database file is moved or replaced. DESIGN.md has the steps.
+// So the WAL must not stay when its database file is moved or replaced. sinks/sqlsink/DESIGN.md
+// has the steps.
 
 // filePair is a database file and its WAL, as a session has opened them.
 type filePair struct {

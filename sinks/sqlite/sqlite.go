@@ -1,7 +1,8 @@
 // Package sqlite is the sink that keeps tables in a SQLite database.
 //
 // Package sqlsink has the modes, the ledger and the delivery. This package adds SQLite's
-// statements, and handles a database file that is moved or replaced. DESIGN.md says what differs.
+// statements, and handles a database file that is moved or replaced. sinks/sqlsink/DESIGN.md says
+// what differs.
 //
 // The database is put into WAL mode. That needs a local file system, never a network one.
 package sqlite

@@ -16,8 +16,8 @@ import (
 
 var _ sqlsink.FileTx = (*session)(nil)
 
-// ownTables returns the statements that make the sink's own tables. See DESIGN.md. The column
-// target ignores case, as SQLite does for names of tables.
+// ownTables returns the statements that make the sink's own tables. See sinks/sqlsink/DESIGN.md.
+// The column target ignores case, as SQLite does for names of tables.
 func ownTables() []string {
 	return []string{
 		`CREATE TABLE IF NOT EXISTS forebay_sinks (

@@ -14,8 +14,8 @@
 // The sink uploads the files of a batch, but does not yet complete the uploads. After settle, it
 // puts the batch's manifest, unless one exists. The manifest lists the uploads, and its name does
 // not depend on the format. So the first manifest decides the batch's content. Only the uploads in
-// that manifest are ever completed, by any sink that finds it. DESIGN.md explains why a crash at
-// any step is safe.
+// that manifest are ever completed, by any sink that finds it. sinks/file/DESIGN.md explains why a
+// crash at any step is safe.
 package store
 
 import (

@@ -1,5 +1,6 @@
 // Package backpressure computes the rate at which a gateway takes records in, from the speed of
-// its sinks. It does no I/O and reads no clock. DESIGN.md says how the lanes share one decision.
+// its sinks. It does no I/O and reads no clock. gateway/DESIGN.md says how the lanes share one
+// decision.
 package backpressure
 
 import "time"

@@ -17,8 +17,8 @@ type Value struct {
 	Shown string
 	// Credential marks a secret, or the path of a certificate or a key.
 	Credential bool
-	// NewDefault marks the default of a key that an earlier release lacks. The field of such a key,
-	// or of a table around it, has a tag such as since:"0.4".
+	// NewDefault marks the default of a key that an earlier release lacks. The field of such a
+	// key, or of a table around it, has a tag such as since:"0.4".
 	NewDefault bool
 	// actual has its references resolved. content is a digest of the file that a path names.
 	// Neither may leave the process.

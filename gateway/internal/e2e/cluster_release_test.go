@@ -66,8 +66,8 @@ func TestClusterOfEarlierReleases(t *testing.T) {
 }
 
 // upgrade upgrades three nodes of a release one by one, under load. It also downgrades one on the
-// way. Nothing is lost or repeated. Entries that the release cannot read are written only after its
-// last node is gone. A node of it that starts later exits and says why. HARD-CASES 59.
+// way. Nothing is lost or repeated. Entries that the release cannot read are written only after
+// its last node is gone. A node of it that starts later exits and says why. HARD-CASES 59.
 func upgrade(t *testing.T, from released) {
 	c := newCluster(t, 182, clusterOptions{}) // without Kafka this skips, before a long build
 	old := from.program(t)

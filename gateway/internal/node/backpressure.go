@@ -26,7 +26,7 @@ var decideRate = forward.New("decideRate", func(local *localLane, _ context.Cont
 // Then it follows its own sinks.
 const decideAloneAfter = 5 * time.Second
 
-// lanePressure is a lane's part in back-pressure. gateway/internal/backpressure/DESIGN.md describes it.
+// lanePressure is a lane's part in back-pressure. gateway/DESIGN.md describes it.
 type lanePressure struct {
 	shown atomic.Pointer[api.Backpressure] // nil while there is no limit
 

@@ -7,5 +7,6 @@
 //     operator has confirmed it.
 //
 // The package reads no flags and draws no tables; package cli does that. Nothing in it is safe for
-// concurrent use. ../GIVING-UP.md and ../RECOVERY.md argue what a repair gives up.
+// concurrent use. internal/storage/repair/DESIGN.md and internal/storage/repair/DESIGN.md argue
+// what a repair gives up.
 package offline

@@ -24,7 +24,8 @@ import (
 const unknownBatches = 1000
 
 // repairPlan says how a damaged log goes on. One run of entries stays. A few entries are appended,
-// so that no sink gets a batch twice or mistakes a new batch for an old one. See ../GIVING-UP.md.
+// so that no sink gets a batch twice or mistakes a new batch for an old one. See
+// internal/storage/repair/DESIGN.md.
 type repairPlan struct {
 	dir       string
 	lane      *Lane

@@ -33,7 +33,7 @@ type ExpectedOwner struct {
 }
 
 // restore makes a new node.json for a stopped node if the file is lost or damaged. It returns
-// nil, nil if the file is whole. look reads one lane's directory. ../../datadir/DESIGN.md argues
+// nil, nil if the file is whole. look reads one lane's directory. replicate/FORMATS.md argues
 // what the new file may say.
 func restore(ctx context.Context, dir string, expected ExpectedOwner, look func(lane uint32) (stopped.Ownership, error)) (*restored, error) {
 	lost, err := datadir.OpenLost(ctx, dir)

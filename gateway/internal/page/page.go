@@ -3,7 +3,7 @@
 //
 // One loop takes samples: every second while somebody watches, and otherwise every five. All
 // viewers share a sample. The history covers 24 hours in bounded memory. Nothing is written to
-// disk. DESIGN.md tells where each timeline comes from.
+// disk. gateway/DESIGN.md tells where each timeline comes from.
 //
 // All methods of [Page] are safe for concurrent use.
 package page

@@ -1,5 +1,5 @@
-// Package apiclient calls the HTTP API of a node, or of whichever node of a cluster answers. A read
-// may go on with another node. A change that may have arrived is never sent twice.
+// Package apiclient calls the HTTP API of a node, or of whichever node of a cluster answers. A
+// read may go on with another node. A change that may have arrived is never sent twice.
 package apiclient
 
 import (

@@ -5,5 +5,5 @@
 //   - [OpenLost] holds a directory whose node.json must be rebuilt.
 //   - [Check], [OwnerOf] and [Holder] change nothing. A node may run meanwhile.
 //
-// DESIGN.md shows the layout, and explains the order of the writes.
+// replicate/FORMATS.md shows the layout, and explains the order of the writes.
 package datadir

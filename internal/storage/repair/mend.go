@@ -85,7 +85,8 @@ var ErrNoEnd = errors.New("the end of the log cannot be read, or is damaged and 
 
 // Mend completes the log with entries of other copies, and writes a new manifest and mark. It
 // changes nothing unless it can make the whole log good. Afterwards the log holds every entry that
-// it ever acknowledged and that is committed or may still be. DESIGN.md, "Mend", argues this.
+// it ever acknowledged and that is committed or may still be. DESIGN.md, "Repair from other
+// nodes", argues this.
 //
 // Errors:
 //   - *DifferentError: other copies contradict what this log still knows.

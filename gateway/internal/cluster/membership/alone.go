@@ -10,7 +10,8 @@ import (
 )
 
 // The only member of a cluster is treated as a single node. A damaged log cannot tell who votes on
-// it, so the data directory carries the mark "alone". DESIGN.md shows why the mark is never wrong.
+// it, so the data directory carries the mark "alone". ../DESIGN.md shows why the mark is never
+// wrong.
 
 // onlyMember tells whether self is the only member of a lane, and votes.
 func onlyMember(l *replicate.Lane, self peer.Identity) bool {

@@ -10,7 +10,7 @@
 //
 // The package reaches the disk only through package datadir, and starts no lasting goroutine. The
 // node calls [Manager.Join] before it opens its lanes, and [Manager.Refresh] at each [Interval].
-// It runs [Manager.Reconcile] for each term that it leads. DESIGN.md has the stored values and
+// It runs [Manager.Reconcile] for each term that it leads. ../DESIGN.md has the stored values and
 // the crash points.
 package membership
 

@@ -9,7 +9,7 @@
 //   - Any other node follows its file at a start.
 //   - The log holds no secret, and no digest of one.
 //
-// DESIGN.md has the steps, the stored value and the crash points.
+// ../DESIGN.md has the steps, the stored value and the crash points.
 package reload
 
 import (

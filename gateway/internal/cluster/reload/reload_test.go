@@ -117,7 +117,7 @@ func (p fakePeers) Ask(ctx context.Context, node string, request []byte) ([]byte
 
 func (p fakePeers) Adopt(ctx context.Context, a Adoption) error { return p.f.nodes["n1"].Adopt(ctx, a) }
 
-// This tests the crash points of DESIGN.md. Whichever request gets lost, the log alone decides
+// This tests the crash points of ../DESIGN.md. Whichever request gets lost, the log alone decides
 // whether the reload takes effect.
 func TestAllNodesThatAnswerTakeAReloadOrNone(t *testing.T) {
 	for name, c := range map[string]struct {

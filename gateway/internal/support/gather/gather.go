@@ -1,7 +1,8 @@
 // Package gather does the work of `forebay support bundle`. It reads this machine's disk and asks
 // the running nodes. It changes nothing, so a node may run meanwhile.
 //
-// It is apart from package support because it imports gateway/internal/node, which imports support.
+// It is apart from package support because it imports gateway/internal/node, which imports
+// support.
 package gather
 
 import (

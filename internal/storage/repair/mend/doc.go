@@ -11,5 +11,5 @@
 //   - [Quarantine] keeps a lane that could not be repaired. A crash leaves it done or not done.
 //
 // All functions are safe for concurrent use on different lanes. Mend and Quarantine need a lane
-// that nobody has open. ../DESIGN.md, ../MEND.md and ../SCRUB.md argue each step.
+// that nobody has open. ../DESIGN.md argues each step.
 package mend

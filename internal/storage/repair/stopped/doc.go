@@ -7,5 +7,5 @@
 //   - [Recover] makes the node the only voter, after the other nodes are lost.
 //
 // The caller supplies the log's entries. Package offline calls this one for the operator's tools.
-// ../RECOVERY.md argues why these repairs are safe.
+// ../DESIGN.md argues why these repairs are safe.
 package stopped

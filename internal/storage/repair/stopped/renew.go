@@ -22,7 +22,7 @@ const quarantineDir = "quarantine"
 var ErrNotAlone = errors.New("this node does not vote alone")
 
 // Renewal returns the term for a new file of term and vote, and changes nothing. The term is
-// higher than any that this node can have had; ../RECOVERY.md says why. The log and the snapshots
+// higher than any that this node can have had; ../DESIGN.md says why. The log and the snapshots
 // must be whole, and f must have noted them.
 func (f *StableFile) Renewal() (term uint64, err error) {
 	voters := f.Voters()
