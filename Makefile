@@ -2,9 +2,10 @@
 # make packages  .deb, .rpm, .tar.gz and a container image for each of ARCHES, with checksums, into dist/
 # make try-packages   installs, upgrades, runs and removes those on THIS machine (root, Debian, Java 17, Maven)
 # make test    what a user runs: needs Go alone, says what it skipped
-# make check   format, lint, vet, tests with the race detector, and make cross
+# make check   lint (format, lint, vet), race (the pipeline), race-rest, example and cross
 # make cross   builds and vets everything, tests included, for the other systems; runs nothing
 # make e2e     whole-program tests against a real Kafka, and the unit file (Java 17, Maven, systemd-analyze)
+# make scenarios ONLY='KillNine|MaxRate'   some of the tests in gateway/internal/e2e
 # make sinks   the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO (.ci/servers installs them)
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
 # make bench-sinks   each sink beside its bare client
@@ -25,12 +26,11 @@ NFPM     := $(TOOLS)/nfpm
 
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
-TESTING = test check cross e2e sinks soak-sinks soak faults soak-cluster torture torture-quick seeds fuzz \
-  bench peers bench-cluster bench-sinks bench-log
+TESTING = test check lint race race-rest example cross e2e scenarios sinks soak-sinks soak faults soak-cluster \
+  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
-.PHONY: install uninstall packages try-packages
-.PHONY: build test check cross fmt e2e sinks soak-sinks bench-sinks soak soak-cluster faults torture torture-quick seeds bench peers bench-cluster bench-log fuzz corpus tools clean
+.PHONY: $(TESTING) build install uninstall packages try-packages fmt corpus tools clean
 
 build:
 	CGO_ENABLED=0 $(GO) build -o forebay ./cmd/forebay
@@ -79,17 +79,27 @@ test:
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
 	@command -v systemd-analyze >/dev/null || echo "skipped: the checks of ops/forebay.service (they need systemd-analyze)"
 
-# Under the race detector, gateway/internal/node runs by itself. Beside another package, its clusters can
-# get too little CPU to keep a leader.
-RACE = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race)
-check: tools cross
+check: lint race race-rest example cross
+
+lint: tools
 	@unformatted=$$($(GOFUMPT) -l $$(git ls-files '*.go')); \
 	  if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
 	$(LINT) run ./...
 	$(GO) vet ./...
-	@[ -n "$(RACE)" ] || echo "WITHOUT the race detector, which needs a C compiler:"
-	$(GO) test $(RACE) ./gateway/internal/node; node=$$?; \
-	  $(GO) test $(RACE) $$($(GO) list ./... | grep -vx forebay/gateway/internal/node) && exit $$node
+
+RACE     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race,$(warning WITHOUT the race detector, which needs a C compiler))
+PIPELINE = ./receiver/... ./sinks/... ./replicate/... ./wal/... ./batcher/... ./internal/record
+race:
+	$(GO) test -count 1 $(RACE) $(PIPELINE)
+
+# The node runs by itself. Beside another package, its clusters can get too little CPU to keep a leader.
+race-rest:
+	$(GO) test -count 1 $(RACE) ./gateway/internal/node
+	$(GO) test -count 1 -timeout 20m $(RACE) $$($(GO) list ./... | grep -vxF "$$($(GO) list $(PIPELINE) ./gateway/internal/node)")
+
+# The example is a module of its own, which ./... leaves out.
+example: tools
+	cd sinks/example && $(LINT) run ./... && $(GO) vet ./... && $(GO) test -count 1 ./...
 
 PLATFORMS ?= darwin/arm64 darwin/amd64 linux/arm64 linux/amd64
 cross:
@@ -104,7 +114,13 @@ fmt: tools
 e2e:
 	FOREBAY_E2E=1 $(GO) test -count 1 ./gateway/internal/opstest
 	FOREBAY_E2E=1 $(GO) test -count 1 -run '^TestPosts' ./gateway/internal/cli
-	FOREBAY_E2E=1 $(GO) test -timeout 40m -p 1 ./gateway/internal/e2e/...
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 40m -p 1 -skip '^Test($(SKIP))$$' ./gateway/internal/e2e ./internal/test/realkafka
+
+# A name that fits no test is an error, because Go would pass it in silence.
+scenarios:
+	@for name in $(or $(subst |, ,$(ONLY)),$(error name the tests with ONLY)); do \
+	  grep -q "^func Test$$name(" gateway/internal/e2e/*_test.go || { echo "there is no Test$$name"; exit 1; }; done
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 40m -run '^Test($(ONLY))$$' ./gateway/internal/e2e
 
 # The rooms whose tests use a real server or a reader of others.
 WITH_SERVERS = ./sinks/postgres ./sinks/mysql ./sinks/kafka ./sinks/s3 ./sinks/format
@@ -117,7 +133,7 @@ soak-sinks:
 
 # The long versions: 50 rounds of kill -9, a million records, …
 soak:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -timeout 180m -p 1 -v ./gateway/internal/e2e/...
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -timeout 180m -p 1 -v ./gateway/internal/e2e ./internal/test/realkafka
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 30m -v -run '^TestPostsOfAThousand' ./gateway/internal/cli
 
 # The scenarios of three nodes; then the tests of one gateway that gateway/internal/e2e/FAULTS.md names for three nodes, too.
@@ -183,7 +199,7 @@ fuzz:
 # Keeps, of what fuzzing has found interesting in the formats, the small inputs: `go test` tries them all.
 corpus:
 	@cache=$$($(GO) env GOCACHE)/fuzz/forebay; \
-	for at in $$(cd $$cache && find wal internal/storage/logfile internal/storage/lanefile internal/storage/repair internal/record replicate -type d -name 'Fuzz*'); do \
+	for at in $$(cd $$cache && find wal internal/storage/logfile internal/storage/lanefile internal/storage/repair gateway/internal/offline internal/record replicate -type d -name 'Fuzz*'); do \
 	  to=$$(dirname $$at)/testdata/fuzz/$$(basename $$at); mkdir -p $$to; \
 	  ls -Sr $$cache/$$at | head -24 | while read -r name; do cp -n $$cache/$$at/$$name $$to/; done; done
 
