@@ -156,21 +156,20 @@ func (tr *trial) deb(t *testing.T) {
 	dataStays(t)
 }
 
-// lastRelease builds a .deb of the commit that DEVELOPERS.md names. That release had no packages,
-// so it gets the scripts of today.
+// lastRelease builds a .deb of the commit that CONTRIBUTING.md names.
 func (tr *trial) lastRelease(t *testing.T) (deb string) {
 	t.Helper()
-	commit := regexp.MustCompile("last release is ([0-9.]+), the commit `([0-9a-f]+)`").FindStringSubmatch(read(t, "../DEVELOPERS.md"))
+	commit := regexp.MustCompile("last release is ([0-9.]+), the commit `([0-9a-f]+)`").FindStringSubmatch(read(t, "../CONTRIBUTING.md"))
 	if commit == nil {
-		t.Fatal("DEVELOPERS.md names no last release")
+		t.Fatal("CONTRIBUTING.md names no last release")
 	}
 	dir := tr.place(t)
 	write(t, dir+"/p/DEBIAN/control", fmt.Sprintf(
 		"Package: forebay\nVersion: %s\nArchitecture: %s\nMaintainer: trial <trial@example.invalid>\nDescription: the last release\n", commit[1], runtime.GOARCH))
 	run(t, "sh", "-ec", `umask 022; mkdir "$1/s"; git -C .. archive "$2" | tar -xC "$1/s"
-		install scripts/setup.sh "$1/p/DEBIAN/postinst"
-		install scripts/before-removal.sh "$1/p/DEBIAN/prerm"
-		install scripts/after-removal.sh "$1/p/DEBIAN/postrm"
+		install "$1/s/ops/scripts/setup.sh" "$1/p/DEBIAN/postinst"
+		install "$1/s/ops/scripts/before-removal.sh" "$1/p/DEBIAN/prerm"
+		install "$1/s/ops/scripts/after-removal.sh" "$1/p/DEBIAN/postrm"
 		cd "$1"
 		[ -n "$FOREBAY_LAST_RELEASE" ] || go -C s build -o ../forebay ./cmd/forebay
 		install -D "${FOREBAY_LAST_RELEASE:-forebay}" p/usr/bin/forebay
