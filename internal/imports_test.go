@@ -2,159 +2,173 @@ package internal_test
 
 import (
 	"os/exec"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// allowed lists the rooms that each room may import, besides those of anyRoom. The rooms of the
-// pipeline do not import one another: gateway/internal/node joins them.
+// The floors' paths.
+const (
+	gateway = "gateway/internal/"
+	cluster = gateway + "cluster/"
+	storage = "internal/storage/"
+)
+
+// allowed lists the rooms that each room may import, besides those of the ground. A package
+// belongs to the nearest room around it. The rooms of the pipeline do not import one another: the
+// node joins them. Go itself keeps everything outside gateway/ from importing gateway/internal.
 var allowed = map[string][]string{
-	"receiver":  {"internal/base/hint", "internal/base/kafkaauth", "internal/base/setting", "internal/record"},
-	"wal":       {"internal/storage/logfile", "internal/storage/repair"},
-	"replicate": {"internal/base/hold", "internal/storage/lanefile", "internal/record", "internal/storage/repair/stopped"},
-	"batcher":   {"internal/record"},
-	"sinks":     {"internal/base/kafkaauth", "internal/record", "internal/base/setting", "internal/test/testserver"},
+	"cmd/forebay": {"gateway"},
 
-	"internal/storage/datadir":        {"internal/storage/lanefile", "replicate"},
-	"internal/storage/lanefile":       {"replicate"},
-	"internal/storage/logfile":        {},
-	"internal/storage/repair":         {"internal/storage/logfile"},
-	"internal/storage/repair/stopped": {"internal/storage/lanefile", "replicate"},
-	"internal/storage/repair/mend": {
-		"internal/storage/datadir", "internal/storage/lanefile", "internal/storage/logfile", "internal/storage/repair", "replicate",
+	gateway + "admin":        {"internal/api"},
+	gateway + "backpressure": {},
+	gateway + "config":       {"sinks"},
+	gateway + "destinations": {gateway + "config", "batcher", "replicate", "sinks"},
+	gateway + "dryrun":       {gateway + "config", gateway + "offline", gateway + "sinkbuild", storage + "datadir", "sinks"},
+	gateway + "listen":       {storage + "datadir"},
+	gateway + "page":         {"internal/api"},
+	gateway + "posts":        {gateway + "admin", gateway + "config", gateway + "listen", gateway + "resources", "receiver", "replicate"},
+	gateway + "resources":    {gateway + "config", storage + "datadir", "replicate"},
+	gateway + "sinkbuild":    {gateway + "config", "internal/api", "sinks"},
+	gateway + "support":      {gateway + "resources", "internal/api"},
+	gateway + "support/gather": {
+		gateway + "config", gateway + "offline", gateway + "support", "internal/api", storage + "datadir",
 	},
-	"gateway/internal/offline": {
-		"gateway/internal/config", "internal/storage/datadir", "internal/base/hint", "internal/storage/lanefile", "internal/storage/logfile",
-		"internal/record", "internal/storage/repair", "internal/storage/repair/mend", "internal/storage/repair/stopped", "replicate",
+	gateway + "offline": {
+		gateway + "config", storage + "datadir", storage + "lanefile", storage + "logfile", storage + "repair",
+		storage + "repair/stopped", "replicate",
 	},
+	gateway + "validate": {
+		gateway + "config", gateway + "destinations", gateway + "sinkbuild", storage + "datadir",
+		storage + "repair/stopped", "replicate", "sinks", "wal",
+	},
+	cluster + "forward":    {"internal/api", "replicate"},
+	cluster + "membership": {cluster + "forward", gateway + "config", "internal/api", storage + "datadir", "replicate"},
+	cluster + "reload":     {cluster + "forward", gateway + "config", "internal/api"},
 
-	"gateway/internal/admin":  {"internal/base/certs", "internal/base/hint", "internal/base/hold", "internal/record"},
-	"gateway/internal/config": {"internal/base/hint", "internal/record", "internal/base/setting", "sinks"},
-	"gateway/internal/destinations": {
-		"internal/record", "gateway/internal/config", "internal/base/setting", "batcher", "replicate", "sinks",
-	},
-	"gateway/internal/dryrun":          {"gateway/internal/config", "internal/storage/datadir", "gateway/internal/node", "internal/record", "gateway/internal/offline", "sinks"},
-	"gateway/internal/cluster/forward": {"internal/record", "gateway/internal/admin", "replicate"},
-	"gateway/internal/page":            {"gateway/internal/admin", "internal/record"},
-	"internal/base/kafkaauth":          {"internal/base/setting"},
-	"gateway/internal/cluster/reload":  {"gateway/internal/admin", "gateway/internal/config", "gateway/internal/cluster/forward", "internal/record"},
-	"gateway/internal/support":         {"internal/record", "gateway/internal/admin"},
-	"gateway/internal/cluster/membership": {
-		"gateway/internal/admin", "gateway/internal/config", "internal/storage/datadir", "gateway/internal/cluster/forward", "internal/record",
-		"replicate",
-	},
+	"receiver":  {},
+	"wal":       {storage + "logfile", storage + "repair"},
+	"replicate": {storage + "lanefile", storage + "repair/stopped"},
+	"batcher":   {},
+	"sinks":     {},
 
-	"gateway/internal/support/gather": {
-		"gateway/internal/admin", "gateway/internal/config", "internal/storage/datadir", "gateway/internal/node",
-		"gateway/internal/offline", "gateway/internal/support",
-	},
+	storage + "logfile": {},
+	storage + "repair":  {storage + "logfile"},
+	"internal/base":     {},
+	"internal/record":   {},
 
-	"internal/base/advice":          {},
-	"gateway/internal/backpressure": {},
-	"internal/base/certs":           {},
-	"internal/base/dirs":            {},
-	"internal/base/hint":            {},
-	"internal/base/hold":            {},
-	"internal/base/logwriter":       {},
-	"internal/base/metrics":         {},
-	"internal/record":               {},
-	"internal/base/retry":           {},
-	"internal/base/setting":         {},
-	"internal/base/system":          {},
-	"internal/base/systemd":         {},
-	"internal/base/terminal":        {},
+	// The rooms below are not on the floor that their imports suggest.
+
+	// The demo was released at this path. A forward here could not import gateway/internal.
+	"cmd/forebay/demo": {"internal/api"},
+	// The demo and the benchmarks call the API, so its types and client stay outside gateway/.
+	"internal/api": {},
+	// These names of 0.2 forward to repair/mend, which keeps that and datadir outside gateway/.
+	"replicate/mend":        {storage + "logfile", storage + "repair", storage + "repair/mend"},
+	storage + "repair/mend": {storage + "datadir", storage + "lanefile", storage + "logfile", storage + "repair", "replicate"},
+	storage + "datadir":     {storage + "lanefile", "replicate"},
+	// Package replicate imports these two, and forwards released names to them. They need only its
+	// subpackages state and peer.
+	storage + "lanefile":       {"replicate"},
+	storage + "repair/stopped": {storage + "lanefile", "replicate"},
 }
 
-// anyRoom lists small rooms that every room may import.
-var anyRoom = []string{
-	"internal/base/advice", "internal/base/dirs", "internal/base/metrics", "internal/base/retry", "internal/base/system",
+// ground lists the rooms that every room may import.
+var ground = []string{"internal/base", "internal/record"}
+
+// free lists the rooms that join others, or test them together. They may import anything.
+var free = []string{
+	"gateway", gateway + "cli", gateway + "node", gateway + "describe", gateway + "e2e", gateway + "opstest",
+	"internal/test", "bench", "ops",
 }
 
-// allowedInTests lists the further rooms that a room's tests may import.
+// allowedInTests lists the further rooms that a room's tests may import, besides internal/test.
 var allowedInTests = map[string][]string{
-	"receiver":                            {"replicate"},
-	"gateway/internal/admin":              {"gateway/internal/page"},
-	"gateway/internal/cluster/membership": {"wal"},
-	"internal/storage/repair":             {"wal"},
-	"internal/storage/repair/mend":        {"wal"},
-	"gateway/internal/offline":            {"wal"},
-	"sinks":                               {"gateway/internal/e2e"},
+	"receiver":              {"replicate"},
+	"replicate/mend":        {"wal"},
+	gateway + "admin":       {gateway + "page"},
+	gateway + "offline":     {"wal"},
+	gateway + "page":        {gateway + "admin"},
+	gateway + "resources":   {"sinks"},
+	cluster + "membership":  {"wal"},
+	cluster + "reload":      {"sinks"},
+	storage + "repair":      {"wal"},
+	storage + "repair/mend": {"wal"},
 }
 
 func TestImportsGoOneWay(t *testing.T) {
-	checkImports(t, `{{join .Imports " "}}`, nil)
-	checkImports(t, `{{join .TestImports " "}} {{join .XTestImports " "}}`, allowedInTests)
+	seen := map[string]bool{}
+	for pkg, imports := range list(t, `{{join .Imports " "}}`, "forebay/...") {
+		seen[roomOf(pkg)] = true
+		checkImports(t, pkg, imports, strings.HasSuffix(pkg, "test"))
+	}
+	for pkg, imports := range list(t, `{{join .TestImports " "}} {{join .XTestImports " "}}`, "forebay/...") {
+		checkImports(t, pkg, imports, true)
+	}
+	for room := range allowed {
+		if !seen[room] {
+			t.Errorf("room %s has no package", room)
+		}
+	}
 }
 
 // TestRepairNeedsNeitherNodeNorLiveLog also follows the imports through other rooms.
 func TestRepairNeedsNeitherNodeNorLiveLog(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-f",
-		`{{.ImportPath}}: {{join .Deps " "}}`, "forebay/internal/storage/repair/...").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(out) == 0 {
-		t.Fatal("no package was looked at")
-	}
-	for line := range strings.Lines(string(out)) {
-		path, deps, _ := strings.Cut(line, ":")
-		for dep := range strings.FieldsSeq(deps) {
-			if room := roomOf(dep); room == "wal" || room == "gateway/internal/node" {
-				t.Errorf("%s depends on %s", path, dep)
+	for pkg, deps := range list(t, `{{join .Deps " "}}`, "forebay/"+storage+"repair/...", "forebay/"+gateway+"offline") {
+		for _, dep := range deps {
+			if room := roomOf(dep); room == "wal" || room == gateway+"node" {
+				t.Errorf("%s depends on %s", pkg, dep)
 			}
 		}
 	}
 }
 
-// checkImports checks the imports that a template of `go list` prints.
-func checkImports(t *testing.T, template string, further map[string][]string) {
+func checkImports(t *testing.T, pkg string, imports []string, inTests bool) {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-f",
-		"{{.ImportPath}}: "+template, "forebay/...").Output()
-	if err != nil {
-		t.Fatal(err)
+	room := roomOf(pkg)
+	if slices.Contains(free, room) {
+		return
 	}
-	seen := map[string]bool{}
-	for line := range strings.Lines(string(out)) {
-		path, imports, _ := strings.Cut(strings.TrimSpace(line), ":")
-		room := roomOf(path)
-		may, bound := allowed[room]
-		if !bound {
-			continue
-		}
-		seen[room] = true
-		may = slices.Concat(may, further[room])
-		for imported := range strings.FieldsSeq(imports) {
-			target := roomOf(imported)
-			if target == "" || target == room || slices.Contains(may, target) || slices.Contains(anyRoom, target) {
-				continue
-			}
-			t.Errorf("%s imports %s: %s may import only %v of ours", path, imported, room, may)
-		}
+	may := slices.Concat([]string{room}, ground, allowed[room])
+	if inTests {
+		may = slices.Concat(may, allowedInTests[room], []string{"internal/test"})
 	}
-	for room := range allowed {
-		if !seen[room] {
-			t.Errorf("no package of room %s was looked at", room)
+	for _, imported := range imports {
+		if !slices.Contains(may, roomOf(imported)) {
+			t.Errorf("%s imports %s: %s may import only %v of ours", pkg, imported, room, may[1:])
 		}
 	}
 }
 
-// roomOf maps an import path of ours to its room, anything else to "".
-func roomOf(path string) string {
-	path, ours := strings.CutPrefix(path, "forebay/")
-	if !ours {
-		return ""
+// list maps each package to those of ours that a template of `go list` prints for it. The paths
+// lack the module's name.
+func list(t *testing.T, template string, patterns ...string) map[string][]string {
+	t.Helper()
+	args := append([]string{"list", "-f", "{{.ImportPath}} " + template}, patterns...)
+	out, err := exec.CommandContext(t.Context(), "go", args...).Output()
+	if err != nil || len(out) == 0 {
+		t.Fatalf("listing %v: %q, %v", patterns, out, err)
 	}
-	parts := strings.Split(path, "/")
-	if strings.HasPrefix(path, "internal/storage/repair/") {
-		return path // These import more than package repair, which wal imports.
+	packages := map[string][]string{}
+	for line := range strings.Lines(string(out)) {
+		var ours []string
+		for field := range strings.FieldsSeq(line) {
+			if pkg, ok := strings.CutPrefix(field, "forebay/"); ok {
+				ours = append(ours, pkg)
+			}
+		}
+		packages[ours[0]] = ours[1:]
 	}
-	if strings.HasPrefix(path, "gateway/internal/support/") {
-		return path // These import more than package support, which gateway/internal/node imports.
+	return packages
+}
+
+// roomOf finds a package's room. An unlisted package is a room that may import only the ground.
+func roomOf(pkg string) string {
+	for dir := pkg; dir != "." && dir+"/" != gateway; dir = path.Dir(dir) {
+		if _, listed := allowed[dir]; listed || slices.Contains(free, dir) {
+			return dir
+		}
 	}
-	if parts[0] == "internal" && len(parts) > 1 {
-		return parts[0] + "/" + parts[1]
-	}
-	return parts[0]
+	return pkg
 }

@@ -25,7 +25,7 @@ import (
 // node reported before the stop. Never change an archive. A release that changes a format adds
 // an archive named after that release:
 //
-//	FOREBAY_MAKE_DATA=1 go test -run TestTheDataOfAClusterOfTheLastRelease ./gateway/internal/node
+//	FOREBAY_MAKE_DATA=1 go test -run TestTheDataOfACluster ./gateway/internal/node
 const clusterData = "testdata/cluster-%s.zip"
 
 // A cluster continues with the data of each release. Every replica of every lane reports the

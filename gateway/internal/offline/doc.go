@@ -7,6 +7,5 @@
 //     operator has confirmed it.
 //
 // The package reads no flags and draws no tables; package cli does that. Nothing in it is safe for
-// concurrent use. internal/storage/repair/DESIGN.md and internal/storage/repair/DESIGN.md argue
-// what a repair gives up.
+// concurrent use. internal/storage/repair/DESIGN.md argues what a repair gives up.
 package offline
