@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/rate"
 	"forebay/receiver/recordset"
 )
 
@@ -18,7 +19,7 @@ type claim struct {
 	logged string // the log's name of the topic
 	id     record.TopicID
 	feed   *feed
-	bucket bucket // guarded by the limiter's lock
+	bucket rate.Bucket // guarded by the limiter's lock
 
 	offsetLog OffsetLog
 
@@ -235,12 +236,12 @@ func (c *claim) takeGrant(ctx context.Context) error {
 			return err
 		}
 	}
-	g, err := r.limiter.acquire(ctx, &c.bucket, 1+c.reader.Left(), c.recordSize())
+	g, err := r.limiter.Acquire(ctx, &c.bucket, 1+c.reader.Left(), c.recordSize())
 	if err != nil {
 		return err
 	}
 	records, bytes, err := c.fill(g)
-	r.limiter.reconcile(r.limiter.now(), &c.bucket, g, records, bytes)
+	r.limiter.Reconcile(&c.bucket, g, records, bytes)
 	r.meter.add(time.Now(), records, bytes)
 	r.metrics.records.Add(float64(records))
 	r.metrics.bytes.Add(float64(bytes))
@@ -261,7 +262,7 @@ const (
 
 // fill encodes the granted records into the run. It stops before a huge record. Every record
 // passes here, so the loop must not allocate or use a channel.
-func (c *claim) fill(g grant) (records, bytes int, err error) {
+func (c *claim) fill(g rate.Grant) (records, bytes int, err error) {
 	share := max(minShare, c.s.r.cfg.BlockBytes/c.s.claimCount())
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -273,7 +274,7 @@ func (c *claim) fill(g grant) (records, bytes int, err error) {
 	before := c.run.Size()
 	for c.more {
 		size := c.recordSize()
-		if records > 0 && (records >= g.records || float64(bytes) >= g.bytes ||
+		if records > 0 && (records >= g.Records || float64(bytes) >= g.Bytes ||
 			c.run.Size()-before >= share || size >= c.s.r.huge) {
 			break
 		}

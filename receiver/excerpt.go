@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/rate"
 )
 
 // A broker sends only whole batches. Under a cap on each partition, one batch can last for
@@ -49,7 +50,7 @@ func excerptSize(c *claim) int {
 	c.largest = max(c.largest, c.batch.Size, unpacked)
 	second := int(min(maxResponse, max(1, r.partitionCap())*float64(c.recordSize())))
 	keep := max(ration, second, c.largest/maxExcerpts)
-	if contested <= keep+keep/2 || r.limiter.heldBy(r.limiter.now()) != heldMaxRatePerPartition {
+	if contested <= keep+keep/2 || r.limiter.HeldBy() != rate.HeldMaxRatePerPartition {
 		return 0
 	}
 	return keep

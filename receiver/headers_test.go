@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/rate"
 	"forebay/receiver/recordset"
 )
 
@@ -89,10 +90,10 @@ func TestAWaitingRecordKeepsItsHeadersEncoded(t *testing.T) {
 	if n := cap(c.rec.Headers); n >= headers {
 		t.Errorf("the claim holds %d headers", n)
 	}
-	if records, size, err := c.fill(grant{records: 1, bytes: 1 << 20}); err != nil || records != 1 || size != 2*headers {
+	if records, size, err := c.fill(rate.Grant{Records: 1, Bytes: 1 << 20}); err != nil || records != 1 || size != 2*headers {
 		t.Errorf("%d records of %d bytes, %v", records, size, err)
 	}
-	if records, size, err := c.fill(grant{records: 1, bytes: 1 << 20}); err != nil || records != 1 || size != 2 {
+	if records, size, err := c.fill(rate.Grant{Records: 1, Bytes: 1 << 20}); err != nil || records != 1 || size != 2 {
 		t.Errorf("then %d records of %d bytes, %v", records, size, err)
 	}
 }

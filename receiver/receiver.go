@@ -12,6 +12,7 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
+	"forebay/receiver/internal/rate"
 )
 
 // ErrNotOutOfRange is returned by Skip for a partition that has nothing to skip.
@@ -22,7 +23,7 @@ type Receiver struct {
 	cfg      Config
 	logger   *slog.Logger
 	metrics  *laneMetrics
-	limiter  *limiter
+	limiter  *rate.Limiter
 	meter    meter
 	inFlight inFlight
 
@@ -83,14 +84,13 @@ func New(cfg Config, log Log) (*Receiver, error) {
 	r := &Receiver{
 		askingLag: make(chan struct{}, 1),
 		lead:      log, blockLog: log, offsetLog: log, epochLog: log, topicLog: log, valueLog: log,
-		cfg: cfg, metrics: m, huge: hugeRecord, limiter: newLimiter(Limits{}),
+		cfg: cfg, metrics: m, huge: hugeRecord, limiter: rate.NewLimiter(Limits{}, cfg.Throttle),
 		logger:  cfg.Logger.With("lane", cfg.Lane),
 		retired: make(map[record.TopicID]bool), wake: make(chan struct{}, 1),
 		ends: make(map[key]end), blocked: make(map[key]*blockage), lastErrors: make(map[key]loggedError),
 		lastEnds: make(map[key]int64), lastSeen: make(map[string]sighting), problems: make(map[string]string),
 		toAccept: make(map[string]string),
 	}
-	r.limiter.throttle = cfg.Throttle
 	r.caps = Limits{Records: cfg.MaxRate, Bytes: cfg.MaxBytesRate, PerPartition: cfg.MaxRatePerPartition}
 	r.owner = ownership{cfg: &r.cfg, self: cfg.identity(), silence: pulseSilence, fresh: r.unformed()}
 	r.lane = r.knownPartitions()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -344,5 +345,15 @@ func TestConfigSaysAllThatIsWrong(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("no %q in %v", want, err)
 		}
+	}
+}
+
+func TestBackoffGrowsToItsBound(t *testing.T) {
+	var waits []time.Duration
+	for i := range 12 {
+		waits = append(waits, backoff(i))
+	}
+	if !slices.IsSorted(waits) || waits[0] != 50*time.Millisecond || waits[11] != 5*time.Second {
+		t.Errorf("waits %v", waits)
 	}
 }

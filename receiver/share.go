@@ -1,5 +1,23 @@
 package receiver
 
+import (
+	"forebay/receiver/internal/rate"
+)
+
+// Limits caps the intake: Records and Bytes per second over all partitions, and PerPartition
+// records per second of each. Zero means no cap.
+type Limits = rate.Limits
+
+// Throttle is the rate that back-pressure allows one lane. All receivers of the lane share it.
+// The zero value and nil have no limit. It is safe for concurrent use.
+type Throttle = rate.Throttle
+
+// HeldByBackpressure is the value of Status.HeldBy while the Throttle holds the intake.
+const HeldByBackpressure = rate.HeldBackpressure
+
+// heldLog is the value of Status.HeldBy while the log holds the intake.
+const heldLog = "log"
+
 // partitionCount counts a topic's partitions: those of this lane, and those of all lanes.
 type partitionCount struct{ own, all int }
 
@@ -33,7 +51,7 @@ func (r *Receiver) setShare(share float64) {
 // applyLimits gives the limiter the lane's part of the limits. The caller holds r.mu.
 func (r *Receiver) applyLimits() {
 	r.limits = Limits{Records: r.caps.Records * r.share, Bytes: r.caps.Bytes * r.share, PerPartition: r.caps.PerPartition}
-	r.limiter.set(r.limits)
+	r.limiter.Set(r.limits)
 	r.metrics.limit.Set(r.limits.Records)
 }
 

@@ -82,7 +82,7 @@ func (r *Receiver) Status() Status {
 	defer r.mu.Unlock()
 	s := Status{
 		Problem: r.problemText(), Joined: r.session != nil || r.idle(), Share: r.share, Limits: r.limits,
-		HeldBy: r.limiter.heldBy(r.limiter.now()), Notes: slices.Clone(r.notes),
+		HeldBy: r.limiter.HeldBy(), Notes: slices.Clone(r.notes),
 	}
 	s.RecordsPerSecond, s.BytesPerSecond = r.meter.rates(time.Now())
 	held := ""

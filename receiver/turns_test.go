@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"forebay/receiver/internal/rate"
 )
 
 // backlogs serves each partition as copies of one batch, within a request's limits as Kafka does.
@@ -147,7 +149,7 @@ func TestAQuietPartitionPassesBacklogsUnderMaxRate(t *testing.T) {
 	cfg := b.config("a")
 	cfg.MaxRate = 100
 	r := start(t, cfg, l)
-	r.awaitStatus("the cap", func(s Status) bool { return s.HeldBy == heldMaxRate })
+	r.awaitStatus("the cap", func(s Status) bool { return s.HeldBy == rate.HeldMaxRate })
 	b.awaitQuiet(l)
 }
 

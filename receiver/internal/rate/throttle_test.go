@@ -1,4 +1,4 @@
-package receiver
+package rate
 
 import (
 	"context"
@@ -11,32 +11,26 @@ import (
 )
 
 // drainThrough takes records through each limiter for some time, and returns their counts.
-func drainThrough(t *testing.T, d time.Duration, limiters ...*limiter) []int64 {
+func drainThrough(t *testing.T, d time.Duration, limiters ...*Limiter) []int64 {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
 	taken := make([]int64, len(limiters))
 	var all sync.WaitGroup
 	for i, l := range limiters {
 		all.Go(func() {
-			var part bucket
+			var part Bucket
 			for ctx.Err() == nil {
-				g, err := l.acquire(ctx, &part, 1000, 1)
+				g, err := l.Acquire(ctx, &part, 1000, 1)
 				if err != nil {
 					return
 				}
-				l.reconcile(l.now(), &part, g, g.records, g.records)
-				taken[i] += int64(g.records)
+				l.Reconcile(&part, g, g.Records, g.Records)
+				taken[i] += int64(g.Records)
 			}
 		})
 	}
 	all.Wait()
 	return taken
-}
-
-func throttled(limits Limits, throttle *Throttle) *limiter {
-	l := newLimiter(limits)
-	l.throttle = throttle
-	return l
 }
 
 func wantNear(t *testing.T, what string, got int64, want float64) {
@@ -50,13 +44,13 @@ func TestReceiversShareTheThrottle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var throttle Throttle
 		throttle.SetRate(5000)
-		capped, free := throttled(Limits{Records: 1000}, &throttle), throttled(Limits{}, &throttle)
+		capped, free := NewLimiter(Limits{Records: 1000}, &throttle), NewLimiter(Limits{}, &throttle)
 		taken := drainThrough(t, 4*time.Second, capped, free)
 		wantNear(t, "both", taken[0]+taken[1], 20000)
 		if taken[0] > 4040 || taken[0] == 0 {
 			t.Errorf("the capped receiver took %d records in 4 s at a cap of 1000/s", taken[0])
 		}
-		if by := free.heldBy(free.now()); by != HeldByBackpressure {
+		if by := free.HeldBy(); by != HeldBackpressure {
 			t.Errorf("held by %q", by)
 		}
 	})
@@ -66,9 +60,9 @@ func TestTheThrottleNeverLiftsACap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var throttle Throttle
 		throttle.SetRate(1e6)
-		l := throttled(Limits{Records: 1000}, &throttle)
+		l := NewLimiter(Limits{Records: 1000}, &throttle)
 		wantNear(t, "capped", drainThrough(t, 4*time.Second, l)[0], 4000)
-		if by := l.heldBy(l.now()); by != heldMaxRate {
+		if by := l.HeldBy(); by != HeldMaxRate {
 			t.Errorf("held by %q", by)
 		}
 	})
@@ -88,7 +82,7 @@ func TestClaimsLeaveRoomForAdmit(t *testing.T) {
 				}
 			}
 		})
-		taken := drainThrough(t, 10*time.Second, throttled(Limits{}, &throttle))
+		taken := drainThrough(t, 10*time.Second, NewLimiter(Limits{}, &throttle))
 		client.Wait()
 		wantNear(t, "admitted", admitted.Load(), 2000)
 		wantNear(t, "in all", admitted.Load()+taken[0], 10000)
@@ -119,18 +113,53 @@ func TestADebtIsPaidAtTheNewRate(t *testing.T) {
 // One large record leaves a debt of 17 minutes at the first rate.
 func TestARaisedLimitEndsALongWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, began := newLimiter(Limits{Bytes: 1 << 10}), time.Now()
-		time.AfterFunc(time.Second, func() { l.set(Limits{Bytes: 1 << 20}) })
-		var part bucket
+		l, began := NewLimiter(Limits{Bytes: 1 << 10}, nil), time.Now()
+		time.AfterFunc(time.Second, func() { l.Set(Limits{Bytes: 1 << 20}) })
+		var part Bucket
 		for range 2 {
-			g, err := l.acquire(t.Context(), &part, 1, 1<<20)
+			g, err := l.Acquire(t.Context(), &part, 1, 1<<20)
 			if err != nil {
 				t.Fatal(err)
 			}
-			l.reconcile(l.now(), &part, g, 1, 1<<20)
+			l.Reconcile(&part, g, 1, 1<<20)
 		}
 		if took := time.Since(began); took < 1900*time.Millisecond || took > 3100*time.Millisecond {
 			t.Errorf("the second record came after %v", took)
+		}
+	})
+}
+
+func TestAPaidDebtNoLongerHolds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var throttle Throttle
+		throttle.SetRate(100)
+		throttle.Admit(100_000)
+		throttle.Admit(1)
+		throttle.SetRate(100_000)
+		if debt := throttle.Debt(); debt != time.Second {
+			t.Errorf("the debt is %v", debt)
+		}
+		time.Sleep(5 * time.Second) // virtual
+		if throttle.Holds() {
+			t.Error("the throttle is said to hold the intake after the debt is paid")
+		}
+	})
+}
+
+func TestALowerRateLengthensOnlyTheThrottlesDebt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var throttle Throttle
+		throttle.SetRate(1000)
+		throttle.Admit(1000)
+		throttle.SetRate(100)
+		if wait := throttle.Admit(1); wait != 10*time.Second {
+			t.Errorf("the throttle waits %v", wait)
+		}
+		l := NewLimiter(Limits{Bytes: 1000}, nil)
+		l.try(l.now(), &Bucket{}, 1, 1000)
+		l.Set(Limits{Bytes: 100})
+		if _, wait := l.try(l.now(), &Bucket{}, 1, 1); wait != time.Second {
+			t.Errorf("the cap waits %v", wait)
 		}
 	})
 }

@@ -1,10 +1,9 @@
-package receiver
+package rate
 
 import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"testing"
 	"time"
 )
@@ -31,14 +30,14 @@ func busiest(events []event, window float64) float64 {
 
 // drain lets claims read an endless backlog for total nanoseconds of virtual time. Each wake-up
 // has a random delay of at most late nanoseconds.
-func drain(l *limiter, claims, size int, total, late float64) []event {
+func drain(l *Limiter, claims, size int, total, late float64) []event {
 	return drainLate(l, claims, size, total, func(rng *rand.Rand) float64 { return rng.Float64() * late })
 }
 
 // drainLate is like drain, but the function late gives the delay of each wake-up.
-func drainLate(l *limiter, claims, size int, total float64, late func(*rand.Rand) float64) []event {
+func drainLate(l *Limiter, claims, size int, total float64, late func(*rand.Rand) float64) []event {
 	rng := rand.New(rand.NewPCG(1, 2))
-	parts := make([]bucket, claims)
+	parts := make([]Bucket, claims)
 	wake := make([]float64, claims)
 	var events []event
 	for {
@@ -57,9 +56,9 @@ func drainLate(l *limiter, claims, size int, total float64, late func(*rand.Rand
 			wake[c] = now + float64(wait) + late(rng)
 			continue
 		}
-		n := min(g.records, 1+rng.IntN(atOnce)) // a batch may have fewer left than granted
-		if !math.IsInf(g.bytes, 1) {
-			n = min(n, max(1, int(g.bytes)/size))
+		n := min(g.Records, 1+rng.IntN(atOnce)) // a batch may have fewer left than granted
+		if !math.IsInf(g.Bytes, 1) {
+			n = min(n, max(1, int(g.Bytes)/size))
 		}
 		l.reconcile(now, &parts[c], g, n, n*size)
 		events = append(events, event{now, float64(n)})
@@ -76,7 +75,7 @@ func TestRatesInEveryWindow(t *testing.T) {
 		for _, claims := range []int{1, 7} {
 			for _, late := range []float64{0, float64(800 * time.Microsecond)} {
 				t.Run(fmt.Sprintf("rate=%v/claims=%d/late=%v", rate, claims, time.Duration(late)), func(t *testing.T) {
-					l := newLimiter(Limits{Records: rate})
+					l := NewLimiter(Limits{Records: rate}, nil)
 					seconds := 12.0
 					if rate > 1e4 {
 						seconds = 6
@@ -107,7 +106,7 @@ func TestRatesInEveryWindow(t *testing.T) {
 
 func TestByteRateInEveryWindow(t *testing.T) {
 	const second, rate = float64(time.Second), 1e6
-	l := newLimiter(Limits{Bytes: rate})
+	l := NewLimiter(Limits{Bytes: rate}, nil)
 	events := drain(l, 3, 700, 12*second, 0)
 	for i := range events {
 		events[i].units *= 700
@@ -123,10 +122,10 @@ func TestByteRateInEveryWindow(t *testing.T) {
 // TestRecordLargerThanTheBurstIsPaidBack: at 1 MB/s, a record of 20 MB passes at once. Then
 // nothing passes for 20 s.
 func TestRecordLargerThanTheBurstIsPaidBack(t *testing.T) {
-	l := newLimiter(Limits{Bytes: 1e6})
-	var part bucket
+	l := NewLimiter(Limits{Bytes: 1e6}, nil)
+	var part Bucket
 	g, wait := l.try(0, &part, 1, 20e6)
-	if wait != 0 || g.records != 1 {
+	if wait != 0 || g.Records != 1 {
 		t.Fatalf("grant %v, wait %v", g, wait)
 	}
 	l.reconcile(0, &part, g, 1, 20e6)
@@ -140,7 +139,7 @@ func TestRecordLargerThanTheBurstIsPaidBack(t *testing.T) {
 
 func TestPartitionRate(t *testing.T) {
 	const second = float64(time.Second)
-	l := newLimiter(Limits{PerPartition: 100})
+	l := NewLimiter(Limits{PerPartition: 100}, nil)
 	events := drain(l, 5, 100, 6*second, 0)
 	if got := busiest(events, 5*second); got > 5*5*100*1.01 || got < 5*5*95 {
 		t.Errorf("%v records in five seconds of five partitions at 100/s", got)
@@ -149,28 +148,18 @@ func TestPartitionRate(t *testing.T) {
 
 // TestStartsEmpty: a limiter that was made long ago gives no burst to its first record.
 func TestStartsEmpty(t *testing.T) {
-	l := newLimiter(Limits{Records: 5000})
-	var part bucket
-	if g, _ := l.try(1e12, &part, 64, 1); g.records != 1 {
-		t.Errorf("granted %d at once", g.records)
+	l := NewLimiter(Limits{Records: 5000}, nil)
+	var part Bucket
+	if g, _ := l.try(1e12, &part, 64, 1); g.Records != 1 {
+		t.Errorf("granted %d at once", g.Records)
 	}
 }
 
 func TestNoLimitGrantsAll(t *testing.T) {
-	l := newLimiter(Limits{})
-	var part bucket
+	l := NewLimiter(Limits{}, nil)
+	var part Bucket
 	g, wait := l.try(0, &part, 65, 1)
-	if g.records != 65 || wait != 0 || !math.IsInf(g.bytes, 1) {
+	if g.Records != 65 || wait != 0 || !math.IsInf(g.Bytes, 1) {
 		t.Errorf("grant %v, wait %v", g, wait)
-	}
-}
-
-func TestBackoffGrowsToItsBound(t *testing.T) {
-	var waits []time.Duration
-	for i := range 12 {
-		waits = append(waits, backoff(i))
-	}
-	if !slices.IsSorted(waits) || waits[0] != 50*time.Millisecond || waits[11] != 5*time.Second {
-		t.Errorf("waits %v", waits)
 	}
 }

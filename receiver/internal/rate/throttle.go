@@ -1,4 +1,4 @@
-package receiver
+package rate
 
 import (
 	"math"
@@ -6,9 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 )
-
-// HeldByBackpressure is the value of Status.HeldBy while the Throttle holds the intake.
-const HeldByBackpressure = "backpressure"
 
 const (
 	// admitAhead is the debt up to which Admit still lets records in. Claims take records as soon
@@ -25,7 +22,7 @@ type Throttle struct {
 
 	mu      sync.Mutex
 	start   time.Time
-	records bucket
+	records Bucket
 	binding binding
 }
 

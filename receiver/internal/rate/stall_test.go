@@ -1,4 +1,4 @@
-package receiver
+package rate
 
 import (
 	"fmt"
@@ -50,7 +50,7 @@ func TestStallsAreMadeGood(t *testing.T) {
 		} {
 			t.Run(fmt.Sprintf("rate=%v/%s", rate, name), func(t *testing.T) {
 				t.Parallel()
-				events := drainLate(newLimiter(Limits{Records: rate}), c.claims, 100, seconds*second, c.late)
+				events := drainLate(NewLimiter(Limits{Records: rate}, nil), c.claims, 100, seconds*second, c.late)
 				total := 0.0
 				for _, e := range events {
 					total += e.units
@@ -71,8 +71,8 @@ func TestStallsAreMadeGood(t *testing.T) {
 // TestIdleTimeIsNotMadeGood: the limiter catches up only on time in which records were waiting.
 func TestIdleTimeIsNotMadeGood(t *testing.T) {
 	const second, rate = float64(time.Second), 5000
-	l := newLimiter(Limits{Records: rate})
-	var part bucket
+	l := NewLimiter(Limits{Records: rate}, nil)
+	var part Bucket
 	for now := 0.0; now < second; now += 5e6 { // a trickle, below the rate
 		g, wait := l.try(now, &part, 1, 100)
 		if wait != 0 {
@@ -87,8 +87,8 @@ func TestIdleTimeIsNotMadeGood(t *testing.T) {
 			if wait > 0 {
 				break
 			}
-			l.reconcile(now, &part, g, g.records, 100*g.records)
-			taken += g.records
+			l.reconcile(now, &part, g, g.Records, 100*g.Records)
+			taken += g.Records
 		}
 	}
 	if most := rate*1.0101 + 1; float64(taken) > most {

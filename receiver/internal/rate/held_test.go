@@ -1,4 +1,4 @@
-package receiver
+package rate
 
 import (
 	"testing"
@@ -11,8 +11,8 @@ func TestHeldByTheCapThatBinds(t *testing.T) {
 	const ms, second = float64(time.Millisecond), float64(time.Second)
 	// taking offers burst records every 20 ms, for the given seconds. In the last second, it calls
 	// heldBy once per millisecond. It returns how often each result came.
-	taking := func(from, seconds float64, burst int, l *limiter) map[string]int {
-		var part bucket
+	taking := func(from, seconds float64, burst int, l *Limiter) map[string]int {
+		var part Bucket
 		held := map[string]int{}
 		waiting, wake := 0, from
 		for now := from; now < from+seconds*second; now += ms {
@@ -25,8 +25,8 @@ func TestHeldByTheCapThatBinds(t *testing.T) {
 					wake = now + float64(wait)
 					break
 				}
-				l.reconcile(now, &part, g, g.records, 100*g.records)
-				waiting -= g.records
+				l.reconcile(now, &part, g, g.Records, 100*g.Records)
+				waiting -= g.Records
 			}
 			if now >= from+(seconds-1)*second {
 				held[l.heldBy(now)]++
@@ -40,16 +40,16 @@ func TestHeldByTheCapThatBinds(t *testing.T) {
 		want   string
 	}{
 		"far below":                     {Limits{Records: 5000}, 60, ""},
-		"almost at it":                  {Limits{Records: 5000}, 99, heldMaxRate},
-		"backlog":                       {Limits{Records: 5000}, 200, heldMaxRate},
-		"backlog at one a second":       {Limits{Records: 1}, 1, heldMaxRate},
-		"backlog at a high rate":        {Limits{Records: 100_000}, 4000, heldMaxRate},
-		"bytes":                         {Limits{Records: 5000, Bytes: 1e5}, 60, heldMaxBytesRate},
-		"partition":                     {Limits{Records: 5000, PerPartition: 100}, 60, heldMaxRatePerPartition},
+		"almost at it":                  {Limits{Records: 5000}, 99, HeldMaxRate},
+		"backlog":                       {Limits{Records: 5000}, 200, HeldMaxRate},
+		"backlog at one a second":       {Limits{Records: 1}, 1, HeldMaxRate},
+		"backlog at a high rate":        {Limits{Records: 100_000}, 4000, HeldMaxRate},
+		"bytes":                         {Limits{Records: 5000, Bytes: 1e5}, 60, HeldMaxBytesRate},
+		"partition":                     {Limits{Records: 5000, PerPartition: 100}, 60, HeldMaxRatePerPartition},
 		"a trickle, a record at a time": {Limits{Records: 100}, 1, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newLimiter(c.limits)
+			l := NewLimiter(c.limits, nil)
 			if held := taking(0, 6, c.burst, l); held[c.want] != 1000 {
 				t.Errorf("held by %v, want %q all the time", held, c.want)
 			}

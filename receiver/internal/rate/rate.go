@@ -1,4 +1,4 @@
-package receiver
+package rate
 
 import (
 	"context"
@@ -44,10 +44,10 @@ type Limits struct {
 	PerPartition float64 // records per second of each partition
 }
 
-// bucket enforces a rate by tracking debt. Taking is allowed whenever the debt is paid, even
+// Bucket enforces a rate by tracking debt. Taking is allowed whenever the debt is paid, even
 // beyond the credit. So a record larger than the burst passes, and is paid for afterwards. Times
 // are nanoseconds on any monotonic clock. The zero value has no limit.
-type bucket struct {
+type Bucket struct {
 	rate  float64 // units per second; 0: no limit
 	ready float64 // when the debt is paid; a past time means credit
 	begun bool
@@ -59,7 +59,7 @@ type bucket struct {
 }
 
 // wait returns how long the debt lasts. 0 means that taking is allowed.
-func (b *bucket) wait(now float64) time.Duration {
+func (b *Bucket) wait(now float64) time.Duration {
 	if b.rate <= 0 {
 		return 0
 	}
@@ -78,10 +78,10 @@ func (b *bucket) wait(now float64) time.Duration {
 
 // setRate changes the rate. The units of the debt are paid for at the new rate. Without a rate
 // there is no debt.
-func (b *bucket) setRate(now, rate float64) {
+func (b *Bucket) setRate(now, rate float64) {
 	switch {
 	case rate <= 0 || b.rate <= 0:
-		*b = bucket{}
+		*b = Bucket{}
 	case b.ready > now:
 		b.ready = now + (b.ready-now)*b.rate/rate
 	}
@@ -89,14 +89,14 @@ func (b *bucket) setRate(now, rate float64) {
 }
 
 // credit returns how many units can be taken without debt.
-func (b *bucket) credit(now float64) float64 {
+func (b *Bucket) credit(now float64) float64 {
 	if b.rate <= 0 {
 		return math.Inf(1)
 	}
 	return max(0, min(now-b.ready, b.burst())) * b.rate / float64(time.Second)
 }
 
-func (b *bucket) burst() float64 {
+func (b *Bucket) burst() float64 {
 	if b.rate < burstFrom {
 		return 0
 	}
@@ -104,7 +104,7 @@ func (b *bucket) burst() float64 {
 }
 
 // take books units. A negative number gives units back.
-func (b *bucket) take(now, units float64) {
+func (b *Bucket) take(now, units float64) {
 	if b.rate <= 0 {
 		return
 	}
@@ -120,7 +120,7 @@ func (b *bucket) take(now, units float64) {
 }
 
 // used records how many booked units were really taken, and whether more are wanted.
-func (b *bucket) used(units float64, more bool) {
+func (b *Bucket) used(units float64, more bool) {
 	if b.rate <= 0 {
 		return
 	}
@@ -128,41 +128,40 @@ func (b *bucket) used(units float64, more bool) {
 	b.ready, b.owed, b.wanted = b.ready-good, b.owed-good, more
 }
 
-// Values of Status.HeldBy.
+// Results of Limiter.HeldBy.
 const (
-	heldMaxRate             = "maxRate"
-	heldMaxBytesRate        = "maxBytesRate"
-	heldMaxRatePerPartition = "maxRatePerPartition"
-	heldLog                 = "log"
+	HeldMaxRate             = "maxRate"
+	HeldMaxBytesRate        = "maxBytesRate"
+	HeldMaxRatePerPartition = "maxRatePerPartition"
+	HeldBackpressure        = "backpressure"
 )
 
-// grant allows a claim to take up to records records. The claim stops early when it reaches bytes,
+// Grant allows a claim to take up to Records records. The claim stops early when it reaches Bytes,
 // but always takes the first record.
-type grant struct {
-	records int
-	bytes   float64
+type Grant struct {
+	Records int
+	Bytes   float64
 	more    bool // more records wait than are granted
 	free    bool // nothing was booked in the limiter
 	// throttled is how many records were booked in the Throttle.
 	throttled int
 }
 
-// limiter shares the rate limits among a lane's claims. Its methods take the time as an argument.
-// Only acquire reads the clock.
-type limiter struct {
+// Limiter shares the rate limits among a lane's claims.
+type Limiter struct {
 	start    time.Time
 	free     atomic.Bool // there is no limit, apart from the throttle
 	throttle *Throttle   // may be nil
 
 	mu      sync.Mutex
 	limits  Limits
-	records bucket
-	bytes   bucket
+	records Bucket
+	bytes   Bucket
 	binding [3]binding // one per limit, in the order of capNames
 }
 
-// capNames names the limits for Status, in the order in which they are checked.
-var capNames = [3]string{heldMaxRate, heldMaxBytesRate, heldMaxRatePerPartition}
+// capNames names the limits for HeldBy, in the order in which they are checked.
+var capNames = [3]string{HeldMaxRate, HeldMaxBytesRate, HeldMaxRatePerPartition}
 
 // binding is the share of about the last second in which a claim waited for a limit.
 type binding struct {
@@ -194,14 +193,15 @@ func (b *binding) waits(now float64, wait time.Duration) {
 	b.until = max(b.until, now+float64(wait))
 }
 
-func newLimiter(limits Limits) *limiter {
-	l := &limiter{start: time.Now()}
-	l.set(limits)
+// NewLimiter returns a limiter without credit. throttle may be nil.
+func NewLimiter(limits Limits, throttle *Throttle) *Limiter {
+	l := &Limiter{start: time.Now(), throttle: throttle}
+	l.Set(limits)
 	return l
 }
 
-// set changes the limits. A debt gets shorter at a higher rate, and stays at a lower one.
-func (l *limiter) set(limits Limits) {
+// Set changes the limits. A debt gets shorter at a higher rate, and stays at a lower one.
+func (l *Limiter) Set(limits Limits) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.limits = limits
@@ -217,11 +217,11 @@ func (l *limiter) set(limits Limits) {
 }
 
 // now is the monotonic time since the limiter was made.
-func (l *limiter) now() float64 { return float64(time.Since(l.start)) }
+func (l *Limiter) now() float64 { return float64(time.Since(l.start)) }
 
 // try grants up to want records, or returns a wait of at least minWait. size is the size of the
 // first record. The whole grant is booked, and reconcile gives back the unused part.
-func (l *limiter) try(now float64, part *bucket, want, size int) (grant, time.Duration) {
+func (l *Limiter) try(now float64, part *Bucket, want, size int) (Grant, time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	part.rate = l.limits.PerPartition
@@ -234,22 +234,26 @@ func (l *limiter) try(now float64, part *bucket, want, size int) (grant, time.Du
 	if wait > 0 {
 		wait = max(wait, minWait)
 		l.binding[by].waits(now, wait)
-		return grant{}, wait
+		return Grant{}, wait
 	}
 	n := min(float64(want), maxGrant, l.records.credit(now), part.credit(now))
-	g := grant{records: max(1, int(n)), bytes: math.Inf(1)}
-	g.more = g.records < want
+	g := Grant{Records: max(1, int(n)), Bytes: math.Inf(1)}
+	g.more = g.Records < want
 	if l.bytes.rate > 0 {
-		g.bytes = max(float64(size), l.bytes.credit(now))
-		l.bytes.take(now, g.bytes)
+		g.Bytes = max(float64(size), l.bytes.credit(now))
+		l.bytes.take(now, g.Bytes)
 	}
-	l.records.take(now, float64(g.records))
-	part.take(now, float64(g.records))
+	l.records.take(now, float64(g.Records))
+	part.take(now, float64(g.Records))
 	return g, 0
 }
 
-// reconcile corrects the booking of a grant to what was really taken.
-func (l *limiter) reconcile(now float64, part *bucket, g grant, records, bytes int) {
+// Reconcile corrects the booking of a grant to what was really taken.
+func (l *Limiter) Reconcile(part *Bucket, g Grant, records, bytes int) {
+	l.reconcile(l.now(), part, g, records, bytes)
+}
+
+func (l *Limiter) reconcile(now float64, part *Bucket, g Grant, records, bytes int) {
 	if g.throttled > 0 {
 		l.throttle.correctBooking(g.throttled, records, g.more)
 	}
@@ -258,24 +262,26 @@ func (l *limiter) reconcile(now float64, part *bucket, g grant, records, bytes i
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.records.take(now, float64(records-g.records))
+	l.records.take(now, float64(records-g.Records))
 	l.records.used(float64(records), g.more)
-	part.take(now, float64(records-g.records))
+	part.take(now, float64(records-g.Records))
 	part.used(float64(records), g.more)
-	if !math.IsInf(g.bytes, 1) {
-		l.bytes.take(now, float64(bytes)-g.bytes)
-		l.bytes.used(float64(bytes), float64(bytes) >= g.bytes)
+	if !math.IsInf(g.Bytes, 1) {
+		l.bytes.take(now, float64(bytes)-g.Bytes)
+		l.bytes.used(float64(bytes), float64(bytes) >= g.Bytes)
 	}
 }
 
-// heldBy names the limit that claims wait for much of the time, or returns "". Short waits caused
+// HeldBy names the limit that claims wait for much of the time, or returns "". Short waits caused
 // by bursts do not count.
-func (l *limiter) heldBy(now float64) string {
+func (l *Limiter) HeldBy() string { return l.heldBy(l.now()) }
+
+func (l *Limiter) heldBy(now float64) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	name, most := "", bindingShare
 	if l.throttle.Holds() {
-		name = HeldByBackpressure
+		name = HeldBackpressure
 	}
 	for i := range l.binding {
 		if share := l.binding[i].update(now); share > most {
@@ -285,36 +291,37 @@ func (l *limiter) heldBy(now float64) string {
 	return name
 }
 
-// acquire waits for a grant.
-func (l *limiter) acquire(ctx context.Context, part *bucket, want, size int) (grant, error) {
+// Acquire waits for a grant of 1 to want records of the partition whose bucket is part. size is
+// the first record's, in bytes. It fails only if ctx ends during the wait.
+func (l *Limiter) Acquire(ctx context.Context, part *Bucket, want, size int) (Grant, error) {
 	for {
 		g, wait := l.tryAll(part, want, size)
 		if wait == 0 {
 			return g, nil
 		}
 		if err := retry.Sleep(ctx, min(wait, recheck)); err != nil {
-			return grant{}, err
+			return Grant{}, err
 		}
 	}
 }
 
 // tryAll asks the throttle, and then the limits.
-func (l *limiter) tryAll(part *bucket, want, size int) (g grant, wait time.Duration) {
+func (l *Limiter) tryAll(part *Bucket, want, size int) (g Grant, wait time.Duration) {
 	allowed, booked := want, 0
 	if l.throttle.limited() {
 		if booked, wait = l.throttle.reserve(want); wait > 0 {
-			return grant{}, wait
+			return Grant{}, wait
 		}
 		allowed = booked
 	}
 	if l.free.Load() {
-		g = grant{records: allowed, bytes: math.Inf(1), free: true}
+		g = Grant{Records: allowed, Bytes: math.Inf(1), free: true}
 	} else if g, wait = l.try(l.now(), part, allowed, size); wait > 0 {
 		if booked > 0 {
 			l.throttle.correctBooking(booked, 0, false)
 		}
-		return grant{}, wait
+		return Grant{}, wait
 	}
-	g.throttled, g.more = booked, g.records < want
+	g.throttled, g.more = booked, g.Records < want
 	return g, 0
 }
