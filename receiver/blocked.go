@@ -47,14 +47,14 @@ func (b *blockage) detail(k key) string {
 
 // skipCommand returns the command that skips in a partition. p must come from logKey.
 func skipCommand(p key) string {
-	return hint.Command("gaps skip", []string{p.topic, fmt.Sprint(p.partition)})
+	return hint.Command("gaps skip", []string{p.Topic, fmt.Sprint(p.Partition)})
 }
 
 // block stops a claim before a blockage. again is the wait before the next fetch. If it is 0, the
 // claim waits until the session ends. Earlier records are sealed as usual, and other claims go on.
 func (c *claim) block(ctx context.Context, b blockage, again time.Duration) error {
 	c.s.r.noteBlockage(c.key, b)
-	if pos, ok := c.offsetLog.Position(c.topic, c.partition); !ok || !b.applies(pos) {
+	if pos, ok := c.offsetLog.Position(c.Topic, c.Partition); !ok || !b.applies(pos) {
 		// The skip came after this claim began.
 		return fmt.Errorf("%w: %s was skipped on", errRejoin, c.key)
 	}
@@ -81,7 +81,7 @@ func (r *Receiver) noteBlockage(k key, b blockage) {
 	}
 	r.metrics.unkeepable.Inc()
 	r.logger.Error("a record cannot be taken; its partition waits before it, the others go on",
-		"topic", k.topic, "partition", k.partition,
+		"topic", k.Topic, "partition", k.Partition,
 		"offset", b.offset, "why", b.why, "way_out", skipCommand(r.logKey(k)))
 }
 
@@ -91,7 +91,7 @@ func (r *Receiver) blockageOf(k key) *blockage {
 	if b == nil {
 		return nil
 	}
-	if pos, ok := r.offsetLog.Position(k.topic, k.partition); !ok || !b.applies(pos) {
+	if pos, ok := r.offsetLog.Position(k.Topic, k.Partition); !ok || !b.applies(pos) {
 		return nil
 	}
 	return b

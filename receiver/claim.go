@@ -47,7 +47,7 @@ func newClaim(s *session, k key, pos record.Position, f *feed) *claim {
 	return &claim{
 		key: k, s: s, id: pos.TopicID, feed: f, offsetLog: s.r.offsetLog, keep: excerptSize,
 		next: pos.Next, epoch: recordset.NoEpoch,
-		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch, logged: s.r.logTopic(k.topic),
+		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch, logged: s.r.logTopic(k.Topic),
 	}
 }
 
@@ -198,7 +198,7 @@ func (c *claim) reportRenumbered() {
 	}
 	c.renumbered = true
 	c.s.r.logger.Warn("a producer numbers the records in its batches wrongly; they get the offsets of their places, and other consumers may miss some",
-		"topic", c.topic, "partition", c.partition, "from", c.batch.First, "to", c.batch.Last)
+		"topic", c.Topic, "partition", c.Partition, "from", c.batch.First, "to", c.batch.Last)
 	c.s.r.note(fmt.Sprintf("%s: the records of offsets %d to %d state wrong offsets, and got those of their places",
 		c.key, c.batch.First, c.batch.Last))
 }
@@ -269,7 +269,7 @@ func (c *claim) fill(g rate.Grant) (records, bytes int, err error) {
 	first := c.run == nil
 	if first {
 		c.run = c.s.spares.get()
-		c.run.Reset(c.logged, c.id, c.partition, c.next)
+		c.run.Reset(c.logged, c.id, c.Partition, c.next)
 	}
 	before := c.run.Size()
 	for c.more {
@@ -312,7 +312,7 @@ func (c *claim) recordSize() int {
 // are decoded. So only one claim at a time decodes them, and it does not keep them.
 func (c *claim) appendWithDeferred(headers int) error {
 	if headers > record.MaxHeaders {
-		id := record.RecordID{Topic: c.logged, Partition: c.partition, Offset: c.rec.Offset}
+		id := record.RecordID{Topic: c.logged, Partition: c.Partition, Offset: c.rec.Offset}
 		return &record.LimitError{RecordID: id, What: "too many headers"}
 	}
 	u := c.s.r.cfg.Unpacking

@@ -241,8 +241,6 @@ const (
 	defaultKafkaVersion = "2.8.0"
 	// maxFetch bounds one response whatever the budget. Only a single larger batch exceeds it.
 	maxFetch = 16 << 20
-	// maxResponse is the largest response that is read at all.
-	maxResponse = 256 << 20
 )
 
 // protocol is the version for the group's requests. sarama lowers it to what the broker supports.
@@ -276,17 +274,18 @@ func (c Config) fetchSize(partitions int) int64 {
 	return min(4<<20, max(1<<20, c.MemoryBytes/8/int64(max(1, partitions))))
 }
 
-// sarama returns the configuration of a connection to the coordinator. The dialer does TLS.
-func (c Config) sarama(dialer *dialer) (*sarama.Config, error) {
+// sarama returns the configuration of a connection to the coordinator, which ends with ctx. The
+// dialer does TLS.
+func (c Config) sarama(ctx context.Context) (*sarama.Config, error) {
 	s := sarama.NewConfig()
 	s.ClientID = c.ClientID
 	s.Version = c.protocol()
 	s.Net.DialTimeout = c.DialTimeout
 	// Each call has its own, shorter timeout.
 	s.Net.ReadTimeout, s.Net.WriteTimeout = rebalanceTimeout+2*c.RequestTimeout, c.RequestTimeout
-	s.Net.Proxy.Enable, s.Net.Proxy.Dialer = true, dialer
+	s.Net.Proxy.Enable, s.Net.Proxy.Dialer = true, c.dialer(ctx)
 	if c.Login == nil {
 		return s, nil
 	}
-	return s, c.Login.Configure(dialer.ctx, s)
+	return s, c.Login.Configure(ctx, s)
 }

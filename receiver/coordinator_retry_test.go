@@ -10,8 +10,8 @@ import (
 )
 
 // failDescribe makes the next n descriptions of the group fail. A nil code closes the connection.
-func (b *broker) failDescribe(n int32, code *kerr.Error) (left *atomic.Int32) {
-	left = new(atomic.Int32)
+func (b *broker) failDescribe(n int32, code *kerr.Error) {
+	var left atomic.Int32
 	left.Store(n)
 	b.k.ControlKey(int16(kmsg.DescribeGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		if left.Add(-1) < 0 {
@@ -25,7 +25,6 @@ func (b *broker) failDescribe(n int32, code *kerr.Error) (left *atomic.Int32) {
 		resp.Groups = []kmsg.DescribeGroupsResponseGroup{{Group: "g", ErrorCode: code.Code}}
 		return resp, nil, true
 	})
-	return left
 }
 
 func TestOneFailedQueryLetsNoRivalIn(t *testing.T) {
@@ -45,30 +44,5 @@ func TestOneFailedQueryLetsNoRivalIn(t *testing.T) {
 				t.Errorf("the second gateway had %v sessions, and has offsets of %q", n, topics)
 			}
 		})
-	}
-}
-
-func TestARefusedQueryIsNotRepeated(t *testing.T) {
-	t.Parallel()
-	b := newBroker(t, 1, "a")
-	left := b.failDescribe(10, kerr.GroupAuthorizationFailed)
-	k := &kafka{client: b.cl, group: "g"}
-	if _, err := k.describe(t.Context()); !errors.Is(err, kerr.GroupAuthorizationFailed) || left.Load() != 9 {
-		t.Errorf("%v after %d requests", err, 10-left.Load())
-	}
-}
-
-// At Kafka's first start, there is no coordinator until the offsets topic has been created.
-func TestAQueryWaitsForTheFirstCoordinator(t *testing.T) {
-	t.Parallel()
-	b := newBroker(t, 1, "a")
-	b.k.ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		resp := req.ResponseKind().(*kmsg.FindCoordinatorResponse)
-		resp.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{{Key: "g", ErrorCode: kerr.CoordinatorNotAvailable.Code}}
-		return resp, nil, true
-	})
-	k := &kafka{client: b.cl, group: "g"}
-	if _, err := k.committed(t.Context(), []key{{"a", 0}}); err != nil {
-		t.Error(err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // writeEpochs writes counts[i] records to a/0 in the i-th leader epoch. It forces an election
@@ -30,9 +31,9 @@ func (b *broker) writeEpochs(counts ...int) {
 }
 
 // leaderEpoch returns the epoch of a partition's leader, or -1 if it has none.
-func (k *kafka) leaderEpoch(p key) int32 {
-	if l, ok := k.leader(p); ok {
-		return l.epoch
+func leaderEpoch(k *kafka.Client, p key) int32 {
+	if l, ok := k.Leader(p); ok {
+		return l.Epoch
 	}
 	return -1
 }
@@ -188,28 +189,6 @@ func TestATopicWithoutIDIsMadeAgainUnderARunningReceiver(t *testing.T) {
 	l.awaitRewind(0, 20)
 }
 
-func TestALowerEpochCountsOnlyWhenAllAnswersAgree(t *testing.T) {
-	k, p := &kafka{leaders: map[key]leader{}, ids: map[string]record.TopicID{}}, key{"a", 0}
-	tell := func(epoch int32, times int, want int32) {
-		t.Helper()
-		for range times {
-			k.mergeLeaders(topology{
-				topics:  map[string]topicMeta{"a": {partitions: []int32{0}}},
-				leaders: map[key]leader{p: {1, epoch}},
-			})
-		}
-		if got := k.leaderEpoch(p); got != want {
-			t.Fatalf("told epoch %d %d times, the epoch is %d, want %d", epoch, times, got, want)
-		}
-	}
-	for range 3 {
-		tell(7, 1, 7)
-		tell(6, 4, 7)
-	}
-	tell(6, 1, 6)
-	tell(5, 1, 6)
-}
-
 // Epoch 1 has no record when the partition is set to its end. It never gets one.
 func TestAMoveToTheEndSurvivesACleanElection(t *testing.T) {
 	t.Parallel()
@@ -218,7 +197,7 @@ func TestAMoveToTheEndSurvivesACleanElection(t *testing.T) {
 	l.hasRead(b, 0, 10, epochsFrom(0, 0))
 	l.hold("the test")
 	r := start(t, b.config("a"), l)
-	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, atEnd}}); err != nil {
+	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, kafka.AtEnd}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.stop(); err != nil {
@@ -297,7 +276,7 @@ func TestSkipNeedsALeader(t *testing.T) {
 		r.awaitStatus("the join", func(s Status) bool { return s.Joined })
 		_, session = r.current()
 	}
-	poll(t, "the leader to be gone", func() int32 { return session.kafka.leaderEpoch(key{"a", 0}) }, func(e int32) bool { return e < 0 })
+	poll(t, "the leader to be gone", func() int32 { return leaderEpoch(session.kafka, key{"a", 0}) }, func(e int32) bool { return e < 0 })
 	if a, err := r.Skip(t.Context(), "a", 0); err == nil || !strings.Contains(err.Error(), "leader") {
 		t.Errorf("skipped %+v, error %v", a, err)
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"forebay/receiver/internal/kafka"
 )
 
 // end is a partition's end offset in Kafka, and when it was received.
@@ -21,21 +23,21 @@ func (r *Receiver) setPartitions(lane []key, topo topology) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.lane {
-		if _, stays := slices.BinarySearchFunc(lane, p, compareKeys); !stays {
+		if _, stays := slices.BinarySearchFunc(lane, p, kafka.CompareKeys); !stays {
 			r.forgetEnd(p)
 		}
 	}
-	r.lane, r.missing, r.unanswered = lane, topo.missing, make(map[key]string)
+	r.lane, r.missing, r.unanswered = lane, topo.Missing, make(map[key]string)
 	r.partitions = countPartitions(lane, topo)
 	for _, p := range lane {
-		if _, led := topo.leaders[p]; !led {
+		if _, led := topo.Leaders[p]; !led {
 			r.unanswered[p] = ""
 		}
 	}
 }
 
 // updateEnds stores the ends that were answered, and forgets those of the other asked partitions.
-func (r *Receiver) updateEnds(k *kafka, asked []key, ends map[key]int64, failed error) {
+func (r *Receiver) updateEnds(k *kafka.Client, asked []key, ends map[key]int64, failed error) {
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -47,8 +49,8 @@ func (r *Receiver) updateEnds(k *kafka, asked []key, ends map[key]int64, failed 
 		}
 		r.forgetEnd(p)
 		r.unanswered[p] = ""
-		if l, led := k.leader(p); led && !r.leaderless[p] {
-			r.unanswered[p] = fmt.Sprintf("its leader, broker %d, does not answer for it", l.broker)
+		if l, led := k.Leader(p); led && !r.leaderless[p] {
+			r.unanswered[p] = fmt.Sprintf("its leader, broker %d, does not answer for it", l.Broker)
 			if failed != nil {
 				r.unanswered[p] += ": " + failed.Error()
 			}
@@ -59,5 +61,5 @@ func (r *Receiver) updateEnds(k *kafka, asked []key, ends map[key]int64, failed 
 // forgetEnd is called with the lock held.
 func (r *Receiver) forgetEnd(p key) {
 	delete(r.ends, p)
-	r.metrics.lag.DeleteLabelValues(p.topic, strconv.Itoa(int(p.partition)))
+	r.metrics.lag.DeleteLabelValues(p.Topic, strconv.Itoa(int(p.Partition)))
 }

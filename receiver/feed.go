@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 	"forebay/receiver/recordset"
 )
 
@@ -24,14 +25,14 @@ type feed struct {
 	chunks      []chunk
 	buffered    int // bytes in chunks, and in the chunk that the claim is working on
 	next        int64
-	epoch       int32  // of the last batch before next, or recordset.NoEpoch
-	leader      leader // the broker to ask, if hasLeader
+	epoch       int32        // of the last batch before next, or recordset.NoEpoch
+	leader      kafka.Leader // the broker to ask, if hasLeader
 	hasLeader   bool
-	askedLeader leader // the leader that the last request went to
-	requested   bool   // a request is under way
-	stopped     bool   // fetch nothing until the claim calls restart
-	partial     bool   // a whole batch was due and did not come: ask for this partition first
-	failure     error  // of the last fetch
+	askedLeader kafka.Leader // the leader that the last request went to
+	requested   bool         // a request is under way
+	stopped     bool         // fetch nothing until the claim calls restart
+	partial     bool         // a whole batch was due and did not come: ask for this partition first
+	failure     error        // of the last fetch
 	refusal     refusal
 
 	askedBytes int  // the partition's limit in the last request
@@ -74,7 +75,7 @@ func newFeed(k key, pos record.Position, epoch int32) *feed {
 
 // fetchedFrom reports whether b fetches this partition. The caller holds the lock.
 func (f *feed) fetchedFrom(b *fetcher) bool {
-	return f.hasLeader && f.leader.broker == b.id && !f.stopped
+	return f.hasLeader && f.leader.Broker == b.id && !f.stopped
 }
 
 // outdated reports whether the leader changed, or the feed restarted, since the last request. The
@@ -114,7 +115,7 @@ func (f *feed) failing() error {
 		return f.failure
 	}
 	return fmt.Errorf("no broker has accepted a fetch since %s; broker %d was asked with leader epoch %d: %w",
-		f.refusal.first.UTC().Format(time.RFC3339), f.leader.broker, f.leader.epoch, f.refusal.err)
+		f.refusal.first.UTC().Format(time.RFC3339), f.leader.Broker, f.leader.Epoch, f.refusal.err)
 }
 
 // nextOffset returns the offset that is fetched next.
@@ -179,7 +180,7 @@ func (f *feed) drop(next int64, stop bool) (dropped int) {
 	}
 	f.buffered -= dropped
 	f.chunks, f.next, f.stopped = nil, next, stop
-	f.askedLeader = leader{broker: -1} // discards the response to a request under way
+	f.askedLeader = kafka.Leader{Broker: -1} // discards the response to a request under way
 	return dropped
 }
 

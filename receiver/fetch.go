@@ -6,16 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // fetcher is the state of the fetching from one broker. Most partitions share their requests. A
@@ -49,7 +48,7 @@ func (b *fetcher) requestContext(ctx context.Context) context.Context {
 // link is one connection to a broker. One goroutine uses it.
 type link struct {
 	*fetcher
-	client   *kgo.Client
+	client   *kafka.Client
 	alone    bool      // it serves the partitions that are fetched alone
 	loggedAt time.Time // when a failure was logged last
 	last     int64     // bytes of the last response
@@ -75,7 +74,7 @@ func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
 	var alone sync.WaitGroup
 	defer alone.Wait()
 	alone.Go(func() { in.fetchAloneLoop(ctx, b) })
-	l := &link{fetcher: b, client: in.s.kafka.client}
+	l := &link{fetcher: b, client: in.s.kafka}
 	for failed := 0; ctx.Err() == nil; {
 		feeds, all, most := in.awaitTurn(ctx, l)
 		if most == 0 {
@@ -90,7 +89,7 @@ func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
 			failed = 0
 			continue
 		}
-		if tooLarge(err) {
+		if kafka.TooLarge(err) {
 			for _, f := range feeds {
 				f.setAlone() // to find the partition that has the oversized batch
 			}
@@ -156,20 +155,12 @@ func (in *intake) fetch(ctx context.Context, l *link, feeds []*feed, reserved in
 	req.MaxWaitMillis = int32(wait / time.Millisecond)
 	ctx = l.requestContext(ctx)
 	began := time.Now()
-	var ask kmsg.Request = req
-	if !byID {
-		ask = fetchByName{req}
-	}
-	answer, err := l.client.Broker(int(l.id)).Request(ctx, ask)
+	resp, err := l.client.Fetch(ctx, l.id, req, byID)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // cancelled, because a partition has a new leader
 		}
 		return err
-	}
-	resp, ok := answer.(*kmsg.FetchResponse)
-	if !ok {
-		return fmt.Errorf("broker %d gave a %T to a fetch", l.id, answer)
 	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return err
@@ -179,12 +170,6 @@ func (in *intake) fetch(ctx context.Context, l *link, feeds []*feed, reserved in
 	l.adapt(in.dispatch(l, feeds, resp, most, took), took)
 	return nil
 }
-
-// fetchByName caps a request at the last version that names topics. It is for topics without an
-// id.
-type fetchByName struct{ *kmsg.FetchRequest }
-
-func (fetchByName) MaxVersion() int16 { return 12 }
 
 func (in *intake) request(feeds []*feed, most int64) (req *kmsg.FetchRequest, byID bool) {
 	req = kmsg.NewPtrFetchRequest()
@@ -198,11 +183,11 @@ func (in *intake) request(feeds []*feed, most int64) (req *kmsg.FetchRequest, by
 		part := kmsg.NewFetchRequestTopicPartition()
 		f.mu.Lock()
 		f.askedLeader, f.askedBytes = f.leader, min(limit, max(usual, f.batchBytes))
-		part.Partition, part.FetchOffset, part.CurrentLeaderEpoch, part.PartitionMaxBytes = f.partition, f.next, f.leader.epoch, int32(f.askedBytes)
+		part.Partition, part.FetchOffset, part.CurrentLeaderEpoch, part.PartitionMaxBytes = f.Partition, f.next, f.leader.Epoch, int32(f.askedBytes)
 		f.mu.Unlock()
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != f.topic {
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != f.Topic {
 			topic := kmsg.NewFetchRequestTopic()
-			topic.Topic, topic.TopicID = f.topic, f.id
+			topic.Topic, topic.TopicID = f.Topic, f.id
 			req.Topics = append(req.Topics, topic)
 			byID = byID && f.id != record.TopicID{}
 		}
@@ -224,9 +209,9 @@ func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse, mos
 	asked := make(map[place]*feed, len(feeds))
 	for _, f := range feeds {
 		if byName {
-			asked[place{topic: f.topic, partition: f.partition}] = f
+			asked[place{topic: f.Topic, partition: f.Partition}] = f
 		} else {
-			asked[place{id: f.id, partition: f.partition}] = f
+			asked[place{id: f.id, partition: f.Partition}] = f
 		}
 	}
 	for i := range resp.Topics {
@@ -318,9 +303,6 @@ func (in *intake) requestFailed(l *link, feeds []*feed, err error) {
 		in.dropLeader(f)
 	}
 }
-
-// tooLarge recognises a response beyond maxResponse. franz-go exports no error for it.
-func tooLarge(err error) bool { return strings.Contains(err.Error(), "exceeds BrokerMaxReadBytes") }
 
 // dropLeader forgets a partition's leader and starts the search for the current one.
 func (in *intake) dropLeader(f *feed) {

@@ -3,13 +3,9 @@ package receiver
 import (
 	"context"
 	"fmt"
-	"net"
-	"slices"
-	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"forebay/receiver/internal/kafka"
 )
 
 // fetchAloneLoop fetches those partitions of a broker that need a request of their own, one at a
@@ -82,8 +78,8 @@ func (in *intake) fetchAlone(ctx context.Context, l *link, f *feed, reserved int
 	}
 	switch {
 	case err == nil, ctx.Err() != nil:
-	case tooLarge(err):
-		err = &unreadableError{offset: f.nextOffset(), why: fmt.Sprintf("it has more than %d MiB", maxResponse>>20)}
+	case kafka.TooLarge(err):
+		err = &unreadableError{offset: f.nextOffset(), why: fmt.Sprintf("it has more than %d MiB", kafka.MaxResponse>>20)}
 		f.fail(err)
 		in.s.r.logFetchError(f.key, err)
 	default:
@@ -94,28 +90,13 @@ func (in *intake) fetchAlone(ctx context.Context, l *link, f *feed, reserved int
 	notify(l.wake)
 }
 
-// connect gives the link a client of its own, unless it has one. The client starts from the
-// broker's address, because the configured brokers may be gone.
-func (l *link) connect(ctx context.Context, k *kafka) error {
+// connect gives the link a client of its own, unless it has one.
+func (l *link) connect(ctx context.Context, k *kafka.Client) (err error) {
 	if l.client != nil {
 		return nil
 	}
-	resp, err := askAnyBroker[*kmsg.MetadataResponse](ctx, k, queryTimeout, func() kmsg.Request {
-		req := kmsg.NewPtrMetadataRequest()
-		req.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all topics
-		return req
-	})
-	if err != nil {
-		return fmt.Errorf("asking for the address of broker %d: %w", l.id, err)
-	}
-	for _, b := range resp.Brokers {
-		if b.NodeID == l.id {
-			seed := kgo.SeedBrokers(net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
-			l.client, err = kgo.NewClient(append(slices.Clone(k.client.Opts()), seed)...)
-			return err
-		}
-	}
-	return fmt.Errorf("broker %d has no address", l.id)
+	l.client, err = k.Separate(ctx, l.id)
+	return err
 }
 
 func (l *link) disconnect() {

@@ -112,7 +112,7 @@ func TestALastingRefusalOfTheLeaderIsSaid(t *testing.T) {
 // oversized marks a response. An inflating connection makes such a response look too large.
 const oversized = "a batch of 300 MiB"
 
-// inflating is a connection that gives marked responses a size beyond maxResponse.
+// inflating is a connection that gives marked responses a size beyond kafka.MaxResponse.
 type inflating struct {
 	net.Conn
 	rest bytes.Buffer

@@ -41,7 +41,7 @@ const logAgainAfter = time.Minute
 // logFetchError counts a partition's error, and logs it unless it is a recent repeat.
 func (r *Receiver) logFetchError(k key, err error) {
 	if r.countFetchError(k, err) {
-		r.logger.Warn("kafka error", "topic", k.topic, "partition", k.partition, "error", err)
+		r.logger.Warn("kafka error", "topic", k.Topic, "partition", k.Partition, "error", err)
 	}
 }
 

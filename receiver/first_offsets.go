@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // firstOffset decides where a partition starts if the log does not know it. committed is -1 if the
@@ -104,9 +105,9 @@ func (r *Receiver) recordAwaited(ctx context.Context, lane []key, leaderless map
 	list := r.awaited()
 	var more []key
 	for _, p := range lane {
-		if _, known := r.topicLog.TopicID(p.topic); !known && leaderless[p] &&
-			!slices.Contains(list[p.topic], p.partition) {
-			list[p.topic], more = append(list[p.topic], p.partition), append(more, p)
+		if _, known := r.topicLog.TopicID(p.Topic); !known && leaderless[p] &&
+			!slices.Contains(list[p.Topic], p.Partition) {
+			list[p.Topic], more = append(list[p.Topic], p.Partition), append(more, p)
 		}
 	}
 	if len(more) == 0 {
@@ -149,13 +150,13 @@ func (r *Receiver) reportLeaderless(keys []key) {
 // placeUnplaced begins the partitions of unplacedKey that have a leader. They leave the list
 // before their first fetch, so that offsets which expire later count as a gap.
 func (r *Receiver) placeUnplaced(
-	ctx context.Context, k *kafka, lane []key, leaderless map[key]bool, ranges offsetRanges,
+	ctx context.Context, k *kafka.Client, lane []key, leaderless map[key]bool, ranges kafka.Ranges,
 ) error {
 	list := r.partitionList(unplacedKey)
 	var back []key
 	for _, p := range lane {
-		if i := slices.Index(list[p.topic], p.partition); i >= 0 && !leaderless[p] {
-			list[p.topic], back = slices.Delete(list[p.topic], i, i+1), append(back, p)
+		if i := slices.Index(list[p.Topic], p.Partition); i >= 0 && !leaderless[p] {
+			list[p.Topic], back = slices.Delete(list[p.Topic], i, i+1), append(back, p)
 		}
 	}
 	timed, err := r.offsetsAtStart(ctx, k, ranges, back)
@@ -165,7 +166,7 @@ func (r *Receiver) placeUnplaced(
 	for _, p := range back {
 		next, ok := timed[p]
 		if !ok {
-			next = ranges[p].oldest
+			next = ranges[p].Oldest
 		}
 		if err := r.beginAt(ctx, p, next); err != nil {
 			return err
@@ -181,8 +182,8 @@ func (r *Receiver) placeUnplaced(
 // other such partition starts at its oldest record later, even with Latest. Its end would by then
 // include records that were written after the gateway began.
 func (r *Receiver) recordBases(
-	ctx context.Context, k *kafka, topo topology, lane []key, leaderless map[key]bool,
-	ranges offsetRanges,
+	ctx context.Context, k *kafka.Client, topo topology, lane []key, leaderless map[key]bool,
+	ranges kafka.Ranges,
 ) error {
 	formation := r.forming()
 	if len(lane) == 0 {
@@ -192,13 +193,13 @@ func (r *Receiver) recordBases(
 		return err
 	}
 	fresh := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
-		_, known := r.offsetLog.Position(p.topic, p.partition)
+		_, known := r.offsetLog.Position(p.Topic, p.Partition)
 		return known || leaderless[p] && !formation
 	})
 	var committed map[key]int64
 	if formation {
 		var err error
-		if committed, err = k.committed(ctx, fresh); err != nil {
+		if committed, err = k.Committed(ctx, fresh); err != nil {
 			return err
 		}
 	}
@@ -211,9 +212,9 @@ func (r *Receiver) recordBases(
 	}
 	awaited := r.awaited()
 	added := func(p key) bool {
-		_, known := r.topicLog.TopicID(p.topic)
+		_, known := r.topicLog.TopicID(p.Topic)
 		_, inherited := committed[p] // only a resumed formation has both
-		return known && !inherited && !slices.Contains(awaited[p.topic], p.partition)
+		return known && !inherited && !slices.Contains(awaited[p.Topic], p.Partition)
 	}
 	// A resumed formation cannot tell its own partitions from those that were added after the
 	// crash. So it starts none at its end.
@@ -230,25 +231,25 @@ func (r *Receiver) recordBases(
 	}
 	bases := make([]record.Base, 0, len(fresh))
 	for _, p := range fresh {
-		id, known := r.topicLog.TopicID(p.topic)
+		id, known := r.topicLog.TopicID(p.Topic)
 		if !known {
-			id = topo.topics[p.topic].id
+			id = topo.Topics[p.Topic].ID
 		}
 		at, ok := committed[p]
 		switch {
 		case ok:
 		case leaderless[p]:
 			continue // it starts at its oldest record once it has a leader
-		case slices.Contains(awaited[p.topic], p.partition):
-			at = ranges[p].oldest // the formation goes on while no partition has a leader
+		case slices.Contains(awaited[p.Topic], p.Partition):
+			at = ranges[p].Oldest // the formation goes on while no partition has a leader
 		default:
 			at = -1
 		}
 		next, ok := timed[p]
 		if !ok {
-			next = firstOffset(formation, added(p), at, ranges[p].oldest, ranges[p].latest, startFrom)
+			next = firstOffset(formation, added(p), at, ranges[p].Oldest, ranges[p].Latest, startFrom)
 		}
-		bases = append(bases, record.Base{Topic: p.topic, TopicID: id, Partition: p.partition, Next: next})
+		bases = append(bases, record.Base{Topic: p.Topic, TopicID: id, Partition: p.Partition, Next: next})
 	}
 	if len(bases) == 0 {
 		return nil
@@ -274,7 +275,7 @@ func (r *Receiver) recordBases(
 func (r *Receiver) recordEmptyLane(ctx context.Context, topo topology, formation bool) error {
 	how := withoutPartition
 	switch formed, _ := r.valueLog.Value(formedKey); {
-	case len(topo.topics) > 0 && (formation || formed == withoutTopic):
+	case len(topo.Topics) > 0 && (formation || formed == withoutTopic):
 	case formation && r.cfg.Pattern != nil && r.cfg.StartFrom == Latest:
 		how = withoutTopic
 	default:
@@ -289,11 +290,11 @@ func (r *Receiver) recordEmptyLane(ctx context.Context, topo topology, formation
 // offsetsAtStart returns each partition's first offset at StartAt or later, or nothing without
 // StartAt. A partition without such a record starts at its end. ranges must have been queried
 // before this call, or a record that came in between would be passed.
-func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka, ranges offsetRanges, keys []key) (map[key]int64, error) {
+func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka.Client, ranges kafka.Ranges, keys []key) (map[key]int64, error) {
 	if r.cfg.StartAt.IsZero() || len(keys) == 0 {
 		return nil, nil //nolint:nilnil // no partition starts at a time
 	}
-	found, err := k.offsets(ctx, keys, r.cfg.StartAt.UnixMilli())
+	found, err := k.Offsets(ctx, keys, r.cfg.StartAt.UnixMilli())
 	if err != nil {
 		return nil, err
 	}
@@ -304,7 +305,7 @@ func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka, ranges offsetRa
 		case !answered || !ended:
 			return nil, fmt.Errorf("the leader of %s does not tell its offset at %s", p, r.cfg.StartAt.Format(time.RFC3339))
 		case at < 0:
-			found[p] = in.latest
+			found[p] = in.Latest
 		}
 	}
 	return found, nil
@@ -319,7 +320,7 @@ const (
 // firstRanges is like ranges, for partitions that begin as StartFrom says. With Latest, a
 // partition without an answer would be read whole. So the query is repeated for those that have a
 // leader. A leader refuses it for a moment during an election.
-func (r *Receiver) firstRanges(ctx context.Context, k *kafka, lane []key) (offsetRanges, error) {
+func (r *Receiver) firstRanges(ctx context.Context, k *kafka.Client, lane []key) (kafka.Ranges, error) {
 	ranges, err := r.ranges(ctx, k, lane)
 	if err != nil || r.cfg.StartFrom != Latest {
 		return ranges, err
@@ -329,7 +330,7 @@ func (r *Receiver) firstRanges(ctx context.Context, k *kafka, lane []key) (offse
 	for open := slices.Clone(lane); ; {
 		open = slices.DeleteFunc(open, func(p key) bool {
 			_, answered := ranges[p]
-			_, led := k.leader(p)
+			_, led := k.Leader(p)
 			return answered || !led
 		})
 		if len(open) == 0 || retry.Sleep(wait, electionPause) != nil {
@@ -361,14 +362,14 @@ func (c Config) readAllAgain() string {
 }
 
 // logInherited warns, in one line, that a new log does not start at Kafka's oldest records.
-func (r *Receiver) logInherited(bases []record.Base, committed map[key]int64, ranges offsetRanges) {
+func (r *Receiver) logInherited(bases []record.Base, committed map[key]int64, ranges kafka.Ranges) {
 	var first []string
 	var passed int64
 	for _, b := range bases {
-		p := key{b.Topic, b.Partition}
-		if at, ok := committed[p]; ok && at != ranges[p].oldest {
+		p := key{Topic: b.Topic, Partition: b.Partition}
+		if at, ok := committed[p]; ok && at != ranges[p].Oldest {
 			first = append(first, fmt.Sprintf("%s at %d", p, at))
-			passed += max(0, at-ranges[p].oldest)
+			passed += max(0, at-ranges[p].Oldest)
 		}
 	}
 	if len(first) > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"forebay/internal/base/retry"
+	"forebay/receiver/internal/kafka"
 )
 
 // rebalanceTimeout is how long Kafka waits for all members of a group to join again.
@@ -22,7 +23,7 @@ const rebalanceTimeout = 60 * time.Second
 // time.
 type group struct {
 	r     *Receiver
-	kafka *kafka
+	kafka *kafka.Client
 	lead  LeadVerifier
 
 	member      string // the id that Kafka gave; "" before the first join
@@ -34,7 +35,7 @@ type group struct {
 	balance     *balancer
 }
 
-func newGroup(r *Receiver, k *kafka) *group {
+func newGroup(r *Receiver, k *kafka.Client) *group {
 	return &group{r: r, kafka: k, lead: r.lead, balance: &balancer{}}
 }
 
@@ -81,14 +82,13 @@ func (g *group) connect(ctx context.Context) error {
 	if g.coordinator != nil {
 		return nil
 	}
-	address, err := g.kafka.coordinator(ctx)
+	address, err := g.kafka.Coordinator(ctx)
 	if err != nil {
 		return err
 	}
 	live, cancelConn := context.WithCancel(context.WithoutCancel(ctx))
-	dial := &dialer{ctx: live, open: g.r.cfg.Dial, timeout: g.r.cfg.DialTimeout, tls: g.r.cfg.CurrentTLS}
 	b := sarama.NewBroker(address)
-	settings, err := g.r.cfg.sarama(dial)
+	settings, err := g.r.cfg.sarama(live)
 	if err == nil {
 		err = b.Open(settings)
 	}
@@ -138,7 +138,7 @@ func (g *group) callWatched(ctx context.Context, limit time.Duration, request fu
 	defer cancel(nil)
 	watcher.Go(func() {
 		for retry.Sleep(watched, beatsPerLookup*g.r.cfg.Heartbeat) == nil {
-			if now, err := g.kafka.coordinator(watched); err == nil && now != asked {
+			if now, err := g.kafka.Coordinator(watched); err == nil && now != asked {
 				cancel(sarama.ErrNotCoordinatorForConsumer)
 			}
 		}
@@ -281,13 +281,13 @@ func (g *group) assign(ctx context.Context, joined *sarama.JoinGroupResponse, re
 		names = append(names, m.Topics...)
 	}
 	slices.Sort(names)
-	topo, err := g.kafka.topology(ctx, slices.Compact(names))
+	topo, err := g.kafka.Metadata(ctx, slices.Compact(names))
 	if err != nil {
 		return fmt.Errorf("asking for the group's topics: %w", err)
 	}
-	partitions := make(map[string][]int32, len(topo.topics))
-	for name, m := range topo.topics {
-		partitions[name] = m.partitions
+	partitions := make(map[string][]int32, len(topo.Topics))
+	for name, m := range topo.Topics {
+		partitions[name] = m.Partitions
 	}
 	plan, planned := distribute(members, partitions)
 	for _, id := range sortedKeys(members) {
@@ -343,7 +343,7 @@ func (g *group) commit(ctx context.Context, offsets map[key]int64, metadata stri
 		ConsumerGroupGeneration: g.generation, GroupInstanceId: cfg.instance(), RetentionTime: -1,
 	}
 	for k, next := range offsets {
-		req.AddBlockWithLeaderEpoch(k.topic, k.partition, next, -1, sarama.ReceiveTime, metadata)
+		req.AddBlockWithLeaderEpoch(k.Topic, k.Partition, next, -1, sarama.ReceiveTime, metadata)
 	}
 	var resp *sarama.OffsetCommitResponse
 	err := g.call(ctx, cfg.coordinatorTimeout(), func(b *sarama.Broker) (err error) {

@@ -5,89 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/base/hint"
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 	"forebay/receiver/recordset"
 )
 
 // Kafka numbers the leader elections of each partition. These numbers are the leader epochs. A
 // broker knows where each epoch ends in its log. That shows whether an offset still holds the
 // record that was read (KIP-320).
-
-// epochQuery asks a leader where an epoch ends.
-type epochQuery struct {
-	key
-	epoch  int32
-	leader leader
-}
-
-// epochEnd answers an epochQuery. epoch is the leader's newest epoch up to the queried one. offset
-// is the offset after its last record. Both are -1 if the leader's newest epoch is older than the
-// queried one.
-type epochEnd struct {
-	leader leader
-	epoch  int32
-	offset int64
-}
-
-// diverged reports whether Kafka's log differs from the records that were read. Those records
-// reach up to offset next, in the given epoch.
-func (e epochEnd) diverged(epoch int32, next int64) bool {
-	if e.offset < 0 {
-		return e.leader.epoch < epoch
-	}
-	// An older epoch in the answer means that the leader lacks the given one.
-	return e.epoch < epoch || e.offset < next
-}
-
-// epochEnds queries all leaders concurrently. Unanswered partitions are left out. So are those
-// whose leader may be out of date.
-func (k *kafka) epochEnds(ctx context.Context, asks []epochQuery) (map[key]epochEnd, error) {
-	asks, doubted := k.withoutStaleLeaders(ctx, asks)
-	of := make(map[key]epochQuery, len(asks))
-	keys := make([]key, 0, len(asks))
-	for _, a := range asks {
-		of[a.key] = a
-		keys = append(keys, a.key)
-	}
-	slices.SortFunc(keys, compareKeys)
-	found := make(map[key]epochEnd, len(asks))
-	begin := func() *kmsg.OffsetForLeaderEpochRequest {
-		req := kmsg.NewPtrOffsetForLeaderEpochRequest()
-		req.ReplicaID = -1
-		return req
-	}
-	add := func(req *kmsg.OffsetForLeaderEpochRequest, p key, _ leader) {
-		part := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
-		part.Partition, part.CurrentLeaderEpoch, part.LeaderEpoch = p.partition, of[p].leader.epoch, of[p].epoch
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
-			topic := kmsg.NewOffsetForLeaderEpochRequestTopic()
-			topic.Topic = p.topic
-			req.Topics = append(req.Topics, topic)
-		}
-		last := &req.Topics[len(req.Topics)-1]
-		last.Partitions = append(last.Partitions, part)
-	}
-	var refused error
-	err := eachLeader(ctx, k, keys, begin, add, func(resp *kmsg.OffsetForLeaderEpochResponse) {
-		for _, t := range resp.Topics {
-			for _, p := range t.Partitions {
-				at := key{t.Topic, p.Partition}
-				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					refused = fmt.Errorf("%s: %w", at, err)
-					continue
-				}
-				found[at] = epochEnd{leader: of[at].leader, epoch: p.LeaderEpoch, offset: p.EndOffset}
-			}
-		}
-	})
-	return found, errors.Join(err, refused, doubted)
-}
 
 // epochBisection finds the leader epoch of the offset before next. That is the lowest epoch that
 // ends at next or later. The search ends when low reaches high, and low is the result.
@@ -101,8 +30,8 @@ func (b *epochBisection) middle() int32 { return b.low + (b.high-b.low)/2 }
 
 // answer handles the leader's answer for the middle epoch. If the leader does not know the end,
 // the epoch is assumed to reach next, as in divergenceSearch.
-func (b *epochBisection) answer(e epochEnd) {
-	if asked := b.middle(); e.offset < 0 || e.epoch > asked || e.offset >= b.next {
+func (b *epochBisection) answer(e kafka.EpochEnd) {
+	if asked := b.middle(); e.Offset < 0 || e.Epoch > asked || e.Offset >= b.next {
 		b.high = asked
 	} else {
 		b.low = asked + 1
@@ -114,37 +43,37 @@ func (b *epochBisection) answer(e epochEnd) {
 //
 // The leader's own epoch would not do. If it has no record yet, the next leader never learns of
 // it. That would look as if Kafka had lost records.
-func (r *Receiver) epochsBefore(ctx context.Context, k *kafka, offsets map[key]int64) (map[key]int32, error) {
-	searches, leaders := make(map[key]*epochBisection), make(map[key]leader)
+func (r *Receiver) epochsBefore(ctx context.Context, k *kafka.Client, offsets map[key]int64) (map[key]int32, error) {
+	searches, leaders := make(map[key]*epochBisection), make(map[key]kafka.Leader)
 	epochs := make(map[key]int32, len(offsets))
 	for p, next := range offsets {
-		l, led := k.leader(p)
+		l, led := k.Leader(p)
 		if !led {
 			return nil, fmt.Errorf("%s has no leader", p)
 		}
-		if epochs[p] = recordset.NoEpoch; l.epoch >= 0 {
-			pos, _ := r.offsetLog.Position(p.topic, p.partition)
+		if epochs[p] = recordset.NoEpoch; l.Epoch >= 0 {
+			pos, _ := r.offsetLog.Position(p.Topic, p.Partition)
 			read, _ := r.newestEpoch(p, pos.Next)
-			searches[p], leaders[p] = &epochBisection{next: next, low: max(0, read), high: l.epoch}, l
+			searches[p], leaders[p] = &epochBisection{next: next, low: max(0, read), high: l.Epoch}, l
 		}
 	}
 	for {
-		var asks []epochQuery
+		var asks []kafka.EpochQuery
 		for p, b := range searches {
 			if epochs[p] = b.low; b.low < b.high {
-				asks = append(asks, epochQuery{key: p, epoch: b.middle(), leader: leaders[p]})
+				asks = append(asks, kafka.EpochQuery{Key: p, Epoch: b.middle(), Leader: leaders[p]})
 			}
 		}
 		if len(asks) == 0 {
 			return epochs, nil
 		}
-		ends, err := k.epochEnds(ctx, asks)
+		ends, err := k.EpochEnds(ctx, asks)
 		for _, a := range asks {
-			end, answered := ends[a.key]
+			end, answered := ends[a.Key]
 			if !answered {
-				return nil, fmt.Errorf("asking the leader of %s for its epochs: %w", a.key, cmp.Or[error](err, kerr.LeaderNotAvailable))
+				return nil, fmt.Errorf("asking the leader of %s for its epochs: %w", a.Key, cmp.Or[error](err, kerr.LeaderNotAvailable))
 			}
-			searches[a.key].answer(end)
+			searches[a.Key].answer(end)
 		}
 	}
 }
@@ -153,7 +82,7 @@ func (r *Receiver) epochsBefore(ctx context.Context, k *kafka, offsets map[key]i
 // one begins at next. A crash leaves such an epoch between SetEpochs and the entry that follows
 // it.
 func (r *Receiver) usedEpochs(p key, next int64) (known []record.Epoch, unused bool) {
-	known = r.epochLog.Epochs(p.topic, p.partition)
+	known = r.epochLog.Epochs(p.Topic, p.Partition)
 	if n := len(known); n > 0 && known[n-1].From >= next {
 		return known[:n-1], true
 	}
@@ -173,7 +102,7 @@ func (r *Receiver) newestEpoch(p key, next int64) (epoch int32, unused bool) {
 // end, and is recorded first. Otherwise the last known epoch could end before the next offset,
 // which would look as if Kafka had lost records.
 func (r *Receiver) advance(ctx context.Context, a record.Advance, epoch int32) error {
-	newest, unused := r.newestEpoch(key{a.Topic, a.Partition}, a.Base)
+	newest, unused := r.newestEpoch(key{Topic: a.Topic, Partition: a.Partition}, a.Base)
 	if epoch = max(epoch, newest); a.Next > a.Base && epoch >= 0 && (epoch > newest || unused) {
 		err := r.epochLog.SetEpochs(ctx, []record.Epoch{{
 			Topic: a.Topic, TopicID: a.TopicID, Partition: a.Partition, Epoch: epoch, From: a.Base,
@@ -210,31 +139,31 @@ func (s *divergenceSearch) endOf(i int) int64 {
 }
 
 // answer handles the leader's answer for the current epoch.
-func (s *divergenceSearch) answer(e epochEnd) {
+func (s *divergenceSearch) answer(e kafka.EpochEnd) {
 	asked := s.known[s.current].Epoch
 	switch {
-	case e.offset < 0 && e.leader.epoch >= asked, e.epoch > asked:
+	case e.Offset < 0 && e.Leader.Epoch >= asked, e.Epoch > asked:
 		s.found(s.next) // the leader does not know, which proves nothing
-	case e.offset < 0:
+	case e.Offset < 0:
 		s.older(s.current - 1) // fewer elections than we saw: Kafka was restored from a copy
-	case e.epoch == asked && e.offset < s.endOf(s.current) && e.leader.epoch == asked:
+	case e.Epoch == asked && e.Offset < s.endOf(s.current) && e.Leader.Epoch == asked:
 		s.older(s.current - 1) // a live epoch never shrinks, so this one only shares the number
-	case e.epoch == asked:
-		s.found(min(e.offset, s.endOf(s.current)))
+	case e.Epoch == asked:
+		s.found(min(e.Offset, s.endOf(s.current)))
 	default:
 		i := s.current
-		for i >= 0 && s.known[i].Epoch > e.epoch {
+		for i >= 0 && s.known[i].Epoch > e.Epoch {
 			i--
 		}
 		switch {
 		case i < 0:
 			// From e.offset on, Kafka's records are of newer epochs than any that was read there.
-			s.found(min(e.offset, s.known[0].From))
+			s.found(min(e.Offset, s.known[0].From))
 			if s.oldest < s.end {
 				s.doubt = fmt.Sprintf("offsets %d to %d cannot be compared, and may hold records that were never read", s.oldest, s.end-1)
 			}
-		case s.known[i].Epoch == e.epoch:
-			s.found(min(e.offset, s.endOf(i)))
+		case s.known[i].Epoch == e.Epoch:
+			s.found(min(e.Offset, s.endOf(i)))
 		default:
 			s.older(i)
 		}
@@ -260,24 +189,24 @@ func (s *divergenceSearch) older(i int) {
 // compareHistories finds the partitions in which Kafka has lost records that were read. It returns
 // the finished search of each, and the partitions whose leader did not answer.
 func (r *Receiver) compareHistories(
-	ctx context.Context, k *kafka, topo topology, present []key, ranges offsetRanges,
+	ctx context.Context, k *kafka.Client, topo topology, present []key, ranges kafka.Ranges,
 ) (diverged map[key]*divergenceSearch, unchecked map[key]bool, err error) {
 	searches := make(map[key]*divergenceSearch)
 	for _, p := range present {
-		if pos, ok := r.offsetLog.Position(p.topic, p.partition); ok && topo.leaders[p].epoch >= 0 {
+		if pos, ok := r.offsetLog.Position(p.Topic, p.Partition); ok && topo.Leaders[p].Epoch >= 0 {
 			known, _ := r.usedEpochs(p, pos.Next)
-			if s := newDivergenceSearch(known, pos.Next, ranges[p].oldest); !s.done {
+			if s := newDivergenceSearch(known, pos.Next, ranges[p].Oldest); !s.done {
 				searches[p] = s
 			}
 		}
 	}
 	diverged, unchecked = make(map[key]*divergenceSearch), make(map[key]bool)
 	for len(searches) > 0 {
-		asks := make([]epochQuery, 0, len(searches))
+		asks := make([]kafka.EpochQuery, 0, len(searches))
 		for p, s := range searches {
-			asks = append(asks, epochQuery{key: p, epoch: s.known[s.current].Epoch, leader: topo.leaders[p]})
+			asks = append(asks, kafka.EpochQuery{Key: p, Epoch: s.known[s.current].Epoch, Leader: topo.Leaders[p]})
 		}
-		ends, err := k.epochEnds(ctx, asks)
+		ends, err := k.EpochEnds(ctx, asks)
 		if err != nil && len(ends) == 0 {
 			return nil, nil, fmt.Errorf("comparing Kafka's history with what was read: %w", err)
 		}
@@ -304,13 +233,13 @@ func (r *Receiver) compareHistories(
 func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]*divergenceSearch) error {
 	for _, p := range present {
 		s, ok := diverged[p]
-		pos, known := r.offsetLog.Position(p.topic, p.partition)
+		pos, known := r.offsetLog.Position(p.Topic, p.Partition)
 		if !ok || !known {
 			continue
 		}
 		at := s.end
 		err := r.epochLog.Rewind(ctx, record.Rewind{
-			Topic: p.topic, TopicID: pos.TopicID, Partition: p.partition, Base: pos.Next, Next: at,
+			Topic: p.Topic, TopicID: pos.TopicID, Partition: p.Partition, Base: pos.Next, Next: at,
 		})
 		if errors.Is(err, record.ErrTooNew) {
 			continue // with older nodes in the cluster, this counts as a truncation
@@ -321,7 +250,7 @@ func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]*
 		r.metrics.rewinds.Inc()
 		r.metrics.rewound.Add(float64(pos.Next - at))
 		r.logger.Warn("Kafka has lost records that were read; reading goes on where its history parts from ours",
-			"topic", p.topic, "partition", p.partition, "from", at, "read_up_to", pos.Next-1)
+			"topic", p.Topic, "partition", p.Partition, "from", at, "read_up_to", pos.Next-1)
 		r.note(fmt.Sprintf("Kafka lost offsets %d to %d of %s, which had been read and delivered (an unclean election, or a disk put back from a copy); reading went on at %d",
 			at, pos.Next-1, p, at))
 		if s.doubt != "" {
@@ -335,13 +264,13 @@ func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]*
 func (r *Receiver) warnOfDoubt(p key, doubt string) {
 	set := setOffsetCommand(r.logKey(p))
 	r.logger.Warn("it is not certain where Kafka's new records begin",
-		"topic", p.topic, "partition", p.partition, "doubt", doubt, "way_out", set)
+		"topic", p.Topic, "partition", p.Partition, "doubt", doubt, "way_out", set)
 	r.note(fmt.Sprintf("%s: %s. %s reads from another offset", p, doubt, set))
 }
 
 // setOffsetCommand returns the command that sets a partition's offset. p must come from logKey.
 // The node completes only commands in backquotes.
 func setOffsetCommand(p key) string {
-	return hint.Command("offsets set", []string{p.topic},
-		"--partition", fmt.Sprint(p.partition), "--to", "OFFSET")
+	return hint.Command("offsets set", []string{p.Topic},
+		"--partition", fmt.Sprint(p.Partition), "--to", "OFFSET")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // replica is a broker's log of one partition: identifiable records, and the start of each epoch.
@@ -26,19 +27,19 @@ func (r *replica) lead(epoch int32) {
 }
 
 // endOf is what Kafka answers to OffsetForLeaderEpoch (LeaderEpochFileCache.endOffsetFor).
-func (r *replica) endOf(epoch, current int32) epochEnd {
-	e := epochEnd{leader: leader{epoch: current}, epoch: -1, offset: -1}
+func (r *replica) endOf(epoch, current int32) kafka.EpochEnd {
+	e := kafka.EpochEnd{Leader: kafka.Leader{Epoch: current}, Epoch: -1, Offset: -1}
 	last := len(r.epochs) - 1
 	higher, found := slices.BinarySearchFunc(r.epochs, epoch+1, func(e record.Epoch, n int32) int { return cmp.Compare(e.Epoch, n) })
 	_ = found
 	switch {
 	case last >= 0 && r.epochs[last].Epoch == epoch:
-		e.epoch, e.offset = epoch, int64(len(r.entries))
+		e.Epoch, e.Offset = epoch, int64(len(r.entries))
 	case higher > last:
 	case higher == 0:
-		e.epoch, e.offset = epoch, r.epochs[0].From
+		e.Epoch, e.Offset = epoch, r.epochs[0].From
 	default:
-		e.epoch, e.offset = r.epochs[higher-1].Epoch, r.epochs[higher].From
+		e.Epoch, e.Offset = r.epochs[higher-1].Epoch, r.epochs[higher].From
 	}
 	return e
 }
@@ -104,7 +105,7 @@ func TestWhereHistoriesPart(t *testing.T) {
 			want := common(read, replicas[now].entries)
 			if n := len(read); n > 0 {
 				last := read[n-1].epoch
-				if got := replicas[now].endOf(last, epoch).diverged(last, int64(n)); got != (want < n) {
+				if got := replicas[now].endOf(last, epoch).Diverged(last, int64(n)); got != (want < n) {
 					t.Fatalf("seed %d: a session finds diverged = %v; read %v, the leader has %+v", seed, got, read, replicas[now])
 				}
 			}

@@ -40,12 +40,12 @@ func (c *claim) rebase(next int64) {
 // advanceOverHoles moves the log over the holes after the claim's last record. It runs in the
 // claim's loop or after it, so no record of this claim can come in between.
 func (c *claim) advanceOverHoles(ctx context.Context) error {
-	pos, ok := c.offsetLog.Position(c.topic, c.partition)
+	pos, ok := c.offsetLog.Position(c.Topic, c.Partition)
 	if !ok || pos.TopicID != c.id || pos.Next != c.next || c.batchEnd <= c.next || !c.empty() {
 		return nil // there are no holes, or records are still on their way to the log
 	}
 	a := record.Advance{
-		Topic: c.topic, TopicID: c.id, Partition: c.partition, Base: c.next, Next: c.batchEnd,
+		Topic: c.Topic, TopicID: c.id, Partition: c.Partition, Base: c.next, Next: c.batchEnd,
 		Reason: record.AdvanceControl,
 	}
 	// A marker may be the first thing that a new leader writes.

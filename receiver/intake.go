@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/base/retry"
+	"forebay/receiver/internal/kafka"
 )
 
 // intake fetches a session's partitions from their leaders. It runs one goroutine per broker, and
@@ -72,7 +73,7 @@ func (in *intake) run(ctx context.Context) {
 func (in *intake) wakeAll(begin func(*fetcher)) {
 	for _, f := range in.feeds {
 		f.mu.Lock()
-		led, id := f.hasLeader, f.leader.broker
+		led, id := f.hasLeader, f.leader.Broker
 		f.mu.Unlock()
 		if !led {
 			continue
@@ -94,7 +95,7 @@ func (in *intake) wakeAll(begin func(*fetcher)) {
 // wakeFetcher wakes the fetcher of a feed whose claim has made space.
 func (in *intake) wakeFetcher(f *feed) {
 	f.mu.Lock()
-	id := f.leader.broker
+	id := f.leader.Broker
 	f.mu.Unlock()
 	in.mu.Lock()
 	b := in.brokers[id]
@@ -107,30 +108,30 @@ func (in *intake) wakeFetcher(f *feed) {
 // followLeaders points the feeds at the last known leaders. If a leader's epoch is new, it first
 // checks that the leader's log continues the records that were read.
 func (in *intake) followLeaders(ctx context.Context) {
-	var moved []epochQuery
+	var moved []kafka.EpochQuery
 	for _, f := range in.feeds {
-		now, known := in.s.kafka.leader(f.key)
+		now, known := in.s.kafka.Leader(f.key)
 		f.mu.Lock()
 		switch {
 		case !known || f.hasLeader && now == f.leader:
-		case f.hasLeader && now.epoch >= 0 && now.epoch < f.leader.epoch:
+		case f.hasLeader && now.Epoch >= 0 && now.Epoch < f.leader.Epoch:
 			// The feed's leader still serves its epoch, so the metadata lags behind.
-		case now.epoch == f.leader.epoch || now.epoch < 0 || f.epoch < 0:
+		case now.Epoch == f.leader.Epoch || now.Epoch < 0 || f.epoch < 0:
 			in.move(f, now)
 		default:
-			moved = append(moved, epochQuery{key: f.key, epoch: f.epoch, leader: now})
+			moved = append(moved, kafka.EpochQuery{Key: f.key, Epoch: f.epoch, Leader: now})
 		}
 		f.mu.Unlock()
 	}
 	if len(moved) == 0 {
 		return
 	}
-	ends, err := in.s.kafka.epochEnds(ctx, moved)
+	ends, err := in.s.kafka.EpochEnds(ctx, moved)
 	if err != nil {
 		notify(in.leaderLost)
 	}
 	for _, asked := range moved {
-		f := in.feed(asked.key)
+		f := in.feed(asked.Key)
 		end, answered := ends[f.key]
 		f.mu.Lock()
 		if !answered {
@@ -140,29 +141,29 @@ func (in *intake) followLeaders(ctx context.Context) {
 			f.mu.Unlock()
 			continue
 		}
-		diverged := end.diverged(f.epoch, f.next)
-		before := f.leader.epoch
+		diverged := end.Diverged(f.epoch, f.next)
+		before := f.leader.Epoch
 		if !diverged {
-			in.move(f, end.leader)
+			in.move(f, end.Leader)
 		}
 		f.mu.Unlock()
 		if diverged {
 			in.s.cancel(fmt.Errorf("%w: Kafka has lost the end of %s, which was read", errRejoin, f.key))
 			return
 		}
-		if end.leader.epoch < before {
+		if end.Leader.Epoch < before {
 			in.s.r.warnOfDoubt(f.key, fmt.Sprintf("the leader epoch has gone back from %d to %d. If Kafka was restored, or the topic was made again, offsets that were read may hold new records",
-				before, end.leader.epoch))
+				before, end.Leader.Epoch))
 		}
 	}
 }
 
 // move changes a partition's leader. The caller holds the feed's lock. A request under way at the
 // old leader is cancelled, because it may hang.
-func (in *intake) move(f *feed, to leader) {
-	from := f.leader.broker
+func (in *intake) move(f *feed, to kafka.Leader) {
+	from := f.leader.Broker
 	f.leader, f.hasLeader = to, true
-	if from == to.broker || !f.requested {
+	if from == to.Broker || !f.requested {
 		return
 	}
 	in.mu.Lock()
@@ -180,7 +181,7 @@ func (in *intake) move(f *feed, to leader) {
 
 // feed returns a partition's feed, or nil.
 func (in *intake) feed(k key) *feed {
-	if i, ok := slices.BinarySearchFunc(in.feeds, k, func(f *feed, k key) int { return compareKeys(f.key, k) }); ok {
+	if i, ok := slices.BinarySearchFunc(in.feeds, k, func(f *feed, k key) int { return kafka.CompareKeys(f.key, k) }); ok {
 		return in.feeds[i]
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/base/hint"
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // Keys of the log's values that name the Kafka cluster.
@@ -52,15 +53,15 @@ func acceptCommand(id string) string { return hint.Command("receiver accept-clus
 // cluster when two or more known topics all have new ids.
 func (r *Receiver) otherCluster(topo topology) *clusterError {
 	known, _ := r.valueLog.Value(clusterKey)
-	if topo.cluster == "" {
+	if topo.Cluster == "" {
 		return nil
 	}
-	if known != "" && known != topo.cluster {
-		return &clusterError{known: known, found: topo.cluster, brokersKey: r.cfg.fullKey("brokers")}
+	if known != "" && known != topo.Cluster {
+		return &clusterError{known: known, found: topo.Cluster, brokersKey: r.cfg.fullKey("brokers")}
 	}
 	same := 0
-	for name, m := range topo.topics {
-		if id, ok := r.topicLog.TopicID(name); ok && id == m.id {
+	for name, m := range topo.Topics {
+		if id, ok := r.topicLog.TopicID(name); ok && id == m.ID {
 			same++
 		}
 	}
@@ -68,16 +69,16 @@ func (r *Receiver) otherCluster(topo topology) *clusterError {
 		return c.Old == placeholderID()
 	})
 	if same == 0 && len(changed) > 1 {
-		return &clusterError{known: topo.cluster, found: topo.cluster, brokersKey: r.cfg.fullKey("brokers")}
+		return &clusterError{known: topo.Cluster, found: topo.Cluster, brokersKey: r.cfg.fullKey("brokers")}
 	}
 	return nil
 }
 
 // checkCluster refuses another cluster until an operator has accepted it.
-func (r *Receiver) checkCluster(ctx context.Context, k *kafka, topo *topology) error {
+func (r *Receiver) checkCluster(ctx context.Context, k *kafka.Client, topo *topology) error {
 	other := r.otherCluster(*topo)
 	accepted, _ := r.valueLog.Value(acceptKey)
-	if accepted != "" && accepted == topo.cluster {
+	if accepted != "" && accepted == topo.Cluster {
 		return r.adoptCluster(ctx, k, topo)
 	}
 	if other != nil {
@@ -90,8 +91,8 @@ func (r *Receiver) checkCluster(ctx context.Context, k *kafka, topo *topology) e
 			return fmt.Errorf("recording Kafka's cluster: %w", err)
 		}
 	}
-	if known, _ := r.valueLog.Value(clusterKey); known == "" && topo.cluster != "" {
-		if err := r.valueLog.Set(ctx, clusterKey, topo.cluster); err != nil {
+	if known, _ := r.valueLog.Value(clusterKey); known == "" && topo.Cluster != "" {
+		if err := r.valueLog.Set(ctx, clusterKey, topo.Cluster); err != nil {
 			return fmt.Errorf("recording Kafka's cluster: %w", err)
 		}
 	}
@@ -104,8 +105,8 @@ func (r *Receiver) checkCluster(ctx context.Context, k *kafka, topo *topology) e
 //
 // Each step can be repeated after a crash. The log names the new cluster before it takes any
 // offset of it, so such an offset is never used in the old cluster.
-func (r *Receiver) adoptCluster(ctx context.Context, k *kafka, topo *topology) error {
-	id := topo.cluster
+func (r *Receiver) adoptCluster(ctx context.Context, k *kafka.Client, topo *topology) error {
+	id := topo.Cluster
 	if known, _ := r.valueLog.Value(clusterKey); known != id {
 		if err := r.resetTopicsWithoutID(ctx, *topo); err != nil {
 			return err
@@ -120,8 +121,8 @@ func (r *Receiver) adoptCluster(ctx context.Context, k *kafka, topo *topology) e
 	if err != nil {
 		return fmt.Errorf("asking for topics: %w", err)
 	}
-	if again.cluster != id {
-		return fmt.Errorf("the brokers belong to Kafka cluster %s and to %s in turn", id, again.cluster)
+	if again.Cluster != id {
+		return fmt.Errorf("the brokers belong to Kafka cluster %s and to %s in turn", id, again.Cluster)
 	}
 	*topo = again
 	for _, c := range r.changedTopics(*topo) {
@@ -148,13 +149,13 @@ func (r *Receiver) adoptCluster(ctx context.Context, k *kafka, topo *topology) e
 // topics that the new cluster does not have yet.
 func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) error {
 	none, hasIDs := record.TopicID{}, false
-	for _, m := range topo.topics {
-		hasIDs = hasIDs || m.id != none
+	for _, m := range topo.Topics {
+		hasIDs = hasIDs || m.ID != none
 	}
 	for _, name := range r.topicLog.Topics() {
 		old, _ := r.topicLog.TopicID(name)
-		m, listed := topo.topics[name]
-		if old == placeholderID() || old != none && (m.id != none || !listed && hasIDs) {
+		m, listed := topo.Topics[name]
+		if old == placeholderID() || old != none && (m.ID != none || !listed && hasIDs) {
 			continue
 		}
 		c := record.TopicChange{Topic: name, Old: old, New: placeholderID()}
@@ -169,21 +170,21 @@ func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) erro
 
 // beginInCluster sets the first offsets in an accepted cluster. A partition with neither a leader
 // nor a committed offset is left to placeUnplaced.
-func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) error {
+func (r *Receiver) beginInCluster(ctx context.Context, k *kafka.Client, topo topology) error {
 	lane := topo.lane(r.cfg.Lane, r.cfg.Lanes)
 	unchanged := r.partitionList(unchangedKey)
 	if err := r.addPartitions(ctx, topo, lane, unchanged); err != nil {
 		return err
 	}
 	begin := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
-		pos, known := r.offsetLog.Position(p.topic, p.partition)
-		return !known || pos.Next > 0 || slices.Contains(unchanged[p.topic], p.partition)
+		pos, known := r.offsetLog.Position(p.Topic, p.Partition)
+		return !known || pos.Next > 0 || slices.Contains(unchanged[p.Topic], p.Partition)
 	})
 	ranges, err := r.firstRanges(ctx, k, lane)
 	if err != nil {
 		return err
 	}
-	committed, err := k.committed(ctx, begin)
+	committed, err := k.Committed(ctx, begin)
 	if err != nil {
 		return err
 	}
@@ -197,9 +198,9 @@ func (r *Receiver) beginInCluster(ctx context.Context, k *kafka, topo topology) 
 		case ok:
 			first[p] = at
 		case answered:
-			first[p], led = firstOffset(true, false, -1, in.oldest, in.latest, r.cfg.StartFrom), append(led, p)
+			first[p], led = firstOffset(true, false, -1, in.Oldest, in.Latest, r.cfg.StartFrom), append(led, p)
 		default:
-			unplaced[p.topic], leaderless = append(unplaced[p.topic], p.partition), append(leaderless, p)
+			unplaced[p.Topic], leaderless = append(unplaced[p.Topic], p.Partition), append(leaderless, p)
 		}
 	}
 	timed, err := r.offsetsAtStart(ctx, k, ranges, led)
@@ -225,14 +226,14 @@ func (r *Receiver) addPartitions(ctx context.Context, topo topology, lane []key,
 	var bases []record.Base
 	var names []string
 	for _, p := range lane {
-		if _, known := r.offsetLog.Position(p.topic, p.partition); known || slices.Contains(unchanged[p.topic], p.partition) {
+		if _, known := r.offsetLog.Position(p.Topic, p.Partition); known || slices.Contains(unchanged[p.Topic], p.Partition) {
 			continue
 		}
-		id, known := r.topicLog.TopicID(p.topic)
+		id, known := r.topicLog.TopicID(p.Topic)
 		if !known {
-			id = topo.topics[p.topic].id
+			id = topo.Topics[p.Topic].ID
 		}
-		bases, names = append(bases, record.Base{Topic: p.topic, TopicID: id, Partition: p.partition}), append(names, p.String())
+		bases, names = append(bases, record.Base{Topic: p.Topic, TopicID: id, Partition: p.Partition}), append(names, p.String())
 	}
 	if len(bases) == 0 || len(r.topicLog.Topics()) == 0 {
 		return nil
@@ -241,21 +242,21 @@ func (r *Receiver) addPartitions(ctx context.Context, topo topology, lane []key,
 		return fmt.Errorf("recording the partitions of the other cluster: %w", err)
 	}
 	r.logger.Warn("new partitions begin at the group's offsets or else at startFrom",
-		"partitions", shortList(names), "cluster", topo.cluster)
+		"partitions", shortList(names), "cluster", topo.Cluster)
 	r.note(fmt.Sprintf("Kafka cluster %s also has %s; each begins at the group's offset or else at startFrom",
-		topo.cluster, shortList(names)))
+		topo.Cluster, shortList(names)))
 	return nil
 }
 
 // beginAt moves a partition from offset 0 to its first offset. It does nothing if the partition
 // has already moved.
 func (r *Receiver) beginAt(ctx context.Context, p key, next int64) error {
-	pos, known := r.offsetLog.Position(p.topic, p.partition)
+	pos, known := r.offsetLog.Position(p.Topic, p.Partition)
 	if !known || pos.Next > 0 || next == 0 {
 		return nil
 	}
 	a := record.Advance{
-		Topic: p.topic, TopicID: pos.TopicID, Partition: p.partition, Base: 0, Next: next,
+		Topic: p.Topic, TopicID: pos.TopicID, Partition: p.Partition, Base: 0, Next: next,
 		Reason: record.AdvanceControl,
 	}
 	if err := r.offsetLog.Advance(ctx, a); err != nil {
@@ -281,10 +282,10 @@ func (r *Receiver) AcceptCluster(ctx context.Context, id string) error {
 	case err != nil:
 		return err
 	case !topo.hasRetired():
-		return fmt.Errorf("%w, %s", ErrNoOtherCluster, topo.cluster)
+		return fmt.Errorf("%w, %s", ErrNoOtherCluster, topo.Cluster)
 	}
-	if topo.cluster != id {
-		return fmt.Errorf("the brokers belong to cluster %s and not to %s", topo.cluster, id)
+	if topo.Cluster != id {
+		return fmt.Errorf("the brokers belong to cluster %s and not to %s", topo.Cluster, id)
 	}
 	if err := r.recordUnchanged(ctx, topo); err != nil {
 		return err
@@ -301,10 +302,10 @@ func (r *Receiver) AcceptCluster(ctx context.Context, id string) error {
 func (r *Receiver) recordUnchanged(ctx context.Context, topo topology) error {
 	list := make(map[string][]int32)
 	for _, p := range topo.lane(r.cfg.Lane, r.cfg.Lanes) {
-		id, _ := r.topicLog.TopicID(p.topic)
-		pos, _ := r.offsetLog.Position(p.topic, p.partition)
-		if id != (record.TopicID{}) && id == topo.topics[p.topic].id && pos.Next == 0 {
-			list[p.topic] = append(list[p.topic], p.partition)
+		id, _ := r.topicLog.TopicID(p.Topic)
+		pos, _ := r.offsetLog.Position(p.Topic, p.Partition)
+		if id != (record.TopicID{}) && id == topo.Topics[p.Topic].ID && pos.Next == 0 {
+			list[p.Topic] = append(list[p.Topic], p.Partition)
 		}
 	}
 	return r.setPartitionList(ctx, unchangedKey, list,

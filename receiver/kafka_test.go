@@ -183,7 +183,7 @@ func onceInOrder(t testing.TB, l *memLog, topic string, n int) {
 	defer l.mu.Unlock()
 	seen := make(map[string]bool)
 	for k, recs := range l.records {
-		if k.topic != topic {
+		if k.Topic != topic {
 			continue
 		}
 		last, lastN := int64(-1), -1

@@ -23,7 +23,7 @@ func (r *Receiver) Lag(ctx context.Context) ([]Lag, error) {
 		p.End = -1
 		list = append(list, Lag{PartitionStatus: p})
 		if p.Partition >= 0 {
-			keys = append(keys, key{p.Topic, p.Partition})
+			keys = append(keys, key{Topic: p.Topic, Partition: p.Partition})
 		}
 	}
 	select { // one caller at a time, so that many readers of the API put no load on Kafka
@@ -33,12 +33,11 @@ func (r *Receiver) Lag(ctx context.Context) ([]Lag, error) {
 		return list, ctx.Err()
 	}
 	// A client of its own, because a request that is given up closes its connection.
-	asking := r.cfg.forQueries()
-	k, err := asking.connect(&dialer{ctx: ctx, open: r.cfg.Dial, timeout: asking.DialTimeout}, r.cfg.Group)
+	k, err := r.cfg.connect(ctx)
 	if err != nil {
 		return list, err
 	}
-	defer k.client.Close()
+	defer k.Close()
 	if _, err := r.checkedTopics(ctx, k); err != nil {
 		return list, err
 	}
@@ -48,17 +47,17 @@ func (r *Receiver) Lag(ctx context.Context) ([]Lag, error) {
 	}
 	from := make(map[key]int64)
 	for i := range list {
-		p := key{list[i].Topic, list[i].Partition}
+		p := key{Topic: list[i].Topic, Partition: list[i].Partition}
 		if in, ok := ranges[p]; ok {
-			list[i].End = in.end
-			if next := max(list[i].Next, in.oldest); list[i].Next >= 0 && next < in.end {
+			list[i].End = in.End
+			if next := max(list[i].Next, in.Oldest); list[i].Next >= 0 && next < in.End {
 				from[p] = next
 			}
 		}
 	}
-	first := k.peek(ctx, from)
+	first := peek(ctx, k, from)
 	for i := range list {
-		if g, ok := first[key{list[i].Topic, list[i].Partition}]; ok && g.timestamp >= 0 && g.timestamp < year10000 {
+		if g, ok := first[key{Topic: list[i].Topic, Partition: list[i].Partition}]; ok && g.timestamp >= 0 && g.timestamp < year10000 {
 			list[i].Waiting = time.UnixMilli(g.timestamp).UTC()
 		}
 	}

@@ -301,7 +301,7 @@ func (l *memLog) ReplaceTopic(_ context.Context, c record.TopicChange, suspect u
 	}
 	l.ids[c.Topic] = c.New
 	for p := range l.positions {
-		if p.topic == c.Topic {
+		if p.Topic == c.Topic {
 			l.positions[p], l.epochs[p] = record.Position{TopicID: c.New}, nil
 		}
 	}

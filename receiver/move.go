@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // Errors of PlanMove and Move.
@@ -25,16 +26,16 @@ var (
 // Target is the position to which an operator moves partitions. Use ParseTarget.
 type Target struct {
 	offset int64 // -1 if query decides
-	query  int64 // atStart, atEnd or Unix milliseconds
+	query  int64 // kafka.AtStart, kafka.AtEnd or Unix milliseconds
 }
 
 // ParseTarget reads an offset, a time as in RFC 3339, "earliest" or "latest".
 func ParseTarget(text string) (Target, error) {
 	switch strings.ToLower(text) {
 	case Earliest:
-		return Target{-1, atStart}, nil
+		return Target{-1, kafka.AtStart}, nil
 	case Latest:
-		return Target{-1, atEnd}, nil
+		return Target{-1, kafka.AtEnd}, nil
 	}
 	if offset, err := strconv.ParseUint(text, 10, 62); err == nil {
 		return Target{offset: int64(offset)}, nil
@@ -72,7 +73,7 @@ func (r *Receiver) PlanMove(ctx context.Context, o MoveOrder) ([]Move, error) {
 	return r.planMove(ctx, k, o)
 }
 
-func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move, error) {
+func (r *Receiver) planMove(ctx context.Context, k *kafka.Client, o MoveOrder) ([]Move, error) {
 	topo, err := r.checkedTopics(ctx, k)
 	if err != nil {
 		return nil, fmt.Errorf("asking for topics: %w", err)
@@ -86,11 +87,11 @@ func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move,
 	moves := make([]Move, len(keys))
 	recreated := slices.ContainsFunc(r.changedTopics(topo), func(c record.TopicChange) bool { return c.Topic == o.Topic })
 	for i, p := range keys {
-		pos, ok := r.offsetLog.Position(p.topic, p.partition)
+		pos, ok := r.offsetLog.Position(p.Topic, p.Partition)
 		if !ok || recreated {
 			return nil, fmt.Errorf("the log has no offset of %s yet: try again when `forebay status` shows one", p)
 		}
-		moves[i] = Move{Partition: p.partition, From: pos.Next, id: pos.TopicID}
+		moves[i] = Move{Partition: p.Partition, From: pos.Next, id: pos.TopicID}
 	}
 	ranges, err := r.ranges(ctx, k, keys)
 	if err != nil {
@@ -99,7 +100,7 @@ func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move,
 	var timed map[key]int64
 	byTime := o.To.offset < 0 && o.To.query >= 0
 	if byTime {
-		if timed, err = k.offsets(ctx, keys, o.To.query); err != nil {
+		if timed, err = k.Offsets(ctx, keys, o.To.query); err != nil {
 			return nil, err
 		}
 	}
@@ -109,15 +110,15 @@ func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move,
 		switch {
 		case !answered || byTime && !found:
 			return nil, fmt.Errorf("the leader of %s does not answer", p)
-		case o.To.offset >= 0 && (o.To.offset < in.oldest || o.To.offset > in.end):
-			return nil, fmt.Errorf("%s can be set to the offsets from %d to %d, and not to %d: %w", p, in.oldest, in.end, o.To.offset, ErrBadTarget)
+		case o.To.offset >= 0 && (o.To.offset < in.Oldest || o.To.offset > in.End):
+			return nil, fmt.Errorf("%s can be set to the offsets from %d to %d, and not to %d: %w", p, in.Oldest, in.End, o.To.offset, ErrBadTarget)
 		case o.To.offset >= 0:
 			to = o.To.offset
-		case o.To.query == atStart:
-			to = in.oldest
-		case o.To.query == atEnd || to < 0: // or no record is that new
+		case o.To.query == kafka.AtStart:
+			to = in.Oldest
+		case o.To.query == kafka.AtEnd || to < 0: // or no record is that new
 			// A position inside an open transaction stays. Going back could repeat records.
-			to = max(in.latest, min(moves[i].From, in.end))
+			to = max(in.Latest, min(moves[i].From, in.End))
 		}
 		moves[i].To = to
 	}
@@ -126,24 +127,24 @@ func (r *Receiver) planMove(ctx context.Context, k *kafka, o MoveOrder) ([]Move,
 
 // orderedPartitions checks the partitions of an order, and returns those of this lane.
 func (r *Receiver) orderedPartitions(topo topology, o MoveOrder) ([]key, error) {
-	topic, ok := topo.topics[o.Topic]
+	topic, ok := topo.Topics[o.Topic]
 	if !ok {
 		return nil, fmt.Errorf("topic %q %w", o.Topic, ErrNotRead)
 	}
 	partitions := slices.Compact(slices.Sorted(slices.Values(o.Partitions)))
 	if len(partitions) == 0 {
-		partitions = topic.partitions
+		partitions = topic.Partitions
 		if o.To.offset >= 0 && len(partitions) > 1 {
 			return nil, fmt.Errorf("each of the %d partitions of %s has its own offsets, so say which one is meant: %w", len(partitions), o.Topic, ErrBadTarget)
 		}
 	}
 	var keys []key
 	for _, p := range partitions {
-		if _, exists := slices.BinarySearch(topic.partitions, p); !exists {
-			return nil, fmt.Errorf("%s %w: the topic has %d partitions", key{o.Topic, p}, ErrNotRead, len(topic.partitions))
+		if _, exists := slices.BinarySearch(topic.Partitions, p); !exists {
+			return nil, fmt.Errorf("%s %w: the topic has %d partitions", key{Topic: o.Topic, Partition: p}, ErrNotRead, len(topic.Partitions))
 		}
 		if Lane(o.Topic, p, r.cfg.Lanes) == r.cfg.Lane {
-			keys = append(keys, key{o.Topic, p})
+			keys = append(keys, key{Topic: o.Topic, Partition: p})
 		}
 	}
 	return keys, nil
@@ -198,7 +199,7 @@ func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
 
 // applyMove carries out a waiting order, and reports whether there was one. No session runs, and
 // no block is in flight.
-func (r *Receiver) applyMove(ctx context.Context, k *kafka) bool {
+func (r *Receiver) applyMove(ctx context.Context, k *kafka.Client) bool {
 	r.mu.Lock()
 	queued := r.move
 	r.move = nil
@@ -210,7 +211,7 @@ func (r *Receiver) applyMove(ctx context.Context, k *kafka) bool {
 	return queued != nil
 }
 
-func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, error) {
+func (r *Receiver) moveAll(ctx context.Context, k *kafka.Client, o MoveOrder) ([]Move, error) {
 	moves, err := r.planMove(ctx, k, o)
 	if err != nil {
 		return nil, err
@@ -218,7 +219,7 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, 
 	targets := make(map[key]int64)
 	for _, m := range moves {
 		if m.To > m.From {
-			targets[key{o.Topic, m.Partition}] = m.To
+			targets[key{Topic: o.Topic, Partition: m.Partition}] = m.To
 		}
 	}
 	epochs, err := r.epochsBefore(ctx, k, targets)
@@ -232,7 +233,7 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, 
 		if m.To == m.From {
 			continue
 		}
-		p := key{o.Topic, m.Partition}
+		p := key{Topic: o.Topic, Partition: m.Partition}
 		if err := r.moveOne(ctx, p, m, epochs[p]); err != nil {
 			return moves[:i], fmt.Errorf("setting %s to %d: %w", p, m.To, err)
 		}
@@ -244,14 +245,14 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafka, o MoveOrder) ([]Move, 
 func (r *Receiver) moveOne(ctx context.Context, p key, m Move, epoch int32) error {
 	if m.To > m.From {
 		a := record.Advance{
-			Topic: p.topic, TopicID: m.id, Partition: p.partition, Base: m.From, Next: m.To, Reason: record.AdvanceSkipped,
+			Topic: p.Topic, TopicID: m.id, Partition: p.Partition, Base: m.From, Next: m.To, Reason: record.AdvanceSkipped,
 		}
 		if err := r.advance(ctx, a, epoch); err != nil {
 			return err
 		}
 		r.reportGap(p, a)
 	} else {
-		back := record.Rewind{Topic: p.topic, TopicID: m.id, Partition: p.partition, Base: m.From, Next: m.To}
+		back := record.Rewind{Topic: p.Topic, TopicID: m.id, Partition: p.Partition, Base: m.From, Next: m.To}
 		if err := r.epochLog.Rewind(ctx, back); err != nil {
 			return err
 		}
@@ -259,7 +260,7 @@ func (r *Receiver) moveOne(ctx context.Context, p key, m Move, epoch int32) erro
 	r.mu.Lock()
 	delete(r.blocked, p)
 	r.mu.Unlock()
-	r.logger.Warn("offset set by an operator", "topic", p.topic, "partition", p.partition, "from", m.From, "to", m.To)
+	r.logger.Warn("offset set by an operator", "topic", p.Topic, "partition", p.Partition, "from", m.From, "to", m.To)
 	return nil
 }
 

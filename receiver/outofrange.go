@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // truncationChecks is how often an offset must be found beyond the end to count as truncated.
@@ -14,7 +15,7 @@ const truncationChecks = 3
 // outOfRange describes a partition whose next offset Kafka does not have. The receiver's lock
 // guards it.
 type outOfRange struct {
-	offsetRange
+	kafka.Range
 	reason      record.AdvanceReason // AdvanceExpired or AdvanceTruncated
 	next        int64                // the log's next offset
 	first, last time.Time            // times of the first and the last check
@@ -27,12 +28,12 @@ type outOfRange struct {
 // An offset below the oldest is expired at once. An offset beyond the end is truncated only after
 // three checks spread over wait. A newly elected broker may report an end that it is about to
 // raise.
-func examine(seen *outOfRange, next int64, in offsetRange, now time.Time, wait time.Duration) *outOfRange {
-	found := outOfRange{offsetRange: in, next: next, first: now, last: now, checks: 1}
+func examine(seen *outOfRange, next int64, in kafka.Range, now time.Time, wait time.Duration) *outOfRange {
+	found := outOfRange{Range: in, next: next, first: now, last: now, checks: 1}
 	switch {
-	case next < in.oldest:
+	case next < in.Oldest:
 		found.reason = record.AdvanceExpired
-	case next > in.end:
+	case next > in.End:
 		found.reason = record.AdvanceTruncated
 	default:
 		return nil
@@ -58,17 +59,17 @@ func (o *outOfRange) certain(wait time.Duration) bool {
 func (o *outOfRange) resume(policy string) int64 {
 	switch {
 	case o.reason == record.AdvanceTruncated:
-		return o.end
+		return o.End
 	case policy == Latest:
-		return o.latest
+		return o.Latest
 	}
-	return o.oldest
+	return o.Oldest
 }
 
 // advance returns the entry that applies a policy.
 func (o *outOfRange) advance(p key, pos record.Position, policy string) record.Advance {
 	return record.Advance{
-		Topic: p.topic, TopicID: pos.TopicID, Partition: p.partition, Base: pos.Next,
+		Topic: p.Topic, TopicID: pos.TopicID, Partition: p.Partition, Base: pos.Next,
 		Next: o.resume(policy), Reason: o.reason,
 	}
 }
@@ -79,13 +80,13 @@ func (o *outOfRange) detail(p key, certain bool) string {
 	switch {
 	case o.reason == record.AdvanceExpired:
 		return fmt.Sprintf("Kafka has deleted offsets %d to %d before they were read; it has %d to %d. %s goes on at %d and records the gap",
-			o.next, o.oldest-1, o.oldest, o.end-1, skip, o.oldest)
+			o.next, o.Oldest-1, o.Oldest, o.End-1, skip, o.Oldest)
 	case !certain:
 		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d; checking again before that is believed",
-			o.next, o.end)
+			o.next, o.End)
 	default:
 		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d: Kafka has lost its end, as after an unclean election. %s goes on at %d and records it. But %s. %s reads from an earlier offset",
-			o.next, o.end, skip, o.end, truncationDoubt(o.end), setOffsetCommand(p))
+			o.next, o.End, skip, o.End, truncationDoubt(o.End), setOffsetCommand(p))
 	}
 }
 
@@ -98,7 +99,7 @@ func truncationDoubt(end int64) string {
 // applyPolicy compares each partition's next offset with Kafka's range. It advances those that are
 // out of range if the policy allows that. It returns the others that are out of range.
 func (r *Receiver) applyPolicy(
-	ctx context.Context, k *kafka, present []key, ranges offsetRanges,
+	ctx context.Context, k *kafka.Client, present []key, ranges kafka.Ranges,
 ) (map[key]*outOfRange, error) {
 	r.mu.Lock()
 	seen := r.excluded
@@ -106,7 +107,7 @@ func (r *Receiver) applyPolicy(
 	excluded := make(map[key]*outOfRange)
 	var gaps []record.Advance
 	for _, p := range present {
-		pos, ok := r.offsetLog.Position(p.topic, p.partition)
+		pos, ok := r.offsetLog.Position(p.Topic, p.Partition)
 		if !ok {
 			return nil, fmt.Errorf("%w: the log does not know %s after its first offset was recorded",
 				record.ErrRefused, p)
@@ -119,8 +120,8 @@ func (r *Receiver) applyPolicy(
 			excluded[p] = o
 			if seen[p] == nil {
 				r.logger.Warn("partition is out of range and kept out",
-					"topic", p.topic, "partition", p.partition, "reason", o.reason.String(),
-					"next", o.next, "oldest", o.oldest, "end", o.end)
+					"topic", p.Topic, "partition", p.Partition, "reason", o.reason.String(),
+					"next", o.next, "oldest", o.Oldest, "end", o.End)
 			}
 			continue
 		}
@@ -130,11 +131,11 @@ func (r *Receiver) applyPolicy(
 }
 
 // advancePast records gaps, and moves their partitions past them.
-func (r *Receiver) advancePast(ctx context.Context, k *kafka, gaps ...record.Advance) error {
+func (r *Receiver) advancePast(ctx context.Context, k *kafka.Client, gaps ...record.Advance) error {
 	ends := make(map[key]int64, len(gaps))
 	for _, a := range gaps {
 		if a.Next > a.Base {
-			ends[key{a.Topic, a.Partition}] = a.Next
+			ends[key{Topic: a.Topic, Partition: a.Partition}] = a.Next
 		}
 	}
 	epochs, err := r.epochsBefore(ctx, k, ends)
@@ -142,7 +143,7 @@ func (r *Receiver) advancePast(ctx context.Context, k *kafka, gaps ...record.Adv
 		return err
 	}
 	for _, a := range gaps {
-		p := key{a.Topic, a.Partition}
+		p := key{Topic: a.Topic, Partition: a.Partition}
 		if err := r.advance(ctx, a, epochs[p]); err != nil {
 			return fmt.Errorf("recording the gap in %s: %w", p, err)
 		}
@@ -161,5 +162,5 @@ func (r *Receiver) reportGap(p key, a record.Advance) {
 	r.metrics.gaps.WithLabelValues(reason).Inc()
 	r.metrics.skipped.WithLabelValues(reason).Add(float64(max(a.Next-a.Base, a.Base-a.Next)))
 	r.logger.Warn("gap recorded",
-		"topic", p.topic, "partition", p.partition, "reason", reason, "from", a.Base, "to", a.Next)
+		"topic", p.Topic, "partition", p.Partition, "reason", reason, "from", a.Base, "to", a.Next)
 }

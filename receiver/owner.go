@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"forebay/internal/base/retry"
+	"forebay/receiver/internal/kafka"
 )
 
 // groupTakenError means that the consumer group belongs to someone else, or may do so.
@@ -294,7 +295,7 @@ func shortList(names []string) string {
 }
 
 // checkOwner judges the result of describe, and puts the verdict into the status.
-func (r *Receiver) checkOwner(ctx context.Context, k *kafka, view groupView, failed error, topics []string) error {
+func (r *Receiver) checkOwner(ctx context.Context, k *kafka.Client, view groupView, failed error, topics []string) error {
 	o := &r.owner
 	switch {
 	case errors.Is(failed, kerr.GroupAuthorizationFailed):
@@ -302,7 +303,7 @@ func (r *Receiver) checkOwner(ctx context.Context, k *kafka, view groupView, fai
 	case failed == nil:
 		o.verdict = o.judge(evidence{
 			now: time.Now(), view: view, topics: topics, known: r.topicLog.Topics(),
-			pulses: func() map[string]map[uint32]pulse { return k.pulses(ctx) },
+			pulses: func() map[string]map[uint32]pulse { return queryPulses(ctx, k) },
 		})
 	} // without an answer the last verdict stands
 	if o.verdict == nil {
@@ -321,8 +322,8 @@ func (r *Receiver) checkOwner(ctx context.Context, k *kafka, view groupView, fai
 // to describe the group.
 func (s *session) verifyOwner(ctx context.Context) {
 	for s.r.owner.self.Log != "" {
-		view, err := s.kafka.describe(ctx)
-		if mayPass(err) && retry.Sleep(ctx, groupQueryTimeout) == nil {
+		view, err := describe(ctx, s.kafka)
+		if kafka.MayPass(err) && retry.Sleep(ctx, kafka.GroupQueryTimeout) == nil {
 			continue
 		}
 		if err != nil {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"forebay/receiver/internal/kafka"
 )
 
 // This file asks Kafka which topics exist, and applies the topic pattern to them.
@@ -27,25 +29,25 @@ func internalName(name string) bool { return strings.HasPrefix(name, "__") }
 
 // selectedTopics queries the named topics, and those that the pattern selects. A topic that does
 // not exist counts as missing only if it is named.
-func (r *Receiver) selectedTopics(ctx context.Context, k *kafka) (topology, error) {
+func (r *Receiver) selectedTopics(ctx context.Context, k *kafka.Client) (kafka.Metadata, error) {
 	cfg := &r.cfg
 	if cfg.Pattern == nil {
-		return k.topology(ctx, cfg.Topics)
+		return k.Metadata(ctx, cfg.Topics)
 	}
-	topo, err := k.metadata(ctx, nil, func(t *kmsg.MetadataResponseTopic) bool {
+	topo, err := k.MetadataWhere(ctx, func(t *kmsg.MetadataResponseTopic) bool {
 		if slices.Contains(cfg.Topics, *t.Topic) {
 			return true
 		}
 		return !t.IsInternal && !errors.Is(kerr.ErrorForCode(t.ErrorCode), kerr.UnknownTopicOrPartition) &&
 			cfg.readsTopic(*t.Topic)
 	})
-	absent := slices.DeleteFunc(slices.Clone(cfg.Topics), topo.has)
+	absent := slices.DeleteFunc(slices.Clone(cfg.Topics), topo.Has)
 	if err != nil || len(absent) == 0 {
 		return topo, err
 	}
 	// The list of all topics does not tell a missing topic from a forbidden one.
-	named, err := k.topology(ctx, absent)
-	maps.Copy(topo.missing, named.missing)
+	named, err := k.Metadata(ctx, absent)
+	maps.Copy(topo.Missing, named.Missing)
 	return topo, err
 }
 
@@ -54,13 +56,13 @@ const noMatchText = "no topic matches topicsPattern: it must match a whole name,
 // matchesNothing reports whether the pattern has never found a topic. It is false if the pattern
 // found topics and all of them were deleted later.
 func (r *Receiver) matchesNothing(topo topology) bool {
-	for name := range topo.missing {
+	for name := range topo.Missing {
 		if !slices.Contains(r.cfg.Topics, name) {
 			return false // it matches, and cannot be read
 		}
 	}
 	formed, _ := r.valueLog.Value(formedKey)
-	return r.cfg.Pattern != nil && len(topo.topics) == 0 && len(r.topicLog.Topics()) == 0 && formed != withoutPartition
+	return r.cfg.Pattern != nil && len(topo.Topics) == 0 && len(r.topicLog.Topics()) == 0 && formed != withoutPartition
 }
 
 // idle reports whether the pattern selects nothing at the moment. The caller holds r.mu.
@@ -76,13 +78,13 @@ func (r *Receiver) reportGone(topo topology) {
 	r.mu.Lock()
 	first := r.plan == nil
 	for _, p := range r.lane {
-		if topo.has(p.topic) || topo.missing[p.topic] != nil {
+		if topo.Has(p.Topic) || topo.Missing[p.Topic] != nil {
 			continue
 		}
-		pos, _ := r.offsetLog.Position(p.topic, p.partition)
-		unread[p.topic] += max(0, r.lastEnds[p]-pos.Next)
+		pos, _ := r.offsetLog.Position(p.Topic, p.Partition)
+		unread[p.Topic] += max(0, r.lastEnds[p]-pos.Next)
 	}
-	maps.DeleteFunc(r.lastEnds, func(p key, _ int64) bool { return !topo.has(p.topic) })
+	maps.DeleteFunc(r.lastEnds, func(p key, _ int64) bool { return !topo.Has(p.Topic) })
 	r.mu.Unlock()
 	if first && len(unread) > 0 { // only log it: they may have been gone for years
 		r.logger.Info("the log knows topics of the pattern that Kafka does not list", "topics", shortList(sortedKeys(unread)))

@@ -161,28 +161,11 @@ func TestStartAtATime(t *testing.T) {
 		{"later", 0}: {1, 2},
 	} {
 		var got []int64
-		for _, rec := range recordsOf(l, p.topic, p.partition) {
+		for _, rec := range recordsOf(l, p.Topic, p.Partition) {
 			got = append(got, rec.Offset)
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s has the offsets %v, want %v", p, got, want)
-		}
-	}
-}
-
-func TestTheLeaderOfARecreatedTopicIsNotTakenForStale(t *testing.T) {
-	k := &kafka{leaders: map[key]leader{}, ids: map[string]record.TopicID{}}
-	p := key{"a", 0}
-	for _, step := range []struct {
-		id         byte
-		told, want leader
-	}{{1, leader{1, 7}, leader{1, 7}}, {1, leader{2, 6}, leader{1, 7}}, {2, leader{3, 0}, leader{3, 0}}} {
-		k.mergeLeaders(topology{
-			topics:  map[string]topicMeta{"a": {id: record.TopicID{step.id}, partitions: []int32{0}}},
-			leaders: map[key]leader{p: step.told},
-		})
-		if got, _ := k.leader(p); got != step.want {
-			t.Errorf("told %v of incarnation %d, the leader is %v, want %v", step.told, step.id, got, step.want)
 		}
 	}
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 	"forebay/receiver/recordset"
 )
 
@@ -21,8 +21,6 @@ const (
 	// peekAgainBytes is what it asks of the partitions whose first batch was larger. A broker
 	// gives the first partition of a request a whole batch of any size.
 	peekAgainBytes = 1 << 20
-	// peekResponseBytes bounds one response.
-	peekResponseBytes = 8 << 20
 	// peekUnpackedBytes bounds one unpacked batch. It is separate from Config.Unpacking, so that a
 	// peek and the claims never wait for each other.
 	peekUnpackedBytes = 32 << 20
@@ -30,12 +28,12 @@ const (
 
 // peek reads one record of each partition, from the given offsets. It sees open transactions too.
 // Partitions without a record or an answer are left out. It ends with ctx at the latest.
-func (k *kafka) peek(ctx context.Context, from map[key]int64) map[key]peeked {
+func peek(ctx context.Context, k *kafka.Client, from map[key]int64) map[key]peeked {
 	found, left := make(map[key]peeked, len(from)), maps.Clone(from)
 	for each := int32(peekBytes); len(left) > 0 && ctx.Err() == nil; each = peekAgainBytes {
 		progress := each == peekBytes
 		// A failed request leaves its partitions out.
-		_ = k.fetchOnce(ctx, left, each, func(p key, part *kmsg.FetchResponseTopicPartition) {
+		_ = k.FetchOnce(ctx, left, each, func(p key, part *kmsg.FetchResponseTopicPartition) {
 			at, asked := left[p]
 			if !asked {
 				return
@@ -59,36 +57,6 @@ func (k *kafka) peek(ctx context.Context, from map[key]int64) map[key]peeked {
 		}
 	}
 	return found
-}
-
-// fetchOnce fetches up to each bytes of every partition, without waiting for records.
-func (k *kafka) fetchOnce(
-	ctx context.Context, from map[key]int64, each int32, take func(key, *kmsg.FetchResponseTopicPartition),
-) error {
-	begin := func() fetchByName {
-		req := kmsg.NewPtrFetchRequest()
-		req.MaxBytes = peekResponseBytes
-		return fetchByName{req}
-	}
-	add := func(req fetchByName, p key, _ leader) {
-		part := kmsg.NewFetchRequestTopicPartition()
-		part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.partition, from[p], each
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
-			topic := kmsg.NewFetchRequestTopic()
-			topic.Topic = p.topic
-			req.Topics = append(req.Topics, topic)
-		}
-		last := &req.Topics[len(req.Topics)-1]
-		last.Partitions = append(last.Partitions, part)
-	}
-	keys := slices.SortedFunc(maps.Keys(from), compareKeys)
-	return eachLeader(ctx, k, keys, begin, add, func(resp *kmsg.FetchResponse) {
-		for _, t := range resp.Topics {
-			for i := range t.Partitions {
-				take(key{t.Topic, t.Partitions[i].Partition}, &t.Partitions[i])
-			}
-		}
-	})
 }
 
 // firstRecord looks for the first record at or after an offset. If the set has none, next is the

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // plan is the checked input of a session. It is made before the join, because a session starts
@@ -27,7 +28,7 @@ type plan struct {
 // prepare reconciles the log with Kafka before a join. It handles recreated topics, first offsets,
 // diverged logs and offsets out of range. Each entry that it appends names the state that it
 // expects.
-func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
+func (r *Receiver) prepare(ctx context.Context, k *kafka.Client) (*plan, error) {
 	// Position is stale while blocks of an earlier session are in flight.
 	if err := r.inFlight.wait(ctx); err != nil {
 		return nil, err
@@ -39,7 +40,7 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	var view groupView
 	var unseen error
 	if r.cfg.LogID != "" {
-		looking.Go(func() { view, unseen = k.describe(ctx) })
+		looking.Go(func() { view, unseen = describe(ctx, k) })
 	}
 	topo, err := r.queryTopics(ctx, k)
 	looking.Wait()
@@ -54,12 +55,12 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	}
 	r.reportMissing(topo)
 	r.reportGone(topo)
-	k.forgetOthers(topo)
+	k.ForgetOthers(topo.Metadata)
 	lane := topo.lane(r.cfg.Lane, r.cfg.Lanes)
 	r.setPartitions(lane, topo)
 	// Check the owner before recording first offsets. Another gateway's offsets must not be used.
-	if len(topo.topics) > 0 {
-		if err := r.checkOwner(ctx, k, view, unseen, sortedKeys(topo.topics)); err != nil {
+	if len(topo.Topics) > 0 {
+		if err := r.checkOwner(ctx, k, view, unseen, sortedKeys(topo.Topics)); err != nil {
 			return nil, err
 		}
 	}
@@ -74,7 +75,7 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	leaderless := make(map[key]bool)
 	present := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
 		_, answered := ranges[p]
-		_, led := topo.leaders[p]
+		_, led := topo.Leaders[p]
 		leaderless[p] = !answered || !led
 		return leaderless[p]
 	})
@@ -99,22 +100,22 @@ func (r *Receiver) prepare(ctx context.Context, k *kafka) (*plan, error) {
 	// An unchecked partition that is out of range may need a rewind instead of a gap. It waits for
 	// the next prepare.
 	present = slices.DeleteFunc(present, func(p key) bool {
-		pos, _ := r.offsetLog.Position(p.topic, p.partition)
-		leaderless[p] = unchecked[p] && (pos.Next < ranges[p].oldest || pos.Next > ranges[p].end)
+		pos, _ := r.offsetLog.Position(p.Topic, p.Partition)
+		leaderless[p] = unchecked[p] && (pos.Next < ranges[p].Oldest || pos.Next > ranges[p].End)
 		return leaderless[p]
 	})
 	excluded, err := r.applyPolicy(ctx, k, present, ranges)
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{topo: topo, topics: sortedKeys(topo.topics), want: make(map[key]bool), unchecked: unchecked}
+	p := &plan{topo: topo, topics: sortedKeys(topo.Topics), want: make(map[key]bool), unchecked: unchecked}
 	for _, part := range present {
 		if excluded[part] == nil {
 			p.want[part] = true
 		}
 	}
 	r.setPlan(p, lane, excluded, leaderless)
-	r.updateEnds(k, lane, ranges.ends(), nil)
+	r.updateEnds(k, lane, ranges.Ends(), nil)
 	r.countBlocked()
 	r.noteSeen(topo)
 	return p, nil
@@ -134,7 +135,7 @@ func (r *Receiver) setPlan(p *plan, lane []key, excluded map[key]*outOfRange, le
 }
 
 // prepareWithRetry repeats prepare until it succeeds and at least one topic exists.
-func (r *Receiver) prepareWithRetry(ctx context.Context, k *kafka) (*plan, error) {
+func (r *Receiver) prepareWithRetry(ctx context.Context, k *kafka.Client) (*plan, error) {
 	for attempt := 0; ; attempt++ {
 		p, err := r.prepare(ctx, k)
 		var taken *groupTakenError
@@ -152,7 +153,7 @@ func (r *Receiver) prepareWithRetry(ctx context.Context, k *kafka) (*plan, error
 		case errors.Is(err, record.ErrLeadLost):
 			return nil, err
 		case err != nil:
-			var nobody *unreachableError
+			var nobody *kafka.UnreachableError
 			var other *clusterError
 			switch {
 			case errors.As(err, &nobody):

@@ -7,10 +7,10 @@ import (
 	"os"
 	"strings"
 	"syscall"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"forebay/receiver/internal/kafka"
 )
 
 // identity describes a member's gateway. It is sent with each join. Members of 0.2 send none.
@@ -113,29 +113,12 @@ type groupMember struct {
 	data                          memberData
 }
 
-// groupQueryTimeout bounds a query about the group. Without an answer the join goes ahead.
-const groupQueryTimeout = 2 * time.Second
-
 // describe queries the group's members. It does not disturb them.
-func (k *kafka) describe(ctx context.Context) (groupView, error) {
-	req := kmsg.NewPtrDescribeGroupsRequest()
-	req.Groups = []string{k.group}
-	resp, err := askCoordinator(ctx, k, groupQueryTimeout, req, func(resp *kmsg.DescribeGroupsResponse) int16 {
-		if len(resp.Groups) == 0 {
-			return 0
-		}
-		return resp.Groups[0].ErrorCode
-	})
-	if errors.Is(err, kerr.GroupIDNotFound) {
-		return groupView{}, nil // nobody has joined it yet
-	}
+func describe(ctx context.Context, k *kafka.Client) (groupView, error) {
+	g, err := k.Describe(ctx)
 	if err != nil {
 		return groupView{}, err
 	}
-	if len(resp.Groups) != 1 {
-		return groupView{}, fmt.Errorf("%d groups were described instead of one", len(resp.Groups))
-	}
-	g := resp.Groups[0]
 	view := groupView{stable: g.State == "Stable", protocol: g.Protocol}
 	for _, m := range g.Members {
 		is := groupMember{id: m.MemberID, client: m.ClientID, address: strings.TrimPrefix(m.ClientHost, "/")}
@@ -152,30 +135,23 @@ func (k *kafka) describe(ctx context.Context) (groupView, error) {
 	return view, nil
 }
 
-// pulses returns the newest pulse by log and lane. It returns nil if Kafka does not answer.
-func (k *kafka) pulses(ctx context.Context) map[string]map[uint32]pulse {
-	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group = k.group // naming no topic asks for all
-	resp, err := k.fetchOffsets(ctx, groupQueryTimeout, req)
+// queryPulses returns the newest pulse by log and lane. It returns nil if Kafka does not answer.
+func queryPulses(ctx context.Context, k *kafka.Client) map[string]map[uint32]pulse {
+	texts, err := k.CommitMetadata(ctx)
 	if err != nil {
 		return nil
 	}
 	found := make(map[string]map[uint32]pulse)
-	for _, t := range resp.Topics {
-		for _, part := range t.Partitions {
-			if part.Metadata == nil {
-				continue
-			}
-			p, ok := parsePulse(*part.Metadata)
-			if !ok {
-				continue
-			}
-			if found[p.log] == nil {
-				found[p.log] = make(map[uint32]pulse)
-			}
-			if was, ok := found[p.log][p.lane]; !ok || p.at > was.at || p.at == was.at && p.stopped {
-				found[p.log][p.lane] = p
-			}
+	for _, text := range texts {
+		p, ok := parsePulse(text)
+		if !ok {
+			continue
+		}
+		if found[p.log] == nil {
+			found[p.log] = make(map[uint32]pulse)
+		}
+		if was, ok := found[p.log][p.lane]; !ok || p.at > was.at || p.at == was.at && p.stopped {
+			found[p.log][p.lane] = p
 		}
 	}
 	return found

@@ -12,6 +12,7 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 	"forebay/receiver/internal/rate"
 )
 
@@ -44,7 +45,7 @@ type Receiver struct {
 	askingLag chan struct{} // full while Lag asks Kafka
 
 	mu         sync.Mutex
-	kafka      *kafka
+	kafka      *kafka.Client
 	session    *session // nil while not joined
 	plan       *plan
 	lane       []key
@@ -163,13 +164,12 @@ func (r *Receiver) runConnected(ctx context.Context) error {
 	// Connections outlive ctx, because the last commit needs them.
 	live, cancelConn := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancelConn()
-	asking := r.cfg.forQueries()
-	k, err := asking.connect(&dialer{ctx: live, open: r.cfg.Dial, timeout: asking.DialTimeout}, r.cfg.Group)
+	k, err := r.cfg.connect(live)
 	if err != nil {
 		r.unreachable(err)
 		return err
 	}
-	defer k.client.Close()
+	defer k.Close()
 	r.setKafka(k)
 	defer r.setKafka(nil)
 
@@ -194,7 +194,7 @@ func (r *Receiver) memberData() memberData {
 			if d.Skip == nil {
 				d.Skip = make(map[string][]int32)
 			}
-			d.Skip[k.topic] = append(d.Skip[k.topic], k.partition)
+			d.Skip[k.Topic] = append(d.Skip[k.Topic], k.Partition)
 		}
 	}
 	return d
@@ -243,7 +243,7 @@ func (r *Receiver) current() (*plan, *session) {
 	return r.plan, r.session
 }
 
-func (r *Receiver) setKafka(k *kafka) {
+func (r *Receiver) setKafka(k *kafka.Client) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.kafka = k

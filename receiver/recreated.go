@@ -10,17 +10,18 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // replaceTopics records recreated topics in the log. A new id counts only when two queries agree.
 // An id that was replaced before never counts, because a lagging broker still reports it.
-func (r *Receiver) replaceTopics(ctx context.Context, k *kafka, topo *topology) error {
+func (r *Receiver) replaceTopics(ctx context.Context, k *kafka.Client, topo *topology) error {
 	for attempt := 0; ; attempt++ {
 		changed := r.changedTopics(*topo)
 		if len(changed) == 0 {
 			return nil
 		}
-		before := maps.Clone(topo.topics)
+		before := maps.Clone(topo.Topics)
 		if err := retry.Sleep(ctx, r.cfg.MetadataRefresh); err != nil {
 			return err
 		}
@@ -30,7 +31,7 @@ func (r *Receiver) replaceTopics(ctx context.Context, k *kafka, topo *topology) 
 		}
 		*topo = again
 		for _, c := range r.changedTopics(*topo) {
-			if before[c.Topic].id != c.New {
+			if before[c.Topic].ID != c.New {
 				continue
 			}
 			err = r.topicLog.ReplaceTopic(ctx, c, r.suspect(c.Topic))
@@ -52,8 +53,8 @@ func placeholderID() record.TopicID {
 // changedTopics lists the topics whose id in Kafka differs from the log's.
 func (r *Receiver) changedTopics(topo topology) []record.TopicChange {
 	var changed []record.TopicChange
-	for _, name := range sortedKeys(topo.topics) {
-		now := topo.topics[name].id
+	for _, name := range sortedKeys(topo.Topics) {
+		now := topo.Topics[name].ID
 		old, ok := r.topicLog.TopicID(name)
 		none := record.TopicID{}
 		if !ok || old == now || old == none || now == none && old != placeholderID() {
@@ -117,7 +118,7 @@ type sighting struct {
 func (r *Receiver) noteSeen(topo topology) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for name := range topo.topics {
-		r.lastSeen[name] = sighting{topo.asked, topo.applied}
+	for name := range topo.Topics {
+		r.lastSeen[name] = sighting{topo.Asked, topo.applied}
 	}
 }

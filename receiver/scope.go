@@ -27,12 +27,12 @@ func ValueKey(prefix, key string) string {
 func (r *Receiver) logTopic(topic string) string { return record.LogTopic(r.cfg.Prefix, topic) }
 
 // logKey returns a partition under the name that commands take.
-func (r *Receiver) logKey(k key) key { return key{r.logTopic(k.topic), k.partition} }
+func (r *Receiver) logKey(k key) key { return key{Topic: r.logTopic(k.Topic), Partition: k.Partition} }
 
 // keyOf returns the partition of a span of this receiver.
 func keyOf(span record.Span) key {
 	_, topic := record.SplitTopic(span.Topic)
-	return key{topic, span.Partition}
+	return key{Topic: topic, Partition: span.Partition}
 }
 
 func (s scope) logged(topic string) string { return record.LogTopic(s.prefix, topic) }

@@ -77,7 +77,7 @@ func (sl *sealer) seal(ctx context.Context) error {
 		runs = append(runs, run)
 		if epoch = max(epoch, sl.epochs[c.key]); epoch > sl.epochs[c.key] || epoch >= 0 && sl.unused[c.key] {
 			epochs = append(epochs, record.Epoch{
-				Topic: c.topic, TopicID: c.id, Partition: c.partition, Epoch: epoch,
+				Topic: c.Topic, TopicID: c.id, Partition: c.Partition, Epoch: epoch,
 				From: run.Span().Base,
 			})
 		}
@@ -111,8 +111,8 @@ func (sl *sealer) recordEpochs(ctx context.Context, epochs []record.Epoch) error
 	}
 	for _, e := range epochs {
 		// After ErrTooNew, the next session tries again.
-		sl.epochs[key{e.Topic, e.Partition}] = e.Epoch
-		delete(sl.unused, key{e.Topic, e.Partition})
+		sl.epochs[key{Topic: e.Topic, Partition: e.Partition}] = e.Epoch
+		delete(sl.unused, key{Topic: e.Topic, Partition: e.Partition})
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 	"forebay/receiver/recordset"
 )
 
@@ -26,7 +27,7 @@ var (
 type session struct {
 	r     *Receiver
 	group *group
-	kafka *kafka
+	kafka *kafka.Client
 	plan  *plan
 	ctx   context.Context //nolint:containedctx // it is the session's lifetime
 	// cancel ends the session with a reason. The first reason counts.
@@ -53,7 +54,7 @@ type session struct {
 	rejoin         *time.Timer // set if the assignment is incomplete
 }
 
-func newSession(ctx context.Context, r *Receiver, g *group, k *kafka, p *plan) *session {
+func newSession(ctx context.Context, r *Receiver, g *group, k *kafka.Client, p *plan) *session {
 	s := &session{
 		r: r, group: g, kafka: k, plan: p, runs: newAccumulator(), began: time.Now(),
 		start: make(map[key]record.Position),
@@ -113,7 +114,7 @@ func (s *session) setup(assigned map[string][]int32) error {
 	}
 	for _, topic := range sortedKeys(assigned) {
 		for _, p := range assigned[topic] {
-			k := key{topic, p}
+			k := key{Topic: topic, Partition: p}
 			pos, ok := s.r.offsetLog.Position(topic, p)
 			if !ok || !s.plan.want[k] {
 				return fmt.Errorf("%w: %s", errUnprepared, k)
@@ -125,11 +126,11 @@ func (s *session) setup(assigned map[string][]int32) error {
 			f := newFeed(k, pos, epoch)
 			if s.plan.unchecked[k] {
 				// The intake checks the leader's log for divergence before it fetches.
-				f.leader = leader{broker: -1, epoch: recordset.NoEpoch}
+				f.leader = kafka.Leader{Broker: -1, Epoch: recordset.NoEpoch}
 				notify(s.intake.leaderLost)
 			} else {
 				// prepare has compared this leader's log with the records that were read.
-				f.leader, f.hasLeader = s.plan.topo.leaders[k], true
+				f.leader, f.hasLeader = s.plan.topo.Leaders[k], true
 			}
 			s.intake.feeds = append(s.intake.feeds, f)
 		}

@@ -22,12 +22,12 @@ const heldLog = "log"
 type partitionCount struct{ own, all int }
 
 func countPartitions(lane []key, topo topology) map[string]partitionCount {
-	counts := make(map[string]partitionCount, len(topo.topics))
+	counts := make(map[string]partitionCount, len(topo.Topics))
 	for _, p := range lane {
-		counts[p.topic] = partitionCount{own: counts[p.topic].own + 1}
+		counts[p.Topic] = partitionCount{own: counts[p.Topic].own + 1}
 	}
-	for name, topic := range topo.topics {
-		counts[name] = partitionCount{own: counts[name].own, all: len(topic.partitions)}
+	for name, topic := range topo.Topics {
+		counts[name] = partitionCount{own: counts[name].own, all: len(topic.Partitions)}
 	}
 	return counts
 }

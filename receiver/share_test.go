@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 func TestTheLanesSharesOfASinksTopics(t *testing.T) {
-	topo := topology{topics: map[string]topicMeta{
-		"one": {partitions: []int32{0}}, "three": {partitions: []int32{0, 1, 2}},
-	}}
+	topo := topology{Metadata: kafka.Metadata{Topics: map[string]kafka.Topic{
+		"one": {Partitions: []int32{0}}, "three": {Partitions: []int32{0, 1, 2}},
+	}}}
 	for lane := range uint32(3) {
 		r, err := New(Config{Brokers: []string{"127.0.0.1:1"}, Group: "g", Topics: []string{"one", "three"}, Lane: lane, Lanes: 3}, newMemLog(t))
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // Skip lets a waiting partition go on. The gap is in the log when Skip returns. An expired
@@ -15,12 +16,12 @@ import (
 // The error is ErrNotOutOfRange if there is nothing to skip, or if a truncation is not yet
 // certain. After ErrNotYet, try again.
 func (r *Receiver) Skip(ctx context.Context, topic string, partition int32) (record.Advance, error) {
-	return r.skip(ctx, key{topic, partition}, false)
+	return r.skip(ctx, key{Topic: topic, Partition: partition}, false)
 }
 
 // PreviewSkip returns what Skip would skip, and changes nothing.
 func (r *Receiver) PreviewSkip(ctx context.Context, topic string, partition int32) (record.Advance, error) {
-	return r.skip(ctx, key{topic, partition}, true)
+	return r.skip(ctx, key{Topic: topic, Partition: partition}, true)
 }
 
 func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advance, error) {
@@ -30,7 +31,7 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 	if seen == nil && blocked != nil {
 		if preview {
 			return record.Advance{
-				Topic: p.topic, TopicID: blocked.id, Partition: p.partition, Base: blocked.offset,
+				Topic: p.Topic, TopicID: blocked.id, Partition: p.Partition, Base: blocked.offset,
 				Next: blocked.last + 1, Reason: record.AdvanceSkipped,
 			}, nil
 		}
@@ -52,7 +53,7 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 	if !answered {
 		return record.Advance{}, fmt.Errorf("%s has no leader, so nothing was skipped: try again when it has one", p)
 	}
-	pos, ok := r.offsetLog.Position(p.topic, p.partition)
+	pos, ok := r.offsetLog.Position(p.Topic, p.Partition)
 	now := examine(seen, pos.Next, in, time.Now(), r.cfg.TruncationWait)
 	if !ok || now == nil || !now.certain(r.cfg.TruncationWait) {
 		return record.Advance{}, fmt.Errorf("%s: %w", p, ErrNotOutOfRange)
@@ -69,8 +70,8 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 }
 
 // skipBlockage skips exactly the blocking offsets. Holes before them do not count as a gap.
-func (r *Receiver) skipBlockage(ctx context.Context, client *kafka, k key, b *blockage) (record.Advance, error) {
-	pos, ok := r.offsetLog.Position(k.topic, k.partition)
+func (r *Receiver) skipBlockage(ctx context.Context, client *kafka.Client, k key, b *blockage) (record.Advance, error) {
+	pos, ok := r.offsetLog.Position(k.Topic, k.Partition)
 	if !ok || !b.applies(pos) {
 		return record.Advance{}, fmt.Errorf("%s: %w", k, ErrNotOutOfRange)
 	}
@@ -87,7 +88,7 @@ func (r *Receiver) skipBlockage(ctx context.Context, client *kafka, k key, b *bl
 	}
 	first := max(b.offset, pos.Next)
 	a := record.Advance{
-		Topic: k.topic, TopicID: b.id, Partition: k.partition, Base: pos.Next, Next: first,
+		Topic: k.Topic, TopicID: b.id, Partition: k.Partition, Base: pos.Next, Next: first,
 		Reason: record.AdvanceControl,
 	}
 	if a.Base < a.Next {

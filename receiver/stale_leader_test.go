@@ -7,17 +7,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // idle returns a receiver of topic a, and a client for it. The receiver is not started.
-func (b *broker) idle(l Log) (*Receiver, *kafka) {
+func (b *broker) idle(l Log) (*Receiver, *kafka.Client) {
 	b.t.Helper()
 	r, err := New(b.config("a"), l)
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	return r, &kafka{client: b.cl, leaders: map[key]leader{}, ids: map[string]record.TopicID{}}
+	k, err := r.cfg.connect(b.t.Context())
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	b.t.Cleanup(k.Close)
+	return r, k
 }
 
 // The leader says that it is in epoch 0. The log has read a later epoch.
@@ -34,16 +39,15 @@ func TestALowerEpochNeedsTheOtherBrokers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b, l, p := newCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(1, "a")), newMemLog(t), key{"a", 0}
-			for range c.elections {
-				b.k.ShufflePartitionLeaders()
-			}
 			l.hasRead(b, 0, 25, epochsFrom(1, 20))
 			r, k := b.idle(l)
 			topo, err := r.queryTopics(t.Context(), k)
 			if err != nil {
 				t.Fatal(err)
 			}
-			topo.leaders[p], k.leaders[p] = leader{}, leader{}
+			for range c.elections {
+				b.k.ShufflePartitionLeaders()
+			}
 			b.k.ControlKey(int16(kmsg.OffsetForLeaderEpoch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 				resp := req.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
 				resp.Topics = []kmsg.OffsetForLeaderEpochResponseTopic{{
@@ -58,11 +62,11 @@ func TestALowerEpochNeedsTheOtherBrokers(t *testing.T) {
 				}
 				return nil, nil, false
 			})
-			diverged, _, err := r.compareHistories(t.Context(), k, topo, []key{p}, offsetRanges{p: {}})
+			diverged, _, err := r.compareHistories(t.Context(), k, topo, []key{p}, kafka.Ranges{p: {}})
 			if (diverged[p] != nil) != c.wants {
 				t.Errorf("diverged %+v, error %v", diverged[p], err)
 			}
-			if now, _ := k.leader(p); int(now.epoch) != c.elections {
+			if now, _ := k.Leader(p); int(now.Epoch) != c.elections {
 				t.Errorf("the known leader is %+v", now)
 			}
 		})

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"forebay/receiver/internal/kafka"
 )
 
 // States of a partition.
@@ -105,7 +107,7 @@ func (r *Receiver) Status() Status {
 		}
 	}
 	slices.SortFunc(s.Partitions, func(a, b PartitionStatus) int {
-		return compareKeys(key{a.Topic, a.Partition}, key{b.Topic, b.Partition})
+		return kafka.CompareKeys(key{Topic: a.Topic, Partition: a.Partition}, key{Topic: b.Topic, Partition: b.Partition})
 	})
 	return s
 }
@@ -113,10 +115,10 @@ func (r *Receiver) Status() Status {
 // partitionStatus is called with the lock held.
 func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 	p := PartitionStatus{
-		Topic: k.topic, Partition: k.partition, Next: -1, End: -1, Oldest: -1, Blocking: -1,
+		Topic: k.Topic, Partition: k.Partition, Next: -1, End: -1, Oldest: -1, Blocking: -1,
 		BlockingLast: -1, State: StateUnassigned,
 	}
-	if pos, ok := r.offsetLog.Position(k.topic, k.partition); ok {
+	if pos, ok := r.offsetLog.Position(k.Topic, k.Partition); ok {
 		p.Next = pos.Next
 	}
 	if end, ok := r.ends[k]; ok && time.Since(end.at) < r.cfg.MetadataRefresh+endGrace {
@@ -127,7 +129,7 @@ func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 	case r.excluded[k] != nil:
 		is := r.excluded[k]
 		p.State, p.Detail = StateOutOfRange, is.detail(r.logKey(k), is.certain(r.cfg.TruncationWait))
-		p.Oldest, p.End = is.oldest, is.end
+		p.Oldest, p.End = is.Oldest, is.End
 	case r.blockageOf(k) != nil:
 		is := r.blocked[k]
 		p.State, p.Detail, p.Blocking, p.BlockingLast = StateBlocked, is.detail(r.logKey(k)), is.offset, is.last

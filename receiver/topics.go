@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"forebay/internal/record"
+	"forebay/receiver/internal/kafka"
 )
 
 // This file chooses the topics that are read. Config.Topics names them exactly, Config.Pattern
@@ -21,32 +22,32 @@ var errNameTooLong = fmt.Errorf("with the receiver's name it is longer than %d c
 
 // queryTopics queries the topics that this receiver reads. A lagging broker may report a topic
 // under a replaced id. Such a topic counts as missing. So does one whose name the log cannot hold.
-func (r *Receiver) queryTopics(ctx context.Context, k *kafka) (topology, error) {
+func (r *Receiver) queryTopics(ctx context.Context, k *kafka.Client) (topology, error) {
 	applied := r.topicLog.AppliedIndex()
-	topo, err := r.selectedTopics(ctx, k)
-	topo.applied = applied
+	meta, err := r.selectedTopics(ctx, k)
+	topo := topology{meta, applied}
 	if err != nil {
 		return topo, err
 	}
-	for name := range topo.topics {
+	for name := range topo.Topics {
 		if len(r.logTopic(name)) > record.MaxTopic {
-			delete(topo.topics, name)
-			topo.missing[name] = fmt.Errorf("%w. List it in %s, and read it with the receiver %q",
+			delete(topo.Topics, name)
+			topo.Missing[name] = fmt.Errorf("%w. List it in %s, and read it with the receiver %q",
 				errNameTooLong, r.cfg.fullKey("topicsExclude"), record.DefaultReceiver)
 		}
 	}
-	if known, _ := r.valueLog.Value(clusterKey); known != "" && topo.cluster != "" && known != topo.cluster {
-		k.forgetOthers(topology{}) // the leader epochs of two clusters cannot be compared
+	if known, _ := r.valueLog.Value(clusterKey); known != "" && topo.Cluster != "" && known != topo.Cluster {
+		k.ForgetOthers(kafka.Metadata{}) // the leader epochs of two clusters cannot be compared
 	}
-	if accepted, _ := r.valueLog.Value(acceptKey); accepted != "" && accepted == topo.cluster {
+	if accepted, _ := r.valueLog.Value(acceptKey); accepted != "" && accepted == topo.Cluster {
 		return topo, nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for name, m := range topo.topics {
-		if now, _ := r.topicLog.TopicID(name); r.retired[m.id] && m.id != now && m.id != (record.TopicID{}) {
-			delete(topo.topics, name)
-			topo.missing[name] = &retiredError{cluster: topo.cluster}
+	for name, m := range topo.Topics {
+		if now, _ := r.topicLog.TopicID(name); r.retired[m.ID] && m.ID != now && m.ID != (record.TopicID{}) {
+			delete(topo.Topics, name)
+			topo.Missing[name] = &retiredError{cluster: topo.Cluster}
 		}
 	}
 	return topo, nil
@@ -63,7 +64,7 @@ func (e *retiredError) Error() string {
 
 // hasRetired reports whether a topic is missing because of a retiredError.
 func (t topology) hasRetired() bool {
-	for _, why := range t.missing {
+	for _, why := range t.Missing {
 		if retired := (*retiredError)(nil); errors.As(why, &retired) {
 			return true
 		}
@@ -72,7 +73,7 @@ func (t topology) hasRetired() bool {
 }
 
 // checkedTopics is queryTopics, but fails if the brokers are of another cluster than the log's.
-func (r *Receiver) checkedTopics(ctx context.Context, k *kafka) (topology, error) {
+func (r *Receiver) checkedTopics(ctx context.Context, k *kafka.Client) (topology, error) {
 	topo, err := r.queryTopics(ctx, k)
 	if err == nil {
 		if other := r.otherCluster(topo); other != nil {
@@ -85,15 +86,15 @@ func (r *Receiver) checkedTopics(ctx context.Context, k *kafka) (topology, error
 // reportMissing puts the missing topics into the status.
 func (r *Receiver) reportMissing(topo topology) {
 	var texts []string
-	for _, name := range sortedKeys(topo.missing) {
-		texts = append(texts, missingText(name, topo.missing[name]))
+	for _, name := range sortedKeys(topo.Missing) {
+		texts = append(texts, missingText(name, topo.Missing[name]))
 	}
 	if r.matchesNothing(topo) {
 		texts = append(texts, noMatchText)
 	}
 	toAccept := ""
 	if topo.hasRetired() {
-		toAccept = topo.cluster
+		toAccept = topo.Cluster
 	}
 	r.problemAsking(problemTopics, strings.Join(texts, "; "), toAccept)
 }
@@ -120,7 +121,7 @@ func (r *Receiver) knownPartitions() []key {
 			if _, ok := r.offsetLog.Position(topic, p); !ok {
 				break
 			}
-			lane = append(lane, key{topic, p})
+			lane = append(lane, key{Topic: topic, Partition: p})
 		}
 	}
 	return lane
@@ -128,24 +129,24 @@ func (r *Receiver) knownPartitions() []key {
 
 // difference describes how the topics changed. lost means that a topic or partition is missing.
 func difference(before, now topology) (why string, lost bool) {
-	for _, name := range sortedKeys(now.topics) {
-		was, ok := before.topics[name]
-		is := now.topics[name]
+	for _, name := range sortedKeys(now.Topics) {
+		was, ok := before.Topics[name]
+		is := now.Topics[name]
 		switch {
 		case !ok:
 			return fmt.Sprintf("topic %s appeared", name), false
-		case was.id != is.id:
+		case was.ID != is.ID:
 			return fmt.Sprintf("topic %s has another id", name), false
-		case len(is.partitions) > len(was.partitions):
-			return fmt.Sprintf("topic %s has %d partitions instead of %d", name, len(is.partitions),
-				len(was.partitions)), false
-		case len(is.partitions) < len(was.partitions):
+		case len(is.Partitions) > len(was.Partitions):
+			return fmt.Sprintf("topic %s has %d partitions instead of %d", name, len(is.Partitions),
+				len(was.Partitions)), false
+		case len(is.Partitions) < len(was.Partitions):
 			why, lost = fmt.Sprintf("topic %s has %d partitions instead of %d", name,
-				len(is.partitions), len(was.partitions)), true
+				len(is.Partitions), len(was.Partitions)), true
 		}
 	}
-	for _, name := range sortedKeys(before.topics) {
-		if _, ok := now.topics[name]; !ok {
+	for _, name := range sortedKeys(before.Topics) {
+		if _, ok := now.Topics[name]; !ok {
 			why, lost = fmt.Sprintf("topic %s is gone", name), true
 		}
 	}
@@ -157,7 +158,7 @@ func difference(before, now topology) (why string, lost bool) {
 
 // tooLong lists the topics that are missing because of errNameTooLong, sorted.
 func (t topology) tooLong() []string {
-	return slices.DeleteFunc(sortedKeys(t.missing), func(name string) bool {
-		return !errors.Is(t.missing[name], errNameTooLong)
+	return slices.DeleteFunc(sortedKeys(t.Missing), func(name string) bool {
+		return !errors.Is(t.Missing[name], errNameTooLong)
 	})
 }

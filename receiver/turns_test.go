@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"forebay/receiver/internal/kafka"
 	"forebay/receiver/internal/rate"
 )
 
@@ -160,13 +161,13 @@ func TestBacklogsTakeTurns(t *testing.T) {
 	in := c.s.intake
 	in.feeds = nil
 	for p := range int32(9) {
-		in.feeds = append(in.feeds, &feed{key: key{"a", p}, hasLeader: true, leader: leader{broker: p % 3 / 2}, high: endless, stable: endless})
+		in.feeds = append(in.feeds, &feed{key: key{"a", p}, hasLeader: true, leader: kafka.Leader{Broker: p % 3 / 2}, high: endless, stable: endless})
 	}
 	l := &link{fetcher: in.newFetcher(0)}
 	var served []int32
 	for range 8 {
 		feeds, _ := in.chooseFeeds(l.fetcher, false)
-		part := fetched{Partition: feeds[0].partition, HighWatermark: endless, LastStableOffset: endless, RecordBatches: plainBatch(1, 1)}
+		part := fetched{Partition: feeds[0].Partition, HighWatermark: endless, LastStableOffset: endless, RecordBatches: plainBatch(1, 1)}
 		in.dispatch(l, feeds, &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Topic: "a", Partitions: []fetched{part}}}}, 1, 0)
 		in.clearRequested(feeds)
 		served = append(served, part.Partition)

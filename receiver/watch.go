@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"forebay/receiver/internal/kafka"
 )
 
 // watch queries the topics and their ends every MetadataRefresh until ctx ends. Every lane watches
 // for itself. A takeover may replace the group's leader, and then no other member would notice new
 // partitions.
-func (r *Receiver) watch(ctx context.Context, k *kafka) {
+func (r *Receiver) watch(ctx context.Context, k *kafka.Client) {
 	tick := time.NewTicker(r.cfg.MetadataRefresh)
 	defer tick.Stop()
 	gone := 0
@@ -59,7 +61,7 @@ func (r *Receiver) watch(ctx context.Context, k *kafka) {
 const missesUntilGone = 3
 
 // checkEnds queries the end offsets, and rechecks the partitions that are kept out.
-func (r *Receiver) checkEnds(ctx context.Context, k *kafka, session *session) {
+func (r *Receiver) checkEnds(ctx context.Context, k *kafka.Client, session *session) {
 	r.mu.Lock()
 	lane := slices.Clone(r.lane)
 	var kept []key
@@ -67,7 +69,7 @@ func (r *Receiver) checkEnds(ctx context.Context, k *kafka, session *session) {
 		kept = append(kept, p)
 	}
 	r.mu.Unlock()
-	ends, err := k.offsets(ctx, lane, atEnd)
+	ends, err := k.Offsets(ctx, lane, kafka.AtEnd)
 	if ctx.Err() != nil {
 		return
 	}
@@ -94,16 +96,16 @@ func (r *Receiver) checkEnds(ctx context.Context, k *kafka, session *session) {
 // measureLag sets the lag of partitions whose end is known.
 func (r *Receiver) measureLag(ends map[key]int64) {
 	for p, end := range ends {
-		if pos, ok := r.offsetLog.Position(p.topic, p.partition); ok {
-			r.metrics.lag.WithLabelValues(p.topic, strconv.Itoa(int(p.partition))).Set(float64(max(0, end-pos.Next)))
+		if pos, ok := r.offsetLog.Position(p.Topic, p.Partition); ok {
+			r.metrics.lag.WithLabelValues(p.Topic, strconv.Itoa(int(p.Partition))).Set(float64(max(0, end-pos.Next)))
 		}
 	}
 }
 
 // recheckExcluded ends the session if an excluded partition is in range again, or if the policy
 // can now be applied to it.
-func (r *Receiver) recheckExcluded(ctx context.Context, k *kafka, session *session, kept []key) {
-	slices.SortFunc(kept, compareKeys)
+func (r *Receiver) recheckExcluded(ctx context.Context, k *kafka.Client, session *session, kept []key) {
+	slices.SortFunc(kept, kafka.CompareKeys)
 	ranges, err := r.ranges(ctx, k, kept)
 	if err != nil {
 		return
@@ -111,7 +113,7 @@ func (r *Receiver) recheckExcluded(ctx context.Context, k *kafka, session *sessi
 	again := ""
 	r.mu.Lock()
 	for _, p := range kept {
-		pos, ok := r.offsetLog.Position(p.topic, p.partition)
+		pos, ok := r.offsetLog.Position(p.Topic, p.Partition)
 		in, answered := ranges[p]
 		was := r.excluded[p]
 		if !ok || !answered || was == nil {

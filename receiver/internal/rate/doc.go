@@ -1,7 +1,7 @@
 // Package rate caps how fast a lane takes records in. ../../FETCHING.md explains the method.
 //
 // A claim reads one partition, and has one [Bucket]. It gets a [Grant] from [Limiter.Acquire],
-// takes records, and then calls [Limiter.Reconcile] once. So the cost is per grant, not per record.
+// takes records, and then calls [Limiter.Reconcile] once. Nothing is called per record.
 //
 // # Promises
 //

@@ -1,4 +1,4 @@
-package receiver
+package kafka
 
 import (
 	"context"
@@ -8,21 +8,30 @@ import (
 	"time"
 )
 
-// dialer opens connections to brokers, and closes them all when its context ends.
-type dialer struct {
+// Dialer opens connections to brokers, and closes them all when its context ends.
+type Dialer struct {
 	ctx     context.Context
-	open    func(ctx context.Context, network, address string) (net.Conn, error)
+	open    OpenFunc
 	timeout time.Duration
-	tls     func() (*tls.Config, error) // gives nil without TLS
+	tls     func() (*tls.Config, error)
+}
+
+// OpenFunc opens a plain connection, like net.Dialer.DialContext.
+type OpenFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// NewDialer returns a dialer whose connections end with ctx. timeout bounds the opening and the
+// TLS handshake together. conf is called for each connection, and gives nil without TLS.
+func NewDialer(ctx context.Context, open OpenFunc, timeout time.Duration, conf func() (*tls.Config, error)) *Dialer {
+	return &Dialer{ctx: ctx, open: open, timeout: timeout, tls: conf}
 }
 
 // Dial implements golang.org/x/net/proxy.Dialer, for sarama, whose requests take no context.
-func (d *dialer) Dial(network, addr string) (net.Conn, error) {
-	return d.DialContext(d.ctx, network, addr)
+func (d *Dialer) Dial(network, addr string) (net.Conn, error) {
+	return d.dial(d.ctx, network, addr)
 }
 
-// DialContext opens a connection that lives as long as the dialer's context, not ctx.
-func (d *dialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+// dial opens a connection that lives as long as the dialer's context, not ctx.
+func (d *Dialer) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	defer context.AfterFunc(d.ctx, cancel)()

@@ -1,4 +1,4 @@
-package receiver
+package kafka
 
 import (
 	"context"
@@ -19,12 +19,12 @@ const everyBrokerTimeout = 2 * time.Second
 
 // withoutStaleLeaders drops the queries whose leader is in a lower epoch than the queried one,
 // unless the brokers confirm that epoch. The error says why a query was dropped.
-func (k *kafka) withoutStaleLeaders(ctx context.Context, asks []epochQuery) (kept []epochQuery, why error) {
-	behind := func(a epochQuery) bool { return a.leader.epoch < a.epoch }
+func (k *Client) withoutStaleLeaders(ctx context.Context, asks []EpochQuery) (kept []EpochQuery, why error) {
+	behind := func(a EpochQuery) bool { return a.Leader.Epoch < a.Epoch }
 	var topics []string
 	for _, a := range asks {
 		if behind(a) {
-			topics = append(topics, a.topic)
+			topics = append(topics, a.Topic)
 		}
 	}
 	if len(topics) == 0 {
@@ -34,9 +34,9 @@ func (k *kafka) withoutStaleLeaders(ctx context.Context, asks []epochQuery) (kep
 	told, brokers := k.leadersByEveryBroker(ctx, slices.Compact(topics))
 	for _, a := range asks {
 		if behind(a) {
-			if err := k.confirm(a, told[a.key], brokers); err != nil {
+			if err := k.confirm(a, told[a.Key], brokers); err != nil {
 				why = fmt.Errorf("%s was read in leader epoch %d, and broker %d says that it leads in epoch %d: %w",
-					a.key, a.epoch, a.leader.broker, a.leader.epoch, err)
+					a.Key, a.Epoch, a.Leader.Broker, a.Leader.Epoch, err)
 				continue
 			}
 		}
@@ -47,20 +47,20 @@ func (k *kafka) withoutStaleLeaders(ctx context.Context, asks []epochQuery) (kep
 
 // confirm fails if a broker has reported a higher epoch than that of the query's leader. It then
 // remembers the newer leader. It also fails if only one of several brokers has answered.
-func (k *kafka) confirm(a epochQuery, told []leader, brokers int) error {
-	newest := a.leader
+func (k *Client) confirm(a EpochQuery, told []Leader, brokers int) error {
+	newest := a.Leader
 	for _, l := range told {
-		if l.epoch > newest.epoch {
+		if l.Epoch > newest.Epoch {
 			newest = l
 		}
 	}
-	if newest != a.leader {
+	if newest != a.Leader {
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		if newest.broker >= 0 && newest.epoch > k.leaders[a.key].epoch {
-			k.leaders[a.key] = newest
+		if newest.Broker >= 0 && newest.Epoch > k.leaders[a.Key].Epoch {
+			k.leaders[a.Key] = newest
 		}
-		return fmt.Errorf("another broker knows epoch %d", newest.epoch)
+		return fmt.Errorf("another broker knows epoch %d", newest.Epoch)
 	}
 	if len(told) == 0 || len(told) == 1 && brokers > 1 {
 		return fmt.Errorf("%d of %d brokers answer, and the partition waits until another confirms that", len(told), brokers)
@@ -70,10 +70,10 @@ func (k *kafka) confirm(a epochQuery, told []leader, brokers int) error {
 
 // leadersByEveryBroker asks each broker for the leaders of the topics. It returns one leader per
 // answer, and the number of brokers that it asked. A partition without a leader has broker -1.
-func (k *kafka) leadersByEveryBroker(ctx context.Context, topics []string) (told map[key][]leader, asked int) {
+func (k *Client) leadersByEveryBroker(ctx context.Context, topics []string) (told map[Key][]Leader, asked int) {
 	ctx, cancel := context.WithTimeout(ctx, everyBrokerTimeout)
 	defer cancel()
-	told = make(map[key][]leader)
+	told = make(map[Key][]Leader)
 	brokers := k.client.DiscoveredBrokers()
 	var all sync.WaitGroup
 	for _, b := range brokers {
@@ -90,8 +90,8 @@ func (k *kafka) leadersByEveryBroker(ctx context.Context, topics []string) (told
 					continue
 				}
 				for _, p := range t.Partitions {
-					at := key{*t.Topic, p.Partition}
-					told[at] = append(told[at], leader{p.Leader, p.LeaderEpoch})
+					at := Key{*t.Topic, p.Partition}
+					told[at] = append(told[at], Leader{p.Leader, p.LeaderEpoch})
 				}
 			}
 		})

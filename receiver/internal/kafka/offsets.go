@@ -1,4 +1,4 @@
-package receiver
+package kafka
 
 import (
 	"cmp"
@@ -13,35 +13,36 @@ import (
 
 // Timestamps that stand for an offset.
 const (
-	atEnd   = -1 // after the newest record
-	atStart = -2 // the oldest remaining record
+	AtEnd   = -1 // after the newest record
+	AtStart = -2 // the oldest remaining record
 )
 
-// offsets queries one offset of each partition; at is atStart, atEnd or a time in Unix ms. The
+// The isolation levels of Kafka's protocol.
+const readUncommitted, readCommitted = 0, 1
+
+// Offsets queries one offset of each partition; at is AtStart, AtEnd or a time in Unix ms. The
 // offset is -1 if no record is that late. Partitions without a leader or an answer are left out. A
 // failure is returned only if no partition was answered.
-func (k *kafka) offsets(ctx context.Context, keys []key, at int64) (map[key]int64, error) {
-	return k.offsetsUnder(ctx, ReadUncommitted, keys, at)
+func (k *Client) Offsets(ctx context.Context, keys []Key, at int64) (map[Key]int64, error) {
+	return k.offsetsUnder(ctx, readUncommitted, keys, at)
 }
 
-// offsetsUnder is offsets under an isolation level.
-func (k *kafka) offsetsUnder(ctx context.Context, level string, keys []key, at int64) (map[key]int64, error) {
-	found := make(map[key]int64, len(keys))
+// offsetsUnder is Offsets under an isolation level.
+func (k *Client) offsetsUnder(ctx context.Context, level int8, keys []Key, at int64) (map[Key]int64, error) {
+	found := make(map[Key]int64, len(keys))
 	var refused error
 	begin := func() *kmsg.ListOffsetsRequest {
 		req := kmsg.NewPtrListOffsetsRequest()
 		req.ReplicaID = -1
-		if level == ReadCommitted {
-			req.IsolationLevel = 1
-		}
+		req.IsolationLevel = level
 		return req
 	}
-	add := func(req *kmsg.ListOffsetsRequest, p key, _ leader) {
+	add := func(req *kmsg.ListOffsetsRequest, p Key, _ Leader) {
 		part := kmsg.NewListOffsetsRequestTopicPartition()
-		part.Partition, part.Timestamp = p.partition, at
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
+		part.Partition, part.Timestamp = p.Partition, at
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
 			topic := kmsg.NewListOffsetsRequestTopic()
-			topic.Topic = p.topic
+			topic.Topic = p.Topic
 			req.Topics = append(req.Topics, topic)
 		}
 		last := &req.Topics[len(req.Topics)-1]
@@ -54,7 +55,7 @@ func (k *kafka) offsetsUnder(ctx context.Context, level string, keys []key, at i
 					refused = err
 					continue
 				}
-				found[key{t.Topic, p.Partition}] = p.Offset
+				found[Key{t.Topic, p.Partition}] = p.Offset
 			}
 		}
 	})
@@ -67,20 +68,20 @@ func (k *kafka) offsetsUnder(ctx context.Context, level string, keys []key, at i
 	return found, nil
 }
 
-// committed queries the group's committed offsets. Partitions without one are left out.
-func (k *kafka) committed(ctx context.Context, keys []key) (map[key]int64, error) {
+// Committed queries the group's committed offsets. Partitions without one are left out.
+func (k *Client) Committed(ctx context.Context, keys []Key) (map[Key]int64, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	// RequireStable is not sent to brokers before 2.5.
 	req.Group, req.RequireStable = k.group, true
 	for _, p := range keys {
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
-			req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: p.topic})
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
+			req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: p.Topic})
 		}
 		last := &req.Topics[len(req.Topics)-1]
-		last.Partitions = append(last.Partitions, p.partition)
+		last.Partitions = append(last.Partitions, p.Partition)
 	}
 	resp, err := k.fetchOffsets(ctx, queryTimeout, req)
-	found := make(map[key]int64, len(keys))
+	found := make(map[Key]int64, len(keys))
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return found, nil // nobody has joined it yet
 	}
@@ -95,7 +96,7 @@ func (k *kafka) committed(ctx context.Context, keys []key) (map[key]int64, error
 			}
 			answered++
 			if p.Offset >= 0 {
-				found[key{t.Topic, p.Partition}] = p.Offset
+				found[Key{t.Topic, p.Partition}] = p.Offset
 			}
 		}
 	}
@@ -105,29 +106,29 @@ func (k *kafka) committed(ctx context.Context, keys []key) (map[key]int64, error
 	return found, nil
 }
 
-// offsetRange is what Kafka has of a partition.
-type offsetRange struct {
-	oldest int64
-	// latest is where a start at the end begins. Under ReadCommitted that is the last stable
+// Range is what Kafka has of a partition.
+type Range struct {
+	Oldest int64
+	// Latest is where a start at the end begins. Under read_committed that is the last stable
 	// offset, so that an open transaction is read whole.
-	latest int64
-	// end is the high watermark. Only a position beyond it is truncated.
-	end int64
+	Latest int64
+	// End is the high watermark. Only a position beyond it is truncated.
+	End int64
 }
 
-// offsetRanges holds the partitions whose leader has answered.
-type offsetRanges map[key]offsetRange
+// Ranges holds the partitions whose leader has answered.
+type Ranges map[Key]Range
 
-func (r *Receiver) ranges(ctx context.Context, k *kafka, lane []key) (offsetRanges, error) {
+// Ranges queries what Kafka has of the partitions. committed selects read_committed.
+func (k *Client) Ranges(ctx context.Context, keys []Key, committed bool) (Ranges, error) {
 	var asking sync.WaitGroup
-	var oldest, stable map[key]int64
+	var oldest, stable map[Key]int64
 	var noOldest, noStable error
-	committed := r.cfg.IsolationLevel == ReadCommitted
-	asking.Go(func() { oldest, noOldest = k.offsets(ctx, lane, atStart) })
+	asking.Go(func() { oldest, noOldest = k.Offsets(ctx, keys, AtStart) })
 	if committed {
-		asking.Go(func() { stable, noStable = k.offsetsUnder(ctx, ReadCommitted, lane, atEnd) })
+		asking.Go(func() { stable, noStable = k.offsetsUnder(ctx, readCommitted, keys, AtEnd) })
 	}
-	ends, err := k.offsets(ctx, lane, atEnd)
+	ends, err := k.Offsets(ctx, keys, AtEnd)
 	asking.Wait()
 	if err = cmp.Or(err, noOldest, noStable); err != nil {
 		return nil, err
@@ -135,22 +136,22 @@ func (r *Receiver) ranges(ctx context.Context, k *kafka, lane []key) (offsetRang
 	if !committed {
 		stable = ends
 	}
-	found := make(offsetRanges, len(ends))
+	found := make(Ranges, len(ends))
 	for p, end := range ends {
 		first, hasOldest := oldest[p]
 		if latest, ok := stable[p]; ok && hasOldest {
 			// The answers are of different moments, and all three offsets only grow.
-			found[p] = offsetRange{oldest: first, latest: max(first, latest), end: max(first, latest, end)}
+			found[p] = Range{Oldest: first, Latest: max(first, latest), End: max(first, latest, end)}
 		}
 	}
 	return found, nil
 }
 
-// ends returns the high watermarks.
-func (all offsetRanges) ends() map[key]int64 {
-	ends := make(map[key]int64, len(all))
+// Ends returns the high watermarks.
+func (all Ranges) Ends() map[Key]int64 {
+	ends := make(map[Key]int64, len(all))
 	for p, in := range all {
-		ends[p] = in.end
+		ends[p] = in.End
 	}
 	return ends
 }
