@@ -16,9 +16,9 @@ func TestAnAcceptedClusterHasMorePartitions(t *testing.T) {
 		t.Fatal(err)
 	}
 	start(t, standby.config("a"), l).accept("new")
-	l.await("partition 1", func() bool { return l.positions[key{"a", 1}].Next == 10 })
+	l.await("partition 1", func() bool { return l.positions[partKey("a", 1)].Next == 10 })
 	if n := len(recordsOf(l.memLog, "a", 1)); n != 6 {
 		t.Fatalf("%d records, want the 6 after the group's offset", n)
 	}
-	l.await("partition 2, from its oldest record", func() bool { return len(l.records[key{"a", 2}]) == 3 })
+	l.await("partition 2, from its oldest record", func() bool { return len(l.records[partKey("a", 2)]) == 3 })
 }

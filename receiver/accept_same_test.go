@@ -16,6 +16,6 @@ func TestAnUnchangedTopicIgnoresStartFromInAnAcceptedCluster(t *testing.T) {
 	cfg := b.config("a")
 	cfg.StartFrom = Latest
 	start(t, cfg, l).accept("new")
-	l.await("both ends", func() bool { return l.positions[key{"a", 0}].Next == 10 && l.positions[key{"a", 1}].Next == 10 })
+	l.await("both ends", func() bool { return l.positions[partKey("a", 0)].Next == 10 && l.positions[partKey("a", 1)].Next == 10 })
 	onceInOrder(t, l, "a", 20)
 }

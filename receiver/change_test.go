@@ -95,7 +95,7 @@ func TestExpiredOffsets(t *testing.T) {
 				t.Fatal(err)
 			}
 			r = start(t, cfg, l)
-			l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) == 150 })
+			l.await("the other partition", func() bool { return len(l.records[partKey("a", 1)]) == 150 })
 			if policy == Pause {
 				s := r.awaitStatus("the pause", func(s Status) bool { return s.partition("a", 0).State == StateOutOfRange })
 				if p := s.partition("a", 0); !strings.Contains(p.Detail, "100 to 129") || p.Next != 100 || p.End != 150 {
@@ -116,7 +116,7 @@ func TestExpiredOffsets(t *testing.T) {
 				t.Error(diff)
 			}
 			b.produce(numbered("a", 2, 300, 2)...)
-			l.await("the end", func() bool { return l.positions[key{"a", 0}].Next == 151 })
+			l.await("the end", func() bool { return l.positions[partKey("a", 0)].Next == 151 })
 			if got := len(recordsOf(l, "a", 0)); got != 100+151-int(next) {
 				t.Errorf("%d records", got)
 			}
@@ -141,7 +141,7 @@ func TestRetentionOvertakesARunningClaim(t *testing.T) {
 	// A fetch that was already waiting when the pause came may still bring one batch.
 	b.produce(numbered("a", 2, 20, 2)...)
 	_, session := r.current()
-	f := session.intake.feed(key{"a", 0})
+	f := session.intake.feed(partKey("a", 0))
 	poll(t, "that fetch to end", func() bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -156,7 +156,7 @@ func TestRetentionOvertakesARunningClaim(t *testing.T) {
 	l.hold("")
 	r.awaitStatus("the partition to be kept out", func(s Status) bool { return s.partition("a", 0).State == StateOutOfRange })
 	b.produce(numbered("a", 2, 122, 100)...)
-	l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) == 111 })
+	l.await("the other partition", func() bool { return len(l.records[partKey("a", 1)]) == 111 })
 }
 
 func TestTopicMadeAgain(t *testing.T) {
@@ -187,7 +187,7 @@ func TestTopicMadeAgain(t *testing.T) {
 	fresh := numbered("a", 2, 100, 60)
 	b.produce(append(fresh, numbered("b", 2, 0, 10)...)...)
 	l.await("the second incarnation, from 0", func() bool { return l.total() == 170 })
-	if pos := l.positions[key{"a", 1}]; pos.Next != 30 || pos.TopicID != c.New {
+	if pos := l.positions[partKey("a", 1)]; pos.Next != 30 || pos.TopicID != c.New {
 		t.Errorf("position %+v", pos)
 	}
 	if s := r.Status(); len(s.Notes) == 0 || !strings.Contains(s.Notes[0].Text, "deleted and made again") || !strings.Contains(s.Notes[0].Text, "last seen as before at") {

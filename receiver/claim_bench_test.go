@@ -26,7 +26,7 @@ func loneClaim(tb testing.TB) (*claim, context.Context) {
 		tb.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	k := key{"a", 0}
+	k := partKey("a", 0)
 	s := newSession(ctx, r, nil, nil, &plan{})
 	s.start = map[key]record.Position{k: {}}
 	f := newFeed(k, record.Position{}, recordset.NoEpoch)

@@ -23,8 +23,8 @@ func TestCommandsNameTheReceiversTopic(t *testing.T) {
 		cfg: Config{Prefix: "eu"}, logger: slog.New(slog.NewTextHandler(&log, nil)), metrics: metrics,
 		offsetLog: newMemLog(t), blocked: map[key]*blockage{},
 	}
-	eu.warnOfDoubt(key{"a", 0}, "doubt")
-	eu.noteBlockage(key{"a", 0}, blockage{})
+	eu.warnOfDoubt(partKey("a", 0), "doubt")
+	eu.noteBlockage(partKey("a", 0), blockage{})
 	for _, want := range []string{set, skip} {
 		if !strings.Contains(log.String(), `way_out="`+want+`"`) {
 			t.Errorf("the log lacks %s:\n%s", want, &log)

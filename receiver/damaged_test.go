@@ -94,7 +94,7 @@ func TestAWrongChecksumHoldsItsPartitionAlone(t *testing.T) {
 	if a := r.skip(t, "a", 0); a.Base != 0 || a.Next != 10 {
 		t.Fatalf("the skip passed %+v", a)
 	}
-	l.await("what lies behind it", func() bool { return len(l.records[key{"a", 0}]) == 10 })
+	l.await("what lies behind it", func() bool { return len(l.records[partKey("a", 0)]) == 10 })
 	awaitMore(l)
 }
 

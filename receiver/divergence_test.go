@@ -42,8 +42,8 @@ func leaderEpoch(k *kafka.Client, p key) int32 {
 func (l *memLog) hasRead(b *broker, partition int32, next int64, known []record.Epoch) {
 	l.set(func() {
 		l.ids["a"] = b.k.TopicInfo("a").TopicID
-		l.positions[key{"a", partition}] = record.Position{TopicID: l.ids["a"], Next: next}
-		l.epochs[key{"a", partition}] = known
+		l.positions[partKey("a", partition)] = record.Position{TopicID: l.ids["a"], Next: next}
+		l.epochs[partKey("a", partition)] = known
 	})
 }
 
@@ -51,7 +51,7 @@ func (l *memLog) hasRead(b *broker, partition int32, next int64, known []record.
 // offset.
 func (l *memLog) awaitRewind(to, end int64) {
 	l.t.Helper()
-	l.await("the end of the partition", func() bool { return l.positions[key{"a", 0}].Next == end })
+	l.await("the end of the partition", func() bool { return l.positions[partKey("a", 0)].Next == end })
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.rewinds) != 1 || l.rewinds[0].Next != to || len(l.advances) > 0 {
@@ -95,7 +95,7 @@ func TestAPartitionThatCannotBeComparedSaysSo(t *testing.T) {
 		Keys: []kmsg.Key{kmsg.OffsetForLeaderEpoch}, Topic: "a", Partitions: []int32{0}, Count: -1,
 	})
 	r := start(t, b.config("a"), l)
-	l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) == 5 })
+	l.await("the other partition", func() bool { return len(l.records[partKey("a", 1)]) == 5 })
 	r.awaitStatus("the failure", func(s Status) bool { return s.partition("a", 0).State == StateFailing })
 	if n := len(recordsOf(l, "a", 0)); n > 0 {
 		t.Errorf("%d records were read", n)
@@ -206,7 +206,7 @@ func TestAMoveToTheEndSurvivesACleanElection(t *testing.T) {
 	l.hold("")
 	b.writeEpochs(0, 1)
 	start(t, b.config("a"), l)
-	l.await("the new record", func() bool { return l.positions[key{"a", 0}].Next == 21 })
+	l.await("the new record", func() bool { return l.positions[partKey("a", 0)].Next == 21 })
 	if n := len(recordsOf(l, "a", 0)); n != 1 {
 		t.Errorf("%d records were read, want 1", n)
 	}
@@ -276,7 +276,7 @@ func TestSkipNeedsALeader(t *testing.T) {
 		r.awaitStatus("the join", func(s Status) bool { return s.Joined })
 		_, session = r.current()
 	}
-	poll(t, "the leader to be gone", func() int32 { return leaderEpoch(session.kafka, key{"a", 0}) }, func(e int32) bool { return e < 0 })
+	poll(t, "the leader to be gone", func() int32 { return leaderEpoch(session.kafka, partKey("a", 0)) }, func(e int32) bool { return e < 0 })
 	if a, err := r.Skip(t.Context(), "a", 0); err == nil || !strings.Contains(err.Error(), "leader") {
 		t.Errorf("skipped %+v, error %v", a, err)
 	}

@@ -54,7 +54,7 @@ func (b *broker) answerFetches(first func(*kmsg.FetchRequest, *fetched)) {
 // awaitMore waits until partition 1 of topic a has 100 more records in the log.
 func awaitMore(l *memLog) {
 	want := len(recordsOf(l, "a", 1)) + 100
-	l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) >= want })
+	l.await("the other partition", func() bool { return len(l.records[partKey("a", 1)]) >= want })
 }
 
 // checkWayOut checks that only partition 0 fails, and that the status gives the reason. Then it
@@ -72,7 +72,7 @@ func checkWayOut(t *testing.T, cfg Config, says string) {
 	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", Partitions: []int32{0}, To: Target{offset: 10}}); err != nil {
 		t.Fatal(err)
 	}
-	l.await("the records after the batch", func() bool { return len(l.records[key{"a", 0}]) == 10 })
+	l.await("the records after the batch", func() bool { return len(l.records[partKey("a", 0)]) == 10 })
 }
 
 func TestDamageThatTheBrokerFindsHasAWayOut(t *testing.T) {
@@ -92,7 +92,7 @@ func TestALastingRefusalOfTheLeaderIsSaid(t *testing.T) {
 			r := start(t, b.config("a"), newMemLog(t))
 			r.awaitPartition("a", 1, StateConsuming, "", 0)
 			_, session := r.current()
-			f := session.intake.feed(key{"a", 1})
+			f := session.intake.feed(partKey("a", 1))
 			poll(t, "the refusal", func() bool {
 				f.mu.Lock()
 				defer f.mu.Unlock()
@@ -165,7 +165,7 @@ func TestTieredStorageBesideABusyPartition(t *testing.T) {
 	poll(t, "a long wait", loading.Load, func(is bool) bool { return is })
 	awaitMore(l)
 	load()
-	l.await("the old records", func() bool { return len(l.records[key{"a", 0}]) == 20 })
+	l.await("the old records", func() bool { return len(l.records[partKey("a", 0)]) == 20 })
 }
 
 func TestRecordsThatNeverComeAreSaid(t *testing.T) {

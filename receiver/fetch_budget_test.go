@@ -15,7 +15,7 @@ func TestAResponseIsSharedUntilItsLastChunkIsGone(t *testing.T) {
 	shared := budget.share(60)
 	var feeds [2]*feed
 	for i := range feeds {
-		feeds[i] = newFeed(key{"a", int32(i)}, record.Position{}, recordset.NoEpoch)
+		feeds[i] = newFeed(partKey("a", int32(i)), record.Position{}, recordset.NoEpoch)
 		feeds[i].add(&kmsg.FetchResponseTopicPartition{RecordBatches: plainBatch(1, 1)}, shared, time.Now())
 	}
 	shared.release()

@@ -85,7 +85,7 @@ func TestPartitionWithoutLeaderAtTheFormation(t *testing.T) {
 			})
 			b.produce(numbered("a", 2, 100, 2)...)
 			l.await("the newest of both", func() bool {
-				return l.positions[key{"a", 0}].Next == 51 && l.positions[key{"a", 1}].Next == 51
+				return l.positions[partKey("a", 0)].Next == 51 && l.positions[partKey("a", 1)].Next == 51
 			})
 			for p, want := range c.want {
 				if n := len(recordsOf(l, "a", int32(p))); n != want+1 {
@@ -159,7 +159,7 @@ func TestAPartitionThatHadNoLeaderBeginsAtItsOldestRecord(t *testing.T) {
 	show := b.hideOffsets(1, 50)
 	l := newMemLog(t)
 	r := start(t, b.config("a"), l)
-	l.await("the partition with a leader", func() bool { return len(l.records[key{"a", 0}]) == 50 })
+	l.await("the partition with a leader", func() bool { return len(l.records[partKey("a", 0)]) == 50 })
 	if err := r.stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -168,7 +168,7 @@ func TestAPartitionThatHadNoLeaderBeginsAtItsOldestRecord(t *testing.T) {
 	}
 	show()
 	start(t, b.config("a"), l)
-	l.await("the other one", func() bool { return l.positions[key{"a", 1}].Next == 50 })
+	l.await("the other one", func() bool { return l.positions[partKey("a", 1)].Next == 50 })
 	if n := len(recordsOf(l, "a", 1)); n != 20 || len(l.advances) != 0 {
 		t.Errorf("%d records, gaps %+v", n, l.advances)
 	}

@@ -107,7 +107,7 @@ func TestManyHeadersReachTheLog(t *testing.T) {
 	l.await("the records", func() bool { return l.total() == 2 })
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	got := l.records[key{"a", 0}]
+	got := l.records[partKey("a", 0)]
 	if many, one := got[0].Headers, got[1].Headers; len(many) != 5000 || string(many[4999].Value) != "v" || len(one) != 1 {
 		t.Errorf("%d and %d headers", len(many), len(one))
 	}

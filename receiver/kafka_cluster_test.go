@@ -92,7 +92,7 @@ func (l *switchLog) awaitNumbers(topic string, bounds ...int) {
 	}
 	l.await(want[len(want)-1], func() bool {
 		got = nil
-		for _, rec := range l.records[key{topic, 0}] {
+		for _, rec := range l.records[partKey(topic, 0)] {
 			got = append(got, string(rec.Value))
 		}
 		return len(got) > 0 && got[len(got)-1] == want[len(want)-1]

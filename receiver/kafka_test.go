@@ -65,6 +65,8 @@ func (b *broker) produce(recs ...*kgo.Record) {
 	}
 }
 
+func partKey(topic string, partition int32) key { return key{Topic: topic, Partition: partition} }
+
 // numbered makes n records, spread over the partitions. Each record contains its number.
 func numbered(topic string, partitions int32, from, n int) []*kgo.Record {
 	var recs []*kgo.Record
@@ -212,5 +214,5 @@ var _ Log = (*memLog)(nil)
 func recordsOf(l *memLog, topic string, p int32) []record.Record {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Clone(l.records[key{topic, p}])
+	return slices.Clone(l.records[partKey(topic, p)])
 }

@@ -18,6 +18,6 @@ func TestLatestOutlastsAnElectionAtTheFormation(t *testing.T) {
 	cfg := b.config("a")
 	cfg.StartFrom = Latest
 	start(t, cfg, l)
-	l.await("the end", func() bool { return l.positions[key{"a", 1}].Next == 10 })
+	l.await("the end", func() bool { return l.positions[partKey("a", 1)].Next == 10 })
 	onceInOrder(t, l, "a", 0)
 }

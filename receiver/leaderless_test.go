@@ -75,13 +75,13 @@ func TestAStartWhileTheMetadataNamesNoLeader(t *testing.T) {
 			}
 			show := b.hideLeaders()
 			r := start(t, b.config("a"), l)
-			l.await("the partition with a leader", func() bool { return l.positions[key{"a", 0}].Next == 50 })
+			l.await("the partition with a leader", func() bool { return l.positions[partKey("a", 0)].Next == 50 })
 			s := r.awaitPartition("a", 1, StateNoLeader, "no broker leads", -1)
 			if p := s.partition("a", 1); p.Next != c.read {
 				t.Errorf("without a leader: %+v", p)
 			}
 			show()
-			l.await("the other one", func() bool { return l.positions[key{"a", 1}].Next == 50 })
+			l.await("the other one", func() bool { return l.positions[partKey("a", 1)].Next == 50 })
 			r.awaitPartition("a", 1, StateConsuming, "", 50)
 			if recs := recordsOf(l, "a", 1); len(recs) != int(50-c.first) || recs[0].Offset != c.first {
 				t.Errorf("got %d records, want offsets %d to 49", len(recs), c.first)
@@ -128,7 +128,7 @@ func TestPartitionsWithoutLeaderCostNoQueryEach(t *testing.T) {
 			r := start(t, cfg, l)
 			r.awaitPartition("a", 0, StateConsuming, "", 1)
 			b.write("a", 0, plainBatch(1, 10))
-			l.await("the partition with a leader", func() bool { return l.positions[key{"a", 0}].Next == 2 })
+			l.await("the partition with a leader", func() bool { return l.positions[partKey("a", 0)].Next == 2 })
 			if n := queries.Load(); n > leaderless/2 {
 				t.Errorf("%d queries for %d partitions without a leader", n, leaderless)
 			}

@@ -101,7 +101,7 @@ func (l *memLog) apply(block []byte) error {
 		return err
 	}
 	for _, s := range sum.Spans {
-		if pos, ok := l.positions[key{s.Topic, s.Partition}]; !ok || pos.TopicID != s.TopicID || pos.Next != s.Base {
+		if pos, ok := l.positions[partKey(s.Topic, s.Partition)]; !ok || pos.TopicID != s.TopicID || pos.Next != s.Base {
 			l.refusals++
 			return fmt.Errorf("%w: %s/%d continues from %d, the log is at %d", record.ErrRefused, s.Topic, s.Partition, s.Base, pos.Next)
 		}
@@ -124,12 +124,12 @@ func (l *memLog) apply(block []byte) error {
 		for i := range rec.Headers {
 			rec.Headers[i] = record.Header{Key: bytes.Clone(rec.Headers[i].Key), Value: bytes.Clone(rec.Headers[i].Value)}
 		}
-		k := key{rec.Topic, rec.Partition}
+		k := partKey(rec.Topic, rec.Partition)
 		l.records[k] = append(l.records[k], rec)
 	}
 	l.spans = append(l.spans, sum.Spans...)
 	for _, s := range sum.Spans {
-		l.positions[key{s.Topic, s.Partition}] = record.Position{TopicID: s.TopicID, Next: s.Last + 1}
+		l.positions[partKey(s.Topic, s.Partition)] = record.Position{TopicID: s.TopicID, Next: s.Last + 1}
 	}
 	l.blocks++
 	return nil
@@ -179,7 +179,7 @@ func (l *memLog) Append(ctx context.Context, block []byte, done func(error)) err
 func (l *memLog) Position(topic string, partition int32) (record.Position, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p, ok := l.positions[key{topic, partition}]
+	p, ok := l.positions[partKey(topic, partition)]
 	return p, ok
 }
 
@@ -204,7 +204,7 @@ func (l *memLog) SetBases(_ context.Context, bases []record.Base) error {
 		return record.ErrLeadLost
 	}
 	for _, b := range bases {
-		k := key{b.Topic, b.Partition}
+		k := partKey(b.Topic, b.Partition)
 		if _, ok := l.positions[k]; ok {
 			continue
 		}
@@ -222,7 +222,7 @@ func (l *memLog) Advance(_ context.Context, a record.Advance) error {
 	if l.lost {
 		return record.ErrLeadLost
 	}
-	k := key{a.Topic, a.Partition}
+	k := partKey(a.Topic, a.Partition)
 	if pos := l.positions[k]; pos.TopicID != a.TopicID || pos.Next != a.Base {
 		return fmt.Errorf("%w: advance of %s from %d, the log is at %d", record.ErrRefused, k, a.Base, pos.Next)
 	}
@@ -237,7 +237,7 @@ func (l *memLog) Advance(_ context.Context, a record.Advance) error {
 func (l *memLog) Epochs(topic string, partition int32) []record.Epoch {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Clone(l.epochs[key{topic, partition}])
+	return slices.Clone(l.epochs[partKey(topic, partition)])
 }
 
 func (l *memLog) SetEpochs(_ context.Context, epochs []record.Epoch) error {
@@ -245,7 +245,7 @@ func (l *memLog) SetEpochs(_ context.Context, epochs []record.Epoch) error {
 	defer l.mu.Unlock()
 	defer l.touch()
 	for _, e := range epochs {
-		k := key{e.Topic, e.Partition}
+		k := partKey(e.Topic, e.Partition)
 		// An epoch without records is replaced, even by a lower one.
 		known := slices.DeleteFunc(slices.Clone(l.epochs[k]), func(was record.Epoch) bool { return was.From >= e.From })
 		if pos, ok := l.positions[k]; !ok || pos.TopicID != e.TopicID || pos.Next != e.From || e.Epoch < 0 || len(known) > 0 && known[len(known)-1].Epoch > e.Epoch {
@@ -263,7 +263,7 @@ func (l *memLog) Rewind(_ context.Context, r record.Rewind) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.touch()
-	k := key{r.Topic, r.Partition}
+	k := partKey(r.Topic, r.Partition)
 	pos := l.positions[k]
 	if pos.TopicID != r.TopicID || pos.Next != r.Base || r.Next >= r.Base {
 		return fmt.Errorf("%w: rewinding %s from %d to %d, the log is at %d", record.ErrRefused, k, r.Base, r.Next, pos.Next)
@@ -402,6 +402,6 @@ func TestMemLogRefusesWhatDoesNotContinue(t *testing.T) {
 		if err := l.apply(record.NewSealer(0).Seal([]*record.Run{&run}, nil)); !errors.Is(err, want) {
 			t.Errorf("base %d: %v, want %v", base, err, want)
 		}
-		l.positions[key{"t", 0}] = record.Position{Next: 5}
+		l.positions[partKey("t", 0)] = record.Position{Next: 5}
 	}
 }

@@ -74,7 +74,7 @@ func TestRecordsWithoutAnOffsetBlockAndSayWhy(t *testing.T) {
 				t.Fatalf("%+v", p)
 			}
 			r.skip(t, "a", 0)
-			l.await("what lies behind it", func() bool { return l.positions[key{"a", 0}].Next == 9 })
+			l.await("what lies behind it", func() bool { return l.positions[partKey("a", 0)].Next == 9 })
 		})
 	}
 }

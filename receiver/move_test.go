@@ -50,7 +50,7 @@ func TestAMoveAfterKafkaHasLearnedTopicIDs(t *testing.T) {
 	t.Parallel()
 	b, l := newBroker(t, 1, "a"), newMemLog(t)
 	b.produce(numbered("a", 1, 0, 3)...)
-	l.ids["a"], l.positions[key{"a", 0}] = record.TopicID{}, record.Position{Next: 2}
+	l.ids["a"], l.positions[partKey("a", 0)] = record.TopicID{}, record.Position{Next: 2}
 	r := start(t, b.config("a"), l)
 	l.await("the last record", func() bool { return l.total() == 1 })
 	moves, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, kafka.AtStart}})

@@ -12,7 +12,7 @@ func TestMetadataWithoutAClusterIDKeepsTheLeaders(t *testing.T) {
 	l.values[clusterKey] = "known"
 	r, k := b.idle(l)
 	topo, err := r.queryTopics(t.Context(), k)
-	if _, led := k.Leader(key{"a", 0}); err != nil || !led {
+	if _, led := k.Leader(partKey("a", 0)); err != nil || !led {
 		t.Errorf("no leader in cluster %q, error %v", topo.Cluster, err)
 	}
 }

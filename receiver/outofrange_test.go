@@ -89,7 +89,7 @@ func TestTruncatedPartition(t *testing.T) {
 			var logged bytes.Buffer
 			cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 			r := start(t, cfg, l)
-			l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) == 10 })
+			l.await("the other partition", func() bool { return len(l.records[partKey("a", 1)]) == 10 })
 			l.await("the move back", func() bool { return len(l.advances) == 1 })
 			if a := l.advances[0]; a.Reason != record.AdvanceTruncated || a.Base != 15 || a.Next != 10 {
 				t.Errorf("advance %+v", a)

@@ -14,7 +14,7 @@ func TestManyPartitionsWithoutALeaderDoNotStopTheLane(t *testing.T) {
 	var lane []key
 	leaderless := make(map[key]bool)
 	for i := range 400 {
-		p := key{fmt.Sprintf("%0200d", i), 0}
+		p := partKey(fmt.Sprintf("%0200d", i), 0)
 		lane, leaderless[p] = append(lane, p), true
 	}
 	if err := r.recordAwaited(t.Context(), lane, leaderless); err != nil {

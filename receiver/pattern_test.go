@@ -155,10 +155,10 @@ func TestStartAtATime(t *testing.T) {
 	start(t, cfg, l)
 	l.await("the records", func() bool { return l.total() >= 8 })
 	for p, want := range map[key][]int64{
-		{"a", 0}:     {2, 3},
-		{"a", 1}:     {2},       // it began at its end
-		{"a", 2}:     {1, 2, 3}, // the group's offset takes precedence
-		{"later", 0}: {1, 2},
+		partKey("a", 0):     {2, 3},
+		partKey("a", 1):     {2},       // it began at its end
+		partKey("a", 2):     {1, 2, 3}, // the group's offset takes precedence
+		partKey("later", 0): {1, 2},
 	} {
 		var got []int64
 		for _, rec := range recordsOf(l, p.Topic, p.Partition) {
@@ -180,7 +180,7 @@ func TestAwaitedPartitionsThatHaveBegunAreForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	for topic, begin := range map[string]int32{"a1": 2, "a2": 1, "a3": 2} {
-		lane := []key{{topic, 0}, {topic, 1}}
+		lane := []key{partKey(topic, 0), partKey(topic, 1)}
 		err := r.recordAwaited(t.Context(), lane, map[key]bool{lane[0]: true, lane[1]: true})
 		for p := range begin {
 			err = errors.Join(err, l.SetBases(t.Context(), []record.Base{{Topic: topic, Partition: p}}))
@@ -189,7 +189,7 @@ func TestAwaitedPartitionsThatHaveBegunAreForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	last := key{"a4", 0}
+	last := partKey("a4", 0)
 	if err := r.recordAwaited(t.Context(), []key{last}, map[key]bool{last: true}); err != nil {
 		t.Fatal(err)
 	}

@@ -245,7 +245,7 @@ func TestAbortedTransactionsLeaveHolesThatAreNoGaps(t *testing.T) {
 	inTxn(kgo.TryCommit, 3)
 	inTxn(kgo.TryAbort, 4)
 	const end = 5 + 1 + 7 + 1 + 3 + 1 + 4 + 1
-	l.await("the end of the partition", func() bool { return l.positions[key{"a", 0}].Next == end })
+	l.await("the end of the partition", func() bool { return l.positions[partKey("a", 0)].Next == end })
 	onceInOrder(t, l, "a", 8)
 	for _, a := range l.advances {
 		if a.Reason != record.AdvanceControl {

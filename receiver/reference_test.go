@@ -98,7 +98,7 @@ func (r reading) byFranz(t *testing.T, decompressor kgo.Decompressor) (records [
 func (r reading) byForebay(t *testing.T) (records []string) {
 	t.Helper()
 	l := newMemLog(t)
-	l.set(func() { l.positions[key{"a", 0}] = record.Position{Next: r.from} })
+	l.set(func() { l.positions[partKey("a", 0)] = record.Position{Next: r.from} })
 	receiver, err := New(Config{
 		Brokers: []string{"x"}, Group: "g", Topics: []string{"a"}, IsolationLevel: r.level, BlockBytes: 1,
 	}, l)
@@ -121,7 +121,7 @@ func (r reading) byForebay(t *testing.T) (records []string) {
 // session takes a few responses. Some sessions cut them down to excerpts.
 func (r reading) session(t *testing.T, receiver *Receiver, l *memLog, pos record.Position) {
 	t.Helper()
-	k, s := key{"a", 0}, newSession(t.Context(), receiver, nil, nil, &plan{})
+	k, s := partKey("a", 0), newSession(t.Context(), receiver, nil, nil, &plan{})
 	s.start[k] = pos
 	c := newClaim(s, k, pos, newFeed(k, pos, recordset.NoEpoch))
 	receiver.huge = hugeRecord

@@ -23,7 +23,7 @@ func TestSkippingIntoANewEpochIsNoDivergence(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b, l, p := newBroker(t, 1, "a"), newMemLog(t), key{"a", 0}
+			b, l, p := newBroker(t, 1, "a"), newMemLog(t), partKey("a", 0)
 			cfg := b.config("a")
 			cfg.OffsetOutOfRange = c.policy
 			restart := func(r *running, meanwhile func()) *running {

@@ -23,13 +23,13 @@ func TestBrokerThatLagsBehindAfterARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := start(t, b.config("a", "b"), l)
-	l.await("the other topic", func() bool { return len(l.records[key{"b", 0}]) == 5 })
+	l.await("the other topic", func() bool { return len(l.records[partKey("b", 0)]) == 5 })
 	r.awaitStatus("the topic that waits", func(s Status) bool {
 		return strings.Contains(s.Problem, "still tells of the incarnation that was deleted")
 	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if diff := cmp.Diff(record.Position{TopicID: now, Next: 3}, l.positions[key{"a", 0}]); diff != "" || len(l.changes) != 1 || len(l.records[key{"a", 0}]) > 0 {
-		t.Errorf("%d changes, %d records of the deleted incarnation\n%s", len(l.changes), len(l.records[key{"a", 0}]), diff)
+	if diff := cmp.Diff(record.Position{TopicID: now, Next: 3}, l.positions[partKey("a", 0)]); diff != "" || len(l.changes) != 1 || len(l.records[partKey("a", 0)]) > 0 {
+		t.Errorf("%d changes, %d records of the deleted incarnation\n%s", len(l.changes), len(l.records[partKey("a", 0)]), diff)
 	}
 }

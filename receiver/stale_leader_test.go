@@ -38,7 +38,7 @@ func TestALowerEpochNeedsTheOtherBrokers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b, l, p := newCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(1, "a")), newMemLog(t), key{"a", 0}
+			b, l, p := newCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(1, "a")), newMemLog(t), partKey("a", 0)
 			l.hasRead(b, 0, 25, epochsFrom(1, 20))
 			r, k := b.idle(l)
 			topo, err := r.queryTopics(t.Context(), k)

@@ -80,7 +80,7 @@ func TestTheEndIsBeforeAnOpenTransaction(t *testing.T) {
 			}
 			r.awaitStatus("the claim", func(s Status) bool { return s.partition("a", 0).State == StateConsuming })
 			end(kgo.TryCommit, numbered("a", 1, 8, 2)...)
-			l.await("the marker", func() bool { return l.positions[key{"a", 0}].Next == 11 })
+			l.await("the marker", func() bool { return l.positions[partKey("a", 0)].Next == 11 })
 			onceInOrder(t, l, "a", 10-c.first)
 		})
 	}

@@ -80,7 +80,7 @@ func (b *backlogs) awaitQuiet(l *memLog) {
 	quiet := len(b.ends) - 1
 	for i := range 3 {
 		b.grow(quiet, quiet, 1)
-		l.await("the quiet partition", func() bool { return len(l.records[key{"a", int32(quiet)}]) > i })
+		l.await("the quiet partition", func() bool { return len(l.records[partKey("a", int32(quiet))]) > i })
 	}
 }
 
@@ -88,7 +88,7 @@ func (b *backlogs) awaitQuiet(l *memLog) {
 func awaitEach(l *memLog, partitions, records int) {
 	l.t.Helper()
 	for p := range int32(partitions) {
-		l.await(fmt.Sprint("partition ", p), func() bool { return len(l.records[key{"a", p}]) >= records })
+		l.await(fmt.Sprint("partition ", p), func() bool { return len(l.records[partKey("a", p)]) >= records })
 		if got := recordsOf(l, "a", p); got[len(got)-1].Offset != int64(len(got)-1) {
 			l.t.Errorf("partition %d has %d records up to offset %d", p, len(got), got[len(got)-1].Offset)
 		}
@@ -161,7 +161,7 @@ func TestBacklogsTakeTurns(t *testing.T) {
 	in := c.s.intake
 	in.feeds = nil
 	for p := range int32(9) {
-		in.feeds = append(in.feeds, &feed{key: key{"a", p}, hasLeader: true, leader: kafka.Leader{Broker: p % 3 / 2}, high: endless, stable: endless})
+		in.feeds = append(in.feeds, &feed{key: partKey("a", p), hasLeader: true, leader: kafka.Leader{Broker: p % 3 / 2}, high: endless, stable: endless})
 	}
 	l := &link{fetcher: in.newFetcher(0)}
 	var served []int32

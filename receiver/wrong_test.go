@@ -219,7 +219,7 @@ func TestAnOpenTransactionIsSaid(t *testing.T) {
 		if session == nil {
 			return -1
 		}
-		behind, since := session.intake.feed(key{"a", 0}).openTransaction()
+		behind, since := session.intake.feed(partKey("a", 0)).openTransaction()
 		if since.IsZero() {
 			return -1
 		}
@@ -268,7 +268,7 @@ func TestAPartitionThatLosesItsLeader(t *testing.T) {
 		return nil, nil, false
 	})
 	b.produce(numbered("a", 2, 20, 20)...)
-	l.await("the other partition", func() bool { return len(l.records[key{"a", 1}]) == 20 })
+	l.await("the other partition", func() bool { return len(l.records[partKey("a", 1)]) == 20 })
 	close(gone)
 	l.await("all", func() bool { return l.total() == 40 })
 	onceInOrder(t, l, "a", 40)
