@@ -68,12 +68,13 @@ try-packages: $(NFPM)
 # The program itself is built once, for all tests that start it.
 # The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. `make check` uses the disk.
 SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./receiver ./sinks/file ./replicate/peer ./replicate ./sinks/mapping ./wal
+TESTED    = $$($(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
 test:
 	$(GO) build -ldflags='-s -w' -o '$(TOOLS)/tests/bin/' ./cmd/forebay
 	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) \
-	  $(GO) test -count 1 -p 5 -ldflags='-s -w' -o '$(TOOLS)/tests/' $(SLOWEST) ./...
+	  $(GO) test -count 1 -p 5 -ldflags='-s -w' -o '$(TOOLS)/tests/' $(SLOWEST) $(TESTED)
 	@echo "skipped: the program on a real Kafka (make e2e: Java 17, Maven), the sinks on real servers (make sinks) and the figures (make bench)"
 	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), and the packages (make try-packages)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"

@@ -86,7 +86,6 @@ var free = []string{
 // allowedInTests lists the further rooms that a room's tests may import, besides internal/test.
 var allowedInTests = map[string][]string{
 	"receiver":              {"replicate"},
-	"replicate/mend":        {"wal"},
 	gateway + "admin":       {gateway + "page"},
 	gateway + "offline":     {"wal"},
 	gateway + "page":        {gateway + "admin"},
@@ -94,7 +93,7 @@ var allowedInTests = map[string][]string{
 	cluster + "membership":  {"wal"},
 	cluster + "reload":      {"sinks"},
 	storage + "repair":      {"wal"},
-	storage + "repair/mend": {"wal"},
+	storage + "repair/mend": {"wal", "replicate/mend"},
 }
 
 func TestImportsGoOneWay(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // writeEpochs writes counts[i] records to a/0 in the i-th leader epoch. It forces an election
@@ -31,7 +31,7 @@ func (b *broker) writeEpochs(counts ...int) {
 }
 
 // leaderEpoch returns the epoch of a partition's leader, or -1 if it has none.
-func leaderEpoch(k *kafka.Client, p key) int32 {
+func leaderEpoch(k *kafkaconn.Client, p key) int32 {
 	if l, ok := k.Leader(p); ok {
 		return l.Epoch
 	}
@@ -197,7 +197,7 @@ func TestAMoveToTheEndSurvivesACleanElection(t *testing.T) {
 	l.hasRead(b, 0, 10, epochsFrom(0, 0))
 	l.hold("the test")
 	r := start(t, b.config("a"), l)
-	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, kafka.AtEnd}}); err != nil {
+	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, kafkaconn.AtEnd}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.stop(); err != nil {

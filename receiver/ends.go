@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // end is a partition's end offset in Kafka, and when it was received.
@@ -23,7 +23,7 @@ func (r *Receiver) setPartitions(lane []key, topo topology) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.lane {
-		if _, stays := slices.BinarySearchFunc(lane, p, kafka.CompareKeys); !stays {
+		if _, stays := slices.BinarySearchFunc(lane, p, kafkaconn.CompareKeys); !stays {
 			r.forgetEnd(p)
 		}
 	}
@@ -37,7 +37,7 @@ func (r *Receiver) setPartitions(lane []key, topo topology) {
 }
 
 // updateEnds stores the ends that were answered, and forgets those of the other asked partitions.
-func (r *Receiver) updateEnds(k *kafka.Client, asked []key, ends map[key]int64, failed error) {
+func (r *Receiver) updateEnds(k *kafkaconn.Client, asked []key, ends map[key]int64, failed error) {
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 	"forebay/receiver/internal/rate"
 )
 
@@ -49,7 +49,7 @@ func excerptSize(c *claim) int {
 		return 0
 	}
 	c.largest = max(c.largest, c.batch.Size, unpacked)
-	second := int(min(kafka.MaxResponse, max(1, r.partitionCap())*float64(c.recordSize())))
+	second := int(min(kafkaconn.MaxResponse, max(1, r.partitionCap())*float64(c.recordSize())))
 	keep := max(ration, second, c.largest/maxExcerpts)
 	if contested <= keep+keep/2 || r.limiter.HeldBy() != rate.HeldMaxRatePerPartition {
 		return 0

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 	"forebay/receiver/recordset"
 )
 
@@ -25,14 +25,14 @@ type feed struct {
 	chunks      []chunk
 	buffered    int // bytes in chunks, and in the chunk that the claim is working on
 	next        int64
-	epoch       int32        // of the last batch before next, or recordset.NoEpoch
-	leader      kafka.Leader // the broker to ask, if hasLeader
+	epoch       int32            // of the last batch before next, or recordset.NoEpoch
+	leader      kafkaconn.Leader // the broker to ask, if hasLeader
 	hasLeader   bool
-	askedLeader kafka.Leader // the leader that the last request went to
-	requested   bool         // a request is under way
-	stopped     bool         // fetch nothing until the claim calls restart
-	partial     bool         // a whole batch was due and did not come: ask for this partition first
-	failure     error        // of the last fetch
+	askedLeader kafkaconn.Leader // the leader that the last request went to
+	requested   bool             // a request is under way
+	stopped     bool             // fetch nothing until the claim calls restart
+	partial     bool             // a whole batch was due and did not come: ask for this partition first
+	failure     error            // of the last fetch
 	refusal     refusal
 
 	askedBytes int  // the partition's limit in the last request
@@ -180,7 +180,7 @@ func (f *feed) drop(next int64, stop bool) (dropped int) {
 	}
 	f.buffered -= dropped
 	f.chunks, f.next, f.stopped = nil, next, stop
-	f.askedLeader = kafka.Leader{Broker: -1} // discards the response to a request under way
+	f.askedLeader = kafkaconn.Leader{Broker: -1} // discards the response to a request under way
 	return dropped
 }
 

@@ -14,7 +14,7 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // fetcher is the state of the fetching from one broker. Most partitions share their requests. A
@@ -48,7 +48,7 @@ func (b *fetcher) requestContext(ctx context.Context) context.Context {
 // link is one connection to a broker. One goroutine uses it.
 type link struct {
 	*fetcher
-	client   *kafka.Client
+	client   *kafkaconn.Client
 	alone    bool      // it serves the partitions that are fetched alone
 	loggedAt time.Time // when a failure was logged last
 	last     int64     // bytes of the last response
@@ -89,7 +89,7 @@ func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
 			failed = 0
 			continue
 		}
-		if kafka.TooLarge(err) {
+		if kafkaconn.TooLarge(err) {
 			for _, f := range feeds {
 				f.setAlone() // to find the partition that has the oversized batch
 			}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // fetchAloneLoop fetches those partitions of a broker that need a request of their own, one at a
@@ -78,8 +78,8 @@ func (in *intake) fetchAlone(ctx context.Context, l *link, f *feed, reserved int
 	}
 	switch {
 	case err == nil, ctx.Err() != nil:
-	case kafka.TooLarge(err):
-		err = &unreadableError{offset: f.nextOffset(), why: fmt.Sprintf("it has more than %d MiB", kafka.MaxResponse>>20)}
+	case kafkaconn.TooLarge(err):
+		err = &unreadableError{offset: f.nextOffset(), why: fmt.Sprintf("it has more than %d MiB", kafkaconn.MaxResponse>>20)}
 		f.fail(err)
 		in.s.r.logFetchError(f.key, err)
 	default:
@@ -91,7 +91,7 @@ func (in *intake) fetchAlone(ctx context.Context, l *link, f *feed, reserved int
 }
 
 // connect gives the link a client of its own, unless it has one.
-func (l *link) connect(ctx context.Context, k *kafka.Client) (err error) {
+func (l *link) connect(ctx context.Context, k *kafkaconn.Client) (err error) {
 	if l.client != nil {
 		return nil
 	}

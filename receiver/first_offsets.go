@@ -10,7 +10,7 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // firstOffset decides where a partition starts if the log does not know it. committed is -1 if the
@@ -150,7 +150,7 @@ func (r *Receiver) reportLeaderless(keys []key) {
 // placeUnplaced begins the partitions of unplacedKey that have a leader. They leave the list
 // before their first fetch, so that offsets which expire later count as a gap.
 func (r *Receiver) placeUnplaced(
-	ctx context.Context, k *kafka.Client, lane []key, leaderless map[key]bool, ranges kafka.Ranges,
+	ctx context.Context, k *kafkaconn.Client, lane []key, leaderless map[key]bool, ranges kafkaconn.Ranges,
 ) error {
 	list := r.partitionList(unplacedKey)
 	var back []key
@@ -182,8 +182,8 @@ func (r *Receiver) placeUnplaced(
 // other such partition starts at its oldest record later, even with Latest. Its end would by then
 // include records that were written after the gateway began.
 func (r *Receiver) recordBases(
-	ctx context.Context, k *kafka.Client, topo topology, lane []key, leaderless map[key]bool,
-	ranges kafka.Ranges,
+	ctx context.Context, k *kafkaconn.Client, topo topology, lane []key, leaderless map[key]bool,
+	ranges kafkaconn.Ranges,
 ) error {
 	formation := r.forming()
 	if len(lane) == 0 {
@@ -290,7 +290,7 @@ func (r *Receiver) recordEmptyLane(ctx context.Context, topo topology, formation
 // offsetsAtStart returns each partition's first offset at StartAt or later, or nothing without
 // StartAt. A partition without such a record starts at its end. ranges must have been queried
 // before this call, or a record that came in between would be passed.
-func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafka.Client, ranges kafka.Ranges, keys []key) (map[key]int64, error) {
+func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafkaconn.Client, ranges kafkaconn.Ranges, keys []key) (map[key]int64, error) {
 	if r.cfg.StartAt.IsZero() || len(keys) == 0 {
 		return nil, nil //nolint:nilnil // no partition starts at a time
 	}
@@ -320,7 +320,7 @@ const (
 // firstRanges is like ranges, for partitions that begin as StartFrom says. With Latest, a
 // partition without an answer would be read whole. So the query is repeated for those that have a
 // leader. A leader refuses it for a moment during an election.
-func (r *Receiver) firstRanges(ctx context.Context, k *kafka.Client, lane []key) (kafka.Ranges, error) {
+func (r *Receiver) firstRanges(ctx context.Context, k *kafkaconn.Client, lane []key) (kafkaconn.Ranges, error) {
 	ranges, err := r.ranges(ctx, k, lane)
 	if err != nil || r.cfg.StartFrom != Latest {
 		return ranges, err
@@ -362,7 +362,7 @@ func (c Config) readAllAgain() string {
 }
 
 // logInherited warns, in one line, that a new log does not start at Kafka's oldest records.
-func (r *Receiver) logInherited(bases []record.Base, committed map[key]int64, ranges kafka.Ranges) {
+func (r *Receiver) logInherited(bases []record.Base, committed map[key]int64, ranges kafkaconn.Ranges) {
 	var first []string
 	var passed int64
 	for _, b := range bases {

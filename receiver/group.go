@@ -12,7 +12,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"forebay/internal/base/retry"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // rebalanceTimeout is how long Kafka waits for all members of a group to join again.
@@ -23,7 +23,7 @@ const rebalanceTimeout = 60 * time.Second
 // time.
 type group struct {
 	r     *Receiver
-	kafka *kafka.Client
+	kafka *kafkaconn.Client
 	lead  LeadVerifier
 
 	member      string // the id that Kafka gave; "" before the first join
@@ -35,7 +35,7 @@ type group struct {
 	balance     *balancer
 }
 
-func newGroup(r *Receiver, k *kafka.Client) *group {
+func newGroup(r *Receiver, k *kafkaconn.Client) *group {
 	return &group{r: r, kafka: k, lead: r.lead, balance: &balancer{}}
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"forebay/internal/base/hint"
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 	"forebay/receiver/recordset"
 )
 
@@ -30,7 +30,7 @@ func (b *epochBisection) middle() int32 { return b.low + (b.high-b.low)/2 }
 
 // answer handles the leader's answer for the middle epoch. If the leader does not know the end,
 // the epoch is assumed to reach next, as in divergenceSearch.
-func (b *epochBisection) answer(e kafka.EpochEnd) {
+func (b *epochBisection) answer(e kafkaconn.EpochEnd) {
 	if asked := b.middle(); e.Offset < 0 || e.Epoch > asked || e.Offset >= b.next {
 		b.high = asked
 	} else {
@@ -43,8 +43,8 @@ func (b *epochBisection) answer(e kafka.EpochEnd) {
 //
 // The leader's own epoch would not do. If it has no record yet, the next leader never learns of
 // it. That would look as if Kafka had lost records.
-func (r *Receiver) epochsBefore(ctx context.Context, k *kafka.Client, offsets map[key]int64) (map[key]int32, error) {
-	searches, leaders := make(map[key]*epochBisection), make(map[key]kafka.Leader)
+func (r *Receiver) epochsBefore(ctx context.Context, k *kafkaconn.Client, offsets map[key]int64) (map[key]int32, error) {
+	searches, leaders := make(map[key]*epochBisection), make(map[key]kafkaconn.Leader)
 	epochs := make(map[key]int32, len(offsets))
 	for p, next := range offsets {
 		l, led := k.Leader(p)
@@ -58,10 +58,10 @@ func (r *Receiver) epochsBefore(ctx context.Context, k *kafka.Client, offsets ma
 		}
 	}
 	for {
-		var asks []kafka.EpochQuery
+		var asks []kafkaconn.EpochQuery
 		for p, b := range searches {
 			if epochs[p] = b.low; b.low < b.high {
-				asks = append(asks, kafka.EpochQuery{Key: p, Epoch: b.middle(), Leader: leaders[p]})
+				asks = append(asks, kafkaconn.EpochQuery{Key: p, Epoch: b.middle(), Leader: leaders[p]})
 			}
 		}
 		if len(asks) == 0 {
@@ -139,7 +139,7 @@ func (s *divergenceSearch) endOf(i int) int64 {
 }
 
 // answer handles the leader's answer for the current epoch.
-func (s *divergenceSearch) answer(e kafka.EpochEnd) {
+func (s *divergenceSearch) answer(e kafkaconn.EpochEnd) {
 	asked := s.known[s.current].Epoch
 	switch {
 	case e.Offset < 0 && e.Leader.Epoch >= asked, e.Epoch > asked:
@@ -189,7 +189,7 @@ func (s *divergenceSearch) older(i int) {
 // compareHistories finds the partitions in which Kafka has lost records that were read. It returns
 // the finished search of each, and the partitions whose leader did not answer.
 func (r *Receiver) compareHistories(
-	ctx context.Context, k *kafka.Client, topo topology, present []key, ranges kafka.Ranges,
+	ctx context.Context, k *kafkaconn.Client, topo topology, present []key, ranges kafkaconn.Ranges,
 ) (diverged map[key]*divergenceSearch, unchecked map[key]bool, err error) {
 	searches := make(map[key]*divergenceSearch)
 	for _, p := range present {
@@ -202,9 +202,9 @@ func (r *Receiver) compareHistories(
 	}
 	diverged, unchecked = make(map[key]*divergenceSearch), make(map[key]bool)
 	for len(searches) > 0 {
-		asks := make([]kafka.EpochQuery, 0, len(searches))
+		asks := make([]kafkaconn.EpochQuery, 0, len(searches))
 		for p, s := range searches {
-			asks = append(asks, kafka.EpochQuery{Key: p, Epoch: s.known[s.current].Epoch, Leader: topo.Leaders[p]})
+			asks = append(asks, kafkaconn.EpochQuery{Key: p, Epoch: s.known[s.current].Epoch, Leader: topo.Leaders[p]})
 		}
 		ends, err := k.EpochEnds(ctx, asks)
 		if err != nil && len(ends) == 0 {

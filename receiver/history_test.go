@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // replica is a broker's log of one partition: identifiable records, and the start of each epoch.
@@ -27,8 +27,8 @@ func (r *replica) lead(epoch int32) {
 }
 
 // endOf is what Kafka answers to OffsetForLeaderEpoch (LeaderEpochFileCache.endOffsetFor).
-func (r *replica) endOf(epoch, current int32) kafka.EpochEnd {
-	e := kafka.EpochEnd{Leader: kafka.Leader{Epoch: current}, Epoch: -1, Offset: -1}
+func (r *replica) endOf(epoch, current int32) kafkaconn.EpochEnd {
+	e := kafkaconn.EpochEnd{Leader: kafkaconn.Leader{Epoch: current}, Epoch: -1, Offset: -1}
 	last := len(r.epochs) - 1
 	higher, found := slices.BinarySearchFunc(r.epochs, epoch+1, func(e record.Epoch, n int32) int { return cmp.Compare(e.Epoch, n) })
 	_ = found

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/base/retry"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // intake fetches a session's partitions from their leaders. It runs one goroutine per broker, and
@@ -108,7 +108,7 @@ func (in *intake) wakeFetcher(f *feed) {
 // followLeaders points the feeds at the last known leaders. If a leader's epoch is new, it first
 // checks that the leader's log continues the records that were read.
 func (in *intake) followLeaders(ctx context.Context) {
-	var moved []kafka.EpochQuery
+	var moved []kafkaconn.EpochQuery
 	for _, f := range in.feeds {
 		now, known := in.s.kafka.Leader(f.key)
 		f.mu.Lock()
@@ -119,7 +119,7 @@ func (in *intake) followLeaders(ctx context.Context) {
 		case now.Epoch == f.leader.Epoch || now.Epoch < 0 || f.epoch < 0:
 			in.move(f, now)
 		default:
-			moved = append(moved, kafka.EpochQuery{Key: f.key, Epoch: f.epoch, Leader: now})
+			moved = append(moved, kafkaconn.EpochQuery{Key: f.key, Epoch: f.epoch, Leader: now})
 		}
 		f.mu.Unlock()
 	}
@@ -160,7 +160,7 @@ func (in *intake) followLeaders(ctx context.Context) {
 
 // move changes a partition's leader. The caller holds the feed's lock. A request under way at the
 // old leader is cancelled, because it may hang.
-func (in *intake) move(f *feed, to kafka.Leader) {
+func (in *intake) move(f *feed, to kafkaconn.Leader) {
 	from := f.leader.Broker
 	f.leader, f.hasLeader = to, true
 	if from == to.Broker || !f.requested {
@@ -181,7 +181,7 @@ func (in *intake) move(f *feed, to kafka.Leader) {
 
 // feed returns a partition's feed, or nil.
 func (in *intake) feed(k key) *feed {
-	if i, ok := slices.BinarySearchFunc(in.feeds, k, func(f *feed, k key) int { return kafka.CompareKeys(f.key, k) }); ok {
+	if i, ok := slices.BinarySearchFunc(in.feeds, k, func(f *feed, k key) int { return kafkaconn.CompareKeys(f.key, k) }); ok {
 		return in.feeds[i]
 	}
 	return nil

@@ -7,15 +7,15 @@ import (
 	"maps"
 	"slices"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // key names a partition.
-type key = kafka.Key
+type key = kafkaconn.Key
 
 // topology is the brokers' metadata for the topics that the receiver reads.
 type topology struct {
-	kafka.Metadata
+	kafkaconn.Metadata
 	applied uint64 // the log's applied index before the query
 }
 
@@ -54,14 +54,14 @@ func (t topology) count() int {
 }
 
 // dialer returns a dialer whose connections end with ctx.
-func (c Config) dialer(ctx context.Context) *kafka.Dialer {
-	return kafka.NewDialer(ctx, c.Dial, c.DialTimeout, c.CurrentTLS)
+func (c Config) dialer(ctx context.Context) *kafkaconn.Dialer {
+	return kafkaconn.NewDialer(ctx, c.Dial, c.DialTimeout, c.CurrentTLS)
 }
 
 // connect returns a client whose connections end with ctx. It opens none yet.
-func (c Config) connect(ctx context.Context) (*kafka.Client, error) {
+func (c Config) connect(ctx context.Context) (*kafkaconn.Client, error) {
 	c = c.forQueries()
-	cfg := kafka.Config{
+	cfg := kafkaconn.Config{
 		Brokers: c.Brokers, ClientID: c.ClientID, Group: c.Group,
 		Dialer: c.dialer(ctx), RequestTimeout: c.RequestTimeout,
 	}
@@ -71,10 +71,10 @@ func (c Config) connect(ctx context.Context) (*kafka.Client, error) {
 	if c.Login != nil {
 		cfg.Login = c.Login
 	}
-	return kafka.New(cfg)
+	return kafkaconn.New(cfg)
 }
 
 // ranges queries what Kafka has of the partitions, under the configured isolation level.
-func (r *Receiver) ranges(ctx context.Context, k *kafka.Client, keys []key) (kafka.Ranges, error) {
+func (r *Receiver) ranges(ctx context.Context, k *kafkaconn.Client, keys []key) (kafkaconn.Ranges, error) {
 	return k.Ranges(ctx, keys, r.cfg.IsolationLevel == ReadCommitted)
 }

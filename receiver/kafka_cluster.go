@@ -9,7 +9,7 @@ import (
 
 	"forebay/internal/base/hint"
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // Keys of the log's values that name the Kafka cluster.
@@ -75,7 +75,7 @@ func (r *Receiver) otherCluster(topo topology) *clusterError {
 }
 
 // checkCluster refuses another cluster until an operator has accepted it.
-func (r *Receiver) checkCluster(ctx context.Context, k *kafka.Client, topo *topology) error {
+func (r *Receiver) checkCluster(ctx context.Context, k *kafkaconn.Client, topo *topology) error {
 	other := r.otherCluster(*topo)
 	accepted, _ := r.valueLog.Value(acceptKey)
 	if accepted != "" && accepted == topo.Cluster {
@@ -105,7 +105,7 @@ func (r *Receiver) checkCluster(ctx context.Context, k *kafka.Client, topo *topo
 //
 // Each step can be repeated after a crash. The log names the new cluster before it takes any
 // offset of it, so such an offset is never used in the old cluster.
-func (r *Receiver) adoptCluster(ctx context.Context, k *kafka.Client, topo *topology) error {
+func (r *Receiver) adoptCluster(ctx context.Context, k *kafkaconn.Client, topo *topology) error {
 	id := topo.Cluster
 	if known, _ := r.valueLog.Value(clusterKey); known != id {
 		if err := r.resetTopicsWithoutID(ctx, *topo); err != nil {
@@ -170,7 +170,7 @@ func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) erro
 
 // beginInCluster sets the first offsets in an accepted cluster. A partition with neither a leader
 // nor a committed offset is left to placeUnplaced.
-func (r *Receiver) beginInCluster(ctx context.Context, k *kafka.Client, topo topology) error {
+func (r *Receiver) beginInCluster(ctx context.Context, k *kafkaconn.Client, topo topology) error {
 	lane := topo.lane(r.cfg.Lane, r.cfg.Lanes)
 	unchanged := r.partitionList(unchangedKey)
 	if err := r.addPartitions(ctx, topo, lane, unchanged); err != nil {

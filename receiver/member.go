@@ -10,12 +10,12 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // member joins the group and runs one session after another. It returns when the lead is lost, ctx
 // ends, or another process fences this member.
-func (r *Receiver) member(ctx context.Context, k *kafka.Client) error {
+func (r *Receiver) member(ctx context.Context, k *kafkaconn.Client) error {
 	g := newGroup(r, k)
 	defer func() {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg.StopGrace)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // Errors of PlanMove and Move.
@@ -26,16 +26,16 @@ var (
 // Target is the position to which an operator moves partitions. Use ParseTarget.
 type Target struct {
 	offset int64 // -1 if query decides
-	query  int64 // kafka.AtStart, kafka.AtEnd or Unix milliseconds
+	query  int64 // kafkaconn.AtStart, kafkaconn.AtEnd or Unix milliseconds
 }
 
 // ParseTarget reads an offset, a time as in RFC 3339, "earliest" or "latest".
 func ParseTarget(text string) (Target, error) {
 	switch strings.ToLower(text) {
 	case Earliest:
-		return Target{-1, kafka.AtStart}, nil
+		return Target{-1, kafkaconn.AtStart}, nil
 	case Latest:
-		return Target{-1, kafka.AtEnd}, nil
+		return Target{-1, kafkaconn.AtEnd}, nil
 	}
 	if offset, err := strconv.ParseUint(text, 10, 62); err == nil {
 		return Target{offset: int64(offset)}, nil
@@ -73,7 +73,7 @@ func (r *Receiver) PlanMove(ctx context.Context, o MoveOrder) ([]Move, error) {
 	return r.planMove(ctx, k, o)
 }
 
-func (r *Receiver) planMove(ctx context.Context, k *kafka.Client, o MoveOrder) ([]Move, error) {
+func (r *Receiver) planMove(ctx context.Context, k *kafkaconn.Client, o MoveOrder) ([]Move, error) {
 	topo, err := r.checkedTopics(ctx, k)
 	if err != nil {
 		return nil, fmt.Errorf("asking for topics: %w", err)
@@ -114,9 +114,9 @@ func (r *Receiver) planMove(ctx context.Context, k *kafka.Client, o MoveOrder) (
 			return nil, fmt.Errorf("%s can be set to the offsets from %d to %d, and not to %d: %w", p, in.Oldest, in.End, o.To.offset, ErrBadTarget)
 		case o.To.offset >= 0:
 			to = o.To.offset
-		case o.To.query == kafka.AtStart:
+		case o.To.query == kafkaconn.AtStart:
 			to = in.Oldest
-		case o.To.query == kafka.AtEnd || to < 0: // or no record is that new
+		case o.To.query == kafkaconn.AtEnd || to < 0: // or no record is that new
 			// A position inside an open transaction stays. Going back could repeat records.
 			to = max(in.Latest, min(moves[i].From, in.End))
 		}
@@ -199,7 +199,7 @@ func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
 
 // applyMove carries out a waiting order, and reports whether there was one. No session runs, and
 // no block is in flight.
-func (r *Receiver) applyMove(ctx context.Context, k *kafka.Client) bool {
+func (r *Receiver) applyMove(ctx context.Context, k *kafkaconn.Client) bool {
 	r.mu.Lock()
 	queued := r.move
 	r.move = nil
@@ -211,7 +211,7 @@ func (r *Receiver) applyMove(ctx context.Context, k *kafka.Client) bool {
 	return queued != nil
 }
 
-func (r *Receiver) moveAll(ctx context.Context, k *kafka.Client, o MoveOrder) ([]Move, error) {
+func (r *Receiver) moveAll(ctx context.Context, k *kafkaconn.Client, o MoveOrder) ([]Move, error) {
 	moves, err := r.planMove(ctx, k, o)
 	if err != nil {
 		return nil, err

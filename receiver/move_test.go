@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // Records keep arriving, so the move finds a later end than prepare has queried. The new offset
@@ -29,7 +29,7 @@ func TestABusyPartitionSetToItsEndIsInRange(t *testing.T) {
 	r := start(t, cfg, l)
 	l.await("the records", func() bool { return l.total() == 3 })
 	busy.Store(true)
-	moves, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, kafka.AtEnd}})
+	moves, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, kafkaconn.AtEnd}})
 	busy.Store(false)
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestAMoveAfterKafkaHasLearnedTopicIDs(t *testing.T) {
 	l.ids["a"], l.positions[partKey("a", 0)] = record.TopicID{}, record.Position{Next: 2}
 	r := start(t, b.config("a"), l)
 	l.await("the last record", func() bool { return l.total() == 1 })
-	moves, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, kafka.AtStart}})
+	moves, err := r.Move(t.Context(), MoveOrder{Topic: "a", To: Target{-1, kafkaconn.AtStart}})
 	if err != nil || len(moves) != 1 || moves[0].To != 0 {
 		t.Fatalf("%+v, %v", moves, err)
 	}

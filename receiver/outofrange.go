@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // truncationChecks is how often an offset must be found beyond the end to count as truncated.
@@ -15,7 +15,7 @@ const truncationChecks = 3
 // outOfRange describes a partition whose next offset Kafka does not have. The receiver's lock
 // guards it.
 type outOfRange struct {
-	kafka.Range
+	kafkaconn.Range
 	reason      record.AdvanceReason // AdvanceExpired or AdvanceTruncated
 	next        int64                // the log's next offset
 	first, last time.Time            // times of the first and the last check
@@ -28,7 +28,7 @@ type outOfRange struct {
 // An offset below the oldest is expired at once. An offset beyond the end is truncated only after
 // three checks spread over wait. A newly elected broker may report an end that it is about to
 // raise.
-func examine(seen *outOfRange, next int64, in kafka.Range, now time.Time, wait time.Duration) *outOfRange {
+func examine(seen *outOfRange, next int64, in kafkaconn.Range, now time.Time, wait time.Duration) *outOfRange {
 	found := outOfRange{Range: in, next: next, first: now, last: now, checks: 1}
 	switch {
 	case next < in.Oldest:
@@ -99,7 +99,7 @@ func truncationDoubt(end int64) string {
 // applyPolicy compares each partition's next offset with Kafka's range. It advances those that are
 // out of range if the policy allows that. It returns the others that are out of range.
 func (r *Receiver) applyPolicy(
-	ctx context.Context, k *kafka.Client, present []key, ranges kafka.Ranges,
+	ctx context.Context, k *kafkaconn.Client, present []key, ranges kafkaconn.Ranges,
 ) (map[key]*outOfRange, error) {
 	r.mu.Lock()
 	seen := r.excluded
@@ -131,7 +131,7 @@ func (r *Receiver) applyPolicy(
 }
 
 // advancePast records gaps, and moves their partitions past them.
-func (r *Receiver) advancePast(ctx context.Context, k *kafka.Client, gaps ...record.Advance) error {
+func (r *Receiver) advancePast(ctx context.Context, k *kafkaconn.Client, gaps ...record.Advance) error {
 	ends := make(map[key]int64, len(gaps))
 	for _, a := range gaps {
 		if a.Next > a.Base {

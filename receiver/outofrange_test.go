@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // TestBeyondTheEndCountsAfterThreeChecks: an offset beyond the end counts as truncated only after
@@ -17,17 +17,17 @@ import (
 func TestBeyondTheEndCountsAfterThreeChecks(t *testing.T) {
 	const wait = 9 * time.Second
 	t0 := time.Unix(1000, 0)
-	if o := examine(nil, 5, kafka.Range{Oldest: 10, Latest: 15, End: 20}, t0, wait); o == nil || o.reason != record.AdvanceExpired || !o.certain(wait) || o.resume(Earliest) != 10 || o.resume(Latest) != 15 {
+	if o := examine(nil, 5, kafkaconn.Range{Oldest: 10, Latest: 15, End: 20}, t0, wait); o == nil || o.reason != record.AdvanceExpired || !o.certain(wait) || o.resume(Earliest) != 10 || o.resume(Latest) != 15 {
 		t.Errorf("expired: %+v", o)
 	}
 	for next, in := range map[int64]bool{9: false, 10: true, 20: true, 21: false} {
-		if (examine(nil, next, kafka.Range{Oldest: 10, Latest: 15, End: 20}, t0, wait) == nil) != in {
+		if (examine(nil, next, kafkaconn.Range{Oldest: 10, Latest: 15, End: 20}, t0, wait) == nil) != in {
 			t.Errorf("offset %d in [10, 20]: want %v", next, in)
 		}
 	}
 	var o *outOfRange
 	for i, at := range []time.Duration{0, 1, 2, 3, 4, 5, 6, 7} {
-		o = examine(o, 25, kafka.Range{Oldest: 10, Latest: 15, End: 20}, t0.Add(at*time.Second), wait)
+		o = examine(o, 25, kafkaconn.Range{Oldest: 10, Latest: 15, End: 20}, t0.Add(at*time.Second), wait)
 		if o.certain(wait) != (at >= 6) {
 			t.Errorf("check %d, after %d s: certain %v", i, at, o.certain(wait))
 		}
@@ -35,10 +35,10 @@ func TestBeyondTheEndCountsAfterThreeChecks(t *testing.T) {
 	if o.resume(Earliest) != 20 || o.resume(Latest) != 20 {
 		t.Errorf("a truncated partition resumes at %d", o.resume(Earliest))
 	}
-	if o := examine(o, 25, kafka.Range{Oldest: 10, Latest: 15, End: 30}, t0.Add(time.Minute), wait); o != nil {
+	if o := examine(o, 25, kafkaconn.Range{Oldest: 10, Latest: 15, End: 30}, t0.Add(time.Minute), wait); o != nil {
 		t.Errorf("the end came back: %+v", o)
 	}
-	if again := examine(o, 26, kafka.Range{Oldest: 10, Latest: 15, End: 20}, t0.Add(time.Minute), wait); again.certain(wait) {
+	if again := examine(o, 26, kafkaconn.Range{Oldest: 10, Latest: 15, End: 20}, t0.Add(time.Minute), wait); again.certain(wait) {
 		t.Error("another offset is another matter")
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"forebay/internal/base/retry"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // groupTakenError means that the consumer group belongs to someone else, or may do so.
@@ -295,7 +295,7 @@ func shortList(names []string) string {
 }
 
 // checkOwner judges the result of describe, and puts the verdict into the status.
-func (r *Receiver) checkOwner(ctx context.Context, k *kafka.Client, view groupView, failed error, topics []string) error {
+func (r *Receiver) checkOwner(ctx context.Context, k *kafkaconn.Client, view groupView, failed error, topics []string) error {
 	o := &r.owner
 	switch {
 	case errors.Is(failed, kerr.GroupAuthorizationFailed):
@@ -323,7 +323,7 @@ func (r *Receiver) checkOwner(ctx context.Context, k *kafka.Client, view groupVi
 func (s *session) verifyOwner(ctx context.Context) {
 	for s.r.owner.self.Log != "" {
 		view, err := describe(ctx, s.kafka)
-		if kafka.MayPass(err) && retry.Sleep(ctx, kafka.GroupQueryTimeout) == nil {
+		if kafkaconn.MayPass(err) && retry.Sleep(ctx, kafkaconn.GroupQueryTimeout) == nil {
 			continue
 		}
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // This file asks Kafka which topics exist, and applies the topic pattern to them.
@@ -29,7 +29,7 @@ func internalName(name string) bool { return strings.HasPrefix(name, "__") }
 
 // selectedTopics queries the named topics, and those that the pattern selects. A topic that does
 // not exist counts as missing only if it is named.
-func (r *Receiver) selectedTopics(ctx context.Context, k *kafka.Client) (kafka.Metadata, error) {
+func (r *Receiver) selectedTopics(ctx context.Context, k *kafkaconn.Client) (kafkaconn.Metadata, error) {
 	cfg := &r.cfg
 	if cfg.Pattern == nil {
 		return k.Metadata(ctx, cfg.Topics)

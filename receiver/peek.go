@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 	"forebay/receiver/recordset"
 )
 
@@ -28,7 +28,7 @@ const (
 
 // peek reads one record of each partition, from the given offsets. It sees open transactions too.
 // Partitions without a record or an answer are left out. It ends with ctx at the latest.
-func peek(ctx context.Context, k *kafka.Client, from map[key]int64) map[key]peeked {
+func peek(ctx context.Context, k *kafkaconn.Client, from map[key]int64) map[key]peeked {
 	found, left := make(map[key]peeked, len(from)), maps.Clone(from)
 	for each := int32(peekBytes); len(left) > 0 && ctx.Err() == nil; each = peekAgainBytes {
 		progress := each == peekBytes

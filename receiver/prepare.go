@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // plan is the checked input of a session. It is made before the join, because a session starts
@@ -28,7 +28,7 @@ type plan struct {
 // prepare reconciles the log with Kafka before a join. It handles recreated topics, first offsets,
 // diverged logs and offsets out of range. Each entry that it appends names the state that it
 // expects.
-func (r *Receiver) prepare(ctx context.Context, k *kafka.Client) (*plan, error) {
+func (r *Receiver) prepare(ctx context.Context, k *kafkaconn.Client) (*plan, error) {
 	// Position is stale while blocks of an earlier session are in flight.
 	if err := r.inFlight.wait(ctx); err != nil {
 		return nil, err
@@ -135,7 +135,7 @@ func (r *Receiver) setPlan(p *plan, lane []key, excluded map[key]*outOfRange, le
 }
 
 // prepareWithRetry repeats prepare until it succeeds and at least one topic exists.
-func (r *Receiver) prepareWithRetry(ctx context.Context, k *kafka.Client) (*plan, error) {
+func (r *Receiver) prepareWithRetry(ctx context.Context, k *kafkaconn.Client) (*plan, error) {
 	for attempt := 0; ; attempt++ {
 		p, err := r.prepare(ctx, k)
 		var taken *groupTakenError
@@ -153,7 +153,7 @@ func (r *Receiver) prepareWithRetry(ctx context.Context, k *kafka.Client) (*plan
 		case errors.Is(err, record.ErrLeadLost):
 			return nil, err
 		case err != nil:
-			var nobody *kafka.UnreachableError
+			var nobody *kafkaconn.UnreachableError
 			var other *clusterError
 			switch {
 			case errors.As(err, &nobody):

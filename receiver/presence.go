@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // identity describes a member's gateway. It is sent with each join. Members of 0.2 send none.
@@ -114,7 +114,7 @@ type groupMember struct {
 }
 
 // describe queries the group's members. It does not disturb them.
-func describe(ctx context.Context, k *kafka.Client) (groupView, error) {
+func describe(ctx context.Context, k *kafkaconn.Client) (groupView, error) {
 	g, err := k.Describe(ctx)
 	if err != nil {
 		return groupView{}, err
@@ -136,7 +136,7 @@ func describe(ctx context.Context, k *kafka.Client) (groupView, error) {
 }
 
 // queryPulses returns the newest pulse by log and lane. It returns nil if Kafka does not answer.
-func queryPulses(ctx context.Context, k *kafka.Client) map[string]map[uint32]pulse {
+func queryPulses(ctx context.Context, k *kafkaconn.Client) map[string]map[uint32]pulse {
 	texts, err := k.CommitMetadata(ctx)
 	if err != nil {
 		return nil

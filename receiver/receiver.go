@@ -12,7 +12,7 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 	"forebay/receiver/internal/rate"
 )
 
@@ -45,7 +45,7 @@ type Receiver struct {
 	askingLag chan struct{} // full while Lag asks Kafka
 
 	mu         sync.Mutex
-	kafka      *kafka.Client
+	kafka      *kafkaconn.Client
 	session    *session // nil while not joined
 	plan       *plan
 	lane       []key
@@ -243,7 +243,7 @@ func (r *Receiver) current() (*plan, *session) {
 	return r.plan, r.session
 }
 
-func (r *Receiver) setKafka(k *kafka.Client) {
+func (r *Receiver) setKafka(k *kafkaconn.Client) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.kafka = k

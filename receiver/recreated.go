@@ -10,12 +10,12 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // replaceTopics records recreated topics in the log. A new id counts only when two queries agree.
 // An id that was replaced before never counts, because a lagging broker still reports it.
-func (r *Receiver) replaceTopics(ctx context.Context, k *kafka.Client, topo *topology) error {
+func (r *Receiver) replaceTopics(ctx context.Context, k *kafkaconn.Client, topo *topology) error {
 	for attempt := 0; ; attempt++ {
 		changed := r.changedTopics(*topo)
 		if len(changed) == 0 {

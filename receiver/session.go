@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 	"forebay/receiver/recordset"
 )
 
@@ -27,7 +27,7 @@ var (
 type session struct {
 	r     *Receiver
 	group *group
-	kafka *kafka.Client
+	kafka *kafkaconn.Client
 	plan  *plan
 	ctx   context.Context //nolint:containedctx // it is the session's lifetime
 	// cancel ends the session with a reason. The first reason counts.
@@ -54,7 +54,7 @@ type session struct {
 	rejoin         *time.Timer // set if the assignment is incomplete
 }
 
-func newSession(ctx context.Context, r *Receiver, g *group, k *kafka.Client, p *plan) *session {
+func newSession(ctx context.Context, r *Receiver, g *group, k *kafkaconn.Client, p *plan) *session {
 	s := &session{
 		r: r, group: g, kafka: k, plan: p, runs: newAccumulator(), began: time.Now(),
 		start: make(map[key]record.Position),
@@ -126,7 +126,7 @@ func (s *session) setup(assigned map[string][]int32) error {
 			f := newFeed(k, pos, epoch)
 			if s.plan.unchecked[k] {
 				// The intake checks the leader's log for divergence before it fetches.
-				f.leader = kafka.Leader{Broker: -1, Epoch: recordset.NoEpoch}
+				f.leader = kafkaconn.Leader{Broker: -1, Epoch: recordset.NoEpoch}
 				notify(s.intake.leaderLost)
 			} else {
 				// prepare has compared this leader's log with the records that were read.

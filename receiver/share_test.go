@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 func TestTheLanesSharesOfASinksTopics(t *testing.T) {
-	topo := topology{Metadata: kafka.Metadata{Topics: map[string]kafka.Topic{
+	topo := topology{Metadata: kafkaconn.Metadata{Topics: map[string]kafkaconn.Topic{
 		"one": {Partitions: []int32{0}}, "three": {Partitions: []int32{0, 1, 2}},
 	}}}
 	for lane := range uint32(3) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // Skip lets a waiting partition go on. The gap is in the log when Skip returns. An expired
@@ -70,7 +70,7 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 }
 
 // skipBlockage skips exactly the blocking offsets. Holes before them do not count as a gap.
-func (r *Receiver) skipBlockage(ctx context.Context, client *kafka.Client, k key, b *blockage) (record.Advance, error) {
+func (r *Receiver) skipBlockage(ctx context.Context, client *kafkaconn.Client, k key, b *blockage) (record.Advance, error) {
 	pos, ok := r.offsetLog.Position(k.Topic, k.Partition)
 	if !ok || !b.applies(pos) {
 		return record.Advance{}, fmt.Errorf("%s: %w", k, ErrNotOutOfRange)

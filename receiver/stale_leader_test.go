@@ -7,11 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // idle returns a receiver of topic a, and a client for it. The receiver is not started.
-func (b *broker) idle(l Log) (*Receiver, *kafka.Client) {
+func (b *broker) idle(l Log) (*Receiver, *kafkaconn.Client) {
 	b.t.Helper()
 	r, err := New(b.config("a"), l)
 	if err != nil {
@@ -62,7 +62,7 @@ func TestALowerEpochNeedsTheOtherBrokers(t *testing.T) {
 				}
 				return nil, nil, false
 			})
-			diverged, _, err := r.compareHistories(t.Context(), k, topo, []key{p}, kafka.Ranges{p: {}})
+			diverged, _, err := r.compareHistories(t.Context(), k, topo, []key{p}, kafkaconn.Ranges{p: {}})
 			if (diverged[p] != nil) != c.wants {
 				t.Errorf("diverged %+v, error %v", diverged[p], err)
 			}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // States of a partition.
@@ -107,7 +107,7 @@ func (r *Receiver) Status() Status {
 		}
 	}
 	slices.SortFunc(s.Partitions, func(a, b PartitionStatus) int {
-		return kafka.CompareKeys(key{Topic: a.Topic, Partition: a.Partition}, key{Topic: b.Topic, Partition: b.Partition})
+		return kafkaconn.CompareKeys(key{Topic: a.Topic, Partition: a.Partition}, key{Topic: b.Topic, Partition: b.Partition})
 	})
 	return s
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"forebay/internal/record"
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // This file chooses the topics that are read. Config.Topics names them exactly, Config.Pattern
@@ -22,7 +22,7 @@ var errNameTooLong = fmt.Errorf("with the receiver's name it is longer than %d c
 
 // queryTopics queries the topics that this receiver reads. A lagging broker may report a topic
 // under a replaced id. Such a topic counts as missing. So does one whose name the log cannot hold.
-func (r *Receiver) queryTopics(ctx context.Context, k *kafka.Client) (topology, error) {
+func (r *Receiver) queryTopics(ctx context.Context, k *kafkaconn.Client) (topology, error) {
 	applied := r.topicLog.AppliedIndex()
 	meta, err := r.selectedTopics(ctx, k)
 	topo := topology{meta, applied}
@@ -37,7 +37,7 @@ func (r *Receiver) queryTopics(ctx context.Context, k *kafka.Client) (topology, 
 		}
 	}
 	if known, _ := r.valueLog.Value(clusterKey); known != "" && topo.Cluster != "" && known != topo.Cluster {
-		k.ForgetOthers(kafka.Metadata{}) // the leader epochs of two clusters cannot be compared
+		k.ForgetOthers(kafkaconn.Metadata{}) // the leader epochs of two clusters cannot be compared
 	}
 	if accepted, _ := r.valueLog.Value(acceptKey); accepted != "" && accepted == topo.Cluster {
 		return topo, nil
@@ -73,7 +73,7 @@ func (t topology) hasRetired() bool {
 }
 
 // checkedTopics is queryTopics, but fails if the brokers are of another cluster than the log's.
-func (r *Receiver) checkedTopics(ctx context.Context, k *kafka.Client) (topology, error) {
+func (r *Receiver) checkedTopics(ctx context.Context, k *kafkaconn.Client) (topology, error) {
 	topo, err := r.queryTopics(ctx, k)
 	if err == nil {
 		if other := r.otherCluster(topo); other != nil {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // begin opens a transaction with these records. end adds more, and ends it.
@@ -38,7 +38,7 @@ func (b *broker) deleteBelow(below int64) {
 // The partition has plain records at 2 to 4, and an open transaction at 5 to 7.
 func TestTheEndIsBeforeAnOpenTransaction(t *testing.T) {
 	t.Parallel()
-	latest, never := Target{-1, kafka.AtEnd}, time.Now().Add(time.Hour)
+	latest, never := Target{-1, kafkaconn.AtEnd}, time.Now().Add(time.Hour)
 	for name, c := range map[string]struct {
 		config    func(*Config)
 		committed int64 // 0: the group has no offset

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 	"forebay/receiver/internal/rate"
 )
 
@@ -161,7 +161,7 @@ func TestBacklogsTakeTurns(t *testing.T) {
 	in := c.s.intake
 	in.feeds = nil
 	for p := range int32(9) {
-		in.feeds = append(in.feeds, &feed{key: partKey("a", p), hasLeader: true, leader: kafka.Leader{Broker: p % 3 / 2}, high: endless, stable: endless})
+		in.feeds = append(in.feeds, &feed{key: partKey("a", p), hasLeader: true, leader: kafkaconn.Leader{Broker: p % 3 / 2}, high: endless, stable: endless})
 	}
 	l := &link{fetcher: in.newFetcher(0)}
 	var served []int32

@@ -3,7 +3,7 @@ package receiver
 import (
 	"testing"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 func TestWaitsForClusterFollowsTheProblems(t *testing.T) {
@@ -12,11 +12,11 @@ func TestWaitsForClusterFollowsTheProblems(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.reportMissing(topology{Metadata: kafka.Metadata{Cluster: "old", Missing: map[string]error{"a": &retiredError{cluster: "old"}}}})
+	r.reportMissing(topology{Metadata: kafkaconn.Metadata{Cluster: "old", Missing: map[string]error{"a": &retiredError{cluster: "old"}}}})
 	if !r.WaitsForCluster("old") || r.WaitsForCluster("other") {
 		t.Errorf("it waits for %v, want old alone", r.toAccept)
 	}
-	r.reportMissing(topology{Metadata: kafka.Metadata{Cluster: "old", Missing: map[string]error{"a": errNameTooLong}}})
+	r.reportMissing(topology{Metadata: kafkaconn.Metadata{Cluster: "old", Missing: map[string]error{"a": errNameTooLong}}})
 	if r.WaitsForCluster("old") {
 		t.Error("it still waits after the problem is over")
 	}

@@ -8,13 +8,13 @@ import (
 	"strconv"
 	"time"
 
-	"forebay/receiver/internal/kafka"
+	"forebay/receiver/internal/kafkaconn"
 )
 
 // watch queries the topics and their ends every MetadataRefresh until ctx ends. Every lane watches
 // for itself. A takeover may replace the group's leader, and then no other member would notice new
 // partitions.
-func (r *Receiver) watch(ctx context.Context, k *kafka.Client) {
+func (r *Receiver) watch(ctx context.Context, k *kafkaconn.Client) {
 	tick := time.NewTicker(r.cfg.MetadataRefresh)
 	defer tick.Stop()
 	gone := 0
@@ -61,7 +61,7 @@ func (r *Receiver) watch(ctx context.Context, k *kafka.Client) {
 const missesUntilGone = 3
 
 // checkEnds queries the end offsets, and rechecks the partitions that are kept out.
-func (r *Receiver) checkEnds(ctx context.Context, k *kafka.Client, session *session) {
+func (r *Receiver) checkEnds(ctx context.Context, k *kafkaconn.Client, session *session) {
 	r.mu.Lock()
 	lane := slices.Clone(r.lane)
 	var kept []key
@@ -69,7 +69,7 @@ func (r *Receiver) checkEnds(ctx context.Context, k *kafka.Client, session *sess
 		kept = append(kept, p)
 	}
 	r.mu.Unlock()
-	ends, err := k.Offsets(ctx, lane, kafka.AtEnd)
+	ends, err := k.Offsets(ctx, lane, kafkaconn.AtEnd)
 	if ctx.Err() != nil {
 		return
 	}
@@ -104,8 +104,8 @@ func (r *Receiver) measureLag(ends map[key]int64) {
 
 // recheckExcluded ends the session if an excluded partition is in range again, or if the policy
 // can now be applied to it.
-func (r *Receiver) recheckExcluded(ctx context.Context, k *kafka.Client, session *session, kept []key) {
-	slices.SortFunc(kept, kafka.CompareKeys)
+func (r *Receiver) recheckExcluded(ctx context.Context, k *kafkaconn.Client, session *session, kept []key) {
+	slices.SortFunc(kept, kafkaconn.CompareKeys)
 	ranges, err := r.ranges(ctx, k, kept)
 	if err != nil {
 		return

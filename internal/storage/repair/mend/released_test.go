@@ -1,4 +1,8 @@
-package mend
+// These tests use the names of 0.2. They cannot live in replicate/mend, because `make test` names
+// each test program after its folder.
+
+//nolint:staticcheck // The names are deprecated.
+package mend_test
 
 import (
 	"context"
@@ -11,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/replicate/mend"
 	"forebay/replicate/peer"
 	"forebay/wal"
 )
@@ -23,7 +28,7 @@ func must[T any](v T, err error) T {
 }
 
 // node serves a log of 20 entries in several segments.
-func node(t *testing.T, name string) (hub *peer.Hub, dir string, copies Copies) {
+func node(t *testing.T, name string) (hub *peer.Hub, dir string, copies mend.Copies) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "lanes", "0")
 	log := must(wal.Open(wal.Config{Dir: dir, SegmentSize: 4 << 10}))
@@ -38,10 +43,10 @@ func node(t *testing.T, name string) (hub *peer.Hub, dir string, copies Copies) 
 	}))
 	t.Cleanup(func() { _ = hub.Close() })
 	leads := func(context.Context) bool { return true }
-	copies = func(uint32) (Copy, bool) {
-		return Copy{Dir: dir, Open: true, Committed: 20, Last: 20, Leads: leads}, true
+	copies = func(uint32) (mend.Copy, bool) {
+		return mend.Copy{Dir: dir, Open: true, Committed: 20, Last: 20, Leads: leads}, true
 	}
-	Serve(hub, copies, 0)
+	mend.Serve(hub, copies, 0)
 	return hub, dir, copies
 }
 
@@ -59,19 +64,19 @@ func TestRotIsFoundAndMended(t *testing.T) {
 	defer cancel()
 	scrubbing, found := context.WithCancelCause(ctx)
 	defer found(nil)
-	must(0, Scrub(scrubbing, ScrubConfig{
+	must(0, mend.Scrub(scrubbing, mend.ScrubConfig{
 		Node: "n1", Hub: n1, Lanes: []uint32{0}, Copies: copies, BytesPerSecond: 1 << 30,
 		Peers: func() []string { return nil }, Found: func(_ uint32, err error) { found(err) },
 	}))
-	rot, ok := errors.AsType[*RotError](context.Cause(scrubbing))
+	rot, ok := errors.AsType[*mend.RotError](context.Cause(scrubbing))
 	if !ok {
 		t.Fatalf("the scrub ended with %v", context.Cause(scrubbing))
 	}
-	report, err := Mend(ctx, Config{Dir: dir, Hub: n1, Peers: []string{"n2"}, Damage: rot, Patience: time.Minute})
+	report, err := mend.Mend(ctx, mend.Config{Dir: dir, Hub: n1, Peers: []string{"n2"}, Damage: rot, Patience: time.Minute})
 	if err != nil || report.From["n2"] != 1 {
 		t.Errorf("%+v, %v", report, err)
 	}
-	moved := must(Quarantine(dir, time.Now()))
+	moved := must(mend.Quarantine(dir, time.Now()))
 	if got := must(must(wal.Inspect(moved)).Verify(nil)); moved == dir || got.Entries != 20 || len(got.Damage) > 0 {
 		t.Errorf("%s holds %+v", moved, got)
 	}

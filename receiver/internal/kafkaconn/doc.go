@@ -1,5 +1,5 @@
-// Package kafka connects a receiver to the brokers of one cluster, and queries them: topics and
-// their leaders, offsets, leader epochs, the consumer group, and record batches as bytes. It
+// Package kafkaconn connects a receiver to the brokers of one cluster, and queries them: topics
+// and their leaders, offsets, leader epochs, the consumer group, and record batches as bytes. It
 // changes nothing in Kafka, and knows neither lanes nor the log.
 //
 // # Promises
@@ -13,4 +13,4 @@
 //   - A query about the group looks the coordinator up each time.
 //
 // [Client] and Dialer are safe for concurrent use. Results belong to the caller.
-package kafka
+package kafkaconn

@@ -1,4 +1,4 @@
-package kafka
+package kafkaconn
 
 import (
 	"context"
@@ -8,7 +8,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
+
+	"forebay/internal/test/await"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -66,11 +67,7 @@ func TestQueriesOfTheGroupLeaveADeadCoordinator(t *testing.T) {
 		}
 	}
 	mu.Unlock()
-	for deadline := time.Now().Add(time.Minute); query() != nil; { // a query pauses between its tries
-		if time.Now().After(deadline) {
-			t.Fatalf("the new coordinator does not answer: %v", query())
-		}
-	}
+	await.Success(t, "the new coordinator", query)
 }
 
 func TestARefusedQueryIsNotRepeated(t *testing.T) {
