@@ -3,6 +3,8 @@ package peer
 import (
 	"testing"
 
+	"forebay/internal/test/await"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -20,13 +22,13 @@ func TestDeprecatedPingCutAndMissed(t *testing.T) {
 	gone := refusingAddress(t) // another process may take the freed port
 	n1.SetPeer("n2", gone)
 	n3.SetPeer("n2", gone)
-	await(t, "n2 is missed", func() bool { return n1.Missed("n2", voters) })
+	await.That(t, "n2 is missed", func() bool { return n1.Missed("n2", voters) })
 }
 
 func TestDeprecatedStrangers(t *testing.T) {
 	n1 := openHub(t, "n1", nil)
 	openHub(t, "n2", func(c *Config) { c.Gateway = "other" }).SetPeer("n1", n1.Addr().String())
-	await(t, "n2 is listed", func() bool { s := n1.Strangers(); return len(s) > 0 && s[0].Node == "n2" })
+	await.That(t, "n2 is listed", func() bool { s := n1.Strangers(); return len(s) > 0 && s[0].Node == "n2" })
 }
 
 func TestDeprecatedStand(t *testing.T) {

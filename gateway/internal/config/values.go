@@ -45,8 +45,7 @@ func (f *File) Values() map[string]Value {
 		if value.actual == "" {
 			return
 		}
-		_, written := f.source.lines[key]
-		value.NewDefault = tag.Get("since") != "" && !written
+		value.NewDefault = tag.Get("since") != "" && f.source != nil && f.source.lines[key] == 0
 		if tag.Get("file") != "" && v.Kind() == reflect.String {
 			value.Credential = true
 			// A token file is renewed all the time, and is read at each login.
