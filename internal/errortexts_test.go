@@ -15,16 +15,16 @@ import (
 
 // readsErrorText lists the functions that may search or cut the text of an error, with the reason.
 var readsErrorText = map[string]string{
-	"gateway/internal/config/load.go: parse":   "go-toml offers its message only with a prefix",
-	"receiver/fetch.go: tooLarge":              "franz-go has no type for an answer that is too large",
-	"sinks/mapping/reasons.go: oneLine":        "expr prints the source below its message",
-	"sinks/postgres/connect.go: connConfig":    "pgx quotes the connection string before the reason",
-	"sinks/postgres/connect.go: Dial":          "pgx gives each address that it tried a line",
-	"sinks/sqlite/check.go: compile":           "SQLite has one code for all errors of a statement",
-	"sinks/sqlite/errors.go: bare":             "the driver puts its own words around SQLite's message",
-	"sinks/sqlite/tx.go: Define":               "SQLite has one code for all errors of a statement",
-	"internal/api/api.go: OneLine":             "it joins the lines, and reads and drops nothing",
-	"internal/base/setting/report.go: Failure": "it gives each line a position, and reads and drops nothing",
+	"gateway/internal/config/load.go: parse":         "go-toml offers its message only with a prefix",
+	"receiver/internal/kafkaconn/fetch.go: TooLarge": "franz-go has no type for an answer that is too large",
+	"sinks/mapping/reasons.go: oneLine":              "expr prints the source below its message",
+	"sinks/postgres/connect.go: connConfig":          "pgx quotes the connection string before the reason",
+	"sinks/postgres/connect.go: Dial":                "pgx gives each address that it tried a line",
+	"sinks/sqlite/check.go: compile":                 "SQLite has one code for all errors of a statement",
+	"sinks/sqlite/errors.go: bare":                   "the driver puts its own words around SQLite's message",
+	"sinks/sqlite/tx.go: Define":                     "SQLite has one code for all errors of a statement",
+	"internal/api/api.go: OneLine":                   "it joins the lines, and reads and drops nothing",
+	"internal/base/setting/report.go: Failure":       "it gives each line a position, and reads and drops nothing",
 }
 
 // TestErrorTextsAreNotTakenApart: a caller learns about our errors from fields and sentinels.

@@ -31,7 +31,7 @@ type feed struct {
 	askedLeader kafkaconn.Leader // the leader that the last request went to
 	requested   bool             // a request is under way
 	stopped     bool             // fetch nothing until the claim calls restart
-	partial     bool             // a whole batch was due and did not come: ask for this partition first
+	partial     bool             // a whole batch was due and did not come: ask for it first
 	failure     error            // of the last fetch
 	refusal     refusal
 

@@ -37,7 +37,7 @@ func (r *Receiver) queryTopics(ctx context.Context, k *kafkaconn.Client) (topolo
 		}
 	}
 	if known, _ := r.valueLog.Value(clusterKey); known != "" && topo.Cluster != "" && known != topo.Cluster {
-		k.ForgetOthers(kafkaconn.Metadata{}) // the leader epochs of two clusters cannot be compared
+		k.ForgetOthers(kafkaconn.Metadata{}) // epochs of two clusters cannot be compared
 	}
 	if accepted, _ := r.valueLog.Value(acceptKey); accepted != "" && accepted == topo.Cluster {
 		return topo, nil

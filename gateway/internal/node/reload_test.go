@@ -425,7 +425,7 @@ func TestAClusterAgreesOnAReload(t *testing.T) {
 // A node of 0.2 would neither adopt a reload nor decline its lanes.
 func TestAReloadWaitsForTheUpgradeOfAllNodes(t *testing.T) {
 	t.Parallel()
-	archive, err := zip.OpenReader(clusterData)
+	archive, err := zip.OpenReader(fmt.Sprintf(clusterData, "0.2"))
 	if err != nil {
 		t.Fatal(err)
 	}
