@@ -3,8 +3,6 @@ package sinks
 import (
 	"context"
 	"fmt"
-
-	"forebay/internal/record"
 )
 
 // CheckHeld returns a permanent ErrAhead if the destination holds batch seq and the log has not
@@ -15,7 +13,7 @@ func (id Identity) CheckHeld(seq uint64, advice string) error {
 		return nil
 	}
 	return Permanent(fmt.Errorf("%w: it holds batch %v, and the last that this log has cut is %v: the data directory is older than what it delivered; "+
-		"bring the newer one back, or %s", ErrAhead, record.BatchID{Lane: id.Lane, Seq: seq}, id.Newest, advice))
+		"bring the newer one back, or %s", ErrAhead, BatchID{Lane: id.Lane, Seq: seq}, id.Newest, advice))
 }
 
 // CheckNext returns a permanent ErrAhead if the destination's next batch lies beyond the log's
@@ -25,7 +23,7 @@ func (id Identity) CheckNext(next uint64, advice string) error {
 	if next <= id.Next.Seq {
 		return nil
 	}
-	last := record.BatchID{Lane: id.Lane, Seq: next - 1}
+	last := BatchID{Lane: id.Lane, Seq: next - 1}
 	if last.Seq > id.Newest.Seq {
 		return id.CheckHeld(last.Seq, advice)
 	}
@@ -35,14 +33,14 @@ func (id Identity) CheckNext(next uint64, advice string) error {
 	}
 	return Permanent(fmt.Errorf("%w, the log's is %v: stop the node, and tell the log that the sink has those before, `forebay wal repair -c FILE%s --sink-has %s=%v` "+
 		"(where several nodes vote, it changes nothing and says how to go on); or %s",
-		&AheadError{Next: record.BatchID{Lane: id.Lane, Seq: next}}, id.Next, lane, id.Sink, last, advice))
+		&AheadError{Next: BatchID{Lane: id.Lane, Seq: next}}, id.Next, lane, id.Sink, last, advice))
 }
 
 // AheadError is the ErrAhead of a destination that is ahead of the log's cursor. It applies only
 // if the log has cut every batch number that the destination holds.
 type AheadError struct {
 	// Next is the destination's next batch.
-	Next record.BatchID
+	Next BatchID
 }
 
 func (e *AheadError) Error() string { return fmt.Sprintf("%v: its next batch is %v", ErrAhead, e.Next) }
@@ -52,7 +50,7 @@ func (e *AheadError) Unwrap() error { return ErrAhead }
 
 // CheckBatch returns a permanent error for a batch that does not match the identity. Such a batch
 // is a bug of the node, never a mistake of the operator.
-func (id Identity) CheckBatch(b *record.Batch) error {
+func (id Identity) CheckBatch(b *Batch) error {
 	switch {
 	case b.Gateway != id.Gateway || b.LogID != id.LogID:
 		return Permanent(fmt.Errorf("batch %v of gateway %q, log %s: %w: opened for gateway %q, log %s",

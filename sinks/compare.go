@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"forebay/internal/record"
 )
 
 // These errors mean that somebody changed a destination. DESIGN.md says what follows from each.
@@ -21,7 +19,7 @@ var (
 // LacksError is ErrLacks with the range of the missing batches. Both ends are included.
 type LacksError struct {
 	// From has Seq 0 if the destination has no marks at all. The start is then unknown.
-	From, To record.BatchID
+	From, To BatchID
 }
 
 func (e *LacksError) Error() string {
@@ -40,7 +38,7 @@ func (id Identity) CheckHas(next uint64) error {
 	if id.Accepted || id.Held <= 1 || next >= id.Held {
 		return nil
 	}
-	return &LacksError{From: record.BatchID{Lane: id.Lane, Seq: next}, To: record.BatchID{Lane: id.Lane, Seq: id.Held - 1}}
+	return &LacksError{From: BatchID{Lane: id.Lane, Seq: next}, To: BatchID{Lane: id.Lane, Seq: id.Held - 1}}
 }
 
 // Unclaimed checks whether the sink may claim a destination that has no owner. It returns nil if

@@ -4,8 +4,6 @@ import (
 	"context"
 	"io"
 	"log/slog"
-
-	"forebay/internal/base/setting"
 )
 
 // Kind describes one type of sink. Each sink's folder has one in kind.go, and package kinds lists
@@ -34,7 +32,7 @@ type Kind struct {
 type Settings interface {
 	// Validate reports each broken rule, by a key relative to the table. It does no I/O.
 	// Every command that reads the configuration calls it.
-	Validate(setup Setup, report setting.Report)
+	Validate(setup Setup, report Report)
 	// Place says where the destination lies. It does no I/O.
 	Place() Place
 	// Check finds the problems that need the compiled mapping or real work, such as SQL that does
@@ -104,14 +102,14 @@ type Env struct {
 	// Stdout is the standard output of the process.
 	Stdout io.Writer
 	// Reread reads a secret from its file again. It may be nil, so sinks use [Env.Secret].
-	Reread func(key string) (setting.Secret, bool)
+	Reread func(key string) (Secret, bool)
 }
 
 // Secret returns the current value of a secret. A sink calls it whenever it makes a connection.
 // The key is relative to the kind's table, such as "sasl.password". loaded is the value that was
 // read at startup. Secret returns loaded if the secret did not come from a file, or if the file
 // cannot be read now.
-func (e Env) Secret(key string, loaded setting.Secret) string {
+func (e Env) Secret(key string, loaded Secret) string {
 	if e.Reread != nil {
 		if fresh, ok := e.Reread(key); ok {
 			return string(fresh)

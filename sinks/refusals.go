@@ -23,12 +23,12 @@ var ErrTooManyRefusals = errors.New("too many records refused")
 // Refusals collects the records that an attempt leaves out. The zero value is ready to use. It
 // serves one attempt and one goroutine.
 type Refusals struct {
-	list  []record.Refusal
+	list  []Refusal
 	topic string
 }
 
 // Add refuses rec. It keeps no reference to rec's memory.
-func (r *Refusals) Add(rec *record.Record, reason error) error {
+func (r *Refusals) Add(rec *Record, reason error) error {
 	if errors.As(reason, new(Missing)) { // the sink has called Map, not Apply
 		return reason
 	}
@@ -39,12 +39,12 @@ func (r *Refusals) Add(rec *record.Record, reason error) error {
 	if r.topic != rec.Topic {
 		r.topic = strings.Clone(rec.Topic)
 	}
-	r.list = append(r.list, record.Refusal{
-		RecordID: record.RecordID{Topic: r.topic, Partition: rec.Partition, Offset: rec.Offset},
+	r.list = append(r.list, Refusal{
+		RecordID: RecordID{Topic: r.topic, Partition: rec.Partition, Offset: rec.Offset},
 		Reason:   record.Shorten(reason.Error(), maxReason),
 	})
 	return nil
 }
 
 // List returns the refusals in order, or nil if there are none.
-func (r *Refusals) List() []record.Refusal { return r.list }
+func (r *Refusals) List() []Refusal { return r.list }

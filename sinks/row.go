@@ -2,8 +2,6 @@ package sinks
 
 import (
 	"context"
-
-	"forebay/internal/record"
 )
 
 // Row is what a sink writes for one record. Its content is valid until the Row is filled again,
@@ -11,7 +9,7 @@ import (
 type Row struct {
 	// Record is the record as it was read. Topic, partition, offset, timestamp, key and headers
 	// come from here. A mapping cannot change them.
-	Record *record.Record
+	Record *Record
 	// Value is the record's value or the mapping's. Nil differs from empty.
 	Value []byte
 	// Columns holds one value for each column of the mapping, in order. A value is nil, bool,
@@ -54,11 +52,11 @@ type Mapper interface {
 	// Map fills every field of row for rec. It may reuse the slices of row. If keep is false, the
 	// mapping's "when" leaves the record out. That is not a refusal. An error is the reason to
 	// refuse the record, unless it is a [Missing].
-	Map(rec *record.Record, row *Row) (keep bool, err error)
+	Map(rec *Record, row *Row) (keep bool, err error)
 }
 
 // Map fills row through m. A nil m keeps the record as it is. Sinks call [Apply].
-func Map(m Mapper, rec *record.Record, row *Row) (keep bool, err error) {
+func Map(m Mapper, rec *Record, row *Row) (keep bool, err error) {
 	if m != nil {
 		return m.Map(rec, row)
 	}

@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-
-	"forebay/internal/base/setting"
-	"forebay/internal/record"
 )
 
 // Registry is the table [registries.NAME]: a schema registry with Confluent's API.
@@ -16,16 +13,16 @@ type Registry struct {
 	// URLs are servers of one registry. Each may have a path.
 	URLs []string `toml:"urls"`
 	// User and Password are for basic authentication. Token is a bearer token.
-	User     string         `toml:"user"`
-	Password setting.Secret `toml:"password"`
-	Token    setting.Secret `toml:"token"`
+	User     string `toml:"user"`
+	Password Secret `toml:"password"`
+	Token    Secret `toml:"token"`
 	// Timeout bounds one request.
-	Timeout setting.Duration   `toml:"timeout"`
-	TLS     *setting.ClientTLS `toml:"tls"`
+	Timeout Duration   `toml:"timeout"`
+	TLS     *ClientTLS `toml:"tls"`
 
 	// Secrets reads "password" and "token" again from their files. It may be nil.
 	Secrets interface {
-		Reread(key string) (setting.Secret, bool)
+		Reread(key string) (Secret, bool)
 	} `toml:"-" json:"-"`
 }
 
@@ -81,7 +78,7 @@ type Missing interface {
 // Apply fills row through m, and fetches what m lacks for that. A nil m keeps the record as it is.
 // refused is the reason to refuse the record. err ends the attempt, and says nothing about the
 // record.
-func Apply(ctx context.Context, m Mapper, rec *record.Record, row *Row) (keep bool, refused, err error) {
+func Apply(ctx context.Context, m Mapper, rec *Record, row *Row) (keep bool, refused, err error) {
 	for {
 		keep, refused = Map(m, rec, row)
 		if refused == nil {

@@ -131,10 +131,10 @@ type Identity struct {
 	Lane uint32
 	Term uint64
 	// Next is the sink's cursor. All batches below it are delivered.
-	Next record.BatchID
+	Next BatchID
 	// Newest is the last batch that was cut. Its Seq is 0 before the first cut. This log cannot
 	// have delivered a later batch.
-	Newest record.BatchID
+	Newest BatchID
 
 	// Claimed is true if this sink has delivered into its destination before. A destination
 	// without an owner is then the wrong one, and gives ErrAbsent.
@@ -154,7 +154,7 @@ type Identity struct {
 // Settle records the refusals of an attempt, by the operator's policy. If it returns nil, they are
 // durable in the log, and the sink may make the batch durable without them. Settle may retain the
 // strings in refused, but not the slice.
-type Settle = func(ctx context.Context, refused []record.Refusal) error
+type Settle = func(ctx context.Context, refused []Refusal) error
 
 // Sink is a destination. See the package comment for the rules.
 type Sink interface {
@@ -168,7 +168,7 @@ type Sink interface {
 	Open(ctx context.Context, id Identity) error
 	// Deliver makes one batch durable, in the four steps of the package comment. It refuses a
 	// batch of another term than the opened one.
-	Deliver(ctx context.Context, b record.Batch, settle Settle) error
+	Deliver(ctx context.Context, b Batch, settle Settle) error
 	// Close releases what Open took. It is safe after a failed Open.
 	Close() error
 	// Destination returns a stable fingerprint of where the sink writes. It holds no secret and
@@ -182,7 +182,7 @@ type Sink interface {
 // next delivery. It gets the next batch, and the oldest batch that may ever come again. An error
 // is only logged, because the next call carries all the information again.
 type Advancer interface {
-	Advanced(ctx context.Context, next, oldest record.BatchID) error
+	Advanced(ctx context.Context, next, oldest BatchID) error
 }
 
 // OpenBatchTaker is an optional part of a Sink that can start on a batch before its cut. The

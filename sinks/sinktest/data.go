@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"forebay/internal/record"
 	"forebay/sinks"
 )
 
@@ -25,16 +24,16 @@ const (
 func Identity(term, next uint64) sinks.Identity {
 	return sinks.Identity{
 		Gateway: gatewayName, LogID: logID, Sink: sinkName, Node: "n1",
-		Lane: 0, Term: term, Next: record.BatchID{Lane: 0, Seq: next}, Newest: record.BatchID{Lane: 0, Seq: 1 << 40},
+		Lane: 0, Term: term, Next: sinks.BatchID{Lane: 0, Seq: next}, Newest: sinks.BatchID{Lane: 0, Seq: 1 << 40},
 	}
 }
 
 // NewBatch returns a batch of lane 0 that streams recs as the log would. Each record is valid for
 // one call only. Its memory is overwritten afterwards.
-func NewBatch(term, seq uint64, recs []record.Record) record.Batch {
-	return record.Batch{
-		ID: record.BatchID{Lane: 0, Seq: seq}, Gateway: gatewayName, LogID: logID, Term: term, CutAt: int64(1_700_000_000_000 + seq),
-		Read: func(ctx context.Context, fn func(*record.Record) error) error {
+func NewBatch(term, seq uint64, recs []sinks.Record) sinks.Batch {
+	return sinks.Batch{
+		ID: sinks.BatchID{Lane: 0, Seq: seq}, Gateway: gatewayName, LogID: logID, Term: term, CutAt: int64(1_700_000_000_000 + seq),
+		Read: func(ctx context.Context, fn func(*sinks.Record) error) error {
 			for i := range recs {
 				if err := ctx.Err(); err != nil {
 					return err
@@ -52,11 +51,11 @@ func NewBatch(term, seq uint64, recs []record.Record) record.Batch {
 }
 
 // Records returns n plain records of one partition, starting at offset first.
-func Records(first int64, n int) []record.Record {
-	recs := make([]record.Record, n)
+func Records(first int64, n int) []sinks.Record {
+	recs := make([]sinks.Record, n)
 	for i := range recs {
 		off := first + int64(i)
-		recs[i] = record.Record{
+		recs[i] = sinks.Record{
 			Topic: "user-behavior-topic", Partition: 3, Offset: off, Timestamp: 1_700_000_000_000 + off,
 			Key:   fmt.Appendf(nil, "page-%d", off%7),
 			Value: fmt.Appendf(nil, `{"page":"p%d","clicks":%d}`, off%7, off),
@@ -65,17 +64,17 @@ func Records(first int64, n int) []record.Record {
 	return recs
 }
 
-func clone(r *record.Record) record.Record {
+func clone(r *sinks.Record) sinks.Record {
 	c := *r
 	c.Key, c.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
 	c.Headers = slices.Clone(r.Headers)
 	for i, h := range c.Headers {
-		c.Headers[i] = record.Header{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)}
+		c.Headers[i] = sinks.Header{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)}
 	}
 	return c
 }
 
-func overwrite(r *record.Record) {
+func overwrite(r *sinks.Record) {
 	smear := func(b []byte) {
 		for i := range b {
 			b[i] = 0xA5
@@ -88,19 +87,19 @@ func overwrite(r *record.Record) {
 		smear(h.Value)
 	}
 	clear(r.Headers)
-	*r = record.Record{Topic: "given back", Offset: -1}
+	*r = sinks.Record{Topic: "given back", Offset: -1}
 }
 
 // settler plays the batcher's side of settle.
 type settler struct {
 	calls   int
-	refused []record.Refusal
+	refused []sinks.Refusal
 	fail    error
 	// before runs inside each call.
 	before func()
 }
 
-func (s *settler) settle(ctx context.Context, refused []record.Refusal) error {
+func (s *settler) settle(ctx context.Context, refused []sinks.Refusal) error {
 	s.calls++
 	s.refused = slices.Clone(refused)
 	if s.before != nil {
@@ -113,11 +112,11 @@ func (s *settler) settle(ctx context.Context, refused []record.Refusal) error {
 }
 
 // Accept is a Settle that agrees to everything.
-func Accept(ctx context.Context, _ []record.Refusal) error { return ctx.Err() }
+func Accept(ctx context.Context, _ []sinks.Refusal) error { return ctx.Err() }
 
 // describe formats a record for comparisons and messages. Nil differs from empty. Long data is
 // shown by its length and checksum.
-func describe(r *record.Record) string {
+func describe(r *sinks.Record) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s/%d@%d t=%d key=%s value=%s", r.Topic, r.Partition, r.Offset, r.Timestamp, describeBytes(r.Key), describeBytes(r.Value))
 	if len(r.Headers) > 3 {

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"testing"
 
-	"forebay/internal/record"
 	"forebay/sinks"
 )
 
@@ -37,13 +36,13 @@ type Harness struct {
 
 	// Keeps strips from a record what cannot be read back, such as headers that have no column.
 	// Nil keeps everything.
-	Keeps func(r *record.Record)
+	Keeps func(r *sinks.Record)
 	// Refused changes a record so that every variant refuses it. It is nil if the sink takes
 	// everything.
-	Refused func(r *record.Record)
+	Refused func(r *sinks.Record)
 	// Takes tells whether variant 0 takes a record unchanged. The sink must refuse any other
 	// record. Nil takes everything.
-	Takes func(r *record.Record) bool
+	Takes func(r *sinks.Record) bool
 
 	// Copy makes a backup of the destination while no sink is open. putBack restores it, perhaps
 	// while a sink is open. Copy is nil if the destination cannot be restored.
@@ -71,8 +70,8 @@ type Harness struct {
 // Seen is one batch as a consumer sees it. If the destination does not show a record's batch, all
 // records come in one Seen without an ID.
 type Seen struct {
-	ID      record.BatchID
-	Records []record.Record
+	ID      sinks.BatchID
+	Records []sinks.Record
 }
 
 // Point is a moment between two steps of Deliver.

@@ -1,0 +1,79 @@
+package sinks
+
+import (
+	"forebay/internal/base/setting"
+	"forebay/internal/record"
+)
+
+// The types of what a sink is given. Another module cannot import the package that defines them.
+type (
+	// Record is one message. A nil Key or Value differs from an empty one.
+	Record = record.Record
+	// Header is one header of a Record.
+	Header = record.Header
+	// RecordID names a record by topic, partition and offset.
+	RecordID = record.RecordID
+	// Batch is one batch as a sink sees it. Its Read streams the records.
+	Batch = record.Batch
+	// BatchID names a batch by lane and number.
+	BatchID = record.BatchID
+	// Refusal names a record that a sink cannot take, with the reason.
+	Refusal = record.Refusal
+)
+
+// The headers that a dead letter has after its own: who refused it, why, and in which batch.
+const (
+	HeaderErrorSink   = record.HeaderErrorSink
+	HeaderErrorReason = record.HeaderErrorReason
+	HeaderErrorBatch  = record.HeaderErrorBatch
+)
+
+// DefaultReceiver is the receiver of [receiver.kafka]. Its topics have no prefix.
+const DefaultReceiver = record.DefaultReceiver
+
+// ErrLeadLost comes from a batch's Read or from settle when the term is over. A sink returns it
+// like any other error of theirs.
+var ErrLeadLost = record.ErrLeadLost
+
+// ParseBatchID reads what the String of a [BatchID] writes.
+func ParseBatchID(text string) (BatchID, error) { return record.ParseBatchID(text) }
+
+// Private marks text in an error that may hold a part of a record, such as a server's answer.
+// The program's log and support bundles leave it out.
+func Private(text string) string { return record.Private(text) }
+
+// Redact removes what [Private] has marked, as the program's log does.
+func Redact(text string) string { return record.Redact(text) }
+
+// The types of a kind's [Settings].
+type (
+	// Report records one problem of a key. The configuration adds the file and the line.
+	Report = setting.Report
+	// Secret is a string that is never shown. [Env.Secret] gives its current value.
+	Secret = setting.Secret
+	// Duration is a time.Duration that is written with its unit, such as "5s".
+	Duration = setting.Duration
+	// Size is a number of bytes that is written with its unit, such as "64MiB".
+	Size = setting.Size
+	// ClientTLS is the table tls of a client. Its Load makes a tls.Config.
+	ClientTLS = setting.ClientTLS
+)
+
+// ErrRequired says that a key is missing. A [Report] gets it as an argument, alone or wrapped.
+var ErrRequired = setting.ErrRequired
+
+// Required reports an empty value. The example is TOML, with its quotes.
+func Required[T ~string](report Report, key string, value T, example string) {
+	setting.Required(report, key, value, example)
+}
+
+// OneOf reports a value that is not among the allowed ones.
+func OneOf[T ~string](report Report, key string, value T, allowed ...T) {
+	setting.OneOf(report, key, value, allowed...)
+}
+
+// Within reports a value below least or above most. The message shows the bound as leastText or
+// mostText.
+func Within[T ~int | ~int64](report Report, key string, value, least, most T, leastText, mostText string) {
+	setting.Within(report, key, value, least, most, leastText, mostText)
+}
