@@ -1,7 +1,57 @@
-// Package gateway is the whole program, for a main package to call.
+// Package gateway is the whole program, for another main package or a test to call. Both ways take
+// further kinds of sink. docs/extending.md shows how to write one.
 package gateway
 
-import "forebay/gateway/internal/cli"
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
 
-// Main runs the command line in os.Args, and exits with its code.
-func Main() { cli.Main() }
+	"forebay/gateway/internal/cli"
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/node"
+	"forebay/gateway/internal/validate"
+	"forebay/sinks"
+)
+
+// Main runs the command line in os.Args, and exits with its code. Every command knows the extra
+// kinds beside the built-in ones. If one is malformed or its name is taken, Main says so and exits
+// with 1.
+func Main(extra ...sinks.Kind) { cli.Main(extra...) }
+
+// Options is the argument of [Run].
+type Options struct {
+	// ConfigFile is the path of the TOML file, and is required. A reload reads the file again.
+	ConfigFile string
+	// Kinds are kinds of sink beside the built-in ones.
+	Kinds []sinks.Kind
+	// Log gets the program's log messages. The default is os.Stderr.
+	Log io.Writer
+}
+
+// Run runs one node, as `forebay run` does. When ctx ends, it stops gracefully and returns nil.
+//
+// Run handles no signals, sets no limit on the heap, and tells systemd nothing. So several nodes
+// can run in one process, each with its own data directory and ports.
+//
+// An error in the kinds or the configuration is returned before anything starts. After a running
+// node has failed, the caller should end the process, because parts that hang may remain.
+func Run(ctx context.Context, o Options) error {
+	if o.ConfigFile == "" {
+		return errors.New("gateway.Options has no ConfigFile")
+	}
+	if err := config.CheckKinds(o.Kinds); err != nil {
+		return err
+	}
+	file, err := validate.Load(o.ConfigFile, o.Kinds...)
+	if err != nil {
+		return err
+	}
+	log := node.NewProgramLog(cmp.Or[io.Writer](o.Log, os.Stderr), file.Node)
+	defer log.Close()
+	return node.Run(ctx, node.Options{
+		Config: file, Logger: log.Logger, LogLevel: log.Level, Collectors: log.Collectors(), Stdout: os.Stdout,
+	})
+}

@@ -7,7 +7,7 @@ import (
 )
 
 // Kind describes one type of sink. Each sink's folder has one in kind.go, and package kinds lists
-// them all. DESIGN.md says how to add one.
+// them all. DESIGN.md says how to add one. Another module passes its own to gateway.Main.
 type Kind struct {
 	// Name is the name of the kind's table: [sinks.NAME.<Name>].
 	Name string

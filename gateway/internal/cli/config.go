@@ -16,14 +16,14 @@ import (
 )
 
 // loadConfig reads a configuration. It runs all checks that touch nothing outside.
-func loadConfig(path string) (*config.File, error) {
-	file, err := validate.Load(path)
+func (p *program) loadConfig(path string) (*config.File, error) {
+	file, err := validate.Load(path, p.extra...)
 	return file, configError(path, err)
 }
 
 // readConfig reads a configuration to learn its paths. It checks neither certificates nor sinks.
-func readConfig(path string) (*config.File, error) {
-	file, err := config.Load(path)
+func (p *program) readConfig(path string) (*config.File, error) {
+	file, err := config.Load(path, p.extra...)
 	return file, configError(path, err)
 }
 
@@ -52,7 +52,7 @@ func (p *program) validateCommand() *cobra.Command {
 		Short: "Check a configuration, mappings included, and touch nothing",
 		Args:  exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			warnings, err := validate.All(c.Context(), path)
+			warnings, err := validate.All(c.Context(), path, p.extra...)
 			if err = configError(path, err); output.json {
 				return p.printValidation(path, warnings, err)
 			}
@@ -83,7 +83,7 @@ func (p *program) configCommand() *cobra.Command {
 
 func (p *program) configExampleCommand() *cobra.Command {
 	var names []string
-	for _, kind := range kinds.All() {
+	for _, kind := range append(kinds.All(), p.extra...) {
 		names = append(names, kind.Name)
 	}
 	var output textOutput
@@ -106,7 +106,7 @@ func (p *program) configExampleCommand() *cobra.Command {
 			if len(args) == 0 {
 				return output.write(p.out, names, "%s\n", strings.Join(names, "\n"))
 			}
-			kind, found := kinds.Find(args[0])
+			kind, found := config.FindKind(args[0], p.extra)
 			if !found {
 				return usageError{fmt.Errorf("this version has no kind of sink %q: it has %s", args[0], strings.Join(names, ", "))}
 			}
@@ -132,7 +132,7 @@ func (p *program) configShowCommand() *cobra.Command {
 				if !c.Flags().Changed("config") {
 					return r.client().Config(c.Context())
 				}
-				file, err := loadConfig(path)
+				file, err := p.loadConfig(path)
 				if err != nil {
 					return "", err
 				}

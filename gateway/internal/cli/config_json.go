@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/config/editors"
 	"forebay/gateway/internal/validate"
 )
 
@@ -25,7 +26,10 @@ Editors that use Taplo or Tombi then complete keys and mark mistakes. The schema
 knows no rules between keys: forebay validate checks those.`,
 		Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			_, err := io.WriteString(p.out, config.Schema) // both forms are JSON
+			schema, err := editors.SchemaWith(p.extra)
+			if err == nil {
+				_, err = io.WriteString(p.out, schema) // both forms are JSON
+			}
 			return err
 		},
 	}

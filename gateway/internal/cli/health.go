@@ -18,7 +18,7 @@ A node is healthy while it answers, even without Kafka or the other nodes. To
 learn whether it does its work, use forebay status --check.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			file, err := readConfig(path)
+			file, err := p.readConfig(path)
 			if err == nil {
 				err = apiclient.AskHealth(c.Context(), file.Node.HTTP, file.HTTPCertificate() != nil)
 			}

@@ -19,6 +19,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/storage/datadir"
+	"forebay/sinks"
 )
 
 // Exit codes. Those from 69 on are from sysexits.h.
@@ -39,7 +40,7 @@ const (
 const sameSignal = time.Second
 
 // Main runs the command line in os.Args, and exits with its code.
-func Main() {
+func Main(extra ...sinks.Kind) {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
 		signals = append(signals, syscall.SIGHUP)
@@ -47,7 +48,7 @@ func Main() {
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	// A second signal ends the program at once, which is safe at every moment.
 	context.AfterFunc(ctx, func() { time.AfterFunc(sameSignal, stop) })
-	p := &program{in: os.Stdin, out: os.Stdout, err: os.Stderr, ownsProcess: true}
+	p := &program{in: os.Stdin, out: os.Stdout, err: os.Stderr, extra: extra, ownsProcess: true}
 	// stop is not called, because a late signal would then change the exit code.
 	os.Exit(p.run(ctx, os.Args[1:]))
 }
@@ -59,6 +60,8 @@ type program struct {
 	// rawOut and rawErr are the original streams, while out and err escape control characters. Use
 	// the raw ones only to move the cursor and to measure the terminal.
 	rawOut, rawErr io.Writer
+	// extra holds the kinds of sink that another module has added.
+	extra []sinks.Kind
 	// ownsProcess is false if the program runs inside a test's process.
 	ownsProcess bool
 	// parsed is true once the command line is accepted. Any error before that is a usage error.
@@ -87,6 +90,10 @@ func (e usageError) Unwrap() error { return e.error }
 // run executes one command line and returns its exit code.
 func (p *program) run(ctx context.Context, args []string) int {
 	defer p.escapeStreams()()
+	if err := config.CheckKinds(p.extra); err != nil {
+		p.printError(err)
+		return exitFailure
+	}
 	root := p.root()
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)

@@ -78,7 +78,7 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 	if given("last") && (given("key") || given("header")) {
 		return usageError{errors.New("--key and --header are for lines from stdin, and --last reads the log: not both")}
 	}
-	file, err := loadConfig(f.path)
+	file, err := p.loadConfig(f.path)
 	if err != nil {
 		return err
 	}

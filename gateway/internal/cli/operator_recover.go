@@ -50,7 +50,7 @@ directory.`,
 }
 
 func (p *program) recoverNode(ctx context.Context, path, yes string, has sinkHas, output output) error {
-	file, err := readConfig(path)
+	file, err := p.readConfig(path)
 	if err != nil {
 		return err
 	}

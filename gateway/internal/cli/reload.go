@@ -35,7 +35,7 @@ that file. The node still reads the file that it was started with.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("config") {
-				if err := r.findIn(c, path); err != nil {
+				if err := r.findIn(p, c, path); err != nil {
 					return err
 				}
 			}
@@ -54,8 +54,8 @@ that file. The node still reads the file that it was started with.`,
 
 // findIn takes the address, the certificate and the token from a node's file. Typed flags
 // come first. FOREBAY_TOKEN serves if the file has no token.
-func (r *remote) findIn(c *cobra.Command, path string) error {
-	file, err := readConfig(path)
+func (r *remote) findIn(p *program, c *cobra.Command, path string) error {
+	file, err := p.readConfig(path)
 	if err != nil {
 		return err
 	}

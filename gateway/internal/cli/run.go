@@ -17,7 +17,7 @@ func (p *program) runCommand() *cobra.Command {
 		Short: "Run the gateway until it is told to stop (SIGINT, SIGTERM, SIGHUP)",
 		Args:  exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			file, err := loadConfig(path)
+			file, err := p.loadConfig(path)
 			if err != nil {
 				return err
 			}

@@ -42,7 +42,7 @@ func (p *program) completeHints(c *cobra.Command) {
 	if c.Name() == "run" || c.Name() == "demo" {
 		return
 	}
-	hints := hintContext(c)
+	hints := p.hintContext(c)
 	p.err = hint.Writer{To: p.err, Context: hints}
 	if output := c.Flags().Lookup("output"); output != nil && output.Value.String() == string(outputTable) && c.Name() != "show" {
 		p.out = hint.Writer{To: p.out, Context: hints}
@@ -50,7 +50,7 @@ func (p *program) completeHints(c *cobra.Command) {
 }
 
 // hintContext collects the flags with which a command found its node.
-func hintContext(c *cobra.Command) hint.Context {
+func (p *program) hintContext(c *cobra.Command) hint.Context {
 	hints := hint.Context{Flags: map[string]string{}, MayAskOutsider: c.Name() == "status" || c.Name() == "peers"}
 	for _, name := range []string{"addr", "ca", "config", "data-dir", "lane"} {
 		if f := c.Flags().Lookup(name); f != nil && f.Changed {
@@ -60,7 +60,7 @@ func hintContext(c *cobra.Command) hint.Context {
 	if f := c.Flags().Lookup("config"); f != nil && f.Value.String() != "" {
 		path := f.Value.String()
 		hints.Address = func() string {
-			file, err := config.Load(path)
+			file, err := config.Load(path, p.extra...)
 			if err != nil {
 				return ""
 			}
@@ -77,6 +77,6 @@ func (p *program) screenOf(c *cobra.Command) terminal.Screen {
 		width = columns
 	}
 	s := terminal.Measure(p.rawOut, width)
-	s.Expand = hintContext(c).Complete
+	s.Expand = p.hintContext(c).Complete
 	return s
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -45,7 +44,7 @@ addresses and mappings. Nothing is sent anywhere: read it before you pass it on.
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			from, err := f.sources(c, p.in)
+			from, err := f.sources(p, c)
 			if err != nil {
 				return err
 			}
@@ -78,13 +77,13 @@ addresses and mappings. Nothing is sent anywhere: read it before you pass it on.
 }
 
 // sources returns what the flags name. An invalid configuration is no error: the bundle notes it.
-func (f *bundleFlags) sources(c *cobra.Command, stdin io.Reader) (gather.Sources, error) {
+func (f *bundleFlags) sources(p *program, c *cobra.Command) (gather.Sources, error) {
 	from := gather.Sources{
-		DataDir: f.dataDir, Log: f.log, Stdin: stdin,
+		DataDir: f.dataDir, Log: f.log, Stdin: p.in,
 		Target: f.target, Addressed: c.Flags().Changed("addr"),
 	}
 	if f.config != "" {
-		from.Config, from.Invalid = readConfig(f.config)
+		from.Config, from.Invalid = p.readConfig(f.config)
 	}
 	if from.Invalid != nil && !errors.Is(from.Invalid, config.ErrInvalid) {
 		return from, from.Invalid

@@ -39,14 +39,14 @@ func (w *place) register(c *cobra.Command) {
 }
 
 // target finds the lane that the flags name.
-func (w *place) target() (offline.Target, error) {
+func (w *place) target(p *program) (offline.Target, error) {
 	t := offline.Target{Lane: w.lane, Flags: w.flags(), ConfigFlag: w.configFlag()}
 	if (w.config == "") == (w.dataDir == "") {
 		return t, usageError{errors.New("say where the log is: --config FILE or --data-dir DIR, one of them")}
 	}
 	dir := w.dataDir
 	if dir == "" {
-		file, err := readConfig(w.config)
+		file, err := p.readConfig(w.config)
 		if err != nil {
 			return t, err
 		}
@@ -77,8 +77,8 @@ func (w *place) configFlag() string {
 	return "-c " + hint.Word(w.config)
 }
 
-func (w *place) open() (*offline.Lane, error) {
-	t, err := w.target()
+func (w *place) open(p *program) (*offline.Lane, error) {
+	t, err := w.target(p)
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ A..B, A.., ..B or A.`,
 			if err := what.parse(at.lane, time.Now()); err != nil {
 				return err
 			}
-			lane, err := at.open()
+			lane, err := at.open(p)
 			if err != nil {
 				return err
 			}

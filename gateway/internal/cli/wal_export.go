@@ -46,7 +46,7 @@ func (p *program) walExport(ctx context.Context, at *place, what offline.ExportR
 	if what.Batch != "" && (what.From > 0 || what.To > 0) {
 		return usageError{errors.New("--from and --to, or --batch: not both")}
 	}
-	target, err := at.target()
+	target, err := at.target(p)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ do not use this command: copy the whole data directory.`,
 }
 
 func (p *program) walImport(at *place, file string, output textOutput) error {
-	target, err := at.target()
+	target, err := at.target(p)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ entries after it.
 read the whole log.`,
 		Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			lane, err := at.open()
+			lane, err := at.open(p)
 			if err != nil {
 				return err
 			}

@@ -88,7 +88,7 @@ func (r *repairFlags) told() (offline.SinkHas, error) {
 var errNotConfirmed = errors.New("not confirmed: nothing was changed")
 
 func (p *program) repair(ctx context.Context, r *repairFlags) error {
-	target, err := r.at.target()
+	target, err := r.at.target(p)
 	if err != nil {
 		return err
 	}

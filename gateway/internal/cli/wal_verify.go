@@ -32,7 +32,7 @@ the only fault is a torn tail. Those bytes were never acknowledged, and the next
 start cuts them off.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			target, err := at.target()
+			target, err := at.target(p)
 			if err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"forebay/sinks"
 	"forebay/sinks/kinds"
 )
 
@@ -33,6 +34,11 @@ type Type struct {
 // gateway/internal/describe derives [Schema] from this list.
 func Keys() []Key { return keysOf(knownFields(kinds.All(), "sinks.NAME")) }
 
+// KeysOfKind lists the keys in the table of one kind of sink.
+func KeysOfKind(kind sinks.Kind) []Key {
+	return keysOf(allFields("sinks.NAME."+kind.Name, reflect.ValueOf(kind.Defaults())))
+}
+
 func keysOf(fields []field) []Key {
 	var keys []Key
 	for _, f := range fields {
@@ -43,6 +49,8 @@ func keysOf(fields []field) []Key {
 		keys = append(keys, Key{name, typeOf(t), literal(f.value)})
 		if t.Kind() == reflect.Slice {
 			keys = append(keys, keysOf(allFields(name+"[]", reflect.New(t.Elem())))...)
+		} else if t.Kind() == reflect.Map {
+			keys = append(keys, keysOf(allFields(name+".NAME", reflect.New(t.Elem())))...)
 		}
 	}
 	return keys

@@ -33,12 +33,12 @@ type loaded struct {
 // Load reads a file. If the content is invalid, the error is a Problems with all of them. The File
 // may then be non-nil but incomplete, and serves only for Check. If the file cannot be read, the
 // error is that of the operating system.
-func Load(path string) (*File, error) {
+func Load(path string, more ...sinks.Kind) (*File, error) {
 	text, err := readFile(path, maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("reading the configuration: %w", err)
 	}
-	return Parse(path, text)
+	return Parse(path, text, more...)
 }
 
 // Reload reads the configuration again, to compare it with f. Pipes and the files of secrets are
@@ -54,7 +54,8 @@ func (f *File) Reload() (*File, error) {
 }
 
 // Parse is Load for a text. The path serves for messages, and to find the files that the text
-// names. The text may use the kinds of sink in kinds.All, and those in more.
+// names. The text may use the kinds of sink in kinds.All, and those in more, which must
+// have passed [CheckKinds].
 func Parse(path string, text []byte, more ...sinks.Kind) (*File, error) {
 	return parse(append(kinds.All(), more...), path, text, map[string]fileText{})
 }

@@ -65,8 +65,8 @@ type Options struct {
 	Stdout io.Writer
 	// Collectors are exported beside the node's own metrics.
 	Collectors []prometheus.Collector
-	// OwnsProcess lets the node limit the heap of the whole process. It is false where several
-	// nodes share a process, because they would not fit under the limit of one.
+	// OwnsProcess lets the node limit the heap of the whole process, and speak for it to systemd.
+	// It is false where the node shares its process with other nodes or another program.
 	OwnsProcess bool
 }
 
@@ -155,7 +155,11 @@ func Run(ctx context.Context, o Options) error {
 		// The last sixth is for the program's machine code, which Go does not count.
 		debug.SetMemoryLimit(int64(o.Config.Node.Memory) * 5 / 6)
 	}
-	return newNode(o, thisMachine()).run(ctx)
+	m := thisMachine()
+	if !o.OwnsProcess {
+		m.manager = systemd.Manager{}
+	}
+	return newNode(o, m).run(ctx)
 }
 
 func newNode(o Options, m machine) *Node {

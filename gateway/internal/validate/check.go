@@ -23,7 +23,9 @@ import (
 //
 // The error is a config.Problems with every problem and its line. If the file cannot be read, the
 // error is that of the operating system.
-func Load(path string) (*config.File, error) { return Check(config.Load(path)) }
+func Load(path string, more ...sinks.Kind) (*config.File, error) {
+	return Check(config.Load(path, more...))
+}
 
 // Check adds this package's findings to the known problems. f is nil if the file did not parse.
 func Check(f *config.File, known error) (*config.File, error) {

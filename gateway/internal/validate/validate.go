@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"forebay/gateway/internal/sinkbuild"
+	"forebay/sinks"
 )
 
 // Warning is about a setting that is valid, and yet may be a mistake.
@@ -17,8 +18,8 @@ type Warning struct {
 
 // All runs every check of a configuration that changes nothing. These are the checks of
 // [Load], then those of the data directory and the destinations. Only a valid file has warnings.
-func All(ctx context.Context, path string) ([]Warning, error) {
-	f, err := Load(path)
+func All(ctx context.Context, path string, more ...sinks.Kind) ([]Warning, error) {
+	f, err := Load(path, more...)
 	if err != nil {
 		return nil, err
 	}

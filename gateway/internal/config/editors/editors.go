@@ -1,0 +1,153 @@
+// Package editors describes keys of the configuration in JSON Schema. Command describe uses it to
+// write config.Schema. The program uses it to add the kinds of sink from other modules.
+package editors
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pelletier/go-toml/v2"
+
+	"forebay/gateway/internal/config"
+	"forebay/sinks"
+)
+
+// ReferencePattern matches ${env:…} and ${file:…}.
+const ReferencePattern = `\$\{(env|file):[^}]+\}`
+
+// object is a JSON object.
+type object = map[string]any
+
+// Key is a key with what the documents say of it.
+type Key struct {
+	config.Key
+	Meaning  string
+	Required bool
+}
+
+// SchemaWith returns config.Schema with the tables of further kinds. No document describes their
+// keys, so none has a meaning or is required.
+func SchemaWith(extra []sinks.Kind) (string, error) {
+	if len(extra) == 0 {
+		return config.Schema, nil
+	}
+	var root object
+	if err := json.Unmarshal([]byte(config.Schema), &root); err != nil {
+		return "", err
+	}
+	for _, kind := range extra {
+		tableAt(root, []string{"sinks", "NAME", kind.Name}) // it may have no keys
+		for _, key := range config.KeysOfKind(kind) {
+			Add(root, Key{Key: key}, kind)
+		}
+	}
+	text, err := json.MarshalIndent(root, "", "  ")
+	return string(text) + "\n", err
+}
+
+// Add puts a key into the schema of the whole file. The key may belong to a kind in extra.
+func Add(root object, key Key, extra ...sinks.Kind) {
+	path := strings.Split(key.Name, ".")
+	table, name := tableAt(root, path[:len(path)-1]), path[len(path)-1]
+	schema := valueSchema(key.Type)
+	if words := allowedWords(key.Key, extra); words != nil {
+		// An empty string often stands for the default.
+		schema = object{"anyOf": []object{{"enum": words}, {"type": "string", "pattern": "^$|" + ReferencePattern}}}
+	}
+	schema["description"] = key.Meaning
+	// An empty default is no TOML, and neither is that of a list of tables.
+	var parsed object
+	if toml.Unmarshal([]byte("v = "+key.Default), &parsed) == nil {
+		schema["default"] = parsed["v"]
+	}
+	if key.Required {
+		required, _ := table["required"].([]string)
+		table["required"] = append(required, name)
+	}
+	table["properties"].(object)[name] = schema
+}
+
+// Table returns the schema of a table that has no keys yet.
+func Table() object {
+	return object{"type": "object", "properties": object{}, "additionalProperties": false}
+}
+
+// tableAt returns the schema of a table, and makes it if it is missing.
+func tableAt(table object, path []string) object {
+	for _, name := range path {
+		holder, _ := table["properties"].(object) // a map has none
+		if list, ok := strings.CutSuffix(name, "[]"); ok {
+			holder, name = holder[list].(object), "items"
+		} else if name == "NAME" {
+			holder, name = table, "additionalProperties"
+		}
+		inner, ok := holder[name].(object)
+		if !ok {
+			inner = Table()
+			holder[name] = inner
+		}
+		table = inner
+	}
+	return table
+}
+
+// valueSchema returns the schema for the values of a key.
+func valueSchema(t config.Type) object {
+	orReference := func(schema object) object {
+		return object{"anyOf": []object{schema, {"$ref": "#/definitions/reference"}}}
+	}
+	switch t.Kind {
+	case "map":
+		return object{"type": "object", "additionalProperties": valueSchema(*t.Element)}
+	case "list":
+		list := object{"type": "array", "items": valueSchema(*t.Element)}
+		if t.Element.Kind == "string" {
+			return orReference(list)
+		}
+		return list
+	case "table":
+		return Table()
+	case "string", "secret":
+		return object{"type": "string"}
+	case "duration", "size":
+		return object{"allOf": []object{{"$ref": "#/definitions/" + t.Kind}}}
+	case "integer", "boolean":
+		return orReference(object{"type": t.Kind})
+	case "float":
+		return orReference(object{"type": "number"})
+	}
+	panic("editors: valueSchema lacks the kind " + t.Kind + " of config.Type")
+}
+
+// allowedWords asks the configuration's own rules which words a key takes. It is nil unless they
+// name a closed list. The list may depend on the key "format" of the same table.
+func allowedWords(key config.Key, extra []sinks.Kind) []string {
+	if key.Type.Kind != "string" || strings.Contains(key.Name, "[]") {
+		return nil
+	}
+	words := refusedFor(key.Name, "", extra)
+	if format := key.Name[:strings.LastIndex(key.Name, ".")] + ".format"; words != nil && format != key.Name {
+		for _, value := range refusedFor(format, "", extra) {
+			words = append(words, refusedFor(key.Name, fmt.Sprintf("%s = %q", format, value), extra)...)
+		}
+	}
+	slices.Sort(words)
+	return slices.Compact(words)
+}
+
+// refusedFor gives a key a wrong word, and returns the words that the problem allows.
+// The word has a digit, so that a key which also takes a time reports no fixed list.
+func refusedFor(key, beside string, extra []sinks.Kind) []string {
+	_, err := config.Parse("forebay.toml", fmt.Appendf(nil, "%s = \"?1\"\n%s", key, beside), extra...)
+	var problems config.Problems
+	errors.As(err, &problems)
+	for _, problem := range problems {
+		if problem.Key == key && problem.Allowed != nil {
+			return problem.Allowed
+		}
+	}
+	return nil
+}
