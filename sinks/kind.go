@@ -95,7 +95,8 @@ type Place struct {
 
 // Env is what the node gives to a sink besides its table.
 type Env struct {
-	// Mapper is the sink's compiled mapping, or nil.
+	// Mapper is the sink's compiled mapping, or nil. Until a schema's columns are fetched, it has
+	// made-up ones in their place. A sink that is built with those is never opened.
 	Mapper Mapper
 	// Logger already carries the sink's name.
 	Logger *slog.Logger

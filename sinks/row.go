@@ -91,6 +91,7 @@ type Previewer interface {
 
 // Warner is an optional part of a Sink. The sink need not be open.
 type Warner interface {
-	// Warnings lists settings that are valid but are probably mistakes.
+	// Warnings lists settings that are valid but are probably mistakes. A warning about a column
+	// contains the words `column "NAME"`, so that it can be left out if the column is made up.
 	Warnings() []string
 }

@@ -1,7 +1,9 @@
 package format
 
 import (
+	"context"
 	"io"
+	"sync"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -20,7 +22,9 @@ type compressor interface {
 
 // tools holds the resources that one call of Write uses exclusively. Later calls reuse them.
 type tools struct {
-	mapper      sinks.Mapper
+	mapper sinks.Mapper
+	// shared guards a mapper that cannot be cloned. It is nil for any other.
+	shared      *sync.Mutex
 	buffers     [][]byte
 	compressors []compressor
 }
@@ -37,7 +41,7 @@ func (f *Format) takeTools() *tools {
 	case *mapping.Program:
 		return &tools{mapper: m.Clone()}
 	}
-	return &tools{mapper: sharedMapper{f}}
+	return &tools{mapper: f.cfg.Mapper, shared: &f.mapping}
 }
 
 func (f *Format) giveTools(t *tools) {
@@ -46,15 +50,13 @@ func (f *Format) giveTools(t *tools) {
 	f.idle = append(f.idle, t)
 }
 
-// sharedMapper lets several goroutines use a mapper that cannot be cloned.
-type sharedMapper struct{ f *Format }
-
-func (m sharedMapper) Columns() []string { return m.f.cfg.Mapper.Columns() }
-
-func (m sharedMapper) Map(rec *record.Record, row *sinks.Row) (bool, error) {
-	m.f.mapping.Lock()
-	defer m.f.mapping.Unlock()
-	return m.f.cfg.Mapper.Map(rec, row)
+// apply is [sinks.Apply] with the mapper.
+func (t *tools) apply(ctx context.Context, rec *record.Record, row *sinks.Row) (keep bool, refused, err error) {
+	if t.shared != nil {
+		t.shared.Lock()
+		defer t.shared.Unlock()
+	}
+	return sinks.Apply(ctx, t.mapper, rec, row)
 }
 
 func pop[T any](stack *[]T) (top T, ok bool) {

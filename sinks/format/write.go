@@ -94,7 +94,7 @@ func (w *writing) take(ctx context.Context, rec *record.Record) error {
 			return nil //nolint:nilerr // the first reading has refused it
 		}
 	}
-	keep, refused, err := sinks.Apply(ctx, w.mapper, rec, &w.row)
+	keep, refused, err := w.apply(ctx, rec, &w.row)
 	if err != nil {
 		return err
 	}

@@ -40,6 +40,9 @@ type Sink struct {
 	Tables []Table `toml:"-"`
 	// Secrets are the secrets of the kind's table that came from files.
 	Secrets FileSecrets `toml:"-"`
+	// Fetched is Mapping with the columns of its schema. It is nil in a File. Package sinkbuild
+	// sets it in a copy, from which one sink is built.
+	Fetched sinks.Mapper `toml:"-"`
 }
 
 // Table is the table of one kind of sink.

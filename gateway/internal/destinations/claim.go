@@ -113,7 +113,7 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 		if err != nil {
 			return nil, errDestination(name, err)
 		}
-		sink := live.now.Load().Sink
+		sink := live.now.Load().sink
 		if err := checkOverlap(&c, sink); err != nil {
 			return nil, errDestination(name, err)
 		}

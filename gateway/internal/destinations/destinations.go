@@ -41,7 +41,8 @@ type Sinks interface {
 	// Settings returns a sink's settings in force. The pointer changes only when they do. rejected
 	// says why the last change was not taken, if it was not.
 	Settings(name string) (settings *config.Sink, rejected error)
-	// Build makes a sink, and touches nothing outside the process.
+	// Build makes a sink, and touches nothing outside the process. The sink may be a stand-in that
+	// must not be opened: see sinkbuild.LacksColumns.
 	Build(name string, settings config.Sink) (sinks.Sink, error)
 }
 

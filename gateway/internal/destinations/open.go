@@ -16,15 +16,19 @@ import (
 
 // opener returns the function that opens a sink for the lane. That function compares the
 // destination with the log: it follows a move, and has missing batches delivered again. It changes
-// the log before the destination.
-func (cl *claimer) opener(name string, sink sinks.Sink) func(context.Context, record.BatchID) error {
-	where := locator{sink: sink}
+// the log before the destination. first may be a stand-in, and complete returns the sink to open.
+func (cl *claimer) opener(name string, first sinks.Sink, complete func(context.Context) (sinks.Sink, error)) func(context.Context, record.BatchID) error {
+	where := locator{sink: first}
 	return func(ctx context.Context, next record.BatchID) error {
 		place, err := where.find(ctx)
 		if err != nil {
 			return err
 		}
-		if err := cl.followMove(ctx, name, sink, place); err != nil {
+		if err := cl.followMove(ctx, name, first, place); err != nil {
+			return err
+		}
+		sink, err := complete(ctx)
+		if err != nil {
 			return err
 		}
 		if err := cl.open(ctx, name, sink, place, next); err != nil {

@@ -7,12 +7,15 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
 
 // reloadable is a sink that is rebuilt when its settings change. A mapping never changes within an
 // attempt: the next attempt asks for the sink to be opened again.
+//
+// Only the batcher gets it. It is no sinks.Sink, so it cannot be mistaken for the sink itself.
 type reloadable struct {
 	cl   *claimer
 	name string
@@ -21,9 +24,11 @@ type reloadable struct {
 
 // builtSink is a sink with the settings that it was built from.
 type builtSink struct {
-	sinks.Sink
+	sink     sinks.Sink
 	settings *config.Sink
 	open     func(context.Context, record.BatchID) error
+	// completer is nil unless sink is a stand-in.
+	completer *sinkbuild.Completer
 }
 
 // reloadable builds a sink from the settings in force.
@@ -34,11 +39,30 @@ func (cl *claimer) reloadable(name string) (*reloadable, error) {
 
 func (r *reloadable) build() error {
 	settings, _ := r.cl.sinks.Settings(r.name)
-	sink, err := r.cl.sinks.Build(r.name, *settings)
-	if err == nil {
-		r.now.Store(&builtSink{Sink: sink, settings: settings, open: r.cl.opener(r.name, sink)})
+	build := func(c config.Sink) (sinks.Sink, error) { return r.cl.sinks.Build(r.name, c) }
+	sink, err := build(*settings)
+	if err != nil {
+		return err
 	}
-	return err
+	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, sink, r.complete)}
+	if sinkbuild.LacksColumns(*settings) {
+		built.completer = &sinkbuild.Completer{Settings: *settings, Build: build}
+	}
+	r.now.Store(built)
+	return nil
+}
+
+// complete returns the sink to open. It first replaces a stand-in.
+func (r *reloadable) complete(ctx context.Context) (sinks.Sink, error) {
+	now := r.now.Load()
+	if now.completer == nil {
+		return now.sink, nil
+	}
+	sink, err := now.completer.Complete(ctx)
+	if err == nil {
+		r.now.Store(&builtSink{sink: sink, settings: now.settings, open: now.open})
+	}
+	return sink, err
 }
 
 func (r *reloadable) stale() bool {
@@ -55,14 +79,14 @@ func (r *reloadable) open(ctx context.Context, next record.BatchID) error {
 	return r.now.Load().open(ctx, next)
 }
 
-func (r *reloadable) close() error { return r.now.Load().Close() }
+func (r *reloadable) close() error { return r.now.Load().sink.Close() }
 
 // Deliver implements batcher.Sink.
 func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
 	if r.stale() {
 		return sinks.Reopen(errors.New("the mapping has changed, and the sink is opened again"))
 	}
-	err := r.now.Load().Deliver(ctx, b, r.unlessStale(settle))
+	err := r.now.Load().sink.Deliver(ctx, b, r.unlessStale(settle))
 	var blocked *batcher.BlockedError
 	if _, rejected := r.cl.sinks.Settings(r.name); rejected != nil && errors.As(err, &blocked) {
 		// This changes a copy, which the status shows.
@@ -73,7 +97,7 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 
 // Advanced implements batcher.Advancer.
 func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) error {
-	if sink, ok := r.now.Load().Sink.(sinks.Advancer); ok {
+	if sink, ok := r.now.Load().sink.(sinks.Advancer); ok {
 		return sink.Advanced(ctx, next, oldest)
 	}
 	return nil
@@ -81,7 +105,7 @@ func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) 
 
 // Watch implements batcher.Watcher.
 func (r *reloadable) Watch(ctx context.Context) error {
-	if sink, ok := r.now.Load().Sink.(sinks.Watcher); ok {
+	if sink, ok := r.now.Load().sink.(sinks.Watcher); ok {
 		return sink.Watch(ctx)
 	}
 	return nil

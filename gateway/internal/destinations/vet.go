@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -124,7 +125,8 @@ func (r *Registry) Try(ctx context.Context, lead Lead, added []string) error {
 		}
 		found, _ := r.places.Load(name)
 		place, _ := found.(string)
-		if !cl.mayTry(name, place) || cl.formerName(ctx, name, sink) != "" {
+		standIn := sinkbuild.LacksColumns(r.config.Sinks[name])
+		if standIn || !cl.mayTry(name, place) || cl.formerName(ctx, name, sink) != "" {
 			return nil
 		}
 		err = sink.Open(sinks.AsProbe(ctx), cl.identity(name, place, record.BatchID{Lane: cl.number, Seq: cl.next(name)}))

@@ -51,14 +51,14 @@ type Counts struct{ Written, LeftOut, Refused int }
 // Run tries the records on the sink. It is an error if there are none. A refused record is only
 // counted.
 func Run(ctx context.Context, c Config) (Counts, error) {
-	preview, err := sinkbuild.Preview(ctx, c.File, c.Sink)
+	preview, warnings, err := sinkbuild.Preview(ctx, c.File, c.Sink)
 	if err != nil {
 		return Counts{}, err
 	}
 	if preview.Close != nil {
 		defer preview.Close()
 	}
-	for _, warning := range sinkbuild.Warnings(c.File, c.Sink) {
+	for _, warning := range warnings {
 		c.Warn(warning)
 	}
 	r := &run{Config: c, preview: preview}

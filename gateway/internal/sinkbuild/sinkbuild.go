@@ -16,19 +16,31 @@ import (
 
 // New builds one sink from its configuration. It touches nothing outside the process.
 // Each lane and term gets its own sink, because a sink value serves one lane.
+//
+// The result is the kind's own value, never a wrapper, so it has all its optional interfaces. Ask
+// [LacksColumns] before opening it.
 func New(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.Sink, error) {
 	mapper, err := Mapper(c.Mapping)
 	if err != nil {
 		return nil, err
 	}
-	return buildSink(c, sinks.Env{
+	if LacksColumns(c) {
+		mapper = standInMapper(c)
+	} else if c.Fetched != nil {
+		mapper = c.Fetched
+	}
+	return c.Settings().New(sinks.Env{
 		Mapper: mapper, Logger: logger.With("sink", name), Stdout: out, Reread: c.Secrets.Reread,
 	})
 }
 
 // Quiet builds a sink that prints and logs nothing, for commands that only ask questions.
 func Quiet(f *config.File, name string) (sinks.Sink, error) {
-	return New(name, f.Sinks[name], io.Discard, slog.New(slog.DiscardHandler))
+	return quiet(f.Sinks[name])
+}
+
+func quiet(c config.Sink) (sinks.Sink, error) {
+	return New("", c, io.Discard, slog.New(slog.DiscardHandler))
 }
 
 // Mapper compiles a mapping. Without a mapping it returns a nil interface.
@@ -55,11 +67,14 @@ func CheckSettings(c config.Sink, mapper sinks.Mapper) (destination string, err 
 	if settings == nil {
 		return "", nil // package config has reported that
 	}
-	if takesSchema(c) {
+	if LacksColumns(c) {
 		mapper = standInMapper(c)
 	}
-	env := sinks.Env{Mapper: mapper, Logger: slog.New(slog.DiscardHandler), Stdout: io.Discard}
-	return settings.Check(context.Background(), env)
+	return settings.Check(context.Background(), quietEnv(mapper))
+}
+
+func quietEnv(mapper sinks.Mapper) sinks.Env {
+	return sinks.Env{Mapper: mapper, Logger: slog.New(slog.DiscardHandler), Stdout: io.Discard}
 }
 
 // maxPlaceholders bounds the columns that PlaceholderMapper takes from the mapping, and those
@@ -70,29 +85,36 @@ const maxPlaceholders = 2000
 // checked. It has every column that the mapping or the settings name. It is nil if they name too
 // many.
 func PlaceholderMapper(c config.Sink) sinks.Mapper {
-	var named []string
-	if columns, ok := c.Settings().(sinks.ColumnSettings); ok {
-		named = columns.NamedColumns()
-	}
+	named := namedColumns(c)
 	if len(c.Mapping.Columns) > maxPlaceholders || len(named) > maxPlaceholders {
 		return nil
 	}
-	m := sinks.Mapping{When: "true"}
-	add := func(name string) {
-		same := func(column sinks.Column) bool { return strings.EqualFold(column.Name, name) }
-		if name != "" && !slices.ContainsFunc(m.Columns, same) {
-			m.Columns = append(m.Columns, sinks.Column{Name: name, Value: "nil"})
-		}
-	}
+	var own []string
 	for _, column := range c.Mapping.Columns {
-		add(column.Name)
+		own = append(own, column.Name)
 	}
-	for _, name := range named {
-		add(name)
-	}
-	mapper, err := Mapper(&m)
+	mapper, err := Mapper(&sinks.Mapping{When: "true", Columns: placeholders(nil, append(own, named...))})
 	if err != nil { // cannot happen: each name occurs once, and each value is nil
 		panic("node: a mapping of names does not compile: " + err.Error())
 	}
 	return mapper
+}
+
+// namedColumns lists the columns that the keys of a sink's kind name.
+func namedColumns(c config.Sink) []string {
+	if columns, ok := c.Settings().(sinks.ColumnSettings); ok {
+		return columns.NamedColumns()
+	}
+	return nil
+}
+
+// placeholders returns one column of nil for each name that no column of there has.
+func placeholders(there []sinks.Column, names []string) (added []sinks.Column) {
+	for _, name := range names {
+		same := func(column sinks.Column) bool { return strings.EqualFold(column.Name, name) }
+		if name != "" && !slices.ContainsFunc(there, same) && !slices.ContainsFunc(added, same) {
+			added = append(added, sinks.Column{Name: name, Value: "nil"})
+		}
+	}
+	return added
 }
