@@ -20,8 +20,8 @@ var stages = []stage{
 	{"delivery: reads the log, writes files", []string{"forebay/batcher.", "forebay/sinks"}},
 	{"log", []string{"forebay/wal.", "github.com/tidwall/wal."}},
 	{"replication", []string{"forebay/replicate", "github.com/hashicorp/raft."}},
-	{"fetch and decode", []string{"forebay/receiver.(*conn)"}}, // sarama reads through it
-	{"block: gathers, compresses, seals", []string{"forebay/receiver."}},
+	{"fetch and decode", []string{"forebay/receiver/internal/kafkaconn."}},
+	{"block: gathers, compresses, seals", []string{"forebay/receiver.", "forebay/receiver/internal/rate."}},
 	{"fetch and decode", []string{"github.com/IBM/sarama."}},
 	{"switching between goroutines", []string{"runtime.mcall", "runtime.mstart", "runtime.park_m", "runtime.schedule"}},
 	{"all else", []string{""}},
