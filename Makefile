@@ -98,7 +98,7 @@ race-rest:
 	$(GO) test -count 1 $(RACE) ./gateway/internal/node
 	$(GO) test -count 1 -timeout 20m $(RACE) $$($(GO) list ./... | grep -vxF "$$($(GO) list $(PIPELINE) ./gateway/internal/node)")
 
-# The example is a module of its own, which ./... leaves out.
+# The example is a module of its own, which ./... leaves out. After a change of go.mod, run `go mod tidy` there too.
 example: tools
 	cd sinks/example && $(LINT) run ./... && $(GO) vet ./... && $(GO) test -count 1 ./...
 

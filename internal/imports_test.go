@@ -24,7 +24,7 @@ var allowed = map[string][]string{
 	gateway + "admin":        {"internal/api"},
 	gateway + "backpressure": {},
 	gateway + "config":       {"sinks"},
-	gateway + "destinations": {gateway + "config", "batcher", "replicate", "sinks"},
+	gateway + "destinations": {gateway + "config", gateway + "sinkbuild", "batcher", "replicate", "sinks"},
 	gateway + "dryrun":       {gateway + "config", gateway + "offline", gateway + "sinkbuild", storage + "datadir", "sinks"},
 	gateway + "listen":       {storage + "datadir"},
 	gateway + "page":         {"internal/api"},

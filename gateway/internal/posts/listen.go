@@ -47,8 +47,8 @@ func (s *Service) Serve(ctx context.Context) (stop func(), err error) {
 	for _, from := range sources {
 		most := resources.PostConns(resources.OpenFiles(), resources.FilesNeeded(&s.cfg.File.Config), len(sources))
 		if most < from.HTTP.MaxConnections {
-			s.cfg.Logger.Warn("an HTTP receiver takes fewer connections than its maxConnections, so that the log keeps its files: "+resources.MoreFiles,
-				"receiver", from.Name, "takes", most)
+			const fewer = "an HTTP receiver takes fewer connections than its maxConnections, so that the log keeps its files: " + resources.MoreFiles
+			s.cfg.Logger.Warn(fewer, "receiver", from.Name, "takes", most)
 		}
 		stopOne, err := s.serveOne(ctx, from, memory, min(most, from.HTTP.MaxConnections))
 		if err != nil {

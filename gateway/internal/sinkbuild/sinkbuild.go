@@ -95,7 +95,7 @@ func PlaceholderMapper(c config.Sink) sinks.Mapper {
 	}
 	mapper, err := Mapper(&sinks.Mapping{When: "true", Columns: placeholders(nil, append(own, named...))})
 	if err != nil { // cannot happen: each name occurs once, and each value is nil
-		panic("node: a mapping of names does not compile: " + err.Error())
+		panic("sinkbuild: a mapping of names does not compile: " + err.Error())
 	}
 	return mapper
 }

@@ -1,7 +1,6 @@
 // These tests use the names of 0.2. They cannot live in replicate/mend, because `make test` names
 // each test program after its folder.
 
-//nolint:staticcheck // The names are deprecated.
 package mend_test
 
 import (
