@@ -58,3 +58,6 @@ formatters:
   settings:
     gofumpt:
       module-path: forebay
+  exclusions:
+    # It has another module path. `make lint` runs gofumpt itself on its files.
+    paths: [sinks/example]

@@ -52,7 +52,7 @@ type spyOpening struct {
 }
 
 func (s *spySink) Open(context.Context, sinks.Identity) error {
-	s.env.Logger.Warn("the server repeats", "token", string(s.settings.Token))
+	s.env.Logger.Warn("refused", "answer", "the server repeats "+string(s.settings.Token))
 	s.settings.opened.Store(spyOpening{s.settings.Box, strings.Join(sinks.Columns(s.env.Mapper), " "), s.guarded}, true)
 	return nil
 }
