@@ -149,6 +149,11 @@ type Identity struct {
 	Generation uint64
 	// Was is the sink's previous name, or "". Open takes over a destination that has this name.
 	Was string
+	// Forget tells a [Forgetter] to lower its mark to Next, because an operator has rewound it.
+	Forget bool
+	// Positions is the text that an [Adoptable] stores if it has no batch from Next on. With "" it
+	// keeps the stored text, which counts only while the mark does not move.
+	Positions string
 }
 
 // Settle records the refusals of an attempt, by the operator's policy. If it returns nil, they are

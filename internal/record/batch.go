@@ -35,6 +35,17 @@ type Batch struct {
 	// The sink calls it before it returns nil, and returns its error unchanged. It must not guess
 	// a number that it cannot read: 0 says that the destination holds every refused record.
 	Found func(ctx context.Context, lastRefusal uint64) error
+	// Positions returns the text that an adoptable sink stores with the batch's mark, or "" if
+	// there is none. It is valid once settle has returned nil. It may be nil: use StoredPositions.
+	Positions func() string
+}
+
+// StoredPositions calls Positions, if the batch has it.
+func (b *Batch) StoredPositions() string {
+	if b.Positions == nil {
+		return ""
+	}
+	return b.Positions()
 }
 
 // ReadSoFar says how much of a batch was read while it was open. The zero value means nothing.

@@ -249,6 +249,12 @@ func (c *claim) raiseTerm(ctx context.Context, tx Querier) (err error) {
 	if row.term > id.Term {
 		return fenced(row.term, id.Term)
 	}
+	if id.Forget {
+		if row, err = c.forget(ctx, tx, row); err != nil {
+			return err
+		}
+		c.lane = row
+	}
 	if err := id.CheckNext(max(row.next, row.pruned), c.elsewhere()); err != nil {
 		return err
 	}

@@ -1,0 +1,41 @@
+package sinks
+
+import "context"
+
+// Forgetter is an optional part of a Sink that keeps marks and can be rewound. With
+// [Identity.Forget], Open lowers the lane's mark to Identity.Next, in the same step that fences
+// lower terms. The later batches are then written again. Open removes no records.
+type Forgetter interface{ ForgetsBatches() }
+
+// Mark is what a destination knows of one lane of its owner's log.
+type Mark struct {
+	Lane uint32
+	// Term is the highest term that has opened the lane.
+	Term uint64
+	// Next is above every batch that the destination has, and not below its copy of the cursor.
+	Next uint64
+	// Positions is the text that was stored with exactly this mark. It is "" if the mark has moved
+	// without a text, as it does when version 0.3 delivers.
+	Positions string
+}
+
+// Adoptable is an optional part of an exactly-once Sink. It lets an empty data directory take the
+// destination over, with no record missing and none twice.
+//
+// The sink stores positions with each lane's mark: one line of text of any length, which says
+// where in Kafka the destination's records end. Deliver gets the text from the batch, and Open
+// from the [Identity]. The sink does not interpret it. After a crash at any moment, [Mark] has
+// the text that belongs to the batches which the destination holds. Advanced keeps the text.
+//
+// An adoption calls Claim and Marks, and then Fence for each lane. It then opens every old and
+// new lane with a far higher term and cursor, and with new positions.
+type Adoptable interface {
+	Claimant
+	// Marks lists the lanes that the owner's log has opened, by number. It changes nothing, and
+	// the sink is not open. The error is ErrAbsent if the destination or its records are missing.
+	Marks(ctx context.Context) ([]Mark, error)
+	// Fence shuts lower terms out of a lane, and returns the lane's final mark. It completes or
+	// undoes a batch that is partly visible. Of id, only the owner, Node, Lane and Term are set.
+	// Fence can be repeated, also with the same term. The sink is not open, before or after.
+	Fence(ctx context.Context, id Identity) (Mark, error)
+}
