@@ -23,7 +23,7 @@ func (t *Term) SetBases(ctx context.Context, bases []record.Base) error {
 // the open batch.
 func (t *Term) Advance(ctx context.Context, a record.Advance) error {
 	if a.Next < a.Base {
-		if err := t.cutOpenBatch(ctx); err != nil {
+		if err := t.CutOpenBatch(ctx); err != nil {
 			return err
 		}
 	}
@@ -34,7 +34,7 @@ func (t *Term) Advance(ctx context.Context, a record.Advance) error {
 // is the first entry that may hold records of the new incarnation under the old id, or 0 if that
 // is not known.
 func (t *Term) ReplaceTopic(ctx context.Context, c record.TopicChange, suspect uint64) error {
-	if err := t.cutOpenBatch(ctx); err != nil {
+	if err := t.CutOpenBatch(ctx); err != nil {
 		return err
 	}
 	return t.propose(ctx, state.TopicChange{TopicChange: c, Suspect: suspect, At: t.now()})
@@ -55,16 +55,16 @@ func (t *Term) Rewind(ctx context.Context, r record.Rewind) error {
 		if !errors.Is(err, record.ErrInOpenBatch) {
 			return err
 		}
-		if err := t.cutOpenBatch(ctx); err != nil {
+		if err := t.CutOpenBatch(ctx); err != nil {
 			return err
 		}
 	}
 }
 
-// cutOpenBatch cuts the open batch before offsets repeat. Within a batch an offset must name one
+// CutOpenBatch cuts the open batch before offsets repeat. Within a batch an offset must name one
 // record, because a refusal would otherwise leave out both. No block of the partitions that go
 // back may be in flight.
-func (t *Term) cutOpenBatch(ctx context.Context) error {
+func (t *Term) CutOpenBatch(ctx context.Context) error {
 	for {
 		open := t.Open()
 		if open.Records == 0 {

@@ -88,6 +88,7 @@ func (t *Term) release(due uint64, byTime bool) (moved bool, err error) {
 		t.lane.space.setStuck(false)
 		return false, nil
 	}
+	last := t.lane.cutAt(due)
 	err = t.propose(t.ctx, state.Release{Term: t.number, Seq: due, At: t.now()})
 	moved = t.FirstSeq() != view.First
 	t.lane.space.setStuck(room > 0 && !moved)
@@ -95,6 +96,9 @@ func (t *Term) release(due uint64, byTime bool) (moved bool, err error) {
 		// A sink was added or a record was parked meanwhile. The next round takes that into
 		// account.
 		return false, nil
+	}
+	if err == nil {
+		t.noteQuietTime(last)
 	}
 	return moved, err
 }
@@ -164,3 +168,22 @@ func (l *Lane) needed(seq uint64) uint64 {
 func (l *Lane) keptBatches() uint64 {
 	return query(l.views, func(st *state.State) uint64 { return st.Kept(st.LastSeq()) })
 }
+
+// quietTime is the shortest pause between two batches that noteQuietTime records.
+const quietTime = time.Minute
+
+// noteQuietTime records the cut of the newest released batch, if no batch followed it soon. The
+// oldest kept batch would otherwise understate how far back a quiet lane reaches.
+func (t *Term) noteQuietTime(released int64) {
+	next := t.now()
+	for _, b := range t.Batches(0, 1) {
+		next = b.CutAt
+	}
+	if next-released >= quietTime.Milliseconds() {
+		_ = t.propose(t.ctx, state.ReleasedAt(t.FirstSeq(), released)) // without it, Reach is later
+	}
+}
+
+// Reach is the time in Unix milliseconds from which the log has every batch, by its cut. whole
+// says that there has never been an earlier batch.
+func (v views) Reach() (since int64, whole bool) { return query2(v, (*state.State).Reach) }
