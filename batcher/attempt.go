@@ -18,6 +18,7 @@ type attempt struct {
 	term     context.Context  //nolint:containedctx // settle's entries must outlast the timeout
 	info     record.BatchInfo // only ID is set while the batch is open
 	want     func(topic string) bool
+	omits    func(*record.Record) bool // nil omits nothing
 
 	created time.Time     // when the attempt was made, which may be before the cut
 	waited  time.Duration // for more records of the open batch
@@ -44,6 +45,9 @@ func newAttempt(ctx context.Context, w *worker, seq uint64) *attempt {
 		want: w.routes.at(seq), leftOut: map[record.RecordID]struct{}{},
 	}
 	a.info.ID = w.b.id(seq)
+	if w.cfg.Omits != nil {
+		a.omits = w.cfg.Omits(seq)
+	}
 	if ids := a.refusals.Excluded(w.cfg.Name, seq); len(ids) > 0 {
 		a.excluded = make(map[record.RecordID]struct{}, len(ids))
 		for _, id := range ids {
@@ -78,7 +82,11 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	var records, bytes int64
 	inSink, returned := false, false
 	defer func() { a.logPanicked = a.logPanicked || !returned && !inSink }()
+	omits := a.omits
 	each := func(rec *record.Record) error {
+		if omits != nil && omits(rec) {
+			return nil
+		}
 		if len(a.excluded) > 0 {
 			if _, out := a.excluded[idOf(rec)]; out {
 				return nil
@@ -100,6 +108,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 		err = a.reader.Read(ctx, a.info.ID.Seq, soFar, a.want, each)
 	}
 	if err == nil && len(a.info.Letters) > 0 {
+		omits = nil
 		err = a.reader.ReadLetters(ctx, a.info.ID.Seq, a.w.cfg.Name, each)
 	}
 	returned = true
@@ -167,7 +176,7 @@ func (a *attempt) outcome(err error) error {
 
 // delivered counts the records and bytes that the sink got.
 func (a *attempt) delivered() (records, bytes int64) {
-	if a.want == nil && len(a.excluded)+len(a.leftOut)+len(a.info.Letters) == 0 {
+	if a.want == nil && a.omits == nil && len(a.excluded)+len(a.leftOut)+len(a.info.Letters) == 0 {
 		return a.info.Records, a.info.Bytes
 	}
 	return max(0, a.records-int64(len(a.leftOut))), a.bytes

@@ -81,6 +81,10 @@ type SinkConfig struct {
 	// Routes replace Topics for a sink whose topics have changed. They are sorted by From. The
 	// first route also covers all earlier batches.
 	Routes []Route
+	// Omits returns the test for the records of a batch that the destination has from an earlier
+	// log. They are left out, and are no refusals. Dead letters are not tested. Optional, and the
+	// result may be nil.
+	Omits func(seq uint64) func(*record.Record) bool
 	// Guarantee is required.
 	Guarantee Guarantee
 	// Refused is the policy for records that the sink refuses; default Block.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"forebay/batcher"
+	"forebay/gateway/internal/positions"
 	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/sinks"
@@ -34,7 +35,8 @@ type claimer struct {
 	*Registry
 	*LaneState
 	lane       logState
-	term       *replicate.Term // nil if the claimer only reads
+	term       *replicate.Term    // nil if the claimer only reads
+	positions  *positions.Tracker // nil if the claimer only reads
 	number     uint32
 	logID      string
 	lastResort bool
@@ -85,7 +87,7 @@ func (r *Registry) ClaimSink(ctx context.Context, lead Lead, name string) (batch
 func (r *Registry) claimer(lead Lead) *claimer {
 	identity, _ := lead.Lane.Identity()
 	return &claimer{
-		Registry: r, LaneState: lead.State, lane: lead.Lane, term: lead.Term,
+		Registry: r, LaneState: lead.State, lane: lead.Lane, term: lead.Term, positions: lead.State.tracker(lead.Lane),
 		number: identity.Lane, logID: identity.LogID.String(), lastResort: lead.LastResort,
 	}
 }
@@ -187,7 +189,11 @@ func (cl *claimer) enroll(ctx context.Context, c *batcher.SinkConfig, sink sinks
 	if err := cl.markUnseen(ctx, c.Name); err != nil {
 		return err
 	}
-	var err error
+	adopted, err := positions.AdoptedBy(cl.lane, c.Name)
+	if err != nil {
+		return err
+	}
+	c.Omits = adopted.Omits
 	c.Routes, err = cl.route(ctx, c.Name)
 	return err
 }
@@ -199,6 +205,9 @@ func (cl *claimer) add(ctx context.Context, name string, sink sinks.Sink, newest
 	defer cancel()
 	place, err := Find(limited, sink)
 	if err != nil {
+		return err
+	}
+	if err := forgetAdopted(ctx, cl.lane, cl.term, name); err != nil {
 		return err
 	}
 	return cl.term.AddSink(ctx, name, place, newest)

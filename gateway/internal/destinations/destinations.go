@@ -15,9 +15,11 @@ import (
 	"iter"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/positions"
 	"forebay/replicate"
 	"forebay/replicate/state"
 	"forebay/sinks"
@@ -85,6 +87,7 @@ type LaneState struct {
 	opened     sync.Map // by sink: present once this process has opened it
 	moveChecks sync.Map // by sink: the last moveCheck
 	shortages  shortages
+	tracked    atomic.Pointer[positions.Tracker]
 }
 
 // exactlyOnce tells whether a sink keeps its destination for life.

@@ -61,7 +61,7 @@ func Forget(ctx context.Context, l laneFacts, t *replicate.Term, name string) er
 			}
 		}
 	}
-	return nil
+	return forgetAdopted(ctx, l, t, name)
 }
 
 // holder names this node's destination, in the form of holders.By.

@@ -36,9 +36,7 @@ func (cl *claimer) checkLettersOnly(ctx context.Context, name string) error {
 		}
 		return cl.term.Set(ctx, routesKey(name), string(text))
 	}
-	var routes []routing
-	text, _ := cl.lane.Value(routesKey(name))
-	if json.Unmarshal([]byte(text), &routes) == nil && slices.ContainsFunc(routes, func(r routing) bool { return len(r.Topics) > 0 }) {
+	if slices.ContainsFunc(routesOf(cl.lane, name), func(r routing) bool { return len(r.Topics) > 0 }) {
 		return nil // somebody has chosen its topics before
 	}
 	return errors.New("it has had all topics so far. Now another sink names it in refused and it lists no topics, so it would get only dead letters. " +

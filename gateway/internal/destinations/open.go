@@ -53,7 +53,11 @@ func (cl *claimer) opener(name string, first sinks.Sink, complete func(context.C
 func (cl *claimer) open(ctx context.Context, name string, sink sinks.Sink, place string, next record.BatchID) error {
 	for {
 		id := cl.identity(name, place, next)
-		err := sink.Open(ctx, id)
+		var err error
+		if id.Positions, err = cl.positionsBefore(ctx, name, sink, next.Seq); err != nil {
+			return err
+		}
+		err = sink.Open(ctx, id)
 		if to, ok := cl.deliveredBefore(name, err); ok && to > next.Seq {
 			if next.Seq, err = cl.setForward(ctx, name, place, to); err != nil {
 				return err

@@ -86,7 +86,11 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	if r.stale() {
 		return sinks.Reopen(errors.New("the mapping has changed, and the sink is opened again"))
 	}
-	err := r.now.Load().sink.Deliver(ctx, b, r.unlessStale(settle))
+	sink := r.now.Load().sink
+	if r.cl.storesPositions(r.name, sink) {
+		settle = r.cl.withPositions(r.name, &b, settle)
+	}
+	err := sink.Deliver(ctx, b, r.unlessStale(settle))
 	var blocked *batcher.BlockedError
 	if _, rejected := r.cl.sinks.Settings(r.name); rejected != nil && errors.As(err, &blocked) {
 		// This changes a copy, which the status shows.

@@ -86,7 +86,7 @@ func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkSta
 		h.Below = max(h.Below, old.Delivered+1)
 	}
 	h.By = cl.holder(name, place)
-	err := cl.setHolders(ctx, name, h)
+	err := errors.Join(cl.setHolders(ctx, name, h), cl.inheritAdopted(ctx, name, old.Name))
 	if routes, there := cl.lane.Value(routesKey(old.Name)); there {
 		err = errors.Join(err, cl.term.Set(ctx, routesKey(name), routes))
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"forebay/batcher"
+	"forebay/gateway/internal/positions"
+	"forebay/internal/record"
 )
 
 // routing gives a sink's topics from one batch on. The value topics/<sink> is a list of these. It
@@ -24,6 +26,26 @@ const (
 	// maxRoutesText is the most that a value of the log may take, in bytes.
 	maxRoutesText = 60 << 10
 )
+
+// routesOf reads a sink's routings. It returns nil if none are recorded.
+func routesOf(l positions.Values, sink string) []routing {
+	var known []routing
+	text, _ := l.Value(routesKey(sink))
+	if json.Unmarshal([]byte(text), &known) != nil {
+		return nil
+	}
+	return known
+}
+
+// TopicsAt returns the filter of the topics that a sink gets of a batch, or nil for all. recorded
+// is false if the log does not say, and the configuration decides.
+func TopicsAt(l positions.Values, sink string, seq uint64) (gets func(topic string) bool, recorded bool) {
+	routes := pruned(routesOf(l, sink), seq)
+	if len(routes) == 0 {
+		return nil, false
+	}
+	return record.SelectTopics(routes[0].Topics), true
+}
 
 // union joins two lists of topics. An empty list means all topics.
 func union(a, b []string) []string {
@@ -78,11 +100,7 @@ func pruned(routes []routing, first uint64) []routing {
 
 // route records a change of a sink's topics, and returns the topics by batch.
 func (cl *claimer) route(ctx context.Context, name string) ([]batcher.Route, error) {
-	var known []routing
-	text, _ := cl.lane.Value(routesKey(name))
-	if json.Unmarshal([]byte(text), &known) != nil {
-		known = nil
-	}
+	known := routesOf(cl.lane, name)
 	sink, _ := cl.lane.Sink(name)
 	open := cl.lane.Open()
 	next := open.Seq
@@ -98,7 +116,7 @@ func (cl *claimer) route(ctx context.Context, name string) ([]batcher.Route, err
 		cl.logger.Warn("the sink's topics are too many to remember: a change of them goes for what is not delivered yet, too", "sink", name, "bytes", len(now))
 		return nil, nil
 	}
-	if string(now) != text {
+	if text, _ := cl.lane.Value(routesKey(name)); string(now) != text {
 		if err := cl.term.Set(ctx, routesKey(name), string(now)); err != nil {
 			return nil, err
 		}

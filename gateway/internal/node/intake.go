@@ -24,8 +24,8 @@ import (
 type intake struct {
 	sources []*source
 	lanes   uint32
-	// beginning is held while a receiver records first offsets, so that each sees those of the
-	// others.
+	// beginning is held while a receiver records first offsets or moves one back, so that each
+	// sees what the others have recorded.
 	beginning sync.Mutex
 	// narrowed says that it reads fewer topics than are configured, until all sinks have changed.
 	narrowed bool

@@ -1,0 +1,72 @@
+package positions
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+
+	"forebay/internal/record"
+)
+
+// format is the version of the text that destinations store.
+const format = 1
+
+// MaxNamed bounds the records that the Pending lists of one text name.
+const MaxNamed = 100
+
+// Stored is what a destination keeps with the mark of one lane.
+type Stored struct {
+	Format int `json:"format"`
+	// Lanes is the number of lanes of the log.
+	Lanes uint32 `json:"lanes"`
+	// Adoption is the first batch after the log's latest adoption, or 0.
+	Adoption uint64 `json:"adoption,omitempty"`
+	// Clusters holds the id of each receiver's Kafka cluster.
+	Clusters map[string]string `json:"clusters,omitempty"`
+	// Offsets leaves out posted topics.
+	Offsets Offsets   `json:"offsets"`
+	Pending []Pending `json:"pending,omitempty"`
+}
+
+// Pending counts refused records that lie below the offsets, and that only the log holds.
+type Pending struct {
+	// To is the sink that has yet to get them. It is "" for parked records.
+	To string `json:"to,omitempty"`
+	// Batch is the last batch that carries some of them to that sink. It is 0 if some still wait
+	// for their batch.
+	Batch   uint64 `json:"batch,omitempty"`
+	Records int64  `json:"records"`
+	// First names the first of them: the offsets, by "topic/partition".
+	First map[string][]int64 `json:"first,omitempty"`
+}
+
+func (p *Pending) name(id record.RecordID) {
+	if p.First == nil {
+		p.First = map[string][]int64{}
+	}
+	key := Partition{id.Topic, id.Partition}.String()
+	p.First[key] = append(p.First[key], id.Offset)
+}
+
+// Text returns the line of JSON that a destination stores.
+func (s Stored) Text() string {
+	s.Format = format
+	text, _ := json.Marshal(s) // cannot fail for this type
+	return string(text)
+}
+
+// Parse reads a result of [Stored.Text].
+func Parse(text string) (Stored, error) {
+	var s Stored
+	var version struct {
+		Format int `json:"format"`
+	}
+	err := json.Unmarshal([]byte(text), &version)
+	if err == nil && version.Format != format {
+		return s, fmt.Errorf("the positions have format %d, which this version does not know: use the version that wrote them", version.Format)
+	}
+	if err := cmp.Or(err, json.Unmarshal([]byte(text), &s)); err != nil {
+		return s, fmt.Errorf("the positions are damaged: %w", err)
+	}
+	return s, nil
+}

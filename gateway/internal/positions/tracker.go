@@ -1,0 +1,156 @@
+package positions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"forebay/internal/record"
+	"forebay/receiver"
+	"forebay/replicate"
+)
+
+// Tracker follows the positions of one lane's sinks. It is safe for concurrent use. The first
+// call for a sink that is far behind may have to read that sink's backlog.
+type Tracker struct {
+	lane *replicate.Lane
+
+	mu    sync.Mutex
+	sinks map[string]*tracked
+}
+
+// tracked is the window of one sink.
+type tracked struct {
+	lock chan struct{}
+	window
+}
+
+// NewTracker returns the tracker of a lane. It stays valid from term to term.
+func NewTracker(lane *replicate.Lane) *Tracker {
+	return &Tracker{lane: lane, sinks: map[string]*tracked{}}
+}
+
+// Tracks tells whether this is the lane's tracker. t may be nil.
+func (t *Tracker) Tracks(lane *replicate.Lane) bool { return t != nil && t.lane == lane }
+
+// offsets asks a sink's window. The result has no posted topics, and is not below the offsets
+// that the sink was adopted with.
+func (t *Tracker) offsets(ctx context.Context, sink string, ask func(*window) (Offsets, error)) (Offsets, error) {
+	t.mu.Lock()
+	k := t.sinks[sink]
+	if k == nil {
+		k = &tracked{lock: make(chan struct{}, 1)}
+		t.sinks[sink] = k
+	}
+	t.mu.Unlock()
+	select {
+	case k.lock <- struct{}{}:
+		defer func() { <-k.lock }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	offsets, err := ask(&k.window)
+	if err != nil {
+		return nil, fmt.Errorf("finding the offsets of sink %s: %w", sink, err)
+	}
+	maps.DeleteFunc(offsets, func(_ Partition, at record.Position) bool { return at.TopicID == record.PostedTopicID() })
+	adopted, err := AdoptedBy(t.lane, sink)
+	adopted.Raise(offsets)
+	return offsets, err
+}
+
+// Before returns the text for a destination that has all batches below the sink's cursor.
+func (t *Tracker) Before(ctx context.Context, sink string, cursor uint64) (string, error) {
+	offsets, err := t.offsets(ctx, sink, func(w *window) (Offsets, error) { return w.before(ctx, t.lane, cursor) })
+	if err != nil {
+		return "", err
+	}
+	return t.text(ctx, sink, offsets), nil
+}
+
+// After returns the text to store with the batch at the sink's cursor, once it is settled.
+func (t *Tracker) After(ctx context.Context, sink string, seq uint64) (string, error) {
+	offsets, err := t.offsets(ctx, sink, func(w *window) (Offsets, error) { return w.after(ctx, t.lane, seq) })
+	if err != nil {
+		return "", err
+	}
+	return t.text(ctx, sink, offsets), nil
+}
+
+// Safe returns each partition's first offset that some sink still lacks. gets returns the filter
+// of a sink's topics, which is nil for all.
+func (t *Tracker) Safe(ctx context.Context, gets func(record.SinkState) func(topic string) bool) (Offsets, error) {
+	uncut, _ := t.lane.Uncut()
+	safe := lowest(uncut, nil)
+	for _, sink := range t.lane.Sinks() {
+		offsets, err := t.offsets(ctx, sink.Name, func(w *window) (Offsets, error) {
+			// A delivery may have moved the window since the list was read.
+			now, _ := t.lane.Sink(sink.Name)
+			return w.before(ctx, t.lane, now.Cursor)
+		})
+		if err != nil {
+			return nil, err
+		}
+		wanted := gets(sink)
+		for p, at := range offsets {
+			if was, known := safe[p]; known && at.Next < was.Next && (wanted == nil || wanted(p.Topic)) {
+				safe[p] = at
+			}
+		}
+	}
+	return safe, nil
+}
+
+func (t *Tracker) text(ctx context.Context, sink string, offsets Offsets) string {
+	form, _ := t.lane.Identity()
+	s := Stored{
+		Lanes: form.Lanes, Adoption: Adoption(t.lane), Clusters: map[string]string{},
+		Offsets: offsets, Pending: t.pending(ctx, sink),
+	}
+	for p := range offsets {
+		name := record.ReceiverOf(p.Topic)
+		if _, asked := s.Clusters[name]; !asked {
+			s.Clusters[name], _ = t.lane.Value(receiver.ValueKey(record.PrefixOf(name), receiver.ClusterKey))
+		}
+	}
+	return s.Text()
+}
+
+// pending lists the records that a sink has refused, and that have not arrived anywhere yet.
+func (t *Tracker) pending(ctx context.Context, sink string) []Pending {
+	known, _ := t.lane.Sink(sink)
+	var list []Pending
+	count, first := t.lane.ParkedOf(sink, MaxNamed)
+	if count > 0 {
+		list = append(list, Pending{Records: count})
+		for _, id := range first {
+			list[0].name(id)
+		}
+	}
+	if known.Sent+known.Redriven == 0 {
+		return list
+	}
+	room := MaxNamed - len(first)
+	for _, parcel := range t.lane.OpenParcels() {
+		if cmp.Or(parcel.From, parcel.To) != sink {
+			continue
+		}
+		i := slices.IndexFunc(list, func(p Pending) bool { return p.To == parcel.To })
+		if i < 0 {
+			i, list = len(list), append(list, Pending{To: parcel.To})
+		}
+		list[i].Batch, list[i].Records = parcel.Seq, list[i].Records+parcel.Records
+		if room == 0 {
+			continue
+		}
+		letters, _ := t.lane.LettersOf(ctx, parcel.Parcel) // without names, the count remains
+		for _, l := range letters[:min(room, len(letters))] {
+			list[i].name(l.RecordID)
+			room--
+		}
+	}
+	return list
+}
