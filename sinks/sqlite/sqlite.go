@@ -259,3 +259,6 @@ func (s *Sink) do(ctx context.Context, step string, op func() error) error {
 		return err
 	})
 }
+
+// ForgetsBatches implements sinks.Forgetter.
+func (*Sink) ForgetsBatches() {}
