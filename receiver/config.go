@@ -86,6 +86,12 @@ type Config struct {
 	// StartAt replaces StartFrom unless it is zero. A partition starts at its first record of that
 	// time or later. That also applies to a topic first seen later. The rest is as with StartFrom.
 	StartAt time.Time
+	// Safe finds the safe offsets, which each commit carries. A call may be slow, and must keep
+	// its progress if ctx ends. It is called from any goroutine. Optional.
+	Safe func(ctx context.Context) (SafeOffsets, error)
+	// InheritCommitted starts an empty log at the group's committed offsets, even if they carry
+	// safe offsets.
+	InheritCommitted bool
 
 	// BlockBytes is the encoded size at which a block is sealed; default 256 KiB.
 	BlockBytes int

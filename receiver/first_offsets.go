@@ -199,7 +199,7 @@ func (r *Receiver) recordBases(
 	var committed map[key]int64
 	if formation {
 		var err error
-		if committed, err = k.Committed(ctx, fresh); err != nil {
+		if committed, err = r.inherited(ctx, k, fresh); err != nil {
 			return err
 		}
 	}

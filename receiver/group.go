@@ -336,14 +336,14 @@ func (g *group) check(answer sarama.KError) error {
 }
 
 // commit sends offsets, and returns the first error of any partition.
-func (g *group) commit(ctx context.Context, offsets map[key]int64, metadata string) error {
+func (g *group) commit(ctx context.Context, offsets map[key]progress, pulse string) error {
 	cfg := &g.r.cfg
 	req := &sarama.OffsetCommitRequest{
 		Version: 7, ConsumerGroup: cfg.Group, ConsumerID: g.member,
 		ConsumerGroupGeneration: g.generation, GroupInstanceId: cfg.instance(), RetentionTime: -1,
 	}
-	for k, next := range offsets {
-		req.AddBlockWithLeaderEpoch(k.Topic, k.Partition, next, -1, sarama.ReceiveTime, metadata)
+	for k, p := range offsets {
+		req.AddBlockWithLeaderEpoch(k.Topic, k.Partition, p.next, -1, sarama.ReceiveTime, p.metadata(pulse))
 	}
 	var resp *sarama.OffsetCommitResponse
 	err := g.call(ctx, cfg.coordinatorTimeout(), func(b *sarama.Broker) (err error) {

@@ -53,7 +53,7 @@ func (c *claim) advanceOverHoles(ctx context.Context) error {
 		return fmt.Errorf("passing the holes at the end of %s: %w", c.key, err)
 	}
 	c.rebase(c.batchEnd)
-	c.s.mark(c.key, c.batchEnd)
+	c.s.commits.mark(c.key, c.batchEnd)
 	return nil
 }
 

@@ -29,19 +29,18 @@ func internalName(name string) bool { return strings.HasPrefix(name, "__") }
 
 // selectedTopics queries the named topics, and those that the pattern selects. A topic that does
 // not exist counts as missing only if it is named.
-func (r *Receiver) selectedTopics(ctx context.Context, k *kafkaconn.Client) (kafkaconn.Metadata, error) {
-	cfg := &r.cfg
-	if cfg.Pattern == nil {
-		return k.Metadata(ctx, cfg.Topics)
+func (c *Config) selectedTopics(ctx context.Context, k *kafkaconn.Client) (kafkaconn.Metadata, error) {
+	if c.Pattern == nil {
+		return k.Metadata(ctx, c.Topics)
 	}
 	topo, err := k.MetadataWhere(ctx, func(t *kmsg.MetadataResponseTopic) bool {
-		if slices.Contains(cfg.Topics, *t.Topic) {
+		if slices.Contains(c.Topics, *t.Topic) {
 			return true
 		}
 		return !t.IsInternal && !errors.Is(kerr.ErrorForCode(t.ErrorCode), kerr.UnknownTopicOrPartition) &&
-			cfg.readsTopic(*t.Topic)
+			c.readsTopic(*t.Topic)
 	})
-	absent := slices.DeleteFunc(slices.Clone(cfg.Topics), topo.Has)
+	absent := slices.DeleteFunc(slices.Clone(c.Topics), topo.Has)
 	if err != nil || len(absent) == 0 {
 		return topo, err
 	}

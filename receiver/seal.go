@@ -188,7 +188,7 @@ func (f *appendedBlock) done(err error) {
 		r.metrics.blocks.Inc()
 		f.s.progressed.Store(true)
 		for _, span := range f.spans {
-			f.s.mark(keyOf(span), span.Last+1)
+			f.s.commits.mark(keyOf(span), span.Last+1)
 		}
 	case errors.Is(err, record.ErrRefused):
 		// An earlier block did not get into the log. Nothing is marked. The session ends, and the

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,29 +39,28 @@ type session struct {
 	intake    *intake
 	runs      *accumulator
 	spares    spareRuns
+	commits   *committer
 	began     time.Time
 	unread    []string // some topics that only other lanes read; fixed after setup
 
 	progressed atomic.Bool               // the log accepted a block of this session
 	appending  atomic.Pointer[time.Time] // the start of the running Append, or nil
 
-	mu             sync.Mutex
-	marks          map[key]int64 // offsets to commit
-	pulsePartition key           // is committed with every pulse, even if its offset has not moved
-	pulseOffset    int64         // the last mark of pulsePartition
-	held           string
-	rejoin         *time.Timer // set if the assignment is incomplete
+	mu     sync.Mutex
+	held   string
+	rejoin *time.Timer // set if the assignment is incomplete
 }
 
 func newSession(ctx context.Context, r *Receiver, g *group, k *kafkaconn.Client, p *plan) *session {
 	s := &session{
 		r: r, group: g, kafka: k, plan: p, runs: newAccumulator(), began: time.Now(),
-		start: make(map[key]record.Position),
-		marks: make(map[key]int64), committed: r.cfg.IsolationLevel == ReadCommitted,
+		start:     make(map[key]record.Position),
+		committed: r.cfg.IsolationLevel == ReadCommitted,
 	}
 	s.spares.limit = spareBlocks * r.cfg.BlockBytes
 	s.stopping = func() bool { return ctx.Err() != nil }
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	s.commits = newCommitter(s)
 	s.intake = newIntake(s, r.cfg.MemoryBytes/2)
 	return s
 }
@@ -96,6 +94,7 @@ func (s *session) run(assigned map[string][]int32) error {
 	working.Go(func() { sealer.run(s.ctx) })
 	working.Go(func() { s.watchHold(s.ctx) })
 	working.Go(func() { s.verifyOwner(s.ctx) })
+	working.Go(func() { s.commits.findSafe(s.ctx) })
 	s.heartbeatLoop(s.ctx)
 	working.Wait()
 	s.leave(claims)
@@ -120,8 +119,8 @@ func (s *session) setup(assigned map[string][]int32) error {
 				return fmt.Errorf("%w: %s", errUnprepared, k)
 			}
 			s.start[k] = pos
-			s.marks[k] = pos.Next
-			s.pulsePartition, s.pulseOffset = k, pos.Next
+			s.commits.mark(k, pos.Next)
+			s.commits.pulsePartition = k
 			epoch, _ := s.r.newestEpoch(k, pos.Next)
 			f := newFeed(k, pos, epoch)
 			if s.plan.unchecked[k] {
@@ -177,49 +176,8 @@ func (s *session) leave(claims []*claim) {
 	var taken *groupTakenError
 	if cause := context.Cause(s.ctx); !errors.Is(cause, record.ErrLeadLost) && !errors.As(cause, &taken) {
 		passLastHoles(ctx, claims, s.r.cfg.StopGrace/2) // the commit needs time too
-		_ = s.commit(ctx)
+		_ = s.commits.commit(ctx)
 	}
-}
-
-// mark records that the log has all offsets below next.
-func (s *session) mark(k key, next int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.marks[k] = next
-	if k == s.pulsePartition {
-		s.pulseOffset = next
-	}
-}
-
-// commit sends the new marks and the pulse to Kafka, if this node still leads the lane. After a
-// failure the marks are kept for the next commit, unless newer ones exist.
-func (s *session) commit(ctx context.Context) error {
-	s.mu.Lock()
-	marks := s.marks
-	s.marks = make(map[key]int64)
-	metadata := ""
-	if cfg := &s.r.cfg; cfg.LogID != "" && len(s.start) > 0 {
-		marks[s.pulsePartition] = s.pulseOffset
-		metadata = pulse{log: cfg.LogID, lane: cfg.Lane, at: time.Now().UnixMilli(), stopped: s.stopping()}.String()
-	}
-	s.mu.Unlock()
-	if len(marks) == 0 {
-		return nil
-	}
-	err := s.r.lead.Verify(ctx)
-	if err == nil {
-		s.r.metrics.commits.Inc()
-		if err = s.group.commit(ctx, marks, metadata); err != nil {
-			s.r.metrics.commitFailures.Inc()
-		}
-	}
-	if err != nil {
-		s.mu.Lock()
-		maps.Copy(marks, s.marks)
-		s.marks = marks
-		s.mu.Unlock()
-	}
-	return err
 }
 
 // heartbeatLoop sends heartbeats and commits until the session ends. Reading goes on while the
@@ -232,11 +190,14 @@ func (s *session) heartbeatLoop(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case answer := <-s.commits.asked:
+			answer <- s.commits.commitFresh(ctx)
+			continue
 		case <-beat.C:
 		}
 		err := s.group.heartbeat(ctx)
 		if err == nil && time.Now().After(next) {
-			err = s.commit(ctx)
+			err = s.commits.commit(ctx)
 			next = time.Now().Add(s.r.cfg.CommitInterval)
 		}
 		if ctx.Err() != nil {

@@ -24,7 +24,7 @@ var errNameTooLong = fmt.Errorf("with the receiver's name it is longer than %d c
 // under a replaced id. Such a topic counts as missing. So does one whose name the log cannot hold.
 func (r *Receiver) queryTopics(ctx context.Context, k *kafkaconn.Client) (topology, error) {
 	applied := r.topicLog.AppliedIndex()
-	meta, err := r.selectedTopics(ctx, k)
+	meta, err := r.cfg.selectedTopics(ctx, k)
 	topo := topology{meta, applied}
 	if err != nil {
 		return topo, err

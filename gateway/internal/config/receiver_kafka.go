@@ -29,7 +29,10 @@ type Kafka struct {
 	// "earliest" and "latest" apply only to topics that exist at the first start. A time also
 	// applies to topics that appear later.
 	StartFrom string `toml:"startFrom"`
-	ClientID  string `toml:"clientID"`
+	// Inherit says where a new log begins in a group that an earlier gateway has used: at the
+	// "safe" offsets, which all its sinks had reached, or at the "committed" ones.
+	Inherit  string `toml:"inherit" since:"0.4"`
+	ClientID string `toml:"clientID"`
 	// MetadataRefresh is how often the receiver asks for topics and partitions.
 	MetadataRefresh Duration `toml:"metadataRefresh"`
 	// SessionTimeout is the timeout of the group membership.
@@ -44,6 +47,7 @@ func defaultKafka() Kafka {
 		OffsetOutOfRange: "pause",
 		IsolationLevel:   "read_committed",
 		StartFrom:        "earliest",
+		Inherit:          "safe",
 		ClientID:         "forebay",
 		MetadataRefresh:  Duration(time.Second),
 		SessionTimeout:   Duration(30 * time.Second),
@@ -65,6 +69,7 @@ func (k *Kafka) validate(report Report) {
 	setting.OneOf(report, "offsetOutOfRange", k.OffsetOutOfRange, "pause", "earliest", "latest")
 	setting.OneOf(report, "isolationLevel", k.IsolationLevel, "read_committed", "read_uncommitted")
 	k.validateStart(report)
+	setting.OneOf(report, "inherit", k.Inherit, "safe", "committed")
 	setting.Within(report, "metadataRefresh", k.MetadataRefresh, Duration(100*time.Millisecond), Duration(time.Hour), "100ms", "1h")
 	setting.Within(report, "sessionTimeout", k.SessionTimeout, Duration(6*time.Second), Duration(30*time.Minute), "6s", "30m")
 	k.TLS.Validate(report.Under("tls"))

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -104,6 +105,15 @@ func (in *intake) Run(ctx context.Context) error {
 		}
 	}
 	return first
+}
+
+// Commit returns when Kafka has every receiver's offsets and safe offsets of this moment.
+func (in *intake) Commit(ctx context.Context) error {
+	var errs []error
+	for _, s := range in.sources {
+		errs = append(errs, s.Commit(ctx))
+	}
+	return errors.Join(errs...)
 }
 
 // named returns the receiver with this name, or nil.

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/positions"
 	"forebay/internal/base/kafkaauth"
 	"forebay/internal/record"
 	"forebay/receiver"
@@ -37,7 +39,8 @@ func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (
 		StopGrace: time.Duration(local.config.Node.StopTimeout) / 3, Dial: local.connections.dial,
 		Logger: local.partLogger, Registerer: local.metrics,
 	}
-	settings.StartAt = k.StartTime()
+	settings.StartAt, settings.InheritCommitted = k.StartTime(), k.Inherit == "committed"
+	settings.Safe = local.safeOffsets
 	settings.Login = kafkaauth.NewLogin(func() *config.SASL {
 		file, now := local.currentSource(file, from)
 		return now.Kafka.SASL.Renewed(func(key string, loaded config.Secret) string {
@@ -66,4 +69,33 @@ func (n *Node) currentSource(file *config.File, from config.Source) (*config.Fil
 		return current, now
 	}
 	return file, from
+}
+
+// safeOffsets implements receiver.Config.Safe.
+func (local *localLane) safeOffsets(ctx context.Context) (receiver.SafeOffsets, error) {
+	l, _, err := local.opened()
+	if err != nil {
+		return nil, err
+	}
+	safe, err := local.sinkState.SafeOffsets(ctx, l)
+	return func(topic string, partition int32) (int64, bool) {
+		at, known := safe[positions.Partition{Topic: topic, Number: partition}]
+		return at.Next, known
+	}, err
+}
+
+// KafkaReader returns the settings with which a command looks at a receiver's Kafka cluster,
+// outside of any node.
+func KafkaReader(from config.Source) receiver.Config {
+	k := from.Kafka
+	settings := receiver.Config{
+		Prefix: from.Prefix(), KeyPrefix: from.Key("kafka"), Brokers: k.Brokers, Group: k.Group, Topics: k.Topics,
+		ClientID: k.ClientID, IsolationLevel: k.IsolationLevel,
+		CurrentTLS: kafkaauth.RenewingTLS(func() *config.ClientTLS { return k.TLS }),
+		Login:      kafkaauth.NewLogin(func() *config.SASL { return k.SASL }),
+	}
+	if k.TopicsPattern != "" {
+		settings.Pattern = k.Matcher()
+	}
+	return settings
 }

@@ -70,6 +70,22 @@ func (k *Client) offsetsUnder(ctx context.Context, level int8, keys []Key, at in
 
 // Committed queries the group's committed offsets. Partitions without one are left out.
 func (k *Client) Committed(ctx context.Context, keys []Key) (map[Key]int64, error) {
+	commits, err := k.Commits(ctx, keys)
+	offsets := make(map[Key]int64, len(commits))
+	for p, c := range commits {
+		offsets[p] = c.Offset
+	}
+	return offsets, err
+}
+
+// Commit is a committed offset with its text.
+type Commit struct {
+	Offset   int64
+	Metadata string
+}
+
+// Commits is Committed with the texts.
+func (k *Client) Commits(ctx context.Context, keys []Key) (map[Key]Commit, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	// RequireStable is not sent to brokers before 2.5.
 	req.Group, req.RequireStable = k.group, true
@@ -81,7 +97,7 @@ func (k *Client) Committed(ctx context.Context, keys []Key) (map[Key]int64, erro
 		last.Partitions = append(last.Partitions, p.Partition)
 	}
 	resp, err := k.fetchOffsets(ctx, queryTimeout, req)
-	found := make(map[Key]int64, len(keys))
+	found := make(map[Key]Commit, len(keys))
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return found, nil // nobody has joined it yet
 	}
@@ -96,7 +112,7 @@ func (k *Client) Committed(ctx context.Context, keys []Key) (map[Key]int64, erro
 			}
 			answered++
 			if p.Offset >= 0 {
-				found[Key{t.Topic, p.Partition}] = p.Offset
+				found[Key{t.Topic, p.Partition}] = Commit{p.Offset, *cmp.Or(p.Metadata, new(string))}
 			}
 		}
 	}

@@ -90,6 +90,7 @@ var rules = []rule{
 	{pattern: "receiver.kafka.topicsPattern", effect: reconnects},
 	{pattern: "receiver.kafka.topicsExclude", effect: reconnects},
 	{pattern: "receiver.kafka.startFrom", effect: reconnects},
+	{pattern: "receiver.kafka.inherit", effect: reconnects},
 	{pattern: "receiver.kafka.offsetOutOfRange", effect: reconnects},
 	{pattern: "receiver.kafka.isolationLevel", effect: reconnects},
 	{pattern: "receiver.kafka.metadataRefresh", effect: reconnects},
