@@ -2,7 +2,7 @@
 // that the sink has not been given. Destinations store that with their marks, and the receivers
 // commit the lowest of all sinks to Kafka. Both outlast the log.
 //
-// ../destinations/DESIGN.md has the formats and the reasons.
+// ../adopt/DESIGN.md has the formats and the reasons.
 package positions
 
 import (
@@ -24,14 +24,17 @@ type Partition struct {
 
 func (p Partition) String() string { return fmt.Sprintf("%s/%d", p.Topic, p.Number) }
 
+// Compare orders partitions by topic, and then by number.
+func (p Partition) Compare(other Partition) int {
+	return cmp.Or(cmp.Compare(p.Topic, other.Topic), cmp.Compare(p.Number, other.Number))
+}
+
 // Offsets holds a position for each partition. All partitions of a topic have the same topic id.
 type Offsets map[Partition]record.Position
 
 // Partitions lists the keys, by topic and number.
 func (o Offsets) Partitions() []Partition {
-	return slices.SortedFunc(maps.Keys(o), func(a, b Partition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Number, b.Number))
-	})
+	return slices.SortedFunc(maps.Keys(o), Partition.Compare)
 }
 
 // storedTopic is the stored form of one topic's offsets. The two lists have the same length.
