@@ -159,7 +159,7 @@ func (r *Receiver) placeUnplaced(
 			list[p.Topic], back = slices.Delete(list[p.Topic], i, i+1), append(back, p)
 		}
 	}
-	timed, err := r.offsetsAtStart(ctx, k, ranges, back)
+	timed, err := r.cfg.offsetsAtStart(ctx, k, ranges, back)
 	if err != nil {
 		return err
 	}
@@ -222,7 +222,7 @@ func (r *Receiver) recordBases(
 	if !r.unformed() {
 		startFrom = Earliest
 	}
-	timed, err := r.offsetsAtStart(ctx, k, ranges, slices.DeleteFunc(slices.Clone(fresh), func(p key) bool {
+	timed, err := r.cfg.offsetsAtStart(ctx, k, ranges, slices.DeleteFunc(slices.Clone(fresh), func(p key) bool {
 		_, ok := committed[p]
 		return ok || leaderless[p] || added(p)
 	}))
@@ -290,11 +290,11 @@ func (r *Receiver) recordEmptyLane(ctx context.Context, topo topology, formation
 // offsetsAtStart returns each partition's first offset at StartAt or later, or nothing without
 // StartAt. A partition without such a record starts at its end. ranges must have been queried
 // before this call, or a record that came in between would be passed.
-func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafkaconn.Client, ranges kafkaconn.Ranges, keys []key) (map[key]int64, error) {
-	if r.cfg.StartAt.IsZero() || len(keys) == 0 {
+func (c *Config) offsetsAtStart(ctx context.Context, k *kafkaconn.Client, ranges kafkaconn.Ranges, keys []key) (map[key]int64, error) {
+	if c.StartAt.IsZero() || len(keys) == 0 {
 		return nil, nil //nolint:nilnil // no partition starts at a time
 	}
-	found, err := k.Offsets(ctx, keys, r.cfg.StartAt.UnixMilli())
+	found, err := k.Offsets(ctx, keys, c.StartAt.UnixMilli())
 	if err != nil {
 		return nil, err
 	}
@@ -303,7 +303,7 @@ func (r *Receiver) offsetsAtStart(ctx context.Context, k *kafkaconn.Client, rang
 		in, ended := ranges[p]
 		switch {
 		case !answered || !ended:
-			return nil, fmt.Errorf("the leader of %s does not tell its offset at %s", p, r.cfg.StartAt.Format(time.RFC3339))
+			return nil, fmt.Errorf("the leader of %s does not tell its offset at %s", p, c.StartAt.Format(time.RFC3339))
 		case at < 0:
 			found[p] = in.Latest
 		}

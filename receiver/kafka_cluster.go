@@ -203,7 +203,7 @@ func (r *Receiver) beginInCluster(ctx context.Context, k *kafkaconn.Client, topo
 			unplaced[p.Topic], leaderless = append(unplaced[p.Topic], p.Partition), append(leaderless, p)
 		}
 	}
-	timed, err := r.offsetsAtStart(ctx, k, ranges, led)
+	timed, err := r.cfg.offsetsAtStart(ctx, k, ranges, led)
 	if err != nil {
 		return err
 	}

@@ -141,6 +141,11 @@ func queryPulses(ctx context.Context, k *kafkaconn.Client) map[string]map[uint32
 	if err != nil {
 		return nil
 	}
+	return newestPulses(texts)
+}
+
+// newestPulses finds the newest pulse by log and lane in the metadata of commits.
+func newestPulses(texts []string) map[string]map[uint32]pulse {
 	found := make(map[string]map[uint32]pulse)
 	for _, text := range texts {
 		p, ok := parsePulse(text)
