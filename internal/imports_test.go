@@ -41,6 +41,10 @@ var allowed = map[string][]string{
 		gateway + "config", storage + "datadir", storage + "lanefile", storage + "logfile", storage + "repair",
 		storage + "repair/stopped", "replicate",
 	},
+	gateway + "adopt": {
+		cluster + "membership", gateway + "config", gateway + "destinations", gateway + "offline", gateway + "positions",
+		gateway + "sinkbuild", storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks",
+	},
 	gateway + "validate": {
 		gateway + "config", gateway + "destinations", gateway + "sinkbuild", storage + "datadir",
 		storage + "repair/stopped", "replicate", "sinks", "wal",
@@ -89,6 +93,7 @@ var free = []string{
 var allowedInTests = map[string][]string{
 	"receiver":              {"replicate"},
 	gateway + "admin":       {gateway + "page"},
+	gateway + "adopt":       {"gateway", gateway + "node", "internal/api", "wal"},
 	gateway + "offline":     {"wal"},
 	gateway + "page":        {gateway + "admin"},
 	gateway + "resources":   {"sinks"},

@@ -15,7 +15,7 @@ import (
 func (p *program) operatorCommand() *cobra.Command {
 	c := group("operator", "The cluster: its nodes, and who leads",
 		p.peersCommand(), p.addCommand(), p.removeCommand(), p.replaceCommand(),
-		p.transferCommand(), p.stepDownCommand(), p.recoverCommand(), p.certificatesCommand())
+		p.transferCommand(), p.stepDownCommand(), p.recoverCommand(), p.adoptCommand(), p.certificatesCommand())
 	c.Long = `Ask any node of the cluster: it forwards the request if needed. A change is
 recorded before the command returns. The cluster then carries it out, even if
 the command has ended. --wait waits until that is done.

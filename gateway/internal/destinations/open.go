@@ -27,6 +27,9 @@ func (cl *claimer) opener(name string, first sinks.Sink, complete func(context.C
 		if err := cl.followMove(ctx, name, first, place); err != nil {
 			return err
 		}
+		if err := cl.checkAdopted(ctx, name, first); err != nil {
+			return err
+		}
 		sink, err := complete(ctx)
 		if err != nil {
 			return err
@@ -103,8 +106,8 @@ func (cl *claimer) explainFence(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w: the data directory is an older copy, or a second gateway runs on a copy of it. "+
-		"Stop this node, and use the newest copy. If there is no newer one, restart the node until "+
-		"it has the destination's term: each start raises its term", err)
+		"Stop this node, and use the newest copy. If there is no newer one, `forebay operator adopt -c FILE` "+
+		"goes on where the destinations end", err)
 }
 
 // setBack moves the cursor back to the first missing batch that the log has, and returns the

@@ -253,6 +253,10 @@ func (n *Node) build(ctx context.Context) error {
 	if err != nil {
 		return unlessStopped(ctx, datadir.WithRepair(err, n.config.Flag()))
 	}
+	if datadir.Adopting(dir.Path()) {
+		dir.Close()
+		return fmt.Errorf("starting on %s: %w", dir.Path(), datadir.ErrAdoptAgain)
+	}
 	if dir.Identity().Recovering {
 		dir.Close()
 		return fmt.Errorf("starting on %s: %w; "+

@@ -67,7 +67,10 @@ func complete(text string, lacks func(words []string) string) string {
 
 // offline tells whether a command works on a node's disk. Such a command needs the configuration.
 func offline(words []string) bool {
-	return words[0] == "wal" || len(words) > 1 && words[0] == "operator" && words[1] == "recover"
+	if words[0] == "operator" && len(words) > 1 {
+		return words[1] == "recover" || words[1] == "adopt"
+	}
+	return slices.Contains([]string{"wal", "replay", "audit"}, words[0])
 }
 
 // places tells whether a command already has a flag that locates the node or its data directory.

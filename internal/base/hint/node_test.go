@@ -11,6 +11,7 @@ func TestANodeCompletesEachCommandForItsPlace(t *testing.T) {
 	for text, want := range map[string]string{
 		"`forebay wal verify`":               "`forebay wal verify -c x --lane 2`",
 		"`forebay wal verify --data-dir d`":  "`forebay wal verify --data-dir d`",
+		"`forebay operator adopt -c FILE`":   "`forebay operator adopt -c x`",
 		"`forebay operator recover -c FILE`": "`forebay operator recover -c x`",
 		"`forebay operator add n2 h:1`":      "`forebay operator add n2 h:1 --addr y`",
 		"`forebay operator add n1 h:1`":      "`forebay operator add n1 h:1`",

@@ -20,9 +20,12 @@ type Configured struct {
 // Check returns the error with which a start would refuse the data directory. unused is true if
 // the directory certainly has never had a log.
 func Check(path string, c Configured) (unused bool, refused error) {
+	if Adopting(path) {
+		return false, ErrAdoptAgain
+	}
 	d := Dir{path: path}
 	// A first start writes node.json before any lane, so the lanes are listed first here.
-	lanes, err := lanesIn(d.path)
+	lanes, err := LanesIn(d.path)
 	if err != nil {
 		return false, nil
 	}

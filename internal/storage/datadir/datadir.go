@@ -113,7 +113,7 @@ func (d *Dir) identify(node, gateway string) error {
 
 // claim makes an empty directory this node's.
 func (d *Dir) claim(node, gateway string) error {
-	lanes, err := lanesIn(d.path)
+	lanes, err := LanesIn(d.path)
 	if err != nil {
 		return err
 	}

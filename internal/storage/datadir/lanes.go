@@ -45,7 +45,7 @@ func (d *Dir) MakeLane(k uint32) (string, error) {
 
 // errGone says that a recorded lane has lost its directory.
 func (d *Dir) errGone(k uint32) error {
-	return fmt.Errorf("%w: %s is gone or empty, and with it the log of lane %d: %s; or, if what it held is given up, begin anew without %s, and with new destinations%w", ErrForeignData, d.LanePath(k), k, lanefile.RestoreAdvice, d.path, silent{ErrLaneGone})
+	return fmt.Errorf("%w: %s is gone or empty, and with it the log of lane %d: %s%w", ErrForeignData, d.LanePath(k), k, lanefile.RestoreAdvice, silent{ErrLaneGone})
 }
 
 // RecordLane records that a lane has its log in this directory.
@@ -101,8 +101,8 @@ func (d *Dir) EmptyLanes() (empty []bool, err error) {
 	}
 }
 
-// lanesIn lists the lanes whose directories are not empty, in order.
-func lanesIn(dir string) ([]uint32, error) {
+// LanesIn lists the lanes whose directories are not empty, in order.
+func LanesIn(dir string) ([]uint32, error) {
 	entries, err := os.ReadDir(LanesPath(dir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("looking for a log in the data directory: %w", err)

@@ -29,7 +29,7 @@ func OpenLost(ctx context.Context, path string) (*Lost, error) {
 	if !damaged && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	lanes, err := lanesIn(path)
+	lanes, err := LanesIn(path)
 	if err != nil || len(lanes) == 0 {
 		return nil, err // without lanes there is nothing to restore
 	}

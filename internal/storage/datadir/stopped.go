@@ -38,9 +38,12 @@ func OwnerOf(dir string) (Owner, error) {
 // OpenStopped locks the data directory of a stopped node, which cannot start meanwhile. It returns
 // ErrInUse if the node is running, and ErrForeignData if the directory belongs to another node.
 func OpenStopped(ctx context.Context, path, node, gateway string) (*Dir, error) {
-	lanes, _ := lanesIn(path)
+	lanes, _ := LanesIn(path)
 	if _, err := os.Stat(filepath.Join(path, identityName)); errors.Is(err, fs.ErrNotExist) && len(lanes) == 0 {
 		return nil, fmt.Errorf("no node has run in %s: name the configuration of one that has, with -c FILE", path)
+	}
+	if Adopting(path) {
+		return nil, ErrAdoptAgain
 	}
 	dir, err := Open(ctx, path, node, gateway, Wait{Limit: time.Second})
 	if errors.Is(err, ErrInUse) {

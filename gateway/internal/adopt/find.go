@@ -1,0 +1,119 @@
+package adopt
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/internal/base/retry"
+	"forebay/receiver"
+)
+
+// findings is all that is left of a gateway. A plan follows from it without further I/O.
+type findings struct {
+	file *config.File
+	now  time.Time
+	// timed says that the operator has given --from. The surveys' AtStart is then of that time.
+	timed        bool
+	destinations []*destination             // by name
+	kafka        map[string]receiver.Survey // by receiver
+	present      presentLog
+	// term and batch are the highest that any destination had before the fence.
+	term, batch uint64
+}
+
+func (c *Command) find(ctx context.Context) (*findings, error) {
+	f := &findings{file: c.File, now: time.Now(), timed: !c.From.IsZero()}
+	for _, name := range slices.Sorted(maps.Keys(c.File.Sinks)) {
+		c.Step("reading the marks of sink " + name)
+		d, err := c.readDestination(ctx, name)
+		if err != nil {
+			return nil, fmt.Errorf("sink %s: %w. An adoption needs every configured destination", name, err)
+		}
+		f.destinations = append(f.destinations, d)
+		for _, m := range d.marks {
+			f.term, f.batch = max(f.term, m.Term), max(f.batch, m.Next)
+		}
+	}
+	var err error
+	if f.present, err = readPresentLog(c.File.Node.DataDir); err != nil {
+		return nil, err
+	}
+	// Kafka is asked last, so that no destination is ahead of its answer.
+	c.Step("asking Kafka")
+	f.kafka, err = c.surveys(ctx)
+	return f, err
+}
+
+func (c *Command) surveys(ctx context.Context) (map[string]receiver.Survey, error) {
+	all := map[string]receiver.Survey{}
+	for _, from := range c.File.KafkaSources() {
+		limited, cancel := context.WithTimeout(ctx, askTimeout)
+		at := cmp.Or(c.From, from.Kafka.StartTime())
+		if !at.After(Oldest()) {
+			at = time.Time{} // a search by time would pass records that have no timestamp
+		}
+		survey, err := c.Survey(limited, from, at)
+		cancel()
+		if err != nil {
+			return nil, fmt.Errorf("asking the Kafka of [%s]: %w", from.Key("kafka"), err)
+		}
+		all[from.Name] = survey
+	}
+	return all, nil
+}
+
+// checkStopped refuses while a gateway commits. It compares two answers, because the gateway's
+// clock may differ from this one.
+func (c *Command) checkStopped(ctx context.Context, before map[string]receiver.Survey) error {
+	mayRun := func(s receiver.Survey) bool { return s.LogID != "" && !s.Stopped }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(before)), mayRun) {
+		return nil
+	}
+	c.Step("making sure that the old gateway has stopped")
+	if err := retry.Sleep(ctx, receiver.CommitSilence); err != nil {
+		return err
+	}
+	now, err := c.surveys(ctx)
+	for name, s := range now {
+		if !maps.Equal(s.LastCommits, before[name].LastCommits) {
+			from, _ := c.File.Source(name)
+			return fmt.Errorf("a gateway still commits in group %q: stop all its nodes first. "+
+				"If only this node has lost its disk, just start it: it gets the log from the others", from.Kafka.Group)
+		}
+	}
+	return err
+}
+
+// logID finds the id that the new log must keep.
+func (f *findings) logID() (string, error) {
+	var first *destination
+	for _, d := range f.destinations {
+		switch {
+		case d.claim.LogID == "":
+		case first == nil:
+			first = d
+		case d.claim.LogID != first.claim.LogID:
+			return "", fmt.Errorf("the destination of sink %s belongs to log %s, and that of sink %s to log %s. "+
+				"If a start on the empty data directory has made one of them anew, remove that destination. Otherwise take one sink out of the configuration",
+				first.name, first.claim.LogID, d.name, d.claim.LogID)
+		}
+	}
+	if first != nil {
+		return first.claim.LogID, nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.kafka)) {
+		if id := f.kafka[name].LogID; id != "" {
+			return id, nil
+		}
+	}
+	if f.present.id != "" {
+		return f.present.id, nil
+	}
+	return "", errors.New("there is nothing to adopt: neither a destination nor the consumer group knows an earlier gateway. `forebay run` begins a new one")
+}

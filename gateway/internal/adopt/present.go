@@ -1,0 +1,100 @@
+package adopt
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"forebay/gateway/internal/offline"
+	"forebay/internal/record"
+	"forebay/internal/storage/datadir"
+	"forebay/replicate/state"
+	"forebay/sinks"
+)
+
+// presentLog is the log that the data directory has before the adoption: a backup, a drained or
+// damaged log, or one that a start on the empty directory has formed.
+type presentLog struct {
+	exists bool
+	id     string
+	lanes  []*state.State
+	// damaged says that a lane cannot be read, and is not in lanes.
+	damaged bool
+}
+
+func readPresentLog(dir string) (presentLog, error) {
+	numbers, err := datadir.LanesIn(dir)
+	p := presentLog{exists: len(numbers) > 0}
+	for _, k := range numbers {
+		lane, err := offline.OpenLane(datadir.LanePath(dir, k))
+		var st *state.State
+		if err == nil {
+			st, err = lane.State()
+		}
+		if err != nil {
+			p.damaged = true
+			continue
+		}
+		if form, formed := st.Identity(); formed {
+			p.id, p.lanes = form.LogID.String(), append(p.lanes, st)
+		}
+	}
+	return p, err
+}
+
+// undeliveredPosts lists, for each lane, the first batch that may hold posted records which a
+// destination lacks. Kafka cannot bring those again.
+func (p *presentLog) undeliveredPosts(d *destination) (first []string) {
+	some := false
+	for _, st := range p.lanes {
+		sink, known := st.Sink(d.name)
+		if !known {
+			continue
+		}
+		form, _ := st.Identity()
+		next := sink.Cursor
+		if mark, ok := d.markOf(form.Lane); ok && d.claim.LogID == p.id {
+			next = max(next, mark.Next)
+		}
+		some = some || hasPosts(st, next, d.gets)
+		first = append(first, fmt.Sprintf("%d-%d", form.Lane, min(next, st.LastSeq()+1)))
+	}
+	if !some {
+		return nil
+	}
+	return first
+}
+
+// hasPosts tells whether batch seq or a later one may hold posted records of the given topics.
+func hasPosts(st *state.State, seq uint64, gets func(topic string) bool) bool {
+	posted := func(topic string) bool {
+		id, _ := st.TopicID(topic)
+		return id == record.PostedTopicID() && gets(topic)
+	}
+	if seq > st.LastSeq()+1 || !slices.ContainsFunc(st.Topics(), posted) {
+		return false
+	}
+	for _, b := range st.Batches(seq, math.MaxInt) {
+		forgotten := len(b.Ranges) == 0 && b.Records > 0
+		if forgotten || slices.ContainsFunc(b.Ranges, func(r record.Range) bool { return posted(r.Topic) }) {
+			return true
+		}
+	}
+	uncut, _ := st.Uncut()
+	return slices.ContainsFunc(uncut, func(at state.PartitionPosition) bool {
+		end, _ := st.Position(at.Topic, at.Partition)
+		return posted(at.Topic) && at.Next < end.Next
+	})
+}
+
+// current returns the state of a lane if it is at least as new as a destination's mark.
+func (p *presentLog) current(d *destination, mark sinks.Mark) *state.State {
+	for _, st := range p.lanes {
+		form, _ := st.Identity()
+		sink, _ := st.Sink(d.name)
+		if form.Lane == mark.Lane && d.claim.LogID == p.id && sink.Cursor == mark.Next {
+			return st
+		}
+	}
+	return nil
+}
