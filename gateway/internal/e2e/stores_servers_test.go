@@ -4,7 +4,9 @@ import (
 	"database/sql"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 
 	_ "github.com/go-sql-driver/mysql"
@@ -43,6 +45,13 @@ func mysqlStore(t *testing.T) store {
 	_, err = db.ExecContext(t.Context(), "CREATE DATABASE shop")
 	must(t, err)
 	return sqlStore(t, "mysql", server, "mysql", dsn+"shop")
+}
+
+// sqliteStore has no server to kill. All nodes share its file.
+func sqliteStore(t *testing.T) store {
+	st := sqlStore(t, "sqlite", nil, "sqlite", filepath.Join(t.TempDir(), "shop.db"))
+	st.sinks = strings.NewReplacer("concurrency = 3", "", "\ndsn ", "\nshared = true\npath").Replace(st.sinks)
+	return st
 }
 
 // sqlStore has two sinks. One inserts each record, several batches at a time. The other counts

@@ -1,0 +1,197 @@
+package adopt_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"forebay/gateway/internal/adopt"
+	"forebay/gateway/internal/sinkbuild"
+	"forebay/internal/api"
+	"forebay/internal/base/loopback"
+	"forebay/internal/storage/datadir"
+	"forebay/internal/test/await"
+	"forebay/sinks"
+)
+
+func TestALostLogLeavesNoHole(t *testing.T) {
+	s := newSite(t, 0)
+	s.apart()
+	s.loseDisk()
+	plan := must(s.command().Preview(t.Context()))(t)
+	if _, err := os.Stat(s.path("data")); err == nil || plan.Sinks[0].Behind != 0 || plan.Sinks[1].Behind != 20 {
+		t.Errorf("the dry run says %+v; the data directory: %v", plan.Sinks, err)
+	}
+	s.refusesToStart("forebay operator adopt")
+	s.adopt()
+	s.goesOn()
+}
+
+func TestTheDiskIsLostAgainBeforeTheSinksAreLevel(t *testing.T) {
+	s := newSite(t, 0)
+	s.apart()
+	s.loseDisk()
+	s.adopt()
+	s.loseDisk()
+	first := s.adopt()
+	// Without Kafka the sinks are opened, and the log stays below the offsets of the files.
+	brokers := s.brokers
+	s.brokers = []string{must(loopback.Free(s.http))(t)}
+	s.start()
+	await.That(t, "the files to be opened", func() bool {
+		sink := must(sinkbuild.Quiet(s.command().File, "files"))(t)
+		marks, err := sink.(sinks.Adoptable).Marks(t.Context())
+		list, _ := s.client.Status(t.Context())
+		return err == nil && marks[0].Term > first.Term && len(list.Lanes) > 0 && len(list.Lanes[0].Sinks) > 0 && list.Lanes[0].Sinks[0].State == "idle"
+	})
+	s.loseDisk()
+	s.brokers = brokers
+	s.adopt()
+	s.goesOn()
+}
+
+// runUntil ends a run before its nth step, as a crash would. It returns false if there are fewer.
+func (s *site) runUntil(n int) (crashed bool) {
+	c := s.command()
+	c.Step = func(string) {
+		if n--; n < 0 {
+			crashed = true
+			runtime.Goexit()
+		}
+	}
+	var running sync.WaitGroup
+	var err error
+	running.Go(func() { _, err = c.Run(s.t.Context()) })
+	running.Wait()
+	check(s.t, err)
+	return crashed
+}
+
+func TestLanesChangeThroughACrashBeforeEachStep(t *testing.T) {
+	for name, lanes := range map[string][2]int{"more": {0, 3}, "fewer": {3, 2}} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, lanes[0])
+			s.apart()
+			s.stop()
+			s.lanes = lanes[1]
+			for n := 0; !datadir.Adopting(s.path("data")); n++ {
+				s.runUntil(n)
+			}
+			for n := 0; s.runUntil(n); n++ {
+				s.refusesToStart("an adoption was begun")
+			}
+			if old := must(filepath.Glob(s.path("data/before-adoption-*/lanes/*")))(t); len(old) != max(1, lanes[0]) {
+				t.Errorf("of the old log, %v is kept", old)
+			}
+			s.apart()
+			s.loseDisk()
+			s.adopt()
+			s.goesOn()
+		})
+	}
+}
+
+func TestTheOldGatewayIsRefusedAndThenFenced(t *testing.T) {
+	s := newSite(t, 0)
+	s.apart()
+	elsewhere := s.command()
+	elsewhere.File.Node.DataDir = s.path("new")
+	await.That(t, "a commit", func() bool {
+		return must(elsewhere.Survey(t.Context(), elsewhere.File.KafkaSources()[0], time.Time{}))(t).LogID != ""
+	})
+	_, err := s.command().Run(t.Context())
+	fails(t, err, "stop the node first")
+	_, err = elsewhere.Run(t.Context())
+	fails(t, err, "still commits")
+	s.stop()
+	must(elsewhere.Run(t.Context()))(t)
+
+	s.start()
+	s.produce()
+	s.awaitError("files", "a higher term holds the destination")
+	s.loseDisk()
+	check(t, os.Rename(s.path("new"), s.path("data")))
+	s.goesOn()
+}
+
+func (s *site) awaitError(sink, words string) {
+	s.t.Helper()
+	await.That(s.t, sink+" to say "+words, func() bool {
+		status, _ := s.client.Status(s.t.Context())
+		return s.t.Failed() || len(status.Lanes) > 0 && slices.ContainsFunc(status.Lanes[0].Sinks, func(k api.Sink) bool {
+			return k.Name == sink && strings.Contains(k.LastError, words)
+		})
+	})
+}
+
+func TestParkedRecordsNeedConsent(t *testing.T) {
+	s := newSite(t, 0)
+	check(t, s.producer.ProduceSync(t.Context(), &kgo.Record{Partition: 2, Value: []byte("x")}).FirstErr())
+	s.goesOn()
+	s.loseDisk()
+	c := s.command()
+	plan, err := c.Run(t.Context())
+	fails(t, err, "add --accept-missing. Nothing was changed")
+	if len(plan.Missing) != 1 || !strings.Contains(plan.Missing[0], "t/2 at 0") {
+		t.Errorf("missing: %q", plan.Missing)
+	}
+	c.AcceptMissing = true
+	must(c.Run(t.Context()))(t)
+	s.goesOn()
+}
+
+func TestADestinationThatMissedTheAdoptionWaits(t *testing.T) {
+	s := newSite(t, 0)
+	s.apart()
+	s.loseDisk()
+	s.sinks = filesSink
+	s.adopt()
+	s.sinks += rowsSink
+	s.start()
+	s.produce("files")
+	s.awaitError("rows", "not part of the adoption")
+	s.stop()
+	s.adopt()
+	s.goesOn()
+}
+
+func TestADestinationRestoredToBeforeTheAdoptionWaits(t *testing.T) {
+	s := newSite(t, 0)
+	s.goesOn()
+	s.stop()
+	check(t, os.CopyFS(s.path("backup"), os.DirFS(s.path("files"))))
+	s.goesOn()
+	s.loseDisk()
+	s.adopt()
+	check(t, errors.Join(os.RemoveAll(s.path("files")), os.Rename(s.path("backup"), s.path("files"))))
+	s.start()
+	s.awaitError("files", "lacks batches")
+	s.stop()
+	s.adopt()
+	s.goesOn()
+}
+
+func TestADestinationOnTheLostDiskIsFilledFromKafka(t *testing.T) {
+	s := newSite(t, 0)
+	s.apart()
+	s.loseDisk()
+	check(t, os.RemoveAll(s.path("files")))
+	s.refusesToStart("forebay operator adopt") // which has claimed the directory for a new log
+	c := s.command()
+	_, err := c.Run(t.Context())
+	fails(t, err, "remove that destination")
+	check(t, os.RemoveAll(s.path("files")))
+	_, err = c.Run(t.Context())
+	fails(t, err, "--accept-missing")
+	c.AcceptMissing, c.From = true, adopt.Oldest()
+	must(c.Run(t.Context()))(t)
+	s.goesOn()
+}
