@@ -124,10 +124,13 @@ func (t *Term) admit(ctx context.Context, weight, size int64) error {
 			t.bytes.Release(weight)
 			return err
 		}
-		// The disk may have filled up during the waits above.
+		// The disk may have filled up during the waits above. The block is counted before that
+		// check, so that whoever sees a hold also sees each block that got past it.
+		t.appending.Add(1)
 		if t.lane.space.admit(size) {
 			return nil
 		}
+		t.appending.Add(-1)
 		t.slots.release()
 		t.bytes.Release(weight)
 	}
@@ -188,5 +191,6 @@ func (t *Term) reportOutcomes() {
 		t.lane.metrics.inFlight.Sub(float64(b.size))
 		t.lane.metrics.appends.Observe(time.Since(b.start).Seconds())
 		b.done(b.err)
+		t.appending.Add(-1)
 	}
 }

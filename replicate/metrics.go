@@ -34,6 +34,7 @@ type laneMetrics struct {
 	snapshots *prometheus.CounterVec
 	held      *prometheus.GaugeVec
 	leading   prometheus.Gauge
+	drained   prometheus.Gauge
 	copied    prometheus.Counter
 }
 
@@ -65,13 +66,14 @@ func newMetrics(reg prometheus.Registerer, lane uint32, store Store) (*laneMetri
 			Name: "forebay_intake_held", Help: "1 while intake is held for want of room, by reason.", ConstLabels: labels,
 		}, []string{"reason"}),
 		leading: gauge("forebay_lane_leading", "1 while this node leads the lane."),
+		drained: gauge("forebay_intake_drained", "1 while a drain holds the intake."),
 		copied:  counter("forebay_log_parked_copied_bytes_total", "Bytes of parked records appended again."),
 	}
 	m.snapshots.WithLabelValues("ok")
 	m.snapshots.WithLabelValues("error")
 	m.setHeld("")
 	all := []prometheus.Collector{
-		m.appends, m.inFlight, m.refused, m.applied, m.floor, m.snapshots, m.held, m.leading, m.copied,
+		m.appends, m.inFlight, m.refused, m.applied, m.floor, m.snapshots, m.held, m.drained, m.leading, m.copied,
 		read("forebay_log_bytes", "Size of the log on disk.", func() float64 { return float64(store.Bytes()) }),
 		read("forebay_log_first_index", "First entry in the log.", func() float64 { return indexOrZero(store.FirstIndex) }),
 		read("forebay_log_last_index", "Last entry in the log.", func() float64 { return indexOrZero(store.LastIndex) }),
@@ -93,12 +95,15 @@ func indexOrZero(fn func() (uint64, error)) float64 {
 
 // setHeld shows why intake is held. "" means that it is open.
 func (m *laneMetrics) setHeld(reason string) {
-	label := hold.Parse(reason).Limit
-	for _, r := range heldReasons {
+	show := func(gauge prometheus.Gauge, limit string) {
 		v := 0.0
-		if r == label {
+		if limit == hold.Parse(reason).Limit {
 			v = 1
 		}
-		m.held.WithLabelValues(r).Set(v)
+		gauge.Set(v)
+	}
+	show(m.drained, hold.Drain)
+	for _, r := range heldReasons {
+		show(m.held.WithLabelValues(r), r)
 	}
 }

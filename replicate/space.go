@@ -25,7 +25,7 @@ var ErrNoInodes = errors.New("the disk has no inodes left")
 const HeldNoInodes = hold.NoInodes
 
 // space tracks whether there is room for blocks, on this node and on a majority. Only a leader
-// holds intake.
+// holds intake. It also does so while the lane is drained.
 type space struct {
 	lane *Lane
 
@@ -109,6 +109,9 @@ func (s *space) measure() string {
 	if u.NoInodes { // the bytes that a release will free say nothing about inodes
 		reason = HeldNoInodes
 	}
+	if s.lane.Drained() { // read under mu, so that an older measurement cannot end the hold
+		reason = hold.Drain
+	}
 	s.setHeld(reason)
 	if due > 0 && !s.stuck { // a stuck release waits for the next tick
 		select {
@@ -162,9 +165,13 @@ func (s *space) setHeld(reason string) {
 	if reason == s.held {
 		return
 	}
-	if reason == "" {
+	switch {
+	case !s.leading: // the term has ended, and nothing resumes
+	case reason == "":
 		s.lane.cfg.Logger.Info("intake resumed", "after", s.held)
-	} else {
+	case reason == hold.Drain:
+		s.lane.cfg.Logger.Warn("intake held by a drain: `forebay drain --undo` lets it go on")
+	default:
 		s.lane.cfg.Logger.Warn("intake held", "reason", reason, "log_bytes", s.seen.Bytes, "free_bytes", s.seen.Free, "batches", s.seen.Batches)
 	}
 	s.held = reason

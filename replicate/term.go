@@ -31,6 +31,8 @@ type Term struct {
 	slots      slots
 	queue      chan queuedEntry
 	work       sync.WaitGroup
+	// appending counts the admitted blocks that have no outcome yet.
+	appending atomic.Int64
 
 	// warnedAhead is set once correctLogTime has warned that it must wait for an upgrade.
 	warnedAhead atomic.Bool
@@ -85,8 +87,8 @@ func (t *Term) proposeEncoded(ctx context.Context, entry []byte) error {
 	return err
 }
 
-// Held returns why intake is held for lack of room, or "" if it is open. The channel is closed
-// when the reason changes.
+// Held returns why intake is held, or "" if it is open. The reason is a lack of room, or a drain.
+// The channel is closed when the reason changes.
 func (t *Term) Held() (reason string, changed <-chan struct{}) { return t.lane.space.heldReason() }
 
 // Verify returns nil if a majority still accepts this node as the leader of this term. A leader

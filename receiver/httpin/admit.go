@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"forebay/internal/base/hold"
 	"forebay/internal/record"
 )
 
@@ -99,7 +100,11 @@ func (w *Writer) whyClosed() string {
 	if w.log.TakesPosts() != nil {
 		return tooNew
 	}
-	if reason, _ := w.log.Held(); reason != "" {
+	reason, _ := w.log.Held()
+	if reason == hold.Drain {
+		return "an operator has drained the gateway: it takes no records for now"
+	}
+	if reason != "" {
 		return "the log has no room (" + reason + "): see `forebay status`"
 	}
 	return ""

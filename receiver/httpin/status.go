@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"forebay/internal/base/hold"
 	"forebay/internal/base/metrics"
 )
 
@@ -14,6 +15,7 @@ type Status struct {
 	// RecordsPerSecond and BytesPerSecond are those of the last whole second.
 	RecordsPerSecond, BytesPerSecond float64
 	// HeldBy names the limit that has refused a post within the last heldRetry, or is "".
+	// It is "drain" while the lane is drained.
 	HeldBy string
 	// Keys counts the idempotency keys that are within their window.
 	Keys int
@@ -72,11 +74,14 @@ func (w *Writer) Status(receiver string) Status {
 	if w.log.TakesPosts() != nil {
 		s.Problem = tooNew
 	}
+	if reason, _ := w.log.Held(); reason == hold.Drain {
+		s.HeldBy = reason
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m := w.meterOf(receiver)
 	s.RecordsPerSecond, s.BytesPerSecond = float64(m.last.records), float64(m.last.bytes)
-	if time.Since(m.heldAt) < heldRetry {
+	if s.HeldBy == "" && time.Since(m.heldAt) < heldRetry {
 		s.HeldBy = m.heldBy
 	}
 	return s

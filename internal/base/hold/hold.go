@@ -16,6 +16,9 @@ const (
 	Others = MinFree + " of others"
 )
 
+// Drain is the text for the hold of `forebay drain`. It says nothing about room.
+const Drain = "drain"
+
 // NoInodes is the text for a disk that has free bytes but cannot create a file.
 const NoInodes = MinFree + separator + "the disk has no inodes left"
 
@@ -41,7 +44,7 @@ func (r Reason) String() string {
 	return r.Limit + separator + r.Detail
 }
 
-// ByLog tells whether the log lacks room. Otherwise a receiver's own limit holds it, or nothing.
+// ByLog tells whether the log lacks room. Otherwise a drain or a receiver's limit may hold it.
 func (r Reason) ByLog() bool { return strings.HasPrefix(r.Limit, ofLog) }
 
 // Short returns the first word of a text, for a narrow column.
