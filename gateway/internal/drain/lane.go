@@ -1,0 +1,100 @@
+// Package drain brings a gateway to where its log has nothing that a sink or Kafka still needs.
+//
+// A drain is a series of short steps, which a client repeats. Its only state is the hold in each
+// lane's log, so any node and any leader can take the next step. Steps may run concurrently.
+// replicate/DESIGN.md, "Draining", has the reasons and the crash points.
+package drain
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"forebay/batcher"
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/internal/api"
+	"forebay/internal/base/hold"
+	"forebay/replicate"
+)
+
+// commitTimeout bounds one step's wait for Kafka. The next step tries again.
+const commitTimeout = 5 * time.Second
+
+// Lane is a lane on the node that leads it.
+type Lane struct {
+	Term *replicate.Term
+	// Sinks tells what the lane's sinks are doing, also those that are no longer configured.
+	Sinks func() []api.Sink
+	// Commit returns when Kafka has the offsets of this moment.
+	Commit func(context.Context) error
+}
+
+// Progress is how far one lane is. It travels between nodes.
+type Progress struct {
+	Held   bool       `json:"held"`
+	Uncut  int64      `json:"uncut"`
+	Parked int        `json:"parked"`
+	Sinks  []api.Sink `json:"sinks"`
+	// Delivered says that the intake is held, and that nothing is on its way to a sink.
+	Delivered bool `json:"delivered"`
+	// Committed says that Kafka has the offsets too. Delay tells why it has not.
+	Committed bool   `json:"committed"`
+	Delay     string `json:"delay,omitempty"`
+}
+
+// Step does what it can of an order without waiting for a sink. It makes no cut, because the
+// batcher cuts at once while the intake is held.
+func (l Lane) Step(ctx context.Context, order api.DrainOrder) (Progress, error) {
+	switch {
+	case order.DryRun:
+		return l.look(), nil
+	case !order.Continue:
+		err := l.Term.SetDrained(ctx, !order.Undo)
+		if errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+			err = forward.Refuse(api.ErrNotLeader, "the lead is being handed over")
+		}
+		if err != nil {
+			return Progress{}, err
+		}
+	case !l.Term.Drained():
+		return Progress{}, forward.Refuse(api.ErrConflict, "the drain was undone meanwhile, and the intake goes on: `forebay drain` begins another")
+	}
+	last := l.Term.LastSeq()
+	if p := l.look(); !p.Delivered {
+		return p, nil
+	}
+	committing, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	failed := l.Commit(committing)
+	// A deposed leader must not answer, and a lane without Kafka has not found out yet.
+	if err := l.Term.Verify(ctx); err != nil {
+		return Progress{}, err
+	}
+	p := l.look()
+	p.Committed = failed == nil && p.Delivered && l.Term.LastSeq() == last
+	if failed != nil {
+		p.Delay = failed.Error()
+	}
+	return p, nil
+}
+
+// look reads the lane in the order in which a record moves, so that a moving record is not missed:
+// a delivery may park it or make it a dead letter, and a redrive puts it into the open batch. Only
+// a cut moves it to a place that was read before, and a cut changes LastSeq.
+func (l Lane) look() Progress {
+	reason, _ := l.Term.Held()
+	p := Progress{Held: reason == hold.Drain}
+	appending, last := l.Term.Appending(), l.Term.LastSeq()
+	p.Sinks = l.Sinks()
+	p.Parked = len(l.Term.ParkedIDs(""))
+	p.Uncut = l.Term.Open().Records
+	p.Delivered = p.Held && !appending && !slices.ContainsFunc(p.Sinks, unfinished) && p.Uncut == 0 && l.Term.LastSeq() == last
+	return p
+}
+
+// unfinished does not go by the cursor alone. That of an at-most-once sink moves before the write,
+// and a sink that is being opened may find that its destination lacks batches.
+func unfinished(s api.Sink) bool { return s.Behind > 0 || s.State != string(batcher.StateIdle) }
