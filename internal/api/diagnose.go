@@ -49,6 +49,7 @@ var kinds = []struct{ kind, severity string }{
 	{"sinkFailing", SeverityError},
 	{"partitionWithoutLeader", SeverityError},
 	{"partitionUnread", SeverityError},
+	{"intakeDrained", SeverityWarning},
 	{"nodeAway", SeverityWarning},
 	{"node", SeverityWarning},
 	{"cluster", SeverityWarning},
@@ -69,6 +70,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 	if cluster == nil || !cluster.Outside { // an outsider's view of the lanes is stale
 		d.lanes()
 		d.intake()
+		d.drained()
 		d.sinks()
 		d.partitions()
 		d.members()

@@ -67,6 +67,7 @@ func routes(o Options, g *guard) []Route {
 		parkedRoutes(o.Node),
 		intakeRoutes(o.Node),
 		offsetRoutes(o.Node),
+		drainRoutes(o.Node),
 		clusterRoutes(o.Node),
 		reloadRoutes(o.Node),
 		profileRoutes(),

@@ -44,7 +44,7 @@ func (ops *operations) serveOperations(hub *peer.Hub) {
 	for _, op := range []served{
 		pauseSink, removeSink, discardParked, redriveParked, skipGap, previewSkip, acceptCluster,
 		oneBatch,
-		laneLag, planOffsets, setOffsets,
+		laneLag, planOffsets, setOffsets, drainLane,
 		laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate,
 	} {
 		op.Serve(ports{ops.n})
