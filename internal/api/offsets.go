@@ -45,6 +45,8 @@ type OffsetsOrder struct {
 type OffsetsSet struct {
 	DryRun bool         `json:"dryRun"`
 	Moves  []OffsetMove `json:"moves"`
+	// RepeatedTo names the sinks that get the repeated records again. It is left out if none does.
+	RepeatedTo []string `json:"repeatedTo,omitempty"`
 }
 
 // OffsetMove is the change of one partition's next offset. Skips and Repeats count the offsets
