@@ -87,7 +87,8 @@ duration before now such as 90m. A time means the first record that is not older
 An offset needs --partition, unless the topic has only one.
 
 Skipped offsets are recorded as a gap. Repeated records are delivered again to
-every sink of the topic, also to those that are exactly-once. --dry-run shows both.
+every sink of the topic, also to those that are exactly-once. --dry-run shows both,
+and names those sinks.
 
 TOPIC is named as in "forebay lag": NAME:topic for the receiver NAME.`,
 		Example: "  forebay offsets set clicks --to 2h --dry-run\n  forebay offsets set eu:orders --partition 3 --to 41200",
@@ -143,12 +144,18 @@ func movesTable(t *terminal.Table, set api.OffsetsSet) {
 		skips, repeats = skips+m.Skips, repeats+m.Repeats
 	}
 	t.Line("")
+	sinks := strings.Join(set.RepeatedTo, ", ")
 	if set.DryRun {
 		t.Line("offsets that would be repeated: %d, skipped: %d; nothing was changed", repeats, skips)
+		if sinks != "" {
+			t.Line("sinks that would get the repeated records again: %s", sinks)
+		}
 		return
 	}
 	t.Line("offsets that are repeated: %d, skipped: %d", repeats, skips)
-	if repeats > 0 {
+	if sinks != "" {
+		t.Line("sinks that get the repeated records again: %s", sinks)
+	} else if repeats > 0 { // a node of 0.3 names none
 		t.Line("every sink of the topic gets the repeated records again")
 	}
 	if skips > 0 {

@@ -137,7 +137,11 @@ func (s Source) validate(report Report) {
 // sharesGroupWith reports whether two receivers have the same group and a broker in common. It
 // compares the brokers' addresses as text. Kafka reveals the other cases at run time.
 func (s Source) sharesGroupWith(other Source) bool {
-	return s.Kafka != nil && other.Kafka != nil && s.Kafka.Group == other.Kafka.Group &&
+	return s.sharesBrokerWith(other) && s.Kafka.Group == other.Kafka.Group
+}
+
+func (s Source) sharesBrokerWith(other Source) bool {
+	return s.Kafka != nil && other.Kafka != nil &&
 		slices.ContainsFunc(s.Kafka.Brokers, func(b string) bool { return slices.Contains(other.Kafka.Brokers, b) })
 }
 

@@ -1,6 +1,7 @@
 package config_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -79,8 +80,41 @@ func TestOffsetsOfTwoReceiversInOneColumn(t *testing.T) {
 		offset + "]\nreceivers = [\"eu\"]":               false,
 		offset + `, { name = "r", value = "receiver" }]`: false,
 	} {
-		if got := parseReceivers(t, "file.format = \"csv\"\n"+keys).Warnings(); (len(got) > 0) != warns {
+		if got := parseReceivers(t, "file.format = \"csv\"\n"+keys).Warnings(); strings.Contains(fmt.Sprint(got), "tell their records apart") != warns {
 			t.Errorf("%s: the warnings are %v", keys, got)
+		}
+	}
+}
+
+func TestTwoReceiversBringOneTopicToOneSink(t *testing.T) {
+	const (
+		surely, perhaps = "gets each record twice", "if both have it"
+		orders, both    = `topics = ["orders"]`, `receivers = ["default", "b"]`
+	)
+	for name, c := range map[string]struct{ a, b, broker, sink, want string }{
+		"one cluster":              {orders, orders, "a", "", surely},
+		"one cluster, both named":  {orders, orders, "a", both, surely},
+		"one cluster, one named":   {orders, orders, "a", `receivers = ["b"]`, ""},
+		"two clusters":             {orders, orders, "b", "", perhaps},
+		"two clusters, both named": {orders, orders, "b", both, ""},
+		"named in topics":          {orders, orders, "b", `topics = ["default:orders", "b:orders"]`, ""},
+		"other topics":             {orders, `topics = ["views"]`, "a", "", ""},
+		"a name and a pattern":     {orders, `topicsPattern = "ord.*"`, "a", "", surely},
+		"equal patterns":           {`topicsPattern = "o[0-9]"`, `topicsPattern = "o[0-9]"`, "a", "", surely},
+		"a pattern within another": {`topicsPattern = "o.*"`, `topicsPattern = "ord.*"`, "a", "", surely},
+		"an excluded pattern":      {`topicsPattern = ".*", topicsExclude = ["o[0-9]"]`, `topicsPattern = "o[0-9]"`, "a", "", ""},
+	} {
+		f, err := config.Parse("a.toml", fmt.Appendf(nil, `node.dataDir = "data"
+receiver.kafka = { brokers = ["a:1"], %s }
+receivers.b.kafka = { group = "b", %s, brokers = ["%s:1"] }
+[sinks.out]
+file.dir = "out"
+%s`, c.a, c.b, c.broker, c.sink))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := f.Warnings(); (len(got) == 0) != (c.want == "") || !strings.Contains(fmt.Sprint(got), c.want) {
+			t.Errorf("%s: the warnings are %v", name, got)
 		}
 	}
 }

@@ -91,6 +91,16 @@ func (s Sink) SelectorsOf(topic string) []string {
 	return Sink{Topics: []string{topic}, Receivers: s.Receivers}.Selectors()
 }
 
+// SinksOf names the sinks that get a topic of the log, sorted.
+func (c *Config) SinksOf(topic string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Sinks)), func(sink string) bool { return !c.sinkGets(sink, topic) })
+}
+
+func (c *Config) sinkGets(sink, topic string) bool {
+	wants := record.SelectTopics(c.Sinks[sink].Selectors())
+	return !c.LettersOnly(sink) && (wants == nil || wants(topic))
+}
+
 // TopicsKey names the key that says which topics are read, for a message.
 func (c *Config) TopicsKey() string {
 	if sources := c.Sources(); len(sources) == 1 && sources[0].Kafka != nil {
@@ -149,26 +159,67 @@ func (c *Config) warnOfEqualOffsets(report Report) {
 			offset = offset || usesOffset.MatchString(column.Value)
 			receiver = receiver || usesReceiver.MatchString(column.Value)
 		}
-		if topic := c.topicOfTwoReceivers(s); offset && !receiver && topic != "" {
+		if found := c.overlaps(name); offset && !receiver && len(found) > 0 {
 			report("sinks."+name+".mapping.columns", "two receivers read a topic %q, so topic, partition and offset do not tell their records apart: "+
-				`add a column with value = "receiver", also to the key if there is one`, topic)
+				`add a column with value = "receiver", also to the key if there is one`, found[0].topic)
 		}
 	}
 }
 
-// topicOfTwoReceivers returns a topic that the sink gets from several receivers, or "".
-func (c *Config) topicOfTwoReceivers(s Sink) string {
-	wants := record.SelectTopics(s.Selectors())
-	gets := func(from Source, topic string) bool {
-		return from.mayGive(topic) && (wants == nil || wants(record.LogTopic(from.Prefix(), topic)))
-	}
-	sources := c.Sources()
-	for _, from := range sources {
-		for _, topic := range from.NamedTopics() {
-			if gets(from, topic) && slices.ContainsFunc(sources, func(other Source) bool { return other.Name != from.Name && gets(other, topic) }) {
-				return topic
+// warnOfOverlaps warns if two receivers bring one topic to one sink. Different brokers may still be
+// one cluster, or its mirror. So only a sink that names both receivers is taken to mean it.
+func (c *Config) warnOfOverlaps(report Report) {
+	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
+		s := c.Sinks[name]
+		for _, o := range c.overlaps(name) {
+			named := func(from Source) bool {
+				return slices.Contains(s.Receivers, from.Name) || slices.Contains(s.Topics, record.LogTopic(from.Name, o.topic))
+			}
+			const both = "receivers %s and %s both bring it the topic %q"
+			switch {
+			case o.a.sharesBrokerWith(o.b):
+				report("sinks."+name, both+", from the same brokers, so it gets each record twice: "+
+					"take the topic from one receiver, or name only one in the sink's key receivers", o.a.Name, o.b.Name, o.topic)
+			case !named(o.a) || !named(o.b):
+				report("sinks."+name, both+", so it gets a record twice if both have it: "+
+					"name one in the sink's key receivers, or both if their records differ", o.a.Name, o.b.Name, o.topic)
 			}
 		}
 	}
-	return ""
+}
+
+// overlap is a topic, or a pattern of topics, that a sink gets from two receivers.
+type overlap struct {
+	topic string
+	a, b  Source
+}
+
+// overlaps lists one overlap for each pair of receivers that has any. It tries the topics that the
+// file names. It also tries each pattern as a name, which finds "orders-.*" within "orders.*".
+func (c *Config) overlaps(sink string) (found []overlap) {
+	sources := c.Sources()
+	var topics []string
+	for _, named := range c.Sinks[sink].Topics {
+		_, topic := record.SplitTopic(named)
+		topics = append(topics, topic)
+	}
+	for _, from := range sources {
+		topics = append(topics, from.NamedTopics()...)
+		if from.Kafka != nil && from.Kafka.TopicsPattern != "" {
+			topics = append(topics, from.Kafka.TopicsPattern)
+		}
+	}
+	brings := func(from Source, topic string) bool {
+		gives := from.mayGive(topic) || from.Kafka != nil && from.Kafka.TopicsPattern == topic
+		excluded := from.Kafka != nil && slices.Contains(from.Kafka.TopicsExclude, topic) && !slices.Contains(from.Kafka.Topics, topic)
+		return gives && !excluded && c.sinkGets(sink, record.LogTopic(from.Prefix(), topic))
+	}
+	for i, a := range sources {
+		for _, b := range sources[i+1:] {
+			if at := slices.IndexFunc(topics, func(topic string) bool { return brings(a, topic) && brings(b, topic) }); at >= 0 {
+				found = append(found, overlap{topics[at], a, b})
+			}
+		}
+	}
+	return found
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Warnings lists the valid settings that send a secret in clear text.
+// Warnings lists the valid settings that may be mistakes, such as a secret in clear text.
 func (f *File) Warnings() []Problem {
 	s := &source{file: f.source.file, lines: f.source.lines}
 	for _, from := range f.KafkaSources() {
@@ -19,6 +19,7 @@ func (f *File) Warnings() []Problem {
 		s.add("node.token", "the token would travel in clear text, since node.http listens beyond this machine without TLS: add node.tls")
 	}
 	f.warnOfEqualOffsets(s.add)
+	f.warnOfOverlaps(s.add)
 	return append(s.problems, f.ListenerWarnings()...)
 }
 

@@ -130,6 +130,9 @@ func (ops *operations) SetOffsets(ctx context.Context, order api.OffsetsOrder) (
 		done.Moves = append(done.Moves, moves...)
 	}
 	slices.SortFunc(done.Moves, func(a, b api.OffsetMove) int { return cmp.Compare(a.Partition, b.Partition) })
+	if slices.ContainsFunc(done.Moves, func(m api.OffsetMove) bool { return m.Repeats > 0 }) {
+		done.RepeatedTo = ops.n.current().SinksOf(done.Moves[0].Topic)
+	}
 	return done, nil
 }
 
