@@ -17,9 +17,9 @@ type Cluster struct {
 	// Listen is the address that this node listens on for other nodes. The default is its own
 	// address in Peers.
 	Listen string `toml:"listen"`
-	// Peers maps the id of each founding node to the address at which the others reach it. It
-	// names 1, 3 or 5 nodes, including this one unless it joins later. A formed cluster knows its
-	// members itself, and uses Peers only to find them.
+	// Peers maps the id of each node to the address at which the others reach it. A new cluster is
+	// formed of all these nodes, which must be 1, 3 or 5. A formed cluster knows its members
+	// itself, and uses Peers only to find them.
 	Peers map[string]string `toml:"peers"`
 	// Lanes is the number of logs that are written side by side. 0 means one lane for each
 	// founding node. That number is recorded at formation and then stays.
@@ -90,11 +90,26 @@ func (c *Config) validateCluster(listenGiven bool, report Report) {
 	}
 }
 
+// CheckFounders refuses a number of nodes that must not form a new cluster. The file alone cannot
+// tell whether a cluster is new, so only the formation calls for this rule.
+func CheckFounders(nodes int) error {
+	if nodes == 1 || nodes == 3 || nodes == 5 {
+		return nil
+	}
+	return fmt.Errorf("has %d nodes, and a new cluster is formed of 1, 3 or 5, since it goes on while more than half of them do", nodes)
+}
+
+func (k *Cluster) warnOfPeers(report Report) {
+	if k == nil {
+		return
+	}
+	if err := CheckFounders(len(k.Peers)); err != nil {
+		report("cluster.peers", "%v: this list only suits a gateway that has run before", err)
+	}
+}
+
 func validatePeers(peers map[string]string, report Report) {
 	ids := slices.Sorted(maps.Keys(peers))
-	if n := len(ids); n != 1 && n != 3 && n != 5 {
-		report("peers", `has %d nodes: a cluster is formed of 1, 3 or 5, since it goes on while more than half of them do; leave out those that join later, by "forebay operator add"`, n)
-	}
 	taken := map[string]string{}
 	for _, id := range ids {
 		key, address := "peers."+id, peers[id]

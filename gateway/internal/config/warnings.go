@@ -20,6 +20,7 @@ func (f *File) Warnings() []Problem {
 	}
 	f.warnOfEqualOffsets(s.add)
 	f.warnOfOverlaps(s.add)
+	f.Cluster.warnOfPeers(s.add)
 	return append(s.problems, f.ListenerWarnings()...)
 }
 

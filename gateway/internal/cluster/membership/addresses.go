@@ -12,7 +12,12 @@ import (
 // operator can correct it while no lane has a leader.
 type listed map[string]string
 
-func (m *Manager) listed() listed { return m.config.Cluster.Peers }
+func (m *Manager) listed() listed {
+	if m.peers == nil {
+		return m.config.Cluster.Peers
+	}
+	return m.peers()
+}
 
 // over returns the roster with the file's addresses applied. The node dials these addresses.
 func (l listed) over(r roster) roster {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"forebay/gateway/internal/config"
 	"forebay/internal/base/retry"
 	"forebay/internal/storage/datadir"
 	"forebay/replicate/peer"
@@ -53,7 +54,7 @@ func (m *Manager) Inspect(dir *datadir.Dir) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.self = peer.Description{
-		Listed: slices.Sorted(maps.Keys(m.config.Cluster.Peers)), Lanes: cmp.Or(id.LaneCount(), configured), Empty: empty, Plan: id.Plan,
+		Listed: slices.Sorted(maps.Keys(m.listed())), Lanes: cmp.Or(id.LaneCount(), configured), Empty: empty, Plan: id.Plan,
 	}
 	return nil
 }
@@ -97,6 +98,11 @@ func (m *Manager) decide(ctx context.Context) (peer.Decision, error) {
 			return peer.Decision{}, err
 		case d.Action == peer.Refuse:
 			return peer.Decision{}, fmt.Errorf("%w: %s", datadir.ErrForeignData, d.Words)
+		case d.Action == peer.Form && m.Describe().Plan == nil:
+			if err := config.CheckFounders(len(d.Plan.Members)); err != nil {
+				return peer.Decision{}, fmt.Errorf(`%w: cluster.peers %w; leave out those that join later, by "forebay operator add"`, config.ErrInvalid, err)
+			}
+			return d, nil
 		case d.Lanes > 0:
 			return d, nil
 		}

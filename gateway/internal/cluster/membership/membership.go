@@ -100,6 +100,8 @@ type Config struct {
 	// Sinks names the sinks in force. changing is true around a reload, when the nodes differ
 	// briefly. Without this function, the sinks are those of File.
 	Sinks func() (names []string, changing bool)
+	// Peers returns cluster.peers as it is in force. Without this function, it is that of File.
+	Peers func() map[string]string
 	// Missed says why the node must not lead after a reload that it has missed, or returns "".
 	Missed func() string
 	// Release is the version of this program, such as "0.3.0".
@@ -115,6 +117,7 @@ type Config struct {
 type Manager struct {
 	config  *config.Config
 	sinks   func() (names []string, changing bool)
+	peers   func() map[string]string
 	missed  func() string
 	release string
 	node    Node
@@ -144,7 +147,7 @@ type Manager struct {
 // New makes a manager. It calls nothing of the node yet.
 func New(c Config) *Manager {
 	return &Manager{
-		config: c.File, sinks: c.Sinks, missed: c.Missed, release: c.Release, node: c.Node, storage: c.Storage, logger: c.Logger,
+		config: c.File, sinks: c.Sinks, peers: c.Peers, missed: c.Missed, release: c.Release, node: c.Node, storage: c.Storage, logger: c.Logger,
 		handingOver: make(chan struct{}, 1), waits: map[uint32]string{},
 	}
 }

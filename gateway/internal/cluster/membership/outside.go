@@ -189,7 +189,7 @@ type finding struct {
 // classifySelf returns the node's finding, or before if nobody can tell.
 func (m *Manager) classifySelf(all Reports, before finding) finding {
 	self := m.node.Hub().ID()
-	address := cmp.Or(m.config.Cluster.Peers[self.Node], m.config.Cluster.Listen)
+	address := cmp.Or(m.listed()[self.Node], m.config.Cluster.Listen)
 	say := func(v view, s status) string {
 		return v.explain(s, m.listed(), "this node", self.Node, address, m.config.Node.DataDir)
 	}

@@ -109,7 +109,7 @@ func readRoster(l *replicate.Lane) (roster, error) {
 // addressOf gives a node's address. The configuration comes first, because an operator can correct
 // it.
 func (m *Manager) addressOf(node string) string {
-	if a, ok := m.config.Cluster.Peers[node]; ok {
+	if a, ok := m.listed()[node]; ok {
 		return a
 	}
 	if node == m.config.Node.ID {

@@ -123,7 +123,8 @@ func Compare(from, to *Snapshot) Plan {
 			p.Topics = p.Topics || strings.Contains(strings.ToLower(name[strings.LastIndex(name, ".")+1:]), "topic")
 		case k.effect == reopensDecoders:
 			decoders = true
-		case k.effect == needsRestart && !sameValue: // a renewed certificate needs none
+		case k.effect == comesAndGoes && had && has,
+			k.effect == needsRestart && !sameValue: // a renewed certificate needs none
 			refused = append(refused, fmt.Errorf("%s cannot change while the node runs: %s", name, k.reason()))
 			if had != has {
 				whole = name

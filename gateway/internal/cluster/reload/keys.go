@@ -20,6 +20,8 @@ const (
 	reopensDecoders
 	// reconnects replaces the receivers that read Kafka.
 	reconnects
+	// comesAndGoes keys can be added and taken out at once. Another value needs a restart.
+	comesAndGoes
 )
 
 // rule classifies the keys that match its pattern. A "*" stands for one part of a key, and a final
@@ -58,7 +60,7 @@ var rules = []rule{
 	{pattern: "node.dataDir", own: true, why: "the node has its data directory open"},
 	{pattern: "node.memory", own: true, why: "the buffers get their sizes at the start"},
 	{pattern: "node.**", own: true},
-	{pattern: "cluster.peers.*", own: true, why: "members change with the command operator, and the list only serves a start"},
+	{pattern: "cluster.peers.**", effect: comesAndGoes, own: true, why: "a wrong address would cut the node off on all nodes at once"},
 	{pattern: "cluster.**", own: true, why: whyCluster},
 	{pattern: "cluster", own: true, why: whyCluster},
 
