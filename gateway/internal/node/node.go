@@ -180,6 +180,7 @@ func newNode(o Options, m machine) *Node {
 	n.prepareReloads(o)
 	n.members = membership.New(membership.Config{
 		File: &o.Config.Config, Sinks: n.sinksInForce, Missed: n.reloads.Declines, Release: release.Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
+		Peers: func() map[string]string { return n.current().Cluster.Peers },
 	})
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
