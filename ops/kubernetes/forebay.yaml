@@ -20,6 +20,7 @@ data:
 
     [cluster]
     listen = ":8421"
+    # lanes = 6                         # before the first start, to grow to five nodes later
 
     [cluster.peers]
     forebay-0 = "forebay-0.forebay:8421"

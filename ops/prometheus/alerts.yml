@@ -116,6 +116,14 @@ groups:
           summary: "The intake is held by {{ $labels.reason }}. Records wait in Kafka."
           runbook: ops/RUNBOOK.md#the-intake-stands-still
 
+      - alert: ForebayLeftDrained
+        expr: max by (job) (max_over_time(forebay_intake_drained[1m])) == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} is still drained, and takes no records in."
+          runbook: ops/RUNBOOK.md#the-intake-stands-still
+
       - alert: ForebaySinkStopped
         expr: max by (job, sink, state) (forebay_sink_state{state=~"blocked|failed"}) == 1
         for: 1m

@@ -239,6 +239,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'forebay_intake_drained{job="forebay",instance="n1",lane="0"}'
+        values: 0x9 1x49 0x99
+    alert_rule_test:
+      - { alertname: ForebayLeftDrained, eval_time: 35m }
+      - alertname: ForebayLeftDrained
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: { job: "forebay", severity: "warning" }
+            exp_annotations:
+              summary: "forebay is still drained, and takes no records in."
+              runbook: ops/RUNBOOK.md#the-intake-stands-still
+      - { alertname: ForebayLeftDrained, eval_time: 80m }
+
+  - interval: 1m
+    input_series:
       - series: 'forebay_sink_state{job="forebay",instance="n1",lane="0",sink="pages",state="blocked"}'
         values: _x10 1x29 stale
     alert_rule_test:

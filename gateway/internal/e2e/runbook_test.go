@@ -271,7 +271,9 @@ func TestClusterRunbookFromOneToThree(t *testing.T) {
 	s.machines["n1"].start()
 	s.loaded(func() {
 		s.machines["n1"].ready(time.Minute)
-		write(t, file, s.sample)
+		for _, home := range s.homes { // the log keeps its one lane
+			write(t, filepath.Join(home, "etc", "forebay", "forebay.toml"), strings.Replace(s.sample, "\nlanes =", "\n# lanes =", 1))
+		}
 		s.types(s.blocks("From one node to three")[0])
 	})
 	s.finish("n3")

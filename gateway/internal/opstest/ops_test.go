@@ -34,7 +34,7 @@ func TestTheSamplesAreValid(t *testing.T) {
 				if err != nil {
 					t.Fatalf("%v\n%s", err, text)
 				}
-				if got, want := f.Cluster != nil, name == "cluster.toml"; got != want {
+				if got, want := f.Cluster != nil, name == "cluster.toml" || text != sample; got != want {
 					t.Errorf("has a cluster: %t, want %t", got, want)
 				}
 				group := f.Receiver.Kafka.Group
