@@ -114,7 +114,7 @@ fmt: tools
 
 e2e:
 	FOREBAY_E2E=1 $(GO) test -count 1 ./gateway/internal/opstest
-	FOREBAY_E2E=1 $(GO) test -count 1 -run '^TestPosts' ./gateway/internal/cli
+	FOREBAY_E2E=1 $(GO) test -count 1 -run '^Test(Posts|TheRunbookGrows)' ./gateway/internal/cli
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 40m -p 1 -skip '^Test($(SKIP))$$' ./gateway/internal/e2e ./internal/test/realkafka
 
 # A name that fits no test is an error, because Go would pass it in silence.
