@@ -17,7 +17,9 @@ import (
 // destination.
 func Run(t *testing.T, fresh func(t testing.TB) *Harness) {
 	t.Helper()
-	for _, c := range slices.Concat(deliveryCases(), faultCases(), claimCases(), changeCases(), recordCases(), overlapCases()) {
+	cases := slices.Concat(deliveryCases(), faultCases(), claimCases(), changeCases(), recordCases(), overlapCases(),
+		positionCases(), recoveryCases())
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			s := &suite{Harness: fresh(t), fresh: fresh}
 			if s.Kind.Guarantee == 0 {
