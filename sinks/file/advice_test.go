@@ -73,42 +73,11 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 			[]func(*testing.T, string){used},
 			func() sinks.Identity {
 				id := deliveredBelow(2, 1)
-				id.LogID = "another"
+				id.Gateway = "another"
 				return id
 			}(),
-			"move its files and .forebay.json away",
+			"move its files away, also those whose names begin with a dot",
 			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, "*", ".*") },
-		},
-		{
-			"the log is behind",
-			[]func(*testing.T, string){used},
-			deliveredBelow(2, 2),
-			"or remove cursor-0 if batches from 0-00000000000000000002 on may be written again",
-			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, "cursor-0") },
-		},
-		{
-			"a batch that the log has not cut",
-			[]func(*testing.T, string){used, func(t *testing.T, dir string) {
-				t.Helper()
-				s := opened(t, Config{Dir: dir}, deliveredBelow(1, 3))
-				deliver(t, s, 1, 3, sinktest.Records(300, 3))
-				closeSink(t, s)
-			}},
-			newestCut(deliveredBelow(2, 3), 2),
-			"or, while no node runs, remove that file, all above it, and .lane-0: their records are then written again",
-			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, "batch-0-*3.jsonl", ".lane-0") },
-		},
-		{
-			"the same of an empty batch",
-			[]func(*testing.T, string){used, func(t *testing.T, dir string) {
-				t.Helper()
-				s := opened(t, Config{Dir: dir}, deliveredBelow(1, 3))
-				deliver(t, s, 1, 3, nil)
-				closeSink(t, s)
-			}},
-			newestCut(deliveredBelow(2, 3), 2),
-			"all above it, and .lane-0",
-			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, ".lane-0") },
 		},
 		{
 			"another node's",
@@ -137,7 +106,7 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 			s := opened(t, cfg, c.id)
 			next := c.id.Next.Seq
 			b := sinktest.NewBatch(2, next, sinktest.Records(900, 2))
-			b.LogID = c.id.LogID
+			b.Gateway = c.id.Gateway
 			must(t, s.Deliver(t.Context(), b, sinktest.Accept))
 			must(t, s.Advanced(t.Context(), record.BatchID{Seq: next + 1}, record.BatchID{Seq: 1}))
 			if found, _ := filepath.Glob(filepath.Join(dir, finalName(b.ID, ".*"))); len(found) != 1 {

@@ -29,12 +29,10 @@ func cursorFile(lane uint32, hidden bool) string {
 func (s *Sink) cursorName() string      { return cursorFile(s.id.Lane, s.cfg.HideState) }
 func (s *Sink) otherCursorName() string { return cursorFile(s.id.Lane, !s.cfg.HideState) }
 
-// readCursors returns the first batch that consumers may not take yet. That is the higher of the
-// two cursors, or 0 if neither exists. hasOther is true if the other name exists. A cursor beyond
-// the log's is an error.
-func (s *Sink) readCursors(ctx context.Context) (next uint64, hasOther bool, err error) {
-	var ahead []string
-	s.storedCursor = 0
+// readCursors sets next to the higher of the two cursors, or to 0 if neither exists. hasOther is
+// true if the other name exists. It drops a mark that the cursor contradicts.
+func (s *Sink) readCursors(ctx context.Context) (hasOther bool, err error) {
+	s.next, s.storedCursor = 0, 0
 	for _, name := range []string{s.cursorName(), s.otherCursorName()} {
 		var content []byte
 		err := s.stubborn.Do(ctx, func() (err error) {
@@ -42,26 +40,29 @@ func (s *Sink) readCursors(ctx context.Context) (next uint64, hasOther bool, err
 			return err
 		})
 		if err != nil {
-			return 0, false, fmt.Errorf("reading the cursor: %w", err)
+			return false, fmt.Errorf("reading the cursor: %w", err)
 		}
 		if content == nil {
 			continue
 		}
 		cursor, err := s.parseCursor(content, name)
 		if err != nil {
-			return 0, false, err
+			return false, err
 		}
-		next, hasOther = max(next, cursor.Seq), name != s.cursorName()
+		s.next, hasOther = max(s.next, cursor.Seq), name != s.cursorName()
 		if !hasOther {
 			s.storedCursor = cursor.Seq
 		}
-		if cursor.Seq > s.id.Next.Seq {
-			ahead = append(ahead, s.relativePath(name))
-		}
 	}
-	advice := fmt.Sprintf("%s, or remove %s if batches from %v on may be written again",
-		sinks.Elsewhere("directory"), strings.Join(ahead, " and "), s.id.Next)
-	return next, hasOther, s.id.CheckNext(next, advice)
+	if s.next > 0 && s.next < s.mark.next {
+		s.mark = mark{} // the visible files were restored from a backup, the lock file was not
+	}
+	return hasOther, nil
+}
+
+// compareCursor refuses a cursor beyond the log's.
+func (s *Sink) compareCursor() error {
+	return s.id.CheckNext(s.next, sinks.Elsewhere("directory"))
 }
 
 func decodeCursor(content []byte) (record.BatchID, error) {

@@ -58,6 +58,10 @@ func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle
 		d.discard()
 		return err
 	}
+	if err := s.storePositions(ctx, b.ID.Seq+1, b.StoredPositions()); err != nil {
+		d.discard()
+		return fmt.Errorf("publishing batch %v: %w", b.ID, explain(err))
+	}
 	switch {
 	case len(d.outputs) == 0:
 		return s.markDelivered(ctx, b.ID, true)

@@ -14,7 +14,7 @@
 // The other files belong to the sink:
 //
 //	.forebay.json                               the owner: gateway, log and sink
-//	.lane-<lane>                                the lane's lock, its term and its mark
+//	.lane-<lane>                                the lane's lock, term, mark and positions
 //	.tmp-<lane>-<seq>.<opening>-<term>-<node>   a batch that is being written
 //	.files-<lane>                               the files of an unfinished split batch
 //
@@ -122,6 +122,8 @@ type Sink struct {
 	dirID    dirID
 	identity identityFile
 	mark     mark
+	// slots are the positions as last read or written.
+	slots slots
 }
 
 // New checks cfg. It touches nothing outside the process.
@@ -187,35 +189,23 @@ func (s *Sink) openDir(ctx context.Context) error {
 	if err := s.claim(ctx, id); err != nil {
 		return err
 	}
-	err := s.stubborn.Do(ctx, func() (err error) {
-		s.dirID, err = s.fs.DirID(s.cfg.Dir)
-		return err
-	})
+	hasOther, err := s.takeLane(ctx)
 	if err != nil {
 		return err
 	}
-	if err := s.openLane(ctx); err != nil {
+	if err := s.compareCursor(); err != nil {
 		return err
 	}
-	if err := s.readMark(ctx); err != nil {
-		return err
-	}
-	cursor, hasOther, err := s.readCursors(ctx)
-	if err != nil {
-		return err
-	}
-	if s.next = cursor; s.next > 0 && s.next < s.mark.next {
-		s.mark = mark{} // the visible files were restored from a backup, the lock file was not
-	}
-	s.listed = true // its temporary files are not stale
-	if err := s.completeList(ctx); err != nil {
-		return err
-	}
-	if err := s.removeStale(ctx); err != nil {
+	if err := s.finishAttempts(ctx); err != nil {
 		return err
 	}
 	if err := s.compareWithLog(); err != nil {
 		return err
+	}
+	if id.Positions != "" && s.aboveHeld() <= id.Next.Seq {
+		if err := s.storePositions(ctx, id.Next.Seq, id.Positions); err != nil {
+			return err
+		}
 	}
 	if err := s.advance(ctx, id.Next); err != nil {
 		return err
@@ -231,24 +221,34 @@ func (s *Sink) openDir(ctx context.Context) error {
 	return s.writeMark(ctx, mark{next: s.next, delivered: s.mark.delivered}, true)
 }
 
-// openLane opens the lane's lock file and fences lower terms.
-func (s *Sink) openLane(ctx context.Context) error {
-	path := s.path(fmt.Sprintf("%s%d", lanePrefix, s.id.Lane))
-	var lane laneFile
-	err := s.stubborn.Do(ctx, func() (err error) {
-		lane, err = s.fs.OpenLane(path)
+// takeLane fences lower terms, and reads the lane's state. hasOther is that of readCursors.
+func (s *Sink) takeLane(ctx context.Context) (hasOther bool, err error) {
+	err = s.stubborn.Do(ctx, func() (err error) {
+		s.dirID, err = s.fs.DirID(s.cfg.Dir)
 		return err
 	})
 	if err != nil {
+		return false, err
+	}
+	if err := s.openLane(ctx); err != nil {
+		return false, err
+	}
+	if err := s.readMark(ctx); err != nil {
+		return false, err
+	}
+	if err := s.readPositions(ctx); err != nil {
+		return false, err
+	}
+	return s.readCursors(ctx)
+}
+
+// finishAttempts completes or removes what earlier attempts have left.
+func (s *Sink) finishAttempts(ctx context.Context) error {
+	s.listed = true // its temporary files are not stale
+	if err := s.completeList(ctx); err != nil {
 		return err
 	}
-	s.lane = lane
-	if s.nested { // the sync for the cursor may not cover this folder
-		if err := s.sync(ctx, s.ownDir()); err != nil {
-			return err
-		}
-	}
-	return s.fence(ctx)
+	return s.removeStale(ctx)
 }
 
 // compareWithLog refuses a directory that has more or fewer batches than the log expects.
@@ -257,14 +257,12 @@ func (s *Sink) compareWithLog() error {
 	for seq := range s.published {
 		held = max(held, seq)
 	}
-	advice := fmt.Sprintf("%s; or, while no node runs, remove that file, all above it, and %s: their records are then written again",
-		sinks.Elsewhere("directory"), s.relativePath(fmt.Sprint(lanePrefix, s.id.Lane)))
-	if err := s.id.CheckHeld(held, advice); err != nil {
+	if err := s.id.CheckHeld(held, sinks.Elsewhere("directory")); err != nil {
 		return err
 	}
 	from := s.firstUnmarked()
 	if from > 0 {
-		from = s.firstMissing(from)
+		from = s.firstMissing(from, s.id.Held)
 	}
 	return s.id.CheckHas(from)
 }

@@ -63,10 +63,19 @@ type file interface {
 	Sync() error
 }
 
-// laneFile is the lock file of a lane. It stores the term and the mark.
+// laneFile is the lock file of a lane. It stores the term, the mark and the positions.
 type laneFile interface {
 	laneLock
 	laneState
+	lanePages
+}
+
+// lanePages gives access to the positions. A writer must hold the lock. Until Sync has returned, a
+// power cut may lose or tear a write.
+type lanePages interface {
+	io.ReaderAt
+	io.WriterAt
+	Sync() error
 }
 
 // laneLock is a lock of the kernel. It ends when the file is closed or the process ends.
@@ -238,6 +247,10 @@ func (l *osLane) WriteMark(b []byte, durable bool) error {
 	}
 	return l.f.Sync()
 }
+
+func (l *osLane) ReadAt(b []byte, at int64) (int, error)  { return l.f.ReadAt(b, at) }
+func (l *osLane) WriteAt(b []byte, at int64) (int, error) { return l.f.WriteAt(b, at) }
+func (l *osLane) Sync() error                             { return l.f.Sync() }
 
 func (l *osLane) HasItsName() (bool, error) {
 	ours, err := l.f.Stat()

@@ -45,9 +45,9 @@ func (s *Sink) Claim(ctx context.Context) (sinks.Claim, error) {
 	return got.claim(), err
 }
 
-// claim takes a directory without an owner, and refuses one with another owner. If several lanes
-// claim at once, all of them read the claim of the first.
-func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
+// wantedIdentity returns the identity that the sink would give a new directory.
+func (s *Sink) wantedIdentity() identityFile {
+	id := &s.id
 	want := identityFile{Format: identityFormat, Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink, Generation: id.Generation}
 	if !s.cfg.Shared {
 		want.Node = id.Node
@@ -55,6 +55,13 @@ func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
 	if s.format.Splits() {
 		want.Format = splitFormat
 	}
+	return want
+}
+
+// claim takes a directory without an owner, and refuses one with another owner. If several lanes
+// claim at once, all of them read the claim of the first.
+func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
+	want := s.wantedIdentity()
 	got, err := s.adoptIdentity(ctx)
 	fresh := errors.Is(err, fs.ErrNotExist)
 	if fresh {
@@ -186,6 +193,10 @@ func (s *Sink) compare(got, want *identityFile) error {
 	if of == "" {
 		return nil
 	}
-	return sinks.Permanent(fmt.Errorf("%s: %w: it is of %s: %s; or, if it is certain that nobody else delivers into this one, move its files and %s away",
-		s.cfg.Dir, sinks.ErrForeign, of, sinks.Elsewhere("directory"), identityName))
+	advice := sinks.Elsewhere("directory")
+	// The directory of a lost log has the positions that an adoption needs, so it must stay.
+	if lostLog := got.Gateway == want.Gateway && got.Sink == want.Sink && got.LogID != want.LogID; !lostLog {
+		advice += "; or, if it is certain that nobody else delivers into this one, move its files away, also those whose names begin with a dot"
+	}
+	return sinks.Permanent(fmt.Errorf("%s: %w: it is of %s: %s", s.cfg.Dir, sinks.ErrForeign, of, advice))
 }

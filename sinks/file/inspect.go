@@ -26,7 +26,10 @@ func (s *Sink) Inspect(ctx context.Context, id sinks.Identity) error {
 	if err != nil {
 		return err
 	}
-	if look.next, _, err = look.readCursors(ctx); err != nil {
+	if _, err = look.readCursors(ctx); err != nil {
+		return err
+	}
+	if err := look.compareCursor(); err != nil {
 		return err
 	}
 	if err := look.scan(ctx, func(string) {}); err != nil {

@@ -16,6 +16,32 @@ import (
 // rename. So it is busy only while a deposed leader publishes its last file.
 const lockPause = 5 * time.Millisecond
 
+// openLane opens the lane's lock file and fences lower terms.
+func (s *Sink) openLane(ctx context.Context) error {
+	if err := s.openLockFile(ctx); err != nil {
+		return err
+	}
+	if s.nested { // the sync for the cursor may not cover this folder
+		if err := s.sync(ctx, s.ownDir()); err != nil {
+			return err
+		}
+	}
+	return s.fence(ctx)
+}
+
+func (s *Sink) openLockFile(ctx context.Context) error {
+	path := s.path(fmt.Sprint(lanePrefix, s.id.Lane))
+	var lane laneFile
+	err := s.stubborn.Do(ctx, func() (err error) {
+		lane, err = s.fs.OpenLane(path)
+		return err
+	})
+	if err == nil {
+		s.lane = lane
+	}
+	return err
+}
+
 // locked runs op under the lane's lock. The kernel releases the lock when its process ends.
 func (s *Sink) locked(ctx context.Context, op func() error) error {
 	for {

@@ -83,15 +83,14 @@ func (s *Sink) firstUnmarked() uint64 {
 	return max(s.next, s.mark.next, s.mark.delivered+1)
 }
 
-// firstMissing returns the first batch at or above from that has no file. It stops looking at
-// Identity.Held.
-func (s *Sink) firstMissing(from uint64) uint64 {
-	for seq := from; seq < s.id.Held; seq++ {
+// firstMissing returns the first batch at or above from that has no file. It stops at to.
+func (s *Sink) firstMissing(from, to uint64) uint64 {
+	for seq := from; seq < to; seq++ {
 		if _, ok := s.published[seq]; !ok {
 			return seq
 		}
 	}
-	return max(from, s.id.Held)
+	return max(from, to)
 }
 
 // verifyDir checks that the directory is the one that was opened. If somebody emptied it,
@@ -177,7 +176,7 @@ func (s *Sink) restoreOwnFiles(ctx context.Context, identity, cursor, lane bool)
 			_ = s.closeLane() // the file may lack our term, so the next check starts over
 			return fmt.Errorf("locking the lane in the emptied directory: %w", explain(err))
 		}
-		if err := s.writeMark(ctx, s.mark, true); err != nil {
+		if err := errors.Join(s.restorePositions(ctx), s.writeMark(ctx, s.mark, true)); err != nil {
 			return fmt.Errorf("marking the lane in the emptied directory: %w", explain(err))
 		}
 	}

@@ -29,6 +29,7 @@ type memDisk struct {
 
 type inode struct {
 	data, synced, mark, syncedMark []byte
+	pages, syncedPages             []byte
 	folder                         bool
 }
 
@@ -86,7 +87,9 @@ func (d *memDisk) restart(c cut) {
 	for _, n := range d.names {
 		if c == dropAll || c == keepNames {
 			n.data, n.mark = bytes.Clone(n.synced), bytes.Clone(n.syncedMark)
+			n.pages = bytes.Clone(n.syncedPages)
 		}
+		n.syncedPages = bytes.Clone(n.pages)
 		n.synced, n.syncedMark = bytes.Clone(n.data), bytes.Clone(n.mark)
 	}
 	d.durable = copyNames(d.names)
@@ -269,7 +272,7 @@ func (f *memFile) Sync() error {
 	if err := f.disk.step(); err != nil {
 		return err
 	}
-	f.inode.synced = bytes.Clone(f.inode.data)
+	f.inode.synced, f.inode.syncedPages = bytes.Clone(f.inode.data), bytes.Clone(f.inode.pages)
 	return nil
 }
 
@@ -297,6 +300,31 @@ func (l *memLane) WriteMark(b []byte, durable bool) error {
 		l.inode.syncedMark = bytes.Clone(b)
 	}
 	return nil
+}
+
+func (l *memLane) ReadAt(b []byte, at int64) (int, error) {
+	l.disk.mu.Lock()
+	defer l.disk.mu.Unlock()
+	if err := l.disk.step(); err != nil {
+		return 0, err
+	}
+	return bytes.NewReader(l.inode.pages).ReadAt(b, at)
+}
+
+// WriteAt writes half of its bytes when it fails.
+func (l *memLane) WriteAt(b []byte, at int64) (int, error) {
+	l.disk.mu.Lock()
+	defer l.disk.mu.Unlock()
+	if l.disk.dead {
+		return 0, sinktest.ErrCrashed
+	}
+	err := l.disk.step()
+	if err != nil {
+		b = b[:len(b)/2]
+	}
+	n := l.inode
+	n.pages = append(n.pages, make([]byte, max(0, int(at)+len(b)-len(n.pages)))...)
+	return copy(n.pages[at:], b), err
 }
 
 func (l *memLane) HasItsName() (bool, error) {

@@ -43,6 +43,8 @@ type world struct {
 	until uint64
 	// split gives each batch three partitions, in the terms for which it is true.
 	split func(term uint64) bool
+	// positions is true if the sink gets positions.
+	positions bool
 }
 
 func recordsOf(seq uint64) []record.Record {
@@ -71,12 +73,14 @@ func (w *world) run() error {
 	ctx := w.t.Context()
 	id := sinktest.Identity(w.term, w.done)
 	id.Claimed, id.Held = w.done > 1, w.done // no crash may make the directory look restored
+	id.Positions = w.textAt(w.done)
 	if err := s.Open(ctx, id); err != nil {
 		return err
 	}
 	defer closeSink(w.t, s)
 	for w.done <= cmp.Or(w.until, batches) {
 		b := sinktest.NewBatch(w.term, w.done, recordsOf(w.done))
+		b.Positions = func() string { return w.textAt(b.ID.Seq + 1) }
 		settle := func(context.Context, []record.Refusal) error { return nil }
 		if err := s.Deliver(ctx, b, settle); err != nil {
 			return err

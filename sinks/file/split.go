@@ -86,19 +86,11 @@ func (s *Sink) completeList(ctx context.Context) error {
 		return nil
 	}
 	fsys, path := s.fs, s.path(s.listName())
-	var content []byte
-	err := s.stubborn.Do(ctx, func() (err error) {
-		content, err = s.readIfThere(path)
-		return err
-	})
+	list, content, err := s.readList(ctx)
 	if err != nil {
-		return fmt.Errorf("reading the list of a batch's files: %w", err)
+		return err
 	}
-	if content != nil {
-		list, err := s.parseList(content, path)
-		if err != nil {
-			return err
-		}
+	if list != nil {
 		// A hung call may resume after the list was replaced. So each call checks the list first.
 		whileListed := func(op func() error) error {
 			return s.asHolder(ctx, func() error {
@@ -117,6 +109,24 @@ func (s *Sink) completeList(ctx context.Context) error {
 	}
 	s.listed = false
 	return nil
+}
+
+// readList returns the lane's list and its bytes, or nil if there is none.
+func (s *Sink) readList(ctx context.Context) (*fileList, []byte, error) {
+	path := s.path(s.listName())
+	var content []byte
+	err := s.stubborn.Do(ctx, func() (err error) {
+		content, err = s.readIfThere(path)
+		return err
+	})
+	if err != nil {
+		return nil, nil, fmt.Errorf("reading the list of a batch's files: %w", err)
+	}
+	if content == nil {
+		return nil, nil, nil
+	}
+	list, err := s.parseList(content, path)
+	return list, content, err
 }
 
 func (s *Sink) parseList(content []byte, path string) (*fileList, error) {

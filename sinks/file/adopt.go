@@ -1,0 +1,144 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"forebay/sinks"
+	"forebay/sinks/format"
+)
+
+var _ sinks.Adoptable = (*Sink)(nil)
+
+// Marks implements [sinks.Adoptable]. An unfinished split batch counts as held.
+func (s *Sink) Marks(ctx context.Context) ([]sinks.Mark, error) {
+	dir, err := s.visit(ctx, sinks.Identity{})
+	if err != nil {
+		return nil, err
+	}
+	locked, err := dir.lanes(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing %s: %w", s.cfg.Dir, err)
+	}
+	var marks []sinks.Mark
+	for _, lane := range slices.Sorted(maps.Keys(locked)) {
+		look := &Sink{cfg: s.cfg, fs: s.fs, nested: dir.nested, id: sinks.Identity{Lane: lane}}
+		m, err := look.peek(ctx, locked[lane])
+		if err = errors.Join(err, look.closeLane()); err != nil {
+			return nil, fmt.Errorf("reading lane %d of %s: %w", lane, s.cfg.Dir, err)
+		}
+		marks = append(marks, m)
+	}
+	return marks, nil
+}
+
+// Fence implements [sinks.Adoptable].
+func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error) {
+	dir, err := s.visit(ctx, id)
+	if err != nil {
+		return sinks.Mark{}, err
+	}
+	if err := errors.Join(dir.shutOut(ctx), dir.closeLane()); err != nil {
+		return sinks.Mark{}, fmt.Errorf("fencing lane %d of %s: %w", id.Lane, s.cfg.Dir, explain(err))
+	}
+	return dir.laneMark(id.Term), nil
+}
+
+// visit returns another sink on the directory, which knows its owner and layout.
+func (s *Sink) visit(ctx context.Context, id sinks.Identity) (dir *Sink, err error) {
+	dir = &Sink{cfg: s.cfg, format: s.format, fs: s.fs, id: id}
+	if dir.identity, err = dir.adoptIdentity(ctx); errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
+	}
+	return dir, err
+}
+
+// shutOut fences the lane, and makes what it holds final and durable.
+func (s *Sink) shutOut(ctx context.Context) error {
+	want := s.wantedIdentity()
+	if err := s.compare(&s.identity, &want); err != nil {
+		return err
+	}
+	if _, err := s.takeLane(ctx); err != nil {
+		return err
+	}
+	if err := s.finishAttempts(ctx); err != nil {
+		return err
+	}
+	return s.sync(ctx, s.cfg.Dir) // the old leader may have died right after its rename
+}
+
+// lanes lists the lanes that have left a trace, and tells for each whether it has a lock file.
+func (s *Sink) lanes(ctx context.Context) (map[uint32]bool, error) {
+	locked := map[uint32]bool{}
+	add := func(lane uint32, lock bool) { locked[lane] = locked[lane] || lock }
+	note := func(name string) {
+		if id, ok := format.BatchOf(name); ok {
+			add(id.Lane, false)
+		}
+		for _, prefix := range []string{lanePrefix, cursorPrefix, hiddenCursorPrefix} {
+			if number, ok := strings.CutPrefix(name, prefix); ok {
+				if lane, err := strconv.ParseUint(number, 10, 32); err == nil {
+					add(uint32(lane), prefix == lanePrefix)
+				}
+			}
+		}
+	}
+	return locked, s.stubborn.Do(ctx, func() error {
+		if err := s.fs.List(s.cfg.Dir, note); err != nil || !s.nested {
+			return err
+		}
+		return s.fs.List(s.ownDir(), func(name string) { note("." + name) })
+	})
+}
+
+// peek reads the lane's mark without changing anything. The positions come last, because a leader
+// that still delivers writes them first.
+func (s *Sink) peek(ctx context.Context, hasLock bool) (sinks.Mark, error) {
+	var term uint64
+	if hasLock {
+		if err := s.openLockFile(ctx); err != nil {
+			return sinks.Mark{}, err
+		}
+		lane := s.lane
+		err := s.stubborn.Do(ctx, func() (err error) {
+			term, err = heldTerm(lane)
+			return err
+		})
+		if err == nil {
+			err = s.readMark(ctx)
+		}
+		if err != nil {
+			return sinks.Mark{}, err
+		}
+	}
+	if _, err := s.readCursors(ctx); err != nil {
+		return sinks.Mark{}, err
+	}
+	if err := s.scan(ctx, func(string) {}); err != nil {
+		return sinks.Mark{}, err
+	}
+	list, _, err := s.readList(ctx)
+	if list != nil {
+		s.published[list.Seq] = struct{}{}
+	}
+	if err == nil && hasLock {
+		err = s.readPositions(ctx)
+	}
+	return s.laneMark(term), err
+}
+
+// laneMark describes what was read of the lane. No positions describe batches with a hole.
+func (s *Sink) laneMark(term uint64) sinks.Mark {
+	m := sinks.Mark{Lane: s.id.Lane, Term: term, Next: s.aboveHeld()}
+	if s.firstMissing(s.firstUnmarked(), m.Next) == m.Next {
+		_, m.Positions = s.slots.find(m.Next)
+	}
+	return m
+}

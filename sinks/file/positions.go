@@ -1,0 +1,163 @@
+package file
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"slices"
+)
+
+// The lane's lock file has two slots for positions. One belongs to the batches that the directory
+// holds. The other is written and synced before the next batch is published. See DESIGN.md.
+
+const (
+	// slotPageBytes is the unit in which the slots alternate, so that either can grow. The first
+	// page holds the term and the mark.
+	slotPageBytes = 4096
+	// slotHead has the version, the serial number, the next batch and the length of the text.
+	slotHead      = "1 %020d %020d %010d "
+	slotHeadBytes = 2 + 21 + 21 + 11
+	slotSumBytes  = 1 + 8 + 1
+)
+
+// slot holds the positions of a directory that has exactly the batches below next.
+type slot struct {
+	// serial rises with each write. It decides between two slots with the same next.
+	serial, next uint64
+	text         string
+}
+
+func (s slot) encode() []byte {
+	b := append(fmt.Appendf(nil, slotHead, s.serial, s.next, len(s.text)), s.text...)
+	return fmt.Appendf(b, " %08x\n", crc32.Checksum(b, castagnoli))
+}
+
+// pageAt returns the offset of a page of slot i.
+func pageAt(i, page int) int64 { return int64(1+2*page+i) * slotPageBytes }
+
+func (s slot) write(w io.WriterAt, i int) error {
+	for page, content := range slices.Collect(slices.Chunk(s.encode(), slotPageBytes)) {
+		if _, err := w.WriteAt(content, pageAt(i, page)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readSlot returns the zero slot for missing or torn bytes.
+func readSlot(r io.ReaderAt, i int) (slot, error) {
+	var content []byte
+	buf := make([]byte, slotPageBytes)
+	for page := 0; ; page++ {
+		n, err := r.ReadAt(buf, pageAt(i, page))
+		if err != nil && !errors.Is(err, io.EOF) {
+			return slot{}, err
+		}
+		content = append(content, buf[:n]...)
+		s, size := parseSlotHead(content)
+		if end := slotHeadBytes + size; len(content) >= end+slotSumBytes {
+			if s.text = string(content[slotHeadBytes:end]); bytes.HasPrefix(content, s.encode()) {
+				return s, nil
+			}
+			return slot{}, nil
+		}
+		if n < slotPageBytes {
+			return slot{}, nil
+		}
+	}
+}
+
+// parseSlotHead returns a slot without its text, and the text's length.
+func parseSlotHead(b []byte) (s slot, size int) {
+	head := string(b[:min(len(b), slotHeadBytes)])
+	if _, err := fmt.Sscanf(head, slotHead, &s.serial, &s.next, &size); err != nil || size < 0 {
+		return slot{}, 0
+	}
+	return s, size
+}
+
+type slots [2]slot
+
+func readSlots(r io.ReaderAt) (both slots, err error) {
+	for i := range both {
+		if both[i], err = readSlot(r, i); err != nil {
+			return slots{}, err
+		}
+	}
+	return both, nil
+}
+
+func (b *slots) serial() uint64 { return max(b[0].serial, b[1].serial) }
+
+// find returns the slot that counts while next is the directory's next batch. If none does, it
+// returns the second, so that the first is filled first.
+func (b *slots) find(next uint64) (i int, text string) {
+	i, serial := 1, uint64(0)
+	for j, s := range b {
+		if s.next == next && s.serial > serial {
+			i, serial, text = j, s.serial, s.text
+		}
+	}
+	return i, text
+}
+
+func (s *Sink) readPositions(ctx context.Context) error {
+	lane := s.lane
+	var both slots
+	err := s.stubborn.Do(ctx, func() (err error) {
+		both, err = readSlots(lane)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("reading the positions of the lane: %w", err)
+	}
+	s.slots = both
+	return nil
+}
+
+// storePositions makes a text durable. It counts once the directory has the batches below next.
+// The text "" is written only to void that of an attempt which has published nothing.
+func (s *Sink) storePositions(ctx context.Context, next uint64, text string) error {
+	if text == "" && s.slots[0].next != next && s.slots[1].next != next {
+		return nil
+	}
+	kept, _ := s.slots.find(s.aboveHeld())
+	lane, ours := s.lane, slot{serial: s.slots.serial() + 1, next: next, text: text}
+	s.slots[1-kept] = ours // even a failed write may have taken effect
+	err := s.asHolder(ctx, func() error {
+		stored, err := readSlots(lane)
+		if err != nil {
+			return err
+		}
+		if stored.serial() >= ours.serial { // a hung call can outlast its opening, within one term
+			return s.errReplaced()
+		}
+		return ours.write(lane, 1-kept)
+	})
+	if err == nil {
+		err = s.stubborn.Do(ctx, lane.Sync) // without the lock, for which a successor would wait
+	}
+	if err != nil {
+		return fmt.Errorf("storing the positions of the lane: %w", err)
+	}
+	return nil
+}
+
+// restorePositions copies the current text into a lock file that was made again.
+func (s *Sink) restorePositions(ctx context.Context) error {
+	next := s.aboveHeld()
+	_, text := s.slots.find(next)
+	return s.storePositions(ctx, next, text)
+}
+
+// aboveHeld returns the batch after all that the directory has. It is 0 without any trace.
+func (s *Sink) aboveHeld() uint64 {
+	next := s.firstUnmarked()
+	for seq := range s.published {
+		next = max(next, seq+1)
+	}
+	return next
+}
