@@ -50,13 +50,21 @@ func (s *Sink) read(ctx context.Context, name string, into any) error {
 // Claim reads the owner of the store.
 func (s *Sink) Claim(ctx context.Context) (sinks.Claim, error) {
 	got, _, err := s.findOwner(ctx)
-	if errors.Is(err, ErrNoBucket) || errors.Is(err, errUnowned) {
-		err = fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
-	}
-	return got.claim(), err
+	return got.claim(), asAbsent(err)
 }
 
-var errUnowned = errors.New("nothing says whose it is")
+// asAbsent adds ErrAbsent to an error of findOwner, if there is no owner.
+func asAbsent(err error) error {
+	if errors.Is(err, ErrNoBucket) || errors.Is(err, errUnowned) {
+		return fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
+	}
+	return err
+}
+
+var (
+	errUnowned  = errors.New("nothing says whose it is")
+	errChanging = errors.New("the lane's objects under _forebay/ keep changing: it is looked at anew")
+)
 
 // findOwner reads the owner. A rule that expires old objects removes the owner's object first, so
 // the copy in a cursor stands in for it.
@@ -92,11 +100,7 @@ func (s *Sink) claim(ctx context.Context) error {
 			}
 			probed = true
 		}
-		content, err := json.Marshal(want)
-		if err != nil {
-			return err
-		}
-		if s.owner = append(content, '\n'); want == got && v.owner > 0 {
+		if s.owner = want; want == got && v.owner > 0 {
 			return nil
 		}
 		if err := s.put(ctx, entry{kind: ownerKind, number: v.owner + 1}); err != nil {
@@ -184,13 +188,8 @@ func (s *Sink) probe(ctx context.Context) error {
 	return nil
 }
 
-// put makes one of the sink's own objects, unless it exists. It holds a copy of the owner.
-func (s *Sink) put(ctx context.Context, e entry) error {
-	if err := s.store.PutIfAbsent(ctx, e.name(), s.owner); err != nil && !errors.Is(err, ErrExists) {
-		return fmt.Errorf("writing %s: %w", e.name(), err)
-	}
-	return nil
-}
+// put is putStanding without positions.
+func (s *Sink) put(ctx context.Context, e entry) error { return s.putStanding(ctx, e, "") }
 
 // fence writes our term, and fails if there is a higher one. It returns a view only when two
 // consecutive listings agree, because a deposed leader may still be moving the cursor.
@@ -211,5 +210,5 @@ func (s *Sink) fence(ctx context.Context) (*view, error) {
 		}
 		before = v.entries
 	}
-	return nil, errors.New("the lane's objects under _forebay/ keep changing: it is looked at anew")
+	return nil, errChanging
 }

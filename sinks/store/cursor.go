@@ -37,7 +37,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 		_, err = s.completeAll(ctx, v, v.firstReplaced(cursor, whole), next.Seq)
 	}
 	if err == nil {
-		err = s.moveCursor(ctx, v, next.Seq)
+		err = s.moveCursor(ctx, v, next.Seq, "")
 	}
 	if err != nil {
 		return fmt.Errorf("moving the cursor in %s to %v: %w", s.cfg.Destination, next, err)
@@ -48,17 +48,26 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 	return nil
 }
 
-// moveCursor puts a cursor. Then it deletes the entries of the view that are no longer needed.
-func (s *Sink) moveCursor(ctx context.Context, v *view, next uint64) error {
+// moveCursor puts a cursor, with the given positions or else those of the batch before it. Then it
+// deletes the entries of the view that are no longer needed.
+func (s *Sink) moveCursor(ctx context.Context, v *view, next uint64, positions string) (err error) {
 	if v.cursor < next {
-		if err := s.put(ctx, entry{kind: cursorKind, lane: s.id.Lane, number: next}); err != nil {
+		if positions == "" {
+			if positions, err = s.positionsAfter(ctx, v, next-1); err != nil {
+				return err
+			}
+		}
+		if err := s.putStanding(ctx, entry{kind: cursorKind, lane: s.id.Lane, number: next}, positions); err != nil {
 			return err
 		}
 	}
 	s.raise(&s.cursor, next)
 	s.raise(&s.whole, next)
 	return each(ctx, v.entries, func(ctx context.Context, e entry) error {
-		below := map[string]uint64{cursorKind: next, manifestKind: next, termKind: s.id.Term, probeKind: s.id.Term + 1}
+		below := map[string]uint64{
+			cursorKind: next, manifestKind: next, positionsKind: next, sealKind: next,
+			termKind: s.id.Term, probeKind: s.id.Term + 1,
+		}
 		if e.number >= below[e.kind] {
 			return nil
 		}

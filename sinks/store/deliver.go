@@ -44,6 +44,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	if b.LastRefusal != nil {
 		m.LastRefusal = b.LastRefusal()
 	}
+	m.Positions = b.StoredPositions()
 	first, err := s.publish(ctx, m)
 	if err != nil {
 		s.noteLitter(m.seq)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,17 +21,21 @@ const maxCalls = 16
 // without records.
 type manifest struct {
 	Format int `json:"format"`
-	// Term is the writer's term. It is informational only.
+	// Term is the writer's term.
 	Term uint64 `json:"term"`
 	// LastRefusal is record.Batch.LastRefusal after the writer's settle.
 	LastRefusal uint64   `json:"lastRefusal"`
 	Files       []Upload `json:"files"`
 	// Replaces lists the files of earlier revisions, which have lost an upload.
 	Replaces []Upload `json:"replaces,omitempty"`
+	// Positions says where in Kafka the records end, with this batch.
+	Positions string `json:"positions,omitempty"`
 
 	// These two are in the object's name.
 	seq      uint64
 	revision int
+	// void is true if an adoption has decided that the store does not hold the batch.
+	void bool
 }
 
 // readManifest returns the manifest that commits a batch. It returns nil if the cursor has passed
@@ -41,7 +46,8 @@ func (s *Sink) readManifest(ctx context.Context, seq uint64, revision int) (*man
 	if readErr != nil && !errors.Is(readErr, ErrNotFound) {
 		return nil, readErr
 	}
-	if v, err := s.verify(ctx, 0); err != nil || s.passed(v, seq) {
+	v, err := s.verify(ctx, 0)
+	if err != nil || s.passed(v, seq) {
 		return nil, err
 	}
 	if readErr != nil {
@@ -52,6 +58,7 @@ func (s *Sink) readManifest(ctx context.Context, seq uint64, revision int) (*man
 			return nil, sinks.Permanent(fmt.Errorf("%s lists a file that is not of its batch: restore it, or %s", name, sinks.Elsewhere("prefix")))
 		}
 	}
+	m.void = v.voids(m)
 	return m, nil
 }
 
@@ -61,13 +68,13 @@ var errLost = errors.New("the store has lost an upload of the batch, so it is wr
 
 // complete makes all files of a manifest visible. It may be repeated, by any process and at any
 // time: an upload makes its object only once, and no later revision uses a replaced name.
+// The files of a void manifest are removed instead, and count as lost.
 func (s *Sink) complete(ctx context.Context, m *manifest) error {
-	err := each(ctx, m.Replaces, func(ctx context.Context, u Upload) error {
-		if err := s.store.Abort(ctx, u); err != nil {
-			return s.discreet(err)
-		}
-		return s.discreet(s.store.Delete(ctx, u.Name))
-	})
+	if m.void {
+		return cmp.Or(each(ctx, slices.Concat(m.Replaces, m.Files), s.removeFile), errLost)
+	}
+	s.remember(m)
+	err := each(ctx, m.Replaces, s.removeFile)
 	if err == nil {
 		err = each(ctx, m.Files, s.completeFile)
 	}
@@ -79,6 +86,14 @@ func (s *Sink) complete(ctx context.Context, m *manifest) error {
 		return err
 	}
 	return errLost
+}
+
+// removeFile aborts first, so that nobody can complete the upload after the delete.
+func (s *Sink) removeFile(ctx context.Context, u Upload) error {
+	if err := s.store.Abort(ctx, u); err != nil {
+		return s.discreet(err)
+	}
+	return s.discreet(s.store.Delete(ctx, u.Name))
 }
 
 func (s *Sink) completeFile(ctx context.Context, u Upload) error {

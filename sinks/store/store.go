@@ -57,7 +57,7 @@ type Sink struct {
 	// These fields change only in Open and Close.
 	open  bool
 	id    sinks.Identity
-	owner []byte // the content of the owner's object
+	owner owner
 
 	// mu guards the rest. It is never held during a call of the store.
 	mu sync.Mutex
@@ -69,13 +69,15 @@ type Sink struct {
 	tried uint64
 	// littered holds the batches that may have left uploads behind.
 	littered map[uint64]bool
+	// positions holds those of the newest manifests.
+	positions map[manifestID]string
 }
 
 var (
 	_ sinks.Overlapper = (*Sink)(nil)
 	_ sinks.Advancer   = (*Sink)(nil)
 	_ sinks.Watcher    = (*Sink)(nil)
-	_ sinks.Claimant   = (*Sink)(nil)
+	_ sinks.Adoptable  = (*Sink)(nil)
 )
 
 // New returns a sink. It does not touch the store.
@@ -106,12 +108,17 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
-	s.id, s.cursor, s.whole, s.tried, s.littered = id, 0, 0, 0, map[uint64]bool{}
+	s.reset(id)
 	if err := s.openLane(ctx); err != nil {
 		return fmt.Errorf("opening %s: %w", s.cfg.Destination, err)
 	}
 	s.open = true
 	return nil
+}
+
+func (s *Sink) reset(id sinks.Identity) {
+	s.id, s.cursor, s.whole, s.tried = id, 0, 0, 0
+	s.littered, s.positions = map[uint64]bool{}, map[manifestID]string{}
 }
 
 func (s *Sink) openLane(ctx context.Context) error {
@@ -138,7 +145,10 @@ func (s *Sink) openLane(ctx context.Context) error {
 	if err := s.id.CheckHas(has); err != nil {
 		return err
 	}
-	if err := s.moveCursor(ctx, v, s.id.Next.Seq); err != nil {
+	if err := s.moveCursor(ctx, v, s.id.Next.Seq, s.id.Positions); err != nil {
+		return err
+	}
+	if err := s.restate(ctx); err != nil {
 		return err
 	}
 	s.sweep(ctx, s.id.Next.Seq, true)

@@ -21,6 +21,9 @@ const (
 	probeKind    = "probe"
 	cursorKind   = "cursor"
 	manifestKind = "manifest"
+	// Version 0.3 ignores these two kinds.
+	positionsKind = "positions"
+	sealKind      = "seal"
 )
 
 // entry is the name of one of the sink's own objects: <kind>-<lane>-<20 digits>[-<rest>].
@@ -29,7 +32,8 @@ type entry struct {
 	lane uint32
 	// number is the owner's revision, a term, or a batch.
 	number uint64
-	// rest is the log's tag for a term, the revision for a manifest, and random for a probe.
+	// rest is the log's tag for a term, the revision for a manifest or positions, the term for a
+	// seal, and random for a probe.
 	rest string
 }
 
@@ -65,6 +69,8 @@ type view struct {
 	// owner is the highest revision of the owner, or 0. anyCursor is a cursor of any lane, or "".
 	owner     uint64
 	anyCursor string
+	// lanes holds the lanes that have an object.
+	lanes map[uint32]bool
 
 	// entries and the other fields describe our lane. Term and cursor are the highest, or 0.
 	entries      []entry
@@ -75,7 +81,7 @@ type view struct {
 }
 
 func (s *Sink) look(ctx context.Context) (*view, error) {
-	v, ours := &view{manifests: map[uint64]int{}}, s.termEntry()
+	v, ours := &view{lanes: map[uint32]bool{}, manifests: map[uint64]int{}}, s.termEntry()
 	for name, err := range s.store.List(ctx, ownPrefix) {
 		if err != nil {
 			return nil, fmt.Errorf("listing the sink's own objects: %w", err)
@@ -91,6 +97,7 @@ func (s *Sink) look(ctx context.Context) (*view, error) {
 		case cursorKind:
 			v.anyCursor = name
 		}
+		v.lanes[e.lane] = true
 		if e.lane != s.id.Lane {
 			continue
 		}
