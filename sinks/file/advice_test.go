@@ -80,6 +80,13 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, "*", ".*") },
 		},
 		{
+			"added again after rm *",
+			[]func(*testing.T, string){used, func(t *testing.T, dir string) { remove(t, dir, "batch-*", "cursor-0") }},
+			deliveredBelow(2, 1),
+			"move everything out of the directory, also the names that begin with a dot",
+			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, ".*") },
+		},
+		{
 			"another node's",
 			[]func(*testing.T, string){used},
 			func() sinks.Identity {

@@ -62,7 +62,14 @@ func (s *Sink) readCursors(ctx context.Context) (hasOther bool, err error) {
 
 // compareCursor refuses a cursor beyond the log's.
 func (s *Sink) compareCursor() error {
-	return s.id.CheckNext(s.next, sinks.Elsewhere("directory"))
+	next, advice := s.next, sinks.Elsewhere("directory")
+	if !s.id.Claimed {
+		// `rm *` leaves the mark of a removed sink. Its batches would be skipped in silence.
+		next = max(next, s.mark.next)
+		advice = "if the sink was removed and added again, move everything out of the directory, " +
+			"also the names that begin with a dot, and try again: the log then fills it; or " + advice
+	}
+	return s.id.CheckNext(next, advice)
 }
 
 func decodeCursor(content []byte) (record.BatchID, error) {

@@ -3,6 +3,7 @@ package store_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -118,6 +119,19 @@ func TestAdoptionDiesAtEveryCall(t *testing.T) {
 			holds(t, s, 1, next-1)
 		}
 	}
+}
+
+func TestASinkIsAddedAgain(t *testing.T) {
+	s := storetest.NewMemory()
+	deliver(t, opened(t, s, format.Config{}, 1, 1), 1, 1, 1)
+	must(t, s.Delete(t.Context(), storetest.Names(t, s, "batch-")[0]))
+	err := storetest.NewSink(t, s, format.Config{}).Open(t.Context(), identity(1, 1))
+	if err == nil || !strings.Contains(err.Error(), "move everything out of the prefix, also _forebay/") {
+		t.Fatalf("got %v, want a way on", err)
+	}
+	storetest.Replace(t, s, nil)
+	deliver(t, opened(t, s, format.Config{}, 1, 1), 1, 1, 1)
+	holds(t, s, 1, 1)
 }
 
 func TestPositionsCostNoRequest(t *testing.T) {

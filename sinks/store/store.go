@@ -131,6 +131,10 @@ func (s *Sink) openLane(ctx context.Context) error {
 	}
 	s.tried = v.newest()
 	advice := sinks.Elsewhere("prefix")
+	if !s.id.Claimed {
+		advice = "if the sink was removed and added again, move everything out of the prefix, " +
+			"also _forebay/, and try again: the log then fills it; or " + advice
+	}
 	if err := cmp.Or(s.id.CheckNext(v.cursor, advice), s.id.CheckHeld(s.tried, advice)); err != nil {
 		return err
 	}
