@@ -25,6 +25,8 @@ func (*dialect) Traits() sqlsink.Traits {
 	return sqlsink.Traits{
 		Where: "MySQL", Elsewhere: "table or database", Server: true, Applied: "had",
 		ChunkRows: 8 << 10, ChunkBytes: statementBytes * 3 / 4,
+		CreatePositions:  ownTable("forebay_positions", laneColumns+"next BIGINT NOT NULL, positions LONGTEXT NOT NULL, PRIMARY KEY (target, log_id, lane)").SQL,
+		ReplacePositions: "ON DUPLICATE KEY UPDATE next = VALUES(next), positions = VALUES(positions)",
 	}
 }
 

@@ -10,19 +10,21 @@ import (
 	"forebay/sinks/sqlsink"
 )
 
+func ownTable(name, columns string) sqlsink.OwnTable {
+	return sqlsink.OwnTable{Name: name, SQL: "CREATE TABLE IF NOT EXISTS " + name + " (" + columns + ") ENGINE=InnoDB ROW_FORMAT=DYNAMIC DEFAULT CHARSET=utf8mb4"}
+}
+
+const laneColumns = "target VARBINARY(512), log_id VARBINARY(128), lane BIGINT, "
+
 func (*conn) OwnTables() []sqlsink.OwnTable {
-	own := func(name, columns string) sqlsink.OwnTable {
-		return sqlsink.OwnTable{Name: name, SQL: "CREATE TABLE IF NOT EXISTS " + name + " (" + columns + ") ENGINE=InnoDB ROW_FORMAT=DYNAMIC DEFAULT CHARSET=utf8mb4"}
-	}
-	const lane = "target VARBINARY(512), log_id VARBINARY(128), lane BIGINT, "
 	return []sqlsink.OwnTable{
-		own("forebay_sinks", `target VARBINARY(512) PRIMARY KEY, format INT NOT NULL, gateway TEXT NOT NULL, log_id TEXT NOT NULL,
+		ownTable("forebay_sinks", `target VARBINARY(512) PRIMARY KEY, format INT NOT NULL, gateway TEXT NOT NULL, log_id TEXT NOT NULL,
 			sink TEXT NOT NULL, node TEXT, generation BIGINT NOT NULL, renamed INT NOT NULL DEFAULT 0`),
-		own("forebay_lanes", lane+`term BIGINT NOT NULL, next BIGINT NOT NULL, pruned_below BIGINT NOT NULL,
+		ownTable("forebay_lanes", laneColumns+`term BIGINT NOT NULL, next BIGINT NOT NULL, pruned_below BIGINT NOT NULL,
 			had BIGINT NOT NULL DEFAULT 0, writes BIGINT NOT NULL DEFAULT 0, PRIMARY KEY (target, log_id, lane)`),
-		own("forebay_ledger", lane+"seq BIGINT, gateway TEXT NOT NULL, sink TEXT NOT NULL, term BIGINT NOT NULL, "+
+		ownTable("forebay_ledger", laneColumns+"seq BIGINT, gateway TEXT NOT NULL, sink TEXT NOT NULL, term BIGINT NOT NULL, "+
 			"at BIGINT NOT NULL, `rows` BIGINT NOT NULL, PRIMARY KEY (target, log_id, lane, seq)"),
-		own("forebay_locks", "name VARBINARY(600) PRIMARY KEY"),
+		ownTable("forebay_locks", "name VARBINARY(600) PRIMARY KEY"),
 	}
 }
 

@@ -23,10 +23,13 @@ const (
 	chunkBytes = 4 << 20
 )
 
-func (*dialect) Traits() sqlsink.Traits {
+func (d *dialect) Traits() sqlsink.Traits {
 	return sqlsink.Traits{
 		Where: "PostgreSQL", Elsewhere: "table or database", Server: true, Aborts: true, Applied: "had",
 		ChunkRows: chunkRows, ChunkBytes: chunkBytes,
+		CreatePositions: "CREATE TABLE IF NOT EXISTS " + d.Qualify("forebay_positions") + ` (target text, log_id text, lane bigint,
+			next bigint NOT NULL, positions text NOT NULL, PRIMARY KEY (target, log_id, lane))`,
+		ReplacePositions: "ON CONFLICT (target, log_id, lane) DO UPDATE SET next = excluded.next, positions = excluded.positions",
 	}
 }
 

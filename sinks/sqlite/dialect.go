@@ -14,14 +14,20 @@ import (
 // dialect is the [sqlsink.Dialect] of one Sink. It is also its one [sqlsink.Conn].
 type dialect struct{ sink *Sink }
 
+// Version 0.2 does not write the column "had". If that version wrote last, the ledger gives the
+// newest batch.
+const (
+	newestInLedger = `(SELECT coalesce(max(seq), 0) FROM forebay_ledger l
+		WHERE l.target = forebay_lanes.target AND l.log_id = forebay_lanes.log_id AND l.lane = forebay_lanes.lane)`
+	newestApplied = `max(had, ` + newestInLedger + `)`
+)
+
 func (d dialect) Traits() sqlsink.Traits {
 	return sqlsink.Traits{
 		Where: d.sink.cfg.Path, Elsewhere: "table or file", PerNode: !d.sink.cfg.Shared, Reserved: "sqlite_",
-		// Version 0.2 does not write the column "had". If that version wrote last, the ledger
-		// gives the newest batch.
-		Applied: `max(had, (SELECT coalesce(max(seq), 0) FROM forebay_ledger l
-			WHERE l.target = forebay_lanes.target AND l.log_id = forebay_lanes.log_id AND l.lane = forebay_lanes.lane))`,
-		ChunkRows: chunkRows, ChunkBytes: chunkBytes, Explain: explain,
+		Applied: newestApplied, CreatePositions: createPositions,
+		ReplacePositions: "ON CONFLICT (target, log_id, lane) DO UPDATE SET next = excluded.next, positions = excluded.positions",
+		ChunkRows:        chunkRows, ChunkBytes: chunkBytes, Explain: explain,
 	}
 }
 

@@ -12,10 +12,14 @@ import (
 )
 
 // Claim reads the owner of the table. The database may be open elsewhere.
-func (s *Sink) Claim(ctx context.Context) (found sinks.Claim, err error) {
+func (s *Sink) Claim(ctx context.Context) (sinks.Claim, error) {
 	path, target := s.cfg.Path, s.cfg.Table
-	err = s.stubborn.Do(ctx, func() (err error) {
-		found, err = s.readClaim(path)
+	var found sinks.Claim
+	err := s.readOnly(ctx, func(ses *session) (err error) {
+		found, err = s.shared.Owner(uncancelled(), ses, "generation")
+		if errors.Is(err, sinks.ErrAbsent) { // version 0.2 has no such column
+			found, err = s.shared.Owner(uncancelled(), ses, "0")
+		}
 		return err
 	})
 	if err != nil {
@@ -24,9 +28,14 @@ func (s *Sink) Claim(ctx context.Context) (found sinks.Claim, err error) {
 	return found, nil
 }
 
-func (s *Sink) readClaim(path string) (sinks.Claim, error) {
+// readOnly runs op on a connection of its own, which changes no file. op may outlast the call.
+func (s *Sink) readOnly(ctx context.Context, op func(*session) error) error {
+	return s.stubborn.Do(ctx, func() error { return withReader(s.cfg.Path, op) })
+}
+
+func withReader(path string, op func(*session) error) error {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return sinks.Claim{}, fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
+		return fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
 	}
 	u := url.URL{Scheme: "file", Path: path, RawQuery: "mode=ro"}
 	if wal, err := os.Stat(path + "-wal"); errors.Is(err, fs.ErrNotExist) || err == nil && wal.Size() == 0 {
@@ -34,16 +43,12 @@ func (s *Sink) readClaim(path string) (sinks.Claim, error) {
 	}
 	db, err := openDB(u.String())
 	if err != nil {
-		return sinks.Claim{}, err
+		return err
 	}
 	ses := &session{db: db}
 	defer ses.close()
 	if ses.conn, err = db.Conn(uncancelled()); err != nil {
-		return sinks.Claim{}, err
+		return err
 	}
-	claim, err := s.shared.Owner(uncancelled(), ses, "generation")
-	if errors.Is(err, sinks.ErrAbsent) { // version 0.2 has no such column
-		return s.shared.Owner(uncancelled(), ses, "0")
-	}
-	return claim, err
+	return op(ses)
 }

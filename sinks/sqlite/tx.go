@@ -39,8 +39,15 @@ func ownTables() []string {
 			PRIMARY KEY (target, log_id, lane, seq),
 			CHECK (typeof(lane) = 'integer' AND typeof(seq) = 'integer' AND typeof(term) = 'integer')
 		) WITHOUT ROWID`,
+		createPositions,
 	}
 }
+
+const createPositions = `CREATE TABLE IF NOT EXISTS forebay_positions (
+	target TEXT NOT NULL COLLATE NOCASE, log_id TEXT NOT NULL, lane INTEGER NOT NULL,
+	next INTEGER NOT NULL, positions TEXT NOT NULL,
+	PRIMARY KEY (target, log_id, lane)
+)`
 
 // MakeOwnTables also adds the columns that version 0.2 lacks. That version still works afterwards,
 // because its statements name their columns.

@@ -15,11 +15,8 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if s.ledger != nil {
 		return errors.New("the sink is open already")
 	}
-	if id.Next.Seq == 0 {
-		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
-	}
-	c := &claim{ledger: &ledger{s.layout, id}}
-	s.ledger, s.abandoned = c.ledger, nil
+	c := s.newClaim(id)
+	id = c.id
 	n, err := s.start(ctx, func(n *session) error { return c.run(ctx, n.conn) })
 	if err != nil {
 		s.ledger = nil
@@ -35,19 +32,28 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	return nil
 }
 
-// claim is the work of one Open.
+// claim is the work of one Open or Fence.
 type claim struct {
 	*ledger
-	lane laneRow
+	positions *positionsTable
+	lane      laneRow
 	// fixed becomes Sink.fixed.
 	fixed string
 }
 
+// newClaim gives the sink the ledger of an identity.
+func (s *Sink) newClaim(id sinks.Identity) *claim {
+	if id.Next.Seq == 0 {
+		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
+	}
+	s.ledger, s.abandoned = &ledger{s.layout, id}, nil
+	s.positions = &positionsTable{ledger: s.ledger}
+	return &claim{ledger: s.ledger, positions: s.positions}
+}
+
 func (c *claim) run(ctx context.Context, conn Conn) error {
-	if c.traits.Server {
-		if err := conn.Step(ctx, "prepare", c.prepareServer); err != nil {
-			return err
-		}
+	if err := c.prepare(ctx, conn); err != nil {
+		return err
 	}
 	for defined := false; ; defined = true {
 		if err := conn.Begin(ctx); err != nil {
@@ -64,6 +70,13 @@ func (c *claim) unclaimed() error {
 	return c.id.Unclaimed("the database does not say that the table is the sink's")
 }
 
+func (c *claim) prepare(ctx context.Context, conn Conn) error {
+	if !c.traits.Server {
+		return nil
+	}
+	return conn.Step(ctx, "prepare", c.prepareServer)
+}
+
 // prepareServer makes the sink's own tables. It then ends the connections of the lane's earlier
 // leaders, because a leader that is cut off keeps its locks for hours.
 func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
@@ -77,11 +90,14 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 			return err
 		case stored == nil:
 			if err := tx.Define(ctx, own.SQL); err != nil {
-				return fmt.Errorf("making table %s: %w; an administrator can make it instead: %s", own.Name, err, strings.Join(strings.Fields(own.SQL), " "))
+				return fmt.Errorf("making table %s: %w; an administrator can make it instead: %s", own.Name, err, oneLine(own.SQL))
 			}
 		case stored.Unfit != "":
 			return sinks.Permanent(fmt.Errorf("table %s cannot hold the ledger: %s", own.Name, stored.Unfit))
 		}
+	}
+	if err := c.positions.define(ctx, tx); err != nil {
+		return err
 	}
 	lane, err := c.readLane(ctx, tx, unlocked)
 	if err != nil && !errors.Is(err, errNoRow) {
@@ -93,15 +109,19 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 	return server.Evict(ctx, "")
 }
 
+// lock keeps other claims out until the transaction ends. A file has only one writer anyway, and
+// gets the sink's own tables here.
+func (c *claim) lock(ctx context.Context, tx Tx) error {
+	if server, ok := tx.(ServerTx); ok {
+		return server.Lock(ctx, "claim "+c.target.Table, false)
+	}
+	return tx.(FileTx).MakeOwnTables(ctx)
+}
+
 // make runs the transaction of the claim. If it returns errUndefined, it has created or altered
 // the table on a server, and must be called again.
-func (c *claim) make(ctx context.Context, tx Tx) (err error) {
-	if server, ok := tx.(ServerTx); ok {
-		err = server.Lock(ctx, "claim "+c.target.Table, false)
-	} else {
-		err = tx.(FileTx).MakeOwnTables(ctx)
-	}
-	if err != nil {
+func (c *claim) make(ctx context.Context, tx Tx) error {
+	if err := c.lock(ctx, tx); err != nil {
 		return err
 	}
 	is, owned, err := c.checkOwner(ctx, tx)
@@ -239,13 +259,12 @@ func (c *claim) raiseTerm(ctx context.Context, tx Querier) (err error) {
 			return err
 		}
 		c.lane = laneRow{isNew: true}
-		return tx.Exec(ctx, `INSERT INTO `+c.own("lanes")+` (term, next, target, log_id, lane, pruned_below) VALUES (?, ?, ?, ?, ?, 0)`,
-			c.withLane(id.Term, id.Next.Seq)...)
+		return c.addLane(ctx, tx)
 	}
 	if err != nil {
 		return err
 	}
-	row := c.lane
+	row, before := c.lane, c.lane.firstMissing()
 	if row.term > id.Term {
 		return fenced(row.term, id.Term)
 	}
@@ -265,5 +284,21 @@ func (c *claim) raiseTerm(ctx context.Context, tx Querier) (err error) {
 		return err
 	}
 	row.term, row.next = id.Term, id.Next.Seq
-	return c.writeLane(ctx, tx, row)
+	if err := c.writeLane(ctx, tx, row); err != nil {
+		return err
+	}
+	if row.firstMissing() > row.next || before == row.next && id.Positions == "" {
+		return nil // the mark stays, and so does its text
+	}
+	return c.positions.store(ctx, tx, row.next, id.Positions)
+}
+
+// addLane writes the lane's first row. Its positions replace any that an earlier row has left.
+func (c *claim) addLane(ctx context.Context, tx Querier) error {
+	err := tx.Exec(ctx, `INSERT INTO `+c.own("lanes")+` (term, next, target, log_id, lane, pruned_below) VALUES (?, ?, ?, ?, ?, 0)`,
+		c.withLane(c.id.Term, c.id.Next.Seq)...)
+	if err != nil {
+		return err
+	}
+	return c.positions.store(ctx, tx, c.id.Next.Seq, c.id.Positions)
 }

@@ -191,6 +191,7 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 // so for a batch without rows too. Otherwise an idle table would look like a restored one.
 func (a *attempt) commit(ctx context.Context, rows int64) error {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
+	positions, text := a.sink.positions, a.batch.StoredPositions()
 	err := a.step(ctx, "ledger", func(ctx context.Context, tx Tx) error {
 		if err := checkFile(tx); err != nil {
 			return err
@@ -205,7 +206,10 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 		if err := lg.enter(ctx, tx, seq, rows); err != nil {
 			return err
 		}
-		return lg.advance(ctx, tx, lane, seq, known)
+		if err := lg.advance(ctx, tx, lane, seq, known); err != nil || text == "" {
+			return err
+		}
+		return positions.store(ctx, tx, seq+1, text)
 	})
 	if err != nil {
 		return err

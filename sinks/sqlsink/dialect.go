@@ -54,6 +54,9 @@ type Traits struct {
 	Reserved string
 	// Applied is the SQL for the newest applied batch, in a query of forebay_lanes.
 	Applied string
+	// CreatePositions is the statement that makes forebay_positions. With "" the sink stores no
+	// positions. ReplacePositions ends an INSERT, so that it overwrites next and positions.
+	CreatePositions, ReplacePositions string
 	// ChunkRows and ChunkBytes bound the rows of one step.
 	// The last row may take a chunk beyond its limit in bytes.
 	ChunkRows, ChunkBytes int

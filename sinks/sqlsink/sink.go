@@ -9,11 +9,12 @@
 // The columns are those of the mapping. Without such columns they are topic, partition, offset,
 // timestamp, key, value and headers. The headers are JSON: [["k","v"],…].
 //
-// The sink has three tables of its own, which nobody else may write:
+// The sink has four tables of its own, which nobody else may write:
 //
 //	forebay_sinks     the owner of each target: gateway, log and sink
 //	forebay_lanes     per target and lane: the term, the cursor and the bound for pruning
 //	forebay_ledger    per target and lane: the applied batches
+//	forebay_positions per target and lane: where in Kafka the applied batches end
 //
 // # Delivery
 //
@@ -54,7 +55,8 @@ type Sink struct {
 	destination string
 
 	// These fields change only in Open and Close. ledger is nil while the sink is closed.
-	ledger *ledger
+	ledger    *ledger
+	positions *positionsTable
 	// fixed is the table of all records, or "" if an expression names the table of each.
 	fixed string
 
@@ -149,7 +151,7 @@ func (l *layout) explain(err error) error {
 	return l.traits.Explain(err)
 }
 
-// ServerSink is the Sink of a server. It is a [sinks.Claimant], a [sinks.Watcher] and a
+// ServerSink is the Sink of a server. It is a [sinks.Adoptable], a [sinks.Watcher] and a
 // [sinks.Overlapper].
 type ServerSink struct{ *Sink }
 
@@ -170,18 +172,24 @@ func (s ServerSink) Preview(context.Context) (sinks.Preview, error) { return s.P
 
 // Claim reads the owner that the database has stored.
 func (s ServerSink) Claim(ctx context.Context) (found sinks.Claim, err error) {
-	conn, err := s.dialect.Dial(ctx, Mark{})
-	if err == nil {
-		defer conn.Close()
-		err = conn.Step(ctx, "", func(ctx context.Context, tx Tx) (err error) {
-			found, err = s.Owner(ctx, tx, "generation")
-			return err
-		})
-	}
+	err = s.ask(ctx, func(ctx context.Context, tx Tx) (err error) {
+		found, err = s.Owner(ctx, tx, "generation")
+		return err
+	})
 	if err != nil {
 		return sinks.Claim{}, fmt.Errorf("reading whose table %q of %s is: %w", s.target.Table, s.traits.Where, err)
 	}
 	return found, nil
+}
+
+// ask runs op on a connection of its own, outside a transaction.
+func (s ServerSink) ask(ctx context.Context, op func(context.Context, Tx) error) error {
+	conn, err := s.dialect.Dial(ctx, Mark{})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return conn.Step(ctx, "", op)
 }
 
 // Watch checks that the database still has the table, and all batches that the sink has seen.
@@ -210,11 +218,21 @@ func (s ServerSink) Watch(ctx context.Context) error {
 }
 
 // Owner reads the owner of the sink's target. generation is the SQL for that column. The error is
-// [sinks.ErrAbsent] if the database stores no owner.
+// [sinks.ErrAbsent] if the database stores no owner, or if the sink's one table is gone.
 func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.Claim, error) {
 	o, err := s.readOwner(ctx, tx, generation)
 	if errors.Is(err, errNoRow) || NoTable.Is(err) {
 		err = fmt.Errorf("%w: the database does not say whose the table is", sinks.ErrAbsent)
 	}
-	return o.Claim, err
+	if err != nil || s.names != nil {
+		return o.Claim, err
+	}
+	// Any other error passes, because the user may lack the right to read the table.
+	switch _, err := tx.Query(ctx, `SELECT 1 FROM `+s.dialect.Qualify(s.target.Table)+` LIMIT 0`); {
+	case NoTable.Is(err):
+		return sinks.Claim{}, fmt.Errorf("%w: the table is gone", sinks.ErrAbsent)
+	case transient(ctx, err):
+		return sinks.Claim{}, err
+	}
+	return o.Claim, nil
 }

@@ -20,7 +20,7 @@ func (f *Flavor) Conformance(t *testing.T) {
 	sinktest.Run(t, func(t testing.TB) *sinktest.Harness {
 		d := f.New(t)
 		each := func(t testing.TB, statements func(table string) []string) {
-			for _, table := range []string{"raw", "forebay_sinks", "forebay_lanes", "forebay_ledger"} {
+			for _, table := range []string{"raw", "forebay_sinks", "forebay_lanes", "forebay_ledger", "forebay_positions"} {
 				d.Exec(t, statements(table)...)
 			}
 		}

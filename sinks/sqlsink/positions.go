@@ -1,0 +1,93 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+)
+
+// positionsRetry is the pause after the database has refused positions. A try in each batch would
+// fill the server's own log with errors.
+const positionsRetry = time.Minute
+
+// positionsTable writes the lane's row of forebay_positions, for one opening. Deliveries do not
+// depend on that table: a user whose rights were granted for version 0.3 may be unable to use it.
+type positionsTable struct {
+	*ledger
+	// unmade says why Open could not make the table, or is nil.
+	unmade error
+
+	mu sync.Mutex
+	// refused is the time of the last write if that failed, and zero otherwise.
+	refused time.Time
+}
+
+// transient tells whether an error says nothing about the table, so that the attempt must fail.
+func transient(ctx context.Context, err error) bool {
+	return err != nil && ctx.Err() != nil || Lost.Is(err) || Deadlock.Is(err) || LockWait.Is(err)
+}
+
+// define makes the table on a server, if the user may.
+func (p *positionsTable) define(ctx context.Context, tx Definer) error {
+	if p.traits.CreatePositions == "" {
+		return nil
+	}
+	stored, err := tx.Describe(ctx, "forebay_positions")
+	if err == nil && stored == nil {
+		err = tx.Define(ctx, p.traits.CreatePositions)
+		p.unmade = err
+	}
+	if transient(ctx, err) {
+		return err
+	}
+	return nil
+}
+
+// store writes the text for the mark next. The transaction has locked the lane's row. If the
+// database refuses the write, store warns and the transaction goes on.
+func (p *positionsTable) store(ctx context.Context, tx Querier, next uint64, text string) error {
+	if p.traits.CreatePositions == "" || p.pausing() {
+		return nil
+	}
+	if err := tx.Exec(ctx, `SAVEPOINT forebay_positions`); err != nil {
+		return err
+	}
+	err := tx.Exec(ctx, `INSERT INTO `+p.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.traits.ReplacePositions,
+		append(p.withLane(next), text)...)
+	// The savepoint is gone if the error has ended the whole transaction.
+	if transient(ctx, err) || err != nil && tx.Exec(ctx, `ROLLBACK TO SAVEPOINT forebay_positions`) != nil {
+		return err
+	}
+	if text != "" {
+		p.note(err)
+	}
+	return nil
+}
+
+func (p *positionsTable) pausing() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.refused) < positionsRetry
+}
+
+// note keeps the outcome of a write, and logs a change.
+func (p *positionsTable) note(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch worked := p.refused.IsZero(); {
+	case err != nil && worked:
+		p.logger.Warn("sink delivers without storing its positions, so records would repeat after a lost log: "+
+			"make the table forebay_positions, and grant SELECT, INSERT and UPDATE on it",
+			"table", p.target.Table, "statement", oneLine(p.traits.CreatePositions), "reason", errors.Join(p.unmade, err))
+	case err == nil && !worked:
+		p.logger.Info("sink stores its positions again", "table", p.target.Table)
+	}
+	p.refused = time.Time{}
+	if err != nil {
+		p.refused = time.Now()
+	}
+}
+
+func oneLine(statement string) string { return strings.Join(strings.Fields(statement), " ") }
