@@ -233,6 +233,9 @@ func (s *suite) failSecond(t testing.TB, sink sinks.Sink, p Point, kind Kind) {
 }
 
 func positionsOfADeposedLeader(t *testing.T, s *suite) {
+	if !s.Fences {
+		t.Skip("the destination cannot fence")
+	}
 	older := s.begun(t)
 	defer closed(t, older)
 	st := &settler{before: func() {

@@ -74,6 +74,10 @@ func adoptFences(t *testing.T, s *suite) {
 	defer closed(t, older)
 	final := sinks.Mark{Term: leap, Next: 2, Positions: textAt(2)}
 	st := &settler{before: func() { s.fencesAt(t, final) }}
+	if !s.Fences { // a delivery may hold a lock that Fence needs
+		s.fencesAt(t, final)
+		st = &settler{}
+	}
 	err := positionedSink{older, textAt(3)}.Deliver(t.Context(), NewBatch(1, 2, recordsOf(2)), st.settle)
 	refuses(t, "delivering after Fence", err, sinks.ErrFenced)
 	restarted := s.Make(t, 0)
