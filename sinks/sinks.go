@@ -139,6 +139,9 @@ type Identity struct {
 	// Claimed is true if this sink has delivered into its destination before. A destination
 	// without an owner is then the wrong one, and gives ErrAbsent.
 	Claimed bool
+	// New is true if the log has never opened a destination for this sink. Any marks of the lane
+	// are then those of an earlier sink. Open may delete them if their records are gone.
+	New bool
 	// Held says that the destination must have a mark of every batch below it. A missing mark
 	// gives a LacksError. 0 turns the check off.
 	Held uint64

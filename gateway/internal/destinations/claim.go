@@ -222,6 +222,7 @@ func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Ident
 		Lane: next.Lane, Next: next, Newest: record.BatchID{Lane: next.Lane, Seq: cl.newest(name)},
 		Claimed: claimed, Held: held, Generation: known.Generation, Was: was,
 	}
+	id.New = cl.neverOpened(name)
 	if cl.term != nil {
 		id.Term = cl.term.Number()
 	}

@@ -78,6 +78,13 @@ func nodeOfHolder(who string) string {
 	return node
 }
 
+// neverOpened tells whether a sink has no cursor yet, or got it while its destination was away.
+func (cl *claimer) neverOpened(name string) bool {
+	_, there := cl.lane.Sink(name)
+	h, recorded := cl.holders(name)
+	return !there || recorded && h.By == ""
+}
+
 // expected says what to demand of a destination. claimed means that it must name the sink as its
 // owner. It must have all batches below held; 0 demands none.
 func (cl *claimer) expected(name, place string) (claimed bool, held uint64) {
