@@ -102,7 +102,7 @@ func (a *attempt) write(ctx context.Context) error {
 			return err
 		}
 		next := s.mark
-		next.seq = seq
+		next.seq, next.Positions = seq, a.batch.StoredPositions()
 		return s.commit(ctx, next)
 	})
 }

@@ -48,6 +48,8 @@ type Sink struct {
 	// mark is the last one that was read or written. renewed is the time of the last write.
 	mark    mark
 	renewed time.Time
+	// positionsRefused is when the brokers last refused positions. It is zero while they take them.
+	positionsRefused time.Time
 	// cursor is the log's cursor, as far as the sink knows. It goes into the next mark.
 	cursor uint64
 	// timeout is the transaction time-out that the next producer asks for. granted is the last one
@@ -65,7 +67,8 @@ type Sink struct {
 }
 
 var (
-	_ sinks.Claimant  = (*Sink)(nil)
+	_ sinks.Adoptable = (*Sink)(nil)
+	_ sinks.Forgetter = (*Sink)(nil)
 	_ sinks.Watcher   = (*Sink)(nil)
 	_ sinks.Advancer  = (*Sink)(nil)
 	_ sinks.Previewer = (*Sink)(nil)
@@ -125,13 +128,12 @@ func (s *Sink) claim(ctx context.Context) error {
 	id := &s.id
 	next := mark{
 		seq: id.Next.Seq - 1, Format: markFormat, Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink,
-		Generation: id.Generation, Term: id.Term,
+		Generation: id.Generation, Term: id.Term, Positions: id.Positions,
 	}
 	if found == nil {
 		err = s.checkUnmarked(ctx)
 	} else {
-		err = s.checkAgainstLog(found)
-		next.seq, next.Generation = max(next.seq, found.seq), max(next.Generation, found.Generation)
+		err = s.carryOver(ctx, found, &next)
 	}
 	if err != nil {
 		return err
@@ -141,6 +143,24 @@ func (s *Sink) claim(ctx context.Context) error {
 	}
 	return s.commit(ctx, next)
 }
+
+// carryOver checks the stored mark, and copies into the next one what must stay.
+func (s *Sink) carryOver(ctx context.Context, found, next *mark) error {
+	if err := s.checkAgainstLog(found); err != nil {
+		return err
+	}
+	next.Generation = max(next.Generation, found.Generation)
+	if found.seq > next.seq && !s.id.Forget || found.seq == next.seq && next.Positions == "" {
+		if err := s.recallPositions(ctx, found); err != nil {
+			return err
+		}
+		next.seq, next.Positions = found.seq, found.Positions
+	}
+	return nil
+}
+
+// ForgetsBatches implements [sinks.Forgetter].
+func (*Sink) ForgetsBatches() {}
 
 // takeOver starts a producer, which fences the lane's earlier one. It returns the mark, or nil if
 // there is none. Only the new producer can change the mark, until it is fenced in turn.
@@ -185,6 +205,9 @@ func (s *Sink) ready(ctx context.Context) (err error) {
 	case found.seq < s.mark.seq || found.Term < s.id.Term:
 		return sinks.Reopen(fmt.Errorf("the offset of group %q, which is the sink's mark, has gone back", s.group()))
 	}
+	if err := s.recallPositions(ctx, found); err != nil {
+		return err
+	}
 	s.mark = *found // it is ahead if the answer to a commit was lost
 	if !afterFailure {
 		return nil
@@ -196,7 +219,7 @@ func (s *Sink) ready(ctx context.Context) (err error) {
 	return s.ready(ctx)
 }
 
-// renew writes the mark again if it is old, so that Kafka keeps it.
+// renew writes the mark and its positions again if they are old, so that Kafka keeps them.
 func (s *Sink) renew(ctx context.Context) error {
 	if time.Since(s.renewed) < renewInterval {
 		return nil

@@ -28,15 +28,25 @@ type mark struct {
 	Term       uint64 `json:"term"`
 	// Cursor is a value that the log's cursor has reached.
 	Cursor uint64 `json:"cursor"`
+	// Positions is the text that belongs to seq. Version 0.3 drops it when it writes the mark.
+	Positions string `json:"positions,omitempty"`
+	// Parts and Digest are stored in place of a text that does not fit. Further groups hold it.
+	Parts  int    `json:"parts,omitempty"`
+	Digest string `json:"digest,omitempty"`
+}
+
+func (m *mark) metadata() string {
+	text, _ := json.Marshal(m) // strings and numbers cannot fail
+	return string(text)
 }
 
 func (m *mark) owner() sinks.Claim {
 	return sinks.Claim{Gateway: m.Gateway, LogID: m.LogID, Sink: m.Sink, Generation: m.Generation}
 }
 
-func parseMark(group string, offset int64, metadata *string) (*mark, error) {
+func parseMark(group string, offset int64, metadata string) (*mark, error) {
 	m := &mark{seq: uint64(offset)}
-	if metadata == nil || json.Unmarshal([]byte(*metadata), m) != nil || m.Format == 0 {
+	if json.Unmarshal([]byte(metadata), m) != nil || m.Format == 0 {
 		return nil, sinks.Permanent(fmt.Errorf("%w: group %q has an offset that no sink wrote. If a consumer uses that group, set another group for the sink. If a tool has reset the offset, delete the group and resume the sink",
 			sinks.ErrForeign, group))
 	}
@@ -49,6 +59,15 @@ func parseMark(group string, offset int64, metadata *string) (*mark, error) {
 // readMark returns a group's mark, or nil if it has none. A stable read waits for a transaction
 // that holds a mark. Any other read may miss the last commit.
 func (c *client) readMark(ctx context.Context, group, topic string, stable bool) (*mark, error) {
+	offset, metadata, err := c.readOffset(ctx, group, topic, stable)
+	if err != nil || offset < 0 {
+		return nil, err
+	}
+	return parseMark(group, offset, metadata)
+}
+
+// readOffset returns a group's offset with its metadata. The offset is negative if there is none.
+func (c *client) readOffset(ctx context.Context, group, topic string, stable bool) (int64, string, error) {
 	var found kmsg.OffsetFetchResponseTopicPartition
 	err := ask(ctx, func(ctx context.Context) error {
 		req := kmsg.NewPtrOffsetFetchRequest()
@@ -70,12 +89,12 @@ func (c *client) readMark(ctx context.Context, group, topic string, stable bool)
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reading the offset of group %q: %w", group, err)
+		return 0, "", fmt.Errorf("reading the offset of group %q: %w", group, err)
 	}
-	if found.Offset < 0 {
-		return nil, nil
+	if found.Metadata == nil {
+		return found.Offset, "", nil
 	}
-	return parseMark(group, found.Offset, found.Metadata)
+	return found.Offset, *found.Metadata, nil
 }
 
 // readOwnMark reads the lane's mark. It refuses one of another owner or of a higher term.
@@ -102,17 +121,18 @@ func (s *Sink) checkOwner(found *mark) error {
 	if of == "" {
 		return nil
 	}
-	return sinks.Permanent(fmt.Errorf("%w: group %q is of %s. To write into the same topic, set another group for this sink",
+	return sinks.Permanent(fmt.Errorf("%w: group %q is of %s. To write into the same topic beside that owner, set another group for this sink",
 		sinks.ErrForeign, s.cfg.groupPrefix(), of))
 }
 
-// checkAgainstLog refuses a mark that is ahead of the log, or behind it.
+// checkAgainstLog refuses a mark that is ahead of the log, or behind it. After a rewind, a mark
+// may be ahead of the cursor.
 func (s *Sink) checkAgainstLog(found *mark) error {
 	advice := sinks.Elsewhere("topic, or with another group")
 	if err := s.id.CheckHeld(found.seq, advice); err != nil {
 		return err
 	}
-	if err := s.id.CheckNext(found.Cursor, advice); err != nil {
+	if err := s.id.CheckNext(found.Cursor, advice); err != nil && !s.id.Forget {
 		return err
 	}
 	return s.id.CheckHas(found.seq + 1)
@@ -146,12 +166,10 @@ func (s *Sink) Claim(ctx context.Context) (sinks.Claim, error) {
 	defer c.Close()
 	var claim sinks.Claim
 	for lane := uint32(0); ; lane++ {
-		found, err := c.readMark(ctx, s.cfg.groupOf(lane), s.cfg.Topic, false)
+		found, err := s.probeLane(ctx, c, lane)
 		switch {
 		case err != nil:
-			return sinks.Claim{}, fmt.Errorf("asking %s: %w", s.brokers(), c.explain(err))
-		case found == nil && lane == 0:
-			return claim, fmt.Errorf("%w: group %q has no offset", sinks.ErrAbsent, s.cfg.groupOf(0))
+			return sinks.Claim{}, err
 		case found == nil:
 			return claim, nil
 		case lane == 0:

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
@@ -106,7 +105,7 @@ func (s *Sink) commit(ctx context.Context, m mark) error {
 		return err
 	}
 	p.active = true
-	if err := p.addMark(ctx, s.cfg.Topic, m); err != nil {
+	if err := s.addMark(ctx, m); err != nil {
 		return fmt.Errorf("writing the offset of group %q: %w", p.name, err)
 	}
 	if err := s.before(ctx, "commit"); err != nil {
@@ -127,6 +126,10 @@ func (s *Sink) commit(ctx context.Context, m mark) error {
 	if found == nil || found.seq < m.seq || found.Term < m.Term {
 		return sinks.Reopen(fmt.Errorf("the brokers confirmed the transaction %q, but the group lacks its offset", p.name))
 	}
+	// Other brokers may hold the parts, and show them a moment later than the mark.
+	if err := p.joinParts(ctx, p.name, s.cfg.Topic, found, true); err != nil {
+		return err
+	}
 	s.mark, s.renewed = m, time.Now()
 	// An unanswered request may still reach the brokers. Drop the producer, so that the request
 	// cannot affect a later transaction of the same epoch.
@@ -136,14 +139,11 @@ func (s *Sink) commit(ctx context.Context, m mark) error {
 	return nil
 }
 
-func (p *producer) addMark(ctx context.Context, topic string, m mark) error {
-	metadata, err := json.Marshal(m)
-	if err != nil {
-		return err
-	}
-	err = ask(ctx, func(ctx context.Context) error {
+// addOffset adds the offset of a group to the transaction.
+func (p *producer) addOffset(ctx context.Context, group, topic string, seq uint64, metadata string) error {
+	err := ask(ctx, func(ctx context.Context) error {
 		req := kmsg.NewPtrAddOffsetsToTxnRequest()
-		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = p.name, p.id, p.epoch, p.name
+		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = p.name, p.id, p.epoch, group
 		resp, err := req.RequestWith(ctx, p)
 		if err != nil {
 			return err
@@ -155,9 +155,9 @@ func (p *producer) addMark(ctx context.Context, topic string, m mark) error {
 	}
 	return ask(ctx, func(ctx context.Context) error {
 		offset := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-		offset.Offset, offset.Metadata = int64(m.seq), kmsg.StringPtr(string(metadata))
+		offset.Offset, offset.Metadata = int64(seq), &metadata
 		req := kmsg.NewPtrTxnOffsetCommitRequest()
-		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = p.name, p.id, p.epoch, p.name
+		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = p.name, p.id, p.epoch, group
 		req.Generation = -1 // the group has no members
 		req.Topics = []kmsg.TxnOffsetCommitRequestTopic{
 			{Topic: topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{offset}},
