@@ -5,6 +5,9 @@ import (
 	"fmt"
 )
 
+// adviceAdopt is the way on for a log that is lost, or older than its destinations.
+const adviceAdopt = "stop the node and run `forebay operator adopt -c FILE`, which moves the present log aside and goes on where the destinations end"
+
 // CheckHeld returns a permanent ErrAhead if the destination holds batch seq and the log has not
 // cut it. The log's next batch with that number would count as delivered, and be lost. The
 // argument advice describes the operator's alternative to restoring the newer data directory.
@@ -13,7 +16,7 @@ func (id Identity) CheckHeld(seq uint64, advice string) error {
 		return nil
 	}
 	return Permanent(fmt.Errorf("%w: it holds batch %v, and the last that this log has cut is %v: the data directory is older than what it delivered; "+
-		"bring the newer one back, or %s", ErrAhead, BatchID{Lane: id.Lane, Seq: seq}, id.Newest, advice))
+		"bring the newer one back; if it is lost, %s; or %s", ErrAhead, BatchID{Lane: id.Lane, Seq: seq}, id.Newest, adviceAdopt, advice))
 }
 
 // CheckNext returns a permanent ErrAhead if the destination's next batch lies beyond the log's
@@ -26,6 +29,11 @@ func (id Identity) CheckNext(next uint64, advice string) error {
 	last := BatchID{Lane: id.Lane, Seq: next - 1}
 	if last.Seq > id.Newest.Seq {
 		return id.CheckHeld(last.Seq, advice)
+	}
+	if id.New {
+		return Permanent(fmt.Errorf("%w, and this new sink would begin with %v: an earlier sink has delivered there. "+
+			"Add the sink anew with startFrom = \"newest\"; if you have emptied its table or topic, `forebay sinks rewind %s --to oldest` then fills it; or %s",
+			&AheadError{Next: BatchID{Lane: id.Lane, Seq: next}}, id.Next, id.Sink, advice))
 	}
 	lane := ""
 	if id.Lane > 0 {

@@ -35,6 +35,9 @@ func (e *LacksError) Unwrap() error { return ErrLacks }
 // CheckHas returns a LacksError if the destination lacks a batch below Held. next is the first
 // batch that the destination may lack, or 0 if it has no marks.
 func (id Identity) CheckHas(next uint64) error {
+	if id.Forget { // the later batches come again
+		id.Held = min(id.Held, id.Next.Seq)
+	}
 	if id.Accepted || id.Held <= 1 || next >= id.Held {
 		return nil
 	}
@@ -68,7 +71,8 @@ type Claim struct {
 }
 
 // Differs describes how the owner c differs from want. It returns "" if they match. If only the
-// nodes differ, it appends the advice in the argument shared.
+// nodes differ, it appends the advice in the argument shared. If only the logs differ, it advises
+// an adoption.
 func (c Claim) Differs(want Claim, shared string) string {
 	switch {
 	case c.Gateway != want.Gateway:
@@ -76,7 +80,8 @@ func (c Claim) Differs(want Claim, shared string) string {
 	case c.Sink != want.Sink:
 		return fmt.Sprintf("sink %q, and this is sink %q", c.Sink, want.Sink)
 	case c.LogID != want.LogID:
-		return fmt.Sprintf("log %s, and this is log %s (either another gateway named %q delivers into it, perhaps now, or this one's data directory was made anew and its batch numbers begin again)", c.LogID, want.LogID, c.Gateway)
+		return fmt.Sprintf("log %s, and this is log %s (either another gateway named %q delivers into it, perhaps now, or this one's data directory was made anew; "+
+			"in that case %s)", c.LogID, want.LogID, c.Gateway, adviceAdopt)
 	case c.Node != "" && want.Node != "" && c.Node != want.Node:
 		return fmt.Sprintf("node %q, and this is node %q (%s)", c.Node, want.Node, shared)
 	}

@@ -20,7 +20,7 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 		rows   string
 	}{
 		{
-			"another log's table", nil, func(id *sinks.Identity) { id.LogID = "another" },
+			"another gateway's table", nil, func(id *sinks.Identity) { id.Gateway, id.LogID = "other", "another" },
 			"run in the database: DELETE FROM forebay_sinks WHERE target = 'pages'",
 			func(t *testing.T, path string) { run(t, path, `DELETE FROM forebay_sinks WHERE target = 'pages'`) }, "a|2",
 		},
@@ -66,7 +66,7 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 			s = newSink(t, totals(t, path))
 			open(t, s, id)
 			b := batch(2, 2, lines(2, "a|1")...)
-			b.LogID = id.LogID
+			b.Gateway, b.LogID = id.Gateway, id.LogID
 			deliver(t, s, b)
 			expect(t, path, `SELECT page, score FROM pages`, c.rows)
 		})

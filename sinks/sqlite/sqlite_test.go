@@ -167,7 +167,8 @@ func TestForeignDestinationIsRefused(t *testing.T) {
 			cfg.Table = "PAGES" // SQLite takes this for the same table
 			err := newSink(t, cfg).Open(t.Context(), id)
 			if !errors.Is(err, sinks.ErrForeign) || !sinks.IsPermanent(err) || !strings.Contains(err.Error(), tc.want) ||
-				!strings.Contains(err.Error(), "DELETE FROM forebay_sinks WHERE target = 'PAGES'") {
+				strings.Contains(err.Error(), "`forebay operator adopt -c FILE`") != (tc.name == "log") ||
+				strings.Contains(err.Error(), "DELETE FROM forebay_sinks WHERE target = 'PAGES'") == (tc.name == "log") {
 				t.Errorf("error %v, want %q and the way out", err, tc.want)
 			}
 		})

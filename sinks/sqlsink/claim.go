@@ -52,6 +52,9 @@ func (s *Sink) newClaim(id sinks.Identity) *claim {
 }
 
 func (c *claim) run(ctx context.Context, conn Conn) error {
+	if err := c.clearDropped(ctx, conn); err != nil {
+		return err
+	}
 	if err := c.prepare(ctx, conn); err != nil {
 		return err
 	}
@@ -168,6 +171,11 @@ func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned boo
 	of := stored.Differs(c.want(), "set shared = true when all nodes are on this host and deliver into this one file")
 	if of == "" {
 		return is, true, nil
+	}
+	if stored.Gateway == c.id.Gateway && stored.Sink == c.id.Sink && stored.LogID != c.id.LogID {
+		// Deleting the owner would lose or repeat records. The text advises an adoption.
+		return is, true, sinks.Permanent(fmt.Errorf("%w: it is of %s. Another gateway needs its own node.gateway and its own %s",
+			sinks.ErrForeign, of, c.traits.Elsewhere))
 	}
 	table := "forebay_sinks"
 	if c.traits.Server {

@@ -25,7 +25,7 @@ func (f *Flavor) Cases(t *testing.T) {
 		"Accumulate": accumulate, "UpsertAndDelete": upsertAndDelete, "BadRows": badRows,
 		"TablesAndColumns": tablesAndColumns, "LanesMeet": lanesMeet, "Overlap": overlap,
 		"Examples": examples, "Network": network, "LateCommit": lateCommit, "Replaced": replaced, "Killed": killed,
-		"Renamed": renamed, "OddTableNames": oddTableNames,
+		"Renamed": renamed, "OddTableNames": oddTableNames, "PositionsRefused": positionsRefused, "AddedAgain": addedAgain,
 	}
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		t.Run(name, func(t *testing.T) { cases[name](t, f.New(t)) })

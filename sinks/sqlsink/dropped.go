@@ -1,0 +1,53 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+)
+
+// clearDropped frees the name of a dropped table for a new sink. It commits on its own, so that an
+// operator can then make the table by hand.
+func (c *claim) clearDropped(ctx context.Context, conn Conn) error {
+	if !c.id.New || c.names != nil {
+		return nil
+	}
+	if err := conn.Begin(ctx); err != nil {
+		return err
+	}
+	return conn.Step(ctx, "clear", func(ctx context.Context, tx Tx) error {
+		switch err := c.deleteMarksOfDropped(ctx, tx); {
+		case NoTable.Is(err): // no sink has used the database yet
+			return tx.Exec(ctx, `ROLLBACK`)
+		case err != nil:
+			return err
+		}
+		return tx.Commit(ctx)
+	})
+}
+
+// deleteMarksOfDropped deletes the owner and the rows of all lanes, if the table is gone. Only the
+// first lane finds any, because a lane stores its row after the new table exists.
+func (c *claim) deleteMarksOfDropped(ctx context.Context, tx Tx) error {
+	name := c.target.Table
+	if lanes, err := tx.Query(ctx, `SELECT 1 FROM `+c.own("lanes")+` WHERE target = ?`, name); len(lanes) == 0 {
+		return err
+	}
+	if err := c.lock(ctx, tx); err != nil {
+		return err
+	}
+	switch is, err := c.readOwner(ctx, tx, "generation"); {
+	case errors.Is(err, errNoRow):
+	case err != nil || is.format != format || is.Gateway != c.id.Gateway:
+		return err // checkOwner refuses such an owner
+	}
+	if stored, err := tx.Describe(ctx, name); err != nil || stored != nil {
+		return err
+	}
+	for _, table := range []string{"sinks", "lanes", "ledger"} {
+		if err := tx.Exec(ctx, `DELETE FROM `+c.own(table)+` WHERE target = ?`, name); err != nil {
+			return err
+		}
+	}
+	c.logger.Info("the table of an earlier sink was dropped: this sink begins a new one", "table", name)
+	return nil
+}
