@@ -43,11 +43,11 @@ func TestTheDiskIsLostAgainBeforeTheSinksAreLevel(t *testing.T) {
 	s.loseDisk()
 	first := s.adopt()
 	// Without Kafka the sinks are opened, and the log stays below the offsets of the files.
+	sink := must(sinkbuild.Quiet(s.command().File, "files"))(t)
 	brokers := s.brokers
 	s.brokers = []string{must(loopback.Free(s.http))(t)}
 	s.start()
 	await.That(t, "the files to be opened", func() bool {
-		sink := must(sinkbuild.Quiet(s.command().File, "files"))(t)
 		marks, err := sink.(sinks.Adoptable).Marks(t.Context())
 		list, _ := s.client.Status(t.Context())
 		return err == nil && marks[0].Term > first.Term && len(list.Lanes) > 0 && len(list.Lanes[0].Sinks) > 0 && list.Lanes[0].Sinks[0].State == "idle"

@@ -93,6 +93,6 @@ func drainTable(t *terminal.Table, order api.DrainOrder, d api.Drain) {
 		t.Line("the gateway is drained: every sink has all its records, and all offsets are committed")
 		t.Line("the intake stays held, also through restarts, until `forebay drain --undo`")
 		t.Line("next, stop the nodes")
-		t.Line("to change the lanes, move their data directories away, set cluster.lanes, and run `forebay operator adopt -c FILE`")
+		t.Line("to change the lanes, set cluster.lanes, and run `forebay operator adopt -c FILE` on one node")
 	}
 }

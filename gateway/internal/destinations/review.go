@@ -104,7 +104,7 @@ func (r *Review) withoutLog(claim sinks.Claim) error {
 		return fmt.Errorf("%w: it is of %s", sinks.ErrForeign, of)
 	}
 	if r.beginsLog() && r.Stopped() {
-		return fmt.Errorf("%w: it is of log %s, and %s has no log: correct node.dataDir, or %s",
+		return fmt.Errorf("%w: it is of log %s, and %s has no log: correct node.dataDir; or, if the log is lost, type `forebay operator adopt -c FILE`; or %s",
 			sinks.ErrForeign, claim.LogID, r.File.Node.DataDir, sinks.Elsewhere("destination"))
 	}
 	return nil
