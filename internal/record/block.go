@@ -43,6 +43,8 @@ type Summary struct {
 	Part, Parts int
 	// Posted is nil unless the records came over HTTP.
 	Posted *Posted
+	// Hashes has the [Fingerprint] hash of each span's last record, or is nil.
+	Hashes []uint64
 }
 
 // Sealer encodes runs into blocks. It reuses its buffers. Not safe for concurrent use.
@@ -78,6 +80,13 @@ func NewSealer(c Compression) *Sealer {
 // posted is nil for records from Kafka. Records that came over HTTP have it, and their block needs
 // Forebay 0.3.
 func (s *Sealer) Seal(runs []*Run, posted *Posted) []byte {
+	if posted != nil {
+		return s.seal(runs, postedVersion, posted)
+	}
+	return s.seal(runs, blockVersion, nil)
+}
+
+func (s *Sealer) seal(runs []*Run, version byte, posted *Posted) []byte {
 	length := 0
 	s.runs = s.runs[:0]
 	for _, r := range runs {
@@ -97,12 +106,14 @@ func (s *Sealer) Seal(runs []*Run, posted *Posted) []byte {
 	if s.compressor.due() {
 		method, stored = s.compressor.compress(s.joined())
 	}
-	head := append(s.head[:0], TagBlock, blockVersion, byte(method))
+	head := append(s.head[:0], TagBlock, version, byte(method))
 	head = s.appendSpans(head)
 	head = binary.AppendUvarint(head, uint64(length))
-	if posted != nil {
-		head[1] = postedVersion
+	switch version {
+	case postedVersion:
 		head = posted.append(head)
+	case fingerprintVersion:
+		head = appendHashes(head, s.runs)
 	}
 	s.pieces = append(s.pieces[:0], head)
 	if method != None {
@@ -218,8 +229,8 @@ func parseHeader(entry []byte) (h header, w wire) {
 	case tag[0] != TagBlock && tag[0] != TagPart:
 		w.err = &FormatError{What: "neither a block nor a part", Offset: 0}
 		return h, w
-	case version[0] != blockVersion && version[0] != postedVersion:
-		w.err = fmt.Errorf("%w %d of a block, this reads up to %d", ErrVersion, version[0], postedVersion)
+	case version[0] < blockVersion || version[0] > fingerprintVersion:
+		w.err = fmt.Errorf("%w %d of a block, this reads up to %d", ErrVersion, version[0], fingerprintVersion)
 		return h, w
 	}
 	if tag[0] == TagPart {
@@ -240,8 +251,11 @@ func parseHeader(entry []byte) (h header, w wire) {
 	if w.err == nil && sum != int64(h.length) {
 		w.fail("the spans do not add up to the body")
 	}
-	if version[0] == postedVersion {
+	switch version[0] {
+	case postedVersion:
 		h.Posted = parsePosted(&w, h.checksum)
+	case fingerprintVersion:
+		h.Hashes = parseHashes(&w, len(h.Spans))
 	}
 	w.data = entry
 	return h, w

@@ -295,7 +295,7 @@ func TestPartsThatDoNotBelongTogether(t *testing.T) {
 
 func TestAnotherVersionIsRefused(t *testing.T) {
 	block := record.NewSealer(record.None).Seal(runsOf(t, []record.Record{{Topic: "t"}}), nil)
-	block[1] = 3
+	block[1] = 4
 	if _, err := record.ParseSummary(block); !errors.Is(err, record.ErrVersion) {
 		t.Errorf("got %v, want ErrVersion", err)
 	}

@@ -47,6 +47,7 @@ func typed(t *testing.T, err error) {
 func FuzzParseSummary(f *testing.F) {
 	posted := &record.Posted{Receiver: "web", Clock: 7, Window: 1000, Receipts: make([]record.Receipt, 2)}
 	f.Add(record.NewSealer(record.None).Seal(runsOf(f, []record.Record{{Topic: "web:t"}}), posted))
+	f.Add(withFingerprints(f))
 	for _, block := range golden(f) {
 		f.Add(block)
 	}

@@ -40,8 +40,11 @@ type Receipt struct {
 }
 
 // IsPosted reports whether an entry is a block or a part with a [Posted].
-func IsPosted(entry []byte) bool {
-	return len(entry) > 1 && (entry[0] == TagBlock || entry[0] == TagPart) && entry[1] == postedVersion
+func IsPosted(entry []byte) bool { return hasVersion(entry, postedVersion) }
+
+// hasVersion reports whether an entry is a block or a part of that version.
+func hasVersion(entry []byte, version byte) bool {
+	return len(entry) > 1 && (entry[0] == TagBlock || entry[0] == TagPart) && entry[1] == version
 }
 
 func (p *Posted) append(dst []byte) []byte {

@@ -12,6 +12,8 @@ type Run struct {
 	span          Span
 	body          []byte
 	lastTimestamp int64
+	lastKey       int         // where the last record's key begins in body
+	hashed        Fingerprint // the last result of Fingerprint
 }
 
 // OrderError means that a record's offset is not above the previous one.
@@ -38,7 +40,7 @@ func (e *LimitError) Error() string {
 // Reset empties the run. base is the partition's next offset.
 func (r *Run) Reset(topic string, id TopicID, partition int32, base int64) {
 	r.span = Span{Topic: topic, TopicID: id, Partition: partition, Base: base, Last: base - 1}
-	r.body, r.lastTimestamp = r.body[:0], 0
+	r.body, r.lastTimestamp, r.hashed = r.body[:0], 0, Fingerprint{}
 }
 
 // Append encodes a record's offset, timestamp, key, value and headers. Topic and partition are
@@ -61,6 +63,7 @@ func (r *Run) Append(rec *Record) error {
 	b := binary.AppendUvarint(r.body, step)
 	// The difference may overflow. The reader's sum overflows back, so every timestamp is exact.
 	b = binary.AppendVarint(b, rec.Timestamp-r.lastTimestamp)
+	keyAt := len(b)
 	b = appendNullable(b, rec.Key)
 	b = appendNullable(b, rec.Value)
 	b = binary.AppendUvarint(b, uint64(len(rec.Headers)))
@@ -77,7 +80,7 @@ func (r *Run) Append(rec *Record) error {
 	if s.Records == 0 {
 		s.First = rec.Offset
 	}
-	r.body, r.lastTimestamp = b, rec.Timestamp
+	r.body, r.lastTimestamp, r.lastKey = b, rec.Timestamp, keyAt
 	s.Last = rec.Offset
 	s.Records++
 	s.Bytes += int64(size)

@@ -255,6 +255,9 @@ func (w *World) block(serials []int32, base int64) []byte {
 			w.fail("block: %v", err)
 		}
 	}
+	if base%4 != 0 { // a log may mix both versions
+		return w.sealer.SealWithFingerprints([]*record.Run{&run})
+	}
 	return w.sealer.Seal([]*record.Run{&run}, nil)
 }
 

@@ -54,7 +54,7 @@ func (s *State) takeBlock(index uint64, sum *record.Summary) error {
 		return err
 	}
 	if sum.Parts == 0 {
-		s.accept(sum.Spans, partitions)
+		s.accept(sum, partitions)
 		s.open.extend(index, index)
 		s.receipts.take(sum.Posted)
 		return nil
@@ -72,7 +72,7 @@ func (s *State) takeBlock(index uint64, sum *record.Summary) error {
 		p.unfinished = b
 	}
 	s.large = append(s.large, b)
-	s.acceptIfComplete(b, sum.Posted)
+	s.acceptIfComplete(b, sum)
 	return nil
 }
 
@@ -93,18 +93,19 @@ func (s *State) takeLaterPart(index uint64, sum *record.Summary) error {
 		return refused("part %d of %d of %q/%d came when part %d was due", sum.Part, sum.Parts, first.Topic, first.Partition, len(b.indexes))
 	}
 	b.indexes = append(b.indexes, index)
-	s.acceptIfComplete(b, sum.Posted)
+	s.acceptIfComplete(b, sum)
 	return nil
 }
 
-// acceptIfComplete accepts a large block if all its parts have been applied.
-func (s *State) acceptIfComplete(b *largeBlock, posted *record.Posted) {
+// acceptIfComplete accepts a large block if all its parts have been applied. sum is the summary
+// of the newest part.
+func (s *State) acceptIfComplete(b *largeBlock, sum *record.Summary) {
 	if len(b.indexes) < b.parts {
 		return
 	}
 	s.removeUnfinished(b)
-	s.accept(b.spans, b.partitions)
-	s.receipts.take(posted)
+	s.accept(sum, b.partitions)
+	s.receipts.take(sum.Posted)
 	last := b.indexes[len(b.indexes)-1]
 	for _, i := range b.indexes {
 		if i > s.open.after {
@@ -144,14 +145,17 @@ func (s *State) checkSpans(index uint64, spans []record.Span) ([]*partition, err
 }
 
 // accept takes the records of a block into the open batch.
-func (s *State) accept(spans []record.Span, partitions []*partition) {
+func (s *State) accept(sum *record.Summary, partitions []*partition) {
 	o := &s.open
 	for i, p := range partitions {
-		sp := &spans[i]
+		sp := &sum.Spans[i]
 		if p.unfinished != nil {
 			s.abandon(p.unfinished)
 		}
-		p.next = sp.Last + 1
+		p.next, p.last = sp.Last+1, record.Fingerprint{}
+		if sum.Hashes != nil {
+			p.last = record.Fingerprint{Offset: sp.Last, Hash: sum.Hashes[i]}
+		}
 		o.records += sp.Records
 		o.bytes += sp.Bytes
 		if len(p.runs) == 0 {

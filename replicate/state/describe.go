@@ -132,6 +132,9 @@ func describeBlock(s *record.Summary) (kind, detail string) {
 			fmt.Fprintf(&b, " (after %d)", sp.Base)
 		}
 	}
+	if s.Hashes != nil {
+		b.WriteString(" (with fingerprints)")
+	}
 	return kind, b.String()
 }
 

@@ -89,7 +89,7 @@ func (s *State) applyRewind(e Rewind) error {
 	if p.unfinished != nil {
 		s.abandon(p.unfinished)
 	}
-	p.next = e.Next
+	p.next, p.last = e.Next, record.Fingerprint{}
 	p.forgetEpochs(e.Next)
 	s.rewound = append(s.rewound, record.Rewound{
 		Topic: p.topic.name, TopicID: e.TopicID, Partition: e.Partition, First: e.Next, Last: e.Base - 1, At: e.At,

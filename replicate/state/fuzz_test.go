@@ -11,7 +11,7 @@ import (
 )
 
 func FuzzDecode(f *testing.F) {
-	for _, l := range []*log{withHistory(f), withLetters(f)} {
+	for _, l := range []*log{withHistory(f), withLetters(f), withFingerprints(f)} {
 		for _, e := range l.entries {
 			if len(e) < 4096 {
 				f.Add(e)
@@ -46,7 +46,7 @@ func FuzzUnmarshal(f *testing.F) {
 	skipped.cut()
 	posted := postedLog(f)
 	posted.ok(posted.post("web", 5, nil, 1, 2))
-	for _, l := range []*log{newLog(f), fullLog(f), skipped, posted, withHistory(f), withLetters(f), {s: New()}} {
+	for _, l := range []*log{newLog(f), fullLog(f), skipped, posted, withHistory(f), withLetters(f), withFingerprints(f), {s: New()}} {
 		b := l.s.Marshal(nil)
 		f.Add(b[:len(b)-4])
 	}
@@ -151,6 +151,7 @@ func FuzzApply(f *testing.F) {
 		history = append(history, pack(later.entries[i])...)
 	}
 	f.Add(history)
+	f.Add(pack(fingerprinted(f, 10, from("t", 0, 113, 2)), small(f, from("t", 0, 115, 1))))
 	posted := postedLog(f)
 	first := posted.entries[posted.ok(posted.post("web", 5, nil, 1, 2))]
 	f.Add(pack(posted.entries[posted.index-1], first, posted.post("web", 9, nil, 2), posted.post("web", 2000, nil, 2)))

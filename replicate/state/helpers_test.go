@@ -191,6 +191,11 @@ func (c claim) of(id record.TopicID) claim {
 // block seals claims; each record has a value of this size.
 func block(t testing.TB, size int, claims ...claim) []byte {
 	t.Helper()
+	return record.NewSealer(record.None).Seal(runsOf(t, size, claims), nil)
+}
+
+func runsOf(t testing.TB, size int, claims []claim) []*record.Run {
+	t.Helper()
 	value := make([]byte, size)
 	for i := range value {
 		value[i] = byte(i*i>>7) ^ byte(i)
@@ -206,7 +211,7 @@ func block(t testing.TB, size int, claims ...claim) []byte {
 		}
 		runs = append(runs, r)
 	}
-	return record.NewSealer(record.None).Seal(runs, nil)
+	return runs
 }
 
 func small(t testing.TB, claims ...claim) []byte {

@@ -21,6 +21,8 @@ type partition struct {
 	split bool
 	// epochs are the newest known leader epochs. Their numbers and their offsets ascend.
 	epochs []epoch
+	// last is the last record that was read, as long as only holes follow it.
+	last record.Fingerprint
 	// unfinished is the unfinished large block that this partition is in, or nil.
 	unfinished *largeBlock
 	// seen is the index of the last entry that was checked against this partition. It detects a
@@ -131,7 +133,7 @@ func (s *State) applyAdvance(e Advance) error {
 		p.forgetEpochs(e.Next)
 	}
 	if e.Reason != record.AdvanceControl {
-		p.split = len(p.runs) > 0
+		p.split, p.last = len(p.runs) > 0, record.Fingerprint{}
 		s.gaps = append(s.gaps, gap)
 		if over := len(s.gaps) - maxHistory; over > 0 {
 			s.gaps = s.gaps[over:]
@@ -163,7 +165,7 @@ func (s *State) applyTopicChange(e TopicChange) error {
 		if p.unfinished != nil {
 			s.abandon(p.unfinished)
 		}
-		p.next, p.epochs = 0, nil
+		p.next, p.epochs, p.last = 0, nil, record.Fingerprint{}
 		p.split = len(p.runs) > 0
 	}
 	t.id = e.New

@@ -72,11 +72,16 @@ func Since(data []byte) Version {
 			return v02
 		case snapshotHistory, snapshotLetters, snapshotReceipts:
 			return v03
+		case snapshotFingerprints:
+			return v04
 		}
 		return First
 	}
 	if len(data) == 0 {
 		return First
+	}
+	if record.HasFingerprints(data) {
+		return v04
 	}
 	if record.IsPosted(data) || data[0] == tagDone && len(data) > 1 && data[1] == keepsVersion {
 		return v03

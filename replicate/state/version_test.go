@@ -99,7 +99,7 @@ func TestClusterVersionOfTheState(t *testing.T) {
 // upgrade.
 func TestUnknownEntriesEndTheNode(t *testing.T) {
 	blockOfTomorrow := small(t, from("t", 0, 100, 1))
-	blockOfTomorrow[1] = 3
+	blockOfTomorrow[1] = 4
 	for name, entry := range map[string][]byte{
 		"kind": {0x7f, 1}, "version": {tagCut, 2}, "block": blockOfTomorrow,
 	} {
