@@ -46,6 +46,11 @@ func (t *Term) Append(ctx context.Context, block []byte, done func(error)) error
 	if err := checkBlock(block); err != nil {
 		return fmt.Errorf("what was to be appended is no block, and was not proposed: %w", err)
 	}
+	if record.HasFingerprints(block) {
+		if err := t.TakesFingerprints(); err != nil {
+			return err
+		}
+	}
 	if record.IsPosted(block) {
 		if err := t.TakesPosts(); err != nil {
 			return err

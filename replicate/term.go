@@ -36,6 +36,8 @@ type Term struct {
 
 	// warnedAhead is set once correctLogTime has warned that it must wait for an upgrade.
 	warnedAhead atomic.Bool
+	// fingerprints is set once all nodes are known to read blocks with fingerprints.
+	fingerprints atomic.Bool
 }
 
 func newTerm(ctx context.Context, l *Lane, number uint64) *Term {
