@@ -37,9 +37,10 @@ type claim struct {
 	cutFrom int64            // the first offset at which another excerpt may begin
 
 	mu    sync.Mutex
-	run   *record.Run // nil while the claim has no unsealed record
-	next  int64       // the offset after the last record in a run: the base of the next run
-	epoch int32       // the leader epoch of the run's records, or recordset.NoEpoch
+	run   *record.Run        // nil while the claim has no unsealed record
+	next  int64              // the offset after the last record in a run: the base of the next run
+	epoch int32              // the leader epoch of the run's records, or recordset.NoEpoch
+	last  record.Fingerprint // of the last record before the run
 }
 
 // newClaim returns a claim that starts at pos.
@@ -47,7 +48,7 @@ func newClaim(s *session, k key, pos record.Position, f *feed) *claim {
 	return &claim{
 		key: k, s: s, id: pos.TopicID, feed: f, offsetLog: s.r.offsetLog, keep: excerptSize,
 		next: pos.Next, epoch: recordset.NoEpoch,
-		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch, logged: s.r.logTopic(k.Topic),
+		batchEnd: pos.Next, batchEpoch: recordset.NoEpoch, logged: s.r.logTopic(k.Topic), last: s.r.lastRead(k),
 	}
 }
 
@@ -69,6 +70,10 @@ func (c *claim) loop(ctx context.Context) error {
 		}
 		if err != nil {
 			return err
+		}
+		if c.feed.awaitsClaim() {
+			c.feed.askFor(c.lastRead())
+			c.s.intake.wakeFetcher(c.feed)
 		}
 		holes.watch(c.next, c.batchEnd, c.s.r.cfg.CommitInterval)
 	}
@@ -96,6 +101,11 @@ func (c *claim) takeNext(ctx context.Context) error {
 
 // takeChunk takes the batches of a chunk.
 func (c *claim) takeChunk(ctx context.Context, in chunk) error {
+	if in.compare {
+		if err := c.compare(ctx, in.set); err != nil {
+			return err
+		}
+	}
 	var passed *batchError // a damaged batch that lies before the claim's offset
 	began := c.reached()
 	for set := in.set; len(set) > 0; {
@@ -335,6 +345,6 @@ func (c *claim) takeRun() (*record.Run, int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	full := c.run
-	c.run = nil
+	c.run, c.last = nil, full.Fingerprint()
 	return full, c.epoch
 }

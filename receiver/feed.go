@@ -34,6 +34,7 @@ type feed struct {
 	partial     bool             // a whole batch was due and did not come: ask for it first
 	failure     error            // of the last fetch
 	refusal     refusal
+	compare     comparison
 
 	askedBytes int  // the partition's limit in the last request
 	batchBytes int  // what a request must allow for one batch, as far as responses have shown
@@ -44,6 +45,7 @@ type feed struct {
 	retryAt  time.Time     // the earliest time for the next such request
 	failures int           // how many of them in a row have failed
 
+	oldest       int64     // Kafka's oldest offset, as last heard
 	high, stable int64     // high watermark and last stable offset in the last response
 	answered     time.Time // when that response came
 	openSince    time.Time // since when reading waits at that stable offset, or zero
@@ -64,6 +66,7 @@ type chunk struct {
 	aborted aborted
 	size    int             // bytes that are freed with it
 	from    *sharedResponse // or nil
+	compare bool            // it is the answer to a comparison
 }
 
 func newFeed(k key, pos record.Position, epoch int32) *feed {
@@ -78,9 +81,11 @@ func (f *feed) fetchedFrom(b *fetcher) bool {
 	return f.hasLeader && f.leader.Broker == b.id && !f.stopped
 }
 
-// outdated reports whether the leader changed, or the feed restarted, since the last request. The
-// caller holds the lock.
-func (f *feed) outdated() bool { return f.leader != f.askedLeader || f.stopped }
+// outdated reports whether the leader changed, the feed restarted, or a comparison became due
+// since the last request. The caller holds the lock.
+func (f *feed) outdated() bool {
+	return f.leader != f.askedLeader || f.stopped || f.compare.phase == compareDue
+}
 
 // fail records why a fetch failed. The next response clears it.
 func (f *feed) fail(err error) {
@@ -122,7 +127,7 @@ func (f *feed) failing() error {
 func (f *feed) nextOffset() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.next
+	return f.fetchOffset()
 }
 
 // size returns the buffered bytes.
@@ -195,6 +200,9 @@ func (f *feed) add(part *kmsg.FetchResponseTopicPartition, from *sharedResponse,
 	if !f.alone { // otherwise answeredAlone decides
 		f.failure = nil
 	}
+	if part.LogStartOffset >= 0 {
+		f.oldest = part.LogStartOffset
+	}
 	wasStable := f.stable
 	f.high, f.stable, f.answered = part.HighWatermark, part.LastStableOffset, now
 	if f.stable < 0 {
@@ -223,10 +231,14 @@ func (f *feed) add(part *kmsg.FetchResponseTopicPartition, from *sharedResponse,
 	case f.openSince.IsZero(), f.stable != wasStable:
 		f.openSince = now
 	}
+	compare := f.compare.phase == compareAsked
+	if compare && size > 0 {
+		f.compare = comparison{at: now}
+	}
 	if size == 0 {
 		return 0
 	}
-	f.chunks = append(f.chunks, chunk{set: set[:size:size], aborted: abortedOf(part), size: size, from: from.hold()})
+	f.chunks = append(f.chunks, chunk{set: set[:size:size], aborted: abortedOf(part), size: size, from: from.hold(), compare: compare})
 	f.buffered += size
 	notify(f.wake)
 	return size

@@ -167,6 +167,10 @@ func (in *intake) fetch(ctx context.Context, l *link, feeds []*feed, reserved in
 	}
 	in.s.r.throttled(time.Duration(resp.ThrottleMillis) * time.Millisecond)
 	took := time.Since(began)
+	connected := l.client.Connected(l.id)
+	for _, f := range feeds {
+		f.connected(connected)
+	}
 	l.adapt(in.dispatch(l, feeds, resp, most, took), took)
 	return nil
 }
@@ -183,7 +187,7 @@ func (in *intake) request(feeds []*feed, most int64) (req *kmsg.FetchRequest, by
 		part := kmsg.NewFetchRequestTopicPartition()
 		f.mu.Lock()
 		f.askedLeader, f.askedBytes = f.leader, min(limit, max(usual, f.batchBytes))
-		part.Partition, part.FetchOffset, part.CurrentLeaderEpoch, part.PartitionMaxBytes = f.Partition, f.next, f.leader.Epoch, int32(f.askedBytes)
+		part.Partition, part.FetchOffset, part.CurrentLeaderEpoch, part.PartitionMaxBytes = f.Partition, f.fetchOffset(), f.leader.Epoch, int32(f.askedBytes)
 		f.mu.Unlock()
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != f.Topic {
 			topic := kmsg.NewFetchRequestTopic()

@@ -113,8 +113,11 @@ func (f *feed) setAlone() {
 	f.alone = true
 }
 
-// behind reports whether the broker has records that may be read. The caller holds the lock.
-func (f *feed) behind(committed bool) bool { return f.unfetched(committed) > 0 }
+// behind reports whether the broker has records that may be read. The record of a comparison may
+// be gone, so it counts only if a piece of its batch has come. The caller holds the lock.
+func (f *feed) behind(committed bool) bool {
+	return f.unfetched(committed) > 0 || f.comparing() && f.partial
+}
 
 // unfetched counts the offsets that may be read. The caller holds the lock.
 func (f *feed) unfetched(committed bool) int64 {
@@ -132,7 +135,7 @@ func (f *feed) gotNothing(first, committed bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case f.outdated() || !f.behind(committed):
+	case f.outdated(), !f.behind(committed) && (first || !f.comparing()):
 	case first:
 		f.alone, f.wait = true, max(f.wait, 2*longPoll)
 	default:
@@ -158,12 +161,12 @@ func (f *feed) answeredAlone(got, committed bool, took time.Duration) error {
 		f.alone, f.wait = false, 0
 	case got:
 	case f.partial: // a broker sends the first batch of a response whole
-		f.failure = &unreadableError{offset: f.next, why: "it is damaged: it states more bytes than the broker sends"}
+		f.failure = &unreadableError{offset: f.fetchOffset(), why: "it is damaged: it states more bytes than the broker sends"}
 	case f.wait < longestPoll:
 		f.wait = min(longestPoll, 2*max(longPoll, f.wait))
 	default:
 		f.failure = &unreadableError{
-			offset: f.next,
+			offset: f.fetchOffset(),
 			why:    fmt.Sprintf("the broker has records and sends none within %v; its tiered storage may be slow or down", longestPoll),
 		}
 	}

@@ -270,7 +270,9 @@ func (r *Receiver) warnOfDoubt(p key, doubt string) {
 
 // setOffsetCommand returns the command that sets a partition's offset. p must come from logKey.
 // The node completes only commands in backquotes.
-func setOffsetCommand(p key) string {
+func setOffsetCommand(p key) string { return setOffsetTo(p, "OFFSET") }
+
+func setOffsetTo(p key, target string) string {
 	return hint.Command("offsets set", []string{p.Topic},
-		"--partition", fmt.Sprint(p.Partition), "--to", "OFFSET")
+		"--partition", fmt.Sprint(p.Partition), "--to", target)
 }

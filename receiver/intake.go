@@ -162,6 +162,9 @@ func (in *intake) followLeaders(ctx context.Context) {
 // old leader is cancelled, because it may hang.
 func (in *intake) move(f *feed, to kafkaconn.Leader) {
 	from := f.leader.Broker
+	if to != f.leader {
+		f.distrust()
+	}
 	f.leader, f.hasLeader = to, true
 	if from == to.Broker || !f.requested {
 		return

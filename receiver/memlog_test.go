@@ -28,6 +28,7 @@ type memLog struct {
 	advances  []record.Advance
 	changes   []record.TopicChange
 	epochs    map[key][]record.Epoch
+	last      map[key]record.Fingerprint
 	rewinds   []record.Rewind
 	suspects  []uint64
 	values    map[string]string
@@ -39,7 +40,8 @@ type memLog struct {
 	refuse  int           // how many of the next blocks are refused, even if valid
 	gate    chan struct{} // if not nil, results wait for it
 	lost    bool
-	deposed bool // only Verify fails; the term does not know yet
+	tooNew  error // the answer of TakesFingerprints
+	deposed bool  // only Verify fails; the term does not know yet
 	held    string
 	heldCh  chan struct{}
 	queue   chan memBlock
@@ -54,7 +56,7 @@ type memBlock struct {
 
 func newMemLog(t testing.TB) *memLog {
 	l := &memLog{
-		t: t, positions: make(map[key]record.Position), ids: make(map[string]record.TopicID),
+		t: t, last: make(map[key]record.Fingerprint), positions: make(map[key]record.Position), ids: make(map[string]record.TopicID),
 		epochs: make(map[key][]record.Epoch), records: make(map[key][]record.Record), values: make(map[string]string), changed: make(chan struct{}), heldCh: make(chan struct{}),
 		queue: make(chan memBlock, 8), done: make(chan struct{}), stopped: make(chan struct{}),
 	}
@@ -128,7 +130,10 @@ func (l *memLog) apply(block []byte) error {
 		l.records[k] = append(l.records[k], rec)
 	}
 	l.spans = append(l.spans, sum.Spans...)
-	for _, s := range sum.Spans {
+	for i, s := range sum.Spans {
+		if delete(l.last, partKey(s.Topic, s.Partition)); sum.Hashes != nil {
+			l.last[partKey(s.Topic, s.Partition)] = record.Fingerprint{Offset: s.Last, Hash: sum.Hashes[i]}
+		}
 		l.positions[partKey(s.Topic, s.Partition)] = record.Position{TopicID: s.TopicID, Next: s.Last + 1}
 	}
 	l.blocks++
@@ -230,8 +235,21 @@ func (l *memLog) Advance(_ context.Context, a record.Advance) error {
 	if a.Next < a.Base {
 		l.epochs[k] = slices.DeleteFunc(l.epochs[k], func(e record.Epoch) bool { return e.From >= a.Next })
 	}
+	if a.Reason != record.AdvanceControl {
+		delete(l.last, k)
+	}
 	l.advances = append(l.advances, a)
 	return nil
+}
+
+func (l *memLog) Fingerprint(topic string, partition int32) (last record.Fingerprint) {
+	l.set(func() { last = l.last[partKey(topic, partition)] })
+	return last
+}
+
+func (l *memLog) TakesFingerprints() (err error) {
+	l.set(func() { err = l.tooNew })
+	return err
 }
 
 func (l *memLog) Epochs(topic string, partition int32) []record.Epoch {
@@ -271,6 +289,7 @@ func (l *memLog) Rewind(_ context.Context, r record.Rewind) error {
 	l.positions[k] = record.Position{TopicID: r.TopicID, Next: r.Next}
 	l.epochs[k] = slices.DeleteFunc(l.epochs[k], func(e record.Epoch) bool { return e.From >= r.Next })
 	l.records[k] = slices.DeleteFunc(l.records[k], func(rec record.Record) bool { return rec.Offset >= r.Next })
+	delete(l.last, k)
 	l.rewinds = append(l.rewinds, r)
 	return nil
 }
@@ -303,6 +322,7 @@ func (l *memLog) ReplaceTopic(_ context.Context, c record.TopicChange, suspect u
 	for p := range l.positions {
 		if p.Topic == c.Topic {
 			l.positions[p], l.epochs[p] = record.Position{TopicID: c.New}, nil
+			delete(l.last, p)
 		}
 	}
 	l.changes = append(l.changes, c)

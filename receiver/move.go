@@ -229,6 +229,9 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafkaconn.Client, o MoveOrder
 	if err := r.markSetBack(ctx, o.Topic, moves); err != nil {
 		return nil, err
 	}
+	if err := r.waive(ctx, o.Topic, moves); err != nil {
+		return nil, err
+	}
 	for i, m := range moves {
 		if m.To == m.From {
 			continue
@@ -259,46 +262,51 @@ func (r *Receiver) moveOne(ctx context.Context, p key, m Move, epoch int32) erro
 	}
 	r.mu.Lock()
 	delete(r.blocked, p)
+	delete(r.diverged, p)
 	r.mu.Unlock()
 	r.logger.Warn("offset set by an operator", "topic", p.Topic, "partition", p.Partition, "from", m.From, "to", m.To)
 	return nil
 }
 
-// setBackKey names the value that lists the rewinds which an operator asked for. It distinguishes
-// them from rewinds after a loss in Kafka. It holds the version "1", then a space and a hash for
-// each of the newest maxSetBack rewinds.
-const (
-	setBackKey = "receiver.setBack"
-	maxSetBack = 4096
-)
+// setBackKey names the list of marks for the rewinds which an operator asked for. It distinguishes
+// them from rewinds after a loss in Kafka.
+const setBackKey = "receiver.setBack"
 
-func setBackHash(topic string, partition int32, first, last int64) string {
+const maxMarks = 4096
+
+// markOf returns a space and a hash of its arguments.
+func markOf(topic string, partition int32, a, b int64) string {
 	h := fnv.New32a()
-	_, _ = fmt.Fprintf(h, "%s %d %d %d", topic, partition, first, last)
+	_, _ = fmt.Fprintf(h, "%s %d %d %d", topic, partition, a, b)
 	return fmt.Sprintf(" %08x", h.Sum32())
 }
 
 // markSetBack records an operator's rewinds before they happen. If a rewind then fails, its mark
 // matches nothing.
 func (r *Receiver) markSetBack(ctx context.Context, topic string, moves []Move) error {
-	before, _ := r.valueLog.Value(setBackKey)
-	known := strings.TrimPrefix(before, "1")
-	marks := []byte(known)
+	var marks []string
 	for _, m := range moves {
 		if m.To < m.From {
-			marks = append(marks, setBackHash(topic, m.Partition, m.To, m.From-1)...)
+			marks = append(marks, markOf(topic, m.Partition, m.To, m.From-1))
 		}
 	}
-	if len(marks) == len(known) {
+	return r.addMarks(ctx, setBackKey, marks)
+}
+
+// addMarks adds to a list of marks. That is a value with the version "1", and then the newest
+// maxMarks results of markOf.
+func (r *Receiver) addMarks(ctx context.Context, key string, marks []string) error {
+	if len(marks) == 0 {
 		return nil
 	}
-	marks = marks[max(0, len(marks)-maxSetBack*len(" 01234567")):]
-	return r.valueLog.Set(ctx, setBackKey, "1"+string(marks))
+	before, _ := r.valueLog.Value(key)
+	all := strings.TrimPrefix(before, "1") + strings.Join(marks, "")
+	return r.valueLog.Set(ctx, key, "1"+all[max(0, len(all)-maxMarks*len(" 01234567")):])
 }
 
 // WasSetBack reports whether an operator asked for a rewind. value reads the values of its log.
 func WasSetBack(value func(key string) (string, bool), r record.Rewound) bool {
 	prefix, topic := record.SplitTopic(r.Topic)
 	marks, _ := value(ValueKey(prefix, setBackKey))
-	return strings.Contains(marks, setBackHash(topic, r.Partition, r.First, r.Last))
+	return strings.Contains(marks, markOf(topic, r.Partition, r.First, r.Last))
 }

@@ -64,6 +64,17 @@ type EpochLog interface {
 	Rewind(ctx context.Context, r record.Rewind) error
 }
 
+// FingerprintLog keeps a fingerprint of each partition's last record. A Log may have these methods
+// too. Without them, a Kafka that is restored between two sessions shows only in its epochs.
+type FingerprintLog interface {
+	// Fingerprint returns that of the last durable record. It is the zero value if that record's
+	// block had none, or if anything but holes has moved the position since.
+	Fingerprint(topic string, partition int32) record.Fingerprint
+	// TakesFingerprints fails with record.ErrTooNew while a node of the cluster cannot read blocks
+	// with fingerprints. It is called for each block.
+	TakesFingerprints() error
+}
+
 // TopicLog keeps which incarnation of each topic the log holds. It shows only durable entries.
 type TopicLog interface {
 	// TopicID returns the incarnation of a topic.

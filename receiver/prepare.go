@@ -18,6 +18,7 @@ import (
 type plan struct {
 	topo   topology
 	topics []string // to subscribe to
+	ranges kafkaconn.Ranges
 	// want holds the partitions that the lane should be assigned.
 	want map[key]bool
 	// unchecked holds the partitions whose leader has not confirmed that it still has the records
@@ -108,7 +109,7 @@ func (r *Receiver) prepare(ctx context.Context, k *kafkaconn.Client) (*plan, err
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{topo: topo, topics: sortedKeys(topo.Topics), want: make(map[key]bool), unchecked: unchecked}
+	p := &plan{topo: topo, topics: sortedKeys(topo.Topics), ranges: ranges, want: make(map[key]bool), unchecked: unchecked}
 	for _, part := range present {
 		if excluded[part] == nil {
 			p.want[part] = true
@@ -127,6 +128,10 @@ func (r *Receiver) setPlan(p *plan, lane []key, excluded map[key]*outOfRange, le
 	defer r.mu.Unlock()
 	r.plan, r.lane, r.excluded, r.leaderless = p, lane, excluded, leaderless
 	maps.DeleteFunc(r.blocked, func(k key, _ *blockage) bool { return !slices.Contains(lane, k) })
+	maps.DeleteFunc(r.diverged, func(k key, d *divergence) bool {
+		pos, _ := r.offsetLog.Position(k.Topic, k.Partition)
+		return pos != d.at
+	})
 	for k := range r.lastErrors {
 		if excluded[k] != nil || !slices.Contains(lane, k) {
 			delete(r.lastErrors, k)

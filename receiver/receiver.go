@@ -36,6 +36,8 @@ type Receiver struct {
 	epochLog  EpochLog
 	topicLog  TopicLog
 	valueLog  ValueLog
+	// fingerprints may be nil. Unlike the other parts, it takes the log's names of topics.
+	fingerprints FingerprintLog
 
 	huge  int           // hugeRecord, except in tests
 	wake  chan struct{} // ends a wait between sessions; capacity 1
@@ -56,6 +58,7 @@ type Receiver struct {
 	missing    map[string]error // topics that cannot be read
 	excluded   map[key]*outOfRange
 	leaderless map[key]bool
+	diverged   map[key]*divergence
 	blocked    map[key]*blockage       // read through blockageOf
 	lastErrors map[key]loggedError     // the last error of each partition
 	lastSeen   map[string]sighting     // when each topic was last seen unchanged
@@ -81,6 +84,7 @@ func New(cfg Config, log Log) (*Receiver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("registering the receiver's metrics: %w", err)
 	}
+	fingerprints, _ := log.(FingerprintLog)
 	log = scope{log, cfg.Prefix}
 	r := &Receiver{
 		askingLag: make(chan struct{}, 1),
@@ -90,7 +94,7 @@ func New(cfg Config, log Log) (*Receiver, error) {
 		retired: make(map[record.TopicID]bool), wake: make(chan struct{}, 1),
 		ends: make(map[key]end), blocked: make(map[key]*blockage), lastErrors: make(map[key]loggedError),
 		lastEnds: make(map[key]int64), lastSeen: make(map[string]sighting), problems: make(map[string]string),
-		toAccept: make(map[string]string),
+		toAccept: make(map[string]string), diverged: make(map[key]*divergence), fingerprints: fingerprints,
 	}
 	r.caps = Limits{Records: cfg.MaxRate, Bytes: cfg.MaxBytesRate, PerPartition: cfg.MaxRatePerPartition}
 	r.owner = ownership{cfg: &r.cfg, self: cfg.identity(), silence: pulseSilence, fresh: r.unformed()}

@@ -138,11 +138,14 @@ func (r reading) session(t *testing.T, receiver *Receiver, l *memLog, pos record
 		s.cancel(context.Canceled)
 		<-sealed
 	}()
-	for range 1 + r.m.random.IntN(8) {
+	for i := range 2 + r.m.random.IntN(8) {
+		if i%4 == 0 { // no comparison may raise an alarm, or change what is read
+			c.feed.askFor(c.lastRead())
+		}
 		c.feed.askedLeader = c.feed.leader
-		c.feed.add(r.m.fetch(c.feed.next, r.committed()), nil, time.Now())
+		c.feed.add(r.m.fetch(c.feed.fetchOffset(), r.committed()), nil, time.Now())
 		for len(c.feed.chunks) > 0 {
-			if err := c.takeNext(s.ctx); err != nil || c.tries > 0 {
+			if err := c.takeNext(s.ctx); err != nil || c.tries > 0 || receiver.divergenceOf(k) != nil {
 				t.Fatalf("the claim fails at offset %d: %v", c.next, err)
 			}
 		}

@@ -122,8 +122,8 @@ const (
 	// needs room for data too. See record.Split.
 	maxSummary = record.MaxEntry / 2
 	// spanBytes bounds one run's size in a summary, without its topic's name. It covers eight
-	// numbers, the topic's id and the length of the name.
-	spanBytes = 8*binary.MaxVarintLen64 + len(record.TopicID{}) + binary.MaxVarintLen16
+	// numbers, the topic's id, the length of the name and the fingerprint.
+	spanBytes = 8*binary.MaxVarintLen64 + len(record.TopicID{}) + binary.MaxVarintLen16 + record.HashBytes
 )
 
 // runsPerBlock returns how many of the first runs fit one block. That is at least one, because
@@ -144,13 +144,21 @@ func runsPerBlock(runs []*record.Run, body, summary int) int {
 	return len(runs)
 }
 
+// encode makes a block in the newest version that all nodes read.
+func (sl *sealer) encode(runs []*record.Run) []byte {
+	if log := sl.s.r.fingerprints; log != nil && log.TakesFingerprints() == nil {
+		return sl.codec.SealWithFingerprints(runs)
+	}
+	return sl.codec.Seal(runs, nil)
+}
+
 // append makes one block of runs and appends it.
 func (sl *sealer) append(ctx context.Context, runs []*record.Run) error {
 	f := &appendedBlock{s: sl.s, spans: make([]record.Span, 0, len(runs))}
 	for _, run := range runs {
 		f.spans = append(f.spans, run.Span())
 	}
-	block := sl.codec.Seal(runs, nil)
+	block := sl.encode(runs)
 	sl.s.spares.put(runs)
 	r := sl.s.r
 	r.inFlight.begin()

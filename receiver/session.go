@@ -83,6 +83,7 @@ func (s *session) run(assigned map[string][]int32) error {
 	sealer := newSealer(s)
 	for _, f := range s.intake.feeds {
 		c := newClaim(s, f.key, s.start[f.key], f)
+		f.askFor(c.last)
 		claims = append(claims, c)
 		working.Go(func() {
 			if err := c.loop(s.ctx); err != nil {
@@ -123,6 +124,7 @@ func (s *session) setup(assigned map[string][]int32) error {
 			s.commits.pulsePartition = k
 			epoch, _ := s.r.newestEpoch(k, pos.Next)
 			f := newFeed(k, pos, epoch)
+			f.oldest = s.plan.ranges[k].Oldest
 			if s.plan.unchecked[k] {
 				// The intake checks the leader's log for divergence before it fetches.
 				f.leader = kafkaconn.Leader{Broker: -1, Epoch: recordset.NoEpoch}

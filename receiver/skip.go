@@ -42,6 +42,9 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 		}
 		return a, err
 	}
+	if d := r.divergenceOf(p); seen == nil && d != nil {
+		return record.Advance{}, fmt.Errorf("%s: %w: %s", p, ErrNotOutOfRange, d.detail(r.logKey(p)))
+	}
 	if seen == nil || k == nil {
 		return record.Advance{}, fmt.Errorf("%s: %w", p, ErrNotOutOfRange)
 	}

@@ -24,6 +24,9 @@ const (
 	StateUnreachable = "unreachable"
 	// StateFailing means that the last fetch failed, for example for lack of permission.
 	StateFailing = "failing"
+	// StateDiverged means that Kafka has another record in the place of the last one that was
+	// read. The partition waits for Move.
+	StateDiverged = "diverged"
 	// StateNoTopic means that the topic does not exist or may not be seen. Partition is -1. The
 	// lane of partition 0 lists the topic.
 	StateNoTopic = "noTopic"
@@ -130,6 +133,8 @@ func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 		is := r.excluded[k]
 		p.State, p.Detail = StateOutOfRange, is.detail(r.logKey(k), is.certain(r.cfg.TruncationWait))
 		p.Oldest, p.End = is.Oldest, is.End
+	case r.diverged[k] != nil:
+		p.State, p.Detail = StateDiverged, r.diverged[k].detail(r.logKey(k))
 	case r.blockageOf(k) != nil:
 		is := r.blocked[k]
 		p.State, p.Detail, p.Blocking, p.BlockingLast = StateBlocked, is.detail(r.logKey(k)), is.offset, is.last

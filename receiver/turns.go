@@ -97,7 +97,9 @@ func (in *intake) readAhead() int {
 }
 
 // full reports whether the feed takes no further chunk. The caller holds the lock.
-func (f *feed) full(readAhead int) bool { return f.buffered >= readAhead || f.excerpted }
+func (f *feed) full(readAhead int) bool {
+	return f.buffered >= readAhead || f.excerpted || f.compare.phase == compareDue
+}
 
 // backlogged reports whether the last response left many offsets to fetch. The caller holds the
 // lock.

@@ -41,10 +41,11 @@ type Client struct {
 	client *kgo.Client
 	group  string
 
-	mu      sync.Mutex
-	leaders map[Key]Leader            // the last known leaders
-	ids     map[string]record.TopicID // the incarnations that those leaders belong to
-	lower   map[Key]int               // answers in a row with a lower epoch than the known one
+	mu        sync.Mutex
+	leaders   map[Key]Leader            // the last known leaders
+	ids       map[string]record.TopicID // the incarnations that those leaders belong to
+	lower     map[Key]int               // answers in a row with a lower epoch than the known one
+	connected map[int32]time.Time       // by broker: see Connected
 }
 
 // New returns a client. It opens no connection yet.
@@ -72,7 +73,10 @@ func newClient(group string, opts ...kgo.Opt) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{client: client, group: group, leaders: make(map[Key]Leader), ids: make(map[string]record.TopicID)}, nil
+	return &Client{
+		client: client, group: group, leaders: make(map[Key]Leader), ids: make(map[string]record.TopicID),
+		connected: make(map[int32]time.Time),
+	}, nil
 }
 
 // Separate returns a client with the same settings and connections of its own. It starts from the
@@ -169,7 +173,7 @@ func eachLeader[Q kmsg.Request, R kmsg.Response](
 	answers := make(chan answer, len(requests))
 	for broker, req := range requests {
 		go func() {
-			resp, err := k.client.Broker(int(broker)).Request(ctx, req)
+			resp, err := k.request(ctx, broker, req)
 			answers <- answer{resp, err}
 		}()
 	}

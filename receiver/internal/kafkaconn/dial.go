@@ -43,6 +43,9 @@ func (d *Dialer) dial(ctx context.Context, network, addr string) (net.Conn, erro
 	if err != nil {
 		return nil, err
 	}
+	if tell, ok := ctx.Value(onDial{}).(func()); ok {
+		tell()
+	}
 	plain := &conn{Conn: c, ctx: d.ctx, forget: context.AfterFunc(d.ctx, func() { _ = c.Close() })}
 	if conf == nil {
 		return plain, nil

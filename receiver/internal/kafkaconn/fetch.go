@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -17,7 +18,7 @@ func (k *Client) Fetch(ctx context.Context, broker int32, req *kmsg.FetchRequest
 	if !byID {
 		ask = fetchByName{req}
 	}
-	answer, err := k.client.Broker(int(broker)).Request(ctx, ask)
+	answer, err := k.request(ctx, broker, ask)
 	if err != nil {
 		return nil, err
 	}
@@ -26,6 +27,29 @@ func (k *Client) Fetch(ctx context.Context, broker int32, req *kmsg.FetchRequest
 		return nil, fmt.Errorf("broker %d gave a %T to a fetch", broker, answer)
 	}
 	return resp, nil
+}
+
+// onDial is the context key of a func(), which the dialer calls if the request needs a connection.
+type onDial struct{}
+
+// request asks one broker. franz-go has one connection for a broker's fetches, and replaces it
+// without an error if it has ended between two of them. Only the dialer sees that.
+func (k *Client) request(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
+	if req.Key() == kmsg.Fetch.Int16() {
+		ctx = context.WithValue(ctx, onDial{}, func() {
+			k.mu.Lock()
+			defer k.mu.Unlock()
+			k.connected[broker] = time.Now()
+		})
+	}
+	return k.client.Broker(int(broker)).Request(ctx, req)
+}
+
+// Connected returns when the newest connection for a broker's fetches was opened.
+func (k *Client) Connected(broker int32) time.Time {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.connected[broker]
 }
 
 // fetchByName caps a request at the last version that names topics. It is for topics without an
