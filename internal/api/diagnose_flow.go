@@ -174,6 +174,9 @@ func (d *diagnosis) partitionFinding(t *partitionProblem) Finding {
 		f.Kind, is, f.Help = "partitionOutOfRange", is+" out of range", "`forebay gaps list` shows all that wait."
 	case "blocked":
 		f.Kind, is, f.Help = "partitionBlocked", is+" blocked", "`forebay gaps list` shows all that wait."
+	case "diverged":
+		f.Kind, is = "partitionUnread", plural(n, "has", "have")+" diverged in Kafka"
+		f.Help = "Name all that wait in the option --partition of `forebay offsets set`."
 	case "noLeader":
 		f.Kind, is, detail = "partitionWithoutLeader", plural(n, "has", "have")+" no leader in Kafka", ""
 		f.Help = "Bring back the brokers: `kafka-topics.sh --describe --unavailable-partitions` names them. " +

@@ -15,6 +15,9 @@ import (
 	"forebay/replicate/state"
 )
 
+// The receiver looks for these methods at run time.
+var _ receiver.FingerprintLog = (*sourceLog)(nil)
+
 // sourceLog is a term as one receiver gets it. It checks each topic that is new to the receiver.
 // Topics have the log's names here.
 type sourceLog struct {

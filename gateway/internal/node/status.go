@@ -88,13 +88,15 @@ func (l *lead) ready(s receiver.Status) []string {
 	if s.Joined {
 		l.joined.Store(true)
 	}
-	out, blocked := 0, 0
+	out, blocked, diverged := 0, 0, 0
 	for _, p := range s.Partitions {
 		switch p.State {
 		case receiver.StateOutOfRange:
 			out++
 		case receiver.StateBlocked:
 			blocked++
+		case receiver.StateDiverged:
+			diverged++
 		}
 	}
 	switch {
@@ -104,6 +106,8 @@ func (l *lead) ready(s receiver.Status) []string {
 		return []string{"Kafka has no partition's next offset any more, so all of them wait: see `forebay gaps list`"}
 	case blocked > 0 && out+blocked == len(s.Partitions):
 		return []string{"every partition waits for an operator: see `forebay gaps list`"}
+	case diverged > 0 && out+blocked+diverged == len(s.Partitions):
+		return []string{"every partition waits for an operator: see `forebay status`"}
 	case !l.joined.Load():
 		return []string{"the consumer group is being joined"}
 	}

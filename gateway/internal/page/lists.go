@@ -31,7 +31,7 @@ func lagOf(p api.Partition) int64 {
 // trouble is 2 for a partition that needs an operator, 1 for another that is not read, and else 0.
 func trouble(p api.Partition) int {
 	switch p.State {
-	case "outOfRange", "blocked":
+	case "outOfRange", "blocked", "diverged":
 		return 2
 	case "consuming", "paused":
 		return 0
