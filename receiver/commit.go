@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -77,10 +78,14 @@ func (c *committer) mark(k key, next int64) {
 
 // findSafe does the slow part of finding the safe offsets, so that a later commit gets them fast.
 func (c *committer) findSafe(ctx context.Context) {
+	var warned time.Time
 	for {
 		select {
 		case <-c.slow:
-			_, _ = c.s.r.cfg.Safe(ctx)
+			if _, err := c.s.r.cfg.Safe(ctx); err != nil && ctx.Err() == nil && time.Since(warned) > logAgainAfter {
+				warned = time.Now()
+				c.s.r.logger.Warn("the safe offsets cannot be found, so commits carry older ones", "error", err)
+			}
 		case <-ctx.Done():
 			return
 		}
@@ -104,12 +109,47 @@ func (c *committer) refreshSafe(ctx context.Context) error {
 	return nil
 }
 
-// commit sends nothing until safe offsets are known. It would erase those that Kafka has.
+// commit sends the offsets, with the newest safe offsets that it can get in time.
 func (c *committer) commit(ctx context.Context) error {
-	if fresh := c.refreshSafe(ctx) == nil; !fresh && c.safe == nil {
-		return nil
+	if c.refreshSafe(ctx) != nil && c.safe == nil {
+		if err := c.keepSafe(ctx); err != nil {
+			return err
+		}
 	}
 	return c.send(ctx)
+}
+
+// keepSafe takes as safe the offsets at which a new log would begin now. A commit without safe
+// offsets would erase them, and without commits the pulse would stop.
+func (c *committer) keepSafe(ctx context.Context) error {
+	c.mu.Lock()
+	keys := slices.SortedFunc(maps.Keys(c.marks), kafkaconn.CompareKeys)
+	c.mu.Unlock()
+	if len(keys) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.s.r.cfg.coordinatorTimeout())
+	defer cancel()
+	commits, err := c.s.kafka.Commits(ctx, keys)
+	if err != nil {
+		return err
+	}
+	kept := make(map[key]int64, len(keys))
+	for k, pos := range c.s.start {
+		kept[c.s.r.logKey(k)] = pos.Next
+	}
+	for k, was := range commits {
+		safe := safeOffset(was)
+		if safe < 0 {
+			safe = was.Offset
+		}
+		kept[c.s.r.logKey(k)] = safe
+	}
+	c.safe = func(topic string, partition int32) (int64, bool) {
+		safe, known := kept[key{Topic: topic, Partition: partition}]
+		return safe, known
+	}
+	return nil
 }
 
 // commitFresh fails unless it has sent the safe offsets of this moment.
@@ -162,7 +202,7 @@ func (c *committer) due(withPulse bool) map[key]progress {
 }
 
 // Commit returns when Kafka has the offsets and the safe offsets of this moment, for the
-// partitions that are being read. It tries until ctx ends, and then says why it has failed.
+// lane's partitions. It tries until ctx ends, and then says why it has failed.
 func (r *Receiver) Commit(ctx context.Context) error {
 	failed := errors.New("the receiver is not in the group")
 	for attempt := 0; len(r.topicLog.Topics()) > 0; attempt++ {
