@@ -136,7 +136,23 @@ func (s *session) setup(assigned map[string][]int32) error {
 			s.intake.feeds = append(s.intake.feeds, f)
 		}
 	}
+	if len(s.start) == len(s.plan.want) { // otherwise the group may be another gateway's
+		s.markUnread()
+	}
 	return nil
+}
+
+// markUnread has the partitions committed that are out of range or have no leader. Their safe
+// offsets still move. A position of 0 may only wait to be placed.
+func (s *session) markUnread() {
+	for _, k := range s.plan.topo.lane(s.r.cfg.Lane, s.r.cfg.Lanes) {
+		if pos, _ := s.r.offsetLog.Position(k.Topic, k.Partition); !s.claims(k) && pos.Next > 0 {
+			s.commits.mark(k, pos.Next)
+			if len(s.start) == 0 {
+				s.commits.pulsePartition = k
+			}
+		}
+	}
 }
 
 // epochs returns the newest epoch of the records that were read, by partition. unused holds the
