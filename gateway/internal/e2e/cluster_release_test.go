@@ -28,7 +28,7 @@ var releases = []released{
 }
 
 // lastEntries is the newest version that brought entries which every cluster writes.
-const lastEntries state.Version = 0<<16 | 3
+const lastEntries state.Version = 0<<16 | 4
 
 // program builds the release from this repository's history. FOREBAY_LAST_RELEASE may name the
 // program of the last one instead.
