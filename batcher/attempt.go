@@ -36,6 +36,9 @@ type attempt struct {
 	done              bool  // settle has moved the cursor
 	logPanicked       bool  // a panic came from the log's code, not from the sink's
 	records, bytes    int64 // of the last complete read
+
+	readWhole bool         // a read was complete
+	filtered  record.Tally // what the mapping has left out
 }
 
 // newAttempt rereads the batch's exclusions, because the previous attempt may have added some.
@@ -71,7 +74,7 @@ func (a *attempt) noteCut() error {
 // deliver builds the batch and hands it to the sink.
 func (a *attempt) deliver(ctx context.Context) error {
 	cfg := &a.w.b.cfg
-	return a.sink.Deliver(ctx, record.Batch{
+	return a.sink.Deliver(a.filtered.Attach(ctx), record.Batch{
 		ID: a.info.ID, Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term,
 		CutAt: a.info.CutAt, Read: a.read, LastRefusal: a.lastRefusal, Found: a.found,
 	}, a.settle)
@@ -82,6 +85,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	var records, bytes int64
 	inSink, returned := false, false
 	defer func() { a.logPanicked = a.logPanicked || !returned && !inSink }()
+	a.filtered.BeginReading()
 	omits := a.omits
 	each := func(rec *record.Record) error {
 		if omits != nil && omits(rec) {
@@ -113,7 +117,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	}
 	returned = true
 	if err == nil {
-		a.records, a.bytes = records, bytes
+		a.records, a.bytes, a.readWhole = records, bytes, true
 	}
 	return err
 }
@@ -122,7 +126,9 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 func (a *attempt) settle(ctx context.Context, refused []record.Refusal) error {
 	returned := false
 	defer func() { a.logPanicked = a.logPanicked || !returned }()
-	a.settleErr = a.permit(ctx, refused)
+	if a.settleErr = a.permit(ctx, refused); a.settleErr == nil {
+		a.keepCounts()
+	}
 	returned = true
 	return a.settleErr
 }

@@ -3,6 +3,7 @@ package batcher
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"forebay/internal/base/retry"
@@ -17,6 +18,8 @@ type job struct {
 	began    time.Time // the start on the monotonic clock, for delays
 	// scheduling is the time from the cut until the sink got the batch, or its remainder.
 	scheduling time.Duration
+	// counts are those of the last attempt that may have written the batch, or nil.
+	counts atomic.Pointer[Counts]
 }
 
 // deliver makes one attempt at a cut batch, and moves the cursor if it succeeds.
@@ -153,6 +156,7 @@ func (w *worker) reportDelivered(a *attempt) {
 	now, processing := w.now(), time.Since(j.began)
 	records, bytes := a.delivered()
 	w.measure(a, records)
+	w.count(a)
 	m := w.metrics
 	m.batches.Inc()
 	m.records.Add(float64(records))

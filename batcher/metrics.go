@@ -14,6 +14,7 @@ type laneMetrics struct {
 	lastCut     prometheus.Gauge
 
 	batches, records, bytes  *prometheus.CounterVec // lane, sink
+	written, leftOut         *prometheus.CounterVec
 	attempts, failures, lost *prometheus.CounterVec
 	refused                  *prometheus.CounterVec // lane, sink, policy
 	state                    *prometheus.GaugeVec   // lane, sink, state
@@ -53,6 +54,8 @@ func newLaneMetrics(reg prometheus.Registerer, lane string) (*laneMetrics, error
 
 		batches:     counter("forebay_sink_delivered_batches_total", "Batches delivered.", "lane", "sink"),
 		records:     counter("forebay_sink_delivered_records_total", "Records delivered, repeats not counted.", "lane", "sink"),
+		written:     counter("forebay_sink_written_records_total", "Delivered records that the sink's mapping kept.", "lane", "sink"),
+		leftOut:     counter("forebay_sink_left_out_records_total", "Delivered records that the sink's mapping left out.", "lane", "sink"),
 		bytes:       counter("forebay_sink_delivered_bytes_total", "Bytes of keys, values and headers delivered.", "lane", "sink"),
 		attempts:    counter("forebay_sink_attempts_total", "Attempts to open the sink or to deliver a batch.", "lane", "sink"),
 		failures:    counter("forebay_sink_failures_total", "Attempts that failed.", "lane", "sink"),
@@ -81,6 +84,7 @@ type sinkMetrics struct {
 	all                                     *laneMetrics
 	lane, sink                              string
 	batches, records, bytes                 prometheus.Counter
+	written, leftOut                        prometheus.Counter
 	attempts, failures, lost                prometheus.Counter
 	delivery, scheduling, processing, total prometheus.Observer
 }
@@ -89,6 +93,7 @@ func (m *laneMetrics) forSink(lane, sink string) *sinkMetrics {
 	return &sinkMetrics{
 		all: m, lane: lane, sink: sink,
 		batches: m.batches.WithLabelValues(lane, sink), records: m.records.WithLabelValues(lane, sink),
+		written: m.written.WithLabelValues(lane, sink), leftOut: m.leftOut.WithLabelValues(lane, sink),
 		bytes: m.bytes.WithLabelValues(lane, sink), attempts: m.attempts.WithLabelValues(lane, sink),
 		failures: m.failures.WithLabelValues(lane, sink), lost: m.lost.WithLabelValues(lane, sink),
 		delivery: m.delivery.WithLabelValues(lane, sink), scheduling: m.scheduling.WithLabelValues(lane, sink),

@@ -30,6 +30,18 @@ func (p Policy) target() string {
 	return ""
 }
 
+// effect says what was done with refused records. It is not for Block.
+func (p Policy) effect() string {
+	switch p {
+	case Park:
+		return "parked"
+	case Drop:
+		return "dropped"
+	default:
+		return "sent on as dead letters"
+	}
+}
+
 func (p Policy) valid() bool { return p == Block || p == Park || p == Drop || p.target() != "" }
 
 // maxReason bounds the reason of one refusal, in bytes. Reasons go into the log and into the
@@ -79,7 +91,7 @@ func (a *attempt) applyPolicy(fresh []record.Refusal) error {
 	for _, r := range fresh {
 		a.leftOut[r.RecordID] = struct{}{}
 	}
-	a.w.logger.Warn("records that the sink cannot take were left out", "batch", a.info.ID.String(),
+	a.w.logger.Warn("records that the sink cannot take were "+applied.effect(), "batch", a.info.ID.String(),
 		"policy", string(applied), "records", len(fresh), "topic", fresh[0].Topic,
 		"partition", fresh[0].Partition, "offset", fresh[0].Offset, "reason", fresh[0].Reason)
 	return nil

@@ -53,6 +53,7 @@ type worker struct {
 	shown   SinkStatus // without Cursor and Lag, which come from the log
 	history history
 	speed   speedometer
+	counts  Counts
 }
 
 func newWorker(b *Batcher, cfg SinkConfig) *worker {
@@ -66,6 +67,7 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 		shown:     SinkStatus{Name: cfg.Name, State: StateIdle},
 		history:   history{ring: make([]Delivery, b.cfg.History)},
 	}
+	w.counts.Since = w.now()
 	if cfg.Concurrency > 1 || cfg.Speculation.Enabled || cfg.MaxRate > 0 {
 		w.window = newWindow(w)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"forebay/internal/record"
 )
 
 // Registry is the table [registries.NAME]: a schema registry with Confluent's API.
@@ -78,10 +80,16 @@ type Missing interface {
 // Apply fills row through m, and fetches what m lacks for that. A nil m keeps the record as it is.
 // refused is the reason to refuse the record. err ends the attempt, and says nothing about the
 // record.
+//
+// Pass the context of Deliver, or one made from it. The records that m leaves out are counted
+// through it.
 func Apply(ctx context.Context, m Mapper, rec *Record, row *Row) (keep bool, refused, err error) {
 	for {
 		keep, refused = Map(m, rec, row)
 		if refused == nil {
+			if !keep {
+				record.NoteLeftOut(ctx, rec)
+			}
 			return keep, nil, nil
 		}
 		missing, ok := errors.AsType[Missing](refused)

@@ -1,0 +1,49 @@
+package batcher
+
+import "time"
+
+// Counts says what became of the records of a sink's delivered batches. Refused records are in
+// neither count.
+type Counts struct {
+	// Written counts the records that the mapping kept, and LeftOut those that it did not.
+	Written, LeftOut int64
+	// Since is when the sink began its work in this term, with its present settings.
+	Since time.Time
+}
+
+// Counts returns the counts of each sink, by name.
+func (b *Batcher) Counts() map[string]Counts {
+	all := map[string]Counts{}
+	for _, w := range b.sinks() {
+		w.mu.Lock()
+		all[w.cfg.Name] = w.counts
+		w.mu.Unlock()
+	}
+	return all
+}
+
+// keepCounts gives the job the counts of an attempt that may have written the batch. If that
+// attempt reports a failure, the next one may find the batch in place and never read it.
+func (a *attempt) keepCounts() {
+	if a.job == nil || !a.readWhole {
+		return
+	}
+	taken := max(0, a.records-int64(len(a.leftOut)))
+	filtered := min(a.filtered.LeftOut(), taken)
+	a.job.counts.Store(&Counts{Written: taken - filtered, LeftOut: filtered})
+}
+
+// count adds a delivered batch. One that an earlier term has written is not counted.
+func (w *worker) count(a *attempt) {
+	a.keepCounts()
+	c := a.job.counts.Load()
+	if c == nil {
+		return
+	}
+	w.metrics.written.Add(float64(c.Written))
+	w.metrics.leftOut.Add(float64(c.LeftOut))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.counts.Written += c.Written
+	w.counts.LeftOut += c.LeftOut
+}
