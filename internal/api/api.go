@@ -87,6 +87,8 @@ type Log struct {
 	Last  uint64 `json:"last"`
 	Floor uint64 `json:"floor"`
 	Bytes int64  `json:"bytes"`
+	// Reach is left out by a node before 0.4, and for a closed lane.
+	Reach *Reach `json:"reach,omitempty"`
 }
 
 // Intake describes what a lane takes in.
@@ -157,6 +159,16 @@ type Sink struct {
 	BehindSeconds float64 `json:"behindSeconds"`
 	// HeldBy is "maxRate" while the sink's next batch waits for its rate.
 	HeldBy string `json:"heldBy,omitempty"`
+	// Counts is left out unless the lane's leader answers, and runs 0.4 or later.
+	Counts *SinkCounts `json:"counts,omitempty"`
+}
+
+// SinkCounts splits a sink's delivered records by what its mapping did with them.
+type SinkCounts struct {
+	Written int64 `json:"written"`
+	LeftOut int64 `json:"leftOut"`
+	// Since is when the counts began: when the lane's leader last started the sink.
+	Since time.Time `json:"since"`
 }
 
 // Partition is one partition's intake. End is -1 when it is not known.

@@ -24,6 +24,11 @@ type Finding struct {
 	Text  string   `json:"text"`
 	// Help says what to do, with commands in backquotes. It is "" if Text already says that.
 	Help string `json:"help,omitempty"`
+	// Cause is the same number in the findings of one list that have one cause. It is left out for
+	// a finding that stands alone.
+	Cause int `json:"cause,omitempty"`
+	// Brief is Text without its error, if an earlier finding of the cause has that error.
+	Brief string `json:"brief,omitempty"`
 }
 
 // Severities of a Finding.
@@ -81,6 +86,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 		d.found[i].Severity = kinds[rankOf(d.found[i].Kind)].severity
 	}
 	slices.SortStableFunc(d.found, func(a, b Finding) int { return cmp.Compare(rankOf(a.Kind), rankOf(b.Kind)) })
+	d.linkCauses()
 	return d.found
 }
 

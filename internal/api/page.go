@@ -16,6 +16,8 @@ type Update struct {
 	// SinkRates holds the records per second that each sink has taken lately.
 	SinkRates map[string]float64 `json:"sinkRates"`
 	Room      Room               `json:"room"`
+	// Reach is that of all lanes together. It is left out if that of one is not known.
+	Reach *Reach `json:"reach,omitempty"`
 }
 
 // TopicSum sums up partitions. Lag leaves out those whose end is not known.

@@ -1,0 +1,97 @@
+package api
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"forebay/internal/base/hold"
+	"forebay/internal/record"
+)
+
+// cause is something that several findings can go back to.
+type cause struct{ kind, name string }
+
+// linkCauses numbers the findings that share a cause, directly or through another finding.
+func (d *diagnosis) linkCauses() {
+	first := map[cause]int{}
+	for i := range d.found {
+		f := &d.found[i]
+		for _, c := range d.causesOf(*f) {
+			earlier, seen := first[c]
+			if !seen {
+				first[c] = i
+				continue
+			}
+			d.link(earlier, i)
+			if c.kind == "error" {
+				what, _, _ := strings.Cut(f.Text, ": ")
+				f.Brief = what + ", for the same reason."
+			}
+		}
+	}
+}
+
+// link gives the later finding, and all that are linked to it, the number of the earlier one.
+func (d *diagnosis) link(earlier, later int) {
+	if d.found[earlier].Cause == 0 {
+		d.found[earlier].Cause = earlier + 1
+	}
+	from, to := d.found[later].Cause, d.found[earlier].Cause
+	for i := range d.found {
+		if i == later || from != 0 && d.found[i].Cause == from {
+			d.found[i].Cause = to
+		}
+	}
+}
+
+// causesOf lists what a finding may share with others, each once.
+func (d *diagnosis) causesOf(f Finding) (causes []cause) {
+	add := func(holds bool, kind, name string) {
+		if c := (cause{kind, name}); holds && !slices.Contains(causes, c) {
+			causes = append(causes, c)
+		}
+	}
+	add(strings.HasPrefix(f.Kind, "sink"), "sink", f.Subject)
+	add(f.Kind == "node" || f.Kind == "nodeAway", "node", f.Subject)
+	add(f.Kind == "intake" || f.Kind == "partitionWithoutLeader", f.Kind, receiverOf(f))
+	if _, why, ok := strings.Cut(record.Redact(f.Text), ": "); ok {
+		add(slices.Contains([]string{"sinkFailed", "sinkFailing", "sinkBlocked"}, f.Kind), "error", rootOf(why))
+	}
+	for _, node := range d.away() {
+		add(f.Kind == "laneWithoutLeader" || f.Kind == "cluster" && slices.Contains(strings.Fields(f.Text), node), "node", node)
+	}
+	for _, l := range d.status.Lanes {
+		if !slices.Contains(f.Lanes, l.Lane) {
+			continue
+		}
+		stalled := f.Kind == "laneWithoutLeader" || f.Kind == "lane" || f.Kind == "sinkBehind"
+		add(stalled && d.leaderless(l), "leader", "")
+		add(stalled && slices.Contains(d.away(), l.Leader), "node", l.Leader)
+		if limit := hold.Parse(l.Intake.HeldBy).Limit; f.Kind == "logFull" {
+			add(limit == hold.MaxBytes || limit == hold.MaxBatches, "sink", d.furthestBehind(f.Lanes))
+		}
+	}
+	return causes
+}
+
+// receiverOf names the receiver of a finding about the intake or about a topic.
+func receiverOf(f Finding) string {
+	if f.Kind == "intake" {
+		return f.Subject
+	}
+	return record.ReceiverOf(f.Subject)
+}
+
+var serverAddress = regexp.MustCompile(`[\w.\[\]-]+:\d{2,5}\b`)
+
+// rootOf reduces a sink's error to what other sinks would say of the same trouble: the server and
+// the innermost error. "Permission denied" alone would link sinks that have nothing in common.
+func rootOf(text string) string {
+	parts := strings.Split(text, ": ")
+	server, innermost := serverAddress.FindString(text), parts[len(parts)-1]
+	if server == "" && !strings.HasPrefix(innermost, "no space left") {
+		return text
+	}
+	return server + " " + innermost
+}
