@@ -46,7 +46,7 @@ func (s *eventStreams) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", eventType)
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
 	out := http.NewResponseController(w)
-	defer s.unblockAtStop(out)()
+	defer unblockAtStop(s.page.Stopped(), out)()
 	for began := time.Now(); err == nil; number, update, err = s.next(r.Context(), number) {
 		_ = out.SetWriteDeadline(time.Now().Add(eventWait)) // replaces the server's WriteTimeout
 		select {
@@ -71,13 +71,18 @@ func (s *eventStreams) next(ctx context.Context, after uint64) (uint64, []byte, 
 
 // unblockAtStop ends a write to a viewer who does not read, when the node stops. The handler must
 // call end before it returns.
-func (s *eventStreams) unblockAtStop(out *http.ResponseController) (end func()) {
+func unblockAtStop(stopped <-chan struct{}, out *http.ResponseController) (end func()) {
+	return atStop(stopped, func() { _ = out.SetWriteDeadline(time.Now()) })
+}
+
+// atStop calls do when the node stops, but not after end has returned.
+func atStop(stopped <-chan struct{}, do func()) (end func()) {
 	var watching sync.WaitGroup
 	ended := make(chan struct{})
 	watching.Go(func() {
 		select {
-		case <-s.page.Stopped():
-			_ = out.SetWriteDeadline(time.Now())
+		case <-stopped:
+			do()
 		case <-ended:
 		}
 	})

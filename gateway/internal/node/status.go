@@ -10,6 +10,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/page"
+	"forebay/gateway/internal/peek"
 	"forebay/internal/api"
 	"forebay/internal/base/release"
 	"forebay/internal/record"
@@ -19,8 +20,13 @@ import (
 
 // views answers what the API, the page and the metrics ask about a node. It changes nothing.
 type views struct {
-	n    *Node
-	page *page.Page
+	n       *Node
+	page    *page.Page
+	records *peek.Reader
+}
+
+func newViews(n *Node) *views {
+	return &views{n: n, page: page.New(pagePorts{n}), records: peek.New(peekPorts{n})}
 }
 
 // Ready lists what keeps the node from being ready.
@@ -150,7 +156,7 @@ func (local *localLane) rawStatus() api.Lane {
 	at := lane.Status()
 	l := api.Lane{
 		Lane: local.number, Role: at.Role, Leader: at.Leader, Term: at.Term, Problem: damage,
-		Log:    api.Log{First: at.First, Last: at.Last, Floor: at.Floor, Bytes: at.Bytes},
+		Log:    api.Log{First: at.First, Last: at.Last, Floor: at.Floor, Bytes: at.Bytes, Reach: shownReach(lane)},
 		Intake: api.Intake{Limit: int64(gatewayMaxRate(local.current())), HeldBy: at.Held},
 		Batches: api.Batches{
 			LastCut:         record.BatchID{Lane: local.number, Seq: lane.LastSeq()}.String(),
@@ -176,14 +182,25 @@ func (local *localLane) rawStatus() api.Lane {
 	return l
 }
 
+// shownReach returns nil for a lane that is not formed yet.
+func shownReach(lane *replicate.Lane) *api.Reach {
+	since, whole := lane.Reach()
+	if since == 0 {
+		return nil
+	}
+	return &api.Reach{Since: millis(since), Seconds: max(time.Since(millis(since)).Round(time.Second).Seconds(), 0), Whole: whole}
+}
+
 // stateNotConfigured is the state of a sink that the log knows and the configuration does not. Its
 // batches stay in the log until it comes back or is removed.
 const stateNotConfigured = "notConfigured"
 
 // sinkStatus joins the cursors of the log with what the batcher is doing.
 func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []api.Sink {
+	var counts map[string]batcher.Counts
 	doing := map[string]batcher.SinkStatus{}
 	if lead != nil {
+		counts = lead.batcher.Counts()
 		for _, s := range lead.batcher.Status() {
 			doing[s.Name] = s
 		}
@@ -208,6 +225,9 @@ func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []api.Sink 
 		if at, ok := doing[s.Name]; ok {
 			shown.State, shown.Retries, shown.LastError = string(at.State), at.Retries, at.LastError
 			shown.LastSuccess, shown.HeldBy = instant(at.LastSuccess), at.HeldBy
+		}
+		if c, ok := counts[s.Name]; ok {
+			shown.Counts = &api.SinkCounts{Written: c.Written, LeftOut: c.LeftOut, Since: c.Since.UTC()}
 		}
 		list = append(list, shown)
 		delete(doing, s.Name)

@@ -32,6 +32,7 @@ func (v *views) runPage() (stop func()) {
 	}()
 	return func() {
 		cancel()
+		v.records.Close()
 		select {
 		case <-ended:
 		case <-time.After(listen.ShutdownTimeout):
