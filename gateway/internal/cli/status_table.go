@@ -36,10 +36,12 @@ func statusTable(t *terminal.Table, s api.Status) {
 	default:
 		lanesTable(t, s.Node, s.Lanes, repeatProblems)
 	}
+	reachLine(t, s.Lanes)
 	receiversTable(t, s.Lanes)
 	t.Line("")
 	sinksTable(t, s.Lanes, repeatProblems)
 	t.Line("")
+	leftOutLines(t, s.Lanes)
 	partitionsTable(t, s.Lanes, repeatProblems)
 }
 
@@ -171,6 +173,11 @@ func sinksTable(t *terminal.Table, lanes []api.Lane, allErrors bool) {
 	if letters {
 		g.Columns = slices.Insert(g.Columns, letterColumns, terminal.Column{Title: "SENT", Drop: 3}, terminal.Column{Title: "REDRIVEN", Drop: 1})
 	}
+	counted := slices.ContainsFunc(entries, func(s entry) bool { return s.Counts != nil })
+	if counted {
+		g.Columns = slices.Insert(g.Columns, len(g.Columns)-1,
+			terminal.Column{Title: "WRITTEN", ScreenOnly: true, Drop: 3}, terminal.Column{Title: "LEFT OUT", ScreenOnly: true, Drop: 3})
+	}
 	last := ""
 	for _, s := range entries {
 		name, cursor := s.Name, batchCell(s.Cursor)
@@ -187,6 +194,11 @@ func sinksTable(t *terminal.Table, lanes []api.Lane, allErrors bool) {
 		cells := []any{name, cursor, sinkState(s.Sink), s.behind, s.Retries, timeCell(t.Screen, s.LastSuccess), s.Parked, s.Dropped}
 		if letters {
 			cells = append(cells, s.Sent, s.Redriven)
+		}
+		if s.Counts != nil && s.LastSuccess != nil { // a new leader's 0 would read as "never"
+			cells = append(cells, s.Counts.Written, s.Counts.LeftOut)
+		} else if counted {
+			cells = append(cells, "", "")
 		}
 		g.Row(append(cells, s.LastError)...)
 	}

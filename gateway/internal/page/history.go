@@ -165,7 +165,7 @@ func (h *history) read(at time.Time, span time.Duration, sink string) api.Histor
 			return c.sum / c.weight, c.weight > 0
 		})},
 		"limit": {Mean: w.mean(&h.limit)}, "lag": {Mean: w.mean(&h.lag)}, "log": {Mean: w.mean(&h.logBytes)},
-		"scheduling": w.both(&of.scheduling), "processing": w.both(&of.processing), "total": w.both(&of.total),
+		"scheduling": w.both(&of.scheduling), "processing": w.both(&of.processing), "total": withWaiting(w.both(&of.total), w.both(&of.behind)),
 		"behind": w.both(&of.behind),
 	}
 	if sink != "" {
@@ -176,6 +176,21 @@ func (h *history) read(at time.Time, span time.Duration, sink string) api.Histor
 		})}
 	}
 	return api.History{Start: time.UnixMilli(w.first * step).UTC(), StepSeconds: float64(seconds), Timelines: lines}
+}
+
+// withWaiting raises the total delay to the age of the oldest waiting batch, where that exceeds
+// the latest deliveries. A sink that is stuck has no deliveries, and would otherwise not show.
+func withWaiting(total, behind api.Timeline) api.Timeline {
+	var slowest float32
+	for i, waited := range behind.Mean {
+		if total.Max[i] != nil {
+			slowest = *total.Max[i]
+		}
+		if waited != nil && *waited > slowest {
+			total.Mean[i], total.Max[i] = waited, behind.Max[i]
+		}
+	}
+	return total
 }
 
 // window selects the points of a tier.

@@ -132,6 +132,7 @@ func (p *Page) take(ctx context.Context, number uint64) (watched bool) {
 	if watched {
 		rows := takePartitions(&status)
 		u := api.Update{At: now.UTC(), Status: status, Cluster: cluster, SinkRates: p.history.sinkRates(now), Room: p.node.Room()}
+		u.Reach = api.ReachOf(status.Lanes)
 		u.Topics, u.Total = sumTopics(rows)
 		s = &sample{number: number, at: time.Now(), partitions: sync.OnceValue(func() []api.PartitionRow { return worstFirst(rows) })}
 		var err error

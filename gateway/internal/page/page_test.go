@@ -210,3 +210,19 @@ func TestARebuiltLogCountsNoDeliveryTwice(t *testing.T) {
 		}
 	})
 }
+
+func TestTotalDelayIncludesASinkThatIsStuck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := pagetest.Since(time.Hour)
+		n.Change = func(s *api.Status) {
+			s.Lanes[0].Sinks = append(s.Lanes[0].Sinks, api.Sink{Name: "stuck", BehindSeconds: 71})
+		}
+		p := running(t, n)
+		pass(time.Minute)
+		for sink, want := range map[string]string{"": "0.4 71", "stuck": "71", "files": "0.4"} {
+			if got := strings.Trim(shape(p.History(5*time.Minute, sink).Timelines["total"].Mean), " -"); got != want {
+				t.Errorf("the total delay of %q is %q, want %q", sink, got, want)
+			}
+		}
+	})
+}

@@ -4,6 +4,7 @@ import { h, render } from './dom.js';
 import { count, plural } from './format.js';
 import { ask, hasToken, refresh, setToken } from './node.js';
 import { facts, prose } from './parts.js';
+import { contents } from './records.js';
 
 const dialog = document.getElementById('dialog');
 const notice = document.getElementById('done');
@@ -146,23 +147,6 @@ export const discard = (p) => confirm({
   text: `Sink ${p.sink} will never get ${recordName(p)}. This cannot be undone.`,
   run: (request) => request('parked/discard', { lane: p.lane, ids: [p.id] }).then(() => `Parked record ${p.lane}-${p.id} is discarded.`),
 });
-
-const SHOWN_BYTES = 4096;
-
-// Shows the start of some bytes as text, or in hex if they are not UTF-8.
-function contents(base64) {
-  if (base64 == null) return 'null';
-  const all = atob(base64);
-  const head = Uint8Array.from(all.slice(0, SHOWN_BYTES), (c) => c.charCodeAt(0));
-  const cut = all.length > head.length;
-  let text;
-  try {
-    text = new TextDecoder('utf-8', { fatal: true }).decode(head, { stream: cut });
-  } catch {
-    text = `hex: ${Array.from(head, (b) => b.toString(16).padStart(2, '0')).join(' ')}`;
-  }
-  return h('pre', {}, text, cut && ` … (${plural(all.length, 'byte')} in all)`);
-}
 
 export const showParked = (p) => confirm({
   title: `Parked record ${p.lane}-${p.id}`, verb: 'Show',

@@ -4,6 +4,7 @@ import { h } from './dom.js';
 import { UNKNOWN, batchName, between, bytes, count, plural, seconds, sum, time } from './format.js';
 import { polled, state as known } from './node.js';
 import { Pager, answered, badge, batchLink, card, dim, facts, link, search, sinkLink, table } from './parts.js';
+import { firstRecords } from './records.js';
 import { stateOf } from './sinks.js';
 
 const pagers = { active: new Pager(), completed: new Pager() };
@@ -116,8 +117,9 @@ function batchView(update, id) {
       ['Done', (s) => (s.doneAt ? time(s.doneAt, true) : dim(UNKNOWN)), 'number'],
       ['Scheduling delay', (s) => seconds(delaysOf(b, s).scheduling), 'number'],
       ['Processing time', (s) => seconds(delaysOf(b, s).processing), 'number'],
-      ['Total delay', (s) => seconds(delaysOf(b, s).total), 'number'],
+      ['Total delay', (s) => (s.doneAt || s.state === 'lost' ? seconds(delaysOf(b, s).total) : `${seconds(between(b.cutAt, update.at))} so far`), 'number'],
     ], b.sinks, { key: (s) => s.name, note: (s) => s.error && `Last failed attempt: ${s.error}` })),
+    firstRecords(b),
     rangesCard(b),
   ];
 }

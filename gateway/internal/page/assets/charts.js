@@ -171,6 +171,6 @@ export function delays(update) {
   return [
     { title: 'Scheduling delay', name: 'scheduling', unit: UNITS.seconds, about: 'From the cut of a batch until a sink begins with it' },
     { title: 'Processing time', name: 'processing', unit: UNITS.seconds, mark, about: 'From the first attempt until the sink has the batch' },
-    { title: 'Total delay', name: 'total', unit: UNITS.seconds, about: 'From the cut of a batch until the sink has it' },
+    { title: 'Total delay', name: 'total', unit: UNITS.seconds, about: 'From the cut of a batch until the sink has it, or until now if a sink is stuck' },
   ];
 }

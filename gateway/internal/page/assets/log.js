@@ -20,7 +20,7 @@ export function holder(update, lanes = update.status.lanes) {
 }
 
 function limits(update) {
-  const { room } = update;
+  const { room, reach } = update;
   const held = holder(update);
   const rows = [
     { name: 'Size', key: 'wal.maxBytes', now: bytes(room.log), limit: bytes(room.maxLog), share: room.log / room.maxLog },
@@ -30,6 +30,7 @@ function limits(update) {
   ];
   return card(`The log on ${update.status.node}`, null,
     h('p.lead', {}, held ? ['Sink ', sinkLink(held.name), ` holds the log: it is behind by ${held.text}. `] : 'No sink holds the log. ',
+      reach && `The log goes back ${seconds(reach.seconds)}, to ${reach.whole ? 'its start at ' : ''}${time(reach.since)}. `,
       `Delivered batches stay for ${seconds(room.retentionSeconds)}, or until a limit is reached.`),
     table('Limits', [
       ['Limit', (r) => r.name],
@@ -46,6 +47,7 @@ export function logView(update) {
     card('Lanes', 'As their leaders have them', table('The log of each lane', [
       ['Lane', (l) => `Lane ${l.lane}`],
       ['Size', (l) => bytes(l.log.bytes), 'number'],
+      ['Goes back to', (l) => time(l.log.reach?.since), 'number'],
       ['First entry', (l) => count(l.log.first), 'number'],
       ['Floor', (l) => count(l.log.floor), 'number'],
       ['Last entry', (l) => count(l.log.last), 'number'],

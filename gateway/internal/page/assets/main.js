@@ -8,7 +8,7 @@ import { plural, time } from './format.js';
 import { intakeView } from './intake.js';
 import { gapsView, logView, parkedView } from './log.js';
 import { follow, hasToken, setToken, state, stored, sweep } from './node.js';
-import { overview, problemList } from './overview.js';
+import { causesOf, overview, problemList } from './overview.js';
 import { badge, card, empty, link } from './parts.js';
 import { sinksView } from './sinks.js';
 
@@ -62,7 +62,7 @@ function announce(problems) {
   const kinds = problems.map((p) => `${p.kind} ${p.subject}`).sort().join();
   if (kinds === announced) return;
   announced = kinds;
-  render(byId('said'), problems.length ? `${plural(problems.length, 'problem')}. ${problems[0].text}` : 'All is well again.');
+  render(byId('said'), problems.length ? `${plural(causesOf(problems).length, 'problem')}. ${problems[0].text}` : 'All is well again.');
 }
 
 function draw() {
@@ -79,7 +79,7 @@ function draw() {
   render(byId('view'), content(at));
   render(byId('footer'), status && `Forebay ${status.version} on ${status.node}. Times are in ${ZONE}.`);
   document.body.classList.toggle('stale', Boolean(lost));
-  const alarm = lost ? 'No answer' : locked ? 'Token needed' : status?.problems.length > 0 && plural(status.problems.length, 'problem');
+  const alarm = lost ? 'No answer' : locked ? 'Token needed' : status?.problems.length > 0 && plural(causesOf(status.problems).length, 'problem');
   const title = [alarm, at.item || at.name, gateway, 'Forebay'].filter(Boolean).join(' · ');
   if (document.title !== title) document.title = title;
   if (status) announce(status.problems);

@@ -22,9 +22,24 @@ function placeOf({ kind, subject }) {
 const FIRST_PROBLEMS = 5;
 let allProblems = false;
 
+/** Groups the problems by their cause. Each group is one banner, and begins with its worst. */
+export const causesOf = (problems) => [...Map.groupBy(problems, (p) => p.cause ?? p).values()];
+
+function banner([worst, ...others]) {
+  const linkTo = (p) => location.hash !== `#/${placeOf(p)[0]}` && link(...placeOf(p));
+  const help = (p) => p.help && h('p.help', {}, prose(p.help));
+  return h('li', { key: `${worst.kind} ${worst.subject}`, class: worst.severity },
+    h('strong.badge', { class: worst.severity }, worst.severity === 'error' ? 'Error' : 'Warning'),
+    h('div', {}, h('p.what', {}, prose(worst.text)), help(worst), others.map((p) => [
+      h('p.what.also', {}, prose(p.brief ?? p.text), ' ', placeOf(p)[0] !== placeOf(worst)[0] && linkTo(p)),
+      p.kind !== worst.kind && help(p),
+    ])),
+    linkTo(worst));
+}
+
 /** The problems of `forebay status`, worst first. Every view begins with them. */
 export function problemList({ status }) {
-  const { problems } = status;
+  const problems = causesOf(status.problems);
   if (!problems.length) {
     return h('section.problems.good', { 'aria-label': 'Problems' },
       h('p', {}, h('strong.badge.good', {}, 'All is well.'), ' The node reports no problem.'));
@@ -32,13 +47,7 @@ export function problemList({ status }) {
   const more = problems.length - FIRST_PROBLEMS;
   return h('section.problems', { 'aria-label': 'Problems' },
     h('h2.unseen', {}, plural(problems.length, 'problem')),
-    h('ul', {}, problems.slice(0, allProblems ? undefined : FIRST_PROBLEMS).map((p) => {
-      const [path, name] = placeOf(p);
-      return h('li', { key: `${p.kind} ${p.subject}`, class: p.severity },
-        h('strong.badge', { class: p.severity }, p.severity === 'error' ? 'Error' : 'Warning'),
-        h('div', {}, h('p.what', {}, prose(p.text)), p.help && h('p.help', {}, prose(p.help))),
-        location.hash !== `#/${path}` && link(path, name));
-    })),
+    h('ul', {}, problems.slice(0, allProblems ? undefined : FIRST_PROBLEMS).map(banner)),
     more > 0 && h('button.quiet', { 'aria-expanded': String(allProblems), onclick: () => { allProblems = !allProblems; redraw(); } },
       allProblems ? 'Show fewer' : `Show ${more} more`));
 }
@@ -47,7 +56,7 @@ const tile = (path, name, value, unit, below, tone) => h('a.tile', { href: `#/${
   h('span.name', {}, name), ' ', h('span.value', {}, value, h('small', {}, ` ${unit}`)), ' ', h('span.below', {}, below));
 
 function tiles(update) {
-  const { room, total, status } = update;
+  const { room, reach, total, status } = update;
   const intake = intakeOf(update);
   const sinks = sinksOf(update);
   const running = sinks.filter((s) => s.state === 'running').length;
@@ -63,7 +72,8 @@ function tiles(update) {
     tile('intake', 'Lag in Kafka', count(total.lag), 'records',
       total.troubled ? `${count(total.troubled)} of ${plural(total.partitions, 'partition')} not read` : plural(total.partitions, 'partition'), worst(/^partition/)),
     tile('sinks', 'Sinks', `${running} of ${sinks.length}`, 'running', held ? `up to ${seconds(Math.max(...sinks.map((s) => s.behindSeconds)))} behind` : 'up to date', worst(/^sink/)),
-    tile('log', 'Log', bytes(room.log), `of ${bytes(room.maxLog)}`, held ? `held by ${held.name}` : 'no sink holds it', worst(/^logFull/)),
+    tile('log', 'Log', bytes(room.log), `of ${bytes(room.maxLog)}`,
+      [reach && `goes back ${seconds(reach.seconds)}`, held && `held by ${held.name}`].filter(Boolean).join(', ') || 'no sink holds it', worst(/^logFull/)),
     parked > 0 && !total.waiting ? tile('parked', 'Gaps and parked', count(parked), 'parked', plural(gaps, 'gap'), 'warning')
       : tile('gaps', 'Gaps and parked', count(gaps), gaps === 1 ? 'gap' : 'gaps', plural(parked, 'parked record'), total.waiting > 0 && 'error'),
     tile('cluster', 'Nodes', `${up} of ${nodes.length}`, 'up', `${led} of ${plural(status.lanes.length, 'lane')} led`, worst(/^(lane|node|cluster)/)));

@@ -26,9 +26,11 @@ export function sinksOf({ status, sinkRates, room }) {
     const working = worst.state === 'idle' || worst.state === 'delivering';
     const late = status.problems.some((p) => p.kind === 'sinkBehind' && p.subject === name);
     const total = (field) => sum(lanes, (l) => l[field]);
+    const counted = (field) => (lanes.every((l) => l.counts) ? sum(lanes, (l) => l.counts[field]) : null);
     return {
       name, lanes, rate: sinkRates[name], state: working ? (late ? 'late' : 'running') : worst.state,
       behind: total('behind'), behindSeconds: Math.max(...lanes.map((l) => l.behindSeconds)),
+      written: counted('written'), leftOut: counted('leftOut'),
       parked: total('parked'), dropped: total('dropped'), sent: total('sent'), redriven: total('redriven'),
       lastError: worst.lastError || lanes.find((l) => l.lastError)?.lastError, heldBy: lanes.find((l) => l.heldBy)?.heldBy,
       lastSuccess: Math.max(0, ...lanes.map((l) => Date.parse(l.lastSuccess) || 0)),
@@ -46,7 +48,8 @@ function actions(s) {
   ];
 }
 
-const noteOf = (s) => s.lastError || (s.heldBy && `Its ${s.heldBy} holds it.`);
+const noteOf = (s) => s.lastError || (s.heldBy && `Its ${s.heldBy} holds it.`)
+  || (s.written === 0 && s.leftOut > 0 && `It has written nothing: its mapping has left out ${plural(s.leftOut, 'record')}.`);
 
 /** The table of sinks. The brief one is for the overview. */
 export function sinkTable(update, brief) {
@@ -57,6 +60,8 @@ export function sinkTable(update, brief) {
     [brief ? 'Batches' : 'Batches behind', (s) => count(s.behind), 'number'],
     [brief ? 'Behind' : 'Time behind', (s) => seconds(s.behindSeconds), 'number'],
     !brief && ['Last success', (s) => time(s.lastSuccess), 'number'],
+    !brief && ['Written', (s) => count(s.written), 'number'],
+    !brief && ['Left out', (s) => count(s.leftOut), 'number'],
     !brief && ['Parked', (s) => (s.parked ? link('parked', count(s.parked)) : '0'), 'number'],
     !brief && ['Dropped', (s) => count(s.dropped), 'number'],
     !brief && ['Actions', actions, 'actions'],
@@ -75,6 +80,7 @@ export function sinksView(update, name) {
       facts([
         ['State', badge(s.state)], ['Rate', `${rate(s.rate)} records/s`],
         ['Behind', `${plural(s.behind, 'batch', 'batches')}, ${seconds(s.behindSeconds)}`],
+        ['Written', count(s.written)], ['Left out by its mapping', count(s.leftOut)],
         ['Parked', s.parked ? link('parked', count(s.parked)) : '0'], ['Redriven', count(s.redriven)],
         ['Dead letters sent', count(s.sent)], ['Dropped', count(s.dropped)],
       ]),
@@ -84,6 +90,9 @@ export function sinksView(update, name) {
         ['Next batch', (l) => (l.behind ? batchLink(l.cursor) : 'not cut yet')],
         ['Batches behind', (l) => count(l.behind), 'number'],
         ['Time behind', (l) => seconds(l.behindSeconds), 'number'],
+        ['Written', (l) => count(l.counts?.written), 'number'],
+        ['Left out', (l) => count(l.counts?.leftOut), 'number'],
+        ['Counted since', (l) => time(l.counts?.since), 'number'],
         ['Failures in a row', (l) => count(l.retries), 'number'],
         ['Last success', (l) => time(l.lastSuccess), 'number'],
       ], s.lanes, { key: (l) => l.lane, note: noteOf })),
