@@ -38,6 +38,10 @@ var allowed = map[string][]string{
 	gateway + "support/gather": {
 		gateway + "config", gateway + "offline", gateway + "support", "internal/api", storage + "datadir",
 	},
+	gateway + "peek": {
+		cluster + "forward", gateway + "config", gateway + "destinations", gateway + "positions", gateway + "sinkbuild",
+		"internal/api", "replicate", "sinks",
+	},
 	gateway + "offline": {
 		gateway + "config", storage + "datadir", storage + "lanefile", storage + "logfile", storage + "repair",
 		storage + "repair/stopped", "replicate",

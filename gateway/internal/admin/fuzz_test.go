@@ -87,7 +87,7 @@ const (
 // routeSeeds has a request that succeeds for each route, except for Go's own profiles.
 func routeSeeds() (seeds []seed) {
 	wildcards := strings.NewReplacer(
-		"{$}", "", "{lane}", "0", "{id}", "7", "{seq}", "7", "{batch}", "0-7",
+		"{$}", "", "{lane}", "0", "{id}", "7", "{seq}", "7", "{batch}", "0-7", "{partition}", "0", "{offset}", "7",
 		"assets/{name}", "assets/index.html", "{", "", "...}", "", "}", "",
 	)
 	for _, route := range admin.Routes(withTokens(&fakeMember{})) {

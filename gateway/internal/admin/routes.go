@@ -72,6 +72,7 @@ func routes(o Options, g *guard) []Route {
 		reloadRoutes(o.Node),
 		profileRoutes(),
 		pageRoutes(o.Node),
+		recordRoutes(o.Node),
 		supportRoutes(o.Node),
 		openAPIRoutes(),
 		o.Routes,

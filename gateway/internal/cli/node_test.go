@@ -246,6 +246,7 @@ func (d *harness) plain(text string) string {
 		{`"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d[0-9.]*Z"`, `"TIME"`},
 		{`version \d+\.\d+\.\d+`, "version X"},
 		{`and [0-9hms]+ behind`, "and Ns behind"},
+		{`goes back [0-9hms]+`, "goes back Ns"},
 		{`term \d+`, "term N"},
 		{`(intake +)\d+ records/s, [0-9.]+ \w+/s, limit 5000/s.*`, "${1}N records/s, N B/s, limit 5000/s"},
 		{`(log +)[0-9.]+ \w+, entries \d+ to \d+, floor \d+`, "${1}N B, entries N to N, floor N"},

@@ -32,7 +32,10 @@ var refusals = map[string]string{
 
 // pathExamples has a value for each wildcard. The key is the wildcard's name, or the wildcard with
 // the path segment before it.
-var pathExamples = object{"lane": uint32(0), "id": uint64(1), "batch": "0-1", "sinks/{name}": "files", "assets/{name}": "main.js"}
+var pathExamples = object{
+	"lane": uint32(0), "id": uint64(1), "batch": "0-1", "sinks/{name}": "files", "assets/{name}": "main.js",
+	"topic": "clicks", "partition": uint32(0), "offset": uint64(0),
+}
 
 // openAPI describes the routes of a real node.
 func openAPI(project fs.FS) (object, error) {

@@ -210,8 +210,9 @@ func (p *pageTrial) aGoodDay() {
 	p.opensABatchOfLane1("Completed batches")
 	p.shows(`table[aria-label="Offset ranges"]`, p.topic)
 	p.shows(`table[aria-label="Deliveries"]`, `archive\s+done\s+\d`)
+	p.shows(`[aria-label="First records"]`, "Only operators see records")
 	p.inspect("batch")
-	p.quiet()
+	p.quiet("status of 403")
 }
 
 // opensABatchOfLane1 waits for a link in a table, and follows it. A sink can fail before its next
@@ -288,6 +289,7 @@ func (p *pageTrial) aSinkIsDown() {
 	p.inspect("sink")
 	// Only a lane's leader knows the error, and another node usually leads lane 1.
 	p.opensABatchOfLane1("Lanes of sink archive")
+	p.shows(`table[aria-label="First records"]`, p.topic)
 	p.shows(`table[aria-label="Deliveries"]`, "Last failed attempt")
 	p.inspect("batch-failing")
 	p.visit("Batches")

@@ -38,7 +38,6 @@ import (
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/page"
 	"forebay/gateway/internal/posts"
 	"forebay/gateway/internal/resources"
 	"forebay/gateway/internal/sinkbuild"
@@ -175,7 +174,7 @@ func newNode(o Options, m machine) *Node {
 		Config: n.current, Lanes: func() int { return len(n.localLanes()) },
 		Free: m.free, Allocate: m.allocate, Stalled: n.stalled, Logger: n.logger,
 	}
-	n.views = &views{n: n, page: page.New(pagePorts{n})}
+	n.views = newViews(n)
 	n.operations = &operations{n: n, fileToken: fileToken{turn: make(chan struct{}, 1)}}
 	n.prepareReloads(o)
 	n.members = membership.New(membership.Config{
