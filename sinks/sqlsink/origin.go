@@ -1,0 +1,30 @@
+package sqlsink
+
+import "forebay/sinks/mapping"
+
+// origin says which columns tell where a row's record came from. Each number is an index of
+// layout.columns, and so of Table.Columns. It is -1 if no column holds that part.
+type origin struct {
+	receiver, topic, partition, offset int
+	// prefixed is true if the topic's column has the log's name, such as "eu:orders". A mapping's
+	// column has only "orders".
+	prefixed bool
+}
+
+// origin finds the default columns, or those of a mapping whose expression is just the variable.
+func (l *layout) origin() origin {
+	if !l.mapped {
+		return origin{receiver: -1, topic: colTopic, partition: colPartition, offset: colOffset, prefixed: true}
+	}
+	p, ok := l.mapper.(*mapping.Program)
+	if !ok {
+		return origin{receiver: -1, topic: -1, partition: -1, offset: -1}
+	}
+	return origin{
+		receiver: p.ColumnOf("receiver"), topic: p.ColumnOf("topic"),
+		partition: p.ColumnOf("partition"), offset: p.ColumnOf("offset"),
+	}
+}
+
+// hasOffsets tells whether a row has its record's partition and offset.
+func (o origin) hasOffsets() bool { return o.partition >= 0 && o.offset >= 0 }
