@@ -62,7 +62,7 @@ A..B, A.., ..B or A.`,
 				return err
 			}
 			out := bufio.NewWriterSize(p.out, 64<<10)
-			err = lane.Records(&what.Selection, recordPrinter(out, raw))
+			err = lane.Records(c.Context(), &what.Selection, recordPrinter(out, raw))
 			return errors.Join(out.Flush(), damageIsFailure(err))
 		},
 	}

@@ -105,7 +105,12 @@ func (l *Lane) first() uint64 {
 // entries implements stopped.Entries.
 func (l *Lane) entries(from uint64) iter.Seq2[*raft.Log, error] {
 	return func(yield func(*raft.Log, error) bool) {
+		next := from
 		for e, err := range l.Reader.Entries(from) {
+			if err == nil && next >= l.first() && e.Index > next { // a running node has trimmed it
+				err = fmt.Errorf("entry %d: %w", next, repair.ErrChanged)
+			}
+			next = e.Index + 1
 			if err != nil {
 				yield(nil, err)
 				return

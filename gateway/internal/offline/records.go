@@ -1,13 +1,13 @@
 package offline
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/record"
 	"forebay/internal/storage/repair"
-	"forebay/replicate/state"
 )
 
 // Selection says which records Lane.Records reads. All ranges include both ends.
@@ -49,10 +49,10 @@ func (s *Selection) topics() func(string) bool {
 type RecordFunc func(index uint64, batch, sink string, r *record.Record) error
 
 // Records passes the selected records to each, in the order of the log.
-func (l *Lane) Records(what *Selection, each RecordFunc) error {
+func (l *Lane) Records(ctx context.Context, what *Selection, each RecordFunc) error {
 	rr := &recordReader{what: what, each: each}
 	if what.ByBatch {
-		return rr.batches(l)
+		return rr.batches(ctx, l)
 	}
 	return rr.entries(l.Reader)
 }
@@ -97,84 +97,56 @@ func (rr *recordReader) entry(entry *repair.Entry) error {
 	default:
 		return nil
 	}
-	return rr.block(entry.Index, "", block)
+	return decode(&rr.decoder, blockAt{entry.Index, block}, rr.what.topics(), func(r *record.Record) error {
+		if !rr.what.wants(r) {
+			return nil
+		}
+		return rr.each(entry.Index, "", "", r)
+	})
 }
 
 // batches reads the selected batches.
-func (rr *recordReader) batches(lane *Lane) error {
-	st, err := lane.State()
+func (rr *recordReader) batches(ctx context.Context, lane *Lane) error {
+	v, err := lane.view()
 	if err != nil {
-		return fmt.Errorf("which entries make up a batch is not known: %w", err)
+		return err
 	}
-	id, _ := st.Identity()
 	if rr.what.MustBeKept {
 		for _, seq := range []uint64{rr.what.FirstBatch, rr.what.LastBatch} {
-			if _, ok := st.Layout(seq); !ok {
-				return fmt.Errorf("batch %s is not kept: %s", batchID(id, seq), keptText(st))
+			if _, ok := v.Layout(seq); !ok {
+				return fmt.Errorf("batch %s is not kept: %s", batchID(v.Form, seq), keptText(v.State))
 			}
 		}
 	}
-	walk := NewWalk(lane.Reader)
-	defer walk.Close()
-	for seq := st.After(max(rr.what.FirstBatch, 1) - 1); seq <= min(rr.what.LastBatch, st.LastSeq()); seq = st.After(seq) {
-		info, _ := st.Batch(seq)
+	reader := v.NewBatchReader()
+	defer reader.Close()
+	for seq := v.After(max(rr.what.FirstBatch, 1) - 1); seq <= min(rr.what.LastBatch, v.LastSeq()); seq = v.After(seq) {
+		info, _ := v.Batch(seq)
 		if info.CutAt < rr.what.Since || info.CutAt >= rr.what.Before {
 			continue
 		}
-		if err := rr.batchOf(walk, st, info); err != nil {
+		if err := rr.batch(ctx, reader, info.ID); err != nil {
 			return fmt.Errorf("batch %s: %w", info.ID, err)
 		}
 	}
 	return nil
 }
 
-func (rr *recordReader) batchOf(walk *Walk, st *state.State, info record.BatchInfo) error {
-	layout, _ := st.Layout(info.ID.Seq)
-	var records int64
-	err := layout.Blocks(walk.Fetch, func(indexes []uint64, block []byte) error {
-		sum, err := record.ParseSummary(block)
-		if err != nil {
-			return err
-		}
-		records += sum.Records
-		return rr.block(indexes[len(indexes)-1], info.ID.String(), block)
-	})
-	if err == nil && records != info.Records {
-		err = fmt.Errorf("its entries hold %d records, and the state says %d", records, info.Records)
-	}
-	for _, p := range layout.Parcels {
-		if err != nil || p.To == "" {
-			continue
-		}
-		err = p.Read(walk.Fetch, &rr.decoder, info.ID.Lane, func(r *record.Record) error {
-			if !rr.what.wants(r) || rr.what.Topic != "" && !rr.what.topics()(r.Topic) {
-				return nil
-			}
-			return rr.each(p.Index, info.ID.String(), p.To, r)
-		})
-	}
-	return err
-}
-
-// block passes on the selected records of one block.
-func (rr *recordReader) block(index uint64, batch string, block []byte) error {
-	if err := rr.decoder.Open(block, rr.what.topics()); err != nil {
-		return fmt.Errorf("entry %d: %w", index, err)
-	}
-	var r record.Record
-	for {
-		ok, err := rr.decoder.Next(&r)
-		if err != nil {
-			return fmt.Errorf("entry %d: %w", index, err)
-		}
-		if !ok {
+// batch reads one batch, and then its letters for all sinks.
+func (rr *recordReader) batch(ctx context.Context, reader *BatchReader, id record.BatchID) error {
+	name, topics, sink := id.String(), rr.what.topics(), ""
+	each := func(r *record.Record) error {
+		if !rr.what.wants(r) || sink != "" && topics != nil && !topics(r.Topic) {
 			return nil
 		}
-		if !rr.what.wants(&r) {
-			continue
-		}
-		if err := rr.each(index, batch, "", &r); err != nil {
-			return err
+		return rr.each(reader.entry, name, sink, r)
+	}
+	err := reader.Read(ctx, id.Seq, topics, each)
+	layout, _ := reader.view.Layout(id.Seq)
+	for _, p := range layout.Parcels {
+		if sink = p.To; err == nil && sink != "" {
+			err = reader.readParcel(ctx, p, each)
 		}
 	}
+	return err
 }

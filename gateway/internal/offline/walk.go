@@ -12,45 +12,21 @@ import (
 )
 
 // Walk reads single entries of a log. It is fast if they are asked for in order.
-type Walk struct {
-	reader *repair.Reader
-	next   func() (repair.Entry, error, bool)
-	stop   func()
-	at     uint64 // the entry that next yields
-}
+type Walk struct{ seeker *repair.Seeker }
 
 // NewWalk returns a Walk over a log. Close it.
-func NewWalk(reader *repair.Reader) *Walk { return &Walk{reader: reader, stop: func() {}} }
+func NewWalk(reader *repair.Reader) *Walk { return &Walk{reader.Seeker()} }
 
 // Close releases the segment that is being read.
-func (w *Walk) Close() { w.stop() }
+func (w *Walk) Close() { w.seeker.Close() }
 
-// Fetch implements state.Fetch. Going back to an earlier entry reads its segment again.
+// Fetch implements state.Fetch.
 func (w *Walk) Fetch(index uint64) ([]byte, error) {
-	if w.next == nil || index < w.at {
-		w.stop()
-		w.next, w.stop = iter.Pull2(w.reader.Entries(index))
+	e, err := w.seeker.Entry(index)
+	if err != nil || e.Type != raft.LogCommand {
+		return nil, err
 	}
-	for {
-		e, err, ok := w.next()
-		if err != nil {
-			return nil, err
-		}
-		if !ok {
-			return nil, fmt.Errorf("entry %d is not in the log", index)
-		}
-		w.at = e.Index + 1
-		if e.Index < index {
-			continue
-		}
-		if e.Index > index {
-			return nil, fmt.Errorf("entry %d is not in the log, which begins with entry %d", index, e.Index)
-		}
-		if e.Type != raft.LogCommand {
-			return nil, nil
-		}
-		return e.Data, nil
-	}
+	return e.Data, nil
 }
 
 // wholeEntries reads a log that may be damaged before the entry at which the caller starts. It
