@@ -20,7 +20,7 @@ func TestTheLogOfAStoppedNodeShowsLetters(t *testing.T) {
 	}
 	var got []string
 	all := offline.Selection{ByBatch: true, LastBatch: 1 << 62, Before: 1 << 62, LastOffset: 1 << 62}
-	err = lane.Records(&all, func(_ uint64, _, sink string, r *record.Record) error {
+	err = lane.Records(t.Context(), &all, func(_ uint64, _, sink string, r *record.Record) error {
 		got = append(got, fmt.Sprintf("%s %q %d", r.Value, sink, len(r.Headers)))
 		return nil
 	})
