@@ -63,15 +63,7 @@ func (s *Schema) NewWriter(out io.Writer, codec Codec) *Writer {
 
 // Write adds whole packed rows to the current row group, which is in memory.
 func (w *Writer) Write(packed []byte) (int, error) {
-	columns := w.schema.columns
-	for rest := packed; len(rest) > 0; {
-		for i := range columns {
-			rest = w.take(rest, &columns[i], i, 0, 0)
-		}
-		if w.schema.header != nil {
-			rest = w.takeHeaders(rest)
-		}
-	}
+	w.takeRows(packed)
 	for i, leaf := range w.file.ColumnWriters() {
 		if len(w.values[i]) == 0 {
 			continue
@@ -84,6 +76,19 @@ func (w *Writer) Write(packed []byte) (int, error) {
 	}
 	w.held += len(packed)
 	return len(packed), nil
+}
+
+// takeRows moves whole packed rows to the values of the leaves.
+func (w *Writer) takeRows(packed []byte) {
+	columns := w.schema.columns
+	for rest := packed; len(rest) > 0; {
+		for i := range columns {
+			rest = w.take(rest, &columns[i], i, 0, 0)
+		}
+		if w.schema.header != nil {
+			rest = w.takeHeaders(rest)
+		}
+	}
 }
 
 // take moves one cell to the values of a leaf. The levels are those of the leaf's parent.

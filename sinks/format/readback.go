@@ -1,0 +1,245 @@
+package format
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+
+	"forebay/internal/readback"
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/lines"
+	"forebay/sinks/parquet"
+)
+
+const (
+	// maxLine bounds a line that is read back.
+	maxLine = 1 << 30
+	// wholeBytes is the size up to which a Parquet file is read in one piece.
+	wholeBytes = 16 << 20
+	// maxDamaged bounds the notes about files that cannot be decoded.
+	maxDamaged = 10
+)
+
+// ReadBack returns the reader with which an audit compares the files of a folder.
+func (f *Format) ReadBack(folder readback.Folder) readback.Reader {
+	r := &fileReader{Format: f, folder: folder}
+	if f.schema != nil {
+		r.digester = f.schema.NewDigester()
+	}
+	if f.path != nil {
+		r.notes = []string{"The names of the partition folders were not compared."}
+	}
+	return r
+}
+
+type fileReader struct {
+	*Format
+	folder   readback.Folder
+	digester *parquet.Digester
+	notes    []string
+	row      sinks.Row
+	scratch  []byte
+}
+
+func (r *fileReader) Close() { r.folder.Close() }
+
+func (r *fileReader) Traits() readback.Traits {
+	named := r.cfg.Format == lines.JSONL || r.schema != nil && len(sinks.Columns(r.cfg.Mapper)) == 0
+	return readback.Traits{Files: true, Anonymous: !named, Notes: r.notes}
+}
+
+func (r *fileReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
+	keep, refused, err := sinks.Apply(ctx, r.cfg.Mapper, rec, &r.row)
+	if keep {
+		refused = r.encode()
+	}
+	*into = readback.Expected{
+		Stream: readback.Stream{Topic: rec.Topic, Partition: rec.Partition}, Digests: into.Digests[:0], Refused: refused != nil,
+	}
+	switch {
+	case !keep || into.Refused:
+	case r.schema != nil:
+		into.Digests = append(into.Digests, r.digester.Packed(r.scratch))
+	case r.cfg.Format == lines.Raw: // a reader cannot tell where a value with line breaks ends
+		for line := range bytes.Lines(r.scratch) {
+			into.Digests = append(into.Digests, xxhash.Sum64(line))
+		}
+	default:
+		into.Digests = append(into.Digests, xxhash.Sum64(r.scratch))
+	}
+	return err
+}
+
+// encode leaves the current row in scratch, or says why it would be refused.
+func (r *fileReader) encode() (refused error) {
+	if r.path != nil {
+		if r.scratch, refused = r.path.Append(r.scratch[:0], &r.row); refused != nil {
+			return refused
+		}
+	}
+	if r.schema != nil {
+		r.scratch, refused = r.schema.Append(r.scratch[:0], &r.row)
+	} else {
+		r.scratch, refused = r.lines.Append(r.scratch[:0], &r.row)
+	}
+	return refused
+}
+
+// Scan lists the folder once.
+func (r *fileReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
+	return r.folder.Walk(ctx, func(name string) error {
+		id, ok := BatchOf(name)
+		if !ok || !scope.Has(id) {
+			return nil
+		}
+		suffix := path.Ext(strings.TrimSuffix(strings.TrimSuffix(name, ".gz"), ".zst"))
+		if format := lines.Format(strings.TrimPrefix(suffix, ".")); format != r.cfg.Format {
+			if slices.Contains([]lines.Format{lines.JSONL, lines.CSV, lines.Raw, Parquet}, format) {
+				scope.Skip(id)
+			}
+			return nil
+		}
+		err := r.readFile(ctx, name, func(row readback.Row) error {
+			row.Batch = id
+			return each(row)
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a consumer may have taken it
+			return fmt.Errorf("reading %s: %w", name, err)
+		}
+		return nil
+	})
+}
+
+// readFile fails if the file cannot be read. If it cannot be decoded, its last row is garbled.
+func (r *fileReader) readFile(ctx context.Context, name string, each func(readback.Row) error) error {
+	content, size, err := r.folder.OpenFile(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = content.Close() }()
+	in := &watched{content: content}
+	take := func(row readback.Row) error { return in.note(each(row)) }
+	if r.schema != nil {
+		err = r.readParquet(in, size, take)
+	} else {
+		err = r.readCompressed(in, name, take)
+	}
+	if in.failure != nil || err == nil {
+		return in.failure
+	}
+	if len(r.notes) < maxDamaged {
+		r.notes = append(r.notes, fmt.Sprintf("%s cannot be decoded: %v.", name, err))
+	}
+	return each(readback.Row{Garbled: true})
+}
+
+func (r *fileReader) readParquet(in *watched, size int64, each func(readback.Row) error) error {
+	if size > wholeBytes {
+		return r.digester.Read(in, size, each)
+	}
+	r.scratch = slices.Grow(r.scratch[:0], int(size))[:size]
+	if _, err := io.ReadFull(in, r.scratch); err != nil {
+		return err
+	}
+	return r.digester.Read(bytes.NewReader(r.scratch), size, each)
+}
+
+// readCompressed goes by the file's name, because the compression may have been changed.
+func (r *fileReader) readCompressed(in io.Reader, name string, each func(readback.Row) error) (err error) {
+	switch path.Ext(name) {
+	case ".gz":
+		if in, err = gzip.NewReader(in); err != nil {
+			return err
+		}
+	case ".zst":
+		decoder, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return err
+		}
+		defer decoder.Close()
+		in = decoder
+	}
+	scanner := bufio.NewScanner(in)
+	r.scratch = slices.Grow(r.scratch[:0], ChunkBytes)
+	scanner.Buffer(r.scratch, maxLine)
+	scanner.Split(r.splitLine)
+	for header := r.lines.Header(nil); scanner.Scan(); header = nil {
+		if bytes.Equal(scanner.Bytes(), header) {
+			continue
+		}
+		if err := each(r.rowOf(scanner.Bytes())); err != nil {
+			return err
+		}
+	}
+	return scanner.Err()
+}
+
+// splitLine is a bufio.SplitFunc that keeps the line's end. In CSV no line ends within quotes.
+func (r *fileReader) splitLine(data []byte, atEOF bool) (int, []byte, error) {
+	end, quotes := 0, 0
+	for line := range bytes.Lines(data) {
+		if end += len(line); r.cfg.Format == lines.CSV {
+			quotes += bytes.Count(line, []byte{'"'})
+		}
+		if data[end-1] == '\n' && quotes%2 == 0 || atEOF && end == len(data) {
+			return end, data[:end], nil
+		}
+	}
+	return 0, nil, nil
+}
+
+func (r *fileReader) rowOf(line []byte) readback.Row {
+	row := readback.Row{Digest: xxhash.Sum64(line)}
+	if r.cfg.Format != lines.JSONL {
+		return row
+	}
+	var origin struct {
+		Receiver, Topic string
+		Partition       int32
+		Offset          int64
+	}
+	head, _, found := bytes.Cut(line, []byte(`,"timestamp":`))
+	if !found || json.Unmarshal(append(slices.Clip(head), '}'), &origin) != nil {
+		return readback.Row{Garbled: true}
+	}
+	row.Stream = readback.Stream{Topic: record.LogTopic(origin.Receiver, origin.Topic), Partition: origin.Partition}
+	row.Offset = origin.Offset
+	return row
+}
+
+// watched remembers an error that says nothing about a file's content. A decoder would report a
+// broken connection like a truncated file.
+type watched struct {
+	content readback.Content
+	failure error
+}
+
+func (w *watched) note(err error) error {
+	if err != nil && err != io.EOF { //nolint:errorlint // a wrapped EOF is a broken connection
+		w.failure = err
+	}
+	return err
+}
+
+func (w *watched) Read(p []byte) (int, error) {
+	n, err := w.content.Read(p)
+	return n, w.note(err)
+}
+
+func (w *watched) ReadAt(p []byte, at int64) (int, error) {
+	n, err := w.content.ReadAt(p, at)
+	return n, w.note(err)
+}

@@ -1,0 +1,90 @@
+package parquet
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/cespare/xxhash/v2"
+	pq "github.com/parquet-go/parquet-go"
+
+	"forebay/internal/readback"
+)
+
+// Bounds of what is read at a time: bytes of each column, and rows.
+const readBytes, readRows = 256 << 10, 16
+
+// Digester gives a packed row the same digest as that row in a file. One goroutine uses it.
+type Digester struct {
+	// cells only unpacks rows. It has no file.
+	cells   Writer
+	names   uint64
+	digest  readback.Digest
+	scratch []byte
+}
+
+// NewDigester returns a Digester for rows of this schema.
+func (s *Schema) NewDigester() *Digester {
+	return &Digester{cells: Writer{schema: s, values: make([][]pq.Value, len(s.columns)+len(s.header))}, names: namesDigest(s.root)}
+}
+
+func namesDigest(s *pq.Schema) uint64 { return xxhash.Sum64(fmt.Appendf(nil, "%q", s.Columns())) }
+
+// Packed returns the digest of one packed row.
+func (d *Digester) Packed(row []byte) uint64 {
+	d.cells.takeRows(row)
+	for i, leaf := range d.cells.values {
+		d.add(leaf)
+		d.cells.values[i] = leaf[:0]
+	}
+	return d.digest.Take() ^ d.names
+}
+
+func (d *Digester) add(values []pq.Value) {
+	for _, v := range values {
+		d.scratch = v.AppendBytes(d.scratch[:0])
+		d.digest.Bytes(byte(v.Kind()), d.scratch)
+	}
+}
+
+// Read passes each row of a file on. Only rows of whole records have a stream and an offset.
+func (d *Digester) Read(from io.ReaderAt, size int64, each func(readback.Row) error) (err error) {
+	defer func() { // the library trusts the metadata of a file
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("the file is damaged: %v", cause)
+		}
+	}()
+	file, err := pq.OpenFile(from, size, pq.SkipPageIndex(true), pq.SkipBloomFilters(true), pq.ReadBufferSize(readBytes))
+	if err != nil {
+		return err
+	}
+	for _, group := range file.RowGroups() {
+		if err := d.readGroup(group, each); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *Digester) readGroup(group pq.RowGroup, each func(readback.Row) error) error {
+	rows, buffer, names := group.Rows(), make([]pq.Row, readRows), namesDigest(group.Schema())
+	defer func() { _ = rows.Close() }()
+	for {
+		n, err := rows.ReadRows(buffer)
+		for _, values := range buffer[:n] {
+			d.add(values)
+			row := readback.Row{Digest: d.digest.Take() ^ names}
+			if d.cells.schema.header != nil && names == d.names {
+				row.Stream, row.Offset = readback.Stream{Topic: values[0].String(), Partition: values[1].Int32()}, values[2].Int64()
+			}
+			if err := each(row); err != nil {
+				return err
+			}
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package sqlite
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"strings"
+
+	"forebay/internal/readback"
+	"forebay/sinks/sqlsink"
+)
+
+// ReadBack lets an audit read the tables, through a connection that cannot write.
+func (s *Sink) ReadBack(ctx context.Context) (readback.Reader, error) {
+	u := url.URL{Scheme: "file", Path: s.cfg.Path, RawQuery: fmt.Sprintf("mode=ro&_pragma=busy_timeout(%d)", lockWait.Milliseconds())}
+	db, err := openDB(u.String())
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(2) // a cast may run during a scan
+	tables, release := &tableReader{path: s.cfg.Path, db: db}, func() { _ = db.Close() }
+	r, err := s.shared.ReadBackBy(ctx, func(_ context.Context, use func(sqlsink.TableReader) error) error { return use(tables) }, release)
+	if err != nil {
+		release()
+	}
+	return r, err
+}
+
+// tableReader is a [sqlsink.TableReader].
+type tableReader struct {
+	path string
+	db   *sql.DB
+}
+
+// Describe gives each column the class of its affinity.
+func (r *tableReader) Describe(ctx context.Context, table string) (stored *sqlsink.Stored, err error) {
+	if _, err := os.Stat(r.path); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	query := `SELECT t.name, c.name, upper(c.type), t.strict FROM pragma_table_list t, pragma_table_xinfo(t.name) c
+		WHERE t.name = '` + strings.ReplaceAll(table, "'", "''") + `' COLLATE NOCASE`
+	err = r.Stream(ctx, query, func(row []sqlsink.Value) error {
+		if stored == nil {
+			stored = &sqlsink.Stored{Name: string(row[0].Bytes)}
+		}
+		declared := string(row[2].Bytes)
+		stored.Columns = append(stored.Columns, sqlsink.StoredColumn{
+			Name: string(row[1].Bytes), Type: sqlsink.Type{SQL: declared, Class: affinityOf(declared, row[3].Int != 0)},
+		})
+		return nil
+	})
+	return stored, err
+}
+
+// affinityOf follows section 3.1 of SQLite's "Datatypes". NUMERIC stores values as INTEGER does.
+func affinityOf(declared string, strict bool) sqlsink.Class {
+	has := func(part string) bool { return strings.Contains(declared, part) }
+	switch {
+	case has("INT"):
+		return sqlsink.Int
+	case has("CHAR"), has("CLOB"), has("TEXT"):
+		return sqlsink.Text
+	case has("BLOB"), declared == "", strict && declared == "ANY":
+		return sqlsink.Other
+	case has("REAL"), has("FLOA"), has("DOUB"):
+		return sqlsink.Float
+	}
+	return sqlsink.Int
+}
+
+// Comparison applies the column's affinity. The plus keeps the driver from parsing dates.
+func (r *tableReader) Comparison(c *sqlsink.StoredColumn) sqlsink.Comparison {
+	return sqlsink.Comparison{Select: "+" + quote(c.Name), Reduce: func(v *sqlsink.Value) (err error) {
+		switch {
+		case c.Class == sqlsink.Other:
+		case c.Class == sqlsink.Text && v.Class == sqlsink.Int:
+			*v = scanned(fmt.Sprint(v.Int))
+		case c.Class == sqlsink.Text && v.Class == sqlsink.Float:
+			*v, err = r.cast(v.Float, "TEXT")
+		case c.Class != sqlsink.Text && v.Class == sqlsink.Text && looksNumeric(v.Bytes):
+			*v, err = r.cast(string(v.Bytes), "NUMERIC")
+		}
+		if c.Class == sqlsink.Float && v.Class == sqlsink.Int {
+			*v = scanned(float64(v.Int))
+		}
+		return err
+	}}
+}
+
+func looksNumeric(text []byte) bool {
+	v := sqlsink.Value{Class: sqlsink.Text, Bytes: bytes.Trim(text, " \t\n\v\f\r")}
+	return sqlsink.Convert(&sqlsink.Column{Type: sqlsink.Type{Class: sqlsink.Decimal}}, &v) == nil
+}
+
+// cast asks SQLite, whose conversions between text and floats differ from Go's.
+func (r *tableReader) cast(value any, to string) (sqlsink.Value, error) {
+	err := r.db.QueryRowContext(uncancelled(), "SELECT CAST(? AS "+to+")", value).Scan(&value)
+	return scanned(value), err
+}
+
+// scanned converts a value of the driver.
+func scanned(v any) sqlsink.Value {
+	switch v := v.(type) {
+	case int64:
+		return sqlsink.Value{Class: sqlsink.Int, Int: v}
+	case float64:
+		return sqlsink.Value{Class: sqlsink.Float, Float: v}
+	case string:
+		return sqlsink.Value{Class: sqlsink.Text, Bytes: []byte(v)}
+	case []byte:
+		return sqlsink.Value{Class: sqlsink.Bytes, Bytes: v}
+	}
+	return sqlsink.Value{}
+}
+
+func (r *tableReader) Stream(ctx context.Context, query string, each func([]sqlsink.Value) error) error {
+	rows, err := r.db.QueryContext(ctx, query)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }()
+	names, err := rows.Columns()
+	if err != nil {
+		return err
+	}
+	raw, into, values := make([]any, len(names)), make([]any, len(names)), make([]sqlsink.Value, len(names))
+	for i := range raw {
+		into[i] = &raw[i]
+	}
+	for rows.Next() {
+		if err := rows.Scan(into...); err != nil {
+			return err
+		}
+		for i, v := range raw {
+			values[i] = scanned(v)
+		}
+		if err := each(values); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
