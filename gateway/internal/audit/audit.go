@@ -1,0 +1,206 @@
+// Package audit compares Kafka with the log, and the log with what the sinks have written.
+//
+// It changes none of them, takes no lock and asks no node. Its memory grows with partitions and
+// batches, and hardly with records: those are sorted in a temporary file. The last section of
+// gateway/DESIGN.md has the rules and their reasons.
+package audit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/logpoint"
+	"forebay/gateway/internal/offline"
+	"forebay/internal/record"
+	"forebay/receiver"
+)
+
+// Config is the argument of [Run].
+type Config struct {
+	File *config.File
+	// Since is where the audit begins. It ends at the log's last batch, and at each sink's cursor.
+	Since logpoint.Point
+	// Sink narrows the audit to one sink and its topics. "" is all.
+	Sink string
+	// Kafka gives the settings with which a receiver reads.
+	Kafka func(config.Source) receiver.Config
+	// Progress shows how far the audit is. It is called often.
+	Progress func(format string, args ...any)
+}
+
+// audit is what all checks of one run share.
+type audit struct {
+	Config
+	views   []*offline.View
+	history *history
+}
+
+// Run audits a node's data directory. It fails if the log cannot be read. A topic or a destination
+// that cannot be read is not checkable.
+func Run(ctx context.Context, cfg Config) (*Report, error) {
+	views, err := offline.OpenViews(cfg.File.Node.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	firsts := make([]uint64, len(views))
+	for k, v := range views {
+		if firsts[k], err = cfg.Since.First(v); err != nil {
+			return nil, err
+		}
+	}
+	a := &audit{Config: cfg, views: views, history: historyOf(views)}
+	p := &pass{audit: a, kafka: newKafkaCheck(a)}
+	defer p.close()
+	for _, name := range slices.Sorted(maps.Keys(cfg.File.Sinks)) {
+		if cfg.Sink == "" || cfg.Sink == name {
+			p.sinks = append(p.sinks, newSinkCheck(ctx, a, name))
+		}
+	}
+	report := &Report{Lanes: []Batches{}}
+	for k, v := range views {
+		read, err := p.readLane(ctx, v, firsts[k])
+		if err != nil {
+			return nil, err
+		}
+		if read.First != "" {
+			report.Lanes = append(report.Lanes, read)
+		}
+	}
+	if report.Checks, err = p.kafka.compare(ctx); err != nil {
+		return nil, err
+	}
+	for _, s := range p.sinks {
+		if err := s.compare(ctx); err != nil {
+			return nil, err
+		}
+		report.Checks = append(report.Checks, s.Check)
+	}
+	if report.Differs() {
+		err = p.dropOutdated(report)
+	}
+	return report, errors.Join(err, context.Cause(ctx))
+}
+
+// counter returns a function that counts one step of a phase, and shows the count now and then.
+func (a *audit) counter(phase string) func() {
+	const every = 1024
+	var n int64
+	return func() {
+		if n++; n%every == 0 {
+			a.Progress("%s: %d", phase, n)
+		}
+	}
+}
+
+// endsAudit tells whether an error concerns all checks.
+func endsAudit(ctx context.Context, err error) bool {
+	return err != nil && (ctx.Err() != nil || errors.Is(err, errScratch))
+}
+
+// pass reads the log once, for all checks.
+type pass struct {
+	*audit
+	kafka *kafkaCheck
+	sinks []*sinkCheck
+}
+
+func (p *pass) close() {
+	p.kafka.items.close()
+	for _, s := range p.sinks {
+		s.close()
+	}
+}
+
+func (p *pass) readLane(ctx context.Context, v *offline.View, first uint64) (read Batches, err error) {
+	reader := v.NewBatchReader()
+	defer reader.Close()
+	for seq := first; seq <= v.LastSeq(); seq = v.After(seq) {
+		b, _ := v.Batch(seq)
+		p.Progress("reading the log: lane %d, batch %d of %d", b.ID.Lane, seq, v.LastSeq())
+		switch err := p.readBatch(ctx, reader, &b); {
+		case errors.Is(err, record.ErrReleased) && p.Since.Oldest: // retention was faster
+			p.kafka.forget(b.ID)
+			for _, s := range p.sinks {
+				s.forget(b.ID)
+			}
+			read = Batches{}
+		case err != nil:
+			return read, fmt.Errorf("reading batch %v: %w", b.ID, err)
+		default:
+			if read.Last, read.To = b.ID.String(), time.UnixMilli(b.CutAt).UTC(); read.First == "" {
+				read.Lane, read.First, read.From = b.ID.Lane, read.Last, read.To
+			}
+		}
+	}
+	return read, nil
+}
+
+func (p *pass) readBatch(ctx context.Context, reader *offline.BatchReader, b *record.BatchInfo) error {
+	var given []*delivery
+	for _, s := range p.sinks {
+		if d := s.deliveryOf(b.ID); d != nil {
+			given = append(given, d)
+		}
+	}
+	err := reader.Read(ctx, b.ID.Seq, nil, func(rec *record.Record) error {
+		for _, d := range given {
+			if err := d.record(ctx, rec); err != nil {
+				return err
+			}
+		}
+		return p.kafka.record(b, rec)
+	})
+	for _, d := range given {
+		if err == nil {
+			err = reader.ReadLetters(ctx, b.ID.Seq, d.to.Sink, func(rec *record.Record) error { return d.letter(ctx, rec) })
+		}
+	}
+	return err
+}
+
+// dropOutdated takes back the differences that an operator's command during the audit may explain.
+func (p *pass) dropOutdated(report *Report) error {
+	now, err := offline.OpenViews(p.File.Node.DataDir)
+	if err != nil {
+		return err
+	}
+	restarted := historyOf(now).restarts != p.history.restarts
+	for _, c := range report.Checks {
+		switch {
+		case c.Verdict != Differs:
+		case restarted:
+			c.giveUp("offsets went back during the audit: run it again")
+		case c.Sink != "" && wentBack(c.Sink, p.views, now):
+			c.giveUp("it was rewound or removed during the audit: run it again")
+		}
+	}
+	return nil
+}
+
+// wentBack tells whether a sink's newest done entry of some lane has been undone.
+func wentBack(sink string, then, now []*offline.View) bool {
+	for k, v := range then {
+		state, _ := v.Sink(sink)
+		for _, b := range v.BatchesBefore(state.Cursor, 1) {
+			if _, kept := now[k].Batch(b.ID.Seq); kept && doneOf(v, sink, b.ID.Seq) != doneOf(now[k], sink, b.ID.Seq) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// doneOf returns the zero value if the sink has not been given the batch.
+func doneOf(v *offline.View, sink string, seq uint64) record.Done {
+	for _, done := range v.Dones(seq) {
+		if done.Sink == sink {
+			return done
+		}
+	}
+	return record.Done{}
+}

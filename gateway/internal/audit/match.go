@@ -1,0 +1,108 @@
+package audit
+
+import (
+	"cmp"
+	"context"
+
+	"forebay/internal/record"
+)
+
+// group sums up the items of one offset of one stream.
+type group struct {
+	stream uint32
+	offset int64
+	count  [roles]int64
+	// matched counts the pairs of a wanted and a found item with equal digests.
+	matched int64
+	// first and last bound the batches of the items that have one.
+	first, last record.BatchID
+}
+
+// logged counts the items that come from the log.
+func (g *group) logged() int64 { return g.count[wanted] + g.count[filtered] + g.count[refused] }
+
+// atSink says how the rows of a logged offset differ, or returns "". spare is the number of rows
+// that batches outside the audit may have written.
+func (g *group) atSink(spare int64) Kind {
+	switch {
+	case g.count[found] < g.count[wanted]:
+		return Absent
+	case g.matched < g.count[wanted]:
+		return Changed
+	case g.count[found] <= g.count[wanted]+spare:
+		return ""
+	case g.count[wanted] > 0:
+		return Repeated
+	case g.count[filtered] > 0:
+		return Filtered
+	}
+	return Refused
+}
+
+// groups drains a sorter that sorts by offset. It ignores the items that keep rejects.
+func groups(ctx context.Context, s *sorter, keep func(item) bool, each func(*group)) error {
+	var (
+		g      group
+		digest uint64
+		same   [roles]int64 // the items with this digest
+	)
+	err := s.drain(ctx, func(it item) error {
+		if !keep(it) {
+			return nil
+		}
+		if g != (group{}) && (it.stream != g.stream || it.offset != g.offset) {
+			each(&g)
+			g, same = group{}, [roles]int64{}
+		}
+		if it.digest != digest {
+			digest, same = it.digest, [roles]int64{}
+		}
+		before := min(same[found], same[wanted])
+		same[it.role]++
+		g.count[it.role]++
+		g.stream, g.offset, g.matched = it.stream, it.offset, g.matched+min(same[found], same[wanted])-before
+		if it.seq > 0 {
+			g.first = record.BatchID{Lane: it.lane, Seq: min(cmp.Or(g.first.Seq, it.seq), it.seq)}
+			g.last = record.BatchID{Lane: it.lane, Seq: max(g.last.Seq, it.seq)}
+		}
+		return nil
+	})
+	if err == nil && g != (group{}) {
+		each(&g)
+	}
+	return err
+}
+
+// locate gives offsets to rows that have none. It drains a sorter that sorts by content, and pairs
+// each row with a record of its batch that has its digest. unknown gets the rows without one.
+func locate(ctx context.Context, s *sorter, add func(item) error, unknown func(record.BatchID, int64)) error {
+	var last item
+	var rows int64 // the unpaired rows with the content of last
+	pair := func(n int64) (err error) {
+		row := last
+		for row.role = found; n > 0 && err == nil; n, rows = n-1, rows-1 {
+			err = add(row)
+		}
+		return err
+	}
+	flush := func() error {
+		if last.role == found && rows > 0 {
+			unknown(last.batch(), rows)
+			rows = 0
+		}
+		return pair(rows)
+	}
+	err := s.drain(ctx, func(it item) error {
+		if it.batch() != last.batch() || it.digest != last.digest {
+			if err := flush(); err != nil {
+				return err
+			}
+		}
+		if last = it; it.role == found { // rows sort before records
+			rows++
+			return nil
+		}
+		return cmp.Or(add(it), pair(min(rows, 1)))
+	})
+	return cmp.Or(err, flush())
+}

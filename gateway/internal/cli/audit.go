@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"forebay/gateway/internal/audit"
+	"forebay/gateway/internal/logpoint"
+	"forebay/gateway/internal/node"
+	"forebay/internal/api"
+	"forebay/internal/base/terminal"
+)
+
+// auditFlags are the flags of audit.
+type auditFlags struct {
+	path, since, sink string
+	output            output
+}
+
+func (p *program) auditCommand() *cobra.Command {
+	var f auditFlags
+	c := &cobra.Command{
+		Use:   "audit",
+		Short: "Compare Kafka with the log, and the log with the sinks' rows and files",
+		Long: `Compares Kafka with the log, and the log with the rows and files that it reads
+back from the sinks. Values are compared through today's mapping. It changes
+nothing. Run it on a node's machine. The node may be running or stopped.
+
+Each topic and each sink is equal, differs, or is not checkable. A difference
+comes with its offsets, and with the command that mends it.
+The exit code is 1 if anything differs.`,
+		Example: "  forebay audit -c forebay.toml\n  forebay audit -c forebay.toml --since 1h --sink orders",
+		Args:    exactly(),
+		RunE:    func(c *cobra.Command, _ []string) error { return p.audit(c, &f) },
+	}
+	configFlag(c, &f.path)
+	f.output.register(c)
+	c.Flags().StringVar(&f.since, "since", "oldest", "`WHERE` to begin: oldest, a time, a duration ago, or batches")
+	c.Flags().StringVar(&f.sink, "sink", "", "only the sink of this `NAME`, and its topics")
+	return c
+}
+
+func (p *program) audit(c *cobra.Command, f *auditFlags) error {
+	since, err := logpoint.Parse(f.since, time.Now())
+	if err != nil {
+		return usageError{fmt.Errorf("--since: %w", err)}
+	}
+	file, err := p.loadConfig(f.path)
+	if err != nil {
+		return err
+	}
+	if _, ok := file.Sinks[f.sink]; !ok && c.Flags().Changed("sink") {
+		return usageError{fmt.Errorf("--sink wants a sink of %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
+	}
+	progress := terminal.NewProgress(p.rawErr)
+	report, err := audit.Run(c.Context(), audit.Config{File: file, Since: since, Sink: f.sink, Kafka: node.KafkaReader, Progress: progress.Showf})
+	progress.Clear()
+	if err != nil {
+		return err
+	}
+	err = f.output.writeOn(p.out, p.screenOf(c), report, func(t *terminal.Table) { auditTable(t, report) })
+	if err == nil && report.Differs() {
+		return &exitError{code: exitFailure}
+	}
+	return err
+}
+
+func auditTable(t *terminal.Table, report *audit.Report) {
+	for _, l := range report.Lanes {
+		t.Line("Batches %s to %s, cut from %s to %s", api.ShortBatch(l.First), api.ShortBatch(l.Last), l.From.Format(time.RFC3339), l.To.Format(time.RFC3339))
+	}
+	if len(report.Lanes) == 0 {
+		t.Line("The log has no batch in this range.")
+	}
+	t.Line("")
+	verdicts := map[audit.Verdict]int{}
+	for _, check := range report.Checks {
+		verdicts[check.Verdict]++
+		label := "sink " + check.Sink + ": "
+		if check.Topic != "" {
+			label = "topic " + check.Topic + ": "
+		}
+		switch check.Verdict {
+		case audit.Equal:
+			t.Wrapped(label, "equal, "+auditCount(check.Equal, "record"))
+		case audit.Differs:
+			t.Wrapped(label, "differs, "+auditCount(check.Equal, "record")+" as expected")
+		default:
+			t.Wrapped(label, "not checkable: "+check.Reason)
+		}
+		for _, d := range check.Differences {
+			t.Wrapped("  ", auditDifference(d))
+		}
+		for _, note := range check.Notes {
+			t.Wrapped("  note: ", note)
+		}
+		for _, step := range check.Mend {
+			t.Wrapped("  mend: ", step)
+		}
+	}
+	t.Line("\n%d equal, %d different, %d not checkable. Rows were compared through today's mapping.",
+		verdicts[audit.Equal], verdicts[audit.Differs], verdicts[audit.NotCheckable])
+}
+
+func auditCount(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+func auditDifference(d *audit.Difference) string {
+	const shown = 12
+	noun, places := "record", []string(nil)
+	for _, batch := range d.Batches {
+		noun, places = "row", append(places, "batch "+api.ShortBatch(batch))
+	}
+	for _, r := range d.Ranges {
+		place := fmt.Sprintf("%s/%d offset %d", r.Topic, r.Partition, r.First)
+		if r.Last > r.First {
+			place = fmt.Sprintf("%s/%d offsets %d to %d", r.Topic, r.Partition, r.First, r.Last)
+		}
+		places = append(places, place)
+	}
+	if len(places) > shown {
+		places = append(places[:shown], "and more (see --output json)")
+	}
+	return fmt.Sprintf("%s %s: %s", auditCount(d.Count, noun), d.Kind.Meaning(), strings.Join(places, ", "))
+}
