@@ -42,6 +42,10 @@ var allowed = map[string][]string{
 		cluster + "forward", gateway + "config", gateway + "destinations", gateway + "positions", gateway + "sinkbuild",
 		"internal/api", "replicate", "sinks",
 	},
+	gateway + "audit": {
+		gateway + "config", gateway + "destinations", gateway + "logpoint", gateway + "offline", gateway + "positions",
+		gateway + "sinkbuild", "internal/readback", "receiver", "sinks",
+	},
 	gateway + "offline": {
 		gateway + "config", storage + "datadir", storage + "lanefile", storage + "logfile", storage + "repair",
 		storage + "repair/stopped", "replicate",
@@ -62,11 +66,12 @@ var allowed = map[string][]string{
 	"wal":       {storage + "logfile", storage + "repair"},
 	"replicate": {storage + "lanefile", storage + "repair/stopped"},
 	"batcher":   {},
-	"sinks":     {},
+	"sinks":     {"internal/readback"},
 
 	storage + "logfile": {},
 	storage + "repair":  {storage + "logfile"},
 	"internal/base":     {},
+	"internal/readback": {},
 	"internal/record":   {},
 
 	// The rooms below are not on the floor that their imports suggest.
@@ -99,6 +104,7 @@ var allowedInTests = map[string][]string{
 	"receiver":              {"replicate"},
 	gateway + "admin":       {gateway + "page"},
 	gateway + "adopt":       {"gateway", gateway + "node", "internal/api", "wal"},
+	gateway + "audit":       {"replicate"},
 	gateway + "offline":     {"wal"},
 	gateway + "page":        {gateway + "admin"},
 	gateway + "resources":   {"sinks"},

@@ -129,7 +129,7 @@ func TestMinIO(t *testing.T) {
 	})
 	for name, run := range map[string]func(*testing.T, *testserver.Server){
 		"network": brokenNetwork, "late": lateLeader, "killed": killedServer,
-		"settings": serverSettings, "example": exampleOfThePage,
+		"settings": serverSettings, "example": exampleOfThePage, "ReadBack": filesReadBack,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, server) })
 	}

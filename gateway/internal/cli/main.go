@@ -185,7 +185,7 @@ Data goes to stdout, logs and errors to stderr. Exit codes: 0 done, 1 failed,
 	root.AddCommand(
 		p.runCommand(), p.validateCommand(), p.demoCommand(), p.statusCommand(), p.batchesCommand(),
 		p.sinksCommand(), p.parkedCommand(), p.gapsCommand(), p.receiverCommand(), p.operatorCommand(),
-		p.lagCommand(), p.offsetsCommand(), p.drainCommand(), p.tailCommand(), p.traceCommand(),
+		p.lagCommand(), p.offsetsCommand(), p.auditCommand(), p.drainCommand(), p.tailCommand(), p.traceCommand(),
 		p.configCommand(), p.walCommand(), p.versionCommand(), p.mappingCommand(),
 	)
 	root.AddCommand(p.supportCommand(), p.healthCommand(), manCommand())

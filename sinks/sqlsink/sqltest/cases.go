@@ -22,6 +22,7 @@ import (
 // Cases runs the modes, the changes of tables, and the faults of the network and the server.
 func (f *Flavor) Cases(t *testing.T) {
 	cases := map[string]func(*testing.T, *DB){
+		"ReadBack": readBack, "ReadBackTypes": readBackTypes,
 		"Accumulate": accumulate, "UpsertAndDelete": upsertAndDelete, "BadRows": badRows,
 		"TablesAndColumns": tablesAndColumns, "LanesMeet": lanesMeet, "Overlap": overlap,
 		"Examples": examples, "Network": network, "LateCommit": lateCommit, "Replaced": replaced, "Killed": killed,
