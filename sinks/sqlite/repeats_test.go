@@ -1,0 +1,51 @@
+package sqlite
+
+import (
+	"strings"
+	"testing"
+
+	"forebay/sinks"
+	"forebay/sinks/mapping"
+)
+
+func TestNoStatementDeletesWhatDoesNotComeAgain(t *testing.T) {
+	const (
+		offsets = `"partition" = 1 AND "offset" BETWEEN 5 AND 9);`
+		where   = `DELETE FROM "t" WHERE (`
+	)
+	for name, c := range map[string]struct {
+		columns, other, unsure, want string
+		whole                        bool
+	}{
+		"default columns":    {other: "a", want: where + `"topic" = 'eu:a' AND ` + offsets},
+		"with the receiver":  {columns: "receiver topic partition offset", other: "a", want: where + `"receiver" = 'eu' AND "topic" = 'a' AND ` + offsets},
+		"one topic":          {columns: "partition offset", want: where + offsets},
+		"two topics":         {columns: "partition offset", other: "b"},
+		"two receivers":      {columns: "topic partition offset", other: "a"},
+		"offsets used twice": {unsure: "they have gone back"},
+		"no offsets":         {columns: "topic"},
+		"the whole log":      {columns: "topic", whole: true, want: `DELETE FROM "t";`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := sinks.Mapping{When: "true"}
+			for column := range strings.FieldsSeq(c.columns) {
+				m.Columns = append(m.Columns, sinks.Column{Name: column, Value: column})
+			}
+			program, err := mapping.Compile(m)
+			if err != nil {
+				t.Fatal(err)
+			}
+			s, err := New(Config{Path: "unused.db", Table: "t", Mapper: program})
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := s.Removal(sinks.Redelivery{
+				Spans:  []sinks.Span{{Topic: "eu:a", Partition: 1, First: 5, Last: 9}},
+				Topics: strings.Fields("eu:a " + c.other), Unsure: c.unsure, Whole: c.whole,
+			})
+			if got := strings.Join(strings.Fields(strings.Join(r.Statements, " ")), " "); got != c.want || got == "" && r.Note == "" {
+				t.Errorf("got %+v, want %s", r, c.want)
+			}
+		})
+	}
+}

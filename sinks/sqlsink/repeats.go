@@ -1,0 +1,188 @@
+package sqlsink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// maxSpans bounds the spans of one statement. SQLite refuses an expression of 1,000 terms.
+const maxSpans = 200
+
+// UpdateRules returns Update. Like the mapping, it decides which values a row gets.
+func (t *Target) UpdateRules() map[string]string { return t.Update }
+
+// Removal implements a part of [sinks.RepeatFinder].
+func (s *Sink) Removal(again sinks.Redelivery) (r sinks.Removal) {
+	deletion := "DELETE FROM " + s.dialect.Qualify(s.target.Table)
+	switch why := s.untraceable(again, s.columns); {
+	case len(again.Spans) == 0:
+		return r
+	case s.target.Mode == Upsert:
+		r.Note = "New rows replace the old ones by their key. Delete only rows whose key was wrong, or that the mapping now filters out."
+		return r
+	case why != "" && !again.Whole:
+		r.Note = "No statement deletes just the rows that come again, because " + why + ". " +
+			"If you empty the table, it gets back only the records that are listed here."
+		return r
+	case why != "":
+		r.Statements = []string{deletion + ";"}
+		r.Note = "The statement empties the table, because " + why + ". All records of this log come again. Rows from other sources do not."
+	default:
+		for _, condition := range s.spanConditions(again.Spans, s.columns) {
+			r.Statements = append(r.Statements, deletion+" WHERE\n     "+condition+";")
+		}
+		if s.origin().topic < 0 {
+			r.Note = "No column holds the topic. The statement is right only if all rows are of topic " + again.Spans[0].Topic + "."
+		}
+	}
+	if s.names != nil {
+		r.Note = strings.TrimSpace(r.Note + " Run the statement for each table that the sink fills. The resume cannot check them, so it needs --accept-repeats.")
+	}
+	return r
+}
+
+// untraceable says why the rows of some records cannot be selected, or returns "".
+func (l *layout) untraceable(again sinks.Redelivery, columns []Column) string {
+	o := l.origin()
+	switch {
+	case l.target.Mode != Insert:
+		return "a row combines many records"
+	case !o.hasOffsets():
+		return "the table has no columns for partition and offset"
+	case comparesAsText(&columns[o.offset]):
+		return "the table stores offsets as text"
+	}
+	seen := map[string]string{}
+	for _, topic := range again.Topics {
+		key := LowerASCII(l.topicCondition(topic, columns)) // a collation may ignore case
+		if other, twice := seen[key]; twice {
+			return fmt.Sprintf("no column tells topic %s from %s", other, topic)
+		}
+		seen[key] = topic
+	}
+	return again.Unsure
+}
+
+func comparesAsText(c *Column) bool {
+	name := LowerASCII(c.SQL)
+	return strings.Contains(name, "char") || strings.Contains(name, "text")
+}
+
+// topicCondition selects a topic as far as the columns allow. It is "", or ends with AND.
+func (l *layout) topicCondition(topic string, columns []Column) string {
+	equals := func(column int, value string) string {
+		if column < 0 {
+			return ""
+		}
+		return l.dialect.Quote(columns[column].Name) + " = '" + strings.ReplaceAll(value, "'", "''") + "' AND "
+	}
+	o := l.origin()
+	if o.prefixed {
+		return equals(o.topic, topic)
+	}
+	_, inKafka := record.SplitTopic(topic)
+	return equals(o.receiver, record.ReceiverOf(topic)) + equals(o.topic, inKafka)
+}
+
+// spanConditions together select the rows of the spans.
+func (l *layout) spanConditions(spans []sinks.Span, columns []Column) (all []string) {
+	o := l.origin()
+	partition, offset := l.dialect.Quote(columns[o.partition].Name), l.dialect.Quote(columns[o.offset].Name)
+	for some := range slices.Chunk(spans, maxSpans) {
+		var terms []string
+		for _, s := range some {
+			terms = append(terms, fmt.Sprintf("(%s%s = %d AND %s BETWEEN %d AND %d)",
+				l.topicCondition(s.Topic, columns), partition, s.Partition, offset, s.First, s.Last))
+		}
+		all = append(all, strings.Join(terms, "\n  OR "))
+	}
+	return all
+}
+
+// FindRepeats implements a part of [sinks.RepeatFinder].
+func (s ServerSink) FindRepeats(ctx context.Context, again sinks.Redelivery) (sinks.Repeats, error) {
+	var found sinks.Repeats
+	conn, err := s.dialect.Dial(ctx, Mark{})
+	if err == nil {
+		defer conn.Close()
+		err = conn.Step(ctx, "", func(ctx context.Context, tx Tx) (err error) {
+			found, err = s.RepeatsIn(ctx, tx, again)
+			return err
+		})
+	}
+	if err != nil {
+		return "", fmt.Errorf("reading table %q of %s: %w", s.target.Table, s.traits.Where, s.explain(err))
+	}
+	return found, nil
+}
+
+// RepeatsIn is FindRepeats on a given connection. It only reads.
+func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Repeats, error) {
+	if _, err := s.Owner(ctx, tx, "0"); err != nil {
+		return "", err
+	}
+	anyRow := sinks.RepeatsPossible
+	if s.target.Mode == Upsert {
+		anyRow = sinks.RepeatsReplace
+	}
+	if s.names != nil {
+		return anyRow, nil // nothing lists the tables that an expression has named
+	}
+	stored, err := tx.Describe(ctx, s.target.Table)
+	switch {
+	case err != nil:
+		return "", err
+	case stored == nil:
+		return sinks.RepeatsNoTable, nil
+	case len(again.Spans) == 0:
+		return sinks.RepeatsNone, nil
+	}
+	columns, unset, ok := s.storedOrigin(stored)
+	if !ok || s.untraceable(again, columns) != "" {
+		return s.ifAnyRow(ctx, tx, anyRow, "1 = 1")
+	}
+	found, err := s.ifAnyRow(ctx, tx, sinks.RepeatsFound, s.spanConditions(again.Spans, columns)...)
+	if found != sinks.RepeatsNone {
+		return found, err
+	}
+	return s.ifAnyRow(ctx, tx, anyRow, unset)
+}
+
+// storedOrigin returns the columns, with the table's own names and types for those of the origin.
+// unset selects the rows of a mapping that did not fill them. ok is false if the table lacks one.
+func (l *layout) storedOrigin(stored *Stored) (columns []Column, unset string, ok bool) {
+	o := l.origin()
+	columns = slices.Clone(l.columns)
+	var terms []string
+	for _, i := range []int{o.receiver, o.topic, o.partition, o.offset} {
+		if i < 0 {
+			continue
+		}
+		is := stored.column(columns[i].Name)
+		if is == nil {
+			return nil, "", false
+		}
+		columns[i].Name, columns[i].Type = is.Name, is.Type
+		terms = append(terms, l.dialect.Quote(is.Name)+" IS NULL")
+	}
+	return columns, strings.Join(terms, " OR "), true
+}
+
+// ifAnyRow returns verdict if a row meets one of the conditions, and otherwise RepeatsNone.
+func (l *layout) ifAnyRow(ctx context.Context, tx Querier, verdict sinks.Repeats, conditions ...string) (sinks.Repeats, error) {
+	for _, condition := range conditions {
+		rows, err := tx.Query(ctx, "SELECT 1 FROM "+l.dialect.Qualify(l.target.Table)+" WHERE "+condition+" LIMIT 1")
+		if err != nil {
+			return "", err
+		}
+		if len(rows) > 0 {
+			return verdict, nil
+		}
+	}
+	return sinks.RepeatsNone, nil
+}
