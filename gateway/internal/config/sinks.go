@@ -22,7 +22,7 @@ type Sink struct {
 	Delivery string `toml:"delivery"`
 	// Refused says what happens to a record that the sink cannot take.
 	Refused string `toml:"refused"`
-	// StartFrom is where a sink begins that is new to the log.
+	// StartFrom is where a sink begins that is new to the log: oldest, newest or a time.
 	StartFrom string `toml:"startFrom"`
 	// Timeout bounds one attempt. Waiting for records, earlier batches or MaxRate does not count.
 	Timeout Duration `toml:"timeout"`
@@ -207,7 +207,9 @@ func (s Sink) validateKind(name string, kinds kindList, report Report) {
 }
 
 func (s Sink) validateCommonKeys(report Report) {
-	setting.OneOf(report, "startFrom", s.StartFrom, "oldest", "newest")
+	if _, timed := s.StartTime(time.Now()); !timed && s.StartFrom != "oldest" && s.StartFrom != "newest" {
+		report("startFrom", "%q is none of oldest, newest, or %s", s.StartFrom, setting.TimeForms)
+	}
 	setting.Within(report, "timeout", s.Timeout, Duration(time.Second), Duration(24*time.Hour), "1s", "24h")
 	setting.Within(report, "backoff.initial", s.Backoff.Initial, Duration(time.Millisecond), s.Backoff.Max, "1ms", "backoff.max")
 	setting.Within(report, "backoff.max", s.Backoff.Max, Duration(10*time.Millisecond), Duration(time.Hour), "10ms", "1h")
@@ -225,4 +227,10 @@ func (s Sink) validateShared(kinds kindList, report Report) {
 			`set shared = true if %s, or delivery = "at-least-once" if each node has one of its own`, place.SharedIf)
 		return
 	}
+}
+
+// StartTime returns the time of StartFrom, or false if that is no time.
+func (s Sink) StartTime(now time.Time) (time.Time, bool) {
+	at, err := setting.ParseTime(s.StartFrom, now)
+	return at, err == nil
 }

@@ -1,6 +1,7 @@
 package destinations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +41,7 @@ type claimer struct {
 	number     uint32
 	logID      string
 	lastResort bool
+	rewinding  bool // its openings are followed by no delivery
 }
 
 // Claim builds every configured sink for a term, and gives new ones a cursor.
@@ -153,9 +155,15 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 }
 
 // recognize runs before anything is opened. It checks that an exactly-once sink still points to
-// its destination, and whether a new sink is a renamed one.
-func (cl *claimer) recognize(ctx context.Context, name string, sink sinks.Sink) error {
-	ctx, cancel := context.WithTimeout(ctx, OpenTimeout)
+// its destination, whether a new sink is a renamed one, and where it begins.
+func (cl *claimer) recognize(term context.Context, name string, sink sinks.Sink) error {
+	if _, known := cl.lane.Sink(name); !known {
+		// An earlier sink of this name may have left these.
+		if err := unset(term, cl.lane, cl.term, rewindKey(name), startKey(name)); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(term, OpenTimeout)
 	defer cancel()
 	if known, there := cl.lane.Sink(name); there && cl.exactlyOnce(name) && !known.Paused {
 		if place, found := cl.places.Load(name); found {
@@ -169,7 +177,7 @@ func (cl *claimer) recognize(ctx context.Context, name string, sink sinks.Sink) 
 	if was := cl.formerName(ctx, name, sink); was != "" {
 		return cl.rename(ctx, name, was, sink)
 	}
-	return nil
+	return cl.planStart(term, name)
 }
 
 // enroll records what the log needs to know of a probed sink: a cursor if it is new, a mark if it
@@ -182,7 +190,11 @@ func (cl *claimer) enroll(ctx context.Context, c *batcher.SinkConfig, sink sinks
 				return err
 			}
 		}
-		if err := cl.add(ctx, c.Name, sink, cl.config.Sinks[c.Name].StartFrom == "newest"); err != nil {
+		atEnd := cl.config.Sinks[c.Name].StartFrom == "newest" || cl.plannedStart(c.Name) > 0
+		if err := cl.add(ctx, c.Name, sink, atEnd); err != nil {
+			return err
+		}
+		if err := cl.finishStart(ctx, c.Name); err != nil {
 			return err
 		}
 	}
@@ -324,5 +336,6 @@ func (cl *claimer) next(name string) uint64 {
 	case cl.config.Sinks[name].StartFrom == "newest":
 		return cl.lane.LastSeq() + 1
 	}
-	return cl.lane.FirstSeq()
+	timed, _ := cl.timedStart(name) // planStart reports the error
+	return cmp.Or(min(timed, cl.plannedStart(name)), timed, cl.lane.FirstSeq())
 }

@@ -111,9 +111,12 @@ func sharedByAll(c *config.Sink) bool {
 	return c.Place().Shared
 }
 
-const version03 state.Version = 0<<16 | 3
+const (
+	version03 state.Version = 0<<16 | 3
+	version04 state.Version = 0<<16 | 4
+)
 
-// allRun03 tells whether every node reads and writes the entries of version 0.3.
-func (r *Registry) allRun03() bool {
-	return !r.node.Clustered() || r.node.ClusterVersion() >= version03
+// allRun tells whether every node knows the entries and values of a version.
+func (r *Registry) allRun(v state.Version) bool {
+	return !r.node.Clustered() || r.node.ClusterVersion() >= v
 }

@@ -35,20 +35,28 @@ func (cl *claimer) setForward(ctx context.Context, name, place string, to uint64
 		cl.logger.Warn("what a destination lacks is given up, as an operator has said", "sink", name, "lane", cl.number, "reason", err)
 	}
 	// The previous holder must have only the batches below the present cursor.
-	if err := cl.noteHolder(ctx, name, place); err != nil {
+	if err := cl.noteHolder(ctx, name, place, nil); err != nil {
 		return 0, err
 	}
 	known, _ := cl.lane.Sink(name)
 	cl.logger.Info("the destination has batches for which the cursor was set back: they are not delivered again", "sink", name,
 		"lane", cl.number, "from", cl.batch(known.Cursor).String(), "next", cl.batch(to).String())
+	err := cl.passOver(ctx, name, to)
+	known, _ = cl.lane.Sink(name)
+	return known.Cursor, err
+}
+
+// passOver appends done entries for the batches below `to`, which the destination has.
+func (cl *claimer) passOver(ctx context.Context, name string, to uint64) error {
+	known, _ := cl.lane.Sink(name)
 	for known.Cursor < to {
 		now := time.Now().UnixMilli()
 		if err := cl.term.Done(ctx, record.Done{Sink: name, Seq: known.Cursor, Attempts: 1, StartedAt: now, DoneAt: now}); err != nil {
-			return 0, fmt.Errorf("moving the sink's cursor to %v, the destination's next batch: %w", cl.batch(to), err)
+			return fmt.Errorf("moving the sink's cursor to %v, the destination's next batch: %w", cl.batch(to), err)
 		}
 		known, _ = cl.lane.Sink(name)
 	}
-	return known.Cursor, nil
+	return nil
 }
 
 // owedElsewhere returns an error if another holder may still lack batches between the cursor and

@@ -6,7 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/positions"
 	"forebay/replicate"
 )
 
@@ -28,6 +31,8 @@ type holders struct {
 	// Lacked lists the holders for which the cursor was set back. Each holder lacked batches below
 	// the number stored for it.
 	Lacked map[string]uint64 `json:"lacked,omitempty"`
+	// Mappings lists the mappings that the sink has used, oldest first.
+	Mappings []Mapped `json:"mappings,omitempty"`
 }
 
 // maxHolders bounds Others. The holder with the oldest delivery is dropped first.
@@ -36,8 +41,10 @@ const maxHolders = 64
 func heldKey(sink string) string { return "held/" + sink }
 
 // holders reads the value. recorded is false if there is none, as in a log of 0.2.
-func (cl *claimer) holders(name string) (h holders, recorded bool) {
-	text, there := cl.lane.Value(heldKey(name))
+func (cl *claimer) holders(name string) (h holders, recorded bool) { return holdersOf(cl.lane, name) }
+
+func holdersOf(l positions.Values, name string) (h holders, recorded bool) {
+	text, there := l.Value(heldKey(name))
 	return h, there && json.Unmarshal([]byte(text), &h) == nil
 }
 
@@ -54,14 +61,23 @@ func (cl *claimer) setHolders(ctx context.Context, name string, h holders) error
 
 // Forget removes the values of a removed sink, so that another sink can take its name.
 func Forget(ctx context.Context, l laneFacts, t *replicate.Term, name string) error {
-	for _, key := range []string{unseenKey(name), heldKey(name), routesKey(name), formerKey(name)} {
+	err := unset(ctx, l, t, unseenKey(name), heldKey(name), routesKey(name), formerKey(name), rewindKey(name), startKey(name))
+	if err != nil {
+		return err
+	}
+	return forgetAdopted(ctx, l, t, name)
+}
+
+// unset removes those of the values that the log has.
+func unset(ctx context.Context, l laneFacts, t *replicate.Term, keys ...string) error {
+	for _, key := range keys {
 		if _, there := l.Value(key); there {
 			if err := t.Set(ctx, key, ""); err != nil {
 				return err
 			}
 		}
 	}
-	return forgetAdopted(ctx, l, t, name)
+	return nil
 }
 
 // holder names this node's destination, in the form of holders.By.
@@ -154,22 +170,24 @@ func (h *holders) handTo(who string, cursor uint64) {
 	h.By, h.Below = who, 0
 }
 
-// noteHolder records this node's destination as the present holder, once it is open.
-func (cl *claimer) noteHolder(ctx context.Context, name, place string) error {
+// noteHolder records this node's destination as the present holder, once it is open. It also
+// records the mapping of settings, which may be nil.
+func (cl *claimer) noteHolder(ctx context.Context, name, place string, settings *config.Sink) error {
 	known, there := cl.lane.Sink(name)
 	h, _ := cl.holders(name)
 	who := cl.holder(name, place)
 	switch {
 	case !there:
 		h = holders{} // drop what a removed sink of that name left
-	case h.By == who:
-		return nil
-	case h.By == "" || cl.exactlyOnce(name):
-	case cl.allRun03():
+	case h.By == who || h.By == "" || cl.exactlyOnce(name):
+	case cl.allRun(version03):
 		h.handTo(who, known.Cursor)
 	default: // a node of 0.2 may have delivered since, without recording it
 		h.Others, h.Below = nil, 0
 	}
 	h.By = who
+	if settings != nil && !cl.rewinding {
+		h.noteMapping(checksumOf(settings), known.Cursor, time.Now())
+	}
 	return cl.setHolders(ctx, name, h)
 }

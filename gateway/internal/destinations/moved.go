@@ -102,7 +102,7 @@ func (r *Registry) checkMove(ctx context.Context, l laneFacts, known record.Sink
 	identity, _ := l.Identity()
 	owner := sinks.Claim{Gateway: r.config.Node.Gateway, LogID: identity.LogID.String(), Sink: known.Name, Node: r.config.Node.ID}
 	err := Same(ctx, owner, known, sink, place)
-	if err == nil && place != known.Destination && !r.allRun03() {
+	if err == nil && place != known.Destination && !r.allRun(version03) {
 		return fmt.Errorf("its destination went from %s to %s, which can be recorded once all nodes run version %v: upgrade the others, or set the old one again", known.Destination, place, version03)
 	}
 	return err

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"forebay/gateway/internal/config"
 	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/replicate/state"
@@ -17,7 +18,7 @@ import (
 // opener returns the function that opens a sink for the lane. That function compares the
 // destination with the log: it follows a move, and has missing batches delivered again. It changes
 // the log before the destination. first may be a stand-in, and complete returns the sink to open.
-func (cl *claimer) opener(name string, first sinks.Sink, complete func(context.Context) (sinks.Sink, error)) func(context.Context, record.BatchID) error {
+func (cl *claimer) opener(name string, settings *config.Sink, first sinks.Sink, complete func(context.Context) (sinks.Sink, error)) func(context.Context, record.BatchID) error {
 	where := locator{sink: first}
 	return func(ctx context.Context, next record.BatchID) error {
 		place, err := where.find(ctx)
@@ -38,11 +39,12 @@ func (cl *claimer) opener(name string, first sinks.Sink, complete func(context.C
 			return err
 		}
 		cl.opened.Store(name, true)
-		err = cl.noteHolder(ctx, name, place)
-		for _, key := range []string{unseenKey(name), formerKey(name)} {
-			if _, marked := cl.lane.Value(key); marked && err == nil {
-				err = cl.term.Set(ctx, key, "")
-			}
+		err = cl.noteHolder(ctx, name, place, settings)
+		if err == nil {
+			err = unset(ctx, cl.lane, cl.term, unseenKey(name), formerKey(name))
+		}
+		if err == nil {
+			err = cl.endRewind(ctx, name)
 		}
 		if err != nil {
 			return errors.Join(err, sink.Close())
@@ -56,7 +58,10 @@ func (cl *claimer) opener(name string, first sinks.Sink, complete func(context.C
 func (cl *claimer) open(ctx context.Context, name string, sink sinks.Sink, place string, next record.BatchID) error {
 	for {
 		id := cl.identity(name, place, next)
-		var err error
+		err := cl.followRewind(&id)
+		if err != nil {
+			return err
+		}
 		if id.Positions, err = cl.positionsBefore(ctx, name, sink, next.Seq); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package destinations
 
 import (
+	"forebay/gateway/internal/logpoint"
 	"forebay/internal/record"
 	"forebay/replicate/state"
 )
@@ -12,6 +13,7 @@ type logState interface {
 	laneFacts
 	sinkIndex
 	batchIndex
+	logpoint.Log
 }
 
 // laneFacts tells what the log stores besides sinks and batches. A value shows once the Term.Set

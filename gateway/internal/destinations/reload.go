@@ -44,7 +44,7 @@ func (r *reloadable) build() error {
 	if err != nil {
 		return err
 	}
-	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, sink, r.complete)}
+	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, settings, sink, r.complete)}
 	if sinkbuild.LacksColumns(*settings) {
 		built.completer = &sinkbuild.Completer{Settings: *settings, Build: build}
 	}

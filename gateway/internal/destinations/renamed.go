@@ -44,7 +44,7 @@ func (cl *claimer) formerName(ctx context.Context, name string, sink sinks.Sink)
 // rename continues a sink under a new name, at the old cursor. Each step is an entry. After a
 // crash the next start repeats all steps. Nothing is delivered before the last one.
 func (cl *claimer) rename(ctx context.Context, name, was string, sink sinks.Sink) error {
-	if !cl.allRun03() {
+	if !cl.allRun(version03) {
 		return fmt.Errorf("it was sink %q, which can be recorded once all nodes run version %v: upgrade the others, or set the old name again", was, version03)
 	}
 	if err := cl.term.Set(ctx, formerKey(name), was); err != nil {
@@ -78,8 +78,8 @@ func (cl *claimer) rename(ctx context.Context, name, was string, sink sinks.Sink
 	return Forget(ctx, cl.lane, cl.term, was)
 }
 
-// inherit copies the old sink's state: its holders, topics, generation and pause, and the records
-// left out of its current batch.
+// inherit copies the old sink's state: its holders, topics, rewind, generation and pause, and the
+// records left out of its current batch.
 func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkState, place string) error {
 	h, _ := cl.holders(old.Name)
 	if old.Delivered > 0 {
@@ -87,8 +87,10 @@ func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkSta
 	}
 	h.By = cl.holder(name, place)
 	err := errors.Join(cl.setHolders(ctx, name, h), cl.inheritAdopted(ctx, name, old.Name))
-	if routes, there := cl.lane.Value(routesKey(old.Name)); there {
-		err = errors.Join(err, cl.term.Set(ctx, routesKey(name), routes))
+	for _, key := range []func(string) string{routesKey, rewindKey} {
+		if value, there := cl.lane.Value(key(old.Name)); there {
+			err = errors.Join(err, cl.term.Set(ctx, key(name), value))
+		}
 	}
 	if old.Generation > 0 {
 		err = errors.Join(err, cl.recordGeneration(ctx, name, place, old.Generation))

@@ -122,6 +122,9 @@ func (cl *claimer) reviewOwner(ctx context.Context, name string, sink sinks.Sink
 			return err
 		}
 	}
+	if _, err := cl.timedStart(name); err != nil && cl.formerName(ctx, name, sink) == "" {
+		return err
+	}
 	claim, err := sink.(sinks.Claimant).Claim(ctx)
 	if _, formed := cl.lane.Identity(); err != nil || !formed {
 		return nil // it is missing, or Open will report the problem

@@ -98,6 +98,9 @@ func (cl *claimer) vetPlace(ctx context.Context, name string, sink sinks.Sink, p
 			}
 		}
 	}
+	if _, err := cl.timedStart(name); err != nil && cl.formerName(ctx, name, sink) == "" {
+		return err
+	}
 	claimant, ok := sink.(sinks.Claimant)
 	if !ok || cl.formerName(ctx, name, sink) != "" {
 		return nil

@@ -1,0 +1,59 @@
+package destinations
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/positions"
+	"forebay/sinks"
+)
+
+// Mapped says from which batch on a sink has used a mapping, in one lane.
+type Mapped struct {
+	Checksum uint32 `json:"sum"`
+	From     uint64 `json:"from"`
+	// At is when the sink was first opened with it, in Unix milliseconds. It is 0 for the first
+	// mapping that the log has heard of.
+	At int64 `json:"at,omitempty"`
+}
+
+// maxMapped bounds a sink's list of mappings. The newest are kept.
+const maxMapped = 50
+
+// MappingsOf lists the mappings that a sink has used, oldest first.
+func MappingsOf(l positions.Values, sink string) []Mapped {
+	h, _ := holdersOf(l, sink)
+	return h.Mappings
+}
+
+// checksumOf covers the settings that decide a sink's values. It names each, so that a key of a
+// later version does not look like a change.
+func checksumOf(c *config.Sink) uint32 {
+	m := cmp.Or(c.Mapping, &sinks.Mapping{})
+	text := fmt.Appendf(nil, "%q%q", m.When, m.Value)
+	for _, column := range m.Columns {
+		text = fmt.Appendf(text, "%q%q", column.Name, column.Value)
+	}
+	if s := m.Schema; s != nil {
+		text = fmt.Appendf(text, "%q%d%q%q", s.Subject, s.Version, s.Message, s.Exclude)
+	}
+	if totals, ok := c.Settings().(interface{ UpdateRules() map[string]string }); ok {
+		text = fmt.Appendf(text, "%q", totals.UpdateRules())
+	}
+	return crc32.ChecksumIEEE(text)
+}
+
+// noteMapping notes that a mapping applies from the cursor on.
+func (h *holders) noteMapping(checksum uint32, cursor uint64, now time.Time) {
+	switch last := len(h.Mappings) - 1; {
+	case last < 0:
+		h.Mappings = []Mapped{{Checksum: checksum}}
+	case h.Mappings[last].Checksum == checksum:
+		h.Mappings[last].From = min(h.Mappings[last].From, cursor)
+	default:
+		h.Mappings = append(h.Mappings[max(0, last+2-maxMapped):], Mapped{checksum, cursor, now.UnixMilli()})
+	}
+}

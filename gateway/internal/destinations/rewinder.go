@@ -1,0 +1,193 @@
+package destinations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"forebay/gateway/internal/logpoint"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// Rewinder changes the rewind of one sink in one lane, for one goroutine. Package rewind
+// coordinates the lanes. The sink must be paused and closed while a [Step] runs.
+type Rewinder struct {
+	cl   *claimer
+	name string
+	live *reloadable
+	// Missing says why the destination's mark could not be lowered, or is nil.
+	Missing error
+}
+
+// Step is durable when it returns nil. A crash is safe before and after each.
+type Step func(context.Context) error
+
+// CanRewind refuses a rewind while a node could lead that would ignore it.
+func (r *Registry) CanRewind() error {
+	if !r.allRun(version04) {
+		return fmt.Errorf("a sink can be rewound once all nodes run version %v: upgrade the others", version04)
+	}
+	return nil
+}
+
+// Rewinder builds a configured sink, and touches nothing. The error says why the sink cannot be
+// rewound.
+func (r *Registry) Rewinder(lead Lead, name string) (*Rewinder, error) {
+	cl := r.claimer(lead)
+	cl.rewinding = true
+	live, err := cl.reloadable(name)
+	if err != nil {
+		return nil, errDestination(name, err)
+	}
+	w := &Rewinder{cl: cl, name: name, live: live}
+	_, marks := w.sink().(sinks.Claimant)
+	const replay = "Write the range into a new destination: `forebay replay -c FILE --sink NAME --from … --to …`"
+	switch _, forgets := w.sink().(sinks.Forgetter); {
+	case !forgets && (marks || cl.exactlyOnce(name)):
+		return nil, fmt.Errorf("sink %s cannot be rewound, because its destination never takes a batch twice. %s", name, replay)
+	case forgets && !cl.shared(name):
+		return nil, fmt.Errorf("sink %s cannot be rewound, because each node has a destination of its own. %s", name, replay)
+	}
+	return w, nil
+}
+
+func (w *Rewinder) sink() sinks.Sink { return w.live.now.Load().sink }
+
+func (w *Rewinder) cursor() uint64 {
+	known, _ := w.cl.lane.Sink(w.name)
+	return known.Cursor
+}
+
+// Finder returns the sink if it can look for repeats, and otherwise nil.
+func (w *Rewinder) Finder(ctx context.Context) (sinks.RepeatFinder, error) {
+	sink, err := w.live.complete(ctx)
+	finder, _ := sink.(sinks.RepeatFinder)
+	return finder, err
+}
+
+// Rejected says why the last resume did not take the file's mapping, or is nil.
+func (w *Rewinder) Rejected() error {
+	_, rejected := w.cl.sinks.Settings(w.name)
+	return rejected
+}
+
+// Back returns the steps of a rewind. They never move the cursor forward.
+func (w *Rewinder) Back(id string, to logpoint.Point) []Step {
+	return []Step{
+		func(ctx context.Context) error { return w.begin(ctx, id) },
+		func(ctx context.Context) error { return w.lowerHolders(ctx, to) },
+		func(ctx context.Context) error { return w.lowerCursor(ctx, to) },
+		w.openIfThere,
+		w.change(func(r *Rewind) { r.Phase, r.To = Waiting, w.cursor() }),
+	}
+}
+
+// Undo returns the steps that take a rewind back. Rewind.Had must be known.
+func (w *Rewinder) Undo() []Step {
+	return []Step{
+		w.change(func(r *Rewind) { r.ID, r.Phase, r.To = "", Undoing, min(r.To, w.cursor()) }),
+		func(ctx context.Context) error { return w.cl.passOver(ctx, w.name, RewindOf(w.cl.lane, w.name).Had) },
+		w.change(func(r *Rewind) { r.Phase = Undone }),
+		w.open,
+	}
+}
+
+// Release returns the step that lets the sink be resumed. For anew, see [Rewind].
+func (w *Rewinder) Release(anew bool) Step {
+	return w.change(func(r *Rewind) { r.Phase, r.Anew = Released, anew })
+}
+
+func (w *Rewinder) change(edit func(*Rewind)) Step {
+	return func(ctx context.Context) error {
+		r := RewindOf(w.cl.lane, w.name)
+		edit(&r)
+		return w.cl.setRewind(ctx, w.name, r)
+	}
+}
+
+// begin records what the destination has, unless a rewind that still holds the sink has done so.
+func (w *Rewinder) begin(ctx context.Context, id string) error {
+	r := RewindOf(w.cl.lane, w.name)
+	if !r.Holds() {
+		before := w.cursor()
+		had, err := w.readMark(ctx)
+		if err != nil {
+			return err
+		}
+		r = Rewind{To: w.cursor(), Until: max(r.Until, before, had), Had: had}
+	}
+	r.ID, r.Phase = id, Lowering
+	return w.cl.setRewind(ctx, w.name, r)
+}
+
+// readMark returns the first batch that the destination lacks, or 0 if it is missing. That is
+// above the cursor if a done entry is missing. The first opening fences earlier attempts. The
+// second demands a batch that was never cut, so that the sink's error tells its mark.
+func (w *Rewinder) readMark(ctx context.Context) (uint64, error) {
+	if err := w.openIfThere(ctx); err != nil || w.Missing != nil {
+		return 0, err
+	}
+	cursor := w.cursor()
+	if cursor > w.cl.lane.LastSeq() {
+		return cursor, nil
+	}
+	ctx, cancel := w.limited(ctx)
+	defer cancel()
+	id := w.cl.identity(w.name, "", w.cl.batch(cursor))
+	id.Held = id.Newest.Seq + 2
+	err := errors.Join(w.sink().Open(sinks.AsProbe(ctx), id), w.live.close())
+	if lacks, ok := errors.AsType[*sinks.LacksError](err); ok {
+		return max(cursor, lacks.From.Seq), nil
+	}
+	return cursor, err
+}
+
+// lowerHolders stops demanding the batches that the destination is about to forget.
+func (w *Rewinder) lowerHolders(ctx context.Context, to logpoint.Point) error {
+	first, err := to.First(w.cl.lane)
+	h, recorded := w.cl.holders(w.name)
+	if err != nil || !recorded {
+		return err
+	}
+	h.Below, h.Reached = min(h.Below, first), max(h.Reached, RewindOf(w.cl.lane, w.name).Until)
+	return w.cl.setHolders(ctx, w.name, h)
+}
+
+// lowerCursor looks for the point again if the log has just released its batch.
+func (w *Rewinder) lowerCursor(ctx context.Context, to logpoint.Point) error {
+	for {
+		first, err := to.First(w.cl.lane)
+		if err != nil || first >= w.cursor() {
+			return err
+		}
+		err = w.cl.term.SetSinkBack(ctx, w.name, w.cursor(), first)
+		if !errors.Is(err, record.ErrRefused) || first >= w.cl.lane.FirstSeq() {
+			return err
+		}
+	}
+}
+
+// openIfThere leaves a dropped table to the resume, which makes it with the corrected mapping.
+func (w *Rewinder) openIfThere(ctx context.Context) error {
+	err := w.open(ctx)
+	if w.Missing = nil; errors.Is(err, sinks.ErrAbsent) || errors.Is(err, sinks.ErrLacks) {
+		w.Missing, err = err, nil
+	}
+	return err
+}
+
+// open opens the destination at the cursor, and closes it.
+func (w *Rewinder) open(ctx context.Context) error {
+	ctx, cancel := w.limited(ctx)
+	defer cancel()
+	if err := w.cl.term.Verify(ctx); err != nil {
+		return err
+	}
+	return errors.Join(w.live.open(ctx, w.cl.batch(w.cursor())), w.live.close())
+}
+
+func (w *Rewinder) limited(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, time.Duration(w.cl.config.Sinks[w.name].Timeout))
+}

@@ -1,0 +1,88 @@
+package destinations
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"forebay/gateway/internal/positions"
+	"forebay/sinks"
+)
+
+// Phase says how far a rewind has come in one lane.
+type Phase string
+
+// The phases. DESIGN.md has their order and the crash points.
+const (
+	// Lowering means that the cursor or the mark may still be high.
+	Lowering Phase = "lowering"
+	// Waiting means that both are low, and that the sink waits for its resume.
+	Waiting Phase = "waiting"
+	// Released means that the resume has passed its checks, and the sink was not opened since.
+	Released Phase = "released"
+	// Undoing means that the cursor is on its way forward again.
+	Undoing Phase = "undoing"
+	// Undone means that the cursor is high again, and that the mark may still be low.
+	Undone Phase = "undone"
+	// Running means that the sink is opened like any other.
+	Running Phase = "running"
+)
+
+// Rewind is the value rewind/<sink>, a sink's last rewind in one lane. It is zero if there was
+// none.
+type Rewind struct {
+	// ID is the same in all lanes that one command has reached. An undo clears it.
+	ID    string `json:"id,omitempty"`
+	Phase Phase  `json:"phase"`
+	// The batches from To on and below Until come again.
+	To    uint64 `json:"to"`
+	Until uint64 `json:"until"`
+	// Had is the first batch that the destination lacked before the rewind, or 0 if it is unknown.
+	Had uint64 `json:"had,omitempty"`
+	// Anew lets the opening after the resume make a missing table or destination.
+	Anew bool `json:"anew,omitempty"`
+}
+
+func rewindKey(sink string) string { return "rewind/" + sink }
+
+// RewindOf reads a sink's last rewind. A value that cannot be read holds the sink.
+func RewindOf(l positions.Values, sink string) (r Rewind) {
+	if text, there := l.Value(rewindKey(sink)); there && json.Unmarshal([]byte(text), &r) != nil {
+		return Rewind{Phase: Lowering}
+	}
+	return r
+}
+
+// Holds tells whether the sink must get nothing.
+func (r Rewind) Holds() bool { return r.Phase == Lowering || r.Phase == Waiting || r.Phase == Undoing }
+
+// Repeats tells whether a sink with this cursor has yet to reach its old cursor.
+func (r Rewind) Repeats(cursor uint64) bool { return r.To <= cursor && cursor < r.Until }
+
+func (cl *claimer) setRewind(ctx context.Context, name string, r Rewind) error {
+	text, _ := json.Marshal(r) // cannot fail for this type
+	return cl.term.Set(ctx, rewindKey(name), string(text))
+}
+
+// followRewind makes an opening move the destination's mark to the cursor, if a rewind needs that.
+func (cl *claimer) followRewind(id *sinks.Identity) error {
+	switch r := RewindOf(cl.lane, id.Sink); {
+	case r.Holds() && !cl.rewinding:
+		return fmt.Errorf("it is rewound, and gets nothing before `forebay sinks resume %s`", id.Sink)
+	case r.Phase == Lowering || r.Phase == Released:
+		id.Forget, id.Accepted = true, r.Anew
+	case r.Phase == Undone:
+		id.Held = min(id.Held, r.To)
+	}
+	return nil
+}
+
+// endRewind runs after an opening and before any delivery. A later opening with Forget would
+// forget a batch whose done entry is missing, and so repeat it.
+func (cl *claimer) endRewind(ctx context.Context, name string) error {
+	r := RewindOf(cl.lane, name)
+	if r.Phase != Released && r.Phase != Undone {
+		return nil
+	}
+	return cl.setRewind(ctx, name, Rewind{ID: r.ID, Phase: Running, To: r.To, Until: r.Until})
+}
