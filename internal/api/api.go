@@ -161,6 +161,8 @@ type Sink struct {
 	HeldBy string `json:"heldBy,omitempty"`
 	// Counts is left out unless the lane's leader answers, and runs 0.4 or later.
 	Counts *SinkCounts `json:"counts,omitempty"`
+	// Rewind is there from a rewind until the sink has reached its old cursor.
+	Rewind *SinkRewind `json:"rewind,omitempty"`
 }
 
 // SinkCounts splits a sink's delivered records by what its mapping did with them.
@@ -277,6 +279,8 @@ type SinkRemoval struct {
 type SinkResumption struct {
 	// AcceptMissing gives up the delivered batches that the destination lacks.
 	AcceptMissing bool `json:"acceptMissing,omitempty"`
+	// AcceptRepeats lets a rewound sink go on although its destination has what comes again.
+	AcceptRepeats bool `json:"acceptRepeats,omitempty"`
 }
 
 // Discard is the body of parked/discard.

@@ -27,6 +27,7 @@ type sinkProblem struct {
 	lastError  string
 	held       bool // by its maxRate, in some lane
 	cursors    []string
+	rewind     SinkRewind
 }
 
 // sinkKind returns the kind of a sink's problem in one lane, or "" if it has none.
@@ -64,6 +65,7 @@ func (d *diagnosis) sinks() {
 			t.lanes, t.cursors = append(t.lanes, l.Lane), append(t.cursors, ShortBatch(s.Cursor))
 			t.batches, t.seconds = t.batches+s.Behind, max(t.seconds, s.BehindSeconds)
 			t.lastError, t.held = cmp.Or(t.lastError, s.LastError), t.held || s.HeldBy != ""
+			t.rewind.add(s.Rewind)
 			d.quote(s.LastError) // one lane's error stands for those of the others
 		}
 	}
@@ -98,6 +100,7 @@ func (d *diagnosis) sink(t *sinkProblem) {
 			why, f.Help = ": its maxRate holds it.", "Wait, or raise sinks."+t.name+".maxRate and reload the configuration."
 		}
 	}
+	is, f.Help = t.rewound(is, f.Help)
 	f.Text = "Sink " + t.name + " " + is + d.in(t.lanes)
 	if t.batches > 0 {
 		f.Text += fmt.Sprintf(", %d %s and %s behind", t.batches, plural(t.batches, "batch", "batches"), Age(t.seconds))

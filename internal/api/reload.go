@@ -54,9 +54,12 @@ const (
 	EventLimit  = "limit"
 	// EventAdopt is a node that has caught up with a reload. Who is that node.
 	EventAdopt = "adopt"
+	// EventMapping is a mapping that a restart or a resume has changed. It has no Who, and has the
+	// Revision of the entry before it.
+	EventMapping = "mapping"
 )
 
-// ConfigEvent is one entry of config/history. The log stores it in this form.
+// ConfigEvent is one entry of config/history. The log stores it in this form, without batches.
 type ConfigEvent struct {
 	Revision    uint64      `json:"revision"`
 	Kind        string      `json:"kind"`
@@ -67,6 +70,11 @@ type ConfigEvent struct {
 	// More counts the changes that were too many to keep.
 	More int      `json:"more,omitempty"`
 	Away []string `json:"away,omitempty"`
+	// FirstBatches names each lane's first batch that was cut after a reload, such as "0-42,1-40".
+	// It is left out if the log has released one of them, or if a mapping has changed.
+	FirstBatches string `json:"firstBatches,omitempty"`
+	// Mappings lists the sinks that have begun to use a mapping of this change.
+	Mappings []MappingChange `json:"mappings,omitempty"`
 }
 
 // ConfigStatus tells which configuration a node runs with.

@@ -39,6 +39,15 @@ func (*wholeNode) ConfigHistory(context.Context) ([]api.ConfigEvent, error) {
 	return []api.ConfigEvent{{Kind: api.EventReload}}, nil
 }
 
+func (n *wholeNode) RewindSink(_ context.Context, name string, _ api.RewindOrder) (api.SinkRewound, error) {
+	n.changes = append(n.changes, "rewind "+name)
+	return api.SinkRewound{Sink: name}, nil
+}
+
+func (n *wholeNode) ResumeSink(ctx context.Context, name string, _ api.SinkResumption) error {
+	return n.PauseSink(ctx, name, false)
+}
+
 // LimitRate fails, and so causes a 500, if the handler lets a bad number through.
 func (n *wholeNode) LimitRate(
 	_ context.Context, who, receiver string, rate *int64, during time.Duration,

@@ -83,6 +83,7 @@ func servePause(sinks SinkControl) endpoint {
 
 // serveResume reads its body by itself, because the body may be empty or have unknown fields.
 func serveResume(sinks SinkControl) endpoint {
+	rewinder, rewinds := sinks.(Rewinder)
 	return func(r *http.Request) (any, error) {
 		var body api.SinkResumption
 		text, err := io.ReadAll(r.Body)
@@ -92,6 +93,8 @@ func serveResume(sinks SinkControl) endpoint {
 		switch {
 		case err != nil:
 			return nil, invalid("the body of the request: " + err.Error())
+		case body.AcceptRepeats && rewinds:
+			return struct{}{}, rewinder.ResumeSink(r.Context(), r.PathValue("name"), body)
 		case body.AcceptMissing:
 			return struct{}{}, sinks.AcceptMissing(r.Context(), r.PathValue("name"))
 		}

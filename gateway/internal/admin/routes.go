@@ -64,6 +64,7 @@ func routes(o Options, g *guard) []Route {
 	return slices.Concat(
 		readingRoutes(o, g),
 		sinkRoutes(o.Node),
+		rewindRoutes(o.Node),
 		parkedRoutes(o.Node),
 		intakeRoutes(o.Node),
 		offsetRoutes(o.Node),

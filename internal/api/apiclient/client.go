@@ -147,12 +147,6 @@ func (c *Client) PauseSink(ctx context.Context, name string, paused bool) error 
 	return err
 }
 
-// AcceptMissing resumes a sink, and gives up what its destination lacks.
-func (c *Client) AcceptMissing(ctx context.Context, name string) error {
-	_, err := call[struct{}](ctx, c, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/resume", api.SinkResumption{AcceptMissing: true})
-	return err
-}
-
 // RemoveSink makes the node forget a sink.
 func (c *Client) RemoveSink(ctx context.Context, name string, givesUpFrom record.BatchID) error {
 	_, err := call[struct{}](ctx, c, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/remove", api.SinkRemoval{GivesUpFrom: givesUpFrom.String()})

@@ -1,0 +1,94 @@
+package api
+
+import (
+	"fmt"
+	"time"
+)
+
+// RewindOrder is the body of sinks/NAME/rewind. It has either To or Undo.
+type RewindOrder struct {
+	// To is "oldest", a time, a duration ago, or one batch of each lane, such as "0-42,1-40".
+	To string `json:"to,omitempty"`
+	// Undo takes back a rewind that was not resumed yet.
+	Undo   bool `json:"undo,omitempty"`
+	DryRun bool `json:"dryRun,omitempty"`
+}
+
+// SinkRewound is the answer of sinks/NAME/rewind. It describes what comes again. For an undo, it
+// describes what no longer does.
+type SinkRewound struct {
+	Sink   string `json:"sink"`
+	DryRun bool   `json:"dryRun"`
+	Undo   bool   `json:"undo"`
+	// To names the sink's next batch in each lane, in the form of RewindOrder.To.
+	To string `json:"to"`
+	// Since is when the oldest of the batches was cut. It is left out if there is none.
+	Since   *time.Time `json:"since,omitempty"`
+	Batches int64      `json:"batches"`
+	// Records counts before the sink's filters. Refused counts those of them that stay out.
+	Records    int64              `json:"records"`
+	Refused    int64              `json:"refused"`
+	Partitions []RewoundPartition `json:"partitions"`
+	// RoomBytes is how much the log can at least grow before the intake is held.
+	RoomBytes int64 `json:"roomBytes"`
+	// Statements delete the rows that come again. Forebay never runs them.
+	Statements []string `json:"statements"`
+	Warnings   []string `json:"warnings"`
+	// Next is the command that lets the sink go on.
+	Next string `json:"next"`
+}
+
+// RewoundPartition holds the offsets that come again, both ends included.
+type RewoundPartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	First     int64  `json:"first"`
+	Last      int64  `json:"last"`
+}
+
+// States of SinkRewind.
+const (
+	RewindIncomplete = "incomplete"
+	RewindWaiting    = "waiting"
+	RewindResumed    = "resumed"
+)
+
+// SinkRewind is the progress of a rewound sink in one lane.
+type SinkRewind struct {
+	State string `json:"state"`
+	// Batches counts the batches that come again. Done counts those that the sink has got.
+	Batches uint64 `json:"batches"`
+	Done    uint64 `json:"done"`
+}
+
+// MappingChange says where a sink's new mapping began.
+type MappingChange struct {
+	Sink string `json:"sink"`
+	// FirstBatches has the form of RewindOrder.To.
+	FirstBatches string `json:"firstBatches"`
+}
+
+// add sums up the lanes. The state is that of the lane that has come least far.
+func (r *SinkRewind) add(lane *SinkRewind) {
+	if lane == nil {
+		return
+	}
+	r.Batches, r.Done = r.Batches+lane.Batches, r.Done+lane.Done
+	if r.State == "" || r.State == RewindResumed || lane.State == RewindIncomplete {
+		r.State = lane.State
+	}
+}
+
+// rewound returns the words for a problem that a rewind explains. Otherwise it returns its
+// arguments.
+func (t *sinkProblem) rewound(is, help string) (newIs, newHelp string) {
+	switch r := t.rewind; {
+	case t.kind == "sinkPaused" && r.State == RewindIncomplete:
+		return "is only partly rewound", "Repeat the command that was interrupted, or take the rewind back: `forebay sinks rewind " + t.name + " --undo`."
+	case t.kind == "sinkPaused" && r.State == RewindWaiting:
+		return "is rewound and waits for its resume", "Delete the rows that come again, and correct the mapping. Then " + help
+	case t.kind == "sinkBehind" && r.State == RewindResumed:
+		return fmt.Sprintf("has got %d of %d rewound batches", r.Done, r.Batches), help
+	}
+	return is, help
+}
