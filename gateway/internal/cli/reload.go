@@ -159,6 +159,9 @@ func historyLines(t *terminal.Table, events []api.ConfigEvent) {
 		if e.Kind == api.EventAdopt {
 			line = fmt.Sprintf("revision %d, %s: %s has adopted the configuration", e.Revision, timeText(&e.At), e.Who)
 		}
+		if e.Kind == api.EventMapping {
+			line = timeText(&e.At) + ": a restart or a resume has changed a mapping"
+		}
 		if e.Fingerprint != "" {
 			line += ", fingerprint " + e.Fingerprint
 		}
@@ -169,6 +172,12 @@ func historyLines(t *terminal.Table, events []api.ConfigEvent) {
 		changeLines(t, e.Changes)
 		if e.More > 0 {
 			t.Line("  and %d more keys", e.More)
+		}
+		if e.FirstBatches != "" {
+			t.Line("  first batches: %s", e.FirstBatches)
+		}
+		for _, m := range e.Mappings {
+			t.Line("  first batches of sink %s with this mapping: %s", m.Sink, m.FirstBatches)
 		}
 	}
 }

@@ -13,10 +13,11 @@ import (
 )
 
 func (p *program) sinksCommand() *cobra.Command {
-	return group("sinks", "List, pause, resume and remove sinks",
+	return group("sinks", "List, pause, resume, rewind and remove sinks",
 		p.sinksListCommand(),
 		p.sinkPauseCommand(),
 		p.sinkResumeCommand(),
+		p.sinkRewindCommand(),
 		p.sinkRemoveCommand())
 }
 
@@ -72,8 +73,8 @@ func (p *program) sinkPauseCommand() *cobra.Command {
 
 func (p *program) sinkResumeCommand() *cobra.Command {
 	var (
-		r      remote
-		accept bool
+		r       remote
+		accepts api.SinkResumption
 	)
 	c := &cobra.Command{
 		Use:   "resume NAME",
@@ -83,25 +84,28 @@ func (p *program) sinkResumeCommand() *cobra.Command {
 A sink stops if its destination lacks batches that were delivered. That happens
 when the destination is restored from a copy, or replaced by an empty one. See
 sinks list. With --accept-missing the sink goes on anyway: the missing batches
-stay missing, and the next ones are delivered.`,
+stay missing, and the next ones are delivered.
+
+A rewound sink stays paused while its destination may have the records that come
+again. With --accept-repeats it goes on anyway, and gets them twice.`,
 		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			result, words := map[string]any{"sink": args[0], "paused": false}, "sink %s resumed"
-			var err error
-			if accept {
+			if accepts.AcceptMissing {
 				result["acceptedMissing"], words = true, "sink %s resumed; it goes on without what its destination lacks"
-				err = r.client().AcceptMissing(c.Context(), args[0])
-			} else {
-				err = r.client().PauseSink(c.Context(), args[0], false)
 			}
-			if err != nil {
+			if accepts.AcceptRepeats {
+				result["acceptedRepeats"] = true
+			}
+			if err := r.client().ResumeSink(c.Context(), args[0], accepts); err != nil {
 				return err
 			}
 			return r.done(p.out, result, words, args[0])
 		},
 	}
 	r.register(c)
-	c.Flags().BoolVar(&accept, "accept-missing", false, "go on although the destination lacks batches that were delivered: they stay missing there")
+	c.Flags().BoolVar(&accepts.AcceptRepeats, "accept-repeats", false, "go on after a rewind although the destination may have the records that come again")
+	c.Flags().BoolVar(&accepts.AcceptMissing, "accept-missing", false, "go on although the destination lacks batches that were delivered: they stay missing there")
 	return c
 }
 

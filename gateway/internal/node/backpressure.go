@@ -12,6 +12,7 @@ import (
 	"forebay/gateway/internal/backpressure"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/destinations"
 	"forebay/internal/api"
 	"forebay/internal/base/metrics"
 	"forebay/internal/base/retry"
@@ -165,6 +166,10 @@ func (f *follower) report(c *config.File, lead *lead) backpressure.Report {
 	r := backpressure.Report{Lane: f.local.number, Rate: f.decision.LaneRate, DebtSeconds: f.local.throttle.Debt().Seconds()}
 	for _, l := range lead.batcher.Loads() {
 		if c.Sinks[l.Sink].Backpressure {
+			known, _ := lead.term.Sink(l.Sink)
+			if destinations.RewindOf(lead.term, l.Sink).Repeats(known.Cursor) {
+				l.AtWork = false // its backlog does not come from the intake
+			}
 			r.Sinks = append(r.Sinks, backpressure.Load{
 				Sink: l.Sink, AtWork: l.AtWork, Speed: l.Speed, Delivered: l.Delivered,
 				DelaySeconds: l.Delay.Seconds(), Next: l.Next,

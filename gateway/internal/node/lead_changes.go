@@ -23,6 +23,9 @@ type leadChanges struct {
 	claim destinations.Lead
 	// wake says that the setup may have changed. leave says that this node must stop leading.
 	wake, leave chan struct{}
+	// errands run between two reloads. ended is closed when none will run any more.
+	errands chan func(term context.Context)
+	ended   chan struct{}
 	// swap carries the next intake to receive. intake is the one that runs.
 	swap   chan *intake
 	intake atomic.Pointer[intake]
@@ -39,6 +42,7 @@ func newLeadChanges(claim destinations.Lead, s *setup) *leadChanges {
 	c := &leadChanges{
 		claim: claim, wake: make(chan struct{}, 1), leave: make(chan struct{}, 1), swap: make(chan *intake),
 		receiving: s.Snapshot, running: maps.Clone(s.versions), followed: s,
+		errands: make(chan func(context.Context)), ended: make(chan struct{}),
 	}
 	if len(s.destinations.Unclaimed(claim.Lane)) > 0 {
 		c.followed = nil // the term may begin without the unclaimed sinks
@@ -103,11 +107,15 @@ func (local *localLane) followReloads(ctx context.Context, current *lead) (stop 
 	c.forgetUnclaimed(current.batcher)
 	var following sync.WaitGroup
 	following.Go(func() {
+		defer close(c.ended)
 		var again <-chan time.Time
 		for {
 			select {
 			case <-ctx.Done():
 				return
+			case errand := <-c.errands:
+				errand(ctx)
+				continue
 			case <-c.wake:
 			case <-again:
 			}

@@ -42,7 +42,7 @@ func (ops *operations) serveOperations(hub *peer.Hub) {
 		Serve(forward.Router[*localLane])
 	}
 	for _, op := range []served{
-		pauseSink, removeSink, discardParked, redriveParked, skipGap, previewSkip, acceptCluster,
+		pauseSink, rewindSink, removeSink, discardParked, redriveParked, skipGap, previewSkip, acceptCluster,
 		oneBatch,
 		laneLag, planOffsets, setOffsets, drainLane,
 		laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate,
@@ -80,12 +80,14 @@ type sinkPause struct {
 type sinkPaused struct {
 	// Lacked is true if the destination lacked something in this lane.
 	Lacked bool `json:"lacked,omitempty"`
+	// Rewound is true if the sink stays paused, because a rewind holds it.
+	Rewound bool `json:"rewound,omitempty"`
 }
 
 // PauseSink pauses or resumes a sink, in all lanes.
 func (ops *operations) PauseSink(ctx context.Context, name string, paused bool) error {
 	if !paused {
-		ops.rereadEverywhere(ctx, name)
+		return ops.ResumeSink(ctx, name, api.SinkResumption{})
 	}
 	_, err := onAllLanes(ctx, ops.n, pauseSink, sinkPause{Name: name, Paused: paused})
 	return err
@@ -93,12 +95,32 @@ func (ops *operations) PauseSink(ctx context.Context, name string, paused bool) 
 
 // AcceptMissing resumes a sink, in all lanes, and gives up what its destination lacks.
 func (ops *operations) AcceptMissing(ctx context.Context, name string) error {
-	ops.rereadEverywhere(ctx, name)
-	lanes, err := onAllLanes(ctx, ops.n, pauseSink, sinkPause{Name: name, AcceptMissing: true})
-	if err == nil && !slices.ContainsFunc(lanes, func(l sinkPaused) bool { return l.Lacked }) {
-		err = forward.Refuse(api.ErrConflict, "the destination of sink %q lacks nothing that was delivered, as far as is known: nothing was given up", name)
+	return ops.ResumeSink(ctx, name, api.SinkResumption{AcceptMissing: true})
+}
+
+// ResumeSink resumes a sink, in all lanes. A rewound sink must first pass its checks.
+func (ops *operations) ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) error {
+	if _, err := ops.n.laneAt(0); err != nil {
+		return err
 	}
-	return err
+	ops.rereadEverywhere(ctx, name)
+	needless := accepts.AcceptMissing
+	for k := 0; k < len(ops.n.localLanes()); {
+		done, err := pauseSink.Retry(ctx, ports{ops.n}, uint32(k), sinkPause{Name: name, AcceptMissing: accepts.AcceptMissing})
+		if done.Rewound {
+			err = ops.inAllLanes(name).Release(ctx, accepts) // then this lane is asked again
+		} else {
+			k++
+		}
+		if err != nil {
+			return err
+		}
+		needless = needless && !done.Lacked && !done.Rewound
+	}
+	if needless {
+		return forward.Refuse(api.ErrConflict, "the destination of sink %q lacks nothing that was delivered, as far as is known: nothing was given up", name)
+	}
+	return nil
 }
 
 func (local *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPaused, err error) {
@@ -108,6 +130,9 @@ func (local *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPa
 	}
 	if _, ok := lane.Sink(p.Name); !ok {
 		return done, unknownSink(lane, p.Name)
+	}
+	if !p.Paused && destinations.RewindOf(lane, p.Name).Holds() {
+		return sinkPaused{Rewound: true}, nil
 	}
 	if err := lead.term.PauseSink(ctx, p.Name, p.Paused); err != nil {
 		return done, err

@@ -119,8 +119,8 @@ func (ops *operations) LimitRate(ctx context.Context, who, receiver string, rate
 	return onFirstLeader(ctx, ops.n, limitRate, o)
 }
 
-// ConfigHistory implements admin.Reloader. If the leader does not answer, this node's copy does.
-func (v *views) ConfigHistory(ctx context.Context) ([]api.ConfigEvent, error) {
+// storedHistory implements admin.Reloader. If the leader does not answer, this node's copy does.
+func (v *views) storedHistory(ctx context.Context) ([]api.ConfigEvent, error) {
 	local, err := v.n.laneAt(0)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,224 @@
+// Package rewind has a sink get batches again, in all lanes.
+//
+// [Sink] runs on the node that an operator asks, and [Leader] on each lane's leader. Neither keeps
+// state, and every command can be repeated after an error. ../destinations/DESIGN.md has the
+// stored value and the crash points.
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/logpoint"
+	"forebay/internal/api"
+	"forebay/sinks"
+)
+
+// Sink is one sink in all lanes.
+type Sink struct {
+	Name  string
+	Lanes int
+	// Ask has a lane's leader run [Leader.Serve]. It may send a request twice.
+	Ask func(ctx context.Context, lane uint32, q Request) (Answer, error)
+}
+
+func conflict(format string, args ...any) error {
+	return forward.Refuse(api.ErrConflict, format, args...)
+}
+
+// all asks the lanes in their order, and stops at the first error. So a resume, which also begins
+// with lane 0, always meets an interrupted rewind.
+func (s Sink) all(ctx context.Context, q Request) (lanes []Answer, err error) {
+	q.Sink = s.Name
+	for lane := range uint32(s.Lanes) {
+		a, err := s.Ask(ctx, lane, q)
+		if err != nil {
+			return nil, err
+		}
+		lanes = append(lanes, a)
+	}
+	return lanes, nil
+}
+
+// Rewind carries out an order. It changes nothing unless all lanes can follow.
+func (s Sink) Rewind(ctx context.Context, order api.RewindOrder) (none api.SinkRewound, err error) {
+	q := Request{Verb: look}
+	if !order.Undo {
+		to, err := logpoint.Parse(order.To, time.Now())
+		if err != nil {
+			return none, forward.Refuse(api.ErrInvalid, "%w", err)
+		}
+		q.To = &to
+	}
+	lanes, err := s.all(ctx, q)
+	switch {
+	case err != nil:
+		return none, err
+	case partlyResumed(lanes):
+		return none, conflict("the last resume of sink %s has not reached all lanes: first `forebay sinks resume %[1]s`", s.Name)
+	case order.Undo:
+		return s.undo(ctx, lanes, order.DryRun)
+	case slices.ContainsFunc(lanes, undoing):
+		return none, s.errUndoing()
+	case !slices.ContainsFunc(lanes, func(l Answer) bool { return l.From < l.Cursor || holds(l) }):
+		return none, conflict("there is nothing to rewind: from %s on, the log has no batch that sink %s has got", order.To, s.Name)
+	}
+	var uncommitted []string
+	if !order.DryRun {
+		q.Verb, q.ID = back, rand.Text()
+		if lanes, err = s.all(ctx, q); err != nil {
+			return none, fmt.Errorf("%w. The rewind is incomplete, and sink %s may be paused: delete nothing, and repeat the command", err, s.Name)
+		}
+		uncommitted = s.commit(ctx)
+	}
+	r := s.report(lanes, order.DryRun)
+	r.Warnings = append(warningsOf(lanes), uncommitted...)
+	s.advise(ctx, &r, redelivery(lanes))
+	return r, nil
+}
+
+func holds(l Answer) bool   { return l.Rewind.Holds() }
+func undoing(l Answer) bool { return l.Rewind.Phase == destinations.Undoing }
+
+func (s Sink) errUndoing() error {
+	return conflict("an undo was interrupted: first `forebay sinks rewind %s --undo`", s.Name)
+}
+
+// partlyResumed tells whether one rewind holds some lanes, and has let others go.
+func partlyResumed(lanes []Answer) bool {
+	return slices.ContainsFunc(lanes, func(held Answer) bool {
+		return held.Rewind.Phase == destinations.Waiting &&
+			slices.ContainsFunc(lanes, func(l Answer) bool { return !holds(l) && l.Rewind.ID == held.Rewind.ID })
+	})
+}
+
+// commit gives Kafka the safe offsets of all lanes. It returns a warning if that fails.
+func (s Sink) commit(ctx context.Context) []string {
+	errs := make([]error, s.Lanes)
+	var asking sync.WaitGroup
+	for lane := range errs {
+		asking.Go(func() { _, errs[lane] = s.Ask(ctx, uint32(lane), Request{Sink: s.Name, Verb: commit}) })
+	}
+	asking.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return []string{"Kafka does not have the new safe offsets yet (" + api.OneLine(err) + "). " +
+			"It gets them with the next commit. This matters only if the data directory is lost before that."}
+	}
+	return nil
+}
+
+// advise adds how to avoid repeats.
+func (s Sink) advise(ctx context.Context, r *api.SinkRewound, again sinks.Redelivery) {
+	switch a, err := s.Ask(ctx, 0, Request{Sink: s.Name, Verb: advise, Again: again}); {
+	case err != nil:
+		r.Warnings = append(r.Warnings, "The rows to delete are not known ("+api.OneLine(err)+"). Repeat the command to see them.")
+	case a.Removal == nil:
+		r.Warnings = append(r.Warnings, "The destination keeps what it has got, so its readers see these records twice.")
+		r.Next += " --accept-repeats"
+	default:
+		r.Statements = append(r.Statements, a.Removal.Statements...)
+		if a.Removal.Note != "" {
+			r.Warnings = append(r.Warnings, a.Removal.Note)
+		}
+	}
+}
+
+// undo moves the cursors forward again, unless the rows are known to be deleted.
+func (s Sink) undo(ctx context.Context, lanes []Answer, dryRun bool) (none api.SinkRewound, err error) {
+	switch {
+	case !slices.ContainsFunc(lanes, func(l Answer) bool { return holds(l) || l.Rewind.Phase == destinations.Undone }):
+		return none, conflict("sink %s has no rewind that waits: a rewind can be undone only before its resume", s.Name)
+	case slices.ContainsFunc(lanes, func(l Answer) bool { return holds(l) && l.Rewind.Had == 0 }):
+		return none, conflict("the rewind of sink %s cannot be undone, because its destination was missing or incomplete at that time", s.Name)
+	}
+	if again := redelivery(lanes); len(again.Spans) > 0 && sameRewind(lanes) {
+		a, err := s.Ask(ctx, 0, Request{Sink: s.Name, Verb: find, Again: again})
+		if err != nil {
+			return none, err
+		}
+		if a.Absent || a.Repeats == sinks.RepeatsNone || a.Repeats == sinks.RepeatsNoTable {
+			return none, conflict("the rows of sink %s are deleted, and an undo would leave them missing: `forebay sinks resume %[1]s` brings them back", s.Name)
+		}
+	}
+	r := s.report(lanes, dryRun)
+	r.Undo, r.To = true, batchList(len(lanes), func(k int) uint64 { return max(lanes[k].Cursor, lanes[k].Rewind.Had) })
+	r.Warnings = append(r.Warnings, "Any rows that you have deleted stay missing. Rewind again to get them back.")
+	if dryRun {
+		return r, nil
+	}
+	if _, err := s.all(ctx, Request{Verb: undo}); err != nil {
+		return none, fmt.Errorf("%w. The undo is incomplete: repeat the command", err)
+	}
+	return r, nil
+}
+
+// sameRewind tells whether one command has completed its rewind in all lanes.
+func sameRewind(lanes []Answer) bool {
+	return !slices.ContainsFunc(lanes, func(l Answer) bool {
+		return l.Rewind.ID == "" || l.Rewind.ID != lanes[0].Rewind.ID || l.Rewind.Phase == destinations.Lowering
+	})
+}
+
+// Release checks that a rewound sink may go on, and records that in all lanes. The caller then
+// ends the pause.
+func (s Sink) Release(ctx context.Context, accepts api.SinkResumption) error {
+	lanes, err := s.all(ctx, Request{Verb: look})
+	switch {
+	case err != nil:
+		return err
+	case slices.ContainsFunc(lanes, undoing):
+		return s.errUndoing()
+	case !sameRewind(lanes):
+		return conflict("sink %s is only partly rewound: repeat the command that was interrupted, or `forebay sinks rewind %[1]s --undo`", s.Name)
+	}
+	for _, l := range lanes {
+		if l.Rejected != "" {
+			return conflict("sink %s stays paused, because it would write with its former mapping: %s", s.Name, l.Rejected)
+		}
+	}
+	q := Request{Verb: release, ID: lanes[0].Rewind.ID, Anew: lanes[0].Rewind.Anew}
+	if !partlyResumed(lanes) { // otherwise the check has passed, and new rows may be there
+		if q.Anew, err = s.check(ctx, lanes, accepts); err != nil {
+			return err
+		}
+	}
+	_, err = s.all(ctx, q)
+	return err
+}
+
+// check refuses repeats and holes that the operator has not accepted. anew is true if the table
+// must be made again.
+func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumption) (anew bool, err error) {
+	q := Request{Sink: s.Name, Verb: find}
+	if !accepts.AcceptRepeats {
+		q.Again = redelivery(lanes)
+	}
+	a, err := s.Ask(ctx, 0, q)
+	resume, rewind := "forebay sinks resume "+s.Name, "forebay sinks rewind "+s.Name
+	fromOldest := !slices.ContainsFunc(lanes, func(l Answer) bool { return !l.Oldest })
+	why := "its destination may still have the records that come again."
+	switch dropped := a.Repeats == sinks.RepeatsNoTable; {
+	case err != nil && !accepts.AcceptRepeats:
+		return false, fmt.Errorf("looking for rows that would come twice: %w. Try again, or skip the check: `%s --accept-repeats`", err, resume)
+	case dropped && fromOldest, (dropped || a.Absent) && accepts.AcceptMissing:
+		return true, nil
+	case dropped:
+		return false, conflict("the table of sink %s is gone, and the log has more for it: `%s --to oldest`. Or go on without the earlier rows: `%s --accept-missing`", s.Name, rewind, resume)
+	case a.Absent:
+		return false, conflict("the database of sink %s is missing or empty: is its disk mounted? If it is gone for good, `%s --accept-missing` fills a new one", s.Name, resume)
+	case len(q.Again.Spans) == 0, a.Repeats == sinks.RepeatsNone, a.Repeats == sinks.RepeatsReplace:
+		return false, nil
+	case a.Repeats == sinks.RepeatsFound:
+		why = fmt.Sprintf("its table still has rows that would come twice. Delete them first: `%s --to %s` prints the statement again.", rewind, s.report(lanes, true).To)
+	case a.Repeats == sinks.RepeatsPossible:
+		why = "its table may have rows of the records that come again, which would then count twice."
+	}
+	return false, conflict("sink %s stays paused: %s To go on all the same: `%s --accept-repeats`. To take the rewind back: `%s --undo`", s.Name, why, resume, rewind)
+}

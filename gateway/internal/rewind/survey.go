@@ -1,0 +1,205 @@
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/positions"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+const (
+	// batchPage bounds the batches that are described at once.
+	batchPage = 256
+	// maxLetters bounds the redriven records that a lane names one by one.
+	maxLetters = 1000
+)
+
+// Survey says what comes again in one lane.
+type Survey struct {
+	Rewind destinations.Rewind `json:"rewind"`
+	Cursor uint64              `json:"cursor"`
+	// From is the first batch that comes again, and Since its cut in Unix milliseconds, or 0.
+	From  uint64 `json:"from"`
+	Since int64  `json:"since"`
+	// Oldest is true if the log has no earlier batch.
+	Oldest    bool  `json:"oldest"`
+	Batches   int64 `json:"batches"`
+	Records   int64 `json:"records"`
+	Refused   int64 `json:"refused"`
+	RoomBytes int64 `json:"roomBytes"`
+	// Again has one span for each partition. Letters has the records that lie outside those.
+	Again   sinks.Redelivery `json:"again"`
+	Letters []sinks.Span     `json:"letters"`
+	// Rejected says why the leader has not taken the mapping in its file, or is "".
+	Rejected string   `json:"rejected"`
+	Warnings []string `json:"warnings"`
+}
+
+// surveyor walks over the batches that come again.
+type surveyor struct {
+	Survey
+	lead    destinations.Lead
+	sink    string
+	adopted positions.Adopted
+	spans   map[positions.Partition]sinks.Span
+}
+
+func (l Leader) survey(ctx context.Context, w *destinations.Rewinder, q Request) (_ Survey, err error) {
+	known, _ := l.Lane.Sink(q.Sink)
+	s := &surveyor{
+		Survey: Survey{Rewind: destinations.RewindOf(l.Lane, q.Sink), Cursor: known.Cursor, From: known.Cursor, RoomBytes: l.RoomBytes},
+		lead:   l.Lead, sink: q.Sink, spans: map[positions.Partition]sinks.Span{},
+	}
+	if q.To != nil {
+		first, err := q.To.First(l.Lane)
+		if err != nil {
+			return Survey{}, err
+		}
+		if s.From = min(first, s.Cursor); first > s.Cursor && s.Rewind.Repeats(s.Cursor) {
+			s.warn("The sink already stands before that point, and a rewind never moves it forward.")
+		}
+	}
+	if s.adopted, err = positions.AdoptedBy(l.Lane, q.Sink); err != nil {
+		return Survey{}, err
+	}
+	if err := s.walk(ctx, max(s.Cursor, s.Rewind.Until)); err != nil {
+		return Survey{}, err
+	}
+	s.conclude()
+	if w.Missing != nil {
+		s.warn("The destination is missing or incomplete, so its mark is lowered only at the resume. This rewind cannot be undone.")
+	}
+	if err := w.Rejected(); err != nil {
+		s.Rejected = err.Error()
+	}
+	return s.Survey, nil
+}
+
+func (s *surveyor) warn(text string) {
+	if !slices.Contains(s.Warnings, text) {
+		s.Warnings = append(s.Warnings, text)
+	}
+}
+
+func (s *surveyor) walk(ctx context.Context, until uint64) error {
+	s.Refused = s.lead.Lane.RefusedBetween(s.sink, s.From, until)
+	for next := s.From; ctx.Err() == nil; {
+		page := s.lead.Lane.Batches(next, batchPage)
+		if len(page) == 0 {
+			return nil
+		}
+		for _, b := range page {
+			if b.ID.Seq >= until {
+				return nil
+			}
+			// Only the rewind itself holds the log, so a preview can see batches vanish.
+			if err := s.addBatch(ctx, b); err != nil && !errors.Is(err, record.ErrReleased) {
+				return err
+			}
+			next = b.ID.Seq + 1
+		}
+	}
+	return context.Cause(ctx)
+}
+
+func (s *surveyor) addBatch(ctx context.Context, b record.BatchInfo) error {
+	ranges, err := s.lead.Lane.RangesOf(ctx, b)
+	if err != nil {
+		return err
+	}
+	gets, _ := destinations.TopicsAt(s.lead.Lane, s.sink, b.ID.Seq)
+	omits := s.adopted.Omits(b.ID.Seq)
+	var offsets int64
+	for _, r := range ranges {
+		if gets != nil && !gets(r.Topic) {
+			continue
+		}
+		p := positions.Partition{Topic: r.Topic, Number: r.Partition}
+		if omits != nil && omits(&record.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.First}) {
+			r.First = s.adopted.Offsets[p].Next
+			s.warn(fmt.Sprintf("%v comes again only from offset %d, where the sink was adopted.", p, r.First))
+			if r.First > r.Last {
+				continue
+			}
+		}
+		offsets += max(r.Last-r.First+1, 1)
+		span := cmp.Or(s.spans[p], sinks.Span(r))
+		span.First, span.Last = min(span.First, r.First), max(span.Last, r.Last)
+		s.spans[p] = span
+	}
+	s.Batches, s.Records, s.Since = s.Batches+1, s.Records+min(offsets, b.Records), cmp.Or(s.Since, b.CutAt)
+	return s.addLetters(ctx, b)
+}
+
+// addLetters notes the records that a batch carries for this sink alone. Their offsets may lie
+// before the rewind.
+func (s *surveyor) addLetters(ctx context.Context, b record.BatchInfo) error {
+	i := slices.IndexFunc(b.Letters, func(c record.LetterCount) bool { return c.Sink == s.sink })
+	if i < 0 {
+		return nil
+	}
+	s.Records += b.Letters[i].DeadLetters + b.Letters[i].Redriven
+	if b.Letters[i].DeadLetters > 0 {
+		s.Again.Unsure = "a dead letter can share its offset with other rows"
+	}
+	if s.Again.Unsure != "" && len(s.Letters) > 0 {
+		return nil
+	}
+	return s.lead.Term.ReadLetters(ctx, b.ID.Seq, s.sink, func(r *record.Record) error {
+		switch span, has := s.spans[positions.Partition{Topic: r.Topic, Number: r.Partition}]; {
+		case has && span.First <= r.Offset && r.Offset <= span.Last:
+		case len(s.Letters) < maxLetters:
+			s.Letters = append(s.Letters, sinks.Span{Topic: strings.Clone(r.Topic), Partition: r.Partition, First: r.Offset, Last: r.Offset})
+		default:
+			s.Again.Unsure = cmp.Or(s.Again.Unsure, "too many earlier records were redriven")
+		}
+		return nil
+	})
+}
+
+// conclude fills in Again. An offset that the log has had twice may also name an earlier row.
+func (s *surveyor) conclude() {
+	lane := s.lead.Lane
+	since, whole := lane.Reach()
+	s.Oldest = s.From <= lane.FirstSeq()
+	s.Again.Whole = s.Oldest && whole && positions.Adoption(lane) == 0
+	if s.Oldest && !s.Again.Whole {
+		form, _ := lane.Identity()
+		s.warn(fmt.Sprintf("Lane %d reaches back to %s. Older records do not come again.", form.Lane, time.UnixMilli(since).UTC().Format(time.RFC3339)))
+	}
+	s.Again.Spans = slices.Collect(maps.Values(s.spans))
+	topics := map[string]bool{}
+	for p := range s.spans {
+		topics[p.Topic] = true
+	}
+	for _, c := range lane.TopicChanges() {
+		if topics[c.Topic] {
+			s.Again.Unsure = "topic " + c.Topic + " was made anew, and uses its offsets again"
+		}
+	}
+	for _, r := range lane.RewoundAfter(0, math.MaxInt) {
+		p := positions.Partition{Topic: r.Topic, Number: r.Partition}
+		if span, has := s.spans[p]; has && span.First <= r.Last {
+			s.Again.Unsure = fmt.Sprintf("the offsets of %v have gone back", p)
+		}
+	}
+	for _, seq := range []uint64{lane.FirstSeq(), s.From} {
+		gets, _ := destinations.TopicsAt(lane, s.sink, seq)
+		for _, topic := range lane.Topics() {
+			if gets == nil || gets(topic) {
+				topics[topic] = true
+			}
+		}
+	}
+	s.Again.Topics = slices.Collect(maps.Keys(topics))
+}
