@@ -33,6 +33,7 @@ var allowed = map[string][]string{
 	gateway + "positions":    {"receiver", "replicate"},
 	gateway + "posts":        {gateway + "admin", gateway + "config", gateway + "listen", gateway + "resources", "receiver", "replicate"},
 	gateway + "resources":    {gateway + "config", storage + "datadir", "replicate"},
+	gateway + "rewind":       {cluster + "forward", gateway + "destinations", gateway + "logpoint", gateway + "positions", "internal/api", "replicate", "sinks"},
 	gateway + "sinkbuild":    {gateway + "config", "internal/api", "sinks"},
 	gateway + "support":      {gateway + "resources", "internal/api"},
 	gateway + "support/gather": {

@@ -72,6 +72,7 @@ revision 2, TIME: limit by ME from 127.0.0.1
   receiver.maxRate: 7000 (the file's) -> 20000 until TIME
 revision 1, TIME: reload by ME from 127.0.0.1, fingerprint F
   receiver.maxRate: 5000 -> 7000
+  first batches: 0-1
 `
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

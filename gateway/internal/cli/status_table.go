@@ -219,6 +219,8 @@ func behindText(s api.Sink, l api.Lane) string {
 
 func sinkState(s api.Sink) terminal.Brief {
 	switch {
+	case s.Rewind != nil && s.Configured:
+		return rewoundState(s)
 	case s.HeldBy != "":
 		return terminal.Brief{Full: s.State + ", held by " + s.HeldBy, Short: s.State + ", held"}
 	case s.Configured:

@@ -24,6 +24,7 @@ var _ interface {
 	admin.OffsetControl
 	admin.PageNode
 	admin.Reloader
+	admin.Rewinder
 	admin.Supporter
 } = API{}
 

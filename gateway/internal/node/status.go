@@ -11,6 +11,7 @@ import (
 	"forebay/batcher"
 	"forebay/gateway/internal/page"
 	"forebay/gateway/internal/peek"
+	"forebay/gateway/internal/rewind"
 	"forebay/internal/api"
 	"forebay/internal/base/release"
 	"forebay/internal/record"
@@ -211,7 +212,7 @@ func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []api.Sink 
 		shown := api.Sink{
 			Name: s.Name, Cursor: record.BatchID{Lane: local.number, Seq: s.Cursor}.String(), State: "idle",
 			Parked: s.Parked, Dropped: s.Dropped, Configured: configured, Behind: s.Behind,
-			Sent: s.Sent, Redriven: s.Redriven,
+			Sent: s.Sent, Redriven: s.Redriven, Rewind: rewind.Progress(lane, s),
 		}
 		if oldest := lane.Batches(s.Cursor, 1); len(oldest) > 0 {
 			shown.BehindSeconds = max(time.Since(millis(oldest[0].CutAt)).Round(time.Millisecond).Seconds(), 0)
