@@ -26,9 +26,9 @@ const TOKEN_HINT = 'It is kept until this tab is closed.';
 
 /**
  * Asks, then calls run(request, form). request is ask() with the token. What run returns is shown
- * as a notice, or in the dialog if it is a tree.
+ * as a notice, or in the dialog if it is a tree. A function is called to open the next dialog.
  */
-function confirm({ title, text, verb, danger, fields, run }) {
+export function confirm({ title, text, verb, danger, fields, run }) {
   const key = ++openings;
   const now = { busy: false, failure: '', result: null, needsToken: !hasToken() };
   const onsubmit = async (event) => {
@@ -40,7 +40,12 @@ function confirm({ title, text, verb, danger, fields, run }) {
     try {
       const result = await run((path, body) => ask(path, { body, withToken: typed || undefined }), form);
       if (typed) setToken(typed);
-      if (typeof result === 'string') {
+      if (typeof result === 'function') {
+        if (key === openings && dialog.open) {
+          dialog.close();
+          result();
+        }
+      } else if (typeof result === 'string') {
         if (key === openings) dialog.close();
         tell(result);
       } else {
@@ -89,7 +94,7 @@ export function editToken() {
   dialog.showModal();
 }
 
-const sinkPath = (name, verb) => `sinks/${encodeURIComponent(name)}/${verb}`;
+export const sinkPath = (name, verb) => `sinks/${encodeURIComponent(name)}/${verb}`;
 
 export const pauseSink = (name) => confirm({
   title: `Pause sink ${name}?`, verb: 'Pause',

@@ -5,6 +5,7 @@ import { UNITS, delays, timelines } from './charts.js';
 import { h } from './dom.js';
 import { count, plural, rate, seconds, sum, time } from './format.js';
 import { badge, batchLink, button, card, empty, facts, link, sinkLink, table } from './parts.js';
+import { rewindButton, rewindNote, rewoundActions } from './rewind.js';
 
 const WORST_FIRST = ['failed', 'blocked', 'retrying', 'notConfigured', 'removed', 'paused', 'delivering', 'idle'];
 
@@ -42,13 +43,13 @@ function actions(s) {
   const subject = `sink ${s.name}`;
   if (s.state === 'notConfigured' || s.state === 'removed') return null;
   const stuck = ['failed', 'blocked', 'retrying'].includes(s.state);
-  return [
+  return rewoundActions(s) || [
     stuck && button('Retry', subject, () => resumeSink(s.name, 'Retry')),
     s.state === 'paused' ? button('Resume', subject, () => resumeSink(s.name, 'Resume')) : button('Pause', subject, () => pauseSink(s.name)),
   ];
 }
 
-const noteOf = (s) => s.lastError || (s.heldBy && `Its ${s.heldBy} holds it.`)
+const noteOf = (s) => s.lastError || rewindNote(s) || (s.heldBy && `Its ${s.heldBy} holds it.`)
   || (s.written === 0 && s.leftOut > 0 && `It has written nothing: its mapping has left out ${plural(s.leftOut, 'record')}.`);
 
 /** The table of sinks. The brief one is for the overview. */
@@ -76,7 +77,7 @@ export function sinksView(update, name) {
   const s = sinksOf(update).find((one) => one.name === name);
   if (!s) return card(`Sink ${name}`, null, empty('There is no such sink. ', link('sinks', 'See all sinks.')));
   return [
-    card(`Sink ${name}`, h('div.actions', {}, actions(s)),
+    card(`Sink ${name}`, h('div.actions', {}, actions(s), rewindButton(s)),
       facts([
         ['State', badge(s.state)], ['Rate', `${rate(s.rate)} records/s`],
         ['Behind', `${plural(s.behind, 'batch', 'batches')}, ${seconds(s.behindSeconds)}`],
