@@ -35,6 +35,8 @@ type Config struct {
 	Nodes int
 	// Crashes is how often a process is killed while lines are produced. Nodes take turns.
 	Crashes int
+	// Replay breaks a mapping, and mends the table by a rewind. For and Crashes then do not count.
+	Replay bool
 	// Listen is the address of the first node's HTTP receiver. "" means DefaultListen, or a free
 	// port if that is taken.
 	Listen string
@@ -129,11 +131,17 @@ func (c Config) play(ctx context.Context, v *view, p *producer, f *fleet) error 
 	}
 	v.posted(f)
 	result, err := prove(draining, p, f)
+	if err == nil && c.Replay {
+		err = proveVisits(draining, p, f)
+	}
 	if err != nil {
 		return fmt.Errorf("NOT what was produced: %w", err)
 	}
 	v.say("proved: %d records in %d files, each once, in order, as it was produced", result.records, result.files)
 	v.say("proved: the popularity of %d pages equals the producer's own arithmetic", result.pages)
+	if c.Replay {
+		v.say("proved: the table visits has each of those records once, with the right clicks")
+	}
 	return nil
 }
 
@@ -145,6 +153,9 @@ func (c Config) watch(ctx context.Context, v *view, p *producer, f *fleet) error
 		return unlessOver(ctx, err)
 	}
 	v.say("ready: taking in at most %d records/s, a batch every 2 s", c.MaxRate)
+	if c.Replay {
+		return tellStory(ctx, v, p, f)
+	}
 	v.say("post your own: curl --data-binary hello http://%s/topics/%s", f.nodes[0].listen, postedTopic)
 	begun, kills, killed := time.Now(), c.killTimes(), 0
 	look := time.NewTicker(100 * time.Millisecond)
@@ -190,7 +201,9 @@ func (c Config) drain(ctx context.Context, v *view, p *producer, f *fleet) error
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
 	for {
-		v.look(ctx, p, f)
+		if !c.Replay {
+			v.look(ctx, p, f)
+		}
 		if c.arrived(ctx, p, f) {
 			return nil
 		}

@@ -58,6 +58,9 @@ func newFleet(c Config, brokers []string) (*fleet, error) {
 	for _, g := range f.nodes {
 		text := fmt.Sprintf(configuration, g.name, filepath.Join(g.dir, "data"), g.address, cluster, c.MaxRate, strings.Join(quoted, ", "), topic,
 			g.listen, postedTopic, f.files(), len(peers) > 0, topic, f.database(), len(peers) > 0)
+		if c.Replay {
+			text += fmt.Sprintf(visitsSink, topic, f.visits(), len(peers) > 0)
+		}
 		if err := errors.Join(os.MkdirAll(g.dir, 0o755), os.WriteFile(g.config(), []byte(text), 0o644)); err != nil {
 			return nil, err
 		}

@@ -33,11 +33,16 @@ records in, and you see who leads which lane.
 
 With --crash the gateway process is killed with SIGKILL in mid-stream, again and
 again, and started again: nothing may be missing, and nothing there twice. The nodes
-of a cluster are killed in turn, while the others go on.`,
+of a cluster are killed in turn, while the others go on.
+
+With --replay a wrong mapping writes into a table. An audit finds the wrong rows,
+a rewind mends them, and a second audit proves it.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			config.Out = output.messages(p.out)
 			switch {
+			case config.Replay && (crash || c.Flags().Changed("for")):
+				return usageError{errors.New("--replay goes without --crash and --for")}
 			case !crash && c.Flags().Changed("crashes"):
 				return usageError{errors.New("--crashes says how often, and goes with --crash")}
 			case !crash:
@@ -63,6 +68,7 @@ of a cluster are killed in turn, while the others go on.`,
 	}
 	c.Flags().IntVar(&config.Nodes, "nodes", 1, "the number of gateway processes: 1, or a cluster of 3 or 5")
 	c.Flags().BoolVar(&crash, "crash", false, "kill the gateway, or a node of it, in mid-stream and start it again")
+	c.Flags().BoolVar(&config.Replay, "replay", false, "break a mapping, then rewind the sink and audit its table")
 	c.Flags().IntVar(&config.Crashes, "crashes", 3, "how often, with --crash")
 	c.Flags().DurationVar(&config.For, "for", 20*time.Second, "how long lines are produced, once the gateway is ready; 0 until you press Ctrl-C")
 	c.Flags().IntVar(&config.Rate, "rate", 3000, "lines produced per second")

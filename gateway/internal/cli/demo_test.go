@@ -69,6 +69,19 @@ func TestDemoCrash(t *testing.T) {
 	}
 }
 
+// The demo itself demands that the first audit fails and the second passes.
+func TestDemoReplay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: the story takes about 10 s")
+	}
+	t.Parallel()
+	text := playDemo(t, "forebay", "--replay", "--rate", "300", "--listen", freeAddresses(t, 1)[0])
+	story := `(?s)config reload.*differs.*sinks rewind visits --to 0-.*has deleted [1-9].*equal.*proved: the table visits`
+	if !regexp.MustCompile(story).MatchString(text) {
+		t.Errorf("the demo said:\n%s", text)
+	}
+}
+
 // playDemo runs the demo to its end, and gives what it said.
 func playDemo(t *testing.T, program string, args ...string) string {
 	t.Helper()
