@@ -1,9 +1,14 @@
 package adopt_test
 
 import (
+	"bytes"
+	"database/sql"
 	"errors"
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -193,5 +198,101 @@ func TestADestinationOnTheLostDiskIsFilledFromKafka(t *testing.T) {
 	fails(t, err, "--accept-missing")
 	c.AcceptMissing, c.From = true, adopt.Oldest()
 	must(c.Run(t.Context()))(t)
+	s.goesOn()
+}
+
+func TestOffsetsThatGoBackComeAgain(t *testing.T) {
+	s := newSite(t, 0)
+	s.apart()
+	s.loseDisk()
+	s.adopt()
+	s.goesOn()
+	must(s.client.SetOffsets(t.Context(), api.OffsetsOrder{Topic: "t", To: "earliest"}))(t)
+	await.That(t, "each record a second time", func() bool { return len(s.values("files")) == 2*s.produced })
+}
+
+func TestDeadLettersThroughAnAdoption(t *testing.T) {
+	s := newSite(t, 0)
+	s.sinks = "[sinks.files]\ntopics = ['t']\n" + filesSink + strings.Replace(rowsSink, `"park"`, `"sink:files"`, 1)
+	bad := func() {
+		check(t, s.producer.ProduceSync(t.Context(), &kgo.Record{Value: []byte("x")}).FirstErr())
+	}
+	s.apart()
+	bad()
+	s.produce("files")
+	s.loseDisk()
+	s.adopt()
+	s.goesOn()
+	await.That(t, "a letter below the adopted offsets of its recipient", func() bool {
+		return bytes.Count(s.lines(), []byte(`"value":"x"`)) == 2
+	})
+
+	check(t, s.client.PauseSink(t.Context(), "files", true))
+	bad()
+	s.produce("rows")
+	s.loseDisk()
+	plan := must(s.command().Preview(t.Context()))(t)
+	if got := strings.Join(plan.Missing, " "); !strings.Contains(got, "Sink files may lack 1 records") || !strings.Contains(got, "t/0 at 21") {
+		t.Errorf("missing: %s", got)
+	}
+}
+
+func TestPostsThatOnlyThePresentLogHas(t *testing.T) {
+	s := newSite(t, 0)
+	listen := must(loopback.Free(s.http))(t)
+	s.sinks += fmt.Sprintf("[receivers.web.http]\nlisten = %q\ntopics = ['p']\n", listen)
+	post := func() {
+		body := strings.NewReader(fmt.Sprint(s.produced))
+		answer, err := http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+listen+"/topics/p", body))(t))
+		check(t, err)
+		if check(t, answer.Body.Close()); answer.StatusCode != http.StatusOK {
+			t.Fatal(answer.Status)
+		}
+		s.produced++
+		s.produce("files")
+	}
+	s.apart()
+	post()
+	s.stop()
+	plan, err := s.command().Run(t.Context())
+	fails(t, err, "--accept-missing")
+	if len(plan.Missing) != 1 || !strings.Contains(plan.Missing[0], "posted records that sink rows lacks") {
+		t.Errorf("missing: %q", plan.Missing)
+	}
+	s.start()
+	s.produce("files")
+	check(t, s.client.PauseSink(t.Context(), "rows", false))
+	must(s.client.DrainAndAwait(t.Context(), func(api.Drain) {}))(t)
+	s.stop()
+	s.adopt()
+	s.goesOn()
+	post()
+	offsets := regexp.MustCompile(`"topic":"p".*?"offset":(\d+)`).FindAllSubmatch(s.lines(), -1)
+	if len(offsets) != 2 || bytes.Equal(offsets[0][1], offsets[1][1]) {
+		t.Errorf("the posts are %q", offsets)
+	}
+}
+
+// The rewind also follows an adoption, so it must stop at what the table had before that.
+func TestTheDiskIsLostBetweenARewindAndItsResume(t *testing.T) {
+	s := newSite(t, 0)
+	s.goesOn()
+	check(t, s.client.PauseSink(t.Context(), "files", true))
+	s.produce("rows")
+	s.loseDisk()
+	s.adopt()
+	s.goesOn()
+	must(s.client.RewindSink(t.Context(), "rows", api.RewindOrder{To: "oldest"}))(t)
+	c := s.command()
+	for _, p := range must(c.Survey(t.Context(), c.File.KafkaSources()[0], time.Time{}))(t).Partitions {
+		if p.Safe > 10 || p.Committed != 15 {
+			t.Errorf("after the rewind, Kafka has %+v", p)
+		}
+	}
+	s.loseDisk()
+	db := must(sql.Open("sqlite", s.path("rows.db")))(t)
+	must(db.ExecContext(t.Context(), "DELETE FROM numbers WHERE n >= 40"))(t)
+	check(t, db.Close())
+	s.adopt()
 	s.goesOn()
 }

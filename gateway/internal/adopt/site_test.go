@@ -190,12 +190,18 @@ func (s *site) values(sink string) (numbers []int) {
 		}
 		return numbers
 	}
-	for _, name := range must(filepath.Glob(s.path("files/batch-*")))(s.t) {
-		for _, found := range lineValue.FindAllSubmatch(must(os.ReadFile(name))(s.t), -1) {
-			numbers = append(numbers, must(strconv.Atoi(string(found[1])))(s.t))
-		}
+	for _, found := range lineValue.FindAllSubmatch(s.lines(), -1) {
+		numbers = append(numbers, must(strconv.Atoi(string(found[1])))(s.t))
 	}
 	return numbers
+}
+
+// lines returns the content of all files.
+func (s *site) lines() (all []byte) {
+	for _, name := range must(filepath.Glob(s.path("files/batch-*")))(s.t) {
+		all = append(all, must(os.ReadFile(name))(s.t)...)
+	}
+	return all
 }
 
 // apart runs the gateway until the table is 20 records behind the files.
