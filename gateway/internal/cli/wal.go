@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,9 +19,12 @@ func (p *program) walCommand() *cobra.Command {
 	c := group("wal", "The log on this machine's disk: look at it, check it, repair it",
 		p.walListCommand(), p.walCatCommand(), p.walVerifyCommand(),
 		p.walRepairCommand(), p.walExportCommand(), p.walImportCommand())
-	c.Long = `Works on the files of one lane, without asking a node. ls, cat, verify and export
+	c.Long = `Works on the files of the log, without asking a node. ls, cat, verify and export
 change nothing, and may be used while the node runs: they show what was synced
 when they began. repair and import need the node stopped.
+
+Without --lane, verify covers all lanes, and the others work on lane 0. ls and
+cat take --lane all.
 
 What to do when a log is damaged: ops/RUNBOOK.md.`
 	return c
@@ -29,13 +33,47 @@ What to do when a log is damaged: ops/RUNBOOK.md.`
 // place holds the flags that name a log: a configuration or a data directory, and the lane.
 type place struct {
 	config, dataDir string
-	lane            uint32
+	walLane
 }
+
+// walLane is the flag --lane. all is its default too, if it is set beforehand.
+type walLane struct {
+	lane                 uint32
+	all, takesAll, typed bool
+}
+
+// Set implements pflag.Value.
+func (f *walLane) Set(text string) error {
+	k, err := strconv.ParseUint(text, 0, 32)
+	f.lane, f.all, f.typed = uint32(k), text == "all", true
+	switch {
+	case err == nil || f.all && f.takesAll:
+		return nil
+	case f.takesAll:
+		return errors.New("want the number of a lane, or all")
+	}
+	return errors.New("want the number of one lane")
+}
+
+// String implements pflag.Value.
+func (f *walLane) String() string {
+	if f.all {
+		return "all"
+	}
+	return fmt.Sprint(f.lane)
+}
+
+// Type implements pflag.Value.
+func (f *walLane) Type() string { return "LANE" }
 
 func (w *place) register(c *cobra.Command) {
 	c.Flags().StringVarP(&w.config, "config", "c", "", "the node's configuration `FILE`, for its data directory")
 	c.Flags().StringVar(&w.dataDir, "data-dir", "", "the data directory itself, a `DIR`")
-	c.Flags().Uint32Var(&w.lane, "lane", 0, "the `LANE`; a node by itself has lane 0 alone")
+	usage := "the `LANE`; a node by itself has lane 0 alone"
+	if w.takesAll {
+		usage = "the `LANE`, or all"
+	}
+	c.Flags().Var(&w.walLane, "lane", usage)
 }
 
 // target finds the lane that the flags name.
@@ -54,6 +92,13 @@ func (w *place) target(p *program) (offline.Target, error) {
 		t.ExpectedOwner = &offline.ExpectedOwner{Node: file.Node.ID, Gateway: file.Node.Gateway, Member: file.Cluster != nil}
 	}
 	t.Dir = datadir.LanePath(dir, w.lane)
+	if lanes := len(t.LaneFolders()); lanes > 1 && !w.typed && !w.all {
+		more := ""
+		if w.takesAll {
+			more = ", or all"
+		}
+		fmt.Fprintf(p.err, "only lane 0 of %d lanes: --lane names another%s\n", lanes, more)
+	}
 	return t, nil
 }
 
@@ -77,12 +122,45 @@ func (w *place) configFlag() string {
 	return "-c " + hint.Word(w.config)
 }
 
-func (w *place) open(p *program) (*offline.Lane, error) {
+// targets finds the lanes that the flags name.
+func (w *place) targets(p *program) ([]offline.Target, error) {
 	t, err := w.target(p)
-	if err != nil {
-		return nil, err
+	if err == nil && w.all {
+		return t.AllLanes(), nil
 	}
-	return offline.OpenLane(t.Dir)
+	return []offline.Target{t}, err
+}
+
+// each opens the named lanes in turn. fn gets the lane's number only with --lane all. A fault in
+// one lane does not keep the others from being read.
+func (w *place) each(p *program, fn func(lane *offline.Lane, number *uint32) error) error {
+	targets, err := w.targets(p)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	code := exitTorn // such a tail was never acknowledged, and the next start cuts it off
+	for _, t := range targets {
+		var number *uint32
+		if w.all {
+			number = &t.Lane
+		}
+		lane, err := offline.OpenLane(t.Dir)
+		if err == nil {
+			err = fn(lane, number)
+		}
+		if err != nil && !errors.As(err, new(*logfile.Torn)) {
+			code = exitFailure
+		}
+		if err != nil && w.all {
+			err = hint.Reword(err, hint.WithLane(err.Error(), t.Lane))
+		}
+		errs = append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return &exitError{code: code, err: err}
+	}
+	return nil
 }
 
 // openStoppedLog is the offline.LogOpener of the commands that change a log.
@@ -92,16 +170,6 @@ func openStoppedLog(dir string, lockWait time.Duration) (offline.Log, error) {
 		return nil, err
 	}
 	return log, nil
-}
-
-// damageIsFailure gives a torn tail its own exit code. Such a tail was never acknowledged, and the
-// next start cuts it off.
-func damageIsFailure(err error) error {
-	var torn *logfile.Torn
-	if errors.As(err, &torn) {
-		return &exitError{code: exitTorn, err: err}
-	}
-	return err
 }
 
 // offlineError gives an error of package offline its exit code.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"forebay/gateway/internal/offline"
 	"forebay/internal/api"
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
 )
 
@@ -39,14 +41,16 @@ and "for" names their sink. The log must still keep the batches: see
 wal ls --batches.
 
 --since and --until choose batches by the time of their cut. They take a time
-such as 2026-01-31T12:00:00Z, or a duration before now such as 90m.
+such as 2026-01-31T12:00:00Z, a date, or a duration ago such as 90m or 2d.
 
 Without these flags, it prints the blocks of the entries --from to --to. That
 includes blocks that the state machine refused. Their records appear again in a
 later entry.
 
 --topic, --partition and --offset keep only the matching records. --offset takes
-A..B, A.., ..B or A.`,
+A..B, A.., ..B or A.
+
+--lane all prints one lane after the other, and adds "lane" to each record.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if raw && output.json {
@@ -54,18 +58,10 @@ A..B, A.., ..B or A.`,
 			}
 			what.ranges = c.Flags().Changed("from") || c.Flags().Changed("to")
 			what.OnePartition = c.Flags().Changed("partition")
-			if err := what.parse(at.lane, time.Now()); err != nil {
-				return err
-			}
-			lane, err := at.open(p)
-			if err != nil {
-				return err
-			}
-			out := bufio.NewWriterSize(p.out, 64<<10)
-			err = lane.Records(c.Context(), &what.Selection, recordPrinter(out, raw))
-			return errors.Join(out.Flush(), damageIsFailure(err))
+			return p.walCat(c.Context(), &at, &what, raw)
 		},
 	}
+	at.takesAll = true
 	at.register(c)
 	what.register(c)
 	output.register(c) // without --raw, its text is JSON too
@@ -73,8 +69,22 @@ A..B, A.., ..B or A.`,
 	return c
 }
 
+func (p *program) walCat(ctx context.Context, at *place, what *selection, raw bool) error {
+	if at.all && (what.ranges || what.batch != "") {
+		return usageError{errors.New("each lane numbers its own entries and batches: --from, --to and --batch need one --lane")}
+	}
+	if err := what.parse(at.lane, time.Now()); err != nil {
+		return err
+	}
+	out := bufio.NewWriterSize(p.out, 64<<10)
+	err := at.each(p, func(lane *offline.Lane, number *uint32) error {
+		return lane.Records(ctx, &what.Selection, recordPrinter(out, raw, number))
+	})
+	return errors.Join(out.Flush(), err)
+}
+
 // recordPrinter prints each record as a line of JSON, or with raw only its value.
-func recordPrinter(out io.Writer, raw bool) offline.RecordFunc {
+func recordPrinter(out io.Writer, raw bool, lane *uint32) offline.RecordFunc {
 	if raw {
 		return func(_ uint64, _, _ string, r *record.Record) error {
 			if r.Value == nil {
@@ -91,11 +101,12 @@ func recordPrinter(out io.Writer, raw bool) offline.RecordFunc {
 	encoder.SetEscapeHTML(false)
 	return func(index uint64, batch, sink string, r *record.Record) error {
 		return encoder.Encode(struct {
-			Index uint64 `json:"index"`
-			Batch string `json:"batch,omitempty"`
-			For   string `json:"for,omitempty"`
+			Lane  *uint32 `json:"lane,omitempty"`
+			Index uint64  `json:"index"`
+			Batch string  `json:"batch,omitempty"`
+			For   string  `json:"for,omitempty"`
 			api.Record
-		}{index, batch, sink, api.ShowRecord(*r)})
+		}{lane, index, batch, sink, api.ShowRecord(*r)})
 	}
 }
 
@@ -146,14 +157,15 @@ func (s *selection) parse(lane uint32, now time.Time) error {
 	return err
 }
 
-// momentOf reads a time, or a duration before now, as Unix milliseconds.
+// momentOf reads a time as Unix milliseconds. Beyond the usual forms, "0" is now, and a negative
+// duration lies in the future.
 func momentOf(text string, now time.Time) (int64, error) {
 	if ago, err := time.ParseDuration(text); err == nil {
 		return now.Add(-ago).UnixMilli(), nil
 	}
-	at, err := time.Parse(time.RFC3339Nano, text)
+	at, err := setting.ParseTime(text, now)
 	if err != nil {
-		return 0, usageError{fmt.Errorf("%q is neither a time such as 2026-01-31T12:00:00Z nor a duration such as 90m", text)}
+		return 0, usageError{err}
 	}
 	return at.UnixMilli(), nil
 }

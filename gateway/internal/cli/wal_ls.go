@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -34,30 +35,55 @@ entries after it.
 read the whole log.`,
 		Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			lane, err := at.open(p)
-			if err != nil {
-				return err
-			}
 			if entries {
-				return p.listEntries(lane.Reader, output)
+				return at.each(p, func(lane *offline.Lane, number *uint32) error { return p.listEntries(lane.Reader, output, number) })
 			}
-			l, err := offline.List(lane, list)
-			if err != nil {
-				return damageIsFailure(err)
-			}
-			err = output.write(p.out, l, func(t *terminal.Table) { listingTable(t, l) })
-			if damage := lane.Reader.Damage(); err == nil && len(damage) > 0 {
-				return damage[0]
-			}
-			return err
+			return p.walList(&at, list, output)
 		},
 	}
+	at.takesAll = true
 	at.register(c)
 	output.register(c)
 	c.Flags().BoolVar(&entries, "entries", false, "list every entry, a line each, and nothing else")
 	c.Flags().BoolVar(&list.Batches, "batches", false, "list the batches that are kept")
 	c.Flags().BoolVar(&list.Kinds, "kinds", false, "count the entries by kind")
 	return c
+}
+
+// laneListing is one lane of `wal ls --lane all -o json`.
+type laneListing struct {
+	Lane *uint32 `json:"lane"`
+	*offline.Listing
+}
+
+func (p *program) walList(at *place, list offline.ListOptions, output output) error {
+	var lanes []laneListing
+	err := at.each(p, func(lane *offline.Lane, number *uint32) error {
+		l, err := offline.List(lane, list)
+		if err != nil {
+			return err
+		}
+		lanes = append(lanes, laneListing{number, l})
+		if damage := lane.Reader.Damage(); len(damage) > 0 {
+			return damage[0]
+		}
+		return nil
+	})
+	switch {
+	case len(lanes) == 0:
+		return err
+	case !at.all:
+		return errors.Join(err, output.write(p.out, lanes[0].Listing, func(t *terminal.Table) { listingTable(t, lanes[0].Listing) }))
+	}
+	return errors.Join(err, output.write(p.out, map[string][]laneListing{"lanes": lanes}, func(t *terminal.Table) {
+		for i, l := range lanes {
+			if i > 0 {
+				t.Line("")
+			}
+			t.Line("lane %d", *l.Lane)
+			listingTable(t, l.Listing)
+		}
+	}))
 }
 
 func listingTable(t *terminal.Table, l *offline.Listing) {
@@ -110,27 +136,32 @@ func listingTable(t *terminal.Table, l *offline.Listing) {
 
 // entryLine is one line of `wal ls --entries -o json`.
 type entryLine struct {
-	Index  uint64 `json:"index"`
-	Term   uint64 `json:"term"`
-	Kind   string `json:"kind"`
-	Bytes  int    `json:"bytes"`
-	Detail string `json:"detail"`
+	Lane   *uint32 `json:"lane,omitempty"`
+	Index  uint64  `json:"index"`
+	Term   uint64  `json:"term"`
+	Kind   string  `json:"kind"`
+	Bytes  int     `json:"bytes"`
+	Detail string  `json:"detail"`
 }
 
 // listEntries prints each entry as soon as it is read, because a log may be large.
-func (p *program) listEntries(reader *repair.Reader, output output) error {
+func (p *program) listEntries(reader *repair.Reader, output output, lane *uint32) error {
+	prefix := ""
+	if lane != nil {
+		prefix = fmt.Sprintf("lane %d\t", *lane)
+	}
 	encoder := json.NewEncoder(p.out)
 	encoder.SetEscapeHTML(false)
 	for entry, err := range reader.Entries(0) {
 		if err != nil {
-			return damageIsFailure(err)
+			return err
 		}
-		line := entryLine{Index: entry.Index, Term: entry.Term, Bytes: len(entry.Data)}
+		line := entryLine{Lane: lane, Index: entry.Index, Term: entry.Term, Bytes: len(entry.Data)}
 		line.Kind, line.Detail = offline.Describe(&entry)
 		if output == outputJSON {
 			err = encoder.Encode(line)
 		} else {
-			_, err = fmt.Fprintf(p.out, "%d\tterm %d\t%s\t%d bytes\t%s\n", line.Index, line.Term, line.Kind,
+			_, err = fmt.Fprintf(p.out, "%s%d\tterm %d\t%s\t%d bytes\t%s\n", prefix, line.Index, line.Term, line.Kind,
 				line.Bytes, line.Detail)
 		}
 		if err != nil {

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,8 @@ func (p *program) walVerifyCommand() *cobra.Command {
 		Use:   "verify",
 		Short: "Read and check the whole log: exits 0 whole, 1 damaged, 3 with a torn tail and nothing else",
 		Long: `Reads every segment, the manifest, the mark, the snapshots, and Raft's term and
-vote. Checks that the log holds each kept batch as the state describes it.
+vote. Checks that the log holds each kept batch as the state describes it. It
+covers all lanes, unless --lane names one.
 
 It changes nothing, and the node may be running. In that case it cannot read
 Raft's term and vote, and says so. It also ignores what is written after it
@@ -32,16 +34,16 @@ the only fault is a torn tail. Those bytes were never acknowledged, and the next
 start cuts them off.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			target, err := at.target(p)
+			targets, err := at.targets(p)
 			if err != nil {
 				return err
 			}
 			m := &meter{out: p.rawErr, on: progress || terminal.IsTerminal(p.rawErr), begun: time.Now()}
-			v, err := offline.Verify(c.Context(), target, m)
+			v, err := offline.VerifyLanes(c.Context(), targets, m)
 			if err != nil {
 				return err
 			}
-			if err := output.write(p.out, v, func(t *terminal.Table) { verificationTable(t, v) }); err != nil {
+			if err := output.write(p.out, v, func(t *terminal.Table) { verificationsTable(t, v) }); err != nil {
 				return err
 			}
 			switch {
@@ -53,10 +55,34 @@ start cuts them off.`,
 			return nil
 		},
 	}
+	at.takesAll, at.all = true, true
 	at.register(c)
 	output.register(c)
 	c.Flags().BoolVar(&progress, "progress", false, "say on stderr how far it is, also when that is no terminal")
 	return c
+}
+
+func verificationsTable(t *terminal.Table, all *offline.Verifications) {
+	lanes := all.Lanes
+	if len(lanes) == 0 {
+		verificationTable(t, &all.Verification)
+		return
+	}
+	var faults []string
+	for _, v := range lanes {
+		verificationTable(t, v.Verification)
+		t.Line("")
+		if len(v.Damage) > 0 {
+			faults = append(faults, fmt.Sprintf("lane %d is damaged", v.Lane))
+		} else if v.Torn != "" {
+			faults = append(faults, fmt.Sprintf("lane %d has a torn tail", v.Lane))
+		}
+	}
+	if len(faults) == 0 {
+		t.Line("all %d lanes are whole", len(lanes))
+		return
+	}
+	t.Line("of %d lanes, %s", len(lanes), strings.Join(faults, ", "))
 }
 
 func verificationTable(t *terminal.Table, v *offline.Verification) {
@@ -68,6 +94,8 @@ func verificationTable(t *terminal.Table, v *offline.Verification) {
 		t.Line("not read: %s", what)
 	}
 	switch {
+	case len(v.Damage) > 0 && len(v.Next) == 0:
+		t.Line("nothing was changed; see ops/RUNBOOK.md, The log is damaged")
 	case len(v.Damage) > 0:
 		t.Line("nothing was changed; what to do next, the node stopped:")
 		for _, advice := range v.Next {
@@ -101,6 +129,7 @@ func (m *meter) Show(done, total int64) {
 
 // End implements offline.Meter.
 func (m *meter) End() {
+	m.begun = time.Now() // the next lane begins
 	if m.on {
 		fmt.Fprintln(m.out)
 	}
