@@ -1,0 +1,214 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"forebay/gateway/internal/logpoint"
+	"forebay/gateway/internal/offline"
+	"forebay/internal/base/hint"
+	"forebay/internal/base/retry"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// nodeName stands for the node in every run, so a replay can go on from another node's copy.
+const nodeName = "replay"
+
+// lane delivers one lane's span to one sink value.
+type lane struct {
+	job    *job
+	view   *offline.View
+	span   Span
+	sink   sinks.Sink
+	reader *offline.BatchReader
+
+	isOpen bool
+	// next is the cursor that the sink knows. The destination must have all batches below held.
+	next, held uint64
+}
+
+func (l *lane) id(seq uint64) record.BatchID { return record.BatchID{Lane: l.span.Lane, Seq: seq} }
+
+func (l *lane) open(ctx context.Context, claimed bool) error {
+	err := l.sink.Open(ctx, sinks.Identity{
+		Gateway: l.view.Form.Gateway, LogID: l.job.id.logID, Sink: l.job.Sink, Node: nodeName,
+		Lane: l.span.Lane, Term: l.job.id.term, Next: l.id(l.next), Newest: l.id(l.view.LastSeq()),
+		Claimed: claimed, Held: l.held,
+	})
+	if l.isOpen = err == nil; !l.isOpen {
+		_ = l.sink.Close() // the error of Open says more
+	}
+	return err
+}
+
+func (l *lane) close() error {
+	l.reader.Close()
+	if !l.isOpen {
+		return nil
+	}
+	return l.sink.Close()
+}
+
+// begin opens the sink where the destination stands. Open tells that by its errors.
+func (l *lane) begin(ctx context.Context) error {
+	if l.next, l.held = l.span.first, 0; l.span.moved {
+		l.held = l.next
+	}
+	for {
+		err := l.open(ctx, false)
+		ahead, isAhead := errors.AsType[*sinks.AheadError](err)
+		lacks, isBehind := errors.AsType[*sinks.LacksError](err)
+		switch {
+		case isAhead && ahead.Next.Seq > l.next:
+			l.next = ahead.Next.Seq
+		case !isBehind || l.held == 0:
+			return l.job.target.explain(err)
+		case lacks.From.Seq > 0:
+			since, _ := l.view.Reach()
+			return l.overtaken(&logpoint.ReleasedError{
+				Wanted: "batch " + lacks.From.String(), Oldest: l.id(l.span.first), Since: time.UnixMilli(since),
+			})
+		case l.span.released != nil:
+			return l.overtaken(l.span.released)
+		default: // no run has opened this lane, so none has delivered anything
+			l.held = 0
+		}
+	}
+}
+
+func (l *lane) overtaken(err error) error {
+	return sinks.Permanent(fmt.Errorf("the replay would have a hole: %w. Go on from an older copy with --data-dir, or %s",
+		err, l.job.target.elsewhere))
+}
+
+// run delivers the rest of the span. It holds one of turns during each batch.
+func (l *lane) run(ctx context.Context, turns chan struct{}, began time.Time) error {
+	v, j := l.view, l.job
+	j.add(Counts{Found: min(v.Kept(l.next-1)-v.Kept(l.span.first-1), l.span.Batches)})
+	for seq := v.After(l.next - 1); seq < l.span.end; seq = v.After(seq) {
+		var got Counts
+		turns <- struct{}{} // the holders end with ctx
+		err := l.at(ctx, seq, func(ctx context.Context) (err error) {
+			got, err = l.deliver(ctx, seq)
+			return err
+		})
+		<-turns
+		if err != nil {
+			return fmt.Errorf("batch %v: %w", l.id(seq), err)
+		}
+		l.held = seq + 1
+		if records, rate := j.add(got), j.settings().MaxRate; rate > 0 && v.After(seq) < l.span.end {
+			due := began.Add(time.Duration(float64(records) / float64(rate) * float64(time.Second)))
+			if err := retry.Sleep(ctx, time.Until(due)); err != nil {
+				return err
+			}
+		}
+	}
+	return l.at(ctx, l.held, func(context.Context) error { return nil })
+}
+
+// at moves the sink's cursor up to seq, and calls then. After a failure it opens the sink anew.
+func (l *lane) at(ctx context.Context, seq uint64, then func(context.Context) error) error {
+	return l.job.retry(ctx, laterTries, func(ctx context.Context) (err error) {
+		moves := seq > l.next
+		l.next = max(l.next, seq)
+		if !l.isOpen {
+			err = l.open(ctx, l.held > 0)
+		} else if sink, ok := l.sink.(sinks.Advancer); ok && moves {
+			err = sink.Advanced(ctx, l.id(seq), l.id(seq))
+		}
+		if err == nil {
+			err = then(ctx)
+		}
+		if err != nil && l.isOpen {
+			l.isOpen = false
+			_ = l.sink.Close() // err says more
+		}
+		return l.job.target.explain(err)
+	})
+}
+
+// deliver makes one attempt at a batch.
+func (l *lane) deliver(ctx context.Context, seq uint64) (Counts, error) {
+	info, _ := l.view.Batch(seq)
+	a := &attempt{lane: l, batch: info.ID, got: Counts{Found: 1}}
+	var err error
+	if file := l.job.refusals; file != nil {
+		if a.listed, err = file.of(info.ID); err != nil {
+			return a.got, sinks.Permanent(err)
+		}
+	}
+	err = l.sink.Deliver(ctx, record.Batch{
+		ID: info.ID, Gateway: l.view.Form.Gateway, LogID: l.job.id.logID, Term: l.job.id.term, CutAt: info.CutAt, Read: a.read,
+	}, a.settle)
+	if a.failure != nil {
+		return a.got, sinks.Permanent(a.failure)
+	}
+	return a.got, err
+}
+
+// attempt is one call of Deliver. It serves the sink's reads and its settle.
+type attempt struct {
+	*lane
+	batch record.BatchID
+	// listed are the batch's records that the file of refusals had before the attempt.
+	listed map[record.RecordID]bool
+	got    Counts
+	// failure is an error that is not the sink's, and that another attempt would meet again.
+	failure error
+}
+
+func idOf(r *record.Record) record.RecordID {
+	return record.RecordID{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
+}
+
+func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error {
+	// A destination without an owner gets everything again, perhaps through a corrected mapping.
+	leavesOut := len(a.listed) > 0 && a.job.target.claimant != nil
+	got := Counts{Written: 1}
+	var ofSink error
+	err := a.reader.Read(ctx, a.batch.Seq, a.job.want, func(r *record.Record) error {
+		if leavesOut && a.listed[idOf(r)] {
+			return nil
+		}
+		got.Records, got.Bytes = got.Records+1, got.Bytes+r.Size()
+		ofSink = fn(r)
+		return ofSink
+	})
+	switch {
+	case err == nil:
+		a.got = got
+	case ofSink != nil || ctx.Err() != nil:
+	case errors.Is(err, record.ErrReleased):
+		a.failure = a.overtaken(err)
+	default:
+		a.failure = hint.Reword(err, hint.WithLane(err.Error(), a.batch.Lane))
+	}
+	return err
+}
+
+func (a *attempt) settle(ctx context.Context, refused []record.Refusal) error {
+	if len(refused) > 0 && a.job.refusals == nil {
+		r := refused[0]
+		a.failure = fmt.Errorf("the sink refuses %d of its records, first %s/%d offset %d: %s. Nothing of this batch is written. "+
+			"To go on, correct the mapping or add --refused FILE", len(refused), r.Topic, r.Partition, r.Offset, r.Reason)
+		return a.failure
+	}
+	reasons := map[record.RecordID]string{}
+	for _, r := range refused {
+		if !a.listed[r.RecordID] {
+			reasons[r.RecordID] = r.Reason
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	// The timeout must not cut the list short, because a failed append ends the run.
+	a.failure = a.job.refusals.add(a.batch, reasons, func(fn func(*record.Record) error) error {
+		return a.reader.Read(context.WithoutCancel(ctx), a.batch.Seq, a.job.want, fn)
+	})
+	return a.failure
+}
