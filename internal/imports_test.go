@@ -55,6 +55,10 @@ var allowed = map[string][]string{
 		cluster + "membership", gateway + "config", gateway + "destinations", gateway + "offline", gateway + "positions",
 		gateway + "sinkbuild", storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks",
 	},
+	gateway + "replay": {
+		gateway + "config", gateway + "logpoint", gateway + "offline", gateway + "sinkbuild", "internal/api",
+		storage + "datadir", "receiver", "sinks",
+	},
 	gateway + "validate": {
 		gateway + "config", gateway + "destinations", gateway + "sinkbuild", storage + "datadir",
 		storage + "repair/stopped", "replicate", "sinks", "wal",
@@ -107,6 +111,7 @@ var allowedInTests = map[string][]string{
 	gateway + "adopt":       {"gateway", gateway + "node", "internal/api", "wal"},
 	gateway + "audit":       {"replicate"},
 	gateway + "offline":     {"wal"},
+	gateway + "replay":      {"replicate", "wal"},
 	gateway + "page":        {gateway + "admin"},
 	gateway + "resources":   {"sinks"},
 	cluster + "membership":  {"wal"},

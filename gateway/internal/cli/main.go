@@ -188,6 +188,7 @@ Data goes to stdout, logs and errors to stderr. Exit codes: 0 done, 1 failed,
 		p.lagCommand(), p.offsetsCommand(), p.auditCommand(), p.drainCommand(), p.tailCommand(), p.traceCommand(),
 		p.configCommand(), p.walCommand(), p.versionCommand(), p.mappingCommand(),
 	)
+	root.AddCommand(p.replayCommand())
 	root.AddCommand(p.supportCommand(), p.healthCommand(), manCommand())
 	return root
 }
