@@ -8,6 +8,7 @@
 package hint
 
 import (
+	"cmp"
 	"io"
 	"strings"
 )
@@ -39,7 +40,7 @@ func (c Context) missing(words []string) string {
 	case words[0] != "wal":
 		return c.flag("config", "-c")
 	}
-	flags, lane := c.flag("config", "-c")+c.flag("data-dir", "--data-dir"), c.flag("lane", "--lane")
+	flags, lane := cmp.Or(c.flag("data-dir", "--data-dir"), c.flag("config", "-c")), c.flag("lane", "--lane")
 	if lane != "" && flags != "" && !strings.Contains(strings.Join(words, " "), "--lane") {
 		flags += " " + lane
 	}
