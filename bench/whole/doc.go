@@ -9,6 +9,9 @@
 //   - latency_test.go: the latency of records at a given load;
 //   - profile.go: the CPU time of each stage.
 //
+// `make bench-replay` runs replay_test.go: a replay beside that restart, and the delay of one sink
+// while another is rewound.
+//
 // # Peers
 //
 // `make peers` compares it with other programs that copy records from Kafka into files: Kafka

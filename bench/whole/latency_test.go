@@ -113,6 +113,13 @@ func (h *harness) stream(t *testing.T, s scenario, perSecond float64) streamed {
 			out.durable = append(out.durable, looks[at[partition]].at.Sub(due(number)))
 		}
 	}
+	out.filed = l.filed(t, due, warm)
+	return out
+}
+
+// filed returns the delays until records were in a file, for those that were due after a time.
+func (l *live) filed(t *testing.T, due func(int) time.Time, after time.Time) (delays []time.Duration) {
+	t.Helper()
 	names, err := filepath.Glob(filepath.Join(l.Dir, l.files[0]))
 	if err != nil {
 		t.Fatal(err)
@@ -124,15 +131,15 @@ func (h *harness) stream(t *testing.T, s scenario, perSecond float64) streamed {
 		}
 		named := time.Unix(info.Ctim.Unix()) // a file gets its name when it is complete
 		err := eachLine(name, func(line []byte) {
-			if from := due(numberIn(line)); from.After(warm) {
-				out.filed = append(out.filed, named.Sub(from))
+			if from := due(numberIn(line)); from.After(after) {
+				delays = append(delays, named.Sub(from))
 			}
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	return out
+	return delays
 }
 
 // unread does the same without a gateway. It measures the producer and the broker alone.
@@ -156,7 +163,16 @@ func dueFrom(began time.Time, perSecond float64) func(number int) time.Time {
 func (s scenario) stream(
 	t *testing.T, broker, topic string, due func(int) time.Time,
 ) (sent int, acked []time.Duration) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.DefaultProduceTopic(topic),
+	ctx, cancel := context.WithTimeout(t.Context(), latencyTime)
+	defer cancel()
+	return s.streamDuring(ctx, t, job{Brokers: broker, Topic: topic}, due)
+}
+
+// streamDuring is stream into a job's topic, until ctx ends.
+func (s scenario) streamDuring(
+	ctx context.Context, t *testing.T, to job, due func(int) time.Time,
+) (sent int, acked []time.Duration) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(to.Brokers), kgo.DefaultProduceTopic(to.Topic),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(time.Millisecond), kgo.MaxBufferedRecords(100_000))
 	if err != nil {
@@ -172,8 +188,8 @@ func (s scenario) stream(
 	s.fill(pattern, rand.NewChaCha8([32]byte{1}))
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	for end := time.Now().Add(latencyTime); time.Now().Before(end); <-tick.C {
-		for now := time.Now(); !due(sent).After(now) && now.Before(end); sent++ {
+	for ; ctx.Err() == nil; <-tick.C {
+		for now := time.Now(); !due(sent).After(now) && ctx.Err() == nil; sent++ {
 			value := bytes.Clone(pattern)
 			putNumber(value, sent)
 			from := due(sent)
