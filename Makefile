@@ -14,6 +14,7 @@
 # make torture crash states, damages and fuzzing of the log, 10 minutes (Linux, root, /dev/fuse)
 # make seeds   10,000 runs of a modelled cluster, and 500 of the real Raft on real storage
 # make bench   what the gateway costs with more of everything, how it comes back, how long records take, what it spends its time on (root, Java 17, Maven, 70 GB of disk)
+# make bench-replay   a replay of GB=5 gigabytes beside a recovery, and a sink's delay during a rewind (Java 17, Maven, 20 GB of disk)
 # make peers   Forebay beside Kafka Connect, Flume and Spark on the same topics, more than an hour (Java 17, Maven, 20 GB of disk)
 # make bench-cluster   three nodes beside a bare Raft loop, and a wiped node's way back (15 GB of disk)
 # make bench-log   the figures of the log: append, read, open, retention, verify (10 GB of disk)
@@ -27,7 +28,7 @@ NFPM     := $(TOOLS)/nfpm
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
 TESTING = test check lint race race-rest example cross e2e scenarios sinks soak-sinks soak faults soak-cluster \
-  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log
+  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
 .PHONY: $(TESTING) build install uninstall packages try-packages fmt corpus tools clean
@@ -183,6 +184,11 @@ bench:
 peers:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_PEERS_ROUNDS=$(ROUNDS) FOREBAY_PEERS_ONLY='$(ONLY)' FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
 	  $(GO) test -count 1 -timeout 180m -v -run TestPeers ./bench/whole
+
+GB ?= 5
+bench-replay:
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_GB=$(GB) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
+	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),Replay|Rewind))$$' ./bench/whole
 
 bench-cluster:
 	FOREBAY_BENCH=1 $(GO) test -count 1 -timeout 60m -v -run TestCluster ./bench
