@@ -134,7 +134,7 @@ func replayText(r *replay.Result, refused string) string {
 			t.Line("%s has %d refused records", refused, r.Refused)
 		}
 		switch {
-		case r.Unconfirmed > 0 && r.Running:
+		case r.Unconfirmed > 0 && !r.TakesEnd:
 			t.Line("the log's last %d records are left out, because their batch is not final yet", r.Unconfirmed)
 		case r.Unconfirmed > 0:
 			t.Line("the log's last %d records are left out, because their batch is not final: --to end includes them", r.Unconfirmed)

@@ -27,6 +27,8 @@ type identity struct {
 	// began is the start of the first run. continued is false in that run.
 	began     time.Time
 	continued bool
+	// logChanged says that the log ends elsewhere than in the first run.
+	logChanged bool
 	// note is nil if the destination stores its owner, or if the range has a fixed start.
 	note *note
 }
@@ -74,7 +76,7 @@ func identify(ctx context.Context, j *job) (id identity, err error) {
 		return id, fmt.Errorf("%s holds another replay, of sink %s. To continue it, use the same log, sink name, topics and --from. Otherwise %s",
 			j.target.place, owner.Sink, j.target.elsewhere)
 	}
-	if j.Range.To == ToEnd && firstEnd != end {
+	if id.logChanged = firstEnd != end; id.logChanged && j.Range.To == ToEnd {
 		return id, fmt.Errorf("the log has changed since the replay into %s began, so --to end would mean other records. Use a copy of that time, or %s",
 			j.target.place, j.target.elsewhere)
 	}

@@ -68,8 +68,8 @@ type Result struct {
 	// Unconfirmed counts the records of all topics after the last batch that is surely committed.
 	// It is 0 if the range ends before them.
 	Unconfirmed int64 `json:"unconfirmed"`
-	// Running says that a node runs on the data directory.
-	Running bool `json:"running"`
+	// TakesEnd says that a further run with ToEnd would add them.
+	TakesEnd bool `json:"takesEnd"`
 }
 
 // maxDeliveries bounds the lanes that deliver at one time, and so the memory.
@@ -106,7 +106,8 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if j.id, err = identify(ctx, j); err != nil {
 		return nil, err
 	}
-	res := &Result{Sink: j.Sink, Destination: j.target.place, DryRun: j.DryRun, Continued: j.id.continued, Running: j.running}
+	res := &Result{Sink: j.Sink, Destination: j.target.place, DryRun: j.DryRun, Continued: j.id.continued}
+	res.TakesEnd = !j.running && !j.id.logChanged
 	for _, v := range j.views {
 		span, err := j.Range.spanOf(v, &j.id)
 		if err != nil {

@@ -99,7 +99,9 @@ func TestAReplayStepsOverUnusedNumbers(t *testing.T) {
 		w.append(done(6))
 		w.run(sink, everything, "")
 		w.append(state.Skip{Term: 1, Seq: 1e6, At: hour(7)}, state.Cut{Term: 1, Seq: 1e6 + 1, At: hour(7)}, done(1e6+1))
-		w.run(sink, everything, "")
+		if w.run(sink, everything, "").TakesEnd {
+			t.Error("it advises --to end, which a changed log refuses")
+		}
 		w.wantValues("1 2 3 4 5 6 7")
 	}
 }
@@ -107,8 +109,8 @@ func TestAReplayStepsOverUnusedNumbers(t *testing.T) {
 // The node cuts batch 7 with one more record than the replay saw. Going on would skip that one.
 func TestNoReplayGoesBeyondAnOpenBatch(t *testing.T) {
 	w := newWorld(t)
-	if res := w.run(toFiles, everything, ""); res.Unconfirmed != 2 {
-		t.Errorf("%d records are said to be left out, want 2", res.Unconfirmed)
+	if res := w.run(toFiles, everything, ""); res.Unconfirmed != 2 || !res.TakesEnd {
+		t.Errorf("got %+v, want 2 records that --to end would add", res)
 	}
 	w.run(toFiles, Range{"oldest", ToEnd}, "")
 	w.run(toFiles, Range{"oldest", ToEnd}, "")
