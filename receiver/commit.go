@@ -14,7 +14,8 @@ import (
 	"forebay/receiver/internal/kafkaconn"
 )
 
-// SafeOffsets gives a partition's first offset that some sink still lacks. topic is the log's name.
+// SafeOffsets gives a partition's first offset that some sink still lacks. topic is the log's
+// name.
 type SafeOffsets func(topic string, partition int32) (offset int64, known bool)
 
 // progress is what one commit says of a partition.

@@ -11,7 +11,8 @@ import (
 	"forebay/sinks"
 )
 
-// tracker returns the tracker of the lane's positions. A lane that was opened again gets a new one.
+// tracker returns the tracker of the lane's positions. A lane that was opened again gets a new
+// one.
 func (l *LaneState) tracker(lane *replicate.Lane) *positions.Tracker {
 	if was := l.tracked.Load(); !was.Tracks(lane) {
 		now := positions.NewTracker(lane)

@@ -241,7 +241,7 @@ func (k *kitchen) awaitAllOnce() {
 			k.t.Fatalf("%s has %d rows of %d orders", table, rows, k.orders)
 		}
 	}
-	if sum := k.number("SELECT sum(total::bigint) FROM orders"); sum != k.orders*(k.orders+1)/2 {
+	if sum := k.number("SELECT sum(total) FROM orders"); sum != k.orders*(k.orders+1)/2 {
 		k.t.Fatalf("the totals of %d orders add up to %d", k.orders, sum)
 	}
 	await.That(k.t, "the log to know of the deliveries", func() bool {
