@@ -54,7 +54,7 @@ func TestRecoveryRecipes(t *testing.T) {
 	k.cook("Wrong mapping", 0)
 
 	k.sql("DELETE FROM orders WHERE part = 1 AND pos = 7; INSERT INTO orders SELECT * FROM orders WHERE part = 2 AND pos = 9")
-	k.differs(`(?s)absent.*?/1\D+7\b`, `(?s)repeated.*?/2\D+9\b`)
+	k.differs(`1 record absent: \S+/1 offset 7\n`, `1 record there too often: \S+/2 offset 9\n`)
 	k.types(k.find("`(forebay sinks rewind [^`]+)`") + "\n# run the DELETE that it prints\nforebay sinks resume orders\nforebay audit")
 
 	k.sql("TRUNCATE orders")
