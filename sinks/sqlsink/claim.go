@@ -25,7 +25,8 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	s.release(n)
 	s.fixed = c.fixed
 	s.progress = progress{next: id.Next.Seq, oldest: c.lane.pruned, firstNew: id.Next.Seq}
-	if c.lane.isNew && id.Next.Seq > 1 {
+	adopted := id.Positions != "" && !id.New && !id.Claimed // other lanes have its earlier records
+	if c.lane.isNew && id.Next.Seq > 1 && !adopted {
 		s.logger.Warn("sink begins in a database that holds none of its earlier batches",
 			"table", s.target.Table, "next", id.Next.String())
 	}

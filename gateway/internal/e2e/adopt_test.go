@@ -27,7 +27,7 @@ func TestAdoptAfterEveryDiskIsLost(t *testing.T) {
 		}
 	}})
 	g, peers := c.nodes[0], c.nodes[0].settings.cluster
-	g.settings.cluster, c.pruned = "", true
+	g.settings.cluster = ""
 	g.configure()
 	c.loadOf(200, pageView)
 	for round := range 10 {
@@ -53,7 +53,9 @@ func TestAdoptAfterEveryDiskIsLost(t *testing.T) {
 	c.nodes[1].adoptThroughAKill(random)
 	c.up()
 	c.stopLoad()
-	c.delivered(2 * time.Minute)
+	c.expected.update()
+	c.complete(await.Patience)
+	c.caughtUp(await.Patience)
 	c.sinksGoOn()
 	c.acknowledged(c.p)
 	if out, said, code := g.command("audit", "-c", g.path("forebay.toml")); code != 0 {
@@ -62,6 +64,7 @@ func TestAdoptAfterEveryDiskIsLost(t *testing.T) {
 		t.Log(out)
 	}
 	c.stop()
+	c.verify()
 	want := c.sorted()
 	for _, st := range stores {
 		got := st.read()
