@@ -91,6 +91,7 @@ func (a *attempt) applyPolicy(fresh []record.Refusal) error {
 	for _, r := range fresh {
 		a.leftOut[r.RecordID] = struct{}{}
 	}
+	//nolint:sloglint // one of three fixed texts
 	a.w.logger.Warn("records that the sink cannot take were "+applied.effect(), "batch", a.info.ID.String(),
 		"policy", string(applied), "records", len(fresh), "topic", fresh[0].Topic,
 		"partition", fresh[0].Partition, "offset", fresh[0].Offset, "reason", fresh[0].Reason)

@@ -110,8 +110,8 @@ func (r *Receiver) countBlocked() {
 }
 
 // handleError handles an error of takeChunk. A record that the log cannot hold, or a batch that
-// cannot be unpacked, blocks only this partition. So does a divergence. Then the result is nil when
-// it is time to try again. Any other error is returned, and ends the session.
+// cannot be unpacked, blocks only this partition. So does a divergence. Then the result is nil
+// when it is time to try again. Any other error is returned, and ends the session.
 func (c *claim) handleError(ctx context.Context, err error) error {
 	var beyond *record.LimitError
 	var bad *batchError

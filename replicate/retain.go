@@ -180,7 +180,7 @@ func (t *Term) noteQuietTime(released int64) {
 		next = b.CutAt
 	}
 	if next-released >= quietTime.Milliseconds() {
-		_ = t.propose(t.ctx, state.ReleasedAt(t.FirstSeq(), released)) // without it, Reach is later
+		_ = t.propose(t.ctx, state.ReleasedAt(t.FirstSeq(), released)) // or Reach says less
 	}
 }
 

@@ -48,7 +48,8 @@ type Sink struct {
 	// mark is the last one that was read or written. renewed is the time of the last write.
 	mark    mark
 	renewed time.Time
-	// positionsRefused is when the brokers last refused positions. It is zero while they take them.
+	// positionsRefused is when the brokers last refused positions. It is zero while they take
+	// them.
 	positionsRefused time.Time
 	// cursor is the log's cursor, as far as the sink knows. It goes into the next mark.
 	cursor uint64

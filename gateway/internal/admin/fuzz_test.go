@@ -48,6 +48,11 @@ func (n *wholeNode) ResumeSink(ctx context.Context, name string, _ api.SinkResum
 	return n.PauseSink(ctx, name, false)
 }
 
+func (n *wholeNode) Drain(_ context.Context, order api.DrainOrder) (api.Drain, error) {
+	n.changes = append(n.changes, "drain")
+	return api.Drain{DryRun: order.DryRun}, nil
+}
+
 // LimitRate fails, and so causes a 500, if the handler lets a bad number through.
 func (n *wholeNode) LimitRate(
 	_ context.Context, who, receiver string, rate *int64, during time.Duration,

@@ -72,8 +72,8 @@ func configuredTopics(f *config.File, sink string) func(topic string) bool {
 	return func(topic string) bool { return !none && (gets == nil || gets(topic)) }
 }
 
-// routesTo counts the ways in which one record can reach a sink: by its topic, and as a dead letter
-// of each other sink. The configuration allows no circles.
+// routesTo counts the ways in which one record can reach a sink: by its topic, and as a dead
+// letter of each other sink. The configuration allows no circles.
 func routesTo(f *config.File, sink string) (n int64) {
 	if !f.LettersOnly(sink) {
 		n++

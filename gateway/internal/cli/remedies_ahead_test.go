@@ -100,14 +100,13 @@ func TestRemediesForADestinationOfAHigherTerm(t *testing.T) {
 	d.produce(0, "two")
 	d.awaitSinks("failed", 2, "pages")
 	status, _, _ := d.command("status")
-	for _, words := range []string{"an older copy", "each start raises"} {
-		if !strings.Contains(strings.Join(strings.Fields(status), " "), words) {
-			t.Errorf("the status lacks %q:\n%s", words, status)
-		}
+	if !strings.Contains(strings.Join(strings.Fields(status), " "), "an older copy") {
+		t.Errorf("the status names no cause:\n%s", status)
 	}
 	stop()
-	stop = d.startAtTerm(0, fence, restart)
-	d.awaitSinks("idle", 3, "pages")
+	wants(t, exitOK, only(t, status, "forebay operator adopt"))
+	stop = restart()
+	d.awaitSinks("idle", 1_000_003, "pages")
 	stop()
 	if rows := d.pages(); rows != "one two" {
 		t.Errorf("the table has %q", rows)

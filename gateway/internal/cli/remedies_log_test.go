@@ -202,12 +202,7 @@ func TestRemediesForFilesBesideTheLog(t *testing.T) {
 		if err := os.RemoveAll(d.path("data/lanes/0")); err != nil {
 			t.Fatal(err)
 		}
-		if message := d.fails(); !strings.Contains(message, "begin anew without "+d.path("data")+", and with new destinations") {
-			t.Error(message)
-		}
-		if err := errors.Join(os.Rename(d.path("data"), d.path("away")), os.Rename(d.path("files"), d.path("old-files"))); err != nil {
-			t.Fatal(err)
-		}
+		wants(t, exitOK, only(t, d.fails(), "forebay operator adopt"))
 		again()
 	})
 }

@@ -166,8 +166,8 @@ func (c *Config) warnOfEqualOffsets(report Report) {
 	}
 }
 
-// warnOfOverlaps warns if two receivers bring one topic to one sink. Different brokers may still be
-// one cluster, or its mirror. So only a sink that names both receivers is taken to mean it.
+// warnOfOverlaps warns if two receivers bring one topic to one sink. Different brokers may still
+// be one cluster, or its mirror. So only a sink that names both receivers is taken to mean it.
 func (c *Config) warnOfOverlaps(report Report) {
 	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
 		s := c.Sinks[name]

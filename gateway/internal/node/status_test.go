@@ -57,12 +57,12 @@ func shape(t *testing.T, v any) string {
 	out := text.String()
 	for pattern, by := range map[string]string{
 		`"(logId)": "[0-9a-f]{32}"`: `"$1": "<32 hex digits>"`,
-		`"(term|first|last|floor|bytes|bytesPerSecond|recordsPerSecond|seq|records|active|behind|behindSeconds)": [0-9.]+`: `"$1": "<number>"`,
-		`"(lastSuccess|cutAt|startedAt|doneAt)": "[0-9TZ:.-]+"`:                                                            `"$1": "<time>"`,
-		`"(lastCut|cursor|id)": "0-[0-9]{20}"`:                                                                             `"$1": "<batch>"`,
-		`"(fingerprint)": "[0-9a-f]{16}"`:                                                                                  `"$1": "<16 hex digits>"`,
-		`"(text|help)": ".*"`:                                                                                              `"$1": "<words>"`,
-		`"(version)": "[0-9.]+"`:                                                                                           `"$1": "<version>"`,
+		`"(term|first|last|floor|bytes|bytesPerSecond|recordsPerSecond|seq|records|active|behind|behindSeconds|seconds)": [0-9.]+`: `"$1": "<number>"`,
+		`"(lastSuccess|cutAt|startedAt|doneAt|since)": "[0-9TZ:.-]+"`:                                                              `"$1": "<time>"`,
+		`"(lastCut|cursor|id)": "0-[0-9]{20}"`:                                                                                     `"$1": "<batch>"`,
+		`"(fingerprint)": "[0-9a-f]{16}"`:                                                                                          `"$1": "<16 hex digits>"`,
+		`"(text|help)": ".*"`:                                                                                                      `"$1": "<words>"`,
+		`"(version)": "[0-9.]+"`:                                                                                                   `"$1": "<version>"`,
 	} {
 		out = regexp.MustCompile(pattern).ReplaceAllString(out, by)
 	}

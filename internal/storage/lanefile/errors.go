@@ -69,7 +69,8 @@ var ErrLogLost = errors.New("the log of this directory is lost")
 // RestoreAdvice is for an operator whose data directory has lost data. replicate/DESIGN.md, "Not
 // protected against", explains why an old copy endangers a cluster.
 const RestoreAdvice = "where other nodes keep this log, move the data directory away and start: they bring this node up, " +
-	"and an old copy in its place could vote away what was acknowledged since; where none does, `forebay operator adopt -c FILE` makes a new log that goes on where the destinations end"
+	"and an old copy in its place could vote away what was acknowledged since; where none does, restore the whole directory from a copy " +
+	"that is up to date, or else `forebay operator adopt -c FILE` makes a new log that goes on where the destinations end"
 
 // LogLostError says that the log in Dir is empty although the lane has seen Term.
 // It wraps ErrLogLost.
