@@ -93,7 +93,7 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 	defer cancel()
 	raw, err := connector.Connect(limited)
 	if err != nil {
-		return nil, fmt.Errorf("there is no connection to %s, and it is tried again: check the address, the user, the password and the TLS settings: %w", config.Addr, err)
+		return nil, fmt.Errorf("there is no connection to %s: check the address, the user, the password and the TLS settings: %w", config.Addr, err)
 	}
 	// Named locks belong to the whole server, so their names include the database.
 	c := &conn{dialect: d, raw: raw.(driverConn), lane: "forebay " + sqlsink.Digest(config.DBName, mark.Lane) + " "}

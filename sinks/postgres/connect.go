@@ -93,7 +93,7 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 	}
 	pg, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
-		return nil, fmt.Errorf("there is no connection, and it is tried again: check the address, the user, the password and the TLS settings: %s",
+		return nil, fmt.Errorf("there is no connection: check the address, the user, the password and the TLS settings: %s",
 			strings.Join(strings.Fields(err.Error()), " "))
 	}
 	lane := "forebay " + sqlsink.Digest(d.settings.Schema, mark.Lane) + " "

@@ -34,8 +34,8 @@ type TableAccess func(ctx context.Context, use func(TableReader) error) error
 func (s ServerSink) ReadBack(ctx context.Context) (readback.Reader, error) {
 	return s.ReadBackBy(ctx, func(ctx context.Context, use func(TableReader) error) error {
 		conn, err := s.dialect.Dial(ctx, Mark{})
-		if err != nil { // only a delivery is tried again
-			return errors.New(strings.Replace(err.Error(), ", and it is tried again", "", 1))
+		if err != nil {
+			return err
 		}
 		defer conn.Close()
 		return conn.Step(ctx, "", func(_ context.Context, tx Tx) error {
