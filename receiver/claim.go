@@ -124,6 +124,10 @@ func (c *claim) takeChunk(ctx context.Context, in chunk) error {
 			if !errors.As(err, &bad) {
 				return err
 			}
+			if in.compare && h.First < began { // perhaps only the comparison has asked for it
+				c.fetchFrom(c.reached(), false)
+				return nil
+			}
 			if bad.lost = recordset.ExtentOf(set, c.reached()); bad.lost.Last >= bad.lost.First {
 				return err
 			}

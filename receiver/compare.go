@@ -21,14 +21,17 @@ type comparison struct {
 	phase comparePhase
 	from  int64     // while compareAsked: the record's offset, or -1 if there is none to compare
 	at    time.Time // when the last comparison got its response
+	// outOfRange means that the broker has given that answer once in this comparison.
+	outOfRange bool
 }
 
 type comparePhase uint8
 
 const (
-	compareDone  comparePhase = iota
-	compareDue                // fetch nothing until the claim has taken all that is buffered
-	compareAsked              // the next chunk is to be compared
+	compareDone   comparePhase = iota
+	compareDue                 // fetch nothing until the claim has taken all that is buffered
+	compareAsked               // the next chunk is to be compared
+	comparePutOff              // the record did not come: fetch after it, and ask again before anything is taken
 )
 
 // comparing reports whether the next fetch is for the last record. The caller holds the lock.
@@ -58,6 +61,18 @@ func (f *feed) connected(at time.Time) {
 	if at.After(f.compare.at) {
 		f.distrust()
 	}
+}
+
+// putOffOutOfRange reports whether an answer of "out of range" may concern only the compared
+// record. A fetch after that record then shows whether it has expired.
+func (f *feed) putOffOutOfRange() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.comparing() || f.compare.outOfRange {
+		return false
+	}
+	f.compare.phase, f.compare.outOfRange = comparePutOff, true
+	return true
 }
 
 // awaitsClaim reports whether a comparison is due, and the claim has taken all chunks.

@@ -209,6 +209,11 @@ func (f *feed) add(part *kmsg.FetchResponseTopicPartition, from *sharedResponse,
 		f.stable = f.high
 	}
 	set := part.RecordBatches
+	if f.compare.phase == comparePutOff && len(set) > 0 {
+		f.compare.phase = compareDue
+		notify(f.wake)
+		return 0
+	}
 	size, next := 0, f.next
 	for size < len(set) {
 		h, err := recordset.Next(set[size:])

@@ -272,7 +272,9 @@ func (in *intake) dispatch(l *link, feeds []*feed, resp *kmsg.FetchResponse, mos
 func (in *intake) partitionFailed(f *feed, err error) {
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		in.s.cancel(fmt.Errorf("%w: %s is out of range", errClaimEnded, f.key))
+		if !f.putOffOutOfRange() {
+			in.s.cancel(fmt.Errorf("%w: %s is out of range", errClaimEnded, f.key))
+		}
 	case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition),
 		errors.Is(err, kerr.InconsistentTopicID), // the watcher reports what happened to the topic
 		errors.Is(err, kerr.NotLeaderForPartition), errors.Is(err, kerr.FencedLeaderEpoch),

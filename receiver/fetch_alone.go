@@ -135,7 +135,9 @@ func (f *feed) gotNothing(first, committed bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case f.outdated(), !f.behind(committed) && (first || !f.comparing()):
+	case f.outdated(), !f.behind(committed) && !f.comparing():
+	case first && !f.behind(committed):
+		f.compare.phase = comparePutOff
 	case first:
 		f.alone, f.wait = true, max(f.wait, 2*longPoll)
 	default:
