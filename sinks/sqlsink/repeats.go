@@ -2,6 +2,7 @@ package sqlsink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -123,7 +124,11 @@ func (s ServerSink) FindRepeats(ctx context.Context, again sinks.Redelivery) (si
 
 // RepeatsIn is FindRepeats on a given connection. It only reads.
 func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Repeats, error) {
-	if _, err := s.Owner(ctx, tx, "0"); err != nil {
+	// Owner would not tell a dropped table from a database that is not there.
+	switch _, err := s.readOwner(ctx, tx, "0"); {
+	case errors.Is(err, errNoRow) || NoTable.Is(err):
+		return "", sinks.ErrAbsent
+	case err != nil:
 		return "", err
 	}
 	anyRow := sinks.RepeatsPossible
