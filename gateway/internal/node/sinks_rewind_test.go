@@ -95,7 +95,9 @@ func TestARewindRefillsTotals(t *testing.T) {
 			if strings.HasPrefix(name, "dropped") {
 				r.resumeRewound("rows", "--to oldest")
 			}
-			r.rewindRows(api.RewindOrder{To: "oldest"})
+			if done := r.rewindRows(api.RewindOrder{To: "oldest"}); (len(done.Statements) == 0) != strings.HasPrefix(name, "dropped") {
+				t.Errorf("the rewind advises %q", done.Statements)
+			}
 			if name == "kept" {
 				r.resumeRewound("rows", "--accept-repeats")
 			}

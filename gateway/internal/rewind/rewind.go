@@ -74,7 +74,7 @@ func (s Sink) Rewind(ctx context.Context, order api.RewindOrder) (none api.SinkR
 	if !order.DryRun {
 		q.Verb, q.ID = back, rand.Text()
 		if lanes, err = s.all(ctx, q); err != nil {
-			return none, fmt.Errorf("%w. The rewind is incomplete, and sink %s may be paused: delete nothing, and repeat the command", err, s.Name)
+			return none, fmt.Errorf("%w. The rewind is incomplete, and sink %s may be paused: delete no rows, remove the cause, and repeat the command", err, s.Name)
 		}
 		uncommitted = s.commit(ctx)
 	}
