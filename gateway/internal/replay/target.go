@@ -86,16 +86,23 @@ func (t *target) writesTopics() bool {
 // A destination in Kafka ends with its group, which also names the transactions. The same group
 // would fence a live producer even from another topic. The addresses do not count there, because
 // one cluster has many.
+//
+// The place of a table on a server names no database. So the sink's name must match too, and
+// otherwise the table's owner decides.
 func (t *target) checkNotLive(views []*offline.View) error {
 	if t.settings.Place() == (sinks.Place{}) {
 		return nil // a stream belongs to its process
 	}
+	onServer := t.settings.Place() == sinks.Place{Key: "table", Shared: true}
 	scheme, _, _ := strings.Cut(t.place, "/")
 	for _, v := range views {
 		for _, live := range v.Sinks() {
 			sameGroup := t.writesTopics() && strings.HasPrefix(live.Destination, scheme) && path.Base(live.Destination) == path.Base(t.place)
-			if sameGroup || live.Destination == t.place {
+			switch samePlace := live.Destination == t.place; {
+			case sameGroup, samePlace && !onServer:
 				return t.errLive(v.Form.Gateway, live.Name)
+			case samePlace && live.Name == t.name:
+				return fmt.Errorf("%w. If this table is in another database, give the sink another name", t.errLive(v.Form.Gateway, live.Name))
 			}
 		}
 	}
