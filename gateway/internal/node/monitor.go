@@ -18,7 +18,11 @@ func (n *Node) monitor(lifetime context.Context, running *sync.WaitGroup) {
 	running.Go(func() {
 		before := map[uint32]membership.LaneReport{}
 		every(lifetime, membership.Interval, func() {
-			n.noteCaughtUp(n.members.Refresh(lifetime), before)
+			all := n.members.Refresh(lifetime)
+			if err := n.members.CheckAdopted(all); err != nil {
+				n.fail(err)
+			}
+			n.noteCaughtUp(all, before)
 			n.readCertificates()
 		})
 	})

@@ -55,7 +55,8 @@ func (i *Identity) LaneCount() uint32 {
 // CheckLanes compares cluster.lanes with the log. configured is 0 if the key is left out.
 func (i *Identity) CheckLanes(configured uint32) error {
 	if lanes := i.LaneCount(); lanes > 0 && configured > 0 && configured != lanes {
-		return fmt.Errorf("%w: its log has %d lanes, for ever, and cluster.lanes says %d: leave it out, or set it to %d; `forebay operator adopt -c FILE` makes a new log with other lanes", ErrForeignData, lanes, configured, lanes)
+		return fmt.Errorf("%w: its log has %d lanes, for ever, and cluster.lanes says %d: leave it out, or set it to %d; `forebay operator adopt -c FILE` makes a new log with other lanes. "+
+			"If another node has done that, move this data directory away", ErrForeignData, lanes, configured, lanes)
 	}
 	return nil
 }

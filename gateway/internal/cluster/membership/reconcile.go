@@ -81,6 +81,7 @@ func (r *reconciler) check(term context.Context) (err error) {
 	}
 	self := r.node.Hub().ID()
 	answers := responders(self, r.node.Hub().Peers(), all, r.whyOutside)
+	dropUnproven(answers, self.Node, r.number, all)
 	if err := r.agreeVersion(ctx, wanted); err != nil {
 		return err
 	}

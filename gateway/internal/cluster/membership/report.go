@@ -45,6 +45,8 @@ type Report struct {
 	Changing bool `json:"changing,omitempty"`
 	// Missed says that the node has missed a reload, and runs with another configuration.
 	Missed string `json:"missed,omitempty"`
+	// Adopted is the first term of the node's log, if an adoption has made it.
+	Adopted uint64 `json:"adopted,omitempty"`
 	// Applied is the roster that the node has applied. Release 0.2 does not report it.
 	Applied *rosterAt `json:"applied,omitempty"`
 	// Directories, Roster and Version describe the cluster. Only the leader of lane 0 sets them.
@@ -81,7 +83,7 @@ func (r Report) declines(lane uint32) string {
 
 // report makes this node's report.
 func (m *Manager) report() Report {
-	r := Report{Sinks: slices.Sorted(maps.Keys(m.config.Sinks)), Leaves: m.leaving.Load()}
+	r := Report{Sinks: slices.Sorted(maps.Keys(m.config.Sinks)), Leaves: m.leaving.Load(), Adopted: m.adoptedTerm()}
 	if m.sinks != nil {
 		r.Sinks, r.Changing = m.sinks()
 	}
@@ -181,7 +183,8 @@ func (m *Manager) reportOf(ctx context.Context, node string) (r Report, ok bool)
 // reports collects the reports of this node and of all that answer. It leaves out nodes outside
 // the cluster. So their sinks and disks do not count, and no leader takes them in.
 func (m *Manager) reports(ctx context.Context) Reports {
-	all := Reports{m.config.Node.ID: m.report()}
+	own := m.report()
+	all := Reports{m.config.Node.ID: own}
 	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
 	var mu sync.Mutex
@@ -191,7 +194,7 @@ func (m *Manager) reports(ctx context.Context) Reports {
 			continue
 		}
 		asking.Go(func() {
-			if r, ok := m.reportOf(ctx, p.Node); ok {
+			if r, ok := m.reportOf(ctx, p.Node); ok && !r.predates(own) {
 				mu.Lock()
 				defer mu.Unlock()
 				all[p.Node] = r
