@@ -96,7 +96,7 @@ const skipAtOnce = 1_000_000_000
 func (e *firstEntries) addNumbers(now time.Time) {
 	e.add(state.EncodeAll(state.Begin{Term: e.plan.Term, Node: e.config.Node.ID, At: e.at}))
 	floor, _ := state.New().RaisePostedFloor(now, 0)
-	e.set(floor)
+	e.set(floor, membership.AdoptedAt(e.plan.Term))
 	for last := uint64(0); last < e.plan.FirstBatch-1; {
 		last = min(last+skipAtOnce, e.plan.FirstBatch-1)
 		e.add(state.EncodeAll(state.Skip{Term: e.plan.Term, Seq: last, At: e.at}))

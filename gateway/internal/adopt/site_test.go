@@ -46,6 +46,8 @@ type site struct {
 	lanes int
 	sinks string
 	stop  func()
+	// id names the node. peers is the TOML of cluster.peers, if there are other nodes.
+	id, peers string
 }
 
 const (
@@ -83,7 +85,7 @@ func newSite(t *testing.T, lanes int) *site {
 	kafka := must(kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(4, "t")))(t)
 	t.Cleanup(kafka.Close)
 	fakekafka.LimitRebalances(kafka, time.Second)
-	s := &site{t: t, dir: t.TempDir(), brokers: kafka.ListenAddrs(), lanes: lanes, sinks: filesSink + rowsSink}
+	s := &site{t: t, id: "n1", dir: t.TempDir(), brokers: kafka.ListenAddrs(), lanes: lanes, sinks: filesSink + rowsSink}
 	s.http = must(loopback.Free())(t)
 	s.client = apiclient.New(s.http, "")
 	s.producer = must(kgo.NewClient(kgo.SeedBrokers(s.brokers...), kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.ManualPartitioner())))(t)
@@ -95,12 +97,14 @@ func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
 
 // configure writes the configuration, and returns its path.
 func (s *site) configure() string {
-	text := fmt.Sprintf(`node = { id = "n1", dataDir = "DIR/data", http = %q }
+	text := fmt.Sprintf(`node = { id = %q, dataDir = "DIR/data", http = %q }
 wal = { minFree = "64MiB", retention = "1h" }
 batch = { interval = "100ms" }
 receiver.kafka = { brokers = [%q], topics = ["t"], sessionTimeout = "6s" }
-`, s.http, s.brokers[0])
-	if s.lanes > 0 {
+`, s.id, s.http, s.brokers[0])
+	if s.peers != "" {
+		text += fmt.Sprintf("cluster = { lanes = %d, peers = %s }\n", s.lanes, s.peers)
+	} else if s.lanes > 0 {
 		text += fmt.Sprintf("cluster = { lanes = %d, peers = { n1 = %q } }\n", s.lanes, must(loopback.Free(s.http))(s.t))
 	}
 	check(s.t, os.WriteFile(s.path("forebay.toml"), []byte(strings.ReplaceAll(text+s.sinks, "DIR", s.dir)), 0o600))
