@@ -204,9 +204,16 @@ func (c *Command) carryOut(ctx context.Context, dir *datadir.Dir, plan *Plan) er
 // that the adoption writes.
 func checkUser(file *config.File) error {
 	paths := []string{file.Node.DataDir}
-	if _, err := os.Stat(file.Node.DataDir); err != nil {
-		for _, s := range file.Sinks {
-			paths = append(paths, s.Place().Path)
+	_, noDir := os.Stat(file.Node.DataDir)
+	lanes, _ := datadir.LanesIn(file.Node.DataDir) // find reports the error
+	for _, s := range file.Sinks {
+		path := s.Place().Path
+		switch info, err := os.Stat(path); {
+		case err != nil || len(lanes) > 0:
+		case info.IsDir(): // a new disk is root's at first, and the gateway has written this file
+			paths = append(paths, filepath.Join(path, ".forebay.json"))
+		case noDir != nil:
+			paths = append(paths, path)
 		}
 	}
 	for _, path := range paths {

@@ -296,3 +296,39 @@ func TestTheDiskIsLostBetweenARewindAndItsResume(t *testing.T) {
 	s.adopt()
 	s.goesOn()
 }
+
+// The database keeps the marks of a dropped table, also those of lanes that the new log lacks.
+func TestTheOnlyTableIsDroppedAfterAdoptions(t *testing.T) {
+	s := newSite(t, 2)
+	s.sinks = rowsSink
+	s.start()
+	s.produce("rows")
+	s.stop()
+	s.lanes = 1
+	var last adopt.Plan
+	for range 2 {
+		db := must(sql.Open("sqlite", s.path("rows.db")))(t)
+		must(db.ExecContext(t.Context(), "DROP TABLE numbers"))(t)
+		check(t, db.Close())
+		c := s.command()
+		c.AcceptMissing, c.From = true, adopt.Oldest()
+		if plan := must(c.Run(t.Context()))(t); plan.Term <= last.Term || plan.FirstBatch <= last.FirstBatch {
+			t.Errorf("the numbers go back from %+v to %+v", last, plan)
+		}
+		last = *s.adopt()
+	}
+	s.start()
+	s.produce("rows")
+}
+
+func TestRootIsRefusedOnTheNewDiskOfAnotherUser(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file away")
+	}
+	s := newSite(t, 0)
+	s.goesOn()
+	s.loseDisk()
+	check(t, errors.Join(os.Mkdir(s.path("data"), 0o750), os.Chown(s.path("files/.forebay.json"), 65534, 65534)))
+	_, err := s.command().Run(t.Context())
+	fails(t, err, "sudo -u '#65534'")
+}

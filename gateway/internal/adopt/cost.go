@@ -21,6 +21,7 @@ type sinkCost struct {
 	repeats    int64 // offsets up to the group's last commits
 	expired    []string
 	recreated  []string
+	skipped    []string
 }
 
 func (c *sinkCost) add(p positions.Partition, in receiver.SurveyedPartition, from start) {
@@ -30,6 +31,9 @@ func (c *sinkCost) add(p positions.Partition, in receiver.SurveyedPartition, fro
 	}
 	if from.offset < in.Oldest {
 		c.expired = append(c.expired, fmt.Sprintf("%v %d to %d", p, from.offset, in.Oldest-1))
+	}
+	if from.skipped > 0 {
+		c.skipped = append(c.skipped, fmt.Sprintf("%v %d to %d", p, from.offset-from.skipped, from.offset-1))
 	}
 	if from.recreated {
 		c.recreated = slices.Compact(append(c.recreated, p.Topic))
@@ -47,6 +51,9 @@ func (p *planner) reportCost(d *destination, s *SinkPlan, c *sinkCost) {
 	}
 	if len(c.expired) > 0 {
 		p.missing("Sink %s lacks offsets that Kafka no longer has: %s.", d.name, strings.Join(c.expired, ", "))
+	}
+	if len(c.skipped) > 0 {
+		p.missing("Sink %s may lack offsets that lie before --from, or have expired: %s.", d.name, strings.Join(c.skipped, ", "))
 	}
 	if len(c.recreated) > 0 {
 		p.missing("Sink %s may lack the last records of topics that were deleted and made again: %s.", d.name, strings.Join(c.recreated, ", "))
@@ -112,6 +119,14 @@ func namesOf(pending positions.Pending) string {
 		parts = append(parts, fmt.Sprintf("%d more", unnamed))
 	}
 	return strings.Join(parts, ", ")
+}
+
+// reportUnusedFrom warns an operator who expects --from to fill an emptied destination.
+func (p *planner) reportUnusedFrom() {
+	if p.timed && !slices.ContainsFunc(p.Sinks, func(s SinkPlan) bool { return s.Basis == ByTime || s.Basis == NewDestination }) {
+		p.Notes = append(p.Notes, "--from applies to no sink. An emptied destination keeps its positions: "+
+			"to fill it from Kafka, drop the table or move the directory away, and adopt again.")
+	}
 }
 
 func (p *planner) reportPosts() {

@@ -124,6 +124,7 @@ func (c *Command) mark(ctx context.Context, s *SinkPlan, plan *Plan) error {
 		id := c.identity(s.Name, plan, lane)
 		id.Next, id.Newest = record.BatchID{Lane: lane, Seq: plan.FirstBatch}, record.BatchID{Lane: lane, Seq: plan.FirstBatch - 1}
 		id.Generation, id.Accepted = s.Generation, s.Basis == NewDestination
+		id.New = id.Accepted // clears the marks that a dropped table has left
 		if c.File.Sinks[s.Name].Delivery == sinks.ExactlyOnce.String() {
 			offsets := plan.ofLane(plan.Offsets, lane)
 			maps.Copy(offsets, plan.ofLane(s.Offsets, lane))

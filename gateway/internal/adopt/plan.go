@@ -103,6 +103,9 @@ func (f *findings) plan() (*Plan, error) {
 		Term: cmp.Or(f.term, unknown) + jump, FirstBatch: cmp.Or(f.batch, unknown) + jump,
 		Clusters: map[string]string{}, Offsets: positions.Offsets{},
 	}}
+	for _, st := range f.present.lanes {
+		p.Term, p.FirstBatch = max(p.Term, st.Term()+jump), max(p.FirstBatch, st.LastSeq()+1+jump)
+	}
 	if f.present.exists {
 		p.Aside = "before-adoption-" + f.now.UTC().Format("20060102T150405.000Z")
 	}
@@ -119,6 +122,7 @@ func (f *findings) plan() (*Plan, error) {
 		p.reportOnlyInLog(d)
 	}
 	p.beginLog()
+	p.reportUnusedFrom()
 	p.reportPosts()
 	return p.Plan, nil
 }

@@ -76,6 +76,19 @@ func TestWhereASinkGoesOn(t *testing.T) {
 		"0.3, and --from":            {change: func(r remains) { r.of03(); r.timed = true }, at: 20, repeats: "the 60 offsets"},
 		"no positions after a drain": {change: func(r remains) { r.of03(); r.survey.Stopped, r.in.Safe = true, 80 }, at: 80},
 		"no positions after a crash": {change: func(r remains) { r.of03(); r.in.Safe = 80 }, at: 80, repeats: "some after it"},
+		"--from above the safe offset": {change: func(r remains) {
+			r.of03()
+			r.timed, r.in.AtStart = true, 50
+		}, at: 50, repeats: "the 30 offsets", missing: "t/0 30 to 49"},
+		"--from above a commit of 0.3": {change: func(r remains) {
+			r.of03()
+			r.timed, r.in.Safe, r.in.AtStart = true, -1, 90
+		}, at: 90, repeats: "0.3", missing: "t/0 80 to 89"},
+		"--from is for another sink's new destination": {change: func(r remains) {
+			r.of03()
+			r.timed, r.survey.Stopped, r.in.Safe, r.in.AtStart = true, true, 80, 70
+			r.destinations[1].absent = true
+		}, at: 80, missing: "sink b"},
 		"half adopted": {change: func(r remains) {
 			r.stored.Adoption, r.a.marks = 9, append(r.a.marks, sinks.Mark{Lane: 1, Positions: storedAt("t", 0).Text()})
 		}, at: 30, repeats: "interrupted adoption"},
@@ -118,6 +131,7 @@ func TestWhatAnAdoptionRefuses(t *testing.T) {
 		"where Kafka ends at 60":         func(r remains) { r.in.End = 60 },
 		"belongs to log 02":              func(r remains) { r.a.claim.LogID = "02" },
 		"give the receiver its old name": func(r remains) { *r.stored = storedAt("eu:t", 40) },
+		"no safe offset of t/0":          func(r remains) { r.of03(); r.survey.LogID = "02" },
 		"nothing to adopt":               func(r remains) { r.destinations, r.survey.LogID = nil, "" },
 	} {
 		_, err := planOf(t, change)
@@ -130,4 +144,12 @@ func TestATopicThatIsNotReadKeepsItsPosition(t *testing.T) {
 	if err != nil || plan.Offsets[positions.Partition{Topic: "paused"}].Next != 5 {
 		t.Errorf("got %+v, %v", plan, err)
 	}
+}
+
+func TestAFromThatMovesNoSinkIsReported(t *testing.T) {
+	plan, err := planOf(t, func(r remains) { r.timed = true })
+	if err != nil {
+		t.Fatal(err)
+	}
+	says(t, plan.Notes, "--from applies to no sink")
 }

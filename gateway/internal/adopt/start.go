@@ -62,6 +62,8 @@ type start struct {
 	repeats string
 	// recreated says that the sink stood in an earlier incarnation of the topic.
 	recreated bool
+	// skipped counts the offsets below offset that --from passes, and that the sink may lack.
+	skipped int64
 }
 
 // sameTopic compares two ids. Before Kafka 2.8 a topic has none.
@@ -75,6 +77,10 @@ func (p *planner) startOf(d *destination, partition positions.Partition) (start,
 	at, listed := stored.Offsets[partition]
 	hasSafe := in.Safe >= 0 && in.Safe <= in.End
 	why := p.stored[d.name].whyNone
+	lacks := in.Committed // the first offset that the sink may lack, or -1
+	if hasSafe {
+		lacks = in.Safe
+	}
 	switch was := stored.Clusters[receiver]; {
 	case d.absent && (p.timed || !hasSafe):
 		return start{offset: in.AtStart, basis: NewDestination}, nil
@@ -82,6 +88,7 @@ func (p *planner) startOf(d *destination, partition positions.Partition) (start,
 		return start{offset: in.Safe, basis: NewDestination}, nil
 	case was != "" && was != p.Clusters[receiver]:
 		why, hasSafe = fmt.Sprintf("its records came from Kafka cluster %s, and the brokers are of cluster %s", was, p.Clusters[receiver]), false
+		lacks = -1
 	case listed && !sameTopic(at.TopicID, in.TopicID):
 		return start{offset: in.Oldest, basis: ByPositions, recreated: true}, nil
 	case listed && at.Next > in.End:
@@ -96,15 +103,21 @@ func (p *planner) startOf(d *destination, partition positions.Partition) (start,
 		return start{offset: in.AtStart, basis: ByPositions}, nil
 	case in.Committed < 0 && p.kafka[receiver].LogID != "" && !p.timed: // it has hardly been read
 		return start{offset: in.AtStart, basis: BySafeOffsets, repeats: why}, nil
+	case d.claim.LogID != "" && d.claim.LogID != p.kafka[receiver].LogID:
+		hasSafe = false // they are those of a log that has never delivered to this destination
 	}
+	drained := hasSafe && p.kafka[receiver].Stopped && in.Safe == in.Committed
+	refills := slices.ContainsFunc(p.destinations, func(d *destination) bool { return d.absent })
 	switch {
+	case drained && (!p.timed || refills): // --from is then meant for the new destination
+		why = ""
+	case p.timed && lacks >= 0:
+		return start{offset: in.AtStart, basis: ByTime, repeats: why, skipped: max(0, in.AtStart-lacks)}, nil
 	case p.timed:
 		return start{offset: in.AtStart, basis: ByTime, repeats: why}, nil
 	case !hasSafe:
 		return start{}, fmt.Errorf("%s, and the group has no safe offset of %v that applies. "+
 			"Add --from TIME, with a time before the first record that the sink lacks, and --accept-repeats", why, partition)
-	case p.kafka[receiver].Stopped && in.Safe == in.Committed: // all sinks had all of the log
-		why = ""
 	}
 	return start{offset: in.Safe, basis: BySafeOffsets, repeats: why}, nil
 }
