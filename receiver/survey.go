@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -89,6 +90,7 @@ func TakeSurvey(ctx context.Context, cfg Config) (Survey, error) {
 		s.Partitions = append(s.Partitions, found)
 	}
 	s.notePulses(commits)
+	s.LogID, _, _ = strings.Cut(s.LogID, ".") // a named receiver appends its name
 	return s, nil
 }
 

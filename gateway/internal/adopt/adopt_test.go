@@ -332,3 +332,18 @@ func TestRootIsRefusedOnTheNewDiskOfAnotherUser(t *testing.T) {
 	_, err := s.command().Run(t.Context())
 	fails(t, err, "sudo -u '#65534'")
 }
+
+// Only the commits know the log's id then, and a named receiver adds its name to that.
+func TestAllDestinationsOfANamedReceiverAreLost(t *testing.T) {
+	s := newSite(t, 0)
+	s.receiver, s.sinks = "receivers.eu", filesSink
+	s.start()
+	s.produce("files")
+	s.loseDisk()
+	check(t, os.RemoveAll(s.path("files")))
+	c := s.command()
+	c.AcceptMissing, c.From = true, adopt.Oldest()
+	must(c.Run(t.Context()))(t)
+	s.start()
+	s.produce("files")
+}

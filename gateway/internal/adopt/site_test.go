@@ -48,6 +48,7 @@ type site struct {
 	stop  func()
 	// id names the node. peers is the TOML of cluster.peers, if there are other nodes.
 	id, peers string
+	receiver  string // its table
 }
 
 const (
@@ -85,7 +86,7 @@ func newSite(t *testing.T, lanes int) *site {
 	kafka := must(kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(4, "t")))(t)
 	t.Cleanup(kafka.Close)
 	fakekafka.LimitRebalances(kafka, time.Second)
-	s := &site{t: t, id: "n1", dir: t.TempDir(), brokers: kafka.ListenAddrs(), lanes: lanes, sinks: filesSink + rowsSink}
+	s := &site{t: t, id: "n1", receiver: "receiver", dir: t.TempDir(), brokers: kafka.ListenAddrs(), lanes: lanes, sinks: filesSink + rowsSink}
 	s.http = must(loopback.Free())(t)
 	s.client = apiclient.New(s.http, "")
 	s.producer = must(kgo.NewClient(kgo.SeedBrokers(s.brokers...), kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.ManualPartitioner())))(t)
@@ -100,8 +101,8 @@ func (s *site) configure() string {
 	text := fmt.Sprintf(`node = { id = %q, dataDir = "DIR/data", http = %q }
 wal = { minFree = "64MiB", retention = "1h" }
 batch = { interval = "100ms" }
-receiver.kafka = { brokers = [%q], topics = ["t"], sessionTimeout = "6s" }
-`, s.id, s.http, s.brokers[0])
+%s.kafka = { brokers = [%q], topics = ["t"], sessionTimeout = "6s" }
+`, s.id, s.http, s.receiver, s.brokers[0])
 	if s.peers != "" {
 		text += fmt.Sprintf("cluster = { lanes = %d, peers = %s }\n", s.lanes, s.peers)
 	} else if s.lanes > 0 {
