@@ -192,7 +192,7 @@ func TestADestinationOnTheLostDiskIsFilledFromKafka(t *testing.T) {
 	s.refusesToStart("forebay operator adopt") // which has claimed the directory for a new log
 	c := s.command()
 	_, err := c.Run(t.Context())
-	fails(t, err, "remove that destination")
+	fails(t, err, "move the destination of sink files away")
 	check(t, os.RemoveAll(s.path("files")))
 	_, err = c.Run(t.Context())
 	fails(t, err, "--accept-missing")

@@ -99,9 +99,7 @@ func (f *findings) logID() (string, error) {
 		case first == nil:
 			first = d
 		case d.claim.LogID != first.claim.LogID:
-			return "", fmt.Errorf("the destination of sink %s belongs to log %s, and that of sink %s to log %s. "+
-				"If a start on the empty data directory has made one of them anew, remove that destination. Otherwise take one sink out of the configuration",
-				first.name, first.claim.LogID, d.name, d.claim.LogID)
+			return "", f.errTwoLogs(first, d)
 		}
 	}
 	if first != nil {
@@ -116,4 +114,18 @@ func (f *findings) logID() (string, error) {
 		return f.present.id, nil
 	}
 	return "", errors.New("there is nothing to adopt: neither a destination nor the consumer group knows an earlier gateway. `forebay run` begins a new one")
+}
+
+// errTwoLogs names the destination that the present log has claimed, so that the operator does
+// not give up the one with the records.
+func (f *findings) errTwoLogs(a, b *destination) error {
+	advice := "one of them anew, move the one without records away"
+	for _, d := range []*destination{a, b} {
+		if d.claim.LogID == f.present.id {
+			advice = fmt.Sprintf("%s anew, move the destination of sink %s away", d.place, d.name)
+		}
+	}
+	return fmt.Errorf("the destination of sink %s belongs to log %s, and that of sink %s to log %s. "+
+		"If a start on the empty data directory has made %s. Otherwise take one sink out of the configuration",
+		a.name, a.claim.LogID, b.name, b.claim.LogID, advice)
 }
