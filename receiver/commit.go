@@ -155,6 +155,9 @@ func (c *committer) keepSafe(ctx context.Context) error {
 
 // commitFresh fails unless it has sent the safe offsets of this moment.
 func (c *committer) commitFresh(ctx context.Context) error {
+	if has, wants := len(c.s.start), len(c.s.plan.want); has < wants {
+		return fmt.Errorf("only %d of %d partitions are assigned", has, wants)
+	}
 	if err := c.refreshSafe(ctx); err != nil {
 		return err
 	}

@@ -183,3 +183,11 @@ func TestCommitsGoOnWhileTheSafeOffsetsAreSlow(t *testing.T) {
 		})
 	}
 }
+
+// A drain and a rewind rely on Commit for every partition of the lane.
+func TestCommitWaitsForAllPartitions(t *testing.T) {
+	s := &session{r: new(Receiver), plan: &plan{want: map[key]bool{{Topic: "a"}: true}}}
+	if newCommitter(s).commitFresh(t.Context()) == nil {
+		t.Error("the commit has succeeded without its partition")
+	}
+}
