@@ -34,7 +34,10 @@ type (
 )
 
 // WayBack is the advice for an operator whose data directory has lost data.
-const WayBack = lanefile.RestoreAdvice
+//
+// Deprecated: the program's messages also advise `forebay operator adopt`.
+const WayBack = "where other nodes keep this log, move the data directory away and start: they bring this node up, " +
+	"and an old copy in its place could vote away what was acknowledged since; where none does, restore the whole directory from a copy"
 
 var (
 	// ErrForeign says that a directory belongs to another node, gateway, lane or version.
