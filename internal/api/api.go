@@ -273,6 +273,8 @@ func ShowRecord(r record.Record) Record {
 // never get. It must be the sink's cursor.
 type SinkRemoval struct {
 	GivesUpFrom string `json:"givesUpFrom"`
+	// AcceptRepeats also removes a sink whose rewind waits for its resume.
+	AcceptRepeats bool `json:"acceptRepeats,omitempty"`
 }
 
 // SinkResumption is the optional body of a sink's resume.

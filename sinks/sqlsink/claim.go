@@ -247,8 +247,8 @@ func (c *claim) beginEmpty(ctx context.Context, tx Tx, owned bool) error {
 	name := c.target.Table
 	switch {
 	case owned && !c.id.Accepted:
-		return sinks.Reopen(fmt.Errorf("%w: the table is gone, and with it what was delivered into it: put it back, and the sink goes on by itself; or `%s` begins an empty one",
-			sinks.ErrAbsent, c.id.AcceptCommand()))
+		return sinks.Reopen(fmt.Errorf("%w: the table is gone, and with it what was delivered into it: put it back, and the sink goes on by itself; or `%s` begins an empty one; or `forebay sinks rewind %s --to oldest` fills one from the log",
+			sinks.ErrAbsent, c.id.AcceptCommand(), c.id.Sink))
 	case !c.target.Create:
 		return sinks.Permanent(fmt.Errorf("there is no such table, and create = false: make it, as in: %s", tx.CreateSQL(c.newTable(name))))
 	}

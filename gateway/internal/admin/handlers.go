@@ -108,7 +108,7 @@ func serveRemoveSink(sinks SinkControl) endpoint {
 		if err != nil {
 			return nil, invalid(err.Error())
 		}
-		return struct{}{}, sinks.RemoveSink(r.Context(), r.PathValue("name"), from)
+		return struct{}{}, sinks.RemoveSink(r.Context(), r.PathValue("name"), from, body.AcceptRepeats)
 	})
 }
 

@@ -72,7 +72,8 @@ type SinkControl interface {
 	// lane's leader holds the acceptance.
 	AcceptMissing(ctx context.Context, name string) error
 	// RemoveSink forgets a sink in one lane. givesUpFrom must be the sink's cursor there.
-	RemoveSink(ctx context.Context, name string, givesUpFrom record.BatchID) error
+	// A sink whose rewind waits for its resume needs acceptRepeats.
+	RemoveSink(ctx context.Context, name string, givesUpFrom record.BatchID, acceptRepeats bool) error
 }
 
 // ParkedStore reads, discards and redrives parked records. A change is durable in the lane's log

@@ -48,7 +48,7 @@ func (n *fakeNode) PauseSink(_ context.Context, name string, paused bool) error 
 	return n.err
 }
 
-func (n *fakeNode) RemoveSink(_ context.Context, name string, from record.BatchID) error {
+func (n *fakeNode) RemoveSink(_ context.Context, name string, from record.BatchID, _ bool) error {
 	n.changes = append(n.changes, name+" removed from "+from.String())
 	return n.err
 }
@@ -181,7 +181,7 @@ func TestClientSpeaksToServer(t *testing.T) {
 	}
 	for _, err := range []error{
 		c.PauseSink(ctx, "pages", true), c.PauseSink(ctx, "pages", false),
-		c.RemoveSink(ctx, "a/b", record.BatchID{Seq: 4}), c.DiscardParked(ctx, 0, []uint64{1}),
+		c.RemoveSink(ctx, "a/b", record.BatchID{Seq: 4}, false), c.DiscardParked(ctx, 0, []uint64{1}),
 	} {
 		if err != nil {
 			t.Error(err)

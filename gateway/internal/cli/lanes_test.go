@@ -73,7 +73,7 @@ func (f *fakeCluster) Gaps() ([]api.Gap, error) {
 	return append(gaps, api.Gap{Lane: 2, Topic: "clicks", Partition: 5, First: 7, Last: 8, Reason: "rewound", At: &at, Rewound: true}), nil
 }
 
-func (f *fakeCluster) RemoveSink(_ context.Context, name string, from record.BatchID) error {
+func (f *fakeCluster) RemoveSink(_ context.Context, name string, from record.BatchID, _ bool) error {
 	lane := &f.status.Lanes[from.Lane]
 	for i, s := range lane.Sinks {
 		if s.Name == name {

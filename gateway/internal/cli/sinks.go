@@ -111,8 +111,9 @@ again. With --accept-repeats it goes on anyway, and gets them twice.`,
 
 func (p *program) sinkRemoveCommand() *cobra.Command {
 	var (
-		r    remote
-		from []string
+		r             remote
+		from          []string
+		acceptRepeats bool
 	)
 	c := &cobra.Command{
 		Use:   "remove NAME --gives-up-from BATCH",
@@ -137,7 +138,7 @@ looked at. With several lanes, name the cursor in each:
 				}
 				ids = append(ids, id)
 			}
-			gone, err := r.client().RemoveSinkFromLanes(c.Context(), args[0], ids)
+			gone, err := r.client().RemoveSinkFromLanes(c.Context(), args[0], ids, acceptRepeats)
 			if err != nil {
 				return err
 			}
@@ -146,5 +147,6 @@ looked at. With several lanes, name the cursor in each:
 	}
 	r.register(c)
 	c.Flags().StringSliceVar(&from, "gives-up-from", nil, "the first `BATCH` that it gives up in each lane, which is its cursor")
+	c.Flags().BoolVar(&acceptRepeats, "accept-repeats", false, "remove it although its rewind waits for the resume")
 	return c
 }

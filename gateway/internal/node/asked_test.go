@@ -29,7 +29,7 @@ func TestAskingGoesOnThroughStartAndStop(t *testing.T) {
 			func(context.Context) { _, _ = r.parked(), r.gaps() },
 			func(ctx context.Context) { _ = r.PauseSink(ctx, "other", true) },
 			func(ctx context.Context) { _ = r.PauseSink(ctx, "other", false) },
-			func(ctx context.Context) { _ = r.RemoveSink(ctx, "other", batchID(1)) },
+			func(ctx context.Context) { _ = r.RemoveSink(ctx, "other", batchID(1), false) },
 			func(ctx context.Context) { _ = r.DiscardParked(ctx, 0, []uint64{1}) },
 			func(ctx context.Context) { _, _ = r.ParkedRecord(ctx, 0, 1) },
 			func(ctx context.Context) { _, _ = r.SkipGap(ctx, "clicks", 0, false) },

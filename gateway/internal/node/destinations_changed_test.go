@@ -370,7 +370,7 @@ func TestAnotherDestinationTakesAnotherName(t *testing.T) {
 	if old.Configured || old.Cursor != next.String() {
 		t.Errorf("the old sink shows as %+v", old)
 	}
-	if err := r.RemoveSink(t.Context(), "files", next); err != nil {
+	if err := r.RemoveSink(t.Context(), "files", next, false); err != nil {
 		t.Error(err)
 	}
 	r.stop()

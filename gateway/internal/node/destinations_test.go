@@ -175,7 +175,7 @@ func TestASinkDroppedFromTheConfigurationHoldsTheLog(t *testing.T) {
 	r := p.up()
 	b.produce("clicks", 0, numbers(0, 10)...)
 	r.awaitDelivered("old", 10)
-	if err := r.RemoveSink(t.Context(), "old", batchID(2)); !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "take it out of the configuration") {
+	if err := r.RemoveSink(t.Context(), "old", batchID(2), false); !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "take it out of the configuration") {
 		t.Errorf("removing a configured sink: %v", err)
 	}
 	stands := r.awaitSink("old", "idle").Cursor
@@ -209,11 +209,11 @@ func TestASinkDroppedFromTheConfigurationHoldsTheLog(t *testing.T) {
 		{"old", batchID(at.Seq + 1), api.ErrConflict, "stands at batch " + stands},
 		{"old", record.BatchID{Lane: 3, Seq: at.Seq}, api.ErrNotFound, "no lane 3"},
 	} {
-		if err := r.RemoveSink(t.Context(), c.name, c.from); !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
+		if err := r.RemoveSink(t.Context(), c.name, c.from, false); !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
 			t.Errorf("removing %s from %s: %v, want %v and %q", c.name, c.from, err, c.want, c.words)
 		}
 	}
-	if err := r.RemoveSink(t.Context(), "old", at); err != nil {
+	if err := r.RemoveSink(t.Context(), "old", at, false); err != nil {
 		t.Fatal(err)
 	}
 	if left := r.lane0(); len(left.Sinks) != 1 || left.Batches.Active != 0 {

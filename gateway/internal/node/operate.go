@@ -161,13 +161,14 @@ func unknownSink(lane *replicate.Lane, name string) error {
 }
 
 type sinkRemoval struct {
-	Name string `json:"name"`
-	From uint64 `json:"from"`
+	Name          string `json:"name"`
+	From          uint64 `json:"from"`
+	AcceptRepeats bool   `json:"acceptRepeats,omitempty"`
 }
 
 // RemoveSink forgets a sink in one lane.
-func (ops *operations) RemoveSink(ctx context.Context, name string, from record.BatchID) error {
-	_, err := removeSink.Call(ctx, ports{ops.n}, from.Lane, sinkRemoval{name, from.Seq})
+func (ops *operations) RemoveSink(ctx context.Context, name string, from record.BatchID, acceptRepeats bool) error {
+	_, err := removeSink.Call(ctx, ports{ops.n}, from.Lane, sinkRemoval{name, from.Seq, acceptRepeats})
 	return err
 }
 
@@ -187,6 +188,10 @@ func (local *localLane) removeSink(ctx context.Context, r sinkRemoval) (none str
 	if state.Cursor != from.Seq {
 		return none, forward.Refuse(api.ErrConflict, "sink %q stands at batch %s, not at %s: it would give up other batches than you looked at",
 			r.Name, record.BatchID{Lane: local.number, Seq: state.Cursor}, from)
+	}
+	if destinations.RewindOf(lane, r.Name).Holds() && !r.AcceptRepeats {
+		return none, forward.Refuse(api.ErrConflict, "sink %q is rewound, so a later sink at its destination would repeat the rows that are left there. "+
+			"Configure it again and type `forebay sinks rewind %[1]s --undo`, or add --accept-repeats", r.Name)
 	}
 	if err := lead.term.RemoveSink(ctx, r.Name, from.Seq); err != nil {
 		return none, err

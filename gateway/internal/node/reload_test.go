@@ -132,7 +132,7 @@ func TestAReloadAddsChangesRenamesAndTakesOutSinks(t *testing.T) {
 	r.awaitDelivered("files", 16)
 	out := r.awaitSink("renamed", stateNotConfigured)
 	at, _ := record.ParseBatchID(out.Cursor)
-	if err := r.RemoveSink(t.Context(), "renamed", at); err != nil || out.Behind == 0 {
+	if err := r.RemoveSink(t.Context(), "renamed", at, false); err != nil || out.Behind == 0 {
 		t.Errorf("the sink that was taken out held %d batches, and its removal gave %v", out.Behind, err)
 	}
 	if _, now := r.view(); now != before || opened.Load() != openings {

@@ -358,7 +358,7 @@ func TestANodeThatHasNoLogYetSaysSo(t *testing.T) {
 	_, gap := n.SkipGap(t.Context(), "clicks", 0, false)
 	for what, err := range map[string]error{
 		"parked list": list, "gaps list": gaps, "batches": batches, "parked show": parked, "gaps skip": gap,
-		"sinks pause": n.PauseSink(t.Context(), "files", true), "sinks remove": n.RemoveSink(t.Context(), "files", batchID(1)),
+		"sinks pause": n.PauseSink(t.Context(), "files", true), "sinks remove": n.RemoveSink(t.Context(), "files", batchID(1), false),
 		"parked discard": n.DiscardParked(t.Context(), 0, []uint64{1}),
 	} {
 		if !errors.Is(err, api.ErrNotLeader) {

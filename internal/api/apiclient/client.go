@@ -148,8 +148,8 @@ func (c *Client) PauseSink(ctx context.Context, name string, paused bool) error 
 }
 
 // RemoveSink makes the node forget a sink.
-func (c *Client) RemoveSink(ctx context.Context, name string, givesUpFrom record.BatchID) error {
-	_, err := call[struct{}](ctx, c, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/remove", api.SinkRemoval{GivesUpFrom: givesUpFrom.String()})
+func (c *Client) RemoveSink(ctx context.Context, name string, givesUpFrom record.BatchID, acceptRepeats bool) error {
+	_, err := call[struct{}](ctx, c, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/remove", api.SinkRemoval{GivesUpFrom: givesUpFrom.String(), AcceptRepeats: acceptRepeats})
 	return err
 }
 

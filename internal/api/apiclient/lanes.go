@@ -106,7 +106,7 @@ func MergeBatches(pages []api.BatchPage, limit int) MergedBatches {
 
 // RemoveSinkFromLanes makes every lane forget a sink. It first checks that from names the sink's
 // cursor in each lane. It returns those cursors, separated by commas.
-func (c *Client) RemoveSinkFromLanes(ctx context.Context, name string, from []record.BatchID) (string, error) {
+func (c *Client) RemoveSinkFromLanes(ctx context.Context, name string, from []record.BatchID, acceptRepeats bool) (string, error) {
 	status, err := c.Status(ctx)
 	if err != nil {
 		return "", err
@@ -118,7 +118,7 @@ func (c *Client) RemoveSinkFromLanes(ctx context.Context, name string, from []re
 	}
 	var gone []string
 	for _, id := range from {
-		if err := c.RemoveSink(ctx, name, id); err != nil {
+		if err := c.RemoveSink(ctx, name, id, acceptRepeats); err != nil {
 			if len(gone) > 0 {
 				err = fmt.Errorf("removed from %s on, but then: %w; the same command does the rest", strings.Join(gone, ","), err)
 			}
