@@ -6,29 +6,6 @@ import (
 	"forebay/internal/record"
 )
 
-// HasRefused tells whether a sink has refused a record of a kept batch. sure is false if the
-// state may have forgotten the batch's refusals.
-func (s *State) HasRefused(sink string, seq uint64, id record.RecordID) (refused, sure bool) {
-	k, err := s.sink(sink)
-	if err != nil {
-		return false, false
-	}
-	if seq == k.cursor {
-		return k.excluded.has(id), true
-	}
-	at, found := s.left.find(seq, sink)
-	if found {
-		return s.left.batches[at].has(id), true
-	}
-	var ever int64
-	for _, other := range s.sinks {
-		ever += other.parked + other.dropped + other.sent
-	}
-	// The oldest refusals are forgotten first. Version 0.2 kept none, and left delivered at 0.
-	kept := k.delivered > 0 && (at > 0 || ever <= maxLeftOut)
-	return false, kept || k.parked+k.dropped+k.sent == 0
-}
-
 // ParkedAs lists the parked records that have a topic, partition and offset.
 func (s *State) ParkedAs(id record.RecordID) (parked []record.Parked) {
 	for i := range s.parked.refs {

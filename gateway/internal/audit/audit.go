@@ -49,7 +49,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	}
 	firsts := make([]uint64, len(views))
 	for k, v := range views {
-		if firsts[k], err = cfg.Since.First(v); err != nil {
+		if firsts[k], err = firstBatch(cfg.Since, v); err != nil {
 			return nil, err
 		}
 	}
@@ -61,7 +61,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 			p.sinks = append(p.sinks, newSinkCheck(ctx, a, name))
 		}
 	}
-	report := &Report{Lanes: []Batches{}}
+	report := &Report{Lanes: []Batches{}, NotCompared: pastOf(views, firsts)}
 	for k, v := range views {
 		read, err := p.readLane(ctx, v, firsts[k])
 		if err != nil {
@@ -70,6 +70,9 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		if read.First != "" {
 			report.Lanes = append(report.Lanes, read)
 		}
+	}
+	if p.overtaken {
+		report.NotCompared = BeforeLog
 	}
 	if report.Checks, err = p.kafka.compare(ctx); err != nil {
 		return nil, err
@@ -107,6 +110,8 @@ type pass struct {
 	*audit
 	kafka *kafkaCheck
 	sinks []*sinkCheck
+	// overtaken says that retention has released a batch before it was read.
+	overtaken bool
 }
 
 func (p *pass) close() {
@@ -128,7 +133,7 @@ func (p *pass) readLane(ctx context.Context, v *offline.View, first uint64) (rea
 			for _, s := range p.sinks {
 				s.forget(b.ID)
 			}
-			read = Batches{}
+			read, p.overtaken = Batches{}, true
 		case err != nil:
 			return read, fmt.Errorf("reading batch %v: %w", b.ID, err)
 		default:

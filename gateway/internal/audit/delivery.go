@@ -10,11 +10,13 @@ import (
 	"forebay/sinks"
 )
 
-// delivery picks the records that a sink was given with one batch. Each test may be nil.
+// delivery picks the records that a sink was given with one batch. today tests the topics that a
+// replay would take. The other tests may be nil.
 type delivery struct {
 	to      *sinkCheck
 	batch   record.BatchID
 	gets    func(topic string) bool
+	today   func(topic string) bool
 	omitted func(*record.Record) bool
 	refused func(record.RecordID) bool
 }
@@ -43,7 +45,7 @@ func (s *sinkCheck) deliveryOf(id record.BatchID) *delivery {
 	v, settings := s.audit.views[id.Lane], s.audit.File.Sinks[s.Sink]
 	state, _ := v.Sink(s.Sink)
 	done := doneOf(v, s.Sink, id.Seq)
-	refused, known := v.RefusedBefore(s.Sink, id.Seq)
+	refused, known := v.RefusedIn(s.Sink, id.Seq)
 	// At-most-once writes the done entry first.
 	underWay := settings.Delivery == sinks.AtMostOnce.String() && v.After(id.Seq) == state.Cursor &&
 		time.Since(time.UnixMilli(done.DoneAt)) < time.Duration(settings.Timeout)
@@ -56,12 +58,13 @@ func (s *sinkCheck) deliveryOf(id record.BatchID) *delivery {
 	case !known:
 		s.exempt.forgotten++
 	default:
+		today := configuredTopics(s.audit.File, s.Sink)
 		gets, recorded := destinations.TopicsAt(v, s.Sink, id.Seq)
 		if !recorded {
-			gets = configuredTopics(s.audit.File, s.Sink)
+			gets = today
 		}
 		s.batches[id] = true
-		return &delivery{to: s, batch: id, gets: gets, omitted: s.adopted[id.Lane].Omits(id.Seq), refused: refused}
+		return &delivery{to: s, batch: id, gets: gets, today: today, omitted: s.adopted[id.Lane].Omits(id.Seq), refused: refused}
 	}
 	return nil
 }
@@ -87,19 +90,29 @@ func routesTo(f *config.File, sink string) (n int64) {
 }
 
 func (d *delivery) record(ctx context.Context, rec *record.Record) error {
-	switch {
-	case d.gets != nil && !d.gets(rec.Topic):
-		return nil
-	case d.omitted != nil && d.omitted(rec):
+	given := d.gets == nil || d.gets(rec.Topic)
+	if given && d.omitted != nil && d.omitted(rec) {
 		d.to.exempt.adopted++
+		given = false
+	}
+	if given != d.today(rec.Topic) {
+		d.to.unlike[d.batch] = true
+	}
+	if !given {
 		return nil
 	}
-	return d.letter(ctx, rec)
+	return d.give(ctx, rec)
 }
 
 func (d *delivery) letter(ctx context.Context, rec *record.Record) error {
+	d.to.unlike[d.batch] = true
+	return d.give(ctx, rec)
+}
+
+func (d *delivery) give(ctx context.Context, rec *record.Record) error {
 	if d.refused != nil && d.refused(record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}) {
 		d.to.exempt.refused++
+		d.to.unlike[d.batch] = true
 		return nil
 	}
 	if !d.to.pending() {

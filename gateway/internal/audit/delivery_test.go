@@ -59,6 +59,9 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 	if !slices.Equal(got, []int64{21, 32}) || s.exempt != (exempt{early: 1, late: 1, adopted: 1}) {
 		t.Errorf("it expects offsets %v, and leaves out %+v", got, s.exempt)
 	}
+	if !s.unlike[record.BatchID{Seq: 3}] {
+		t.Error("a replay with today's topics passes for the batch that the sink got")
+	}
 	if before := viewOf(t, log[:len(log)-1]...); !wentBack("s", before, views) || wentBack("s", views, before) {
 		t.Error("a rewind during an audit is not told from a delivery")
 	}

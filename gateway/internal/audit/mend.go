@@ -3,9 +3,12 @@ package audit
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/positions"
 	"forebay/internal/base/hint"
 	"forebay/internal/record"
 )
@@ -17,6 +20,19 @@ func (d damage) add(id record.BatchID) {
 	lane := d[id.Lane]
 	lane.first, lane.last = min(cmp.Or(lane.first, id.Seq), id.Seq), max(lane.last, id.Seq)
 	d[id.Lane] = lane
+}
+
+// String names the damaged range of each lane.
+func (d damage) String() string {
+	var ranges []string
+	for _, k := range slices.Sorted(maps.Keys(d)) {
+		text := fmt.Sprintf("%d-%d", k, d[k].first)
+		if d[k].last > d[k].first {
+			text += fmt.Sprintf(" to %d-%d", k, d[k].last)
+		}
+		ranges = append(ranges, text)
+	}
+	return strings.Join(ranges, ", ")
 }
 
 // bounds names the first and the last damaged batch of every lane. A lane without damage gets the
@@ -33,7 +49,20 @@ func (s *sinkCheck) bounds() (from, to string) {
 		}
 		lasts = append(lasts, fmt.Sprintf("%d-%d", v.Form.Lane, last))
 	}
+	if s.damagedFromOldest() {
+		firsts = []string{"oldest"}
+	}
 	return strings.Join(firsts, ","), cmp.Or(to, strings.Join(lasts, ","))
+}
+
+// damagedFromOldest tells whether the damage begins with a batch that retention takes next. Its
+// name would be refused by the time that the command is typed.
+func (s *sinkCheck) damagedFromOldest() bool {
+	// "oldest" would also bring the batches from before the sink's start.
+	return s.exempt.early == 0 && s.audit.Since.Oldest && slices.ContainsFunc(s.audit.views, func(v *offline.View) bool {
+		_, whole := v.Reach()
+		return !whole && s.damage[v.Form.Lane].first == v.FirstSeq()
+	})
 }
 
 // advise says how to mend a sink that differs.
@@ -54,6 +83,9 @@ func (s *sinkCheck) advise() {
 		s.Mend = s.replaySteps(from, to)
 		return
 	}
+	if has(Repeated) && positions.Adoption(s.audit.views[0]) > 0 {
+		s.Notes = append(s.Notes, "If the topic was made anew before the adoption, the extra rows may be the old topic's. Do not delete those.")
+	}
 	if !has(Absent, Changed) {
 		s.Mend = []string{"Delete the extra rows. Or deliver again, as follows."}
 	}
@@ -68,13 +100,20 @@ func (s *sinkCheck) replaySteps(from, to string) []string {
 	if s.audit.File.LettersOnly(s.Sink) {
 		return []string{"A replay has no dead letters. Restore the files, or read the letters with `forebay wal cat --batch BATCH`."}
 	}
-	steps := []string{
+	flags := []string{"-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to}
+	if s.exempt.refused+s.exempt.unmappable > 0 || slices.ContainsFunc(s.Differences, func(d *Difference) bool { return d.Kind == Refused }) {
+		flags = append(flags, "--refused refused.jsonl") // or the replay stops at the first
+	}
+	use := "Use the new files in place of the old ones, for these batches only: " + s.damage.String() + "."
+	for id := range s.unlike {
+		if lane := s.damage[id.Lane]; lane.first <= id.Seq && id.Seq <= lane.last {
+			use = "Keep the old files, and take only the records that differ from the new ones. A replay takes today's topics, " +
+				"has no dead letters or redrives, and repeats what the sink refused or had before an adoption."
+		}
+	}
+	return []string{
 		"Copy the configuration to replay.toml, and give the sink an empty directory or prefix there.",
-		hint.Command("replay", nil, "-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to),
-		"Use the new files in place of those with the same batch numbers.",
+		hint.Command("replay", nil, flags...),
+		use,
 	}
-	if s.exempt.refused+s.exempt.adopted > 0 || routesTo(s.audit.File, s.Sink) > 1 {
-		steps = append(steps, "Keep the old files. A replay has no dead letters or redrives, and leaves out no refused or adopted records.")
-	}
-	return steps
 }

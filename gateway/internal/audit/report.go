@@ -50,6 +50,8 @@ type Report struct {
 	// Lanes lists the batches that were read. It leaves out a lane without any.
 	Lanes  []Batches `json:"lanes"`
 	Checks []*Check  `json:"checks"`
+	// NotCompared is "" if there has never been an earlier batch. No verdict covers those.
+	NotCompared Past `json:"notCompared,omitempty"`
 }
 
 // Batches is a range of one lane's batches, with the times of their cuts. Both ends are included.
@@ -81,7 +83,8 @@ type Check struct {
 	Notes []string `json:"notes,omitempty"`
 }
 
-// maxPlaces bounds the ranges and the batches of one Difference.
+// maxPlaces bounds the ranges and the batches of one Difference. Beyond it, each partition still
+// gets its first range.
 const maxPlaces = 1000
 
 // Difference lists the records that differ in one way.
@@ -155,7 +158,7 @@ func (t *tally) differs(kind Kind, p partition, offset int64) {
 			return
 		}
 	}
-	if len(d.Ranges) == maxPlaces {
+	if n := len(d.Ranges); n >= maxPlaces && d.Ranges[n-1].Topic == p.Topic && d.Ranges[n-1].Partition == p.Number {
 		t.open, d.More = nil, true
 		return
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/offline"
 	"forebay/gateway/internal/positions"
 	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/readback"
@@ -27,6 +29,8 @@ type sinkCheck struct {
 	adopted []positions.Adopted // by lane
 	// batches holds the batches that are compared.
 	batches map[record.BatchID]bool
+	// unlike holds those of which a replay would bring other records than the sink got.
+	unlike  map[record.BatchID]bool
 	streams []stream
 	numbers map[readback.Stream]uint32
 	// anonymous takes the items first, if rows do not name their records.
@@ -45,7 +49,7 @@ type stream struct {
 func newSinkCheck(ctx context.Context, a *audit, name string) *sinkCheck {
 	s := &sinkCheck{
 		tally: tally{Check: &Check{Sink: name}}, audit: a, batches: map[record.BatchID]bool{}, numbers: map[readback.Stream]uint32{},
-		items: newSorter(byOffset), anonymous: newSorter(byContent), damage: damage{},
+		items: newSorter(byOffset), anonymous: newSorter(byContent), damage: damage{}, unlike: map[record.BatchID]bool{},
 	}
 	if err := s.connect(ctx); err != nil {
 		s.giveUp("%v", err)
@@ -94,8 +98,10 @@ func (s *sinkCheck) checkTopics() error {
 	gets := configuredTopics(s.audit.File, s.Sink)
 	var topics []string
 	for _, v := range s.audit.views {
+		got, recorded := destinations.TopicsAt(v, s.Sink, v.FirstSeq())
 		for _, topic := range v.Topics() {
-			if !gets(topic) || slices.Contains(topics, topic) {
+			former := recorded && (got == nil || got(topic))
+			if !gets(topic) && !former || slices.Contains(topics, topic) {
 				continue
 			}
 			if i := slices.IndexFunc(topics, func(other string) bool { return s.traits.Confuses(topic, other) }); i >= 0 {
@@ -203,8 +209,19 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 	s.exempt.addTo(s.Check)
 	if s.conclude("it has no rows of these batches that can be compared"); s.Verdict == Differs {
 		s.advise()
+	} else if s.rewinding() {
+		s.giveUp("its rewind is not finished: `forebay status` shows how far it is")
 	}
 	return err
+}
+
+// rewinding tells whether batches have yet to come again. Their rows may be wrong or deleted.
+func (s *sinkCheck) rewinding() bool {
+	return slices.ContainsFunc(s.audit.views, func(v *offline.View) bool {
+		state, _ := v.Sink(s.Sink)
+		r := destinations.RewindOf(v, s.Sink)
+		return r.Holds() || r.Repeats(state.Cursor)
+	})
 }
 
 func (s *sinkCheck) scan(ctx context.Context) error {

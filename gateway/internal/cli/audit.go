@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"forebay/gateway/internal/node"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
+	"forebay/internal/record"
 )
 
 // auditFlags are the flags of audit.
@@ -105,6 +108,9 @@ func auditTable(t *terminal.Table, report *audit.Report) {
 	}
 	t.Line("\n%d equal, %d different, %d not checkable. Rows were compared through today's mapping.",
 		verdicts[audit.Equal], verdicts[audit.Differs], verdicts[audit.NotCheckable])
+	if report.NotCompared != "" {
+		t.Wrapped("", "Records from "+report.NotCompared.Meaning()+" were not compared. This audit proves nothing about their rows and files.")
+	}
 }
 
 func auditCount(n int64, noun string) string {
@@ -114,21 +120,48 @@ func auditCount(n int64, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
+// The most batches of a difference, and the most ranges of one of its partitions, that are shown.
+const auditBatchesShown, auditRangesShown = 12, 4
+
 func auditDifference(d *audit.Difference) string {
-	const shown = 12
-	noun, places := "record", []string(nil)
-	for _, batch := range d.Batches {
+	noun, more := "record", d.More || len(d.Batches) > auditBatchesShown
+	var places []string
+	for _, batch := range d.Batches[:min(len(d.Batches), auditBatchesShown)] {
 		noun, places = "row", append(places, "batch "+api.ShortBatch(batch))
 	}
-	for _, r := range d.Ranges {
-		place := fmt.Sprintf("%s/%d offset %d", r.Topic, r.Partition, r.First)
-		if r.Last > r.First {
-			place = fmt.Sprintf("%s/%d offsets %d to %d", r.Topic, r.Partition, r.First, r.Last)
+	byPartition := func(a, b record.Range) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	}
+	for rest := slices.SortedStableFunc(slices.Values(d.Ranges), byPartition); len(rest) > 0; {
+		n := 1
+		for n < len(rest) && byPartition(rest[0], rest[n]) == 0 {
+			n++
 		}
-		places = append(places, place)
+		places, rest, more = append(places, auditPartition(rest[:n], d.More)), rest[n:], more || n > auditRangesShown
 	}
-	if len(places) > shown {
-		places = append(places[:shown], "and more (see --output json)")
+	text := fmt.Sprintf("%s %s: %s", auditCount(d.Count, noun), d.Kind.Meaning(), strings.Join(places, "; "))
+	if more {
+		text += " (--output json has more)"
 	}
-	return fmt.Sprintf("%s %s: %s", auditCount(d.Count, noun), d.Kind.Meaning(), strings.Join(places, ", "))
+	return text
+}
+
+// auditPartition names the first ranges of one partition. more says that some may not be listed.
+func auditPartition(ranges []record.Range, more bool) string {
+	var parts []string
+	for _, r := range ranges[:min(len(ranges), auditRangesShown)] {
+		part := strconv.FormatInt(r.First, 10)
+		if r.Last > r.First {
+			part = fmt.Sprintf("%d to %d", r.First, r.Last)
+		}
+		parts = append(parts, part)
+	}
+	if more || len(ranges) > auditRangesShown {
+		parts = append(parts, "…")
+	}
+	first, noun := ranges[0], "offsets"
+	if len(parts) == 1 && first.First == first.Last {
+		noun = "offset"
+	}
+	return fmt.Sprintf("%s/%d %s %s", first.Topic, first.Partition, noun, strings.Join(parts, ", "))
 }

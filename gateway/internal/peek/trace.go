@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/positions"
 	"forebay/internal/api"
 	"forebay/internal/record"
 )
@@ -138,6 +139,8 @@ func (t *tracer) absence(wasRead bool) (api.TraceState, string) {
 	switch {
 	case t.reached:
 		return api.TraceNoRecord, "Reading has passed this offset, and got no record. Transaction markers, aborted records and compaction leave such holes." + doubt
+	case positions.Adoption(t.Log) >= t.FirstSeq():
+		return api.TraceBeforeLog, "The log never had it. It began with the adoption at " + moment(since) + ", and does not know what the sinks got before." + doubt
 	case whole:
 		return api.TraceBeforeLog, "The log never had it. Reading began after this offset, or Kafka had no record there." + doubt
 	}

@@ -1,0 +1,59 @@
+package audit
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"forebay/gateway/internal/logpoint"
+	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/positions"
+	"forebay/internal/record"
+)
+
+// Past names the records that are older than an audit's first batches.
+type Past string
+
+// The pasts.
+const (
+	BeforeSince    Past = "beforeSince"
+	BeforeAdoption Past = "beforeAdoption"
+	BeforeLog      Past = "beforeLog"
+)
+
+// Meaning explains a past after "records from".
+func (p Past) Meaning() string {
+	return map[Past]string{
+		BeforeSince:    "before --since",
+		BeforeAdoption: "before the adoption",
+		BeforeLog:      "before the log's oldest batches",
+	}[p]
+}
+
+// pastOf says what lies before each lane's first audited batch, or returns "" if nothing does.
+func pastOf(views []*offline.View, firsts []uint64) (past Past) {
+	for k, v := range views {
+		switch _, whole := v.Reach(); {
+		case firsts[k] > v.FirstSeq():
+			return BeforeSince
+		case beginsWithAdoption(v) && past != BeforeLog:
+			past = BeforeAdoption
+		case !whole:
+			past = BeforeLog
+		}
+	}
+	return past
+}
+
+func beginsWithAdoption(v *offline.View) bool { return positions.Adoption(v) >= v.FirstSeq() }
+
+// firstBatch finds where the audit of a lane begins.
+func firstBatch(since logpoint.Point, v *offline.View) (uint64, error) {
+	first, err := since.First(v)
+	if errors.Is(err, record.ErrReleased) && beginsWithAdoption(v) {
+		at, _ := v.Reach()
+		err = fmt.Errorf("--since lies before the adoption at %s, where this log begins: audit without --since",
+			time.UnixMilli(at).UTC().Format(time.RFC3339))
+	}
+	return first, err
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"bytes"
+	"os"
+	"strings"
+	"testing"
+
+	"forebay/gateway/internal/audit"
+	"forebay/internal/record"
+)
+
+func TestAuditNamesEachPartitionOnce(t *testing.T) {
+	d := &audit.Difference{Kind: audit.Absent, Count: 24, Ranges: []record.Range{{Topic: "t", Partition: 2, First: 4, Last: 6}}}
+	for i := range int64(20) {
+		d.Ranges = append(d.Ranges, record.Range{Topic: "t", First: 2 * i, Last: 2 * i})
+	}
+	d.Ranges = append(d.Ranges, record.Range{Topic: "t", Partition: 1, First: 7, Last: 7})
+	const want = "24 records absent: t/0 offsets 0, 2, 4, 6, …; t/1 offset 7; t/2 offsets 4 to 6 (--output json has more)"
+	if got := auditDifference(d); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestAuditProvesNoMoreThanItCompared(t *testing.T) {
+	t.Parallel()
+	d := auditHarness{newHarness(t)}
+	d.produce(0, "1")
+	stop := d.run(d.inDir(auditedRows))
+	d.says(0, "", "rows: equal, 1 ", `mapping\.\n$`)
+	d.produce(0, "2")
+	d.says(0, "", "rows: equal, 2 ")
+	d.order("sinks rewind rows --to 0-2")
+	d.exec("DELETE FROM t WHERE n = 2")
+	d.says(0, "", "rows: not checkable: its rewind is not finished")
+	d.order("sinks resume rows")
+	d.says(0, "", "rows: equal, 2 ")
+	d.says(0, "--since 0-2", "before --since were not compared")
+	stop()
+
+	d.must(os.RemoveAll(d.path("data")))
+	var out bytes.Buffer
+	if (&program{out: &out, err: &out}).run(t.Context(), []string{"operator", "adopt", "-c", d.path("forebay.toml")}) != exitOK {
+		t.Fatal(&out)
+	}
+	d.produce(0, "3")
+	d.run(d.inDir(auditedRows))
+	d.says(0, "", "rows: equal, 1 ", "before the adoption were not compared")
+	d.says(0, "-o json", `"notCompared": "beforeAdoption"`)
+	d.says(1, "--since 1h", "before the adoption at .*without --since")
+	if said, _, _ := d.command("trace clicks 0 0"); !strings.Contains(said, "adoption") {
+		t.Errorf("the trace says: %s", said)
+	}
+	d.exec("DELETE FROM t")
+	d.says(1, "", "rewind rows --to oldest ")
+}
+
+func TestAuditDoesNotAdviseReplacingFilesByOtherRecords(t *testing.T) {
+	t.Parallel()
+	d := auditHarness{newHarness(t)}
+	d.produce(0, "1", "bad")
+	d.run(d.inDir(`[sinks]
+plain.file.dir = "DIR/plain"
+picky.file.dir = "DIR/picky"
+picky.refused = "drop"
+picky.mapping.value = "string(int(value))"
+`))
+	d.says(0, "", "plain: equal, 2 ", "picky: equal, 1 ")
+	for _, sink := range []string{"plain", "picky"} {
+		d.must(os.Remove(d.path(sink + "/batch-0-00000000000000000001.jsonl")))
+	}
+	d.says(1, "--sink plain", "in place of the old ones, for these batches only: 0-1")
+	d.says(1, "--sink picky", "--refused refused.jsonl`\n.*Keep the old files")
+}
