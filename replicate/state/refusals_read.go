@@ -26,8 +26,8 @@ func (s *State) HasRefused(sink string, seq uint64, id record.RecordID) (refused
 	return has != nil && has(id), known
 }
 
-// mayBePruned tells whether a batch's refusals may have made room for newer ones. Pruning leaves no
-// mark. But it takes the oldest batches, and the last that it took did not fit beside the rest.
+// mayBePruned tells whether a batch's refusals may have made room for newer ones. Pruning leaves
+// no mark. But it takes the oldest batches, and the last that it took did not fit beside the rest.
 func (s *State) mayBePruned(seq uint64) bool {
 	ever, room := int64(0), int64(maxLeftOut-s.left.runs)
 	for _, k := range s.sinks {

@@ -65,12 +65,8 @@ func TestAdoptAfterEveryDiskIsLost(t *testing.T) {
 	}
 	c.stop()
 	c.verify()
-	want := c.sorted()
 	for _, st := range stores {
-		got := st.read()
-		got.sort()
-		same(t, st.name+" against Kafka", want, got)
-		t.Logf("%s holds %d of %d records", st.name, got.count(), want.count())
+		st.holds(t, c.sorted())
 	}
 }
 

@@ -3,10 +3,8 @@ package e2e_test
 import (
 	"database/sql"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 
@@ -192,13 +190,4 @@ func joinLedgers(a, b ledger) ledger {
 	}
 	both.sort()
 	return both
-}
-
-// holds wants each record as often as the sorted ledger has it.
-func (st store) holds(t *testing.T, want ledger) {
-	t.Helper()
-	got := st.read()
-	if got.sort(); !maps.EqualFunc(want, got, slices.Equal) {
-		t.Errorf("%s holds %d records, want %d:\n%s", st.name, got.count(), want.count(), lines(differences(want, got)))
-	}
 }

@@ -45,11 +45,7 @@ func TestStoresOfTheLastRelease(t *testing.T) {
 	c.delivered(2 * time.Minute)
 	c.sinksGoOn()
 	c.finish()
-	want := c.sorted()
 	for _, st := range stores {
-		got := st.read()
-		got.sort()
-		same(t, st.name+" against Kafka", want, got)
-		t.Logf("%s holds %d of %d records", st.name, got.count(), want.count())
+		st.holds(t, c.sorted())
 	}
 }

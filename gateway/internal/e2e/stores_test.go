@@ -2,7 +2,9 @@ package e2e_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +23,17 @@ type store struct {
 	kill, boot func()
 	// read returns what the server holds, as a consumer reads it.
 	read func() ledger
+}
+
+// holds wants each record as often as the sorted ledger has it.
+// holds fails the test unless the store has exactly these records. want must be sorted.
+func (st store) holds(t *testing.T, want ledger) {
+	t.Helper()
+	got := st.read()
+	if got.sort(); !maps.EqualFunc(want, got, slices.Equal) {
+		t.Errorf("%s holds %d records, want %d:\n%s", st.name, got.count(), want.count(), lines(differences(want, got)))
+	}
+	t.Logf("%s holds %d of %d records", st.name, got.count(), want.count())
 }
 
 // Three nodes deliver from a real Kafka into PostgreSQL, MySQL, another Kafka and MinIO. Nodes and
@@ -66,13 +79,9 @@ func TestStoresThroughKills(t *testing.T) {
 	c.delivered(2 * time.Minute)
 	c.sinksGoOn()
 	c.finish()
-	want := c.sorted()
+	t.Logf("%d kills of nodes, and %d of each server", nodeKills, serverKills)
 	for _, st := range stores {
-		got := st.read()
-		got.sort()
-		same(t, st.name+" against Kafka", want, got)
-		t.Logf("%s holds %d of %d records, after %d kills of nodes and %d of its server",
-			st.name, got.count(), want.count(), nodeKills, serverKills)
+		st.holds(t, c.sorted())
 	}
 }
 
