@@ -28,10 +28,11 @@ type comparison struct {
 type comparePhase uint8
 
 const (
-	compareDone   comparePhase = iota
-	compareDue                 // fetch nothing until the claim has taken all that is buffered
-	compareAsked               // the next chunk is to be compared
-	comparePutOff              // the record did not come: fetch after it, and ask again before anything is taken
+	compareDone  comparePhase = iota
+	compareDue                // fetch nothing until the claim has taken all that is buffered
+	compareAsked              // the next chunk is to be compared
+	// The record did not come: fetch after it, and ask again before anything is taken.
+	comparePutOff
 )
 
 // comparing reports whether the next fetch is for the last record. The caller holds the lock.

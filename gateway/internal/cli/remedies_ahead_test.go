@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"forebay/internal/test/await"
 )
 
 // pagesSink is a SQLite sink that appends each value as a row.
@@ -106,7 +108,7 @@ func TestRemediesForADestinationOfAHigherTerm(t *testing.T) {
 	stop()
 	wants(t, exitOK, only(t, status, "forebay operator adopt"))
 	stop = restart()
-	d.awaitSinks("idle", 1_000_003, "pages")
+	await.That(t, "the second record", func() bool { return d.pages() != "one" })
 	stop()
 	if rows := d.pages(); rows != "one two" {
 		t.Errorf("the table has %q", rows)

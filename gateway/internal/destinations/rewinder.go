@@ -47,7 +47,7 @@ func (r *Registry) Rewinder(lead Lead, name string) (*Rewinder, error) {
 	switch _, forgets := w.sink().(sinks.Forgetter); {
 	case !forgets && (marks || cl.exactlyOnce(name)):
 		return nil, fmt.Errorf("sink %s cannot be rewound, because its destination never takes a batch twice. %s", name, replay)
-	case forgets && !cl.shared(name) && !cl.exactlyOnce(name): // exactly-once implies a lone node here
+	case forgets && !cl.shared(name) && !cl.exactlyOnce(name): // exactly-once means a lone node
 		return nil, fmt.Errorf("sink %s cannot be rewound, because each node has a destination of its own. %s", name, replay)
 	}
 	return w, nil

@@ -35,6 +35,7 @@ func TestAlerts(t *testing.T) {
 	a := newAlerted(t)
 	a.missingTopicAndOldCertificates()
 	a.refusalsAndAFullLog()
+	a.drainIsForgotten()
 	a.nodesDie()
 	a.checkDashboard()
 	if len(a.unproven) > 0 {
@@ -144,6 +145,14 @@ func (a *alerted) refusalsAndAFullLog() {
 	}
 	a.do("config", "reload")
 	a.resolve(append(full, "SinkStopped")...)
+}
+
+// drainIsForgotten holds the intake. The drain itself may fail, because a record is parked.
+func (a *alerted) drainIsForgotten() {
+	a.nodes[0].command("drain")
+	a.fire("LeftDrained")
+	a.do("drain", "--undo")
+	a.resolve("LeftDrained")
 }
 
 // nodesDie kills one node after the other. Meanwhile Kafka deletes unread records, and a disk
