@@ -28,7 +28,7 @@ var allowed = map[string][]string{
 	gateway + "drain":        {cluster + "forward", "batcher", "internal/api", "replicate"},
 	gateway + "dryrun":       {gateway + "config", gateway + "offline", gateway + "sinkbuild", storage + "datadir", "sinks"},
 	gateway + "listen":       {storage + "datadir"},
-	gateway + "logpoint":     {"replicate"},
+	gateway + "logpoint":     {gateway + "positions", "replicate"},
 	gateway + "page":         {"internal/api"},
 	gateway + "positions":    {"receiver", "replicate"},
 	gateway + "posts":        {gateway + "admin", gateway + "config", gateway + "listen", gateway + "resources", "receiver", "replicate"},

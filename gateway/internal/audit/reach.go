@@ -3,7 +3,6 @@ package audit
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"forebay/gateway/internal/logpoint"
 	"forebay/gateway/internal/offline"
@@ -50,10 +49,8 @@ func beginsWithAdoption(v *offline.View) bool { return positions.Adoption(v) >= 
 // firstBatch finds where the audit of a lane begins.
 func firstBatch(since logpoint.Point, v *offline.View) (uint64, error) {
 	first, err := since.First(v)
-	if errors.Is(err, record.ErrReleased) && beginsWithAdoption(v) {
-		at, _ := v.Reach()
-		err = fmt.Errorf("--since lies before the adoption at %s, where this log begins: audit without --since",
-			time.UnixMilli(at).UTC().Format(time.RFC3339))
+	if errors.Is(err, record.ErrReleased) {
+		err = fmt.Errorf("%w: audit without --since", err)
 	}
 	return first, err
 }

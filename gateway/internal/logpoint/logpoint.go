@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/gateway/internal/positions"
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
 	"forebay/replicate/state"
@@ -50,6 +51,7 @@ func Parse(text string, now time.Time) (Point, error) {
 
 // Log is one lane: a running one, or a state that was read from its files.
 type Log interface {
+	positions.Values
 	Identity() (state.Form, bool)
 	// Batches describes up to limit kept batches from a number on, oldest first.
 	Batches(from uint64, limit int) []record.BatchInfo
@@ -64,11 +66,16 @@ type ReleasedError struct {
 	// Oldest is the oldest batch, which may not be cut yet. Since is the log's reach.
 	Oldest record.BatchID
 	Since  time.Time
+	// Adopted says that an adoption made the log, and that no batch was released since.
+	Adopted bool
 }
 
 func (e *ReleasedError) Error() string {
 	// The time is rounded up, so that it can be typed in.
 	since := e.Since.Add(time.Second - 1).UTC().Format(time.RFC3339)
+	if e.Adopted {
+		return fmt.Sprintf("%s lies before the adoption at %s, where lane %d begins with batch %v", e.Wanted, since, e.Oldest.Lane, e.Oldest)
+	}
 	return fmt.Sprintf("%s is %v: lane %d reaches back to %s, batch %v (see wal.retention)",
 		e.Wanted, record.ErrReleased, e.Oldest.Lane, since, e.Oldest)
 }
@@ -83,6 +90,7 @@ func (p Point) First(l Log) (uint64, error) {
 	since, whole := l.Reach()
 	oldest := keptFrom(l, 0)
 	released := &ReleasedError{Oldest: record.BatchID{Lane: form.Lane, Seq: oldest}, Since: time.UnixMilli(since)}
+	released.Adopted = positions.Adoption(l) >= oldest
 	switch {
 	case p.Oldest:
 		return oldest, nil

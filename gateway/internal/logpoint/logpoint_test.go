@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/gateway/internal/positions"
 	"forebay/internal/record"
 	"forebay/replicate/state"
 )
@@ -80,5 +81,14 @@ func TestPoints(t *testing.T) {
 		if !strings.HasSuffix(got, c.want) || errors.Is(err, record.ErrReleased) != strings.Contains(c.want, "retention") {
 			t.Errorf("%q in the %s log: got %s, want %s", c.point, c.log, got, c.want)
 		}
+	}
+}
+
+// A longer retention would not help, so the refusal must not advise it.
+func TestAPointBeforeAnAdoption(t *testing.T) {
+	log := laneOne(t, state.Skip{Term: 1, Seq: 100, At: hoursAgo(9)}, state.Set{Key: positions.AdoptionKey, Value: "101"})
+	_, err := Point{Batches: map[uint32]uint64{1: 7}}.First(log)
+	if !errors.Is(err, record.ErrReleased) || !strings.Contains(err.Error(), "before the adoption at 2026-01-31T03:00:00Z") {
+		t.Errorf("the error is %v", err)
 	}
 }
