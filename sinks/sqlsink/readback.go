@@ -33,12 +33,7 @@ type TableAccess func(ctx context.Context, use func(TableReader) error) error
 // close one that is idle while the log is read.
 func (s ServerSink) ReadBack(ctx context.Context) (readback.Reader, error) {
 	return s.ReadBackBy(ctx, func(ctx context.Context, use func(TableReader) error) error {
-		conn, err := s.dialect.Dial(ctx, Mark{})
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		return conn.Step(ctx, "", func(_ context.Context, tx Tx) error {
+		return s.ask(ctx, func(_ context.Context, tx Tx) error {
 			if db, ok := tx.(TableReader); ok {
 				return use(db)
 			}

@@ -108,14 +108,10 @@ func (l *layout) spanConditions(spans []sinks.Span, columns []Column) (all []str
 // FindRepeats implements a part of [sinks.RepeatFinder].
 func (s ServerSink) FindRepeats(ctx context.Context, again sinks.Redelivery) (sinks.Repeats, error) {
 	var found sinks.Repeats
-	conn, err := s.dialect.Dial(ctx, Mark{})
-	if err == nil {
-		defer conn.Close()
-		err = conn.Step(ctx, "", func(ctx context.Context, tx Tx) (err error) {
-			found, err = s.RepeatsIn(ctx, tx, again)
-			return err
-		})
-	}
+	err := s.ask(ctx, func(ctx context.Context, tx Tx) (err error) {
+		found, err = s.RepeatsIn(ctx, tx, again)
+		return err
+	})
 	if err != nil {
 		return "", fmt.Errorf("reading table %q of %s: %w", s.target.Table, s.traits.Where, s.explain(err))
 	}

@@ -58,11 +58,7 @@ func (c *Command) readDestination(ctx context.Context, name string) (*destinatio
 		return nil, err
 	}
 	settings := c.File.Sinks[name]
-	selects, lettersOnly := record.SelectTopics(settings.Selectors()), c.File.LettersOnly(name)
-	d := &destination{
-		name: name, exact: settings.Delivery == sinks.ExactlyOnce.String(),
-		gets: func(topic string) bool { return !lettersOnly && (selects == nil || selects(topic)) },
-	}
+	d := &destination{name: name, exact: settings.Delivery == sinks.ExactlyOnce.String(), gets: c.File.SinkGets(name)}
 	if d.place, err = destinations.Find(ctx, sink); err != nil {
 		return nil, err
 	}

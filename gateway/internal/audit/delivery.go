@@ -58,7 +58,7 @@ func (s *sinkCheck) deliveryOf(id record.BatchID) *delivery {
 	case !known:
 		s.exempt.forgotten++
 	default:
-		today := configuredTopics(s.audit.File, s.Sink)
+		today := s.audit.File.SinkGets(s.Sink)
 		gets, recorded := destinations.TopicsAt(v, s.Sink, id.Seq)
 		if !recorded {
 			gets = today
@@ -67,12 +67,6 @@ func (s *sinkCheck) deliveryOf(id record.BatchID) *delivery {
 		return &delivery{to: s, batch: id, gets: gets, today: today, omitted: s.adopted[id.Lane].Omits(id.Seq), refused: refused}
 	}
 	return nil
-}
-
-// configuredTopics returns the test for the topics that a sink gets today.
-func configuredTopics(f *config.File, sink string) func(topic string) bool {
-	gets, none := record.SelectTopics(f.Sinks[sink].Selectors()), f.LettersOnly(sink)
-	return func(topic string) bool { return !none && (gets == nil || gets(topic)) }
 }
 
 // routesTo counts the ways in which one record can reach a sink: by its topic, and as a dead

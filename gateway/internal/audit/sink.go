@@ -95,7 +95,7 @@ func (s *sinkCheck) checkTopics() error {
 	if s.traits.Confuses == nil {
 		return nil
 	}
-	gets := configuredTopics(s.audit.File, s.Sink)
+	gets := s.audit.File.SinkGets(s.Sink)
 	var topics []string
 	for _, v := range s.audit.views {
 		got, recorded := destinations.TopicsAt(v, s.Sink, v.FirstSeq())

@@ -93,12 +93,13 @@ func (s Sink) SelectorsOf(topic string) []string {
 
 // SinksOf names the sinks that get a topic of the log, sorted.
 func (c *Config) SinksOf(topic string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Sinks)), func(sink string) bool { return !c.sinkGets(sink, topic) })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Sinks)), func(sink string) bool { return !c.SinkGets(sink)(topic) })
 }
 
-func (c *Config) sinkGets(sink, topic string) bool {
-	wants := record.SelectTopics(c.Sinks[sink].Selectors())
-	return !c.LettersOnly(sink) && (wants == nil || wants(topic))
+// SinkGets returns the test for the topics of the log that a sink is configured to get.
+func (c *Config) SinkGets(sink string) func(topic string) bool {
+	wants, none := record.SelectTopics(c.Sinks[sink].Selectors()), c.LettersOnly(sink)
+	return func(topic string) bool { return !none && (wants == nil || wants(topic)) }
 }
 
 // TopicsKey names the key that says which topics are read, for a message.
@@ -212,7 +213,7 @@ func (c *Config) overlaps(sink string) (found []overlap) {
 	brings := func(from Source, topic string) bool {
 		gives := from.mayGive(topic) || from.Kafka != nil && from.Kafka.TopicsPattern == topic
 		excluded := from.Kafka != nil && slices.Contains(from.Kafka.TopicsExclude, topic) && !slices.Contains(from.Kafka.Topics, topic)
-		return gives && !excluded && c.sinkGets(sink, record.LogTopic(from.Prefix(), topic))
+		return gives && !excluded && c.SinkGets(sink)(record.LogTopic(from.Prefix(), topic))
 	}
 	for i, a := range sources {
 		for _, b := range sources[i+1:] {

@@ -58,7 +58,7 @@ func (n *note) write(dataDir string, spans []Span) error {
 		names = append(names, fmt.Sprintf("%d-%d", s.Lane, s.first))
 	}
 	err := fmt.Errorf("%s lies in the data directory", n.path)
-	if !inside(dataDir, n.path) {
+	if !dirs.Contains(dataDir, n.path) {
 		err = n.store()
 	}
 	if err != nil {

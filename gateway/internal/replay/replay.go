@@ -10,13 +10,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/offline"
+	"forebay/internal/base/dirs"
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
 	"forebay/internal/storage/datadir"
@@ -135,7 +135,7 @@ func (j *job) settings() config.Sink { return j.File.Sinks[j.Sink] }
 // check refuses what can be seen to be wrong without the destination.
 func (j *job) check() error {
 	for _, path := range []string{j.settings().Place().Path, j.Refused} {
-		if path != "" && inside(j.DataDir, path) {
+		if path != "" && dirs.Contains(j.DataDir, path) {
 			return fmt.Errorf("%s lies in the data directory, which a replay does not change: name a place outside", path)
 		}
 	}
@@ -152,14 +152,6 @@ func (j *job) check() error {
 		return fmt.Errorf("the log has nothing of %q: correct the topics or receivers of sink %s", j.settings().Selectors(), j.Sink)
 	}
 	return nil
-}
-
-// inside tells whether a path lies in a directory.
-func inside(dir, path string) bool {
-	dir, err1 := filepath.Abs(dir)
-	path, err2 := filepath.Abs(path)
-	rest, err3 := filepath.Rel(dir, path)
-	return errors.Join(err1, err2, err3) == nil && filepath.IsLocal(rest)
 }
 
 // count adds up the sink's records in the range. It reads them only if the sink selects topics.

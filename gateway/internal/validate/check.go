@@ -1,7 +1,6 @@
 package validate
 
 import (
-	"errors"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/base/certs"
+	"forebay/internal/base/dirs"
 	"forebay/internal/base/kafkaauth"
 	"forebay/replicate/peer"
 	"forebay/sinks"
@@ -106,10 +106,8 @@ func checkOutsideDataDir(name string, c config.Sink, dataDir string, report conf
 	if path == "" || dataDir == "" {
 		return
 	}
-	place, err1 := filepath.Abs(path)
-	data, err2 := filepath.Abs(dataDir)
-	within, err3 := filepath.Rel(data, place)
-	if errors.Join(err1, err2, err3) == nil && filepath.IsLocal(within) {
+	if dirs.Contains(dataDir, path) {
+		data, _ := filepath.Abs(dataDir) // Contains has resolved it
 		report(destinationKey(name, c), "lies in node.dataDir (%s), where nothing but the log may be: give it a place outside", data)
 	}
 }

@@ -43,3 +43,11 @@ func Sync(dir string) error {
 	}
 	return errors.Join(d.Sync(), d.Close())
 }
+
+// Contains tells whether a path lies in a directory.
+func Contains(dir, path string) bool {
+	dir, err1 := filepath.Abs(dir)
+	path, err2 := filepath.Abs(path)
+	rest, err3 := filepath.Rel(dir, path)
+	return errors.Join(err1, err2, err3) == nil && filepath.IsLocal(rest)
+}
