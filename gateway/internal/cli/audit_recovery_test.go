@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -58,16 +59,18 @@ func TestAuditProvesNoMoreThanItCompared(t *testing.T) {
 func TestAuditDoesNotAdviseReplacingFilesByOtherRecords(t *testing.T) {
 	t.Parallel()
 	d := auditHarness{newHarness(t)}
-	d.produce(0, "1", "bad")
+	d.produce(0, "1", "bad", "2") // wherever the cuts fall, the damage spans the bad one
 	d.run(d.inDir(`[sinks]
 plain.file.dir = "DIR/plain"
 picky.file.dir = "DIR/picky"
 picky.refused = "drop"
 picky.mapping.value = "string(int(value))"
 `))
-	d.says(0, "", "plain: equal, 2 ", "picky: equal, 1 ")
-	for _, sink := range []string{"plain", "picky"} {
-		d.must(os.Remove(d.path(sink + "/batch-0-00000000000000000001.jsonl")))
+	d.says(0, "", "plain: equal, 3 ", "picky: equal, 2 ")
+	files, err := filepath.Glob(d.path("picky/batch-*"))
+	d.must(err)
+	for _, file := range append(files, d.path("plain/batch-0-00000000000000000001.jsonl")) {
+		d.must(os.Remove(file))
 	}
 	d.says(1, "--sink plain", "in place of the old ones, for these batches only: 0-1")
 	d.says(1, "--sink picky", "--refused refused.jsonl`\n.*Keep the old files")
