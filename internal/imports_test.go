@@ -71,13 +71,14 @@ var allowed = map[string][]string{
 	"wal":       {storage + "logfile", storage + "repair"},
 	"replicate": {storage + "lanefile", storage + "repair/stopped"},
 	"batcher":   {},
-	"sinks":     {"internal/readback"},
+	"sinks":     {"internal/readback", "internal/typed"},
 
 	storage + "logfile": {},
 	storage + "repair":  {storage + "logfile"},
 	"internal/base":     {},
 	"internal/readback": {},
 	"internal/record":   {},
+	"internal/typed":    {},
 
 	// The rooms below are not on the floor that their imports suggest.
 

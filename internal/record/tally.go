@@ -14,6 +14,7 @@ type Tally struct {
 	mu            sync.Mutex
 	reading, most int64
 	last          RecordID
+	findings      Findings
 }
 
 type tallyKey struct{}

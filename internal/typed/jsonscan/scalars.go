@@ -1,0 +1,141 @@
+package jsonscan
+
+import (
+	"encoding/binary"
+	"math/bits"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"forebay/internal/typed"
+)
+
+func (s *Scanner) number(doc []byte, start int, v *typed.Value) int {
+	first := start
+	if doc[start] == '-' {
+		first++
+	}
+	at, n := first, uint64(0)
+	if is(doc, at, '0') {
+		at++
+	} else {
+		for ; at < len(doc) && doc[at]-'0' <= 9; at++ {
+			n = 10*n + uint64(doc[at]-'0')
+		}
+	}
+	if at == first {
+		return s.wrong("no digit", at)
+	}
+	whole := at
+	if is(doc, at, '.') {
+		at = s.digits(doc, at+1)
+	}
+	if is(doc, at, 'e') || is(doc, at, 'E') {
+		if at++; is(doc, at, '+') || is(doc, at, '-') {
+			at++
+		}
+		at = s.digits(doc, at)
+	}
+	const safeDigits = 19 // more may have wrapped n
+	switch small := at == whole && whole-first <= safeDigits; {
+	case small && first == start && n < 1<<63:
+		v.Class, v.Int = typed.Int, int64(n)
+	case small && first > start && n != 0 && n <= 1<<63:
+		v.Class, v.Int = typed.Int, int64(-n)
+	case at >= 0:
+		v.Class, v.Checked, v.Bytes = typed.Decimal, true, doc[start:at:at]
+	}
+	return at
+}
+
+func (s *Scanner) digits(doc []byte, start int) int {
+	at := start
+	for at < len(doc) && doc[at]-'0' <= 9 {
+		at++
+	}
+	if at == start {
+		return s.wrong("no digit", at)
+	}
+	return at
+}
+
+// text reads a string from after its first quote. It looks at eight bytes at a time.
+func (s *Scanner) text(doc []byte, start int) ([]byte, int) {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	at := start
+	for ; at+8 <= len(doc); at += 8 {
+		// A subtraction sets the high bit of the first quote, backslash or control character.
+		w := binary.LittleEndian.Uint64(doc[at : at+8])
+		if found := (((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones) | (w - ones*' ')) &^ w & highs; found != 0 {
+			at += bits.TrailingZeros64(found) / 8
+			break
+		}
+	}
+	for ; at < len(doc); at++ {
+		if c := doc[at]; c == '"' {
+			return doc[start:at:at], at + 1
+		} else if c == '\\' || c < ' ' {
+			break
+		}
+	}
+	return s.escaped(doc, start, at)
+}
+
+// escaped reads the rest of a string that is plain from start up to at.
+func (s *Scanner) escaped(doc []byte, start, at int) ([]byte, int) {
+	b := append(s.texts, doc[start:at]...)
+	for at >= 0 && at < len(doc) {
+		switch c := doc[at]; {
+		case c == '"':
+			start, s.texts = len(s.texts), b
+			return b[start:len(b):len(b)], at + 1
+		case c < ' ':
+			at = s.wrong("a control character in text", at)
+		case c != '\\' || at+1 == len(doc):
+			b, at = append(b, c), at+1
+		case doc[at+1] == 'u':
+			var r rune
+			r, at = s.unicode(doc, at+2)
+			b = utf8.AppendRune(b, r)
+		default:
+			i := strings.IndexByte(`"\/bfnrt`, doc[at+1])
+			if at += 2; i < 0 {
+				return nil, s.wrong("an unknown escape", at)
+			}
+			b = append(b, "\"\\/\b\f\n\r\t"[i])
+		}
+	}
+	if at >= 0 {
+		at = s.wrong("text without an end", at)
+	}
+	return nil, at
+}
+
+// unicode reads the four digits after \u. If they are half of a surrogate pair, it reads the
+// second escape too. A lone half is no character.
+func (s *Scanner) unicode(doc []byte, at int) (rune, int) {
+	r, at := s.hex(doc, at)
+	if at < 0 || !utf16.IsSurrogate(r) {
+		return r, at
+	}
+	if is(doc, at, '\\') && is(doc, at+1, 'u') {
+		var low rune
+		low, at = s.hex(doc, at+2)
+		if r = utf16.DecodeRune(r, low); at < 0 || r != utf8.RuneError {
+			return r, at
+		}
+	}
+	return 0, s.wrong("half a character", at)
+}
+
+func (s *Scanner) hex(doc []byte, at int) (rune, int) {
+	if at+4 > len(doc) {
+		return 0, s.wrong("an escape without an end", at)
+	}
+	n, err := strconv.ParseUint(string(doc[at:at+4]), 16, 16)
+	if err != nil {
+		return 0, s.wrong("an escape that is no number", at)
+	}
+	return rune(n), at + 4
+}

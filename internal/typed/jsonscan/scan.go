@@ -1,0 +1,209 @@
+// Package jsonscan reads one level of a JSON document into typed values, in one pass and without
+// maps. It takes strict JSON (RFC 8259) in valid UTF-8, and checks the deeper levels too.
+//
+// A whole number of 64 bits gives an Int, and any other a Decimal with the document's digits.
+// A list or an object gives JSON, as the document spells it.
+package jsonscan
+
+import (
+	"errors"
+	"fmt"
+	"unicode/utf8"
+
+	"forebay/internal/typed"
+)
+
+const (
+	// MaxDepth bounds the nesting of a document.
+	MaxDepth = 512
+	// MaxMembers bounds the fields or elements that one call returns.
+	MaxMembers = 500_000
+	// keepBytes bounds the memory that a Scanner keeps after Reset.
+	keepBytes = 1 << 20
+)
+
+// Errors about a whole document. No error quotes the document.
+var (
+	ErrNoObject = errors.New("the document is no object")
+	ErrNoList   = errors.New("the document is no list")
+	ErrTooMany  = fmt.Errorf("more than %d fields or elements", MaxMembers)
+	errNotUTF8  = errors.New("not valid UTF-8")
+)
+
+// Scanner reads documents. Its results point into the document or into the Scanner, and are valid
+// until Reset. The zero value is ready for one goroutine.
+//
+// Its own methods take a position and return the next one, or -1 after they have set err.
+type Scanner struct {
+	// texts holds the strings that had escapes.
+	texts []byte
+	err   error
+}
+
+// Reset lets the Scanner use its memory again.
+func (s *Scanner) Reset() {
+	if s.texts = s.texts[:0]; cap(s.texts) > keepBytes {
+		s.texts = nil
+	}
+}
+
+// Object appends the fields of an object to dst, in order and with repeats.
+func (s *Scanner) Object(dst []typed.Field, doc []byte) ([]typed.Field, error) {
+	at, err := s.begin(doc, '{', ErrNoObject)
+	if err == nil {
+		err = s.end(doc, s.object(doc, at, 1, &dst))
+	}
+	return dst, err
+}
+
+// List appends the elements of a list to dst.
+func (s *Scanner) List(dst []typed.Value, doc []byte) ([]typed.Value, error) {
+	at, err := s.begin(doc, '[', ErrNoList)
+	if err == nil {
+		err = s.end(doc, s.list(doc, at, 1, &dst))
+	}
+	return dst, err
+}
+
+// Value reads any document as one value.
+func (s *Scanner) Value(doc []byte) (v typed.Value, err error) {
+	if !utf8.Valid(doc) {
+		return v, errNotUTF8
+	}
+	err = s.end(doc, s.value(doc, space(doc, 0), 0, &v))
+	return v, err
+}
+
+// begin finds the opening bracket. A valid document without it gives the error other.
+func (s *Scanner) begin(doc []byte, bracket byte, other error) (int, error) {
+	if at := space(doc, 0); is(doc, at, bracket) && utf8.Valid(doc) {
+		return at, nil
+	}
+	if _, err := s.Value(doc); err != nil {
+		return 0, err
+	}
+	return 0, other
+}
+
+func (s *Scanner) end(doc []byte, at int) error {
+	if at >= 0 {
+		if at = space(doc, at); at == len(doc) {
+			return nil
+		}
+		s.wrong("something after the end", at)
+	}
+	return s.err
+}
+
+func (s *Scanner) wrong(what string, at int) int {
+	s.err = fmt.Errorf("%s at byte %d", what, at)
+	return -1
+}
+
+func is(doc []byte, at int, c byte) bool { return uint(at) < uint(len(doc)) && doc[at] == c }
+
+func space(doc []byte, at int) int {
+	for uint(at) < uint(len(doc)) && doc[at] <= ' ' && (doc[at] == ' ' || doc[at] == '\n' || doc[at] == '\t' || doc[at] == '\r') {
+		at++
+	}
+	return at
+}
+
+// object reads an object from its bracket on. With a nil dst it only checks it.
+func (s *Scanner) object(doc []byte, at, depth int, dst *[]typed.Field) int {
+	if at = space(doc, at+1); is(doc, at, '}') {
+		return at + 1
+	}
+	var unwanted typed.Field
+	for n := 0; dst == nil || n < MaxMembers; n++ {
+		f := &unwanted
+		if dst != nil {
+			*dst = append(*dst, typed.Field{})
+			f = &(*dst)[len(*dst)-1]
+		}
+		if !is(doc, at, '"') {
+			return s.wrong("no key", at)
+		}
+		if f.Name, at = s.text(doc, at+1); at < 0 {
+			return at
+		}
+		if at = space(doc, at); !is(doc, at, ':') {
+			return s.wrong("no colon", at)
+		}
+		if at = s.value(doc, space(doc, at+1), depth, &f.Value); at < 0 {
+			return at
+		}
+		switch at = space(doc, at); {
+		case is(doc, at, ','):
+			at = space(doc, at+1)
+		case is(doc, at, '}'):
+			return at + 1
+		default:
+			return s.wrong("no comma or }", at)
+		}
+	}
+	s.err = ErrTooMany
+	return -1
+}
+
+// list reads a list from its bracket on. With a nil dst it only checks it.
+func (s *Scanner) list(doc []byte, at, depth int, dst *[]typed.Value) int {
+	if at = space(doc, at+1); is(doc, at, ']') {
+		return at + 1
+	}
+	for n := 0; dst == nil || n < MaxMembers; n++ {
+		var v typed.Value
+		if at = s.value(doc, at, depth, &v); at < 0 {
+			return at
+		}
+		if dst != nil {
+			*dst = append(*dst, v)
+		}
+		switch at = space(doc, at); {
+		case is(doc, at, ','):
+			at = space(doc, at+1)
+		case is(doc, at, ']'):
+			return at + 1
+		default:
+			return s.wrong("no comma or ]", at)
+		}
+	}
+	s.err = ErrTooMany
+	return -1
+}
+
+// value fills v, which is zero.
+func (s *Scanner) value(doc []byte, at, depth int, v *typed.Value) (end int) {
+	if depth == MaxDepth {
+		return s.wrong("nested too deep", at)
+	}
+	if at == len(doc) {
+		return s.wrong("an end too early", at)
+	}
+	switch c, rest := doc[at], doc[at:]; {
+	case c == '"':
+		v.Class, v.Checked = typed.Text, true
+		v.Bytes, end = s.text(doc, at+1)
+		return end
+	case c-'0' <= 9 || c == '-':
+		return s.number(doc, at, v)
+	case c == '{':
+		end = s.object(doc, at, depth+1, nil)
+	case c == '[':
+		end = s.list(doc, at, depth+1, nil)
+	case len(rest) >= 4 && string(rest[:4]) == "true":
+		v.Class, v.Int = typed.Bool, 1
+		return at + 4
+	case len(rest) >= 5 && string(rest[:5]) == "false":
+		v.Class = typed.Bool
+		return at + 5
+	case len(rest) >= 4 && string(rest[:4]) == "null":
+		return at + 4
+	default:
+		return s.wrong("no value", at)
+	}
+	if end >= 0 {
+		v.Class, v.Checked, v.Bytes = typed.JSON, true, doc[at:end:end]
+	}
+	return end
+}

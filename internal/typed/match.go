@@ -1,0 +1,124 @@
+package typed
+
+import (
+	"fmt"
+	"slices"
+	"unicode"
+
+	"forebay/internal/record"
+)
+
+// maxShapeBytes bounds the names that a Matcher keeps from one record to the next.
+const maxShapeBytes = 256 << 10
+
+// Matcher gives fields to the columns of the same name: exact first, then ignoring case and
+// underscores. One goroutine uses it at a time.
+type Matcher struct {
+	columns []string
+	exact   map[string]int
+	loose   map[string][]int
+
+	// names and ends hold the fields of the last record, and to its result. Most records have the
+	// fields of the one before, and need no lookup.
+	names    []byte
+	ends, to []int
+	// from has the field of each column, or -1.
+	from   []int
+	folded []byte
+}
+
+// NewMatcher returns a Matcher for some columns. A column named "" takes no field.
+func NewMatcher(columns []string) *Matcher {
+	m := &Matcher{columns: columns, exact: map[string]int{}, loose: map[string][]int{}, from: make([]int, len(columns))}
+	for i, name := range columns {
+		if name != "" {
+			folded := Fold(name)
+			m.exact[name], m.loose[folded] = i, append(m.loose[folded], i)
+		}
+	}
+	return m
+}
+
+// Fold returns a name in lower case and without underscores.
+func Fold(name string) string { return string(appendFolded(nil, name)) }
+
+func appendFolded(dst []byte, name string) []byte {
+	for _, r := range name {
+		if r != '_' {
+			dst = append(dst, string(unicode.ToLower(r))...)
+		}
+	}
+	return dst
+}
+
+// Match returns the column of each field, or -1. The result is valid until the next call. A name
+// that repeats has its column each time. An error is the reason to refuse the record.
+func (m *Matcher) Match(fields []Field) ([]int, error) {
+	if m.sameShape(fields) {
+		return m.to[:len(fields)], nil
+	}
+	m.names, m.ends, m.to = m.names[:0], m.ends[:0], m.to[:0]
+	for i := range m.from {
+		m.from[i] = -1
+	}
+	size := 0
+	for i := range fields {
+		column, found := m.exact[string(fields[i].Name)]
+		if found {
+			m.from[column] = i
+		} else {
+			column = -1
+		}
+		m.to, size = append(m.to, column), size+len(fields[i].Name)
+	}
+	for i := range fields {
+		if m.to[i] < 0 {
+			if err := m.matchLoosely(fields, i); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if size <= maxShapeBytes {
+		for i := range fields {
+			m.names = append(m.names, fields[i].Name...)
+			m.ends = append(m.ends, len(m.names))
+		}
+	}
+	return m.to, nil
+}
+
+func (m *Matcher) sameShape(fields []Field) bool {
+	if len(fields) != len(m.ends) {
+		return false
+	}
+	start := 0
+	for i, end := range m.ends {
+		if string(fields[i].Name) != string(m.names[start:end]) {
+			return false
+		}
+		start = end
+	}
+	return true
+}
+
+func (m *Matcher) matchLoosely(fields []Field, i int) error {
+	name := fields[i].Name
+	m.folded = appendFolded(m.folded[:0], string(name))
+	for _, column := range m.loose[string(m.folded)] {
+		other := m.from[column]
+		switch {
+		case other >= 0 && string(fields[other].Name) == m.columns[column]:
+		case other >= 0 && !slices.Equal(fields[other].Name, name):
+			return fmt.Errorf("the fields %s and %s both match column %q: give it a value in mapping.columns",
+				quoteName(fields[other].Name), quoteName(name), m.columns[column])
+		case m.to[i] >= 0:
+			return fmt.Errorf("the field %s matches the columns %q and %q: give each a value in mapping.columns",
+				quoteName(name), m.columns[m.to[i]], m.columns[column])
+		default:
+			m.to[i], m.from[column] = column, i
+		}
+	}
+	return nil
+}
+
+func quoteName(name []byte) string { return record.Private(fmt.Sprintf("%.40q", name)) }

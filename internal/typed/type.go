@@ -1,0 +1,48 @@
+package typed
+
+import "time"
+
+// Type is the type of a column.
+type Type struct {
+	// SQL is the type as in a definition. Base is the dialect's name for it, without arguments.
+	SQL, Base string
+	Class     Class
+	// Limit is the most characters that a Text column holds, or 0.
+	Limit int
+	// Bits is the width of an Int or a Float. 0 means 64.
+	Bits     int
+	Unsigned bool
+	// Digits and Places are those of a Decimal. With 0 digits it has any size. For a time, Places
+	// counts the digits after the second.
+	Digits, Places int
+	// Exact is true if a value with more places is refused. Otherwise the destination rounds it.
+	Exact bool
+	// NonFinite is true if the column holds NaN and the infinities.
+	NonFinite bool
+	// Element is the type of an array's elements, or nil.
+	Element *Type
+}
+
+// Unit says what a number in a column for times counts.
+type Unit string
+
+// The units.
+const (
+	Seconds Unit = "s"
+	Millis  Unit = "ms"
+	Micros  Unit = "us"
+	Nanos   Unit = "ns"
+	Days    Unit = "days"
+)
+
+// Rules are what a mapping says about the values of one column. The zero value gives the rules of
+// version 0.3.
+type Rules struct {
+	// Unit is "" if the column has none.
+	Unit Unit
+	// Zone is that of times which name none. Nil is UTC.
+	Zone *time.Location
+	// Strict is true under fields and unwrap. A number for a time then needs its Unit, and a
+	// number keeps its spelling. Otherwise it counts milliseconds, and 1.50 is written as 1.5.
+	Strict bool
+}

@@ -1,0 +1,98 @@
+package typed
+
+import (
+	"context"
+
+	"forebay/internal/record"
+)
+
+// Watched is a column that a [Watch] looks at.
+type Watched struct {
+	Name string
+	// Class is that of the column's type.
+	Class Class
+	Rules Rules
+}
+
+// Watch notices what hints at a wrong mapping, though no record is refused: fields without a
+// column, columns without a value, and times in another unit. It serves one goroutine and one
+// table, during one reading of a batch.
+type Watch struct {
+	columns []Watched
+	// empty lists the columns that have had no value. bare lists those that take a number for
+	// milliseconds because they have no unit.
+	empty, bare []int
+	rows        int64
+	found       record.Findings
+}
+
+// NewWatch returns a Watch for rows of these columns.
+func NewWatch(columns []Watched) *Watch {
+	w := &Watch{columns: columns}
+	for i, c := range columns {
+		w.empty = append(w.empty, i)
+		if (c.Class == Time || c.Class == Local || c.Class == Date) && c.Rules.Unit == "" && !c.Rules.Strict {
+			w.bare = append(w.bare, i)
+		}
+	}
+	return w
+}
+
+// Row looks at the values of a row that does not delete, before [Convert] has changed them.
+func (w *Watch) Row(values []Value) {
+	w.rows++
+	empty := w.empty[:0]
+	for _, i := range w.empty {
+		if values[i].IsNil() {
+			empty = append(empty, i)
+		}
+	}
+	w.empty = empty
+	for _, i := range w.bare {
+		n := values[i].Int
+		switch v := &values[i]; v.Class {
+		case Int:
+		case Float:
+			n = int64(v.Float)
+		case Decimal:
+			f, _ := SameFloat(v.Bytes)
+			n = int64(f)
+		default:
+			continue
+		}
+		if unit := LikelyUnit(n); unit != "" && unit != Millis {
+			w.found.NoteUnit(w.columns[i].Name, string(unit))
+		}
+	}
+}
+
+// Unused notes a field that no column takes.
+func (w *Watch) Unused(name []byte) { w.found.NoteUnused(name) }
+
+// Report ends the Watch. Pass the context of Deliver, or one made from it.
+func (w *Watch) Report(ctx context.Context) {
+	empty := w.empty
+	for i, c := range w.columns {
+		filled := len(empty) == 0 || empty[0] != i
+		if !filled {
+			empty = empty[1:]
+		}
+		w.found.NoteColumn(c.Name, record.ColumnUse{Rows: w.rows, Filled: filled})
+	}
+	record.NoteFindings(ctx, &w.found)
+}
+
+// LikelyUnit returns the unit in which a number is a time between about 1980 and 2100, or "".
+func LikelyUnit(n int64) Unit {
+	const first, last, day = 315_532_800, 4_102_444_800, 86_400
+	if n >= first/day && n <= last/day {
+		return Days
+	}
+	for _, unit := range [...]Unit{Seconds, Millis, Micros, Nanos} {
+		if n >= first && n <= last {
+			return unit
+		}
+		n /= 1000
+	}
+	return ""
+}
