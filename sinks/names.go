@@ -3,6 +3,7 @@ package sinks
 import (
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
+	"forebay/internal/typed"
 )
 
 // The types of what a sink is given. Another module cannot import the package that defines them.
@@ -19,6 +20,20 @@ type (
 	BatchID = record.BatchID
 	// Refusal names a record that a sink cannot take, with the reason.
 	Refusal = record.Refusal
+)
+
+// The types of a row from [ApplyAll].
+type (
+	// Value is one value of a row.
+	Value = typed.Value
+	// Class says what a Value holds.
+	Class = typed.Class
+	// Field is a named value of a record.
+	Field = typed.Field
+	// Rules are what a mapping says about the values of one column.
+	Rules = typed.Rules
+	// Unit says what a number in a column for times counts.
+	Unit = typed.Unit
 )
 
 // The headers that a dead letter has after its own: who refused it, why, and in which batch.

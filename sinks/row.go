@@ -15,6 +15,14 @@ type Row struct {
 	// Columns holds one value for each column of the mapping, in order. A value is nil, bool,
 	// int64, float64, string or []byte.
 	Columns []any
+
+	// Cells takes the place of Columns in a row from [ApplyAll], which also sets the fields below.
+	Cells []Value
+	// Fields holds the record's fields that no column of the mapping has taken, in their order.
+	Fields []Field
+	Op     Op
+	// Delete removes the row with this key. Only the values of the key can be relied on.
+	Delete bool
 }
 
 // Mapping is the table [sinks.NAME.mapping]: the source of a [Mapper], in the language expr.
@@ -26,6 +34,16 @@ type Mapping struct {
 	Value string `toml:"value"`
 	// Columns are evaluated in order.
 	Columns []Column `toml:"columns"`
+	// Fields is "json" if the fields of the value fill the columns of their names.
+	Fields string `toml:"fields,omitempty" since:"0.4"`
+	// Unwrap takes the fields out of an envelope: "connect" or "debezium". It implies Fields.
+	Unwrap string `toml:"unwrap,omitempty" since:"0.4"`
+	// Each gives a list. Each element makes one row.
+	Each string `toml:"each,omitempty" since:"0.4"`
+	// Nils is "pass" if nil passes through the functions that convert a value.
+	Nils string `toml:"nils,omitempty" since:"0.4"`
+	// TimeZone is the zone of times that name none. The default is UTC.
+	TimeZone string `toml:"timeZone,omitempty" since:"0.4"`
 
 	// Registry names the schema registry. It may be left out if there is only one.
 	Registry string `toml:"registry,omitempty"`
@@ -39,9 +57,16 @@ type Mapping struct {
 
 // Column is one column of a mapping: its name and the expression that gives it.
 type Column struct {
-	Name  string `toml:"name"`
+	Name string `toml:"name"`
+	// Value may be empty under Mapping.Fields. The field of this name then fills the column.
 	Value string `toml:"value"`
+	// Type states the column's kind for any sink, such as "timestamp" or "decimal(12,2)".
+	Type string `toml:"type,omitempty" since:"0.4"`
+	Unit Unit   `toml:"unit,omitempty" since:"0.4"`
 }
+
+// HasFields tells whether the record's fields fill the columns of their names.
+func (m *Mapping) HasFields() bool { return m.Fields != "" || m.Unwrap != "" }
 
 // Mapper transforms one record as the operator wants. It is deterministic and touches nothing
 // outside its arguments. One goroutine uses it at a time.

@@ -44,7 +44,7 @@ var decodingCall = regexp.MustCompile(`\b(avro|protobuf|jsonSchema|decode)\s*\(`
 
 // Decodes tells whether the mapping may need a schema registry.
 func (m *Mapping) Decodes() bool {
-	return m.Schema != nil || decodingCall.MatchString(m.When) || decodingCall.MatchString(m.Value) ||
+	return m.Schema != nil || decodingCall.MatchString(m.When) || decodingCall.MatchString(m.Each) || decodingCall.MatchString(m.Value) ||
 		slices.ContainsFunc(m.Columns, func(c Column) bool { return decodingCall.MatchString(c.Value) })
 }
 
@@ -58,6 +58,16 @@ const (
 	KindUUID = "uuid"
 	// KindDecimal is an exact number of any size. See also [DecimalKind].
 	KindDecimal = "decimal"
+)
+
+// Further kinds, which a column's "type" or Kafka Connect's schema gives. A kind with "[]" after
+// it is a list of that kind.
+const (
+	// KindLocal is a date and time without a zone, and KindClock is a time of day.
+	KindLocal    = "local"
+	KindClock    = "clock"
+	KindInterval = "interval"
+	KindUint     = "uint64"
 )
 
 // DecimalKind returns the kind of an exact number with the given precision and scale.
@@ -84,8 +94,12 @@ type Missing interface {
 // Pass the context of Deliver, or one made from it. The records that m leaves out are counted
 // through it.
 func Apply(ctx context.Context, m Mapper, rec *Record, row *Row) (keep bool, refused, err error) {
+	return apply(ctx, rec, func() (bool, error) { return Map(m, rec, row) })
+}
+
+func apply(ctx context.Context, rec *Record, try func() (bool, error)) (keep bool, refused, err error) {
 	for {
-		keep, refused = Map(m, rec, row)
+		keep, refused = try()
 		if refused == nil {
 			if !keep {
 				record.NoteLeftOut(ctx, rec)

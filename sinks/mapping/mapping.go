@@ -15,6 +15,7 @@
 package mapping
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -25,7 +26,6 @@ import (
 	"github.com/expr-lang/expr/types"
 	"github.com/expr-lang/expr/vm"
 
-	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/registry"
 )
@@ -62,6 +62,13 @@ type Program struct {
 	// fields are the first columns, if those come from a schema. Their cells are nil, unless the
 	// source has a column of that name.
 	fields []*registry.Column
+
+	// declared has the stated kind and the rules of each column of the source, by name.
+	declared map[string]declaration
+	rules    sinks.Rules
+	doc      document
+	// single holds the row of Map.
+	single sinks.Rows
 
 	uses map[string]bool
 	env  map[string]any
@@ -103,6 +110,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 		}
 		return prog
 	}
+	errs = append(errs, p.declare()...)
 	p.when = one("when", "", c.When, expr.AsBool())
 	if p.value = one("value", "", c.Value); p.value != nil && !fits(p.value, reflect.String, reflect.Slice) {
 		bad("value", "gives %s, want text; use string(…) or toJSON(…)", kind(p.value))
@@ -114,7 +122,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 			bad(key, "column %d has no name", i+1)
 		case slices.ContainsFunc(p.names, func(n string) bool { return strings.EqualFold(n, col.Name) }):
 			bad(key, "column %q is there twice (upper and lower case count as the same)", col.Name)
-		case strings.TrimSpace(col.Value) == "":
+		case strings.TrimSpace(col.Value) == "" && !c.HasFields():
 			bad(key, "column %q has no expression", col.Name)
 		}
 		cell := one(key, what, col.Value)
@@ -123,7 +131,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 		}
 		p.names, p.cells = append(p.names, col.Name), append(p.cells, cell)
 	}
-	if c.When == "" && c.Value == "" && len(c.Columns) == 0 && c.Schema == nil {
+	if c.When == "" && c.Value == "" && len(c.Columns) == 0 && c.Schema == nil && !c.HasFields() {
 		errs = append(errs, errors.New("is empty: want when, value or columns"))
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -153,9 +161,10 @@ func (p *Program) Columns() []string { return p.names }
 func (p *Program) Kinds() []string {
 	kinds := make([]string, len(p.cells))
 	for i, c := range p.cells {
-		if kinds[i] = kind(c); c == nil {
+		if kinds[i] = kind(c); c == nil && i < len(p.fields) {
 			kinds[i] = p.fields[i].Kind
 		}
+		kinds[i] = cmp.Or(p.declared[p.names[i]].kind, kinds[i])
 	}
 	return kinds
 }
@@ -209,88 +218,5 @@ func environment() types.Map {
 	return types.Map{
 		"topic": types.String, "partition": types.Int, "offset": types.Int, "timestamp": types.Int,
 		"key": types.Any, "value": types.Any, "headers": types.TypeOf([]any{}), "receiver": types.String,
-	}
-}
-
-// Map implements [sinks.Mapper].
-func (p *Program) Map(rec *record.Record, row *sinks.Row) (bool, error) {
-	return p.MapOrDelete(rec, row, nil)
-}
-
-// MapOrDelete is Map for a sink in which a nil value deletes a key. key marks the columns of that
-// key. If the record's value or the mapping's is nil, the row's value is nil, and only those
-// columns are evaluated. The others are nil, because they would fail without a value.
-// A nil key turns this off.
-func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (bool, error) {
-	if p.config.Schema != nil && p.fields == nil {
-		return false, lacking(errors.New("the mapping has not got the columns of its schema"))
-	}
-	p.run.reset(rec)
-	keep, err := p.evaluate(rec, row, key)
-	if p.run.missing != nil {
-		return false, p.run.missing
-	}
-	return keep, err
-}
-
-func (p *Program) evaluate(rec *record.Record, row *sinks.Row, key []bool) (bool, error) {
-	p.fill(rec)
-	row.Record, row.Value, row.Columns = rec, rec.Value, row.Columns[:0]
-	if p.when != nil {
-		keep, err := p.vm.Run(p.when, p.env)
-		if err != nil {
-			return false, fmt.Errorf("mapping when: %w", p.run.reason(err))
-		}
-		if keep != true {
-			return false, nil
-		}
-	}
-	if p.value != nil && (key == nil || rec.Value != nil) {
-		v, err := p.vm.Run(p.value, p.env)
-		if err == nil {
-			row.Value, err = bytesOf(v)
-		}
-		if err != nil {
-			return false, fmt.Errorf("mapping value: %w", p.run.reason(err))
-		}
-	}
-	for i := range p.cells {
-		if key != nil && row.Value == nil && !key[i] {
-			row.Columns = append(row.Columns, nil)
-			continue
-		}
-		v, err := p.column(i)
-		if err == nil {
-			v, err = scalar(v)
-		}
-		if err != nil {
-			return false, fmt.Errorf("mapping column %q: %w", p.names[i], p.run.reason(err))
-		}
-		row.Columns = append(row.Columns, v)
-	}
-	return true, nil
-}
-
-// fill sets the names that the expressions use, and no others.
-func (p *Program) fill(rec *record.Record) {
-	for name := range p.uses {
-		switch name {
-		case "topic":
-			p.env[name] = rec.SourceTopic()
-		case "receiver":
-			p.env[name] = rec.Receiver()
-		case "partition":
-			p.env[name] = int(rec.Partition)
-		case "offset":
-			p.env[name] = int(rec.Offset)
-		case "timestamp":
-			p.env[name] = int(rec.Timestamp)
-		case "key":
-			p.env[name] = text(rec.Key)
-		case "value":
-			p.env[name] = text(rec.Value)
-		case "headers":
-			p.env[name] = headers(rec)
-		}
 	}
 }

@@ -8,12 +8,15 @@ import (
 	"unsafe"
 
 	"forebay/internal/record"
+	"forebay/internal/typed"
 	"forebay/sinks"
 )
 
 // Row is one record on its way into a table.
 type Row struct {
-	// Values has one value for each column. With Delete, only those of the key are set.
+	// Values has one value for each column. With Delete, only those of the key are set, and
+	// that of the version if the record has one. A value may be typed.Absent in a column that has a
+	// default, and typed.Unchanged in Upsert.
 	Values []Value
 	// Delete removes the row with this key.
 	Delete bool
@@ -22,6 +25,8 @@ type Row struct {
 
 	id    record.RecordID
 	table *Table
+	// more is true if the next row belongs to the same record.
+	more bool
 }
 
 // blockBytes is the unit in which a chunk takes memory. A larger value has memory of its own.
@@ -62,10 +67,24 @@ func (c *chunk) note(rec *record.Record, row Row) {
 	c.rows = append(c.rows, row)
 }
 
+// addAll adds the rows of one record. If one is refused, only that one stays.
+func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) {
+	first := len(c.rows)
+	for i := range rows {
+		c.add(l, t, &rows[i])
+		last := &c.rows[len(c.rows)-1]
+		if last.Refused != nil {
+			c.rows = append(c.rows[:first], *last)
+			return
+		}
+		last.more = i+1 < len(rows)
+	}
+}
+
 // add copies a row into the chunk. It notes a refusal if it can already see one. The database
 // finds the others.
 func (c *chunk) add(l *layout, t *Table, from *sinks.Row) {
-	at, deletes := len(c.values), l.target.DeleteOnNil && from.Value == nil
+	at, deletes := len(c.values), from.Delete || l.target.DeleteOnNil && from.Value == nil
 	var err error
 	if l.mapped {
 		err = c.addMapped(t, from)
@@ -91,7 +110,8 @@ func (c *chunk) fit(l *layout, col *Column, v *Value, deletes bool) error {
 	switch {
 	case deletes && !col.Key:
 		*v = Value{}
-	case v.Class != Null:
+	case v.Class == typed.Unchanged, v.Class == typed.Absent && !col.NotNull():
+	case !v.IsNil():
 		if err := l.dialect.Fit(col, v); err != nil {
 			return err
 		}
@@ -105,29 +125,12 @@ func (c *chunk) fit(l *layout, col *Column, v *Value, deletes bool) error {
 }
 
 func (c *chunk) addMapped(t *Table, from *sinks.Row) error {
-	if len(from.Columns) != len(t.Columns) {
-		return fmt.Errorf("the mapping gave %d columns, want %d", len(from.Columns), len(t.Columns))
+	cells, err := from.Typed()
+	if err == nil && len(cells) != len(t.Columns) {
+		err = fmt.Errorf("the mapping gave %d columns, want %d", len(cells), len(t.Columns))
 	}
-	for i, column := range from.Columns {
-		var v Value
-		switch x := column.(type) {
-		case nil:
-		case bool:
-			v = boolValue(x)
-		case int64:
-			v = Value{Class: Int, Int: x}
-		case float64:
-			v = Value{Class: Float, Float: x}
-		case string:
-			v = textValue(x)
-		case []byte:
-			v = Value{Class: Bytes, Bytes: x}
-		default:
-			return fmt.Errorf("the mapping gave a %T for column %q", x, t.Columns[i].Name)
-		}
-		c.values = append(c.values, v)
-	}
-	return nil
+	c.values = append(c.values, cells...)
+	return err
 }
 
 func (c *chunk) addRecord(from *sinks.Row, deletes bool) (err error) {
@@ -140,18 +143,12 @@ func (c *chunk) addRecord(from *sinks.Row, deletes bool) (err error) {
 		return err
 	}
 	values := [...]Value{
-		colTopic: textValue(rec.Topic), colPartition: {Class: Int, Int: int64(rec.Partition)},
+		colTopic: typed.OfText(rec.Topic), colPartition: {Class: Int, Int: int64(rec.Partition)},
 		colOffset: {Class: Int, Int: rec.Offset}, colTimestamp: {Class: Int, Int: rec.Timestamp},
 		colKey: bytesValue(rec.Key), colValue: bytesValue(from.Value), colHeaders: bytesValue(c.headers),
 	}
 	c.values = append(c.values, values[:]...)
 	return nil
-}
-
-// textValue returns a Value that shares the memory of s. Its bytes must stay read-only until keep
-// has copied them.
-func textValue(s string) Value {
-	return Value{Class: Text, Bytes: unsafe.Slice(unsafe.StringData(s), len(s))}
 }
 
 func bytesValue(b []byte) Value {
@@ -179,27 +176,6 @@ func (c *chunk) keep(b []byte) []byte {
 	block := append(c.blocks[c.current], b...)
 	c.blocks[c.current] = block
 	return block[at:len(block):len(block)]
-}
-
-// byTable groups the rows that are not refused. Each group keeps the order of its records.
-func (c *chunk) byTable() [][]*Row {
-	var groups [][]*Row
-	index, at := map[*Table]int{}, -1
-	for i := range c.rows {
-		row := &c.rows[i]
-		if row.Refused != nil {
-			continue
-		}
-		if at < 0 || groups[at][0].table != row.table {
-			var known bool
-			if at, known = index[row.table]; !known {
-				at, index[row.table] = len(groups), len(groups)
-				groups = append(groups, nil)
-			}
-		}
-		groups[at] = append(groups[at], row)
-	}
-	return groups
 }
 
 // appendHeaders writes [["k","v"],…]. A nil value becomes null.

@@ -54,7 +54,7 @@ func (c Comparison) Opaque() Comparison {
 
 // TimeUnit returns the microseconds that a type of class Time can tell apart. digits is the
 // precision of a type that states none.
-func (t Type) TimeUnit(digits int) int64 {
+func (t *StoredColumn) TimeUnit(digits int) int64 {
 	if t.Base == "date" {
 		return 86_400_000_000
 	}
@@ -62,14 +62,6 @@ func (t Type) TimeUnit(digits int) int64 {
 		_, digits = SplitType(t.SQL)
 	}
 	return int64(math.Pow10(6 - min(digits, 6)))
-}
-
-// FloorTime adds some microseconds to a Time, and rounds it down to a multiple of unit.
-func (v *Value) FloorTime(add, unit int64) {
-	if v.Class == Time {
-		v.Int += add
-		v.Int -= (v.Int%unit + unit) % unit
-	}
 }
 
 func digestValues(d *readback.Digest, comparisons []Comparison, values []Value) (uint64, error) {
@@ -93,7 +85,7 @@ func (c *Comparison) add(d *readback.Digest, v *Value) {
 		d.Number(byte(Other), 0)
 	case c.uuid:
 		d.Bytes(tag, bytes.ToLower(bytes.ReplaceAll(bytes.Trim(v.Bytes, "{}"), []byte("-"), nil)))
-	case v.isString():
+	case v.Class == Text || v.Class == Bytes:
 		d.Bytes(tag, bytes.TrimRight(v.Bytes, c.Padding))
 	case v.Class == Decimal:
 		d.Bytes(tag, []byte(c.exactNumber(string(v.Bytes))))
@@ -103,7 +95,7 @@ func (c *Comparison) add(d *readback.Digest, v *Value) {
 		if c.Single {
 			v.Float = float64(float32(v.Float))
 		}
-		if v.toInt() == nil { // SQLite stores 1.0 as 1, and -0 equals 0
+		if Convert(&Column{Type: Type{Class: Int}}, v) == nil { // SQLite stores 1.0 as 1, and -0 equals 0
 			d.Number(byte(Int), uint64(v.Int))
 		} else {
 			d.Number(tag, math.Float64bits(v.Float))

@@ -117,6 +117,13 @@ type Definer interface {
 	Define(ctx context.Context, statement string) error
 }
 
+// Widener is an optional part of a Definer.
+type Widener interface {
+	// Widen gives a stored column of whole numbers the type of c, which holds exact decimals. It
+	// keeps all else about the column, and has the rules of Define.
+	Widen(ctx context.Context, t *Table, c *Column) error
+}
+
 // RowWriter writes rows in a transaction, in their order. A table's Prepare must come before its
 // first Write. No row is durable before the commit.
 type RowWriter interface {

@@ -19,6 +19,9 @@ type Column struct {
 	// "int32", "json" and the kinds that package sinks names.
 	Kind string
 	Type
+	Rules sinks.Rules
+	// Version is true for the column of [Target.Version].
+	Version bool
 	// Key is true if the column is a part of the key.
 	Key bool
 	// Update is the expression for Accumulate. If it is "", the first value stays.
@@ -76,7 +79,7 @@ func mappedColumns(m sinks.Mapper) []Column {
 	}
 	var cols []Column
 	for i, name := range sinks.Columns(m) {
-		cols = append(cols, Column{Name: name, Kind: "any"})
+		cols = append(cols, Column{Name: name, Kind: "any", Rules: sinks.RulesOf(m, i)})
 		if i < len(kinds) {
 			cols[i].Kind = kinds[i]
 		}
@@ -151,6 +154,9 @@ func (l *layout) declare() (errs []error) {
 			wrong(key, "names %q twice", name)
 		}
 		c.Key = true
+	}
+	if l.target.Version != "" {
+		find("version", l.target.Version).Version = true
 	}
 	for _, name := range sorted(l.target.Types) {
 		key, declared := "types."+name, l.target.Types[name]

@@ -2,7 +2,6 @@ package sqlsink
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"forebay/internal/record"
@@ -51,7 +50,7 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	only := p.tables[p.fixed]
-	err := p.read(ctx, func(rec *record.Record, row *sinks.Row, name []byte, refused error) (err error) {
+	err := p.read(ctx, func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
 		to := only
 		if refused != nil {
 			to.refused = refused
@@ -63,7 +62,7 @@ func (p *pass) run(ctx context.Context) error {
 		if to.refused != nil {
 			p.filling.note(rec, Row{Refused: to.refused})
 		} else {
-			p.filling.add(p.layout, to.table, row)
+			p.filling.addAll(p.layout, to.table, rows)
 		}
 		if len(p.filling.rows) < p.traits.ChunkRows && p.filling.size < p.traits.ChunkBytes {
 			return nil
@@ -114,22 +113,22 @@ func errNoLongerFits(err error) error {
 
 // read maps the batch, and calls fn for each record that the mapping does not leave out. name is
 // that of the record's table, if an expression gives it.
-func (a *attempt) read(ctx context.Context, fn func(rec *record.Record, row *sinks.Row, name []byte, refused error) error) error {
+func (a *attempt) read(ctx context.Context, fn func(rec *record.Record, rows []sinks.Row, name []byte, refused error) error) error {
 	n := a.session
 	if n.mapper == nil && n.names == nil {
 		n.mapper, n.names = a.ownMapper(), a.names.clone()
 	}
-	var row sinks.Row
+	rows := a.newRows()
 	return a.batch.Read(ctx, func(rec *record.Record) error {
-		keep, refused, err := sinks.Apply(ctx, n.mapper, rec, &row)
-		if refused == nil && !keep {
+		refused, err := sinks.ApplyAll(ctx, n.mapper, rec, rows)
+		if refused == nil && len(rows.List) == 0 {
 			return err
 		}
 		var name []byte
 		if refused == nil && a.fixed == "" {
 			name, refused = n.names.of(rec)
 		}
-		return fn(rec, &row, name, refused)
+		return fn(rec, rows.List, name, refused)
 	})
 }
 
@@ -214,7 +213,7 @@ func (a *attempt) defineTables(ctx context.Context) error {
 		return define(a.fixed)
 	}
 	a.unmade = map[string]error{}
-	return a.read(ctx, func(_ *record.Record, _ *sinks.Row, named []byte, refused error) error {
+	return a.read(ctx, func(_ *record.Record, _ []sinks.Row, named []byte, refused error) error {
 		if _, seen := a.unmade[string(named)]; seen || refused != nil || len(a.unmade) == maxTables {
 			return nil
 		}
@@ -229,86 +228,4 @@ func (a *attempt) defineTables(ctx context.Context) error {
 		a.unmade[name] = err
 		return nil
 	})
-}
-
-// flush starts to write the filled chunk, once the one before is written.
-func (p *pass) flush(ctx context.Context) error {
-	if err := p.wait(); err != nil || len(p.filling.rows) == 0 {
-		return err
-	}
-	p.filling, p.writing = p.writing, p.filling
-	c, conn, written := p.writing, p.session.conn, make(chan error, 1)
-	search := search{careful: p.careful, aborts: p.traits.Aborts}
-	p.written = written
-	go func() {
-		written <- conn.Step(ctx, "rows", func(ctx context.Context, tx Tx) error {
-			for _, rows := range c.byTable() {
-				if err := search.write(ctx, tx, rows); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	}()
-	return nil
-}
-
-// wait waits for the write that is under way, and collects its refusals in order.
-func (p *pass) wait() error {
-	if p.written == nil {
-		return nil
-	}
-	err := <-p.written
-	if p.written = nil; Misfit.Is(err) {
-		return errNoLongerFits(err)
-	} else if err != nil {
-		return err
-	}
-	for i := range p.writing.rows {
-		row := &p.writing.rows[i]
-		if row.Refused == nil {
-			p.rows++
-			continue
-		}
-		p.badRows = p.badRows || BadRow.Is(row.Refused)
-		rec := record.Record{Topic: row.id.Topic, Partition: row.id.Partition, Offset: row.id.Offset}
-		if err := p.refusals.Add(&rec, row.Refused); err != nil {
-			return err
-		}
-	}
-	p.writing.reset()
-	return nil
-}
-
-// search writes rows in bulk, and finds those that the database refuses.
-type search struct{ careful, aborts bool }
-
-// write applies the rows of one table in order. After a failed statement it bisects the rows to
-// find the bad one. After a bad row it sends one row, and doubles the count with each statement.
-// So a bad row costs about 2 log₂ d statements, where d is its distance from the previous bad row.
-func (s search) write(ctx context.Context, tx RowWriter, rows []*Row) error {
-	window, suspects := len(rows), 0
-	for len(rows) > 0 {
-		try := min(window, len(rows))
-		if suspects > 0 {
-			try = (suspects + 1) / 2
-		}
-		n, err := tx.Write(ctx, rows[0].table, rows[:try], s.careful)
-		switch {
-		case err == nil && suspects > 0:
-			rows, suspects = rows[n:], suspects-n
-		case err == nil:
-			rows, window = rows[n:], min(2*window, len(rows))
-		case !BadRow.Is(err):
-			return err
-		case s.aborts && !s.careful:
-			return errors.Join(errCareful, err)
-		case n > 1:
-			window, suspects = 1, n
-		default:
-			rows[0].Refused = err
-			rows, window, suspects = rows[1:], 1, 0
-		}
-	}
-	return nil
 }

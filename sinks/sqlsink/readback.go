@@ -11,6 +11,7 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/internal/record"
+	"forebay/internal/typed"
 	"forebay/sinks"
 )
 
@@ -273,10 +274,10 @@ func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) 
 
 // wholeNumber reads a partition or an offset from a column of any type.
 func wholeNumber(v Value) (int64, bool) {
-	if v.isString() {
+	if v.Class == Text || v.Class == Bytes {
 		digits, _, _ := strings.Cut(strings.TrimSpace(string(v.Bytes)), ".0")
-		v = textValue(digits)
+		v = typed.OfText(digits)
 	}
-	ok := v.Class != Null && v.toInt() == nil
+	ok := v.Class != Null && Convert(&Column{Type: Type{Class: Int}}, &v) == nil
 	return v.Int, ok
 }

@@ -148,3 +148,12 @@ type deleting struct {
 func (d *deleting) Map(rec *record.Record, row *sinks.Row) (bool, error) {
 	return d.MapOrDelete(rec, row, d.key)
 }
+
+// newRows tells the mapper which rows the sink wants.
+func (l *layout) newRows() *sinks.Rows {
+	rows := &sinks.Rows{Keyed: l.target.Mode == Upsert, DeleteOnNil: l.target.DeleteOnNil, ColumnsOnly: l.mapped}
+	for _, c := range l.columns {
+		rows.Key = append(rows.Key, c.Key)
+	}
+	return rows
+}

@@ -16,8 +16,10 @@ type Table struct {
 	Name    string
 	Mode    Mode
 	Columns []Column
-	// Deletes is [Target.DeleteOnNil].
+	// Deletes is true if a row may delete.
 	Deletes bool
+	// IgnoreDuplicates is [Target.IgnoreDuplicates].
+	IgnoreDuplicates bool
 	// Stored is the definition in the database. It is nil for a table that is yet to be made.
 	Stored *Stored
 	// Prepared belongs to [Tx.Prepare].
@@ -44,6 +46,11 @@ type StoredColumn struct {
 	Name string
 	Type
 	Nullable bool
+	// HasDefault is true if the table has a value for a row that leaves the column out: a default
+	// or a generated id.
+	HasDefault bool
+	// Computed is true if the table computes the column from others, so nobody can write it.
+	Computed bool
 }
 
 // Index is a unique index or an exclusion constraint.
@@ -54,6 +61,8 @@ type Index struct {
 	// Whole is true if the index covers all rows, compares whole values for equality, and is not
 	// deferred.
 	Whole bool
+	// Primary is true for the primary key.
+	Primary bool
 }
 
 // Covers tells whether the index has all columns of the table's key.
@@ -76,7 +85,7 @@ func (t *Table) Entangled() bool {
 }
 
 func (l *layout) newTable(name string) *Table {
-	return &Table{Name: name, Mode: l.target.Mode, Columns: slices.Clone(l.columns), Deletes: l.target.DeleteOnNil}
+	return &Table{Name: name, Mode: l.target.Mode, Columns: slices.Clone(l.columns), Deletes: l.target.DeleteOnNil, IgnoreDuplicates: l.target.IgnoreDuplicates}
 }
 
 // column finds a column by its exact name, or else ignoring case.

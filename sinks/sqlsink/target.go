@@ -41,6 +41,10 @@ type Target struct {
 	AddColumns bool `toml:"addColumns"`
 	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert.
 	DeleteOnNil bool `toml:"deleteOnNil"`
+	// Version names a column, in Upsert. A row then replaces no stored row with a greater value.
+	Version string `toml:"version,omitempty" since:"0.4"`
+	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
+	IgnoreDuplicates bool `toml:"ignoreDuplicates,omitempty" since:"0.4"`
 }
 
 // Defaults returns the default of each key.

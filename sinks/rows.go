@@ -1,0 +1,148 @@
+package sinks
+
+import (
+	"context"
+	"fmt"
+
+	"forebay/internal/typed"
+)
+
+// Op is the operation of a change event, as Debezium writes it. Other rows have "".
+type Op string
+
+// The operations.
+const (
+	OpCreate Op = "c"
+	OpRead   Op = "r"
+	OpUpdate Op = "u"
+	OpDelete Op = "d"
+)
+
+// Rows holds the rows of one record. The sink sets the fields before List once, and uses the value
+// for record after record.
+type Rows struct {
+	// Keyed is true if the sink applies changes by key. A tombstone after a change event then
+	// gives a row that deletes. Otherwise it is left out.
+	Keyed bool
+	// DeleteOnNil makes a nil value give a row that deletes.
+	DeleteOnNil bool
+	// Key marks the mapping's columns that are evaluated for a row that deletes.
+	Key []bool
+	// ColumnsOnly is true if the sink does not read Row.Value, so the mapper need not build it.
+	ColumnsOnly bool
+
+	// List is valid until the mapper is called again, and no longer than its record. The sink
+	// writes all these rows, or refuses the record.
+	List []Row
+}
+
+// Add appends an empty row for rec to List. It reuses the memory of an earlier one.
+func (r *Rows) Add(rec *Record) *Row {
+	if len(r.List) == cap(r.List) {
+		r.List = append(r.List, Row{})
+	} else {
+		r.List = r.List[:len(r.List)+1]
+	}
+	row := &r.List[len(r.List)-1]
+	*row = Row{Record: rec, Value: rec.Value, Columns: row.Columns[:0], Cells: row.Cells[:0], Fields: row.Fields[:0]}
+	return row
+}
+
+// RowsMapper is an optional part of a Mapper. It gives typed values, and any number of rows.
+type RowsMapper interface {
+	// MapRows adds the rows of rec to an empty List. It fills Row.Cells, not Row.Columns. Its
+	// error is that of [Mapper.Map].
+	MapRows(rec *Record, rows *Rows) error
+	// Rules returns those of a column, or for -1 those of Row.Fields.
+	Rules(column int) Rules
+	// HasFields tells whether the mapping has fields or unwrap.
+	HasFields() bool
+}
+
+// RulesOf returns the rules of any mapper's column. See [RowsMapper].
+func RulesOf(m Mapper, column int) Rules {
+	if m, ok := m.(RowsMapper); ok {
+		return m.Rules(column)
+	}
+	return Rules{}
+}
+
+// HasFields tells whether a mapper takes its columns from the record's fields.
+func HasFields(m Mapper) bool {
+	rows, ok := m.(RowsMapper)
+	return ok && rows.HasFields()
+}
+
+// ApplyAll is [Apply] for a kind with [Kind.TypedRows]. It fills Row.Cells through any mapper.
+// The List is empty if the record is left out, and after any error.
+func ApplyAll(ctx context.Context, m Mapper, rec *Record, rows *Rows) (refused, err error) {
+	keep, refused, err := apply(ctx, rec, func() (bool, error) {
+		rows.List = rows.List[:0]
+		if m, ok := m.(RowsMapper); ok {
+			err := m.MapRows(rec, rows)
+			return len(rows.List) > 0, err
+		}
+		row := rows.Add(rec)
+		keep, err := Map(m, rec, row)
+		if keep && err == nil {
+			row.Delete = rows.DeleteOnNil && row.Value == nil
+			_, err = row.Typed()
+		}
+		return keep, err
+	})
+	if !keep {
+		rows.List = rows.List[:0]
+	}
+	return refused, err
+}
+
+// Typed returns Cells. It first fills them from Columns, if the row has those.
+func (r *Row) Typed() ([]Value, error) {
+	if len(r.Columns) > 0 {
+		r.Cells = r.Cells[:0]
+	}
+	for i, column := range r.Columns {
+		v, ok := typed.Of(column)
+		if !ok {
+			return nil, fmt.Errorf("the mapping gave a %T for column %d", column, i+1)
+		}
+		r.Cells = append(r.Cells, v)
+	}
+	return r.Cells, nil
+}
+
+// Under fields and unwrap, columns of these names say where a row came from. No field fills them.
+const (
+	TopicColumn     = "_topic"
+	PartitionColumn = "_partition"
+	OffsetColumn    = "_offset"
+	OpColumn        = "_op"
+)
+
+// OriginKind returns the kind of such a column, or "" for any other name.
+func OriginKind(column string) string {
+	switch column {
+	case TopicColumn, OpColumn:
+		return "string"
+	case PartitionColumn:
+		return "int32"
+	case OffsetColumn:
+		return "int"
+	}
+	return ""
+}
+
+// Origin returns the value of such a column. The topic has its receiver's prefix.
+func (r *Row) Origin(column string) Value {
+	switch {
+	case column == TopicColumn:
+		return typed.OfText(r.Record.Topic)
+	case column == PartitionColumn:
+		return Value{Class: typed.Int, Int: int64(r.Record.Partition)}
+	case column == OffsetColumn:
+		return Value{Class: typed.Int, Int: r.Record.Offset}
+	case column == OpColumn && r.Op != "":
+		return typed.OfText(string(r.Op))
+	}
+	return Value{Class: typed.Absent}
+}

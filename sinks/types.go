@@ -1,0 +1,62 @@
+package sinks
+
+import (
+	"fmt"
+	"strings"
+)
+
+// ParseType returns the kind for a column's "type". It also takes the usual names of SQL and
+// Parquet, in any case.
+func ParseType(text string) (kind string, err error) {
+	name := strings.ToLower(strings.Join(strings.Fields(text), ""))
+	if element, isList := strings.CutSuffix(name, "[]"); isList {
+		kind, err = ParseType(element)
+		return kind + "[]", err
+	}
+	name = strings.Replace(name, "numeric", KindDecimal, 1)
+	if digits, places, ok := ParseDecimalKind(name); ok && digits > 0 && places >= 0 && places <= digits && name == DecimalKind(digits, places) {
+		return name, nil
+	}
+	var usual []string
+	for _, t := range typeNames() {
+		for _, known := range t.names {
+			if name == known {
+				return t.kind, nil
+			}
+		}
+		usual = append(usual, t.names[0])
+	}
+	return "", fmt.Errorf("%q is no type: want %s or decimal(digits,places). The sink's types takes those of its destination",
+		text, strings.Join(usual, ", "))
+}
+
+// TypeName undoes [ParseType].
+func TypeName(kind string) string {
+	if element, isList := strings.CutSuffix(kind, "[]"); isList {
+		return TypeName(element) + "[]"
+	}
+	for _, t := range typeNames() {
+		if t.kind == kind {
+			return t.names[0]
+		}
+	}
+	return kind
+}
+
+type typeName struct {
+	kind  string
+	names []string
+}
+
+func typeNames() []typeName {
+	is := func(kind string, names ...string) typeName { return typeName{kind, names} }
+	return []typeName{
+		is("bool", "bool", "boolean"), is("int", "int", "int64", "bigint", "long", "integer"), is("int32", "int32"),
+		is(KindUint, "uint64"), is("float", "float", "double", "float64", "doubleprecision"),
+		is("string", "string", "text", "varchar"), is("bytes", "bytes", "bytea", "blob", "binary"),
+		is("json", "json", "jsonb"), is(KindUUID, "uuid"),
+		is(KindMicros, "timestamp", "timestamptz", "timestamp_micros"), is(KindMillis, "timestamp_millis"),
+		is(KindLocal, "datetime"), is(KindDate, "date"), is(KindClock, "time"), is(KindInterval, "interval"),
+		is(KindDecimal, "decimal"),
+	}
+}
