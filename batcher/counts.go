@@ -1,6 +1,10 @@
 package batcher
 
-import "time"
+import (
+	"time"
+
+	"forebay/internal/record"
+)
 
 // Counts says what became of the records of a sink's delivered batches. Refused records are in
 // neither count.
@@ -20,6 +24,25 @@ func (b *Batcher) Counts() map[string]Counts {
 		w.mu.Unlock()
 	}
 	return all
+}
+
+// Findings says how the delivered records have met a sink's columns, since it was opened.
+func (b *Batcher) Findings(sink string) (f record.Findings) {
+	for _, w := range b.sinks() {
+		if w.cfg.Name == sink {
+			w.mu.Lock()
+			f.Add(&w.findings)
+			w.mu.Unlock()
+		}
+	}
+	return f
+}
+
+// forgetFindings is called at each opening, which may bring another mapping or table.
+func (w *worker) forgetFindings() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.findings = record.Findings{}
 }
 
 // keepCounts gives the job the counts of an attempt that may have written the batch. If that
@@ -42,8 +65,10 @@ func (w *worker) count(a *attempt) {
 	}
 	w.metrics.written.Add(float64(c.Written))
 	w.metrics.leftOut.Add(float64(c.LeftOut))
+	found := a.filtered.Findings()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.findings.Add(&found)
 	w.counts.Written += c.Written
 	w.counts.LeftOut += c.LeftOut
 }

@@ -49,11 +49,12 @@ type worker struct {
 	resumed chan struct{} // an operator has resumed the sink; capacity 1
 	lifecycle
 
-	mu      sync.Mutex
-	shown   SinkStatus // without Cursor and Lag, which come from the log
-	history history
-	speed   speedometer
-	counts  Counts
+	mu       sync.Mutex
+	shown    SinkStatus // without Cursor and Lag, which come from the log
+	history  history
+	speed    speedometer
+	counts   Counts
+	findings record.Findings
 }
 
 func newWorker(b *Batcher, cfg SinkConfig) *worker {
@@ -113,6 +114,7 @@ func (w *worker) run(ctx context.Context) error {
 
 // open claims the destination. Its failures are handled like those of a delivery.
 func (w *worker) open(ctx context.Context, next uint64) error {
+	w.forgetFindings()
 	if err := w.log.Verify(ctx); err != nil {
 		return err
 	}

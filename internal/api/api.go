@@ -161,6 +161,8 @@ type Sink struct {
 	HeldBy string `json:"heldBy,omitempty"`
 	// Counts is left out unless the lane's leader answers, and runs 0.4 or later.
 	Counts *SinkCounts `json:"counts,omitempty"`
+	// Columns is there if a sink with columns has written rows since it was opened.
+	Columns *SinkColumns `json:"columns,omitempty"`
 	// Rewind is there from a rewind until the sink has reached its old cursor.
 	Rewind *SinkRewind `json:"rewind,omitempty"`
 }

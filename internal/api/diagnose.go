@@ -59,6 +59,7 @@ var kinds = []struct{ kind, severity string }{
 	{"node", SeverityWarning},
 	{"cluster", SeverityWarning},
 	{"config", SeverityWarning},
+	{"sinkUnit", SeverityWarning},
 	{"sinkNotConfigured", SeverityWarning},
 	{"sinkPaused", SeverityWarning},
 	{"sinkBehind", SeverityWarning},
@@ -77,6 +78,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 		d.intake()
 		d.drained()
 		d.sinks()
+		d.units()
 		d.partitions()
 		d.members()
 		d.configs()

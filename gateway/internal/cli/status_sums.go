@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
@@ -40,6 +41,25 @@ func leftOutLines(t *terminal.Table, lanes []api.Lane) {
 		t.Wrapped("", fmt.Sprintf("sink %s: %d written, %d left out by its mapping, since the sink last started", name, written[name], leftOut[name]))
 	}
 	if len(leftOut) > 0 {
+		t.Line("")
+	}
+}
+
+// columnLines names the fields without a column, and the columns without a value. Both can be
+// meant, so they are not among the problems.
+func columnLines(t *terminal.Table, lanes []api.Lane) {
+	all, said := api.ColumnsOf(lanes), false
+	say := func(sink, what string, names []string) {
+		if len(names) > 0 {
+			t.Wrapped("", fmt.Sprintf("sink %s: %s: %s", sink, what, strings.Join(names, ", ")))
+			said = true
+		}
+	}
+	for _, sink := range slices.Sorted(maps.Keys(all)) {
+		say(sink, "fields that no column takes", all[sink].UnusedFields)
+		say(sink, "columns that are always nil", all[sink].AlwaysNil)
+	}
+	if said {
 		t.Line("")
 	}
 }

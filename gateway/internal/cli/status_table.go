@@ -42,6 +42,7 @@ func statusTable(t *terminal.Table, s api.Status) {
 	sinksTable(t, s.Lanes, repeatProblems)
 	t.Line("")
 	leftOutLines(t, s.Lanes)
+	columnLines(t, s.Lanes)
 	partitionsTable(t, s.Lanes, repeatProblems)
 }
 

@@ -1,0 +1,36 @@
+package typed_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"forebay/internal/typed"
+)
+
+func TestMatcherPrefersExactNames(t *testing.T) {
+	m := typed.NewMatcher([]string{"user_id", "Größe", "", "ab", "a_b"})
+	for _, c := range []struct {
+		fields, refusal string
+		want            []int
+	}{
+		{fields: "userId größe other _", want: []int{0, 1, -1, -1}},
+		{fields: "userId USERID user_id", want: []int{-1, -1, 0}},
+		{fields: "userId userId", want: []int{0, 0}},
+		{fields: "userId UserID", refusal: `both match column "user_id"`},
+		{fields: ""},
+		{fields: "aB ab", want: []int{4, 3}},
+		{fields: "aB", refusal: `matches the columns "ab" and "a_b"`},
+	} {
+		var fields []typed.Field
+		for name := range strings.FieldsSeq(c.fields) {
+			fields = append(fields, typed.Field{Name: []byte(name)})
+		}
+		for range 2 { // the second time finds the shape of the first
+			got, err := m.Match(fields)
+			if !slices.Equal(got, c.want) || (err != nil) != (c.refusal != "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+				t.Errorf("%q gives %v, %v; want %v, %q", c.fields, got, err, c.want, c.refusal)
+			}
+		}
+	}
+}

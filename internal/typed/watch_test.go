@@ -1,0 +1,33 @@
+package typed_test
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"forebay/internal/record"
+	"forebay/internal/typed"
+)
+
+func TestWatchFindsUnitsAndEmptyColumns(t *testing.T) {
+	w := typed.NewWatch([]typed.Watched{
+		{Name: "at", Class: typed.Time},
+		{Name: "note", Class: typed.Text},
+		{Name: "day", Class: typed.Date},
+		{Name: "right", Class: typed.Time},
+		{Name: "stated", Class: typed.Time, Rules: typed.Rules{Unit: typed.Millis}},
+	})
+	n := func(n int64) typed.Value { return typed.Value{Class: typed.Int, Int: n} }
+	w.Row([]typed.Value{n(1718000000), {}, {}, n(1718000000000), n(1718000000)})
+	w.Row([]typed.Value{n(1718000000000), {Class: typed.Absent}, n(19884), n(0), {}})
+	w.Unused([]byte("coupon"))
+	var tally record.Tally
+	w.Report(tally.Attach(t.Context()))
+	want := record.Findings{Unused: map[string]struct{}{"coupon": {}}, Columns: map[string]record.ColumnUse{
+		"at": {Rows: 2, Filled: true, Unit: "s"}, "note": {Rows: 2}, "day": {Rows: 2, Filled: true, Unit: "days"},
+		"right": {Rows: 2, Filled: true}, "stated": {Rows: 2, Filled: true},
+	}}
+	if diff := cmp.Diff(want, tally.Findings()); diff != "" {
+		t.Error(diff)
+	}
+}
