@@ -43,8 +43,8 @@ func jars(tb testing.TB) string {
 }
 
 // Fetch returns a directory that holds the jars of a pom.xml in lib, and log4j2.properties. Maven
-// copies the jars once into the user's cache.
-func Fetch(name string, pom, log4j []byte) (string, error) {
+// copies the jars once into the user's cache. flags are further arguments for it.
+func Fetch(name string, pom, log4j []byte, flags ...string) (string, error) {
 	base := os.Getenv("FOREBAY_TEST_CACHE")
 	if base == "" {
 		cache, err := os.UserCacheDir()
@@ -83,7 +83,7 @@ func Fetch(name string, pom, log4j []byte) (string, error) {
 	}
 	mvn := exec.Command("mvn", "-q", "-B", "-Dstyle.color=never", "-f", pomFile,
 		"dependency:copy-dependencies", "-DoutputDirectory="+filepath.Join(fresh, "lib"))
-	mvn.Dir = fresh
+	mvn.Dir, mvn.Args = fresh, append(mvn.Args, flags...)
 	if out, err := mvn.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}
