@@ -107,6 +107,32 @@ type Preview struct {
 	Line func(dst []byte, row *Row) ([]byte, error)
 	// Close releases the resources of the Preview. It may be nil.
 	Close func()
+	// Rows is set if Line takes the rows of [ApplyAll], and has the sink's options. If it is nil,
+	// Line takes the row of [Apply].
+	Rows *Rows
+}
+
+// Append appends the lines of all rows of a record, and counts them. It appends nothing if the
+// record is left out or refused. The errors are those of [Apply].
+func (p *Preview) Append(ctx context.Context, dst []byte, rec *Record) (out []byte, rows int, refused, err error) {
+	var list []Row
+	if p.Rows != nil {
+		refused, err = ApplyAll(ctx, p.Mapper, rec, p.Rows)
+		list = p.Rows.List
+	} else {
+		var row Row
+		var keep bool
+		if keep, refused, err = Apply(ctx, p.Mapper, rec, &row); keep {
+			list = []Row{row}
+		}
+	}
+	out = dst
+	for i := range list {
+		if out, refused = p.Line(out, &list[i]); refused != nil {
+			return dst, 0, InRow(refused, i, len(list)), nil
+		}
+	}
+	return out, len(list), refused, err
 }
 
 // Previewer is an optional part of a Sink, for `forebay mapping test`. The sink need not be open.

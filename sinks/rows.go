@@ -28,6 +28,9 @@ type Rows struct {
 	DeleteOnNil bool
 	// Key marks the mapping's columns that are evaluated for a row that deletes.
 	Key []bool
+	// KeyNames names all columns of the key, also those that only the table has. Under fields, a
+	// record's key that is no JSON object fills the one that has no other source.
+	KeyNames []string
 	// ColumnsOnly is true if the sink does not read Row.Value, so the mapper need not build it.
 	ColumnsOnly bool
 
@@ -35,6 +38,9 @@ type Rows struct {
 	// writes all these rows, or refuses the record.
 	List []Row
 }
+
+// keepFields bounds the memory that each further row keeps for the next record.
+const keepFields = 128
 
 // Add appends an empty row for rec to List. It reuses the memory of an earlier one.
 func (r *Rows) Add(rec *Record) *Row {
@@ -44,8 +50,19 @@ func (r *Rows) Add(rec *Record) *Row {
 		r.List = r.List[:len(r.List)+1]
 	}
 	row := &r.List[len(r.List)-1]
+	if len(r.List) > 1 && cap(row.Fields) > keepFields {
+		row.Fields = nil
+	}
 	*row = Row{Record: rec, Value: rec.Value, Columns: row.Columns[:0], Cells: row.Cells[:0], Fields: row.Fields[:0]}
 	return row
+}
+
+// InRow adds to the reason for a refusal which row is at fault, if the record has several.
+func InRow(reason error, index, rows int) error {
+	if rows < 2 {
+		return reason
+	}
+	return fmt.Errorf("the item at index %d: %w", index, reason)
 }
 
 // RowsMapper is an optional part of a Mapper. It gives typed values, and any number of rows.
