@@ -77,6 +77,7 @@ func (a *attempt) deliver(ctx context.Context) error {
 	return a.sink.Deliver(a.filtered.Attach(ctx), record.Batch{
 		ID: a.info.ID, Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term,
 		CutAt: a.info.CutAt, Read: a.read, LastRefusal: a.lastRefusal, Found: a.found,
+		DropsRefused: a.w.cfg.Refused == Drop,
 	}, a.settle)
 }
 

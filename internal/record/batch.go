@@ -38,6 +38,9 @@ type Batch struct {
 	// Positions returns the text that an adoptable sink stores with the batch's mark, or "" if
 	// there is none. It is valid once settle has returned nil. It may be nil: use StoredPositions.
 	Positions func() string
+	// DropsRefused is true if a refused record is lost. A sink then waits where it cannot tell
+	// whether the record or the destination is at fault.
+	DropsRefused bool
 }
 
 // StoredPositions calls Positions, if the batch has it.
