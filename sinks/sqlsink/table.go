@@ -35,8 +35,10 @@ type Stored struct {
 	Unique []Index
 	// Unfit says why rows in this table would not commit together with the ledger, or is "".
 	Unfit string
-	// Triggers is true if the table has triggers or foreign keys.
+	// Triggers is true if the table has triggers, or is at either end of a foreign key.
 	Triggers bool
+	// OnlyRefers is true if the table is known to have no triggers, and no foreign key refers to it.
+	OnlyRefers bool
 	// Detail belongs to the dialect.
 	Detail any
 }
