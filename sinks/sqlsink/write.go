@@ -2,7 +2,7 @@ package sqlsink
 
 import (
 	"context"
-	"errors"
+	"slices"
 
 	"forebay/internal/record"
 )
@@ -14,13 +14,17 @@ func (p *pass) flush(ctx context.Context) error {
 	}
 	p.filling, p.writing = p.writing, p.filling
 	c, conn, written := p.writing, p.session.conn, make(chan error, 1)
-	search := search{careful: p.careful, aborts: p.traits.Aborts}
+	search := search{careful: p.careful, aborts: p.traits.Aborts, drops: p.batch.DropsRefused}
+	server := p.traits.Server
 	p.written = written
 	go func() {
 		written <- conn.Step(ctx, "rows", func(ctx context.Context, tx Tx) error {
-			for _, rows := range c.byTable() {
+			for _, rows := range c.groups(server) {
 				if err := search.write(ctx, tx, rows); err != nil {
 					return err
+				}
+				if err := checkDeferred(ctx, tx, rows[0].table); err != nil {
+					return search.failure(err)
 				}
 			}
 			return nil
@@ -46,6 +50,9 @@ func (p *pass) wait() error {
 			p.rows++
 			continue
 		}
+		if row.more { // the record's last row stands for it
+			continue
+		}
 		p.badRows = p.badRows || BadRow.Is(row.Refused)
 		rec := record.Record{Topic: row.id.Topic, Partition: row.id.Partition, Offset: row.id.Offset}
 		if err := p.refusals.Add(&rec, row.Refused); err != nil {
@@ -56,52 +63,28 @@ func (p *pass) wait() error {
 	return nil
 }
 
-// search writes rows in bulk, and finds those that the database refuses.
-type search struct{ careful, aborts bool }
-
-// write applies the rows of one table in order. After a failed statement it bisects the rows to
-// find the bad one. After a bad row it sends one row, and doubles the count with each statement.
-// So a bad row costs about 2 log₂ d statements, where d is its distance from the previous bad row.
-func (s search) write(ctx context.Context, tx RowWriter, rows []*Row) error {
-	window, suspects := len(rows), 0
-	for len(rows) > 0 {
-		try := min(window, len(rows))
-		if suspects > 0 {
-			try = (suspects + 1) / 2
-		}
-		n, err := tx.Write(ctx, rows[0].table, rows[:try], s.careful)
-		switch {
-		case err == nil && suspects > 0:
-			rows, suspects = rows[n:], suspects-n
-		case err == nil:
-			rows, window = rows[n:], min(2*window, len(rows))
-		case !BadRow.Is(err):
-			return err
-		case s.aborts && !s.careful:
-			return errors.Join(errCareful, err)
-		case n > 1:
-			window, suspects = 1, n
-		default:
-			rows[0].Refused = err
-			rows, window, suspects = rows[1:], 1, 0
-		}
-	}
-	return nil
-}
-
-// byTable groups the rows that are not refused. Each group keeps the order of its records.
-func (c *chunk) byTable() [][]*Row {
+// groups divides the rows that are not refused, so that the order of the groups does not matter.
+// Each group keeps the order of its records. Tables that may depend on each other share a group.
+// So do all tables of a file, where a statement needs no round trip.
+func (c *chunk) groups(server bool) [][]*Row {
+	linked := server && slices.ContainsFunc(c.rows, func(r Row) bool {
+		return r.Refused == nil && r.table.Stored.Triggers && !r.table.Stored.OnlyRefers
+	})
 	var groups [][]*Row
-	index, at := map[*Table]int{}, -1
+	var last *Table
+	index, at := map[*Table]int{}, 0
 	for i := range c.rows {
 		row := &c.rows[i]
 		if row.Refused != nil {
 			continue
 		}
-		if at < 0 || groups[at][0].table != row.table {
+		if t := row.table; t != last {
+			if last = t; !server || linked && t.Stored.Triggers {
+				t = nil
+			}
 			var known bool
-			if at, known = index[row.table]; !known {
-				at, index[row.table] = len(groups), len(groups)
+			if at, known = index[t]; !known {
+				at, index[t] = len(groups), len(groups)
 				groups = append(groups, nil)
 			}
 		}

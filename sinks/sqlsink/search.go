@@ -1,0 +1,155 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// Deferrer is an optional part of a RowWriter. It checks deferrable constraints only when asked,
+// and at the end of a careful Write. At the commit it would be too late to refuse a row.
+type Deferrer interface {
+	// CheckDeferred checks the rows since the last check. It fails like a Write that is not careful.
+	CheckDeferred(ctx context.Context) error
+}
+
+// NoPartition marks the error of a row for which the table has no partition. It is a [BadRow],
+// but the sink waits if the record would be dropped: the partition may only be late.
+func NoPartition(err error) error { return BadRow.Mark(noPartitionError{err}) }
+
+type noPartitionError struct{ error }
+
+func (e noPartitionError) Unwrap() error { return e.error }
+
+// NothingToKeep is the reason to refuse a row with an unchanged value, if its key is not stored.
+func NothingToKeep(column string) error {
+	return fmt.Errorf("the event leaves out the unchanged value of column %q, and no stored row has it: "+
+		"set REPLICA IDENTITY FULL on the source table", column)
+}
+
+// search writes rows in bulk, and finds the records that the database refuses.
+type search struct {
+	// careful is true if a bad row must leave the transaction open. aborts is [Traits.Aborts].
+	careful, aborts bool
+	// drops is true if a refused record is lost.
+	drops bool
+}
+
+// write applies rows in order. After a failed statement it bisects the rows to find the bad
+// record. After a bad record it sends one, and doubles the count with each statement. So a bad
+// record costs about 2 log₂ d statements, where d is its distance from the previous one.
+func (s search) write(ctx context.Context, tx Tx, rows []*Row) error {
+	window, suspects := len(rows), 0
+	for len(rows) > 0 {
+		want := min(window, len(rows))
+		if suspects > 0 {
+			want = (suspects + 1) / 2
+		}
+		n, err := s.try(ctx, tx, rows[:wholeRecords(rows, want)])
+		switch {
+		case err == nil && suspects > 0:
+			rows, suspects = rows[n:], suspects-n
+		case err == nil:
+			rows, window = rows[n:], min(2*window, len(rows))
+		case !s.goesOn(err):
+			return s.failure(err)
+		case n > wholeRecords(rows, 1):
+			window, suspects = 1, n
+		default:
+			for _, row := range rows[:n] {
+				row.Refused = err
+			}
+			rows, window, suspects = rows[n:], 1, 0
+		}
+	}
+	return nil
+}
+
+// recovers tells whether the transaction survives a bad row.
+func (s search) recovers() bool { return s.careful || !s.aborts }
+
+func (s search) waits(err error) bool { return s.drops && errors.As(err, new(noPartitionError)) }
+
+// goesOn tells whether err leads to a refusal in this transaction.
+func (s search) goesOn(err error) bool { return BadRow.Is(err) && s.recovers() && !s.waits(err) }
+
+// failure returns the error with which err ends the transaction.
+func (s search) failure(err error) error {
+	switch {
+	case s.waits(err):
+		return fmt.Errorf(`%w; the sink waits for the partition, because refused = "drop" would lose the record`, err)
+	case BadRow.Is(err):
+		return errors.Join(errCareful, err)
+	}
+	return err
+}
+
+// wholeRecords rounds a count of rows down to the end of a record, or up to the end of the first.
+func wholeRecords(rows []*Row, n int) int {
+	for n > 1 && rows[n-1].more {
+		n--
+	}
+	for rows[n-1].more {
+		n++
+	}
+	return n
+}
+
+// try is [RowWriter.Write] for whole records, of any tables. A dialect may need several statements
+// for one record, so a savepoint holds them together.
+func (s search) try(ctx context.Context, tx Tx, rows []*Row) (n int, err error) {
+	t := rows[0].table
+	if !slices.ContainsFunc(rows, func(r *Row) bool { return r.more || r.table != t }) {
+		return tx.Write(ctx, t, rows, s.careful)
+	}
+	if !s.recovers() {
+		return len(rows), writeAll(ctx, tx, rows)
+	}
+	if err := tx.Exec(ctx, "SAVEPOINT forebay_records"); err != nil {
+		return 0, err
+	}
+	if err = writeAll(ctx, tx, rows); err == nil {
+		err = checkDeferred(ctx, tx, t)
+	}
+	if BadRow.Is(err) {
+		if err := tx.Exec(ctx, "ROLLBACK TO SAVEPOINT forebay_records"); err != nil {
+			return 0, err
+		}
+		for _, row := range rows {
+			row.Refused = nil
+		}
+	} else if err != nil {
+		return 0, err
+	}
+	if err := tx.Exec(ctx, "RELEASE SAVEPOINT forebay_records"); err != nil {
+		return 0, err
+	}
+	return len(rows), err
+}
+
+// writeAll applies rows of any tables in order. After an error, some of them may be applied.
+func writeAll(ctx context.Context, tx RowWriter, rows []*Row) error {
+	for at, end := 0, 0; at < len(rows); {
+		for end < len(rows) && rows[end].table == rows[at].table {
+			end++
+		}
+		n, err := tx.Write(ctx, rows[at].table, rows[at:end], false)
+		if err != nil {
+			return err
+		}
+		for ; n > 0; at, n = at+1, n-1 {
+			if row := rows[at]; row.Refused != nil && (row.more || at > 0 && rows[at-1].more) {
+				return BadRow.Mark(row.Refused)
+			}
+		}
+	}
+	return nil
+}
+
+func checkDeferred(ctx context.Context, tx RowWriter, t *Table) error {
+	if d, ok := tx.(Deferrer); ok && t.Stored.Triggers {
+		return d.CheckDeferred(ctx)
+	}
+	return nil
+}
