@@ -3,6 +3,8 @@ package sinks
 import (
 	"fmt"
 	"strings"
+
+	"forebay/internal/typed"
 )
 
 // ParseType returns the kind for a column's "type". It also takes the usual names of SQL and
@@ -41,6 +43,48 @@ func TypeName(kind string) string {
 		}
 	}
 	return kind
+}
+
+// TypeOf returns the type for a kind, in a destination without types of its own. Nothing rounds
+// there, so the type is exact. A list is JSON. The kind "any" has no type, and gives the class Null.
+func TypeOf(kind string) typed.Type {
+	t := typed.Type{SQL: TypeName(kind), Base: kind, Exact: true}
+	is := func(class Class, places int) { t.Class, t.Places, t.NonFinite = class, places, true }
+	switch kind {
+	case "bool":
+		t.Class = typed.Bool
+	case "int", KindUint:
+		t.Class, t.Unsigned = typed.Int, kind == KindUint
+	case "int32":
+		t.Class, t.Bits = typed.Int, 32
+	case "string", KindUUID:
+		t.Class = typed.Text
+	case "bytes":
+		t.Class = typed.Bytes
+	case "float":
+		is(typed.Float, 0)
+	case KindDecimal:
+		is(typed.Decimal, 0)
+	case KindMillis, "time":
+		is(typed.Time, 3)
+	case KindMicros:
+		is(typed.Time, 6)
+	case KindLocal:
+		is(typed.Local, 6)
+	case KindDate:
+		is(typed.Date, 0)
+	case KindClock:
+		t.Class, t.Places = typed.Clock, 6
+	case KindInterval:
+		t.Class, t.Places = typed.Interval, 6
+	default:
+		if kind == "json" || strings.HasSuffix(kind, "[]") {
+			t.Class = typed.JSON
+		} else if digits, places, ok := ParseDecimalKind(kind); ok {
+			t.Class, t.Digits, t.Places = typed.Decimal, digits, places
+		}
+	}
+	return t
 }
 
 type typeName struct {

@@ -1,162 +1,161 @@
 package typed
 
 import (
+	"bytes"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
-	"regexp"
 	"strconv"
-	"sync"
-	"time"
 	"unicode/utf8"
+	"unsafe"
 )
 
 // Convert gives a value the class of its column. It refuses a value that would change its meaning,
-// such as a float with decimals for an Int. Servers would round or cut some of these silently.
-func Convert(c *Type, _ *Rules, v *Value) error {
-	var err error
-	switch c.Class {
+// such as a fraction for an Int. Servers would round or cut some of these silently. No error quotes
+// the value, and after an error the value is of no use.
+//
+// There are three exceptions to the class. An unsigned number above int64 is a Decimal. NaN and the
+// infinities are a Float in a Decimal type. A type of class Other gets Text.
+//
+// Convert allocates only to refuse, and to spell a value that has no bytes yet.
+func Convert(t *Type, r *Rules, v *Value) error {
+	switch t.Class {
 	case Bool:
-		err = v.toBool()
+		return v.toBool()
 	case Int:
-		err = v.toInt()
+		return v.toInt(t, r)
 	case Float:
-		err = v.toFloat()
+		return v.toFloat(t, r)
 	case Decimal:
-		err = v.toDecimal()
-	case Time:
-		err = v.toTime()
+		return v.toDecimal(t, r)
+	case Time, Local, Date:
+		return v.toTime(t, r)
+	case Clock, Interval:
+		return v.toSpan(t, r)
 	case Bytes:
-		if !v.isString() {
-			err = errors.New("the value is neither bytes nor text: use string(…)")
-		}
-		v.Class = Bytes
+		return v.toBytes()
 	case JSON:
-		if err = v.toText(0); err == nil && !json.Valid(v.Bytes) {
-			err = errors.New("the value is no JSON document: use toJSON(…)")
-		}
-		v.Class = JSON
-	default:
-		err = v.toText(c.Limit)
+		return v.toJSON(r)
 	}
-	return err
+	return v.toText(t.Limit, r)
 }
 
-func (v *Value) isString() bool { return v.Class == Text || v.Class == Bytes || v.Class == Decimal }
+// view returns b as a string, for a call that does not keep it.
+func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+func (v *Value) isString() bool { return v.Class == Text || v.Class == Bytes }
+
+// IsNumber tells whether the class is Int, Float or Decimal.
+func (v *Value) IsNumber() bool { return v.Class == Int || v.Class == Float || v.Class == Decimal }
+
+// IsTemporal tells whether the class is Time, Local, Date, Clock or Interval.
+func (c Class) IsTemporal() bool { return c == Time || c >= Local && c <= Interval }
+
+// misfit returns the reason, unless the value is a list or an object, which has better advice.
+func (v *Value) misfit(reason string) error {
+	if v.Class == JSON {
+		reason = "the value is a list or an object: use a column for JSON, or take one element"
+	}
+	return errors.New(reason)
+}
 
 func (v *Value) toBool() error {
 	if v.isString() {
-		if b, err := strconv.ParseBool(string(v.Bytes)); err == nil {
+		if b, err := strconv.ParseBool(view(v.Bytes)); err == nil {
 			*v = OfBool(b)
 		}
 	}
 	if v.Class != Bool && (v.Class != Int || v.Int != 0 && v.Int != 1) {
-		return errors.New("the value is neither true nor false")
+		return v.misfit("the value is neither true nor false")
 	}
 	v.Class = Bool
 	return nil
 }
 
-func (v *Value) toInt() (err error) {
-	switch {
-	case v.Class == Float:
-		if v.Float != math.Trunc(v.Float) || v.Float < -1<<63 || v.Float >= 1<<63 {
-			return errors.New("the number is no whole one of 64 bits: use scaled(x, places)")
-		}
-		v.Int = int64(v.Float)
-	case v.isString():
-		if v.Int, err = strconv.ParseInt(string(v.Bytes), 10, 64); err != nil {
-			return errors.New("the text is no whole number of 64 bits")
-		}
+func (v *Value) toBytes() error {
+	if !v.isString() && v.Class != JSON {
+		return errors.New("the value is neither bytes nor text: use string(…)")
 	}
-	v.Class = Int
+	v.Class, v.Checked = Bytes, false
 	return nil
 }
 
-// decimal matches a number. Its bounds keep it inside the range of every server's parser. They
-// also make it slow to compile, which would delay the start of every command.
-var decimal = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^[-+]?(\d{1,1000}(\.\d{0,1000})?|\.\d{1,1000})([eE][-+]?\d{1,3})?$`)
-})
-
-var errNoNumber = errors.New("the value is no decimal number")
-
-func (v *Value) toFloat() (err error) {
-	switch {
-	case v.Class == Int:
-		v.Float = float64(v.Int)
-	case v.isString() && decimal().Match(v.Bytes):
-		if v.Float, err = strconv.ParseFloat(string(v.Bytes), 64); err != nil {
-			return errors.New("the number is too large")
-		}
-	case v.Class != Float:
-		return errNoNumber
-	}
-	v.Class = Float
-	return nil
-}
-
-func (v *Value) toDecimal() error {
-	switch {
-	case v.Class == Int:
-		v.Bytes = strconv.AppendInt(nil, v.Int, 10)
-	case v.Class == Float:
-		v.Bytes = strconv.AppendFloat(nil, v.Float, 'f', -1, 64)
-	case !v.isString() || !decimal().Match(v.Bytes):
-		return errNoNumber
-	}
-	v.Class = Decimal
-	return nil
-}
-
-// The first and the last millisecond of the years 1 to 9999.
-const (
-	firstMilli = -62_135_596_800_000
-	lastMilli  = 253_402_300_799_999
-)
-
-func (v *Value) toTime() error {
-	errRange := func() error { return errors.New("the time lies outside the years 1 to 9999") }
-	if !v.isString() {
-		if v.Class == Bool || v.toInt() != nil {
-			return errors.New("the value is no whole number of milliseconds")
-		}
-		if v.Int < firstMilli || v.Int > lastMilli {
-			return errRange()
-		}
-		*v = Value{Class: Time, Int: v.Int * 1000}
-		return nil
-	}
-	for _, layout := range [...]string{time.RFC3339, time.DateTime, "2006-01-02T15:04:05", time.DateOnly} {
-		t, err := time.Parse(layout, string(v.Bytes))
-		if err != nil {
-			continue
-		}
-		if ms := t.UnixMilli(); ms < firstMilli || ms > lastMilli {
-			return errRange()
-		}
-		*v = Value{Class: Time, Int: t.UnixMicro()}
-		return nil
-	}
-	return errors.New("the text is no time in RFC 3339: use parseTime(text, layout)")
-}
-
-func (v *Value) toText(limit int) error {
+func (v *Value) toText(limit int, r *Rules) error {
 	switch v.Class {
-	case Bool:
-		v.Bytes = strconv.AppendBool(nil, v.Int == 1)
-	case Int:
-		v.Bytes = strconv.AppendInt(nil, v.Int, 10)
-	case Float:
-		v.Bytes = strconv.AppendFloat(nil, v.Float, 'f', -1, 64)
+	case Text, JSON, Bytes:
+		if (!v.Checked || v.Class == Bytes) && !utf8.Valid(v.Bytes) {
+			return errors.New("the value is not valid UTF-8: use a column for bytes")
+		}
+	case Decimal:
+		if !r.Strict {
+			v.Bytes = respell(v.Bytes)
+		}
+	default:
+		v.spell()
 	}
-	v.Class = Text
-	if !utf8.Valid(v.Bytes) {
-		return errors.New("the value is not valid UTF-8: use a column for bytes")
-	}
+	v.Class, v.Checked = Text, true
 	if limit > 0 && len(v.Bytes) > limit && utf8.RuneCount(v.Bytes) > limit {
 		return fmt.Errorf("the text has more than %d characters", limit)
 	}
 	return nil
+}
+
+// spell puts the value's text into its Bytes.
+func (v *Value) spell() {
+	var room [40]byte
+	v.Bytes = bytes.Clone(v.AppendText(room[:0]))
+}
+
+func (v *Value) toJSON(r *Rules) error {
+	if v.Class == JSON && v.Checked {
+		return nil
+	}
+	if v.Class == Float && !finite(v.Float) {
+		return errNonFinite
+	}
+	quoted := v.Class == Text && r.Strict || v.Class.IsTemporal()
+	if err := v.toText(0, r); err != nil {
+		return err
+	}
+	if quoted {
+		v.Bytes = AppendQuoted(make([]byte, 0, len(v.Bytes)+2), v.Bytes)
+	} else if !json.Valid(v.Bytes) {
+		return errors.New("the value is no JSON document: use toJSON(…)")
+	}
+	v.Class = JSON
+	return nil
+}
+
+// AppendQuoted appends valid UTF-8 as a string of JSON.
+func AppendQuoted(dst, text []byte) []byte {
+	dst = append(dst, '"')
+	for _, c := range text {
+		switch {
+		case c == '"' || c == '\\':
+			dst = append(dst, '\\', c)
+		case c < ' ':
+			dst = hex.AppendEncode(append(dst, `\u00`...), []byte{c})
+		default:
+			dst = append(dst, c)
+		}
+	}
+	return append(dst, '"')
+}
+
+// ParseUUID reads 32 hexadecimal digits, with the usual four hyphens or with none.
+func ParseUUID(text []byte) (id [16]byte, ok bool) {
+	var room [32]byte
+	if len(text) == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-' {
+		digits := room[:0]
+		for _, part := range [...][]byte{text[:8], text[9:13], text[14:18], text[19:23], text[24:]} {
+			digits = append(digits, part...)
+		}
+		text = digits
+	}
+	if len(text) != len(room) {
+		return id, false
+	}
+	_, err := hex.Decode(id[:], text)
+	return id, err == nil
 }

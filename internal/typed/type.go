@@ -19,7 +19,9 @@ type Type struct {
 	Exact bool
 	// NonFinite is true if the column holds NaN and the infinities.
 	NonFinite bool
-	// Element is the type of an array's elements, or nil.
+	// AnyYear is true if times may lie outside the years 1 to 9999, up to 285,000 years from 1970.
+	AnyYear bool
+	// Element is the type of an array's elements, or nil. The sink converts each of them.
 	Element *Type
 }
 
@@ -44,5 +46,6 @@ type Rules struct {
 	Zone *time.Location
 	// Strict is true under fields and unwrap. A number for a time then needs its Unit, and a
 	// number keeps its spelling. Otherwise it counts milliseconds, and 1.50 is written as 1.5.
+	// Text for a JSON column is a string if Strict, and otherwise the document.
 	Strict bool
 }

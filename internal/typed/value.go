@@ -6,7 +6,6 @@
 package typed
 
 import (
-	"strconv"
 	"time"
 	"unsafe"
 )
@@ -124,6 +123,8 @@ func (v *Value) Plain() any {
 		return v.Float
 	case Bytes:
 		return v.Bytes
+	case Text, JSON:
+		return string(v.Bytes)
 	case Decimal:
 		if f, same := SameFloat(v.Bytes); same {
 			return f
@@ -132,30 +133,9 @@ func (v *Value) Plain() any {
 	return string(v.AppendText(nil))
 }
 
-// AppendText appends the value as text that [Convert] reads back.
-func (v *Value) AppendText(dst []byte) []byte {
-	switch v.Class {
-	case Bool:
-		return strconv.AppendBool(dst, v.Int == 1)
-	case Int:
-		return strconv.AppendInt(dst, v.Int, 10)
-	case Float:
-		return strconv.AppendFloat(dst, v.Float, 'f', -1, 64)
-	case Time:
-		return v.Time().AppendFormat(dst, time.RFC3339Nano)
-	case Local:
-		return v.Time().AppendFormat(dst, "2006-01-02T15:04:05.999999")
-	case Date:
-		return time.Unix(v.Int*86400, 0).UTC().AppendFormat(dst, time.DateOnly)
-	case Clock:
-		return v.Time().AppendFormat(dst, "15:04:05.999999")
-	}
-	return append(dst, v.Bytes...)
-}
-
-// FloorTime adds some microseconds to a Time, and rounds it down to a multiple of unit.
+// FloorTime adds some microseconds to a Time or Local, and rounds it down to a multiple of unit.
 func (v *Value) FloorTime(add, unit int64) {
-	if v.Class == Time {
+	if (v.Class == Time || v.Class == Local) && !v.IsInfinite() {
 		v.Int += add
 		v.Int -= (v.Int%unit + unit) % unit
 	}

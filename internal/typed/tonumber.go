@@ -1,0 +1,156 @@
+package typed
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+)
+
+var (
+	errRange     = errors.New("the number is out of its range")
+	errNonFinite = errors.New("the value is NaN or infinite, which the column does not hold")
+	errNotWhole  = errors.New("the number is no whole one of 64 bits: use scaled(x, places), or a column for decimals")
+	errNoFloat   = errors.New("a float would change the whole number: use a column for integers or decimals, or round it with float(…)")
+)
+
+const noNumber = "the value is no decimal number"
+
+func finite(f float64) bool { return math.Abs(f) <= math.MaxFloat64 }
+
+func (v *Value) toInt(t *Type, r *Rules) error {
+	switch v.Class {
+	case Int, Bool:
+	case Float:
+		if v.Float != math.Trunc(v.Float) || v.Float < -1<<63 || v.Float >= 1<<63 {
+			return errNotWhole
+		}
+		v.Int = int64(v.Float)
+	case Decimal, Text, Bytes:
+		switch hi, lo, ok := Unscaled(v.Bytes, 0); {
+		case ok && hi == int64(lo)>>63:
+			v.Int, v.Bytes = int64(lo), nil
+		case ok && hi == 0 && t.Unsigned && t.Bits%64 == 0:
+			if _, rest := cutDigits(v.Bytes); len(rest) > 0 || v.Bytes[0] == '0' {
+				v.Bytes = strconv.AppendUint(nil, lo, 10)
+			}
+			v.Class, v.Checked = Decimal, true
+			return nil
+		case ok:
+			return fmt.Errorf("%w: use a column for decimals", errRange)
+		case v.Class == Decimal:
+			return errNotWhole
+		default:
+			return errors.New("the text is no whole number of 64 bits")
+		}
+	default:
+		if err := v.count(r.Unit); err != nil {
+			return err
+		}
+	}
+	v.Class = Int
+	spare := uint(-t.Bits) % 64
+	if t.Unsigned && (v.Int < 0 || uint64(v.Int) > math.MaxUint64>>spare) || !t.Unsigned && v.Int<<spare>>spare != v.Int {
+		return errRange
+	}
+	return nil
+}
+
+func (v *Value) toFloat(t *Type, r *Rules) error {
+	switch v.Class {
+	case Float:
+	case Int:
+		v.Float = float64(v.Int)
+		var room [20]byte
+		if size := math.Abs(v.Float); size >= 1<<53 && !holds(v.Float, strconv.AppendInt(room[:0], v.Int, 10), 64) ||
+			t.Bits == 32 && r.Strict && size > 1<<24 && !holds(float64(float32(v.Float)), strconv.AppendInt(room[:0], v.Int, 10), 32) {
+			return errNoFloat
+		}
+	case Decimal, Text, Bytes:
+		if units, places, ok := short(v.Bytes); ok {
+			v.Float = float64(units) / math.Pow10(places)
+		} else if err := v.parseFloat(); err != nil {
+			return err
+		}
+	default:
+		return v.misfit(noNumber)
+	}
+	v.Class, v.Bytes = Float, nil
+	switch {
+	case !finite(v.Float) && !t.NonFinite:
+		return errNonFinite
+	case t.Bits == 32 && finite(v.Float) && !finite(float64(float32(v.Float))):
+		return errRange
+	}
+	return nil
+}
+
+// holds tells whether a whole number is f, or is how f is printed.
+func holds(f float64, whole []byte, bits int) bool {
+	var printed, ours, theirs [32]byte
+	want := significant(ours[:0], whole)
+	return bytes.Equal(want, significant(theirs[:0], strconv.AppendFloat(printed[:0], f, 'e', -1, bits))) ||
+		bytes.Equal(want, significant(theirs[:0], strconv.AppendFloat(printed[:0], f, 'f', 0, 64)))
+}
+
+func (v *Value) parseFloat() (err error) {
+	var n number
+	if !n.parse(v.Bytes) {
+		return v.parseNonFinite()
+	}
+	if v.Float, err = strconv.ParseFloat(view(v.Bytes), 64); err != nil {
+		return errors.New("the number is too large")
+	}
+	if _, after := n.size(); v.Float == 0 && after > 0 {
+		return errors.New("the number is too small for a float: use a column for decimals")
+	}
+	if len(n.fraction) == 0 && n.exponent == 0 && !holds(v.Float, v.Bytes, 64) {
+		return errNoFloat
+	}
+	return nil
+}
+
+// parseNonFinite reads NaN, Inf and Infinity in any case, from bytes that are no number.
+func (v *Value) parseNonFinite() error {
+	if f, err := strconv.ParseFloat(view(v.Bytes), 64); err == nil && !finite(f) {
+		*v = Value{Class: Float, Float: f}
+		return nil
+	}
+	if v.Class == Decimal {
+		return fmt.Errorf("the number has more than %d digits", maxDigits)
+	}
+	return errors.New(noNumber)
+}
+
+func (v *Value) toDecimal(t *Type, r *Rules) error {
+	switch v.Class {
+	case Int, Float:
+		v.spell()
+	case Decimal:
+		if !r.Strict && t.Digits == 0 { // with fixed places the spelling does not show
+			v.Bytes = respell(v.Bytes)
+		}
+	case Text, Bytes:
+	default:
+		return v.misfit(noNumber)
+	}
+	var n number
+	if !n.parse(v.Bytes) {
+		if err := v.parseNonFinite(); err != nil || t.NonFinite {
+			return err
+		}
+		return errNonFinite
+	}
+	v.Class, v.Checked = Decimal, true
+	if t.Digits == 0 || n.exponent == 0 && len(n.whole) <= t.Digits-t.Places && len(n.fraction) <= t.Places {
+		return nil
+	}
+	switch before, after := n.size(); {
+	case before > max(t.Digits-t.Places, 0):
+		return errRange
+	case after > t.Places && t.Exact:
+		return fmt.Errorf("the number has more than %d digits after the point: give the column more places, or round it", t.Places)
+	}
+	return nil
+}
