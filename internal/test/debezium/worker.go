@@ -1,0 +1,181 @@
+// Package debezium runs the real Debezium in Kafka Connect, for tests and benchmarks. It also
+// holds events that Debezium has written, for tests that need no Java.
+package debezium
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"forebay/internal/base/loopback"
+	"forebay/internal/base/system"
+	"forebay/internal/test/await"
+)
+
+// Needed skips the test unless the real Debezium was asked for.
+func Needed(tb testing.TB) {
+	tb.Helper()
+	if os.Getenv("FOREBAY_DEBEZIUM") == "" {
+		tb.Skip("skipped: needs a real Debezium; run make debezium (Java 17, Maven, PostgreSQL)")
+	}
+}
+
+// Connector is one connector of a worker.
+type Connector struct {
+	Name   string
+	Plugin Plugin
+	// Set holds properties, as "key=value". A later one replaces an earlier one.
+	Set []string
+}
+
+// WithoutSchemas is an entry of Connector.Set.
+const WithoutSchemas = "key.converter.schemas.enable=false\nvalue.converter.schemas.enable=false"
+
+const converters = `key.converter=org.apache.kafka.connect.json.JsonConverter
+value.converter=org.apache.kafka.connect.json.JsonConverter
+value.converter.replace.null.with.default=false`
+
+// Source reads the publication of [Publication], in the database "postgres" at addr. The server
+// needs wal_level=logical. Its topics are NAME.public.TABLE, with one partition.
+func Source(name, addr string, set ...string) Connector {
+	host, port, _ := net.SplitHostPort(addr)
+	return Connector{name, PostgresSource, append([]string{
+		"connector.class=io.debezium.connector.postgresql.PostgresConnector", "plugin.name=pgoutput",
+		"database.hostname=" + host, "database.port=" + port, "database.dbname=postgres",
+		"database.user=postgres", "database.password=unused", "slot.name=" + name, "topic.prefix=" + name,
+		"topic.creation.default.partitions=1", "topic.creation.default.replication.factor=1",
+	}, set...)}
+}
+
+// Sink appends a topic to the table NAME, which it makes in the database "postgres" at addr.
+func Sink(name, addr, topic string, set ...string) Connector {
+	return Connector{name, JDBCSink, append([]string{
+		"connector.class=io.debezium.connector.jdbc.JdbcSinkConnector", "topics=" + topic,
+		"connection.url=jdbc:postgresql://" + addr + "/postgres?reWriteBatchedInserts=true",
+		"connection.username=postgres", "connection.password=unused",
+		"collection.name.format=" + name, "schema.evolution=basic",
+	}, set...)}
+}
+
+// Options shape a worker.
+type Options struct {
+	Brokers    []string
+	Connectors []Connector
+	// Set adds or replaces the worker's properties, as "key=value".
+	Set []string
+	// Java replaces the options of the virtual machine. The default starts fast and runs slowly, so
+	// a benchmark must set its own.
+	Java []string
+}
+
+// Worker is a standalone worker of Kafka Connect. It ends with its test.
+type Worker struct {
+	tb       testing.TB
+	dir, url string
+	cmd      *exec.Cmd
+	gone     chan struct{}
+}
+
+// Start fetches the jars once into the user's cache, and starts a worker. It does not wait for the
+// connectors.
+func Start(tb testing.TB, o Options) *Worker {
+	tb.Helper()
+	jars := workerJars(tb)
+	addr, err := loopback.Free()
+	check(tb, err)
+	w := &Worker{tb: tb, dir: tb.TempDir(), url: "http://" + addr, gone: make(chan struct{})}
+	if o.Java == nil {
+		o.Java = []string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}
+	}
+	var plugins, files []string
+	seen := map[Plugin]bool{}
+	for _, c := range o.Connectors {
+		if !seen[c.Plugin] {
+			seen[c.Plugin], plugins = true, append(plugins, c.Plugin.jars(tb))
+		}
+		files = append(files, w.properties("connector-"+c.Name, c.Set, "name="+c.Name))
+	}
+	w.cmd = exec.Command("java", o.Java...)
+	w.cmd.Args = append(w.cmd.Args, "-Dlog4j2.configurationFile="+filepath.Join(jars, "log4j2.properties"),
+		"-cp", filepath.Join(jars, "lib", "*"), "org.apache.kafka.connect.cli.ConnectStandalone",
+		w.properties("worker", o.Set, "bootstrap.servers="+strings.Join(o.Brokers, ","), "listeners="+w.url,
+			"offset.storage.file.filename="+filepath.Join(w.dir, "offsets"),
+			"plugin.discovery=service_load", "plugin.path="+strings.Join(plugins, ",")))
+	w.cmd.Args = append(w.cmd.Args, files...)
+	w.start()
+	return w
+}
+
+func (w *Worker) properties(name string, set []string, defaults ...string) (path string) {
+	path = filepath.Join(w.dir, name+".properties")
+	check(w.tb, os.WriteFile(path, []byte(converters+"\n"+strings.Join(append(defaults, set...), "\n")), 0o644))
+	return path
+}
+
+func (w *Worker) start() {
+	out, err := os.Create(filepath.Join(w.dir, "log"))
+	check(w.tb, err)
+	defer out.Close()
+	w.cmd.Stdout, w.cmd.Stderr, w.cmd.SysProcAttr = out, out, system.Child(true)
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // Linux kills a child when the thread that started it ends.
+		defer close(w.gone)
+		started <- w.cmd.Start()
+		_ = w.cmd.Wait()
+	}()
+	check(w.tb, <-started)
+	w.tb.Cleanup(w.Kill9)
+}
+
+// PID is the worker's process id.
+func (w *Worker) PID() int { return w.cmd.Process.Pid }
+
+// Kill9 ends the worker at once.
+func (w *Worker) Kill9() {
+	_ = w.cmd.Process.Kill()
+	<-w.gone
+}
+
+// Log is the end of what the worker has printed.
+func (w *Worker) Log() string {
+	text, _ := os.ReadFile(filepath.Join(w.dir, "log"))
+	return string(text[max(0, len(text)-4000):])
+}
+
+// Await waits for a condition. It fails the test as soon as the worker or one of its tasks fails.
+func (w *Worker) Await(what string, ok func() bool, state ...func() string) {
+	w.tb.Helper()
+	await.That(w.tb, what, func() bool {
+		check(w.tb, w.failure())
+		return ok()
+	}, append(state, w.Log)...)
+}
+
+func (w *Worker) failure() error {
+	select {
+	case <-w.gone:
+		return fmt.Errorf("the worker has ended:\n%s", w.Log())
+	default:
+	}
+	request, err := http.NewRequestWithContext(w.tb.Context(), http.MethodGet, w.url+"/connectors?expand=status", nil)
+	if err != nil {
+		return err
+	}
+	request.Close = true
+	if answer, err := http.DefaultClient.Do(request); err == nil { // else it is still starting
+		defer answer.Body.Close()
+		if status, _ := io.ReadAll(answer.Body); bytes.Contains(status, []byte(`"FAILED"`)) {
+			return fmt.Errorf("a task has failed: %s", status)
+		}
+	}
+	return nil
+}
