@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
 
@@ -18,12 +19,16 @@ import (
 func Check(ctx context.Context, cfg Config) error {
 	s, err := build(cfg)
 	t := tableOf(s.shared.Table())
-	return errors.Join(err, t.compile(ctx, cfg.Create, err != nil))
+	if len(t.cols) == 0 {
+		return err
+	}
+	allKnown := cfg.Create && !sinks.HasFields(cfg.Mapper)
+	return errors.Join(err, t.compile(ctx, allKnown, err != nil))
 }
 
 // compile prepares the statements. If they do not compile together, it tries each expression
 // alone. If the settings are already known to be invalid, it reports only errors of expressions.
-func (t *table) compile(ctx context.Context, create, invalid bool) error {
+func (t *table) compile(ctx context.Context, allKnown, invalid bool) error {
 	db, err := openDB("file::memory:")
 	if err != nil {
 		return err
@@ -56,11 +61,11 @@ func (t *table) compile(ctx context.Context, create, invalid bool) error {
 			continue
 		}
 		err := prepare(ctx, conn, t.updateSQL(c))
-		if err != nil && (create || !strings.Contains(err.Error(), "no such column")) {
+		if err != nil && (allKnown || !strings.Contains(err.Error(), "no such column")) {
 			errs = append(errs, sqlsink.Bad("update."+c.name, "%q: %w", c.update, bare(err)))
 		}
 	}
-	if len(errs) == 0 && !invalid && (create || !strings.Contains(err.Error(), "no such column")) {
+	if len(errs) == 0 && !invalid && (allKnown || !strings.Contains(err.Error(), "no such column")) {
 		errs = append(errs, fmt.Errorf("compiling the statement for table %q: %w", t.name, bare(err)))
 	}
 	return errors.Join(errs...)

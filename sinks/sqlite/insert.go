@@ -22,6 +22,7 @@ const checkFailed = "CHECK constraint failed: "
 type statement interface {
 	driver.Stmt
 	driver.StmtExecContext
+	driver.StmtQueryContext
 }
 
 func prepareOn(conn driver.Conn, query string) (statement, error) {
@@ -41,7 +42,7 @@ func (ses *session) Prepare(_ context.Context, from *sqlsink.Table) error {
 	from.Prepared, ses.prepared = t, append(ses.prepared, t)
 	err := ses.raw(func(conn driver.Conn) (err error) {
 		if t.insert, err = prepareOn(conn, t.insertSQL()); err == nil && from.Deletes {
-			t.remove, err = prepareOn(conn, t.deleteSQL())
+			t.remove, err = prepareOn(conn, "DELETE"+t.fromKey())
 		}
 		return err
 	})
@@ -54,7 +55,7 @@ func (ses *session) Prepare(_ context.Context, from *sqlsink.Table) error {
 // unprepare closes the statements of the open transaction.
 func (ses *session) unprepare() {
 	for _, t := range ses.prepared {
-		for _, stmt := range []statement{t.insert, t.remove} {
+		for _, stmt := range []statement{t.insert, t.remove, t.sparse, t.lookup} {
 			if stmt != nil {
 				_ = ses.raw(func(driver.Conn) error { return stmt.Close() })
 			}
@@ -66,17 +67,19 @@ func (ses *session) unprepare() {
 // Write applies the rows one by one, and notes those that the table refuses.
 func (ses *session) Write(_ context.Context, to *sqlsink.Table, rows []*sqlsink.Row, _ bool) (int, error) {
 	t := to.Prepared.(*table)
-	args := make([]driver.NamedValue, 0, len(t.cols))
+	args := make([]driver.NamedValue, 0, len(t.cols)+1)
 	for at := 0; ; {
 		var refused error
 		err := ses.raw(func(conn driver.Conn) error {
 			for ; at < len(rows); at++ {
-				stmt := t.insert
-				if rows[at].Delete {
-					stmt = t.remove
-				}
 				args = t.arguments(args[:0], rows[at])
-				if _, refused = stmt.ExecContext(uncancelled(), args); refused != nil {
+				stmt, all, err := t.statementFor(conn, rows[at], args)
+				if err != nil {
+					return err
+				} else if stmt == nil {
+					continue
+				}
+				if _, refused = stmt.ExecContext(uncancelled(), all); refused != nil {
 					return checkRowError(conn, refused)
 				}
 			}
@@ -99,9 +102,6 @@ func (ses *session) Write(_ context.Context, to *sqlsink.Table, rows []*sqlsink.
 // arguments appends the values of a row for its statement.
 func (t *table) arguments(args []driver.NamedValue, row *sqlsink.Row) []driver.NamedValue {
 	for i := range row.Values {
-		if row.Delete && !t.cols[i].key {
-			continue
-		}
 		arg := driver.NamedValue{Ordinal: len(args) + 1}
 		switch v := &row.Values[i]; {
 		case v.Class == sqlsink.Int:
@@ -118,6 +118,26 @@ func (t *table) arguments(args []driver.NamedValue, row *sqlsink.Row) []driver.N
 		args = append(args, arg)
 	}
 	return args
+}
+
+// statementFor returns the statement that applies a row, and all its arguments. The statement is
+// nil if the row is to change nothing.
+func (t *table) statementFor(conn driver.Conn, row *sqlsink.Row, args []driver.NamedValue) (statement, []driver.NamedValue, error) {
+	admitted, err := t.admit(conn, row, args)
+	switch {
+	case err != nil || !admitted:
+		return nil, nil, err
+	case row.Delete:
+		return t.remove, args, nil
+	}
+	shape := t.shapeOf(row)
+	if shape == "" {
+		return t.insert, args, nil
+	}
+	if t.sparse == nil {
+		t.sparse, err = prepareOn(conn, t.writeSQL(true))
+	}
+	return t.sparse, append(args, driver.NamedValue{Ordinal: len(args) + 1, Value: shape}), err
 }
 
 // checkRowError returns nil if err concerns only the row. Any other result ends the attempt.

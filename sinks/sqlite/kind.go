@@ -13,6 +13,7 @@ func Kind() sinks.Kind {
 	return sinks.Kind{
 		Name:      "sqlite",
 		Guarantee: sinks.ExactlyOnce,
+		TypedRows: true,
 		Defaults:  func() sinks.Settings { return defaults() },
 		Example:   example,
 	}
@@ -75,6 +76,7 @@ func (s *Settings) config(env sinks.Env) Config {
 	return Config{
 		Path: s.Path, Table: s.Table, Mode: s.Mode, Key: s.Key, Update: s.Update, Types: s.Types,
 		Create: s.Create, AddColumns: s.AddColumns, DeleteOnNil: s.DeleteOnNil,
+		Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates,
 		Shared: s.Shared, Mapper: env.Mapper, Logger: env.Logger,
 	}
 }

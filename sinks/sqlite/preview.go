@@ -10,6 +10,9 @@ import (
 
 // Preview inserts rows into an empty table in memory, and prints each as JSON.
 func (s *Sink) Preview(ctx context.Context) (sinks.Preview, error) {
+	if sinks.HasFields(s.cfg.Mapper) { // only the records tell the columns
+		return s.shared.PreviewBy(nil), nil
+	}
 	db, err := openDB("file::memory:")
 	if err != nil {
 		return sinks.Preview{}, err

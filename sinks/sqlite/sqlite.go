@@ -62,6 +62,10 @@ type Config struct {
 	AddColumns bool
 	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert.
 	DeleteOnNil bool
+	// Version names a column, in Upsert. A row then replaces no stored row with a greater value.
+	Version string
+	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
+	IgnoreDuplicates bool
 	// Shared is true if several nodes deliver into this file. All must run on this host.
 	Shared bool
 	// Mapper transforms each record. Without one, records are written as they are. If it has the
@@ -160,6 +164,7 @@ func build(cfg Config) (*Sink, error) {
 		Target: sqlsink.Target{
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
 			Create: cfg.Create, AddColumns: cfg.AddColumns, DeleteOnNil: cfg.DeleteOnNil,
+			Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates,
 		},
 	})
 	return s, errors.Join(append(errs, err)...)

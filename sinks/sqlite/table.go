@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"forebay/sinks/sqlsink"
@@ -18,6 +19,11 @@ type column struct {
 	update string
 	// mayBeUnset is [sqlsink.Column.MayBeUnset].
 	mayBeUnset bool
+	// fallback is the SQL for the stored column's default, or "".
+	fallback string
+	// id is true if the table generates the column to identify a row. rowID is true if it does so
+	// even for NULL.
+	id, rowID bool
 }
 
 // table describes the destination table and builds its statements.
@@ -28,20 +34,35 @@ type table struct {
 	// strict is true for a STRICT table. Only version 0.2 makes those.
 	strict bool
 
+	// version is the index of the version's column, or -1.
+	version          int
+	ignoreDuplicates bool
+
 	// insert and remove are the prepared statements. remove is nil if nothing deletes.
 	insert, remove statement
+	// sparse and lookup are prepared when the first row needs them.
+	sparse, lookup statement
 	// widened holds the columns that the open transaction has changed.
 	widened []column
 }
 
 // tableOf returns SQLite's view of a table.
 func tableOf(from *sqlsink.Table) *table {
-	t := &table{name: from.Name, mode: from.Mode}
+	t := &table{name: from.Name, mode: from.Mode, ignoreDuplicates: from.IgnoreDuplicates}
+	t.version = slices.IndexFunc(from.Columns, func(c sqlsink.Column) bool { return c.Version })
 	for i := range from.Columns {
 		t.cols = append(t.cols, columnOf(&from.Columns[i]))
 	}
-	if from.Stored != nil {
-		t.strict = from.Stored.Detail == true
+	if from.Stored == nil {
+		return t
+	}
+	if d, ok := from.Stored.Detail.(*detail); ok {
+		t.strict = d.strict
+		for i := range t.cols {
+			c := &t.cols[i]
+			c.fallback, c.id = d.defaults[sqlsink.LowerASCII(c.name)], from.Stored.GeneratesID(c.name)
+			c.rowID = sqlsink.SameName(c.name, d.rowID)
+		}
 	}
 	return t
 }
@@ -106,14 +127,22 @@ func (c *column) check() string {
 // OR ABORT overrides the conflict rules of the table's own constraints. ROLLBACK would end the
 // transaction midway, and IGNORE would lose the row silently. With ABORT only the row fails, and
 // the sink refuses it.
-func (t *table) insertSQL() string {
+func (t *table) insertSQL() string { return t.writeSQL(false) }
+
+func (t *table) writeSQL(sparse bool) string {
 	var names, marks, keys, sets []string
-	for _, c := range t.cols {
+	for i, c := range t.cols {
 		n := quote(c.name)
 		names, marks = append(names, n), append(marks, "?")
+		if sparse {
+			marks[i] = t.sparseSQL(i)
+		}
 		switch {
 		case c.key:
 			keys = append(keys, n)
+		case t.ignoreDuplicates:
+		case t.mode == Upsert && sparse && c.id:
+			sets = append(sets, fmt.Sprintf("%s = iif(%s = '%c', %[1]s, excluded.%[1]s)", n, t.letterSQL(i), absent))
 		case t.mode == Upsert:
 			sets = append(sets, n+" = excluded."+n)
 		case c.mayBeUnset:
@@ -131,15 +160,4 @@ func (t *table) insertSQL() string {
 		q += fmt.Sprintf(" ON CONFLICT (%s) DO UPDATE SET %s", strings.Join(keys, ", "), strings.Join(sets, ", "))
 	}
 	return q
-}
-
-// deleteSQL returns the statement that deletes the row with a key.
-func (t *table) deleteSQL() string {
-	var keys []string
-	for _, c := range t.cols {
-		if c.key {
-			keys = append(keys, quote(c.name)+" = ?")
-		}
-	}
-	return "DELETE FROM " + quote(t.name) + " WHERE " + strings.Join(keys, " AND ")
 }

@@ -128,23 +128,6 @@ func (ses *session) Flush(ctx context.Context) error {
 	return dirs.Sync(filepath.Dir(ses.cfg.Path))
 }
 
-func (ses *session) Describe(_ context.Context, name string) (*sqlsink.Stored, error) {
-	t, _, err := ses.describe(name)
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return nil, nil
-	case code(err) == lib.SQLITE_ERROR: // such as a view whose table is gone
-		return nil, sqlsink.Misfit.Mark(bare(err))
-	case err != nil:
-		return nil, err
-	}
-	stored := &sqlsink.Stored{Name: t.name, Detail: t.strict}
-	for _, c := range t.cols {
-		stored.Columns = append(stored.Columns, sqlsink.StoredColumn{Name: c.name, Nullable: !c.notNull})
-	}
-	return stored, nil
-}
-
 func (*session) CreateSQL(t *sqlsink.Table) string { return tableOf(t).createSQL() }
 
 func (*session) AddSQL(t *sqlsink.Table, c *sqlsink.Column) string {

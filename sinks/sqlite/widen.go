@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"context"
 	"database/sql/driver"
 	"errors"
 	"fmt"
@@ -13,9 +14,6 @@ import (
 // integerColumnOf returns the index of the INTEGER column that refused a number. It returns -1 if
 // err means something else.
 func (t *table) integerColumnOf(err error, args []driver.NamedValue) int {
-	if len(args) != len(t.cols) { // a delete has only the key
-		return -1
-	}
 	said := bare(err).Error()
 	for i, c := range t.cols {
 		c.kind = "INTEGER"
@@ -43,6 +41,15 @@ func (c *column) notWhole(v any) error {
 		return fmt.Errorf("column %q is INTEGER in the table, and the sink cannot change that: make the number whole with scaled(x, places)", c.name)
 	}
 	return fmt.Errorf(`column %q is INTEGER and the number is no whole one of 64 bits: use scaled(x, places), or declare it "REAL" in types`, c.name)
+}
+
+// Widen implements [sqlsink.Widener].
+func (ses *session) Widen(_ context.Context, t *sqlsink.Table, c *sqlsink.Column) error {
+	done, err := ses.widen(t.Name, columnOf(c))
+	if err == nil && !done {
+		return sqlsink.Misfit.Mark(fmt.Errorf("column %q takes whole numbers, and the sink changes only a table that it has made: make the column %s", c.Name, c.SQL))
+	}
+	return err
 }
 
 // widen changes an INTEGER column to the configured type, inside the open transaction. It does

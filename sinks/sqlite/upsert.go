@@ -1,0 +1,144 @@
+package sqlite
+
+import (
+	"bytes"
+	"cmp"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"io"
+	"math/big"
+	"slices"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks/sqlsink"
+)
+
+// A sparse row lacks values that the table supplies. Its statement takes one more argument, the
+// shape, with one of these letters for each column. So one statement serves all such rows.
+const (
+	given     = '-'
+	absent    = 'a'
+	unchanged = 'u'
+)
+
+// shapeOf returns the shape of a row, or "" if it is not sparse.
+func (t *table) shapeOf(row *sqlsink.Row) string {
+	var shape []byte
+	for i := range row.Values {
+		letter := byte(absent)
+		switch v, c := &row.Values[i], &t.cols[i]; {
+		case v.Class == typed.Unchanged:
+			letter = unchanged
+		case v.Class == typed.Absent && c.fallback != "", v.IsNil() && c.rowID && t.mode == Upsert:
+		default:
+			continue
+		}
+		if shape == nil {
+			shape = bytes.Repeat([]byte{given}, len(t.cols))
+		}
+		shape[i] = letter
+	}
+	return string(shape)
+}
+
+// letterSQL returns the SQL for a column's letter in the shape.
+func (t *table) letterSQL(i int) string { return fmt.Sprintf("substr(?%d, %d, 1)", len(t.cols)+1, i+1) }
+
+// sparseSQL returns the SQL for a column's value in a sparse row. An unchanged value is read from
+// the table, because SQLite checks NOT NULL and CHECK before it finds the conflict.
+func (t *table) sparseSQL(i int) string {
+	c := &t.cols[i]
+	sql := fmt.Sprintf("CASE %s WHEN '%c' THEN %s", t.letterSQL(i), absent, cmp.Or(c.fallback, "NULL"))
+	if t.mode == Upsert && !c.key {
+		sql += fmt.Sprintf(" WHEN '%c' THEN (SELECT %s%s)", unchanged, quote(c.name), t.fromKey())
+	}
+	return sql + fmt.Sprintf(" ELSE ?%d END", i+1)
+}
+
+// fromKey ends a statement about the stored row that has the key of the arguments.
+func (t *table) fromKey() string {
+	var keys []string
+	for i, c := range t.cols {
+		if c.key {
+			keys = append(keys, fmt.Sprintf("%s = ?%d", quote(c.name), i+1))
+		}
+	}
+	return " FROM " + quote(t.name) + " WHERE " + strings.Join(keys, " AND ")
+}
+
+// admit tells whether a row is to be applied. It is not if the stored row is newer, or if a stored
+// row is needed and missing. The second case refuses it.
+func (t *table) admit(conn driver.Conn, row *sqlsink.Row, args []driver.NamedValue) (bool, error) {
+	kept := slices.IndexFunc(row.Values, func(v sqlsink.Value) bool { return v.Class == typed.Unchanged })
+	versioned := t.version >= 0 && row.Values[t.version].Class != typed.Unchanged
+	if row.Delete {
+		kept, versioned = -1, versioned && !row.Values[t.version].IsNil()
+	}
+	if kept < 0 && !versioned {
+		return true, nil
+	}
+	stored, err := t.storedVersion(conn, args)
+	switch {
+	case errors.Is(err, io.EOF) && kept >= 0:
+		row.Refused = (&sqlsink.Column{Name: t.cols[kept].name}).NothingToKeep()
+		return false, nil
+	case errors.Is(err, io.EOF):
+		return true, nil
+	}
+	return !versioned || !older(scanned(args[t.version].Value), stored), err
+}
+
+// storedVersion looks the row's key up. The error is io.EOF if no row has it.
+func (t *table) storedVersion(conn driver.Conn, args []driver.NamedValue) (_ sqlsink.Value, err error) {
+	if t.mode == Insert {
+		return sqlsink.Value{}, io.EOF
+	}
+	if t.lookup == nil {
+		version := "NULL"
+		if t.version >= 0 {
+			version = "+" + quote(t.cols[t.version].name) // the plus keeps the driver from parsing dates
+		}
+		if t.lookup, err = prepareOn(conn, "SELECT "+version+t.fromKey()); err != nil {
+			return sqlsink.Value{}, err
+		}
+	}
+	rows, err := t.lookup.QueryContext(uncancelled(), args)
+	if err != nil {
+		return sqlsink.Value{}, err
+	}
+	values := make([]driver.Value, 1)
+	err = rows.Next(values)
+	return scanned(values[0]), cmp.Or(rows.Close(), err)
+}
+
+// older compares two versions. SQLite keeps decimals and times as text, and would put 10.5 before
+// 9.5, and 06:13:20.5Z before 06:13:20Z.
+func older(a, b sqlsink.Value) bool {
+	switch {
+	case a.IsNil() || b.IsNil():
+		return !b.IsNil()
+	case a.Class == sqlsink.Int && b.Class == sqlsink.Int:
+		return a.Int < b.Int
+	}
+	if x, y := asNumber(a), asNumber(b); x != nil && y != nil {
+		return x.Cmp(y) < 0
+	}
+	if x, y := a, b; becomes(&x, sqlsink.Time) && becomes(&y, sqlsink.Time) {
+		return x.Int < y.Int
+	}
+	return bytes.Compare(a.AppendText(nil), b.AppendText(nil)) < 0
+}
+
+func becomes(v *sqlsink.Value, class sqlsink.Class) bool {
+	return v.Class != sqlsink.Bytes && typed.Convert(&typed.Type{Class: class}, &typed.Rules{}, v) == nil
+}
+
+// asNumber returns nil for a value that is no number.
+func asNumber(v sqlsink.Value) (n *big.Rat) {
+	if becomes(&v, sqlsink.Decimal) {
+		n, _ = new(big.Rat).SetString(string(v.Bytes))
+	}
+	return n
+}
