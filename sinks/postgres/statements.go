@@ -139,7 +139,7 @@ func (m merge) updated(c *sqlsink.Column, old string) string {
 // update runs. It returns "" if there is none.
 func aggregate(c *sqlsink.Column) string {
 	number := c.Class == sqlsink.Int || c.Class == sqlsink.Float || c.Class == sqlsink.Decimal
-	if !number && c.Class != sqlsink.Time {
+	if !number && !c.Class.IsTemporal() {
 		return ""
 	}
 	update := strings.Join(strings.Fields(c.Update), "")
