@@ -1,6 +1,10 @@
 package typed
 
-import "time"
+import (
+	"strconv"
+	"strings"
+	"time"
+)
 
 // Type is the type of a column.
 type Type struct {
@@ -9,7 +13,7 @@ type Type struct {
 	Class     Class
 	// Limit is the most characters that a Text column holds, or 0.
 	Limit int
-	// Bits is the width of an Int or a Float. 0 means 64.
+	// Bits is the width of an Int or a Float. 0 means 64. For Bytes it is their greatest size, or 0.
 	Bits     int
 	Unsigned bool
 	// Digits and Places are those of a Decimal. With 0 digits it has any size. For a time, Places
@@ -23,6 +27,19 @@ type Type struct {
 	AnyYear bool
 	// Element is the type of an array's elements, or nil. The sink converts each of them.
 	Element *Type
+}
+
+// Arguments returns the numbers of a type such as DECIMAL(12,2). Without any, first is usual.
+func Arguments(sql string, usual int) (first, second int) {
+	_, arguments, found := strings.Cut(sql, "(")
+	if !found {
+		return usual, 0
+	}
+	arguments, _, _ = strings.Cut(arguments, ")")
+	a, b, _ := strings.Cut(arguments, ",")
+	first, _ = strconv.Atoi(strings.TrimSpace(a))
+	second, _ = strconv.Atoi(strings.TrimSpace(b))
+	return first, second
 }
 
 // Unit says what a number in a column for times counts.

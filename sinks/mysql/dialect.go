@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"unicode/utf8"
 
+	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
@@ -61,10 +62,16 @@ func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error)
 		"int": "BIGINT", "int32": "INT", "float": "DOUBLE", "bool": "BOOLEAN",
 		"string": "LONGTEXT", "bytes": "LONGBLOB", "time": "DATETIME(3)", "json": "JSON",
 		sinks.KindMillis: "DATETIME(3)", sinks.KindMicros: "DATETIME(6)", sinks.KindDate: "DATE", sinks.KindUUID: "CHAR(36)",
+		sinks.KindLocal: "DATETIME(6)", sinks.KindClock: "TIME(6)", sinks.KindUint: "BIGINT UNSIGNED",
+		sinks.KindInterval: "VARCHAR(80)", // a TIME ends after 34 days
 	}[c.Kind]
 	switch digits, places, decimal := sinks.ParseDecimalKind(c.Kind); {
-	case decimal && digits <= 65 && places <= 30:
+	case decimal && digits <= maxDigits && places <= maxPlaces:
 		return typeOf(fmt.Sprintf("DECIMAL(%d,%d)", digits, places)), nil
+	case c.Kind == sinks.KindDecimal && c.Rules.Strict:
+		return typeOf(fmt.Sprintf("DECIMAL(%d,%d)", maxDigits, maxPlaces)), nil
+	case strings.HasSuffix(c.Kind, "[]"):
+		return typeOf("JSON"), nil
 	case known:
 		return typeOf(sql), nil
 	case c.Update != "":
@@ -79,26 +86,34 @@ func typeOf(sql string) sqlsink.Type {
 	t := sqlsink.Type{SQL: sql, Class: sqlsink.Other}
 	switch t.Base, _, _ = strings.Cut(name, " "); t.Base {
 	case "tinyint", "smallint", "mediumint", "int", "integer", "bigint", "bool", "boolean", "bit", "year":
-		t.Class = sqlsink.Int
+		t.Class, t.Unsigned = sqlsink.Int, t.Base == "bit" || strings.Contains(name, " unsigned")
+		t.Bits = map[string]int{"bool": 8, "boolean": 8, "tinyint": 8, "smallint": 16, "mediumint": 24, "int": 32, "integer": 32}[t.Base]
 	case "float", "double", "real":
-		t.Class = sqlsink.Float
+		if t.Class = sqlsink.Float; t.Base == "float" && first <= 24 {
+			t.Bits = 32
+		}
 	case "decimal", "numeric":
 		t.Class = sqlsink.Decimal
+		t.Digits, t.Places = typed.Arguments(sql, 10)
 	case "char", "varchar":
 		t.Class, t.Limit = sqlsink.Text, first
 	case "tinytext", "text", "mediumtext", "longtext":
 		t.Class = sqlsink.Text
 	case "binary", "varbinary", "tinyblob", "blob", "mediumblob", "longblob":
-		t.Class = sqlsink.Bytes
+		t.Class, t.Bits = sqlsink.Bytes, 8*first
 	case "json":
 		t.Class = sqlsink.JSON
-	case "datetime", "timestamp", "date":
-		t.Class = sqlsink.Time
+	case "timestamp":
+		t.Class, t.Places = sqlsink.Time, first
+	case "datetime":
+		t.Class, t.Places = typed.Local, first
+	case "date":
+		t.Class = typed.Date
+	case "time":
+		t.Places = first
 	}
 	return t
 }
-
-func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error { return sqlsink.Convert(c, v) }
 
 var token = regexp.MustCompile("(?s)'[^']*'|\"[^\"]*\"|(?:`[^`]*`)+|[\\pL\\pN_$]+|\\s*\\.\\s*|.")
 

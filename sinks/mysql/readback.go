@@ -29,10 +29,10 @@ func (c *conn) Comparison(column *sqlsink.StoredColumn) sqlsink.Comparison {
 		how.Padding = "\x00"
 	case base == "json": // the server's parser does not always find the nearest float
 		how.RoughJSON, how.Caveat = true, "numbers other than 64-bit integers were compared to 7 digits"
-	case column.Class == sqlsink.Time:
+	case base == "datetime", base == "timestamp":
 		unit := column.TimeUnit(0)
 		add := unit / 2
-		if mariaDB := c.collation == "utf8mb4_nopad_bin"; mariaDB || base == "date" {
+		if mariaDB := c.collation == "utf8mb4_nopad_bin"; mariaDB {
 			add = 0 // MariaDB cuts a fraction off, and MySQL rounds it
 		}
 		how.Reduce = func(v *sqlsink.Value) error {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"forebay/sinks/sqlsink"
@@ -124,39 +123,4 @@ func appendRow(b []byte, t *sqlsink.Table, row *sqlsink.Row) []byte {
 		b = appendValue(b, c, &row.Values[i])
 	}
 	return append(b, ')')
-}
-
-func appendValue(b []byte, c *sqlsink.Column, v *sqlsink.Value) []byte {
-	switch v.Class {
-	case sqlsink.Null:
-		return append(b, "NULL"...)
-	case sqlsink.Int:
-		return strconv.AppendInt(b, v.Int, 10)
-	case sqlsink.Float:
-		return strconv.AppendFloat(b, v.Float, 'e', -1, 64)
-	case sqlsink.Decimal:
-		if !slices.ContainsFunc(v.Bytes, func(c byte) bool { return c == 'e' || c == 'E' }) {
-			return append(b, v.Bytes...) // without quotes, an exponent would make it a float
-		}
-	case sqlsink.Time:
-		if c.Base == "date" {
-			return v.Time().AppendFormat(b, "'2006-01-02'")
-		}
-		return v.Time().AppendFormat(b, "'2006-01-02 15:04:05.000000'")
-	case sqlsink.Bytes:
-		b = append(b, "_binary"...)
-	}
-	return appendString(b, v.Bytes)
-}
-
-// appendString quotes bytes. The session's sql_mode and character set make these escapes enough.
-func appendString(b, text []byte) []byte {
-	b = append(b, '\'')
-	from := 0
-	for i, c := range text {
-		if c == '\'' || c == '\\' {
-			b, from = append(append(b, text[from:i]...), '\\'), i
-		}
-	}
-	return append(append(b, text[from:]...), '\'')
 }

@@ -1,13 +1,10 @@
 package postgres
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"io"
-	"math"
-	"strconv"
 
 	"forebay/sinks/sqlsink"
 )
@@ -111,87 +108,6 @@ func (e *encoder) appendRow(b []byte, row *sqlsink.Row) []byte {
 		if row.Delete {
 			b[len(b)-1] = 1
 		}
-	}
-	return b
-}
-
-// PostgreSQL counts time from the year 2000.
-const (
-	microsPerDay = 86_400_000_000
-	epochMicros  = 10_957 * microsPerDay
-)
-
-// appendValue appends a value that Fit has converted for a column of this base type.
-func appendValue(b []byte, base string, v *sqlsink.Value) []byte {
-	order := binary.BigEndian
-	switch v.Class {
-	case sqlsink.Bool:
-		return append(b, byte(v.Int))
-	case sqlsink.Int:
-		switch base {
-		case "int2":
-			return order.AppendUint16(b, uint16(v.Int))
-		case "int4":
-			return order.AppendUint32(b, uint32(v.Int))
-		}
-		return order.AppendUint64(b, uint64(v.Int))
-	case sqlsink.Float:
-		if base == "float4" {
-			return order.AppendUint32(b, math.Float32bits(float32(v.Float)))
-		}
-		return order.AppendUint64(b, math.Float64bits(v.Float))
-	case sqlsink.Decimal:
-		return appendNumeric(b, v.Bytes)
-	case sqlsink.Time:
-		micros := v.Int - epochMicros
-		if base != "date" {
-			return order.AppendUint64(b, uint64(micros))
-		}
-		if micros < 0 { // round down
-			micros -= microsPerDay - 1
-		}
-		return order.AppendUint32(b, uint32(micros/microsPerDay))
-	case sqlsink.JSON:
-		if base == "jsonb" {
-			b = append(b, 1) // the version of the format
-		}
-	}
-	return append(b, v.Bytes...)
-}
-
-// appendNumeric appends a valid decimal number as a numeric. That has four fields: the count
-// of digits in base 10,000, the power of the first, the sign, and the decimals to show. The digits
-// follow. The server strips zeros at both ends.
-func appendNumeric(b, text []byte) []byte {
-	sign, exponent := 0, 0
-	if text[0] == '-' {
-		sign = 0x4000
-	}
-	text = bytes.TrimLeft(text, "+-")
-	if at := bytes.IndexAny(text, "eE"); at >= 0 {
-		exponent, _ = strconv.Atoi(string(text[at+1:])) // Convert has checked it
-		text = text[:at]
-	}
-	whole, decimals, _ := bytes.Cut(text, []byte{'.'})
-	// point counts the digits before the point. pad zeros in front make it a multiple of 4.
-	point := len(whole) + exponent
-	pad := -point & 3
-	groups := (pad + len(whole) + len(decimals) + 3) / 4
-	for _, field := range [...]int{groups, (point+pad)/4 - 1, sign, max(0, len(decimals)-exponent)} {
-		b = binary.BigEndian.AppendUint16(b, uint16(field))
-	}
-	for group := range groups {
-		var digit uint16
-		for i := 4*group - pad; i < 4*group-pad+4; i++ {
-			switch digit *= 10; {
-			case i < 0:
-			case i < len(whole):
-				digit += uint16(whole[i] - '0')
-			case i < len(whole)+len(decimals):
-				digit += uint16(decimals[i-len(whole)] - '0')
-			}
-		}
-		b = binary.BigEndian.AppendUint16(b, digit)
 	}
 	return b
 }

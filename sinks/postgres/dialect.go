@@ -1,12 +1,12 @@
 package postgres
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
+	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
@@ -66,11 +66,16 @@ func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error)
 		}
 		return typeOf(strings.TrimSpace(declared)), nil
 	}
+	if element, isList := strings.CutSuffix(c.Kind, "[]"); isList {
+		t, err := d.Type(&sqlsink.Column{Kind: element}, "")
+		return typeOf(t.SQL + "[]"), err
+	}
 	sql, known := map[string]string{
 		"int": "bigint", "int32": "integer", "float": "double precision", "bool": "boolean",
 		"string": "text", "bytes": "bytea", "time": "timestamptz", "json": "jsonb",
 		sinks.KindMillis: "timestamptz", sinks.KindMicros: "timestamptz", sinks.KindDate: "date",
-		sinks.KindUUID: "uuid", sinks.KindDecimal: "numeric",
+		sinks.KindUUID: "uuid", sinks.KindDecimal: "numeric", sinks.KindUint: "numeric(20,0)",
+		sinks.KindLocal: "timestamp", sinks.KindClock: "time", sinks.KindInterval: "interval",
 	}[c.Kind]
 	switch digits, places, decimal := sinks.ParseDecimalKind(c.Kind); {
 	case decimal && digits <= 1000:
@@ -86,50 +91,52 @@ func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error)
 // typeOf classifies a type by its name. The sink has a binary encoding for every class but Other.
 func typeOf(sql string) sqlsink.Type {
 	name, first := sqlsink.SplitType(sql)
-	is := func(base string, class sqlsink.Class) sqlsink.Type {
-		return sqlsink.Type{SQL: sql, Base: base, Class: class}
+	t := sqlsink.Type{SQL: sql, Base: name, Class: sqlsink.Other}
+	if i := strings.LastIndexByte(sql, '['); i > 0 && strings.HasSuffix(sql, "]") {
+		element := typeOf(sql[:i])
+		t.Element = cmp.Or(element.Element, &element)
+		return t
+	}
+	number := func(base string, class sqlsink.Class, bits int) {
+		t.Base, t.Class, t.Bits, t.NonFinite = base, class, bits, class != sqlsink.Int
 	}
 	switch name {
 	case "smallint", "int2":
-		return is("int2", sqlsink.Int)
+		number("int2", sqlsink.Int, 16)
 	case "integer", "int", "int4":
-		return is("int4", sqlsink.Int)
+		number("int4", sqlsink.Int, 32)
 	case "bigint", "int8":
-		return is("int8", sqlsink.Int)
+		number("int8", sqlsink.Int, 0)
 	case "real", "float4":
-		return is("float4", sqlsink.Float)
+		number("float4", sqlsink.Float, 32)
 	case "double precision", "float8", "float":
-		return is("float8", sqlsink.Float)
+		number("float8", sqlsink.Float, 0)
 	case "numeric", "decimal":
-		return is("numeric", sqlsink.Decimal)
+		number("numeric", sqlsink.Decimal, 0)
+		t.Digits, t.Places = typed.Arguments(sql, 0)
 	case "boolean", "bool":
-		return is("bool", sqlsink.Bool)
+		t.Base, t.Class = "bool", sqlsink.Bool
 	case "text", "character varying", "varchar", "character", "char", "bpchar":
-		return sqlsink.Type{SQL: sql, Base: "text", Class: sqlsink.Text, Limit: first}
+		t.Base, t.Class, t.Limit = "text", sqlsink.Text, first
 	case "bytea":
-		return is(name, sqlsink.Bytes)
+		t.Class = sqlsink.Bytes
 	case "json", "jsonb":
-		return is(name, sqlsink.JSON)
-	case "timestamp with time zone", "timestamptz", "timestamp without time zone", "timestamp":
-		return is("timestamp", sqlsink.Time)
+		t.Class = sqlsink.JSON
+	case "timestamp with time zone", "timestamptz":
+		t.Base, t.Class, t.NonFinite = "timestamp", sqlsink.Time, true
+	case "timestamp without time zone", "timestamp":
+		t.Base, t.Class, t.NonFinite = "timestamp", typed.Local, true
 	case "date":
-		return is(name, sqlsink.Time)
+		t.Class, t.NonFinite = typed.Date, true
+	case "time without time zone":
+		t.Base = "time"
+	default:
+		if strings.HasPrefix(name, "interval ") {
+			t.Base = "interval"
+		}
 	}
-	return is(name, sqlsink.Other)
-}
-
-// Fit also refuses what the binary encoding of the column cannot hold.
-func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
-	if err := sqlsink.Convert(c, v); err != nil {
-		return err
+	if t.Base == "timestamp" || t.Base == "time" || t.Base == "interval" {
+		t.Places, _ = typed.Arguments(sql, 6)
 	}
-	switch {
-	case v.Class == sqlsink.Text && bytes.IndexByte(v.Bytes, 0) >= 0:
-		return c.Refuse(errors.New("the text has a zero byte, which PostgreSQL does not store: use bytea"))
-	case c.Base == "int2" && v.Int != int64(int16(v.Int)),
-		c.Base == "int4" && v.Int != int64(int32(v.Int)),
-		c.Base == "float4" && math.Abs(v.Float) > math.MaxFloat32:
-		return c.Refuse(errors.New("the number is out of its range"))
-	}
-	return nil
+	return t
 }

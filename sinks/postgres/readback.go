@@ -17,18 +17,14 @@ func (*conn) Comparison(c *sqlsink.StoredColumn) sqlsink.Comparison {
 	if name, _ := sqlsink.SplitType(c.SQL); name == "character" || name == "bpchar" {
 		how.Padding = " "
 	}
-	if c.Class != sqlsink.Time {
+	if c.Base != "timestamp" {
 		return how
 	}
 	unit := c.TimeUnit(6)
-	how.Select += "::timestamp"
 	how.Reduce = func(v *sqlsink.Value) error {
-		switch {
-		case c.Base == "date":
-			v.FloorTime(0, unit)
-		case v.Int < epochMicros: // the server rounds halves away from its epoch
+		if v.Int < epochMicros { // the server rounds halves away from its epoch
 			v.FloorTime((unit-1)/2, unit)
-		default:
+		} else {
 			v.FloorTime(unit/2, unit)
 		}
 		return nil

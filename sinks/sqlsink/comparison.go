@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"math"
 	"math/big"
-	"strconv"
 	"strings"
 
 	"forebay/internal/readback"
+	"forebay/internal/typed"
 )
 
 // Comparison says how an audit compares a column. A database may store a value in another form
@@ -35,10 +35,8 @@ type Comparison struct {
 // CompareAs returns the rules that all servers share for a column.
 func CompareAs(c *StoredColumn, selected string) Comparison {
 	how := Comparison{Select: selected, uuid: c.Base == "uuid"}
-	if _, arguments, ok := strings.Cut(c.SQL, "("); ok && c.Class == Decimal {
-		arguments, _, _ = strings.Cut(arguments, ")")
-		_, places, _ := strings.Cut(arguments, ",")
-		how.places, _ = strconv.Atoi(places) // without it, the type has none
+	if c.Class == Decimal && strings.Contains(c.SQL, "(") {
+		_, how.places = typed.Arguments(c.SQL, 0)
 		how.rounds = true
 	}
 	if c.Class == Other && !how.uuid || how.places < 0 {
@@ -91,6 +89,8 @@ func (c *Comparison) add(d *readback.Digest, v *Value) {
 		d.Bytes(tag, []byte(c.exactNumber(string(v.Bytes))))
 	case v.Class == JSON:
 		d.Bytes(tag, c.document(v.Bytes))
+	case v.Class == Float && math.IsNaN(v.Float): // it has many patterns of bits
+		d.Number(tag, math.MaxUint64)
 	case v.Class == Float:
 		if c.Single {
 			v.Float = float64(float32(v.Float))
