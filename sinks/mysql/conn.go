@@ -29,11 +29,17 @@ type conn struct {
 	collation string
 	maxPacket int
 	buffer    []byte
+	// referred holds the tables that foreign keys refer to, once this transaction has asked.
+	referred map[string]bool
 }
 
 var _ sqlsink.ServerTx = (*conn)(nil)
 
-func (c *conn) Begin(ctx context.Context) error    { return c.Exec(ctx, "START TRANSACTION") }
+func (c *conn) Begin(ctx context.Context) error {
+	c.referred = nil
+	return c.Exec(ctx, "START TRANSACTION")
+}
+
 func (c *conn) Commit(ctx context.Context) error   { return c.Exec(ctx, "COMMIT") }
 func (c *conn) Rollback(ctx context.Context) error { return c.Exec(ctx, "ROLLBACK") }
 func (c *conn) Close()                             { _ = c.raw.Close() }
@@ -55,7 +61,12 @@ func (c *conn) Exec(ctx context.Context, query string, args ...any) error {
 	return classify(ctx, err, false)
 }
 
-func (c *conn) Query(ctx context.Context, query string, args ...any) (all [][]string, err error) {
+func (c *conn) Query(ctx context.Context, query string, args ...any) ([][]string, error) {
+	return c.query(ctx, "", query, args...)
+}
+
+// query is Query with another text for NULL.
+func (c *conn) query(ctx context.Context, null, query string, args ...any) (all [][]string, err error) {
 	rows, err := c.raw.QueryContext(ctx, query, named(args))
 	if err != nil {
 		return nil, classify(ctx, err, false)
@@ -64,6 +75,7 @@ func (c *conn) Query(ctx context.Context, query string, args ...any) (all [][]st
 	for err = rows.Next(values); err == nil; err = rows.Next(values) {
 		texts := make([]string, len(values))
 		for i, v := range values {
+			texts[i] = null
 			if b, ok := v.([]byte); ok {
 				texts[i] = string(b)
 			} else if v != nil {
@@ -109,7 +121,9 @@ func (c *conn) Define(ctx context.Context, statement string) error {
 	switch numberOf(err) {
 	case errTableExists, errColumnExists:
 		return nil
-	case errWrongTableName, errNameTooLong, errPathTooLong, errNoBaseTable:
+	case errWrongTableName, errNameTooLong, errPathTooLong, errNoBaseTable,
+		1117, 1118, 1166, // too many columns, or a name that InnoDB keeps
+		1063, 1659, 1832, 1833, 3780: // AUTO_INCREMENT, partitions or a foreign key need the old type
 		return sqlsink.Misfit.Mark(err)
 	}
 	return err

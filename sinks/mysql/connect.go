@@ -76,7 +76,7 @@ func parseDSN(dsn string) *mysql.Config {
 const sessionSQL = `SET NAMES utf8mb4, SESSION
 	sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO,NO_ZERO_DATE,NO_ZERO_IN_DATE,NO_AUTO_VALUE_ON_ZERO',
 	time_zone = '+00:00', autocommit = 1, completion_type = 'NO_CHAIN', unique_checks = 1, foreign_key_checks = 1,
-	innodb_lock_wait_timeout = 30, lock_wait_timeout = 5`
+	innodb_lock_wait_timeout = 30, lock_wait_timeout = 5, sql_quote_show_create = 1`
 
 // Dial implements [sqlsink.Dialect]. A refused password is a temporary error, because the next
 // attempt reads the secret again.

@@ -21,10 +21,14 @@ const (
 	errDuplicate      = 1062
 	errWrongTableName = 1103
 	errNoBaseTable    = 1347
+	errOutOfRange     = 1690
 	errPathTooLong    = 1860
 )
 
 const adviceNoIDs = "the table has run out of ids, and the batch is tried again: widen its column with AUTO_INCREMENT"
+
+// errOtherKey means that a statement has failed so as not to change the row of another key.
+var errOtherKey = errors.New("a row with another key has the same value in a unique index")
 
 // serverError is an error of the server. Its text marks what may quote a record.
 type serverError struct {
@@ -87,6 +91,8 @@ func classify(ctx context.Context, err error, writing bool) error {
 		return with("the server is read-only, and the batch is tried again: the address must lead to the primary", false)
 	case 167, 1467:
 		return with(adviceNoIDs, false)
+	case 1526, 1591:
+		return sqlsink.NoPartition(with("the table has no partition for the row", true))
 	case 1146:
 		return sqlsink.NoTable.Mark(with("a table is missing", false))
 	case 1052, 1054, 1064, 1305, 1364, 1582, 1630, 3105: // unknown names, syntax, no default
@@ -97,6 +103,8 @@ func classify(ctx context.Context, err error, writing bool) error {
 	switch {
 	case strings.HasPrefix(state, "08"):
 		return sqlsink.Lost.Mark(with("the server ended the connection", false))
+	case writing && e.Number == errOutOfRange && strings.Contains(e.Message, overflow):
+		return sqlsink.BadRow.Mark(errOtherKey)
 	case writing && e.Number == errDuplicate:
 		return sqlsink.BadRow.Mark(with("a unique index has the row's key already", true))
 	case writing && blamesRow(e.Number, state):
@@ -109,7 +117,7 @@ func classify(ctx context.Context, err error, writing bool) error {
 // In doubt the row is not blamed, because a refusal may drop it.
 func blamesRow(number uint16, state string) bool {
 	switch number {
-	case 1118, 1526, 1644, 3819: // too large, no partition, SIGNAL, CHECK
+	case 1118, 1644, 3819: // too large, SIGNAL, CHECK
 		return true
 	case 1265, 1267, 1270, 1271, 1300, 1366, 1411, 3854, 3988: // wrong for the type or the charset
 		return true

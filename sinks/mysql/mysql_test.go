@@ -48,6 +48,7 @@ func TestMariaDB(t *testing.T) {
 	t.Run("Password", func(t *testing.T) { password(t, f.New(t)) })
 	t.Run("Serials", func(t *testing.T) { serialAtItsEnd(t, f.New(t)) })
 	t.Run("UnfitTables", func(t *testing.T) { unfitTables(t, f.New(t)) })
+	t.Run("Upserts", func(t *testing.T) { upserts(t, f.New(t)) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
 	t.Run("Conformance", f.Conformance)
 }
@@ -60,6 +61,7 @@ func TestMySQL(t *testing.T) {
 	t.Run("Password", func(t *testing.T) { password(t, f.New(t)) })
 	t.Run("Serials", func(t *testing.T) { serialAtItsEnd(t, f.New(t)) })
 	t.Run("UnfitTables", func(t *testing.T) { unfitTables(t, f.New(t)) })
+	t.Run("Upserts", func(t *testing.T) { upserts(t, f.New(t)) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
 	t.Run("Conformance", f.Conformance)
 }
@@ -67,7 +69,6 @@ func TestMySQL(t *testing.T) {
 func unfitTables(t *testing.T, d *sqltest.DB) {
 	for definition, want := range map[string]string{
 		"(page VARCHAR(9) PRIMARY KEY, score INT) ENGINE=MyISAM": "has no transactions",
-		"(page VARCHAR(9) PRIMARY KEY, score INT UNIQUE)":        "could overwrite the row of another key",
 		"(page VARCHAR(9), score INT, UNIQUE (page(3)))":         "needs a primary key",
 	} {
 		d.Exec(t, "DROP TABLE IF EXISTS pages", "CREATE TABLE pages "+definition)

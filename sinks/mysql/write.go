@@ -1,12 +1,14 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"forebay/internal/typed"
 	"forebay/sinks/sqlsink"
 )
 
@@ -19,52 +21,10 @@ const (
 	packetReserve = 64
 )
 
-// statements holds the text around the rows of one table.
-type statements struct{ insert, onConflict, remove string }
-
-// Prepare implements [sqlsink.Tx].
-func (c *conn) Prepare(_ context.Context, t *sqlsink.Table) error {
-	if err := checkIndexes(t); err != nil {
-		return err
-	}
-	order, err := updateOrder(c.settings.Update)
-	if err != nil {
-		return err
-	}
-	columns := slices.Clone(t.Columns)
-	slices.SortStableFunc(columns, func(a, b sqlsink.Column) int {
-		return slices.Index(order, strings.ToLower(a.Name)) - slices.Index(order, strings.ToLower(b.Name))
-	})
-	names := sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string { return quote(c.Name) })
-	s := &statements{insert: "INSERT INTO " + quote(t.Name) + " (" + names + ") VALUES ", remove: "DELETE FROM " + quote(t.Name) + " WHERE "}
-	if t.Prepared = s; t.Mode == sqlsink.Insert {
-		return nil
-	}
-	sets := sqlsink.List(columns, func(_ int, c *sqlsink.Column) string {
-		name := quote(c.Name)
-		update, _ := translate(c.Update)
-		switch {
-		case c.MayBeUnset:
-			return name + " = IF(" + name + " IS NULL, VALUES(" + name + "), (" + update + "))"
-		case c.Update != "":
-			return name + " = (" + update + ")"
-		case t.Mode == sqlsink.Upsert && !c.Key:
-			return name + " = VALUES(" + name + ")"
-		}
-		return ""
-	})
-	if first := quote(t.Columns[0].Name); sets == "" {
-		sets = first + " = " + first
-	}
-	s.onConflict = " ON DUPLICATE KEY UPDATE " + sets
-	return nil
-}
-
 // Try has the server prepare the statement for one row.
 func (c *conn) Try(ctx context.Context, t *sqlsink.Table) error {
-	s := t.Prepared.(*statements)
-	nulls := sqlsink.List(t.Columns, func(int, *sqlsink.Column) string { return "NULL" })
-	_, err := c.raw.ExecContext(ctx, "PREPARE forebay FROM ?", named([]any{s.insert + "(" + nulls + ")" + s.onConflict}))
+	s, nulls := t.Prepared.(*statements), &sqlsink.Row{Values: make([]sqlsink.Value, len(t.Columns))}
+	_, err := c.raw.ExecContext(ctx, "PREPARE forebay FROM ?", named([]any{s.insert + string(s.appendRow(nil, nulls)) + s.onConflict(nulls)}))
 	if err = classify(ctx, err, true); sqlsink.BadRow.Is(err) { // the NULLs are dummy values
 		return nil
 	}
@@ -72,55 +32,112 @@ func (c *conn) Try(ctx context.Context, t *sqlsink.Table) error {
 }
 
 // Write sends one statement, which the server applies whole or not at all. It takes rows from the
-// front, and never mixes deletes with other rows.
+// front, as long as they are alike.
 func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row, _ bool) (n int, err error) {
-	s, deletes := t.Prepared.(*statements), rows[0].Delete
-	head, between, tail := s.insert, ",", s.onConflict
-	if deletes {
-		head, between, tail, rows = s.remove, " OR ", "", rows[:min(len(rows), maxDeletes)]
+	s, first := t.Prepared.(*statements), rows[0]
+	if i := unchangedIn(first); i >= 0 {
+		return 1, c.update(ctx, s, first, sqlsink.NothingToKeep(t.Columns[i].Name))
 	}
-	room := c.maxPacket - packetReserve - len(tail)
-	b := append(c.buffer[:0], head...)
-	for ; n < len(rows) && rows[n].Delete == deletes; n++ {
+	head, between, tail := "DELETE FROM "+s.name+" WHERE ", " OR ", ""
+	switch {
+	case !first.Delete:
+		head, between, tail = s.insert, ",", s.onConflict(first)
+	case detailOf(t.Stored).ordered: // one statement deletes in the order of an index
+		rows = rows[:1]
+	default:
+		rows = rows[:min(len(rows), maxDeletes)]
+	}
+	room := min(statementBytes, c.maxPacket-packetReserve-len(tail))
+	b := s.appendRow(append(c.buffer[:0], head...), first)
+	for n = 1; n < len(rows) && s.alike(first, rows[n]); n++ {
 		before := len(b)
-		if n > 0 {
-			b = append(b, between...)
-		}
-		if b = appendRow(b, t, rows[n]); n > 0 && len(b) > min(room, statementBytes) {
+		if b = s.appendRow(append(b, between...), rows[n]); len(b) > room {
 			b = b[:before]
 			break
 		}
 	}
-	if len(b) > room { // the server would end the connection
-		return 1, sqlsink.BadRow.Mark(fmt.Errorf("the row takes %d bytes in a statement, and the server's max_allowed_packet is %d: raise that", len(b), c.maxPacket))
-	}
 	if b = append(b, tail...); cap(b) <= 2*statementBytes {
 		c.buffer = b
 	}
-	_, err = c.raw.ExecContext(ctx, string(b), nil)
-	if err = classify(ctx, err, true); numberOf(err) == errDuplicate && onlySerialsConflict(t) {
-		return n, errors.New(adviceNoIDs) // MySQL gives the last id again
+	_, err = c.send(ctx, b)
+	if n == 1 && errors.Is(err, errOtherKey) { // the server may have stopped short of the key's index
+		names := make([]string, len(s.others))
+		for i, x := range s.others {
+			names[i] = quote(x.Name)
+		}
+		err = c.update(ctx, s, first, fmt.Errorf("%w: %s", errOtherKey, strings.Join(names, " or ")))
+	}
+	if n == 1 && (errors.Is(err, errOtherKey) || numberOf(err) == errDuplicate) {
+		err = cmp.Or(c.checkIDs(ctx, s, first), err)
 	}
 	return n, err
 }
 
-// appendRow appends (1,'a') for an insert, and (`k`=1 AND `l`='a') for a delete.
-func appendRow(b []byte, t *sqlsink.Table, row *sqlsink.Row) []byte {
-	b = append(b, '(')
-	start := len(b)
+// unchangedIn returns the first column whose stored value a row keeps, or -1.
+func unchangedIn(row *sqlsink.Row) int {
 	for i := range row.Values {
-		c := &t.Columns[i]
-		switch {
-		case row.Delete && !c.Key:
-			continue
-		case row.Delete && len(b) > start:
-			b = append(b, " AND "+quote(c.Name)+"="...)
-		case row.Delete:
-			b = append(b, quote(c.Name)+"="...)
-		case i > 0:
-			b = append(b, ',')
+		if row.Values[i].Class == typed.Unchanged && !row.Delete {
+			return i
 		}
-		b = appendValue(b, c, &row.Values[i])
 	}
-	return append(b, ')')
+	return -1
+}
+
+// alike tells whether a row can go into the statement of first.
+func (s *statements) alike(first, row *sqlsink.Row) bool {
+	return row.Delete == first.Delete && unchangedIn(row) < 0 &&
+		!slices.ContainsFunc(s.ids, func(i int) bool { return s.generates(row, i) != s.generates(first, i) })
+}
+
+// send runs a statement that carries rows, and returns how many it has changed.
+func (c *conn) send(ctx context.Context, statement []byte) (int64, error) {
+	if len(statement) > c.maxPacket-packetReserve { // the server would end the connection
+		return 0, sqlsink.BadRow.Mark(fmt.Errorf("the row takes %d bytes in a statement, and the server's max_allowed_packet is %d: raise that", len(statement), c.maxPacket))
+	}
+	result, err := c.raw.ExecContext(ctx, string(statement), nil)
+	if err != nil {
+		return 0, classify(ctx, err, true)
+	}
+	return result.RowsAffected()
+}
+
+// update applies an upsert to the stored row of its key. Without one, missing refuses it.
+func (c *conn) update(ctx context.Context, s *statements, row *sqlsink.Row, missing error) error {
+	if s.Mode != sqlsink.Upsert {
+		return sqlsink.BadRow.Mark(missing)
+	}
+	statement := s.updateSQL(row)
+	if statement != nil {
+		if changed, err := c.send(ctx, statement); err != nil || changed > 0 {
+			return err
+		}
+	}
+	found, err := c.Query(ctx, "SELECT 1 FROM "+s.name+" WHERE "+string(s.appendKey(nil, row))+" FOR UPDATE")
+	switch {
+	case err != nil:
+	case len(found) == 0:
+		err = sqlsink.BadRow.Mark(missing)
+	case statement != nil: // another lane may have committed the row in between
+		_, err = c.send(ctx, statement)
+	}
+	return err
+}
+
+// checkIDs fails if a row needs an id and the table has none left. MySQL then gives the last id
+// again, which looks like a duplicate.
+func (c *conn) checkIDs(ctx context.Context, s *statements, row *sqlsink.Row) error {
+	at := slices.IndexFunc(s.Stored.Columns, func(c sqlsink.StoredColumn) bool { return c.Name == detailOf(s.Stored).serial })
+	if at < 0 || s.serial >= 0 && !s.generates(row, s.serial) {
+		return nil
+	}
+	serial := &s.Stored.Columns[at]
+	spare := map[string]int{"tinyint": 56, "smallint": 48, "mediumint": 40, "int": 32}[serial.Base]
+	if !strings.Contains(serial.SQL, "unsigned") {
+		spare++
+	}
+	last, err := c.Query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE %s = ~0 >> %d", s.name, quote(serial.Name), spare))
+	if len(last) > 0 {
+		return errors.New(adviceNoIDs)
+	}
+	return err
 }

@@ -82,7 +82,7 @@ func (t *table) admit(conn driver.Conn, row *sqlsink.Row, args []driver.NamedVal
 	stored, err := t.storedVersion(conn, args)
 	switch {
 	case errors.Is(err, io.EOF) && kept >= 0:
-		row.Refused = (&sqlsink.Column{Name: t.cols[kept].name}).NothingToKeep()
+		row.Refused = sqlsink.NothingToKeep(t.cols[kept].name)
 		return false, nil
 	case errors.Is(err, io.EOF):
 		return true, nil

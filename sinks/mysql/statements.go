@@ -1,0 +1,174 @@
+package mysql
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks/sqlsink"
+)
+
+// statements builds the SQL for the rows of one table.
+type statements struct {
+	*sqlsink.Table
+	// name is the table's identifier. insert is the text before the rows.
+	name, insert string
+	// order lists the columns in the order of their assignments.
+	order []int
+	// version and serial are the indexes of those columns, or -1.
+	version, serial int
+	// ids lists the columns whose generated values identify a row.
+	ids []int
+	// defaults tells for each column whether DEFAULT stands for an absent value.
+	defaults []bool
+	// others lists the unique indexes in which a row can meet that of another key.
+	others []sqlsink.Index
+}
+
+// Prepare implements [sqlsink.Tx].
+func (c *conn) Prepare(_ context.Context, t *sqlsink.Table) error {
+	order, err := updateOrder(c.settings.Update)
+	if err != nil {
+		return err
+	}
+	s := &statements{Table: t, name: quote(t.Stored.Name), version: -1, serial: -1}
+	names := sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string { return quote(c.Name) })
+	s.insert = "INSERT INTO " + s.name + " (" + names + ") VALUES "
+	for i, column := range t.Columns {
+		if column.Version { // the other assignments must see the stored version
+			s.version, order = i, append(order, strings.ToLower(column.Name))
+		}
+		if column.Name == detailOf(t.Stored).serial {
+			s.serial = i
+		}
+		if i == s.serial || t.Stored.GeneratesID(column.Name) {
+			s.ids = append(s.ids, i)
+		}
+		hasDefault := slices.ContainsFunc(t.Stored.Columns, func(c sqlsink.StoredColumn) bool { return c.Name == column.Name && c.HasDefault })
+		s.order, s.defaults = append(s.order, i), append(s.defaults, hasDefault && i != s.serial) // a serial's is 0
+	}
+	rank := func(i int) int { return slices.Index(order, strings.ToLower(t.Columns[i].Name)) }
+	slices.SortStableFunc(s.order, func(a, b int) int { return rank(a) - rank(b) })
+	s.others = slices.DeleteFunc(slices.Clone(t.Stored.Unique), func(x sqlsink.Index) bool { return t.Mode != sqlsink.Insert && x.Covers(t) })
+	t.Prepared = s
+	return nil
+}
+
+// generates tells whether a row leaves an id to the table.
+func (s *statements) generates(row *sqlsink.Row, i int) bool {
+	return i == s.serial && row.Values[i].IsNil() || row.Values[i].Class == typed.Absent && slices.Contains(s.ids, i)
+}
+
+// overflow fails a statement if 1 is added to it. The server's message quotes it.
+const overflow = "18446744073709551615 + "
+
+// onConflict returns the text after the rows. They all generate the same ids as first.
+//
+// MySQL updates the row that conflicts in any unique index. So the first assignment fails the
+// statement if that row has another key.
+func (s *statements) onConflict(first *sqlsink.Row) string {
+	if s.Mode == sqlsink.Insert {
+		return ""
+	}
+	var key string
+	var same, sets []string
+	for _, i := range s.order {
+		c := &s.Columns[i]
+		if name := quote(c.Name); c.Key {
+			key, same = name, append(same, name+" <=> VALUES("+name+")")
+		} else if value := s.assignment(c); value != "" && !s.generates(first, i) {
+			sets = append(sets, name+" = "+value)
+		}
+	}
+	if len(s.others) > 0 {
+		sets = slices.Insert(sets, 0, key+" = IF("+overflow+"IF("+strings.Join(same, " AND ")+", 0, 1), "+key+", NULL)")
+	} else if len(sets) == 0 {
+		sets = []string{key + " = " + key}
+	}
+	return " ON DUPLICATE KEY UPDATE " + strings.Join(sets, ", ")
+}
+
+// assignment returns the SQL for a column's new value in a stored row, or "" if it stays.
+func (s *statements) assignment(c *sqlsink.Column) string {
+	name := quote(c.Name)
+	update, _ := translate(c.Update)
+	switch {
+	case c.MayBeUnset:
+		return "IF(" + name + " IS NULL, VALUES(" + name + "), (" + update + "))"
+	case c.Update != "":
+		return "(" + update + ")"
+	case s.Mode != sqlsink.Upsert || s.IgnoreDuplicates:
+		return ""
+	case s.version >= 0:
+		version := quote(s.Columns[s.version].Name)
+		return "IF(" + version + " IS NULL OR " + version + " <= VALUES(" + version + "), VALUES(" + name + "), " + name + ")"
+	}
+	return "VALUES(" + name + ")"
+}
+
+// appendRow appends (1,'a') for an insert, and the condition for a delete.
+func (s *statements) appendRow(b []byte, row *sqlsink.Row) []byte {
+	if row.Delete {
+		return s.appendNotNewer(s.appendKey(b, row), row)
+	}
+	b = append(b, '(')
+	for i := range row.Values {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = s.appendCell(b, row, i)
+	}
+	return append(b, ')')
+}
+
+func (s *statements) appendCell(b []byte, row *sqlsink.Row, i int) []byte {
+	c, v := &s.Columns[i], &row.Values[i]
+	switch {
+	case v.Class == typed.Unchanged:
+		return append(b, quote(c.Name)...)
+	case v.Class == typed.Absent && s.defaults[i]:
+		return append(b, "DEFAULT"...)
+	case v.Class == typed.Absent:
+		return append(b, "NULL"...)
+	}
+	return appendValue(b, c, v)
+}
+
+// appendKey appends `k`=1 AND `l`='a'.
+func (s *statements) appendKey(b []byte, row *sqlsink.Row) []byte {
+	and := ""
+	for i := range s.Columns {
+		if c := &s.Columns[i]; c.Key {
+			b, and = s.appendCell(append(b, and+quote(c.Name)+"="...), row, i), " AND "
+		}
+	}
+	return b
+}
+
+// appendNotNewer adds to a condition that the stored version does not exceed the row's.
+func (s *statements) appendNotNewer(b []byte, row *sqlsink.Row) []byte {
+	if s.version < 0 || row.Delete && row.Values[s.version].IsNil() {
+		return b
+	}
+	name := quote(s.Columns[s.version].Name)
+	if row.Values[s.version].IsNil() {
+		return append(b, " AND "+name+" IS NULL"...)
+	}
+	return append(s.appendCell(append(b, " AND ("+name+" IS NULL OR "+name+"<="...), row, s.version), ')')
+}
+
+// updateSQL returns the statement that applies an upsert to the stored row of its key. It is nil
+// if there is nothing to change.
+func (s *statements) updateSQL(row *sqlsink.Row) (b []byte) {
+	before := "UPDATE " + s.name + " SET "
+	for i := range s.Columns {
+		if c := &s.Columns[i]; !c.Key && !s.generates(row, i) && !s.IgnoreDuplicates {
+			b, before = s.appendCell(append(b, before+quote(c.Name)+"="...), row, i), ","
+		}
+	}
+	if b == nil {
+		return nil
+	}
+	return s.appendNotNewer(s.appendKey(append(b, " WHERE "...), row), row)
+}
