@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -34,13 +33,16 @@ type conn struct {
 	buffer []byte
 }
 
-var _ sqlsink.ServerTx = (*conn)(nil)
+var (
+	_ sqlsink.ServerTx = (*conn)(nil)
+	_ sqlsink.Widener  = (*conn)(nil)
+	_ sqlsink.Deferrer = (*conn)(nil)
+)
 
-// Begin turns synchronous_commit on, unless it is stronger already. It also makes deferred
-// constraints immediate. At the commit it would be too late to refuse their row.
+// Begin turns synchronous_commit on, unless it is stronger already.
 func (c *conn) Begin(ctx context.Context) error {
 	clear(c.staged)
-	_, err := c.run(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL IMMEDIATE;
+	_, err := c.run(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL DEFERRED;
 		SET LOCAL application_name = `+literal(c.lane+c.session)+`; SET LOCAL lock_timeout = '`+lockWait+`'; SET LOCAL jit = off;
 		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') <> 'remote_apply'`)
 	return err
@@ -200,61 +202,15 @@ func (c *conn) AddSQL(t *sqlsink.Table, column *sqlsink.Column) string {
 	return "ALTER TABLE " + c.Qualify(t.Name) + " ADD COLUMN IF NOT EXISTS " + quote(column.Name) + " " + column.SQL
 }
 
-// describeSQL locks a table against changes of its definition. It then reads the columns, the
-// unique indexes, and the traits of the table and its partitions. A domain counts as its base.
-const describeSQL = `LOCK TABLE ONLY $table IN ROW EXCLUSIVE MODE;
-SELECT a.attname, format_type(b.id, b.modifier), format_type(b.id, -1), NOT a.attnotnull
-FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid, LATERAL (SELECT
-	CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.oid END AS id,
-	CASE t.typtype WHEN 'd' THEN t.typtypmod ELSE a.atttypmod END AS modifier) b
-WHERE a.attrelid = $oid AND a.attnum > 0 AND NOT a.attisdropped;
-SELECT i.indexrelid, i.indrelid = $oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL,
-	(SELECT attname FROM pg_attribute WHERE attrelid = i.indrelid AND attnum = i.indkey[k] AND attgenerated = '')
-FROM pg_index i, generate_series(0, i.indnkeyatts - 1) k
-WHERE i.indrelid = ANY ($tree) AND (i.indisunique OR i.indisexclusion) ORDER BY 1;
-SELECT bool_or(relpersistence <> 'p' OR relkind = 'f'), bool_or(relhastriggers OR relhasrules), bool_or(relrowsecurity OR relhasrules)
-FROM pg_class WHERE oid = ANY ($tree)`
-
-// noCopy is the Detail of a table that COPY refuses, or whose rules it would ignore.
-type noCopy struct{}
-
-func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, error) {
-	found, err := c.Query(ctx, `SELECT c.relkind FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE n.nspname = ? AND c.relname = ?`, c.settings.Schema, name)
-	if err != nil || len(found) == 0 {
-		return nil, err
+// Widen implements [sqlsink.Widener]. It rewrites the table, unless another lane was faster.
+func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Column) error {
+	if detailOf(t).columns[column.Name].domain {
+		return sqlsink.Misfit.Mark(fmt.Errorf("column %q would lose the rules of its domain", column.Name))
 	}
-	stored := &sqlsink.Stored{Name: name}
-	if !strings.Contains("rpv", found[0][0]) {
-		stored.Unfit = "it is no table of this database, but a foreign table, an index or the like"
-		return stored, nil
+	err := c.Define(ctx, "ALTER TABLE "+c.Qualify(t.Name)+" ALTER COLUMN "+quote(column.Name)+" TYPE "+column.SQL)
+	switch stateOf(err) {
+	case "0A000", "22023", "42804", "42P16": // a view, an identity, a foreign key or a partition needs it
+		return sqlsink.Misfit.Mark(err)
 	}
-	oid := literal(c.Qualify(name)) + "::regclass::oid"
-	tree := "ARRAY(SELECT relid::oid FROM pg_partition_tree(" + oid + ")) || " + oid
-	results, err := c.run(ctx, strings.NewReplacer("$table", c.Qualify(name), "$oid", oid, "$tree", tree).Replace(describeSQL))
-	if err != nil {
-		return nil, err
-	}
-	for _, row := range results[1] {
-		typ := typeOf(row[1])
-		if typ.Class == sqlsink.Other { // a cast to a type with a length would cut the value
-			typ.SQL = row[2]
-		}
-		stored.Columns = append(stored.Columns, sqlsink.StoredColumn{Name: row[0], Type: typ, Nullable: row[3] == "t"})
-	}
-	for _, row := range results[2] {
-		if n := len(stored.Unique); n == 0 || stored.Unique[n-1].Name != row[0] {
-			stored.Unique = append(stored.Unique, sqlsink.Index{Name: row[0], Whole: row[1] == "t"})
-		}
-		index := &stored.Unique[len(stored.Unique)-1]
-		index.Columns = append(index.Columns, row[2])
-	}
-	traits := results[3][0]
-	if traits[0] == "t" {
-		stored.Unfit = "it or a partition is unlogged or foreign, so a crash could lose rows that the ledger counts: use ALTER TABLE … SET LOGGED"
-	}
-	if stored.Triggers = traits[1] == "t"; traits[2] == "t" {
-		stored.Detail = noCopy{}
-	}
-	return stored, nil
+	return err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 
+	"forebay/internal/typed"
 	"forebay/sinks/sqlsink"
 )
 
@@ -17,41 +18,58 @@ const (
 	pieceBytes = 64 << 10
 )
 
-// Write sends all rows by one COPY, in one round trip. Careful puts a savepoint around it.
+// checkSQL checks the deferred constraints of the rows so far.
+const checkSQL = "SET CONSTRAINTS ALL IMMEDIATE; SET CONSTRAINTS ALL DEFERRED"
+
+// CheckDeferred implements [sqlsink.Deferrer].
+func (c *conn) CheckDeferred(ctx context.Context) error {
+	return classify(ctx, c.pg.Exec(ctx, checkSQL).Close(), true)
+}
+
+// Write sends rows by one COPY, in one round trip. Careful puts a savepoint around it.
 func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row, careful bool) (int, error) {
-	s := t.Prepared.(*statements)
+	s, n := shapeOf(t, rows)
+	if rows = rows[:n]; s.ordered() {
+		rows = s.thin(rows)
+	}
+	err := c.send(ctx, s, rows, careful)
+	var e *serverError
+	if errors.As(err, &e) && e.state == stateDuplicate && s.blamesTable(e.constraint) {
+		return n, errors.New("a unique index refuses a value that the table itself gives, and the batch is tried again: " +
+			"if a sequence is behind the table's ids, move it on with setval")
+	}
+	if careful && sqlsink.BadRow.Is(err) {
+		if _, err := c.run(ctx, "ROLLBACK TO forebay; RELEASE forebay"); err != nil {
+			return n, err
+		}
+	}
+	return n, err
+}
+
+func (c *conn) send(ctx context.Context, of *shape, rows []*sqlsink.Row, careful bool) error {
+	s := c.statementsFor(of)
 	sql := s.write
 	if careful {
-		sql = "SAVEPOINT forebay; " + sql + "; RELEASE forebay"
+		sql = "SAVEPOINT forebay; " + sql + "; " + checkSQL + "; RELEASE forebay"
 	}
-	switch filled, made := c.staged[s.stage]; {
-	case s.stage == "":
-	case !made:
-		sql = s.makeStage + "; " + sql
-	case filled > truncateAbove:
-		sql, c.staged[s.stage] = "TRUNCATE "+s.stage+"; "+sql, 0
-	default:
-		sql = "DELETE FROM " + s.stage + "; " + sql
+	if s.stage != "" {
+		empty := "DELETE FROM "
+		if c.staged[s.stage] > truncateAbove {
+			empty, c.staged[s.stage] = "TRUNCATE ", 0
+		}
+		// A rollback to the caller's savepoint may have removed the stage.
+		sql = s.makeStage + "; " + empty + s.stage + "; " + sql
 	}
-	from := &encoder{columns: t.Columns, rows: rows, staged: s.stage != "", buffer: append(c.buffer[:0], copyHeader...)}
+	from := &encoder{shape: of, columns: of.t.Columns, rows: rows, buffer: append(c.buffer[:0], copyHeader...)}
 	c.buffer = nil // after a broken connection the driver may still read it
 	_, err := c.pg.CopyFrom(ctx, from, sql)
 	if err = classify(ctx, err, true); err != nil && !sqlsink.BadRow.Is(err) {
-		return len(rows), err
-	}
-	if stateOf(err) == stateDuplicate && !t.Entangled() {
-		return len(rows), errors.New("a unique index refuses a value that the table itself gives, and the batch is tried again: " +
-			"if a sequence is behind the table's ids, move it on with setval")
+		return err
 	}
 	if c.staged[s.stage] += from.sent; cap(from.buffer) <= 4*pieceBytes {
 		c.buffer = from.buffer
 	}
-	if err != nil && careful {
-		if _, err := c.run(ctx, "ROLLBACK TO forebay; RELEASE forebay"); err != nil {
-			return len(rows), err
-		}
-	}
-	return len(rows), err
+	return err
 }
 
 // copyHeader begins the binary format of COPY: a signature, no flags and no extension.
@@ -61,7 +79,7 @@ const copyHeader = "PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x
 type encoder struct {
 	columns []sqlsink.Column
 	rows    []*sqlsink.Row
-	staged  bool
+	shape   *shape
 
 	// buffer is unread from at on. next is the first row that is not in it yet.
 	buffer         []byte
@@ -88,14 +106,15 @@ func (e *encoder) Read(p []byte) (int, error) {
 }
 
 func (e *encoder) appendRow(b []byte, row *sqlsink.Row) []byte {
-	fields := len(row.Values)
-	if e.staged {
-		fields += 2
-	}
-	b = binary.BigEndian.AppendUint16(b, uint16(fields))
+	start, fields, marks := len(b), 0, false
+	b = append(b, 0, 0)
 	for i := range row.Values {
 		v := &row.Values[i]
-		if v.Class == sqlsink.Null {
+		if e.shape.direct && e.shape.uses[i].omitted {
+			continue
+		}
+		if fields++; v.IsNil() || v.Class == typed.Unchanged {
+			marks = marks || v.Class != sqlsink.Null
 			b = append(b, 0xff, 0xff, 0xff, 0xff)
 			continue
 		}
@@ -103,11 +122,25 @@ func (e *encoder) appendRow(b []byte, row *sqlsink.Row) []byte {
 		b = appendValue(append(b, 0, 0, 0, 0), e.columns[i].Base, v)
 		binary.BigEndian.PutUint32(b[at:], uint32(len(b)-at-4))
 	}
-	if e.staged {
-		b = append(binary.BigEndian.AppendUint32(append(b, 0, 0, 0, 4), uint32(e.next)), 0, 0, 0, 1, 0)
-		if row.Delete {
-			b[len(b)-1] = 1
-		}
+	if !e.shape.direct {
+		b, fields = e.appendStaged(b, row, marks), fields+3
+	}
+	binary.BigEndian.PutUint16(b[start:], uint16(fields))
+	return b
+}
+
+// appendStaged appends the stage's columns n, gone and marks.
+func (e *encoder) appendStaged(b []byte, row *sqlsink.Row, marks bool) []byte {
+	b = append(binary.BigEndian.AppendUint32(append(b, 0, 0, 0, 4), uint32(e.next)), 0, 0, 0, 1, 0)
+	if row.Delete {
+		b[len(b)-1] = 1
+	}
+	if row.Delete || !marks {
+		return append(b, 0xff, 0xff, 0xff, 0xff)
+	}
+	b = binary.BigEndian.AppendUint32(b, uint32(len(row.Values)))
+	for i := range row.Values {
+		b = append(b, byte(row.Values[i].Class))
 	}
 	return b
 }

@@ -20,6 +20,7 @@ func Kind() sinks.Kind {
 		Name:      "postgres",
 		Aliases:   []string{"postgresql", "pg"},
 		Guarantee: sinks.ExactlyOnce,
+		TypedRows: true,
 		Defaults:  func() sinks.Settings { return defaults() },
 		Example:   example,
 	}

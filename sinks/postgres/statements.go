@@ -6,49 +6,57 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/typed"
 	"forebay/sinks/sqlsink"
 )
 
 // statements write rows into one table.
 type statements struct {
 	// stage is the temporary table that COPY fills, or "" if it fills the table itself.
-	// Its columns are c0, c1, …, then n for the order of the rows, and gone for a delete.
+	// Its columns are c0, c1, …, then n for the order of the rows, gone for a delete, and marks.
+	// That holds the class of each value, if one of the row is absent or unchanged.
 	stage, makeStage string
 	// write holds the COPY, and the statements that move the rows from the stage into the table.
 	write string
 }
 
-// Prepare implements [sqlsink.Tx].
-func (c *conn) Prepare(_ context.Context, t *sqlsink.Table) error {
-	table := c.Qualify(t.Name)
-	needsCast := slices.ContainsFunc(t.Columns, func(c sqlsink.Column) bool { return c.Class == sqlsink.Other })
-	if t.Mode == sqlsink.Insert && !needsCast && t.Stored.Detail == nil {
-		t.Prepared = &statements{write: "COPY " + table + " (" + names(t) + ") FROM STDIN (FORMAT binary)"}
-		return nil
+// Prepare has nothing to do, because the statements depend on the rows.
+func (*conn) Prepare(context.Context, *sqlsink.Table) error { return nil }
+
+// needsCast tells whether a column's values are sent as text.
+func needsCast(c *sqlsink.Column) bool { return c.Class == sqlsink.Other }
+
+func (d *dialect) statementsFor(s *shape) statements {
+	table := d.Qualify(s.t.Name)
+	if s.direct {
+		return statements{write: "COPY " + table + " (" + s.list(prefixed("")) + ") FROM STDIN (FORMAT binary)"}
 	}
-	columns := sqlsink.List(t.Columns, func(i int, c *sqlsink.Column) string {
-		if c.Class == sqlsink.Other {
-			return fmt.Sprintf("c%d text", i)
+	var columns, values strings.Builder
+	for i, u := range s.uses {
+		c := &s.t.Columns[i]
+		typ, value := c.SQL, staged(i, c)
+		if needsCast(c) {
+			typ, value = "text", "CAST("+value+" AS "+c.SQL+")"
 		}
-		return fmt.Sprintf("c%d %s", i, c.SQL)
-	})
-	stage := "pg_temp.forebay_stage_" + sqlsink.Digest(columns)
-	m := merge{t: t, table: table, source: "(SELECT " + sqlsink.List(t.Columns, func(i int, c *sqlsink.Column) string {
-		if c.Class == sqlsink.Other {
-			return fmt.Sprintf("CAST(c%d AS %s) AS c%d", i, c.SQL, i)
+		if u.absent && !u.omitted && !u.hidden {
+			value = "CASE WHEN " + marked("", i, typed.Absent) + " THEN CAST((" + u.defaultSQL + ") AS " + c.SQL + ") ELSE " + value + " END"
 		}
-		return staged(i, c)
-	}) + ", n, gone FROM " + stage + ") s"}
-	t.Prepared = &statements{
+		fmt.Fprintf(&columns, "c%d %s, ", i, typ)
+		fmt.Fprintf(&values, "%s AS c%d, ", value, i)
+	}
+	columns.WriteString("n integer, gone boolean, marks bytea")
+	stage := "pg_temp.forebay_stage_" + sqlsink.Digest(columns.String())
+	m := merge{shape: s, table: table, source: "(SELECT " + values.String() + "n, gone, marks FROM " + stage + ") s"}
+	return statements{
 		stage:     stage,
-		makeStage: "CREATE TEMP TABLE IF NOT EXISTS " + stage + " (" + columns + ", n integer, gone boolean) ON COMMIT DELETE ROWS",
+		makeStage: "CREATE TEMP TABLE IF NOT EXISTS " + stage + " (" + columns.String() + ") ON COMMIT DELETE ROWS",
 		write:     "COPY " + stage + " FROM STDIN (FORMAT binary); " + m.sql(),
 	}
-	return nil
 }
 
-func names(t *sqlsink.Table) string {
-	return sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string { return quote(c.Name) })
+// marked is the condition that a value of a staged row is absent or unchanged.
+func marked(row string, column int, class typed.Class) string {
+	return fmt.Sprintf("get_byte(%smarks, %d) = %d", row, column, uint8(class))
 }
 
 // keys builds one text per key column, and joins the texts with commas.
@@ -69,32 +77,27 @@ func prefixed(prefix string) func(int, *sqlsink.Column) string {
 
 func staged(i int, _ *sqlsink.Column) string { return fmt.Sprint("c", i) }
 
-// merge builds the SQL that moves rows from the stage into the table. It changes each key a fixed
-// number of times. Updating one row n times in a transaction would take time in proportion to n².
+// merge builds the SQL that moves rows from the stage into the table. Where it can, it changes each
+// key once. Updating one row n times in a transaction takes time in proportion to n².
 type merge struct {
-	t             *sqlsink.Table
+	*shape
 	table, source string
 }
 
 func (m merge) sql() string {
-	t := m.t
-	all, key := sqlsink.List(t.Columns, staged), keys(t, staged)
-	switch t.Mode {
-	case sqlsink.Insert:
-		return m.insert("SELECT " + all + " FROM " + m.source + " ORDER BY n")
-	case sqlsink.Upsert:
-		sql := m.insert("SELECT " + all + " FROM (SELECT DISTINCT ON (" + key + ") * FROM " + m.source + " ORDER BY " + key + ", n DESC) newest WHERE NOT gone")
-		if t.Deletes {
-			sql = "DELETE FROM " + m.table + " AS forebay_row USING " + m.source +
-				" WHERE s.gone AND (" + keys(t, prefixed("forebay_row.")) + ") = (" +
-				keys(t, func(i int, _ *sqlsink.Column) string { return fmt.Sprint("s.c", i) }) + "); " + sql
-		}
-		return sql
+	t, key := m.t, keys(m.t, staged)
+	switch {
+	case t.Mode == sqlsink.Insert:
+		return m.insert("SELECT " + m.list(staged) + " FROM " + m.source + " ORDER BY n")
+	case m.ordered():
+		return m.loop()
+	case t.Mode == sqlsink.Upsert:
+		return m.upsert()
 	}
 	if slices.ContainsFunc(t.Columns, func(c sqlsink.Column) bool { return c.Update != "" && aggregate(&c) == "" }) {
 		return m.fold()
 	}
-	totals := sqlsink.List(t.Columns, func(i int, c *sqlsink.Column) string {
+	totals := m.list(func(i int, c *sqlsink.Column) string {
 		if c.Update == "" {
 			return staged(i, c)
 		}
@@ -106,19 +109,25 @@ func (m merge) sql() string {
 // insert returns the statement that applies rows of which no two have the same key.
 func (m merge) insert(rows string) string {
 	t := m.t
-	sql := "INSERT INTO " + m.table + " AS forebay_row (" + names(t) + ") " + rows
-	if t.Mode == sqlsink.Insert {
-		return sql
+	if names := m.list(prefixed("")); names != "" {
+		rows = "(" + names + ") OVERRIDING SYSTEM VALUE " + rows
 	}
-	sets := sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string {
-		switch {
-		case c.Update != "":
-			return quote(c.Name) + " = " + m.updated(c, "forebay_row")
-		case t.Mode == sqlsink.Upsert && !c.Key:
-			return quote(c.Name) + " = excluded." + quote(c.Name)
+	sql, sets := "INSERT INTO "+m.table+" AS forebay_row "+rows, ""
+	switch t.Mode {
+	case sqlsink.Insert:
+		return sql
+	case sqlsink.Upsert:
+		if sets = m.replace(m.orStored(prefixed("excluded."))); sets != "" {
+			sets += " WHERE " + m.notOlder(prefixed("excluded."))
 		}
-		return ""
-	})
+	case sqlsink.Accumulate:
+		sets = m.list(func(_ int, c *sqlsink.Column) string {
+			if c.Update == "" {
+				return ""
+			}
+			return quote(c.Name) + " = " + m.updated(c, "forebay_row")
+		})
+	}
 	if sets == "" {
 		return sql + " ON CONFLICT (" + keyNames(t) + ") DO NOTHING"
 	}
@@ -181,7 +190,7 @@ BEGIN
 FOR forebay_new IN SELECT `+named+`, lag(s.n) OVER w IS NULL AS forebay_first, lead(s.n) OVER w IS NULL AS forebay_last
 	FROM `+m.source+` WINDOW w AS (PARTITION BY `+key+` ORDER BY s.n) ORDER BY `+key+`, s.n LOOP
 	IF forebay_new.forebay_first THEN
-		`+m.insert("VALUES ("+sqlsink.List(t.Columns, prefixed("forebay_new."))+")")+` RETURNING * INTO forebay_old;
+		`+m.insert("VALUES ("+m.list(prefixed("forebay_new."))+")")+` RETURNING * INTO forebay_old;
 		CONTINUE;
 	END IF;
 	SELECT `+totals(func(_ int, c *sqlsink.Column) string { return m.updated(c, "forebay_old") })+`
@@ -194,12 +203,14 @@ END LOOP;
 END`)
 }
 
-// Try has the server plan the statements. It checks the update expressions separately, because the
-// server compiles a fold only when the first row arrives.
+// Try has the server plan the statements. It checks the INSERT separately, because the server
+// compiles a loop only when the first row arrives.
 func (c *conn) Try(ctx context.Context, t *sqlsink.Table) error {
-	_, err := c.Write(ctx, t, nil, false)
-	if err == nil && t.Mode == sqlsink.Accumulate {
-		m := merge{t: t, table: c.Qualify(t.Name)}
+	s, _ := shapeOf(t, nil)
+	s.deletes = t.Deletes
+	err := c.send(ctx, s, nil, false)
+	if err == nil && t.Mode != sqlsink.Insert {
+		m := merge{shape: s, table: c.Qualify(t.Name)}
 		nulls := sqlsink.List(t.Columns, func(int, *sqlsink.Column) string { return "NULL" })
 		err = classify(ctx, c.pg.Exec(ctx, m.insert("SELECT "+nulls+" WHERE false")).Close(), true)
 	}

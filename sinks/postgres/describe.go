@@ -1,0 +1,120 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"forebay/sinks/sqlsink"
+)
+
+// describeSQL locks a table against changes of its definition. It then reads the columns, the
+// unique indexes, and the traits of the table and its partitions. A domain counts as its base.
+const describeSQL = `LOCK TABLE ONLY $table IN ROW EXCLUSIVE MODE;
+SELECT a.attname, format_type(b.id, b.modifier), format_type(b.id, -1), NOT (a.attnotnull OR t.typnotnull),
+	a.attgenerated <> '', a.attidentity, t.typtype = 'd', CASE
+	WHEN a.attidentity = '' THEN coalesce(pg_get_expr(d.adbin, d.adrelid), pg_get_expr(t.typdefaultbin, 0))
+	ELSE (SELECT format('nextval(%L)', s) FROM pg_get_serial_sequence(a.attrelid::regclass::text, a.attname) s
+		WHERE has_sequence_privilege(s, 'USAGE')) END
+FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+	LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum, LATERAL (SELECT
+	CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.oid END AS id,
+	CASE t.typtype WHEN 'd' THEN t.typtypmod ELSE a.atttypmod END AS modifier) b
+WHERE a.attrelid = $oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum;
+SELECT (SELECT relname FROM pg_class WHERE oid = i.indexrelid),
+	i.indrelid = $oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL,
+	(SELECT attname FROM pg_attribute WHERE attrelid = i.indrelid AND attnum = i.indkey[k] AND attgenerated = ''),
+	i.indrelid = $oid AND i.indisprimary, k
+FROM pg_index i, generate_series(0, i.indnkeyatts - 1) k
+WHERE i.indrelid = ANY ($tree) AND (i.indisunique OR i.indisexclusion) ORDER BY i.indexrelid, k;
+SELECT bool_or(relpersistence <> 'p' OR relkind = 'f'), bool_or(relhastriggers OR relhasrules),
+	bool_or(relrowsecurity OR relhasrules), bool_or(relhasrules)
+FROM pg_class WHERE oid = ANY ($tree);
+SELECT bool_or(NOT g.tgisinternal), bool_or(k.conrelid = g.tgrelid), bool_or(k.confrelid = g.tgrelid)
+FROM pg_trigger g LEFT JOIN pg_constraint k ON k.oid = g.tgconstraint AND k.contype = 'f' WHERE g.tgrelid = ANY ($tree)`
+
+// detail is the [sqlsink.Stored.Detail] of a table.
+type detail struct {
+	// noCopy is true for a table that COPY refuses, or whose rules it would ignore.
+	noCopy bool
+	// triggers is true if the table has rules, or triggers beside those of its constraints.
+	triggers bool
+	// cyclic is true if foreign keys lead both to and from the table. Deleting one of its rows may
+	// then affect another.
+	cyclic  bool
+	columns map[string]columnDetail
+}
+
+type columnDetail struct {
+	// defaultSQL computes the column's default. hidden is true if only the server can do that: in a
+	// view, or without a right to the sequence of an identity.
+	defaultSQL string
+	hidden     bool
+	// id is true for a generated id. always is true if no UPDATE may set it.
+	id, always bool
+	domain     bool
+}
+
+func detailOf(t *sqlsink.Table) *detail { return t.Stored.Detail.(*detail) }
+
+func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, error) {
+	found, err := c.Query(ctx, `SELECT c.relkind FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+		WHERE n.nspname = ? AND c.relname = ?`, c.settings.Schema, name)
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	stored := &sqlsink.Stored{Name: name}
+	if !strings.Contains("rpv", found[0][0]) {
+		stored.Unfit = "it is no table of this database, but a foreign table, an index or the like"
+		return stored, nil
+	}
+	oid := literal(c.Qualify(name)) + "::regclass::oid"
+	tree := "ARRAY(SELECT relid::oid FROM pg_partition_tree(" + oid + ")) || " + oid
+	results, err := c.run(ctx, strings.NewReplacer("$table", c.Qualify(name), "$oid", oid, "$tree", tree).Replace(describeSQL))
+	if err != nil {
+		return nil, err
+	}
+	traits, links := results[3][0], results[4][0]
+	if traits[0] == "t" {
+		stored.Unfit = "it or a partition is unlogged or foreign, so a crash could lose rows that the ledger counts: use ALTER TABLE … SET LOGGED"
+	}
+	refers, referred := links[1] == "t", links[2] == "t"
+	d := &detail{noCopy: traits[2] == "t", triggers: traits[3] == "t" || links[0] == "t", cyclic: refers && referred}
+	stored.Detail, stored.Triggers, stored.OnlyRefers = d, traits[1] == "t", !d.triggers && !referred
+	stored.Unique = indexesOf(results[2])
+	stored.Columns, d.columns = columnsOf(results[1], stored.Unique, found[0][0] == "v")
+	return stored, nil
+}
+
+func indexesOf(rows [][]string) (all []sqlsink.Index) {
+	for _, row := range rows {
+		if row[4] == "0" {
+			all = append(all, sqlsink.Index{Name: row[0], Whole: row[1] == "t", Primary: row[3] == "t"})
+		}
+		index := &all[len(all)-1]
+		index.Columns = append(index.Columns, row[2])
+	}
+	return all
+}
+
+func columnsOf(rows [][]string, unique []sqlsink.Index, view bool) (all []sqlsink.StoredColumn, details map[string]columnDetail) {
+	details = map[string]columnDetail{}
+	for _, row := range rows {
+		typ := typeOf(row[1])
+		if typ.Class == sqlsink.Other { // a cast to a type with a length would cut the value
+			typ.SQL = row[2]
+		}
+		c := sqlsink.StoredColumn{Name: row[0], Type: typ, Nullable: row[3] == "t", Computed: row[4] == "t"}
+		identity, sql := row[5], row[7]
+		c.HasDefault = !c.Computed && (view || identity != "" || sql != "")
+		identifies := typ.Base == "uuid" || slices.ContainsFunc(unique, func(x sqlsink.Index) bool {
+			return slices.Equal(x.Columns, []string{c.Name})
+		})
+		details[c.Name] = columnDetail{
+			defaultSQL: sql, hidden: c.HasDefault && (view || sql == ""), always: identity == "a", domain: row[6] == "t",
+			id: identity != "" || strings.Contains(sql, "nextval(") || identifies && strings.Contains(sql, "("),
+		}
+		all = append(all, c)
+	}
+	return all, details
+}

@@ -1,0 +1,223 @@
+package postgres
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"forebay/internal/typed"
+	"forebay/sinks/sqlsink"
+)
+
+// shape is what the rows of one COPY need from its statements.
+type shape struct {
+	t       *sqlsink.Table
+	uses    []use
+	deletes bool
+	// direct is true if COPY fills the table itself.
+	direct bool
+}
+
+// use says how the rows fill one column.
+type use struct {
+	columnDetail
+	// Each of these is true if it holds for some row that does not delete. Without a default, an
+	// absent value counts as a given NULL.
+	given, absent, unchanged bool
+	// omitted is true if the statements leave the column to the table.
+	omitted bool
+}
+
+// shapeOf returns the shape of the first n rows. Those are all rows, unless a column with a hidden
+// default is absent in only some.
+func shapeOf(t *sqlsink.Table, rows []*sqlsink.Row) (s *shape, n int) {
+	d := detailOf(t)
+	s = &shape{t: t, uses: make([]use, len(t.Columns)), direct: t.Mode == sqlsink.Insert && !d.noCopy}
+	var hidden []int
+	for i := range s.uses {
+		if s.uses[i].columnDetail = d.columns[t.Columns[i].Name]; s.uses[i].hidden {
+			hidden = append(hidden, i)
+		}
+	}
+	for ; n < len(rows) && !s.differs(rows[n], hidden); n++ {
+		s.add(rows[n])
+	}
+	sent := 0
+	for i := range s.uses {
+		u, c := &s.uses[i], &t.Columns[i]
+		u.omitted = u.absent && !u.given && !u.unchanged && !c.Key && !c.Version && (t.Mode == sqlsink.Insert || u.id)
+		if !u.omitted {
+			sent++
+			s.direct = s.direct && !u.absent && !needsCast(c)
+		}
+	}
+	s.direct = s.direct && sent > 0
+	return s, n
+}
+
+// differs tells whether a row would make one of these columns both absent and given.
+func (s *shape) differs(row *sqlsink.Row, columns []int) bool {
+	return !row.Delete && slices.ContainsFunc(columns, func(i int) bool {
+		if row.Values[i].Class == typed.Absent {
+			return s.uses[i].given
+		}
+		return s.uses[i].absent
+	})
+}
+
+func (s *shape) add(row *sqlsink.Row) {
+	if row.Delete {
+		s.deletes = true
+		return
+	}
+	for i := range row.Values {
+		switch u, class := &s.uses[i], row.Values[i].Class; {
+		case class == typed.Unchanged:
+			u.unchanged = true
+		case class == typed.Absent && (u.hidden || u.defaultSQL != ""):
+			u.absent = true
+		default:
+			u.given = true
+		}
+	}
+}
+
+// list is [sqlsink.List] for the columns that are not omitted.
+func (s *shape) list(each func(i int, c *sqlsink.Column) string) string {
+	return sqlsink.List(s.t.Columns, func(i int, c *sqlsink.Column) string {
+		if s.uses[i].omitted {
+			return ""
+		}
+		return each(i, c)
+	})
+}
+
+// version returns the index of the version's column, or -1.
+func (s *shape) version() int {
+	return slices.IndexFunc(s.t.Columns, func(c sqlsink.Column) bool { return c.Version })
+}
+
+// concerns tells whether the rows' own values can cause a conflict in an index.
+func (s *shape) concerns(x sqlsink.Index) bool {
+	for i, u := range s.uses {
+		if (!u.omitted || !u.id) && slices.Contains(x.Columns, s.t.Columns[i].Name) {
+			return true
+		}
+	}
+	return slices.Contains(x.Columns, "")
+}
+
+// contested tells whether rows of different keys can conflict in an index.
+func (s *shape) contested(x sqlsink.Index) bool {
+	return s.concerns(x) && slices.ContainsFunc(s.t.Columns, func(c sqlsink.Column) bool {
+		return c.Key && !slices.Contains(x.Columns, c.Name)
+	})
+}
+
+// blamesTable tells whether a duplicate in the named index is a value that the table has given.
+func (s *shape) blamesTable(index string) bool {
+	stored, d := s.t.Stored, detailOf(s.t)
+	if !stored.Triggers && !slices.ContainsFunc(stored.Unique, s.concerns) {
+		return true
+	}
+	return !d.triggers && slices.ContainsFunc(stored.Unique, func(x sqlsink.Index) bool {
+		return x.Name == index && !s.concerns(x) && d.columns[x.Columns[0]].id
+	})
+}
+
+// ordered tells whether an upsert must apply its rows one by one. Otherwise the deletes and then
+// one row for each key have the same effect.
+func (s *shape) ordered() bool {
+	t, d := s.t, detailOf(s.t)
+	if t.Mode != sqlsink.Upsert {
+		return false
+	}
+	for i, u := range s.uses {
+		if u.unchanged || !t.Columns[i].Key && !u.omitted && (u.always || u.id && u.absent) {
+			return true
+		}
+	}
+	return d.triggers || slices.ContainsFunc(t.Stored.Unique, s.contested) ||
+		s.deletes && (d.cyclic || t.IgnoreDuplicates || s.version() >= 0)
+}
+
+// thin leaves out rows of an ordered upsert that have no effect, because updating one row n times
+// takes time in proportion to n². Such a row lies between two others of its key. It changes no
+// value that another row could notice, and the next one replaces all that it sets.
+func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
+	noticed, ok := s.noticed()
+	if !ok {
+		return rows
+	}
+	type previous struct {
+		at    int
+		quiet bool
+	}
+	kept, last := slices.Clone(rows), map[string]previous{}
+	var key []byte
+	for at, row := range rows {
+		if key = s.appendKey(key[:0], row); row.Delete {
+			delete(last, string(key))
+			continue
+		}
+		p, follows := last[string(key)]
+		before := rows[p.at]
+		if p.quiet && s.replaces(row, before) {
+			kept[p.at] = nil
+		}
+		last[string(key)] = previous{at, follows && !slices.ContainsFunc(noticed, func(i int) bool {
+			return !same(&row.Values[i], &before.Values[i])
+		})}
+	}
+	return slices.DeleteFunc(kept, func(r *sqlsink.Row) bool { return r == nil })
+}
+
+// noticed lists the columns through which a row can decide the fate of another. ok is false if
+// there may be other ways.
+func (s *shape) noticed() (columns []int, ok bool) {
+	d := detailOf(s.t)
+	var names []string
+	for _, x := range s.t.Stored.Unique {
+		if !s.contested(x) {
+			continue
+		}
+		if !x.Whole || slices.Contains(x.Columns, "") {
+			return nil, false
+		}
+		names = append(names, x.Columns...)
+	}
+	for i, u := range s.uses {
+		if c := &s.t.Columns[i]; !c.Key && !u.omitted && (u.id || slices.Contains(names, c.Name)) {
+			columns = append(columns, i)
+		}
+	}
+	return columns, !d.triggers && (!d.cyclic || !s.deletes) && (s.version() < 0 || columns == nil)
+}
+
+// replaces tells whether a row overwrites all that the one before has set.
+func (s *shape) replaces(row, before *sqlsink.Row) bool {
+	for i := range row.Values {
+		v, old, c := &row.Values[i], &before.Values[i], &s.t.Columns[i]
+		counts := v.Class == old.Class && (v.Class == typed.Int || v.Class == typed.Time || v.Class == typed.Local)
+		switch {
+		case v.Class == typed.Unchanged && old.Class != typed.Unchanged, c.Key && v.IsNil(), c.Version && (!counts || v.Int < old.Int):
+			return false
+		}
+	}
+	return true
+}
+
+func (s *shape) appendKey(b []byte, row *sqlsink.Row) []byte {
+	for i := range row.Values {
+		if v := &row.Values[i]; s.t.Columns[i].Key {
+			b = binary.AppendUvarint(binary.AppendVarint(b, v.Int), math.Float64bits(v.Float))
+			b = append(binary.AppendUvarint(b, uint64(len(v.Bytes))), v.Bytes...)
+		}
+	}
+	return b
+}
+
+func same(a, b *sqlsink.Value) bool {
+	return a.Class == b.Class && a.Int == b.Int && a.Float == b.Float && bytes.Equal(a.Bytes, b.Bytes)
+}

@@ -1,0 +1,112 @@
+package postgres
+
+import (
+	"fmt"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks/sqlsink"
+)
+
+// upsert applies the deletes, and then the one row of each key that would remain.
+func (m merge) upsert() string {
+	key, winner := keys(m.t, staged), "n DESC"
+	if v := m.version(); m.t.IgnoreDuplicates {
+		winner = "n"
+	} else if v >= 0 {
+		winner = fmt.Sprintf("c%d DESC NULLS LAST, n DESC", v)
+	}
+	sql := m.insert("SELECT " + m.list(staged) + " FROM (SELECT DISTINCT ON (" + key + ") * FROM " + m.source +
+		" ORDER BY " + key + ", " + winner + ") newest WHERE NOT gone")
+	if m.deletes {
+		sql = "DELETE FROM " + m.table + " AS forebay_row USING " + m.source + " WHERE s.gone AND " + m.sameKey("s") + "; " + sql
+	}
+	return sql
+}
+
+// sameKey matches the stored row with a row of the stage.
+func (m merge) sameKey(row string) string {
+	return "(" + keys(m.t, prefixed("forebay_row.")) + ") = (" +
+		keys(m.t, func(i int, c *sqlsink.Column) string { return row + "." + staged(i, c) }) + ")"
+}
+
+// notOlder is the condition under which a new row replaces the stored one.
+func (m merge) notOlder(value func(int, *sqlsink.Column) string) string {
+	i := m.version()
+	if i < 0 {
+		return "true"
+	}
+	stored := "forebay_row." + quote(m.t.Columns[i].Name)
+	return "(" + stored + " IS NULL OR " + stored + " <= " + value(i, &m.t.Columns[i]) + ")"
+}
+
+// replace returns the assignments that replace a stored row, or "".
+func (m merge) replace(value func(int, *sqlsink.Column) string) string {
+	return m.list(func(i int, c *sqlsink.Column) string {
+		if c.Key || m.uses[i].always || m.t.IgnoreDuplicates {
+			return ""
+		}
+		return quote(c.Name) + " = " + value(i, c)
+	})
+}
+
+// orStored makes a value of the loop give way to the stored one, if it is unchanged or an absent id.
+func (m merge) orStored(value func(int, *sqlsink.Column) string) func(int, *sqlsink.Column) string {
+	return func(i int, c *sqlsink.Column) string {
+		sql := value(i, c)
+		keep := func(class typed.Class) {
+			sql = "CASE WHEN " + marked("forebay_new.", i, class) + " THEN forebay_row." + quote(c.Name) + " ELSE " + sql + " END"
+		}
+		if m.uses[i].unchanged {
+			keep(typed.Unchanged)
+		}
+		if m.uses[i].id && m.uses[i].absent {
+			keep(typed.Absent)
+		}
+		return sql
+	}
+}
+
+func current(i int, c *sqlsink.Column) string { return "forebay_new." + staged(i, c) }
+
+// loop upserts the rows one by one, inside the server. A row with an unchanged value is an UPDATE,
+// because an INSERT checks NOT NULL before it looks for a conflict.
+func (m merge) loop() string {
+	table, where := m.table+" AS forebay_row", " WHERE "+m.sameKey("forebay_new")
+	value := m.orStored(current)
+	replaced := where + " AND " + m.notOlder(value)
+	steps := "IF forebay_new.gone THEN DELETE FROM " + table + where
+	if v := m.version(); v >= 0 {
+		steps += " AND (" + current(v, nil) + " IS NULL OR " + m.notOlder(current) + ")"
+	}
+	steps += "; CONTINUE; END IF;\n"
+	var partial []string
+	for i, u := range m.uses {
+		c := &m.t.Columns[i]
+		if u.always && u.given && !c.Key && !m.t.IgnoreDuplicates {
+			steps += "IF EXISTS (SELECT FROM " + table + replaced + " AND forebay_row." + quote(c.Name) + " <> " + value(i, c) + ") THEN " +
+				raise(stateOtherID, literal(c.Name)) + " END IF;\n"
+		}
+		if u.unchanged {
+			partial = append(partial, "WHEN "+marked("forebay_new.", i, typed.Unchanged)+" THEN "+literal(c.Name))
+		}
+	}
+	if partial != nil {
+		steps += "forebay_kept := CASE " + strings.Join(partial, " ") + " END;\nIF forebay_kept IS NOT NULL THEN\n"
+		if sets := m.replace(value); sets != "" {
+			steps += "UPDATE " + table + " SET " + sets + replaced + "; CONTINUE WHEN FOUND;\n"
+		}
+		steps += "CONTINUE WHEN EXISTS (SELECT FROM " + table + where + "); " + raise(stateNothingToKeep, "forebay_kept") + "\nEND IF;\n"
+	}
+	return "DO " + literal(`#variable_conflict use_column
+DECLARE forebay_new record; forebay_kept text;
+BEGIN
+FOR forebay_new IN SELECT * FROM `+m.source+` ORDER BY n LOOP
+`+steps+m.insert("VALUES ("+m.list(current)+")")+`;
+END LOOP;
+END`)
+}
+
+func raise(state, column string) string {
+	return "RAISE SQLSTATE '" + state + "' USING MESSAGE = 'forebay refuses a row', COLUMN = " + column + ";"
+}
