@@ -2,42 +2,109 @@ package mapping
 
 import (
 	"fmt"
+	"strings"
 
+	"github.com/expr-lang/expr/ast"
+
+	"forebay/internal/base/setting"
+	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/partition"
 )
 
-// declaration is what an entry of "columns" states beside its expression.
+// declaration is what an entry of "columns" states.
 type declaration struct {
 	kind string
 	unit sinks.Unit
+	// syntax is the expression as it is written, or nil.
+	syntax ast.Node
 }
 
 // declare reads the keys of the mapping that are no expressions.
 func (p *Program) declare() (errs []error) {
-	check := func(key string, err error) {
-		if err != nil {
-			errs = append(errs, &sinks.SettingError{Key: key, Err: err})
-		}
+	var report setting.Report = func(key, format string, args ...any) {
+		errs = append(errs, &sinks.SettingError{Key: key, Err: fmt.Errorf(format, args...)})
 	}
-	var err error
 	c := &p.config
+	checkModes(c, report)
 	p.declared, p.rules.Strict = map[string]declaration{}, c.HasFields()
 	if c.TimeZone != "" {
-		p.rules.Zone, err = partition.Zone(c.TimeZone)
-		check("timeZone", err)
-	}
-	for i, column := range c.Columns {
-		d := declaration{unit: column.Unit}
-		if column.Type != "" {
-			d.kind, err = sinks.ParseType(column.Type)
-			check(fmt.Sprintf("columns[%d].type", i), err)
-		} else if column.Value == "" {
-			d.kind = sinks.OriginKind(column.Name)
+		var err error
+		if p.rules.Zone, err = partition.Zone(c.TimeZone); err != nil {
+			report("timeZone", "%v", err)
 		}
-		p.declared[column.Name] = d
+	}
+	p.run.rules, p.run.passNils = p.rules, c.HasFields() || c.Nils == "pass"
+	for i, column := range c.Columns {
+		p.declared[column.Name] = declareColumn(column, c.HasFields(), report.Under(fmt.Sprintf("columns[%d]", i)))
 	}
 	return errs
+}
+
+// checkModes checks the keys that say where the columns come from.
+func checkModes(c *Config, report setting.Report) {
+	if c.Fields != "" && c.Fields != "json" {
+		report("fields", `is %q: want "json". For Avro, Protobuf and JSON Schema, use schema in its place`, c.Fields)
+	} else if c.Fields != "" && c.Schema != nil {
+		report("fields", "cannot be used with schema, which gives the columns too: keep one of them")
+	}
+	if c.Nils != "" && c.Nils != "pass" {
+		report("nils", `is %q: want "pass", or leave it out`, c.Nils)
+	}
+	if c.Each != "" && c.Unwrap == "debezium" {
+		report("each", `cannot be used with unwrap = "debezium": a change event stands for one row`)
+	}
+}
+
+func declareColumn(column Column, hasFields bool, report setting.Report) declaration {
+	d := declaration{unit: column.Unit, syntax: syntaxOf(column.Value)}
+	if column.Type != "" {
+		var err error
+		if d.kind, err = sinks.ParseType(column.Type); err != nil {
+			d.kind = ""
+			report("type", "%v", err)
+		}
+	} else if column.Value == "" {
+		d.kind = sinks.OriginKind(column.Name)
+	}
+	if d.unit != "" {
+		setting.OneOf(report, "unit", d.unit, typed.Seconds, typed.Millis, typed.Micros, typed.Nanos, typed.Days)
+	}
+	switch millis := givesMillis(d.syntax); {
+	case d.unit != "" && !mayBeTime(d.kind):
+		report("unit", `has no effect on the type %q: use a type for times, such as "timestamp"`, column.Type)
+	case millis && d.unit != "" && d.unit != typed.Millis:
+		report("unit", "is %q, but the column's value gives milliseconds: leave unit out", d.unit)
+	case millis && hasFields && mayBeTime(d.kind):
+		d.unit = typed.Millis
+	}
+	return d
+}
+
+func mayBeTime(kind string) bool {
+	switch strings.TrimRight(kind, "[]") {
+	case "", sinks.KindMillis, sinks.KindMicros, sinks.KindLocal, sinks.KindDate, sinks.KindClock, sinks.KindInterval:
+		return true
+	}
+	return false
+}
+
+// givesMillis tells whether an expression is known to give milliseconds since 1970, or nil.
+func givesMillis(n ast.Node) bool {
+	either := func(a, b ast.Node) bool {
+		first, second := givesMillis(a), givesMillis(b)
+		return first && (second || neverNumber(b)) || second && neverNumber(a)
+	}
+	switch n := n.(type) {
+	case *ast.BinaryNode:
+		return n.Operator == "??" && either(n.Left, n.Right)
+	case *ast.ConditionalNode:
+		return either(n.Exp1, n.Exp2)
+	case *ast.VariableDeclaratorNode:
+		return givesMillis(n.Expr)
+	}
+	name, _ := callOf(n)
+	return name == "parseTime" || nameOf(n) == "timestamp"
 }
 
 // Rules implements [sinks.RowsMapper].

@@ -2,6 +2,9 @@ package mapping
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
+	"maps"
 	"slices"
 
 	"forebay/internal/typed"
@@ -9,51 +12,173 @@ import (
 	"forebay/sinks"
 )
 
-// document reads the fields of the current record.
-type document struct {
-	scanner jsonscan.Scanner
-	matcher *typed.Matcher
-	// origins lists the columns that say where a row came from.
-	origins []int
-}
-
 // HasFields implements [sinks.RowsMapper].
 func (p *Program) HasFields() bool { return p.config.HasFields() }
 
-// takeFields gives the fields of the row's value to the mapping's columns, and leaves the others
-// in Row.Fields. A row that deletes has the fields of the record's key.
-func (p *Program) takeFields(row *sinks.Row) (err error) {
-	d := &p.doc
-	d.scanner.Reset()
-	if row.Delete {
-		row.Fields, _ = d.scanner.Object(row.Fields, row.Record.Key)
-	} else if row.Fields, err = d.scanner.Object(row.Fields, bytes.TrimPrefix(row.Value, []byte("\ufeff"))); err != nil {
+// takeFields gives the row's fields to the mapping's columns, and leaves the others in Row.Fields.
+func (p *Program) takeFields(row *sinks.Row, rows *sinks.Rows) (err error) {
+	var fields []typed.Field
+	switch object, isMap := p.item.value.(map[string]any); {
+	case p.event.unwrapped && !p.item.there:
+		fields = p.event.fields
+	case row.Delete:
+		fields, err = p.keyFields(row.Record.Key, rows)
+	case isMap && p.value == nil:
+		fields, err = p.mapFields(object)
+	default:
+		fields, err = p.valueFields(row.Value)
+	}
+	if err != nil {
 		return err
 	}
-	if len(p.names) == 0 {
+	return p.filler.fill(row, fields)
+}
+
+// valueFields shares its pass over the value with the columns that read the same document.
+func (p *Program) valueFields(value []byte) (fields []typed.Field, err error) {
+	s, f := p.short, p.filler
+	root := &s.value
+	if p.item.there {
+		root = &s.item
+	}
+	if p.value == nil && root.open(&s.scanner) {
+		return root.fields, nil
+	}
+	value = bytes.TrimPrefix(value, []byte("\ufeff"))
+	if f.fields, err = s.scanner.Object(f.fields[:0], value); err == nil {
+		return f.fields, nil
+	}
+	what := "the value"
+	if p.item.there && p.value == nil {
+		what = "the item"
+	}
+	switch {
+	case value == nil:
+		return nil, errors.New("the value is nil, so it has no fields: leave such records out with " +
+			"when = 'value != nil', or set deleteOnNil for an upsert table")
+	case isFramed(value):
+		return nil, fmt.Errorf("%s is no JSON, and begins as a schema registry's records do: use mapping.schema in place of fields", what)
+	case !errors.Is(err, jsonscan.ErrNoObject):
+		return nil, fmt.Errorf("%s is no JSON: %w", what, err)
+	case p.each == nil && bytes.TrimSpace(value)[0] == '[':
+		return nil, errors.New("the value is a list: each = 'json(value)' makes a row of each element")
+	case p.each == nil && bytes.HasPrefix(value, []byte(`"{`)):
+		return nil, errors.New("the value is JSON inside a JSON string: value = 'json(value)' takes it out")
+	}
+	return nil, fmt.Errorf("%s is no JSON object, so it has no fields", what)
+}
+
+// isFramed tells whether data begins with a zero byte and a schema id.
+func isFramed(data []byte) bool { return len(data) >= 5 && data[0] == 0 }
+
+// mapFields returns the entries of a map, sorted by name.
+func (p *Program) mapFields(object map[string]any) ([]typed.Field, error) {
+	f := p.filler
+	f.fields = f.fields[:0]
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		v, err := p.run.cell(object[name])
+		if err != nil {
+			return nil, fmt.Errorf("field %s: %w", quoteBrief(name), err)
+		}
+		f.fields = append(f.fields, typed.Field{Name: []byte(name), Value: v})
+	}
+	return f.fields, nil
+}
+
+// keyFields returns the fields of a row that deletes. A key that is no JSON object is the value of
+// the key's only column.
+func (p *Program) keyFields(key []byte, rows *sinks.Rows) (fields []typed.Field, err error) {
+	f, scanner := p.filler, &p.short.scanner
+	if f.fields, err = scanner.Object(f.fields[:0], key); err == nil {
+		return f.fields, nil
+	}
+	open := p.openKeyColumns(rows)
+	switch {
+	case len(open) == 0:
+		return nil, nil
+	case key == nil:
+		return nil, errors.New("the value and the key are nil, so the record names no row to delete")
+	case len(open) > 1 || bytes.IndexByte(key, 0) >= 0:
+		return nil, fmt.Errorf("the value is nil, and the key is no JSON object with the fields %q: "+
+			"give each a value from the key in mapping.columns", open)
+	}
+	v, err := scanner.Value(key)
+	if err != nil || v.Class != typed.Int && v.Class != typed.Text {
+		v = typed.Value{Class: typed.Text, Bytes: key}
+	}
+	f.fields = append(f.fields[:0], typed.Field{Name: []byte(open[0]), Value: v})
+	return f.fields, nil
+}
+
+// openKeyColumns lists the columns of the sink's key that only a field can fill.
+func (p *Program) openKeyColumns(rows *sinks.Rows) (open []string) {
+	for i, isKey := range rows.Key {
+		if isKey && p.cells[i] == nil {
+			open = append(open, p.names[i])
+		}
+	}
+	for _, name := range rows.KeyNames {
+		if !slices.Contains(p.filler.folded, typed.Fold(name)) {
+			open = append(open, name)
+		}
+	}
+	return slices.DeleteFunc(open, func(name string) bool { return sinks.OriginKind(name) != "" })
+}
+
+// filler gives fields to the columns of a mapping.
+type filler struct {
+	names, folded []string
+	// all has every column, so one with an expression hides the field of its name. open has only
+	// those without. It decides when all is in doubt.
+	all, open *typed.Matcher
+	// computed holds the folded names of the columns with an expression.
+	computed map[string]bool
+	// origins lists the columns that say where a row came from.
+	origins []int
+	fields  []typed.Field
+}
+
+// newFiller returns nil for a mapping without fields.
+func (p *Program) newFiller() *filler {
+	if !p.HasFields() {
 		return nil
 	}
-	if d.matcher == nil {
-		names := slices.Clone(p.names)
-		for i, name := range names {
-			if sinks.OriginKind(name) != "" {
-				names[i], d.origins = "", append(d.origins, i)
-			}
+	f := &filler{names: p.names, computed: map[string]bool{}}
+	all, open := slices.Clone(p.names), slices.Clone(p.names)
+	for i, name := range p.names {
+		f.folded = append(f.folded, typed.Fold(name))
+		if sinks.OriginKind(name) != "" {
+			all[i], open[i], f.folded[i], f.origins = "", "", "", append(f.origins, i)
+		} else if p.cells[i] != nil {
+			open[i], f.computed[f.folded[i]] = "", true
 		}
-		d.matcher = typed.NewMatcher(names)
 	}
-	to, err := d.matcher.Match(row.Fields)
-	left := row.Fields[:0]
+	f.all, f.open = typed.NewMatcher(all), typed.NewMatcher(open)
+	return f
+}
+
+func (f *filler) fill(row *sinks.Row, fields []typed.Field) error {
+	if len(f.names) == 0 {
+		row.Fields = append(row.Fields, fields...)
+		return nil
+	}
+	for i := range row.Cells {
+		row.Cells[i] = typed.Value{Class: typed.Absent}
+	}
+	to, err := f.all.Match(fields)
+	doubt := err != nil
+	if doubt {
+		to, err = f.open.Match(fields)
+	}
 	for i, column := range to {
-		if column < 0 {
-			left = append(left, row.Fields[i])
-		} else {
-			row.Cells[column] = row.Fields[i].Value
+		if column >= 0 {
+			row.Cells[column] = fields[i].Value
+		} else if !doubt || !f.computed[typed.Fold(string(fields[i].Name))] {
+			row.Fields = append(row.Fields, fields[i])
 		}
 	}
-	row.Fields = left
-	for _, i := range d.origins {
-		row.Cells[i] = row.Origin(p.names[i])
+	for _, i := range f.origins {
+		row.Cells[i] = row.Origin(f.names[i])
 	}
 	return err
 }

@@ -2,12 +2,9 @@ package mapping
 
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
-	"math"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/expr-lang/expr"
@@ -27,6 +24,7 @@ const (
 	negateName   = "_negate"
 	sumName      = "_sum"
 	sameName     = "_same"
+	floatsName   = "_floats"
 	rangeName    = "_range"
 	betweenName  = "_between"
 )
@@ -60,6 +58,7 @@ func (r *run) functions() []function {
 		fn("float", func(a ...any) (any, error) { return r.toFloat(a[0]) }, new(func(any) float64)),
 		fn("header", func(a ...any) (any, error) { return r.header(a[0].(string)) }, new(func(string) any)),
 		fn("split", r.split, new(func(any, string) []string), new(func(any, string, int) []string)),
+		fn("csv", r.csv, new(func(any) []string), new(func(any, string) []string)),
 		fn("fields", r.fields, new(func(any) []string)),
 		fn("replace", r.replace, new(func(any, string, string) string)),
 		fn("repeat", r.repeat, new(func(any, int) string)),
@@ -71,6 +70,7 @@ func (r *run) functions() []function {
 		fn("parseTime", r.parseTime, new(func(any) int), new(func(any, string) int)),
 		fn("formatTime", formatTime, new(func(int) string), new(func(int, string) string)),
 		fn(stepName, func(...any) (any, error) { return true, r.step() }, new(func() bool)),
+		fn(floatsName, func(a ...any) (any, error) { return r.floats(a[0], 0) }, new(func(any) any)),
 		fn(readName, r.read, new(func(any) any)),
 		fn(readTextName, r.read, new(func(string) string)),
 		fn(scanName, r.scan, new(func(any) any)),
@@ -117,84 +117,6 @@ func (r *run) asText(name string, v any) (string, error) {
 		return string(v), r.payBytes(len(v))
 	}
 	return "", fmt.Errorf("%s(…) wants text and got %s", name, typeName(v))
-}
-
-func (r *run) toInt(v any) (any, error) {
-	switch v := v.(type) {
-	case int:
-		return v, nil
-	case uint8:
-		return int(v), nil
-	case float64:
-		// 2^63 is exact as a float; NaN fails both comparisons.
-		if v >= -(1<<63) && v < 1<<63 {
-			return int(v), nil
-		}
-		return nil, fmt.Errorf("int(%s): does not fit 64 bits", private(v))
-	case string:
-		n, err := strconv.ParseInt(v, 10, 64)
-		if paid := r.payWork(len(v) / readUnit); paid != nil {
-			return nil, paid
-		}
-		switch {
-		case errors.Is(err, strconv.ErrRange):
-			return nil, fmt.Errorf("int(%s): does not fit 64 bits", quoteBrief(v))
-		case err != nil:
-			if _, ok := parseDecimal(v); ok {
-				return nil, fmt.Errorf("int(%s): not a whole number: scaled(x, 0) rounds it, float(x) keeps its decimals", quoteBrief(v))
-			}
-			return nil, fmt.Errorf("int(%s): not a whole number", quoteBrief(v))
-		}
-		return int(n), nil
-	case bigInt:
-		return nil, fmt.Errorf("int(%s): does not fit 64 bits", quoteBrief(string(v)))
-	}
-	return nil, fmt.Errorf("int(…) wants a number or text and got %s", typeName(v))
-}
-
-func (r *run) toFloat(v any) (any, error) {
-	switch v := v.(type) {
-	case int:
-		return float64(v), nil
-	case uint8:
-		return float64(v), nil
-	case float64:
-		return v, nil
-	case string:
-		f, err := strconv.ParseFloat(v, 64)
-		if paid := r.payWork(len(v) / readUnit); paid != nil {
-			return nil, paid
-		}
-		if err != nil || math.IsNaN(f) || math.IsInf(f, 0) {
-			return nil, fmt.Errorf("float(%s): not a finite number", quoteBrief(v))
-		}
-		return f, nil
-	}
-	return nil, fmt.Errorf("float(…) wants a number or text and got %s", typeName(v))
-}
-
-// str implements string(…). A number gives its digits, and text and bytes stay as they are. Lists
-// and maps need toJSON.
-func (r *run) str(v any) (any, error) {
-	switch v := v.(type) {
-	case string:
-		return v, nil
-	case []byte:
-		return string(v), r.payBytes(len(v))
-	case nil:
-		return "", errors.New(`string(nil): use x ?? "…" to say what nil becomes`)
-	case bool:
-		return strconv.FormatBool(v), nil
-	case int:
-		return strconv.Itoa(v), nil
-	case uint8:
-		return strconv.Itoa(int(v)), nil
-	case float64:
-		return strconv.FormatFloat(v, 'g', -1, 64), nil
-	case bigInt:
-		return string(v), nil
-	}
-	return "", fmt.Errorf("string(…) wants a scalar and got %s; use toJSON(…)", typeName(v))
 }
 
 // header returns the value of the last header with this key, as Kafka's lastHeader does.
@@ -389,5 +311,9 @@ func (r *run) in(needle, list any) (any, error) {
 	if err := r.payWork(v.Len()); err != nil {
 		return nil, err
 	}
-	return runtime.In(needle, list), nil
+	if _, isText := needle.(string); isText {
+		return runtime.In(needle, list), nil
+	}
+	list, err := r.floats(list, 0)
+	return err == nil && runtime.In(needle, list), err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/builtin"
 	"github.com/expr-lang/expr/file"
+	"github.com/expr-lang/expr/types"
 )
 
 // allowed tells whether a builtin of expr may be used. Each listed one is deterministic on every
@@ -46,6 +47,7 @@ func refusal(name string) string {
 //   - It replaces unbounded operations of expr with metered or checked functions.
 type guard struct {
 	run       *run
+	names     types.Map
 	uses      map[string]bool
 	functions []function
 	errs      []error
@@ -55,6 +57,7 @@ type guard struct {
 
 // Visit is called by expr for each node, children first.
 func (g *guard) Visit(node *ast.Node) {
+	giveFloats(*node)
 	switch n := (*node).(type) {
 	case *ast.IdentifierNode:
 		g.identifier(n)
@@ -72,7 +75,7 @@ func (g *guard) Visit(node *ast.Node) {
 			g.refuse(n, "only functions can be called")
 			return
 		}
-		if _, ok := environment()[callee.Value]; ok {
+		if _, ok := g.names[callee.Value]; ok {
 			g.refuse(n, "%s is no function", callee.Value)
 		}
 		g.uncalled = slices.DeleteFunc(g.uncalled, func(n *ast.IdentifierNode) bool { return n == callee })
@@ -84,6 +87,9 @@ func (g *guard) Visit(node *ast.Node) {
 		ast.Walk(&n.Node, meter{})
 		n.Node = &ast.SequenceNode{Nodes: []ast.Node{call(stepName), n.Node}}
 	case *ast.BinaryNode:
+		if g.run.passNils {
+			allowNil(n)
+		}
 		g.binary(node, n)
 	}
 }
@@ -120,6 +126,9 @@ func (g *guard) arguments(name string, args []ast.Node) {
 		if zone := spelledZone(layout.Value); zone != "" {
 			g.refuse(layout, "the layout has the zone abbreviation %s, whose offset is not known: %s", zone, zoneAdvice)
 		}
+	}
+	if sep, ok := args[1].(*ast.StringNode); ok && name == "csv" && !validSeparator(sep.Value) {
+		g.refuse(sep, "%v", errSeparator)
 	}
 	if places, ok := constant(args[1]); ok && name == "scaled" && (places < 0 || places > maxPlaces) {
 		g.refuse(args[1], "%v", errPlaces())
@@ -177,7 +186,7 @@ func (g *guard) identifier(n *ast.IdentifierNode) {
 		g.refuse(n, "$env is not available in mappings")
 		return
 	}
-	if _, ok := environment()[n.Value]; ok {
+	if _, ok := g.names[n.Value]; ok {
 		g.uses[n.Value] = true
 		return
 	}

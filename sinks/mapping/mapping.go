@@ -39,6 +39,8 @@ const (
 	// MaxWork bounds the work of loops such as map, filter and count. Each turn costs 1. Reading a
 	// whole text or list in a loop costs 1 for every 64 bytes or for every element.
 	MaxWork = 20_000_000
+	// MaxRows bounds the rows that "each" makes.
+	MaxRows = 100_000
 	// maxNodes bounds the size of one expression, in nodes of its tree.
 	maxNodes = 2_000
 )
@@ -57,6 +59,7 @@ type Program struct {
 	config Config
 	names  []string
 	when   *vm.Program
+	each   *vm.Program
 	value  *vm.Program
 	cells  []*vm.Program
 	// fields are the first columns, if those come from a schema. Their cells are nil, unless the
@@ -66,7 +69,13 @@ type Program struct {
 	// declared has the stated kind and the rules of each column of the source, by name.
 	declared map[string]declaration
 	rules    sinks.Rules
-	doc      document
+	// short and filler are made for the first record, when the columns are final.
+	short  *shortcuts
+	filler *filler
+	event  event
+	item   item
+	// bound is true once env has the variables of the current record.
+	bound bool
 	// single holds the row of Map.
 	single sinks.Rows
 
@@ -104,7 +113,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 		if source == "" {
 			return nil
 		}
-		prog, err := p.compile(source, opts...)
+		prog, err := p.compile(source, c.Each != "" && key != "when" && key != "each", opts...)
 		if err != nil {
 			bad(key, "%s%w", what, err)
 		}
@@ -112,6 +121,9 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 	}
 	errs = append(errs, p.declare()...)
 	p.when = one("when", "", c.When, expr.AsBool())
+	if p.each = one("each", "", c.Each); kind(p.each) != "list" && kind(p.each) != "any" {
+		bad("each", "gives %s, want a list such as json(value).items", kind(p.each))
+	}
 	if p.value = one("value", "", c.Value); p.value != nil && !fits(p.value, reflect.String, reflect.Slice) {
 		bad("value", "gives %s, want text; use string(…) or toJSON(…)", kind(p.value))
 	}
@@ -125,14 +137,10 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 		case strings.TrimSpace(col.Value) == "" && !c.HasFields():
 			bad(key, "column %q has no expression", col.Name)
 		}
-		cell := one(key, what, col.Value)
-		if k := kind(cell); k == "list" || k == "map" {
-			bad(key, "%sgives a %s; use toJSON(…) or take one element", what, k)
-		}
-		p.names, p.cells = append(p.names, col.Name), append(p.cells, cell)
+		p.names, p.cells = append(p.names, col.Name), append(p.cells, one(key, what, col.Value))
 	}
-	if c.When == "" && c.Value == "" && len(c.Columns) == 0 && c.Schema == nil && !c.HasFields() {
-		errs = append(errs, errors.New("is empty: want when, value or columns"))
+	if c.When == "" && c.Value == "" && c.Each == "" && len(c.Columns) == 0 && c.Schema == nil && !c.HasFields() {
+		errs = append(errs, errors.New("is empty: want fields, when, value or columns"))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -155,14 +163,16 @@ func (p *Program) Clone() *Program {
 // Columns names the columns, in order.
 func (p *Program) Columns() []string { return p.names }
 
-// Kinds returns the static type of each column: "int", "float", "string", "bool" or "bytes". It is
-// "any" if the type depends on the record. The columns of a schema have further kinds: see
-// [registry.Column].
+// Kinds returns the static type of each column: "int", "float", "string", "bool", "bytes" or
+// "json". It is "any" if the type depends on the record. A column's "type" and the columns of a
+// schema give further kinds: see [sinks.ParseType] and [registry.Column].
 func (p *Program) Kinds() []string {
 	kinds := make([]string, len(p.cells))
 	for i, c := range p.cells {
 		if kinds[i] = kind(c); c == nil && i < len(p.fields) {
 			kinds[i] = p.fields[i].Kind
+		} else if kinds[i] == "list" || kinds[i] == "map" {
+			kinds[i] = "json"
 		}
 		kinds[i] = cmp.Or(p.declared[p.names[i]].kind, kinds[i])
 	}
@@ -179,26 +189,39 @@ func (p *Program) Fractional() []bool {
 	return fractional
 }
 
-func (p *Program) compile(source string, opts ...expr.Option) (*vm.Program, error) {
+// compile compiles one expression. perItem is true if it runs for each element of "each".
+func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm.Program, error) {
 	declared, err := checkSize(source)
 	if err != nil {
 		return nil, err
 	}
 	source = renameTextFinds(source)
-	// A mapping written for version 0.2 may declare variables with these names.
+	// A mapping written for an earlier version may declare variables with these names.
 	functions := slices.DeleteFunc(p.run.functions(), func(f function) bool {
-		return declared[f.name] && (f.name == "scaled" || f.name == "substring" || isSchemaFunction(f.name))
+		return declared[f.name] && (f.name == "scaled" || f.name == "csv" || f.name == "substring" || isSchemaFunction(f.name))
 	})
-	g := &guard{run: &p.run, uses: p.uses, functions: functions}
 	names := environment()
-	if declared["receiver"] { // a mapping written for version 0.2 may do that too
-		delete(names, "receiver")
+	if perItem {
+		names["item"], names["index"] = types.Any, types.Int
 	}
+	if p.config.Unwrap != "" {
+		names["row"], names["op"] = types.Any, types.String
+	}
+	for _, name := range []string{"receiver", "item", "index", "row", "op"} {
+		if declared[name] { // and with these
+			delete(names, name)
+		}
+	}
+	g := &guard{run: &p.run, names: names, uses: p.uses, functions: functions}
 	opts = append(opts, expr.Env(names), expr.MaxNodes(maxNodes))
 	for _, f := range g.functions {
 		opts = append(opts, f.option())
 	}
-	prog, err := expr.Compile(source, append(slices.Clone(opts), expr.Patch(g))...)
+	guarded := append(slices.Clone(opts), expr.Patch(g))
+	if perItem { // the expression is the body of a loop
+		guarded = append(guarded, expr.Patch(meter{}))
+	}
+	prog, err := expr.Compile(source, guarded...)
 	if refused := g.err(); refused != nil {
 		return nil, oneLine(refused)
 	}
@@ -206,6 +229,9 @@ func (p *Program) compile(source string, opts ...expr.Option) (*vm.Program, erro
 	// knows. So the source must also compile without the guard.
 	if _, plain := expr.Compile(source, append(opts, expr.Optimize(false))...); plain != nil {
 		err = plain
+	}
+	if err != nil && p.each == nil && strings.HasPrefix(err.Error(), "unknown name item ") {
+		return nil, fmt.Errorf("%w: only value and columns have an item, under each; filter(list, …) in each leaves items out", oneLine(err))
 	}
 	if err != nil {
 		return nil, oneLine(err)

@@ -178,7 +178,7 @@ func TestCompileErrors(t *testing.T) {
 		c    Config
 		want string
 	}{
-		{"empty", Config{}, `is empty: want when, value or columns`},
+		{"empty", Config{}, `is empty: want fields, when, value or columns`},
 		{"unknown name", col(`vlaue`), `column "c": unknown name vlaue (line 1, character 1)`},
 		{"unknown function", col(`1 + foo(1)`), `unknown name foo`},
 		{"syntax", col(`1 +`), `unexpected token EOF (line 1, character 3)`},
@@ -190,7 +190,6 @@ func TestCompileErrors(t *testing.T) {
 		{"no expression", Config{Columns: []Column{{Name: "a", Value: " "}}}, `column "a" has no expression`},
 		{"pattern", col(`value matches "("`), `missing closing )`},
 		{"pattern of a record", col(`value matches key`), `matches wants its pattern as a plain string`},
-		{"list", col(`headers`), `column "c": gives a list; use toJSON(…) or take one element`},
 		{"power", col(`2 ** 3`), `powers may differ`},
 		{"env", col(`$env`), `$env is not available in mappings`},
 		{"function as value", col(`string(header)`), `header is a function: call it`},

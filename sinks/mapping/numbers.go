@@ -63,8 +63,12 @@ func averageType(name string) func([]reflect.Type) (reflect.Type, error) {
 func (r *run) aggregate(name string) func(...any) (any, error) {
 	f := exprBuiltin(name).Func
 	return func(a ...any) (any, error) {
-		for _, arg := range a {
-			if _, err := r.read(arg); err != nil {
+		for i, arg := range a {
+			_, err := r.read(arg)
+			if err == nil {
+				a[i], err = r.floats(arg, 0)
+			}
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -76,10 +80,13 @@ func (r *run) aggregate(name string) func(...any) (any, error) {
 	}
 }
 
-// widened converts a byte of a text to an int.
+// widened converts a byte of a text to an int, and an exact to its float.
 func widened(v any) any {
-	if b, ok := v.(uint8); ok {
-		return int(b)
+	switch v := v.(type) {
+	case uint8:
+		return int(v)
+	case exact:
+		return v.float
 	}
 	return v
 }
@@ -104,7 +111,7 @@ func abs(a ...any) (any, error) {
 	if a[0] == math.MinInt {
 		return nil, fmt.Errorf("abs(%s) does not fit 64 bits", private(a[0]))
 	}
-	return builtin.Abs(a[0]), nil
+	return builtin.Abs(widened(a[0])), nil
 }
 
 func shiftLeft(a ...any) (any, error) {
@@ -201,7 +208,13 @@ func (r *run) scaled(a ...any) (any, error) {
 		return nil, errPlaces()
 	}
 	var digits string
-	switch v := widened(a[0]).(type) {
+	switch v := a[0].(type) {
+	case nil:
+		return r.gotNil("scaled", "a number or text")
+	case exact:
+		digits = v.digits
+	case uint8:
+		digits = strconv.Itoa(int(v))
 	case string:
 		digits = v
 	case bigInt:
@@ -220,7 +233,7 @@ func (r *run) scaled(a ...any) (any, error) {
 	if !ok {
 		return nil, fmt.Errorf("scaled(%s, …): not a decimal number", quoteBrief(digits))
 	}
-	n, ok := d.scaled(places)
+	n, ok := d.scaled(places, true)
 	if !ok {
 		return nil, fmt.Errorf("scaled(%s, …): does not fit 64 bits; take fewer places", quoteBrief(digits))
 	}
@@ -229,12 +242,12 @@ func (r *run) scaled(a ...any) (any, error) {
 
 func errPlaces() error { return fmt.Errorf("scaled(x, places) wants 0 to %d places", maxPlaces) }
 
-// decimal is the number digits × 10^exponent. The digits have no leading zero. For the number 0
-// they are empty.
+// decimal is the number digits × 10^exponent. Its digits are those of head and then of tail. They
+// have no leading zero. For the number 0 they are empty.
 type decimal struct {
-	negative bool
-	digits   string
-	exponent int
+	negative   bool
+	head, tail string
+	exponent   int
 }
 
 // parseDecimal reads numbers such as 12, -1.5, .5 and 9.5E-4.
@@ -250,18 +263,35 @@ func parseDecimal(s string) (d decimal, ok bool) {
 		d.exponent, s = int(exponent), s[:at]
 	}
 	whole, fraction, _ := strings.Cut(s, ".")
-	all := whole + fraction
-	if all == "" || strings.ContainsFunc(all, func(c rune) bool { return c < '0' || c > '9' }) {
+	if len(whole)+len(fraction) == 0 || !allDigits(whole) || !allDigits(fraction) {
 		return d, false
 	}
-	d.digits, d.exponent = strings.TrimLeft(all, "0"), d.exponent-len(fraction)
+	d.head, d.tail, d.exponent = strings.TrimLeft(whole, "0"), fraction, d.exponent-len(fraction)
+	if d.head == "" {
+		d.head, d.tail = strings.TrimLeft(fraction, "0"), ""
+	}
 	return d, true
 }
 
-// scaled rounds d × 10^places to a whole number, halves away from zero.
-func (d decimal) scaled(places int) (n int, fits bool) {
-	whole := len(d.digits) + d.exponent + places // digits before the point
-	if d.digits == "" || whole < 0 {
+func allDigits(s string) bool {
+	return !strings.ContainsFunc(s, func(c rune) bool { return c < '0' || c > '9' })
+}
+
+// digit returns digit i, or 0 beyond the last.
+func (d *decimal) digit(i int) uint64 {
+	switch {
+	case i < len(d.head):
+		return uint64(d.head[i] - '0')
+	case i < len(d.head)+len(d.tail):
+		return uint64(d.tail[i-len(d.head)] - '0')
+	}
+	return 0
+}
+
+// scaled makes d × 10^places a whole number. It cuts towards zero, or rounds halves away from it.
+func (d *decimal) scaled(places int, round bool) (n int, fits bool) {
+	whole := len(d.head) + len(d.tail) + d.exponent + places // digits before the point
+	if d.head == "" || whole < 0 {
 		return 0, true
 	}
 	if whole > 19 { // 19 digits and a carry fit a uint64
@@ -269,11 +299,9 @@ func (d decimal) scaled(places int) (n int, fits bool) {
 	}
 	var size uint64
 	for i := range whole {
-		if size *= 10; i < len(d.digits) {
-			size += uint64(d.digits[i] - '0')
-		}
+		size = 10*size + d.digit(i)
 	}
-	if whole < len(d.digits) && d.digits[whole] >= '5' {
+	if round && d.digit(whole) >= 5 {
 		size++
 	}
 	if d.negative {

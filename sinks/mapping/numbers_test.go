@@ -147,7 +147,7 @@ func TestScaledEqualsExactArithmetic(t *testing.T) {
 		exact.Mul(exact, new(big.Rat).SetInt(new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(places)), nil)))
 		want, _ := new(big.Int).SetString(exact.FloatString(0), 10) // rounds halves away from zero
 		d, ok := parseDecimal(text)
-		got, fits := d.scaled(places)
+		got, fits := d.scaled(places, true)
 		if !ok || fits != want.IsInt64() || fits && int64(got) != want.Int64() {
 			t.Fatalf("scaled(%q, %d) = %d, %v, %v; want %v", text, places, got, ok, fits, want)
 		}

@@ -42,7 +42,7 @@ func (r *run) reason(err error) error {
 		return fmt.Errorf("%w for one record: more than %d elements", ErrBudget, MaxElements)
 	}
 	if !errors.As(err, new(ownError)) {
-		msg = r.reword(msg)
+		msg = r.reword(strings.ReplaceAll(msg, "mapping.exact", "float64"))
 	}
 	return fmt.Errorf("%s (at character %d)", strings.ToValidUTF8(msg, "\uFFFD"), fe.Column+1)
 }

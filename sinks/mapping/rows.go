@@ -3,6 +3,9 @@ package mapping
 import (
 	"errors"
 	"fmt"
+	"slices"
+
+	"github.com/expr-lang/expr/vm"
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
@@ -11,7 +14,8 @@ import (
 
 var _ sinks.RowsMapper = (*Program)(nil)
 
-// Map implements [sinks.Mapper].
+// Map implements [sinks.Mapper]. It gives one row of plain Go values. A mapping with "each" needs
+// MapRows: Map then returns a [sinks.Missing], so no row is lost.
 func (p *Program) Map(rec *record.Record, row *sinks.Row) (bool, error) {
 	return p.MapOrDelete(rec, row, nil)
 }
@@ -21,6 +25,9 @@ func (p *Program) Map(rec *record.Record, row *sinks.Row) (bool, error) {
 // columns are evaluated. The others are nil, because they would fail without a value.
 // A nil key turns this off.
 func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (bool, error) {
+	if p.each != nil {
+		return false, lacking(errors.New("the sink takes one row for each record: remove mapping.each"))
+	}
 	rows := &p.single
 	rows.DeleteOnNil, rows.Key, rows.List = key != nil, key, rows.List[:0]
 	*row = sinks.Row{Record: rec, Value: rec.Value, Columns: row.Columns[:0], Cells: row.Cells[:0]}
@@ -29,7 +36,15 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 	}
 	row.Value = rows.List[0].Value
 	for i := range rows.List[0].Cells {
-		row.Columns = append(row.Columns, rows.List[0].Cells[i].Plain())
+		cell := &rows.List[0].Cells[i]
+		v := cell.Plain()
+		if p.cells[i] != nil || cell.Class == typed.Float {
+			var err error
+			if v, err = released(cell, v); err != nil {
+				return false, fmt.Errorf("mapping column %q: %w", p.names[i], err)
+			}
+		}
+		row.Columns = append(row.Columns, v)
 	}
 	return true, nil
 }
@@ -39,7 +54,12 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	if p.config.Schema != nil && p.fields == nil {
 		return lacking(errors.New("the mapping has not got the columns of its schema"))
 	}
+	if p.short == nil {
+		p.short, p.filler = p.newShortcuts(), p.newFiller()
+	}
 	p.run.reset(rec)
+	p.short.reset(rec)
+	p.event, p.item, p.bound = event{}, item{}, false
 	err := p.evaluate(rec, rows)
 	if p.run.missing != nil {
 		return p.run.missing
@@ -47,50 +67,99 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	return err
 }
 
+// event is what "unwrap" has taken out of the current record, before "when" runs.
+type event struct {
+	// unwrapped is true if fields take the place of the value's own.
+	unwrapped bool
+	fields    []typed.Field
+	op        sinks.Op
+	deletes   bool
+}
+
 func (p *Program) evaluate(rec *record.Record, rows *sinks.Rows) error {
-	p.fill(rec)
-	if p.when != nil {
-		keep, err := p.vm.Run(p.when, p.env)
-		if err != nil {
-			return fmt.Errorf("mapping when: %w", p.run.reason(err))
-		}
-		if keep != true {
-			return nil
-		}
+	if keep, err := p.keeps(); !keep {
+		return err
+	}
+	deletes := p.event.deletes || rows.DeleteOnNil && rec.Value == nil
+	if p.each != nil && !deletes {
+		return p.addItems(rows)
 	}
 	row := rows.Add(rec)
-	if p.value != nil && (!rows.DeleteOnNil || rec.Value != nil) {
-		v, err := p.vm.Run(p.value, p.env)
+	row.Delete = deletes
+	return p.fillRow(row, rows)
+}
+
+// keeps evaluates "when".
+func (p *Program) keeps() (bool, error) {
+	if p.when == nil {
+		return true, nil
+	}
+	if v := p.short.try(p.short.when); v != nil && v.Class == typed.Bool {
+		return v.Int == 1, nil
+	}
+	keep, err := p.interpret(p.when)
+	if err != nil {
+		return false, fmt.Errorf("mapping when: %w", p.run.reason(err))
+	}
+	return keep == true, nil
+}
+
+// fillRow evaluates "value", then the fields, then the columns.
+func (p *Program) fillRow(row *sinks.Row, rows *sinks.Rows) error {
+	row.Op = p.event.op
+	if p.value != nil && !row.Delete {
+		v, err := p.interpret(p.value)
 		if err == nil {
 			row.Value, err = bytesOf(v)
 		}
 		if err != nil {
 			return fmt.Errorf("mapping value: %w", p.run.reason(err))
 		}
+		row.Delete = rows.DeleteOnNil && row.Value == nil
 	}
-	row.Delete = rows.DeleteOnNil && row.Value == nil
-	for range p.cells {
-		row.Cells = append(row.Cells, typed.Value{Class: typed.Absent})
-	}
-	if p.HasFields() {
-		if err := p.takeFields(row); err != nil {
+	row.Cells = slices.Grow(row.Cells, len(p.cells))[:len(p.cells)]
+	if p.filler != nil {
+		if err := p.takeFields(row, rows); err != nil {
 			return fmt.Errorf("mapping fields: %w", err)
 		}
 	}
-	for i, cell := range p.cells {
-		if row.Delete && !rows.Key[i] || cell == nil && i >= len(p.fields) {
-			continue
+	for _, i := range p.short.computed {
+		if row.Delete && (i >= len(rows.Key) || !rows.Key[i]) {
+			row.Cells[i] = typed.Value{Class: typed.Absent}
+		} else if short := p.short.cells[i]; short == nil || !short(&row.Cells[i]) {
+			if err := p.interpretColumn(i, &row.Cells[i]); err != nil {
+				return fmt.Errorf("mapping column %q: %w", p.names[i], p.run.reason(err))
+			}
 		}
-		v, err := p.column(i)
-		if err == nil {
-			v, err = scalar(v)
-		}
-		if err != nil {
-			return fmt.Errorf("mapping column %q: %w", p.names[i], p.run.reason(err))
-		}
-		row.Cells[i], _ = typed.Of(v)
 	}
 	return nil
+}
+
+func (p *Program) interpretColumn(i int, cell *typed.Value) error {
+	if err := p.bind(); err != nil {
+		return err
+	}
+	v, err := p.column(i)
+	if err == nil {
+		*cell, err = p.run.cell(v)
+	}
+	return err
+}
+
+func (p *Program) interpret(program *vm.Program) (any, error) {
+	if err := p.bind(); err != nil {
+		return nil, err
+	}
+	return p.vm.Run(program, p.env)
+}
+
+// bind sets the variables. It allocates, so it waits until the interpreter is needed.
+func (p *Program) bind() error {
+	if !p.bound {
+		p.bound = true
+		p.fill(p.run.rec)
+	}
+	return p.bindItem()
 }
 
 // fill sets the names that the expressions use, and no others.

@@ -9,29 +9,41 @@ import (
 	"github.com/expr-lang/expr/vm/runtime"
 
 	"forebay/internal/record"
+	"forebay/internal/typed"
 	"forebay/sinks/registry"
 )
 
 // run is the state of the functions for the current record. It holds the record and the budget
-// spent so far. It also caches the last results of json and split, because several columns usually
-// parse the same text.
+// spent so far. It also caches the last results of json, csv and split, because several columns
+// usually parse the same text.
 type run struct {
+	recordState
+
+	rules typed.Rules
+	// passNils is true if the functions that convert a value give nil for nil.
+	passNils bool
+	// literals holds the strings and integers of the source.
+	literals map[string]bool
+	// layout is the last layout that parseTime found valid.
+	layout  string
+	schemas *schemas
+	parsed  []parsed
+	members []member
+}
+
+// recordState is the part of a run that each record begins without.
+type recordState struct {
 	rec  *record.Record
 	work int
 	grew int
-	// literals holds the strings and integers of the source. It is kept across records.
-	literals map[string]bool
-	// layout is the last layout that parseTime found valid. It is kept across records.
-	layout string
+	// hasExact is true once an expression may hold an exact.
+	hasExact bool
 
-	jsonText  string
-	jsonValue any
-	splitText string
-	splitSep  string
-	splitList []string
+	splitText, splitSep string
+	splitList           []string
+	csvText, csvSep     string
+	csvList             any
 
-	// schemas is kept across records.
-	schemas   *schemas
 	decodings []decoding
 	// value is the decoded value, once a column of a schema has needed it.
 	value *registry.Decoded
@@ -40,7 +52,8 @@ type run struct {
 }
 
 func (r *run) reset(rec *record.Record) {
-	*r = run{rec: rec, literals: r.literals, layout: r.layout, schemas: r.schemas}
+	clear(r.parsed)
+	r.recordState, r.parsed = recordState{rec: rec}, r.parsed[:0]
 }
 
 // readUnit is how many bytes of text one unit of work reads. Matching a pattern costs one unit for
@@ -105,26 +118,6 @@ func headers(rec *record.Record) []any {
 	return list
 }
 
-// scalar converts the result of a column to one of the types of sinks.Row.
-func scalar(v any) (any, error) {
-	switch v := v.(type) {
-	case nil, bool, int64, string, []byte:
-		return v, nil
-	case int:
-		return int64(v), nil
-	case float64:
-		if math.IsNaN(v) || math.IsInf(v, 0) {
-			return nil, fmt.Errorf("gives %v, which no column holds", v)
-		}
-		return v, nil
-	case uint8: // a byte of a string
-		return int64(v), nil
-	case bigInt:
-		return nil, fmt.Errorf("%s does not fit 64 bits; use string(…) to keep its digits", quoteBrief(string(v)))
-	}
-	return nil, fmt.Errorf("gives %s; use toJSON(…) or take one element", typeName(v))
-}
-
 // bytesOf converts the result of the value expression to bytes.
 func bytesOf(v any) ([]byte, error) {
 	switch v := v.(type) {
@@ -147,7 +140,7 @@ func typeName(v any) string {
 		return "a bool"
 	case int, int64, uint8:
 		return "an int"
-	case float64:
+	case float64, exact:
 		return "a float"
 	case string:
 		return "text"
@@ -237,7 +230,7 @@ func (r *run) arithmetic(op byte, a, b any) (any, error) {
 
 func isNumber(v any) bool {
 	switch v.(type) {
-	case int, float64, uint8:
+	case int, float64, uint8, exact:
 		return true
 	}
 	return false

@@ -37,10 +37,12 @@ func (w *jsonWriter) value(v any, depth int) error {
 	case uint8:
 		w.b = strconv.AppendInt(w.b, int64(v), 10)
 	case float64:
-		if v != v || v > 1.7976931348623157e308 || v < -1.7976931348623157e308 {
+		if !finite(v) {
 			return fmt.Errorf("toJSON(…): %v is no number of JSON", v)
 		}
 		w.b = strconv.AppendFloat(w.b, v, 'g', -1, 64)
+	case exact:
+		w.b = w.run.appendNumber(w.b, v.digits)
 	case bigInt:
 		w.b = append(w.b, v...)
 	case string:

@@ -38,6 +38,8 @@ type Scanner struct {
 	// texts holds the strings that had escapes.
 	texts []byte
 	err   error
+	// visitor is set by Walk.
+	visitor Visitor
 }
 
 // Reset lets the Scanner use its memory again.
@@ -133,6 +135,9 @@ func (s *Scanner) object(doc []byte, at, depth int, dst *[]typed.Field) int {
 		if at = s.value(doc, space(doc, at+1), depth, &f.Value); at < 0 {
 			return at
 		}
+		if s.visitor != nil && !s.visit(f.Name, &f.Value, depth) {
+			return -1
+		}
 		switch at = space(doc, at); {
 		case is(doc, at, ','):
 			at = space(doc, at+1)
@@ -158,6 +163,8 @@ func (s *Scanner) list(doc []byte, at, depth int, dst *[]typed.Value) int {
 		}
 		if dst != nil {
 			*dst = append(*dst, v)
+		} else if s.visitor != nil && !s.visit(nil, &v, depth) {
+			return -1
 		}
 		switch at = space(doc, at); {
 		case is(doc, at, ','):

@@ -1,0 +1,115 @@
+package mapping
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+)
+
+// nilAdvice ends the refusal of a nil by a function that converts a value.
+const nilAdvice = `set mapping.nils = "pass" to keep the nil, or use x ?? … to say what it becomes`
+
+// gotNil is the result of such a function for nil.
+func (r *run) gotNil(name, wants string) (any, error) {
+	if r.passNils {
+		return nil, nil
+	}
+	return nil, fmt.Errorf("%s(…) wants %s and got nil: %s", name, wants, nilAdvice)
+}
+
+func (r *run) toInt(v any) (any, error) {
+	switch v := v.(type) {
+	case nil:
+		return r.gotNil("int", "a number or text")
+	case exact:
+		d, _ := parseDecimal(v.digits) // it fails only for a number next to 0
+		if n, fits := d.scaled(0, false); fits {
+			return n, r.payWork(len(v.digits) / readUnit)
+		}
+		return nil, fmt.Errorf("int(%s): does not fit 64 bits", private(v.float))
+	case int:
+		return v, nil
+	case uint8:
+		return int(v), nil
+	case float64:
+		// 2^63 is exact as a float; NaN fails both comparisons.
+		if v >= -(1<<63) && v < 1<<63 {
+			return int(v), nil
+		}
+		return nil, fmt.Errorf("int(%s): does not fit 64 bits", private(v))
+	case string:
+		n, err := strconv.ParseInt(v, 10, 64)
+		if paid := r.payWork(len(v) / readUnit); paid != nil {
+			return nil, paid
+		}
+		switch {
+		case errors.Is(err, strconv.ErrRange):
+			return nil, fmt.Errorf("int(%s): does not fit 64 bits", quoteBrief(v))
+		case err != nil:
+			if _, ok := parseDecimal(v); ok {
+				return nil, fmt.Errorf("int(%s): not a whole number: scaled(x, 0) rounds it, float(x) keeps its decimals", quoteBrief(v))
+			}
+			return nil, fmt.Errorf("int(%s): not a whole number", quoteBrief(v))
+		}
+		return int(n), nil
+	case bigInt:
+		return nil, fmt.Errorf("int(%s): does not fit 64 bits", quoteBrief(string(v)))
+	}
+	return nil, fmt.Errorf("int(…) wants a number or text and got %s", typeName(v))
+}
+
+func (r *run) toFloat(v any) (any, error) {
+	switch v := v.(type) {
+	case nil:
+		return r.gotNil("float", "a number or text")
+	case exact:
+		return v.float, nil
+	case bigInt:
+		return r.toFloat(string(v))
+	case int:
+		return float64(v), nil
+	case uint8:
+		return float64(v), nil
+	case float64:
+		return v, nil
+	case string:
+		f, err := strconv.ParseFloat(v, 64)
+		if paid := r.payWork(len(v) / readUnit); paid != nil {
+			return nil, paid
+		}
+		if err != nil || !finite(f) && !r.rules.Strict {
+			return nil, fmt.Errorf("float(%s): not a finite number", quoteBrief(v))
+		}
+		return f, nil
+	}
+	return nil, fmt.Errorf("float(…) wants a number or text and got %s", typeName(v))
+}
+
+// str implements string(…). A number gives its digits, and text and bytes stay as they are. Lists
+// and maps need toJSON.
+func (r *run) str(v any) (any, error) {
+	switch v := v.(type) {
+	case string:
+		return v, nil
+	case []byte:
+		return string(v), r.payBytes(len(v))
+	case nil:
+		if r.passNils {
+			return nil, nil
+		}
+		return "", errors.New("string(nil): " + nilAdvice)
+	case exact:
+		return string(r.appendNumber(nil, v.digits)), r.payBytes(len(v.digits))
+	case bool:
+		return strconv.FormatBool(v), nil
+	case int:
+		return strconv.Itoa(v), nil
+	case uint8:
+		return strconv.Itoa(int(v)), nil
+	case float64:
+		return strconv.FormatFloat(v, 'g', -1, 64), nil
+	case bigInt:
+		return string(v), nil
+	}
+	return "", fmt.Errorf("string(…) wants a scalar and got %s; use toJSON(…)", typeName(v))
+}

@@ -1,0 +1,135 @@
+package mapping
+
+import (
+	"errors"
+	"fmt"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+)
+
+// The charges for a row and for each of its values. They are about their sizes in memory.
+const (
+	rowBytes   = 128
+	valueBytes = 64
+)
+
+// item is the current element of the list that "each" has given.
+type item struct {
+	// there is false outside the list, and for a record that deletes.
+	there bool
+	index int
+	// raw is the element as the record spells it. If it is nil, the interpreter has made value.
+	raw   *typed.Value
+	value any
+	bound bool
+}
+
+// addItems adds a row for each element of the list.
+func (p *Program) addItems(rows *sinks.Rows) error {
+	n, at, err := p.items()
+	if err != nil {
+		return fmt.Errorf("mapping each: %w", p.run.reason(err))
+	}
+	if n > MaxRows {
+		return fmt.Errorf("mapping each: %w for one record: more than %d rows", ErrBudget, MaxRows)
+	}
+	for i := range n {
+		if p.item = (item{there: true, index: i}); at != nil {
+			p.item.value = at(i)
+		} else {
+			p.item.raw = &p.short.items[i]
+		}
+		p.short.item.set(p.item.raw)
+		if err := p.addItem(rows); err != nil {
+			return sinks.InRow(err, i, n)
+		}
+	}
+	return nil
+}
+
+// items evaluates "each". If at is nil, the elements are in shortcuts.items.
+func (p *Program) items() (n int, at func(int) any, err error) {
+	s := p.short
+	if v := s.try(s.each); v != nil && v.Class == typed.JSON {
+		if s.items, err = s.scanner.List(s.items[:0], v.Bytes); err == nil {
+			return len(s.items), nil, nil
+		}
+	}
+	list, err := p.interpret(p.each)
+	if err != nil {
+		return 0, nil, err
+	}
+	if list == nil {
+		return 0, nil, errors.New("gives nil, want a list: add ?? [] to leave such records out")
+	}
+	if n, at, err = elements(list); err != nil {
+		return 0, nil, fmt.Errorf("gives %s, want a list", typeName(list))
+	}
+	return n, at, nil
+}
+
+func (p *Program) addItem(rows *sinks.Rows) (err error) {
+	row := rows.Add(p.run.rec)
+	if _, isMap := p.item.value.(map[string]any); p.value != nil || rows.ColumnsOnly && isMap {
+		row.Value = []byte{}
+	} else if row.Value, err = p.itemValue(); err != nil {
+		return fmt.Errorf("mapping each: %w", err)
+	}
+	if err := p.fillRow(row, rows); err != nil {
+		return err
+	}
+	if err := p.run.payBytes(sizeOf(row)); err != nil {
+		return fmt.Errorf("mapping each: %w in the rows of one record", err)
+	}
+	return nil
+}
+
+// itemValue returns text and bytes as they are, and any other item as JSON. It never returns nil,
+// which would delete the record's key.
+func (p *Program) itemValue() (value []byte, err error) {
+	var v typed.Value
+	if p.item.raw != nil {
+		v = *p.item.raw
+	} else if v, err = p.run.cell(p.item.value); err != nil {
+		return nil, err
+	}
+	switch {
+	case v.Class == typed.Null:
+		return []byte("null"), nil
+	case v.Bytes != nil:
+		return v.Bytes, nil
+	}
+	return v.AppendText([]byte{}), nil
+}
+
+// sizeOf also counts the bytes that rows share, because a sink copies them for each row.
+func sizeOf(row *sinks.Row) int {
+	size := rowBytes + len(row.Value) + len(row.Record.Key)
+	for _, h := range row.Record.Headers {
+		size += valueBytes + len(h.Key) + len(h.Value)
+	}
+	for i := range row.Cells {
+		size += valueBytes + len(row.Cells[i].Bytes)
+	}
+	for i := range row.Fields {
+		size += valueBytes + len(row.Fields[i].Bytes)
+	}
+	return size
+}
+
+// bindItem sets the variables item and index.
+func (p *Program) bindItem() (err error) {
+	it := &p.item
+	if p.each == nil || it.bound {
+		return nil
+	}
+	it.bound, p.env["index"], p.env["item"] = true, nil, it.value
+	if it.there {
+		p.env["index"] = it.index
+	}
+	if it.raw != nil && p.uses["item"] {
+		p.env["item"], err = p.run.variable(it.raw)
+	}
+	return err
+}

@@ -1,0 +1,81 @@
+package mapping
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"forebay/internal/typed"
+)
+
+// cell converts the result of an expression to the value of a column.
+func (r *run) cell(v any) (typed.Value, error) {
+	switch v := v.(type) {
+	case typed.Value:
+		return v, nil
+	case int:
+		return ofInt(v), nil
+	case uint8: // a byte of a string
+		return ofInt(int(v)), nil
+	case bigInt:
+		return ofDigits(string(v)), nil
+	case exact:
+		return ofDigits(v.digits), nil
+	}
+	if cell, ok := typed.Of(v); ok {
+		return cell, nil
+	}
+	w := jsonWriter{run: r}
+	err := w.value(v, 0)
+	return typed.Value{Class: typed.JSON, Checked: true, Bytes: w.b}, err
+}
+
+func ofDigits(digits string) typed.Value {
+	return typed.Value{Class: typed.Decimal, Bytes: typed.OfText(digits).Bytes}
+}
+
+// variable undoes cell. The result shares no memory with v. Times become text.
+func (r *run) variable(v *typed.Value) (any, error) {
+	if err := r.payBytes(len(v.Bytes)); err != nil {
+		return nil, err
+	}
+	own := *v
+	if own.Bytes = bytes.Clone(v.Bytes); v.Class == typed.JSON {
+		return r.decodeJSON(view(own.Bytes))
+	}
+	return r.scalar(&own), nil
+}
+
+// scalar converts a value for expressions. Its bytes must never change.
+func (r *run) scalar(v *typed.Value) any {
+	switch v.Class {
+	case typed.Int:
+		return int(v.Int)
+	case typed.Text:
+		return view(v.Bytes)
+	case typed.Decimal:
+		return r.number(view(v.Bytes))
+	}
+	return v.Plain()
+}
+
+// released returns a cell as Map has promised it: a fraction is a finite float64, and nothing
+// becomes text unasked. plain is the result of Value.Plain.
+func released(cell *typed.Value, plain any) (any, error) {
+	switch {
+	case cell.Class == typed.Float && !finite(cell.Float):
+		return nil, fmt.Errorf("gives %v, which no column holds", cell.Float)
+	case cell.Class == typed.Decimal:
+		f, err := strconv.ParseFloat(view(cell.Bytes), 64)
+		if err != nil || isBig(view(cell.Bytes)) {
+			return nil, fmt.Errorf("%s does not fit 64 bits; use string(…) to keep its digits", quoteBrief(view(cell.Bytes)))
+		}
+		return f, nil
+	case cell.Class == typed.JSON && cell.Bytes[0] == '[':
+		return nil, errors.New("gives a list; use toJSON(…) or take one element")
+	case cell.Class == typed.JSON:
+		return nil, errors.New("gives a map; use toJSON(…) or take one element")
+	}
+	return plain, nil
+}
