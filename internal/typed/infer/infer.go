@@ -1,0 +1,98 @@
+// Package infer proposes columns for the fields of some records. Each column holds all values that
+// were seen without a loss. The same records give the same columns.
+package infer
+
+import (
+	"slices"
+
+	"forebay/internal/typed"
+)
+
+// MaxFields bounds the names that Fields keeps, and MaxName the bytes of each.
+const (
+	MaxFields = 2000
+	MaxName   = 255
+)
+
+// Column is a proposed column.
+type Column struct {
+	Name string
+	// Key is true if a change event has the field in its key.
+	Key bool
+	Values
+}
+
+// Fields gathers the fields of record after record. The zero value is ready to use. One goroutine
+// uses it at a time.
+type Fields struct {
+	// Skipped is true if a name was beyond the bounds.
+	Skipped bool
+
+	list    []*field
+	byName  map[string]*field
+	byFold  map[string]*spellings
+	records int
+}
+
+type field struct {
+	Column
+	alike *spellings
+}
+
+// spellings stands for the names that differ only in case and underscores.
+type spellings struct {
+	// last is the one that was seen last, in the record of this number.
+	last   *field
+	record int
+	// apart is true if one record had two of them, such as id and _id.
+	apart bool
+}
+
+// Add takes the fields of one record. It keeps none of their memory.
+func (f *Fields) Add(fields []typed.Field) {
+	f.records++
+	for i := range fields {
+		from := &fields[i]
+		to := f.named(from.Name)
+		if to == nil {
+			f.Skipped = true
+			continue
+		}
+		s := to.alike
+		s.apart = s.apart || s.record == f.records && s.last != to
+		s.last, s.record, to.Key = to, f.records, to.Key || from.Key
+		to.Add(&from.Value, from.Kind)
+	}
+}
+
+func (f *Fields) named(name []byte) *field {
+	if known := f.byName[string(name)]; known != nil || len(f.list) == MaxFields || len(name) > MaxName {
+		return known
+	}
+	if f.byName == nil {
+		f.byName, f.byFold = map[string]*field{}, map[string]*spellings{}
+	}
+	folded := typed.Fold(string(name))
+	if f.byFold[folded] == nil {
+		f.byFold[folded] = new(spellings)
+	}
+	added := &field{Column: Column{Name: string(name)}, alike: f.byFold[folded]}
+	f.byName[added.Name], f.list = added, append(f.list, added)
+	return added
+}
+
+// Columns returns the columns in the order in which their fields first came. Names that differ only
+// in case and underscores share the column of the first, unless one record had two of them.
+func (f *Fields) Columns() []Column {
+	var columns []Column
+	var sources []*spellings
+	for _, from := range f.list {
+		if i := slices.Index(sources, from.alike); i >= 0 && !from.alike.apart {
+			columns[i].Key = columns[i].Key || from.Key
+			columns[i].merge(from.Values)
+			continue
+		}
+		columns, sources = append(columns, from.Column), append(sources, from.alike)
+	}
+	return columns
+}

@@ -1,0 +1,100 @@
+package infer
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"forebay/internal/typed"
+)
+
+// Values sums up the values of one column. The zero value is ready to use.
+type Values struct {
+	// Kind is a kind of package sinks. It is "" if all values were nil and no schema gave one.
+	Kind string
+	// Whole and Places are the most digits of a Decimal before and after its point.
+	Whole, Places int
+	// Connect is true if a value had [typed.Value.Connect]. Kind must then not be used, because a
+	// number may be a time, and a text may be a decimal.
+	Connect bool
+}
+
+// Add takes one value. kind is what a schema says about it, or "".
+func (s *Values) Add(v *typed.Value, kind string) {
+	one := Values{Kind: kind, Connect: v.Connect && !v.IsNil()}
+	if kind == "" {
+		one.Kind = kindOf(v)
+	}
+	if v.Class == typed.Decimal {
+		one.Whole, one.Places = digits(v.Bytes)
+	}
+	s.merge(one)
+}
+
+func (s *Values) merge(o Values) {
+	*s = Values{common(s.Kind, o.Kind), max(s.Whole, o.Whole), max(s.Places, o.Places), s.Connect || o.Connect}
+}
+
+func kindOf(v *typed.Value) string {
+	if v.Class == typed.Text && isMoment(v.Bytes) {
+		return "micros"
+	}
+	return [...]string{
+		typed.Bool: "bool", typed.Int: "int", typed.Float: "float", typed.Decimal: "decimal",
+		typed.Text: "string", typed.Bytes: "bytes", typed.JSON: "json", typed.Time: "micros",
+		typed.Local: "local", typed.Date: "date", typed.Clock: "clock", typed.Interval: "interval",
+		typed.Unchanged: "",
+	}[v.Class]
+}
+
+// isMoment takes only RFC 3339. A time without a zone would need a guess.
+func isMoment(text []byte) bool {
+	var t time.Time
+	return len(text) >= len("2006-01-02T15:04:05Z") && text[10] == 'T' && t.UnmarshalText(text) == nil &&
+		t.UTC().Year() >= 1 && t.UTC().Year() <= 9999
+}
+
+// common returns a kind that holds the values of two kinds.
+func common(a, b string) string {
+	if a == b || a == "" || b == "" {
+		return cmp.Or(a, b)
+	}
+	both := func(kinds ...string) bool {
+		return slices.Contains(kinds, family(a)) && slices.Contains(kinds, family(b))
+	}
+	switch {
+	case both("int", "int32"):
+		return "int"
+	case both("int", "int32", "uint64", "float", "decimal"):
+		return "decimal"
+	case both("millis", "micros"):
+		return "micros"
+	case both("bytes", "string"):
+		return "bytes"
+	case both("json"):
+		return "json"
+	}
+	return "string"
+}
+
+func family(kind string) string {
+	if strings.HasSuffix(kind, "[]") {
+		return "json"
+	}
+	name, _, _ := strings.Cut(kind, "(")
+	return name
+}
+
+// digits counts the digits of a number, as it is written without an exponent.
+func digits(number []byte) (whole, places int) {
+	var shift int64
+	if e := bytes.IndexAny(number, "eE"); e >= 0 {
+		shift, _ = strconv.ParseInt(string(number[e+1:]), 10, 24) // a larger one gives the bound
+		number = number[:e]
+	}
+	before, after, _ := bytes.Cut(bytes.TrimLeft(number, "+-0"), []byte("."))
+	return max(0, len(before)+int(shift)), max(0, len(bytes.TrimRight(after, "0"))-int(shift))
+}
