@@ -1,0 +1,18 @@
+package mapping
+
+import (
+	"slices"
+	"strings"
+)
+
+// GivesChanges tells whether the rows are change events, which may update and delete.
+func (p *Program) GivesChanges() bool { return p.config.Unwrap == "debezium" }
+
+// Expression returns the source of a column, or "" if a field fills it.
+func (p *Program) Expression(column int) string {
+	i := slices.IndexFunc(p.config.Columns, func(c Column) bool { return c.Name == p.names[column] })
+	if i < 0 {
+		return ""
+	}
+	return strings.TrimSpace(p.config.Columns[i].Value)
+}
