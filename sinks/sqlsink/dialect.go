@@ -52,6 +52,10 @@ type Traits struct {
 	Aborts bool
 	// Reserved is a prefix of names that the database keeps for its own tables, or "".
 	Reserved string
+	// SystemColumns are names that no new column can have.
+	SystemColumns []string
+	// MaxColumns bounds the columns that fields make in one table. 0 means 500.
+	MaxColumns int
 	// Applied is the SQL for the newest applied batch, in a query of forebay_lanes.
 	Applied string
 	// CreatePositions is the statement that makes forebay_positions. With "" the sink stores no
