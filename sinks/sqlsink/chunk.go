@@ -74,6 +74,7 @@ func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) {
 		c.add(l, t, &rows[i])
 		last := &c.rows[len(c.rows)-1]
 		if last.Refused != nil {
+			last.Refused = sinks.InRow(last.Refused, i, len(rows))
 			c.rows = append(c.rows[:first], *last)
 			return
 		}
@@ -84,16 +85,16 @@ func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) {
 // add copies a row into the chunk. It notes a refusal if it can already see one. The database
 // finds the others.
 func (c *chunk) add(l *layout, t *Table, from *sinks.Row) {
-	at, deletes := len(c.values), from.Delete || l.target.DeleteOnNil && from.Value == nil
+	at, deletes := len(c.values), from.Delete || !l.fields && l.target.DeleteOnNil && from.Value == nil
 	var err error
 	if l.mapped {
-		err = c.addMapped(t, from)
+		c.values, err = l.fillerOf(t).appendRow(c.values, from, deletes)
 	} else {
 		err = c.addRecord(from, deletes)
 	}
 	values := c.values[at:len(c.values):len(c.values)]
 	for i := 0; i < len(values) && err == nil; i++ {
-		err = c.fit(l, &t.Columns[i], &values[i], deletes)
+		err = c.fit(l, t, i, &values[i], deletes)
 	}
 	if err != nil {
 		clear(values)
@@ -106,13 +107,21 @@ func (c *chunk) add(l *layout, t *Table, from *sinks.Row) {
 }
 
 // fit converts a value for its column, and copies its bytes.
-func (c *chunk) fit(l *layout, col *Column, v *Value, deletes bool) error {
-	switch {
-	case deletes && !col.Key:
+func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
+	switch col := &t.Columns[i]; {
+	case deletes && !col.Key && (!col.Version || v.IsNil() || v.Class == typed.Unchanged):
 		*v = Value{}
-	case v.Class == typed.Unchanged, v.Class == typed.Absent && !col.NotNull():
+	case v.Class == typed.Unchanged && (t.Mode != Upsert || col.Key):
+		return fmt.Errorf("the event leaves out the unchanged value of column %q, and there is no stored row to take it from: "+
+			"set REPLICA IDENTITY FULL on the source table", col.Name)
+	case v.Class == typed.Unchanged:
+		*v = Value{Class: typed.Unchanged}
 	case !v.IsNil():
-		if err := l.dialect.Fit(col, v); err != nil {
+		given := *v
+		if err := l.dialect.Fit(col, v); err != nil && l.widens(t, col, &given) {
+			t.filler.outgrown = l.target.AddColumns
+			return col.Refuse(errors.New("the number has decimals or is too large: change the column's type, or let addColumns = true widen it"))
+		} else if err != nil {
 			return err
 		}
 		v.Bytes = c.keep(v.Bytes)
@@ -120,17 +129,14 @@ func (c *chunk) fit(l *layout, col *Column, v *Value, deletes bool) error {
 		return fmt.Errorf("column %q is part of the key and has no value", col.Name)
 	case col.Update != "" && (col.MayBeUnset || l.traits.Server):
 		return fmt.Errorf("column %q accumulates and has no value", col.Name)
+	case v.Class == Null, l.fields && col.stored != nil && col.stored.HasDefault && col.Update == "":
+	case i >= len(l.columns) && l.traits.Server && col.stored != nil && col.stored.required() && !t.Stored.Triggers:
+		t.filler.missed[i] = true // the server would take a statement for each such row
+		return fmt.Errorf("column %q is NOT NULL, and the record has no such field", col.Name)
+	default:
+		*v = Value{}
 	}
 	return nil
-}
-
-func (c *chunk) addMapped(t *Table, from *sinks.Row) error {
-	cells, err := from.Typed()
-	if err == nil && len(cells) != len(t.Columns) {
-		err = fmt.Errorf("the mapping gave %d columns, want %d", len(cells), len(t.Columns))
-	}
-	c.values = append(c.values, cells...)
-	return err
 }
 
 func (c *chunk) addRecord(from *sinks.Row, deletes bool) (err error) {

@@ -211,19 +211,25 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 	if c.names != nil && c.traits.Server {
 		return nil
 	}
-	stored, err := tx.Describe(ctx, name)
+	stored, gone, err := c.findFixed(ctx, tx)
 	// Version 0.2 treats braces as part of the name. If a database file has a table with that
 	// literal name, the sink keeps using it.
 	if err != nil || stored == nil && c.names != nil {
 		return err
 	}
 	c.fixed = name
-	if stored == nil {
-		if err := c.beginEmpty(ctx, tx, owned); err != nil {
-			return err
-		}
+	if gone {
+		err = c.beginEmpty(ctx, tx, owned)
+	} else if stored != nil {
+		err = c.endAwaited(ctx, tx)
+	}
+	if err != nil {
+		return err
 	}
 	t, err := c.bind(ctx, tx, name, stored)
+	if errors.Is(err, errUndefined) && c.fields {
+		return nil // a batch tells the types
+	}
 	if errors.Is(err, errUndefined) {
 		if err := tx.Commit(ctx); err != nil {
 			return err
@@ -234,6 +240,9 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 	}
 	if server, ok := tx.(ServerTx); ok && err == nil {
 		err = server.Try(ctx, t)
+	}
+	if Misfit.Is(err) && c.fields {
+		return sinks.Permanent(fmt.Errorf("the table does not fit the sink: %w", err))
 	}
 	if Misfit.Is(err) {
 		return sinks.Permanent(fmt.Errorf("the table does not fit the sink, whose columns are %s: %w", c.columnNames(), err))
@@ -249,13 +258,18 @@ func (c *claim) beginEmpty(ctx context.Context, tx Tx, owned bool) error {
 	case owned && !c.id.Accepted:
 		return sinks.Reopen(fmt.Errorf("%w: the table is gone, and with it what was delivered into it: put it back, and the sink goes on by itself; or `%s` begins an empty one; or `forebay sinks rewind %s --to oldest` fills one from the log",
 			sinks.ErrAbsent, c.id.AcceptCommand(), c.id.Sink))
+	case !c.target.Create && c.fields:
+		return sinks.Permanent(errors.New("there is no such table, and create = false: make it, with a column for each field that you want"))
 	case !c.target.Create:
 		return sinks.Permanent(fmt.Errorf("there is no such table, and create = false: make it, as in: %s", tx.CreateSQL(c.newTable(name))))
 	}
 	if err := tx.Exec(ctx, `UPDATE `+c.own("lanes")+` SET had = 0 WHERE target = ?`, name); err != nil {
 		return err
 	}
-	return tx.Exec(ctx, `DELETE FROM `+c.own("ledger")+` WHERE target = ?`, name)
+	if err := tx.Exec(ctx, `DELETE FROM `+c.own("ledger")+` WHERE target = ?`, name); err != nil || !c.fields {
+		return err
+	}
+	return c.noteAwaited(ctx, tx)
 }
 
 // raiseTerm checks the lane's row and stores the term. After the commit, a lower term applies

@@ -10,8 +10,9 @@ import (
 )
 
 // maxRestarts bounds how often one attempt begins its transaction again. A bad row, a deadlock and
-// a missing table definition each need one restart.
-const maxRestarts = 4
+// a missing table definition each need one restart. A lane that loses a race for a definition needs
+// another.
+const maxRestarts = 6
 
 // errCareful ends a transaction that a bad row has aborted. The next one is careful.
 var errCareful = errors.New("the server refused a row")
@@ -62,7 +63,9 @@ type attempt struct {
 	// careful is true if a bad row must leave the transaction open.
 	careful bool
 	// unmade holds the reason for each table that could not be made.
-	unmade    map[string]error
+	unmade map[string]error
+	// grown is true if the tables have all that the fields of the batch can give them.
+	grown     bool
 	settleErr error
 }
 
@@ -156,7 +159,8 @@ func checkFile(tx Tx) error {
 
 // prepare writes the rows into a transaction and leaves it open. On a server, it restarts the
 // transaction in three cases. After a bad row, it restarts in careful mode. After a deadlock, it
-// takes an exclusive lock. If a table or a column is missing, it creates that first.
+// takes an exclusive lock. If a table or a column is missing, it creates that first. Under
+// fields, a file needs the last restart too.
 func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	for restarts := 0; ; restarts++ {
 		p := &pass{attempt: a, tables: map[string]binding{}}
@@ -177,14 +181,27 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 			return nil, err
 		}
 		undefined := errors.Is(err, errUndefined)
-		err = a.step(ctx, "rollback", func(ctx context.Context, tx Tx) error { return tx.(ServerTx).Rollback(ctx) })
-		if err == nil && undefined {
+		if err = a.rollBack(ctx); err == nil && undefined {
 			err = a.defineTables(ctx)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
+}
+
+// rollBack undoes a pass. It leaves the connection as look does.
+func (a *attempt) rollBack(ctx context.Context) error {
+	err := a.step(ctx, "rollback", func(ctx context.Context, tx Tx) error {
+		if server, ok := tx.(ServerTx); ok {
+			return server.Rollback(ctx)
+		}
+		return tx.Exec(ctx, `ROLLBACK`)
+	})
+	if err != nil || a.traits.Server {
+		return err
+	}
+	return a.session.conn.Begin(ctx)
 }
 
 // commit locks the lane's row, checks it again, adds the batch to the ledger and commits. It does
@@ -202,6 +219,11 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 		}
 		if seq <= lane.applied {
 			return errors.New("another attempt has committed this batch or a later one meanwhile")
+		}
+		if lg.fields && lg.names == nil && rows > 0 {
+			if err := lg.endAwaited(ctx, tx); err != nil {
+				return err
+			}
 		}
 		if err := lg.enter(ctx, tx, seq, rows); err != nil {
 			return err

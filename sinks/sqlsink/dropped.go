@@ -26,7 +26,7 @@ func (c *claim) clearDropped(ctx context.Context, conn Conn) error {
 }
 
 // deleteMarksOfDropped deletes the owner and the rows of all lanes, if the table is gone. Only the
-// first lane finds any, because a lane stores its row after the new table exists.
+// first lane finds any, because a lane stores its row after the new table exists or is awaited.
 func (c *claim) deleteMarksOfDropped(ctx context.Context, tx Tx) error {
 	name := c.target.Table
 	if lanes, err := tx.Query(ctx, `SELECT 1 FROM `+c.own("lanes")+` WHERE target = ?`, name); len(lanes) == 0 {
@@ -35,13 +35,19 @@ func (c *claim) deleteMarksOfDropped(ctx context.Context, tx Tx) error {
 	if err := c.lock(ctx, tx); err != nil {
 		return err
 	}
-	switch is, err := c.readOwner(ctx, tx, "generation"); {
+	is, err := c.readOwner(ctx, tx, "generation")
+	switch {
 	case errors.Is(err, errNoRow):
 	case err != nil || is.format != format || is.Gateway != c.id.Gateway:
 		return err // checkOwner refuses such an owner
 	}
-	if stored, err := tx.Describe(ctx, name); err != nil || stored != nil {
+	switch stored, gone, err := c.findFixed(ctx, tx); {
+	case err != nil || stored != nil:
 		return err
+	case !gone && is.Sink == c.id.Sink:
+		return c.deleteOwnMarks(ctx, tx)
+	case !gone && is.Sink != "":
+		return nil // another sink awaits the table
 	}
 	for _, table := range []string{"sinks", "lanes", "ledger"} {
 		if err := tx.Exec(ctx, `DELETE FROM `+c.own(table)+` WHERE target = ?`, name); err != nil {
@@ -49,5 +55,16 @@ func (c *claim) deleteMarksOfDropped(ctx context.Context, tx Tx) error {
 		}
 	}
 	c.logger.Info("the table of an earlier sink was dropped: this sink begins a new one", "table", name)
+	return nil
+}
+
+// deleteOwnMarks deletes what an earlier sink of this name has left in this lane, without ever
+// making the table. The rows of other lanes may already be the new sink's.
+func (c *claim) deleteOwnMarks(ctx context.Context, tx Querier) error {
+	for _, table := range []string{"lanes", "ledger"} {
+		if err := tx.Exec(ctx, `DELETE FROM `+c.own(table)+ofLane+` AND term <= ?`, append(c.withLane(), int64(c.id.Term))...); err != nil {
+			return err
+		}
+	}
 	return nil
 }

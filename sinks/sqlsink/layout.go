@@ -1,14 +1,18 @@
 package sqlsink
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
 
 	"forebay/internal/base/setting"
+	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/mapping"
 )
 
 // Column is one column that the sink fills.
@@ -29,7 +33,19 @@ type Column struct {
 	// MayBeUnset is true for an accumulated column that is NULL in rows which predate the column.
 	// The first value then starts the total, as it does in a new row.
 	MayBeUnset bool
+
+	// stored is the column in the database, or nil.
+	stored *StoredColumn
+	// declared is true if Target.Types gives the type.
+	declared bool
+	// expression is that of the mapping, or "". fromValue is true for a column of the mapping that
+	// depends on the record's value.
+	expression string
+	fromValue  bool
 }
+
+// takesAnyType tells whether the settings leave the column's type open.
+func (c *Column) takesAnyType() bool { return c.Kind == "any" && !c.declared }
 
 // NotNull tells whether a new table forbids NULL in the column. A key needs a value, and a total
 // plus NULL is NULL.
@@ -45,6 +61,12 @@ type layout struct {
 	columns []Column
 	// mapped is true if the columns come from the mapping, not from the record.
 	mapped bool
+	// fields is true if the record's fields fill further columns, by fieldRules. changes is true
+	// if the records are change events.
+	fields, changes bool
+	fieldRules      sinks.Rules
+	// named holds what key, types, update and version say about fields.
+	named []Column
 	// names gives each record's table. It is nil if Target.Table has no expression.
 	names *names
 	// doubts are settings that are valid, and probably mistakes.
@@ -71,6 +93,9 @@ func recordColumns() []Column {
 	}
 }
 
+// readsValue matches an expression that depends on the record's value.
+var readsValue = regexp.MustCompile(`\b(value|item)\b`)
+
 // mappedColumns returns the mapping's columns with their static types.
 func mappedColumns(m sinks.Mapper) []Column {
 	var kinds []string
@@ -79,10 +104,20 @@ func mappedColumns(m sinks.Mapper) []Column {
 	}
 	var cols []Column
 	for i, name := range sinks.Columns(m) {
-		cols = append(cols, Column{Name: name, Kind: "any", Rules: sinks.RulesOf(m, i)})
+		c := Column{Name: name, Kind: "any", Rules: sinks.RulesOf(m, i)}
 		if i < len(kinds) {
-			cols[i].Kind = kinds[i]
+			c.Kind = kinds[i]
 		}
+		if c.Kind == "any" && c.Rules.Unit == typed.Days {
+			c.Kind = sinks.KindDate
+		} else if c.Kind == "any" && c.Rules.Unit != "" {
+			c.Kind = sinks.KindMicros
+		}
+		if p, ok := m.(*mapping.Program); ok {
+			c.expression = p.Expression(i)
+		}
+		c.fromValue = c.expression == "" && !isOrigin(name) || readsValue.MatchString(c.expression)
+		cols = append(cols, c)
 	}
 	return cols
 }
@@ -92,11 +127,19 @@ func newLayout(cfg *Config) (*layout, error) {
 	l := &layout{
 		target: cfg.Target, dialect: cfg.Dialect, traits: cfg.Dialect.Traits(),
 		mapper: cfg.Mapper, logger: cfg.Logger, columns: mappedColumns(cfg.Mapper), mapped: true,
+		fields: sinks.HasFields(cfg.Mapper), fieldRules: sinks.RulesOf(cfg.Mapper, -1),
 	}
-	if len(l.columns) == 0 {
+	if p, ok := l.mapper.(*mapping.Program); ok {
+		l.changes = p.GivesChanges()
+	}
+	if l.changes && l.target.Mode == Insert && lookUp(namesOf(l.columns), sinks.OpColumn) < 0 {
+		l.doubts = append(l.doubts, `each change event adds a row, also an update or a delete. For a copy of the source table, `+
+			`set mode = "upsert". For a history, add { name = "_op" } to mapping.columns`)
+	}
+	if len(l.columns) == 0 && !l.fields {
 		l.columns, l.mapped = recordColumns(), false
 	}
-	errs := l.target.checkMode()
+	errs := l.target.checkMode(l.fields)
 	if err := l.parseTable(); err != nil {
 		errs = append(errs, Bad("table", "%w", err))
 	}
@@ -109,15 +152,15 @@ func newLayout(cfg *Config) (*layout, error) {
 	return l, errors.Join(errs...)
 }
 
-// checkMode checks that the other keys fit the mode.
-func (t *Target) checkMode() (errs []error) {
+// checkMode checks that the other keys fit the mode. Under fields, the table may give the key.
+func (t *Target) checkMode(fields bool) (errs []error) {
 	switch t.Mode {
 	case Insert:
 		if len(t.Key) > 0 {
 			errs = append(errs, Bad("key", `has no meaning with mode = "insert"`))
 		}
 	case Upsert, Accumulate:
-		if len(t.Key) == 0 {
+		if len(t.Key) == 0 && !fields {
 			errs = append(errs, Bad("key", `%w with mode = %q, such as ["page"]`, setting.ErrRequired, t.Mode))
 		}
 	default:
@@ -129,6 +172,7 @@ func (t *Target) checkMode() (errs []error) {
 	if t.Mode != Upsert && t.DeleteOnNil {
 		errs = append(errs, Bad("deleteOnNil", `goes with mode = "upsert"`))
 	}
+	t.validateConflicts(func(key, format string, args ...any) { errs = append(errs, Bad(key, format, args...)) })
 	return errs
 }
 
@@ -143,6 +187,12 @@ func (l *layout) declare() (errs []error) {
 	find := func(key, name string) *Column {
 		if i := slices.IndexFunc(l.columns, func(c Column) bool { return SameName(c.Name, name) }); i >= 0 {
 			return &l.columns[i]
+		}
+		if l.fields {
+			if err := l.checkColumnName(name); err != nil {
+				wrong(key, "%q: %w", name, err)
+			}
+			return l.namedField(name)
 		}
 		wrong(key, "%q is no column of the mapping: there are %s", name, l.columnNames())
 		return &Column{}
@@ -165,7 +215,7 @@ func (l *layout) declare() (errs []error) {
 		if typ, err := l.dialect.Type(c, declared+" "); err != nil {
 			wrong(key, "%q: %w", declared, err)
 		} else {
-			c.Type = typ
+			c.Type, c.declared = typ, true
 		}
 	}
 	for _, name := range sorted(l.target.Update) {
@@ -180,32 +230,39 @@ func (l *layout) declare() (errs []error) {
 			c.Update = update
 		}
 	}
-	l.inferTypes()
+	l.inferTypes(l.columns)
+	l.inferTypes(l.named)
 	return errs
 }
 
+// namedField returns the column that a setting names under fields. It is valid until the next call.
+func (l *layout) namedField(name string) *Column {
+	for _, columns := range [][]Column{l.columns, l.named} {
+		// Records often have both id and _id.
+		if i := lookUp(namesOf(columns), name); i >= 0 && strings.HasPrefix(name, "_") == strings.HasPrefix(columns[i].Name, "_") {
+			return &columns[i]
+		}
+	}
+	l.named = append(l.named, Column{Name: name, Kind: cmp.Or(sinks.OriginKind(name), "any"), Rules: l.fieldRules})
+	return &l.named[len(l.named)-1]
+}
+
 // inferTypes gives a type to each column that has none declared.
-func (l *layout) inferTypes() {
-	for i := range l.columns {
-		c := &l.columns[i]
+func (l *layout) inferTypes(columns []Column) {
+	for i := range columns {
+		c := &columns[i]
 		if c.SQL != "" {
 			continue
 		}
 		c.Type, _ = l.dialect.Type(c, "") // only a declared type can be wrong
-		if c.Kind == "any" && l.traits.Server && (l.target.Create || l.target.AddColumns) {
+		if c.Kind == "any" && !l.fields && l.traits.Server && (l.target.Create || l.target.AddColumns) {
 			l.doubts = append(l.doubts, fmt.Sprintf("column %q has no known type, so the sink would make it %s: "+
 				"declare it in types, or use int(…), float(…) or string(…)", c.Name, c.SQL))
 		}
 	}
 }
 
-func (l *layout) columnNames() string {
-	names := make([]string, len(l.columns))
-	for i, c := range l.columns {
-		names[i] = c.Name
-	}
-	return strings.Join(names, ", ")
-}
+func (l *layout) columnNames() string { return strings.Join(namesOf(l.columns), ", ") }
 
 // Warnings lists settings that are valid but are probably mistakes. An example is an integer
 // column for unrounded floats, which works only while all values are whole.

@@ -1,9 +1,12 @@
 package sqlsink
 
-import "forebay/sinks/mapping"
+import (
+	"forebay/sinks"
+	"forebay/sinks/mapping"
+)
 
 // origin says which columns tell where a row's record came from. Each number is an index of
-// layout.columns, and so of Table.Columns. It is -1 if no column holds that part.
+// Table.Columns. It is -1 if no column holds that part.
 type origin struct {
 	receiver, topic, partition, offset int
 	// prefixed is true if the topic's column has the log's name, such as "eu:orders". A mapping's
@@ -24,6 +27,24 @@ func (l *layout) origin() origin {
 		receiver: p.ColumnOf("receiver"), topic: p.ColumnOf("topic"),
 		partition: p.ColumnOf("partition"), offset: p.ColumnOf("offset"),
 	}
+}
+
+// originIn is origin for the columns of a table. Under fields, _topic, _partition and _offset stand
+// for the parts that the mapping lacks.
+func (l *layout) originIn(columns []Column) origin {
+	o, names := l.origin(), namesOf(columns)
+	take := func(part *int, name string) bool {
+		i := lookUp(names, name)
+		if !l.fields || *part >= 0 || i < 0 || columns[i].expression != "" {
+			return false
+		}
+		*part = i
+		return true
+	}
+	take(&o.partition, sinks.PartitionColumn)
+	take(&o.offset, sinks.OffsetColumn)
+	o.prefixed = take(&o.topic, sinks.TopicColumn) || o.prefixed
+	return o
 }
 
 // hasOffsets tells whether a row has its record's partition and offset.

@@ -1,7 +1,9 @@
 package sqlsink
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"forebay/internal/record"
@@ -33,6 +35,8 @@ type pass struct {
 type binding struct {
 	table   *Table
 	refused error
+	// missing is true if the table does not exist yet, so a delete has nothing to do.
+	missing bool
 }
 
 // run leaves the transaction open. No write is under way when it returns.
@@ -50,19 +54,25 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	only := p.tables[p.fixed]
-	err := p.read(ctx, func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
+	err := p.read(ctx, p.newRows(only.table), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
 		to := only
 		if refused != nil {
-			to.refused = refused
+			to = binding{refused: refused}
 		} else if p.fixed == "" {
 			if to, err = p.tableOf(ctx, name); err != nil {
 				return err
 			}
 		}
-		if to.refused != nil {
+		switch {
+		case to.missing && rows[0].Delete:
+		case to.refused != nil:
 			p.filling.note(rec, Row{Refused: to.refused})
-		} else {
-			p.filling.addAll(p.layout, to.table, rows)
+		case to.table == nil: // it has changed since the survey
+			return cmp.Or(p.wait(), errUndefined)
+		default:
+			if p.filling.addAll(p.layout, to.table, rows); p.fields && to.table.filler.outgrown && !p.grown {
+				return cmp.Or(p.wait(), errUndefined) // cancelling the write would end the connection
+			}
 		}
 		if len(p.filling.rows) < p.traits.ChunkRows && p.filling.size < p.traits.ChunkBytes {
 			return nil
@@ -75,7 +85,26 @@ func (p *pass) run(ctx context.Context) error {
 	if err == nil {
 		err = p.wait()
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return p.review(ctx)
+}
+
+// review judges and reports how the records have met each table.
+func (p *pass) review(ctx context.Context) error {
+	done := map[*Table]bool{nil: true}
+	for _, b := range p.tables {
+		if done[b.table] || b.table.filler == nil {
+			continue
+		}
+		done[b.table] = true
+		b.table.filler.watch.Report(ctx)
+		if err := p.sink.checkRequired(b.table.filler); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // begin starts the transaction on a server. In upsert mode, lanes take a shared lock until they
@@ -99,11 +128,11 @@ func (p *pass) begin(ctx context.Context) error {
 	if p.fixed == "" {
 		return nil
 	}
-	t, err := p.bindTable(ctx, p.fixed)
+	b, err := p.bindTable(ctx, p.fixed)
 	if Misfit.Is(err) {
 		return errNoLongerFits(err)
 	}
-	p.tables[p.fixed] = binding{table: t}
+	p.tables[p.fixed] = b
 	return err
 }
 
@@ -112,19 +141,19 @@ func errNoLongerFits(err error) error {
 }
 
 // read maps the batch, and calls fn for each record that the mapping does not leave out. name is
-// that of the record's table, if an expression gives it.
-func (a *attempt) read(ctx context.Context, fn func(rec *record.Record, rows []sinks.Row, name []byte, refused error) error) error {
+// that of the record's table.
+func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *record.Record, rows []sinks.Row, name []byte, refused error) error) error {
 	n := a.session
 	if n.mapper == nil && n.names == nil {
 		n.mapper, n.names = a.ownMapper(), a.names.clone()
 	}
-	rows := a.newRows()
+	fixed := []byte(a.fixed)
 	return a.batch.Read(ctx, func(rec *record.Record) error {
 		refused, err := sinks.ApplyAll(ctx, n.mapper, rec, rows)
 		if refused == nil && len(rows.List) == 0 {
 			return err
 		}
-		var name []byte
+		name := fixed
 		if refused == nil && a.fixed == "" {
 			name, refused = n.names.of(rec)
 		}
@@ -147,18 +176,18 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	}
 	var b binding
 	err := p.unmade[name]
-	if err == nil {
+	if err == nil || p.fields {
 		if err := p.wait(); err != nil {
 			return b, err
 		}
-		b.table, err = p.bindTable(ctx, name)
+		b, err = p.bindTable(ctx, name)
 	}
 	switch {
 	case Misfit.Is(err):
 		b = binding{refused: errTable(name, err)}
 	case err != nil:
 		return b, errTable(name, err)
-	default:
+	case b.table != nil:
 		// Two spellings may name one table. Their rows must stay in one order.
 		for _, other := range p.tables {
 			if other.table != nil && other.table.Stored.Name == b.table.Stored.Name {
@@ -172,39 +201,38 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 
 // bindTable reads a table's definition in this transaction. A definition from an earlier
 // transaction could be stale, and the bulk path would then write values of the wrong type.
-func (p *pass) bindTable(ctx context.Context, name string) (*Table, error) {
+func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
 	l, fixed := p.layout, p.fixed != ""
 	var t *Table
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) error {
-		stored, err := tx.Describe(ctx, name)
-		if err != nil {
-			return err
+		stored, err := l.describe(ctx, tx, name, fixed)
+		if err == nil {
+			t, err = l.bind(ctx, tx, name, stored)
 		}
-		if stored == nil && fixed {
-			return errRemoved(name)
-		}
-		t, err = l.bind(ctx, tx, name, stored)
 		return err
 	})
+	if errors.Is(err, errUndefined) && p.grown {
+		return binding{missing: errors.Is(err, errNotYet), refused: p.unmade[name]}, nil
+	}
 	if err != nil {
-		return nil, err
+		return binding{}, err
 	}
 	if t.Entangled() {
 		err = p.sink.awaitTurn(ctx, p.call)
 	}
-	return t, err
+	return binding{table: t}, err
 }
 
 // defineTables makes and changes all tables of the batch on a server, outside any transaction.
 func (a *attempt) defineTables(ctx context.Context) error {
+	if a.fields {
+		return a.growTables(ctx)
+	}
 	define := func(name string) error {
 		return a.step(ctx, "define", func(ctx context.Context, tx Tx) error {
-			stored, err := tx.Describe(ctx, name)
+			stored, err := a.describe(ctx, tx, name, a.fixed != "")
 			if err != nil {
 				return err
-			}
-			if stored == nil && a.fixed != "" {
-				return errRemoved(name)
 			}
 			return a.define(ctx, tx, name, stored)
 		})
@@ -213,7 +241,7 @@ func (a *attempt) defineTables(ctx context.Context) error {
 		return define(a.fixed)
 	}
 	a.unmade = map[string]error{}
-	return a.read(ctx, func(_ *record.Record, _ []sinks.Row, named []byte, refused error) error {
+	return a.read(ctx, a.newRows(nil), func(_ *record.Record, _ []sinks.Row, named []byte, refused error) error {
 		if _, seen := a.unmade[string(named)]; seen || refused != nil || len(a.unmade) == maxTables {
 			return nil
 		}

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
-	"time"
 
 	"forebay/internal/record"
+	"forebay/internal/typed"
 	"forebay/sinks"
 )
 
@@ -15,14 +17,22 @@ import (
 // SQL: x'00ff'. A delete is {"delete":{key}}. If an expression names the table, the line is
 // {"table":name,"row":{columns}} or {"table":name,"delete":{key}}.
 //
-// try may be nil. It gets each row, and may refuse it.
+// try may be nil. It gets each row, and may refuse it. Under fields it is not called, and each row
+// is shown in the table that the sink would make of it alone.
 func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 	t, names, c := s.Table(), s.names.clone(), new(chunk)
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
+		if s.fields {
+			var err error
+			// A table comes with an error if it must exist, and it may well exist.
+			if t, err = s.TableFor(s.target.Table, slices.Values([]*sinks.Row{from})); t == nil {
+				return dst, err
+			}
+		}
 		c.reset()
 		c.add(s.layout, t, from)
 		row := &c.rows[0]
-		if row.Refused == nil && try != nil {
+		if row.Refused == nil && try != nil && !s.fields {
 			if err := try(row); err != nil {
 				return dst, err
 			}
@@ -53,14 +63,14 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 		}
 		return append(append(dst, columns...), '\n'), nil
 	}
-	return sinks.Preview{Mapper: s.ownMapper(), Line: line}
+	return sinks.Preview{Mapper: s.ownMapper(), Line: line, Rows: s.newRows(nil)}
 }
 
 func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {
 	dst = append(dst, '{')
 	for i, v := range row.Values {
 		c := &t.Columns[i]
-		if row.Delete && !c.Key {
+		if row.Delete && !c.Key || v.Class == typed.Unchanged {
 			continue
 		}
 		if len(dst) > 1 {
@@ -83,10 +93,11 @@ func appendValue(dst []byte, v *Value) ([]byte, error) {
 	case Int:
 		return strconv.AppendInt(dst, v.Int, 10), nil
 	case Float:
+		if math.IsNaN(v.Float) || math.IsInf(v.Float, 0) {
+			break
+		}
 		number, err := json.Marshal(v.Float)
 		return append(dst, number...), err
-	case Time:
-		return strconv.AppendQuote(dst, v.Time().Format(time.RFC3339Nano)), nil
 	case Bytes:
 		return fmt.Appendf(dst, `"x'%x'"`, v.Bytes), nil
 	case JSON:
@@ -94,5 +105,5 @@ func appendValue(dst []byte, v *Value) ([]byte, error) {
 		err := json.Compact(out, v.Bytes)
 		return out.Bytes(), err
 	}
-	return appendText(dst, v.Bytes), nil
+	return appendText(dst, v.AppendText(nil)), nil
 }

@@ -45,16 +45,21 @@ func (s ServerSink) ReadBack(ctx context.Context) (readback.Reader, error) {
 
 // ReadBackBy returns a reader of the sink's tables. Closing the reader calls release.
 func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func()) (readback.Reader, error) {
-	r := &rowReader{layout: s.layout, at: s.origin(), access: access, release: release, tables: map[string]*readTable{}}
+	r := &rowReader{
+		layout: s.layout, at: s.originIn(s.Table().Columns), rows: s.newRows(nil),
+		access: access, release: release, tables: map[string]*readTable{},
+	}
 	switch {
 	case s.target.Mode != Insert:
 		return nil, fmt.Errorf("with mode = %q a row does not stand for one record", s.target.Mode)
 	case !r.at.hasOffsets():
 		return nil, errors.New("its rows do not name their records: add columns with the values topic, partition and offset to the mapping")
 	case s.names == nil:
-		if _, err := r.table(ctx, s.target.Table); err != nil {
+		t, err := r.table(ctx, s.target.Table)
+		if err != nil {
 			return nil, err
 		}
+		r.at = t.at
 	}
 	return r, nil
 }
@@ -68,7 +73,7 @@ type rowReader struct {
 	tables  map[string]*readTable
 	notes   []string
 
-	row    sinks.Row
+	rows   *sinks.Rows
 	chunk  chunk
 	digest readback.Digest
 }
@@ -76,14 +81,17 @@ type rowReader struct {
 // readTable is a table with a comparison for each column. Stored is nil if it is missing.
 type readTable struct {
 	*Table
+	at          origin
 	comparisons []Comparison
+	// skipped lists the columns that are not compared.
+	skipped []int
 }
 
 func (r *rowReader) Close() { r.release() }
 
 func (r *rowReader) Traits() readback.Traits {
 	return readback.Traits{Notes: r.notes, Confuses: func(a, b string) bool {
-		return r.names == nil && r.streamOf(&record.Record{Topic: a}) == r.streamOf(&record.Record{Topic: b})
+		return r.names == nil && r.at.streamOf(&record.Record{Topic: a}) == r.at.streamOf(&record.Record{Topic: b})
 	}}
 }
 
@@ -99,7 +107,7 @@ func (r *rowReader) table(ctx context.Context, name string) (*readTable, error) 
 	if t := r.tables[name]; t != nil {
 		return t, nil
 	}
-	t := &readTable{Table: r.newTable(name), comparisons: make([]Comparison, len(r.columns))}
+	t := &readTable{Table: r.newTable(name), at: r.at, comparisons: make([]Comparison, len(r.columns))}
 	err := r.access(ctx, func(db TableReader) (err error) {
 		if t.Stored, err = db.Describe(ctx, name); err != nil || t.Stored == nil {
 			return err
@@ -121,11 +129,24 @@ func (r *rowReader) table(ctx context.Context, name string) (*readTable, error) 
 }
 
 func (r *rowReader) compareColumns(db TableReader, t *readTable) error {
+	if r.fields {
+		t.Table = r.fieldTable(t.Name, t.Stored)
+		t.at, t.comparisons = r.originIn(t.Columns), make([]Comparison, len(t.Columns))
+		if !t.at.hasOffsets() {
+			return errors.New("its rows do not name their records: add the columns _topic, _partition and _offset to the table")
+		}
+	}
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		is := t.Stored.column(c.Name)
+		isPart := slices.Contains([]int{t.at.receiver, t.at.topic, t.at.partition, t.at.offset}, i)
+		if r.fields && is != nil && is.HasDefault && !isPart {
+			r.note("Column %q has a default, so it was not compared.", c.Name)
+			t.comparisons[i].Select, t.skipped = "NULL", append(t.skipped, i)
+			continue
+		}
 		if is == nil {
-			if slices.Contains([]int{r.at.receiver, r.at.topic, r.at.partition, r.at.offset}, i) {
+			if isPart {
 				return fmt.Errorf("it has no column %q", c.Name)
 			}
 			r.note("The table has no column %q, so that counts as NULL.", c.Name)
@@ -143,14 +164,14 @@ func (r *rowReader) compareColumns(db TableReader, t *readTable) error {
 }
 
 // streamOf returns what the columns say of a record's partition.
-func (r *rowReader) streamOf(rec *record.Record) readback.Stream {
+func (o origin) streamOf(rec *record.Record) readback.Stream {
 	s := readback.Stream{Partition: rec.Partition}
-	if r.at.receiver >= 0 {
+	if o.receiver >= 0 {
 		s.Receiver = rec.Receiver()
 	}
-	if r.at.prefixed {
+	if o.prefixed {
 		s.Topic = rec.Topic
-	} else if r.at.topic >= 0 {
+	} else if o.topic >= 0 {
 		s.Topic = rec.SourceTopic()
 	}
 	return s
@@ -168,28 +189,41 @@ func (r *rowReader) tableFor(ctx context.Context, rec *record.Record) (*readTabl
 }
 
 func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
-	keep, refused, err := sinks.Apply(ctx, r.mapper, rec, &r.row)
+	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, r.rows)
 	if err != nil {
 		return err
 	}
+	keep := len(r.rows.List) > 0
 	t, err := r.tableFor(ctx, rec)
-	*into = readback.Expected{Stream: r.streamOf(rec), Digests: into.Digests[:0], Refused: refused != nil || keep && t == nil}
+	*into = readback.Expected{Stream: r.at.streamOf(rec), Digests: into.Digests[:0], Refused: refused != nil || keep && t == nil}
 	if t == nil {
 		into.Stream.Topic = rec.Topic // without a table, nothing else keeps topics apart
 		return err
 	}
+	into.Stream = t.at.streamOf(rec)
 	if into.Stream.Table = t.Name; !keep {
 		return nil
 	}
-	r.chunk.reset()
-	r.chunk.add(r.layout, t.Table, &r.row)
-	row := &r.chunk.rows[0]
-	if into.Refused = row.Refused != nil; into.Refused {
+	if r.fields && t.Stored == nil { // the rows are absent, whatever their values are
+		into.Digests = append(into.Digests, make([]uint64, len(r.rows.List))...)
 		return nil
 	}
-	sum, err := digestValues(&r.digest, t.comparisons, row.Values)
-	into.Digests = append(into.Digests, sum)
-	return err
+	r.chunk.reset()
+	r.chunk.addAll(r.layout, t.Table, r.rows.List)
+	if into.Refused = r.chunk.rows[0].Refused != nil; into.Refused {
+		return nil
+	}
+	for _, row := range r.chunk.rows {
+		for _, i := range t.skipped {
+			row.Values[i] = Value{}
+		}
+		sum, err := digestValues(&r.digest, t.comparisons, row.Values)
+		if err != nil {
+			return err
+		}
+		into.Digests = append(into.Digests, sum)
+	}
+	return nil
 }
 
 // Scan sends one query for each table.
@@ -226,28 +260,28 @@ func (r *rowReader) within(t *readTable, spans map[readback.Stream]readback.Span
 	const maxTerms = 256
 	is := func(i int, class Class) bool { return i >= 0 && t.Stored.column(t.Columns[i].Name).Class == class }
 	name := func(i int) string { return r.dialect.Quote(t.Columns[i].Name) }
-	if !is(r.at.partition, Int) || !is(r.at.offset, Int) {
+	if !is(t.at.partition, Int) || !is(t.at.offset, Int) {
 		return ""
 	}
 	var terms []string
 	var firsts []int64
 	for s, span := range spans {
-		term := fmt.Sprintf("%s = %d AND %s BETWEEN %d AND %d", name(r.at.partition), s.Partition, name(r.at.offset), span.First, span.Last)
-		if is(r.at.topic, Text) && plainTopic.MatchString(s.Topic) {
-			term += " AND " + name(r.at.topic) + " = '" + s.Topic + "'"
+		term := fmt.Sprintf("%s = %d AND %s BETWEEN %d AND %d", name(t.at.partition), s.Partition, name(t.at.offset), span.First, span.Last)
+		if is(t.at.topic, Text) && plainTopic.MatchString(s.Topic) {
+			term += " AND " + name(t.at.topic) + " = '" + s.Topic + "'"
 		}
 		terms, firsts = append(terms, term), append(firsts, span.First)
 	}
 	if len(terms) > maxTerms {
-		return fmt.Sprintf(" WHERE %s >= %d", name(r.at.offset), slices.Min(firsts))
+		return fmt.Sprintf(" WHERE %s >= %d", name(t.at.offset), slices.Min(firsts))
 	}
 	return " WHERE " + strings.Join(terms, " OR ")
 }
 
 // found passes a row on, if it names a record.
 func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) error) (err error) {
-	partition, hasPartition := wholeNumber(values[r.at.partition])
-	offset, hasOffset := wholeNumber(values[r.at.offset])
+	partition, hasPartition := wholeNumber(values[t.at.partition])
+	offset, hasOffset := wholeNumber(values[t.at.offset])
 	if !hasPartition || !hasOffset {
 		return nil
 	}
@@ -258,7 +292,7 @@ func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) 
 		return strings.TrimRight(string(values[i].Bytes), " \x00")
 	}
 	row := readback.Row{Offset: offset, Stream: readback.Stream{
-		Table: t.Name, Receiver: text(r.at.receiver), Topic: text(r.at.topic), Partition: int32(partition),
+		Table: t.Name, Receiver: text(t.at.receiver), Topic: text(t.at.topic), Partition: int32(partition),
 	}}
 	for i, v := range values {
 		// A value that the sink cannot have written stays text, and so it differs.

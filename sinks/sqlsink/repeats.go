@@ -20,7 +20,8 @@ func (t *Target) UpdateRules() map[string]string { return t.Update }
 // Removal implements a part of [sinks.RepeatFinder].
 func (s *Sink) Removal(again sinks.Redelivery) (r sinks.Removal) {
 	deletion := "DELETE FROM " + s.dialect.Qualify(s.target.Table)
-	switch why := s.untraceable(again, s.columns); {
+	columns := s.Table().Columns
+	switch why := s.untraceable(again, columns); {
 	case len(again.Spans) == 0:
 		return r
 	case s.target.Mode == Upsert:
@@ -34,10 +35,12 @@ func (s *Sink) Removal(again sinks.Redelivery) (r sinks.Removal) {
 		r.Statements = []string{deletion + ";"}
 		r.Note = "The statement empties the table, because " + why + ". All records of this log come again. Rows from other sources do not."
 	default:
-		for _, condition := range s.spanConditions(again.Spans, s.columns) {
+		for _, condition := range s.spanConditions(again.Spans, columns) {
 			r.Statements = append(r.Statements, deletion+" WHERE\n     "+condition+";")
 		}
-		if s.origin().topic < 0 {
+		if o := s.originIn(columns); max(o.topic, o.partition, o.offset) >= len(s.columns) {
+			r.Note = "The statement needs the columns _topic, _partition and _offset. A table that you made yourself may lack them."
+		} else if o.topic < 0 {
 			r.Note = "No column holds the topic. The statement is right only if all rows are of topic " + again.Spans[0].Topic + "."
 		}
 	}
@@ -49,7 +52,7 @@ func (s *Sink) Removal(again sinks.Redelivery) (r sinks.Removal) {
 
 // untraceable says why the rows of some records cannot be selected, or returns "".
 func (l *layout) untraceable(again sinks.Redelivery, columns []Column) string {
-	o := l.origin()
+	o := l.originIn(columns)
 	switch {
 	case l.target.Mode != Insert:
 		return "a row combines many records"
@@ -82,7 +85,7 @@ func (l *layout) topicCondition(topic string, columns []Column) string {
 		}
 		return l.dialect.Quote(columns[column].Name) + " = '" + strings.ReplaceAll(value, "'", "''") + "' AND "
 	}
-	o := l.origin()
+	o := l.originIn(columns)
 	if o.prefixed {
 		return equals(o.topic, topic)
 	}
@@ -92,7 +95,7 @@ func (l *layout) topicCondition(topic string, columns []Column) string {
 
 // spanConditions together select the rows of the spans.
 func (l *layout) spanConditions(spans []sinks.Span, columns []Column) (all []string) {
-	o := l.origin()
+	o := l.originIn(columns)
 	partition, offset := l.dialect.Quote(columns[o.partition].Name), l.dialect.Quote(columns[o.offset].Name)
 	for some := range slices.Chunk(spans, maxSpans) {
 		var terms []string
@@ -134,13 +137,13 @@ func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 	if s.names != nil {
 		return anyRow, nil // nothing lists the tables that an expression has named
 	}
-	stored, err := tx.Describe(ctx, s.target.Table)
+	stored, gone, err := s.findFixed(ctx, tx)
 	switch {
 	case err != nil:
 		return "", err
-	case stored == nil:
+	case gone:
 		return sinks.RepeatsNoTable, nil
-	case len(again.Spans) == 0:
+	case stored == nil || len(again.Spans) == 0:
 		return sinks.RepeatsNone, nil
 	}
 	columns, unset, ok := s.storedOrigin(stored)
@@ -157,8 +160,11 @@ func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 // storedOrigin returns the columns, with the table's own names and types for those of the origin.
 // unset selects the rows of a mapping that did not fill them. ok is false if the table lacks one.
 func (l *layout) storedOrigin(stored *Stored) (columns []Column, unset string, ok bool) {
-	o := l.origin()
 	columns = slices.Clone(l.columns)
+	if l.fields {
+		columns = l.fieldTable(l.target.Table, stored).Columns
+	}
+	o := l.originIn(columns)
 	var terms []string
 	for _, i := range []int{o.receiver, o.topic, o.partition, o.offset} {
 		if i < 0 {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
 )
@@ -124,35 +123,22 @@ func (l *layout) sharesMapper() bool {
 }
 
 // ownMapper returns a copy of the mapper for another goroutine. It returns the shared mapper if
-// that cannot be cloned. With DeleteOnNil, the copy maps only the key of a record that deletes.
+// that cannot be cloned.
 func (l *layout) ownMapper() sinks.Mapper {
-	program, ok := l.mapper.(*mapping.Program)
-	switch {
-	case !ok:
-		return l.mapper
-	case !l.target.DeleteOnNil:
+	if program, ok := l.mapper.(*mapping.Program); ok {
 		return program.Clone()
 	}
-	d := &deleting{Program: program.Clone()}
-	for _, c := range l.columns {
-		d.key = append(d.key, c.Key)
+	return l.mapper
+}
+
+// newRows tells the mapper which rows the sink wants. only is the table of all rows, or nil.
+func (l *layout) newRows(only *Table) *sinks.Rows {
+	rows := &sinks.Rows{Keyed: l.target.Mode == Upsert, DeleteOnNil: l.target.DeleteOnNil, ColumnsOnly: l.mapped, KeyNames: l.target.Key}
+	columns := l.columns
+	if only != nil && len(l.target.Key) == 0 {
+		columns, rows.KeyNames = only.Columns[:len(columns)], only.keyNames()
 	}
-	return d
-}
-
-type deleting struct {
-	*mapping.Program
-	key []bool
-}
-
-func (d *deleting) Map(rec *record.Record, row *sinks.Row) (bool, error) {
-	return d.MapOrDelete(rec, row, d.key)
-}
-
-// newRows tells the mapper which rows the sink wants.
-func (l *layout) newRows() *sinks.Rows {
-	rows := &sinks.Rows{Keyed: l.target.Mode == Upsert, DeleteOnNil: l.target.DeleteOnNil, ColumnsOnly: l.mapped}
-	for _, c := range l.columns {
+	for _, c := range columns {
 		rows.Key = append(rows.Key, c.Key)
 	}
 	return rows

@@ -9,6 +9,9 @@
 // The columns are those of the mapping. Without such columns they are topic, partition, offset,
 // timestamp, key, value and headers. The headers are JSON: [["k","v"],…].
 //
+// Under fields and unwrap, the fields of a record fill the other columns of its table. A missing
+// table is made from the first batch that has fields.
+//
 // The sink has four tables of its own, which nobody else may write:
 //
 //	forebay_sinks     the owner of each target: gateway, log and sink
@@ -71,7 +74,9 @@ type Sink struct {
 	idle     []*session
 	// abandoned lists the sessions that were closed in an unknown state.
 	abandoned []string
-	calls     map[*call]struct{}
+	// given holds the tables and NOT NULL columns whose field some record has had.
+	given map[[2]string]bool
+	calls map[*call]struct{}
 	// callEnded is closed and replaced when a call ends.
 	callEnded chan struct{}
 }
@@ -94,12 +99,22 @@ func New(cfg Config) (*Sink, error) {
 	l, err := newLayout(&cfg)
 	return &Sink{
 		layout: l, destination: cfg.Destination,
-		calls: map[*call]struct{}{}, callEnded: make(chan struct{}),
+		calls: map[*call]struct{}{}, callEnded: make(chan struct{}), given: map[[2]string]bool{},
 	}, err
 }
 
-// Table returns the table that the sink would make.
-func (s *Sink) Table() *Table { return s.newTable(s.target.Table) }
+// Table returns the table that the sink would make. Under fields, it has only the columns that are
+// known without a record. See [Sink.TableFor].
+func (s *Sink) Table() *Table {
+	t := s.newTable(s.target.Table)
+	if s.fields {
+		_ = s.complete(t) // the error is about records
+		if len(s.target.Key) == 0 && t.Mode != Insert {
+			t.Mode, t.Deletes = Insert, false
+		}
+	}
+	return t
+}
 
 // Destination returns [Config.Destination].
 func (s *Sink) Destination() string { return s.destination }
@@ -203,10 +218,7 @@ func (s ServerSink) Watch(ctx context.Context) error {
 			if _, err := s.ledger.checkLane(ctx, tx, known, unlocked); err != nil || s.fixed == "" {
 				return err
 			}
-			stored, err := tx.Describe(ctx, s.fixed)
-			if err == nil && stored == nil {
-				return errRemoved(s.fixed)
-			}
+			_, err := s.describe(ctx, tx, s.fixed, true)
 			return err
 		})
 	})
@@ -225,6 +237,9 @@ func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.
 		err = fmt.Errorf("%w: the database does not say whose the table is", sinks.ErrAbsent)
 	}
 	if err != nil || s.names != nil {
+		return o.Claim, err
+	}
+	if awaited, err := s.awaited(ctx, tx); awaited || transient(ctx, err) {
 		return o.Claim, err
 	}
 	// Any other error passes, because the user may lack the right to read the table.

@@ -24,6 +24,8 @@ type Table struct {
 	Stored *Stored
 	// Prepared belongs to [Tx.Prepare].
 	Prepared any
+
+	filler *filler
 }
 
 // Stored is the definition of a table in the database.
@@ -87,7 +89,10 @@ func (t *Table) Entangled() bool {
 }
 
 func (l *layout) newTable(name string) *Table {
-	return &Table{Name: name, Mode: l.target.Mode, Columns: slices.Clone(l.columns), Deletes: l.target.DeleteOnNil, IgnoreDuplicates: l.target.IgnoreDuplicates}
+	return &Table{
+		Name: name, Mode: l.target.Mode, Columns: slices.Clone(l.columns), IgnoreDuplicates: l.target.IgnoreDuplicates,
+		Deletes: l.target.DeleteOnNil || l.changes && l.target.Mode == Upsert,
+	}
 }
 
 // column finds a column by its exact name, or else ignoring case.
@@ -103,12 +108,18 @@ func (s *Stored) column(name string) *StoredColumn {
 }
 
 // plan returns the table, and the statements that must run before it takes rows. stored is nil if
-// the table is missing. The error is a [Misfit].
+// the table is missing. The error is a [Misfit]. Under fields, only a batch can tell the
+// statements, and errUndefined asks for them.
 func (l *layout) plan(tx Definer, name string, stored *Stored) (t *Table, changes []string, err error) {
 	t = l.newTable(name)
 	switch {
 	case stored == nil && !l.target.Create:
 		return nil, nil, Misfit.Mark(errors.New("there is no such table, and create = false"))
+	case stored == nil && l.fields:
+		return nil, nil, errNotYet
+	case l.fields:
+		t, err = l.planFields(name, stored)
+		return t, nil, err
 	case stored == nil:
 		return t, []string{tx.CreateSQL(t)}, nil
 	case stored.Unfit != "":
@@ -117,13 +128,12 @@ func (l *layout) plan(tx Definer, name string, stored *Stored) (t *Table, change
 	t.Stored = stored
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		switch is := stored.column(c.Name); {
+		c.stored = stored.column(c.Name)
+		switch is := c.stored; {
 		case is == nil && l.target.AddColumns && !c.Key:
 			changes = append(changes, tx.AddSQL(t, c))
-		case is == nil && l.traits.Server && c.Key:
-			return nil, nil, Misfit.Mark(fmt.Errorf("it has no column named %s, which is part of the key", c.Name))
 		case is == nil && l.traits.Server:
-			return nil, nil, Misfit.Mark(fmt.Errorf("it has no column named %s: add it, or set addColumns = true", c.Name))
+			return nil, nil, errNoColumn(c)
 		case is == nil: // in a file database the column may be hidden; Prepare checks
 		case l.traits.Server:
 			c.Name, c.Type, c.MayBeUnset = is.Name, is.Type, is.Nullable && c.Update != ""
@@ -131,15 +141,34 @@ func (l *layout) plan(tx Definer, name string, stored *Stored) (t *Table, change
 			c.MayBeUnset = is.Nullable && c.Update != "" && l.target.AddColumns
 		}
 	}
-	isKey := func(x Index) bool { return x.Covers(t) && len(x.Columns) == len(l.target.Key) }
-	if l.traits.Server && t.Mode != Insert && !slices.ContainsFunc(stored.Unique, isKey) {
-		return nil, nil, Misfit.Mark(fmt.Errorf("it needs a primary key or a unique index on exactly (%s)", strings.Join(l.target.Key, ", ")))
+	if err := l.checkKey(t); err != nil {
+		return nil, nil, err
 	}
 	return t, changes, nil
 }
 
-// errUndefined ends a transaction on a server, so that a table can be made or changed outside it.
-var errUndefined = errors.New("a table lacks a definition that the sink has just given it")
+func errNoColumn(c *Column) error {
+	if c.Key {
+		return Misfit.Mark(fmt.Errorf("it has no column named %s, which is part of the key", c.Name))
+	}
+	return Misfit.Mark(fmt.Errorf("it has no column named %s: add it, or set addColumns = true", c.Name))
+}
+
+// checkKey fails if no index enforces Target.Key. In a file, Prepare checks that.
+func (l *layout) checkKey(t *Table) error {
+	isKey := func(x Index) bool { return x.Covers(t) && len(x.Columns) == len(l.target.Key) }
+	if l.traits.Server && t.Mode != Insert && !slices.ContainsFunc(t.Stored.Unique, isKey) {
+		return Misfit.Mark(fmt.Errorf("it needs a primary key or a unique index on exactly (%s)", strings.Join(l.target.Key, ", ")))
+	}
+	return nil
+}
+
+var (
+	// errUndefined ends a transaction, so that a table can be made or changed before the next.
+	errUndefined = errors.New("a table lacks a definition that the sink has just given it")
+	// errNotYet is errUndefined for a table that is to be made of fields.
+	errNotYet = fmt.Errorf("%w", errUndefined)
+)
 
 // bind returns a table that is ready for rows. In a file, it first makes or changes the table.
 func (l *layout) bind(ctx context.Context, tx Tx, name string, stored *Stored) (*Table, error) {

@@ -28,7 +28,8 @@ type Target struct {
 	Table string `toml:"table"`
 	Mode  Mode   `toml:"mode"`
 	// Key names the columns that identify a row, for Upsert and Accumulate. The table must
-	// have a primary key or a unique index over exactly these.
+	// have a primary key or a unique index over exactly these. Under fields, the default is the
+	// primary key.
 	Key []string `toml:"key"`
 	// Update holds an SQL expression for each accumulated column. A bare name means the existing
 	// row, and excluded.name the new one. Other columns keep their first value.
@@ -37,7 +38,8 @@ type Target struct {
 	Types map[string]string `toml:"types"`
 	// Create makes missing tables.
 	Create bool `toml:"create"`
-	// AddColumns adds the mapping's columns to a table that lacks them.
+	// AddColumns adds the mapping's columns to a table that lacks them. Under fields, it also adds
+	// new fields, and widens whole numbers to decimals.
 	AddColumns bool `toml:"addColumns"`
 	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert.
 	DeleteOnNil bool `toml:"deleteOnNil"`
@@ -54,7 +56,7 @@ func Defaults() Target { return Target{Mode: Insert, Create: true} }
 func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "table", t.Table, `"pages"`)
 	setting.OneOf(report, "mode", t.Mode, Insert, Upsert, Accumulate)
-	if (t.Mode == Upsert || t.Mode == Accumulate) && len(t.Key) == 0 {
+	if (t.Mode == Upsert || t.Mode == Accumulate) && len(t.Key) == 0 && !setup.Mapping.HasFields() {
 		report("key", `%v with mode = %q, such as ["page"]`, setting.ErrRequired, t.Mode)
 	}
 	if t.Mode == Insert && len(t.Key) > 0 {
@@ -69,8 +71,25 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	if t.Mode != Upsert && t.DeleteOnNil {
 		report("deleteOnNil", `goes with mode = "upsert"`)
 	}
-	if len(setup.Mapping.Columns) > 0 && setup.Mapping.Schema == nil {
+	t.validateConflicts(report)
+	if len(setup.Mapping.Columns) > 0 && !setup.Mapping.HasFields() && setup.Mapping.Schema == nil {
 		t.validateColumns(setup.Mapping.Columns, report)
+	}
+}
+
+// validateConflicts checks the keys that say which of two rows with one key stays.
+func (t *Target) validateConflicts(report setting.Report) {
+	switch {
+	case t.Version == "":
+	case t.Mode != Upsert:
+		report("version", `goes with mode = "upsert"`)
+	case t.IgnoreDuplicates:
+		report("version", "keeps the newer row, and ignoreDuplicates keeps the first: choose one")
+	case slices.ContainsFunc(t.Key, func(name string) bool { return SameName(name, t.Version) }):
+		report("version", "names %q, which is part of the key", t.Version)
+	}
+	if t.IgnoreDuplicates && t.Mode != Upsert {
+		report("ignoreDuplicates", `goes with mode = "upsert"`)
 	}
 }
 
@@ -88,6 +107,9 @@ func (t *Target) validateColumns(columns []sinks.Column, report setting.Report) 
 	for i, column := range t.Key {
 		check(fmt.Sprintf("key[%d]", i), column)
 	}
+	if t.Version != "" {
+		check("version", t.Version)
+	}
 	for _, column := range sorted(t.Update) {
 		check("update."+column, column)
 	}
@@ -98,7 +120,11 @@ func (t *Target) validateColumns(columns []sinks.Column, report setting.Report) 
 
 // NamedColumns implements a part of [sinks.ColumnSettings].
 func (t *Target) NamedColumns() []string {
-	return slices.Concat(t.Key, sorted(t.Update), sorted(t.Types))
+	named := slices.Concat(t.Key, sorted(t.Update), sorted(t.Types))
+	if t.Version != "" {
+		named = append(named, t.Version)
+	}
+	return named
 }
 
 // TakeColumnsOf copies from other the settings that change with the mapping. It leaves Key

@@ -1,0 +1,47 @@
+package sqlsink
+
+import "context"
+
+// Under fields, the first record makes the table. Until a row is committed, the ledger has a note
+// that the table is awaited. That tells it from one that was dropped. The note belongs to no log.
+const ofNote = ` WHERE target = ? AND log_id = '' AND lane = 0 AND seq = 0`
+
+func (l *layout) awaited(ctx context.Context, tx Querier) (bool, error) {
+	rows, err := tx.Query(ctx, `SELECT 1 FROM `+l.own("ledger")+ofNote, l.target.Table)
+	return len(rows) > 0, err
+}
+
+func (lg *ledger) noteAwaited(ctx context.Context, tx Querier) error {
+	note := *lg
+	note.id.LogID, note.id.Lane = "", 0
+	return note.enter(ctx, tx, 0, 0)
+}
+
+func (l *layout) endAwaited(ctx context.Context, tx Querier) error {
+	return tx.Exec(ctx, `DELETE FROM `+l.own("ledger")+ofNote, l.target.Table)
+}
+
+// findFixed describes the sink's one table. If that is missing, gone tells whether it is not
+// awaited either.
+func (l *layout) findFixed(ctx context.Context, tx Tx) (stored *Stored, gone bool, err error) {
+	if stored, err = tx.Describe(ctx, l.target.Table); stored != nil || err != nil {
+		return stored, false, err
+	}
+	if awaited, err := l.awaited(ctx, tx); awaited || err != nil {
+		return nil, false, err
+	}
+	stored, err = tx.Describe(ctx, l.target.Table) // another lane may just have made and filled it
+	return stored, stored == nil && err == nil, err
+}
+
+// describe returns nil for a table that a batch may make.
+func (l *layout) describe(ctx context.Context, tx Tx, name string, fixed bool) (*Stored, error) {
+	if !fixed {
+		return tx.Describe(ctx, name)
+	}
+	stored, gone, err := l.findFixed(ctx, tx)
+	if gone {
+		return nil, errRemoved(name)
+	}
+	return stored, err
+}

@@ -1,0 +1,128 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// growTables is defineTables under fields. It reads the whole batch, and then makes and changes the
+// tables. Another lane may be faster with other columns, so the next pass may ask for more.
+func (a *attempt) growTables(ctx context.Context) error {
+	a.unmade, a.grown = map[string]error{}, true
+	surveys := map[string]*survey{}
+	err := a.read(ctx, a.newRows(nil), func(_ *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
+		if refused != nil {
+			return nil //nolint:nilerr // the next pass refuses the record
+		}
+		s, known := surveys[string(name)]
+		if !known && len(surveys) < maxTables && a.checkTableName(string(name)) == nil {
+			s, err = a.beginSurvey(ctx, string(name))
+			surveys[string(name)] = s
+		}
+		for i := 0; s != nil && i < len(rows) && !rows[i].Delete; i++ {
+			s.add(&rows[i])
+		}
+		return err
+	})
+	for _, name := range slices.Sorted(maps.Keys(surveys)) {
+		if err == nil && surveys[name] != nil {
+			if err = a.grow(ctx, surveys[name]); err != nil && a.fixed == "" {
+				err = errTable(name, err)
+			}
+		}
+	}
+	return err
+}
+
+// beginSurvey returns nil for a table that the sink leaves as it is.
+func (a *attempt) beginSurvey(ctx context.Context, name string) (*survey, error) {
+	l, fixed := a.layout, a.fixed != ""
+	var t *Table
+	err := a.step(ctx, "table", func(ctx context.Context, tx Tx) error {
+		stored, err := l.describe(ctx, tx, name, fixed)
+		if err == nil && stored == nil && l.target.Create {
+			t = l.newTable(name)
+		} else if err == nil && stored != nil && l.target.AddColumns {
+			t, _ = l.planFields(name, stored) // the next pass reports a misfit
+		}
+		return err
+	})
+	if err != nil && !Misfit.Is(err) {
+		return nil, err
+	}
+	if t == nil {
+		return nil, nil
+	}
+	return l.newSurvey(t), nil
+}
+
+func (a *attempt) grow(ctx context.Context, s *survey) error {
+	t, err := s.propose()
+	if Misfit.Is(err) {
+		a.unmade[s.table.Name] = err
+		return nil
+	}
+	if err != nil || !slices.Contains(s.narrow, true) && !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.stored == nil }) {
+		return err
+	}
+	l := a.layout
+	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) error {
+		if t.Stored == nil {
+			return l.create(ctx, tx, t)
+		}
+		return l.alter(ctx, tx, t, s.narrow)
+	})
+	if Misfit.Is(err) && t.Stored == nil && a.fixed == "" {
+		a.unmade[t.Name] = err
+		return nil
+	}
+	if a.grown = false; err == nil && s.unwrap != "" {
+		l.logger.Warn("sink has made columns of what looks like an envelope: the mapping may need "+s.unwrap, "table", t.Name)
+	}
+	return err
+}
+
+func (l *layout) create(ctx context.Context, tx Definer, t *Table) error {
+	if stored, err := tx.Describe(ctx, t.Name); stored != nil || err != nil {
+		return err // another lane or another spelling of the name was faster
+	}
+	statement := tx.CreateSQL(t)
+	if err := tx.Define(ctx, statement); err != nil {
+		return fmt.Errorf("making the table: %w; an administrator can make it instead: %s", err, statement)
+	}
+	l.logger.Info("sink makes a table", "table", t.Name, "statement", statement)
+	return nil
+}
+
+// alter adds the columns that are not stored, and widens those that narrow marks.
+func (l *layout) alter(ctx context.Context, tx Definer, t *Table, narrow []bool) error {
+	if now, err := tx.Describe(ctx, t.Name); err != nil || now == nil || len(now.Columns) != len(t.Stored.Columns) {
+		return err // the survey is out of date
+	}
+	for i, c := range t.Columns {
+		switch {
+		case c.stored == nil:
+			statement := tx.AddSQL(t, &c)
+			if err := tx.Define(ctx, statement); err != nil {
+				return fmt.Errorf("adding column %q: %w", c.Name, err)
+			}
+			l.logger.Info("sink adds a column to its table", "table", t.Name, "statement", statement)
+		case narrow[i]:
+			wide, err := l.widened(c), errors.ErrUnsupported
+			if widener, ok := tx.(Widener); ok {
+				err = widener.Widen(ctx, t, &wide)
+			}
+			if err != nil {
+				return fmt.Errorf("widening column %q to %s: %w. Change it yourself, or state its type in types to refuse decimals", c.Name, wide.SQL, err)
+			}
+			l.logger.Info("sink widens a column of its table", "table", t.Name, "column", c.Name, "type", wide.SQL)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+package sqlsink
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// required tells whether each row needs a value for the column. A trigger may still give it.
+func (c *StoredColumn) required() bool { return !c.Nullable && !c.HasDefault && !c.Computed }
+
+// refusedNull tells whether a database's reason speaks of NULL in a column.
+func refusedNull(reason, column string) bool {
+	return strings.Contains(LowerASCII(reason), "null") && (strings.Contains(reason, `"`+column+`"`) ||
+		strings.Contains(reason, "'"+column+"'") || strings.HasSuffix(reason, "."+column))
+}
+
+// blameTable looks at a refused row. It returns an error, which ends the attempt, if the row lacks
+// a value that no record could give.
+func (p *pass) blameTable(row *Row) error {
+	t := row.table
+	if t == nil { // the database has not seen the row
+		return nil
+	}
+	for i := range t.Stored.Columns {
+		is := &t.Stored.Columns[i]
+		if !is.required() || !refusedNull(row.Refused.Error(), is.Name) {
+			continue
+		}
+		at := slices.IndexFunc(t.Columns, func(c Column) bool { return c.stored == is })
+		if at < 0 {
+			return fmt.Errorf("column %q of table %q is NOT NULL, and nothing fills it. The sink waits: "+
+				"give the column a default, or add it to mapping.columns", is.Name, t.Name)
+		}
+		if at >= len(p.columns) {
+			t.filler.missed[at] = true
+		}
+	}
+	return nil
+}
+
+// maxGiven bounds Sink.given.
+const maxGiven = 10_000
+
+// checkRequired fails if rows were refused for the lack of a field that no record has had since the
+// sink was made. The table is then ahead of the producers, and no record is at fault.
+func (s *Sink) checkRequired(f *filler) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, c := range f.table.Columns {
+		switch id := [2]string{f.table.Name, c.Name}; {
+		case f.given[i] && c.stored.required() && len(s.given) < maxGiven:
+			s.given[id] = true
+		case f.missed[i] && !f.given[i] && !s.given[id]:
+			return fmt.Errorf("column %q of table %q is NOT NULL, and no record of the batch has such a field. The sink waits: "+
+				"give the column a default. To refuse such records instead, add { name = %[1]q } to mapping.columns", c.Name, f.table.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,209 @@
+package sqlsink
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/infer"
+	"forebay/sinks"
+)
+
+// survey finds the columns that some rows need in one table, under fields. It does no I/O.
+type survey struct {
+	layout *layout
+	// table has the columns that are known before the rows. Stored is nil if it is missing.
+	table   *Table
+	matcher *typed.Matcher
+	// cells sums up the mapping's columns, and fields the fields without a column.
+	cells  []infer.Values
+	fields infer.Fields
+	// narrow marks the columns of whole numbers that must hold decimals.
+	narrow []bool
+	// filled is true if some row had a value. unwrap is the result of envelopeOf.
+	filled bool
+	unwrap string
+	left   []typed.Field
+}
+
+func (l *layout) newSurvey(t *Table) *survey {
+	return &survey{
+		layout: l, table: t, matcher: l.newMatcher(t),
+		cells: make([]infer.Values, len(l.columns)), narrow: make([]bool, len(t.Columns)),
+	}
+}
+
+func (s *survey) add(row *sinks.Row) {
+	to, err := s.matcher.Match(row.Fields)
+	if err != nil || len(row.Cells) != len(s.cells) {
+		return // the record will be refused
+	}
+	look := func(i int, v *Value) {
+		s.narrow[i] = s.narrow[i] || s.layout.widens(s.table, &s.table.Columns[i], v)
+	}
+	for i := range row.Cells {
+		s.cells[i].Add(&row.Cells[i], "")
+		look(i, &row.Cells[i])
+		s.filled = s.filled || !row.Cells[i].IsNil() && s.table.Columns[i].fromValue
+	}
+	s.left = s.left[:0]
+	for i, column := range to {
+		if column < 0 {
+			s.left = append(s.left, row.Fields[i])
+		} else if column < len(s.narrow) {
+			look(column, &row.Fields[i].Value)
+		}
+	}
+	s.fields.Add(s.left)
+	s.unwrap = cmp.Or(s.unwrap, envelopeOf(s.left))
+}
+
+// widens tells whether addColumns changes a column of whole numbers for a value. A type that the
+// settings state stays, and so does that of an id or a flag.
+func (l *layout) widens(t *Table, c *Column, v *Value) bool {
+	if !l.fields || c.Class != Int || v.Class != Decimal && v.Class != Float || c.stored == nil || !c.takesAnyType() ||
+		c.Key || slices.Contains([]string{"bit", "year"}, c.Base) || SameName(c.SQL, "tinyint(1)") ||
+		slices.ContainsFunc(t.Stored.Unique, func(x Index) bool { return slices.Contains(x.Columns, c.Name) }) {
+		return false
+	}
+	fits := func(c Column, v Value) bool { return l.dialect.Fit(&c, &v) == nil }
+	return !fits(*c, *v) && fits(l.widened(*c), *v)
+}
+
+func (l *layout) widened(c Column) Column {
+	c.Kind = sinks.KindDecimal
+	c.Type, _ = l.dialect.Type(&c, "") // only a declared type can be wrong
+	return c
+}
+
+// propose returns the table with the new columns, which are those that are not stored. A [Misfit]
+// means that these rows give no table, though others may. A table that comes with an error is only
+// good for a preview.
+func (s *survey) propose() (*Table, error) {
+	l, t := s.layout, s.layout.newTable(s.table.Name)
+	t.Stored, t.Columns = s.table.Stored, slices.Clone(s.table.Columns)
+	seen := map[string]infer.Values{}
+	for i, values := range s.cells {
+		seen[t.Columns[i].Name] = values
+	}
+	named := namesOf(l.named)
+	for _, f := range s.fields.Columns() {
+		name, key := l.freeName(t, f.Name), f.Key && l.takesEventKey(t)
+		later := f.Kind == "" && l.target.AddColumns // the first value will tell the type
+		if err := l.checkColumnName(name); err != nil && key {
+			return nil, fmt.Errorf("a field of the key cannot name a column: %w", err)
+		} else if err != nil || (later || len(t.Columns) >= l.maxColumns()) && !key && lookUp(named, f.Name) < 0 {
+			continue
+		}
+		t.Columns = append(t.Columns, Column{Name: name, Kind: "any", Rules: l.fieldRules, Key: key})
+		seen[name] = f.Values
+	}
+	if t.Stored == nil && !s.filled && len(t.Columns) == len(l.columns) {
+		return nil, Misfit.Mark(errors.New("the record has no field from which the table could be made"))
+	}
+	unknown := l.complete(t)
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.stored == nil && !c.declared {
+			unknown = cmp.Or(unknown, l.chooseType(t, c, seen[c.Name]))
+		}
+	}
+	if unknown == nil && t.Mode != Insert && len(t.keyNames()) == 0 {
+		unknown = errors.New("the table does not exist, and the records do not name their key: set key, or make the table with a primary key")
+	}
+	return t, unknown
+}
+
+// takesEventKey tells whether the key of the change events becomes that of the table.
+func (l *layout) takesEventKey(t *Table) bool {
+	return t.Stored == nil && t.Mode != Insert && len(l.target.Key) == 0
+}
+
+// complete adds the columns that the settings name and no record has had, and for a new table those
+// of the origin.
+func (l *layout) complete(t *Table) (err error) {
+	for _, c := range l.named {
+		if lookUp(namesOf(t.Columns), c.Name) >= 0 || t.Stored != nil && !c.NotNull() && !c.Version {
+			continue
+		}
+		if (c.Key || c.Version) && !c.declared && !isOrigin(c.Name) && err == nil {
+			err = Misfit.Mark(fmt.Errorf("the record has no field %q, which key or version names", c.Name))
+		}
+		t.Columns = append(t.Columns, c)
+	}
+	origins := []string{sinks.TopicColumn, sinks.PartitionColumn, sinks.OffsetColumn}
+	if l.changes && t.Mode == Insert {
+		origins = append(origins, sinks.OpColumn)
+	}
+	for _, name := range origins {
+		if t.Stored == nil && lookUp(namesOf(t.Columns), name) < 0 {
+			c := Column{Name: name, Kind: sinks.OriginKind(name), Rules: l.fieldRules}
+			c.Type, _ = l.dialect.Type(&c, "")
+			t.Columns = append(t.Columns, c)
+		}
+	}
+	l.applyNamed(t)
+	return err
+}
+
+// chooseType gives a new column its type.
+func (l *layout) chooseType(t *Table, c *Column, seen infer.Values) error {
+	if c.Kind != "any" {
+		return nil
+	}
+	if c.Kind = seen.Kind; c.Kind == "" && c.Update != "" {
+		c.Kind = sinks.KindDecimal
+	}
+	c.Kind = cmp.Or(c.Kind, "string") // text takes every later value
+	c.Type, _ = l.dialect.Type(c, "")
+	if c.Kind == sinks.KindDecimal && c.Digits > 0 && (seen.Places > c.Places || seen.Whole > c.Digits-c.Places) {
+		c.Kind = "string" // the database's largest decimal would round it
+		c.Type, _ = l.dialect.Type(c, "")
+	}
+	const why = "events without a schema do not tell a time from a number, or a decimal from a text"
+	switch {
+	case seen.Connect && t.Stored == nil:
+		return errors.New("the table must exist, because " + why + ": make it, and the sink goes on")
+	case seen.Connect:
+		return fmt.Errorf("column %q must exist, because %s: add it, and the sink goes on", c.Name, why)
+	case seen.Kind == "" && (c.Key || c.Version):
+		return Misfit.Mark(fmt.Errorf("the record has no value for %q, which key or version names", c.Name))
+	}
+	return nil
+}
+
+// maxColumns is the number of columns from which on no field makes another.
+func (l *layout) maxColumns() int { return cmp.Or(l.traits.MaxColumns, 500) }
+
+func (l *layout) checkColumnName(name string) error {
+	if name == "" || len(name) > infer.MaxName || !utf8.ValidString(name) || strings.ContainsRune(name, 0) {
+		return errors.New("the name is empty, too long or no text")
+	}
+	return l.dialect.CheckName(name)
+}
+
+// freeName appends underscores to a name that is taken. The field still matches such a column.
+func (l *layout) freeName(t *Table, name string) string {
+	taken := slices.Concat(namesOf(t.Columns), l.traits.SystemColumns, []string{ownID})
+	for isOrigin(name) || slices.ContainsFunc(taken, func(n string) bool { return strings.EqualFold(n, name) }) {
+		name += "_"
+	}
+	return name
+}
+
+// TableFor returns the table that the sink would make of these rows of its mapping. It needs no
+// connection.
+func (s *Sink) TableFor(name string, rows iter.Seq[*sinks.Row]) (*Table, error) {
+	if !s.fields {
+		return s.newTable(name), nil
+	}
+	found := s.newSurvey(s.newTable(name))
+	for row := range rows {
+		found.add(row)
+	}
+	return found.propose()
+}
