@@ -159,7 +159,7 @@ func parseOffset(text []byte) (micros int64, ok bool) {
 		if rest[0] == ':' {
 			rest = rest[1:]
 		}
-		if two(rest, 0) > 59 {
+		if two(rest, 0) > 60 { // as package time has it
 			return 0, false
 		}
 		micros, rest = micros+two(rest, 0)*unit, rest[2:]
