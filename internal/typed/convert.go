@@ -20,6 +20,11 @@ import (
 //
 // Convert allocates only to refuse, and to spell a value that has no bytes yet.
 func Convert(t *Type, r *Rules, v *Value) error {
+	if v.Connect {
+		if err := v.fromConnect(t, r); err != nil {
+			return err
+		}
+	}
 	switch t.Class {
 	case Bool:
 		return v.toBool()
