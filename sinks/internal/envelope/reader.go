@@ -1,0 +1,277 @@
+// Package envelope takes rows out of the envelopes of Kafka Connect and Debezium, and gives each
+// value the meaning of its logical type. It does no I/O. docs/cdc.md lists the types.
+package envelope
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
+	"forebay/sinks"
+)
+
+// Operations that change no single row.
+const (
+	OpTruncate sinks.Op = "t"
+	OpMessage  sinks.Op = "m"
+)
+
+// A Reader keeps buffers up to these sizes from one record to the next.
+const keepBytes, keepFields = 1 << 20, 1 << 14
+
+// Event is what one record says. It is valid until the next Read, and no longer than the record.
+type Event struct {
+	// Op is "" in Connect's envelope.
+	Op sinks.Op
+	// Tombstone is true if the value or its payload is nil.
+	Tombstone bool
+	// Row has the fields after the change, or those before a delete. For a tombstone it is Key.
+	Row []typed.Field
+	// Key is empty if the record's key is no struct.
+	Key []typed.Field
+	// Source is the JSON object that tells where the change was made, or nil.
+	Source []byte
+}
+
+// Reader reads record after record, for one goroutine.
+type Reader struct {
+	// Debezium is true if the payloads are change events.
+	Debezium bool
+	// Avro appends a key or value to dst as Connect's JSON. The schema is nil if the data is not in a
+	// registry's format.
+	Avro func(dst, data []byte, isKey bool) ([]byte, *Schema, error)
+
+	decoder
+	schemas         cache
+	outer, row, key []typed.Field
+}
+
+var (
+	errNoStruct  = errors.New("the payload is no struct, so it has no fields")
+	errNoConnect = errors.New(`the value has no "schema" and "payload": use fields = "json" for plain JSON, or unwrap = "debezium" for change events`)
+	errNoChange  = errors.New(`the value is no change event, with "op" and "after" or "before": ` +
+		`use unwrap = "connect" or fields = "json" for flat records, and leave out Debezium's topics of heartbeats and schemas`)
+	errChange = errors.New(`the value is a change event: use unwrap = "debezium"`)
+)
+
+// Read returns the event of a record. An error is the reason to refuse it, or comes from Avro.
+func (r *Reader) Read(key, value []byte) (e Event, err error) {
+	if cap(r.outer)+cap(r.row)+cap(r.key)+cap(r.members)+cap(r.elements) > keepFields || cap(r.made)+cap(r.doc) > keepBytes {
+		r.decoder, r.outer, r.row, r.key = decoder{}, nil, nil, nil
+	}
+	r.reset()
+	if e.Tombstone = value == nil; !e.Tombstone {
+		if err := r.readValue(&e, value); err != nil {
+			return e, err
+		}
+	}
+	if e.Key, err = r.readKey(key); err != nil {
+		return e, fmt.Errorf("the key: %w", err)
+	}
+	if e.Tombstone && r.Debezium {
+		e.Op = sinks.OpDelete
+	}
+	if len(e.Row) == 0 && (e.Tombstone || e.Op == sinks.OpDelete) {
+		e.Row = e.Key
+	}
+	for i := range e.Key {
+		e.Key[i].Key = true
+		if f := Find(e.Row, string(e.Key[i].Name)); f != nil {
+			f.Key = true
+		}
+	}
+	return e, nil
+}
+
+// maxKeyFields bounds the work of finding a key's fields in the row.
+const maxKeyFields = 64
+
+// readKey ignores a key that is no struct. Many producers use plain text there.
+func (r *Reader) readKey(key []byte) ([]typed.Field, error) {
+	if len(key) == 0 {
+		return nil, nil
+	}
+	p, err := r.open(&r.key, key, true)
+	switch {
+	case err != nil && p.avro && !errors.Is(err, errNoStruct):
+		return nil, err
+	case err != nil || p.null:
+		return nil, nil //nolint:nilerr // see above
+	case len(r.key) > maxKeyFields:
+		return nil, fmt.Errorf("it has more than %d fields", maxKeyFields)
+	}
+	return r.key, r.fields(p.schema, r.key)
+}
+
+func (r *Reader) readValue(e *Event, value []byte) error {
+	p, err := r.open(&r.outer, value, false)
+	switch {
+	case err != nil || p.null:
+		e.Tombstone = p.null
+		return err
+	case r.Debezium:
+		return r.readChange(e, p.schema)
+	case !p.wrapped:
+		return errNoConnect
+	case Find(r.outer, "op") != nil && Find(r.outer, "after") != nil && Find(r.outer, "source") != nil:
+		return errChange
+	}
+	e.Row = r.outer
+	if p.schema == nil { // such a payload has no logical types
+		return nil
+	}
+	return r.fields(p.schema, e.Row)
+}
+
+func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
+	op := Find(r.outer, "op")
+	if op == nil || op.Class != typed.Text {
+		return errNoChange
+	}
+	for _, known := range [...]sinks.Op{sinks.OpCreate, sinks.OpUpdate, sinks.OpRead, sinks.OpDelete, OpTruncate, OpMessage} {
+		if string(op.Bytes) == string(known) {
+			e.Op = known
+		}
+	}
+	if source := Find(r.outer, "source"); source != nil && isObject(&source.Value) {
+		e.Source = source.Bytes
+	}
+	side := "after"
+	switch e.Op {
+	case "":
+		return fmt.Errorf("the operation %s is none of Debezium's", quote(string(op.Bytes)))
+	case OpTruncate, OpMessage:
+		return nil
+	case sinks.OpDelete:
+		side = "before"
+	}
+	row := Find(r.outer, side)
+	switch {
+	case row == nil:
+		return errNoChange
+	case row.IsNil() && e.Op == sinks.OpDelete:
+		return nil
+	case !isObject(&row.Value):
+		return fmt.Errorf("%q is no struct: want the events of a relational database", side)
+	case schema != nil:
+		if schema = schema.byName[side]; schema == nil {
+			return inField(side, errNotInSchema)
+		}
+	}
+	if r.row, err = r.scanner.Object(r.row[:0], row.Bytes); err != nil {
+		return err
+	}
+	e.Row = r.row
+	return r.fields(schema, e.Row)
+}
+
+// payload describes an opened key or value.
+type payload struct {
+	schema              *Schema
+	wrapped, avro, null bool
+}
+
+// open fills dst with the fields of the payload, as they are written.
+func (r *Reader) open(dst *[]typed.Field, data []byte, isKey bool) (p payload, err error) {
+	if r.Avro != nil {
+		made, schema, err := r.Avro(r.made, data, isKey)
+		if p.avro = schema != nil || err != nil; err != nil {
+			return p, err
+		} else if p.avro {
+			p.schema, p.wrapped = schema, true
+			p.null, err = r.object(dst, r.keep(made))
+			return p, err
+		}
+	}
+	if isKey && !bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")) {
+		return p, errNoStruct
+	}
+	if schema, doc := r.recognize(data); schema != nil {
+		if null, err := r.object(dst, doc); err == nil {
+			return payload{schema: schema, wrapped: true, null: null}, nil
+		}
+	}
+	if p.null, err = r.object(dst, data); err != nil {
+		return p, err
+	}
+	schema, inner := Find(*dst, "schema"), Find(*dst, "payload")
+	if schema == nil || inner == nil || !schema.IsNil() && !isObject(&schema.Value) {
+		return p, nil
+	}
+	if !schema.IsNil() {
+		if p.schema, err = r.schemas.parse(schema.Bytes); err != nil {
+			return p, err
+		}
+	}
+	if p.wrapped, p.null = true, inner.IsNil(); p.null {
+		return p, nil
+	}
+	if !isObject(&inner.Value) {
+		return p, errNoStruct
+	}
+	_, err = r.object(dst, inner.Bytes)
+	return p, err
+}
+
+func (r *Reader) object(dst *[]typed.Field, doc []byte) (null bool, err error) {
+	switch *dst, err = r.scanner.Object((*dst)[:0], doc); {
+	case err == nil:
+		return false, nil
+	case !errors.Is(err, jsonscan.ErrNoObject):
+		return false, fmt.Errorf("no JSON: %w", err)
+	case string(bytes.TrimSpace(doc)) == "null":
+		return true, nil
+	}
+	return false, errNoStruct
+}
+
+// recognize finds the payload behind a known schema, without scanning either. The payload is right
+// if it turns out to be one document.
+func (r *Reader) recognize(data []byte) (*Schema, []byte) {
+	data = skip(data, "{", `"schema"`, ":")
+	at, found := r.schemas.find(data)
+	if !found {
+		return nil, nil
+	}
+	known := &r.schemas.entries[at]
+	data = skip(data[len(known.text):], ",", `"payload"`, ":")
+	if data, found = bytes.CutSuffix(bytes.TrimRight(data, "\n"), []byte("}")); !found {
+		return nil, nil
+	}
+	return known.schema, data
+}
+
+// skip returns what follows the tokens and the spaces after each, or nil.
+func skip(doc []byte, tokens ...string) []byte {
+	for _, token := range tokens {
+		if len(doc) < len(token) || string(doc[:len(token)]) != token {
+			return nil
+		}
+		doc = bytes.TrimLeft(doc[len(token):], " ")
+	}
+	return doc
+}
+
+// Find returns the field of a name, or nil.
+func Find(fields []typed.Field, name string) *typed.Field {
+	for i := range fields {
+		if string(fields[i].Name) == name {
+			return &fields[i]
+		}
+	}
+	return nil
+}
+
+func isObject(v *typed.Value) bool { return v.Class == typed.JSON && v.Bytes[0] == '{' }
+
+func quote(text string) string { return record.Private(fmt.Sprintf("%.60q", text)) }
+
+func inField(name string, err error) error {
+	if name == "" {
+		return err
+	}
+	return fmt.Errorf("field %s: %w", quote(name), err)
+}
