@@ -49,7 +49,7 @@ func upserts(t *testing.T, d *sqltest.DB) {
 			d.Exec(t, "DROP TABLE IF EXISTS t", "CREATE TABLE t ("+c.table+")")
 			sqltest.Must(t, tx.Begin(t.Context()))
 			defer func() { sqltest.Must(t, tx.Rollback(t.Context())) }()
-			calls := sqltest.Script{Rows: c.rows, Refused: c.refused, IgnoreDuplicates: name == "duplicates"}.Write(t, tx)
+			calls := sqltest.Upserts{Rows: c.rows, Refused: c.refused, IgnoreDuplicates: name == "duplicates"}.Write(t, tx)
 			if d.Expect(t, "SELECT "+c.read+" FROM t ORDER BY k", c.want); name == "defaults" && calls != 1 {
 				t.Errorf("the rows took %d statements, want 1", calls)
 			}

@@ -70,7 +70,7 @@ func TestUpsertsBesideStoredRows(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ses, path := sessionWith(t, "CREATE TABLE t ("+c.table+")")
 			sqltest.Must(t, ses.exec("BEGIN"))
-			sqltest.Script{Rows: c.rows, Refused: c.refused, IgnoreDuplicates: name == "duplicates"}.Write(t, ses)
+			sqltest.Upserts{Rows: c.rows, Refused: c.refused, IgnoreDuplicates: name == "duplicates"}.Write(t, ses)
 			expect(t, path, "SELECT * FROM t ORDER BY k", strings.ReplaceAll(c.want, " ", "\n"))
 		})
 	}

@@ -9,9 +9,9 @@ import (
 	"forebay/sinks/sqlsink"
 )
 
-// Script holds upserts for a dialect's Write, without a mapping. The table is t, and its key is k.
+// Upserts holds rows for a dialect's Write, without a mapping. The table is t, and its key is k.
 // A column named version is its version.
-type Script struct {
+type Upserts struct {
 	// Rows are separated by spaces, and values by commas. ? is absent, = is unchanged, and nil is
 	// NULL. A row that begins with - deletes.
 	Rows string
@@ -21,7 +21,7 @@ type Script struct {
 }
 
 // Write applies the rows and commits. It returns the number of calls that this took.
-func (s Script) Write(t *testing.T, tx sqlsink.Tx) (calls int) {
+func (s Upserts) Write(t *testing.T, tx sqlsink.Tx) (calls int) {
 	t.Helper()
 	stored, err := tx.Describe(t.Context(), "t")
 	Must(t, err)
@@ -57,7 +57,7 @@ func (s Script) Write(t *testing.T, tx sqlsink.Tx) (calls int) {
 	return calls
 }
 
-func (s Script) parse() (rows []*sqlsink.Row) {
+func (s Upserts) parse() (rows []*sqlsink.Row) {
 	classes := map[string]typed.Class{"?": typed.Absent, "=": typed.Unchanged, "nil": typed.Null}
 	for line := range strings.FieldsSeq(s.Rows) {
 		row := new(sqlsink.Row)
