@@ -342,3 +342,20 @@ func TestBlockedErrorText(t *testing.T) {
 		t.Error("does not unwrap to its cause")
 	}
 }
+
+func TestSinkLearnsWhetherRefusedRecordsAreLost(t *testing.T) {
+	for policy, want := range map[Policy]bool{Block: false, Park: false, Drop: true} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newFakeLog("a")
+			l.batch("t", 1)
+			var told []bool
+			cfg := custom(func(ctx context.Context, b record.Batch, settle func(context.Context, []record.Refusal) error) error {
+				told = append(told, b.DropsRefused)
+				return settle(ctx, nil)
+			}, policy)
+			r := run(t, testConfig(cfg), l)
+			expect(t, string(policy), told, []bool{want})
+			r.end()
+		})
+	}
+}
