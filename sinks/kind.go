@@ -107,6 +107,8 @@ type Env struct {
 	Stdout io.Writer
 	// Reread reads a secret from its file again. It may be nil, so sinks use [Env.Secret].
 	Reread func(key string) (Secret, bool)
+	// Neighbours is nil unless the settings have a TopicPattern. See [PatternSettings].
+	Neighbours *Neighbours
 }
 
 // Secret returns the current value of a secret. A sink calls it whenever it makes a connection.

@@ -106,7 +106,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 func (s *Settings) config(env sinks.Env) sqlsink.Config {
 	return sqlsink.Config{
 		Target: s.Target, Dialect: &dialect{settings: s, env: env},
-		Destination: "mysql:" + s.Table, Mapper: env.Mapper, Logger: env.Logger,
+		Destination: "mysql:" + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
 	}
 }
 

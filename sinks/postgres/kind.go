@@ -118,7 +118,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) { return sqlsink.NewSe
 func (s *Settings) config(env sinks.Env) sqlsink.Config {
 	return sqlsink.Config{
 		Target: s.Target, Dialect: &dialect{settings: s, env: env},
-		Destination: "postgres:" + s.Schema + "." + s.Table, Mapper: env.Mapper, Logger: env.Logger,
+		Destination: "postgres:" + s.Schema + "." + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
 	}
 }
 

@@ -77,7 +77,7 @@ func (s *Settings) config(env sinks.Env) Config {
 		Path: s.Path, Table: s.Table, Mode: s.Mode, Key: s.Key, Update: s.Update, Types: s.Types,
 		Create: s.Create, AddColumns: s.AddColumns, DeleteOnNil: s.DeleteOnNil,
 		Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates,
-		Shared: s.Shared, Mapper: env.Mapper, Logger: env.Logger,
+		Shared: s.Shared, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
 	}
 }
 

@@ -28,6 +28,19 @@ func (s *Sink) Claim(ctx context.Context) (sinks.Claim, error) {
 	return found, nil
 }
 
+// Owners implements [sinks.Sharer].
+func (s *Sink) Owners(ctx context.Context) ([]string, error) {
+	var names []string
+	err := s.readOnly(ctx, func(ses *session) (err error) {
+		names, err = s.shared.OwnersIn(uncancelled(), ses)
+		return err
+	})
+	if err != nil {
+		return nil, explain(err)
+	}
+	return names, nil
+}
+
 // readOnly runs op on a connection of its own, which changes no file. op may outlast the call.
 func (s *Sink) readOnly(ctx context.Context, op func(*session) error) error {
 	return s.stubborn.Do(ctx, func() error { return withReader(s.cfg.Path, op) })

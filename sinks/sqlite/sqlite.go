@@ -73,6 +73,8 @@ type Config struct {
 	Mapper sinks.Mapper
 	// Logger already carries the sink's name. It may be nil.
 	Logger *slog.Logger
+	// Neighbours lets sinks with different topics share a table with {topic}. It may be nil.
+	Neighbours *sinks.Neighbours
 }
 
 // Bounds of time and memory.
@@ -160,7 +162,7 @@ func build(cfg Config) (*Sink, error) {
 	s := &Sink{cfg: cfg, dialed: make(chan *session, 1)}
 	var err error
 	s.shared, err = sqlsink.New(sqlsink.Config{
-		Dialect: dialect{s}, Mapper: cfg.Mapper, Logger: cfg.Logger,
+		Dialect: dialect{s}, Mapper: cfg.Mapper, Logger: cfg.Logger, Neighbours: cfg.Neighbours,
 		Target: sqlsink.Target{
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
 			Create: cfg.Create, AddColumns: cfg.AddColumns, DeleteOnNil: cfg.DeleteOnNil,

@@ -30,10 +30,14 @@ func (s *Sink) ReadMarks(ctx context.Context, tx Querier, applied string) ([]sin
 	if err != nil {
 		return nil, err
 	}
+	key, err := s.findKey(ctx, tx, &sinks.Identity{})
+	if err != nil {
+		return nil, err
+	}
 	// One statement reads both tables, because a batch may commit between two.
 	read := func(positions string) ([][]string, error) {
 		return tx.Query(ctx, `SELECT lane, term, next, `+applied+`, `+positions+` FROM `+s.own("lanes")+
-			` WHERE target = ? AND log_id = ? ORDER BY lane`, s.target.Table, owner.LogID)
+			` WHERE target = ? AND log_id = ? ORDER BY lane`, key, owner.LogID)
 	}
 	from := ` FROM ` + s.own("positions") +
 		` p WHERE p.target = forebay_lanes.target AND p.log_id = forebay_lanes.log_id AND p.lane = forebay_lanes.lane`
@@ -70,7 +74,7 @@ func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error)
 	c := s.newClaim(id)
 	defer func() { _ = s.Close() }() // it cannot fail
 	var marks []sinks.Mark
-	n, err := s.start(ctx, func(n *session) error {
+	n, err := s.startClaim(ctx, func(n *session) error {
 		if err := c.prepare(ctx, n.conn); err != nil {
 			return err
 		}

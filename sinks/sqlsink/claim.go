@@ -17,7 +17,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	}
 	c := s.newClaim(id)
 	id = c.id
-	n, err := s.start(ctx, func(n *session) error { return c.run(ctx, n.conn) })
+	n, err := s.startClaim(ctx, func(n *session) error { return c.run(ctx, n.conn) })
 	if err != nil {
 		s.ledger = nil
 		return fmt.Errorf("opening %s, table %q: %w", s.traits.Where, s.target.Table, s.explain(err))
@@ -47,7 +47,7 @@ func (s *Sink) newClaim(id sinks.Identity) *claim {
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
-	s.ledger, s.abandoned = &ledger{s.layout, id}, nil
+	s.ledger, s.abandoned = &ledger{s.layout, id, s.target.Table}, nil
 	s.positions = &positionsTable{ledger: s.ledger}
 	return &claim{ledger: s.ledger, positions: s.positions}
 }
@@ -85,7 +85,8 @@ func (c *claim) prepare(ctx context.Context, conn Conn) error {
 // leaders, because a leader that is cut off keeps its locks for hours.
 func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 	server := tx.(ServerTx)
-	if _, _, err := c.checkOwner(ctx, tx); err != nil {
+	_, owned, err := c.checkOwner(ctx, tx)
+	if err != nil {
 		return err
 	}
 	for _, own := range server.OwnTables() {
@@ -109,6 +110,9 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 	}
 	if lane.term > c.id.Term {
 		return fenced(lane.term, c.id.Term)
+	}
+	if !owned && c.contested() {
+		return nil // the other connections may be the neighbour's
 	}
 	return server.Evict(ctx, "")
 }
@@ -156,7 +160,7 @@ func (c *claim) want() sinks.Claim {
 // checkOwner refuses a target that has another owner or an unknown format, or that should have an
 // owner and has none.
 func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned bool, err error) {
-	is, err = c.readOwner(ctx, tx, "generation")
+	is, err = c.takeKey(ctx, tx)
 	switch {
 	case errors.Is(err, errNoRow) || c.traits.Server && NoTable.Is(err):
 		return is, false, c.unclaimed()
@@ -182,7 +186,7 @@ func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned boo
 	if c.traits.Server {
 		table = c.own("sinks")
 	}
-	release := fmt.Sprintf("DELETE FROM %s WHERE target = '%s'", table, strings.ReplaceAll(c.target.Table, "'", "''"))
+	release := fmt.Sprintf("DELETE FROM %s WHERE target = '%s'", table, strings.ReplaceAll(c.key, "'", "''"))
 	return is, true, sinks.Permanent(fmt.Errorf("%w: it is of %s: %s; or, if its rows are to be kept and added to, and it is certain that nobody else delivers into it, run in the database: %s",
 		sinks.ErrForeign, of, c.elsewhere(), release))
 }
@@ -195,13 +199,13 @@ func (c *claim) writeOwner(ctx context.Context, tx Querier, is owner, owned bool
 	}
 	if !owned {
 		return tx.Exec(ctx, `INSERT INTO `+c.own("sinks")+` (target, format, gateway, log_id, sink, node, generation) VALUES (?, ?, ?, ?, ?, ?, ?)`,
-			c.target.Table, int64(format), want.Gateway, want.LogID, want.Sink, node, int64(want.Generation))
+			c.key, int64(format), want.Gateway, want.LogID, want.Sink, node, int64(want.Generation))
 	}
 	set := ` SET sink = ?, node = ?, generation = ?`
 	if c.traits.Server && is.Sink != want.Sink {
 		set += `, renamed = 1`
 	}
-	return tx.Exec(ctx, `UPDATE `+c.own("sinks")+set+` WHERE target = ?`, want.Sink, node, int64(max(is.Generation, want.Generation)), c.target.Table)
+	return tx.Exec(ctx, `UPDATE `+c.own("sinks")+set+` WHERE target = ?`, want.Sink, node, int64(max(is.Generation, want.Generation)), c.key)
 }
 
 // table checks the table of a sink that has only one. It makes or changes the table if the

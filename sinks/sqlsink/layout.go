@@ -69,6 +69,8 @@ type layout struct {
 	named []Column
 	// names gives each record's table. It is nil if Target.Table has no expression.
 	names *names
+	// neighbours is [Config.Neighbours].
+	neighbours *sinks.Neighbours
 	// doubts are settings that are valid, and probably mistakes.
 	doubts []string
 }

@@ -17,10 +17,12 @@ const format = 1
 // errNoRow means that a query of the sink's own tables found nothing.
 var errNoRow = errors.New("no row")
 
-// ledger reads and writes the sink's own tables for one opening. It never changes.
+// ledger reads and writes the sink's own tables for one opening. Only its claim changes it.
 type ledger struct {
 	*layout
 	id sinks.Identity
+	// key is the sink's value in the column target.
+	key string
 }
 
 // ofLane selects the rows of one lane. Its arguments are those of withLane.
@@ -32,7 +34,7 @@ func (lg *ledger) withLane(numbers ...uint64) []any {
 	for _, n := range numbers {
 		args = append(args, int64(n))
 	}
-	return append(args, lg.target.Table, lg.id.LogID, int64(lg.id.Lane))
+	return append(args, lg.key, lg.id.LogID, int64(lg.id.Lane))
 }
 
 // own returns the identifier of the table forebay_<name>.
@@ -57,12 +59,20 @@ type owner struct {
 }
 
 // readOwner reads the owner of the target. generation is the SQL for that column.
-func (l *layout) readOwner(ctx context.Context, tx Querier, generation string) (o owner, err error) {
+func (l *layout) readOwner(ctx context.Context, tx Querier, generation string) (owner, error) {
+	key, err := l.findKey(ctx, tx, &sinks.Identity{})
+	if err != nil {
+		return owner{}, err
+	}
+	return l.ownerOf(ctx, tx, key, generation)
+}
+
+func (l *layout) ownerOf(ctx context.Context, tx Querier, key, generation string) (o owner, err error) {
 	renamed := "1" // a file does not store it
 	if l.traits.Server {
 		renamed = "renamed"
 	}
-	rows, err := tx.Query(ctx, `SELECT format, `+generation+`, gateway, log_id, sink, node, `+renamed+` FROM `+l.own("sinks")+` WHERE target = ?`, l.target.Table)
+	rows, err := tx.Query(ctx, `SELECT format, `+generation+`, gateway, log_id, sink, node, `+renamed+` FROM `+l.own("sinks")+` WHERE target = ?`, key)
 	if err != nil {
 		return o, err
 	}

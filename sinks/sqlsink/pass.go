@@ -119,7 +119,7 @@ func (p *pass) begin(ctx context.Context) error {
 	if p.traits.Server && p.target.Mode != Insert {
 		shared := p.target.Mode == Upsert && !p.sink.exclusive.Load()
 		err := p.step(ctx, "lock", func(ctx context.Context, tx Tx) error {
-			return tx.(ServerTx).Lock(ctx, "rows "+p.target.Table, shared)
+			return tx.(ServerTx).Lock(ctx, "rows "+p.key, shared)
 		})
 		if err != nil {
 			return err

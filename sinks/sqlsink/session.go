@@ -41,7 +41,7 @@ func (s *Sink) start(ctx context.Context, first func(*session) error) (*session,
 		fresh := n == nil
 		if fresh {
 			id := &s.ledger.id
-			mark := Mark{Lane: Digest(s.target.Table, id.LogID, fmt.Sprint(id.Lane)), Session: rand.Text()[:16]}
+			mark := Mark{Lane: Digest(s.ledger.key, id.LogID, fmt.Sprint(id.Lane)), Session: rand.Text()[:16]}
 			conn, err := s.dialect.Dial(ctx, mark)
 			if err != nil {
 				return nil, err

@@ -50,6 +50,8 @@ type Config struct {
 	Mapper sinks.Mapper
 	// Logger already carries the sink's name. It may be nil.
 	Logger *slog.Logger
+	// Neighbours lets sinks with different topics share a table with {topic}. It may be nil.
+	Neighbours *sinks.Neighbours
 }
 
 // Sink is the sink of one lane. Package sinks has the rules for calling it.
@@ -97,6 +99,7 @@ type progress struct {
 func New(cfg Config) (*Sink, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	l, err := newLayout(&cfg)
+	l.neighbours = cfg.Neighbours
 	return &Sink{
 		layout: l, destination: cfg.Destination,
 		calls: map[*call]struct{}{}, callEnded: make(chan struct{}), given: map[[2]string]bool{},

@@ -24,7 +24,7 @@ func (f *Flavor) Cases(t *testing.T) {
 	cases := map[string]func(*testing.T, *DB){
 		"ReadBack": readBack, "ReadBackTypes": readBackTypes,
 		"Accumulate": accumulate, "UpsertAndDelete": upsertAndDelete, "BadRows": badRows,
-		"TablesAndColumns": tablesAndColumns, "LanesMeet": lanesMeet, "Overlap": overlap,
+		"TablesAndColumns": tablesAndColumns, "LanesMeet": lanesMeet, "Overlap": overlap, "SharedPattern": sharedPattern,
 		"Examples": examples, "Network": network, "LateCommit": lateCommit, "Replaced": replaced, "Killed": killed,
 		"Renamed": renamed, "OddTableNames": oddTableNames, "PositionsRefused": positionsRefused, "AddedAgain": addedAgain,
 	}
