@@ -78,6 +78,7 @@ func (c *Config) fill(id string, kinds kindList) {
 	c.fillWAL()
 	c.fillSinks(kinds)
 	c.fillRegistries()
+	c.fillNeighbours()
 }
 
 // validate checks the rules that the types cannot express.

@@ -40,6 +40,8 @@ type Sink struct {
 	Tables []Table `toml:"-"`
 	// Secrets are the secrets of the kind's table that came from files.
 	Secrets FileSecrets `toml:"-"`
+	// Neighbours is nil unless the sink gives each topic a place of its own.
+	Neighbours *sinks.Neighbours `toml:"-"`
 	// Fetched is Mapping with the columns of its schema. It is nil in a File. Package sinkbuild
 	// sets it in a copy, from which one sink is built.
 	Fetched sinks.Mapper `toml:"-"`

@@ -174,6 +174,9 @@ func (cl *claimer) recognize(term context.Context, name string, sink sinks.Sink)
 			}
 		}
 	}
+	if err := cl.checkNeighbours(ctx, name, sink); err != nil {
+		return err
+	}
 	if was := cl.formerName(ctx, name, sink); was != "" {
 		return cl.rename(ctx, name, was, sink)
 	}

@@ -126,6 +126,9 @@ func (cl *claimer) reviewOwner(ctx context.Context, name string, sink sinks.Sink
 		return err
 	}
 	claim, err := sink.(sinks.Claimant).Claim(ctx)
+	if cl.config.Sinks[name].Neighbours != nil && errors.Is(err, sinks.ErrForeign) {
+		return err
+	}
 	if _, formed := cl.lane.Identity(); err != nil || !formed {
 		return nil // it is missing, or Open will report the problem
 	}

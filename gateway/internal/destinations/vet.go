@@ -87,6 +87,9 @@ func (r *Registry) vetSink(ctx context.Context, name string, lanes []*claimer) e
 
 // vetPlace compares a destination with one lane. A paused sink is not touched.
 func (cl *claimer) vetPlace(ctx context.Context, name string, sink sinks.Sink, place string) error {
+	if err := cl.checkNeighbours(ctx, name, sink); err != nil {
+		return err
+	}
 	known, there := cl.lane.Sink(name)
 	if there {
 		if err := cl.checkLettersOnly(ctx, name); err != nil || known.Paused {

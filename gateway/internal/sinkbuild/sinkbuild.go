@@ -30,7 +30,7 @@ func New(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.
 		mapper = c.Fetched
 	}
 	return c.Settings().New(sinks.Env{
-		Mapper: mapper, Logger: logger.With("sink", name), Stdout: out, Reread: c.Secrets.Reread,
+		Mapper: mapper, Logger: logger.With("sink", name), Stdout: out, Reread: c.Secrets.Reread, Neighbours: c.Neighbours,
 	})
 }
 

@@ -34,7 +34,7 @@ func Check(f *config.File, known error) (*config.File, error) {
 	}
 	err := f.Check(known, func(report config.Report) {
 		checkCertificates(f, report)
-		destinations := map[string]string{}
+		destinations := map[string][]string{}
 		for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
 			if f.CheckSinkFiles(name, report) {
 				checkSink(name, f.Sinks[name], destinations, report)
@@ -71,7 +71,7 @@ func checkCertificates(f *config.File, report config.Report) {
 
 // checkSink checks the mapping, then the settings, then that no other sink has the same
 // destination. destinations maps the destinations seen so far to their sinks.
-func checkSink(name string, c config.Sink, destinations map[string]string, report config.Report) {
+func checkSink(name string, c config.Sink, destinations map[string][]string, report config.Report) {
 	mapper, err := sinkbuild.Mapper(c.Mapping)
 	if err != nil {
 		sinks.EachSetting(err, report.Under("sinks."+name+".mapping").Failure)
@@ -84,10 +84,14 @@ func checkSink(name string, c config.Sink, destinations map[string]string, repor
 	if destination == "" {
 		return
 	}
-	if other, taken := destinations[destination]; taken {
-		report(destinationKey(name, c), "writes to the same place as sinks.%s (%s): give each sink a destination of its own", other, destination)
+	own, rivals := "a destination", slices.Clone(destinations[destination])
+	if n := c.Neighbours; n != nil {
+		own, rivals = "topics or a destination", slices.DeleteFunc(rivals, func(other string) bool { return slices.Contains(n.Apart, other) })
 	}
-	destinations[destination] = name
+	if len(rivals) > 0 {
+		report(destinationKey(name, c), "writes to the same place as sinks.%s (%s): give each sink %s of its own", rivals[len(rivals)-1], destination, own)
+	}
+	destinations[destination] = append(destinations[destination], name)
 }
 
 // destinationKey returns the key that names a sink's destination, or else the table of its kind.
