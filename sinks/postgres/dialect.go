@@ -15,6 +15,8 @@ import (
 type dialect struct {
 	settings *Settings
 	env      sinks.Env
+	// qualified is true if the key table has named the schema.
+	qualified bool
 }
 
 // The bounds of one COPY. Its round trip is small beside the work for this much data.

@@ -7,7 +7,6 @@ package postgres
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
@@ -70,7 +69,7 @@ var (
 const defaultPort = 5432
 
 func defaults() *Settings {
-	return &Settings{Port: defaultPort, Schema: "public", Target: sqlsink.Defaults()}
+	return &Settings{Port: defaultPort, Schema: defaultSchema, Target: sqlsink.Defaults()}
 }
 
 // Validate implements [sinks.Settings].
@@ -88,12 +87,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	if s.SSLMode != "" {
 		setting.OneOf(report, "sslmode", s.SSLMode, "disable", "allow", "prefer", "require", "verify-ca", "verify-full")
 	}
-	if err := checkName(s.Schema); err != nil {
-		report("schema", "%v", err)
-	}
-	if plain, _, _ := strings.Cut(s.Table, "{"); strings.Contains(plain, ".") {
-		report("table", "%q has a dot: write the schema in the key schema, and only the table's name here", s.Table)
-	}
+	s.validateNames(report)
 	s.Target.Validate(setup, report)
 }
 
@@ -116,8 +110,9 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) { return sqlsink.NewSe
 // config leaves the address out of the destination, because a fail-over changes it. The owner
 // that the database stores tells one database from another.
 func (s *Settings) config(env sinks.Env) sqlsink.Config {
+	s, qualified := s.resolved()
 	return sqlsink.Config{
-		Target: s.Target, Dialect: &dialect{settings: s, env: env},
+		Target: s.Target, Dialect: &dialect{settings: s, env: env, qualified: qualified},
 		Destination: "postgres:" + s.Schema + "." + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
 	}
 }

@@ -58,6 +58,7 @@ func TestPostgres(t *testing.T) {
 	t.Run("TLS", func(t *testing.T) { secured(t, f.New(t)) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
 	t.Run("Writes", func(t *testing.T) { sqltest.Writes(t, f.New(t)) })
+	t.Run("Tables", func(t *testing.T) { tables(t, f.New(t)) })
 	t.Run("Conformance", f.Conformance)
 }
 

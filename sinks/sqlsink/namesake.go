@@ -1,0 +1,45 @@
+package sqlsink
+
+import (
+	"context"
+	"fmt"
+
+	"forebay/sinks"
+)
+
+// NamesakeFinder is an optional part of a Definer. The sink never follows a name to a table of
+// another spelling. The name is the key of the ledger, so one table could get two owners.
+type NamesakeFinder interface {
+	// Namesake returns the spelling that was probably meant, as a value for [Target.Table], and how
+	// it differs. It returns "" if the table exists, or if nothing is like it.
+	Namesake(ctx context.Context, table string) (meant, why string, err error)
+}
+
+// refuseNamesake stops a new sink before it makes a table beside the one that was meant.
+func (l *layout) refuseNamesake(ctx context.Context, tx Definer) error {
+	finder, ok := tx.(NamesakeFinder)
+	if !ok {
+		return nil
+	}
+	meant, why, err := finder.Namesake(ctx, l.target.Table)
+	if meant == "" {
+		return err
+	}
+	return sinks.Permanent(fmt.Errorf("there is no table %s: did you mean table = %q? %s. If you want both, make the missing one by hand",
+		l.dialect.Qualify(l.target.Table), meant, why))
+}
+
+// warnOfNamesake comes before a working sink makes a table. One record's name must not stop the
+// sink, and two topics may well differ only in case.
+func (l *layout) warnOfNamesake(ctx context.Context, tx Definer, name string) error {
+	finder, ok := tx.(NamesakeFinder)
+	if !ok {
+		return nil
+	}
+	meant, why, err := finder.Namesake(ctx, name)
+	if meant != "" {
+		l.logger.Warn("sink makes a table beside one of a similar name", "table", name, "reason", why,
+			"help", fmt.Sprintf("if you meant %s, change the key table", meant))
+	}
+	return err
+}
