@@ -36,8 +36,8 @@ func cutSign(text []byte) (negative bool, rest []byte) {
 	return false, text
 }
 
-// parse reads a number of JSON. It also takes +1, 007, 1. and .5.
-func (n *number) parse(text []byte) bool {
+// parseNumber reads a number of JSON. It also takes +1, 007, 1. and .5.
+func parseNumber(text []byte) (n number, ok bool) {
 	n.negative, text = cutSign(text)
 	if n.whole, text = cutDigits(text); len(text) > 0 && text[0] == '.' {
 		n.fraction, text = cutDigits(text[1:])
@@ -45,14 +45,14 @@ func (n *number) parse(text []byte) bool {
 	if len(text) > 0 && text[0]|0x20 == 'e' {
 		negative, digits := cutSign(text[1:])
 		if digits, text = cutDigits(digits); len(digits) == 0 || len(digits) > maxExponentDigits {
-			return false
+			return n, false
 		}
 		if n.exponent, _ = strconv.Atoi(view(digits)); negative {
 			n.exponent = -n.exponent
 		}
 	}
 	longer := max(len(n.whole), len(n.fraction))
-	return len(text) == 0 && longer > 0 && longer <= maxDigits
+	return n, len(text) == 0 && longer > 0 && longer <= maxDigits
 }
 
 // digit returns the digit at an index, counted from the first. Zeros follow the last.
@@ -126,8 +126,8 @@ func Unscaled(text []byte, places int) (hi int64, lo uint64, ok bool) {
 		}
 		return units >> 63, uint64(units), true
 	}
-	var n number
-	if !n.parse(text) {
+	n, ok := parseNumber(text)
+	if !ok {
 		return 0, 0, false
 	}
 	n.exponent += places
@@ -142,7 +142,10 @@ func Unscaled(text []byte, places int) (hi int64, lo uint64, ok bool) {
 }
 
 // IsNumeral tells whether text is a decimal number.
-func IsNumeral(text []byte) bool { return new(number).parse(text) }
+func IsNumeral(text []byte) bool {
+	_, ok := parseNumber(text)
+	return ok
+}
 
 // SameFloat returns the float that is nearest to a decimal number. same is true if the shortest
 // digits of that float are the number's.

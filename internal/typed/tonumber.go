@@ -95,8 +95,8 @@ func holds(f float64, whole []byte, bits int) bool {
 }
 
 func (v *Value) parseFloat() (err error) {
-	var n number
-	if !n.parse(v.Bytes) {
+	n, ok := parseNumber(v.Bytes)
+	if !ok {
 		return v.parseNonFinite()
 	}
 	if v.Float, err = strconv.ParseFloat(view(v.Bytes), 64); err != nil {
@@ -135,8 +135,8 @@ func (v *Value) toDecimal(t *Type, r *Rules) error {
 	default:
 		return v.misfit(noNumber)
 	}
-	var n number
-	if !n.parse(v.Bytes) {
+	n, ok := parseNumber(v.Bytes)
+	if !ok {
 		if err := v.parseNonFinite(); err != nil || t.NonFinite {
 			return err
 		}

@@ -130,8 +130,8 @@ func (v *Value) count(unit Unit) error {
 
 // floorScaled returns text × 10^places, rounded down. ok is false beyond maxMicro.
 func floorScaled(text []byte, places int) (scaled int64, exact, ok bool) {
-	var n number
-	if !n.parse(text) {
+	n, ok := parseNumber(text)
+	if !ok {
 		return 0, false, false
 	}
 	n.exponent += places

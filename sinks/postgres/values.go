@@ -14,12 +14,12 @@ import (
 
 // Fit implements [sqlsink.Converter].
 func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
-	t := &c.Type
-	if t.Class == sqlsink.Decimal && c.Kind == sinks.KindUint { // its numeric would round a fraction
-		t = new(c.Type)
-		t.Exact = true
+	if c.Kind == sinks.KindUint && c.Class == sqlsink.Decimal && !v.Connect { // a numeric takes more
+		if err := typed.Convert(&typed.Type{Class: typed.Int, Unsigned: true}, &c.Rules, v); err != nil {
+			return c.Refuse(err)
+		}
 	}
-	if err := fit(t, &c.Rules, v); err != nil {
+	if err := fit(&c.Type, &c.Rules, v); err != nil {
 		return c.Refuse(err)
 	}
 	return nil
