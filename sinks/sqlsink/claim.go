@@ -86,6 +86,9 @@ func (c *claim) prepare(ctx context.Context, conn Conn) error {
 func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 	server := tx.(ServerTx)
 	_, owned, err := c.checkOwner(ctx, tx)
+	if err == nil && !owned {
+		err = c.refuseNamesake(ctx, tx)
+	}
 	if err != nil {
 		return err
 	}

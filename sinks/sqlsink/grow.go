@@ -92,6 +92,9 @@ func (l *layout) create(ctx context.Context, tx Definer, t *Table) error {
 	if stored, err := tx.Describe(ctx, t.Name); stored != nil || err != nil {
 		return err // another lane or another spelling of the name was faster
 	}
+	if err := l.warnOfNamesake(ctx, tx, t.Name); err != nil {
+		return err
+	}
 	statement := tx.CreateSQL(t)
 	if err := tx.Define(ctx, statement); err != nil {
 		return fmt.Errorf("making the table: %w; an administrator can make it instead: %s", err, statement)

@@ -196,6 +196,11 @@ func (l *layout) bind(ctx context.Context, tx Tx, name string, stored *Stored) (
 // define makes a table or adds its missing columns.
 func (l *layout) define(ctx context.Context, tx Definer, name string, stored *Stored) error {
 	_, changes, err := l.plan(tx, name, stored)
+	if stored == nil && err == nil {
+		if err := l.warnOfNamesake(ctx, tx, name); err != nil {
+			return err
+		}
+	}
 	for _, statement := range changes {
 		switch err := tx.Define(ctx, statement); {
 		case err != nil && stored == nil:
