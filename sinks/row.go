@@ -20,7 +20,9 @@ type Row struct {
 	Cells []Value
 	// Fields holds the record's fields that no column of the mapping has taken, in their order.
 	Fields []Field
-	Op     Op
+	// Taken has for each cell the field of its name, with its Kind and Key. It may be shorter.
+	Taken []Field
+	Op    Op
 	// Delete removes the row with this key. Only the values of the key can be relied on.
 	Delete bool
 }

@@ -53,7 +53,7 @@ func (r *Rows) Add(rec *Record) *Row {
 	if len(r.List) > 1 && cap(row.Fields) > keepFields {
 		row.Fields = nil
 	}
-	*row = Row{Record: rec, Value: rec.Value, Columns: row.Columns[:0], Cells: row.Cells[:0], Fields: row.Fields[:0]}
+	*row = Row{Record: rec, Value: rec.Value, Columns: row.Columns[:0], Cells: row.Cells[:0], Fields: row.Fields[:0], Taken: row.Taken[:0]}
 	return row
 }
 

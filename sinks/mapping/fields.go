@@ -173,6 +173,12 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field) error {
 	for i, column := range to {
 		if column >= 0 {
 			row.Cells[column] = fields[i].Value
+			if fields[i].Key || fields[i].Kind != "" {
+				for len(row.Taken) <= column {
+					row.Taken = append(row.Taken, typed.Field{})
+				}
+				row.Taken[column] = fields[i]
+			}
 		} else if !doubt || !f.computed[typed.Fold(string(fields[i].Name))] {
 			row.Fields = append(row.Fields, fields[i])
 		}
