@@ -29,6 +29,7 @@ func (d *dialect) Traits() sqlsink.Traits {
 	return sqlsink.Traits{
 		Where: "PostgreSQL", Elsewhere: "table or database", Server: true, Aborts: true, Applied: "had",
 		ChunkRows: chunkRows, ChunkBytes: chunkBytes,
+		SystemColumns: []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"},
 		CreatePositions: "CREATE TABLE IF NOT EXISTS " + d.Qualify("forebay_positions") + ` (target text, log_id text, lane bigint,
 			next bigint NOT NULL, positions text NOT NULL, PRIMARY KEY (target, log_id, lane))`,
 		ReplacePositions: "ON CONFLICT (target, log_id, lane) DO UPDATE SET next = excluded.next, positions = excluded.positions",
