@@ -18,8 +18,16 @@ type group struct {
 	first, last record.BatchID
 }
 
-// logged counts the items that come from the log.
-func (g *group) logged() int64 { return g.count[wanted] + g.count[filtered] + g.count[refused] }
+// logged counts the records of the log.
+func (g *group) logged() int64 {
+	return g.count[wanted] - g.count[further] + g.count[filtered] + g.count[refused]
+}
+
+// spare returns the rows that deliveries outside the audit have written, of so many in all.
+func (g *group) spare(deliveries int64) int64 {
+	rowsEach := max(1, g.count[wanted]/max(1, g.count[wanted]-g.count[further]))
+	return max(0, deliveries-g.logged()) * rowsEach
+}
 
 // atSink says how the rows of a logged offset differ, or returns "". spare is the number of rows
 // that batches outside the audit may have written.

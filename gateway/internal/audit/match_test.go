@@ -83,3 +83,12 @@ func TestOnlyKafkaHavingARecordIsLoss(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestARecordThatCameTwiceExcusesAllItsRows(t *testing.T) {
+	for rows, want := range map[int64]Kind{2: Absent, 3: "", 6: "", 7: Repeated} {
+		g := group{count: [roles]int64{found: rows, wanted: 3, further: 2}, matched: min(rows, 3)}
+		if got := g.atSink(g.spare(2)); got != want {
+			t.Errorf("%d rows give %q, want %q", rows, got, want)
+		}
+	}
+}

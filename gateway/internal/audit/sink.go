@@ -162,7 +162,10 @@ func (s *sinkCheck) expect(ctx context.Context, batch record.BatchID, rec *recor
 	}
 	for i := 0; i < len(e.Digests) && err == nil; i++ {
 		it.role, it.digest = wanted, e.Digests[i]
-		err = into.add(it)
+		if err = into.add(it); err == nil && i > 0 {
+			it.role = further
+			err = s.items.add(it)
+		}
 	}
 	return err
 }
@@ -272,7 +275,7 @@ func (s *sinkCheck) judge(g *group, routes int64) {
 	}
 	var spare int64
 	if !s.traits.Files && g.count[found] > g.count[wanted] {
-		spare = max(0, routes*s.audit.history.readings(g.first.Lane, p, g.offset)-g.logged())
+		spare = g.spare(routes * s.audit.history.readings(g.first.Lane, p, g.offset))
 	}
 	if kind := g.atSink(spare); kind != "" {
 		s.differs(kind, p, g.offset)

@@ -23,6 +23,7 @@ const (
 	wanted               // a record of the log, as it should be read back
 	filtered             // a record that today's filter leaves out
 	refused              // a record that today's mapping refuses
+	further              // stands beside each wanted row of a record but the first
 	roles
 )
 
