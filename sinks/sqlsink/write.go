@@ -53,6 +53,9 @@ func (p *pass) wait() error {
 		if row.more { // the record's last row stands for it
 			continue
 		}
+		if err := p.blameTable(row); err != nil {
+			return err
+		}
 		p.badRows = p.badRows || BadRow.Is(row.Refused)
 		rec := record.Record{Topic: row.id.Topic, Partition: row.id.Partition, Offset: row.id.Offset}
 		if err := p.refusals.Add(&rec, row.Refused); err != nil {
