@@ -112,15 +112,14 @@ func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 	case deletes && !col.Key && (!col.Version || v.IsNil() || v.Class == typed.Unchanged):
 		*v = Value{}
 	case v.Class == typed.Unchanged && (t.Mode != Upsert || col.Key):
-		return fmt.Errorf("the event leaves out the unchanged value of column %q, and there is no stored row to take it from: "+
-			"set REPLICA IDENTITY FULL on the source table", col.Name)
+		return NothingToKeep(col.Name)
 	case v.Class == typed.Unchanged:
 		*v = Value{Class: typed.Unchanged}
 	case !v.IsNil():
 		given := *v
 		if err := l.dialect.Fit(col, v); err != nil && l.widens(t, col, &given) {
 			t.filler.outgrown = l.target.AddColumns
-			return col.Refuse(errors.New("the number has decimals or is too large: change the column's type, or let addColumns = true widen it"))
+			return col.Refuse(l.errNarrow())
 		} else if err != nil {
 			return err
 		}
@@ -129,8 +128,8 @@ func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 		return fmt.Errorf("column %q is part of the key and has no value", col.Name)
 	case col.Update != "" && (col.MayBeUnset || l.traits.Server):
 		return fmt.Errorf("column %q accumulates and has no value", col.Name)
-	case v.Class == Null, l.fields && col.stored != nil && col.stored.HasDefault && col.Update == "":
-	case i >= len(l.columns) && l.traits.Server && col.stored != nil && col.stored.required() && !t.Stored.Triggers:
+	case v.Class == Null, col.stored != nil && col.stored.HasDefault && col.Update == "":
+	case i >= len(l.columns) && l.traits.Server && col.stored != nil && col.stored.required() && (!t.Stored.Triggers || t.Stored.OnlyRefers):
 		t.filler.missed[i] = true // the server would take a statement for each such row
 		return fmt.Errorf("column %q is NOT NULL, and the record has no such field", col.Name)
 	default:

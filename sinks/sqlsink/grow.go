@@ -71,21 +71,25 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 	if err != nil || !slices.Contains(s.narrow, true) && !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.stored == nil }) {
 		return err
 	}
-	l := a.layout
-	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) error {
+	l, changed := a.layout, true
+	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) (err error) {
 		if t.Stored == nil {
 			return l.create(ctx, tx, t)
 		}
-		return l.alter(ctx, tx, t, s.narrow)
+		changed, err = l.alter(ctx, tx, t, s.narrow)
+		return err
 	})
 	if Misfit.Is(err) && t.Stored == nil && a.fixed == "" {
 		a.unmade[t.Name] = err
 		return nil
 	}
-	if a.grown = false; err == nil && s.unwrap != "" {
+	if err != nil {
+		return err
+	}
+	if a.grown = a.grown && !changed; s.unwrap != "" {
 		l.logger.Warn("sink has made columns of what looks like an envelope: the mapping may need "+s.unwrap, "table", t.Name)
 	}
-	return err
+	return nil
 }
 
 func (l *layout) create(ctx context.Context, tx Definer, t *Table) error {
@@ -104,28 +108,33 @@ func (l *layout) create(ctx context.Context, tx Definer, t *Table) error {
 }
 
 // alter adds the columns that are not stored, and widens those that narrow marks.
-func (l *layout) alter(ctx context.Context, tx Definer, t *Table, narrow []bool) error {
+func (l *layout) alter(ctx context.Context, tx Definer, t *Table, narrow []bool) (changed bool, err error) {
 	if now, err := tx.Describe(ctx, t.Name); err != nil || now == nil || len(now.Columns) != len(t.Stored.Columns) {
-		return err // the survey is out of date
+		return true, err // the survey is out of date
 	}
 	for i, c := range t.Columns {
 		switch {
 		case c.stored == nil:
 			statement := tx.AddSQL(t, &c)
 			if err := tx.Define(ctx, statement); err != nil {
-				return fmt.Errorf("adding column %q: %w", c.Name, err)
+				return false, fmt.Errorf("adding column %q: %w", c.Name, err)
 			}
+			changed = true
 			l.logger.Info("sink adds a column to its table", "table", t.Name, "statement", statement)
 		case narrow[i]:
-			wide, err := l.widened(c), errors.ErrUnsupported
+			wide, err := l.widened(c), Misfit.Mark(errors.ErrUnsupported)
 			if widener, ok := tx.(Widener); ok {
 				err = widener.Widen(ctx, t, &wide)
 			}
-			if err != nil {
-				return fmt.Errorf("widening column %q to %s: %w. Change it yourself, or state its type in types to refuse decimals", c.Name, wide.SQL, err)
+			if Misfit.Is(err) { // one record must not stop the sink
+				l.logger.Warn("sink cannot widen a column, and refuses decimals for it", "table", t.Name, "column", c.Name, "reason", err)
+				continue
+			} else if err != nil {
+				return false, fmt.Errorf("widening column %q to %s: %w", c.Name, wide.SQL, err)
 			}
+			changed = true
 			l.logger.Info("sink widens a column of its table", "table", t.Name, "column", c.Name, "type", wide.SQL)
 		}
 	}
-	return nil
+	return changed, nil
 }

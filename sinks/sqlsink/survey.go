@@ -47,9 +47,15 @@ func (s *survey) add(row *sinks.Row) {
 		s.narrow[i] = s.narrow[i] || s.layout.widens(s.table, &s.table.Columns[i], v)
 	}
 	for i := range row.Cells {
-		s.cells[i].Add(&row.Cells[i], "")
+		c, kind := &s.table.Columns[i], ""
+		if i < len(row.Taken) {
+			if c.Key = c.Key || row.Taken[i].Key && s.layout.takesEventKey(s.table); c.expression == "" {
+				kind = row.Taken[i].Kind
+			}
+		}
+		s.cells[i].Add(&row.Cells[i], kind)
 		look(i, &row.Cells[i])
-		s.filled = s.filled || !row.Cells[i].IsNil() && s.table.Columns[i].fromValue
+		s.filled = s.filled || !row.Cells[i].IsNil() && c.fromValue
 	}
 	s.left = s.left[:0]
 	for i, column := range to {
@@ -67,12 +73,21 @@ func (s *survey) add(row *sinks.Row) {
 // settings state stays, and so does that of an id or a flag.
 func (l *layout) widens(t *Table, c *Column, v *Value) bool {
 	if !l.fields || c.Class != Int || v.Class != Decimal && v.Class != Float || c.stored == nil || !c.takesAnyType() ||
-		c.Key || slices.Contains([]string{"bit", "year"}, c.Base) || SameName(c.SQL, "tinyint(1)") ||
+		c.Key || c.Version || slices.Contains([]string{"bit", "year"}, c.Base) || SameName(c.SQL, "tinyint(1)") ||
 		slices.ContainsFunc(t.Stored.Unique, func(x Index) bool { return slices.Contains(x.Columns, c.Name) }) {
 		return false
 	}
 	fits := func(c Column, v Value) bool { return l.dialect.Fit(&c, &v) == nil }
 	return !fits(*c, *v) && fits(l.widened(*c), *v)
+}
+
+// errNarrow is the reason to refuse a value for which widens is true.
+func (l *layout) errNarrow() error {
+	const what = "the number has decimals or is too large: "
+	if l.target.AddColumns {
+		return errors.New(what + "change the column's type, which the sink could not do")
+	}
+	return errors.New(what + "set addColumns = true to widen the column, or change its type")
 }
 
 func (l *layout) widened(c Column) Column {
