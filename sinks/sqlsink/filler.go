@@ -1,10 +1,12 @@
 package sqlsink
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 
+	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
 )
@@ -81,6 +83,18 @@ func (f *filler) appendRow(dst []Value, from *sinks.Row, deletes bool) ([]Value,
 		f.watch.Row(dst[at:])
 	}
 	return dst, err
+}
+
+// report passes on the findings. A column that has got its default was not nil.
+func (f *filler) report(ctx context.Context) {
+	f.watch.Report(ctx)
+	var defaults record.Findings
+	for _, c := range f.table.Columns[len(f.layout.columns):] {
+		if c.stored.HasDefault {
+			defaults.NoteColumn(c.Name, record.ColumnUse{Filled: true})
+		}
+	}
+	record.NoteFindings(ctx, &defaults)
 }
 
 func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {

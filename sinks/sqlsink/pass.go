@@ -99,7 +99,7 @@ func (p *pass) review(ctx context.Context) error {
 			continue
 		}
 		done[b.table] = true
-		b.table.filler.watch.Report(ctx)
+		b.table.filler.report(ctx)
 		if err := p.sink.checkRequired(b.table.filler); err != nil {
 			return err
 		}
