@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
 
@@ -208,6 +209,11 @@ END`)
 func (c *conn) Try(ctx context.Context, t *sqlsink.Table) error {
 	s, _ := shapeOf(t, nil)
 	s.deletes = t.Deletes
+	if t.Mode == sqlsink.Insert && !s.direct && sinks.HasFields(c.env.Mapper) {
+		for i := range s.uses { // a view may have columns that nobody can fill
+			s.uses[i].omitted = s.uses[i].hidden
+		}
+	}
 	err := c.send(ctx, s, nil, false)
 	if err == nil && t.Mode != sqlsink.Insert {
 		m := merge{shape: s, table: c.Qualify(t.Name)}

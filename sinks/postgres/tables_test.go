@@ -19,7 +19,7 @@ import (
 func tables(t *testing.T, d *sqltest.DB) {
 	for name, test := range map[string]func(*testing.T, *sqltest.DB){
 		"Names": spellings, "IDs": generatedIDs, "Hidden": hiddenDefaults, "Deferred": deferred,
-		"Trigger": trigger, "HotKey": hotKey, "Partition": partition, "Definition": definition,
+		"Trigger": trigger, "HotKey": hotKey, "Partition": partition, "Definition": definition, "ChildrenFirst": childrenFirst,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, d) })
 	}
@@ -118,6 +118,24 @@ func deferred(t *testing.T, d *sqltest.DB) {
 	sqltest.Play(t, sink, 1, "c:1,1 p:1,1 p:2,2 p:1,2 p:2,1")
 	sqltest.Play(t, sink, 2, "c:2,9 p:1,1;2,2 p:-1 c:3,2", 0, 2)
 	d.Expect(t, "SELECT c.id, p.n FROM c JOIN p ON p.id = c.n ORDER BY 1", "1|1 3|2")
+}
+
+// childrenFirst: each table has its topic, and the log has them in the wrong order.
+func childrenFirst(t *testing.T, d *sqltest.DB) {
+	d.Exec(t, "CREATE TABLE of_a (id int PRIMARY KEY, up int)", "CREATE TABLE of_b (id int PRIMARY KEY, up int REFERENCES of_a)",
+		"CREATE TABLE of_c (id int PRIMARY KEY, up int REFERENCES of_b)")
+	sink := d.Scripted(t, sqltest.ByID("of_{topic}"), "id", "up")
+	byTopic := func(values ...string) []sinks.Record {
+		recs := sqltest.Lines(values...)
+		for i, v := range values {
+			recs[i].Topic = v[:1]
+		}
+		return recs
+	}
+	sqltest.Deliver(t, sink, 1, 1, byTopic("c:1,1", "c:2,9", "c:1,2", "b:1,1", "b:2,1", "a:1"), 1)
+	d.Expect(t, "TABLE of_c", "1|2")
+	sqltest.Deliver(t, sink, 1, 2, byTopic("a:-1", "a:2", "b:-1", "b:-2", "c:-1"))
+	d.Expect(t, "SELECT id FROM of_a", "2")
 }
 
 func trigger(t *testing.T, d *sqltest.DB) {

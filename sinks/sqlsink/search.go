@@ -28,6 +28,10 @@ func NothingToKeep(column string) error {
 		"set REPLICA IDENTITY FULL on the source table", column)
 }
 
+// maxHopeless is the number of refusals after which a search postpones no more records. Each try
+// reads all remaining rows.
+const maxHopeless = 1000
+
 // search writes rows in bulk, and finds the records that the database refuses.
 type search struct {
 	// careful is true if a bad row must leave the transaction open. aborts is [Traits.Aborts].
@@ -40,14 +44,17 @@ type search struct {
 // record. After a bad record it sends one, and doubles the count with each statement. So a bad
 // record costs about 2 log₂ d statements, where d is its distance from the previous one.
 func (s search) write(ctx context.Context, tx Tx, rows []*Row) error {
-	window, suspects := len(rows), 0
+	window, suspects, refused := len(rows), 0, 0
+	// left counts the rows that were unwritten when a record was last postponed.
+	left := map[*Row]int{}
+	linked := slices.ContainsFunc(rows, func(r *Row) bool { return r.table != rows[0].table && r.table.Stored.Triggers })
 	for len(rows) > 0 {
 		want := min(window, len(rows))
 		if suspects > 0 {
 			want = (suspects + 1) / 2
 		}
 		n, err := s.try(ctx, tx, rows[:wholeRecords(rows, want)])
-		switch {
+		switch first := rows[0]; {
 		case err == nil && suspects > 0:
 			rows, suspects = rows[n:], suspects-n
 		case err == nil:
@@ -56,14 +63,37 @@ func (s search) write(ctx context.Context, tx Tx, rows []*Row) error {
 			return s.failure(err)
 		case n > wholeRecords(rows, 1):
 			window, suspects = 1, n
+		case linked && refused < maxHopeless && left[first] != len(rows) && postpone(rows):
+			left[first], window, suspects = len(rows), 1, 0
 		default:
 			for _, row := range rows[:n] {
 				row.Refused = err
 			}
-			rows, window, suspects = rows[n:], 1, 0
+			rows, window, suspects, refused = rows[n:], 1, 0, refused+1
 		}
 	}
 	return nil
+}
+
+// postpone moves the first row behind those of other tables and partitions, and tells whether there
+// are any. They may hold its parent. Each table and each partition keeps its order.
+func postpone(rows []*Row) bool {
+	type source struct {
+		topic     string
+		partition int32
+	}
+	tables, sources := map[*Table]bool{rows[0].table: true}, map[source]bool{}
+	var held []*Row
+	ahead := rows[:0]
+	for _, row := range rows {
+		if from := (source{row.id.Topic, row.id.Partition}); tables[row.table] || sources[from] {
+			tables[row.table], sources[from], held = true, true, append(held, row)
+		} else {
+			ahead = append(ahead, row)
+		}
+	}
+	copy(rows[len(ahead):], held)
+	return len(ahead) > 0
 }
 
 // recovers tells whether the transaction survives a bad row.
