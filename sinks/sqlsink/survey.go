@@ -91,9 +91,17 @@ func (l *layout) errNarrow() error {
 }
 
 func (l *layout) widened(c Column) Column {
-	c.Kind = sinks.KindDecimal
-	c.Type, _ = l.dialect.Type(&c, "") // only a declared type can be wrong
+	l.setKind(&c, sinks.KindDecimal)
 	return c
+}
+
+// setKind gives a column the type for a kind that values have shown. For "" that is a type which
+// takes every value. A file has no type for decimals: as text they would not compare as numbers.
+func (l *layout) setKind(c *Column, kind string) {
+	if c.Kind = kind; kind == "" || kind == sinks.KindDecimal && !l.traits.Server {
+		c.Kind = "any"
+	}
+	c.Type, _ = l.dialect.Type(c, "") // only a declared type can be wrong
 }
 
 // propose returns the table with the new columns, which are those that are not stored. A [Misfit]
@@ -170,14 +178,9 @@ func (l *layout) chooseType(t *Table, c *Column, seen infer.Values) error {
 	if c.Kind != "any" {
 		return nil
 	}
-	if c.Kind = seen.Kind; c.Kind == "" && c.Update != "" {
-		c.Kind = sinks.KindDecimal
-	}
-	c.Kind = cmp.Or(c.Kind, "string") // text takes every later value
-	c.Type, _ = l.dialect.Type(c, "")
+	l.setKind(c, seen.Kind)
 	if c.Kind == sinks.KindDecimal && c.Digits > 0 && (seen.Places > c.Places || seen.Whole > c.Digits-c.Places) {
-		c.Kind = "string" // the database's largest decimal would round it
-		c.Type, _ = l.dialect.Type(c, "")
+		l.setKind(c, "string") // the database's largest decimal would round it
 	}
 	const why = "events without a schema do not tell a time from a number, or a decimal from a text"
 	switch {

@@ -102,7 +102,8 @@ func (c FieldCases) existing(t *testing.T) {
 	c.DB.Exec(t, "UPDATE has SET never = 1 WHERE _offset = 1")
 	auditFinds(t, sink, recs[:3], 1)
 
-	ctx, tally := record.WithTally(t.Context())
+	var tally record.Tally
+	ctx := tally.Attach(t.Context())
 	Must(t, sink.Deliver(ctx, sinktest.NewBatch(1, 2, recs[:1]), func(context.Context, []record.Refusal) error { return nil }))
 	if f := tally.Findings(); fmt.Sprint(f.Unused) != "map[offset:{}]" || f.Columns["never"] != (record.ColumnUse{Rows: 1}) ||
 		!f.Columns["user_id"].Filled || !f.Columns["state"].Filled {
