@@ -25,7 +25,7 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 		if s.fields {
 			var err error
 			// A table comes with an error if it must exist, and it may well exist.
-			if t, err = s.TableFor(s.target.Table, slices.Values([]*sinks.Row{from})); t == nil {
+			if t, err = s.tableFor(s.target.Table, slices.Values([]*sinks.Row{from})); t == nil {
 				return dst, err
 			}
 		}

@@ -107,7 +107,7 @@ func New(cfg Config) (*Sink, error) {
 }
 
 // Table returns the table that the sink would make. Under fields, it has only the columns that are
-// known without a record. See [Sink.TableFor].
+// known without a record. See [Proposer].
 func (s *Sink) Table() *Table {
 	t := s.newTable(s.target.Table)
 	if s.fields {

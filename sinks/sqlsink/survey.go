@@ -213,9 +213,9 @@ func (l *layout) freeName(t *Table, name string) string {
 	return name
 }
 
-// TableFor returns the table that the sink would make of these rows of its mapping. It needs no
+// tableFor returns the table that the sink would make of these rows of its mapping. It needs no
 // connection.
-func (s *Sink) TableFor(name string, rows iter.Seq[*sinks.Row]) (*Table, error) {
+func (s *Sink) tableFor(name string, rows iter.Seq[*sinks.Row]) (*Table, error) {
 	if !s.fields {
 		return s.newTable(name), nil
 	}

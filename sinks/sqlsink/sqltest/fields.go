@@ -194,6 +194,9 @@ func (c FieldCases) each(t *testing.T) {
 	if out, _, refused, err := preview.Append(t.Context(), nil, &recs[0]); string(out) != `{"n":1`+origin+`{"n":2`+origin {
 		t.Errorf("the preview is %s: %v, %v", out, refused, err)
 	}
+	statement, err := sink.(sqlsink.Proposer).ProposeTable("proposed", slices.Values([]*sinks.Row{&preview.Rows.List[0]}))
+	Must(t, err)
+	c.DB.Exec(t, statement, "INSERT INTO proposed SELECT * FROM items")
 	finder := sink.(sinks.RepeatFinder)
 	again := sinks.Redelivery{Topics: []string{"t"}, Spans: []sinks.Span{{Topic: "t", First: 1, Last: 1}}}
 	for _, want := range []sinks.Repeats{sinks.RepeatsFound, sinks.RepeatsNone} {

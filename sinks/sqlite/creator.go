@@ -1,0 +1,16 @@
+package sqlite
+
+import (
+	"iter"
+
+	"forebay/sinks"
+	"forebay/sinks/sqlsink"
+)
+
+// CreateSQL implements [sqlsink.Creator].
+func (dialect) CreateSQL(t *sqlsink.Table) string { return tableOf(t).createSQL() }
+
+// ProposeTable implements [sqlsink.Proposer].
+func (s *Sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, error) {
+	return s.shared.ProposeTable(name, rows)
+}
