@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"time"
 
 	"forebay/sinks/sqlsink"
 )
@@ -29,6 +30,10 @@ type conn struct {
 	collation string
 	maxPacket int
 	buffer    []byte
+	database  string
+	// zone is nil before the first row. offset is the session's distance from UTC.
+	zone   *time.Location
+	offset time.Duration
 	// referred holds the tables that foreign keys refer to, once this transaction has asked.
 	referred map[string]bool
 }

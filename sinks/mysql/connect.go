@@ -96,7 +96,7 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 		return nil, fmt.Errorf("there is no connection to %s: check the address, the user, the password and the TLS settings: %w", config.Addr, err)
 	}
 	// Named locks belong to the whole server, so their names include the database.
-	c := &conn{dialect: d, raw: raw.(driverConn), lane: "forebay " + sqlsink.Digest(config.DBName, mark.Lane) + " "}
+	c := &conn{dialect: d, raw: raw.(driverConn), database: config.DBName, lane: "forebay " + sqlsink.Digest(config.DBName, mark.Lane) + " "}
 	if err := c.setUp(ctx, mark); err != nil {
 		c.Close()
 		return nil, err
@@ -105,6 +105,11 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 }
 
 func (c *conn) setUp(ctx context.Context, mark sqlsink.Mark) error {
+	if mark.Session != "" {
+		if err := c.checkZone(ctx); err != nil {
+			return err
+		}
+	}
 	for _, statement := range []string{sessionSQL, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"} {
 		if err := c.Exec(ctx, statement); err != nil {
 			return err

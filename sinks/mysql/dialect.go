@@ -20,6 +20,8 @@ type dialect struct {
 	env      sinks.Env
 	// warned is true once the sink has said that the server does not sync.
 	warned atomic.Bool
+	// zoneChecked is true once it has looked at the server's time zone.
+	zoneChecked atomic.Bool
 }
 
 func (*dialect) Traits() sqlsink.Traits {

@@ -11,6 +11,7 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/partition"
 	"forebay/sinks/sqlsink"
 )
 
@@ -51,6 +52,8 @@ type Settings struct {
 	Password setting.Secret     `toml:"password"`
 	Database string             `toml:"database"`
 	TLS      *setting.ClientTLS `toml:"tls"`
+	// TimeZone is the zone of the sessions that write rows. The default is UTC.
+	TimeZone string `toml:"timeZone,omitempty" since:"0.4"`
 	sqlsink.Target
 }
 
@@ -74,6 +77,9 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 		setting.Within(report, "port", s.Port, 1, 65535, "1", "65535")
 	case s.Host != "" || s.Port != defaultPort || s.User != "" || s.Database != "":
 		report("dsn", "replaces host, port, user and database: keep either it or them")
+	}
+	if _, err := partition.Zone(s.TimeZone); err != nil {
+		report("timeZone", "%v", err)
 	}
 	s.TLS.Validate(report.Under("tls"))
 	s.Target.Validate(setup, report)

@@ -48,7 +48,7 @@ func TestMariaDB(t *testing.T) {
 	t.Run("Password", func(t *testing.T) { password(t, f.New(t)) })
 	t.Run("Serials", func(t *testing.T) { serialAtItsEnd(t, f.New(t)) })
 	t.Run("UnfitTables", func(t *testing.T) { unfitTables(t, f.New(t)) })
-	t.Run("Upserts", func(t *testing.T) { upserts(t, f.New(t)) })
+	t.Run("ApplicationTables", func(t *testing.T) { applicationTables(t, f) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
 	t.Run("Conformance", f.Conformance)
 }
@@ -61,7 +61,7 @@ func TestMySQL(t *testing.T) {
 	t.Run("Password", func(t *testing.T) { password(t, f.New(t)) })
 	t.Run("Serials", func(t *testing.T) { serialAtItsEnd(t, f.New(t)) })
 	t.Run("UnfitTables", func(t *testing.T) { unfitTables(t, f.New(t)) })
-	t.Run("Upserts", func(t *testing.T) { upserts(t, f.New(t)) })
+	t.Run("ApplicationTables", func(t *testing.T) { applicationTables(t, f) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
 	t.Run("Conformance", f.Conformance)
 }

@@ -2,8 +2,10 @@ package mysql
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"forebay/internal/typed"
 	"forebay/sinks/sqlsink"
@@ -24,6 +26,8 @@ type statements struct {
 	defaults []bool
 	// others lists the unique indexes in which a row can meet that of another key.
 	others []sqlsink.Index
+	// offset is that of the session, in which the server reads the literal of a TIMESTAMP.
+	offset time.Duration
 }
 
 // Prepare implements [sqlsink.Tx].
@@ -131,6 +135,8 @@ func (s *statements) appendCell(b []byte, row *sqlsink.Row, i int) []byte {
 		return append(b, "DEFAULT"...)
 	case v.Class == typed.Absent:
 		return append(b, "NULL"...)
+	case v.Class == typed.Time && c.Base == "timestamp":
+		return appendValue(b, c, &sqlsink.Value{Class: typed.Time, Int: v.Int + s.offset.Microseconds()})
 	}
 	return appendValue(b, c, v)
 }
@@ -155,7 +161,19 @@ func (s *statements) appendNotNewer(b []byte, row *sqlsink.Row) []byte {
 	if row.Values[s.version].IsNil() {
 		return append(b, " AND "+name+" IS NULL"...)
 	}
-	return append(s.appendCell(append(b, " AND ("+name+" IS NULL OR "+name+"<="...), row, s.version), ')')
+	version := rounded(&s.Columns[s.version], s.appendCell(nil, row, s.version))
+	return append(b, " AND ("+name+" IS NULL OR "+name+"<="+version+")"...)
+}
+
+// rounded returns the SQL for what a column would store of a literal.
+func rounded(c *sqlsink.Column, literal []byte) string {
+	switch c.Base {
+	case "datetime", "timestamp":
+		return fmt.Sprintf("CAST(%s AS DATETIME(%d))", literal, c.Places)
+	case "decimal":
+		return fmt.Sprintf("CAST(%s AS DECIMAL(65,%d))", literal, c.Places)
+	}
+	return string(literal)
 }
 
 // updateSQL returns the statement that applies an upsert to the stored row of its key. It is nil

@@ -32,6 +32,9 @@ func upserts(t *testing.T, d *sqltest.DB) {
 			rows:  "1,5,a 1,5,tie 1,4,old 1,nil,old 1,3,= -1,4,nil 2,nil,a 2,1,b 3,5,a 4,5,a -3,nil,nil -4,5,nil",
 			read:  "*", want: "1|5|tie 2|1|b",
 		},
+		"rounded versions": {
+			table: "k INT PRIMARY KEY, version DATETIME", rows: "1,2024-06-10T06:13:20.6 -1,2024-06-10T06:13:20.6 2,nil", read: "k", want: "2",
+		},
 		"second index": {
 			table: "k INT PRIMARY KEY, mail VARCHAR(9) UNIQUE, a TEXT", rows: "1,m,a 2,m,thief 1,n,b 3,m,c",
 			read: "*", want: "1|n|b 3|m|c", refused: "another key has the same value in a unique index: `mail`",

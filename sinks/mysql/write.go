@@ -34,7 +34,11 @@ func (c *conn) Try(ctx context.Context, t *sqlsink.Table) error {
 // Write sends one statement, which the server applies whole or not at all. It takes rows from the
 // front, as long as they are alike.
 func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row, _ bool) (n int, err error) {
+	if err := c.setZone(ctx); err != nil {
+		return 1, err
+	}
 	s, first := t.Prepared.(*statements), rows[0]
+	s.offset = c.offset
 	if i := unchangedIn(first); i >= 0 {
 		return 1, c.update(ctx, s, first, sqlsink.NothingToKeep(t.Columns[i].Name))
 	}

@@ -95,3 +95,23 @@ func defaultSQL(text string) string {
 	}
 	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
 }
+
+// Namesake implements [sqlsink.NamesakeFinder]. SQLite ignores case by itself.
+func (ses *session) Namesake(ctx context.Context, table string) (meant, why string, err error) {
+	database, name, _ := strings.Cut(table, ".")
+	if name == "" || strings.Contains(table, "{") {
+		return "", "", nil
+	}
+	if stored, err := ses.Describe(ctx, table); err != nil || stored != nil {
+		return "", "", err
+	}
+	const dot = "A dot is a part of the table's name"
+	if sqlsink.SameName(database, "main") {
+		return name, dot, nil
+	}
+	found, err := ses.Query(ctx, `SELECT name FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE`, name)
+	if len(found) == 0 {
+		return "", "", err
+	}
+	return found[0][0], dot, nil
+}

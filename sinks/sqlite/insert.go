@@ -163,7 +163,7 @@ func checkRowError(conn driver.Conn, err error) error {
 }
 
 // tryWiden widens the column that refused a number, if the settings ask for a wider type. It tells
-// whether to try the row again. A session tries each column once.
+// whether to try the row again. A session does not repeat a try that was in vain.
 func (ses *session) tryWiden(t *table, refused error, args []driver.NamedValue) (bool, error) {
 	i := t.integerColumnOf(refused, args)
 	if i < 0 || !ses.cfg.Create || !t.cols[i].wantsWider(args[i].Value) {
@@ -176,9 +176,8 @@ func (ses *session) tryWiden(t *table, refused error, args []driver.NamedValue) 
 	if ses.tried == nil {
 		ses.tried = map[[2]string]bool{}
 	}
-	ses.tried[key] = true
 	done, err := ses.widen(t.name, t.cols[i])
-	if done {
+	if ses.tried[key] = !done; done { // a savepoint may undo it
 		t.widened = append(t.widened, t.cols[i])
 	}
 	return done, err

@@ -130,7 +130,7 @@ type session struct {
 	files filePair
 	// prepared holds the tables of the open transaction.
 	prepared []*table
-	// tried holds the tables and columns for which widen was called.
+	// tried holds the tables and columns that widen has left alone.
 	tried map[[2]string]bool
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 	"forebay/sinks/sqlsink/sqltest"
 )
@@ -73,5 +74,40 @@ func TestUpsertsBesideStoredRows(t *testing.T) {
 			sqltest.Upserts{Rows: c.rows, Refused: c.refused, IgnoreDuplicates: name == "duplicates"}.Write(t, ses)
 			expect(t, path, "SELECT * FROM t ORDER BY k", strings.ReplaceAll(c.want, " ", "\n"))
 		})
+	}
+}
+
+// writable is the path of a database, as a [sqltest.Writable].
+type writable string
+
+func (w writable) Exec(t testing.TB, statements ...string) { run(t, string(w), statements...) }
+
+func (w writable) Expect(t testing.TB, query, want string) {
+	t.Helper()
+	expect(t, string(w), query, strings.NewReplacer(" ", "\n", "NULL", "<nil>").Replace(want))
+}
+
+func (w writable) Scripted(t testing.TB, target sqlsink.Target, columns ...string) sinks.Sink {
+	s := newSink(t, (&Settings{Path: string(w), Target: target}).config(sinks.Env{Mapper: sqltest.Script(columns)}))
+	sqltest.Open(t, s, 1, 1)
+	// The sink leaves them off. Here they show the order of the rows, as triggers would.
+	sqltest.Must(t, s.session.exec("PRAGMA foreign_keys = ON"))
+	return s
+}
+
+func TestABatchActsLikeItsRecords(t *testing.T) { sqltest.Writes(t, writable(dbPath(t))) }
+
+func TestANameWithADatabaseMakesNoSecondTable(t *testing.T) {
+	for _, name := range []string{"main.orders", "shop.Orders"} {
+		path := dbPath(t)
+		run(t, path, "CREATE TABLE orders (id)")
+		s := newSink(t, Config{Path: path, Table: name, Create: true, Mapper: program(t, "id=1")})
+		if err := s.Open(t.Context(), identity(1, 1)); !sinks.IsPermanent(err) || !strings.Contains(err.Error(), `table = "orders"`) {
+			t.Fatalf("%s: got %v, want the name that was meant", name, err)
+		}
+		run(t, path, "CREATE TABLE "+quote(name)+" (id)") // as version 0.3 did
+		open(t, s, identity(1, 1))
+		deliver(t, s, batch(1, 1, lines(0, "a")...))
+		expect(t, path, "SELECT id FROM "+quote(name), "1")
 	}
 }

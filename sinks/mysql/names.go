@@ -1,0 +1,45 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"forebay/sinks/sqlsink"
+)
+
+var _ sqlsink.NamesakeFinder = (*conn)(nil)
+
+// Namesake implements [sqlsink.NamesakeFinder].
+func (c *conn) Namesake(ctx context.Context, table string) (meant, why string, err error) {
+	if strings.Contains(table, "{") {
+		return "", "", nil
+	}
+	if _, err := c.Query(ctx, "SELECT 1 FROM "+quote(table)+" LIMIT 0"); !sqlsink.NoTable.Is(err) {
+		return "", "", unlessRefused(err)
+	}
+	bare := strings.ReplaceAll(table, "`", "")
+	if meant, err = c.spelling(ctx, c.database, bare); meant != "" || err != nil {
+		return meant, "The sink takes a name as written, with its upper and lower case and any quotes", err
+	}
+	const dot = "A dot is a part of the table's name"
+	switch database, name, _ := strings.Cut(bare, "."); {
+	case name == "":
+		return "", "", nil
+	case strings.EqualFold(database, c.database) && table == c.settings.Table:
+		return name, dot, nil
+	default:
+		meant, err = c.spelling(ctx, database, name)
+		return meant, fmt.Sprintf("%s, and only the connection can name the database %s", dot, quote(database)), err
+	}
+}
+
+// spelling returns the table of a database that has this name in any case, or "".
+func (c *conn) spelling(ctx context.Context, database, name string) (string, error) {
+	tables, err := c.Query(ctx, "SHOW TABLES FROM "+quote(database))
+	if i := slices.IndexFunc(tables, func(row []string) bool { return strings.EqualFold(row[0], name) }); i >= 0 {
+		return tables[i][0], nil
+	}
+	return "", unlessRefused(err)
+}
