@@ -32,8 +32,8 @@ func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink sinks.
 			continue
 		}
 		if owners, _ := sharer.Owners(ctx); slices.Contains(owners, other) {
-			return fmt.Errorf("it would write records of topic %q that sink %s writes into the same table. Set the old topics again, "+
-				`pause the intake, and move the topic once both sinks have delivered everything. A new sink also needs startFrom = "newest"`, topic, other)
+			return fmt.Errorf("it would write records of topic %q that sink %s writes into the same table. "+
+				"Run `forebay drain` with the old topics, and then move the topic. A new sink also needs startFrom = \"newest\"", topic, other)
 		}
 	}
 	return nil

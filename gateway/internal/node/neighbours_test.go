@@ -1,0 +1,52 @@
+package node
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"forebay/internal/test/await"
+)
+
+func TestSinksWithDifferentTopicsShareAPattern(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 1, "rows", "clicks", "orders")
+	p := reloadablePlace(t, b, "rows", "clicks", "orders")
+	sink := func(name string, topics ...string) string {
+		return fmt.Sprintf("[sinks.%s]\ntopics = [%s]\nmapping.columns = [{ name = 'v', value = 'string(value)' }]\n"+
+			"sqlite = { path = %q, table = '{topic}' }\n", name, quoted(topics), p.path("x.db"))
+	}
+	set := func(sinks string) {
+		p.sinks = sinks
+		p.save()
+	}
+	p.sinks = sink("a", "rows", "clicks") + sink("b", "orders")
+	r := p.up()
+	b.produce("rows", 0, "1")
+	b.produce("orders", 0, "order")
+	r.awaitDelivered("a", 1)
+	r.awaitDelivered("b", 1)
+
+	set(sink("a", "rows", "clicks") + sink("b", "orders", "rows"))
+	r.refusesReload("the same place as sinks.a")
+	set(sink("a", "clicks") + sink("b", "orders") + sink("c", "rows"))
+	r.refusesReload(`topic "rows" that sink a writes`)
+	set(sink("c", "clicks") + sink("b", "orders") + sink("d", "rows"))
+	r.refusesReload("rename that sink first")
+
+	await.That(t, "both sinks to have every batch", func() bool {
+		lane, _ := r.view()
+		return min(lane.Sinks()[0].Cursor, lane.Sinks()[1].Cursor) > lane.LastSeq()
+	})
+	set(sink("a", "clicks") + sink("b", "orders", "rows"))
+	r.reload()
+	set(sink("a", "clicks") + sink("renamed", "orders", "rows"))
+	r.reload()
+	b.produce("rows", 0, "2")
+	r.awaitDelivered("renamed", 1)
+	r.stop()
+	if diff := cmp.Diff([]string{"1", "2"}, p.rows("x.db")); diff != "" {
+		t.Error(diff)
+	}
+}
