@@ -136,6 +136,9 @@ func (c *claim) make(ctx context.Context, tx Tx) error {
 		return err
 	}
 	is, owned, err := c.checkOwner(ctx, tx)
+	if err == nil && !owned && !c.traits.Server {
+		err = c.refuseNamesake(ctx, tx)
+	}
 	if err != nil {
 		return err
 	}
