@@ -17,8 +17,11 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
+	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/textform"
 	"forebay/sinks/lines"
+	"forebay/sinks/mapping"
 	"forebay/sinks/parquet"
 	"forebay/sinks/partition"
 )
@@ -83,6 +86,8 @@ type Config struct {
 	Logger *slog.Logger
 }
 
+const needsColumns = "%s has the same columns in every file: add mapping.columns, which `forebay mapping infer` proposes from your records"
+
 // Validate reports the broken rules that show without the compiled mapping. [New] finds the rest.
 func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 	setting.OneOf(report, "format", c.Format, lines.JSONL, lines.CSV, lines.Raw, Parquet)
@@ -92,7 +97,11 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 		setting.OneOf(report, "compression", c.Compression, None, Gzip, Zstd)
 	}
 	setting.OneOf(report, "encoding", c.Encoding, lines.Base64, lines.UTF8, lines.JSON)
-	if c.Format == lines.CSV && len(setup.Mapping.Columns) == 0 && setup.Mapping.Schema == nil {
+	switch m := &setup.Mapping; {
+	case len(m.Columns) > 0 || m.Schema != nil:
+	case m.HasFields() && (c.Format == lines.CSV || c.Format == Parquet):
+		report("format", needsColumns, c.Format)
+	case c.Format == lines.CSV:
 		report("format", "csv writes the columns of a mapping: add mapping.columns")
 	}
 }
@@ -108,6 +117,13 @@ type Format struct {
 	path *partition.Template
 	// waitingBytes is the constant of that name. Tests lower it.
 	waitingBytes int
+	// chunkBytes is the size from which an open file's rows are sealed.
+	chunkBytes int
+	// watched lists the mapping's columns. It is nil if the format does not write them.
+	watched []typed.Watched
+	// clone copies the mapper for another goroutine. It is nil if that cannot be done.
+	clone     func() sinks.Mapper
+	deflaters sync.Pool
 
 	mu   sync.Mutex
 	idle []*tools
@@ -122,7 +138,13 @@ func New(cfg Config) (*Format, error) {
 	cfg.Compression = cmp.Or(cfg.Compression, None)
 	cfg.Encoding = cmp.Or(cfg.Encoding, lines.Base64)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	f := &Format{cfg: cfg, waitingBytes: waitingBytes}
+	f := &Format{cfg: cfg, waitingBytes: waitingBytes, chunkBytes: ChunkBytes}
+	if m, ok := cfg.Mapper.(*mapping.Program); ok {
+		f.clone = func() sinks.Mapper { return m.Clone() }
+	}
+	if sinks.HasFields(cfg.Mapper) && len(cfg.Mapper.Columns()) == 0 && (cfg.Format == Parquet || cfg.Format == lines.CSV) {
+		return nil, badKey("format", needsColumns, cfg.Format)
+	}
 	prepare := f.prepareLines
 	if cfg.Format == Parquet {
 		prepare = f.prepareParquet
@@ -130,7 +152,27 @@ func New(cfg Config) (*Format, error) {
 	if err := errors.Join(prepare(), f.preparePath()); err != nil {
 		return nil, err
 	}
+	f.prepareColumns()
 	return f, nil
+}
+
+// prepareColumns applies the types and units of the mapping's columns.
+func (f *Format) prepareColumns() {
+	m := f.cfg.Mapper
+	if f.path != nil {
+		f.path = f.path.For(m)
+	}
+	switch {
+	case f.schema != nil:
+		for i, name := range sinks.Columns(m) {
+			f.watched = append(f.watched, typed.Watched{Name: name, Class: f.schema.Class(i), Rules: sinks.RulesOf(m, i)})
+		}
+	case f.cfg.Format == lines.CSV:
+		f.lines = f.lines.For(m)
+		for _, column := range textform.Of(m) {
+			f.watched = append(f.watched, column.Watched)
+		}
+	}
 }
 
 func badKey(key, text string, args ...any) error {
@@ -175,6 +217,7 @@ func (f *Format) prepareParquet() (err error) {
 	if size := c.Layout.RowGroupBytes; size < leastRowGroup || size > mostRowGroup {
 		errs = append(errs, badKey("rowGroupBytes", "is %v: want 1MiB to 1GiB", size))
 	}
+	f.chunkBytes = min(parquet.PagesBytes, int(c.Layout.RowGroupBytes)/maxOpen)
 	if c.Lines.Newlines != "" && c.Lines.Newlines != lines.KeepNewlines {
 		errs = append(errs, badKey("newlines", `has no effect on format "parquet": remove it`))
 	}
@@ -243,7 +286,7 @@ func (f *Format) Warnings() (warnings []string) {
 	}
 	for _, name := range f.schema.Guessed() {
 		warnings = append(warnings, fmt.Sprintf(
-			"the type of column %q depends on the record, so it is STRING and any other value is refused: state its type in types", name))
+			"the type of column %q depends on the record, so it is STRING and holds numbers as text: give the column a type", name))
 	}
 	return warnings
 }
@@ -251,7 +294,7 @@ func (f *Format) Warnings() (warnings []string) {
 // Preview shows rows as [Format.Write] would write them. A line begins with its folder and a tab,
 // if there is a path.
 func (f *Format) Preview() sinks.Preview {
-	p := sinks.Preview{Mapper: f.cfg.Mapper}
+	p := sinks.Preview{Mapper: f.cfg.Mapper, Rows: &sinks.Rows{ColumnsOnly: f.watched != nil}}
 	if f.schema != nil {
 		p.Line = f.schema.Show
 	} else {

@@ -1,32 +1,18 @@
 package format
 
 import (
-	"context"
 	"io"
-	"sync"
 
-	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
-	"forebay/internal/record"
-	"forebay/sinks"
-	"forebay/sinks/mapping"
 	"forebay/sinks/parquet"
 )
 
-// compressor compresses a file of lines.
-type compressor interface {
-	io.WriteCloser
-	Reset(w io.Writer)
-}
-
 // tools holds the resources that one call of Write uses exclusively. Later calls reuse them.
 type tools struct {
-	mapper sinks.Mapper
-	// shared guards a mapper that cannot be cloned. It is nil for any other.
-	shared      *sync.Mutex
+	encoder     *encoder
 	buffers     [][]byte
-	compressors []compressor
+	compressors []*zstd.Encoder
 }
 
 func (f *Format) takeTools() *tools {
@@ -35,28 +21,13 @@ func (f *Format) takeTools() *tools {
 	if t, ok := pop(&f.idle); ok {
 		return t
 	}
-	switch m := f.cfg.Mapper.(type) {
-	case nil:
-		return &tools{}
-	case *mapping.Program:
-		return &tools{mapper: m.Clone()}
-	}
-	return &tools{mapper: f.cfg.Mapper, shared: &f.mapping}
+	return &tools{encoder: f.newEncoder()}
 }
 
 func (f *Format) giveTools(t *tools) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.idle = append(f.idle, t)
-}
-
-// apply is [sinks.Apply] with the mapper.
-func (t *tools) apply(ctx context.Context, rec *record.Record, row *sinks.Row) (keep bool, refused, err error) {
-	if t.shared != nil {
-		t.shared.Lock()
-		defer t.shared.Unlock()
-	}
-	return sinks.Apply(ctx, t.mapper, rec, row)
 }
 
 func pop[T any](stack *[]T) (top T, ok bool) {
@@ -76,46 +47,85 @@ func (t *tools) keep(buffer []byte) {
 	}
 }
 
-func (t *tools) compressor(c Compression) (compressor, error) {
+func (t *tools) compressor() (*zstd.Encoder, error) {
 	if idle, ok := pop(&t.compressors); ok {
 		return idle, nil
-	}
-	if c == Gzip {
-		return gzip.NewWriterLevel(io.Discard, gzip.DefaultCompression)
 	}
 	// One goroutine and this window keep the writer within about 10 MiB.
 	return zstd.NewWriter(io.Discard, zstd.WithEncoderConcurrency(1),
 		zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20))
 }
 
-// output is an open file. Encoded rows pass through a compressor or a Parquet writer, if any, and
-// reach the destination in chunks.
+// seals tells whether [Format.seal] has any work.
+func (f *Format) seals() bool { return f.schema != nil || f.cfg.Compression == Gzip }
+
+// seal does the work on a chunk that needs no file, and so can be done by any goroutine.
+func (f *Format) seal(c *chunk) (err error) {
+	switch {
+	case c.sealed:
+	case f.schema != nil:
+		if c.columns == nil {
+			c.columns = f.schema.NewColumns()
+			c.columns.AddPacked(c.bytes)
+		}
+		c.pages, err = c.columns.Seal(f.codec)
+	case f.cfg.Compression == Gzip:
+		c.deflated, err = f.deflate(c.deflated[:0], c.bytes)
+	}
+	c.sealed, c.columns = true, nil
+	return err
+}
+
+// output is an open file. At most one of parquet, zip and gzip is set.
 type output struct {
 	file    io.WriteCloser
 	chunks  chunker
-	zip     compressor
 	parquet *parquet.Writer
-	// rows takes the encoded rows. It is the Parquet writer or the compressor, if there is one.
-	rows io.Writer
+	zip     *zstd.Encoder
+	gzip    *gzipSum
 }
 
+// newOutput begins a file, with its header if the format has one.
 func (f *Format) newOutput(file io.WriteCloser, t *tools) (o *output, err error) {
-	o = &output{file: file, rows: file, chunks: chunker{out: file}}
-	switch {
-	case f.schema != nil:
+	o = &output{file: file, chunks: chunker{out: file}}
+	o.chunks.buffer, _ = pop(&t.buffers)
+	if f.schema != nil {
 		o.parquet = f.schema.NewWriter(&o.chunks, f.codec)
-		o.rows = o.parquet
-	case f.cfg.Compression != None:
-		if o.zip, err = t.compressor(f.cfg.Compression); err != nil {
-			return nil, err
-		}
-		o.zip.Reset(&o.chunks)
-		o.rows = o.zip
-	default:
 		return o, nil
 	}
-	o.chunks.buffer, _ = pop(&t.buffers)
-	return o, nil
+	switch header := f.lines.Header(nil); f.cfg.Compression {
+	case Gzip:
+		o.gzip, o.chunks.buffer = &gzipSum{}, append(o.chunks.buffer, gzipHeader...)
+		if o.gzip.add(header); len(header) > 0 {
+			o.chunks.buffer, err = f.deflate(o.chunks.buffer, header)
+		}
+	case Zstd:
+		if o.zip, err = t.compressor(); err == nil {
+			o.zip.Reset(&o.chunks)
+			_, err = o.zip.Write(header)
+		}
+	default:
+		_, err = o.chunks.Write(header)
+	}
+	return o, err
+}
+
+// write takes a sealed chunk. After an error the file may still read its bytes.
+func (o *output) write(c *chunk) (err error) {
+	switch {
+	case o.parquet != nil:
+		err = o.parquet.WritePages(c.pages)
+	case o.zip != nil:
+		_, err = o.zip.Write(c.bytes)
+	case o.gzip != nil:
+		o.gzip.add(c.bytes)
+		_, err = o.chunks.Write(c.deflated)
+	case len(o.chunks.buffer) > 0: // the header
+		_, err = o.chunks.Write(c.bytes)
+	default:
+		_, err = o.file.Write(c.bytes)
+	}
+	return err
 }
 
 // held returns the bytes of the unwritten row group.
@@ -132,6 +142,8 @@ func (o *output) close(t *tools) (err error) {
 		err = o.parquet.Close()
 	case o.zip != nil:
 		err = o.zip.Close()
+	case o.gzip != nil:
+		o.chunks.buffer = o.gzip.appendEnd(o.chunks.buffer)
 	}
 	if err != nil {
 		return err

@@ -35,7 +35,7 @@ const (
 
 // ReadBack returns the reader with which an audit compares the files of a folder.
 func (f *Format) ReadBack(folder readback.Folder) readback.Reader {
-	r := &fileReader{Format: f, folder: folder}
+	r := &fileReader{Format: f, folder: folder, rows: sinks.Rows{ColumnsOnly: f.watched != nil}}
 	if f.schema != nil {
 		r.digester = f.schema.NewDigester()
 	}
@@ -50,7 +50,7 @@ type fileReader struct {
 	folder   readback.Folder
 	digester *parquet.Digester
 	notes    []string
-	row      sinks.Row
+	rows     sinks.Rows
 	scratch  []byte
 }
 
@@ -62,40 +62,36 @@ func (r *fileReader) Traits() readback.Traits {
 }
 
 func (r *fileReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
-	keep, refused, err := sinks.Apply(ctx, r.cfg.Mapper, rec, &r.row)
-	if keep {
-		refused = r.encode()
+	refused, err := sinks.ApplyAll(ctx, r.cfg.Mapper, rec, &r.rows)
+	digests := into.Digests[:0]
+	for i := 0; i < len(r.rows.List) && refused == nil; i++ {
+		digests, refused = r.appendDigests(digests, &r.rows.List[i])
 	}
 	*into = readback.Expected{
-		Stream: readback.Stream{Topic: rec.Topic, Partition: rec.Partition}, Digests: into.Digests[:0], Refused: refused != nil,
-	}
-	switch {
-	case !keep || into.Refused:
-	case r.schema != nil:
-		into.Digests = append(into.Digests, r.digester.Packed(r.scratch))
-	case r.cfg.Format == lines.Raw: // a reader cannot tell where a value with line breaks ends
-		for line := range bytes.Lines(r.scratch) {
-			into.Digests = append(into.Digests, xxhash.Sum64(line))
-		}
-	default:
-		into.Digests = append(into.Digests, xxhash.Sum64(r.scratch))
+		Stream: readback.Stream{Topic: rec.Topic, Partition: rec.Partition}, Digests: digests, Refused: refused != nil,
 	}
 	return err
 }
 
-// encode leaves the current row in scratch, or says why it would be refused.
-func (r *fileReader) encode() (refused error) {
+// appendDigests appends what a reader finds for a row. A refusal empties the list.
+func (r *fileReader) appendDigests(digests []uint64, row *sinks.Row) (_ []uint64, refused error) {
 	if r.path != nil {
-		if r.scratch, refused = r.path.Append(r.scratch[:0], &r.row); refused != nil {
-			return refused
+		if r.scratch, refused = r.path.Append(r.scratch[:0], row); refused != nil {
+			return digests[:0], refused
 		}
 	}
-	if r.schema != nil {
-		r.scratch, refused = r.schema.Append(r.scratch[:0], &r.row)
-	} else {
-		r.scratch, refused = r.lines.Append(r.scratch[:0], &r.row)
+	switch r.scratch, refused = r.appendRow(r.scratch[:0], row); {
+	case refused != nil:
+		return digests[:0], refused
+	case r.schema != nil:
+		return append(digests, r.digester.Packed(r.scratch)), nil
+	case r.cfg.Format != lines.Raw:
+		return append(digests, xxhash.Sum64(r.scratch)), nil
 	}
-	return refused
+	for line := range bytes.Lines(r.scratch) { // a reader cannot tell where a raw value ends
+		digests = append(digests, xxhash.Sum64(line))
+	}
+	return digests, nil
 }
 
 // Scan lists the folder once.

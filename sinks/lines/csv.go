@@ -1,77 +1,74 @@
 package lines
 
 import (
+	"bytes"
 	"encoding/base64"
 	"fmt"
-	"strconv"
-	"strings"
 	"unicode/utf8"
 
+	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/textform"
 )
 
-func (e *Encoder) appendCSV(dst []byte, row *sinks.Row) ([]byte, error) {
-	if len(row.Columns) != len(e.columns) {
-		return nil, fmt.Errorf("the mapping gave %d columns, not %d", len(row.Columns), len(e.columns))
+// For returns an Encoder that honours the types and units of a mapping's columns.
+func (e *Encoder) For(m sinks.Mapper) *Encoder {
+	with := *e
+	if forms := textform.Of(m); len(forms) == len(e.columns) {
+		with.forms = forms
 	}
-	alone := len(e.columns) == 1
-	for i, v := range row.Columns {
+	return &with
+}
+
+func (e *Encoder) appendCSV(dst []byte, row *sinks.Row) ([]byte, error) {
+	cells, err := row.Typed()
+	if err != nil {
+		return nil, err
+	}
+	if len(cells) != len(e.columns) {
+		return nil, fmt.Errorf("the mapping gave %d columns, not %d", len(cells), len(e.columns))
+	}
+	for i, v := range cells {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		var err error
-		if dst, err = e.appendColumn(dst, v, alone); err != nil {
+		if dst, err = e.appendColumn(dst, &e.forms[i], &v); err != nil {
 			return nil, fmt.Errorf("column %q: %w", e.columns[i], err)
 		}
 	}
 	return append(dst, '\n'), nil
 }
 
-func (e *Encoder) appendColumn(dst []byte, v any, alone bool) ([]byte, error) {
-	switch v := v.(type) {
-	case nil:
-		if alone {
-			dst = append(dst, `""`...)
-		}
-		return dst, nil
-	case bool:
-		return strconv.AppendBool(dst, v), nil
-	case int64:
-		return strconv.AppendInt(dst, v, 10), nil
-	case float64:
-		return strconv.AppendFloat(dst, v, 'g', -1, 64), nil
-	case string:
-		if !utf8.ValidString(v) {
+func (e *Encoder) appendColumn(dst []byte, form *textform.Column, v *typed.Value) ([]byte, error) {
+	if err := form.Convert(v); err != nil {
+		return nil, err
+	}
+	switch alone := len(e.columns) == 1; {
+	case v.Class == typed.Null && alone:
+		return append(dst, `""`...), nil
+	case v.Class == typed.Bytes && e.value == Base64 && len(v.Bytes) > 0:
+		return base64.StdEncoding.AppendEncode(dst, v.Bytes), nil
+	case v.Class == typed.Text, v.Class == typed.JSON, v.Class == typed.Bytes, v.Class == typed.Other:
+		if (!v.Checked || v.Class == typed.Bytes) && !utf8.Valid(v.Bytes) {
 			return nil, ErrNotUTF8
 		}
-		return appendField(dst, v, alone), nil
-	case []byte:
-		if v == nil {
-			return e.appendColumn(dst, nil, alone)
-		}
-		if e.value == Base64 {
-			if len(v) == 0 {
-				return append(dst, `""`...), nil
-			}
-			return base64.StdEncoding.AppendEncode(dst, v), nil
-		}
-		return e.appendColumn(dst, string(v), alone)
+		return appendField(dst, v.Bytes, alone), nil
 	}
-	return nil, fmt.Errorf("the mapping gave a %T", v)
+	return form.Append(dst, v), nil
 }
 
 // appendField appends a CSV field. It quotes where RFC 4180 requires it. It also quotes text that
 // readers would misread: the empty string, blanks at either end, and Postgres's end mark.
-func appendField(dst []byte, s string, alone bool) []byte {
-	plain := s != "" && !strings.ContainsAny(s, "\",\r\n") &&
+func appendField(dst, s []byte, alone bool) []byte {
+	plain := len(s) > 0 && !bytes.ContainsAny(s, "\",\r\n") &&
 		s[0] != ' ' && s[0] != '\t' && s[len(s)-1] != ' ' && s[len(s)-1] != '\t' &&
-		(!alone || s != `\.`)
+		(!alone || string(s) != `\.`)
 	if plain {
 		return append(dst, s...)
 	}
 	dst = append(dst, '"')
 	for {
-		i := strings.IndexByte(s, '"')
+		i := bytes.IndexByte(s, '"')
 		if i < 0 {
 			break
 		}

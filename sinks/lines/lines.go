@@ -45,6 +45,7 @@ import (
 	"unicode/utf8"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/textform"
 )
 
 // Format is the form of a line. Its text is also the suffix of file names.
@@ -139,6 +140,7 @@ type Encoder struct {
 	value, key, header Encoding
 	newlines           Newlines
 	columns            []string
+	forms              []textform.Column
 }
 
 // New checks that format, encoding, options and the mapping's columns fit together.
@@ -173,7 +175,7 @@ func New(format Format, encoding Encoding, columns []string, o Options) (*Encode
 		beside = jsonOrText
 	}
 	return &Encoder{
-		format: format, columns: columns, newlines: o.Newlines,
+		format: format, columns: columns, forms: make([]textform.Column, len(columns)), newlines: o.Newlines,
 		value: cmp.Or(o.ValueEncoding, encoding), key: cmp.Or(o.KeyEncoding, beside), header: cmp.Or(o.HeaderEncoding, beside),
 	}, nil
 }
@@ -187,7 +189,7 @@ func (e *Encoder) Header(dst []byte) []byte {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendField(dst, c, len(e.columns) == 1)
+		dst = appendField(dst, []byte(c), len(e.columns) == 1)
 	}
 	return append(dst, '\n')
 }

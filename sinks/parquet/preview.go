@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"math/big"
 	"strconv"
-	"time"
 
-	pq "github.com/parquet-go/parquet-go"
-
+	"forebay/internal/typed"
 	"forebay/sinks"
 )
 
@@ -20,10 +18,9 @@ func (s *Schema) Show(dst []byte, row *sinks.Row) ([]byte, error) {
 	}
 	dst, packed = showCells(dst, packed, s.columns)
 	if s.header != nil {
-		var count pq.Value
-		count, packed = unpack(packed, pq.Int64)
+		count, packed := cutCount(packed)
 		dst = append(dst, " headers=["...)
-		for range count.Int64() {
+		for range count {
 			dst, packed = showCells(append(dst, '{'), packed, s.header)
 			dst = append(dst, '}')
 		}
@@ -37,45 +34,48 @@ func showCells(dst, packed []byte, columns []column) (line, rest []byte) {
 		if i > 0 {
 			dst = append(dst, ' ')
 		}
-		var v pq.Value
-		v, packed = unpack(packed, columns[i].physical)
-		dst = fmt.Appendf(dst, "%s=%s", columns[i].name, columns[i].show(v))
+		c := &columns[i]
+		if dst = fmt.Appendf(dst, "%s=", c.name); c.list && packed[0] != cellNull {
+			dst, packed = c.showList(dst, packed)
+		} else {
+			dst, packed = c.showCell(dst, packed)
+		}
 	}
 	return dst, packed
 }
 
-func (c *column) show(v pq.Value) string {
-	switch {
-	case v.IsNull():
-		return "null"
-	case c.physical == pq.ByteArray:
-		return strconv.Quote(string(v.ByteArray()))
-	case c.typ == Double:
-		return strconv.FormatFloat(v.Double(), 'g', -1, 64)
-	case c.typ == Timestamp:
-		return time.UnixMilli(v.Int64()).UTC().Format(time.RFC3339Nano)
-	case c.typ == TimestampMicros:
-		return time.UnixMicro(v.Int64()).UTC().Format(time.RFC3339Nano)
-	case c.typ == Date:
-		return time.Unix(int64(v.Int32())*24*60*60, 0).UTC().Format(time.DateOnly)
-	case c.typ == decimal:
-		unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(c.places)), nil)
-		return new(big.Rat).SetFrac(unitsOf(v), unit).FloatString(c.places)
+func (c *column) showList(dst, packed []byte) (line, rest []byte) {
+	count, rest := cutCount(packed)
+	dst = append(dst, '[')
+	for i := range count {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst, rest = c.showCell(dst, rest)
 	}
-	return v.String()
+	return append(dst, ']'), rest
 }
 
-// unitsOf returns the stored number of a decimal.
-func unitsOf(v pq.Value) *big.Int {
-	switch v.Kind() {
-	case pq.Int32:
-		return big.NewInt(int64(v.Int32()))
-	case pq.Int64:
-		return big.NewInt(v.Int64())
+func (c *column) showCell(dst, packed []byte) (line, rest []byte) {
+	plain, rest := c.cutCell(packed)
+	if plain == nil {
+		return append(dst, "null"...), rest
 	}
-	n := new(big.Int).SetBytes(v.ByteArray())
-	if n.Bit(127) == 1 {
-		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), 128))
+	switch v := c.valueOf(plain); {
+	case v.Class == typed.Bytes:
+		return strconv.AppendQuote(dst, string(v.Bytes)), rest
+	case c.typ == Double:
+		return strconv.AppendFloat(dst, v.Float, 'g', -1, 64), rest
+	case c.typ == Uint64:
+		return strconv.AppendUint(dst, uint64(v.Int), 10), rest
+	case c.typ == decimal:
+		units := big.NewInt(v.Int)
+		if c.width == wideBytes && units.SetBytes(plain).Bit(127) == 1 {
+			units.Sub(units, new(big.Int).Lsh(big.NewInt(1), 128))
+		}
+		one := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(c.places)), nil)
+		return append(dst, new(big.Rat).SetFrac(units, one).FloatString(c.places)...), rest
+	default:
+		return v.AppendText(dst), rest
 	}
-	return n
 }

@@ -16,8 +16,7 @@ const readBytes, readRows = 256 << 10, 16
 
 // Digester gives a packed row the same digest as that row in a file. One goroutine uses it.
 type Digester struct {
-	// cells only unpacks rows. It has no file.
-	cells   Writer
+	schema  *Schema
 	names   uint64
 	digest  readback.Digest
 	scratch []byte
@@ -25,23 +24,40 @@ type Digester struct {
 
 // NewDigester returns a Digester for rows of this schema.
 func (s *Schema) NewDigester() *Digester {
-	return &Digester{cells: Writer{schema: s, values: make([][]pq.Value, len(s.columns)+len(s.header))}, names: namesDigest(s.root)}
+	return &Digester{schema: s, names: namesDigest(s.root)}
 }
 
 func namesDigest(s *pq.Schema) uint64 { return xxhash.Sum64(fmt.Appendf(nil, "%q", s.Columns())) }
 
 // Packed returns the digest of one packed row.
 func (d *Digester) Packed(row []byte) uint64 {
-	d.cells.takeRows(row)
-	for i, leaf := range d.cells.values {
-		d.add(leaf)
-		d.cells.values[i] = leaf[:0]
+	c := d.schema.NewColumns()
+	defer c.release()
+	c.unpack(row)
+	for i, leaf := range d.schema.leaves {
+		values := c.leaves[i].values
+		for _, level := range c.leaves[i].definitions {
+			if level < leaf.defined {
+				d.digest.Number(tagNull, uint64(level))
+				continue
+			}
+			var plain []byte
+			plain, values = leaf.cutPlain(values)
+			d.digest.Bytes(byte(leaf.physical), leaf.content(plain))
+		}
 	}
 	return d.digest.Take() ^ d.names
 }
 
+// tagNull is no physical type. The level after it tells nil from an empty list.
+const tagNull = 0xFF
+
 func (d *Digester) add(values []pq.Value) {
 	for _, v := range values {
+		if v.IsNull() {
+			d.digest.Number(tagNull, uint64(v.DefinitionLevel()))
+			continue
+		}
 		d.scratch = v.AppendBytes(d.scratch[:0])
 		d.digest.Bytes(byte(v.Kind()), d.scratch)
 	}
@@ -74,7 +90,7 @@ func (d *Digester) readGroup(group pq.RowGroup, each func(readback.Row) error) e
 		for _, values := range buffer[:n] {
 			d.add(values)
 			row := readback.Row{Digest: d.digest.Take() ^ names}
-			if d.cells.schema.header != nil && names == d.names {
+			if d.schema.header != nil && names == d.names {
 				row.Stream, row.Offset = readback.Stream{Topic: values[0].String(), Partition: values[1].Int32()}, values[2].Int64()
 			}
 			if err := each(row); err != nil {

@@ -15,8 +15,10 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+	"unsafe"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/textform"
 )
 
 // Default is Hive's name for a missing value. Readers give NULL for it.
@@ -70,6 +72,7 @@ type piece struct {
 type Template struct {
 	folders [][]piece
 	zone    *time.Location
+	columns []textform.Column
 }
 
 var (
@@ -89,7 +92,7 @@ func NamedColumns(path string) (names []string) {
 
 // Parse checks a path against the columns of the mapping. Times are those of zone.
 func Parse(path string, columns []string, zone *time.Location) (*Template, error) {
-	t := &Template{zone: zone}
+	t := &Template{zone: zone, columns: make([]textform.Column, len(columns))}
 	for name := range strings.SplitSeq(strings.TrimSuffix(path, "/"), "/") {
 		pieces, err := parseFolder(name, columns)
 		if err != nil {
@@ -101,6 +104,15 @@ func Parse(path string, columns []string, zone *time.Location) (*Template, error
 		return nil, err
 	}
 	return t, nil
+}
+
+// For returns a Template that honours the types and units of a mapping's columns.
+func (t *Template) For(m sinks.Mapper) *Template {
+	with := *t
+	if columns := textform.Of(m); len(columns) == len(t.columns) {
+		with.columns = columns
+	}
+	return &with
 }
 
 func parseFolder(name string, columns []string) (pieces []piece, err error) {
@@ -163,7 +175,12 @@ func (t *Template) Append(dst []byte, row *sinks.Row) ([]byte, error) {
 		}
 		start := len(dst)
 		for _, p := range pieces {
-			dst = t.appendPiece(dst, p, row)
+			var err error
+			if p.field != column || row == nil {
+				dst = t.appendPiece(dst, p, row)
+			} else if dst, err = t.appendColumn(dst, p.column, row); err != nil {
+				return dst[:begin], fmt.Errorf("column %q: %w", p.text, err)
+			}
 		}
 		if reserved(dst[start:]) {
 			dst = slices.Replace(dst, start, start+1, appendEscape(nil, dst[start])...)
@@ -199,8 +216,6 @@ func (t *Template) appendPiece(dst []byte, p piece, row *sinks.Row) []byte {
 		return appendText(dst, row.Record.SourceTopic())
 	case p.field == kafkaPartition:
 		return strconv.AppendInt(dst, int64(row.Record.Partition), 10)
-	case p.field == column:
-		return appendValue(dst, row.Columns[p.column])
 	}
 	return t.appendTime(dst, p.field, row.Record.Timestamp)
 }
@@ -228,20 +243,18 @@ func (t *Template) appendTime(dst []byte, f field, milli int64) []byte {
 	return two(append(two(dst, int(m)), '-'), d)
 }
 
-func appendValue(dst []byte, v any) []byte {
-	switch v := v.(type) {
-	case string:
-		return appendText(dst, v)
-	case []byte:
-		return appendText(dst, string(v[:min(len(v), maxName+1)]))
-	case int64:
-		return strconv.AppendInt(dst, v, 10)
-	case float64:
-		return appendText(dst, strconv.FormatFloat(v, 'g', -1, 64))
-	case bool:
-		return strconv.AppendBool(dst, v)
+func (t *Template) appendColumn(dst []byte, column int, row *sinks.Row) ([]byte, error) {
+	cells, err := row.Typed()
+	if err != nil {
+		return dst, err
 	}
-	return append(dst, Default...)
+	form, v := &t.columns[column], cells[column]
+	if err := form.Convert(&v); err != nil {
+		return dst, err
+	}
+	var room [maxName + 1]byte
+	text := form.Append(room[:0], &v)
+	return appendText(dst, unsafe.String(unsafe.SliceData(text), len(text))), nil
 }
 
 // appendText escapes a value. Characters beyond ASCII stay, because Spark would decode each of

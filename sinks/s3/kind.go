@@ -27,6 +27,7 @@ func Kind() sinks.Kind {
 		Aliases:    []string{"aws_s3", "minio"},
 		Guarantee:  sinks.ExactlyOnce,
 		Speculates: true,
+		TypedRows:  true,
 		Defaults:   func() sinks.Settings { return defaults() },
 		Example:    example,
 	}

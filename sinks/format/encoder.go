@@ -1,0 +1,157 @@
+package format
+
+import (
+	"context"
+	"sync"
+
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/parquet"
+)
+
+// chunk holds encoded rows on their way into a file.
+type chunk struct {
+	// bytes holds lines, or packed rows of Parquet.
+	bytes []byte
+	// columns takes the place of bytes for Parquet without a path.
+	columns *parquet.Columns
+	// folders and ends say where each row belongs, until the rows are sorted into their parts.
+	folders []byte
+	ends    []rowEnd
+
+	// sealed is true once the chunk takes no more rows. It then has pages or deflated, if the
+	// format needs them.
+	sealed   bool
+	pages    *parquet.Pages
+	deflated []byte
+}
+
+// rowEnd is where a row ends in chunk.folders and in chunk.bytes.
+type rowEnd struct{ folder, row int }
+
+const rowEndBytes = 16
+
+// size returns the bytes of a chunk that is not sealed.
+func (c *chunk) size() int {
+	if c.columns != nil {
+		return c.columns.Size()
+	}
+	return len(c.bytes) + len(c.folders) + len(c.ends)*rowEndBytes
+}
+
+// reset empties the chunk. It keeps buffers of the usual size.
+func (c *chunk) reset() {
+	if max(cap(c.bytes), cap(c.folders)) > keepBytes {
+		*c = chunk{}
+	}
+	*c = chunk{bytes: c.bytes[:0], folders: c.folders[:0], ends: c.ends[:0], deflated: c.deflated[:0]}
+}
+
+// encoder maps records, and encodes their rows. One goroutine uses it at a time.
+type encoder struct {
+	*Format
+	mapper sinks.Mapper
+	// shared guards a mapper that cannot be cloned. It is nil for any other.
+	shared *sync.Mutex
+	rows   sinks.Rows
+	// watch is nil unless the format has columns, and the batch is read for the first time.
+	watch *typed.Watch
+	// wanted tells whether a later reading writes a folder. It is nil in the first one.
+	wanted func(folder []byte) bool
+}
+
+func (f *Format) newEncoder() *encoder {
+	e := &encoder{Format: f, mapper: f.cfg.Mapper, rows: sinks.Rows{ColumnsOnly: f.watched != nil}}
+	if f.clone != nil {
+		e.mapper = f.clone()
+	} else if e.mapper != nil {
+		e.shared = &f.mapping
+	}
+	return e
+}
+
+// begin prepares for some records of one reading.
+func (e *encoder) begin(wanted func(folder []byte) bool) {
+	if e.wanted, e.watch = wanted, nil; wanted == nil && e.watched != nil {
+		e.watch = typed.NewWatch(e.watched)
+	}
+}
+
+// end reports what was noticed since begin.
+func (e *encoder) end(ctx context.Context) {
+	if e.watch != nil {
+		e.watch.Report(ctx)
+	}
+	e.wanted, e.watch = nil, nil
+}
+
+// add appends all rows of a record to c, or none. Its results are those of [sinks.ApplyAll].
+func (e *encoder) add(ctx context.Context, rec *record.Record, c *chunk) (refused, err error) {
+	if e.shared != nil {
+		e.shared.Lock()
+		defer e.shared.Unlock()
+	}
+	if refused, err = sinks.ApplyAll(ctx, e.mapper, rec, &e.rows); len(e.rows.List) == 0 {
+		return refused, err
+	}
+	if e.watch != nil {
+		e.observe()
+	}
+	if e.schema != nil && e.path == nil {
+		if c.columns == nil {
+			c.columns = e.schema.NewColumns()
+		}
+		return c.columns.Add(e.rows.List), nil
+	}
+	bytes, folders, ends := len(c.bytes), len(c.folders), len(c.ends)
+	wanted, refused := e.addFolders(c)
+	for i := 0; i < len(e.rows.List) && wanted && refused == nil; i++ {
+		if c.bytes, refused = e.appendRow(c.bytes, &e.rows.List[i]); refused != nil {
+			refused = sinks.InRow(refused, i, len(e.rows.List))
+		} else if e.path != nil {
+			c.ends[ends+i].row = len(c.bytes)
+		}
+	}
+	if !wanted || refused != nil {
+		c.bytes, c.folders, c.ends = c.bytes[:bytes], c.folders[:folders], c.ends[:ends]
+	}
+	return refused, nil
+}
+
+// addFolders appends the folder of each row. If this reading wants one of them, all rows must be
+// encoded, because any of them can refuse the record.
+func (e *encoder) addFolders(c *chunk) (wanted bool, refused error) {
+	if e.path == nil {
+		return true, nil
+	}
+	for i := range e.rows.List {
+		start := len(c.folders)
+		if c.folders, refused = e.path.Append(c.folders, &e.rows.List[i]); refused != nil {
+			return false, sinks.InRow(refused, i, len(e.rows.List))
+		}
+		c.ends = append(c.ends, rowEnd{folder: len(c.folders)})
+		wanted = wanted || e.wanted == nil || e.wanted(c.folders[start:])
+	}
+	return wanted, nil
+}
+
+func (e *encoder) observe() {
+	for i := range e.rows.List {
+		row := &e.rows.List[i]
+		if len(row.Cells) == len(e.watched) && row.Op != sinks.OpDelete {
+			e.watch.Row(row.Cells)
+		}
+		for k := range row.Fields {
+			e.watch.Unused(row.Fields[k].Name)
+		}
+	}
+}
+
+// appendRow appends a line or a packed row. After a refusal dst is unchanged.
+func (f *Format) appendRow(dst []byte, row *sinks.Row) (_ []byte, refused error) {
+	if f.schema != nil {
+		return f.schema.Append(dst, row)
+	}
+	return f.lines.Append(dst, row)
+}

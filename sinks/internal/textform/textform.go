@@ -1,0 +1,83 @@
+// Package textform spells the values of a mapping's columns where there are no types: in CSV, and
+// in the names of folders. Only a column that states a type or a unit is converted first.
+package textform
+
+import (
+	"bytes"
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+)
+
+// ErrUnchanged refuses a change event that leaves a value out.
+var ErrUnchanged = errors.New("the change event lacks this unchanged value, and a file has no earlier row: give the source table REPLICA IDENTITY FULL")
+
+// Column is a column of a mapping. The zero value converts nothing. It is safe for concurrent use.
+type Column struct {
+	typed.Watched
+	Kind string
+	// Stated is true if Kind comes from the column's type or unit.
+	Stated bool
+	typ    typed.Type
+}
+
+// Of describes the columns of a mapper, which may be nil.
+func Of(m sinks.Mapper) []Column {
+	var kinds []string
+	if m, ok := m.(interface{ Kinds() []string }); ok {
+		kinds = m.Kinds()
+	}
+	stater, states := m.(interface{ StatesType(column int) bool })
+	columns := make([]Column, len(sinks.Columns(m)))
+	for i, name := range sinks.Columns(m) {
+		c := &columns[i]
+		c.Name, c.Rules, c.Stated = name, sinks.RulesOf(m, i), states && stater.StatesType(i)
+		if i < len(kinds) {
+			c.Kind = kinds[i]
+		}
+		if !c.Stated && c.Rules.Unit != "" {
+			if c.Kind, c.Stated = sinks.KindMicros, true; c.Rules.Unit == typed.Days {
+				c.Kind = sinks.KindDate
+			}
+		}
+		if c.Stated {
+			c.typ = sinks.TypeOf(c.Kind)
+			c.Class = c.typ.Class
+		}
+	}
+	return columns
+}
+
+// IsNil tells whether a file has nil for a value.
+func IsNil(v *typed.Value) bool { return v.IsNil() || v.Class == typed.Bytes && v.Bytes == nil }
+
+// Convert gives v the stated type, and any kind of nil the class Null. An error refuses the record.
+func (c *Column) Convert(v *typed.Value) error {
+	switch {
+	case IsNil(v):
+		*v = typed.Value{}
+	case v.Class == typed.Unchanged:
+		return ErrUnchanged
+	case c.Stated:
+		return typed.Convert(&c.typ, &c.Rules, v)
+	}
+	return nil
+}
+
+// Append appends the text of a converted value.
+func (c *Column) Append(dst []byte, v *typed.Value) []byte {
+	released := !c.Rules.Strict && !c.Stated // version 0.3 has read fractions as floats
+	switch size := math.Abs(v.Float); {
+	case v.Class == typed.Float && (released || size < 1e-6 || size >= 1e21 && size <= math.MaxFloat64):
+		return strconv.AppendFloat(dst, v.Float, 'g', -1, 64)
+	case v.Class == typed.Decimal && released && !strings.HasPrefix(c.Kind, sinks.KindDecimal):
+		if f, same := typed.SameFloat(v.Bytes); same && bytes.ContainsAny(v.Bytes, ".eE") {
+			return strconv.AppendFloat(dst, f, 'g', -1, 64)
+		}
+	}
+	return v.AppendText(dst)
+}
