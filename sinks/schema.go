@@ -18,11 +18,15 @@ type Registry struct {
 	User     string `toml:"user"`
 	Password Secret `toml:"password"`
 	Token    Secret `toml:"token"`
+	// Headers go with every request.
+	Headers map[string]Secret `toml:"headers,omitempty" since:"0.4"`
+	// Context is the schema context of ids and subjects, such as ".shop".
+	Context string `toml:"context,omitempty" since:"0.4"`
 	// Timeout bounds one request.
 	Timeout Duration   `toml:"timeout"`
 	TLS     *ClientTLS `toml:"tls"`
 
-	// Secrets reads "password" and "token" again from their files. It may be nil.
+	// Secrets reads "password", "token" and "headers.NAME" again from their files. It may be nil.
 	Secrets interface {
 		Reread(key string) (Secret, bool)
 	} `toml:"-" json:"-"`
@@ -34,7 +38,8 @@ type SchemaColumns struct {
 	Subject string `toml:"subject"`
 	// Version is a number, so that all lanes, nodes and attempts have the same columns.
 	Version int `toml:"version"`
-	// Message names a message of a Protobuf schema. The default is the first.
+	// Message names a message of a Protobuf schema, by default the first. For Avro, it names a
+	// record of the union at the top.
 	Message string `toml:"message"`
 	// Exclude names the fields that do not become columns.
 	Exclude []string `toml:"exclude"`

@@ -9,6 +9,8 @@ import (
 
 	"github.com/expr-lang/expr/vm"
 
+	"forebay/internal/typed"
+	"forebay/sinks"
 	"forebay/sinks/registry"
 )
 
@@ -51,13 +53,28 @@ func (p *Program) chosen(all []*registry.Column) (fields []*registry.Column, err
 		case seen[lower] || lower == "":
 			return nil, fmt.Errorf("the name of field %q is empty, or differs from another only in case: add it to schema.exclude", f.Name)
 		default:
-			seen[lower], fields = true, append(fields, f)
+			seen[lower], fields = true, append(fields, p.stated(f))
+		}
+	}
+	for i, name := range p.names {
+		if p.cells[i] == nil && !seen[strings.ToLower(name)] {
+			return nil, fmt.Errorf("column %q has no value, and no field of that name is left to fill it", name)
 		}
 	}
 	if len(fields) == 0 || len(fields)+len(p.names) > MaxColumns {
 		return nil, fmt.Errorf("it has %d fields, and a mapping may have 1 to %d columns", len(fields), MaxColumns)
 	}
 	return fields, nil
+}
+
+// stated gives a field the mapping's time zone, and the type and unit of the entry with its name.
+func (p *Program) stated(f *registry.Column) *registry.Column {
+	for i, column := range p.config.Columns {
+		if strings.EqualFold(column.Name, f.Name) {
+			return f.With(p.declared[column.Name].kind, p.Rules(i))
+		}
+	}
+	return f.With("", p.rules)
 }
 
 // addFields puts the fields before the columns of the source. A column of the source takes the
@@ -74,32 +91,37 @@ func (p *Program) addFields(fields []*registry.Column) {
 			names, cells = append(names, name), append(cells, p.cells[i])
 		}
 	}
+	p.reader = registry.NewReader(fields[0], names[len(fields):])
 	p.fields, p.names, p.cells = fields, names, cells
 }
 
-// column evaluates a column. One without an expression is a field of the schema.
-func (p *Program) column(i int) (any, error) {
-	if p.cells[i] != nil {
-		return p.vm.Run(p.cells[i], p.env)
-	}
+// schemaCell fills a column that is a field of the schema.
+func (p *Program) schemaCell(i int, cell *typed.Value) (err error) {
 	r, field := &p.run, p.fields[i]
 	if r.rec.Value == nil {
-		return nil, errors.New("the value is nil, so it has no fields: leave such records out with when = 'value != nil'")
+		return errors.New("the value is nil, so it has no fields: leave such records out with when = 'value != nil'")
 	}
 	if r.value == nil {
-		data, isText := p.env["value"].(string)
-		if !isText {
-			data = string(r.rec.Value)
+		d, err := r.decode(encoded{string(r.rec.Value), valuePart}, "", field.Format())
+		if err == nil {
+			d, err = p.reader.WithDefaults(d, host{r})
 		}
-		d, err := r.decode(data, "", field.Format())
 		if err != nil {
-			return nil, err
+			return err
 		}
 		r.value = &d
 	}
-	v, err := field.Value(*r.value)
-	if err == nil && v != nil && field.Kind == "json" {
-		return r.toJSON(v)
+	*cell, err = field.Cell(*r.value, func(v any) ([]byte, error) {
+		w := jsonWriter{run: r, spellsNaN: true}
+		err := w.value(v, 0)
+		return w.b, err
+	})
+	return err
+}
+
+// noteUnused names the fields of the record that the schema of the columns lacks.
+func (p *Program) noteUnused(row *sinks.Row) {
+	if p.run.value != nil {
+		row.Fields = p.reader.AppendUnused(row.Fields, *p.run.value)
 	}
-	return v, err
 }

@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,15 +25,31 @@ type schemas struct {
 	clients map[string]*registry.Client
 	// usual is the default registry, for calls that do not name one. It is "" if there are several
 	// registries to choose from.
-	usual   string
-	refused []idRange
+	usual        string
+	refused      []idRange
+	refusedGUIDs []registry.Ref
+	// naming is true if the decoders must note names for typeName.
+	naming bool
 }
 
 type idRange struct{ first, last int }
 
+// RegistriesOf returns the registries as a mapping uses them. If the subject of Config.Schema names
+// a context, the mapping's own registry has that context.
+func RegistriesOf(c *Config) map[string]sinks.Registry {
+	all := maps.Clone(c.Registries)
+	for name, settings := range all {
+		if c.Schema != nil && (name == c.Registry || len(all) == 1) {
+			settings.Context = cmp.Or(registry.ContextOf(c.Schema.Subject), settings.Context)
+			all[name] = settings
+		}
+	}
+	return all
+}
+
 func newSchemas(c *Config) (*schemas, error) {
-	s := &schemas{clients: map[string]*registry.Client{}, usual: c.Registry}
-	for name, settings := range c.Registries {
+	s := &schemas{clients: map[string]*registry.Client{}, usual: c.Registry, naming: wantsNames(c)}
+	for name, settings := range RegistriesOf(c) {
 		s.clients[name] = registry.New(name, settings)
 		if c.Registry == "" && len(c.Registries) == 1 {
 			s.usual = name
@@ -49,9 +66,13 @@ func newSchemas(c *Config) (*schemas, error) {
 		bad("schema", err)
 	}
 	for i, text := range c.RefuseIDs {
+		if guid, ok := registry.ParseGUID(text); ok {
+			s.refusedGUIDs = append(s.refusedGUIDs, guid)
+			continue
+		}
 		ids, ok := parseIDRange(text)
 		if !ok {
-			bad(fmt.Sprintf("refuseIDs[%d]", i), fmt.Errorf(`is %q: want an id or a range, such as "77", "100-199" or "5000-"`, text))
+			bad(fmt.Sprintf("refuseIDs[%d]", i), fmt.Errorf(`is %q: want an id or a range, such as "77", "100-199" or "5000-", or a GUID`, text))
 		}
 		s.refused = append(s.refused, ids)
 	}
@@ -110,12 +131,12 @@ func lacking(err error) *missing {
 	return &missing{err.Error(), func(context.Context) error { return err }}
 }
 
-func lackingID(c *registry.Client, id int) *missing {
-	return &missing{fmt.Sprintf("schema id %d is not fetched yet", id), func(ctx context.Context) error {
-		err := c.Fetch(ctx, id)
+func lackingID(c *registry.Client, id registry.Ref) *missing {
+	return &missing{fmt.Sprintf("schema id %v is not fetched yet", id), func(ctx context.Context) error {
+		err := c.FetchRef(ctx, id)
 		if errors.Is(err, registry.ErrUnknown) {
-			return fmt.Errorf(`%w: check that it is the producers' registry, and that it is complete. `+
-				`If the record is at fault, add "%d" to mapping.refuseIDs and reload the configuration`, err, id)
+			return fmt.Errorf(`%w: check that it is the producers' registry and context, and that it is complete. `+
+				`If the record is at fault, add "%v" to mapping.refuseIDs and reload the configuration`, err, id)
 		}
 		return err
 	}}
@@ -127,7 +148,11 @@ func decoders() map[string]registry.Format {
 }
 
 func (r *run) schemaFunctions() []function {
-	fs := []function{fn("schemaID", r.schemaID, new(func(any) any))}
+	fs := []function{
+		fn("schemaID", r.schemaID, new(func(any) any)),
+		fn("typeName", r.decodedName, new(func(any) any), new(func(any, string) any)),
+		fn(partName, withPart, new(func(any, string) any)),
+	}
 	for name, format := range decoders() {
 		fs = append(fs, fn(name, func(a ...any) (any, error) { return r.decodeCall(name, format, a) },
 			new(func(any) any), new(func(any, string) any)))
@@ -138,26 +163,14 @@ func (r *run) schemaFunctions() []function {
 // isSchemaFunction tells whether a function is one of schemaFunctions.
 func isSchemaFunction(name string) bool {
 	_, decodes := decoders()[name]
-	return decodes || name == "schemaID"
-}
-
-// schemaID implements schemaID(…). It needs no registry.
-func (r *run) schemaID(a ...any) (any, error) {
-	if a[0] == nil {
-		return nil, nil
-	}
-	data, err := r.asText("schemaID", a[0])
-	if id, _, malformed := registry.Split(data); err == nil && malformed == nil {
-		return id, nil
-	}
-	return nil, err
+	return decodes || name == "schemaID" || name == "typeName"
 }
 
 func (r *run) decodeCall(name string, format registry.Format, a []any) (any, error) {
 	if a[0] == nil {
 		return nil, nil
 	}
-	data, err := r.asText(name, a[0])
+	data, err := r.asEncoded(name, a[0])
 	if err != nil {
 		return nil, err
 	}
@@ -174,17 +187,18 @@ func (r *run) decodeCall(name string, format registry.Format, a []any) (any, err
 
 // decoding is a key or value that was decoded for the current record.
 type decoding struct {
-	data, from string
-	schema     *registry.Schema
+	framed framed
+	from   string
+	schema *registry.Schema
 	registry.Decoded
 }
 
 // decode decodes data with a schema from the named registry. If the schema is not cached, it sets
 // r.missing. That takes precedence over any result or error of the expression.
-func (r *run) decode(data, from string, want registry.Format) (none registry.Decoded, err error) {
-	d := decoding{data: data, from: from}
-	done := slices.IndexFunc(r.decodings, func(d decoding) bool { return d.from == from && d.data == data })
-	id, payload, err := registry.Split(data)
+func (r *run) decode(e encoded, from string, want registry.Format) (none registry.Decoded, err error) {
+	f, err := r.frame(e)
+	d := decoding{framed: f, from: from}
+	done := slices.IndexFunc(r.decodings, func(d decoding) bool { return d.from == from && d.framed == f })
 	switch {
 	case err != nil:
 		return none, err
@@ -193,15 +207,15 @@ func (r *run) decode(data, from string, want registry.Format) (none registry.Dec
 	case len(r.decodings) == maxDecodings:
 		return none, fmt.Errorf("%w: more than %d values to decode", ErrBudget, maxDecodings)
 	default:
-		if d.schema, err = r.schema(from, id); err != nil {
+		if d.schema, err = r.schema(from, f.ref); err != nil {
 			return none, err
 		}
 	}
 	if want != "" && d.schema.Format != want {
-		return none, fmt.Errorf("schema id %d is %v, not %v", id, d.schema.Format, want)
+		return none, fmt.Errorf("schema id %v is %v, not %v", f.ref, d.schema.Format, want)
 	}
 	if done < 0 {
-		if d.Decoded, err = d.schema.Decode(payload, host{r}); err != nil {
+		if d.Decoded, err = f.decode(d.schema, r.host()); err != nil {
 			return none, err
 		}
 		r.decodings = append(r.decodings, d)
@@ -209,16 +223,23 @@ func (r *run) decode(data, from string, want registry.Format) (none registry.Dec
 	return d.Decoded, nil
 }
 
-func (r *run) schema(from string, id int) (*registry.Schema, error) {
-	if slices.ContainsFunc(r.schemas.refused, func(ids idRange) bool { return ids.first <= id && id <= ids.last }) {
-		return nil, fmt.Errorf("schema id %d is in mapping.refuseIDs", id)
+func (s *schemas) refuses(id registry.Ref) bool {
+	if id.ByGUID {
+		return slices.Contains(s.refusedGUIDs, id)
+	}
+	return slices.ContainsFunc(s.refused, func(ids idRange) bool { return ids.first <= id.ID && id.ID <= ids.last })
+}
+
+func (r *run) schema(from string, id registry.Ref) (*registry.Schema, error) {
+	if r.schemas.refuses(id) {
+		return nil, fmt.Errorf("schema id %v is in mapping.refuseIDs", id)
 	}
 	client, err := r.schemas.client(from)
 	if err != nil {
 		r.missing = lacking(fmt.Errorf("the mapping names the registry %s, and %w", quoteBrief(from), err))
 		return nil, r.missing
 	}
-	schema := client.Cached(id)
+	schema := client.CachedRef(id)
 	if schema == nil {
 		r.missing = lackingID(client, id)
 		return nil, r.missing

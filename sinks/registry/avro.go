@@ -12,12 +12,17 @@ func (c *avroCodec) decode(payload string, host Host) (Decoded, error) {
 		v, err := bytesText(payload, host)
 		return Decoded{Value: v}, err
 	}
-	r := avroReader{data: payload, host: host}
+	namer, _ := host.(Namer)
+	return c.read(avroReader{data: payload, host: host, namer: namer})
+}
+
+func (c *avroCodec) read(r avroReader) (Decoded, error) {
+	payload, t := r.data, r.branch(c.root)
 	v, err := r.value(c.root, 0)
 	if err == nil && r.data != "" { // a sign of the wrong schema
 		err = fmt.Errorf("%d bytes are left over", len(r.data))
 	}
-	return Decoded{Value: v, shape: c.record}, err
+	return Decoded{Value: v, shape: t.shape, avro: c, payload: payload}, err
 }
 
 // avroReader reads Avro's binary encoding. Each value is charged to the budget, even if it takes
@@ -25,6 +30,20 @@ func (c *avroCodec) decode(payload string, host Host) (Decoded, error) {
 type avroReader struct {
 	data string
 	host Host
+	// namer and fills may be nil.
+	namer Namer
+	fills avroFills
+}
+
+// branch returns the type of the next value, without reading it. That is t, unless t is a union.
+func (r *avroReader) branch(t *avroType) *avroType {
+	if t.kind == "union" {
+		ahead := avroReader{data: r.data}
+		if i, err := ahead.long(); err == nil && i >= 0 && i < len(t.parts) {
+			return t.parts[i]
+		}
+	}
+	return t
 }
 
 func (r *avroReader) value(t *avroType, depth int) (any, error) {
@@ -170,16 +189,27 @@ func (r *avroReader) binary(t *avroType) (_ any, err error) {
 }
 
 func (r *avroReader) record(t *avroType, depth int) (any, error) {
-	if err := r.host.Pay(mapBytes); err != nil {
+	if err := r.host.Pay(mapBytes + len(r.fills[t])*valueBytes); err != nil {
 		return nil, err
 	}
 	fields := make(map[string]any, len(t.names))
 	for i, name := range t.names {
+		if r.namer != nil {
+			if err := r.namer.Name(fields, name, r.branch(t.parts[i]).name); err != nil {
+				return nil, err
+			}
+		}
 		v, err := r.value(t.parts[i], depth+1)
 		if err != nil {
 			return nil, inField(name, err)
 		}
 		fields[name] = v
+	}
+	for _, f := range r.fills[t] {
+		fields[f.name] = f.absent
+	}
+	if r.namer != nil {
+		return fields, r.namer.Name(fields, "", t.name)
 	}
 	return fields, nil
 }

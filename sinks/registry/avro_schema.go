@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/avro"
@@ -16,6 +15,10 @@ import (
 // avroType is a node of a schema. References are resolved, so it may be a part of a cycle.
 type avroType struct {
 	kind, logical string
+	// name is the full name of a named type, or else its kind.
+	name string
+	// shape is that of a record.
+	shape *shape
 	// size is that of a fixed. digits and places are those of a decimal.
 	size, digits, places int
 	// names are the fields of a record, or the symbols of an enum.
@@ -25,20 +28,22 @@ type avroType struct {
 }
 
 type avroCodec struct {
-	root   *avroType
-	record *shape
+	root *avroType
 }
 
 // compileAvro lets the library parse and check the schema. The values are read by avroReader,
 // because the library cannot charge their memory to a budget.
 func compileAvro(sources []source) (*avroCodec, error) {
 	schema, err := parseAvro(sources, func(text string) string { return text })
-	if err != nil {
-		// Java accepts defaults that do not fit their types, so registries have such schemas.
-		var again error
-		if schema, again = parseAvro(sources, withoutDefaults); again != nil {
-			return nil, err
+	// Java accepts defaults that do not fit their types, so registries have such schemas. Mostly
+	// they are null, and then the others are kept.
+	for _, onlyNull := range []bool{true, false} {
+		if schema == nil {
+			schema, _ = parseAvro(sources, func(text string) string { return withoutDefaults(text, onlyNull) })
 		}
+	}
+	if schema == nil {
+		return nil, err
 	}
 	root := schema.Root()
 	named := avroNames{}
@@ -47,20 +52,7 @@ func compileAvro(sources []source) (*avroCodec, error) {
 	if c.root, err = named.build(root, ""); err != nil {
 		return nil, err
 	}
-	if c.root.kind != "record" {
-		return c, nil
-	}
-	c.record = &shape{name: shortName(root.Name)}
-	for _, alias := range root.Aliases {
-		c.record.aliases = append(c.record.aliases, shortName(alias))
-	}
-	for i, f := range root.Fields {
-		t, nullable := c.root.parts[i].withoutNull()
-		column := field{name: f.Name, ids: append([]string{f.Name}, f.Aliases...), kind: t.columnKind(), logical: t.logical}
-		column.absent, column.optional = avroDefault(&f, c.root.parts[i])
-		column.optional = column.optional || nullable
-		c.record.fields = append(c.record.fields, column)
-	}
+	named.describe(root)
 	return c, nil
 }
 
@@ -74,16 +66,19 @@ func parseAvro(sources []source, prepare func(string) string) (schema *avro.Sche
 	return schema, nil
 }
 
-func withoutDefaults(text string) string {
+func withoutDefaults(text string, onlyNull bool) string {
 	var tree any
-	if json.Unmarshal([]byte(text), &tree) != nil {
+	d := json.NewDecoder(strings.NewReader(text))
+	if d.UseNumber(); d.Decode(&tree) != nil {
 		return text
 	}
 	var strip func(node any)
 	strip = func(node any) {
 		switch node := node.(type) {
 		case map[string]any:
-			delete(node, "default")
+			if !onlyNull || node["default"] == nil {
+				delete(node, "default")
+			}
 			for _, child := range node {
 				strip(child)
 			}
@@ -170,11 +165,11 @@ func avroChildren(n *avro.SchemaNode) (children []*avro.SchemaNode) {
 }
 
 func (names avroNames) build(n *avro.SchemaNode, namespace string) (*avroType, error) {
-	t := new(avroType)
+	t, full := new(avroType), n.Type
 	switch n.Type {
 	case "null", "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map", "union":
 	case "record", "error", "enum", "fixed":
-		full := fullName(n.Name, n.Namespace)
+		full = fullName(n.Name, n.Namespace)
 		t, namespace = names[full], strings.TrimSuffix(strings.TrimSuffix(full, shortName(full)), ".")
 	default:
 		for _, name := range []string{fullName(n.Type, namespace), n.Type} {
@@ -184,7 +179,7 @@ func (names avroNames) build(n *avro.SchemaNode, namespace string) (*avroType, e
 		}
 		return nil, fmt.Errorf("type %q is not defined", n.Type)
 	}
-	*t = avroType{kind: n.Type, size: n.Size, digits: n.Precision, places: n.Scale, names: n.Symbols}
+	*t = avroType{kind: n.Type, name: full, size: n.Size, digits: n.Precision, places: n.Scale, names: n.Symbols}
 	if n.OkLogicalType() { // Avro says that an invalid one is ignored
 		t.logical = n.LogicalType
 	}
@@ -250,14 +245,4 @@ func (t *avroType) columnKind() string {
 		return kindBytes
 	}
 	return kindJSON
-}
-
-func (c *avroCodec) shape(message string) (*shape, error) {
-	if message != "" {
-		return nil, errOnlyProtobuf
-	}
-	if c.record == nil {
-		return nil, fmt.Errorf("it is %s, and only a record has fields", strconv.Quote(c.root.kind))
-	}
-	return c.record, nil
 }

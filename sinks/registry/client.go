@@ -12,7 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -40,16 +40,16 @@ const (
 // ErrUnknown means that the registry answers, and does not have what was asked for.
 var ErrUnknown = errors.New("does not know")
 
-// Client looks up schemas in one registry, and caches them by id. It starts no goroutine.
+// Client looks up schemas in one context of a registry, and caches them. It starts no goroutine.
 type Client struct {
-	name string
+	name, context string
 	// turn lets one lookup run at a time. Its holder owns server and failedAt.
 	turn     chan struct{}
 	server   server
 	failedAt time.Time
 
 	mu     sync.Mutex
-	cached map[int]*entry
+	cached map[Ref]*entry
 	text   int
 	uses   uint64
 }
@@ -62,16 +62,20 @@ type entry struct {
 // New makes a client. It touches nothing outside the process.
 func New(name string, settings sinks.Registry) *Client {
 	return &Client{
-		name: name, turn: make(chan struct{}, 1), cached: map[int]*entry{},
-		server: server{settings: settings, pace: rate.NewLimiter(requestsPerSecond, requestsPerSecond)},
+		name: name, turn: make(chan struct{}, 1), cached: map[Ref]*entry{},
+		context: "." + strings.TrimPrefix(settings.Context, "."),
+		server:  server{settings: settings, pace: rate.NewLimiter(requestsPerSecond, requestsPerSecond)},
 	}
 }
 
 // Cached returns the schema of an id, or nil if it must be fetched. It does not block.
-func (c *Client) Cached(id int) *Schema {
+func (c *Client) Cached(id int) *Schema { return c.CachedRef(Ref{ID: id}) }
+
+// CachedRef is Cached for an id or a GUID.
+func (c *Client) CachedRef(r Ref) *Schema {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.cached[id]
+	e := c.cached[r]
 	if e == nil {
 		return nil
 	}
@@ -85,7 +89,7 @@ func (c *Client) keep(s *Schema) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(c.cached) >= maxCached || c.text+s.text > maxCachedText {
-		oldest, used := 0, uint64(math.MaxUint64)
+		oldest, used := Ref{}, uint64(math.MaxUint64)
 		for id, e := range c.cached {
 			if e.used < used {
 				oldest, used = id, e.used
@@ -95,29 +99,36 @@ func (c *Client) keep(s *Schema) {
 		delete(c.cached, oldest)
 	}
 	c.uses++
-	c.cached[s.ID], c.text = &entry{s, c.uses}, c.text+s.text
+	c.cached[s.ref()], c.text = &entry{s, c.uses}, c.text+s.text
 }
 
 // Fetch puts the schema of an id into the cache.
-func (c *Client) Fetch(ctx context.Context, id int) error {
+func (c *Client) Fetch(ctx context.Context, id int) error { return c.FetchRef(ctx, Ref{ID: id}) }
+
+// FetchRef is Fetch for an id or a GUID.
+func (c *Client) FetchRef(ctx context.Context, r Ref) error {
 	return c.lookUp(ctx, func() error {
-		if c.Cached(id) != nil { // another goroutine was first
+		if c.CachedRef(r) != nil { // another goroutine was first
 			return nil
 		}
-		s, err := c.load(ctx, fmt.Sprint("/schemas/ids/", id), fmt.Sprint("schema id ", id))
-		if err == nil {
-			s.ID = id
-			c.keep(s)
+		s, err := c.load(ctx, r.in(c.context))
+		if err != nil {
+			return err
 		}
-		return err
+		if s.ID = r.ID; r.ByGUID {
+			s.guid = r
+		}
+		c.keep(s)
+		return nil
 	})
 }
 
 // Version returns one version of a subject.
 func (c *Client) Version(ctx context.Context, subject string, version int) (s *Schema, err error) {
 	err = c.lookUp(ctx, func() error {
-		r := reference{Subject: subject, Version: version}
-		s, err = c.load(ctx, r.path(), r.String())
+		l := reference{Subject: subject, Version: version}.in(c.context)
+		l.ofColumns = true
+		s, err = c.load(ctx, l)
 		return err
 	})
 	return s, err
@@ -146,6 +157,7 @@ func (c *Client) lookUp(ctx context.Context, look func() error) (err error) {
 // source is a schema as the registry gives it.
 type source struct {
 	ID         int         `json:"id"`
+	Subject    string      `json:"subject"`
 	Schema     string      `json:"schema"`
 	Type       Format      `json:"schemaType"`
 	References []reference `json:"references"`
@@ -159,22 +171,17 @@ type reference struct {
 	Version int    `json:"version"`
 }
 
-// path includes soft-deleted versions. Old records still need them.
-func (r reference) path() string {
-	return fmt.Sprintf("/subjects/%s/versions/%d?deleted=true", url.PathEscape(r.Subject), r.Version)
-}
-
-func (r reference) String() string {
-	return fmt.Sprintf("version %d of subject %q", r.Version, r.Subject)
-}
-
 // load fetches a schema with all that it refers to, and compiles it.
-func (c *Client) load(ctx context.Context, path, what string) (*Schema, error) {
+func (c *Client) load(ctx context.Context, main lookup) (*Schema, error) {
+	what := main.what
 	var sources []source // each after those that it refers to
 	seen, text := map[string]bool{}, 0
-	var visit func(name, path, part string) error
-	visit = func(name, path, part string) error {
-		s, err := c.server.get(ctx, path, part)
+	var visit func(name string, l lookup) error
+	visit = func(name string, l lookup) error {
+		s, err := c.server.get(ctx, l.path, l.what)
+		if err == nil && l.ofColumns {
+			err = c.checkContext(l, s.Subject)
+		}
 		if err != nil {
 			return err
 		}
@@ -186,7 +193,9 @@ func (c *Client) load(ctx context.Context, path, what string) (*Schema, error) {
 				continue
 			}
 			seen[r.Name] = true
-			if err := visit(r.Name, r.path(), fmt.Sprintf("%v, which %s refers to", r, what)); err != nil {
+			next := r.in(l.context)
+			next.what += ", which " + what + " refers to"
+			if err := visit(r.Name, next); err != nil {
 				return err
 			}
 		}
@@ -194,7 +203,7 @@ func (c *Client) load(ctx context.Context, path, what string) (*Schema, error) {
 		sources = append(sources, s)
 		return nil
 	}
-	if err := visit("", path, what); err != nil {
+	if err := visit("", main); err != nil {
 		return nil, err
 	}
 	s, err := compile(sources)

@@ -146,6 +146,7 @@ func TestTLSAndCredentials(t *testing.T) {
 	}
 	if err := errors.Join(
 		fetch(sinks.Registry{TLS: trust, User: "me", Password: "sesame"}),
+		fetch(sinks.Registry{TLS: trust, Headers: map[string]sinks.Secret{"authorization": "Bearer rotated"}}),
 		fetch(sinks.Registry{TLS: trust, Token: "expired", Secrets: rotated{}}),
 	); err != nil {
 		t.Error(err)

@@ -1,15 +1,12 @@
 package registry
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
+	"forebay/internal/typed"
 	"forebay/sinks"
 )
 
@@ -23,8 +20,6 @@ const (
 	kindBytes  = "bytes"
 	kindJSON   = "json"
 )
-
-var errOnlyProtobuf = errors.New("only Protobuf has messages: leave out schema.message")
 
 // shape describes the top level of a record or message.
 type shape struct {
@@ -45,6 +40,8 @@ type field struct {
 	// that case.
 	optional bool
 	absent   any
+	// listsBytes marks a list of bytes. For wasJSON, see [Column.WasJSON].
+	listsBytes, wasJSON bool
 }
 
 // Column is a field of the schema that gives a sink its columns. It never changes.
@@ -58,11 +55,15 @@ type Column struct {
 	index  int
 	of     *shape
 	format Format
-	// digits and places are those of a decimal of fixed size, or 0.
-	digits, places int
+	codec  codec
+	// typ is that of the field's kind. stated is true if the mapping has put another in its place.
+	typ    typed.Type
+	stated bool
+	rules  sinks.Rules
 }
 
-// Columns lists the fields of the schema, in order. message may name a message of Protobuf.
+// Columns lists the fields of the schema, in order. message may name a message of Protobuf, or a
+// record in a union of Avro.
 func (s *Schema) Columns(message string) ([]*Column, error) {
 	of, err := s.codec.shape(message)
 	if err != nil {
@@ -70,9 +71,9 @@ func (s *Schema) Columns(message string) ([]*Column, error) {
 	}
 	columns := make([]*Column, len(of.fields))
 	for i, f := range of.fields {
-		c := &Column{Name: f.name, Kind: f.kind, field: f, index: i, of: of, format: s.Format}
-		c.digits, c.places, _ = sinks.ParseDecimalKind(f.kind)
-		columns[i] = c
+		columns[i] = &Column{
+			Name: f.name, Kind: f.kind, field: f, index: i, of: of, format: s.Format, codec: s.codec, typ: sinks.TypeOf(f.kind),
+		}
 	}
 	return columns, nil
 }
@@ -80,62 +81,79 @@ func (s *Schema) Columns(message string) ([]*Column, error) {
 // Format is that of the column's schema.
 func (c *Column) Format() Format { return c.format }
 
-// Value picks the column from a record of any version of the schema. The caller writes the value
-// of a "json" column as JSON. An error is the reason to refuse the record.
-func (c *Column) Value(d Decoded) (any, error) {
+// With returns the column as a mapping states it. kind may be "". With a kind or a unit, values go
+// to the sink as the record has them.
+func (c *Column) With(kind string, rules sinks.Rules) *Column {
+	with := *c
+	with.rules, with.stated = rules, kind != "" || rules.Unit != ""
+	switch {
+	case kind != "":
+		with.Kind = kind
+	case c.Kind == kindJSON:
+	case rules.Unit == typed.Days:
+		with.Kind = sinks.KindDate
+	case rules.Unit != "", rules.Zone != nil && strings.HasPrefix(c.field.logical, "local-timestamp"):
+		with.Kind = sinks.KindMicros
+	}
+	return &with
+}
+
+// WasJSON tells whether version 0.3 took this column of text for JSON. A column for JSON must
+// therefore store its values as strings, and not read them as documents.
+func (c *Column) WasJSON() bool { return c.field.wasJSON }
+
+// pick returns the column's value or its default, and the field that says what it means.
+func (c *Column) pick(d Decoded) (v any, written *field, err error) {
 	fields, ok := d.Value.(map[string]any)
-	if !ok || d.shape == nil && c.format != JSON {
-		return nil, errors.New("the value is no record with fields")
-	}
-	written := &c.field
-	if c.format != JSON {
-		if d.shape.name != c.of.name && !slices.Contains(c.of.aliases, d.shape.name) {
-			return nil, fmt.Errorf("the record is of type %s, and the columns are those of %s", d.shape.name, c.of.name)
+	switch {
+	case d.Value == nil:
+		return nil, nil, errors.New("the value is null, so it has no fields: leave such records out with when = 'decode(value) != nil'")
+	case !ok || d.shape == nil && c.format != JSON:
+		return nil, nil, errors.New("the value is no record with fields")
+	case c.format == JSON:
+		written = &c.field
+	case !c.of.takes(d.shape):
+		return nil, nil, fmt.Errorf("the record is of type %s, and the columns are those of %s: choose with typeName(decode(value)) in when",
+			d.shape.name, c.of.name)
+	default:
+		if i := d.shape.find(&c.field, c.index); i >= 0 {
+			written = &d.shape.fields[i]
 		}
-		written = c.find(d.shape)
 	}
-	var v any
 	if ok = written != nil; ok {
 		v, ok = fields[written.name]
 	}
-	switch {
+	switch n, isInt := v.(int); {
 	case !ok && !c.field.optional:
-		return nil, errors.New("the record lacks the field, and the schema of the columns has no default for it")
+		return nil, nil, errors.New("the record lacks the field, and the schema of the columns has no default for it")
 	case !ok:
-		v, written = c.field.absent, &c.field
+		return c.field.absent, &c.field, nil
+	case isInt && written.logical == "" && c.field.logical != "" && c.typ.Class != typed.Decimal:
+		return timeText(c.field.logical, n), &c.field, nil // a later version has added the logical type
 	}
-	if v == nil || c.Kind == kindJSON {
-		return v, nil
-	}
-	if n, isInt := v.(int); isInt && written.logical == "" && c.field.logical != "" && c.digits == 0 {
-		v = timeText(c.field.logical, n) // a later version has added the logical type
-	} else if !promotes(written.kind, c.Kind) {
-		return nil, fmt.Errorf("the field is %s in the record's schema, and the column is %s", written.kind, c.Kind)
-	}
-	if v, ok = c.convert(v); !ok {
-		return nil, fmt.Errorf("the value does not fit the type %s", c.Kind)
-	}
-	return v, nil
+	return v, written, nil
 }
 
-// find returns the field of another version that is this column, or nil.
-func (c *Column) find(in *shape) *field {
-	if c.index < len(in.fields) && in.fields[c.index].ids[0] == c.field.ids[0] {
-		return &in.fields[c.index]
+// takes tells whether a record of another version is of this type.
+func (s *shape) takes(written *shape) bool {
+	return written.name == s.name || slices.Contains(s.aliases, written.name)
+}
+
+// find returns the index of another version's field, or -1. likely is its index there.
+func (s *shape) find(other *field, likely int) int {
+	if likely < len(s.fields) && s.fields[likely].ids[0] == other.ids[0] {
+		return likely
 	}
-	for _, id := range c.field.ids {
-		if i := slices.IndexFunc(in.fields, func(f field) bool { return f.ids[0] == id }); i >= 0 {
-			return &in.fields[i]
+	for _, id := range other.ids {
+		if i := slices.IndexFunc(s.fields, func(f field) bool { return f.ids[0] == id }); i >= 0 {
+			return i
 		}
 	}
 	// A later version may have renamed the field.
-	if i := slices.IndexFunc(in.fields, func(f field) bool { return slices.Contains(f.ids, c.field.ids[0]) }); i >= 0 {
-		return &in.fields[i]
-	}
-	return nil
+	return slices.IndexFunc(s.fields, func(f field) bool { return slices.Contains(f.ids, other.ids[0]) })
 }
 
-// promotes tells whether a column may take values of another kind. convert checks each of them.
+// promotes tells whether a column may take values of another kind. fit checks each of them.
 func promotes(from, to string) bool {
 	if from == to {
 		return true
@@ -153,58 +171,4 @@ func promotes(from, to string) bool {
 	}
 	from, to = family(from), family(to)
 	return from == to || from == kindInt && (to == kindFloat || to == sinks.KindDecimal)
-}
-
-func (c *Column) convert(v any) (_ any, ok bool) {
-	switch x := v.(type) {
-	case bool:
-		return v, c.Kind == kindBool
-	case int:
-		if c.Kind == kindFloat {
-			return float64(x), true
-		}
-		if strings.HasPrefix(c.Kind, sinks.KindDecimal) {
-			return c.convertText(strconv.Itoa(x))
-		}
-		return v, c.Kind == kindInt || c.Kind == kindInt32 && x == int(int32(x))
-	case float64:
-		if c.Kind == kindInt && x == math.Trunc(x) && math.Abs(x) <= 1<<53 { // JSON's 1.0
-			return int(x), true
-		}
-		return v, c.Kind == kindFloat
-	case string:
-		return c.convertText(x)
-	case map[string]any, []any:
-		return nil, false
-	}
-	if c.Kind == kindFloat {
-		f, err := strconv.ParseFloat(fmt.Sprint(v), 64)
-		return f, err == nil
-	}
-	if !strings.HasPrefix(c.Kind, sinks.KindDecimal) {
-		return nil, false
-	}
-	return c.convertText(fmt.Sprint(v)) // the digits of a number beyond 64 bits
-}
-
-func (c *Column) convertText(text string) (_ any, ok bool) {
-	switch c.Kind {
-	case kindString, sinks.KindUUID, sinks.KindDecimal:
-		return text, true
-	case kindBytes:
-		raw, err := base64.StdEncoding.DecodeString(text)
-		return raw, err == nil
-	case sinks.KindDate:
-		_, err := time.Parse(time.DateOnly, text)
-		return text, err == nil
-	case sinks.KindMillis:
-		at, err := time.Parse(time.RFC3339, text)
-		return at.UTC().Format(layoutMillis + "Z"), err == nil && at.Nanosecond()%1e6 == 0
-	case sinks.KindMicros: // no destination stores nanoseconds
-		at, err := time.Parse(time.RFC3339, text)
-		return at.UTC().Format(layoutMicros + "Z"), err == nil
-	}
-	// A database would silently round any extra decimal places.
-	whole, places, _ := strings.Cut(strings.TrimPrefix(text, "-"), ".")
-	return text, c.digits > 0 && len(strings.TrimLeft(whole, "0")) <= c.digits-c.places && len(strings.TrimRight(places, "0")) <= c.places
 }

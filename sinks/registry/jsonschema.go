@@ -2,9 +2,14 @@ package registry
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"math"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"forebay/sinks"
@@ -12,105 +17,267 @@ import (
 
 // jsonCodec reads JSON. The schema serves only for columns: a document is not validated.
 type jsonCodec struct {
-	// documents are the schema, under "", and its references by name.
-	documents map[string]json.RawMessage
+	// sources are the schema, which is the last, and its references.
+	sources []source
 }
 
-// maxHops bounds a chain of $ref and oneOf.
-const maxHops = 16
-
-func compileJSON(sources []source) *jsonCodec {
-	c := &jsonCodec{documents: map[string]json.RawMessage{}}
-	for _, s := range sources {
-		c.documents[s.name] = json.RawMessage(s.Schema)
-	}
-	return c
-}
+const (
+	// maxHops bounds a chain of $ref, allOf and oneOf.
+	maxHops = 32
+	// maxWalked bounds the bytes that are parsed for the columns of one schema. A part counts each
+	// time that something refers to it.
+	maxWalked = 32 * maxText
+)
 
 func (*jsonCodec) decode(payload string, host Host) (Decoded, error) {
 	v, err := host.JSON(payload)
 	return Decoded{Value: v}, err
 }
 
+// jsonPart is a schema within a document.
+type jsonPart struct {
+	document *jsonDocument
+	raw      json.RawMessage
+}
+
+type jsonDocument struct {
+	// base is the document's $id, or else its name as a reference.
+	base *url.URL
+	raw  json.RawMessage
+}
+
 // jsonNode is what columns need to know of a schema.
 type jsonNode struct {
-	Ref        string `json:"$ref"`
-	Type       any
-	Format     string
-	OneOf      []json.RawMessage
-	AnyOf      []json.RawMessage
-	Properties json.RawMessage
-	Required   []string
-	// document is the name of the document that the node stands in.
-	document string
+	Ref                 string `json:"$ref"`
+	Type, Const         any
+	Enum                []any
+	Format              string
+	AllOf, OneOf, AnyOf []json.RawMessage
+	Properties          json.RawMessage
+	Required            []string
+
+	document *jsonDocument
 }
 
-// resolve follows $ref, and the choice between null and one other schema. Anything that it does
-// not understand gives an empty node, whose column holds JSON.
-func (c *jsonCodec) resolve(document string, raw json.RawMessage) jsonNode {
-	for range maxHops {
-		n := jsonNode{document: document}
-		_ = json.Unmarshal(raw, &n)
-		choices := slices.DeleteFunc(slices.Concat(n.OneOf, n.AnyOf), func(choice json.RawMessage) bool {
-			var n jsonNode
-			return json.Unmarshal(choice, &n) == nil && n.Type == "null"
-		})
-		switch {
-		case n.Ref != "":
-			name, pointer, _ := strings.Cut(n.Ref, "#")
-			if name != "" {
-				document = name
+// jsonWalk follows the references of one schema.
+type jsonWalk struct {
+	// documents has each one under its name and under its base.
+	documents map[string]*jsonDocument
+	// members has the parsed objects and lists, by their first byte.
+	members map[*byte]map[string]json.RawMessage
+	walked  int
+}
+
+func newJSONWalk(sources []source) *jsonWalk {
+	w := &jsonWalk{documents: map[string]*jsonDocument{}, members: map[*byte]map[string]json.RawMessage{}}
+	for _, s := range sources {
+		d, id := &jsonDocument{base: &url.URL{Path: "/"}, raw: json.RawMessage(s.Schema)}, s.name
+		_ = json.Unmarshal(w.member(d.raw, "$id"), &id)
+		if base, err := d.base.Parse(id); err == nil {
+			d.base, w.documents[base.String()] = base, cmp.Or(w.documents[base.String()], d)
+		}
+		w.documents[s.name] = d
+	}
+	return w
+}
+
+// member takes one step of a JSON pointer.
+func (w *jsonWalk) member(raw json.RawMessage, name string) json.RawMessage {
+	if len(raw) == 0 || w.walked > maxWalked {
+		return nil
+	}
+	members := w.members[&raw[0]]
+	if members == nil {
+		members = map[string]json.RawMessage{}
+		var list []json.RawMessage
+		if json.Unmarshal(raw, &members) != nil && json.Unmarshal(raw, &list) == nil {
+			for i, item := range list {
+				members[strconv.Itoa(i)] = item
 			}
-			raw = c.documents[document]
-			for _, step := range strings.Split(pointer, "/")[1:] {
-				var members map[string]json.RawMessage
-				_ = json.Unmarshal(raw, &members)
-				raw = members[strings.NewReplacer("~1", "/", "~0", "~").Replace(step)]
-			}
-		case len(choices) == 1 && n.Type == nil:
-			raw = choices[0]
+		}
+		w.members[&raw[0]], w.walked = members, w.walked+len(raw)
+	}
+	return members[name]
+}
+
+// follow returns the target of a $ref. Its raw is nil if there is none.
+func (w *jsonWalk) follow(from *jsonDocument, ref string) jsonPart {
+	name, pointer, _ := strings.Cut(ref, "#")
+	to := from
+	if name != "" {
+		to = w.documents[name]
+		if address, err := from.base.Parse(name); to == nil && err == nil {
+			to = w.documents[address.String()]
+		}
+	}
+	if to == nil || pointer != "" && pointer[0] != '/' {
+		return jsonPart{}
+	}
+	raw := to.raw
+	for _, step := range strings.Split(pointer, "/")[1:] {
+		if plain, err := url.PathUnescape(step); err == nil {
+			step = plain
+		}
+		raw = w.member(raw, strings.ReplaceAll(strings.ReplaceAll(step, "~1", "/"), "~0", "~"))
+	}
+	return jsonPart{to, raw}
+}
+
+// flatten returns all schemas that hold for a value: the target of the part's $ref, the part, its
+// only choice beside null, and its allOf.
+func (w *jsonWalk) flatten(part jsonPart, hops int) (nodes []*jsonNode, err error) {
+	if w.walked += mapBytes + len(part.raw); hops > maxHops || w.walked > maxWalked {
+		return nil, errors.New("its $ref and allOf go in a circle, or are too many")
+	}
+	n := &jsonNode{document: part.document}
+	_ = json.Unmarshal(part.raw, n) // a keyword of another type says nothing
+	if n.Ref != "" {
+		target := w.follow(n.document, n.Ref)
+		if target.raw == nil {
+			return nil, fmt.Errorf("its $ref or allOf names %q, which is neither in it nor among its references", n.Ref)
+		}
+		if nodes, err = w.flatten(target, hops+1); err != nil {
+			return nil, err
+		}
+		n.Format = "" // the target alone says what a string is
+	}
+	nodes = append(nodes, n)
+	for _, raw := range append(n.settleChoices(), n.AllOf...) {
+		more, err := w.flatten(jsonPart{n.document, raw}, hops+1)
+		if err != nil {
+			return nil, err
+		}
+		nodes = append(nodes, more...)
+	}
+	return nodes, nil
+}
+
+// settleChoices returns the only choice of oneOf or anyOf beside null. A choice between constants
+// becomes the node's enum.
+func (n *jsonNode) settleChoices() (only []json.RawMessage) {
+	var constants []any
+	for _, raw := range slices.Concat(n.OneOf, n.AnyOf) {
+		var choice jsonNode
+		if _ = json.Unmarshal(raw, &choice); choice.Type != "null" {
+			only, constants = append(only, raw), append(constants, choice.Const)
+		}
+	}
+	if len(only) == 1 && n.Type == nil {
+		return only
+	}
+	if !slices.Contains(constants, nil) {
+		n.Enum = append(n.Enum, constants...)
+	}
+	return nil
+}
+
+// kinds lists those of the values that the node allows beside null, if it says so.
+func (n *jsonNode) kinds() (kinds []string) {
+	types, isList := n.Type.([]any)
+	if !isList {
+		types = []any{n.Type}
+	}
+	known := map[string]string{"string": kindString, "integer": kindInt, "number": kindFloat, "boolean": kindBool}
+	for _, t := range types {
+		if name, ok := t.(string); ok && name != "null" {
+			kinds = append(kinds, cmp.Or(known[name], kindJSON))
+		}
+	}
+	if kinds != nil {
+		return kinds
+	}
+	number := kindInt
+	values := append([]any{n.Const}, n.Enum...)
+	if slices.ContainsFunc(values, func(v any) bool { f, _ := v.(float64); return f != math.Trunc(f) }) {
+		number = kindFloat
+	}
+	for _, v := range values {
+		switch v.(type) {
+		case nil:
+		case string:
+			kinds = append(kinds, kindString)
+		case bool:
+			kinds = append(kinds, kindBool)
+		case float64:
+			kinds = append(kinds, number)
 		default:
-			return n
+			kinds = append(kinds, kindJSON)
 		}
 	}
-	return jsonNode{}
+	return slices.Compact(kinds)
 }
 
-func (n *jsonNode) columnKind() string {
-	typ, _ := n.Type.(string)
-	if list, ok := n.Type.([]any); ok {
-		if list = slices.DeleteFunc(list, func(t any) bool { return t == "null" }); len(list) == 1 {
-			typ, _ = list[0].(string)
+// columnKind gives the kind of a property. All its parts hold, so the first that has one kind
+// decides. What is not understood is JSON.
+func (w *jsonWalk) columnKind(parts []jsonPart) (kind string, wasJSON bool) {
+	var format string
+	for _, part := range parts {
+		nodes, _ := w.flatten(part, 0)
+		wasJSON = wasJSON || slices.ContainsFunc(nodes, w.isRelative)
+		for _, n := range nodes {
+			if kinds := n.kinds(); len(kinds) == 1 && kind == "" {
+				kind, wasJSON = kinds[0], wasJSON || n.Type == nil
+			}
+			wasJSON = wasJSON || kind == "" && n.AllOf != nil
+			format = cmp.Or(format, n.Format)
 		}
 	}
-	formats := map[string]string{"date-time": sinks.KindMicros, "date": sinks.KindDate, "uuid": sinks.KindUUID}
-	if kind, ok := formats[n.Format]; ok && typ == "string" {
-		return kind
+	if kind == kindString {
+		return cmp.Or(map[string]string{"date-time": sinks.KindMicros, "date": sinks.KindDate, "uuid": sinks.KindUUID}[format], kind), wasJSON
 	}
-	if kind, ok := map[string]string{"string": kindString, "integer": kindInt, "number": kindFloat, "boolean": kindBool}[typ]; ok {
-		return kind
+	return cmp.Or(kind, kindJSON), false
+}
+
+// isRelative tells whether a node's $ref names its document only through a base.
+func (w *jsonWalk) isRelative(n *jsonNode) bool {
+	name, _, _ := strings.Cut(n.Ref, "#")
+	return w.documents[name] == nil
+}
+
+// properties yields the node's properties in their order, which a map would lose.
+func (n *jsonNode) properties(yield func(string, jsonPart) bool) {
+	d := json.NewDecoder(bytes.NewReader(n.Properties))
+	for open, _ := d.Token(); open == json.Delim('{') && d.More(); {
+		key, _ := d.Token()
+		name, _ := key.(string)
+		part := jsonPart{document: n.document}
+		if d.Decode(&part.raw) != nil || !yield(name, part) {
+			return
+		}
 	}
-	return kindJSON
 }
 
 func (c *jsonCodec) shape(message string) (*shape, error) {
 	if message != "" {
-		return nil, errOnlyProtobuf
+		return nil, errors.New("a JSON Schema has no messages: leave out schema.message")
 	}
-	root, s := c.resolve("", c.documents[""]), new(shape)
-	properties := json.NewDecoder(bytes.NewReader(root.Properties)) // a map would lose their order
-	if open, _ := properties.Token(); open != json.Delim('{') {
-		return nil, errors.New(`it has no "properties"`)
+	w := newJSONWalk(c.sources)
+	nodes, err := w.flatten(w.follow(w.documents[""], "#"), 0)
+	if err != nil {
+		return nil, err
 	}
-	for properties.More() {
-		key, err := properties.Token()
-		var raw json.RawMessage
-		if err = errors.Join(err, properties.Decode(&raw)); err != nil {
-			return nil, err
+	s, parts, required := new(shape), map[string][]jsonPart{}, map[string]bool{}
+	for _, n := range nodes {
+		for name, part := range n.properties {
+			if parts[name] == nil {
+				s.fields = append(s.fields, field{name: name})
+			}
+			parts[name] = append(parts[name], part)
 		}
-		name, _ := key.(string)
-		n := c.resolve(root.document, raw)
-		s.fields = append(s.fields, field{name: name, kind: n.columnKind(), optional: !slices.Contains(root.Required, name)})
+		for _, name := range n.Required {
+			required[name] = true
+		}
+	}
+	for i := range s.fields {
+		f := &s.fields[i]
+		f.kind, f.wasJSON = w.columnKind(parts[f.name])
+		f.optional = !required[f.name]
+	}
+	switch {
+	case len(s.fields) == 0:
+		return nil, errors.New(`it has no "properties"`)
+	case w.walked > maxWalked:
+		return nil, errors.New("its properties have too many $ref and allOf")
 	}
 	return s, nil
 }

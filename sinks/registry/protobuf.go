@@ -171,7 +171,22 @@ func messageValue(m protoreflect.Message, host Host) (any, error) {
 		}
 		fields[string(f.Name())] = v
 	}
+	if namer, ok := host.(Namer); ok {
+		if err := nameMessage(m, fields, namer); err != nil {
+			return nil, err
+		}
+	}
 	return plain(m, fields, host)
+}
+
+func nameMessage(m protoreflect.Message, fields map[string]any, namer Namer) error {
+	err := namer.Name(fields, "", string(m.Descriptor().FullName()))
+	for all, i := m.Descriptor().Oneofs(), 0; i < all.Len() && err == nil; i++ {
+		if set := m.WhichOneof(all.Get(i)); set != nil {
+			err = namer.Name(fields, string(all.Get(i).Name()), string(set.Name()))
+		}
+	}
+	return err
 }
 
 func fieldValue(m protoreflect.Message, f protoreflect.FieldDescriptor, host Host) (_ any, err error) {

@@ -2,28 +2,25 @@ package registry
 
 import (
 	"context"
-	"embed"
 	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/bufbuild/protocompile"
+	"github.com/bufbuild/protocompile/linker"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
 
 	"forebay/sinks"
 )
-
-// builtIn has files that Confluent's serializers import without registering them.
-//
-//go:embed confluent google
-var builtIn embed.FS
 
 type protobufCodec struct {
 	file protoreflect.FileDescriptor
 	// shapes has every message of the file, by its full name.
 	shapes map[protoreflect.FullName]*shape
-	// spellsOutEntries means that the text declares the entries of maps as messages. All producers
-	// count those in the message indexes.
+	// spellsOutEntries means that the source declares the entries of maps as messages, as every
+	// descriptor does. All producers count those in the message indexes.
 	spellsOutEntries bool
 }
 
@@ -43,8 +40,8 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 			}
 			return found, nil
 		}
-		if f, err := builtIn.Open(name); err == nil {
-			return protocompile.SearchResult{Source: f}, nil
+		if found, ok := builtIn(name); ok {
+			return found, nil
 		}
 		return protocompile.SearchResult{}, fmt.Errorf("it imports %q, which is not among its references", name)
 	}
@@ -67,7 +64,10 @@ func (c *protobufCodec) describe(messages protoreflect.MessageDescriptors) {
 		for k := range m.Fields().Len() {
 			f := m.Fields().Get(k)
 			id := strconv.Itoa(int(f.Number()))
-			s.fields = append(s.fields, field{name: string(f.Name()), ids: []string{id}, kind: protobufKind(f), optional: true})
+			s.fields = append(s.fields, field{
+				name: string(f.Name()), ids: []string{id}, kind: protobufKind(f), optional: true,
+				listsBytes: f.IsList() && f.Kind() == protoreflect.BytesKind,
+			})
 		}
 		c.shapes[m.FullName()] = s
 		c.describe(m.Messages())
@@ -130,11 +130,24 @@ func messageKind(f protoreflect.FieldDescriptor) string {
 	}
 }
 
+// fieldOptions returns the options of a field with their extensions, which a registered descriptor
+// has only as bytes.
+func fieldOptions(f protoreflect.FieldDescriptor) protoreflect.Message {
+	options, parsed := f.Options().ProtoReflect(), new(descriptorpb.FieldOptions)
+	file, linked := f.ParentFile().(linker.File)
+	if raw := options.GetUnknown(); linked && len(raw) > 0 {
+		if (proto.UnmarshalOptions{Resolver: linker.ResolverFromFile(file)}).Unmarshal(raw, parsed) == nil {
+			return parsed.ProtoReflect()
+		}
+	}
+	return options
+}
+
 // decimalKind reads precision and scale from the option confluent.field_meta, where Kafka Connect
 // puts them.
 func decimalKind(f protoreflect.FieldDescriptor) string {
 	kind := sinks.KindDecimal
-	f.Options().ProtoReflect().Range(func(option protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+	fieldOptions(f).Range(func(option protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		if option.FullName() != "confluent.field_meta" || option.Message() == nil || option.IsList() {
 			return true
 		}

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"encoding/base64"
 	"regexp"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
@@ -28,8 +30,12 @@ func withMetaImport(text string) string {
 //
 // Confluent's serializer for Java has long registered a map as a list of messages that have the
 // option map_entry. The compiler refuses that option in a text, and takes it in a descriptor. So
-// the result has a Proto exactly if the text has that option.
+// the result has a Proto exactly if the text has that option, or is a descriptor.
 func protobufSource(name, text string) protocompile.SearchResult {
+	if file := descriptorOf(text); file != nil {
+		file.Name = &name
+		return protocompile.SearchResult{Proto: file}
+	}
 	text = withMetaImport(text)
 	if strings.Contains(text, "map_entry") {
 		problems := reporter.NewHandler(nil) // the compiler will report them
@@ -41,6 +47,29 @@ func protobufSource(name, text string) protocompile.SearchResult {
 		}
 	}
 	return protocompile.SearchResult{Source: strings.NewReader(text)}
+}
+
+// descriptorOf reads a descriptor in base64, as the serializer for Python registers it. It returns
+// nil for a .proto text.
+func descriptorOf(text string) *descriptorpb.FileDescriptorProto {
+	file := new(descriptorpb.FileDescriptorProto)
+	raw, err := base64.StdEncoding.DecodeString(text)
+	if err != nil || (proto.UnmarshalOptions{RecursionLimit: maxDepth}).Unmarshal(raw, file) != nil {
+		return nil
+	}
+	giveJSONNames(file.GetMessageType())
+	return file
+}
+
+// giveJSONNames fills in what Python leaves out. The compiler would find the empty names in
+// conflict. Nothing else reads them.
+func giveJSONNames(messages []*descriptorpb.DescriptorProto) {
+	for _, m := range messages {
+		for _, f := range m.GetField() {
+			f.JsonName = f.Name
+		}
+		giveJSONNames(m.GetNestedType())
+	}
 }
 
 // markMapEntries interprets each option map_entry, and reports whether there was one. A message

@@ -2,7 +2,6 @@ package registry
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 )
@@ -23,8 +22,6 @@ func (f Format) String() string {
 }
 
 const (
-	// headerBytes is the size of the wire format's header: the magic byte 0 and the schema id.
-	headerBytes = 5
 	// maxDepth bounds the nesting of a decoded value.
 	maxDepth = 100
 	// valueBytes is the charge for one decoded value. mapBytes is the extra charge for a map. Both
@@ -47,17 +44,11 @@ type Host interface {
 	BigInt(digits string) any
 }
 
-// Split returns the schema id of a key or value, and the bytes after it.
-func Split(data string) (id int, payload string, err error) {
-	switch {
-	case len(data) < headerBytes:
-		return 0, "", fmt.Errorf("not in the registry's wire format: %d bytes are too few for a schema id", len(data))
-	case data[0] != 0:
-		return 0, "", errors.New("not in the registry's wire format: the first byte is not 0")
-	case data[1] >= 0x80:
-		return 0, "", errors.New("not in the registry's wire format: the schema id is negative")
-	}
-	return int(binary.BigEndian.Uint32([]byte(data[1:headerBytes]))), data[headerBytes:], nil
+// Namer is an optional part of a Host. It learns the names that decoded values do not show.
+type Namer interface {
+	// Name gives the full name of a record or message, if member is "". Otherwise it gives the
+	// Avro type of that field, or the field that is set in that oneof. Its error ends the decoding.
+	Name(record map[string]any, member, name string) error
 }
 
 // Schema is a compiled schema.
@@ -68,7 +59,11 @@ type Schema struct {
 	codec codec
 	// text is the size of the sources, in bytes.
 	text int
+	// guid is set if the schema was fetched by it.
+	guid Ref
 }
+
+func (s *Schema) ref() Ref { return cmp.Or(s.guid, Ref{ID: s.ID}) }
 
 // codec is the part of a schema that depends on its format.
 type codec interface {
@@ -84,6 +79,9 @@ type Decoded struct {
 	Value any
 	// shape is nil if the value is not a record.
 	shape *shape
+	// avro and payload are set for Avro, so that a [Reader] can decode again.
+	avro    *avroCodec
+	payload string
 }
 
 // Decode reads the bytes after the schema id. An error is the reason to refuse the record. It
@@ -91,7 +89,7 @@ type Decoded struct {
 func (s *Schema) Decode(payload string, host Host) (Decoded, error) {
 	d, err := s.codec.decode(payload, host)
 	if err != nil {
-		return d, fmt.Errorf("no %v of schema id %d: %w", s.Format, s.ID, err)
+		return d, fmt.Errorf("no %v of schema id %v: %w", s.Format, s.ref(), err)
 	}
 	return d, nil
 }
@@ -111,7 +109,7 @@ func compile(sources []source) (s *Schema, err error) {
 	case Protobuf:
 		s.codec, err = compileProtobuf(sources)
 	case JSON:
-		s.codec = compileJSON(sources)
+		s.codec = &jsonCodec{sources}
 	default:
 		err = fmt.Errorf("its type is %.20q", string(s.Format))
 	}

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -89,6 +90,10 @@ func (s *server) ask(ctx context.Context, address string) (source, error) {
 		return source{}, err
 	}
 	request.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")
+	for name, value := range s.settings.Headers {
+		request.Header.Set(name, s.secret("headers."+name, value))
+	}
+	request.Host = cmp.Or(request.Header.Get("Host"), request.Host)
 	if s.settings.Token != "" {
 		request.Header.Set("Authorization", "Bearer "+s.secret("token", s.settings.Token))
 	} else if s.settings.User != "" {

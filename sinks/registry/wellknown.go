@@ -62,7 +62,7 @@ func plain(m protoreflect.Message, fields map[string]any, host Host) (any, error
 		if seconds < firstSecond || seconds > lastSecond || nanos < 0 || nanos >= 1e9 {
 			return nil, errors.New("a Timestamp lies outside the years 1 to 9999")
 		}
-		return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02T15:04:05") + fraction(nanos) + "Z", nil
+		return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02T15:04:05") + fractionText(nanos) + "Z", nil
 	case knownDuration:
 		return durationText(number("seconds"), number("nanos"))
 	case knownDate:
@@ -79,8 +79,8 @@ func plain(m protoreflect.Message, fields map[string]any, host Host) (any, error
 	}
 }
 
-// fraction writes nanoseconds with 0, 3, 6 or 9 digits, as Protobuf's JSON does.
-func fraction(nanos int) string {
+// fractionText writes nanoseconds with 0, 3, 6 or 9 digits, as Protobuf's JSON does.
+func fractionText(nanos int) string {
 	text := fmt.Sprintf(".%09d", nanos)
 	for range 3 {
 		text = strings.TrimSuffix(text, "000")
@@ -94,7 +94,7 @@ func durationText(seconds, nanos int) (any, error) {
 	case seconds < -most || seconds > most || nanos <= -1e9 || nanos >= 1e9, seconds < 0 && nanos > 0, seconds > 0 && nanos < 0:
 		return nil, errors.New("a Duration is out of its range")
 	case seconds < 0 || nanos < 0:
-		return fmt.Sprintf("-%d%ss", -seconds, fraction(-nanos)), nil
+		return fmt.Sprintf("-%d%ss", -seconds, fractionText(-nanos)), nil
 	}
-	return fmt.Sprintf("%d%ss", seconds, fraction(nanos)), nil
+	return fmt.Sprintf("%d%ss", seconds, fractionText(nanos)), nil
 }

@@ -1,0 +1,130 @@
+package mapping
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/expr-lang/expr/ast"
+
+	"forebay/sinks/registry"
+)
+
+// part says where in the record some encoded data is from. It is the name of the header that may
+// hold the data's schema id, or "" if the origin is not known.
+type part string
+
+const (
+	keyPart   part = registry.KeyHeader
+	valuePart part = registry.ValueHeader
+)
+
+// encoded is a key, a value or other data to decode.
+type encoded struct {
+	data string
+	part part
+}
+
+// partName is the function that makes an encoded of the variable key or value.
+const partName = "record part" // no variable can have this name
+
+// markPart lets a call such as avro(key) know that it has the key. Without prefixes, a key and a
+// value of different schemas can be the same bytes.
+func markPart(callee string, args []ast.Node) {
+	if _, decodes := decoders()[callee]; len(args) == 0 || !decodes && callee != "schemaID" {
+		return
+	}
+	if p, ok := map[string]part{"key": keyPart, "value": valuePart}[nameOf(args[0])]; ok {
+		replace(&args[0], partName, args[0], &ast.StringNode{Value: string(p)})
+	}
+}
+
+func withPart(a ...any) (any, error) {
+	if data, ok := a[0].(string); ok {
+		return encoded{data, part(a[1].(string))}, nil
+	}
+	return a[0], nil
+}
+
+// asEncoded is asText for the argument of a function that decodes.
+func (r *run) asEncoded(name string, v any) (encoded, error) {
+	if e, ok := v.(encoded); ok {
+		return e, r.payWork(len(e.data) / readUnit)
+	}
+	data, err := r.asText(name, v)
+	return encoded{data: data}, err
+}
+
+// framed is encoded data, taken apart.
+type framed struct {
+	ref registry.Ref
+	// bare is true if ref and indexes come from a header.
+	bare             bool
+	indexes, payload string
+}
+
+// frame finds the schema id. A header goes first, because bare data can look like a prefix.
+func (r *run) frame(e encoded) (f framed, err error) {
+	if err := r.payWork(len(r.rec.Headers)); err != nil {
+		return f, err
+	}
+	if e.part == "" {
+		isKey, isValue := r.rec.Key != nil && e.data == string(r.rec.Key), r.rec.Value != nil && e.data == string(r.rec.Value)
+		switch {
+		case isKey && isValue && !bytes.Equal(r.idHeader(keyPart), r.idHeader(valuePart)):
+			return f, errors.New("key and value are the same bytes, and their headers name different schemas: pass key or value itself")
+		case isValue:
+			e.part = valuePart
+		case isKey:
+			e.part = keyPart
+		}
+	}
+	header := r.idHeader(e.part)
+	if header == nil {
+		f.ref.ID, f.payload, err = registry.Split(e.data)
+		return f, err
+	}
+	if f.ref, f.indexes, err = registry.SplitHeader(header); err != nil {
+		return f, fmt.Errorf("the header %s %w", e.part, err)
+	}
+	f.bare, f.payload = true, e.data
+	return f, nil
+}
+
+// idHeader returns the last header for a part, as Confluent's deserializer for Java does, or nil.
+func (r *run) idHeader(p part) []byte {
+	for _, h := range slices.Backward(r.rec.Headers) {
+		if p != "" && string(h.Key) == string(p) {
+			return h.Value
+		}
+	}
+	return nil
+}
+
+func (f *framed) decode(s *registry.Schema, h registry.Host) (registry.Decoded, error) {
+	if f.bare {
+		return s.DecodeBare(f.indexes, f.payload, h)
+	}
+	return s.Decode(f.payload, h)
+}
+
+// schemaID implements schemaID(…). It needs no registry.
+func (r *run) schemaID(a ...any) (id any, err error) {
+	if a[0] == nil {
+		return nil, nil
+	}
+	e, err := r.asEncoded("schemaID", a[0])
+	if err != nil {
+		return nil, err
+	}
+	switch f, malformed := r.frame(e); {
+	case errors.Is(malformed, ErrBudget):
+		return nil, malformed
+	case malformed == nil && f.ref.ByGUID:
+		id = f.ref.String()
+	case malformed == nil:
+		id = f.ref.ID
+	}
+	return id, nil
+}
