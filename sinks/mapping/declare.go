@@ -112,6 +112,7 @@ func (p *Program) Rules(column int) sinks.Rules {
 	rules := p.rules
 	if column >= 0 {
 		rules.Unit = p.declared[p.names[column]].unit
+		rules.Strict = rules.Strict || column < len(p.fields) && p.cells[column] == nil && p.fields[column].WasJSON()
 	}
 	return rules
 }

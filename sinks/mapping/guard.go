@@ -81,6 +81,7 @@ func (g *guard) Visit(node *ast.Node) {
 		g.uncalled = slices.DeleteFunc(g.uncalled, func(n *ast.IdentifierNode) bool { return n == callee })
 		g.arguments(callee.Value, n.Arguments)
 		g.decoder(callee, n.Arguments)
+		markPart(callee.Value, n.Arguments)
 	case *ast.BuiltinNode:
 		g.builtin(node, n)
 	case *ast.PredicateNode:

@@ -65,6 +65,7 @@ type Program struct {
 	// fields are the first columns, if those come from a schema. Their cells are nil, unless the
 	// source has a column of that name.
 	fields []*registry.Column
+	reader *registry.Reader
 
 	// declared has the stated kind and the rules of each column of the source, by name.
 	declared map[string]declaration
@@ -134,7 +135,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 			bad(key, "column %d has no name", i+1)
 		case slices.ContainsFunc(p.names, func(n string) bool { return strings.EqualFold(n, col.Name) }):
 			bad(key, "column %q is there twice (upper and lower case count as the same)", col.Name)
-		case strings.TrimSpace(col.Value) == "" && !c.HasFields():
+		case strings.TrimSpace(col.Value) == "" && !c.HasFields() && c.Schema == nil:
 			bad(key, "column %q has no expression", col.Name)
 		}
 		p.names, p.cells = append(p.names, col.Name), append(p.cells, one(key, what, col.Value))

@@ -38,7 +38,7 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 	for i := range rows.List[0].Cells {
 		cell := &rows.List[0].Cells[i]
 		v := cell.Plain()
-		if p.cells[i] != nil || cell.Class == typed.Float {
+		if p.cells[i] != nil || cell.Class == typed.Float || cell.Class == typed.Decimal && p.fields != nil {
 			var err error
 			if v, err = released(cell, v); err != nil {
 				return false, fmt.Errorf("mapping column %q: %w", p.names[i], err)
@@ -132,14 +132,15 @@ func (p *Program) fillRow(row *sinks.Row, rows *sinks.Rows) error {
 			}
 		}
 	}
+	p.noteUnused(row)
 	return nil
 }
 
 func (p *Program) interpretColumn(i int, cell *typed.Value) error {
-	if err := p.bind(); err != nil {
-		return err
+	if p.cells[i] == nil {
+		return p.schemaCell(i, cell)
 	}
-	v, err := p.column(i)
+	v, err := p.interpret(p.cells[i])
 	if err == nil {
 		*cell, err = p.run.cell(v)
 	}

@@ -45,6 +45,7 @@ type recordState struct {
 	csvList             any
 
 	decodings []decoding
+	typeNames map[named]string
 	// value is the decoded value, once a column of a schema has needed it.
 	value *registry.Decoded
 	// missing is set if the record needs a schema that is not at hand.

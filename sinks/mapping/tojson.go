@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"unicode/utf8"
+
+	"forebay/internal/typed"
 )
 
 // toJSON implements toJSON(…). The output is compact, has sorted keys and no HTML escapes.
@@ -20,6 +22,8 @@ func (r *run) toJSON(v any) (any, error) {
 type jsonWriter struct {
 	b   []byte
 	run *run
+	// spellsNaN writes NaN and the infinities as strings, which an array of floats takes.
+	spellsNaN bool
 }
 
 func (w *jsonWriter) value(v any, depth int) error {
@@ -37,6 +41,9 @@ func (w *jsonWriter) value(v any, depth int) error {
 	case uint8:
 		w.b = strconv.AppendInt(w.b, int64(v), 10)
 	case float64:
+		if !finite(v) && w.spellsNaN {
+			return w.value((&typed.Value{Class: typed.Float, Float: v}).AppendText(nil), depth)
+		}
 		if !finite(v) {
 			return fmt.Errorf("toJSON(…): %v is no number of JSON", v)
 		}
