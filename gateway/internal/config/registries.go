@@ -5,7 +5,10 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
+
+	"golang.org/x/net/http/httpguts"
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
@@ -59,6 +62,10 @@ func (c *Config) validateRegistries(report Report) {
 			report("", "a registry's name "+nameRule)
 		}
 		validateRegistryURLs(r, report)
+		validateRegistryHeaders(r, report)
+		if strings.ContainsAny(r.Context, ":/ ") {
+			report("context", `is %q: want just the name, such as ".shop"`, r.Context)
+		}
 		switch {
 		case r.Token != "" && (r.User != "" || r.Password != ""):
 			report("token", "stands beside user and password: keep one of the two ways")
@@ -72,6 +79,25 @@ func (c *Config) validateRegistries(report Report) {
 		if len(c.Registries) > 0 && c.Sinks[name].Delivery == sinks.AtMostOnce.String() {
 			report("sinks."+name+".delivery", `"at-most-once" could lose a batch while the schema registry is away: use "at-least-once"`)
 		}
+	}
+}
+
+// validateRegistryHeaders quotes no value, because each may be a secret.
+func validateRegistryHeaders(r Registry, report Report) {
+	seen := map[string]bool{}
+	for _, name := range slices.Sorted(maps.Keys(r.Headers)) {
+		key, lower := join("headers", name), strings.ToLower(name)
+		switch {
+		case !httpguts.ValidHeaderFieldName(name):
+			report(key, `is no name of an HTTP header: want one such as "X-Api-Key"`)
+		case !httpguts.ValidHeaderFieldValue(string(r.Headers[name])):
+			report(key, "holds a line break or another control character")
+		case seen[lower]:
+			report(key, "is there twice (upper and lower case count as the same)")
+		case lower == "authorization" && (r.Token != "" || r.User != ""):
+			report(key, "stands beside user or token: keep one of the two ways")
+		}
+		seen[lower] = true
 	}
 }
 

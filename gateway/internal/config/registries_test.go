@@ -25,6 +25,11 @@ func TestRulesOfARegistry(t *testing.T) {
 		`[registries.r]` + "\nurls = ['http://a']\ntls = {}":                 "write https",
 		`[registries.r]` + "\nurls = ['http://a']\nuser = 'me'":              "user and password go together",
 		`[registries.r]` + "\nuser = 'me'\ntoken = 'sesame'":                 "keep one of the two ways",
+		"[registries.r]\nheaders = { 'a b' = 'sesame' }":                     "no name of an HTTP header",
+		"[registries.r]\nheaders.a = \"sesame\\n\"":                          "holds a line break",
+		"[registries.r]\nheaders = { a = 'sesame', A = 'sesame' }":           "is there twice",
+		"[registries.r]\ntoken = 't'\nheaders.Authorization = 'sesame'":      "stands beside user or token",
+		"[registries.r]\ncontext = ':.shop:'":                                "want just the name",
 		"mapping.schema = { subject = 's', version = 'latest' }":             "write the version's number",
 		"delivery = 'at-most-once'\n[registries.r]\nurls = ['http://a/api']": "could lose a batch",
 	} {
@@ -40,12 +45,15 @@ func TestARegistryReachesItsSinksAndHidesItsSecret(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "ca.crt"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f, err := config.Parse(filepath.Join(dir, "a.toml"), []byte(withRegistry+"[registries.r]\nurls = ['https://a']\ntoken = 'sesame'\ntls.ca = 'ca.crt'"))
+	f, err := config.Parse(filepath.Join(dir, "a.toml"), []byte(withRegistry+"[registries.r]\nurls = ['https://a']\ntoken = 'sesame'\ntls.ca = 'ca.crt'\nheaders.X-Key = 'open sesame'"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if r := f.Sinks["s"].Mapping.Registries["r"]; r.Token != "sesame" || r.TLS.CA != filepath.Join(dir, "ca.crt") || r.Timeout.String() != "10s" {
 		t.Errorf("the mapping has %+v", r)
+	}
+	if v := f.Values()["registries.r.headers.X-Key"]; !v.Credential || strings.Contains(v.Shown+config.Scrubber(f)("open sesame"), "sesame") {
+		t.Errorf("the header is not kept secret: %+v", v)
 	}
 	if shown, err := f.Render(); err != nil || strings.Contains(shown, "sesame") || !strings.Contains(shown, "[registries.r]") {
 		t.Errorf("%v\n%s", err, shown)
