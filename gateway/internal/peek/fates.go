@@ -13,6 +13,7 @@ import (
 	"forebay/internal/record"
 	"forebay/replicate/state"
 	"forebay/sinks"
+	"forebay/sinks/mapping"
 )
 
 // schemaWait bounds the wait of one filter for a schema registry.
@@ -126,6 +127,7 @@ func (j *judge) keeps(ctx context.Context, sink string, rec *record.Record) (boo
 		return true, nil
 	}
 	filter := *c.Mapping
+	filter.Registries = mapping.RegistriesOf(c.Mapping)
 	filter.Value, filter.Columns, filter.Schema = "", nil, nil
 	mapper, err := sinkbuild.Mapper(&filter)
 	if err != nil {
