@@ -165,7 +165,7 @@ func (l *layout) newMatcher(t *Table) *typed.Matcher {
 	}
 	if t.Stored != nil {
 		for _, c := range t.Stored.Columns {
-			if c.Computed {
+			if c.Computed && c.Name != ownID {
 				names = append(names, c.Name)
 			}
 		}

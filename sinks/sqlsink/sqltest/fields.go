@@ -133,7 +133,7 @@ func (c FieldCases) made(t *testing.T) {
 	Deliver(t, sink, 1, 1, recs[:2])
 	reasonsHave(t, Deliver(t, sink, 1, 2, recs[2:], 3), "addColumns")
 	c.DB.Expect(t, `SELECT id, tags, mixed, "none", _offset FROM made ORDER BY 1`, `1|[1]|true|NULL|0 2|NULL|yes|NULL|1 3|NULL|1.50|{"a":1}|2`)
-	c.DB.Expect(t, `SELECT id FROM made WHERE price > 9 AND (price = 10.75 AND tiny > 0 OR ok AND seen BETWEEN '2024-06-09' AND '2024-06-12') ORDER BY 1`, "1 2")
+	c.DB.Expect(t, `SELECT id FROM made WHERE price > 9 AND (price = 10.75 AND tiny * 1e0 > 0 OR ok AND seen BETWEEN '2024-06-09' AND '2024-06-12') ORDER BY 1`, "1 2")
 	auditFinds(t, sink, recs[:3])
 }
 
