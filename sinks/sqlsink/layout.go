@@ -96,7 +96,7 @@ func recordColumns() []Column {
 }
 
 // readsValue matches an expression that depends on the record's value.
-var readsValue = regexp.MustCompile(`\b(value|item)\b`)
+var readsValue = regexp.MustCompile(`\b(value|item|row|source)\b`)
 
 // mappedColumns returns the mapping's columns with their static types.
 func mappedColumns(m sinks.Mapper) []Column {
