@@ -117,7 +117,7 @@ func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 		*v = Value{Class: typed.Unchanged}
 	case !v.IsNil():
 		given := *v
-		if err := l.dialect.Fit(col, v); err != nil && l.widens(t, col, &given) {
+		if err := l.fit(col, v); err != nil && l.widens(t, col, &given) {
 			t.filler.outgrown = l.target.AddColumns
 			return col.Refuse(l.errNarrow())
 		} else if err != nil {

@@ -45,6 +45,9 @@ type Traits struct {
 	Where, Elsewhere string
 	// Server is true if each [Tx] is a [ServerTx]. Otherwise each is a [FileTx].
 	Server bool
+	// AllClasses is true if Fit takes every [Class]. Otherwise a mapping without fields gives it
+	// only Bool, Int, Float, Text and Bytes.
+	AllClasses bool
 	// PerNode is true if the database belongs to one node.
 	PerNode bool
 	// Aborts is true if a failed statement ends the transaction, unless Write was called with

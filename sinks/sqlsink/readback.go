@@ -153,7 +153,7 @@ func (r *rowReader) compareColumns(db TableReader, t *readTable) error {
 			t.comparisons[i].Select = "NULL"
 			continue
 		}
-		if c.Name = is.Name; r.traits.Server {
+		if c.Name, c.stored = is.Name, is; r.traits.Server {
 			c.Type = is.Type
 		}
 		if t.comparisons[i] = db.Comparison(is); t.comparisons[i].Caveat != "" {
@@ -296,7 +296,7 @@ func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) 
 	}}
 	for i, v := range values {
 		// A value that the sink cannot have written stays text, and so it differs.
-		if r.traits.Server && v.Class != Null && Convert(&t.Columns[i], &v) == nil {
+		if r.traits.Server && v.Class != Null && typed.Convert(&t.Columns[i].Type, &typed.Rules{}, &v) == nil {
 			values[i] = v
 		}
 	}

@@ -78,7 +78,9 @@ func (l *layout) widens(t *Table, c *Column, v *Value) bool {
 		return false
 	}
 	fits := func(c Column, v Value) bool { return l.dialect.Fit(&c, &v) == nil }
-	return !fits(*c, *v) && fits(l.widened(*c), *v)
+	wide := l.widened(*c)
+	wide.stored = nil
+	return !fits(*c, *v) && fits(wide, *v)
 }
 
 // errNarrow is the reason to refuse a value for which widens is true.

@@ -38,6 +38,23 @@ func Convert(c *Column, v *Value) error {
 	return nil
 }
 
+// fit lets the dialect convert a value, in a class that the dialect knows.
+func (l *layout) fit(c *Column, v *Value) error {
+	if !l.traits.AllClasses && !c.Rules.Strict && (v.Class == Decimal || v.Class == JSON || v.Class.IsTemporal()) {
+		*v, _ = typed.Of(v.Plain())
+	}
+	return l.dialect.Fit(c, v)
+}
+
+// StoredType returns the type that the column has in the database, or will have. In a file, that
+// may differ from the type which the settings give it.
+func (c *Column) StoredType() *Type {
+	if c.stored == nil {
+		return &c.Type
+	}
+	return &c.stored.Type
+}
+
 // Refuse returns the error for a value that does not fit the column.
 func (c *Column) Refuse(reason error) error {
 	return fmt.Errorf("column %q is %s and %w", c.Name, c.SQL, reason)
