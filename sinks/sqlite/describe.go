@@ -59,14 +59,6 @@ func (ses *session) stored(name string) (*sqlsink.Stored, error) {
 	return stored, err
 }
 
-func storedType(declared string, strict bool) sqlsink.Type {
-	t := sqlsink.Type{SQL: declared, Class: affinityOf(strings.ToUpper(declared), strict)}
-	if declared == "" {
-		t.SQL = "ANY"
-	}
-	return t
-}
-
 func (ses *session) uniqueIndexes(table string) (all []sqlsink.Index, err error) {
 	parts, err := ses.Query(uncancelled(), `SELECT x.name, x.partial, x.origin,
 			(SELECT name FROM pragma_table_xinfo(?1) WHERE cid = c.cid AND hidden = 0)

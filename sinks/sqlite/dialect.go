@@ -2,12 +2,7 @@ package sqlite
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"strings"
-	"unicode/utf8"
 
-	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
 
@@ -27,7 +22,7 @@ func (d dialect) Traits() sqlsink.Traits {
 		Where: d.sink.cfg.Path, Elsewhere: "table or file", PerNode: !d.sink.cfg.Shared, Reserved: "sqlite_",
 		Applied: newestApplied, CreatePositions: createPositions,
 		ReplacePositions: "ON CONFLICT (target, log_id, lane) DO UPDATE SET next = excluded.next, positions = excluded.positions",
-		ChunkRows:        chunkRows, ChunkBytes: chunkBytes, Explain: explain,
+		AllClasses:       true, ChunkRows: chunkRows, ChunkBytes: chunkBytes, Explain: explain,
 	}
 }
 
@@ -37,49 +32,6 @@ func (dialect) CheckName(string) error      { return nil }
 
 // CheckUpdate matters because the driver would silently run a second statement.
 func (dialect) CheckUpdate(e string) error { return sqlsink.CheckExpression(e, "'\"`[", "?:@$") }
-
-func (dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error) {
-	name := strings.ToUpper(strings.TrimSpace(declared))
-	if declared == "" {
-		switch name = "ANY"; c.Kind {
-		case "int", "int32", "bool", "time":
-			name = "INTEGER"
-		case "float":
-			name = "REAL"
-		case "string", "json", sinks.KindMillis, sinks.KindMicros, sinks.KindDate, sinks.KindUUID:
-			name = "TEXT"
-		case "bytes":
-			name = "BLOB"
-		}
-		if strings.HasPrefix(c.Kind, sinks.KindDecimal) { // a REAL would round it
-			name = "TEXT"
-		}
-	}
-	class, known := map[string]sqlsink.Class{
-		"INTEGER": sqlsink.Int, "REAL": sqlsink.Float, "TEXT": sqlsink.Text, "BLOB": sqlsink.Bytes, "ANY": sqlsink.Other,
-	}[name]
-	if !known {
-		return sqlsink.Type{}, errors.New("want INTEGER, REAL, TEXT, BLOB or ANY")
-	}
-	return sqlsink.Type{SQL: name, Class: class}, nil
-}
-
-// Fit converts text and bytes to the column's type, so that no column holds both. The table's own
-// checks judge the rest.
-func (dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
-	switch {
-	case v.Class == sqlsink.Bool:
-		v.Class = sqlsink.Int
-	case v.Class == sqlsink.Text && c.Class == sqlsink.Bytes:
-		v.Class = sqlsink.Bytes
-	case v.Class == sqlsink.Text, v.Class == sqlsink.Bytes && c.Class == sqlsink.Text:
-		if !utf8.Valid(v.Bytes) {
-			return fmt.Errorf("column %q takes text and this is not valid UTF-8: declare it BLOB in types", c.Name)
-		}
-		v.Class = sqlsink.Text
-	}
-	return nil
-}
 
 // Dial opens nothing yet. Begin opens the file if the sink has no usable session.
 func (d dialect) Dial(context.Context, sqlsink.Mark) (sqlsink.Conn, error) { return d, nil }

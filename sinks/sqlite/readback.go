@@ -1,7 +1,6 @@
 package sqlite
 
 import (
-	"bytes"
 	"context"
 	"database/sql"
 	"errors"
@@ -37,7 +36,7 @@ type tableReader struct {
 	db   *sql.DB
 }
 
-// Describe gives each column the class of its affinity.
+// Describe implements [sqlsink.TableReader].
 func (r *tableReader) Describe(ctx context.Context, table string) (stored *sqlsink.Stored, err error) {
 	if _, err := os.Stat(r.path); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -50,51 +49,30 @@ func (r *tableReader) Describe(ctx context.Context, table string) (stored *sqlsi
 		}
 		declared := string(row[2].Bytes)
 		stored.Columns = append(stored.Columns, sqlsink.StoredColumn{
-			Name: string(row[1].Bytes), Type: sqlsink.Type{SQL: declared, Class: affinityOf(declared, row[3].Int != 0)},
+			Name: string(row[1].Bytes), Type: storedType(declared, row[3].Int != 0),
 		})
 		return nil
 	})
 	return stored, err
 }
 
-// affinityOf follows section 3.1 of SQLite's "Datatypes". NUMERIC stores values as INTEGER does.
-func affinityOf(declared string, strict bool) sqlsink.Class {
-	has := func(part string) bool { return strings.Contains(declared, part) }
-	switch {
-	case has("INT"):
-		return sqlsink.Int
-	case has("CHAR"), has("CLOB"), has("TEXT"):
-		return sqlsink.Text
-	case has("BLOB"), declared == "", strict && declared == "ANY":
-		return sqlsink.Other
-	case has("REAL"), has("FLOA"), has("DOUB"):
-		return sqlsink.Float
-	}
-	return sqlsink.Int
-}
-
 // Comparison applies the column's affinity. The plus keeps the driver from parsing dates.
 func (r *tableReader) Comparison(c *sqlsink.StoredColumn) sqlsink.Comparison {
 	return sqlsink.Comparison{Select: "+" + quote(c.Name), Reduce: func(v *sqlsink.Value) (err error) {
 		switch {
-		case c.Class == sqlsink.Other:
-		case c.Class == sqlsink.Text && v.Class == sqlsink.Int:
+		case c.Base == asGiven:
+		case c.Base == toText && v.Class == sqlsink.Int:
 			*v = scanned(fmt.Sprint(v.Int))
-		case c.Class == sqlsink.Text && v.Class == sqlsink.Float:
+		case c.Base == toText && v.Class == sqlsink.Float:
 			*v, err = r.cast(v.Float, "TEXT")
-		case c.Class != sqlsink.Text && v.Class == sqlsink.Text && looksNumeric(v.Bytes):
+		case c.Base != toText && v.Class == sqlsink.Text && looksNumeric(v.Bytes):
 			*v, err = r.cast(string(v.Bytes), "NUMERIC")
 		}
-		if c.Class == sqlsink.Float && v.Class == sqlsink.Int {
+		if c.Base == toReal && v.Class == sqlsink.Int {
 			*v = scanned(float64(v.Int))
 		}
 		return err
 	}}
-}
-
-func looksNumeric(text []byte) bool {
-	v := sqlsink.Value{Class: sqlsink.Text, Bytes: bytes.Trim(text, " \t\n\v\f\r")}
-	return sqlsink.Convert(&sqlsink.Column{Type: sqlsink.Type{Class: sqlsink.Decimal}}, &v) == nil
 }
 
 // cast asks SQLite, whose conversions between text and floats differ from Go's.
