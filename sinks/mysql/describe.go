@@ -70,7 +70,10 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 	case is[2] != "YES":
 		stored.Unfit = fmt.Sprintf("its engine %s has no transactions: use ALTER TABLE … ENGINE=InnoDB", is[1])
 	}
-	return stored, c.describeColumns(ctx, name, stored)
+	if err := c.describeColumns(ctx, name, stored); err != nil {
+		return nil, err
+	}
+	return stored, c.findJSON(ctx, stored)
 }
 
 func (c *conn) describeColumns(ctx context.Context, name string, stored *sqlsink.Stored) error {

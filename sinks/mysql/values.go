@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strconv"
@@ -13,6 +14,26 @@ import (
 
 // The widest DECIMAL. It stands in for an exact number of any size.
 const maxDigits, maxPlaces = 65, 30
+
+// findJSON gives MariaDB's JSON columns their class. There they are LONGTEXT with a check.
+func (c *conn) findJSON(ctx context.Context, stored *sqlsink.Stored) error {
+	const denied = 1142 // for a user who has rights only on columns
+	if !slices.ContainsFunc(stored.Columns, func(c sqlsink.StoredColumn) bool { return c.Base == "longtext" }) {
+		return nil
+	}
+	rows, err := c.Query(ctx, "SHOW CREATE TABLE "+quote(stored.Name))
+	if numberOf(err) == denied {
+		return nil
+	} else if err != nil || len(rows) == 0 {
+		return err
+	}
+	for i := range stored.Columns {
+		if is := &stored.Columns[i]; is.Base == "longtext" && strings.Contains(rows[0][1], "CHECK (json_valid("+quote(is.Name)+"))") {
+			is.Class = typed.JSON
+		}
+	}
+	return nil
+}
 
 // Fit implements [sqlsink.Converter].
 func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
