@@ -54,6 +54,7 @@ func TestPostgres(t *testing.T) {
 	t.Run("Types", func(t *testing.T) { types(t, f.New(t)) })
 	t.Run("Parsers", func(t *testing.T) { parsers(t, f.New(t)) })
 	t.Run("Serials", func(t *testing.T) { serials(t, f.New(t)) })
+	t.Run("TypeTable", func(t *testing.T) { typeTable(t, f.New(t)) })
 	t.Run("Transaction", func(t *testing.T) { transaction(t, f.New(t)) })
 	t.Run("TLS", func(t *testing.T) { secured(t, f.New(t)) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
