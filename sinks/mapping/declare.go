@@ -107,11 +107,27 @@ func givesMillis(n ast.Node) bool {
 	return name == "parseTime" || nameOf(n) == "timestamp"
 }
 
+// givesDocument tells whether an expression gives the text of a JSON document. A column for JSON
+// must not quote that again.
+func givesDocument(n ast.Node) bool {
+	switch n := n.(type) {
+	case *ast.BinaryNode:
+		return n.Operator == "??" && givesDocument(n.Left)
+	case *ast.ConditionalNode:
+		return givesDocument(n.Exp1) || givesDocument(n.Exp2)
+	case *ast.VariableDeclaratorNode:
+		return givesDocument(n.Expr)
+	}
+	name, _ := callOf(n)
+	return name == "toJSON"
+}
+
 // Rules implements [sinks.RowsMapper].
 func (p *Program) Rules(column int) sinks.Rules {
 	rules := p.rules
 	if column >= 0 {
-		rules.Unit = p.declared[p.names[column]].unit
+		d := p.declared[p.names[column]]
+		rules.Unit, rules.Strict = d.unit, rules.Strict && !givesDocument(d.syntax)
 		rules.Strict = rules.Strict || column < len(p.fields) && p.cells[column] == nil && p.fields[column].WasJSON()
 	}
 	return rules
