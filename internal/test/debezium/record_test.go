@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"flag"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -19,15 +20,6 @@ import (
 )
 
 var update = flag.Bool("update", false, "record the events again")
-
-func TestPluginsResolve(t *testing.T) {
-	Needed(t)
-	for _, dir := range []string{workerJars(t), PostgresSource.jars(t), JDBCSink.jars(t)} {
-		if jars, err := os.ReadDir(dir + "/lib"); len(jars) == 0 {
-			t.Errorf("%s has no jars: %v", dir, err)
-		}
-	}
-}
 
 // The real Debezium writes the recorded events, and its JDBC sink runs.
 func TestRecording(t *testing.T) {
@@ -61,13 +53,11 @@ func TestRecording(t *testing.T) {
 
 	events := consume(t, w, brokers)
 	if *update {
-		var file bytes.Buffer
-		text, _ := gzip.NewWriterLevel(&file, gzip.BestCompression)
+		var text bytes.Buffer
 		for _, e := range events {
-			check(t, json.NewEncoder(text).Encode(e))
+			check(t, json.NewEncoder(&text).Encode(e))
 		}
-		check(t, text.Close())
-		check(t, os.WriteFile(recording, file.Bytes(), 0o644))
+		save(t, recording, text.Bytes())
 		return
 	}
 	events = slices.DeleteFunc(events, func(e event) bool { return e.Topic != "schemas.public.usual" })
@@ -95,4 +85,41 @@ func consume(t *testing.T, w *Worker, brokers []string) (events []event) {
 	})
 	slices.SortStableFunc(events, func(a, b event) int { return strings.Compare(a.Topic, b.Topic) })
 	return events
+}
+
+// It converts the embedded recording. So after a change of that, run it once more with -update.
+func TestAvroRecording(t *testing.T) {
+	Needed(t)
+	jars := workerJars(t) + "/lib/*:" + fetch(t, "", "io.apicurio:apicurio-registry-utils-converter:2.6.13.Final") + "/lib/*"
+	for _, table := range []string{"usual", "rare"} {
+		var parts [][]byte
+		for _, rec := range Recorded(t, "schemas", table) {
+			parts = append(parts, rec.Key, rec.Value)
+		}
+		java := exec.CommandContext(t.Context(), "java", "-XX:TieredStopAtLevel=1", "-cp", jars, "testdata/ToAvro.java")
+		parts = slices.DeleteFunc(parts, func(part []byte) bool { return part == nil })
+		java.Stdin, java.Stderr = bytes.NewReader(bytes.Join(parts, []byte("\n"))), t.Output()
+		text, err := java.Output()
+		if check(t, err); *update {
+			save(t, avroRecording(table), text)
+			continue
+		}
+		recorded := open(t, avroRecording(table))
+		for line := range bytes.Lines(text) {
+			var want json.RawMessage
+			if check(t, recorded.Decode(&want)); !bytes.Equal(bytes.TrimSpace(line), want) {
+				t.Fatalf("%s differs from the recording: run with -update", table)
+			}
+		}
+	}
+}
+
+func save(t *testing.T, path string, text []byte) {
+	t.Helper()
+	var file bytes.Buffer
+	w := gzip.NewWriter(&file)
+	_, err := w.Write(text)
+	check(t, err)
+	check(t, w.Close())
+	check(t, os.WriteFile(path, file.Bytes(), 0o644))
 }

@@ -1,8 +1,10 @@
 package debezium
 
 import (
+	"bytes"
 	"compress/gzip"
 	"embed"
+	"encoding/binary"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -66,12 +68,7 @@ const recording = "testdata/events.jsonl.gz"
 // truncate removes.
 func Recorded(tb testing.TB, connector, table string) (records []record.Record) {
 	tb.Helper()
-	file, err := testdata.Open(recording)
-	check(tb, err)
-	defer func() { _ = file.Close() }()
-	text, err := gzip.NewReader(file)
-	check(tb, err)
-	for lines := json.NewDecoder(text); lines.More(); {
+	for lines := open(tb, recording); lines.More(); {
 		var e event
 		if check(tb, lines.Decode(&e)); e.Topic == connector+".public."+table {
 			records = append(records, record.Record{Topic: e.Topic, Offset: int64(len(records)), Key: e.Key, Value: e.Value})
@@ -81,4 +78,35 @@ func Recorded(tb testing.TB, connector, table string) (records []record.Record) 
 		tb.Fatalf("%s has recorded nothing of %s", connector, table)
 	}
 	return records
+}
+
+func avroRecording(table string) string { return "testdata/" + table + ".avro.jsonl.gz" }
+
+// RecordedAvro returns the events of the connector "schemas" for "usual" or "rare", as Apicurio's
+// converter has turned them into Avro. register gives the id of a schema.
+func RecordedAvro(tb testing.TB, table string, register func(schema string) int) []record.Record {
+	tb.Helper()
+	records, lines := Recorded(tb, "schemas", table), open(tb, avroRecording(table))
+	for i := range records {
+		for _, part := range []*[]byte{&records[i].Key, &records[i].Value} {
+			var line struct {
+				Schema json.RawMessage
+				Data   []byte
+			}
+			if *part != nil {
+				check(tb, lines.Decode(&line))
+				*part = append(binary.BigEndian.AppendUint32([]byte{0}, uint32(register(string(line.Schema)))), line.Data...)
+			}
+		}
+	}
+	return records
+}
+
+func open(tb testing.TB, path string) *json.Decoder {
+	tb.Helper()
+	file, err := testdata.ReadFile(path)
+	check(tb, err)
+	text, err := gzip.NewReader(bytes.NewReader(file))
+	check(tb, err)
+	return json.NewDecoder(text)
 }
