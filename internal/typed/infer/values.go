@@ -24,7 +24,7 @@ type Values struct {
 
 // Add takes one value. kind is what a schema says about it, or "".
 func (s *Values) Add(v *typed.Value, kind string) {
-	one := Values{Kind: kind, Connect: v.Connect && !v.IsNil()}
+	one := Values{Kind: kind, Connect: v.Connect && kind == "" && !v.IsNil()}
 	if kind == "" {
 		one.Kind = kindOf(v)
 	}
