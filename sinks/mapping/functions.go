@@ -68,7 +68,7 @@ func (r *run) functions() []function {
 		fn("keys", func(a ...any) (any, error) { ks, _, err := pairs(a[0]); return ks, err }, new(func(any) []any)),
 		fn("values", func(a ...any) (any, error) { _, vs, err := pairs(a[0]); return vs, err }, new(func(any) []any)),
 		fn("parseTime", r.parseTime, new(func(any) int), new(func(any, string) int)),
-		fn("formatTime", formatTime, new(func(int) string), new(func(int, string) string)),
+		fn("formatTime", r.formatTime, new(func(int) string), new(func(int, string) string)),
 		fn(stepName, func(...any) (any, error) { return true, r.step() }, new(func() bool)),
 		fn(floatsName, func(a ...any) (any, error) { return r.floats(a[0], 0) }, new(func(any) any)),
 		fn(readName, r.read, new(func(any) any)),

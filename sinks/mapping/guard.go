@@ -51,6 +51,8 @@ type guard struct {
 	uses      map[string]bool
 	functions []function
 	errs      []error
+	// yearless is true if a layout of parseTime has no year.
+	yearless bool
 	// uncalled holds the names of functions for which no call has been seen so far.
 	uncalled []*ast.IdentifierNode
 }
@@ -123,7 +125,13 @@ func (g *guard) arguments(name string, args []ast.Node) {
 	if len(args) != 2 {
 		return
 	}
+	if layout, ok := args[1].(*ast.StringNode); ok && (name == "parseTime" || name == "formatTime") {
+		if err := foreignLayout(layout.Value); err != nil {
+			g.refuse(layout, "%v", err)
+		}
+	}
 	if layout, ok := args[1].(*ast.StringNode); ok && name == "parseTime" {
+		g.yearless = g.yearless || !hasYear(layout.Value)
 		if zone := spelledZone(layout.Value); zone != "" {
 			g.refuse(layout, "the layout has the zone abbreviation %s, whose offset is not known: %s", zone, zoneAdvice)
 		}

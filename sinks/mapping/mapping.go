@@ -23,6 +23,7 @@ import (
 	"strings"
 
 	"github.com/expr-lang/expr"
+	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/types"
 	"github.com/expr-lang/expr/vm"
 
@@ -70,6 +71,7 @@ type Program struct {
 	// declared has the stated kind and the rules of each column of the source, by name.
 	declared map[string]declaration
 	rules    sinks.Rules
+	warnings []string
 	// short and filler are made for the first record, when the columns are final.
 	short  *shortcuts
 	filler *filler
@@ -161,6 +163,9 @@ func (p *Program) Clone() *Program {
 	return c
 }
 
+// Warnings lists what compiles, but is probably a mistake.
+func (p *Program) Warnings() []string { return p.warnings }
+
 // Columns names the columns, in order.
 func (p *Program) Columns() []string { return p.names }
 
@@ -236,6 +241,14 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 	}
 	if err != nil {
 		return nil, oneLine(err)
+	}
+	if name, args := callOf(prog.Node()); name == "parseTime" && len(args) == 2 {
+		if layout, ok := args[1].(*ast.StringNode); ok && !hasYear(layout.Value) {
+			return nil, errors.New(yearAdvice)
+		}
+	}
+	if g.yearless {
+		p.warnings = []string{yearAdvice}
 	}
 	return prog, nil
 }

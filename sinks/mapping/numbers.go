@@ -21,7 +21,7 @@ func (r *run) numberFunctions() []function {
 		{name: "abs", call: abs, result: exprBuiltin("abs").Validate},
 		{name: "bitshl", call: shiftLeft, types: sig(new(func(int, int) int))},
 		{name: "scaled", call: r.scaled, types: sig(new(func(any, int) int))},
-		{name: negateName, call: negate, types: sig(new(func(any) any))},
+		{name: negateName, call: r.negate, types: sig(new(func(any) any))},
 		{name: sumName, call: r.sum, types: sig(new(func(any) any))},
 		{name: sameName, call: func(a ...any) (any, error) { return a[0], nil }, types: sig(new(func(any) any))},
 		{name: rangeName, call: r.span, types: sig(new(func(any, any) []int))},
@@ -91,7 +91,10 @@ func widened(v any) any {
 	return v
 }
 
-func negate(a ...any) (any, error) {
+func (r *run) negate(a ...any) (any, error) {
+	if e, ok := a[0].(exact); ok {
+		return exact{strings.TrimPrefix("-"+e.digits, "--"), -e.float}, r.payBytes(len(e.digits))
+	}
 	switch v := widened(a[0]).(type) {
 	case int:
 		if v == math.MinInt {
@@ -105,13 +108,16 @@ func negate(a ...any) (any, error) {
 }
 
 func abs(a ...any) (any, error) {
+	if e, ok := a[0].(exact); ok {
+		return exact{strings.TrimPrefix(e.digits, "-"), math.Abs(e.float)}, nil
+	}
 	if !isNumber(a[0]) {
 		return nil, fmt.Errorf("abs(…) wants a number and got %s", typeName(a[0]))
 	}
 	if a[0] == math.MinInt {
 		return nil, fmt.Errorf("abs(%s) does not fit 64 bits", private(a[0]))
 	}
-	return builtin.Abs(widened(a[0])), nil
+	return builtin.Abs(a[0]), nil
 }
 
 func shiftLeft(a ...any) (any, error) {

@@ -144,6 +144,9 @@ func (p *Program) interpretColumn(i int, cell *typed.Value) error {
 	if err == nil {
 		*cell, err = p.run.cell(v)
 	}
+	if err == nil && cell.Class == typed.Int && p.run.inYearZero(cell.Int) {
+		return errors.New(yearAdvice)
+	}
 	return err
 }
 

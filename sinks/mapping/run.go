@@ -25,7 +25,7 @@ type run struct {
 	// literals holds the strings and integers of the source.
 	literals map[string]bool
 	// layout is the last layout that parseTime found valid.
-	layout  string
+	layout  layout
 	schemas *schemas
 	parsed  []parsed
 	members []member
@@ -38,6 +38,8 @@ type recordState struct {
 	grew int
 	// hasExact is true once an expression may hold an exact.
 	hasExact bool
+	// yearless is true once parseTime has used a layout without a year.
+	yearless bool
 
 	splitText, splitSep string
 	splitList           []string

@@ -254,8 +254,24 @@ func (s *shortcuts) conversion(name string, args []ast.Node) shortcut {
 		return s.shortString
 	case name == "scaled" && second.Class == typed.Int:
 		return func(v *typed.Value) bool { return shortScaled(v, int(second.Int), true) }
+	case name == "parseTime" && len(args) == 1:
+		return shortTime(s.run.usualTime)
+	case name == "parseTime" && hasYear(string(second.Bytes)):
+		l := newLayout(string(second.Bytes))
+		return shortTime(func(text string) (int, error) { return s.run.timeIn(&l, text) })
 	}
 	return nil
+}
+
+func shortTime(parse func(text string) (ms int, err error)) shortcut {
+	return func(v *typed.Value) bool {
+		if v.Class != typed.Text {
+			return false
+		}
+		ms, err := parse(view(v.Bytes))
+		*v = ofInt(ms)
+		return err == nil
+	}
 }
 
 func shortInt(v *typed.Value) bool {

@@ -5,43 +5,86 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"forebay/internal/typed"
 )
 
 // zoneAdvice says how to parse a time that has a zone abbreviation.
 const zoneAdvice = `put its offset in, as in replace(text, "EDT", "-0400"), and write -0700 in the layout`
 
-// parseTime returns the milliseconds since 1970 of a text in RFC 3339, or in a layout of Go's time
-// package. A time without a zone is in UTC, whatever the machine's zone.
+// parseTime returns the milliseconds since 1970 of a text as columns take it, or in a layout of
+// Go's time package. A time without a zone is in the mapping's, whatever the machine's zone.
 func (r *run) parseTime(a ...any) (any, error) {
+	if a[0] == nil {
+		return r.gotNil("parseTime", "text")
+	}
 	s, err := r.asText("parseTime", a[0])
 	if err != nil {
 		return nil, err
 	}
-	layout := time.RFC3339Nano
-	if len(a) == 2 {
-		layout = a[1].(string)
+	if len(a) == 1 {
+		return r.usualTime(s)
 	}
-	if err := r.payWork(len(layout) / readUnit); err != nil {
+	text := a[1].(string)
+	if err := r.payWork(len(text) / readUnit); err != nil {
 		return nil, err
 	}
-	if len(a) == 2 && layout != r.layout {
-		if spelledZone(layout) != "" {
+	if text != r.layout.text {
+		if spelledZone(text) != "" {
 			return nil, errors.New("parseTime(…): the layout has a zone abbreviation: " + zoneAdvice)
 		}
-		r.layout = layout
+		r.layout = newLayout(text)
 	}
-	t, err := time.ParseInLocation(layout, s, time.UTC)
+	r.yearless = r.yearless || !r.layout.year
+	return r.timeIn(&r.layout, s)
+}
+
+func (r *run) usualTime(s string) (ms int, err error) {
+	if v, ok := typed.ParseTime(typed.OfText(s).Bytes); ok {
+		return r.millisOf(&v, s)
+	}
+	// Go takes a little more than RFC 3339, such as an hour of one digit.
+	if t, err := time.ParseInLocation(time.RFC3339Nano, s, time.UTC); err == nil {
+		return int(t.UnixMilli()), nil
+	}
+	return 0, fmt.Errorf("parseTime(%s): not a time written as 2006-01-02T15:04:05Z or the like: use parseTime(text, layout)", quoteBrief(s))
+}
+
+func (r *run) timeIn(l *layout, s string) (ms int, err error) {
+	t, err := time.ParseInLocation(l.text, s, time.UTC)
 	if err != nil {
-		if len(a) == 2 && !r.literals[layout] {
-			layout = quoteBrief(layout)
+		shown := l.text
+		if !r.literals[shown] {
+			shown = quoteBrief(shown)
 		}
-		return nil, fmt.Errorf("parseTime(%s): not a time written as %s", quoteBrief(s), layout)
+		return 0, fmt.Errorf("parseTime(%s): not a time written as %s", quoteBrief(s), shown)
 	}
 	// Go treats an unknown abbreviation as UTC. It does so for GMT+3 too.
-	if zone, _ := t.Zone(); !hasOffset(layout) && zone != "UTC" && zone != "GMT" && zone != "+00" {
-		return nil, fmt.Errorf("parseTime(…): zone %s has no known offset: %s", quoteBrief(zone), zoneAdvice)
+	if zone, _ := t.Zone(); !l.offset && zone != "UTC" && zone != "GMT" && zone != "+00" {
+		return 0, fmt.Errorf("parseTime(…): zone %s has no known offset: %s", quoteBrief(zone), zoneAdvice)
 	}
-	return int(t.UnixMilli()), nil
+	if l.zoned || !l.year {
+		return int(t.UnixMilli()), nil
+	}
+	return r.millisOf(&typed.Value{Class: typed.Local, Int: t.UnixMicro()}, s)
+}
+
+// millisOf places a time in the mapping's zone, as a column would. s is its text.
+func (r *run) millisOf(v *typed.Value, s string) (int, error) {
+	if v.IsInfinite() {
+		return 0, errors.New("parseTime(…): an infinite time has no milliseconds: give the column the text itself")
+	}
+	if err := typed.Convert(&typed.Type{Class: typed.Time, AnyYear: true}, &r.rules, v); err != nil {
+		return 0, fmt.Errorf("parseTime(%s): %w", quoteBrief(s), err)
+	}
+	return int(v.Time().UnixMilli()), nil
+}
+
+// inYearZero tells whether a number is a time that a layout without a year has made. An offset may
+// have moved it by a day.
+func (r *run) inYearZero(ms int64) bool {
+	const day, start = 86_400_000, -62_167_219_200_000
+	return r.yearless && ms >= start-day && ms < start+367*day
 }
 
 // hasOffset tells whether a layout reads a numeric offset. That offset overrides any abbreviation.
@@ -72,10 +115,17 @@ func spelledZone(layout string) string {
 
 // formatTime formats milliseconds since 1970 in UTC. The default layout is RFC 3339 with
 // milliseconds.
-func formatTime(a ...any) (any, error) {
+func (r *run) formatTime(a ...any) (any, error) {
+	if a[0] == nil {
+		return r.gotNil("formatTime", "milliseconds")
+	}
 	layout := "2006-01-02T15:04:05.000Z07:00"
 	if len(a) == 2 {
 		layout = a[1].(string)
 	}
-	return time.UnixMilli(int64(a[0].(int))).UTC().Format(layout), nil
+	ms := int64(a[0].(int))
+	if r.inYearZero(ms) && hasYear(layout) {
+		return nil, errors.New(yearAdvice)
+	}
+	return time.UnixMilli(ms).UTC().Format(layout), nil
 }
