@@ -156,35 +156,60 @@ func (a *attempt) produce(ctx context.Context) error {
 // take.
 func (a *attempt) scan(ctx context.Context, take func(place int, m *message) error) error {
 	a.refusals, a.places = sinks.Refusals{}, a.places[:0]
-	var row sinks.Row
+	var rows sinks.Rows
 	place := -1
-	return a.batch.Read(ctx, func(rec *record.Record) error {
-		place++
-		m, reason, err := a.prepare(ctx, place, rec, &row)
-		switch {
-		case reason != nil:
-			a.places = append(a.places, place)
-			return a.refusals.Add(rec, reason)
-		case m != nil && m.size > defaultMaxBytes && !a.s.largeRecords:
+	takeOne := func(m *message) error {
+		if m.size > defaultMaxBytes && !a.s.largeRecords {
 			a.s.largeRecords = true
 			return fmt.Errorf("%w: it has a record of more than 1 MiB", errStartOver)
-		case m != nil:
-			return take(place, m)
 		}
-		return err
+		return take(place, m)
+	}
+	return a.batch.Read(ctx, func(rec *record.Record) (err error) {
+		place++
+		reason := a.leftOut[place]
+		if reason == nil {
+			reason, err = sinks.ApplyAll(ctx, a.s.env.Mapper, rec, &rows)
+		}
+		if reason == nil && err == nil {
+			reason, err = a.takeAll(ctx, rows.List, takeOne)
+		}
+		if reason == nil {
+			return err
+		}
+		a.places = append(a.places, place)
+		return a.refusals.Add(rec, reason)
 	})
 }
 
-// prepare returns the message of a record, or the reason to refuse it, or an error of the attempt.
-// All three are nil if the mapping leaves the record out.
-func (a *attempt) prepare(ctx context.Context, place int, rec *record.Record, row *sinks.Row) (m *message, reason, err error) {
-	s := a.s
-	if reason := a.leftOut[place]; reason != nil {
-		return nil, reason, nil
+// takeAll passes the messages of one record to take, or returns the reason to refuse them all.
+// Several are checked first, because a message that is sent cannot be taken back.
+func (a *attempt) takeAll(ctx context.Context, rows []sinks.Row, take func(*message) error) (reason, err error) {
+	for i := 0; len(rows) > 1 && i < len(rows); i++ {
+		if _, reason, err := a.prepare(ctx, &rows[i]); reason != nil {
+			return sinks.InRow(reason, i, len(rows)), nil
+		} else if err != nil {
+			return nil, err
+		}
 	}
-	if kept, reason, err := sinks.Apply(ctx, s.env.Mapper, rec, row); !kept {
-		return nil, reason, err
+	for i := range rows {
+		m, reason, err := a.prepare(ctx, &rows[i])
+		if reason != nil && i > 0 {
+			return nil, fmt.Errorf("%w: a topic changed between the messages of one record", errStartOver)
+		}
+		if m == nil {
+			return reason, err
+		}
+		if err := take(m); err != nil {
+			return nil, err
+		}
 	}
+	return nil, nil
+}
+
+// prepare returns the message of a row, or the reason to refuse it, or an error of the attempt.
+func (a *attempt) prepare(ctx context.Context, row *sinks.Row) (m *message, reason, err error) {
+	s, rec := a.s, row.Record
 	if m, reason = s.builder.build(row); reason != nil {
 		return nil, reason, nil
 	}

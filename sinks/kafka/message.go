@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/record"
+	"forebay/internal/typed"
 	"forebay/sinks"
 )
 
@@ -43,6 +44,10 @@ type builder struct {
 	// These are indexes of columns. -1 means that the mapping has no such column.
 	topic, partition, key, timestamp, headers int
 	single                                    []headerColumn
+	names                                     []string
+	// timeRules is set if the column timestamp takes what any column for times takes. Otherwise it
+	// takes only milliseconds.
+	timeRules *sinks.Rules
 
 	message message
 	// text holds the bytes that the message does not share with its record.
@@ -59,15 +64,18 @@ type headerColumn struct {
 func newBuilder(cfg *Settings, mapper sinks.Mapper) (*builder, error) {
 	b := &builder{
 		cfg: cfg, byKey: javaPartitioner(), text: make([]byte, 0, 256),
-		topic: -1, partition: -1, key: -1, timestamp: -1, headers: -1,
+		topic: -1, partition: -1, key: -1, timestamp: -1, headers: -1, names: sinks.Columns(mapper),
 	}
 	var kinds []string
-	if typed, ok := mapper.(interface{ Kinds() []string }); ok {
-		kinds = typed.Kinds()
+	if known, ok := mapper.(interface{ Kinds() []string }); ok {
+		kinds = known.Kinds()
 	}
 	var errs []error
-	for i, name := range sinks.Columns(mapper) {
-		want := ""
+	for i, name := range b.names {
+		want, kind := "", "any"
+		if i < len(kinds) {
+			kind = kinds[i]
+		}
 		switch name {
 		case "topic":
 			b.topic, want = i, "string"
@@ -77,8 +85,13 @@ func newBuilder(cfg *Settings, mapper sinks.Mapper) (*builder, error) {
 			b.key = i
 		case "timestamp":
 			b.timestamp, want = i, "int"
+			if rules := sinks.RulesOf(mapper, i); rules != (sinks.Rules{}) || kind == sinks.KindMillis || kind == sinks.KindMicros {
+				b.timeRules, want = &rules, ""
+			}
 		case "headers":
-			b.headers, want = i, "string"
+			if b.headers = i; kind != "json" {
+				want = "string"
+			}
 		default:
 			key, ok := strings.CutPrefix(name, headerPrefix)
 			if !ok {
@@ -86,8 +99,8 @@ func newBuilder(cfg *Settings, mapper sinks.Mapper) (*builder, error) {
 			}
 			b.single = append(b.single, headerColumn{key, i})
 		}
-		if want != "" && i < len(kinds) && kinds[i] != "any" && kinds[i] != want {
-			errs = append(errs, fmt.Errorf("the mapping's column %q gives %s, want %s", name, kinds[i], want))
+		if want != "" && kind != "any" && kind != want {
+			errs = append(errs, fmt.Errorf("the mapping's column %q gives %s, want %s", name, kind, want))
 		}
 	}
 	return b, errors.Join(errs...)
@@ -96,6 +109,9 @@ func newBuilder(cfg *Settings, mapper sinks.Mapper) (*builder, error) {
 // build returns the message of a row. It is valid until the next call, and no longer than the row.
 // An error is the reason to refuse the record.
 func (b *builder) build(row *sinks.Row) (*message, error) {
+	if err := b.setColumns(row); err != nil {
+		return nil, err
+	}
 	m, rec := &b.message, row.Record
 	m.Key, m.Value, b.text = rec.Key, row.Value, b.text[:0]
 	if b.key >= 0 {
@@ -115,6 +131,29 @@ func (b *builder) build(row *sinks.Row) (*message, error) {
 	}
 	m.size = sizeOf(&m.Record)
 	return m, nil
+}
+
+// setColumns fills Row.Columns from the cells, if the row has those.
+func (b *builder) setColumns(row *sinks.Row) error {
+	if len(row.Cells) > 0 {
+		row.Columns = row.Columns[:0]
+	}
+	for i, v := range row.Cells {
+		if i == b.timestamp && b.timeRules != nil && !v.IsNil() {
+			if err := typed.Convert(&typed.Type{Class: typed.Time}, b.timeRules, &v); err != nil {
+				return fmt.Errorf("column %q: %w", b.names[i], err)
+			}
+			v = typed.Value{Class: typed.Int, Int: v.Time().UnixMilli()}
+		}
+		switch {
+		case v.Class == typed.Unchanged:
+			return fmt.Errorf("the change event leaves column %q out: set REPLICA IDENTITY FULL at the source", b.names[i])
+		case v.Class == typed.Float && (math.IsNaN(v.Float) || math.IsInf(v.Float, 0)):
+			return fmt.Errorf("column %q gives %v: use string(…) to write that", b.names[i], v.Float)
+		}
+		row.Columns = append(row.Columns, v.Plain())
+	}
+	return nil
 }
 
 // cell returns the value of a column, or nil if the mapping lacks it.

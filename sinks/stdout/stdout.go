@@ -127,24 +127,20 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	return nil
 }
 
-// each encodes the batch into s.buf, line by line. After each line it calls line with the buffer,
+// each encodes the batch into s.buf. After the lines of each record it calls line with the buffer,
 // and continues with the buffer that line returns.
 func (s *Sink) each(ctx context.Context, b *record.Batch, refuse func(*record.Record, error) error, line func(buf []byte) ([]byte, error)) error {
-	var row sinks.Row
+	encoding := sinks.Preview{Mapper: s.cfg.Mapper, Line: s.encoder.Append, Rows: new(sinks.Rows)}
 	if s.buf = s.buf[:0]; cap(s.buf) > keepBytes {
 		s.buf = nil
 	}
 	return b.Read(ctx, func(rec *record.Record) error {
-		keep, refused, err := sinks.Apply(ctx, s.cfg.Mapper, rec, &row)
+		buf, rows, refused, err := encoding.Append(ctx, s.buf, rec)
 		if refused != nil {
 			return refuse(rec, refused)
 		}
-		if !keep {
+		if rows == 0 {
 			return err
-		}
-		buf, err := s.encoder.Append(s.buf, &row)
-		if err != nil {
-			return refuse(rec, err)
 		}
 		s.buf, err = line(buf)
 		return err
