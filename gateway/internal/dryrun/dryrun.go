@@ -76,32 +76,29 @@ type run struct {
 	Counts
 
 	preview sinks.Preview
-	row     sinks.Row
 	line    []byte
 }
 
-// try prints the row of one record, or the reason why there is none. The reason may quote the
+// try prints the rows of one record, or the reason why there are none. The reason may quote the
 // record, because the caller can read the records anyway.
 func (r *run) try(ctx context.Context, where string, rec *record.Record) error {
-	keep, err, held := sinks.Apply(ctx, r.preview.Mapper, rec, &r.row)
+	if r.line = r.line[:0]; r.Written == 0 {
+		r.line = append(r.line, r.preview.Header...)
+	}
+	lines, rows, err, held := r.preview.Append(ctx, r.line, rec)
 	if held != nil {
 		return fmt.Errorf("%s: the sink would be held: %s", where, record.Reveal(errors.Unwrap(held).Error()))
 	}
-	if keep && err == nil {
-		if r.line = r.line[:0]; r.Written == 0 {
-			r.line = append(r.line, r.preview.Header...)
-		}
-		r.line, err = r.preview.Line(r.line, &r.row)
-	}
+	r.line = lines
 	switch {
 	case r.JSON:
-		return r.printJSON(where, keep, err)
+		return r.printJSON(where, rows > 0, err)
 	case err != nil:
 		r.Refused++
 		fmt.Fprintf(r.Notes, "%s: refused: %s\n", where, record.Reveal(err.Error()))
-	case !keep:
+	case rows == 0:
 		r.LeftOut++
-		fmt.Fprintf(r.Notes, "%s: left out: when is false\n", where)
+		fmt.Fprintf(r.Notes, "%s: left out: %s\n", where, sinkbuild.WhyLeftOut(r.File.Sinks[r.Sink].Mapping))
 	default:
 		r.Written++
 		_, err = r.Rows.Write(r.line)

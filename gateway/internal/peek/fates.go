@@ -123,8 +123,13 @@ func (j *judge) delivered(ctx context.Context, sink string, rec *record.Record, 
 // keeps runs a sink's filter. The rest of a mapping can only refuse, and the log knows of that.
 func (j *judge) keeps(ctx context.Context, sink string, rec *record.Record) (bool, error) {
 	c := j.settings[sink]
-	if c == nil || c.Mapping == nil || c.Mapping.When == "" {
+	if c == nil || c.Mapping == nil || c.Mapping.When+c.Mapping.Each+c.Mapping.Unwrap == "" {
 		return true, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, schemaWait)
+	defer cancel()
+	if c.Mapping.Each != "" || c.Mapping.HasFields() {
+		return givesRows(ctx, sink, c, rec)
 	}
 	filter := *c.Mapping
 	filter.Registries = mapping.RegistriesOf(c.Mapping)
@@ -133,8 +138,6 @@ func (j *judge) keeps(ctx context.Context, sink string, rec *record.Record) (boo
 	if err != nil {
 		return false, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, schemaWait)
-	defer cancel()
 	keep, refused, err := sinks.Apply(ctx, mapper, rec, new(sinks.Row))
 	return keep, cmp.Or(err, refused)
 }

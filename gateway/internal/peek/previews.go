@@ -2,6 +2,7 @@ package peek
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -62,22 +63,32 @@ func (p *preview) release() {
 
 // try fills in what the sink would do with a record. An error says nothing about the record.
 func (p *preview) try(ctx context.Context, rec *record.Record, seen *api.SeenRecord) error {
-	var row sinks.Row
-	var line []byte
-	keep, refused, err := sinks.Apply(ctx, p.Mapper, rec, &row)
-	if keep {
-		line, refused = p.Line(nil, &row)
-	}
+	line, rows, refused, err := p.Append(ctx, nil, rec)
 	switch {
 	case refused != nil:
 		seen.Outcome, seen.Reason = api.OutcomeRefused, record.Shorten(refused.Error(), maxReason)
-	case keep:
+	case rows > 0:
 		seen.Outcome, seen.Row = api.OutcomeWritten, bytes.Clone(line[:min(len(line), tailRecordBytes)])
 		seen.Clipped = seen.Clipped || len(seen.Row) < len(line)
 	default:
 		seen.Outcome = api.OutcomeLeftOut
+		if m := p.settings.Mapping; m != nil && (m.Each != "" || m.Unwrap != "") {
+			seen.Reason = sinkbuild.WhyLeftOut(m)
+		}
 	}
 	return err
+}
+
+// givesRows runs a sink's whole mapping with the sink's options, which decide about tombstones.
+func givesRows(ctx context.Context, sink string, settings *config.Sink, rec *record.Record) (bool, error) {
+	p, err := newPreview(ctx, sink, settings)
+	if err != nil {
+		return false, err
+	}
+	defer p.release()
+	rows := cmp.Or(p.Rows, new(sinks.Rows))
+	refused, err := sinks.ApplyAll(ctx, p.Mapper, rec, rows)
+	return len(rows.List) > 0, cmp.Or(err, refused)
 }
 
 // previews keeps previews between requests. A reader asks many times a second, and a new preview

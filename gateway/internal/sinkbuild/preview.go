@@ -26,7 +26,7 @@ func Preview(ctx context.Context, f *config.File, name string) (sinks.Preview, [
 		return sinks.Preview{}, nil, fmt.Errorf("sink %s cannot show what it would write", name)
 	}
 	preview, err := previewer.Preview(ctx)
-	return preview, warningsOf(name, sink, nil), err
+	return preview, append(mappingWarnings(name, f.Sinks[name]), warningsOf(name, sink, nil)...), err
 }
 
 // Warnings lists the warnings of all sinks, and asks no registry. See sinks.Warner.
@@ -34,10 +34,36 @@ func Warnings(f *config.File) []string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
 		if sink, err := Quiet(f, name); err == nil {
+			all = append(all, mappingWarnings(name, f.Sinks[name])...)
 			all = append(all, warningsOf(name, sink, madeUpColumns(f.Sinks[name]))...)
 		}
 	}
 	return all
+}
+
+func mappingWarnings(name string, c config.Sink) (all []string) {
+	mapper, err := Mapper(c.Mapping)
+	if warner, ok := mapper.(sinks.Warner); ok && err == nil {
+		for _, warning := range warner.Warnings() {
+			all = append(all, "sinks."+name+".mapping: "+warning)
+		}
+	}
+	return all
+}
+
+// WhyLeftOut names the ways in which a mapping gives no row for a record.
+func WhyLeftOut(m *sinks.Mapping) string {
+	var ways []string
+	if m == nil || m.When != "" {
+		ways = append(ways, "when is false")
+	}
+	if m != nil && m.Each != "" {
+		ways = append(ways, "each gives an empty list")
+	}
+	if m != nil && m.Unwrap != "" {
+		ways = append(ways, "unwrap finds no row")
+	}
+	return strings.Join(ways, ", or ")
 }
 
 // warningsOf leaves out the warnings about made-up columns, whose types only the registry knows.

@@ -93,7 +93,17 @@ func PlaceholderMapper(c config.Sink) sinks.Mapper {
 	for _, column := range c.Mapping.Columns {
 		own = append(own, column.Name)
 	}
-	mapper, err := Mapper(&sinks.Mapping{When: "true", Columns: placeholders(nil, append(own, named...))})
+	m := sinks.Mapping{When: "true", Columns: placeholders(nil, append(own, named...))}
+	if c.Mapping.HasFields() {
+		m.Fields = "json"
+	}
+	for _, column := range c.Mapping.Columns {
+		at := slices.IndexFunc(m.Columns, func(made sinks.Column) bool { return made.Name == column.Name })
+		if _, err := sinks.ParseType(column.Type); err == nil && at >= 0 {
+			m.Columns[at].Type = column.Type
+		}
+	}
+	mapper, err := Mapper(&m)
 	if err != nil { // cannot happen: each name occurs once, and each value is nil
 		panic("sinkbuild: a mapping of names does not compile: " + err.Error())
 	}
