@@ -198,6 +198,9 @@ func (s Sink) validateKind(name string, kinds kindList, report Report) {
 	case len(given) > 1:
 		report("", "is %s at once: keep one of them", strings.Join(given, " and "))
 	}
+	if s.Mapping != nil && s.Mapping.Each != "" && len(given) > 0 && !kinds.named(s.Kind()).TypedRows {
+		report("mapping.each", "a %s sink takes one row for each record: leave each out", s.Kind())
+	}
 	if s.Delivery != "" { // a sink without a kind has no default
 		setting.OneOf(report, "delivery", s.Delivery, "at-most-once", "at-least-once", "exactly-once")
 	}

@@ -45,7 +45,9 @@ func (f *File) Values() map[string]Value {
 		if value.actual == "" {
 			return
 		}
-		value.NewDefault = tag.Get("since") != "" && f.source != nil && f.source.lines[key] == 0
+		// A column has no defaults, and under [[…]] its keys have no lines of their own.
+		value.NewDefault = tag.Get("since") != "" && f.source != nil && f.source.lines[key] == 0 &&
+			!strings.Contains(key, ".mapping.columns[")
 		if tag.Get("file") != "" && v.Kind() == reflect.String {
 			value.Credential = true
 			// A token file is renewed all the time, and is read at each login.
