@@ -36,6 +36,12 @@ func checksumOf(c *config.Sink) uint32 {
 	text := fmt.Appendf(nil, "%q%q", m.When, m.Value)
 	for _, column := range m.Columns {
 		text = fmt.Appendf(text, "%q%q", column.Name, column.Value)
+		if column.Type != "" || column.Unit != "" {
+			text = fmt.Appendf(text, "as%q%q", column.Type, column.Unit)
+		}
+	}
+	if newer := [...]string{m.Fields, m.Unwrap, m.Each, m.Nils, m.TimeZone}; cmp.Or(newer[:]...) != "" {
+		text = fmt.Appendf(text, "%q", newer)
 	}
 	if s := m.Schema; s != nil {
 		text = fmt.Appendf(text, "%q%d%q%q", s.Subject, s.Version, s.Message, s.Exclude)
