@@ -13,6 +13,7 @@ type SeenRecord struct {
 	Clipped bool `json:"clipped,omitempty"`
 	// Outcome is what the chosen sink would do: "written" with Row, "leftOut", or "refused" with
 	// Reason. All three fields are left out if no sink is chosen.
+	// Under each or unwrap, "leftOut" has a Reason too, and Row may have several lines.
 	Outcome Outcome `json:"outcome,omitempty"`
 	Row     []byte  `json:"row,omitempty"`
 	Reason  string  `json:"reason,omitempty"`

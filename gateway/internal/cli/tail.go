@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -69,6 +70,7 @@ type tailPrinter struct {
 
 	begun            bool
 	printed, leftOut int
+	whyLeftOut       string
 	notedAt          time.Time
 	header           []byte
 	warnings         []string
@@ -109,7 +111,7 @@ func (t *tailPrinter) record(rec api.SeenRecord, header []byte) (err error) {
 	case t.output.json:
 		err = json.NewEncoder(t.out).Encode(rec)
 	case rec.Outcome == api.OutcomeLeftOut:
-		t.leftOut++
+		t.leftOut, t.whyLeftOut = t.leftOut+1, cmp.Or(rec.Reason, "when is false")
 		return nil
 	case rec.Outcome == api.OutcomeRefused:
 		t.note("%s: refused: %s", name, rec.Reason)
@@ -132,7 +134,7 @@ func (t *tailPrinter) record(rec api.SeenRecord, header []byte) (err error) {
 
 func (t *tailPrinter) noteLeftOut() {
 	if t.leftOut > 0 {
-		t.note("%d left out: when is false", t.leftOut)
+		t.note("%d left out: %s", t.leftOut, t.whyLeftOut)
 		t.leftOut, t.notedAt = 0, time.Now()
 	}
 }
