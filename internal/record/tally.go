@@ -51,3 +51,13 @@ func NoteLeftOut(ctx context.Context, rec *Record) {
 		t.most = max(t.most, t.reading)
 	}
 }
+
+// AddLeftOut adds records that another Tally has counted for a part of the current reading.
+func AddLeftOut(ctx context.Context, records int64) {
+	if t, ok := ctx.Value(tallyKey{}).(*Tally); ok && records > 0 {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.reading, t.last = t.reading+records, RecordID{Offset: -1}
+		t.most = max(t.most, t.reading)
+	}
+}

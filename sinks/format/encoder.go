@@ -40,6 +40,16 @@ func (c *chunk) size() int {
 	return len(c.bytes) + len(c.folders) + len(c.ends)*rowEndBytes
 }
 
+// take moves the rows of other behind those of c. Neither has folders.
+func (c *chunk) take(other *chunk) {
+	if c.bytes = append(c.bytes, other.bytes...); c.columns == nil {
+		c.columns = other.columns
+	} else if other.columns != nil {
+		c.columns.Take(other.columns)
+	}
+	other.reset()
+}
+
 // reset empties the chunk. It keeps buffers of the usual size.
 func (c *chunk) reset() {
 	if max(cap(c.bytes), cap(c.folders)) > keepBytes {

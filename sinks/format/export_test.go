@@ -1,4 +1,12 @@
 package format
 
+import "forebay/sinks"
+
 // SetWaitingBytes lowers the memory for waiting rows.
 func (f *Format) SetWaitingBytes(n int) { f.waitingBytes = n }
+
+// SetChunkBytes makes slices and pages smaller.
+func (f *Format) SetChunkBytes(n int) { f.chunkBytes = n }
+
+// ShareMapper lets all jobs call the mapper at the same time.
+func (f *Format) ShareMapper() { f.clone = func() sinks.Mapper { return f.cfg.Mapper } }

@@ -24,6 +24,8 @@ type files struct {
 	*Format
 	*tools
 	create Create
+	// sealing holds the chunks that other cores seal. They come before the rows of their parts.
+	sealing *queue
 
 	// pass counts the readings of the batch. The first one finds all partitions and refusals.
 	pass int32
@@ -64,6 +66,25 @@ func (s *files) find(folder []byte) (p *part, overflows bool) {
 func (s *files) writesNow(folder []byte) bool {
 	p, _ := s.find(folder)
 	return p != nil && p.pass.Load() == s.pass
+}
+
+// addChunk takes the rows of a slice out of c.
+func (s *files) addChunk(c *chunk) error {
+	p := s.whole
+	switch {
+	case p == nil:
+		return s.sort(c)
+	case !c.sealed:
+		p.rows.take(c)
+		return s.wholeGrown()
+	}
+	if err := s.openPart(p); err != nil {
+		return err
+	}
+	if err := s.flush(p); err != nil {
+		return err
+	}
+	return s.write(p, c)
 }
 
 // sort moves each row of c to its part.
@@ -135,7 +156,19 @@ func (s *files) grown(p *part) error {
 	if err := s.openPart(p); err != nil || p.rows.size() < s.chunkBytes {
 		return err
 	}
-	return s.flush(p)
+	if !s.seals() || p.rows.size() > s.jobRowBytes() {
+		return s.flush(p)
+	}
+	j, err := s.sealing.take()
+	if err != nil {
+		return err
+	}
+	if j == nil {
+		return s.flush(p)
+	}
+	j.part, j.rows, p.rows = p, p.rows, j.rows
+	s.sealing.start(j, func() error { return s.seal(&j.rows) })
+	return nil
 }
 
 // openPart creates a part's file, unless it is open.
@@ -155,8 +188,8 @@ func (s *files) openPart(p *part) error {
 
 // flush passes all of a part's rows on.
 func (s *files) flush(p *part) error {
-	if p.rows.size() == 0 {
-		return nil
+	if err := s.sealing.drain(); err != nil || p.rows.size() == 0 {
+		return err
 	}
 	return s.write(p, &p.rows)
 }

@@ -15,10 +15,14 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/klauspost/compress/flate"
+
+	"forebay/internal/base/budget"
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/spare"
 	"forebay/sinks/internal/textform"
 	"forebay/sinks/lines"
 	"forebay/sinks/mapping"
@@ -122,8 +126,11 @@ type Format struct {
 	// watched lists the mapping's columns. It is nil if the format does not write them.
 	watched []typed.Watched
 	// clone copies the mapper for another goroutine. It is nil if that cannot be done.
-	clone     func() sinks.Mapper
-	deflaters sync.Pool
+	clone func() sinks.Mapper
+	// budget bounds the jobs, unless the context has one.
+	budget    *budget.Budget
+	idleJobs  spare.Pool[job]
+	deflaters spare.Pool[flate.Writer]
 
 	mu   sync.Mutex
 	idle []*tools
@@ -138,7 +145,7 @@ func New(cfg Config) (*Format, error) {
 	cfg.Compression = cmp.Or(cfg.Compression, None)
 	cfg.Encoding = cmp.Or(cfg.Encoding, lines.Base64)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	f := &Format{cfg: cfg, waitingBytes: waitingBytes, chunkBytes: ChunkBytes}
+	f := &Format{cfg: cfg, waitingBytes: waitingBytes, chunkBytes: ChunkBytes, budget: budget.New(ownBudget)}
 	if m, ok := cfg.Mapper.(*mapping.Program); ok {
 		f.clone = func() sinks.Mapper { return m.Clone() }
 	}

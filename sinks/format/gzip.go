@@ -19,7 +19,7 @@ const (
 // deflate appends text as blocks that may stand anywhere in a deflate stream.
 func (f *Format) deflate(dst, text []byte) (_ []byte, err error) {
 	out := bytes.NewBuffer(dst)
-	w, ok := f.deflaters.Get().(*flate.Writer)
+	w, ok := f.deflaters.Get()
 	if ok {
 		w.Reset(out)
 	} else if w, err = flate.NewWriter(out, flate.DefaultCompression); err != nil {

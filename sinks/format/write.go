@@ -25,7 +25,8 @@ const (
 type Create func(File) (io.WriteCloser, error)
 
 // Write reads a batch through the mapping, and writes one file for each partition that has rows.
-// It returns the refusals in order. It may read the batch several times.
+// It returns the refusals in order. It may read the batch several times. The rows and the refusals
+// are the same on any number of cores. The bytes of compressed files and of Parquet may differ.
 //
 // It calls create and the files from the caller's goroutine. After an error some files may not be
 // closed, and the caller discards all of them.
@@ -33,6 +34,8 @@ func (f *Format) Write(ctx context.Context, b *record.Batch, create Create) ([]r
 	t := f.takeTools()
 	defer f.giveTools(t) // they hold nothing that an unfinished file uses
 	w := &writing{files: f.newFiles(t, create)}
+	w.sealing = f.newQueue(ctx, func(j *job) error { return w.write(j.part, &j.rows) })
+	defer w.sealing.close()
 	for done := false; !done; {
 		w.pass++
 		err := w.read(ctx, b)
@@ -68,12 +71,22 @@ func (w *writing) read(ctx context.Context, b *record.Batch) error {
 	}
 	w.encoder.begin(w.wanted)
 	defer w.encoder.end(ctx)
-	skips := w.pass > 1 && !w.path.UsesColumns() // the folder is known without the mapping
+	if w.clone != nil && w.sealing.limit > 0 {
+		return w.readSliced(ctx, b)
+	}
+	return w.each(ctx, b, func(rec *record.Record) error { return w.take(ctx, rec) })
+}
+
+// each skips the records of other readings, if their folders are known without the mapping.
+func (w *writing) each(ctx context.Context, b *record.Batch, take func(*record.Record) error) error {
+	if w.pass == 1 || w.path.UsesColumns() {
+		return b.Read(ctx, take)
+	}
 	return b.Read(ctx, func(rec *record.Record) error {
-		if skips && !w.needs(rec) {
+		if !w.needs(rec) {
 			return nil
 		}
-		return w.take(ctx, rec)
+		return take(rec)
 	})
 }
 
@@ -83,7 +96,7 @@ func (w *writing) needs(rec *record.Record) bool {
 	return refused == nil && w.writesNow(w.folder)
 }
 
-// take handles one record.
+// take handles one record in the caller's goroutine.
 func (w *writing) take(ctx context.Context, rec *record.Record) error {
 	into := &w.unsorted
 	if w.whole != nil {

@@ -27,11 +27,13 @@ type Columns struct {
 	rows, size int
 	packed     []byte
 	pages      pageEncoder
+	// sealedBytes is the size of the last pages, and so a guess at that of the next.
+	sealedBytes int
 }
 
 // NewColumns returns Columns without rows.
 func (s *Schema) NewColumns() *Columns {
-	if c, ok := s.idleColumns.Get().(*Columns); ok {
+	if c, ok := s.idleColumns.Get(); ok {
 		return c
 	}
 	return &Columns{schema: s, leaves: make([]leafBuffer, len(s.leaves))}

@@ -35,9 +35,9 @@ type page struct {
 // Seal encodes and compresses the rows. c must not be used again.
 func (c *Columns) Seal(codec Codec) (*Pages, error) {
 	s := c.schema
-	p, ok := s.idlePages.Get().(*Pages)
+	p, ok := s.idlePages.Get()
 	if !ok {
-		p = &Pages{leaves: make([]page, len(s.leaves))}
+		p = &Pages{leaves: make([]page, len(s.leaves)), data: make([]byte, 0, min(c.sealedBytes, c.size)*9/8)}
 	}
 	p.data, p.topics, p.rows, p.size = p.data[:0], p.topics[:0], c.rows, c.size
 	for i, leaf := range s.leaves {
@@ -60,6 +60,7 @@ func (c *Columns) Seal(codec Codec) (*Pages, error) {
 	if cap(p.data) > 2*p.size+64<<10 { // a row group's memory is counted by the size of its rows
 		p.data = bytes.Clone(p.data)
 	}
+	c.sealedBytes = len(p.data)
 	c.release()
 	return p, nil
 }

@@ -24,6 +24,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/spare"
 	"forebay/sinks/internal/textform"
 )
 
@@ -99,7 +100,9 @@ type Schema struct {
 	leaves []*column
 	footer func() (format.FileMetaData, error)
 
-	idleColumns, idlePages, idleLists sync.Pool
+	idleColumns spare.Pool[Columns]
+	idlePages   spare.Pool[Pages]
+	idleLists   sync.Pool
 }
 
 // OfRecord returns the schema of a record as it is. Key, value and header values have the given

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"forebay/internal/base/budget"
 	"forebay/internal/base/system"
 	"forebay/internal/record"
 )
@@ -63,3 +64,9 @@ const unpackShare = 16
 
 // MaxUnpacked bounds an unpacked producer batch, in bytes.
 func MaxUnpacked() int64 { return min(record.MaxBody, AvailableMemory()/unpackShare) }
+
+// encodingShare is the fraction of node.memory with which sinks encode on several cores.
+const encodingShare = 5
+
+// Encoding returns the budget that all sinks and lanes of a node share for that.
+func Encoding(nodeMemory int64) *budget.Budget { return budget.New(nodeMemory / encodingShare) }

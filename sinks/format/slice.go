@@ -1,0 +1,183 @@
+package format
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"forebay/internal/record"
+)
+
+// The memory of a record and of a header in a slice, besides their bytes.
+const recordBytes, headerBytes = 112, 48
+
+func weightOf(rec *record.Record) int {
+	return int(rec.Size()) + recordBytes + headerBytes*len(rec.Headers)
+}
+
+// slice holds copies of records that follow each other, and what became of them.
+type slice struct {
+	records []record.Record
+	headers []record.Header
+	bytes   []byte
+	topic   string
+	weight  int
+
+	encoder *encoder
+	// mapped counts the records that are done, and size the bytes of their rows.
+	mapped, size int
+	refusals     []refusal
+	leftOut      int64
+}
+
+type refusal struct {
+	rec    *record.Record
+	reason error
+}
+
+// reset empties the slice, and makes room for some bytes.
+func (s *slice) reset(room int) {
+	if s.bytes == nil {
+		s.bytes = make([]byte, 0, room)
+	}
+	*s = slice{records: s.records[:0], headers: s.headers[:0], bytes: s.bytes[:0], encoder: s.encoder}
+}
+
+func (s *slice) add(rec *record.Record, weight int) {
+	if s.topic != rec.Topic {
+		s.topic = strings.Clone(rec.Topic)
+	}
+	s.records, s.weight = append(s.records, *rec), s.weight+weight
+	own, first := &s.records[len(s.records)-1], len(s.headers)
+	for _, h := range rec.Headers {
+		s.headers = append(s.headers, record.Header{Key: s.copy(h.Key), Value: s.copy(h.Value)})
+	}
+	own.Topic, own.Key, own.Value, own.Headers = s.topic, s.copy(rec.Key), s.copy(rec.Value), s.headers[first:]
+}
+
+// copy keeps nil apart from empty.
+func (s *slice) copy(b []byte) []byte {
+	if b == nil {
+		return nil
+	}
+	start := len(s.bytes)
+	s.bytes = append(s.bytes, b...)
+	return s.bytes[start:len(s.bytes):len(s.bytes)]
+}
+
+// mapSlice encodes the records of a job. It stops early if their rows outgrow the job.
+func (f *Format) mapSlice(ctx context.Context, j *job, wanted func(folder []byte) bool) error {
+	s := &j.slice
+	if s.encoder == nil {
+		s.encoder = f.newEncoder()
+	}
+	s.encoder.begin(wanted)
+	defer s.encoder.end(ctx)
+	var tally record.Tally // the jobs would wait for each other at that of the attempt
+	counting := tally.Attach(ctx)
+	for ; s.mapped < len(s.records) && j.rows.size() < f.jobRowBytes(); s.mapped++ {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		rec := &s.records[s.mapped]
+		refused, err := s.encoder.add(counting, rec, &j.rows)
+		if err != nil {
+			return err
+		}
+		if refused != nil { // the reason may point into the mapper's memory
+			s.refusals = append(s.refusals, refusal{rec, errors.New(refused.Error())})
+		}
+	}
+	s.leftOut, s.size = tally.LeftOut(), j.rows.size()
+	if f.path != nil || s.size < f.chunkBytes/4 { // few rows are joined with others first
+		return nil
+	}
+	return f.seal(&j.rows)
+}
+
+// jobRowBytes bounds the rows of a job, but for those of its last record.
+func (f *Format) jobRowBytes() int { return f.chunkBytes * 3 / 2 }
+
+// slicer spreads the records of one reading over the cores.
+type slicer struct {
+	*writing
+	queue *queue
+	// filling is the job that takes the next record, or nil.
+	filling *job
+	// limit bounds the weight of a slice. It falls if the rows are larger than their records.
+	limit int
+	// alone is the weight that the caller maps itself before it asks for a job.
+	alone int
+}
+
+// readSliced is [record.Batch.Read] with writing.take, on all cores.
+func (w *writing) readSliced(ctx context.Context, b *record.Batch) error {
+	jobs, cancel := context.WithCancel(ctx)
+	s := &slicer{writing: w, limit: w.chunkBytes, alone: ChunkBytes}
+	s.queue = w.newQueue(ctx, func(j *job) error { return s.finish(ctx, j) })
+	defer s.queue.close()
+	defer cancel()
+	if err := w.each(ctx, b, func(rec *record.Record) error { return s.add(jobs, rec) }); err != nil {
+		return err
+	}
+	s.start(jobs)
+	return s.queue.drain()
+}
+
+func (s *slicer) add(ctx context.Context, rec *record.Record) (err error) {
+	weight := weightOf(rec)
+	if s.filling != nil && s.filling.slice.weight+weight > s.limit {
+		s.start(ctx)
+	}
+	if s.filling == nil && s.alone <= 0 && weight <= s.limit {
+		if s.filling, err = s.queue.take(); err != nil {
+			return err
+		}
+		if s.filling == nil {
+			s.alone = ChunkBytes
+		} else {
+			s.filling.slice.reset(s.chunkBytes)
+		}
+	}
+	if s.filling != nil {
+		s.filling.slice.add(rec, weight)
+		return nil
+	}
+	if err := s.queue.drain(); err != nil {
+		return err
+	}
+	s.alone -= weight
+	return s.take(ctx, rec)
+}
+
+func (s *slicer) start(ctx context.Context) {
+	if j := s.filling; j != nil {
+		s.filling = nil
+		s.queue.start(j, func() error { return s.mapSlice(ctx, j, s.wanted) })
+	}
+}
+
+// finish takes the result of a job, and maps the records that the job has left.
+func (s *slicer) finish(ctx context.Context, j *job) error {
+	done := &j.slice
+	record.AddLeftOut(ctx, done.leftOut)
+	for _, r := range done.refusals {
+		if err := s.refuse(r.rec, r.reason); err != nil {
+			return err
+		}
+	}
+	if err := s.addChunk(&j.rows); err != nil {
+		return err
+	}
+	if done.size >= s.jobRowBytes() {
+		s.limit = min(s.limit, done.weight/2)
+	} else if done.size < s.chunkBytes/2 {
+		s.limit = min(max(s.limit, done.weight*2), s.chunkBytes)
+	}
+	for i := done.mapped; i < len(done.records); i++ {
+		if err := s.take(ctx, &done.records[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
