@@ -41,6 +41,7 @@ import (
 	"forebay/gateway/internal/posts"
 	"forebay/gateway/internal/resources"
 	"forebay/gateway/internal/sinkbuild"
+	"forebay/internal/base/budget"
 	"forebay/internal/base/release"
 	"forebay/internal/base/system"
 	"forebay/internal/base/systemd"
@@ -95,6 +96,7 @@ type Node struct {
 	posts        *posts.Service
 	members      *membership.Manager
 	unpacking    *receiver.Unpacking // shared by all lanes
+	encoding     *budget.Budget      // likewise
 	peerHub      atomic.Pointer[peer.Hub]
 	skewed       atomic.Bool  // the last answer of clockSkewed
 	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
@@ -166,6 +168,7 @@ func newNode(o Options, m machine) *Node {
 		config: o.Config, stdout: o.Stdout, machine: m,
 		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1),
 		unpacking: receiver.NewUnpacking(resources.MaxUnpacked()),
+		encoding:  resources.Encoding(int64(o.Config.Node.Memory)),
 	}
 	n.reports = &reports{n: n}
 	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.reports.recent.Handler()), n, 0})
