@@ -49,7 +49,11 @@ func catchPanic(err *error, logPanicked *bool) {
 	if logPanicked != nil && *logPanicked {
 		panic(p)
 	}
-	*err = &PanicError{Value: p, Stack: debug.Stack()}
+	stack := debug.Stack()
+	if passed, ok := p.(interface{ Stack() []byte }); ok { // from another goroutine of the sink
+		stack = passed.Stack()
+	}
+	*err = &PanicError{Value: p, Stack: stack}
 }
 
 // logIfOverdue logs a call that is still running long after ctx has ended. The caller runs the
