@@ -1,0 +1,208 @@
+package typed
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"text/tabwriter"
+
+	"forebay/bench/orders"
+	"forebay/sinks"
+	"forebay/sinks/file"
+	"forebay/sinks/format"
+	"forebay/sinks/format/formattest"
+	"forebay/sinks/mapping"
+	"forebay/sinks/sinktest"
+)
+
+const (
+	duckDB, byFields, byExpressions = "DuckDB", "fields", "json(value).x"
+
+	rounds = 3
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// contender is one row of the table.
+type contender struct {
+	way   string
+	cores int
+}
+
+// cost is that of one run, in seconds. rss is the peak memory as getrusage gives it.
+type cost struct{ processor, wall, rss float64 }
+
+func TestBesideDuckDB(t *testing.T) {
+	n, dir := formattest.Scaled(t, 500_000), t.TempDir()
+	input := filepath.Join(dir, "orders.jsonl")
+	writeInput(t, input, n)
+	all := []contender{{duckDB, 1}, {byFields, 1}, {byExpressions, 1}, {duckDB, 2}, {byFields, 2}, {byExpressions, 2}}
+	costs, outputs := map[contender][]cost{}, make([]string, len(all))
+	for range rounds {
+		for i, c := range all {
+			out := filepath.Join(dir, strconv.Itoa(i))
+			must(t, os.RemoveAll(out))
+			must(t, os.Mkdir(out, 0o777))
+			costs[c] = append(costs[c], c.run(t, input, out))
+			files, _ := filepath.Glob(filepath.Join(out, "*.parquet"))
+			if len(files) != 1 {
+				t.Fatalf("%v wrote %v", c, files)
+			}
+			outputs[i] = files[0]
+		}
+	}
+	version := formattest.Python(t, compare, append([]string{strconv.Itoa(n)}, outputs...)...)
+	fmt.Printf("%d records of %d bytes, median of %d rounds. DuckDB %s finds all outputs equal, row by row.\n",
+		n, sizeOf(t, input)/n, rounds, version)
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(table, "\tcores\tCPU s\t× DuckDB on one\twall s\trecords/s\t× one core\tpeak MiB\tfile MiB\t")
+	for i, c := range all {
+		m := median(costs[c])
+		fmt.Fprintf(table, "%s\t%d\t%.2f\t%.2f\t%.2f\t%.0f\t%.2f\t%.0f\t%.1f\t\n", c.way, c.cores,
+			m.processor, m.processor/median(costs[all[0]]).processor, m.wall, float64(n)/m.wall,
+			median(costs[contender{c.way, 1}]).wall/m.wall, m.mebibytes(), float64(sizeOf(t, outputs[i]))/(1<<20))
+	}
+	must(t, table.Flush())
+}
+
+func (c cost) mebibytes() float64 {
+	if runtime.GOOS == "darwin" {
+		return c.rss / (1 << 20)
+	}
+	return c.rss / (1 << 10)
+}
+
+func median(costs []cost) cost {
+	of := func(figure func(cost) float64) float64 {
+		slices.SortFunc(costs, func(a, b cost) int { return cmp.Compare(figure(a), figure(b)) })
+		return figure(costs[len(costs)/2])
+	}
+	return cost{of(func(c cost) float64 { return c.processor }), of(func(c cost) float64 { return c.wall }), of(func(c cost) float64 { return c.rss })}
+}
+
+func sizeOf(t *testing.T, name string) int {
+	t.Helper()
+	info, err := os.Stat(name)
+	must(t, err)
+	return int(info.Size())
+}
+
+func writeInput(t *testing.T, name string, n int) {
+	t.Helper()
+	f, err := os.Create(name)
+	must(t, err)
+	w, fields := bufio.NewWriterSize(f, 1<<20), orders.New()
+	for i := range n {
+		_, _ = w.Write(append(fields.Append(w.AvailableBuffer(), i), '\n')) // Flush has the error
+	}
+	must(t, w.Flush())
+	must(t, f.Sync())
+	must(t, f.Close())
+}
+
+// The times are read as TIMESTAMP, which spares DuckDB its library of time zones. All are in UTC.
+const convert = formattest.DuckDB + `import os, resource, time
+source, out, threads, columns = sys.argv[1:]
+columns = columns.replace("TIMESTAMPTZ", "TIMESTAMP")
+db.sql(f"set threads = {threads}; set enable_progress_bar = false")
+cpu, wall = time.process_time(), time.perf_counter()
+db.sql(f"""copy (from read_json('{source}', format = 'newline_delimited', columns = {{{columns}}}))
+           to '{out}' (format parquet, compression snappy)""")
+os.fsync(os.open(out, os.O_RDONLY))
+print(time.process_time() - cpu, time.perf_counter() - wall, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)`
+
+const compare = formattest.DuckDB + `db.sql("set enable_progress_bar = false")
+def rows(name): return f"select * replace (epoch_us(created_at) as created_at) from '{name}'"
+want = rows(sys.argv[2])
+for got in map(rows, sys.argv[3:]):
+    assert db.sql(got).types == db.sql(want).types, got
+    counts = db.sql(f"select count(*), count_if(a is distinct from b) from ({want}) a positional join ({got}) b").fetchone()
+    assert counts == (int(sys.argv[1]), 0), (got, counts)
+print(duckdb.__version__)`
+
+func (c contender) run(t *testing.T, input, out string) (spent cost) {
+	t.Helper()
+	var printed string
+	if cores := strconv.Itoa(c.cores); c.way == duckDB {
+		var columns []string
+		for _, f := range orders.New() {
+			columns = append(columns, fmt.Sprintf("'%s': '%s'", f.Name, f.SQL))
+		}
+		printed = formattest.Python(t, convert, input, filepath.Join(out, "orders.parquet"), cores, strings.Join(columns, ", "))
+	} else {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestOneDelivery$")
+		if dir := os.Getenv("FOREBAY_BENCH_PROFILE"); dir != "" {
+			must(t, os.MkdirAll(dir, 0o777))
+			name, _, _ := strings.Cut(c.way, "(")
+			cmd.Args = append(cmd.Args, "-test.cpuprofile="+filepath.Join(dir, name+"-"+cores+".pprof"))
+		}
+		cmd.Env = append(os.Environ(), "GOMAXPROCS="+cores, "TYPED_WAY="+c.way, "TYPED_INPUT="+input, "TYPED_OUT="+out)
+		output, err := cmd.CombinedOutput()
+		if printed = string(output); err != nil {
+			t.Fatalf("%v: %v\n%s", c, err, output)
+		}
+	}
+	_, err := fmt.Sscan(printed, &spent.processor, &spent.wall, &spent.rss)
+	must(t, err)
+	return spent
+}
+
+// TestOneDelivery is the process that TestBesideDuckDB starts.
+func TestOneDelivery(t *testing.T) {
+	way := os.Getenv("TYPED_WAY")
+	if way == "" {
+		t.Skip("skipped: TestBesideDuckDB runs it")
+	}
+	var m sinks.Mapping
+	for _, f := range orders.New() {
+		column := sinks.Column{Name: f.Name, Type: f.Type, Value: "json(value)." + f.Name}
+		if way == byFields {
+			m.Fields, column.Value = "json", ""
+		}
+		m.Columns = append(m.Columns, column)
+	}
+	program, err := mapping.Compile(m)
+	must(t, err)
+	sink, err := file.New(file.Config{Dir: os.Getenv("TYPED_OUT"), Format: format.Parquet, Compression: format.Snappy, Mapper: program})
+	must(t, err)
+	must(t, sink.Open(t.Context(), sinktest.Identity(1, 1)))
+	b := sinktest.NewBatch(1, 1, nil)
+	b.Read = readInput
+	var spent formattest.Cost
+	spent.Add(func() { must(t, sink.Deliver(t.Context(), b, sinktest.Accept)) })
+	must(t, sink.Close())
+	var usage syscall.Rusage
+	must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	fmt.Println(spent.Processor.Seconds(), spent.Wall.Seconds(), usage.Maxrss)
+}
+
+func readInput(_ context.Context, take func(*sinks.Record) error) error {
+	f, err := os.Open(os.Getenv("TYPED_INPUT"))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	lines, rec := bufio.NewScanner(f), sinks.Record{Topic: "orders"}
+	for lines.Buffer(make([]byte, 256<<10), 0); lines.Scan(); rec.Offset++ {
+		rec.Value = lines.Bytes()
+		if err := take(&rec); err != nil {
+			return err
+		}
+	}
+	return lines.Err()
+}
