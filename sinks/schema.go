@@ -49,7 +49,7 @@ var decodingCall = regexp.MustCompile(`\b(avro|protobuf|jsonSchema|decode)\s*\(`
 
 // Decodes tells whether the mapping may need a schema registry.
 func (m *Mapping) Decodes() bool {
-	return m.Schema != nil || decodingCall.MatchString(m.When) || decodingCall.MatchString(m.Each) || decodingCall.MatchString(m.Value) ||
+	return m.Schema != nil || m.Unwrap != "" || decodingCall.MatchString(m.When) || decodingCall.MatchString(m.Each) || decodingCall.MatchString(m.Value) ||
 		slices.ContainsFunc(m.Columns, func(c Column) bool { return decodingCall.MatchString(c.Value) })
 }
 

@@ -27,6 +27,7 @@ func (p *Program) declare() (errs []error) {
 	}
 	c := &p.config
 	checkModes(c, report)
+	checkUnwrap(c, report)
 	p.declared, p.rules.Strict = map[string]declaration{}, c.HasFields()
 	if c.TimeZone != "" {
 		var err error

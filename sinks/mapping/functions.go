@@ -59,6 +59,7 @@ func (r *run) functions() []function {
 		fn("header", func(a ...any) (any, error) { return r.header(a[0].(string)) }, new(func(string) any)),
 		fn("split", r.split, new(func(any, string) []string), new(func(any, string, int) []string)),
 		fn("csv", r.csv, new(func(any) []string), new(func(any, string) []string)),
+		fn("connectDecimal", r.connectDecimal, new(func(any, int) any)),
 		fn("fields", r.fields, new(func(any) []string)),
 		fn("replace", r.replace, new(func(any, string, string) string)),
 		fn("repeat", r.repeat, new(func(any, int) string)),

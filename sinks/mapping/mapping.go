@@ -77,6 +77,8 @@ type Program struct {
 	filler *filler
 	event  event
 	item   item
+	// unwrapper is made with short, under "unwrap".
+	unwrapper *unwrapper
 	// bound is true once env has the variables of the current record.
 	bound bool
 	// single holds the row of Map.
@@ -204,16 +206,16 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 	source = renameTextFinds(source)
 	// A mapping written for an earlier version may declare variables with these names.
 	functions := slices.DeleteFunc(p.run.functions(), func(f function) bool {
-		return declared[f.name] && (f.name == "scaled" || f.name == "csv" || f.name == "substring" || isSchemaFunction(f.name))
+		return declared[f.name] && (f.name == "scaled" || f.name == "csv" || f.name == "connectDecimal" || f.name == "substring" || isSchemaFunction(f.name))
 	})
 	names := environment()
 	if perItem {
 		names["item"], names["index"] = types.Any, types.Int
 	}
 	if p.config.Unwrap != "" {
-		names["row"], names["op"] = types.Any, types.String
+		names["row"], names["op"], names["source"] = types.Any, types.String, types.Any
 	}
-	for _, name := range []string{"receiver", "item", "index", "row", "op"} {
+	for _, name := range []string{"receiver", "item", "index", "row", "op", "source"} {
 		if declared[name] { // and with these
 			delete(names, name)
 		}

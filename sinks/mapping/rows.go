@@ -56,6 +56,7 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	}
 	if p.short == nil {
 		p.short, p.filler = p.newShortcuts(), p.newFiller()
+		p.unwrapper = p.newUnwrapper()
 	}
 	p.run.reset(rec)
 	p.short.reset(rec)
@@ -77,10 +78,13 @@ type event struct {
 }
 
 func (p *Program) evaluate(rec *record.Record, rows *sinks.Rows) error {
+	if p.unwrapper != nil {
+		return p.evaluateEvent(rec, rows)
+	}
 	if keep, err := p.keeps(); !keep {
 		return err
 	}
-	deletes := p.event.deletes || rows.DeleteOnNil && rec.Value == nil
+	deletes := rows.DeleteOnNil && rec.Value == nil
 	if p.each != nil && !deletes {
 		return p.addItems(rows)
 	}
@@ -151,17 +155,20 @@ func (p *Program) interpretColumn(i int, cell *typed.Value) error {
 }
 
 func (p *Program) interpret(program *vm.Program) (any, error) {
-	if err := p.bind(); err != nil {
+	if err := p.bind(program); err != nil {
 		return nil, err
 	}
 	return p.vm.Run(program, p.env)
 }
 
 // bind sets the variables. It allocates, so it waits until the interpreter is needed.
-func (p *Program) bind() error {
+func (p *Program) bind(program *vm.Program) error {
 	if !p.bound {
 		p.bound = true
 		p.fill(p.run.rec)
+	}
+	if err := p.bindEvent(program); err != nil {
+		return err
 	}
 	return p.bindItem()
 }

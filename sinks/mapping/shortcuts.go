@@ -29,6 +29,8 @@ type shortcuts struct {
 
 	run     *run
 	current *item
+	event   *event
+	source  place
 
 	scanner          jsonscan.Scanner
 	value, key, item place
@@ -40,7 +42,7 @@ type shortcuts struct {
 }
 
 func (p *Program) newShortcuts() *shortcuts {
-	s := &shortcuts{run: &p.run, current: &p.item, cells: make([]shortcut, len(p.cells))}
+	s := &shortcuts{run: &p.run, current: &p.item, event: &p.event, cells: make([]shortcut, len(p.cells))}
 	s.when, s.each = s.of(syntaxOf(p.config.When)), s.of(syntaxOf(p.config.Each))
 	for i, name := range p.names {
 		if p.cells[i] != nil {
@@ -173,6 +175,8 @@ func (s *shortcuts) variable(name string) shortcut {
 			*v = ofInt(rec.Offset)
 		case name == "timestamp":
 			*v = ofInt(rec.Timestamp)
+		case name == "op":
+			*v = typed.OfText(string(s.event.op))
 		case name == "key":
 			*v = ofText(rec.Key)
 		case name == "value":
@@ -200,6 +204,8 @@ func (s *shortcuts) pathOf(n ast.Node) (end *place, path []step) {
 		return end, append(path, step{from, end, member.Optional})
 	}
 	switch name, args := callOf(n); {
+	case nameOf(n) == "source":
+		return &s.source, nil
 	case nameOf(n) == "item":
 		return &s.item, nil
 	case name == "json" && nameOf(args[0]) == "value":

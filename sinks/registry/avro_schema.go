@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/twmb/avro"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/envelope"
 )
 
 // avroType is a node of a schema. References are resolved, so it may be a part of a cycle.
@@ -25,10 +27,14 @@ type avroType struct {
 	names []string
 	// parts are the types of the fields, the branches of a union, or the one type of the items.
 	parts []*avroType
+	// props has the attributes that Avro does not define, such as connect.name.
+	props map[string]any
 }
 
 type avroCodec struct {
 	root *avroType
+	// connect gives the schema as Kafka Connect has it.
+	connect func() (*envelope.Schema, error)
 }
 
 // compileAvro lets the library parse and check the schema. The values are read by avroReader,
@@ -49,6 +55,7 @@ func compileAvro(sources []source) (*avroCodec, error) {
 	named := avroNames{}
 	named.declare(root)
 	c := new(avroCodec)
+	c.connect = sync.OnceValues(c.connectSchema)
 	if c.root, err = named.build(root, ""); err != nil {
 		return nil, err
 	}
@@ -179,7 +186,7 @@ func (names avroNames) build(n *avro.SchemaNode, namespace string) (*avroType, e
 		}
 		return nil, fmt.Errorf("type %q is not defined", n.Type)
 	}
-	*t = avroType{kind: n.Type, name: full, size: n.Size, digits: n.Precision, places: n.Scale, names: n.Symbols}
+	*t = avroType{kind: n.Type, name: full, size: n.Size, digits: n.Precision, places: n.Scale, names: n.Symbols, props: n.Props}
 	if n.OkLogicalType() { // Avro says that an invalid one is ignored
 		t.logical = n.LogicalType
 	}

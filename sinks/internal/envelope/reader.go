@@ -24,14 +24,15 @@ const keepBytes, keepFields = 1 << 20, 1 << 14
 
 // Event is what one record says. It is valid until the next Read, and no longer than the record.
 type Event struct {
-	// Op is "" in Connect's envelope.
+	// Op is "" in Connect's envelope, except for a tombstone.
 	Op sinks.Op
 	// Tombstone is true if the value or its payload is nil.
 	Tombstone bool
 	// Row has the fields after the change, or those before a delete. For a tombstone it is Key.
 	Row []typed.Field
-	// Key is empty if the record's key is no struct.
-	Key []typed.Field
+	// Key is empty if the record's key is no struct. A delete then has the key in PlainKey.
+	Key      []typed.Field
+	PlainKey typed.Value
 	// Source is the JSON object that tells where the change was made, or nil.
 	Source []byte
 }
@@ -68,19 +69,21 @@ func (r *Reader) Read(key, value []byte) (e Event, err error) {
 			return e, err
 		}
 	}
-	if e.Key, err = r.readKey(key); err != nil {
-		return e, fmt.Errorf("the key: %w", err)
-	}
-	if e.Tombstone && r.Debezium {
+	if e.Tombstone {
 		e.Op = sinks.OpDelete
 	}
-	if len(e.Row) == 0 && (e.Tombstone || e.Op == sinks.OpDelete) {
+	if err := r.readKey(&e, key); err != nil {
+		return e, fmt.Errorf("the key: %w", err)
+	}
+	if len(e.Row) == 0 && e.Op == sinks.OpDelete {
 		e.Row = e.Key
 	}
 	for i := range e.Key {
 		e.Key[i].Key = true
 		if f := Find(e.Row, string(e.Key[i].Name)); f != nil {
 			f.Key = true
+		} else { // a table with a part of the key would merge rows
+			e.Row = append(e.Row, e.Key[i])
 		}
 	}
 	return e, nil
@@ -89,21 +92,37 @@ func (r *Reader) Read(key, value []byte) (e Event, err error) {
 // maxKeyFields bounds the work of finding a key's fields in the row.
 const maxKeyFields = 64
 
-// readKey ignores a key that is no struct. Many producers use plain text there.
-func (r *Reader) readKey(key []byte) ([]typed.Field, error) {
+// readKey takes any key, because producers write all kinds of text and bytes there.
+func (r *Reader) readKey(e *Event, key []byte) error {
 	if len(key) == 0 {
-		return nil, nil
+		return nil
 	}
-	p, err := r.open(&r.key, key, true)
-	switch {
+	switch p, err := r.open(&r.key, key, true); {
+	case errors.Is(err, errNoStruct) && e.Op == sinks.OpDelete:
+		return r.readPlainKey(&e.PlainKey, p, key)
 	case err != nil && p.avro && !errors.Is(err, errNoStruct):
-		return nil, err
+		return err
 	case err != nil || p.null:
-		return nil, nil //nolint:nilerr // see above
+		return nil //nolint:nilerr // see above
 	case len(r.key) > maxKeyFields:
-		return nil, fmt.Errorf("it has more than %d fields", maxKeyFields)
+		return fmt.Errorf("it has more than %d fields", maxKeyFields)
+	default:
+		e.Key = r.key
+		return r.fields(p.schema, e.Key)
 	}
-	return r.key, r.fields(p.schema, r.key)
+}
+
+func (r *Reader) readPlainKey(v *typed.Value, p payload, key []byte) error {
+	if *v = p.plain; p.schema != nil {
+		return r.value(p.schema, v)
+	}
+	if !p.wrapped && bytes.IndexByte(key, 0) < 0 {
+		*v = typed.Value{Class: typed.Text, Bytes: key}
+		if read, err := r.scanner.Value(key); err == nil && (read.Class == typed.Int || read.Class == typed.Text) {
+			*v, v.Connect = read, true
+		}
+	}
+	return nil
 }
 
 func (r *Reader) readValue(e *Event, value []byte) error {
@@ -172,6 +191,8 @@ func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
 type payload struct {
 	schema              *Schema
 	wrapped, avro, null bool
+	// plain is a wrapped payload that is no struct.
+	plain typed.Value
 }
 
 // open fills dst with the fields of the payload, as they are written.
@@ -182,7 +203,10 @@ func (r *Reader) open(dst *[]typed.Field, data []byte, isKey bool) (p payload, e
 			return p, err
 		} else if p.avro {
 			p.schema, p.wrapped = schema, true
-			p.null, err = r.object(dst, r.keep(made))
+			doc := r.keep(made)
+			if p.null, err = r.object(dst, doc); err != nil {
+				p.plain, _ = r.scanner.Value(doc)
+			}
 			return p, err
 		}
 	}
@@ -209,7 +233,7 @@ func (r *Reader) open(dst *[]typed.Field, data []byte, isKey bool) (p payload, e
 	if p.wrapped, p.null = true, inner.IsNil(); p.null {
 		return p, nil
 	}
-	if !isObject(&inner.Value) {
+	if p.plain = inner.Value; !isObject(&p.plain) {
 		return p, errNoStruct
 	}
 	_, err = r.object(dst, inner.Bytes)

@@ -1,0 +1,187 @@
+package mapping
+
+import (
+	"errors"
+	"fmt"
+
+	"forebay/internal/base/setting"
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/envelope"
+)
+
+// keepFlatBytes bounds the buffer of a flat value that is kept for the next record.
+const keepFlatBytes = 1 << 20
+
+func checkUnwrap(c *Config, report setting.Report) {
+	if c.Unwrap == "" {
+		return
+	}
+	setting.OneOf(report, "unwrap", c.Unwrap, "connect", "debezium")
+	if c.Schema != nil {
+		report("unwrap", "cannot be used with schema: leave schema out, because unwrap reads Avro with each record's own")
+	}
+	if c.Registry == "" && len(c.Registries) > 1 {
+		report("unwrap", "needs to know which schema registry serves Avro: set mapping.registry")
+	}
+}
+
+// unwrapper is the part of a Program that only "unwrap" needs.
+type unwrapper struct {
+	reader envelope.Reader
+	// Event is that of the current record.
+	envelope.Event
+	variables
+	flat []byte
+}
+
+// newUnwrapper returns nil for a mapping without "unwrap". It adds to the shortcuts.
+func (p *Program) newUnwrapper() *unwrapper {
+	if p.config.Unwrap == "" {
+		return nil
+	}
+	u := &unwrapper{reader: envelope.Reader{Debezium: p.GivesChanges(), Avro: p.run.connectAvro}}
+	u.variables = p.studyExpressions()
+	return u
+}
+
+// evaluateEvent takes the place of evaluate under "unwrap".
+func (p *Program) evaluateEvent(rec *record.Record, rows *sinks.Rows) error {
+	u, keyed := p.unwrapper, rows.Keyed || rows.DeleteOnNil
+	if u.early {
+		if keep, err := p.keeps(); !keep {
+			return err
+		}
+	}
+	if err := p.readEvent(rec, keyed); err != nil {
+		return fmt.Errorf("mapping unwrap: %w", err)
+	}
+	// A tombstone repeats the delete before it. It has no source, so "when" may judge it wrongly.
+	if u.Tombstone && p.GivesChanges() && (!keyed || rec.Key == nil || u.reads[p.when].identifiers["source"]) {
+		return nil
+	}
+	if !u.early {
+		if keep, err := p.keepsEvent(); !keep {
+			return err
+		}
+	}
+	if err := p.checkEvent(rows); err != nil {
+		return fmt.Errorf("mapping unwrap: %w", err)
+	}
+	if p.each != nil && !p.event.deletes {
+		return p.addItems(rows)
+	}
+	row := rows.Add(rec)
+	if row.Delete = p.event.deletes; row.Delete {
+		row.Value = nil
+	}
+	if err := p.fillRow(row, rows); err != nil {
+		return err
+	}
+	if err := p.finishEvent(row, rows); err != nil {
+		return fmt.Errorf("mapping unwrap: %w", err)
+	}
+	return nil
+}
+
+func (p *Program) readEvent(rec *record.Record, keyed bool) (err error) {
+	u, key := p.unwrapper, rec.Key
+	if !keyed && !p.GivesChanges() {
+		key = nil
+	}
+	if u.Event, err = u.reader.Read(key, rec.Value); err != nil {
+		return err
+	}
+	p.event = event{unwrapped: true, fields: u.Row, op: u.Op, deletes: keyed && u.Op == sinks.OpDelete}
+	if p.event.deletes && len(u.Key) > 0 {
+		// "before" may have zeros for its other fields, which would name the wrong row.
+		p.event.fields = u.Key
+	}
+	u.bound, u.source = false, typed.Value{Class: typed.JSON, Bytes: u.Source}
+	if u.Source == nil {
+		u.source.Bytes = typed.OfText("{}").Bytes
+	}
+	p.short.source.set(&u.source)
+	return nil
+}
+
+// keepsEvent evaluates "when". One that was written without deletes in mind would leave them out.
+func (p *Program) keepsEvent() (bool, error) {
+	if reads := p.unwrapper.reads[p.when]; p.event.deletes && !reads.identifiers["op"] {
+		for name := range reads.fields {
+			if envelope.Find(p.event.fields, name) == nil {
+				return false, errors.New(`mapping when: reads a field of row, and a delete has only its key: write op == "d" || … to keep deletes`)
+			}
+		}
+	}
+	return p.keeps()
+}
+
+// checkEvent refuses what "when" has kept and no row can stand for.
+func (p *Program) checkEvent(rows *sinks.Rows) error {
+	switch u := p.unwrapper; {
+	case u.Op == envelope.OpTruncate:
+		return errors.New(`the event is a truncate, which has no order across partitions: ` +
+			`remove the old rows yourself, and leave it out with when = 'op != "t"'`)
+	case u.Op == envelope.OpMessage:
+		return errors.New(`the event is a message, and changes no row: leave it out with when = 'op != "m"'`)
+	case u.Tombstone && !p.GivesChanges() && !rows.DeleteOnNil:
+		return errors.New(`the record is a tombstone: leave it out with when = 'op != "d"', or set deleteOnNil for an upsert table`)
+	case p.event.deletes && len(p.event.fields) == 0:
+		return p.nameKey(rows)
+	}
+	return nil
+}
+
+// nameKey gives a key that is no struct to the only column of the sink's key.
+func (p *Program) nameKey(rows *sinks.Rows) error {
+	open, key := p.openKeyColumns(rows), p.unwrapper.PlainKey
+	switch {
+	case len(open) == 0 && len(rows.KeyNames) > 0: // expressions give the key
+	case len(open) != 1 || key.IsNil():
+		return errors.New("the record deletes, and its key is no struct: name the one column that it holds in the sink's key, " +
+			"or give the key's columns a value in mapping.columns")
+	default:
+		p.event.fields = []typed.Field{{Name: []byte(open[0]), Value: key, Key: true}}
+	}
+	return nil
+}
+
+// finishEvent serves the sinks that keep no row by key, and those that write the value.
+func (p *Program) finishEvent(row *sinks.Row, rows *sinks.Rows) error {
+	for i := range row.Cells {
+		if row.Cells[i].Class == typed.Unchanged && !rows.Keyed {
+			return errUnchanged(p.names[i])
+		}
+	}
+	if rows.ColumnsOnly || p.value != nil || row.Delete {
+		return nil
+	}
+	flat := append(p.unwrapper.flat[:0], '{')
+	for i := range p.event.fields {
+		f := &p.event.fields[i]
+		if f.Class == typed.Unchanged {
+			return errUnchanged(string(f.Name))
+		}
+		if row.Op == "" || string(f.Name) != sinks.OpColumn {
+			flat = envelope.AppendJSON(envelope.AppendName(flat, f.Name), &f.Value)
+		}
+	}
+	if row.Op != "" {
+		flat = typed.AppendQuoted(envelope.AppendName(flat, []byte(sinks.OpColumn)), []byte(row.Op))
+	}
+	for i, c := range flat {
+		if c == '\n' || c == '\r' { // between the tokens of a JSON column
+			flat[i] = ' '
+		}
+	}
+	if row.Value = append(flat, '}'); cap(row.Value) <= keepFlatBytes {
+		p.unwrapper.flat = row.Value
+	}
+	return nil
+}
+
+func errUnchanged(name string) error {
+	return fmt.Errorf("the event leaves out the unchanged value of %s: set REPLICA IDENTITY FULL on the source table", quoteBrief(name))
+}

@@ -1,0 +1,141 @@
+package mapping
+
+import (
+	"fmt"
+
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/vm"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/envelope"
+)
+
+// variables says what the expressions need of row, op and source.
+type variables struct {
+	reads map[*vm.Program]*rowReads
+	all   *rowReads
+	// early is true if "when" needs none of them. It can then leave out records that are no events.
+	early bool
+	// source and bound belong to the current record.
+	source typed.Value
+	bound  bool
+}
+
+// rowReads collects the fields of row that some expressions read.
+type rowReads struct {
+	fields, identifiers map[string]bool
+	// whole counts the uses of row that name no field.
+	whole int
+}
+
+func newRowReads() *rowReads {
+	return &rowReads{fields: map[string]bool{}, identifiers: map[string]bool{}}
+}
+
+// Visit implements [ast.Visitor].
+func (r *rowReads) Visit(node *ast.Node) {
+	r.identifiers[nameOf(*node)] = true
+	if name, ok := rowField(*node); ok {
+		r.fields[name] = true
+		r.whole--
+	} else if nameOf(*node) == "row" {
+		r.whole++
+	}
+}
+
+func (r *rowReads) has(field []byte) bool { return r.whole > 0 || r.fields[string(field)] }
+
+// rowField reads row.NAME.
+func rowField(n ast.Node) (name string, ok bool) {
+	if member, ok := n.(*ast.MemberNode); ok && nameOf(member.Node) == "row" {
+		if name, ok := member.Property.(*ast.StringNode); ok {
+			return name.Value, true
+		}
+	}
+	return "", false
+}
+
+// studyExpressions also lets a column that is just row.NAME take the field as it is. So a renamed
+// field keeps its type, and stays unchanged if it is.
+func (p *Program) studyExpressions() variables {
+	v := variables{reads: map[*vm.Program]*rowReads{}, all: newRowReads()}
+	study := func(program *vm.Program, syntax ast.Node) {
+		if v.reads[program] = newRowReads(); syntax != nil {
+			ast.Walk(&syntax, v.reads[program])
+			ast.Walk(&syntax, v.all)
+		}
+	}
+	study(p.when, syntaxOf(p.config.When))
+	used := v.all.identifiers
+	v.early = !used["row"] && !used["op"] && !used["source"]
+	study(p.each, syntaxOf(p.config.Each))
+	study(p.value, syntaxOf(p.config.Value))
+	for i, column := range p.names {
+		name, renames := rowField(p.declared[column].syntax)
+		if !renames {
+			study(p.cells[i], p.declared[column].syntax)
+			continue
+		}
+		p.short.cells[i] = func(cell *typed.Value) bool {
+			*cell = typed.Value{Class: typed.Absent}
+			if f := envelope.Find(p.event.fields, name); f != nil {
+				*cell = f.Value
+			}
+			return true
+		}
+	}
+	return v
+}
+
+// bindEvent sets the variables of "unwrap" for an expression. It refuses one that would read a
+// value which the event leaves out.
+func (p *Program) bindEvent(program *vm.Program) (err error) {
+	if !p.event.unwrapped {
+		return nil
+	}
+	u, fields := p.unwrapper, p.event.fields
+	for i := range fields {
+		if fields[i].Class == typed.Unchanged && u.reads[program].has(fields[i].Name) {
+			return errUnchanged(string(fields[i].Name))
+		}
+	}
+	if u.bound {
+		return nil
+	}
+	u.bound, p.env["op"] = true, string(u.Op)
+	if u.all.identifiers["row"] {
+		row := map[string]any{}
+		for i := range fields {
+			if f := &fields[i]; u.all.has(f.Name) {
+				if row[string(f.Name)], err = p.run.variable(&f.Value); err != nil {
+					return err
+				}
+			}
+		}
+		p.env["row"] = row
+	}
+	if u.all.identifiers["source"] {
+		p.env["source"], err = p.run.variable(&u.source)
+	}
+	return err
+}
+
+// connectDecimal implements connectDecimal(text, scale).
+func (r *run) connectDecimal(a ...any) (any, error) {
+	if a[0] == nil {
+		return nil, nil
+	}
+	text, err := r.asText("connectDecimal", a[0])
+	if err != nil {
+		return nil, err
+	}
+	scale, ok := a[1].(int)
+	if !ok {
+		return nil, fmt.Errorf("connectDecimal(…) wants a whole number as scale and got %s", typeName(a[1]))
+	}
+	digits, err := typed.AppendConnectDecimal(nil, []byte(text), scale)
+	if err != nil {
+		return nil, fmt.Errorf("connectDecimal(…): %w", err)
+	}
+	return r.number(string(digits)), r.payBytes(len(text) + len(digits))
+}
