@@ -52,6 +52,7 @@ func TestPostgres(t *testing.T) {
 	f := flavor(testserver.Postgres(t, quick()))
 	t.Run("Cases", f.Cases)
 	t.Run("Types", func(t *testing.T) { types(t, f.New(t)) })
+	t.Run("ChangeEvents", func(t *testing.T) { changeEvents(t, f.New(t)) })
 	t.Run("Parsers", func(t *testing.T) { parsers(t, f.New(t)) })
 	t.Run("Serials", func(t *testing.T) { serials(t, f.New(t)) })
 	t.Run("TypeTable", func(t *testing.T) { typeTable(t, f.New(t)) })
