@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
-	"strings"
 
 	"forebay/internal/readback"
 	"forebay/sinks/sqlsink"
@@ -41,19 +40,12 @@ func (r *tableReader) Describe(ctx context.Context, table string) (stored *sqlsi
 	if _, err := os.Stat(r.path); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	query := `SELECT t.name, c.name, upper(c.type), t.strict FROM pragma_table_list t, pragma_table_xinfo(t.name) c
-		WHERE t.name = '` + strings.ReplaceAll(table, "'", "''") + `' COLLATE NOCASE`
-	err = r.Stream(ctx, query, func(row []sqlsink.Value) error {
-		if stored == nil {
-			stored = &sqlsink.Stored{Name: string(row[0].Bytes)}
-		}
-		declared := string(row[2].Bytes)
-		stored.Columns = append(stored.Columns, sqlsink.StoredColumn{
-			Name: string(row[1].Bytes), Type: storedType(declared, row[3].Int != 0),
-		})
-		return nil
-	})
-	return stored, err
+	conn, err := r.db.Conn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close() }()
+	return (&session{conn: conn}).Describe(ctx, table)
 }
 
 // Comparison applies the column's affinity. The plus keeps the driver from parsing dates.
