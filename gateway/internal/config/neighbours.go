@@ -22,7 +22,7 @@ func (c *Config) fillNeighbours() {
 		for _, other := range names {
 			switch o := c.Sinks[other]; {
 			case other == name || o.Kind() != sink.Kind() || !strings.EqualFold(o.topicPattern(), pattern):
-			case overlap(sink.Selectors(), o.Selectors(), strings.Contains(pattern, "{receiver}")):
+			case mayMeet(sink.Selectors(), o.Selectors(), strings.Contains(pattern, "{receiver}")):
 				n.Overlapping = append(n.Overlapping, other)
 			default:
 				n.Apart = append(n.Apart, other)
@@ -40,8 +40,8 @@ func (s Sink) topicPattern() string {
 	return ""
 }
 
-// overlap tells whether two lists of selectors can lead to one place. Databases may ignore case.
-func overlap(a, b []string, byReceiver bool) bool {
+// mayMeet tells whether two lists of selectors can lead to one place. Databases may ignore case.
+func mayMeet(a, b []string, byReceiver bool) bool {
 	meet := func(x, y, all string) bool { return x == all || y == all || strings.EqualFold(x, y) }
 	for _, x := range a {
 		receiverX, topicX := record.SplitTopic(x)
