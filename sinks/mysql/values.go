@@ -51,6 +51,10 @@ func fit(c *sqlsink.Column, v *typed.Value) error {
 			*v = typed.Value{Class: typed.Int, Int: int64(n)}
 			return nil
 		}
+	case t.Class == typed.Int && c.Kind == "bool": // its TINYINT takes more
+		if err := typed.Convert(&typed.Type{Class: typed.Bool}, r, v); err != nil {
+			return err
+		}
 	case text && t.Class == typed.Int && t.Bits == 8, text && t.Base == "bit":
 		if b, err := strconv.ParseBool(string(v.Bytes)); err == nil {
 			*v = typed.OfBool(b)
