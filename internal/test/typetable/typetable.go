@@ -38,8 +38,8 @@ type Case struct {
 	heading     string
 }
 
-// For returns the batches of one sink.
-func For(sink string) (all []*Batch) {
+// For returns the batches of one sink, which may have more than one name in the table.
+func For(sink ...string) (all []*Batch) {
 	var b *Batch
 	var c Case
 	for i, line := range strings.Split(table, "\n") {
@@ -49,7 +49,7 @@ func For(sink string) (all []*Batch) {
 			b.add(c, sink, cells)
 		case line[0] != '\t':
 			only, own, isOwn := strings.Cut(cells[0], ":")
-			if b = nil; isOwn && only != sink {
+			if b = nil; isOwn && only != sink[0] {
 				continue
 			}
 			column, m := parseHeading(fmt.Sprint("line", i+1), cells)
@@ -84,10 +84,10 @@ func parseHeading(name string, cells []string) (sinks.Column, sinks.Mapping) {
 	return c, m
 }
 
-func (b *Batch) add(c Case, sink string, cells []string) {
+func (b *Batch) add(c Case, sink, cells []string) {
 	c.Value, c.Want = cells[0], cells[1]
 	for _, cell := range cells[2:] {
-		if names, want, _ := strings.Cut(cell, " "); slices.Contains(strings.Split(names, ","), sink) {
+		if names, want, _ := strings.Cut(cell, " "); slices.ContainsFunc(sink, func(s string) bool { return strings.Contains(names, s) }) {
 			c.Want = want
 		}
 	}
