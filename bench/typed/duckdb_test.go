@@ -131,7 +131,7 @@ def rows(name): return f"select * replace (epoch_us(created_at) as created_at) f
 want = rows(sys.argv[2])
 for got in map(rows, sys.argv[3:]):
     assert db.sql(got).types == db.sql(want).types, got
-    counts = db.sql(f"select count(*), count_if(a is distinct from b) from ({want}) a positional join ({got}) b").fetchone()
+    counts = db.sql(f"select count(*), count_if(a is distinct from b) from ({want}) a positional join ({got}) b").fetchall()[0]
     assert counts == (int(sys.argv[1]), 0), (got, counts)
 print(duckdb.__version__)`
 
