@@ -40,9 +40,7 @@ func Of(m sinks.Mapper) []Column {
 			c.Kind = kinds[i]
 		}
 		if !c.Stated && c.Rules.Unit != "" {
-			if c.Kind, c.Stated = sinks.KindMicros, true; c.Rules.Unit == typed.Days {
-				c.Kind = sinks.KindDate
-			}
+			c.Kind, c.Stated = kindWith(c.Rules.Unit, c.Kind), true
 		}
 		if c.Stated {
 			c.typ = sinks.TypeOf(c.Kind)
@@ -50,6 +48,17 @@ func Of(m sinks.Mapper) []Column {
 		}
 	}
 	return columns
+}
+
+// kindWith returns the kind of a column that states only its unit.
+func kindWith(unit typed.Unit, known string) string {
+	switch {
+	case sinks.TypeOf(known).Class.IsTemporal():
+		return known
+	case unit == typed.Days:
+		return sinks.KindDate
+	}
+	return sinks.KindMicros
 }
 
 // IsNil tells whether a file has nil for a value.
