@@ -142,6 +142,9 @@ func TestRecordsOfConfluentsSerializers(t *testing.T) {
 			}
 		}
 	}
+	if got := s.outcome(s.program(zoned), records["order 2"][0].Value); !strings.Contains(got, "2024-02-29T11:00:00.000000Z") {
+		t.Errorf("a sink without types gets the local time as %s", got)
+	}
 	if got := s.program(sale).Kinds()[1]; got != "decimal(5,2)" {
 		t.Errorf("the options of a descriptor give %s", got)
 	}

@@ -92,8 +92,10 @@ func (c *Column) With(kind string, rules sinks.Rules) *Column {
 	case c.Kind == kindJSON:
 	case rules.Unit == typed.Days:
 		with.Kind = sinks.KindDate
-	case rules.Unit != "", rules.Zone != nil && strings.HasPrefix(c.field.logical, "local-timestamp"):
+	case rules.Unit != "":
 		with.Kind = sinks.KindMicros
+	case rules.Zone != nil && strings.HasPrefix(c.field.logical, "local-timestamp"):
+		with.Kind, with.typ = sinks.KindMicros, sinks.TypeOf(sinks.KindMicros)
 	}
 	return &with
 }
