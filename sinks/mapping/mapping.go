@@ -140,7 +140,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 		case slices.ContainsFunc(p.names, func(n string) bool { return strings.EqualFold(n, col.Name) }):
 			bad(key, "column %q is there twice (upper and lower case count as the same)", col.Name)
 		case strings.TrimSpace(col.Value) == "" && !c.HasFields() && c.Schema == nil:
-			bad(key, "column %q has no expression", col.Name)
+			bad(key, `column %q has no expression: give it a value, or set fields = "json"`, col.Name)
 		}
 		p.names, p.cells = append(p.names, col.Name), append(p.cells, one(key, what, col.Value))
 	}

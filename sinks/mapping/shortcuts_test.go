@@ -40,7 +40,7 @@ func randomExpression(rng *rand.Rand, roots string) string {
 	return source
 }
 
-// outcomeOf spells numbers and documents in one way, because a shortcut keeps the record's spelling.
+// outcomeOf spells numbers and documents in one way. A shortcut keeps the record's spelling.
 func outcomeOf(p *Program, rec *record.Record) (text string) {
 	var rows sinks.Rows
 	if err := p.MapRows(rec, &rows); err != nil {
