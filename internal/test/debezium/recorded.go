@@ -41,11 +41,12 @@ func SQL(tb testing.TB, table string, scripts ...Script) string {
 }
 
 // Differences returns a query for one text: the values in which two tables of [Table] differ. An
-// interval counts by its length, because Debezium sends no more than that.
+// interval counts by its length, and a numeric without a scale by its value, because Debezium
+// sends no more than that.
 func Differences(source, copied string) string {
 	values := func(table string) string {
 		return "(SELECT id, key, value::text FROM " + table + " t, jsonb_each(to_jsonb(t) || jsonb_build_object(" +
-			"'span', extract(epoch FROM span), 'doc', doc::text, 'docb', docb::text)))"
+			"'span', extract(epoch FROM span), 'amount', trim_scale(amount), 'doc', doc::text, 'docb', docb::text)))"
 	}
 	return "SELECT left(coalesce(string_agg(format('%s of %s is %s, want %s', key, id, left(c.value, 60), left(s.value, 60)), E'\\n'), ''), 4000) " +
 		"FROM " + values(source) + " s FULL JOIN " + values(copied) + " c USING (id, key) WHERE s.value IS DISTINCT FROM c.value"
