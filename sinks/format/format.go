@@ -102,6 +102,8 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 	}
 	setting.OneOf(report, "encoding", c.Encoding, lines.Base64, lines.UTF8, lines.JSON)
 	switch m := &setup.Mapping; {
+	case len(m.Columns) > 0 && (c.Format == lines.CSV || c.Format == Parquet) && mapping.HidesDeletes(m):
+		report("format", `%s would write a delete like any other row: add { name = "_op" } to mapping.columns`, c.Format)
 	case len(m.Columns) > 0 || m.Schema != nil:
 	case m.HasFields() && (c.Format == lines.CSV || c.Format == Parquet):
 		report("format", needsColumns, c.Format)

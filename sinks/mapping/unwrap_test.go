@@ -99,7 +99,7 @@ func TestUnwrap(t *testing.T) {
 		"plain JSON":                 {connect, lines, value(`{"a":1}`), `use fields = "json"`},
 		"no JSON":                    {Config{}, lines, value(""), "no JSON"},
 		"Avro without a registry":    {Config{}, lines, value("\x00\x00\x00\x00\x01a"), "[registries.NAME]"},
-		"an unknown envelope":        {Config{Unwrap: "maxwell"}, lines, first, `"debezium"`},
+		"an unknown envelope":        {Config{Unwrap: "maxwell"}, lines, first, "none of connect, debezium"},
 	} {
 		if got := unwrapped(t, c.config, c.rows, c.rec); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %.400s, want %s", name, got, c.want)
@@ -144,5 +144,13 @@ func TestUnwrapAvro(t *testing.T) {
 	cut.Value = cut.Value[:40]
 	if got := unwrapped(t, c, sinks.Rows{}, cut); !strings.Contains(got, "ends too early") {
 		t.Errorf("a cut record gives %s", got)
+	}
+}
+
+func TestUnwrapHidesDeletes(t *testing.T) {
+	for column, want := range map[Column]bool{{Name: "id"}: true, {Name: "_op"}: false, {Name: "gone", Value: `op == "d"`}: false} {
+		if got := HidesDeletes(&Config{Unwrap: "debezium", Columns: []Column{column}}); got != want {
+			t.Errorf("%v: got %t", column, got)
+		}
 	}
 }

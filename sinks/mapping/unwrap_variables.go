@@ -7,6 +7,7 @@ import (
 	"github.com/expr-lang/expr/vm"
 
 	"forebay/internal/typed"
+	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
 )
 
@@ -44,6 +45,22 @@ func (r *rowReads) Visit(node *ast.Node) {
 }
 
 func (r *rowReads) has(field []byte) bool { return r.whole > 0 || r.fields[string(field)] }
+
+// HidesDeletes tells whether a mapping gives change events, and no column has their operation.
+func HidesDeletes(c *Config) bool {
+	if c.Unwrap != "debezium" {
+		return false
+	}
+	reads := newRowReads()
+	for _, column := range c.Columns {
+		if syntax := syntaxOf(column.Value); syntax != nil {
+			ast.Walk(&syntax, reads)
+		} else if column.Name == sinks.OpColumn {
+			return false
+		}
+	}
+	return !reads.identifiers["op"]
+}
 
 // rowField reads row.NAME.
 func rowField(n ast.Node) (name string, ok bool) {
