@@ -7,6 +7,7 @@
 # make e2e     whole-program tests against a real Kafka, and the unit file (Java 17, Maven, systemd-analyze)
 # make scenarios ONLY='KillNine|MaxRate'   some of the tests in gateway/internal/e2e
 # make sinks   the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO (.ci/servers installs them)
+# make debezium   a real Debezium copies a table through three nodes, with kills (Java 17, Maven, PostgreSQL)
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
 # make bench-sinks   each sink beside its bare client
 # make bench-typed   JSON into typed Parquet beside DuckDB, under a minute (pip); PROFILE=DIR keeps CPU profiles
@@ -28,7 +29,7 @@ NFPM     := $(TOOLS)/nfpm
 
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
-TESTING = test check lint race race-rest example cross e2e scenarios sinks soak-sinks soak faults soak-cluster \
+TESTING = test check lint race race-rest example cross e2e scenarios sinks debezium soak-sinks soak faults soak-cluster \
   torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
@@ -129,6 +130,9 @@ scenarios:
 WITH_SERVERS = ./sinks/postgres ./sinks/mysql ./sinks/kafka ./sinks/s3 ./sinks/format
 sinks:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(WITH_SERVERS)
+
+debezium:
+	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/e2e
 
 soak-sinks:
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 60m -v -run '^TestStoresThroughKills$$' ./gateway/internal/e2e
