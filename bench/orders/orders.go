@@ -48,7 +48,7 @@ func New() Fields {
 			return fmt.Sprintf("https://shop.example.com/%s/%d", pick(r, pages), r.IntN(100_000))
 		}),
 		text("note", func(r *rand.Rand) string {
-			words := make([]string, 4+r.IntN(8))
+			words := make([]string, 7+r.IntN(14))
 			for i := range words {
 				words[i] = pick(r, "please leave the parcel at my door or with a neighbour call before delivery after noon")
 			}
