@@ -290,8 +290,12 @@ func (f *Format) Splits() bool { return f.path != nil }
 
 // Warnings implements [sinks.Warner].
 func (f *Format) Warnings() (warnings []string) {
+	m, ok := f.cfg.Mapper.(interface{ GivesChanges() bool })
+	if ok && m.GivesChanges() && f.watched != nil && !slices.Contains(f.cfg.Mapper.Columns(), sinks.OpColumn) {
+		warnings = append(warnings, `without its operation, a deleted row looks like a new one: add { name = "_op" } to mapping.columns`)
+	}
 	if f.schema == nil {
-		return nil
+		return warnings
 	}
 	for _, name := range f.schema.Guessed() {
 		warnings = append(warnings, fmt.Sprintf(

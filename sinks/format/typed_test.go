@@ -118,6 +118,18 @@ func TestFieldsThatDoNotMeetTheColumns(t *testing.T) {
 	}
 }
 
+type changes struct{ sinks.Mapper }
+
+func (changes) GivesChanges() bool { return true }
+
+func TestChangesWithoutTheirOperationGetAWarning(t *testing.T) {
+	for name, want := range map[string]int{"id": 1, "_op": 0} {
+		if got := newFormat(t, format.Config{Format: lines.CSV, Mapper: changes{columns(t, name, "key")}}).Warnings(); len(got) != want {
+			t.Errorf("with the column %s: %q", name, got)
+		}
+	}
+}
+
 func everyType(t *testing.T) (sinks.Mapper, []record.Record) {
 	t.Helper()
 	m := sinks.Mapping{Fields: "json"}
