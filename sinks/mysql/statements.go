@@ -136,9 +136,9 @@ func (s *statements) appendCell(b []byte, row *sqlsink.Row, i int) []byte {
 	case v.Class == typed.Absent:
 		return append(b, "NULL"...)
 	case v.Class == typed.Time && c.Base == "timestamp":
-		return appendValue(b, c, &sqlsink.Value{Class: typed.Time, Int: v.Int + s.offset.Microseconds()})
+		return appendValue(b, &sqlsink.Value{Class: typed.Time, Int: v.Int + s.offset.Microseconds()})
 	}
-	return appendValue(b, c, v)
+	return appendValue(b, v)
 }
 
 // appendKey appends `k`=1 AND `l`='a'.

@@ -101,7 +101,7 @@ func fitTime(t *typed.Type, r *typed.Rules, v *typed.Value) error {
 	return typed.Convert(t, r, v)
 }
 
-func appendValue(b []byte, _ *sqlsink.Column, v *sqlsink.Value) []byte {
+func appendValue(b []byte, v *sqlsink.Value) []byte {
 	switch v.Class {
 	case sqlsink.Null:
 		return append(b, "NULL"...)
