@@ -102,6 +102,8 @@ func (l *layout) widened(c Column) Column {
 func (l *layout) setKind(c *Column, kind string) {
 	if c.Kind = kind; kind == "" || kind == sinks.KindDecimal && !l.traits.Server {
 		c.Kind = "any"
+	} else if kind == sinks.KindMicros && !l.traits.Server {
+		c.Kind = "string" // a file stores only that, and a preview must agree
 	}
 	c.Type, _ = l.dialect.Type(c, "") // only a declared type can be wrong
 }
