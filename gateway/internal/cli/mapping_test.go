@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// readmeExample is the README's first configuration, with this harness's paths and broker.
-func (d *harness) readmeExample() string {
+// totalsExample is the configuration of docs/totals.md, with this harness's paths and broker.
+func (d *harness) totalsExample() string {
 	d.t.Helper()
-	readme, err := os.ReadFile(filepath.Join("..", "..", "..", "README.md"))
+	readme, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "totals.md"))
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func (d *harness) readmeExample() string {
 			`interval = "5s"`, `interval = "100ms"`,
 		).Replace(block[1])
 	}
-	d.t.Fatal("README has no example with the sink popularity")
+	d.t.Fatal("the page has no example with the sink popularity")
 	return ""
 }
 
@@ -75,9 +75,9 @@ func (d *harness) table(path, query string) map[string]string {
 	return all
 }
 
-// The README's example gives exact totals for 10,000 lines with decimal minutes, across three
+// The page's example gives exact totals for 10,000 lines with decimal minutes, across three
 // restarts.
-func TestReadmeExampleGivesExactTotals(t *testing.T) {
+func TestPopularityExampleGivesExactTotals(t *testing.T) {
 	t.Parallel()
 	d := newHarness(t)
 	rng := rand.New(rand.NewPCG(16, 2))
@@ -105,7 +105,7 @@ func TestReadmeExampleGivesExactTotals(t *testing.T) {
 	db := d.path("forebay-out/popularity.db")
 	for round := 1; round <= 4; round++ {
 		d.move()
-		stop := d.runText(d.readmeExample())
+		stop := d.runText(d.totalsExample())
 		produce(2500)
 		if round%2 == 1 { // stopped with lines on their way
 			stop()

@@ -235,13 +235,13 @@ func (d *DB) example(t *testing.T, file, name, table string) sinks.Sink {
 	return Open(t, d.Sink(t, target, columns...), 1, 1)
 }
 
-// examples runs the example on the kind's documentation page. It also runs the README's sink
+// examples runs the example on the kind's documentation page. It also runs the manual's sink
 // "popularity", and checks its top ten.
 func examples(t *testing.T, d *DB) {
 	Deliver(t, d.example(t, "docs/sinks/"+d.Kind.Name+".md", "pages", d.Kind.Name), 1, 1, Lines("a|1", "a|2"))
 	d.Expect(t, "SELECT * FROM pages", "a|3")
 
-	sink := d.example(t, "README.md", "popularity", "sqlite")
+	sink := d.example(t, "docs/totals.md", "popularity", "sqlite")
 	totals, values := map[string]int64{}, []string(nil)
 	for i := range int64(3000) {
 		name, clicks, decimals, like := fmt.Sprint("page", i%40), i%11, i*7919%10_000_000, i%3-1
