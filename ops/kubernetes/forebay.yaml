@@ -42,6 +42,7 @@ data:
 
     [sinks.files.file]
     dir       = "/mnt/forebay-out/files"
+    encoding  = "utf8"                  # or json; binary records need base64
     shared    = true
     hideState = true
 ---

@@ -26,7 +26,7 @@ const example = `[sinks.files.file]
 dir         = "/var/lib/forebay-out/files"  # for this sink alone
 format      = "jsonl"   # jsonl, csv (the mapping's columns), raw (one value a line) or parquet
 compression = "none"    # none, gzip or zstd; for parquet also snappy
-encoding    = "base64"  # of key, value and header values: base64, utf8 or json
+encoding    = "utf8"    # of key, value and header values; or json; binary records need base64
 hideState   = true      # readers of the whole directory see only batches
 shared      = false     # true if all nodes of a cluster see the same directory
 `

@@ -39,6 +39,7 @@ prefix      = "clicks"                  # for this sink alone
 region      = "eu-central-1"
 format      = "parquet"                 # jsonl, csv, raw or parquet
 compression = "zstd"                    # none, gzip or zstd; for parquet also snappy
+encoding    = "utf8"                    # or json; binary records need base64
 path        = "topic={topic}/dt={day}"  # without it, a batch is one object
 # endpoint  = "https://minio.example.com:9000"  # for a store other than Amazon's
 # Without accessKey and secretKey, credentials come from the environment, a profile or a role.

@@ -39,6 +39,7 @@ func newSite(t *testing.T, seed uint64) *site {
 	if unit == nil {
 		t.Fatal("the unit does not say how to start the program")
 	}
+	s.sample = strings.Replace(s.sample, `"utf8"`, `"base64"`, 1) // the load is binary
 	// The test starts its own Kafka, because the sample fixes the topic's name.
 	b := newBroker(t, realkafka.Start(t, realkafka.Options{}))
 	const topic = "user-behavior-topic"

@@ -179,12 +179,12 @@ func (p *topic) awaitDelivered(t *testing.T, dir string) {
 		seen := map[string]bool{}
 		for _, name := range names {
 			for line := range strings.Lines(read(t, name)) {
-				var r struct{ Value []byte }
+				var r struct{ Value string }
 				must(t, json.Unmarshal([]byte(line), &r))
-				if seen[string(r.Value)] {
+				if seen[r.Value] {
 					t.Fatalf("%s was delivered twice", r.Value)
 				}
-				seen[string(r.Value)] = true
+				seen[r.Value] = true
 			}
 		}
 		for i := range p.produced {
