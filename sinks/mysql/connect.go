@@ -92,6 +92,9 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 	limited, cancel := context.WithTimeout(ctx, config.Timeout)
 	defer cancel()
 	raw, err := connector.Connect(limited)
+	if errors.Is(err, &mysql.MySQLError{Number: errNoAccess}) {
+		return nil, classify(ctx, err, false)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("there is no connection to %s: check the address, the user, the password and the TLS settings: %w", config.Addr, err)
 	}

@@ -15,6 +15,7 @@ import (
 // Numbers of the server's errors.
 const (
 	errNoFile         = 1017
+	errNoAccess       = 1044
 	errTableExists    = 1050
 	errNameTooLong    = 1059
 	errColumnExists   = 1060
@@ -85,8 +86,8 @@ func classify(ctx context.Context, err error, writing bool) error {
 		return sqlsink.LockWait.Mark(with("another transaction holds a lock, and the batch is tried again: SHOW PROCESSLIST shows which", false))
 	case 3, 1021, 1114:
 		return with("the server's disk is full, and the batch is tried again until there is room", false)
-	case 1044, 1142, 1143, 1227, 1370:
-		return with("the user lacks a privilege, and the sink goes on once it is granted", false)
+	case errNoAccess, 1142, 1143, 1227, 1370:
+		return with(sqlsink.LacksPrivilege, false)
 	case 1290, 1792, 1836:
 		return with("the server is read-only, and the batch is tried again: the address must lead to the primary", false)
 	case 167, 1467:

@@ -51,6 +51,7 @@ func TestMariaDB(t *testing.T) {
 	t.Run("UnfitTables", func(t *testing.T) { unfitTables(t, f.New(t)) })
 	t.Run("ApplicationTables", func(t *testing.T) { applicationTables(t, f) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
+	t.Run("Restricted", func(t *testing.T) { restricted(t, f.New(t)) })
 	t.Run("Conformance", f.Conformance)
 }
 
@@ -65,6 +66,7 @@ func TestMySQL(t *testing.T) {
 	t.Run("UnfitTables", func(t *testing.T) { unfitTables(t, f.New(t)) })
 	t.Run("ApplicationTables", func(t *testing.T) { applicationTables(t, f) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
+	t.Run("Restricted", func(t *testing.T) { restricted(t, f.New(t)) })
 	t.Run("Conformance", f.Conformance)
 }
 

@@ -14,7 +14,7 @@ func ownTable(name, columns string) sqlsink.OwnTable {
 
 const laneColumns = "target VARBINARY(512), log_id VARBINARY(128), lane BIGINT, "
 
-func (*conn) OwnTables() []sqlsink.OwnTable {
+func (*dialect) OwnTables() []sqlsink.OwnTable {
 	return []sqlsink.OwnTable{
 		ownTable("forebay_sinks", `target VARBINARY(512) PRIMARY KEY, format INT NOT NULL, gateway TEXT NOT NULL, log_id TEXT NOT NULL,
 			sink TEXT NOT NULL, node TEXT, generation BIGINT NOT NULL, renamed INT NOT NULL DEFAULT 0`),

@@ -170,9 +170,9 @@ func (c *conn) Define(ctx context.Context, statement string) error {
 	return err
 }
 
-func (c *conn) OwnTables() []sqlsink.OwnTable {
+func (d *dialect) OwnTables() []sqlsink.OwnTable {
 	own := func(name, columns string) sqlsink.OwnTable {
-		return sqlsink.OwnTable{Name: name, SQL: "CREATE TABLE IF NOT EXISTS " + c.Qualify(name) + " (" + columns + ")"}
+		return sqlsink.OwnTable{Name: name, SQL: "CREATE TABLE IF NOT EXISTS " + d.Qualify(name) + " (" + columns + ")"}
 	}
 	const lane = "target text, log_id text, lane bigint, "
 	return []sqlsink.OwnTable{

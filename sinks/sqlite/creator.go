@@ -14,3 +14,9 @@ func (dialect) CreateSQL(t *sqlsink.Table) string { return tableOf(t).createSQL(
 func (s *Sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, error) {
 	return s.shared.ProposeTable(name, rows)
 }
+
+// TableOf implements [sqlsink.Proposer].
+func (s *Sink) TableOf() func(*sinks.Record) (string, error) { return s.shared.TableOf() }
+
+// ColumnOf implements [sqlsink.Proposer].
+func (s *Sink) ColumnOf(field string) (string, error) { return s.shared.ColumnOf(field) }

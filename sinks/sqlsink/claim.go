@@ -98,7 +98,7 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 			return err
 		case stored == nil:
 			if err := tx.Define(ctx, own.SQL); err != nil {
-				return fmt.Errorf("making table %s: %w; an administrator can make it instead: %s", own.Name, err, oneLine(own.SQL))
+				return fmt.Errorf("making table %s: %w", own.Name, err)
 			}
 		case stored.Unfit != "":
 			return sinks.Permanent(fmt.Errorf("table %s cannot hold the ledger: %s", own.Name, stored.Unfit))

@@ -15,6 +15,10 @@ type Proposer interface {
 	// ProposeTable returns the statement with which the sink would make a table for some rows of
 	// its mapping. It reads the rows only under fields.
 	ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, error)
+	// TableOf returns a function that names each record's table, for one goroutine.
+	TableOf() func(*sinks.Record) (string, error)
+	// ColumnOf names the column for a field in a new table, or says why there can be none.
+	ColumnOf(field string) (string, error)
 }
 
 // ProposeTable implements [Proposer].
@@ -28,4 +32,25 @@ func (s *Sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, err
 		return "", err
 	}
 	return d.CreateSQL(t), nil
+}
+
+// TableOf implements [Proposer].
+func (s *Sink) TableOf() func(*sinks.Record) (string, error) {
+	names := s.names.clone()
+	return func(rec *sinks.Record) (string, error) {
+		if names == nil {
+			return s.target.Table, nil
+		}
+		name, err := names.of(rec)
+		if err != nil {
+			return "", err
+		}
+		return string(name), s.checkTableName(string(name))
+	}
+}
+
+// ColumnOf implements [Proposer].
+func (s *Sink) ColumnOf(field string) (string, error) {
+	name := s.freeName(&Table{}, field)
+	return name, s.checkColumnName(name)
 }

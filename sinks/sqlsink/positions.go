@@ -78,8 +78,7 @@ func (p *positionsTable) note(err error) {
 	defer p.mu.Unlock()
 	switch worked := p.refused.IsZero(); {
 	case err != nil && worked:
-		p.logger.Warn("sink delivers without storing its positions, so records would repeat after a lost log: "+
-			"make the table forebay_positions, and grant SELECT, INSERT and UPDATE on it",
+		p.logger.Warn("sink delivers without storing its positions, so records would repeat after a lost log: "+setupAdvice,
 			"table", p.target.Table, "statement", oneLine(p.traits.CreatePositions), "reason", errors.Join(p.unmade, err))
 	case err == nil && !worked:
 		p.logger.Info("sink stores its positions again", "table", p.target.Table)

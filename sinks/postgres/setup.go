@@ -1,0 +1,56 @@
+package postgres
+
+import (
+	"cmp"
+	"strings"
+
+	"forebay/sinks/sqlsink"
+)
+
+var _ sqlsink.Granter = (*dialect)(nil)
+
+// Admit implements [sqlsink.Granter].
+func (d *dialect) Admit(user string) (grantee string, first sqlsink.Script, err error) {
+	config, err := d.settings.connConfig(d.env)
+	if err != nil {
+		return "", nil, err
+	}
+	grantee = quote(cmp.Or(user, config.User))
+	database, schema := quote(cmp.Or(config.Database, config.User)), quote(d.settings.Schema)
+	first = sqlsink.Script{{
+		Comment: "Run this as an administrator, in the database " + database + ". The role " + grantee + " must exist.\n" +
+			"Upserts, defaults and some types go through a temporary table.",
+		SQL: "GRANT CONNECT, TEMPORARY ON DATABASE " + database + " TO " + grantee,
+	}}
+	if d.settings.Schema != defaultSchema {
+		first = append(first, sqlsink.Statement{SQL: "CREATE SCHEMA IF NOT EXISTS " + schema})
+	}
+	return grantee, append(first, sqlsink.Statement{SQL: "GRANT USAGE ON SCHEMA " + schema + " TO " + grantee}), nil
+}
+
+// GrantBeyondRows implements [sqlsink.Granter]. Only the server knows a table's sequences.
+func (d *dialect) GrantBeyondRows(table, grantee string) sqlsink.Script {
+	body := `
+DECLARE t regclass := ` + literal(d.Qualify(table)) + `; s regclass;
+BEGIN
+  FOR s IN SELECT oid FROM pg_class WHERE relkind = 'S' AND oid IN (
+    SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND refobjid = t
+    UNION SELECT refobjid FROM pg_depend JOIN pg_attrdef a ON a.oid = objid
+      WHERE classid = 'pg_attrdef'::regclass AND adrelid = t)
+  LOOP
+    EXECUTE format('GRANT USAGE ON SEQUENCE %s TO %s', s, ` + literal(grantee) + `);
+  END LOOP;
+END `
+	block := "$$" + body + "$$"
+	if strings.Contains(body, "$$") {
+		block = literal(body)
+	}
+	script := sqlsink.Script{{Comment: "The sequences of its ids and defaults, if it has any.", SQL: "DO " + block}}
+	if d.settings.AddColumns {
+		script = append(script, sqlsink.Statement{
+			Comment: "For addColumns: only its owner may alter a table. The owner may also drop it.",
+			SQL:     "ALTER TABLE " + d.Qualify(table) + " OWNER TO " + grantee,
+		})
+	}
+	return script
+}

@@ -1,0 +1,154 @@
+package sqlsink
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// LacksPrivilege is the advice for a statement that the server denies to the sink's user.
+const LacksPrivilege = "the user lacks a privilege, and the sink goes on once it is granted: " + setupAdvice
+
+const setupAdvice = "`forebay sinks ddl NAME` prints the statements for an administrator"
+
+// Statement is one step of a script. Either part may be "".
+type Statement struct {
+	Comment string `json:"comment,omitempty"`
+	SQL     string `json:"sql,omitempty"`
+}
+
+// Script is a list of statements for an administrator. Running it again changes nothing.
+type Script []Statement
+
+// String returns the script as a database's client reads it.
+func (s Script) String() string {
+	var b strings.Builder
+	for _, step := range s {
+		if step.Comment != "" {
+			b.WriteString("\n-- " + strings.NewReplacer("\n", "\n-- ", "\r", " ").Replace(step.Comment) + "\n")
+		}
+		if step.SQL != "" {
+			b.WriteString(step.SQL + ";\n")
+		}
+	}
+	return strings.TrimPrefix(b.String(), "\n")
+}
+
+// Granter is an optional part of a server's Dialect. It needs no connection.
+type Granter interface {
+	Creator
+	// OwnTables is that of [ServerTx].
+	OwnTables() []OwnTable
+	// Admit returns the SQL for a user, and the statements that come before all tables. The user
+	// "" is that of the settings.
+	Admit(user string) (grantee string, first Script, err error)
+	// GrantBeyondRows returns what the grantee needs for a table, beside the rights on its rows.
+	GrantBeyondRows(table, grantee string) Script
+}
+
+// SetupOptions is the argument of [ServerSink.Setup].
+type SetupOptions struct {
+	// Sink is the sink's name, for comments.
+	Sink string
+	// User gets the rights. The default is the user of the settings.
+	User string
+	// Tables replace the sink's own choice. Otherwise Topics fill {topic} in Target.Table.
+	Tables, Topics []string
+	// NoColumns says why the mapping's columns are not the real ones, or is nil.
+	NoColumns error
+}
+
+// Setup returns the tables and grants with which the sink runs as a user who may create nothing.
+func (s ServerSink) Setup(o SetupOptions) (Script, error) {
+	d, ok := s.dialect.(Granter)
+	if !ok {
+		return nil, fmt.Errorf("%s gives no statements without a connection", s.traits.Where)
+	}
+	grantee, script, err := d.Admit(o.User)
+	if err != nil {
+		return nil, err
+	}
+	grant := func(rights, table string) Statement {
+		return Statement{SQL: "GRANT " + rights + " ON " + s.dialect.Qualify(table) + " TO " + grantee}
+	}
+	script = append(script, Statement{Comment: "The sink's own tables."})
+	for _, own := range append(d.OwnTables(), OwnTable{"forebay_positions", s.traits.CreatePositions}) {
+		script = append(script, Statement{SQL: Indent(own.SQL)}, grant("SELECT, INSERT, UPDATE, DELETE", own.Name))
+	}
+	for _, name := range s.setupTables(o) {
+		if err := s.checkTableName(name); err != nil {
+			return nil, fmt.Errorf("table %q: %w", name, err)
+		}
+		t, create := s.newTable(name), Statement{Comment: fmt.Sprintf("The table %q", name)}
+		switch {
+		case o.NoColumns != nil:
+			create.Comment += " must exist by now. Its columns are not known:\n" + o.NoColumns.Error()
+		case s.fields:
+			create.Comment += " must exist by now. Only records tell its columns. This prints its statement:\n" +
+				"  forebay mapping infer --sink " + o.Sink + " --sql < records.jsonl"
+		default:
+			create.Comment, create.SQL = create.Comment+".", Indent(d.CreateSQL(t))
+		}
+		script = append(append(script, create, grant(t.rights(), name)), d.GrantBeyondRows(name, grantee)...)
+	}
+	if s.names != nil {
+		script = append(script, Statement{Comment: fmt.Sprintf("Records name their tables by %q. For each that is not above, run:\n"+
+			"  forebay sinks ddl %s --table TABLE", s.target.Table, o.Sink)})
+	}
+	return script, nil
+}
+
+// setupTables lists the tables whose names are known without a record.
+func (l *layout) setupTables(o SetupOptions) (tables []string) {
+	if len(o.Tables) > 0 {
+		return o.Tables
+	}
+	if l.names == nil {
+		return []string{l.target.Table}
+	}
+	for _, topic := range o.Topics {
+		name := strings.ReplaceAll(l.target.Table, "{topic}", topic)
+		if !strings.Contains(name, "{") && !slices.Contains(tables, name) {
+			tables = append(tables, name)
+		}
+	}
+	return tables
+}
+
+// rights always has SELECT, because an audit and a rewind read the table.
+func (t *Table) rights() string {
+	switch {
+	case t.Deletes:
+		return "SELECT, INSERT, UPDATE, DELETE"
+	case t.Mode != Insert:
+		return "SELECT, INSERT, UPDATE"
+	}
+	return "SELECT, INSERT"
+}
+
+// Indent gives each column of a CREATE TABLE a line of its own.
+func Indent(create string) string {
+	var b strings.Builder
+	var quote byte
+	for depth := 0; create != ""; {
+		c := create[0]
+		switch create = create[1:]; {
+		case c == quote:
+			quote = 0
+		case quote != 0:
+		case c == '"' || c == '\'' || c == '`':
+			quote = c
+		case c == '(' || c == '[':
+			depth++
+		case c == ')' || c == ']':
+			if depth--; depth == 0 {
+				b.WriteByte('\n')
+			}
+		}
+		if b.WriteByte(c); quote == 0 && depth == 1 && (c == '(' || c == ',') {
+			b.WriteString("\n  ")
+			create = strings.TrimLeft(create, " \t\n")
+		}
+	}
+	return b.String()
+}
