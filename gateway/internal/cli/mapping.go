@@ -27,10 +27,10 @@ const (
 )
 
 func (p *program) mappingCommand() *cobra.Command {
-	return group("mapping", "Try a sink's mapping without delivering anything", p.mappingTestCommand())
+	return group("mapping", "Try a sink's mapping, or propose its columns", p.mappingTestCommand(), p.mappingInferCommand())
 }
 
-// mappingFlags are the flags of mapping test.
+// mappingFlags are the flags of mapping test, which mapping infer has too.
 type mappingFlags struct {
 	path, sink string
 	last       int
@@ -59,6 +59,11 @@ The exit code is 1 if a record is refused, or if there is none to try.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.testMapping(c, &f) },
 	}
+	f.register(c)
+	return c
+}
+
+func (f *mappingFlags) register(c *cobra.Command) {
 	configFlag(c, &f.path)
 	f.output.register(c)
 	c.Flags().StringVar(&f.sink, "sink", "", "the `NAME` of the sink")
@@ -67,10 +72,9 @@ The exit code is 1 if a record is refused, or if there is none to try.`,
 	c.Flags().StringVar(&f.key, "key", "", "the `KEY` of the records from stdin (default nil)")
 	c.Flags().StringArrayVar(&f.headers, "header", nil, "a header of the records from stdin, as `KEY=VALUE`")
 	c.Flags().BoolVar(&f.base64, "base64", false, "the lines of stdin and --key are in base64, for binary records")
-	return c
 }
 
-func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
+func (f *mappingFlags) check(c *cobra.Command) error {
 	given := c.Flags().Changed
 	if given("last") && (f.last < 1 || f.last > maxNewest) {
 		return usageError{fmt.Errorf("--last %d: want 1 to %d", f.last, maxNewest)}
@@ -78,23 +82,44 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 	if given("last") && (given("key") || given("header")) {
 		return usageError{errors.New("--key and --header are for lines from stdin, and --last reads the log: not both")}
 	}
-	file, err := p.loadConfig(f.path)
-	if err != nil {
-		return err
+	return nil
+}
+
+// wantSink fails if the file has no such sink. who is the flag or command that names it.
+func wantSink(who string, file *config.File, name string) error {
+	if _, ok := file.Sinks[name]; !ok {
+		return usageError{fmt.Errorf("%s wants a sink of %s: %s", who, file.Path(), strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
 	}
-	if _, ok := file.Sinks[f.sink]; !ok {
-		return usageError{fmt.Errorf("--sink wants a sink of %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
-	}
+	return nil
+}
+
+// trial says where the records come from. last is the default of --last.
+func (p *program) trial(c *cobra.Command, f *mappingFlags, file *config.File, last int) dryrun.Config {
+	given := c.Flags().Changed
 	trial := dryrun.Config{
 		File: file, Sink: f.sink, Stdin: p.in, Base64: f.base64,
-		Last: cmp.Or(f.last, defaultNewest), Topic: f.topic,
+		Last: cmp.Or(f.last, last), Topic: f.topic,
 		Warn: func(warning string) { fmt.Fprintln(p.err, "forebay: warning: "+warning) },
 		Rows: p.out, Notes: p.err, JSON: f.output.json,
 	}
 	if !given("last") && (given("key") || given("header") || piped(p.in)) {
 		trial.Template = func() (record.Record, error) { return f.record(file, given("key")) }
 	}
-	n, err := dryrun.Run(c.Context(), trial)
+	return trial
+}
+
+func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
+	if err := f.check(c); err != nil {
+		return err
+	}
+	file, err := p.loadConfig(f.path)
+	if err != nil {
+		return err
+	}
+	if err := wantSink("--sink", file, f.sink); err != nil {
+		return err
+	}
+	n, err := dryrun.Run(c.Context(), p.trial(c, f, file, defaultNewest))
 	if err != nil {
 		return err
 	}

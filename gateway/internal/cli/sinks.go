@@ -18,7 +18,8 @@ func (p *program) sinksCommand() *cobra.Command {
 		p.sinkPauseCommand(),
 		p.sinkResumeCommand(),
 		p.sinkRewindCommand(),
-		p.sinkRemoveCommand())
+		p.sinkRemoveCommand(),
+		p.sinkDDLCommand())
 }
 
 func (p *program) sinksListCommand() *cobra.Command {

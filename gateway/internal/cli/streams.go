@@ -28,6 +28,7 @@ func (p *program) escapeStreams() (flush func()) {
 // dataCommands print data that programs read.
 var dataCommands = []string{
 	"forebay run", "forebay wal cat", "forebay parked show", "forebay config show", "forebay mapping test",
+	"forebay mapping infer", "forebay sinks ddl",
 }
 
 // passData leaves the data of a command unescaped, unless it goes to a terminal.

@@ -1,11 +1,12 @@
 // Package dryrun runs records through a sink's mapping without delivering them. It does the work
-// of `forebay mapping test`.
+// of `forebay mapping test` and `forebay mapping infer`.
 //
 // Records come from lines of text or from the log on disk. The package changes nothing on disk,
 // so the node may be running.
 package dryrun
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,7 +64,7 @@ func Run(ctx context.Context, c Config) (Counts, error) {
 	}
 	r := &run{Config: c, preview: preview}
 	if c.Template == nil {
-		err = r.newest(ctx)
+		err = c.newest(ctx, r.try)
 	} else {
 		err = r.lines(ctx)
 	}
@@ -79,6 +80,10 @@ type run struct {
 	line    []byte
 }
 
+func errHeld(where string, held error) error {
+	return fmt.Errorf("%s: the sink would be held: %s", where, record.Reveal(cmp.Or(errors.Unwrap(held), held).Error()))
+}
+
 // try prints the rows of one record, or the reason why there are none. The reason may quote the
 // record, because the caller can read the records anyway.
 func (r *run) try(ctx context.Context, where string, rec *record.Record) error {
@@ -87,7 +92,7 @@ func (r *run) try(ctx context.Context, where string, rec *record.Record) error {
 	}
 	lines, rows, err, held := r.preview.Append(ctx, r.line, rec)
 	if held != nil {
-		return fmt.Errorf("%s: the sink would be held: %s", where, record.Reveal(errors.Unwrap(held).Error()))
+		return errHeld(where, held)
 	}
 	r.line = lines
 	switch {

@@ -34,9 +34,9 @@ type logged struct {
 }
 
 // newest tries the newest records of all lanes, oldest first. It is an error if there are none.
-func (r *run) newest(ctx context.Context) error {
-	search := logSearch{last: r.Last, wants: r.selector()}
-	dir := datadir.LanesPath(r.File.Node.DataDir)
+func (c Config) newest(ctx context.Context, try func(context.Context, string, *record.Record) error) error {
+	search := logSearch{last: c.Last, wants: c.selector()}
+	dir := datadir.LanesPath(c.File.Node.DataDir)
 	lanes, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("reading the log: %w", err)
@@ -53,11 +53,11 @@ func (r *run) newest(ctx context.Context) error {
 		all = append(all, records...)
 	}
 	if len(all) == 0 {
-		return fmt.Errorf("the log in %s has no records for sink %s: give lines on stdin instead", r.File.Node.DataDir, r.Sink)
+		return fmt.Errorf("the log in %s has no records for sink %s: give lines on stdin instead", c.File.Node.DataDir, c.Sink)
 	}
 	slices.SortStableFunc(all, func(a, b logged) int { return cmp.Compare(a.cutAt, b.cutAt) })
-	for _, rec := range all[max(0, len(all)-r.Last):] {
-		if err := r.try(ctx, fmt.Sprintf("%s/%d@%d", rec.Topic, rec.Partition, rec.Offset), &rec.Record); err != nil {
+	for _, rec := range all[max(0, len(all)-c.Last):] {
+		if err := try(ctx, fmt.Sprintf("%s/%d@%d", rec.Topic, rec.Partition, rec.Offset), &rec.Record); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@ package sinkbuild
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,19 +15,38 @@ import (
 // Preview shows what a configured sink would write, and lists its warnings. It asks the schema
 // registry for the columns, and touches no destination.
 func Preview(ctx context.Context, f *config.File, name string) (sinks.Preview, []string, error) {
-	sink, err := Quiet(f, name)
-	if c := f.Sinks[name]; err == nil && LacksColumns(c) {
-		sink, err = (&Completer{Settings: c, Build: quiet}).Complete(ctx)
+	sink, preview, err := PreviewOf(ctx, f.Sinks[name])
+	if errors.Is(err, errNoPreview) {
+		err = fmt.Errorf("sink %s %w", name, err)
 	}
 	if err != nil {
 		return sinks.Preview{}, nil, err
 	}
+	return preview, append(mappingWarnings(name, f.Sinks[name]), warningsOf(name, sink, nil)...), nil
+}
+
+var errNoPreview = errors.New("cannot show what it would write")
+
+// PreviewOf is Preview for settings that need not be those of a file.
+func PreviewOf(ctx context.Context, c config.Sink) (sinks.Sink, sinks.Preview, error) {
+	sink, err := whole(ctx, c)
+	if err != nil {
+		return nil, sinks.Preview{}, err
+	}
 	previewer, ok := sink.(sinks.Previewer)
 	if !ok {
-		return sinks.Preview{}, nil, fmt.Errorf("sink %s cannot show what it would write", name)
+		return nil, sinks.Preview{}, errNoPreview
 	}
 	preview, err := previewer.Preview(ctx)
-	return preview, append(mappingWarnings(name, f.Sinks[name]), warningsOf(name, sink, nil)...), err
+	return sink, preview, err
+}
+
+// whole builds a quiet sink that is no stand-in.
+func whole(ctx context.Context, c config.Sink) (sinks.Sink, error) {
+	if LacksColumns(c) {
+		return (&Completer{Settings: c, Build: quiet}).Complete(ctx)
+	}
+	return quiet(c)
 }
 
 // Warnings lists the warnings of all sinks, and asks no registry. See sinks.Warner.

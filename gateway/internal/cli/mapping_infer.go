@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/dryrun"
+)
+
+// defaultSample is how many records of the log give the columns without --last.
+const defaultSample = 1000
+
+// inferFlags are the flags of mapping infer.
+type inferFlags struct {
+	mappingFlags
+	options dryrun.InferOptions
+	sql     bool
+}
+
+func (p *program) mappingInferCommand() *cobra.Command {
+	var f inferFlags
+	c := &cobra.Command{
+		Use:   "infer",
+		Short: "Propose a mapping's columns, and a table, from some records",
+		Long: `Prints columns for the fields of some records, as TOML to paste into a mapping.
+For an SQL sink or --dialect, a comment has the CREATE TABLE. Nothing is created.
+
+Stdin may hold JSON lines, indented documents, or a list of records. It needs no
+configuration. With --sink, the records pass through that sink's mapping. With
+--last N they are the newest N of the log. Without a pipe or file, N is 1000.
+
+The exit code is 1 if the sink would refuse a record even with these columns.`,
+		Example: `  forebay mapping infer < orders.jsonl
+  forebay mapping infer --dialect postgres --table orders --sql < orders.jsonl
+  forebay mapping infer -c forebay.toml --sink lake --last 5000`,
+		Args: exactly(),
+		RunE: func(c *cobra.Command, _ []string) error { return p.inferMapping(c, &f) },
+	}
+	f.register(c)
+	c.Flags().StringVar(&f.options.Dialect, "dialect", "", "propose for this `KIND`: postgres, mysql or sqlite")
+	c.Flags().StringVar(&f.options.Table, "table", "records", "the `TABLE` for --dialect")
+	c.Flags().StringVar(&f.options.Each, "each", "", "the mapping's each, an `EXPRESSION`")
+	c.Flags().StringVar(&f.options.Unwrap, "unwrap", "", "the mapping's unwrap: the `ENVELOPE` connect or debezium")
+	c.Flags().BoolVar(&f.sql, "sql", false, "print only the CREATE TABLE")
+	return c
+}
+
+func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
+	if err := f.check(c); err != nil {
+		return err
+	}
+	if !slices.Contains([]string{"", "postgres", "mysql", "sqlite"}, f.options.Dialect) {
+		return usageError{fmt.Errorf("--dialect %q: want postgres, mysql or sqlite", f.options.Dialect)}
+	}
+	if c.Flags().Changed("table") && f.options.Dialect == "" {
+		return usageError{errors.New("--table goes with --dialect")}
+	}
+	file := new(config.File)
+	if f.sink != "" || c.Flags().Changed("config") {
+		var err error
+		if file, err = dryrun.LoadUnfinished(f.path, p.extra...); err != nil {
+			return configError(f.path, err)
+		}
+		if err := wantSink("--sink", file, f.sink); err != nil {
+			return err
+		}
+	}
+	trial := p.trial(c, &f.mappingFlags, file, defaultSample)
+	if f.sink == "" && trial.Template == nil {
+		return usageError{errors.New("give JSON records on stdin, or take those of the log with --sink NAME")}
+	}
+	found, failure := dryrun.Infer(c.Context(), trial, f.options)
+	if found == nil {
+		return failure
+	}
+	text := found.TOML
+	if f.sql {
+		if text = found.SQL; text == "" && failure == nil {
+			return usageError{errors.New("--sql needs an SQL sink or --dialect")}
+		}
+		for _, doubt := range found.Doubts() {
+			trial.Warn(doubt)
+		}
+	}
+	return errors.Join(failure, f.output.write(p.out, found, "%s", text))
+}

@@ -1,0 +1,116 @@
+// Package propose chooses the columns that `forebay mapping infer` prints. It starts from the kinds
+// of package infer, which a sink may use unasked, and adds the guesses that a person must check.
+// It does no I/O.
+package propose
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"forebay/internal/typed/infer"
+	"forebay/sinks"
+	"forebay/sinks/mapping"
+)
+
+// Source is a mapping with some records.
+type Source struct {
+	Mapping sinks.Mapping
+	// Rows yields what a mapper makes of the records.
+	Rows func(sinks.Mapper) iter.Seq[*sinks.Row]
+	Warn func(warning string)
+}
+
+// Target describes the destination. The zero value stands for Parquet and CSV.
+type Target struct {
+	// ColumnOf gives a field's column in an SQL table.
+	ColumnOf func(field string) (string, error)
+	// HasDecimals is true if that table has a type for decimals. Keyed is true if it applies
+	// change events.
+	HasDecimals, Keyed bool
+}
+
+func (t Target) isSQL() bool { return t.ColumnOf != nil }
+
+func (t Target) name(field string) (string, error) {
+	switch {
+	case field == "":
+		return "", errors.New("the name is empty")
+	case strings.Contains(field, "${"):
+		return "", errors.New("the configuration would replace ${…} in its name")
+	case t.isSQL():
+		return t.ColumnOf(field)
+	}
+	return field, nil
+}
+
+// Columns returns the mapping's columns, and one for each field that they leave. What the mapping
+// states stays as it is.
+func Columns(from Source, to Target) ([]Column, error) {
+	m := from.Mapping
+	program, err := mapping.Compile(m)
+	if err != nil {
+		return nil, err
+	}
+	if m.Columns = from.withFields(program, to); len(m.Columns) == 0 {
+		return nil, errors.New("the records have no fields")
+	}
+	if program, err = mapping.Compile(m); err != nil {
+		return nil, err
+	}
+	seen := make([]values, len(m.Columns))
+	for row := range from.Rows(program) {
+		for i := range row.Cells {
+			kind := ""
+			if i < len(row.Taken) && m.Columns[i].Value == "" {
+				kind = row.Taken[i].Kind
+			}
+			seen[i].add(&row.Cells[i], kind)
+		}
+	}
+	var columns []Column
+	for i, kind := range program.Kinds() {
+		stated := m.Columns[i]
+		c := Column{Name: stated.Name, Value: stated.Value, Type: stated.Type, Unit: stated.Unit}
+		if kind == "any" && program.Rules(i).Unit == "" {
+			seen[i].choose(&c, to, m.TimeZone != "")
+		}
+		columns = append(columns, c)
+	}
+	return columns, nil
+}
+
+// withFields returns the mapping's columns, and the names of the further ones.
+func (s Source) withFields(program *mapping.Program, to Target) []sinks.Column {
+	var fields infer.Fields
+	for row := range s.Rows(program) {
+		fields.Add(row.Fields)
+	}
+	if fields.Skipped {
+		s.Warn(fmt.Sprintf("some fields get no column: the limits are %d names, of %d bytes each", infer.MaxFields, infer.MaxName))
+	}
+	columns := slices.Clone(s.Mapping.Columns)
+	has := func(name string) bool {
+		return slices.ContainsFunc(columns, func(c sinks.Column) bool { return strings.EqualFold(c.Name, name) })
+	}
+	for _, field := range fields.Columns() {
+		name, err := to.name(field.Name)
+		if err != nil {
+			s.Warn(fmt.Sprintf("no column is proposed for the field %q: %v", field.Name, err))
+			continue
+		}
+		for has(name) || sinks.OriginKind(name) != "" { // the field still matches such a name
+			name += "_"
+		}
+		columns = append(columns, sinks.Column{Name: name})
+	}
+	if program.GivesChanges() && !to.Keyed && !has(sinks.OpColumn) {
+		columns = append(columns, sinks.Column{Name: sinks.OpColumn})
+	}
+	if s.Mapping.Unwrap == "" && (has("op") && has("after") || has("schema") && has("payload")) {
+		s.Warn("the records look like envelopes: try --unwrap debezium for change events, or else --unwrap connect")
+	}
+	return columns
+}

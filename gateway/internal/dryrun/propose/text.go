@@ -1,0 +1,109 @@
+package propose
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+
+	"forebay/sinks"
+)
+
+// Proposal holds the keys to set in a mapping. Those that are empty stay as they are.
+type Proposal struct {
+	Fields  string   `json:"fields,omitempty"`
+	Unwrap  string   `json:"unwrap,omitempty"`
+	Each    string   `json:"each,omitempty"`
+	Columns []Column `json:"columns,omitempty"`
+}
+
+// Column is a [sinks.Column] with a note for the reader.
+type Column struct {
+	Name  string     `json:"name"`
+	Value string     `json:"value,omitempty"`
+	Type  string     `json:"type,omitempty"`
+	Unit  sinks.Unit `json:"unit,omitempty"`
+	Note  string     `json:"note,omitempty"`
+}
+
+// MappingColumns returns the columns without their notes.
+func (p *Proposal) MappingColumns() (columns []sinks.Column) {
+	for _, c := range p.Columns {
+		columns = append(columns, sinks.Column{Name: c.Name, Value: c.Value, Type: c.Type, Unit: c.Unit})
+	}
+	return columns
+}
+
+// Doubts returns the notes for a reader who sees only the table.
+func (p *Proposal) Doubts() (doubts []string) {
+	for _, c := range p.Columns {
+		if c.Note != "" && c.Unit != "" {
+			doubts = append(doubts, fmt.Sprintf("the table needs { %s } in the mapping's columns (%s)", c.keys(), c.Note))
+		} else if c.Note != "" {
+			doubts = append(doubts, fmt.Sprintf("column %q: %s", c.Name, c.Note))
+		}
+	}
+	return doubts
+}
+
+// Text returns the proposal as TOML, with sql as a comment.
+func (p *Proposal) Text(sink, sql string) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "# For [sinks.%s.mapping]\n", sink)
+	for _, line := range pairs("fields", p.Fields, "unwrap", p.Unwrap, "each", p.Each) {
+		b.WriteString(line + "\n")
+	}
+	if len(p.Columns) == 0 {
+		b.WriteString("# The schema gives the columns.\n")
+	} else {
+		b.WriteString("columns = [\n")
+		for _, c := range p.Columns {
+			if b.WriteString("  { " + c.keys() + " },"); c.Note != "" {
+				b.WriteString("  # " + c.Note)
+			}
+			b.WriteString("\n")
+		}
+		b.WriteString("]\n")
+	}
+	if sql != "" {
+		b.WriteString("\n# With these columns, the sink makes a missing table like this. --sql prints it alone.\n")
+	}
+	for line := range strings.Lines(sql) {
+		b.WriteString("# " + printable(strings.TrimSuffix(line, "\n")) + "\n")
+	}
+	return b.String()
+}
+
+func (c Column) keys() string {
+	return strings.Join(pairs("name", c.Name, "value", c.Value, "type", c.Type, "unit", string(c.Unit)), ", ")
+}
+
+// pairs takes keys and values in turn, and leaves out the empty values.
+func pairs(list ...string) (all []string) {
+	for ; len(list) > 0; list = list[2:] {
+		if list[1] != "" {
+			all = append(all, list[0]+" = "+quote(list[1]))
+		}
+	}
+	return all
+}
+
+// quote returns a string of TOML. An expression gets single quotes, as in the manual.
+func quote(text string) string {
+	if strings.ContainsAny(text, `"\(`) && !strings.HasPrefix(text, "decimal(") && !strings.Contains(text, "'") && printable(text) == text {
+		return "'" + text + "'"
+	}
+	return `"` + printable(strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(text)) + `"`
+}
+
+// printable escapes the characters that TOML forbids or a reader cannot see.
+func printable(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if unicode.IsPrint(r) {
+			b.WriteRune(r)
+		} else {
+			fmt.Fprintf(&b, `\U%08X`, r)
+		}
+	}
+	return b.String()
+}
