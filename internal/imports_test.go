@@ -26,7 +26,7 @@ var allowed = map[string][]string{
 	gateway + "config":       {"sinks"},
 	gateway + "destinations": {gateway + "config", gateway + "logpoint", gateway + "positions", gateway + "sinkbuild", "batcher", "replicate", "sinks"},
 	gateway + "drain":        {cluster + "forward", "batcher", "internal/api", "replicate"},
-	gateway + "dryrun":       {gateway + "config", gateway + "offline", gateway + "sinkbuild", storage + "datadir", "sinks"},
+	gateway + "dryrun":       {gateway + "config", gateway + "offline", gateway + "sinkbuild", "internal/typed", storage + "datadir", "sinks"},
 	gateway + "listen":       {storage + "datadir"},
 	gateway + "logpoint":     {gateway + "positions", "replicate"},
 	gateway + "page":         {"internal/api"},

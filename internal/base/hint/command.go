@@ -70,6 +70,9 @@ func offline(words []string) bool {
 	if words[0] == "operator" && len(words) > 1 {
 		return words[1] == "recover" || words[1] == "adopt"
 	}
+	if len(words) > 1 && (words[0] == "sinks" && words[1] == "ddl" || words[0] == "mapping") {
+		return true
+	}
 	return slices.Contains([]string{"wal", "replay", "audit"}, words[0])
 }
 
