@@ -15,7 +15,7 @@ type Field struct {
 	Name string
 	// Type is that of a mapping's column. SQL is the same for DuckDB and PostgreSQL.
 	Type, SQL string
-	// Connect is the type of the JSON value in a schema of Kafka Connect.
+	// Connect is the type in the schema of [Fields.WithSchema].
 	Connect string
 	value   func(r *rand.Rand, number int) string
 }
@@ -32,11 +32,11 @@ func New() Fields {
 	}}
 	return Fields{
 		{"id", "int", "BIGINT", "int64", func(_ *rand.Rand, n int) string { return strconv.Itoa(n) }},
-		{"created_at", "timestamp", "TIMESTAMPTZ", "string", func(r *rand.Rand, n int) string {
+		{"created_at", "timestamp", "TIMESTAMPTZ", "int64", func(r *rand.Rand, n int) string {
 			return time.UnixMilli(1_770_000_000_000 + int64(10*n+r.IntN(10))).UTC().Format(`"2006-01-02T15:04:05.000Z"`)
 		}},
 		whole("customer_id", 10_000_000), whole("product_id", 100_000), whole("quantity", 10), whole("duration_ms", 60_000),
-		{"price", "decimal(12,2)", "DECIMAL(12,2)", "double", func(r *rand.Rand, _ int) string {
+		{"price", "decimal(12,2)", "DECIMAL(12,2)", "bytes", func(r *rand.Rand, _ int) string {
 			return fmt.Sprintf("%d.%02d", r.IntN(500), r.IntN(100))
 		}},
 		degrees("latitude", 90), degrees("longitude", 180), flag("paid"), flag("gift"),

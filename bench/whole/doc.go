@@ -32,6 +32,13 @@
 //
 // Each record holds its number, so the files show how many records were lost or repeated.
 //
+// # Into PostgreSQL
+//
+// `make bench-jdbc` runs jdbc_test.go. Forebay and Debezium's JDBC sink take turns to append the
+// same records to equal tables with a primary key. Each first copies some records to warm up. The
+// timed ones then wait in an open Kafka transaction. The clock runs from its commit to the last
+// row, so it covers Forebay's intake and log, but no start and no producer.
+//
 // # Files
 //
 // scenario.go defines the topics, and peer.go the participants. forebay.go, connect.go, flume.go,

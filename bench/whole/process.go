@@ -2,6 +2,7 @@ package whole
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -123,23 +124,27 @@ func (ps processes) usage() (usage, error) {
 }
 
 func usageOf(pid int) (usage, error) {
+	cpu, err1 := cpuOf(pid)
+	peak, err2 := procField(pid, "status", "VmHWM:")
+	written, err3 := procField(pid, "io", "write_bytes:")
+	if err := cmp.Or(err1, err2, err3); err != nil {
+		return usage{}, err
+	}
+	return usage{cpu: cpu, peak: peak << 10, written: written}, nil
+}
+
+// cpuOf returns seconds. It works for another user's process too.
+func cpuOf(pid int) (float64, error) {
 	const ticks = 100 // per second, as Linux reports them whatever its own clock is
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
-		return usage{}, err
+		return 0, err
 	}
 	// The name in brackets may hold anything. utime and stime are fields 12 and 13 after it.
 	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 	user, err1 := strconv.ParseFloat(fields[11], 64)
 	kernel, err2 := strconv.ParseFloat(fields[12], 64)
-	peak, err3 := procField(pid, "status", "VmHWM:")
-	written, err4 := procField(pid, "io", "write_bytes:")
-	for _, err := range []error{err1, err2, err3, err4} {
-		if err != nil {
-			return usage{}, err
-		}
-	}
-	return usage{cpu: (user + kernel) / ticks, peak: peak << 10, written: written}, nil
+	return (user + kernel) / ticks, cmp.Or(err1, err2)
 }
 
 // procField reads one number from a file of /proc/PID that has one key per line.

@@ -1,0 +1,241 @@
+package whole
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"forebay/bench/orders"
+	"forebay/internal/test/await"
+	"forebay/internal/test/debezium"
+	"forebay/internal/test/testserver"
+)
+
+const (
+	// Each of these names a topic and its table.
+	byForebay, byJDBC = "by_forebay", "by_jdbc"
+
+	orderPartitions = 4
+)
+
+// TestJDBC copies records with Connect's schema into PostgreSQL, by Forebay and by Debezium's JDBC
+// sink. These variables configure it:
+//
+//	FOREBAY_BENCH_RECORDS  the number of timed records; a quarter as many come first, to warm up
+//	FOREBAY_BENCH_PROFILE  a directory for Forebay's CPU profile
+func TestJDBC(t *testing.T) {
+	if os.Getenv("FOREBAY_BENCH") == "" {
+		t.Skip("skipped: measures Forebay beside Debezium's JDBC sink; run it with `make bench-jdbc`")
+	}
+	c := newCopying(t, max(100, int(setting(t, "FOREBAY_BENCH_RECORDS", 600_000))))
+	ours, theirs := c.byForebay(), c.byJDBC()
+	c.compare()
+	var out strings.Builder
+	fmt.Fprintf(&out, "%d records of about %d bytes, after %d to warm up. The tables are equal, row by row.\n\n",
+		c.timed, len(c.records.Append(nil, c.timed)), c.warm)
+	out.WriteString("| | records/s | seconds | own CPU s | PostgreSQL's | Kafka's | peak MiB |\n|---|---|---|---|---|---|---|\n")
+	row := func(name string, f copied) {
+		fmt.Fprintf(&out, "| %s | %.0f | %.1f | %.1f | %.1f | %.1f | %d |\n",
+			name, float64(c.timed)/f.seconds, f.seconds, f.own, f.postgres, f.kafka, f.peak>>20)
+	}
+	row("Forebay", ours)
+	row("Debezium's JDBC sink", theirs)
+	fmt.Fprintf(&out, "\nForebay has %.2f times the rate, and takes %.2f times the CPU.\n", theirs.seconds/ours.seconds, ours.own/theirs.own)
+	publish(t, "jdbc", out.String())
+}
+
+// copying holds the servers that both programs use, one after the other.
+type copying struct {
+	*harness
+	t           *testing.T
+	address     string // of PostgreSQL
+	db          *pgx.Conn
+	producer    *kgo.Client
+	records     orders.WithSchema
+	warm, timed int // records
+}
+
+// copied is what the timed records have cost.
+type copied struct {
+	seconds              float64
+	own, postgres, kafka float64 // CPU seconds
+	peak                 int64   // bytes
+}
+
+func newCopying(t *testing.T, records int) *copying {
+	t.Helper()
+	c := &copying{harness: newHarness(t), t: t, records: orders.New().WithSchema(), warm: records / 4, timed: records}
+	// A vacuum of the first table would fall into the second program's time.
+	c.address = testserver.Postgres(t, testserver.Options{Args: []string{"-c", "autovacuum=off"}}).Addr
+	var err error
+	c.db, err = pgx.Connect(t.Context(), c.dsn())
+	c.check(err)
+	t.Cleanup(func() { _ = c.db.Close(context.WithoutCancel(t.Context())) })
+	c.producer, err = kgo.NewClient(kgo.SeedBrokers(c.cluster.Brokers()...),
+		kgo.TransactionalID("orders"), kgo.TransactionTimeout(15*time.Minute),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerBatchMaxBytes(256<<10), kgo.ProducerLinger(50*time.Millisecond))
+	c.check(err)
+	t.Cleanup(c.producer.Close)
+	var columns string
+	for _, f := range orders.New() {
+		columns += f.Name + " " + f.SQL + ", "
+	}
+	for _, name := range []string{byForebay, byJDBC} {
+		_, err = c.db.Exec(t.Context(), "CREATE TABLE "+name+" ("+columns+"PRIMARY KEY (id))")
+		c.check(err)
+		_, err = kadm.NewClient(c.producer).CreateTopic(t.Context(), orderPartitions, 1, nil, name)
+		c.check(err)
+		c.stage(name, 0, c.warm)
+		c.commit()
+	}
+	return c
+}
+
+func (c *copying) dsn() string { return "postgres://postgres@" + c.address + "/postgres" }
+
+func (c *copying) check(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *copying) byForebay() copied {
+	j := c.job(c.t, scenario{}, byForebay)
+	path, err := configure(j.Dir, "forebay/postgres.toml", struct {
+		job
+		HTTP, DSN string
+	}{j, j.address(1), c.dsn()})
+	c.check(err)
+	l := &live{job: j, plan: &plan{commands: []*exec.Cmd{exec.Command(j.Forebay, "run", "-c", path)}}}
+	l.begin(c.t)
+	defer l.stop()
+	l.until(c.t, "the warm-up", func(context.Context) bool { return c.arrived(byForebay, c.warm) })
+	c.stage(byForebay, c.warm, c.timed)
+	dir, profile := os.Getenv("FOREBAY_BENCH_PROFILE"), make(chan []byte, 1)
+	if dir != "" {
+		go func() {
+			defer close(profile)
+			if taken, ok := l.profile(c.t.Context()); ok {
+				profile <- taken
+			}
+		}()
+	}
+	cost := c.drain(byForebay, l.processes[0].pid, func() string { return string(l.processes[0].said()) })
+	if dir != "" {
+		taken, ok := <-profile
+		if !ok {
+			c.t.Fatal("the gateway gave no profile")
+		}
+		c.check(os.MkdirAll(dir, 0o755))
+		c.check(os.WriteFile(filepath.Join(dir, "jdbc.pprof"), taken, 0o644))
+	}
+	return cost
+}
+
+// byJDBC gives the worker the heap and the fetch sizes that Kafka Connect has in `make peers`.
+func (c *copying) byJDBC() copied {
+	w := debezium.Start(c.t, debezium.Options{
+		Brokers:    c.cluster.Brokers(),
+		Connectors: []debezium.Connector{debezium.Sink(byJDBC, c.address, byJDBC, "tasks.max=2", "batch.size=5000")},
+		Java:       []string{"-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", "-Duser.timezone=UTC"},
+		Set: []string{
+			"consumer.isolation.level=read_committed", "consumer.max.poll.records=5000",
+			"consumer.max.partition.fetch.bytes=4194304", "consumer.receive.buffer.bytes=1048576",
+		},
+	})
+	defer w.Kill9()
+	w.Await("the warm-up", func() bool { return c.arrived(byJDBC, c.warm) })
+	w.Await("both tasks to have partitions", func() bool {
+		groups, _ := kadm.NewClient(c.producer).DescribeGroups(c.t.Context(), "connect-"+byJDBC)
+		group := groups["connect-"+byJDBC]
+		return group.State == "Stable" && len(group.Members) == 2
+	})
+	c.stage(byJDBC, c.warm, c.timed)
+	return c.drain(byJDBC, w.PID(), w.Log)
+}
+
+// stage produces records in a transaction, and leaves it open. So nobody can fetch them yet.
+func (c *copying) stage(topic string, first, count int) {
+	c.check(c.producer.BeginTransaction())
+	sent := kgo.AbortingFirstErrPromise(c.producer)
+	for n := first; n < first+count; n++ {
+		r := &kgo.Record{Topic: topic, Partition: int32(n % orderPartitions), Value: c.records.Append(nil, n)}
+		c.producer.Produce(c.t.Context(), r, sent.Promise())
+	}
+	c.check(c.producer.Flush(c.t.Context()))
+	c.check(sent.Err())
+	_, err := c.db.Exec(c.t.Context(), "CHECKPOINT")
+	c.check(err)
+	syscall.Sync() // so that no run pays for another's dirty pages
+}
+
+func (c *copying) commit() { c.check(c.producer.EndTransaction(c.t.Context(), kgo.TryCommit)) }
+
+// drain measures from the commit of the staged records to their last row. It does not ask the
+// program anything, because that would cost it time.
+func (c *copying) drain(table string, pid int, log func() string) copied {
+	all, broker := c.warm+c.timed, c.cluster.PID(0)
+	own, kafka, postgres := c.used(pid), c.used(broker), c.postgresCPU()
+	began := time.Now()
+	c.commit()
+	await.Within(c.t, "all rows of "+table, runTimeout, func() bool { return c.arrived(table, all) }, log)
+	seconds, now := time.Since(began).Seconds(), c.used(pid)
+	cost := copied{seconds: seconds, own: now.cpu - own.cpu, kafka: c.used(broker).cpu - kafka.cpu, peak: now.peak}
+	for process, cpu := range c.postgresCPU() {
+		cost.postgres += cpu - postgres[process]
+	}
+	if rows := c.count(table); rows != all {
+		c.t.Fatalf("%s has %d rows, want %d", table, rows, all)
+	}
+	return cost
+}
+
+// arrived looks up each partition's last record. Counting all rows would slow the server down.
+func (c *copying) arrived(table string, records int) bool {
+	return c.count(fmt.Sprintf("%s WHERE id BETWEEN %d AND %d", table, records-orderPartitions, records-1)) == orderPartitions
+}
+
+func (c *copying) count(from string) (rows int) {
+	c.check(c.db.QueryRow(c.t.Context(), "SELECT count(*) FROM "+from).Scan(&rows))
+	return rows
+}
+
+func (c *copying) used(pid int) usage {
+	u, err := usageOf(pid)
+	c.check(err)
+	return u
+}
+
+// postgresCPU returns the CPU seconds of the server's processes, except the one that serves db.
+func (c *copying) postgresCPU() map[int]float64 {
+	var pids []int
+	c.check(c.db.QueryRow(c.t.Context(), "SELECT array_agg(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid()").Scan(&pids))
+	all := map[int]float64{}
+	for _, pid := range pids {
+		if cpu, err := cpuOf(pid); err == nil { // else it has just ended
+			all[pid] = cpu
+		}
+	}
+	return all
+}
+
+func (c *copying) compare() {
+	const differing = byForebay + " a FULL JOIN " + byJDBC + " b USING (id) WHERE a::text IS DISTINCT FROM b::text"
+	if rows := c.count(differing); rows > 0 {
+		var pair string
+		c.check(c.db.QueryRow(c.t.Context(), `SELECT concat(a, E'\n', b) FROM `+differing+" LIMIT 1").Scan(&pair))
+		c.t.Fatalf("%d rows differ. One of them, by Forebay and by the JDBC sink:\n%s", rows, pair)
+	}
+}
