@@ -11,6 +11,7 @@
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
 # make bench-sinks   each sink beside its bare client
 # make bench-typed   JSON into typed Parquet beside DuckDB, under a minute (pip); PROFILE=DIR keeps CPU profiles
+# make bench-jdbc   RECORDS=600000 from Kafka into PostgreSQL beside Debezium's JDBC sink (Java 17, Maven, PostgreSQL); PROFILE=DIR as above
 # make faults  every fault that three nodes have to survive (root, /dev/fuse, /dev/net/tun), about an hour
 # make soak-cluster   100 times kill -9 of one of three nodes under load, and a table of how long the intake takes
 # make torture crash states, damages and fuzzing of the log, 10 minutes (Linux, root, /dev/fuse)
@@ -30,7 +31,7 @@ NFPM     := $(TOOLS)/nfpm
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
 TESTING = test check lint race race-rest example cross e2e scenarios sinks debezium soak-sinks soak faults soak-cluster \
-  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed
+  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-jdbc
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
 .PHONY: $(TESTING) build install uninstall packages try-packages fmt corpus tools clean
@@ -207,6 +208,10 @@ $(TOOLS)/python/duckdb:
 bench-typed: $(TOOLS)/python/duckdb
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
 	  $(GO) test -count 1 -timeout 10m -v -run TestBesideDuckDB ./bench/typed
+
+bench-jdbc:
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
+	  $(GO) test -count 1 -timeout 60m -v -run '^TestJDBC$$' ./bench/whole
 
 bench-log:
 	FOREBAY_BENCH=1 $(GO) test -count 1 -timeout 30m -v -run TestLog ./bench
