@@ -189,7 +189,9 @@ func (cl *claimer) enroll(ctx context.Context, c *batcher.SinkConfig, sink sinks
 	if _, known := cl.lane.Sink(c.Name); !known {
 		if _, opened := cl.opened.Load(c.Name); !opened {
 			// Record that nothing was delivered yet, whatever the destination turns out to hold.
-			if err := cl.setHolders(ctx, c.Name, holders{}); err != nil {
+			// A leader of 0.2 would not clear Unused. A new cluster does not know its version yet.
+			h := holders{Unused: cl.allRun(version03) || cl.lane.LastSeq() == 0}
+			if err := cl.setHolders(ctx, c.Name, h); err != nil {
 				return err
 			}
 		}

@@ -3,7 +3,7 @@
 // At the start of a term, [Registry.Claim] joins the configured sinks with the cursors of the log.
 // Each later opening of a sink compares its destination with the log. The package promises:
 //
-//   - An exactly-once sink keeps its destination for life. It follows one that was moved.
+//   - An exactly-once sink keeps the first destination that it opens, and follows it if it moves.
 //   - A destination that lacks delivered batches gets them again, if the log still has them.
 //   - The log is changed before the destination is.
 //   - A dead destination holds up no other sink.
@@ -71,6 +71,7 @@ type Registry struct {
 	logger    *slog.Logger
 	quickOpen time.Duration
 	added     []string
+	fromFiles []logState // the lanes of a Review, whose node has none open
 
 	locators map[string]*locator // by sink
 	places   sync.Map            // by sink: the place that Locate found last, a string

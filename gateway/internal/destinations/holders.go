@@ -21,6 +21,9 @@ type holders struct {
 	// By is the present holder: the place, preceded by the node id unless the destination is
 	// shared. It is "" until a leader has opened the destination.
 	By string `json:"by,omitempty"`
+	// Unused says that the sink got its cursor unopened, and was not opened since. An empty By is
+	// no proof of that: an adoption leaves it empty, and so does a leader of 0.2 that delivers.
+	Unused bool `json:"unused,omitempty"`
 	// Below says that the destination of By must have all batches before this one.
 	Below uint64 `json:"below,omitempty"`
 	// Others holds the same for earlier holders.
@@ -185,7 +188,7 @@ func (cl *claimer) noteHolder(ctx context.Context, name, place string, settings 
 	default: // a node of 0.2 may have delivered since, without recording it
 		h.Others, h.Below = nil, 0
 	}
-	h.By = who
+	h.By, h.Unused = who, false
 	if settings != nil && !cl.rewinding {
 		h.noteMapping(checksumOf(settings), known.Cursor, time.Now())
 	}

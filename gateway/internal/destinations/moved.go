@@ -96,13 +96,21 @@ func (r *Registry) CheckPlaces(l *replicate.Lane, s *LaneState) error {
 	return nil
 }
 
-// checkMove returns nil if place is the recorded place of an exactly-once sink, or if the
-// destination was moved there. It changes nothing.
+// checkMove returns nil if place is the recorded place of an exactly-once sink, if the
+// destination was moved there, or if the sink is still free to take another. It changes nothing.
 func (r *Registry) checkMove(ctx context.Context, l laneFacts, known record.SinkState, sink sinks.Sink, place string) error {
+	if place == known.Destination || r.mayRedirect(l, known.Name, place) {
+		return nil
+	}
+	return r.checkSame(ctx, l, known, sink, place)
+}
+
+// checkSame returns nil if the destination was moved to place, and the log can record that.
+func (r *Registry) checkSame(ctx context.Context, l laneFacts, known record.SinkState, sink sinks.Sink, place string) error {
 	identity, _ := l.Identity()
 	owner := sinks.Claim{Gateway: r.config.Node.Gateway, LogID: identity.LogID.String(), Sink: known.Name, Node: r.config.Node.ID}
 	err := Same(ctx, owner, known, sink, place)
-	if err == nil && place != known.Destination && !r.allRun(version03) {
+	if err == nil && !r.allRun(version03) {
 		return fmt.Errorf("its destination went from %s to %s, which can be recorded once all nodes run version %v: upgrade the others, or set the old one again", known.Destination, place, version03)
 	}
 	return err
@@ -145,7 +153,10 @@ func (cl *claimer) followMove(ctx context.Context, name string, sink sinks.Sink,
 	if !there || !cl.exactlyOnce(name) || place == known.Destination {
 		return nil
 	}
-	if err := cl.checkMove(ctx, cl.lane, known, sink, place); err != nil {
+	if cl.mayRedirect(cl.lane, name, place) {
+		return cl.redirect(ctx, name, place)
+	}
+	if err := cl.checkSame(ctx, cl.lane, known, sink, place); err != nil {
 		return err
 	}
 	claim, err := sink.(sinks.Claimant).Claim(ctx)

@@ -28,6 +28,9 @@ func (cl *claimer) opener(name string, settings *config.Sink, first sinks.Sink, 
 		if err := cl.followMove(ctx, name, first, place); err != nil {
 			return err
 		}
+		if err := cl.checkAgreed(name); err != nil {
+			return err
+		}
 		if err := cl.checkAdopted(ctx, name, first); err != nil {
 			return err
 		}

@@ -85,7 +85,7 @@ func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkSta
 	if old.Delivered > 0 {
 		h.Below = max(h.Below, old.Delivered+1)
 	}
-	h.By = cl.holder(name, place)
+	h.By, h.Unused = cl.holder(name, place), false
 	err := errors.Join(cl.setHolders(ctx, name, h), cl.inheritAdopted(ctx, name, old.Name))
 	for _, key := range []func(string) string{routesKey, rewindKey} {
 		if value, there := cl.lane.Value(key(old.Name)); there {

@@ -46,6 +46,7 @@ func (r *Review) claimers() []*claimer {
 	var all []*claimer
 	for _, l := range lanes {
 		identity, _ := l.Identity()
+		registry.fromFiles = append(registry.fromFiles, l)
 		all = append(all, &claimer{Registry: registry, LaneState: &LaneState{}, lane: l, number: identity.Lane, logID: identity.LogID.String()})
 	}
 	return all
@@ -117,7 +118,7 @@ func (cl *claimer) reviewOwner(ctx context.Context, name string, sink sinks.Sink
 	if there && known.Paused {
 		return nil
 	}
-	if there && cl.exactlyOnce(name) {
+	if there && cl.exactlyOnce(name) && !cl.mayRedirect(cl.lane, name, place) {
 		if err := Same(ctx, owner, known, sink, place); err != nil {
 			return err
 		}
