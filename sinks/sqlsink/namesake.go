@@ -26,7 +26,7 @@ func (l *layout) refuseNamesake(ctx context.Context, tx Definer) error {
 		return err
 	}
 	return sinks.Permanent(fmt.Errorf("there is no table %s: did you mean table = %q? %s. "+
-		"That is another destination, so also give the sink a new name. If you want both tables, make the missing one by hand",
+		"If you want both tables, make the missing one by hand",
 		l.dialect.Qualify(l.target.Table), meant, why))
 }
 
