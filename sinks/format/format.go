@@ -90,7 +90,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-const needsColumns = "%s has the same columns in every file: add mapping.columns, which `forebay mapping infer` proposes from your records"
+const needsColumns = "%s has the same columns in every file: %v, which `forebay mapping infer` proposes from your records"
 
 // Validate reports the broken rules that show without the compiled mapping. [New] finds the rest.
 func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
@@ -106,9 +106,9 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 		report("format", `%s would write a delete like any other row: add { name = "_op" } to mapping.columns`, c.Format)
 	case len(m.Columns) > 0 || m.Schema != nil:
 	case m.HasFields() && (c.Format == lines.CSV || c.Format == Parquet):
-		report("format", needsColumns, c.Format)
+		report("format", needsColumns, c.Format, setting.ErrNoColumns)
 	case c.Format == lines.CSV:
-		report("format", "csv writes the columns of a mapping: add mapping.columns")
+		report("format", "csv writes the columns of a mapping: %v", setting.ErrNoColumns)
 	}
 }
 
@@ -152,7 +152,7 @@ func New(cfg Config) (*Format, error) {
 		f.clone = func() sinks.Mapper { return m.Clone() }
 	}
 	if sinks.HasFields(cfg.Mapper) && len(cfg.Mapper.Columns()) == 0 && (cfg.Format == Parquet || cfg.Format == lines.CSV) {
-		return nil, badKey("format", needsColumns, cfg.Format)
+		return nil, badKey("format", needsColumns, cfg.Format, setting.ErrNoColumns)
 	}
 	prepare := f.prepareLines
 	if cfg.Format == Parquet {

@@ -22,6 +22,8 @@ type Problem struct {
 	Message string
 	// Allowed lists the key's values, if the problem is a value outside of a fixed list.
 	Allowed []string
+	// NoColumns is true if the sink only lacks its mapping's columns.
+	NoColumns bool
 	// missing says that the file lacks a required key. unknown says that no version has the key.
 	missing, unknown bool
 }
@@ -83,7 +85,7 @@ func (s *source) add(key, format string, args ...any) {
 	}
 	s.problems = append(s.problems, Problem{
 		File: s.file, Line: line, Key: key, Message: fmt.Sprintf(format, args...),
-		Allowed: wordsAmong(args),
+		Allowed: wordsAmong(args), NoColumns: cites(args, setting.ErrNoColumns),
 		missing: cites(args, setting.ErrRequired), unknown: cites(args, errUnknownKey),
 	})
 }

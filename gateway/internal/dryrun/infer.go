@@ -8,7 +8,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/pelletier/go-toml/v2"
 
@@ -50,9 +49,7 @@ func LoadUnfinished(path string, more ...sinks.Kind) (*config.File, error) {
 	if !errors.As(err, &problems) {
 		return file, err
 	}
-	problems = slices.DeleteFunc(problems, func(p config.Problem) bool {
-		return strings.HasSuffix(p.Key, ".format") && strings.Contains(p.Message, "add mapping.columns")
-	})
+	problems = slices.DeleteFunc(problems, func(p config.Problem) bool { return p.NoColumns })
 	if len(problems) > 0 {
 		return nil, problems
 	}

@@ -34,6 +34,9 @@ func (r Report) Failure(key string, err error) {
 	}
 }
 
+// ErrNoColumns is cited by a problem that the columns of a mapping would solve.
+var ErrNoColumns = errors.New("add mapping.columns")
+
 // ErrRequired begins the message about a key that is missing. A [Report] gets it as an argument,
 // alone or wrapped. The configuration then knows the kind of the problem.
 var ErrRequired = errors.New("is required")

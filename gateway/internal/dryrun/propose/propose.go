@@ -1,4 +1,4 @@
-// Package propose chooses the columns that `forebay mapping infer` prints. It starts from the kinds
+// Package propose chooses the columns for `forebay mapping infer`. It starts from the kinds
 // of package infer, which a sink may use unasked, and adds the guesses that a person must check.
 // It does no I/O.
 package propose

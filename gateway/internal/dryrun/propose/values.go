@@ -107,7 +107,7 @@ func (s *values) choose(c *Column, to Target, zoned bool) {
 	case unit != "":
 		c.Type, c.Unit = sinks.TypeName(kind), unit
 		v := typed.Value{Class: typed.Int, Int: s.example}
-		_ = typed.Convert(new(sinks.TypeOf(kind)), &typed.Rules{Unit: unit}, &v) // the unit is likely
+		_ = typed.Convert(new(sinks.TypeOf(kind)), &typed.Rules{Unit: unit}, &v) // cannot fail
 		c.Note = fmt.Sprintf("guess: %d is %s", s.example, v.AppendText(nil))
 	default:
 		c.Type = sinks.TypeName(kind)
@@ -152,7 +152,7 @@ func (s *values) decimal(to Target) string {
 	switch {
 	case fits(9):
 		return sinks.DecimalKind(parquetDigits, 9)
-	case s.floats == s.count && s.Places > 12: // floats have such tails, and a longer one will come
+	case s.floats == s.count && s.Places > 12: // a longer tail of a float will come
 		return "float"
 	case fits(18):
 		return sinks.DecimalKind(parquetDigits, 18)
