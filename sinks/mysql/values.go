@@ -46,14 +46,14 @@ func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
 func fit(c *sqlsink.Column, v *typed.Value) error {
 	t, r, text := &c.Type, &c.Rules, v.Class == typed.Text || v.Class == typed.Bytes
 	switch {
+	case t.Class == typed.Int && c.Kind == "bool": // its TINYINT takes more
+		if err := typed.Convert(&typed.Type{Class: typed.Bool}, r, v); err != nil {
+			return err
+		}
 	case text && t.Base == "bit" && !v.Connect && strings.HasPrefix(string(v.Bytes), "b"): // Debezium's Bits
 		if n, err := strconv.ParseUint(string(v.Bytes[1:]), 2, 64); err == nil {
 			*v = typed.Value{Class: typed.Int, Int: int64(n)}
 			return nil
-		}
-	case t.Class == typed.Int && c.Kind == "bool": // its TINYINT takes more
-		if err := typed.Convert(&typed.Type{Class: typed.Bool}, r, v); err != nil {
-			return err
 		}
 	case text && t.Class == typed.Int && t.Bits == 8, text && t.Base == "bit":
 		if b, err := strconv.ParseBool(string(v.Bytes)); err == nil {
