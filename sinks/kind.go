@@ -20,8 +20,8 @@ type Kind struct {
 	// destination then takes only one of them. Otherwise settle fails for one attempt. When one
 	// attempt succeeds, the other's context ends. Its cleanup must not touch the delivered batch.
 	Speculates bool
-	// TypedRows is true if the kind calls [ApplyAll], and writes all rows of a record or none. Only
-	// such a kind takes a mapping with "each".
+	// TypedRows is true if the kind calls [ApplyAll], and writes all rows of a record or none.
+	// Only such a kind takes a mapping with "each".
 	TypedRows bool
 	// Defaults returns a new table that holds the default of each key.
 	Defaults func() Settings

@@ -28,6 +28,8 @@ type (
 	Value = typed.Value
 	// Class says what a Value holds.
 	Class = typed.Class
+	// Type is the type of a column.
+	Type = typed.Type
 	// Field is a named value of a record.
 	Field = typed.Field
 	// Rules are what a mapping says about the values of one column.

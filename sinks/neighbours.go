@@ -5,8 +5,8 @@ import "context"
 // PatternSettings is an optional part of Settings, for a kind that can give each topic a place of
 // its own. Sinks with different topics may then have the same destination.
 type PatternSettings interface {
-	// TopicPattern returns the name of those places, such as "kafka_{topic}". It is "" if two topics
-	// may get the same place.
+	// TopicPattern returns the name of those places, such as "kafka_{topic}". It is "" if two
+	// topics may get the same place.
 	TopicPattern() string
 }
 
@@ -21,7 +21,7 @@ type Neighbours struct {
 
 // Sharer is an optional part of a Sink with PatternSettings.
 type Sharer interface {
-	// Owners names all sinks that have claimed the pattern in this destination. It changes nothing,
-	// and the sink need not be open.
+	// Owners names all sinks that have claimed the pattern in this destination. It changes
+	// nothing, and the sink need not be open.
 	Owners(ctx context.Context) ([]string, error)
 }

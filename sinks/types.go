@@ -46,7 +46,8 @@ func TypeName(kind string) string {
 }
 
 // TypeOf returns the type for a kind, in a destination without types of its own. Nothing rounds
-// there, so the type is exact. A list is JSON. The kind "any" has no type, and gives the class Null.
+// there, so the type is exact. A list is JSON. The kind "any" has no type, and gives the class
+// Null.
 func TypeOf(kind string) typed.Type {
 	t := typed.Type{SQL: TypeName(kind), Base: kind, Exact: true}
 	is := func(class Class, places int) { t.Class, t.Places, t.NonFinite = class, places, true }

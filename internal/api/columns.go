@@ -15,8 +15,8 @@ type SinkColumns struct {
 	UnusedFields []string `json:"unusedFields,omitempty"`
 	// AlwaysNil names the columns for which no record had a value.
 	AlwaysNil []string `json:"alwaysNil,omitempty"`
-	// Units has the likely unit of each column whose numbers are taken for milliseconds, and do not
-	// look like them.
+	// Units has the likely unit of each column whose numbers are taken for milliseconds, and do
+	// not look like them.
 	Units map[string]string `json:"units,omitempty"`
 }
 

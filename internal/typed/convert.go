@@ -9,14 +9,16 @@ import (
 	"strconv"
 	"unicode/utf8"
 	"unsafe"
+
+	"forebay/internal/base/advice"
 )
 
 // Convert gives a value the class of its column. It refuses a value that would change its meaning,
-// such as a fraction for an Int. Servers would round or cut some of these silently. No error quotes
-// the value, and after an error the value is of no use.
+// such as a fraction for an Int. Servers would round or cut some of these silently. No error
+// quotes the value, and after an error the value is of no use.
 //
-// There are three exceptions to the class. An unsigned number above int64 is a Decimal. NaN and the
-// infinities are a Float in a Decimal type. A type of class Other gets Text.
+// There are three exceptions to the class. An unsigned number above int64 is a Decimal. NaN and
+// the infinities are a Float in a Decimal type. A type of class Other gets Text.
 //
 // Convert allocates only to refuse, and to spell a value that has no bytes yet.
 func Convert(t *Type, r *Rules, v *Value) error {
@@ -90,7 +92,7 @@ func (v *Value) toText(limit int, r *Rules) error {
 	switch v.Class {
 	case Text, JSON, Bytes:
 		if (!v.Checked || v.Class == Bytes) && !utf8.Valid(v.Bytes) {
-			return errors.New("the value is not valid UTF-8: use a column for bytes")
+			return advice.New("the value is not valid UTF-8", "use a column for bytes")
 		}
 	case Decimal:
 		if !r.Strict {
@@ -126,7 +128,7 @@ func (v *Value) toJSON(r *Rules) error {
 	if quoted {
 		v.Bytes = AppendQuoted(make([]byte, 0, len(v.Bytes)+2), v.Bytes)
 	} else if !json.Valid(v.Bytes) {
-		return errors.New("the value is no JSON document: use toJSON(…)")
+		return advice.New("the value is no JSON document", "use toJSON(…)")
 	}
 	v.Class = JSON
 	return nil

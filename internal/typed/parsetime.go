@@ -15,8 +15,8 @@ const (
 	day    = 24 * hour
 )
 
-// ParseTime reads a date, which a time of day and an offset may follow. It gives a Date, a Local or
-// a Time. Digits beyond the microsecond are dropped. The infinities give a Time: see
+// ParseTime reads a date, which a time of day and an offset may follow. It gives a Date, a Local
+// or a Time. Digits beyond the microsecond are dropped. The infinities give a Time: see
 // [Value.IsInfinite].
 //
 //	2024-06-10    2024-06-10 08:00       2024-06-10T08:00:00.123+0200
@@ -134,13 +134,14 @@ func cutClock(text []byte, hourDigits int) (micros int64, rest []byte, ok bool) 
 	return micros + fraction, text, len(digits) > 0
 }
 
-// parseOffset reads Z, UTC, GMT, +02, +0200, +02:00 or +00:53:28. A zone's name may follow, as Java
-// and Go print it. The offset makes that name needless.
+// parseOffset reads Z, UTC, GMT, +02, +0200, +02:00 or +00:53:28. A zone's name may follow, as
+// Java and Go print it. The offset makes that name needless.
 func parseOffset(text []byte) (micros int64, ok bool) {
 	text = bytes.TrimPrefix(text, []byte(" "))
 	if i := bytes.IndexByte(text, '['); i > 0 && text[len(text)-1] == ']' {
 		text = text[:i]
-	} else if before, name, found := bytes.Cut(text, []byte(" ")); found && len(name) >= 3 && len(name) <= 5 { // not "BC"
+	} else if before, name, found := bytes.Cut(text, []byte(" ")); found && len(name) >= 3 && len(name) <= 5 {
+		// Not "BC".
 		if len(before) != len("+0200") {
 			return 0, false
 		}

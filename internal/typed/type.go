@@ -13,7 +13,8 @@ type Type struct {
 	Class     Class
 	// Limit is the most characters that a Text column holds, or 0.
 	Limit int
-	// Bits is the width of an Int or a Float. 0 means 64. For Bytes it is their greatest size, or 0.
+	// Bits is the width of an Int or a Float. 0 means 64. For Bytes it is their greatest size, or
+	// 0.
 	Bits     int
 	Unsigned bool
 	// Digits and Places are those of a Decimal. With 0 digits it has any size. For a time, Places

@@ -215,7 +215,8 @@ func TestManyCoresKeepToTheBudget(t *testing.T) {
 	useCores(t, 64)
 	m := columns(t, "a", "value", "b", "value", "c", "value")
 	f := newFormat(t, format.Config{Format: format.Parquet, Mapper: m, Layout: format.Layout{RowGroupBytes: 4 << 20}})
-	if peak := formattest.PeakHeap(formattest.Large(1, 1, 40<<10), func(b record.Batch) { discard(t, f, b) }); peak > 64<<20 { // 48 for jobs, the rest as on one core
+	if peak := formattest.PeakHeap(formattest.Large(1, 1, 40<<10), func(b record.Batch) { discard(t, f, b) }); peak > 64<<20 {
+		// 48 for jobs, the rest as on one core.
 		t.Errorf("the heap grew by %d MiB for rows of 120 MiB", peak>>20)
 	}
 }

@@ -45,7 +45,8 @@ func recorded(t *testing.T) (*shop, map[string][]*sinks.Record) {
 		}
 		context, version := registry.ContextOf(e.Subject), fmt.Sprintf("/subjects/%s/versions/%d", e.Subject, e.Version)
 		paths := []string{fmt.Sprint(context, "/schemas/ids/", e.ID), "/schemas/guids/" + e.GUID, version}
-		if strings.HasSuffix(e.Subject, "-value") { // Confluent also looks for it in other contexts
+		if strings.HasSuffix(e.Subject, "-value") {
+			// Confluent also looks for it in other contexts.
 			paths = append(paths, strings.Replace(version, ":"+context+":", "", 1))
 		}
 		for _, path := range paths {

@@ -25,7 +25,8 @@ type exact struct {
 // String gives the digits to the columns of a JSON Schema.
 func (e exact) String() string { return e.digits }
 
-// isBig tells whether a number is written as a whole one, and has the length of one beyond 64 bits.
+// isBig tells whether a number is written as a whole one, and has the length of one beyond 64
+// bits.
 func isBig(digits string) bool { return len(digits) > 18 && !strings.ContainsAny(digits, ".eE") }
 
 // number converts a JSON number that is no int.

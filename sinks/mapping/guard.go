@@ -55,6 +55,8 @@ type guard struct {
 	yearless bool
 	// uncalled holds the names of functions for which no call has been seen so far.
 	uncalled []*ast.IdentifierNode
+	// strayItem is true if the expression uses "item" where that has no meaning.
+	strayItem bool
 }
 
 // Visit is called by expr for each node, children first.
@@ -199,6 +201,7 @@ func (g *guard) identifier(n *ast.IdentifierNode) {
 		g.uses[n.Value] = true
 		return
 	}
+	g.strayItem = g.strayItem || n.Value == "item"
 	_, isFunction := builtin.Index[n.Value]
 	isFunction = isFunction || slices.ContainsFunc(g.functions, func(f function) bool { return f.name == n.Value })
 	if isFunction {

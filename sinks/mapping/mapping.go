@@ -238,7 +238,7 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 	if _, plain := expr.Compile(source, append(opts, expr.Optimize(false))...); plain != nil {
 		err = plain
 	}
-	if err != nil && p.each == nil && strings.HasPrefix(err.Error(), "unknown name item ") {
+	if err != nil && p.each == nil && g.strayItem && !declared["item"] {
 		return nil, fmt.Errorf("%w: only value and columns have an item, under each; filter(list, …) in each leaves items out", oneLine(err))
 	}
 	if err != nil {

@@ -34,8 +34,8 @@ type schemas struct {
 
 type idRange struct{ first, last int }
 
-// RegistriesOf returns the registries as a mapping uses them. If the subject of Config.Schema names
-// a context, the mapping's own registry has that context.
+// RegistriesOf returns the registries as a mapping uses them. If the subject of Config.Schema
+// names a context, the mapping's own registry has that context.
 func RegistriesOf(c *Config) map[string]sinks.Registry {
 	all := maps.Clone(c.Registries)
 	for name, settings := range all {

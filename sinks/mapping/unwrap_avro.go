@@ -17,7 +17,8 @@ func (r *run) connectAvro(dst, data []byte, isKey bool) ([]byte, *envelope.Schem
 	}
 	f, err := r.frame(e)
 	switch {
-	case isKey && (len(r.schemas.clients) == 0 || !f.bare && f.ref.ID == 0): // such as a binary number
+	case isKey && (len(r.schemas.clients) == 0 || !f.bare && f.ref.ID == 0):
+		// Such as a binary number.
 		return dst, nil, nil
 	case err != nil:
 		return dst, nil, err

@@ -15,7 +15,8 @@ import (
 type variables struct {
 	reads map[*vm.Program]*rowReads
 	all   *rowReads
-	// early is true if "when" needs none of them. It can then leave out records that are no events.
+	// early is true if "when" needs none of them. It can then leave out records that are no
+	// events.
 	early bool
 	// source and bound belong to the current record.
 	source typed.Value

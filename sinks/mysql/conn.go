@@ -128,7 +128,8 @@ func (c *conn) Define(ctx context.Context, statement string) error {
 		return nil
 	case errWrongTableName, errNameTooLong, errPathTooLong, errNoBaseTable,
 		1117, 1118, 1166, // too many columns, or a name that InnoDB keeps
-		1063, 1659, 1832, 1833, 3780: // AUTO_INCREMENT, partitions or a foreign key need the old type
+		1063, 1659, 1832, 1833, 3780:
+		// AUTO_INCREMENT, partitions or a foreign key need the old type.
 		return sqlsink.Misfit.Mark(err)
 	}
 	return err

@@ -14,7 +14,8 @@ import (
 type detail struct {
 	// serial is the column with AUTO_INCREMENT, or "".
 	serial string
-	// ordered is true if the order of deletes matters: the table has triggers, or refers to itself.
+	// ordered is true if the order of deletes matters: the table has triggers, or refers to
+	// itself.
 	ordered bool
 }
 

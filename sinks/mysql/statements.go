@@ -50,7 +50,8 @@ func (c *conn) Prepare(_ context.Context, t *sqlsink.Table) error {
 			s.ids = append(s.ids, i)
 		}
 		hasDefault := slices.ContainsFunc(t.Stored.Columns, func(c sqlsink.StoredColumn) bool { return c.Name == column.Name && c.HasDefault })
-		s.order, s.defaults = append(s.order, i), append(s.defaults, hasDefault && i != s.serial) // a serial's is 0
+		// A serial's is 0.
+		s.order, s.defaults = append(s.order, i), append(s.defaults, hasDefault && i != s.serial)
 	}
 	rank := func(i int) int { return slices.Index(order, strings.ToLower(t.Columns[i].Name)) }
 	slices.SortStableFunc(s.order, func(a, b int) int { return rank(a) - rank(b) })

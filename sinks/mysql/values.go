@@ -50,7 +50,8 @@ func fit(c *sqlsink.Column, v *typed.Value) error {
 		if err := typed.Convert(&typed.Type{Class: typed.Bool}, r, v); err != nil {
 			return err
 		}
-	case text && t.Base == "bit" && !v.Connect && strings.HasPrefix(string(v.Bytes), "b"): // Debezium's Bits
+	case text && t.Base == "bit" && !v.Connect && strings.HasPrefix(string(v.Bytes), "b"):
+		// Debezium's Bits.
 		if n, err := strconv.ParseUint(string(v.Bytes[1:]), 2, 64); err == nil {
 			*v = typed.Value{Class: typed.Int, Int: int64(n)}
 			return nil
@@ -63,7 +64,8 @@ func fit(c *sqlsink.Column, v *typed.Value) error {
 		if id, ok := typed.ParseUUID(v.Bytes); ok {
 			*v = typed.Value{Class: typed.Bytes, Bytes: id[:]}
 		}
-	case t.Base == "bit" && v.Class == typed.Int: // BIT(64) takes the bits of a negative number too
+	case t.Base == "bit" && v.Class == typed.Int:
+		// BIT(64) takes the bits of a negative number too.
 		return nil
 	case r.Strict && t.Digits == maxDigits && t.Places == maxPlaces:
 		t = &typed.Type{Class: typed.Decimal, Digits: maxDigits, Places: maxPlaces, Exact: true}
@@ -77,7 +79,8 @@ func fit(c *sqlsink.Column, v *typed.Value) error {
 	err := typed.Convert(t, r, v)
 	if err == nil && r.Strict && (t.Base == "enum" || t.Base == "set") &&
 		typed.IsNumeral(v.Bytes) && !strings.Contains(t.SQL, "'"+string(v.Bytes)+"'") {
-		return errors.New("the number is none of its members") // the server would take it for a position
+		// The server would take it for a position.
+		return errors.New("the number is none of its members")
 	}
 	return err
 }

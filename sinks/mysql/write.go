@@ -64,7 +64,8 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 		c.buffer = b
 	}
 	_, err = c.send(ctx, b)
-	if n == 1 && errors.Is(err, errOtherKey) { // the server may have stopped short of the key's index
+	if n == 1 && errors.Is(err, errOtherKey) {
+		// The server may have stopped short of the key's index.
 		names := make([]string, len(s.others))
 		for i, x := range s.others {
 			names[i] = quote(x.Name)

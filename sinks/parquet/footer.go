@@ -31,7 +31,8 @@ func (s *Schema) emptyFooter() (format.FileMetaData, error) {
 	m := file.Metadata()
 	return format.FileMetaData{
 		Version: m.Version, Schema: m.Schema, ColumnOrders: m.ColumnOrders,
-		CreatedBy: "forebay version " + release.Version + " (build go)", // parquet-java parses this
+		// Parquet-java parses this.
+		CreatedBy: "forebay version " + release.Version + " (build go)",
 	}, nil
 }
 

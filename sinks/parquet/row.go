@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"strings"
 	"unicode/utf8"
 
+	"forebay/internal/base/advice"
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
@@ -106,8 +106,7 @@ func (c *column) refusal(err error) error {
 
 // recordRefusal replaces the converter's advice, which is about the columns of a mapping.
 func (c *column) recordRefusal(err error) error {
-	fact, _, _ := strings.Cut(err.Error(), ": ")
-	return c.refusal(errors.New(fact + c.advice))
+	return c.refusal(errors.New(advice.Summary(err) + c.advice))
 }
 
 func (c *column) appendCell(dst []byte, v *typed.Value) ([]byte, error) {

@@ -209,7 +209,8 @@ func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Colu
 	}
 	err := c.Define(ctx, "ALTER TABLE "+c.Qualify(t.Name)+" ALTER COLUMN "+quote(column.Name)+" TYPE "+column.SQL)
 	switch stateOf(err) {
-	case "0A000", "22023", "42804", "42P16": // a view, an identity, a foreign key or a partition needs it
+	case "0A000", "22023", "42804", "42P16":
+		// A view, an identity, a foreign key or a partition needs it.
 		return sqlsink.Misfit.Mark(err)
 	}
 	return err

@@ -46,8 +46,8 @@ type detail struct {
 }
 
 type columnDetail struct {
-	// defaultSQL computes the column's default. hidden is true if only the server can do that: in a
-	// view, or without a right to the sequence of an identity.
+	// defaultSQL computes the column's default. hidden is true if only the server can do that: in
+	// a view, or without a right to the sequence of an identity.
 	defaultSQL string
 	hidden     bool
 	// id is true for a generated id. always is true if no UPDATE may set it.

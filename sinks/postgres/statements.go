@@ -78,8 +78,8 @@ func prefixed(prefix string) func(int, *sqlsink.Column) string {
 
 func staged(i int, _ *sqlsink.Column) string { return fmt.Sprint("c", i) }
 
-// merge builds the SQL that moves rows from the stage into the table. Where it can, it changes each
-// key once. Updating one row n times in a transaction takes time in proportion to n².
+// merge builds the SQL that moves rows from the stage into the table. Where it can, it changes
+// each key once. Updating one row n times in a transaction takes time in proportion to n².
 type merge struct {
 	*shape
 	table, source string

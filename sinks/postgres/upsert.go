@@ -50,7 +50,8 @@ func (m merge) replace(value func(int, *sqlsink.Column) string) string {
 	})
 }
 
-// orStored makes a value of the loop give way to the stored one, if it is unchanged or an absent id.
+// orStored makes a value of the loop give way to the stored one, if it is unchanged or an absent
+// id.
 func (m merge) orStored(value func(int, *sqlsink.Column) string) func(int, *sqlsink.Column) string {
 	return func(i int, c *sqlsink.Column) string {
 		sql := value(i, c)

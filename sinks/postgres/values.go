@@ -14,7 +14,8 @@ import (
 
 // Fit implements [sqlsink.Converter].
 func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
-	if c.Kind == sinks.KindUint && c.Class == sqlsink.Decimal && !v.Connect { // a numeric takes more
+	if c.Kind == sinks.KindUint && c.Class == sqlsink.Decimal && !v.Connect {
+		// A numeric takes more.
 		if err := typed.Convert(&typed.Type{Class: typed.Int, Unsigned: true}, &c.Rules, v); err != nil {
 			return c.Refuse(err)
 		}

@@ -34,7 +34,8 @@ func (c *Column) Cell(d Decoded, toJSON func(any) ([]byte, error)) (cell sinks.V
 		cell.Bytes, err = base64.StdEncoding.AppendDecode([]byte{}, cell.Bytes)
 	case !c.stated:
 		err = c.fit(&cell)
-	case cell.Class == typed.Int && written.logical != "": // the sink would take it for another unit
+	case cell.Class == typed.Int && written.logical != "":
+		// The sink would take it for another unit.
 		err = errors.New("the time is out of its range")
 	}
 	if err != nil {
@@ -43,8 +44,8 @@ func (c *Column) Cell(d Decoded, toJSON func(any) ([]byte, error)) (cell sinks.V
 	return cell, nil
 }
 
-// Value is Cell with the Go types of [Decoded], and []byte. The caller writes the value of a "json"
-// column as JSON.
+// Value is Cell with the Go types of [Decoded], and []byte. The caller writes the value of a
+// "json" column as JSON.
 func (c *Column) Value(d Decoded) (v any, err error) {
 	cell, err := c.Cell(d, func(document any) ([]byte, error) { v = document; return nil, nil })
 	switch {
@@ -119,7 +120,8 @@ func isOf(v *sinks.Value, class sinks.Class) bool {
 	}
 }
 
-// narrow makes a float of a number, unless that changes its digits. The sink's column may be exact.
+// narrow makes a float of a number, unless that changes its digits. The sink's column may be
+// exact.
 func narrow(v *sinks.Value) {
 	if f := float64(v.Int); v.Class == typed.Int && math.Abs(f) < 1<<53 {
 		*v = sinks.Value{Class: typed.Float, Float: f}

@@ -131,7 +131,8 @@ func (c *Column) pick(d Decoded) (v any, written *field, err error) {
 	case !ok:
 		return c.field.absent, &c.field, nil
 	case isInt && written.logical == "" && c.field.logical != "" && c.typ.Class != typed.Decimal:
-		return timeText(c.field.logical, n), &c.field, nil // a later version has added the logical type
+		// A later version has added the logical type.
+		return timeText(c.field.logical, n), &c.field, nil
 	}
 	return v, written, nil
 }

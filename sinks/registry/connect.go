@@ -15,7 +15,8 @@ import (
 const maxConnectTypes = 50_000
 
 // AppendConnect appends Avro as the JSON that Kafka Connect would have written for it, and returns
-// Connect's schema of that. It is for package mapping. An error is the reason to refuse the record.
+// Connect's schema of that. It is for package mapping. An error is the reason to refuse the
+// record.
 func (s *Schema) AppendConnect(dst []byte, payload string) ([]byte, *envelope.Schema, error) {
 	c, ok := s.codec.(*avroCodec)
 	if !ok {

@@ -47,7 +47,8 @@ type Host interface {
 // Namer is an optional part of a Host. It learns the names that decoded values do not show.
 type Namer interface {
 	// Name gives the full name of a record or message, if member is "". Otherwise it gives the
-	// Avro type of that field, or the field that is set in that oneof. Its error ends the decoding.
+	// Avro type of that field, or the field that is set in that oneof. Its error ends the
+	// decoding.
 	Name(record map[string]any, member, name string) error
 }
 

@@ -11,7 +11,8 @@ func TestRecordedChangeEvents(t *testing.T) {
 	for _, connector := range []string{"schemas", "bare"} {
 		t.Run(connector, func(t *testing.T) {
 			path := dbPath(t)
-			source := mapping.Config{Unwrap: "debezium", Columns: []mapping.Column{{Name: "ratio", Type: "string"}}} // SQLite has no NaN
+			// SQLite has no NaN.
+			source := mapping.Config{Unwrap: "debezium", Columns: []mapping.Column{{Name: "ratio", Type: "string"}}}
 			if connector == "bare" {
 				source.Columns = []mapping.Column{{Name: "price", Type: "decimal(12,2)"}, {Name: "day", Type: "date"}}
 				run(t, path, "CREATE TABLE things (id INTEGER PRIMARY KEY, qty INTEGER, price TEXT, day TEXT, body TEXT, data BLOB)")

@@ -98,7 +98,8 @@ func (t *table) storedVersion(conn driver.Conn, args []driver.NamedValue) (_ sql
 	if t.lookup == nil {
 		version := "NULL"
 		if t.version >= 0 {
-			version = "+" + quote(t.cols[t.version].name) // the plus keeps the driver from parsing dates
+			// The plus keeps the driver from parsing dates.
+			version = "+" + quote(t.cols[t.version].name)
 		}
 		if t.lookup, err = prepareOn(conn, "SELECT "+version+t.fromKey()); err != nil {
 			return sqlsink.Value{}, err

@@ -15,8 +15,8 @@ import (
 // Row is one record on its way into a table.
 type Row struct {
 	// Values has one value for each column. With Delete, only those of the key are set, and
-	// that of the version if the record has one. A value may be typed.Absent in a column that has a
-	// default, and typed.Unchanged in Upsert.
+	// that of the version if the record has one. A value may be typed.Absent in a column that has
+	// a default, and typed.Unchanged in Upsert.
 	Values []Value
 	// Delete removes the row with this key.
 	Delete bool

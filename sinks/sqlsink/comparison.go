@@ -95,7 +95,8 @@ func (c *Comparison) add(d *readback.Digest, v *Value) {
 		if c.Single {
 			v.Float = float64(float32(v.Float))
 		}
-		if Convert(&Column{Type: Type{Class: Int}}, v) == nil { // SQLite stores 1.0 as 1, and -0 equals 0
+		if Convert(&Column{Type: Type{Class: Int}}, v) == nil {
+			// SQLite stores 1.0 as 1, and -0 equals 0.
 			d.Number(byte(Int), uint64(v.Int))
 		} else {
 			d.Number(tag, math.Float64bits(v.Float))

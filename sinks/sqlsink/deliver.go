@@ -10,8 +10,8 @@ import (
 )
 
 // maxRestarts bounds how often one attempt begins its transaction again. A bad row, a deadlock and
-// a missing table definition each need one restart. A lane that loses a race for a definition needs
-// another.
+// a missing table definition each need one restart. A lane that loses a race for a definition
+// needs another.
 const maxRestarts = 6
 
 // errCareful ends a transaction that a bad row has aborted. The next one is careful.

@@ -11,8 +11,8 @@ import (
 	"forebay/sinks"
 )
 
-// growTables is defineTables under fields. It reads the whole batch, and then makes and changes the
-// tables. Another lane may be faster with other columns, so the next pass may ask for more.
+// growTables is defineTables under fields. It reads the whole batch, and then makes and changes
+// the tables. Another lane may be faster with other columns, so the next pass may ask for more.
 func (a *attempt) growTables(ctx context.Context) error {
 	a.unmade, a.grown = map[string]error{}, true
 	surveys := map[string]*survey{}

@@ -237,7 +237,8 @@ func (l *layout) declare() (errs []error) {
 	return errs
 }
 
-// namedField returns the column that a setting names under fields. It is valid until the next call.
+// namedField returns the column that a setting names under fields. It is valid until the next
+// call.
 func (l *layout) namedField(name string) *Column {
 	for _, columns := range [][]Column{l.columns, l.named} {
 		// Records often have both id and _id.

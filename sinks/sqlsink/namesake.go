@@ -10,8 +10,8 @@ import (
 // NamesakeFinder is an optional part of a Definer. The sink never follows a name to a table of
 // another spelling. The name is the key of the ledger, so one table could get two owners.
 type NamesakeFinder interface {
-	// Namesake returns the spelling that was probably meant, as a value for [Target.Table], and how
-	// it differs. It returns "" if the table exists, or if nothing is like it.
+	// Namesake returns the spelling that was probably meant, as a value for [Target.Table], and
+	// how it differs. It returns "" if the table exists, or if nothing is like it.
 	Namesake(ctx context.Context, table string) (meant, why string, err error)
 }
 

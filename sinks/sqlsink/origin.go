@@ -29,8 +29,8 @@ func (l *layout) origin() origin {
 	}
 }
 
-// originIn is origin for the columns of a table. Under fields, _topic, _partition and _offset stand
-// for the parts that the mapping lacks.
+// originIn is origin for the columns of a table. Under fields, _topic, _partition and _offset
+// stand for the parts that the mapping lacks.
 func (l *layout) originIn(columns []Column) origin {
 	o, names := l.origin(), namesOf(columns)
 	take := func(part *int, name string) bool {

@@ -71,7 +71,8 @@ func (p *pass) run(ctx context.Context) error {
 			return cmp.Or(p.wait(), errUndefined)
 		default:
 			if p.filling.addAll(p.layout, to.table, rows); p.fields && to.table.filler.outgrown && !p.grown {
-				return cmp.Or(p.wait(), errUndefined) // cancelling the write would end the connection
+				// Cancelling the write would end the connection.
+				return cmp.Or(p.wait(), errUndefined)
 			}
 		}
 		if len(p.filling.rows) < p.traits.ChunkRows && p.filling.size < p.traits.ChunkBytes {

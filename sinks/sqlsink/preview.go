@@ -76,6 +76,12 @@ func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {
 		if len(dst) > 1 {
 			dst = append(dst, ',')
 		}
+		if c.Rules == (sinks.Rules{}) && (v.Class == typed.Local || v.Class == typed.Date) {
+			// Version 0.3 shows these as moments. An infinity stays as it is.
+			if moment := v; typed.Convert(&Type{Class: Time, Places: 6}, &c.Rules, &moment) == nil {
+				v = moment
+			}
+		}
 		var err error
 		if dst, err = appendValue(append(appendText(dst, []byte(c.Name)), ':'), &v); err != nil {
 			return nil, fmt.Errorf("column %q holds no number: %s", c.Name, record.Private(err.Error()))

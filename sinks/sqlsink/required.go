@@ -42,8 +42,8 @@ func (p *pass) blameTable(row *Row) error {
 // maxGiven bounds Sink.given.
 const maxGiven = 10_000
 
-// checkRequired fails if rows were refused for the lack of a field that no record has had since the
-// sink was made. The table is then ahead of the producers, and no record is at fault.
+// checkRequired fails if rows were refused for the lack of a field that no record has had since
+// the sink was made. The table is then ahead of the producers, and no record is at fault.
 func (s *Sink) checkRequired(f *filler) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,7 +10,8 @@ import (
 // Deferrer is an optional part of a RowWriter. It checks deferrable constraints only when asked,
 // and at the end of a careful Write. At the commit it would be too late to refuse a row.
 type Deferrer interface {
-	// CheckDeferred checks the rows since the last check. It fails like a Write that is not careful.
+	// CheckDeferred checks the rows since the last check. It fails like a Write that is not
+	// careful.
 	CheckDeferred(ctx context.Context) error
 }
 
@@ -75,8 +76,8 @@ func (s search) write(ctx context.Context, tx Tx, rows []*Row) error {
 	return nil
 }
 
-// postpone moves the first row behind those of other tables and partitions, and tells whether there
-// are any. They may hold its parent. Each table and each partition keeps its order.
+// postpone moves the first row behind those of other tables and partitions, and tells whether
+// there are any. They may hold its parent. Each table and each partition keeps its order.
 func postpone(rows []*Row) bool {
 	type source struct {
 		topic     string

@@ -150,8 +150,8 @@ func (l *layout) takesEventKey(t *Table) bool {
 	return t.Stored == nil && t.Mode != Insert && len(l.target.Key) == 0
 }
 
-// complete adds the columns that the settings name and no record has had, and for a new table those
-// of the origin.
+// complete adds the columns that the settings name and no record has had, and for a new table
+// those of the origin.
 func (l *layout) complete(t *Table) (err error) {
 	for _, c := range l.named {
 		if lookUp(namesOf(t.Columns), c.Name) >= 0 || t.Stored != nil && !c.NotNull() && !c.Version {

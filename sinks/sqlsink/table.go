@@ -39,7 +39,8 @@ type Stored struct {
 	Unfit string
 	// Triggers is true if the table has triggers, or is at either end of a foreign key.
 	Triggers bool
-	// OnlyRefers is true if the table is known to have no triggers, and no foreign key refers to it.
+	// OnlyRefers is true if the table is known to have no triggers, and no foreign key refers to
+	// it.
 	OnlyRefers bool
 	// Detail belongs to the dialect.
 	Detail any

@@ -42,8 +42,8 @@ func (cl *claimer) redirect(ctx context.Context, name, place string) error {
 	return cl.recordGeneration(ctx, name, place, known.Generation+1)
 }
 
-// checkAgreed holds back the first opening of a redirected sink while another lane could still open
-// another place. DESIGN.md says why a lagging copy cannot mislead it.
+// checkAgreed holds back the first opening of a redirected sink while another lane could still
+// open another place. DESIGN.md says why a lagging copy cannot mislead it.
 func (cl *claimer) checkAgreed(name string) error {
 	own, _ := cl.lane.Sink(name)
 	if own.Generation == 0 || !cl.exactlyOnce(name) || !unused(cl.lane, name) {

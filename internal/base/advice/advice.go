@@ -67,3 +67,11 @@ func summary(err error) (text string, found bool) {
 	}
 	return "", false
 }
+
+// New returns an Error whose text is the fact, a colon and the advice.
+func New(fact, advice string) error { return &advised{fact, advice} }
+
+type advised struct{ fact, advice string }
+
+func (a *advised) Error() string   { return a.fact + ": " + a.advice }
+func (a *advised) Summary() string { return a.fact }

@@ -62,7 +62,8 @@ func fetch(tb testing.TB, exclude string, artifacts ...string) string {
 			part[0], part[1], part[2])
 	}
 	var flags []string
-	if _, err := os.Stat(os.ExpandEnv("$HOME/.m2/settings.xml")); err != nil { // the user's own would be replaced
+	if _, err := os.Stat(os.ExpandEnv("$HOME/.m2/settings.xml")); err != nil {
+		// The user's own would be replaced.
 		flags = []string{"-s", filepath.Join(tb.TempDir(), "settings.xml")}
 		check(tb, os.WriteFile(flags[1], []byte(onlyCentral), 0o644))
 	}

@@ -71,8 +71,8 @@ type Options struct {
 	Connectors []Connector
 	// Set adds or replaces the worker's properties, as "key=value".
 	Set []string
-	// Java replaces the options of the virtual machine. The default starts fast and runs slowly, so
-	// a benchmark must set its own.
+	// Java replaces the options of the virtual machine. The default starts fast and runs slowly,
+	// so a benchmark must set its own.
 	Java []string
 }
 

@@ -45,8 +45,8 @@ func (b *Batch) Deliver(t testing.TB, sink sinks.Sink) []string {
 	return reasons
 }
 
-// CheckSQL delivers the batch, reads each value back, and lets an audit compare the rows. asText is
-// the format of the SQL that prints a column.
+// CheckSQL delivers the batch, reads each value back, and lets an audit compare the rows. asText
+// is the format of the SQL that prints a column.
 func (b *Batch) CheckSQL(t testing.TB, sink sinks.Sink, db *sql.Conn, asText string) {
 	t.Helper()
 	var kept []record.Record

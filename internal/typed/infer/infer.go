@@ -81,8 +81,8 @@ func (f *Fields) named(name []byte) *field {
 	return added
 }
 
-// Columns returns the columns in the order in which their fields first came. Names that differ only
-// in case and underscores share the column of the first, unless one record had two of them.
+// Columns returns the columns in the order in which their fields first came. Names that differ
+// only in case and underscores share the column of the first, unless one record had two of them.
 func (f *Fields) Columns() []Column {
 	var columns []Column
 	var sources []*spellings

@@ -4,8 +4,8 @@ import "forebay/internal/typed"
 
 // Visitor gets every value of a document. A list or an object comes after its members.
 type Visitor interface {
-	// Visit gets a nil name for a value that is no field. The document itself has depth 0. An error
-	// ends the walk.
+	// Visit gets a nil name for a value that is no field. The document itself has depth 0. An
+	// error ends the walk.
 	Visit(name []byte, v typed.Value, depth int) error
 }
 

@@ -41,8 +41,8 @@ type Event struct {
 type Reader struct {
 	// Debezium is true if the payloads are change events.
 	Debezium bool
-	// Avro appends a key or value to dst as Connect's JSON. The schema is nil if the data is not in a
-	// registry's format.
+	// Avro appends a key or value to dst as Connect's JSON. The schema is nil if the data is not
+	// in a registry's format.
 	Avro func(dst, data []byte, isKey bool) ([]byte, *Schema, error)
 
 	decoder

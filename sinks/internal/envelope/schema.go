@@ -31,7 +31,8 @@ type Schema struct {
 	meaning
 	// size is the scale of a decimal, or the count of bits.
 	size int
-	// rewritten is true if the value reads differently within a document, or one of its parts does.
+	// rewritten is true if the value reads differently within a document, or one of its parts
+	// does.
 	rewritten bool
 	byName    map[string]*Schema
 }

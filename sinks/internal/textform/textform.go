@@ -64,7 +64,8 @@ func kindWith(unit typed.Unit, known string) string {
 // IsNil tells whether a file has nil for a value.
 func IsNil(v *typed.Value) bool { return v.IsNil() || v.Class == typed.Bytes && v.Bytes == nil }
 
-// Convert gives v the stated type, and any kind of nil the class Null. An error refuses the record.
+// Convert gives v the stated type, and any kind of nil the class Null. An error refuses the
+// record.
 func (c *Column) Convert(v *typed.Value) error {
 	switch {
 	case IsNil(v):
