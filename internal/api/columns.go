@@ -70,6 +70,14 @@ func (d *diagnosis) units() {
 	for _, sink := range slices.Sorted(maps.Keys(all)) {
 		for _, column := range slices.Sorted(maps.Keys(all[sink].Units)) {
 			unit := all[sink].Units[column]
+			if unit == record.UnknownUnit {
+				d.add(Finding{
+					Kind: "sinkUnit", Subject: sink,
+					Text: fmt.Sprintf("Sink %s has no unit for the numbers in column %s, so the server reads 120000 as 12:00:00.", sink, column),
+					Help: "Give the column a unit in mapping.columns, or use string(…) if that is right. Then run `forebay config reload`.",
+				})
+				continue
+			}
 			d.add(Finding{
 				Kind: "sinkUnit", Subject: sink,
 				Text: fmt.Sprintf("Sink %s takes the numbers in column %s for milliseconds since 1970, but some look like %s.", sink, column, words[unit]),

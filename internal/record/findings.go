@@ -81,3 +81,6 @@ func (t *Tally) Findings() (f Findings) {
 	f.Add(&t.findings)
 	return f
 }
+
+// UnknownUnit is the [ColumnUse.Unit] of a column for times of day that gets bare numbers.
+const UnknownUnit = "unknown"

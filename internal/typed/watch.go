@@ -12,6 +12,8 @@ type Watched struct {
 	// Class is that of the column's type.
 	Class Class
 	Rules Rules
+	// ClockDigits is true if a server reads a number as the digits of a time of day.
+	ClockDigits bool
 }
 
 // Watch notices what hints at a wrong mapping, though no record is refused: fields without a
@@ -20,7 +22,7 @@ type Watched struct {
 type Watch struct {
 	columns []Watched
 	// empty lists the columns that have had no value. bare lists those that take a number for
-	// milliseconds because they have no unit.
+	// a time though they have no unit.
 	empty, bare []int
 	rows        int64
 	found       record.Findings
@@ -31,7 +33,7 @@ func NewWatch(columns []Watched) *Watch {
 	w := &Watch{columns: columns}
 	for i, c := range columns {
 		w.empty = append(w.empty, i)
-		if (c.Class == Time || c.Class == Local || c.Class == Date) && c.Rules.Unit == "" && !c.Rules.Strict {
+		if c.ClockDigits || (c.Class == Time || c.Class == Local || c.Class == Date) && c.Rules.Unit == "" && !c.Rules.Strict {
 			w.bare = append(w.bare, i)
 		}
 	}
@@ -60,7 +62,9 @@ func (w *Watch) Row(values []Value) {
 		default:
 			continue
 		}
-		if unit := LikelyUnit(n); unit != "" && unit != Millis {
+		if w.columns[i].ClockDigits {
+			w.found.NoteUnit(w.columns[i].Name, record.UnknownUnit)
+		} else if unit := LikelyUnit(n); unit != "" && unit != Millis {
 			w.found.NoteUnit(w.columns[i].Name, string(unit))
 		}
 	}

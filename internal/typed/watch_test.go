@@ -16,16 +16,18 @@ func TestWatchFindsUnitsAndEmptyColumns(t *testing.T) {
 		{Name: "day", Class: typed.Date},
 		{Name: "right", Class: typed.Time},
 		{Name: "stated", Class: typed.Time, Rules: typed.Rules{Unit: typed.Millis}},
+		{Name: "clock", Class: typed.Other, ClockDigits: true},
 	})
 	n := func(n int64) typed.Value { return typed.Value{Class: typed.Int, Int: n} }
-	w.Row([]typed.Value{n(1718000000), {}, {}, n(1718000000000), n(1718000000)})
-	w.Row([]typed.Value{n(1718000000000), {Class: typed.Absent}, n(19884), n(0), {}})
+	w.Row([]typed.Value{n(1718000000), {}, {}, n(1718000000000), n(1718000000), n(120000)})
+	w.Row([]typed.Value{n(1718000000000), {Class: typed.Absent}, n(19884), n(0), {}, {}})
 	w.Unused([]byte("coupon"))
 	var tally record.Tally
 	w.Report(tally.Attach(t.Context()))
 	want := record.Findings{Unused: map[string]struct{}{"coupon": {}}, Columns: map[string]record.ColumnUse{
 		"at": {Rows: 2, Filled: true, Unit: "s"}, "note": {Rows: 2}, "day": {Rows: 2, Filled: true, Unit: "days"},
 		"right": {Rows: 2, Filled: true}, "stated": {Rows: 2, Filled: true},
+		"clock": {Rows: 2, Filled: true, Unit: record.UnknownUnit},
 	}}
 	if diff := cmp.Diff(want, tally.Findings()); diff != "" {
 		t.Error(diff)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"forebay/internal/typed"
+	"forebay/sinks"
 )
 
 type (
@@ -53,6 +54,13 @@ func (c *Column) StoredType() *Type {
 		return &c.Type
 	}
 	return &c.stored.Type
+}
+
+// ReadsClockDigits tells whether a number for this column of times of day goes to the server as it
+// is, as in version 0.3. The server reads 120000 as noon.
+func (c *Column) ReadsClockDigits() bool {
+	return c.Class == Other && !c.Rules.Strict && c.Rules.Unit == "" && c.Kind != sinks.KindClock &&
+		(c.Base == "time" || c.Base == "timetz" || c.Base == "time with time zone")
 }
 
 // Refuse returns the error for a value that does not fit the column.
