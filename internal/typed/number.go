@@ -44,7 +44,7 @@ func parseNumber(text []byte) (n number, ok bool) {
 	}
 	if len(text) > 0 && text[0]|0x20 == 'e' {
 		negative, digits := cutSign(text[1:])
-		if digits, text = cutDigits(digits); len(digits) == 0 || len(digits) > maxExponentDigits {
+		if digits, text = cutDigits(digits); len(digits) == 0 || len(bytes.TrimLeft(digits, "0")) > maxExponentDigits {
 			return n, false
 		}
 		if n.exponent, _ = strconv.Atoi(view(digits)); negative {
@@ -157,6 +157,23 @@ func SameFloat(number []byte) (f float64, same bool) {
 	var shortest, ours, theirs [32]byte
 	return f, err == nil && bytes.Equal(significant(ours[:0], number),
 		significant(theirs[:0], strconv.AppendFloat(shortest[:0], f, 'e', -1, 64)))
+}
+
+// FloatDigits is the most digits that the shortest form of a float has.
+const FloatDigits = 17
+
+// PrintedFloat tells whether a number is a float that was printed with needless digits, as C's
+// %.17g prints 19.99 as 19.989999999999998. The float's shortest form may have up to most digits.
+// The fewer those are, the rarer is a true decimal that looks so by chance.
+func PrintedFloat(number []byte, most int) (f float64, ok bool) {
+	var printed, ours, theirs [32]byte
+	f, err := strconv.ParseFloat(view(number), 64)
+	digits := significant(ours[:0], number)
+	needed := len(significant(theirs[:0], strconv.AppendFloat(printed[:0], f, 'e', -1, 64)))
+	if err != nil || needed > most || needed >= len(digits) || len(digits) > maxDigits || bytes.IndexByte(number, '.') < 0 {
+		return f, false
+	}
+	return f, bytes.Equal(digits, significant(theirs[:0], strconv.AppendFloat(printed[:0], f, 'e', len(digits)-1, 64)))
 }
 
 // significant appends the digits of a number, without the zeros at both ends.

@@ -14,7 +14,7 @@ import (
 
 const rounds = 5000
 
-var numeral = regexp.MustCompile(`^[-+]?(\d+(\.\d*)?|\.\d+)([eE][-+]?\d{1,3})?$`)
+var numeral = regexp.MustCompile(`^[-+]?(\d+(\.\d*)?|\.\d+)([eE][-+]?0*\d{1,3})?$`)
 
 // checkNumber compares the parsers with math/big and strconv.
 func checkNumber(t *testing.T, text string, places uint8) {

@@ -63,14 +63,14 @@ func (v *Value) toFloat(t *Type, r *Rules) error {
 	case Int:
 		v.Float = float64(v.Int)
 		var room [20]byte
-		if size := math.Abs(v.Float); size >= 1<<53 && !holds(v.Float, strconv.AppendInt(room[:0], v.Int, 10), 64) ||
+		if size := math.Abs(v.Float); size >= 1<<53 && keepsWhole(t, r) && !holds(v.Float, strconv.AppendInt(room[:0], v.Int, 10), 64) ||
 			t.Bits == 32 && r.Strict && size > 1<<24 && !holds(float64(float32(v.Float)), strconv.AppendInt(room[:0], v.Int, 10), 32) {
 			return errNoFloat
 		}
 	case Decimal, Text, Bytes:
 		if units, places, ok := short(v.Bytes); ok {
 			v.Float = float64(units) / math.Pow10(places)
-		} else if err := v.parseFloat(); err != nil {
+		} else if err := v.parseFloat(t, r); err != nil {
 			return err
 		}
 	default:
@@ -86,6 +86,10 @@ func (v *Value) toFloat(t *Type, r *Rules) error {
 	return nil
 }
 
+// keepsWhole tells whether a float column refuses a whole number that it would change. Version 0.3
+// has promised that one of SQL rounds it.
+func keepsWhole(t *Type, r *Rules) bool { return t.Exact || r.Strict }
+
 // holds tells whether a whole number is f, or is how f is printed.
 func holds(f float64, whole []byte, bits int) bool {
 	var printed, ours, theirs [32]byte
@@ -94,7 +98,7 @@ func holds(f float64, whole []byte, bits int) bool {
 		bytes.Equal(want, significant(theirs[:0], strconv.AppendFloat(printed[:0], f, 'f', 0, 64)))
 }
 
-func (v *Value) parseFloat() (err error) {
+func (v *Value) parseFloat(t *Type, r *Rules) (err error) {
 	n, ok := parseNumber(v.Bytes)
 	if !ok {
 		return v.parseNonFinite()
@@ -102,10 +106,10 @@ func (v *Value) parseFloat() (err error) {
 	if v.Float, err = strconv.ParseFloat(view(v.Bytes), 64); err != nil {
 		return errors.New("the number is too large")
 	}
-	if _, after := n.size(); v.Float == 0 && after > 0 {
+	if _, after := n.size(); v.Float == 0 && after > 0 && r.Strict {
 		return errors.New("the number is too small for a float: use a column for decimals")
 	}
-	if len(n.fraction) == 0 && n.exponent == 0 && !holds(v.Float, v.Bytes, 64) {
+	if len(n.fraction) == 0 && n.exponent == 0 && keepsWhole(t, r) && !holds(v.Float, v.Bytes, 64) {
 		return errNoFloat
 	}
 	return nil
@@ -124,11 +128,12 @@ func (v *Value) parseNonFinite() error {
 }
 
 func (v *Value) toDecimal(t *Type, r *Rules) error {
+	wasFloat := v.Class == Decimal && !r.Strict // in version 0.3
 	switch v.Class {
 	case Int, Float:
 		v.spell()
 	case Decimal:
-		if !r.Strict && t.Digits == 0 { // with fixed places the spelling does not show
+		if wasFloat && t.Digits == 0 { // with fixed places the spelling does not show
 			v.Bytes = respell(v.Bytes)
 		}
 	case Text, Bytes:
@@ -150,6 +155,10 @@ func (v *Value) toDecimal(t *Type, r *Rules) error {
 	case before > max(t.Digits-t.Places, 0):
 		return errRange
 	case after > t.Places && t.Exact:
+		if f, printed := PrintedFloat(v.Bytes, FloatDigits); printed && wasFloat {
+			*v = Value{Class: Float, Float: f}
+			return v.toDecimal(t, r)
+		}
 		return fmt.Errorf("the number has more than %d digits after the point: give the column more places, or round it", t.Places)
 	}
 	return nil

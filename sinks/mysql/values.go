@@ -37,6 +37,9 @@ func (c *conn) findJSON(ctx context.Context, stored *sqlsink.Stored) error {
 
 // Fit implements [sqlsink.Converter].
 func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
+	if v.IsNumber() && c.ReadsClockDigits() {
+		return sqlsink.Convert(c, v)
+	}
 	if err := fit(c, v); err != nil {
 		return c.Refuse(err)
 	}

@@ -14,6 +14,9 @@ import (
 
 // Fit implements [sqlsink.Converter].
 func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
+	if v.IsNumber() && c.ReadsClockDigits() {
+		return sqlsink.Convert(c, v)
+	}
 	if c.Kind == sinks.KindUint && c.Class == sqlsink.Decimal && !v.Connect {
 		// A numeric takes more.
 		if err := typed.Convert(&typed.Type{Class: typed.Int, Unsigned: true}, &c.Rules, v); err != nil {

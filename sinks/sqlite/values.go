@@ -106,6 +106,7 @@ func (dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) (err error) {
 		err = typed.Convert(t, &c.Rules, v)
 	}
 	if err == nil {
+		roundToDeclared(held, v)
 		err = store(t, held.Base, c.Rules.Strict, v)
 	}
 	switch {
@@ -121,6 +122,20 @@ func (dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) (err error) {
 	return nil
 }
 
+// printedDigits is how many digits of any number survive a float.
+const printedDigits = 15
+
+// roundToDeclared makes a float of a number, if that holds all digits which a column such as
+// DECIMAL(12,2) declares.
+func roundToDeclared(held *typed.Type, v *typed.Value) {
+	if held.Base != toNumber || held.Digits == 0 || v.Class != typed.Decimal && v.Class != typed.Text || !typed.IsNumeral(v.Bytes) {
+		return
+	}
+	if f, _ := typed.SameFloat(v.Bytes); math.Abs(f) < math.Pow10(printedDigits-held.Places) {
+		*v = typed.Value{Class: typed.Float, Float: f}
+	}
+}
+
 // store gives a value one of SQLite's four classes.
 func store(t *typed.Type, affinity string, strict bool, v *typed.Value) error {
 	switch v.Class {
@@ -129,7 +144,7 @@ func store(t *typed.Type, affinity string, strict bool, v *typed.Value) error {
 		v.Class = typed.Int
 	case typed.Int:
 		if affinity == toReal {
-			return typed.Convert(&typed.Type{Class: typed.Float}, &typed.Rules{}, new(*v))
+			return typed.Convert(&typed.Type{Class: typed.Float}, &typed.Rules{Strict: strict}, new(*v))
 		}
 	case typed.Float:
 		if affinity == toText && (math.IsNaN(v.Float) || math.IsInf(v.Float, 0)) {
@@ -139,7 +154,7 @@ func store(t *typed.Type, affinity string, strict bool, v *typed.Value) error {
 		}
 	case typed.Decimal:
 		if t.Class != typed.Decimal || affinity != toText && affinity != asGiven {
-			return storeNumber(affinity, v)
+			return storeNumber(affinity, strict, v)
 		}
 		v.Class = typed.Text
 	case typed.Text, typed.JSON:
@@ -147,7 +162,7 @@ func store(t *typed.Type, affinity string, strict bool, v *typed.Value) error {
 			return nil
 		}
 		number := typed.Value{Class: typed.Decimal, Bytes: bytes.TrimSpace(v.Bytes)}
-		err := storeNumber(affinity, &number)
+		err := storeNumber(affinity, strict, &number)
 		if err == nil && strict && t.Class == typed.Other && !bytes.Equal(number.AppendText(nil), v.Bytes) {
 			return errors.New("SQLite would turn the text into a number: use a column of TEXT")
 		}
@@ -161,13 +176,17 @@ func store(t *typed.Type, affinity string, strict bool, v *typed.Value) error {
 func looksNumeric(text []byte) bool { return typed.IsNumeral(bytes.Trim(text, " \t\n\v\f\r")) }
 
 // storeNumber turns a Decimal into what keeps its digits under an affinity.
-func storeNumber(affinity string, v *typed.Value) error {
+func storeNumber(affinity string, strict bool, v *typed.Value) error {
 	if affinity == toReal {
-		return typed.Convert(&typed.Type{Class: typed.Float}, &typed.Rules{}, v)
+		return typed.Convert(&typed.Type{Class: typed.Float}, &typed.Rules{Strict: strict}, v)
 	}
-	const exactWhole, printedDigits = 1 << 53, 15
+	const exactWhole = 1 << 53
 	f, same := typed.SameFloat(v.Bytes)
-	if affinity == toText && same { // SQLite may print no more digits of a float
+	if !same && !strict && affinity != toText {
+		_, same = typed.PrintedFloat(v.Bytes, typed.FloatDigits)
+	}
+	// SQLite may print no more digits of a float. Version 0.3 has let it spell exponents.
+	if affinity == toText && same && (strict || !bytes.ContainsAny(v.Bytes, "eE")) {
 		var room [32]byte
 		printed, _ := typed.SameFloat(strconv.AppendFloat(room[:0], f, 'e', printedDigits-1, 64))
 		same = printed == f && (f == 0 || bytes.ContainsAny(v.Bytes, ".eE"))
