@@ -51,8 +51,6 @@ type guard struct {
 	uses      map[string]bool
 	functions []function
 	errs      []error
-	// yearless is true if a layout of parseTime has no year.
-	yearless bool
 	// uncalled holds the names of functions for which no call has been seen so far.
 	uncalled []*ast.IdentifierNode
 	// strayItem is true if the expression uses "item" where that has no meaning.
@@ -133,7 +131,7 @@ func (g *guard) arguments(name string, args []ast.Node) {
 		}
 	}
 	if layout, ok := args[1].(*ast.StringNode); ok && name == "parseTime" {
-		g.yearless = g.yearless || !hasYear(layout.Value)
+		g.run.warnsOfYear = g.run.warnsOfYear || !hasYear(layout.Value)
 		if zone := spelledZone(layout.Value); zone != "" {
 			g.refuse(layout, "the layout has the zone abbreviation %s, whose offset is not known: %s", zone, zoneAdvice)
 		}

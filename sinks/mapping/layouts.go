@@ -12,17 +12,23 @@ import (
 type layout struct {
 	text string
 	// offset is true if it reads a numeric offset, and zoned if it has any zone at all.
-	offset, zoned, year bool
+	offset, zoned, year, day bool
 }
 
 func newLayout(text string) layout {
-	l := layout{text: text, offset: hasOffset(text), year: hasYear(text)}
+	l := layout{text: text, offset: hasOffset(text), year: hasYear(text), day: hasDay(text)}
 	l.zoned = l.offset || strings.HasSuffix(text, "Z") ||
 		strings.Contains(text, "MST") || strings.Contains(text, "UTC") || strings.Contains(text, "GMT")
 	return l
 }
 
 func hasYear(layout string) bool { return strings.Contains(layout, "06") }
+
+// hasDay tells whether a layout has a month, or a day of the month or year.
+func hasDay(layout string) bool {
+	var first time.Time
+	return first.Format(layout) != first.AddDate(0, 0, 5*7).Format(layout)
+}
 
 // yearAdvice says how to parse a time that has no year.
 const yearAdvice = `the layout of parseTime has no year, so it gives the year 0: add one, ` +
@@ -41,7 +47,7 @@ const (
 var (
 	strftimePart = regexp.MustCompile(`%[-:]?[A-Za-z%]`)
 	javaPart     = regexp.MustCompile(`'[^']*'|y+|Y+|u+|M+|d+|D+|H+|h+|m+|s+|S+|E+|X+|x+|Z+|z+|[A-Za-z]`)
-	javaSign     = regexp.MustCompile(`yy|YY|uuuu|MM|HH|EEE|\b(dd|hh|mm|ss)\b`)
+	javaSign     = regexp.MustCompile(`yy|YY|uuuu|(\b|[_dDT])(MM|HH|EEE)|\b(dd|hh|mm|ss)\b`)
 	foreignYear  = regexp.MustCompile(`yyyy|YYYY|%Y`)
 )
 

@@ -71,7 +71,6 @@ type Program struct {
 	// declared has the stated kind and the rules of each column of the source, by name.
 	declared map[string]declaration
 	rules    sinks.Rules
-	warnings []string
 	// short and filler are made for the first record, when the columns are final.
 	short  *shortcuts
 	filler *filler
@@ -166,7 +165,12 @@ func (p *Program) Clone() *Program {
 }
 
 // Warnings lists what compiles, but is probably a mistake.
-func (p *Program) Warnings() []string { return p.warnings }
+func (p *Program) Warnings() []string {
+	if p.run.warnsOfYear {
+		return []string{yearAdvice}
+	}
+	return nil
+}
 
 // Columns names the columns, in order.
 func (p *Program) Columns() []string { return p.names }
@@ -245,12 +249,9 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 		return nil, oneLine(err)
 	}
 	if name, args := callOf(prog.Node()); name == "parseTime" && len(args) == 2 {
-		if layout, ok := args[1].(*ast.StringNode); ok && !hasYear(layout.Value) {
+		if layout, ok := args[1].(*ast.StringNode); ok && !hasYear(layout.Value) && hasDay(layout.Value) {
 			return nil, errors.New(yearAdvice)
 		}
-	}
-	if g.yearless {
-		p.warnings = []string{yearAdvice}
 	}
 	return prog, nil
 }

@@ -130,7 +130,7 @@ func TestATombstoneDeletesByItsKey(t *testing.T) {
 }
 
 func TestValuesOfExpressions(t *testing.T) {
-	const long = `{"p":1234567890.12345678,"q":0.99999999999999999999,"l":[2.50,0.10000000000000001],"u":18446744073709551615}`
+	const long = `{"p":1234567890.12345678,"q":0.99999999999999999999,"l":[2.50,0.10000000000000000001],"u":18446744073709551615}`
 	pass, berlin := Config{Nils: "pass"}, Config{TimeZone: "Europe/Berlin"}
 	for _, tc := range []struct {
 		c                   Config
@@ -140,8 +140,14 @@ func TestValuesOfExpressions(t *testing.T) {
 		{source: `-abs(-json(value).p)`, value: long, want: `-1234567890.12345678`},
 		{source: `json(value).u`, value: long, want: `18446744073709551615`},
 		{source: `scaled(json(value).p, 8)`, value: long, want: `123456789012345678`},
-		{source: `let j = json(value); [string(j.p), int(j.q), j.l]`, value: long, want: `["1234567890.12345678",0,[2.5,0.10000000000000001]]`},
+		{source: `let j = json(value); [string(j.p), int(j.q), j.l]`, value: long, want: `["1234567890.12345678",0,[2.5,0.10000000000000000001]]`},
 		{Config{Fields: "json"}, `toJSON(json(value).c0)`, `{"c0":[2.50]}`, `'[2.50]'`},
+		{source: `json(value).p`, value: `{"p":19.989999999999998}`, want: `19.99`},
+		{source: `string(json(value))`, value: `9.199999999999999`, want: `'9.2'`},
+		{source: `scaled(json(value).p, 2)`, value: `{"p":2.6749999999999998}`, want: `268`},
+		{source: `toJSON(json(value))`, value: `[1.000000000000000056e-01]`, want: `'[0.1]'`},
+		{source: `json(value)`, value: `123456789.12345601`, want: `123456789.12345601`},
+		{source: `json(value)`, value: `0.10000000000000002`, want: `0.10000000000000002`},
 		{source: `0 / 0`, want: `NaN`},
 		{source: `let csv = 1; let item = 2; let index = 3; let row = 4; let op = 5; csv + item + index + row + op`, want: `15`},
 		{source: `float(json(value).x)`, value: `{}`, want: `!nils = "pass"`},
@@ -160,6 +166,10 @@ func TestValuesOfExpressions(t *testing.T) {
 		{source: `parseTime(value, "15:04") - parseTime("00:00", "15:04")`, value: `00:01`, want: `60000`},
 		{source: `formatTime(parseTime(value, "Jan 2"))`, value: `Jun 1`, want: `!year 0`},
 		{source: `let l = "Jan 2"; parseTime(value, l)`, value: `Jun 1`, want: `!year 0`},
+		{source: `parseTime(value, "15:04")`, value: `00:01`, want: `-62167219140000`},
+		{source: `formatTime(parseTime(value, "3PM"))[11:16]`, value: `1PM`, want: `'13:00'`},
+		{source: `let l = "15:04"; parseTime(value, l)`, value: `00:01`, want: `!year 0`},
+		{source: `formatTime(0, "SUMMARY")`, want: `'SUMMARY'`},
 		{source: `formatTime(0, "yyyy=2006/MM=01")`, want: `'yyyy=1970/MM=01'`},
 		{source: `csv(value)`, value: `a,"b,""c""","",5" disk,` + "\r\n", want: `["a","b,\"c\"","","5\" disk",""]`},
 		{source: `csv(value, ";")[1]`, value: "a,b;\"c\nd\"", want: "'c\nd'"},
@@ -207,6 +217,16 @@ func TestMistakesInSettings(t *testing.T) {
 	} {
 		if _, err := Compile(c); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestALayoutWithoutAYearIsNeverSilent(t *testing.T) {
+	for source, want := range map[string]int{
+		`parseTime(value, "15:04")`: 1, `parseTime(value, "2006")`: 0,
+	} {
+		if got := mustCompile(t, Config{Columns: expressions(source)}).Warnings(); len(got) != want {
+			t.Errorf("%s has the warnings %q, want %d", source, got, want)
 		}
 	}
 }

@@ -22,6 +22,10 @@ type run struct {
 	rules typed.Rules
 	// passNils is true if the functions that convert a value give nil for nil.
 	passNils bool
+	// keepsNoise is true if the mapping asks for every digit: see dropNoise.
+	keepsNoise bool
+	// warnsOfYear is true if a literal layout of parseTime has no year.
+	warnsOfYear bool
 	// literals holds the strings and integers of the source.
 	literals map[string]bool
 	// layout is the last layout that parseTime found valid.
@@ -38,7 +42,7 @@ type recordState struct {
 	grew int
 	// hasExact is true once an expression may hold an exact.
 	hasExact bool
-	// yearless is true once parseTime has used a layout without a year.
+	// yearless is true once parseTime has given a year 0 that no column may get.
 	yearless bool
 
 	splitText, splitSep string

@@ -35,7 +35,8 @@ func (r *run) parseTime(a ...any) (any, error) {
 		}
 		r.layout = newLayout(text)
 	}
-	r.yearless = r.yearless || !r.layout.year
+	// A time of day alone needs no year, so a warning is enough.
+	r.yearless = r.yearless || !r.layout.year && (r.layout.day || !r.warnsOfYear)
 	return r.timeIn(&r.layout, s)
 }
 
