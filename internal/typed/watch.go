@@ -14,6 +14,8 @@ type Watched struct {
 	Rules Rules
 	// ClockDigits is true if a server reads a number as the digits of a time of day.
 	ClockDigits bool
+	// Reads lists the fields that the column's expression names.
+	Reads []string
 }
 
 // Watch notices what hints at a wrong mapping, though no record is refused: fields without a
@@ -26,13 +28,18 @@ type Watch struct {
 	empty, bare []int
 	rows        int64
 	found       record.Findings
+	// read holds the Reads of all columns.
+	read map[string]bool
 }
 
 // NewWatch returns a Watch for rows of these columns.
 func NewWatch(columns []Watched) *Watch {
-	w := &Watch{columns: columns}
+	w := &Watch{columns: columns, read: map[string]bool{}}
 	for i, c := range columns {
 		w.empty = append(w.empty, i)
+		for _, name := range c.Reads {
+			w.read[name] = true
+		}
 		if c.ClockDigits || (c.Class == Time || c.Class == Local || c.Class == Date) && c.Rules.Unit == "" && !c.Rules.Strict {
 			w.bare = append(w.bare, i)
 		}
@@ -70,8 +77,12 @@ func (w *Watch) Row(values []Value) {
 	}
 }
 
-// Unused notes a field that no column takes.
-func (w *Watch) Unused(name []byte) { w.found.NoteUnused(name) }
+// Unused notes a field without a column of its name, unless an expression reads it.
+func (w *Watch) Unused(name []byte) {
+	if !w.read[string(name)] {
+		w.found.NoteUnused(name)
+	}
+}
 
 // Report ends the Watch. Pass the context of Deliver, or one made from it.
 func (w *Watch) Report(ctx context.Context) {

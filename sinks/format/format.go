@@ -182,6 +182,11 @@ func (f *Format) prepareColumns() {
 			f.watched = append(f.watched, column.Watched)
 		}
 	}
+	if m, ok := m.(interface{ FieldsRead(column int) []string }); ok {
+		for i := range f.watched {
+			f.watched[i].Reads = m.FieldsRead(i)
+		}
+	}
 }
 
 func badKey(key, text string, args ...any) error {
