@@ -3,6 +3,8 @@ package record
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 )
 
 // Bounds of Findings. Records choose the names of their fields, and may choose their tables.
@@ -17,6 +19,8 @@ type Findings struct {
 	// Unused holds the names of fields that no column takes.
 	Unused  map[string]struct{}
 	Columns map[string]ColumnUse
+	// Table lists the columns of the sink's only table, if others can alter that. Or it is nil.
+	Table []string
 }
 
 // ColumnUse says what a column has got.
@@ -55,8 +59,16 @@ func (f *Findings) NoteColumn(name string, use ColumnUse) {
 	f.Columns[name] = ColumnUse{Rows: sum.Rows + use.Rows, Filled: sum.Filled || use.Filled, Unit: cmp.Or(sum.Unit, use.Unit)}
 }
 
-// Add adds all of other, and shares no memory with it.
+// Add adds all of other, and shares no memory with it. If the table was altered, it first forgets
+// what may no longer be true.
 func (f *Findings) Add(other *Findings) {
+	if other.Table != nil && !slices.Equal(f.Table, other.Table) {
+		if f.Table != nil {
+			clear(f.Unused)
+			maps.DeleteFunc(f.Columns, func(name string, _ ColumnUse) bool { return !slices.Contains(other.Table, name) })
+		}
+		f.Table = slices.Clone(other.Table)
+	}
 	for name := range other.Unused {
 		f.NoteUnused([]byte(name))
 	}

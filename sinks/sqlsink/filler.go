@@ -46,7 +46,7 @@ func (l *layout) fillerOf(t *Table) *filler {
 	f := &filler{layout: l, table: t, matcher: l.newMatcher(t), given: make([]bool, n), missed: make([]bool, n)}
 	watched := make([]typed.Watched, n)
 	for i, c := range t.Columns {
-		watched[i] = typed.Watched{Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits()}
+		watched[i] = typed.Watched{Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits(), Reads: c.reads}
 		f.marksDeletes = f.marksDeletes || SameName(c.Name, sinks.OpColumn)
 		if isOrigin(c.Name) && c.expression == "" {
 			f.origins = append(f.origins, originColumn{i, LowerASCII(c.Name)})
@@ -89,6 +89,9 @@ func (f *filler) appendRow(dst []Value, from *sinks.Row, deletes bool) ([]Value,
 func (f *filler) report(ctx context.Context) {
 	f.watch.Report(ctx)
 	var defaults record.Findings
+	if f.layout.names == nil {
+		defaults.Table = f.table.Stored.names()
+	}
 	for _, c := range f.table.Columns[len(f.layout.columns):] {
 		if c.stored.HasDefault {
 			defaults.NoteColumn(c.Name, record.ColumnUse{Filled: true})

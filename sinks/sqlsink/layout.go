@@ -42,6 +42,8 @@ type Column struct {
 	// depends on the record's value.
 	expression string
 	fromValue  bool
+	// reads lists the fields that the expression names.
+	reads []string
 }
 
 // takesAnyType tells whether the settings leave the column's type open.
@@ -116,7 +118,7 @@ func mappedColumns(m sinks.Mapper) []Column {
 			c.Kind = sinks.KindMicros
 		}
 		if p, ok := m.(*mapping.Program); ok {
-			c.expression = p.Expression(i)
+			c.expression, c.reads = p.Expression(i), p.FieldsRead(i)
 		}
 		c.fromValue = c.expression == "" && !isOrigin(name) || readsValue.MatchString(c.expression)
 		cols = append(cols, c)
