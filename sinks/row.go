@@ -107,6 +107,8 @@ type Preview struct {
 	Header []byte
 	// Line appends the line for a row. An error is the reason why the sink would refuse it.
 	Line func(dst []byte, row *Row) ([]byte, error)
+	// Caveat says why the destination may get something else than the lines show, or is "".
+	Caveat string
 	// Close releases the resources of the Preview. It may be nil.
 	Close func()
 	// Rows is set if Line takes the rows of [ApplyAll], and has the sink's options. If it is nil,

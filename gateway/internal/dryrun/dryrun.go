@@ -59,6 +59,9 @@ func Run(ctx context.Context, c Config) (Counts, error) {
 	if preview.Close != nil {
 		defer preview.Close()
 	}
+	if preview.Caveat != "" {
+		warnings = append(warnings, preview.Caveat)
+	}
 	for _, warning := range warnings {
 		c.Warn(warning)
 	}

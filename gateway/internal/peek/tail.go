@@ -46,6 +46,9 @@ func (r *Reader) Tail(ctx context.Context, q api.TailQuery) (api.Tail, error) {
 		}
 		defer r.previews.put(as)
 		answer.Header = as.Header
+		if as.Caveat != "" {
+			answer.Warnings = append(answer.Warnings, as.Caveat)
+		}
 	}
 	chosen := func(string) bool { return true }
 	if q.Topic != "" {
