@@ -115,17 +115,19 @@ func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 		return NothingToKeep(col.Name)
 	case v.Class == typed.Unchanged:
 		*v = Value{Class: typed.Unchanged}
+	case l.losesZeros(col, v):
+		return col.Refuse(errLeadingZeros)
 	case !v.IsNil():
 		given := *v
 		if err := l.fit(col, v); err != nil && l.widens(t, col, &given) {
 			t.filler.outgrown = l.target.AddColumns
 			return col.Refuse(l.errNarrow())
 		} else if err != nil {
-			return err
+			return l.advise(col, &given, err)
 		}
 		v.Bytes = c.keep(v.Bytes)
 	case col.Key:
-		return fmt.Errorf("column %q is part of the key and has no value", col.Name)
+		return l.errNoKey(col)
 	case col.Update != "" && (col.MayBeUnset || l.traits.Server):
 		return fmt.Errorf("column %q accumulates and has no value", col.Name)
 	case v.Class == Null, col.stored != nil && col.stored.HasDefault && col.Update == "":

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 
 	"forebay/internal/record"
@@ -24,8 +23,7 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
 		if s.fields {
 			var err error
-			// A table comes with an error if it must exist, and it may well exist.
-			if t, err = s.tableFor(s.target.Table, slices.Values([]*sinks.Row{from})); t == nil {
+			if t, err = s.previewTable(from); err != nil {
 				return dst, err
 			}
 		}
@@ -63,7 +61,34 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 		}
 		return append(append(dst, columns...), '\n'), nil
 	}
-	return sinks.Preview{Mapper: s.ownMapper(), Line: line, Rows: s.newRows(nil)}
+	preview := sinks.Preview{Mapper: s.ownMapper(), Line: line, Rows: s.newRows(nil)}
+	if s.fields {
+		preview.Caveat = "the table is not asked, so each row is shown as a new table would take it. " +
+			"The real one may leave out fields, give defaults, and convert or refuse values"
+		if s.target.Mode == Upsert && len(s.target.Key) == 0 {
+			preview.Rows.KeyNames = []string{"(primary key)"}
+		}
+	}
+	return preview
+}
+
+// previewTable returns a table for all fields of one row.
+func (l *layout) previewTable(row *sinks.Row) (*Table, error) {
+	found := l.newSurvey(l.newTable(l.target.Table))
+	found.showsAll = true
+	found.add(row)
+	// A table comes with an error if it must exist, and it may well exist.
+	t, err := found.propose()
+	if t == nil {
+		return nil, err
+	}
+	if row.Delete && len(t.keyNames()) == 0 { // any value may belong to the primary key
+		values, _ := l.fillerOf(t).appendRow(nil, row, true) // chunk.add reports the error
+		for i := range values {
+			t.Columns[i].Key = !values[i].IsNil() && values[i].Class != typed.Unchanged && !isOrigin(t.Columns[i].Name)
+		}
+	}
+	return t, nil
 }
 
 func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {

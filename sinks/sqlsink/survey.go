@@ -29,6 +29,8 @@ type survey struct {
 	filled bool
 	unwrap string
 	left   []typed.Field
+	// showsAll is true for a preview. The real table may have a column for a field that is null.
+	showsAll bool
 }
 
 func (l *layout) newSurvey(t *Table) *survey {
@@ -89,6 +91,9 @@ func (l *layout) errNarrow() error {
 	if l.target.AddColumns {
 		return errors.New(what + "change the column's type, which the sink could not do")
 	}
+	if !l.traits.Server {
+		return errors.New(what + "set addColumns = true if the sink has made the table, or else change the column's type")
+	}
 	return errors.New(what + "set addColumns = true to widen the column, or change its type")
 }
 
@@ -121,7 +126,7 @@ func (s *survey) propose() (*Table, error) {
 	named := namesOf(l.named)
 	for _, f := range s.fields.Columns() {
 		name, key := l.freeName(t, f.Name), f.Key && l.takesEventKey(t)
-		later := f.Kind == "" && l.target.AddColumns // the first value will tell the type
+		later := f.Kind == "" && l.target.AddColumns && !s.showsAll // its first value tells the type
 		if err := l.checkColumnName(name); err != nil && key {
 			return nil, fmt.Errorf("a field of the key cannot name a column: %w", err)
 		} else if err != nil || (later || len(t.Columns) >= l.maxColumns()) && !key && lookUp(named, f.Name) < 0 {
@@ -130,7 +135,7 @@ func (s *survey) propose() (*Table, error) {
 		t.Columns = append(t.Columns, Column{Name: name, Kind: "any", Rules: l.fieldRules, Key: key})
 		seen[name] = f.Values
 	}
-	if t.Stored == nil && !s.filled && len(t.Columns) == len(l.columns) {
+	if t.Stored == nil && !s.filled && !s.showsAll && len(t.Columns) == len(l.columns) {
 		return nil, Misfit.Mark(errors.New("the record has no field from which the table could be made"))
 	}
 	unknown := l.complete(t)
@@ -140,7 +145,7 @@ func (s *survey) propose() (*Table, error) {
 		}
 	}
 	if unknown == nil && t.Mode != Insert && len(t.keyNames()) == 0 {
-		unknown = errors.New("the table does not exist, and the records do not name their key: set key, or make the table with a primary key")
+		unknown = errors.New("a new table needs a key, and the records name none: set key, or make the table with a primary key")
 	}
 	return t, unknown
 }

@@ -40,6 +40,8 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Names", c.names)
 	t.Run("Grows", c.grows)
 	t.Run("Required", c.required)
+	t.Run("Advice", c.advice)
+	t.Run("Unseen", c.unseen)
 	t.Run("Each", c.each)
 	t.Run("Awaited", c.awaited)
 	t.Run("Changes", c.changes)
@@ -164,6 +166,14 @@ func (c FieldCases) grows(t *testing.T) {
 	Deliver(t, sink, 1, 3, recs[2:], 2)
 	c.DB.Expect(t, "SELECT later FROM grows WHERE price IN (10, 10.75) ORDER BY _offset", "NULL 10")
 	auditFinds(t, sink, recs[:2])
+
+	// A column that the sink has added is widened too.
+	target.Table, target.Mode, target.Key = "grows_keyed", sqlsink.Upsert, []string{"id"}
+	sink = Open(t, c.sink(t, target, ofJSON()), 1, 1)
+	for i, line := range []string{`{"id":1}`, `{"id":1,"n":1,"ok":true,"l":[],"d":0.5}`, `{"id":1,"n":1.5}`} {
+		Deliver(t, sink, 1, uint64(1+i), Lines(line))
+	}
+	c.DB.Expect(t, "SELECT id FROM grows_keyed WHERE n = 1.5", "1")
 }
 
 func (c FieldCases) required(t *testing.T) {
