@@ -3,6 +3,7 @@ package mapping
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
@@ -108,14 +109,26 @@ func (p *Program) readEvent(rec *record.Record, keyed bool) (err error) {
 
 // keepsEvent evaluates "when". One that was written without deletes in mind would leave them out.
 func (p *Program) keepsEvent() (bool, error) {
-	if reads := p.unwrapper.reads[p.when]; p.event.deletes && !reads.identifiers["op"] {
-		for name := range reads.fields {
-			if envelope.Find(p.event.fields, name) == nil {
-				return false, errors.New(`mapping when: reads a field of row, and a delete has only its key: write op == "d" || … to keep deletes`)
-			}
+	keep, err := p.keeps()
+	if keep || !p.event.deletes {
+		return keep, err
+	}
+	for name := range p.unwrapper.reads[p.when].fields {
+		if envelope.Find(p.event.fields, name) == nil && p.whenNeedsRow() {
+			return false, errors.New(`mapping when: reads a field of row, and a delete has only its key: write op == "d" || … to keep deletes`)
 		}
 	}
-	return p.keeps()
+	return false, err
+}
+
+// whenNeedsRow tells whether "when" gets as far as reading row, for this event. It spoils row.
+func (p *Program) whenNeedsRow() bool {
+	if p.bind(p.when) != nil {
+		return false
+	}
+	p.env["row"] = false // reading a field of it fails, even by ?.
+	_, err := p.interpret(p.when)
+	return err != nil
 }
 
 // checkEvent refuses what "when" has kept and no row can stand for.
@@ -154,6 +167,9 @@ func (p *Program) finishEvent(row *sinks.Row, rows *sinks.Rows) error {
 		if row.Cells[i].Class == typed.Unchanged && !rows.Keyed {
 			return errUnchanged(p.names[i])
 		}
+		if err := p.decodeList(i, &row.Cells[i]); err != nil {
+			return err
+		}
 	}
 	if rows.ColumnsOnly || p.value != nil || row.Delete {
 		return nil
@@ -179,6 +195,39 @@ func (p *Program) finishEvent(row *sinks.Row, rows *sinks.Rows) error {
 	if row.Value = append(flat, '}'); cap(row.Value) <= keepFlatBytes {
 		p.unwrapper.flat = row.Value
 	}
+	return nil
+}
+
+// decodeList reads a list of decimals or times without a schema, by its column's stated type. A
+// sink that keeps lists as JSON would store base64 and bare numbers.
+func (p *Program) decodeList(column int, cell *typed.Value) error {
+	if !cell.Connect || cell.Class != typed.JSON {
+		return nil
+	}
+	name := p.names[column]
+	kind, isList := strings.CutSuffix(p.declared[name].kind, "[]")
+	if !isList {
+		return nil
+	}
+	element, rules := sinks.TypeOf(kind), p.Rules(column)
+	if element.Class != typed.Decimal && !element.Class.IsTemporal() {
+		return nil
+	}
+	items, err := p.short.scanner.List(nil, cell.Bytes)
+	list := []byte{'['}
+	for i := 0; i < len(items) && err == nil; i++ {
+		if i > 0 {
+			list = append(list, ',')
+		}
+		if items[i].Connect = true; !items[i].IsNil() {
+			err = typed.Convert(&element, &rules, &items[i])
+		}
+		list = envelope.AppendJSON(list, &items[i])
+	}
+	if err != nil {
+		return fmt.Errorf("column %q is %s[] and %w", name, element.SQL, err)
+	}
+	*cell = typed.Value{Class: typed.JSON, Checked: true, Bytes: append(list, ']')}
 	return nil
 }
 

@@ -58,6 +58,7 @@ func TestUnwrap(t *testing.T) {
 	var lines sinks.Rows
 	files, upsert := sinks.Rows{ColumnsOnly: true}, sinks.Rows{Keyed: true, ColumnsOnly: true, KeyNames: []string{"id"}}
 	column := func(name, value string) Config { return Config{Columns: []Column{{Name: name, Value: value}}} }
+	ofType := func(name, typ string) Config { return Config{Columns: []Column{{Name: name, Type: typ}}} }
 	value := func(v string) record.Record { return record.Record{Value: []byte(v)} }
 	connect := Config{Unwrap: "connect"}
 	for name, c := range map[string]struct {
@@ -84,6 +85,12 @@ func TestUnwrap(t *testing.T) {
 		"a truncate":                 {Config{}, upsert, truncate, "is a truncate"},
 		"a truncate, left out":       {Config{When: `op != "t"`}, upsert, truncate, "left out"},
 		"when forgets deletes":       {Config{When: `row.mood == "glad"`}, upsert, deleted, `write op == "d"`},
+		"when names another op":      {Config{When: `op != "t" && row.mood == "glad"`}, upsert, deleted, `write op == "d"`},
+		"when names deletes in vain": {Config{When: `op in ["u", "d"] && row?.mood == "glad"`}, upsert, deleted, `write op == "d"`},
+		"when wants no deletes":      {Config{When: `op != "d" && row.mood == "glad"`}, upsert, deleted, "left out"},
+		"when wants another table":   {Config{When: `source.table == "x" && row.qty > 1`}, upsert, deleted, "left out"},
+		"when reads the key":         {Config{When: `row.id > 3`}, upsert, deleted, "left out"},
+		"when fails on a delete":     {Config{When: `op != "t" && row.qty > 1`}, upsert, deleted, `write op == "d"`},
 		"when keeps deletes":         {Config{When: `op == "d" || row.qty > 1`}, upsert, deleted, "<delete id=3>"},
 		"when cannot judge":          {Config{When: `source.table != "usual"`}, upsert, tombstone, "left out"},
 		"when leaves out no event":   {Config{When: `topic != ""`}, upsert, value("x"), "left out"},
@@ -91,6 +98,10 @@ func TestUnwrap(t *testing.T) {
 		"source, interpreted":        {column("x", "source.lsn > 0"), upsert, first, "<true id=1>"},
 		"a decimal":                  {column("x", "scaled(row.price, 2)"), upsert, first, "<1999 id=1>"},
 		"a decimal without a schema": {column("x", "connectDecimal(row.price, 2)"), upsert, bare[0], "<19.99 id=1>"},
+		"decimals without a schema":  {ofType("prices", "decimal(8,2)[]"), files, bare[0], "<[1.50,-0.01] id=1>"},
+		"a nil among them":           {ofType("prices", "decimal(8,2)[]"), files, bare[1], "<[null] id=2>"},
+		"dates without a schema":     {ofType("days", "date[]"), files, bare[0], `<["2026-03-01"] id=1>`},
+		"a list of another type":     {ofType("tags", "date[]"), files, bare[0], `column "tags"`},
 		"each":                       {Config{Unwrap: "connect", Each: "map(row.days, {{d: #}})"}, lines, flat[0], `{"d":"2026-03-01"}`},
 		"Connect's tombstone":        {connect, upsert, flat[8], "set deleteOnNil"},
 		"with deleteOnNil":           {connect, sinks.Rows{DeleteOnNil: true, ColumnsOnly: true}, flat[8], "<delete id=3>"},
