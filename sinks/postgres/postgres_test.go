@@ -61,6 +61,7 @@ func TestPostgres(t *testing.T) {
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
 	t.Run("Restricted", func(t *testing.T) { restricted(t, f.New(t)) })
 	t.Run("Writes", func(t *testing.T) { sqltest.Writes(t, f.New(t)) })
+	t.Run("Model", f.Model(true).Run)
 	t.Run("Tables", func(t *testing.T) { tables(t, f.New(t)) })
 	t.Run("Conformance", f.Conformance)
 }

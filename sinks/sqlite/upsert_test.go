@@ -97,6 +97,10 @@ func (w writable) Scripted(t testing.TB, target sqlsink.Target, columns ...strin
 
 func TestABatchActsLikeItsRecords(t *testing.T) { sqltest.Writes(t, writable(dbPath(t))) }
 
+func TestModel(t *testing.T) {
+	sqltest.Model{Records: chunkRows, New: func(t *testing.T) sqltest.Writable { return writable(dbPath(t)) }}.Run(t)
+}
+
 func TestANameWithADatabaseMakesNoSecondTable(t *testing.T) {
 	for _, name := range []string{"main.orders", "shop.Orders"} {
 		path := dbPath(t)
