@@ -9,7 +9,8 @@ import (
 )
 
 // describeSQL locks a table against changes of its definition. It then reads the columns, the
-// unique indexes, and the traits of the table and its partitions. A domain counts as its base.
+// unique indexes, the traits of the table and its partitions, and detail.indexed. A domain counts
+// as its base.
 const describeSQL = `LOCK TABLE ONLY $table IN ROW EXCLUSIVE MODE;
 SELECT a.attname, format_type(b.id, b.modifier), format_type(b.id, -1), NOT (a.attnotnull OR t.typnotnull),
 	a.attgenerated <> '', a.attidentity, t.typtype = 'd', CASE
@@ -31,7 +32,10 @@ SELECT bool_or(relpersistence <> 'p' OR relkind = 'f'), bool_or(relhastriggers O
 	bool_or(relrowsecurity OR relhasrules), bool_or(relhasrules)
 FROM pg_class WHERE oid = ANY ($tree);
 SELECT bool_or(NOT g.tgisinternal), bool_or(k.conrelid = g.tgrelid), bool_or(k.confrelid = g.tgrelid)
-FROM pg_trigger g LEFT JOIN pg_constraint k ON k.oid = g.tgconstraint AND k.contype = 'f' WHERE g.tgrelid = ANY ($tree)`
+FROM pg_trigger g LEFT JOIN pg_constraint k ON k.oid = g.tgconstraint AND k.contype = 'f' WHERE g.tgrelid = ANY ($tree);
+SELECT DISTINCT CASE a.attgenerated WHEN '' THEN a.attname END FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid
+WHERE i.indrelid = ANY ($tree) AND (i.indisunique OR i.indisexclusion) AND a.attnum > 0
+	AND (a.attnum = ANY (i.indkey) OR concat(i.indexprs, i.indpred) ~ (':varattno (0|' || a.attnum || ') '))`
 
 // detail is the [sqlsink.Stored.Detail] of a table.
 type detail struct {
@@ -43,6 +47,9 @@ type detail struct {
 	// then affect another.
 	cyclic  bool
 	columns map[string]columnDetail
+	// indexed names the columns that unique indexes read, also in expressions and conditions. ""
+	// stands for a generated one.
+	indexed []string
 }
 
 type columnDetail struct {
@@ -81,7 +88,7 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 	refers, referred := links[1] == "t", links[2] == "t"
 	d := &detail{noCopy: traits[2] == "t", triggers: traits[3] == "t" || links[0] == "t", cyclic: refers && referred}
 	stored.Detail, stored.Triggers, stored.OnlyRefers = d, traits[1] == "t", !d.triggers && !referred
-	stored.Unique = indexesOf(results[2])
+	stored.Unique, d.indexed = indexesOf(results[2]), slices.Concat(results[5]...)
 	stored.Columns, d.columns = columnsOf(results[1], stored.Unique, found[0][0] == "v")
 	return stored, nil
 }

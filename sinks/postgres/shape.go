@@ -177,18 +177,11 @@ func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
 // there may be other ways.
 func (s *shape) noticed() (columns []int, ok bool) {
 	d := detailOf(s.t)
-	var names []string
-	for _, x := range s.t.Stored.Unique {
-		if !s.contested(x) {
-			continue
-		}
-		if !x.Whole || slices.Contains(x.Columns, "") {
-			return nil, false
-		}
-		names = append(names, x.Columns...)
+	if slices.Contains(d.indexed, "") {
+		return nil, false
 	}
 	for i, u := range s.uses {
-		if c := &s.t.Columns[i]; !c.Key && !u.omitted && (u.id || slices.Contains(names, c.Name)) {
+		if c := &s.t.Columns[i]; !c.Key && !u.omitted && (u.id || slices.Contains(d.indexed, c.Name)) {
 			columns = append(columns, i)
 		}
 	}

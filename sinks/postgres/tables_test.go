@@ -151,6 +151,13 @@ func hotKey(t *testing.T, d *sqltest.DB) {
 	d.Exec(t, "CREATE TABLE hot (id int PRIMARY KEY, mail text UNIQUE, big text, n int)")
 	sqltest.Play(t, d.Scripted(t, sqltest.ByID("hot"), "id", "mail", "big", "n"), 1, "1,m,a,1 "+strings.Repeat("1,m,=,2 ", 100)+"1,m,=,3")
 	d.Expect(t, "SELECT big, n, ctid::text FROM hot", "a|3|(0,2)")
+
+	d.Exec(t, "CREATE TABLE users (id int PRIMARY KEY, mail text, gone int, n int)", "CREATE UNIQUE INDEX ON users (lower(mail)) WHERE gone IS NULL")
+	sink := d.Scripted(t, sqltest.ByID("users"), "id", "mail", "gone", "n")
+	sqltest.Play(t, sink, 1, strings.Repeat("1,m,,2 ", 100)+"1,m,,3")
+	d.Expect(t, "SELECT n, ctid::text FROM users", "3|(0,2)")
+	sqltest.Play(t, sink, 2, "2,x 2,M 2,x", 1)
+	sqltest.Play(t, sink, 3, "2,M,1 2,M 2,M,1", 1)
 }
 
 func partition(t *testing.T, d *sqltest.DB) {
