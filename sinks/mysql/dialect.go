@@ -72,12 +72,12 @@ func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error)
 		sinks.KindInterval: "VARCHAR(80)", // a TIME ends after 34 days
 	}[c.Kind]
 	switch digits, places, decimal := sinks.ParseDecimalKind(c.Kind); {
+	case strings.HasSuffix(c.Kind, "[]"): // also of decimals
+		return typeOf("JSON"), nil
 	case decimal && digits <= maxDigits && places <= maxPlaces:
 		return typeOf(fmt.Sprintf("DECIMAL(%d,%d)", digits, places)), nil
 	case c.Kind == sinks.KindDecimal && c.Rules.Strict:
 		return typeOf(fmt.Sprintf("DECIMAL(%d,%d)", maxDigits, maxPlaces)), nil
-	case strings.HasSuffix(c.Kind, "[]"):
-		return typeOf("JSON"), nil
 	case known:
 		return typeOf(sql), nil
 	case c.Update != "":

@@ -18,6 +18,8 @@ func applicationTables(t *testing.T, f *sqltest.Flavor) {
 	d := f.New(t)
 	t.Run("Upserts", func(t *testing.T) { upserts(t, d) })
 	t.Run("Writes", func(t *testing.T) { sqltest.Writes(t, d) })
+	t.Run("Model", f.Model(false).Run)
+	t.Run("ChangeEvents", func(t *testing.T) { changeEvents(t, d) })
 	t.Run("Namesakes", func(t *testing.T) { namesakes(t, d) })
 	t.Run("Zones", func(t *testing.T) { zones(t, d) })
 	t.Run("Partition", func(t *testing.T) {
