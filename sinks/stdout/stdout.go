@@ -73,7 +73,7 @@ func New(cfg Config) (*Sink, error) {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, err
 	}
-	return &Sink{cfg: cfg, encoder: encoder.For(cfg.Mapper)}, nil
+	return &Sink{cfg: cfg, encoder: encoder}, nil
 }
 
 // Destination is the same for all stdout sinks, because a process has one standard output.
