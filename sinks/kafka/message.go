@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/registry"
 )
 
 const (
@@ -225,7 +227,9 @@ func (b *builder) setHeaders(row *sinks.Row) error {
 	}
 	if b.headers < 0 {
 		for _, h := range rec.Headers {
-			add(string(h.Key), h.Value)
+			if !m.outdates(h.Key, rec) {
+				add(string(h.Key), h.Value)
+			}
 		}
 	} else if v := row.Columns[b.headers]; v != nil && !b.addJSON(v, add) {
 		return wrongCell("headers", v, `JSON such as [["k","v"]] or {"k":"v"}, or nil`)
@@ -245,6 +249,18 @@ func (b *builder) setHeaders(row *sinks.Row) error {
 		add("forebay.offset", b.claim(strconv.AppendInt(b.text, rec.Offset, 10)))
 	}
 	return nil
+}
+
+// outdates tells whether a header of rec names the schema of a key or value that m has replaced.
+// Consumers would decode the new bytes with that schema.
+func (m *message) outdates(header []byte, rec *record.Record) bool {
+	switch string(header) {
+	case registry.KeyHeader:
+		return !bytes.Equal(m.Key, rec.Key)
+	case registry.ValueHeader:
+		return !bytes.Equal(m.Value, rec.Value)
+	}
+	return false
 }
 
 // addJSON adds the headers of a list of pairs, or of an object. It tells whether v is either.
