@@ -2,6 +2,7 @@ package sinks
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"forebay/internal/typed"
@@ -33,11 +34,17 @@ type Rows struct {
 	KeyNames []string
 	// ColumnsOnly is true if the sink does not read Row.Value, so the mapper need not build it.
 	ColumnsOnly bool
+	// Room bounds the memory for the rows that "each" makes of a record, in bytes. Beyond it the
+	// mapper gives [ErrNoRoom]. With 0, only the mapper's own limits hold.
+	Room int
 
 	// List is valid until the mapper is called again, and no longer than its record. The sink
 	// writes all these rows, or refuses the record.
 	List []Row
 }
+
+// ErrNoRoom is no reason to refuse a record. The sink must map it again without [Rows.Room].
+var ErrNoRoom = errors.New("the rows of the record need more room")
 
 // keepFields bounds the memory that each further row keeps for the next record.
 const keepFields = 128

@@ -34,6 +34,7 @@ func (p *Program) addItems(rows *sinks.Rows) error {
 	if n > MaxRows {
 		return fmt.Errorf("mapping each: %w for one record: more than %d rows", ErrBudget, MaxRows)
 	}
+	size := 0
 	for i := range n {
 		if p.item = (item{there: true, index: i}); at != nil {
 			p.item.value = at(i)
@@ -41,8 +42,12 @@ func (p *Program) addItems(rows *sinks.Rows) error {
 			p.item.raw = &p.short.items[i]
 		}
 		p.short.item.set(p.item.raw)
-		if err := p.addItem(rows); err != nil {
+		added, err := p.addItem(rows)
+		if err != nil {
 			return sinks.InRow(err, i, n)
+		}
+		if size += added; rows.Room > 0 && size > rows.Room {
+			return sinks.ErrNoRoom
 		}
 	}
 	return nil
@@ -69,20 +74,22 @@ func (p *Program) items() (n int, at func(int) any, err error) {
 	return n, at, nil
 }
 
-func (p *Program) addItem(rows *sinks.Rows) (err error) {
+// addItem adds the row of the current item, and returns its size.
+func (p *Program) addItem(rows *sinks.Rows) (size int, err error) {
 	row := rows.Add(p.run.rec)
 	if _, isMap := p.item.value.(map[string]any); p.value != nil || rows.ColumnsOnly && isMap {
 		row.Value = []byte{}
 	} else if row.Value, err = p.itemValue(); err != nil {
-		return fmt.Errorf("mapping each: %w", err)
+		return 0, fmt.Errorf("mapping each: %w", err)
 	}
 	if err := p.fillRow(row, rows); err != nil {
-		return err
+		return 0, err
 	}
-	if err := p.run.payBytes(sizeOf(row)); err != nil {
-		return fmt.Errorf("mapping each: %w in the rows of one record", err)
+	size = sizeOf(row)
+	if err := p.run.payBytes(size); err != nil {
+		return 0, fmt.Errorf("mapping each: %w in the rows of one record", err)
 	}
-	return nil
+	return size, nil
 }
 
 // itemValue returns text and bytes as they are, and any other item as JSON. It never returns nil,
