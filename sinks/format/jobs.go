@@ -16,11 +16,13 @@ const (
 	ownBudget = 48 << 20
 	// spareJobs keep the cores busy while the caller fills one job and empties another.
 	spareJobs = 2
+	// jobSpareBytes is for a compressor, or for the rows of one record before they are encoded.
+	jobSpareBytes = 1 << 20
 )
 
 // jobBytes is what a job takes from the budget: for its records, their rows, the sealed rows and a
 // compressor.
-func (f *Format) jobBytes() int64 { return 5*int64(f.chunkBytes) + 1<<20 }
+func (f *Format) jobBytes() int64 { return 5*int64(f.chunkBytes) + jobSpareBytes }
 
 // job is work for another goroutine: a slice to map, or the rows of a part to seal.
 type job struct {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"forebay/internal/record"
+	"forebay/sinks"
 )
 
 // The memory of a record and of a header in a slice, besides their bytes.
@@ -70,6 +71,7 @@ func (f *Format) mapSlice(ctx context.Context, j *job, wanted func(folder []byte
 	s := &j.slice
 	if s.encoder == nil {
 		s.encoder = f.newEncoder()
+		s.encoder.rows.Room = jobSpareBytes
 	}
 	s.encoder.begin(wanted)
 	defer s.encoder.end(ctx)
@@ -83,6 +85,10 @@ func (f *Format) mapSlice(ctx context.Context, j *job, wanted func(folder []byte
 		refused, err := s.encoder.add(counting, rec, &j.rows)
 		if err != nil {
 			return err
+		}
+		if errors.Is(refused, sinks.ErrNoRoom) {
+			s.encoder = nil // its mapper still holds the whole list
+			break
 		}
 		if refused != nil { // the reason may point into the mapper's memory
 			s.refusals = append(s.refusals, refusal{rec, errors.New(refused.Error())})
@@ -169,7 +175,7 @@ func (s *slicer) finish(ctx context.Context, j *job) error {
 	if err := s.addChunk(&j.rows); err != nil {
 		return err
 	}
-	if done.size >= s.jobRowBytes() {
+	if done.size >= s.jobRowBytes() || done.mapped < len(done.records) {
 		s.limit = min(s.limit, done.weight/2)
 	} else if done.size < s.chunkBytes/2 {
 		s.limit = min(max(s.limit, done.weight*2), s.chunkBytes)
