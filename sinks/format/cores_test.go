@@ -18,6 +18,7 @@ import (
 	pq "github.com/parquet-go/parquet-go"
 
 	"forebay/internal/base/budget"
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/format"
@@ -213,10 +214,15 @@ func TestAJobsTroubleReachesTheCaller(t *testing.T) {
 
 func TestManyCoresKeepToTheBudget(t *testing.T) {
 	useCores(t, 64)
-	m := columns(t, "a", "value", "b", "value", "c", "value")
-	f := newFormat(t, format.Config{Format: format.Parquet, Mapper: m, Layout: format.Layout{RowGroupBytes: 4 << 20}})
-	if peak := formattest.PeakHeap(formattest.Large(1, 1, 40<<10), func(b record.Batch) { discard(t, f, b) }); peak > 64<<20 {
-		// 48 for jobs, the rest as on one core.
-		t.Errorf("the heap grew by %d MiB for rows of 120 MiB", peak>>20)
+	pairs := []string{"a", "value", "b", "value", "c", "value"}
+	for i := range 17 { // with zstd, the rows of so many columns are gathered first
+		pairs = append(pairs, fmt.Sprint("n", i), "offset")
+	}
+	for compression, group := range map[format.Compression]setting.Size{format.None: 4 << 20, format.Zstd: 12 << 20} {
+		f := newFormat(t, format.Config{Format: format.Parquet, Compression: compression, Mapper: columns(t, pairs...), Layout: format.Layout{RowGroupBytes: group}})
+		peak := formattest.PeakHeap(formattest.Large(1, 1, 40<<10), func(b record.Batch) { discard(t, f, b) })
+		if peak > 48<<20+4*uint64(group) { // 48 for jobs, the rest as on one core
+			t.Errorf("%s: the heap grew by %d MiB for rows of 120 MiB", compression, peak>>20)
+		}
 	}
 }

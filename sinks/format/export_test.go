@@ -6,7 +6,7 @@ import "forebay/sinks"
 func (f *Format) SetWaitingBytes(n int) { f.waitingBytes = n }
 
 // SetChunkBytes makes slices and pages smaller.
-func (f *Format) SetChunkBytes(n int) { f.chunkBytes = n }
+func (f *Format) SetChunkBytes(n int) { f.chunkBytes, f.sealBytes = n, n*f.sealBytes/f.chunkBytes }
 
 // ShareMapper lets all jobs call the mapper at the same time.
 func (f *Format) ShareMapper() { f.clone = func() sinks.Mapper { return f.cfg.Mapper } }

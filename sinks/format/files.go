@@ -153,10 +153,10 @@ func (s *files) wholeGrown() error {
 
 // grown opens a part, and passes its rows on if they are enough.
 func (s *files) grown(p *part) error {
-	if err := s.openPart(p); err != nil || p.rows.size() < s.chunkBytes {
+	if err := s.openPart(p); err != nil || p.rows.size() < s.sealBytes {
 		return err
 	}
-	if !s.seals() || p.rows.size() > s.jobRowBytes() {
+	if !s.seals() || p.rows.size() > s.sealBytes+s.chunkBytes {
 		return s.flush(p)
 	}
 	j, err := s.sealing.take()

@@ -123,8 +123,9 @@ type Format struct {
 	path *partition.Template
 	// waitingBytes is the constant of that name. Tests lower it.
 	waitingBytes int
-	// chunkBytes is the size from which an open file's rows are sealed.
-	chunkBytes int
+	// chunkBytes is the size of a slice. sealBytes is the size from which an open file's rows are
+	// sealed. It is no smaller.
+	chunkBytes, sealBytes int
 	// watched lists the mapping's columns. It is nil if the format does not write them.
 	watched []typed.Watched
 	// clone copies the mapper for another goroutine. It is nil if that cannot be done.
@@ -147,7 +148,7 @@ func New(cfg Config) (*Format, error) {
 	cfg.Compression = cmp.Or(cfg.Compression, None)
 	cfg.Encoding = cmp.Or(cfg.Encoding, lines.Base64)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	f := &Format{cfg: cfg, waitingBytes: waitingBytes, chunkBytes: ChunkBytes, budget: budget.New(ownBudget)}
+	f := &Format{cfg: cfg, waitingBytes: waitingBytes, chunkBytes: ChunkBytes, sealBytes: ChunkBytes, budget: budget.New(ownBudget)}
 	if m, ok := cfg.Mapper.(*mapping.Program); ok {
 		f.clone = func() sinks.Mapper { return m.Clone() }
 	}
@@ -231,7 +232,8 @@ func (f *Format) prepareParquet() (err error) {
 	if size := c.Layout.RowGroupBytes; size < leastRowGroup || size > mostRowGroup {
 		errs = append(errs, badKey("rowGroupBytes", "is %v: want 1MiB to 1GiB", size))
 	}
-	f.chunkBytes = min(parquet.PagesBytes, int(c.Layout.RowGroupBytes)/maxOpen)
+	f.sealBytes = min(sealBytesOf(c.Compression, len(sinks.Columns(c.Mapper))), int(c.Layout.RowGroupBytes)/maxOpen)
+	f.chunkBytes = min(parquet.PagesBytes, f.sealBytes)
 	if c.Lines.Newlines != "" && c.Lines.Newlines != lines.KeepNewlines {
 		errs = append(errs, badKey("newlines", `has no effect on format "parquet": remove it`))
 	}

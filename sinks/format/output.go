@@ -56,6 +56,17 @@ func (t *tools) compressor() (*zstd.Encoder, error) {
 		zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20))
 }
 
+// mostSealBytes is what fits into a job that only seals.
+const mostSealBytes = 3 * parquet.PagesBytes
+
+// sealBytesOf returns a good size for one page of each column together. A codec finds repeated
+// values only within a page. Gathering rows for larger pages costs a copy, so snappy, which is
+// chosen for its speed, gets smaller ones.
+func sealBytesOf(compression Compression, columns int) int {
+	page := map[Compression]int{Snappy: 40 << 10, Gzip: 160 << 10, Zstd: 160 << 10}[compression]
+	return min(max(columns*page, parquet.PagesBytes), mostSealBytes)
+}
+
 // seals tells whether [Format.seal] has any work.
 func (f *Format) seals() bool { return f.schema != nil || f.cfg.Compression == Gzip }
 

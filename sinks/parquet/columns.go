@@ -8,7 +8,7 @@ import (
 )
 
 // keepBytes bounds the memory of Columns or Pages that are used again.
-const keepBytes = 4 << 20
+const keepBytes = 5 << 20
 
 // leafBuffer holds the content of one page.
 type leafBuffer struct {
