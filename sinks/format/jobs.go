@@ -22,7 +22,7 @@ const (
 
 // jobBytes is what a job takes from the budget: for its records, their rows, the sealed rows and a
 // compressor.
-func (f *Format) jobBytes() int64 { return 5*int64(f.chunkBytes) + jobSpareBytes }
+func (f *Format) jobBytes() int64 { return int64(3*f.chunkBytes + 2*f.sealBytes + jobSpareBytes) }
 
 // job is work for another goroutine: a slice to map, or the rows of a part to seal.
 type job struct {

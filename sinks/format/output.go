@@ -56,7 +56,7 @@ func (t *tools) compressor() (*zstd.Encoder, error) {
 		zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20))
 }
 
-// mostSealBytes is what fits into a job that only seals.
+// mostSealBytes keeps a job small enough that the default budget has five.
 const mostSealBytes = 3 * parquet.PagesBytes
 
 // sealBytesOf returns a good size for one page of each column together. A codec finds repeated
