@@ -128,6 +128,9 @@ func (s ServerSink) Owners(ctx context.Context) (names []string, err error) {
 // OwnersIn is Owners on a given connection.
 func (s *Sink) OwnersIn(ctx context.Context, tx Querier) (names []string, err error) {
 	shares, err := s.readShares(ctx, tx)
+	if NoTable.Is(err) {
+		return nil, nil
+	}
 	for _, share := range shares {
 		names = append(names, share.sink)
 	}

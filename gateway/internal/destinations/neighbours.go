@@ -10,15 +10,21 @@ import (
 )
 
 // checkNeighbours refuses a change among sinks that share a destination, if two of them would
-// write the same records into it. A destination that does not answer passes.
+// write the same records into it.
 func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink sinks.Sink) error {
 	neighbours := cl.config.Sinks[name].Neighbours
 	sharer, ok := sink.(sinks.Sharer)
-	if !ok || neighbours == nil || len(neighbours.Apart) == 0 {
+	if !ok || neighbours == nil {
 		return nil
 	}
 	inLog := name
+	if was, begun := cl.lane.Value(formerKey(name)); begun && routesOf(cl.lane, name) == nil {
+		inLog = was // a crash has interrupted the rename
+	}
 	if _, known := cl.lane.Sink(name); !known {
+		if len(neighbours.Apart) == 0 {
+			return nil // it meets any earlier owner when it opens
+		}
 		if was := cl.formerName(ctx, name, sink); was != "" {
 			if other := cl.rival(ctx, was, neighbours.Apart); other != "" {
 				return fmt.Errorf("either it or sink %s may be sink %s under a new name: rename that sink first, and add the other afterwards", other, was)
@@ -26,17 +32,46 @@ func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink sinks.
 			inLog = was
 		}
 	}
-	for _, other := range neighbours.Apart {
-		topic := cl.takenOver(name, inLog, other)
+	for _, other := range cl.lane.Sinks() {
+		_, configured := cl.config.Sinks[other.Name]
+		left := !configured && other.Name != inLog && !cl.neverOpened(other.Name)
+		if !left && !slices.Contains(neighbours.Apart, other.Name) {
+			continue
+		}
+		topic := cl.takenOver(name, inLog, other.Name)
 		if topic == "" {
 			continue
 		}
-		if owners, _ := sharer.Owners(ctx); slices.Contains(owners, other) {
+		place, err := Find(ctx, sink)
+		if err != nil {
+			return err
+		}
+		switch shares, err := cl.sharesWith(ctx, sharer, place, &other); {
+		case err != nil:
+			return fmt.Errorf("it may repeat records of topic %q that sink %s writes, and its database does not answer: %w. "+
+				"Keep the old names and topics until it does", topic, other.Name, err)
+		case shares:
 			return fmt.Errorf("it would write records of topic %q that sink %s writes into the same table. "+
-				"Run `forebay drain` with the old topics, and then move the topic. A new sink also needs startFrom = \"newest\"", topic, other)
+				"Run `forebay drain` with the old topics, and then move the topic. A new sink also needs startFrom = \"newest\"", topic, other.Name)
 		}
 	}
 	return nil
+}
+
+// sharesWith tells whether another sink writes into the destination at place. The place of a table
+// on a server names no database, so only the stored owners can tell two such places apart.
+func (cl *claimer) sharesWith(ctx context.Context, sharer sinks.Sharer, place string, other *record.SinkState) (bool, error) {
+	owners, err := sharer.Owners(ctx)
+	was, _ := cl.lane.Value(formerKey(other.Name))
+	switch {
+	case slices.Contains(owners, other.Name), slices.Contains(owners, was):
+		return true, nil
+	case other.Destination != place:
+		return false, nil
+	case cl.neverOpened(other.Name):
+		return true, nil // it has yet to store its name
+	}
+	return false, err
 }
 
 // rival returns another new sink that would continue the sink was, or "".
