@@ -48,6 +48,7 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 	r := &rowReader{
 		layout: s.layout, at: s.originIn(s.Table().Columns), rows: s.newRows(nil),
 		access: access, release: release, tables: map[string]*readTable{},
+		filled: filledCells{streams: map[readback.Stream]map[cellBlock]cellBits{}},
 	}
 	switch {
 	case s.target.Mode != Insert:
@@ -72,6 +73,7 @@ type rowReader struct {
 	release func()
 	tables  map[string]*readTable
 	notes   []string
+	filled  filledCells
 
 	rows   *sinks.Rows
 	chunk  chunk
@@ -83,8 +85,10 @@ type readTable struct {
 	*Table
 	at          origin
 	comparisons []Comparison
-	// skipped lists the columns that are not compared.
-	skipped []int
+	// defaulted lists the columns in which an absent field gives the default. lacked marks those
+	// that some record has left to it.
+	defaulted []int
+	lacked    map[int]bool
 }
 
 func (r *rowReader) Close() { r.release() }
@@ -107,7 +111,7 @@ func (r *rowReader) table(ctx context.Context, name string) (*readTable, error) 
 	if t := r.tables[name]; t != nil {
 		return t, nil
 	}
-	t := &readTable{Table: r.newTable(name), at: r.at, comparisons: make([]Comparison, len(r.columns))}
+	t := &readTable{Table: r.newTable(name), at: r.at, comparisons: make([]Comparison, len(r.columns)), lacked: map[int]bool{}}
 	err := r.access(ctx, func(db TableReader) (err error) {
 		if t.Stored, err = db.Describe(ctx, name); err != nil || t.Stored == nil {
 			return err
@@ -141,9 +145,7 @@ func (r *rowReader) compareColumns(db TableReader, t *readTable) error {
 		is := t.Stored.column(c.Name)
 		isPart := slices.Contains([]int{t.at.receiver, t.at.topic, t.at.partition, t.at.offset}, i)
 		if r.fields && is != nil && is.HasDefault && !isPart {
-			r.note("Column %q has a default, so it was not compared.", c.Name)
-			t.comparisons[i].Select, t.skipped = "NULL", append(t.skipped, i)
-			continue
+			t.defaulted = append(t.defaulted, i)
 		}
 		if is == nil {
 			if isPart {
@@ -213,10 +215,11 @@ func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readba
 	if into.Refused = r.chunk.rows[0].Refused != nil; into.Refused {
 		return nil
 	}
+	if err := r.noteFilled(t, into.Stream, rec.Offset); err != nil {
+		return err
+	}
 	for _, row := range r.chunk.rows {
-		for _, i := range t.skipped {
-			row.Values[i] = Value{}
-		}
+		r.filled.blank(into.Stream, rec.Offset, t.defaulted, row.Values)
 		sum, err := digestValues(&r.digest, t.comparisons, row.Values)
 		if err != nil {
 			return err
@@ -226,8 +229,27 @@ func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readba
 	return nil
 }
 
+// noteFilled notes the defaulted columns that all rows in the chunk fill. NULL fills none, because
+// a database may put a counter or the time in its place.
+func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) error {
+	for _, i := range t.defaulted {
+		lacks := slices.ContainsFunc(r.chunk.rows, func(row Row) bool { return row.Values[i].IsNil() })
+		if lacks && !t.lacked[i] {
+			t.lacked[i] = true
+			r.note("Column %q has a default, so it was not compared where a record has no value for it.", t.Columns[i].Name)
+		}
+		if err := r.filled.add(s, offset, i, !lacks); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Scan sends one query for each table.
 func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
+	if r.filled.full() {
+		r.note("Columns with a default were compared only in the first records. An audit with --since covers later ones.")
+	}
 	byTable := map[string]map[readback.Stream]readback.Span{}
 	for s, span := range scope.Spans {
 		if byTable[s.Table] == nil {
@@ -294,6 +316,7 @@ func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) 
 	row := readback.Row{Offset: offset, Stream: readback.Stream{
 		Table: t.Name, Receiver: text(t.at.receiver), Topic: text(t.at.topic), Partition: int32(partition),
 	}}
+	r.filled.blank(row.Stream, offset, t.defaulted, values)
 	for i, v := range values {
 		// A value that the sink cannot have written stays text, and so it differs.
 		if r.traits.Server && v.Class != Null && typed.Convert(&t.Columns[i].Type, &typed.Rules{}, &v) == nil {
