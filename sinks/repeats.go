@@ -5,8 +5,9 @@ import "context"
 // RepeatFinder is an optional part of a Sink whose destination is a table. After a rewind, it
 // tells which rows would be there twice. It changes nothing, and the sink is not open.
 type RepeatFinder interface {
-	// Removal says how an operator removes those rows. It does no I/O.
-	Removal(again Redelivery) Removal
+	// Removal says how an operator removes those rows. If it cannot read the table, it goes by the
+	// settings.
+	Removal(ctx context.Context, again Redelivery) Removal
 	// FindRepeats looks for those rows. The error is ErrAbsent if the destination has no owner.
 	FindRepeats(ctx context.Context, again Redelivery) (Repeats, error)
 }

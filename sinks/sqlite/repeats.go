@@ -8,7 +8,18 @@ import (
 )
 
 // Removal implements a part of [sinks.RepeatFinder].
-func (s *Sink) Removal(again sinks.Redelivery) sinks.Removal { return s.shared.Removal(again) }
+func (s *Sink) Removal(ctx context.Context, again sinks.Redelivery) sinks.Removal {
+	var r sinks.Removal
+	err := s.readOnly(ctx, func(ses *session) (err error) {
+		ses.cfg = &s.cfg
+		r, err = s.shared.RemovalIn(uncancelled(), ses, again)
+		return err
+	})
+	if err != nil {
+		return s.shared.RemovalBySettings(again)
+	}
+	return r
+}
 
 // FindRepeats implements a part of [sinks.RepeatFinder].
 func (s *Sink) FindRepeats(ctx context.Context, again sinks.Redelivery) (sinks.Repeats, error) {

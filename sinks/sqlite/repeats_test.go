@@ -39,12 +39,37 @@ func TestNoStatementDeletesWhatDoesNotComeAgain(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r := s.Removal(sinks.Redelivery{
+			r := s.Removal(t.Context(), sinks.Redelivery{
 				Spans:  []sinks.Span{{Topic: "eu:a", Partition: 1, First: 5, Last: 9}},
 				Topics: strings.Fields("eu:a " + c.other), Unsure: c.unsure, Whole: c.whole,
 			})
 			if got := strings.Join(strings.Fields(strings.Join(r.Statements, " ")), " "); got != c.want || got == "" && r.Note == "" {
 				t.Errorf("got %+v, want %s", r, c.want)
+			}
+		})
+	}
+}
+
+func TestTheRemovalFitsTheStoredTable(t *testing.T) {
+	for name, c := range map[string]struct {
+		columns, want, note string
+		ignores             bool
+	}{
+		"all of the origin": {columns: ", _topic text, _partition int, _offset int", want: `("_topic" = 'a' AND "_partition"`},
+		"no topic":          {columns: ", _partition int, _offset int", want: `("_partition"`, note: "No column holds the topic"},
+		"no origin":         {want: `DELETE FROM "t";`, note: "no columns for partition"},
+		"offsets as text":   {columns: ", _partition int, _offset text", want: `DELETE FROM "t";`, note: "as text"},
+		"ignoreDuplicates":  {ignores: true, note: "stay as they are"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg := ofFields(t, dbPath(t), "t")
+			if c.ignores {
+				cfg.Mode, cfg.IgnoreDuplicates = Upsert, true
+			}
+			run(t, cfg.Path, "CREATE TABLE t (id int PRIMARY KEY"+c.columns+")")
+			r := newSink(t, cfg).Removal(t.Context(), sinks.Redelivery{Spans: []sinks.Span{{Topic: "a"}}, Whole: true})
+			if !strings.Contains(strings.Join(r.Statements, ""), c.want) || !strings.Contains(r.Note, c.note) || c.note == "" && r.Note != "" {
+				t.Errorf("got %+v, want %s and %q", r, c.want, c.note)
 			}
 		})
 	}

@@ -18,11 +18,54 @@ const maxSpans = 200
 func (t *Target) UpdateRules() map[string]string { return t.Update }
 
 // Removal implements a part of [sinks.RepeatFinder].
-func (s *Sink) Removal(again sinks.Redelivery) (r sinks.Removal) {
-	deletion := "DELETE FROM " + s.dialect.Qualify(s.target.Table)
+func (s ServerSink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Removal) {
+	err := s.ask(ctx, func(ctx context.Context, tx Tx) (err error) {
+		r, err = s.RemovalIn(ctx, tx, again)
+		return err
+	})
+	if err != nil {
+		return s.RemovalBySettings(again)
+	}
+	return r
+}
+
+// RemovalIn is Removal on a given connection. It only reads.
+func (s *Sink) RemovalIn(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Removal, error) {
+	if s.names != nil {
+		return s.RemovalBySettings(again), nil
+	}
+	stored, gone, err := s.findFixed(ctx, tx)
+	switch {
+	case err != nil:
+		return sinks.Removal{}, err
+	case gone:
+		return sinks.Removal{Note: "The table is gone, so there is nothing to delete."}, nil
+	case stored == nil:
+		return sinks.Removal{Note: "The table is not made yet, so there is nothing to delete."}, nil
+	}
+	if columns, _, ok := s.storedOrigin(stored); ok {
+		return s.removal(again, columns), nil
+	}
+	return s.RemovalBySettings(again), nil
+}
+
+// RemovalBySettings is Removal for a table that cannot be read.
+func (s *Sink) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
 	columns := s.Table().Columns
+	r, o := s.removal(again, columns), s.originIn(columns)
+	if len(r.Statements) > 0 && s.untraceable(again, columns) == "" && max(o.topic, o.partition, o.offset) >= len(s.columns) {
+		r.Note = strings.TrimSpace("The statement needs the columns _topic, _partition and _offset. A table that you made yourself may lack them. " + r.Note)
+	}
+	return r
+}
+
+func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Removal) {
+	deletion := "DELETE FROM " + s.dialect.Qualify(s.target.Table)
 	switch why := s.untraceable(again, columns); {
 	case len(again.Spans) == 0:
+		return r
+	case s.target.IgnoreDuplicates:
+		r.Note = "With ignoreDuplicates, the stored rows stay as they are. Delete those that you want written again."
 		return r
 	case s.target.Mode == Upsert:
 		r.Note = "New rows replace the old ones by their key. Delete only rows whose key was wrong, or that the mapping now filters out."
@@ -38,9 +81,7 @@ func (s *Sink) Removal(again sinks.Redelivery) (r sinks.Removal) {
 		for _, condition := range s.spanConditions(again.Spans, columns) {
 			r.Statements = append(r.Statements, deletion+" WHERE\n     "+condition+";")
 		}
-		if o := s.originIn(columns); max(o.topic, o.partition, o.offset) >= len(s.columns) {
-			r.Note = "The statement needs the columns _topic, _partition and _offset. A table that you made yourself may lack them."
-		} else if o.topic < 0 {
+		if s.originIn(columns).topic < 0 {
 			r.Note = "No column holds the topic. The statement is right only if all rows are of topic " + again.Spans[0].Topic + "."
 		}
 	}

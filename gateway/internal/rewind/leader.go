@@ -141,20 +141,12 @@ func askTable(ctx context.Context, w *destinations.Rewinder, q Request) (a Answe
 		return a, err
 	}
 	if q.Verb == advise {
-		return Answer{Removal: new(removal(ctx, finder, q.Again))}, nil
+		ctx, cancel := context.WithTimeout(ctx, destinations.OpenTimeout)
+		defer cancel()
+		return Answer{Removal: new(finder.Removal(ctx, q.Again))}, nil
 	}
 	if a.Repeats, err = finder.FindRepeats(ctx, q.Again); errors.Is(err, sinks.ErrAbsent) {
 		return Answer{Absent: true}, nil
 	}
 	return a, err
-}
-
-// removal has no statement for a table that is known to be dropped, because that would fail.
-func removal(ctx context.Context, finder sinks.RepeatFinder, again sinks.Redelivery) sinks.Removal {
-	ctx, cancel := context.WithTimeout(ctx, destinations.OpenTimeout)
-	defer cancel()
-	if found, _ := finder.FindRepeats(ctx, sinks.Redelivery{}); found == sinks.RepeatsNoTable {
-		return sinks.Removal{Note: "The table is gone, so there is nothing to delete."}
-	}
-	return finder.Removal(again)
 }

@@ -213,7 +213,7 @@ func (c FieldCases) each(t *testing.T) {
 		if got, err := finder.FindRepeats(t.Context(), again); got != want {
 			t.Errorf("found %q, want %q: %v", got, want, err)
 		}
-		c.DB.Exec(t, finder.Removal(again).Statements...)
+		c.DB.Exec(t, finder.Removal(t.Context(), again).Statements...)
 	}
 	c.DB.Expect(t, "SELECT n FROM items ORDER BY 1", "1 2")
 }
