@@ -159,18 +159,14 @@ func SameFloat(number []byte) (f float64, same bool) {
 		significant(theirs[:0], strconv.AppendFloat(shortest[:0], f, 'e', -1, 64)))
 }
 
-// FloatDigits is the most digits that the shortest form of a float has.
-const FloatDigits = 17
-
 // PrintedFloat tells whether a number is a float that was printed with needless digits, as C's
-// %.17g prints 19.99 as 19.989999999999998. The float's shortest form may have up to most digits.
-// The fewer those are, the rarer is a true decimal that looks so by chance.
-func PrintedFloat(number []byte, most int) (f float64, ok bool) {
+// %.17g prints 19.99 as 19.989999999999998.
+func PrintedFloat(number []byte) (f float64, ok bool) {
 	var printed, ours, theirs [32]byte
 	f, err := strconv.ParseFloat(view(number), 64)
 	digits := significant(ours[:0], number)
 	needed := len(significant(theirs[:0], strconv.AppendFloat(printed[:0], f, 'e', -1, 64)))
-	if err != nil || needed > most || needed >= len(digits) || len(digits) > maxDigits || bytes.IndexByte(number, '.') < 0 {
+	if err != nil || needed >= len(digits) || len(digits) > maxDigits || bytes.IndexByte(number, '.') < 0 {
 		return f, false
 	}
 	return f, bytes.Equal(digits, significant(theirs[:0], strconv.AppendFloat(printed[:0], f, 'e', len(digits)-1, 64)))

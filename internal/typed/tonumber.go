@@ -155,7 +155,7 @@ func (v *Value) toDecimal(t *Type, r *Rules) error {
 	case before > max(t.Digits-t.Places, 0):
 		return errRange
 	case after > t.Places && t.Exact:
-		if f, printed := PrintedFloat(v.Bytes, FloatDigits); printed && wasFloat {
+		if f, printed := PrintedFloat(v.Bytes); printed && wasFloat {
 			*v = Value{Class: Float, Float: f}
 			return v.toDecimal(t, r)
 		}

@@ -36,10 +36,8 @@ func (p *Program) declare() (errs []error) {
 		}
 	}
 	p.run.rules, p.run.passNils = p.rules, c.HasFields() || c.Nils == "pass"
-	p.run.keepsNoise = c.HasFields()
 	for i, column := range c.Columns {
 		p.declared[column.Name] = declareColumn(column, c.HasFields(), report.Under(fmt.Sprintf("columns[%d]", i)))
-		p.run.keepsNoise = p.run.keepsNoise || strings.HasPrefix(p.declared[column.Name].kind, sinks.KindDecimal)
 	}
 	return errs
 }

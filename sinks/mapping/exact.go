@@ -42,21 +42,6 @@ func (r *run) number(digits string) any {
 	return exact{digits, f}
 }
 
-// dropNoise takes a JSON number such as 19.989999999999998 for the float 19.99, as version 0.3
-// did. DESIGN.md argues the bound.
-func (r *run) dropNoise(v *typed.Value) {
-	const meantDigits, shortestNoisy = 12, 17
-	if v.Class != typed.Decimal || len(v.Bytes) < shortestNoisy || r.keepsNoise {
-		return
-	}
-	if digits := view(v.Bytes); !strings.Contains(digits, "00") && !strings.Contains(digits, "99") {
-		return // most long numbers need no parsing
-	}
-	if f, ok := typed.PrintedFloat(v.Bytes, meantDigits); ok {
-		*v = typed.Value{Class: typed.Float, Float: f}
-	}
-}
-
 // floatHolds tells whether the shortest digits of f are those of the number that it was read from.
 func floatHolds(digits string, f float64) bool {
 	// Any 15 digits survive, unless the float is so small that it has fewer bits.

@@ -22,8 +22,6 @@ type run struct {
 	rules typed.Rules
 	// passNils is true if the functions that convert a value give nil for nil.
 	passNils bool
-	// keepsNoise is true if the mapping asks for every digit: see dropNoise.
-	keepsNoise bool
 	// warnsOfYear is true if a literal layout of parseTime has no year.
 	warnsOfYear bool
 	// literals holds the strings and integers of the source.

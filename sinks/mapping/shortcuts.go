@@ -117,18 +117,11 @@ func (s *shortcuts) of(n ast.Node) shortcut {
 	}
 	switch end, path := s.pathOf(n); {
 	case len(path) > 0:
-		return func(v *typed.Value) bool {
-			ok := follow(path, &s.scanner, v)
-			if ok && v.Class == typed.Decimal {
-				s.run.dropNoise(v)
-			}
-			return ok
-		}
+		return func(v *typed.Value) bool { return follow(path, &s.scanner, v) }
 	case end != nil:
 		return func(v *typed.Value) bool {
 			var err error
 			*v, err = s.scanner.Value(end.value.Bytes)
-			s.run.dropNoise(v)
 			return err == nil
 		}
 	}
@@ -192,7 +185,6 @@ func (s *shortcuts) variable(name string) shortcut {
 			*v = ofInt(s.current.index)
 		case name == "item" && s.current.raw != nil:
 			*v = *s.current.raw
-			s.run.dropNoise(v)
 		default:
 			return false
 		}
@@ -298,9 +290,6 @@ func shortInt(v *typed.Value) bool {
 }
 
 func shortFloat(v *typed.Value) bool {
-	if v.Class == typed.Float {
-		return true
-	}
 	f, ok := float64(v.Int), v.Class == typed.Int
 	if v.Class == typed.Text || v.Class == typed.Decimal {
 		var err error

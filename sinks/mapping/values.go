@@ -49,7 +49,6 @@ func (r *run) variable(v *typed.Value) (any, error) {
 
 // scalar converts a value for expressions. Its bytes must never change.
 func (r *run) scalar(v *typed.Value) any {
-	r.dropNoise(v)
 	switch v.Class {
 	case typed.Int:
 		return int(v.Int)

@@ -183,7 +183,7 @@ func storeNumber(affinity string, strict bool, v *typed.Value) error {
 	const exactWhole = 1 << 53
 	f, same := typed.SameFloat(v.Bytes)
 	if !same && !strict && affinity != toText {
-		_, same = typed.PrintedFloat(v.Bytes, typed.FloatDigits)
+		_, same = typed.PrintedFloat(v.Bytes)
 	}
 	// SQLite may print no more digits of a float. Version 0.3 has let it spell exponents.
 	if affinity == toText && same && (strict || !bytes.ContainsAny(v.Bytes, "eE")) {
