@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"forebay/internal/record"
 )
@@ -81,7 +82,7 @@ func DecimalKind(digits, places int) string { return fmt.Sprintf("decimal(%d,%d)
 // ParseDecimalKind undoes [DecimalKind].
 func ParseDecimalKind(kind string) (digits, places int, ok bool) {
 	_, err := fmt.Sscanf(kind, "decimal(%d,%d)", &digits, &places)
-	return digits, places, err == nil
+	return digits, places, err == nil && !strings.HasSuffix(kind, "[]")
 }
 
 // Missing is an error of [Mapper.Map] that is not the record's fault. The mapper lacks something

@@ -12,7 +12,7 @@ import (
 func typeTable(t *testing.T, d *sqltest.DB) {
 	conn, err := d.SQL.Conn(t.Context())
 	sqltest.Must(t, err)
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	_, err = conn.ExecContext(t.Context(), "SET time_zone = '+00:00'")
 	sqltest.Must(t, err)
 	for _, b := range typetable.For("mysql") {

@@ -13,7 +13,7 @@ func typeTable(t *testing.T, d *sqltest.DB) {
 	d.Exec(t, "CREATE TYPE public.mood AS ENUM ('sad', 'glad')", "CREATE DOMAIN public.price AS numeric(12,2) CHECK (VALUE > 0)")
 	conn, err := d.SQL.Conn(t.Context())
 	sqltest.Must(t, err)
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	_, err = conn.ExecContext(t.Context(), "SET TimeZone = 'UTC'")
 	sqltest.Must(t, err)
 	for _, b := range typetable.For("postgres") {

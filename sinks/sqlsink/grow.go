@@ -87,7 +87,7 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 		return err
 	}
 	if a.grown = a.grown && !changed; s.unwrap != "" {
-		l.logger.Warn("sink has made columns of what looks like an envelope: the mapping may need "+s.unwrap, "table", t.Name)
+		l.logger.Warn("sink has made columns of what looks like an envelope: the mapping may need unwrap", "table", t.Name, "setting", s.unwrap)
 	}
 	return nil
 }
