@@ -38,6 +38,25 @@ type (
 	Unit = typed.Unit
 )
 
+// The classes of a [Value]. `go doc forebay/internal/typed.Null` says what each holds.
+const (
+	ClassNull      = typed.Null
+	ClassBool      = typed.Bool
+	ClassInt       = typed.Int
+	ClassFloat     = typed.Float
+	ClassDecimal   = typed.Decimal
+	ClassText      = typed.Text
+	ClassBytes     = typed.Bytes
+	ClassJSON      = typed.JSON
+	ClassTime      = typed.Time
+	ClassLocal     = typed.Local
+	ClassDate      = typed.Date
+	ClassClock     = typed.Clock
+	ClassInterval  = typed.Interval
+	ClassAbsent    = typed.Absent
+	ClassUnchanged = typed.Unchanged
+)
+
 // The headers that a dead letter has after its own: who refused it, why, and in which batch.
 const (
 	HeaderErrorSink   = record.HeaderErrorSink

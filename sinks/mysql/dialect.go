@@ -72,7 +72,7 @@ func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error)
 		sinks.KindInterval: "VARCHAR(80)", // a TIME ends after 34 days
 	}[c.Kind]
 	switch digits, places, decimal := sinks.ParseDecimalKind(c.Kind); {
-	case strings.HasSuffix(c.Kind, "[]"): // also of decimals
+	case strings.HasSuffix(c.Kind, "[]"):
 		return typeOf("JSON"), nil
 	case decimal && digits <= maxDigits && places <= maxPlaces:
 		return typeOf(fmt.Sprintf("DECIMAL(%d,%d)", digits, places)), nil

@@ -126,7 +126,8 @@ func (s *survey) propose() (*Table, error) {
 	named := namesOf(l.named)
 	for _, f := range s.fields.Columns() {
 		name, key := l.freeName(t, f.Name), f.Key && l.takesEventKey(t)
-		later := f.Kind == "" && l.target.AddColumns && !s.showsAll // its first value tells the type
+		// Its first value tells the type.
+		later := f.Kind == "" && l.target.AddColumns && !s.showsAll
 		if err := l.checkColumnName(name); err != nil && key {
 			return nil, fmt.Errorf("a field of the key cannot name a column: %w", err)
 		} else if err != nil || (later || len(t.Columns) >= l.maxColumns()) && !key && lookUp(named, f.Name) < 0 {
