@@ -196,30 +196,14 @@ func appendHeaders(b []byte, hs []record.Header) ([]byte, error) {
 			return nil, errors.New("a header is not valid UTF-8, and the column headers is JSON")
 		}
 		b = append(b, '[')
-		b = appendText(b, h.Key)
+		b = typed.AppendQuoted(b, h.Key)
 		b = append(b, ',')
 		if h.Value == nil {
 			b = append(b, "null"...)
 		} else {
-			b = appendText(b, h.Value)
+			b = typed.AppendQuoted(b, h.Value)
 		}
 		b = append(b, ']')
 	}
 	return append(b, ']'), nil
-}
-
-// appendText writes a string of JSON.
-func appendText(b, text []byte) []byte {
-	b = append(b, '"')
-	for _, c := range text {
-		switch {
-		case c == '"' || c == '\\':
-			b = append(b, '\\', c)
-		case c < 0x20:
-			b = fmt.Appendf(b, `\u%04x`, c)
-		default:
-			b = append(b, c)
-		}
-	}
-	return append(b, '"')
 }

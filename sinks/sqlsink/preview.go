@@ -51,7 +51,7 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 			if err := s.checkTableName(string(name)); err != nil {
 				return dst, errTable(string(name), err)
 			}
-			table = append(appendText([]byte(`"table":`), name), ',')
+			table = append(typed.AppendQuoted([]byte(`"table":`), name), ',')
 		}
 		switch {
 		case row.Delete:
@@ -108,7 +108,7 @@ func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {
 			}
 		}
 		var err error
-		if dst, err = appendValue(append(appendText(dst, []byte(c.Name)), ':'), &v); err != nil {
+		if dst, err = appendValue(append(typed.AppendQuoted(dst, []byte(c.Name)), ':'), &v); err != nil {
 			return nil, fmt.Errorf("column %q holds no number: %s", c.Name, record.Private(err.Error()))
 		}
 	}
@@ -136,5 +136,5 @@ func appendValue(dst []byte, v *Value) ([]byte, error) {
 		err := json.Compact(out, v.Bytes)
 		return out.Bytes(), err
 	}
-	return appendText(dst, v.AppendText(nil)), nil
+	return typed.AppendQuoted(dst, v.AppendText(nil)), nil
 }
