@@ -207,7 +207,7 @@ $(TOOLS)/python/duckdb:
 
 bench-typed: $(TOOLS)/python/duckdb
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 10m -v -run TestBesideDuckDB ./bench/typed
+	  $(GO) test -count 1 -timeout 10m -v -run TestBesideDuckDB ./bench/duckdb
 
 bench-jdbc:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \

@@ -1,7 +1,7 @@
-// Package typed measures the way from JSON to typed Parquet, beside DuckDB. `make bench-typed`
+// Package duckdb measures the way from JSON to typed Parquet, beside DuckDB. `make bench-typed`
 // runs it. It holds no product code.
 //
 // Both read the same file of lines, know the types, compress with snappy and sync their output.
 // Forebay's side is one delivery of the file sink, without Kafka and the log. Each run has a
 // process of its own, whose start is not timed.
-package typed
+package duckdb
