@@ -214,7 +214,10 @@ func (w *world) upsert(key modelKey, row modelRow, yields bool) (v verdict) {
 			row[i] = old[i]
 		}
 	}
-	if row[cellChecked] == "" || row[cellChecked] == "0" {
+	parent := modelKey{w.parent, row[cellParent]}
+	_, found := w.rows[parent]
+	orphan := !found && parent != key && key.table == "c" && parent.table != "" && parent.id != ""
+	if orphan || row[cellChecked] == "" || row[cellChecked] == "0" {
 		v = repairable
 	}
 	if stored && yields {
@@ -225,9 +228,6 @@ func (w *world) upsert(key modelKey, row modelRow, yields bool) (v verdict) {
 		if w.unique && k.table == key.table && k != key && row[cellUnique] != "" && other[cellUnique] == row[cellUnique] {
 			return bad
 		}
-	}
-	if _, found := w.rows[modelKey{w.parent, row[cellParent]}]; !found && key.table == "c" && w.parent != "" && row[cellParent] != "" {
-		return repairable
 	}
 	return v
 }
