@@ -16,7 +16,7 @@ import (
 	"testing"
 	"text/tabwriter"
 
-	"forebay/bench/orders"
+	"forebay/bench/internal/orders"
 	"forebay/sinks"
 	"forebay/sinks/file"
 	"forebay/sinks/format"

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/bench/orders"
+	"forebay/bench/internal/orders"
 	"forebay/internal/test/await"
 	"forebay/internal/test/debezium"
 	"forebay/internal/test/testserver"
