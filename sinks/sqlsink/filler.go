@@ -46,7 +46,10 @@ func (l *layout) fillerOf(t *Table) *filler {
 	f := &filler{layout: l, table: t, matcher: l.newMatcher(t), given: make([]bool, n), missed: make([]bool, n)}
 	watched := make([]typed.Watched, n)
 	for i, c := range t.Columns {
-		watched[i] = typed.Watched{Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits(), Reads: c.reads}
+		watched[i] = typed.Watched{Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits()}
+		if i < len(l.reads) {
+			watched[i].Reads = l.reads[i]
+		}
 		f.marksDeletes = f.marksDeletes || SameName(c.Name, sinks.OpColumn)
 		if isOrigin(c.Name) && c.expression == "" {
 			f.origins = append(f.origins, originColumn{i, LowerASCII(c.Name)})

@@ -42,8 +42,6 @@ type Column struct {
 	// depends on the record's value.
 	expression string
 	fromValue  bool
-	// reads lists the fields that the expression names.
-	reads []string
 }
 
 // takesAnyType tells whether the settings leave the column's type open.
@@ -61,6 +59,8 @@ type layout struct {
 	mapper  sinks.Mapper
 	logger  *slog.Logger
 	columns []Column
+	// reads has, for each of the mapping's columns, the fields that its expression names.
+	reads [][]string
 	// mapped is true if the columns come from the mapping, not from the record.
 	mapped bool
 	// fields is true if the record's fields fill further columns, by fieldRules. changes is true
@@ -118,7 +118,7 @@ func mappedColumns(m sinks.Mapper) []Column {
 			c.Kind = sinks.KindMicros
 		}
 		if p, ok := m.(*mapping.Program); ok {
-			c.expression, c.reads = p.Expression(i), p.FieldsRead(i)
+			c.expression = p.Expression(i)
 		}
 		c.fromValue = c.expression == "" && !isOrigin(name) || readsValue.MatchString(c.expression)
 		cols = append(cols, c)
@@ -132,6 +132,11 @@ func newLayout(cfg *Config) (*layout, error) {
 		target: cfg.Target, dialect: cfg.Dialect, traits: cfg.Dialect.Traits(),
 		mapper: cfg.Mapper, logger: cfg.Logger, columns: mappedColumns(cfg.Mapper), mapped: true,
 		fields: sinks.HasFields(cfg.Mapper), fieldRules: sinks.RulesOf(cfg.Mapper, -1),
+	}
+	if p, ok := cfg.Mapper.(*mapping.Program); ok {
+		for i := range p.Columns() {
+			l.reads = append(l.reads, p.FieldsRead(i))
+		}
 	}
 	if p, ok := l.mapper.(*mapping.Program); ok {
 		l.changes = p.GivesChanges()
