@@ -137,8 +137,6 @@ func newLayout(cfg *Config) (*layout, error) {
 		for i := range p.Columns() {
 			l.reads = append(l.reads, p.FieldsRead(i))
 		}
-	}
-	if p, ok := l.mapper.(*mapping.Program); ok {
 		l.changes = p.GivesChanges()
 	}
 	if l.changes && l.target.Mode == Insert && lookUp(namesOf(l.columns), sinks.OpColumn) < 0 {
