@@ -34,8 +34,7 @@ type Gateway struct {
 // Step takes one step in all lanes at once. A lane that fails does not stop the others.
 func (g Gateway) Step(ctx context.Context, order api.DrainOrder) (api.Drain, error) {
 	if g.Version != nil && !order.Continue {
-		// A new cluster records its version in a moment.
-		if _, err := forward.DuringElection(ctx, g.upgraded); err != nil {
+		if err := forward.AwaitVersion(ctx, g.upgraded); err != nil {
 			return api.Drain{}, err
 		}
 	}
@@ -62,12 +61,12 @@ func (g Gateway) Step(ctx context.Context, order api.DrainOrder) (api.Drain, err
 	return d, nil
 }
 
-func (g Gateway) upgraded() (none struct{}, err error) {
+func (g Gateway) upgraded() error {
 	if v := g.Version(); v < since {
-		err = forward.Refuse(api.ErrNotLeader, "a drain needs version %v on every node, and the cluster has recorded %v: "+
+		return forward.Refuse(api.ErrNotLeader, "a drain needs version %v on every node, and the cluster has recorded %v: "+
 			"start or upgrade the other nodes first. `forebay operator peers` shows them", since, v)
 	}
-	return none, err
+	return nil
 }
 
 // sum adds up the figures of the lanes.

@@ -24,13 +24,18 @@ func (ops *operations) RedriveParked(ctx context.Context, r api.Redrive) (api.Re
 	if _, err := ops.n.laneAt(r.Lane); err != nil {
 		return api.Redriven{}, err
 	}
-	// A leader of 0.2 would only say that it does not know the call.
-	if v := (ports{ops.n}).ClusterVersion(); ops.n.hub() != nil && v != 0 {
-		if err := v.Allows(state.Encode(state.Redrive{})); err != nil {
-			return api.Redriven{}, forward.Refuse(api.ErrConflict, "%w", err)
-		}
+	if err := forward.AwaitVersion(ctx, ops.n.allCanRedrive); err != nil {
+		return api.Redriven{}, forward.Refuse(api.ErrConflict, "%w", err)
 	}
 	return redriveParked.Call(ctx, ports{ops.n}, r.Lane, r)
+}
+
+// allCanRedrive refuses while a node of 0.2 may lead. It would only say that the call is unknown.
+func (n *Node) allCanRedrive() error {
+	if v := (ports{n}).ClusterVersion(); n.hub() != nil && v != 0 {
+		return v.Allows(state.Encode(state.Redrive{}))
+	}
+	return nil
 }
 
 func (local *localLane) redrive(ctx context.Context, r api.Redrive) (done api.Redriven, err error) {

@@ -87,9 +87,8 @@ func onFirstLeader[A, R any](ctx context.Context, n *Node, op forward.Op[*localL
 	if _, err := n.laneAt(0); err != nil {
 		return none, err
 	}
-	// A leader of 0.2 would not know the operation. A new cluster records its version in a moment.
-	_, err = forward.DuringElection(ctx, func() (struct{}, error) { return struct{}{}, n.allCanFollow() })
-	if err != nil {
+	// A leader of 0.2 would not know the operation.
+	if err := forward.AwaitVersion(ctx, n.allCanFollow); err != nil {
 		return none, err
 	}
 	return op.Retry(ctx, ports{n}, 0, args)

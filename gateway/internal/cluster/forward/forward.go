@@ -186,6 +186,17 @@ func DuringElection[R any](ctx context.Context, do func() (R, error)) (R, error)
 	}
 }
 
+// AwaitVersion repeats a check of the cluster's version until it passes, for about ElectionWait.
+// The version is recorded a moment after a cluster has formed, or after its last node's upgrade.
+func AwaitVersion(ctx context.Context, check func() error) error {
+	for began := time.Now(); ; {
+		err := check()
+		if err == nil || time.Since(began) > ElectionWait || retry.Sleep(ctx, electionPoll) != nil {
+			return err
+		}
+	}
+}
+
 // Refuse makes an error that matches kind, such as api.ErrConflict. Its text is the formatted
 // message alone, for the operator.
 func Refuse(kind error, format string, args ...any) error {
