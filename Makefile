@@ -94,8 +94,9 @@ lint: tools
 
 RACE     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race,$(warning WITHOUT the race detector, which needs a C compiler))
 PIPELINE = ./receiver/... ./sinks/... ./replicate/... ./wal/... ./batcher/... ./internal/record
+# TestBudgets computes on one goroutine, and takes ten times as long here. `make test` runs it.
 race:
-	$(GO) test -count 1 $(RACE) $(PIPELINE)
+	$(GO) test -count 1 -skip '^TestBudgets$$' $(RACE) $(PIPELINE)
 
 # The node runs by itself. Beside another package, its clusters can get too little CPU to keep a leader.
 race-rest:
