@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"time"
 )
 
 // Kind describes one type of sink. Each sink's folder has one in kind.go, and package kinds lists
@@ -23,6 +24,11 @@ type Kind struct {
 	// TypedRows is true if the kind calls [ApplyAll], and writes all rows of a record or none.
 	// Only such a kind takes a mapping with "each".
 	TypedRows bool
+	// WantsLargeFiles is true if each delivery makes files that cost requests or slow down
+	// queries. `forebay validate` then warns of a sink that does not gather.
+	WantsLargeFiles bool
+	// GatherTime is the default of gather.time. With 0, a sink gathers only if it is told to.
+	GatherTime time.Duration
 	// Defaults returns a new table that holds the default of each key.
 	Defaults func() Settings
 	// Example is a block of TOML that configures one valid sink of this kind.

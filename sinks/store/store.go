@@ -37,6 +37,10 @@ const DefaultPartBytes = 8 << 20
 // Config is the argument of [New].
 type Config struct {
 	Store Store
+	// State is the folder that holds _forebay/. With nil, that is Store.
+	State Store
+	// FolderKey is the key that names the folder, for messages. The default is "prefix".
+	FolderKey string
 	// Destination names the store's folder, for [sinks.Sink.Destination] and for messages.
 	Destination string
 	// Format writes the files.
