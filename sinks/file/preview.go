@@ -11,3 +11,6 @@ func (s *Sink) Preview(context.Context) (sinks.Preview, error) { return s.format
 
 // Warnings implements [sinks.Warner].
 func (s *Sink) Warnings() []string { return s.format.Warnings() }
+
+// Notices implements [sinks.Notifier].
+func (s *Sink) Notices() []string { return s.format.Notices() }

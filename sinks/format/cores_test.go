@@ -137,6 +137,7 @@ func TestTheCoresChangeNothing(t *testing.T) {
 	for name, cfg := range map[string]format.Config{
 		"parquet":          {Format: format.Parquet, Compression: format.Snappy, Mapper: typed},
 		"parquet, split":   {Format: format.Parquet, Mapper: typed, Layout: format.Layout{Path: "{column.p}", MaxPartitions: 10}},
+		"parquet, refused": {Format: format.Parquet, Mapper: typed, Layout: format.Layout{Path: "{column.p}", MaxPartitions: 10, Overflow: "refuse"}},
 		"parquet, records": {Format: format.Parquet, Encoding: lines.JSON, Mapper: filter},
 		"csv":              {Format: lines.CSV, Mapper: typed},
 		"csv, gzip":        {Format: lines.CSV, Compression: format.Gzip, Mapper: typed, Layout: format.Layout{Path: "{minute}"}},

@@ -46,7 +46,7 @@ const (
 )
 
 const (
-	defaultPartitions, mostPartitions = 1000, 10_000
+	mostPartitions = 10_000
 
 	defaultRowGroup, leastRowGroup, mostRowGroup = 32 << 20, 1 << 20, 1 << 30
 )
@@ -58,9 +58,12 @@ type Layout struct {
 	Path string `toml:"path,omitempty"`
 	// TimeZone is the zone of the times in Path. The default is UTC.
 	TimeZone string `toml:"timeZone,omitempty"`
-	// MaxPartitions bounds the folders of one batch. Records of further folders go to the default
-	// partition. 0 means 1,000.
+	// TimeColumn names the column that gives those times. The default is the record's timestamp.
+	TimeColumn string `toml:"timeColumn,omitempty" since:"0.4"`
+	// MaxPartitions bounds the folders of one batch. 0 means 10,000.
 	MaxPartitions int `toml:"maxPartitions,omitempty"`
+	// Overflow applies to the records of further folders. Unset, it is OverflowDefault.
+	Overflow Overflow `toml:"overflow,omitempty" since:"0.4"`
 	// Types states the Parquet types of the mapping's columns.
 	Types map[string]string `toml:"types,omitempty"`
 	// RowGroupBytes bounds the unwritten row groups of one batch together, before compression.
@@ -72,7 +75,7 @@ type Layout struct {
 
 // NamedColumns lists the columns that the keys name. See [sinks.ColumnSettings].
 func (l Layout) NamedColumns() []string {
-	return append(partition.NamedColumns(l.Path), slices.Sorted(maps.Keys(l.Types))...)
+	return append(l.pathColumns(), slices.Sorted(maps.Keys(l.Types))...)
 }
 
 // Config is the argument of [New].
@@ -141,6 +144,8 @@ type Format struct {
 	idle []*tools
 	// mapping is held around each call of a mapper that cannot be cloned.
 	mapping sync.Mutex
+
+	misfiled misfiled
 }
 
 // New checks that the settings fit each other and the mapping. It touches nothing outside the
@@ -209,7 +214,7 @@ func badKey(key, text string, args ...any) error {
 
 func (f *Format) prepareLines() (err error) {
 	c, columns := &f.cfg, sinks.Columns(f.cfg.Mapper)
-	inPath := partition.NamedColumns(c.Layout.Path)
+	inPath := c.Layout.pathColumns()
 	if c.Format != lines.CSV && !slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(inPath, name) }) {
 		columns = nil // they only name folders
 	}
@@ -282,29 +287,6 @@ func (f *Format) prepareParquet() (err error) {
 	return errors.Join(append(errs, err)...)
 }
 
-func (f *Format) preparePath() error {
-	l := &f.cfg.Layout
-	var errs []error
-	zone, err := partition.Zone(l.TimeZone)
-	if err != nil {
-		errs = append(errs, badKey("timeZone", "%w", err))
-	}
-	if l.Path == "" {
-		if l.MaxPartitions != 0 {
-			errs = append(errs, badKey("maxPartitions", "has no effect without path: remove it"))
-		}
-	} else if f.path, err = partition.Parse(l.Path, sinks.Columns(f.cfg.Mapper), zone); err != nil {
-		return errors.Join(append(errs, badKey("path", "%w", err))...)
-	}
-	if l.TimeZone != "" && (f.path == nil || !f.path.UsesTime()) {
-		errs = append(errs, badKey("timeZone", `has no effect without a time in path, such as "dt={day}": remove it`))
-	}
-	if l.MaxPartitions = cmp.Or(l.MaxPartitions, defaultPartitions); l.MaxPartitions < 1 || l.MaxPartitions > mostPartitions {
-		errs = append(errs, badKey("maxPartitions", "is %d: want 1 to %d", l.MaxPartitions, mostPartitions))
-	}
-	return errors.Join(errs...)
-}
-
 // Splits tells whether a batch is split by a path.
 func (f *Format) Splits() bool { return f.path != nil }
 
@@ -325,7 +307,7 @@ func (f *Format) Warnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf(
 			"the type of column %q depends on the record, so it is STRING and holds numbers as text: give the column a type", name))
 	}
-	return warnings
+	return append(warnings, f.folderClashes()...)
 }
 
 // Preview shows rows as [Format.Write] would write them. A line begins with its folder and a tab,

@@ -184,6 +184,10 @@ func TestBadSettings(t *testing.T) {
 		`types.part: is "TEXT"`:        {Format: format.Parquet, Mapper: formattest.Spread(1), Layout: format.Layout{Types: map[string]string{"part": "TEXT"}}},
 		"timeZone: has no effect":      {Layout: format.Layout{Path: "{topic}", TimeZone: "UTC"}},
 		`timeZone: is "Berlin"`:        {Layout: format.Layout{Path: "{day}", TimeZone: "Berlin"}},
+		"timeColumn: has no effect":    {Layout: format.Layout{Path: "{topic}", TimeColumn: "at"}},
+		`timeColumn: names "at"`:       {Layout: format.Layout{Path: "{day}", TimeColumn: "at"}},
+		`overflow: is "drop"`:          {Layout: format.Layout{Path: "{day}", Overflow: "drop"}},
+		"overflow: has no effect":      {Layout: format.Layout{Overflow: "refuse"}},
 		"maxPartitions: is -1":         {Layout: format.Layout{Path: "{day}", MaxPartitions: -1}},
 		`format "jsonl" writes no col`: {Mapper: formattest.Spread(1)},
 	} {

@@ -167,6 +167,9 @@ func (s *slicer) start(ctx context.Context) {
 // finish takes the result of a job, and maps the records that the job has left.
 func (s *slicer) finish(ctx context.Context, j *job) error {
 	done := &j.slice
+	if s.excludes(&j.rows) { // the rows no longer tell their records
+		return s.mapAgain(ctx, j)
+	}
 	record.AddLeftOut(ctx, done.leftOut)
 	for _, r := range done.refusals {
 		if err := s.refuse(r.rec, r.reason); err != nil {
@@ -181,8 +184,24 @@ func (s *slicer) finish(ctx context.Context, j *job) error {
 	} else if done.size < s.chunkBytes/2 {
 		s.limit = min(max(s.limit, done.weight*2), s.chunkBytes)
 	}
-	for i := done.mapped; i < len(done.records); i++ {
-		if err := s.take(ctx, &done.records[i]); err != nil {
+	return s.takeAll(ctx, done.records[done.mapped:])
+}
+
+// mapAgain discards the result of a job, and takes its records one by one.
+func (s *slicer) mapAgain(ctx context.Context, j *job) error {
+	j.rows.reset()
+	done, watch := &j.slice, s.encoder.watch
+	s.encoder.watch = nil // the job has reported what it noticed
+	err := s.takeAll(ctx, done.records[:done.mapped])
+	if s.encoder.watch = watch; err != nil {
+		return err
+	}
+	return s.takeAll(ctx, done.records[done.mapped:])
+}
+
+func (s *slicer) takeAll(ctx context.Context, records []record.Record) error {
+	for i := range records {
+		if err := s.take(ctx, &records[i]); err != nil {
 			return err
 		}
 	}

@@ -47,8 +47,7 @@ func (f *Format) Write(ctx context.Context, b *record.Batch, create Create) ([]r
 		}
 	}
 	if w.overflow > 0 {
-		f.cfg.Logger.WarnContext(ctx, "the batch has too many partitions, so some records go to the default partition: raise maxPartitions, or use a coarser path",
-			"batch", b.ID.String(), "max_partitions", f.cfg.Layout.MaxPartitions, "records", w.overflow)
+		f.noteOverflow(ctx, b.ID, w.overflow)
 	}
 	return w.refusals.List(), nil
 }
@@ -109,6 +108,9 @@ func (w *writing) take(ctx context.Context, rec *record.Record) error {
 		return w.refuse(rec, refused)
 	case w.whole != nil:
 		return w.wholeGrown()
+	case w.excludes(into):
+		into.reset()
+		return w.refuse(rec, w.errOverflow())
 	}
 	return w.sort(into)
 }

@@ -1,4 +1,4 @@
-// Package partition names the folder of a row, from a template such as "topic={topic}/dt={day}".
+// Package partition names the folder of a row, from a template such as "source={topic}/dt={day}".
 //
 // The folders follow Hive's conventions, which Spark, Athena, DuckDB and pyarrow read. Whatever a
 // record holds, its folder lies below the sink's, and no reader takes it for a hidden one.
@@ -73,6 +73,8 @@ type Template struct {
 	folders [][]piece
 	zone    *time.Location
 	columns []textform.Column
+	// event is nil if times are those of the record.
+	event *eventTime
 }
 
 var (
@@ -118,7 +120,7 @@ func (t *Template) For(m sinks.Mapper) *Template {
 func parseFolder(name string, columns []string) (pieces []piece, err error) {
 	switch {
 	case name == "":
-		return nil, errors.New(`has an empty folder name: want a relative path such as "topic={topic}/dt={day}"`)
+		return nil, errors.New(`has an empty folder name: want a relative path such as "source={topic}/dt={day}"`)
 	case name[0] == '.' || name[0] == '_':
 		return nil, fmt.Errorf("has the folder %q, which readers would skip: begin it with a letter", name)
 	}
@@ -156,9 +158,11 @@ func parsePlaceholder(name string, columns []string) (piece, error) {
 
 // UsesColumns tells whether the path needs the mapping's columns. Such a path contains record
 // data.
-func (t *Template) UsesColumns() bool { return t.has(func(p piece) bool { return p.field == column }) }
+func (t *Template) UsesColumns() bool {
+	return t.event != nil || t.has(func(p piece) bool { return p.field == column })
+}
 
-// UsesTime tells whether the path needs the record's timestamp.
+// UsesTime tells whether the path has a date or a time.
 func (t *Template) UsesTime() bool { return t.has(func(p piece) bool { return p.field >= day }) }
 
 func (t *Template) has(is func(piece) bool) bool {
@@ -168,6 +172,10 @@ func (t *Template) has(is func(piece) bool) bool {
 // Append appends the path of a row, without a slash at either end. A nil row gives the default
 // partition, in which every placeholder is [Default]. An error is the reason to refuse the record.
 func (t *Template) Append(dst []byte, row *sinks.Row) ([]byte, error) {
+	at, err := t.momentOf(row)
+	if err != nil {
+		return dst, err
+	}
 	begin := len(dst)
 	for i, pieces := range t.folders {
 		if i > 0 {
@@ -175,9 +183,8 @@ func (t *Template) Append(dst []byte, row *sinks.Row) ([]byte, error) {
 		}
 		start := len(dst)
 		for _, p := range pieces {
-			var err error
 			if p.field != column || row == nil {
-				dst = t.appendPiece(dst, p, row)
+				dst = appendPiece(dst, p, row, at)
 			} else if dst, err = t.appendColumn(dst, p.column, row); err != nil {
 				return dst[:begin], fmt.Errorf("column %q: %w", p.text, err)
 			}
@@ -204,7 +211,7 @@ func reserved(name []byte) bool {
 	return name[0] == '.' || name[0] == '_' || numbered("batch-") || numbered("cursor-")
 }
 
-func (t *Template) appendPiece(dst []byte, p piece, row *sinks.Row) []byte {
+func appendPiece(dst []byte, p piece, row *sinks.Row, at moment) []byte {
 	switch {
 	case p.field == literal:
 		return append(dst, p.text...)
@@ -216,12 +223,14 @@ func (t *Template) appendPiece(dst []byte, p piece, row *sinks.Row) []byte {
 		return appendText(dst, row.Record.SourceTopic())
 	case p.field == kafkaPartition:
 		return strconv.AppendInt(dst, int64(row.Record.Partition), 10)
+	case at.zone == nil:
+		return append(dst, Default...)
 	}
-	return t.appendTime(dst, p.field, row.Record.Timestamp)
+	return appendTime(dst, p.field, at.milli, at.zone)
 }
 
-func (t *Template) appendTime(dst []byte, f field, milli int64) []byte {
-	at := time.UnixMilli(min(max(milli, firstMilli-1), endMilli)).In(t.zone)
+func appendTime(dst []byte, f field, milli int64, zone *time.Location) []byte {
+	at := time.UnixMilli(min(max(milli, firstMilli-1), endMilli)).In(zone)
 	y, m, d := at.Date()
 	if milli < firstMilli || milli >= endMilli || y < 1 || y > 9999 {
 		return append(dst, Default...)

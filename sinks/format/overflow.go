@@ -1,0 +1,92 @@
+package format
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"forebay/internal/record"
+	"forebay/sinks/partition"
+)
+
+// Overflow says what becomes of a record whose folder would exceed [Layout.MaxPartitions].
+type Overflow string
+
+// The record goes to the default partition, or is refused.
+const (
+	OverflowDefault Overflow = "default"
+	OverflowRefuse  Overflow = "refuse"
+)
+
+const overflowAdvice = "use a coarser path, or a lower gather.bytes or batch.maxBytes, or raise maxPartitions"
+
+// excludes tells whether some rows of c need folders that the batch must refuse. Parts are only
+// added, and never beyond the limit. So every reading gives the same answer for one record.
+func (s *files) excludes(c *chunk) bool {
+	room := s.cfg.Layout.MaxPartitions - len(s.parts)
+	if s.cfg.Layout.Overflow != OverflowRefuse || len(c.ends) <= room {
+		return false
+	}
+	missing, start := map[string]bool{}, 0
+	for _, end := range c.ends {
+		folder := c.folders[start:end.folder]
+		if start = end.folder; s.byFolder[string(folder)] == nil {
+			missing[string(folder)] = true
+		}
+	}
+	return len(missing) > room
+}
+
+func (f *Format) errOverflow() error {
+	return fmt.Errorf("the batch would have more than %d folders: raise maxPartitions, use a coarser path, or park the record and retry it",
+		f.cfg.Layout.MaxPartitions)
+}
+
+// misfiled counts the rows that went to the default partition because of the limit.
+type misfiled struct {
+	mu   sync.Mutex
+	rows map[record.BatchID]int
+	// more is true if further batches were left out of rows.
+	more bool
+}
+
+const maxMisfiled = 1000
+
+// noteOverflow counts a batch once, however often it is tried.
+func (f *Format) noteOverflow(ctx context.Context, batch record.BatchID, rows int) {
+	f.cfg.Logger.WarnContext(ctx, "the batch has too many partitions, so some records go to the default partition: "+overflowAdvice,
+		"batch", batch.String(), "max_partitions", f.cfg.Layout.MaxPartitions, "records", rows)
+	m := &f.misfiled
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.rows == nil {
+		m.rows = map[record.BatchID]int{}
+	}
+	if m.more = len(m.rows) == maxMisfiled; !m.more {
+		m.rows[batch] = rows
+	}
+}
+
+// Notices implements [sinks.Notifier].
+func (f *Format) Notices() []string {
+	m := &f.misfiled
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var first record.BatchID
+	sum := 0
+	for batch, rows := range m.rows {
+		if sum == 0 || batch.Seq < first.Seq {
+			first = batch
+		}
+		sum += rows
+	}
+	if sum == 0 {
+		return nil
+	}
+	count := fmt.Sprint(sum)
+	if m.more {
+		count = "at least " + count
+	}
+	return []string{fmt.Sprintf(`rows lie under %s, where a query by folder misses them: %s since batch %v, which had more than %d folders: `+
+		`%s; overflow = "refuse" refuses such records`, partition.Default, count, first, f.cfg.Layout.MaxPartitions, overflowAdvice)}
+}

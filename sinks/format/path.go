@@ -1,0 +1,83 @@
+package format
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"forebay/sinks"
+	"forebay/sinks/partition"
+)
+
+// pathColumns lists the columns that name folders.
+func (l Layout) pathColumns() []string {
+	names := partition.NamedColumns(l.Path)
+	if l.TimeColumn != "" {
+		names = append(names, l.TimeColumn)
+	}
+	return names
+}
+
+func (f *Format) preparePath() error {
+	l, columns := &f.cfg.Layout, sinks.Columns(f.cfg.Mapper)
+	errs := []error{l.prepareLimit()}
+	zone, err := partition.Zone(l.TimeZone)
+	if err != nil {
+		errs = append(errs, badKey("timeZone", "%w", err))
+	}
+	if l.Path != "" {
+		if f.path, err = partition.Parse(l.Path, columns, zone); err != nil {
+			return errors.Join(append(errs, badKey("path", "%w", err))...)
+		}
+	}
+	const noTime = `has no effect without a time in path, such as "dt={day}": remove it`
+	switch timed := f.path != nil && f.path.UsesTime(); {
+	case !timed && l.TimeColumn != "":
+		errs = append(errs, badKey("timeColumn", noTime))
+	case !timed && l.TimeZone != "":
+		errs = append(errs, badKey("timeZone", noTime+", or use {day} with timeColumn for the time in a field"))
+	case l.TimeColumn != "":
+		if f.path, err = f.path.TimeFrom(l.TimeColumn, columns); err != nil {
+			errs = append(errs, badKey("timeColumn", "%w", err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (l *Layout) prepareLimit() error {
+	const noPath = "has no effect without path: remove it"
+	var errs []error
+	if l.Path == "" && l.MaxPartitions != 0 {
+		errs = append(errs, badKey("maxPartitions", noPath))
+	}
+	if l.MaxPartitions = cmp.Or(l.MaxPartitions, mostPartitions); l.MaxPartitions < 1 || l.MaxPartitions > mostPartitions {
+		errs = append(errs, badKey("maxPartitions", "is %d: want 1 to %d", l.MaxPartitions, mostPartitions))
+	}
+	switch {
+	case l.Overflow == "":
+	case l.Overflow != OverflowDefault && l.Overflow != OverflowRefuse:
+		errs = append(errs, badKey("overflow", `is %q: want "default" or "refuse"`, l.Overflow))
+	case l.Path == "":
+		errs = append(errs, badKey("overflow", noPath))
+	}
+	return errors.Join(errs...)
+}
+
+// folderClashes warns of each folder NAME=… that has the name of a column in the Parquet files.
+// Spark and DuckDB ignore the case of names.
+func (f *Format) folderClashes() (warnings []string) {
+	columns := sinks.Columns(f.cfg.Mapper)
+	if len(columns) == 0 {
+		columns = []string{"topic", "partition", "offset", "timestamp", "key", "value", "headers"}
+	}
+	for folder := range strings.SplitSeq(f.cfg.Layout.Path, "/") {
+		name, _, named := strings.Cut(folder, "=")
+		if named && slices.ContainsFunc(columns, func(column string) bool { return strings.EqualFold(column, name) }) {
+			warnings = append(warnings, fmt.Sprintf("%q names both a folder of path and a column of the files, so pandas may fail to read them, "+
+				"and other readers hide the column: in a new destination, write %q", name, "by_"+folder))
+		}
+	}
+	return warnings
+}
