@@ -229,6 +229,7 @@ func (d *decoder) decodeSink(key string, value any, sink *Sink) {
 	}
 	d.decodeTable(key, table, fields)
 	sink.Secrets = d.secrets.under(join(key, sink.Kind()))
+	sink.fillGather(d.kinds, table)
 }
 
 // fillEmptyStrings sets each empty string of a kind's table to its default.

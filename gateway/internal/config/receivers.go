@@ -150,6 +150,8 @@ func setTableDefaults(table any) {
 	switch t := table.(type) {
 	case *Cluster:
 		*t = defaultCluster()
+	case *Gather:
+		*t = defaultGather()
 	case *Kafka:
 		*t = defaultKafka()
 	case *HTTPReceiver:

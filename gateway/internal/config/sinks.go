@@ -30,6 +30,8 @@ type Sink struct {
 	MaxRate int64 `toml:"maxRate"`
 	// Backpressure says whether the intake follows this sink, if receiver.backpressure is enabled.
 	Backpressure bool `toml:"backpressure"`
+	// Gather is nil unless the file or the kind asks for it. See Gathering.
+	Gather *Gather `toml:"gather" since:"0.4"`
 	// Concurrency is how many batches of a lane the sink works on at a time.
 	Concurrency int            `toml:"concurrency"`
 	Speculation Speculation    `toml:"speculation"`
@@ -143,6 +145,7 @@ func (c *Config) validateSinks(kinds kindList, report Report) {
 		c.validateRoutes(sink, report)
 		sink.validateCommonKeys(report)
 		sink.validatePace(kinds, report)
+		sink.validateGather(report)
 		setup := c.setupOf(sink)
 		setup.OnlyPosts = c.getsOnlyPosts(name)
 		for _, table := range sink.Tables {

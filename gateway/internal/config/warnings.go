@@ -19,6 +19,7 @@ func (f *File) Warnings() []Problem {
 		s.add("node.token", "the token would travel in clear text, since node.http listens beyond this machine without TLS: add node.tls")
 	}
 	f.warnOfRetention(s.add)
+	f.warnOfSmallFiles(s.add)
 	f.warnOfEqualOffsets(s.add)
 	f.warnOfOverlaps(s.add)
 	f.warnOfUnorderedPosts(s.add)

@@ -1,0 +1,71 @@
+package config
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"forebay/internal/base/setting"
+)
+
+// Gather is the table gather of a sink: it gets many batches as one.
+type Gather struct {
+	// Time is how long a batch waits for later ones. 0 turns gathering off.
+	Time Duration `toml:"time"`
+	// Bytes bounds the uncompressed keys, values and headers of a run, in each lane.
+	Bytes Size `toml:"bytes"`
+}
+
+func defaultGather() Gather { return Gather{Time: Duration(5 * time.Minute), Bytes: 256 << 20} }
+
+// Gathering returns the table gather, or zero if the sink does not gather.
+func (s Sink) Gathering() Gather {
+	if s.Gather == nil || s.Gather.Time == 0 {
+		return Gather{}
+	}
+	return *s.Gather
+}
+
+// fillGather sets the defaults that depend on the kind, and on the keys that the table gives.
+func (s *Sink) fillGather(kinds kindList, table map[string]any) {
+	usual := defaultGather()
+	given, _ := table["gather"].(map[string]any)
+	if s.Kind() != "" && given["time"] == nil {
+		if wait := kinds.named(s.Kind()).GatherTime; wait > 0 {
+			s.Gather = cmp.Or(s.Gather, &usual)
+			s.Gather.Time = Duration(wait)
+		}
+	}
+	// The default timeout suits the largest default batch, so it grows with a larger run.
+	if bytes := min(s.Gathering().Bytes, maxGatherBytes); bytes > usual.Bytes && table["timeout"] == nil {
+		s.Timeout *= Duration((bytes + usual.Bytes - 1) / usual.Bytes)
+	}
+}
+
+const maxGatherBytes Size = 64 << 30
+
+func (s Sink) validateGather(report Report) {
+	if s.Gather == nil {
+		return
+	}
+	setting.Within(report, "gather.time", s.Gather.Time, 0, Duration(24*time.Hour), "0 (off)", "24h")
+	setting.Within(report, "gather.bytes", s.Gather.Bytes, 1<<20, maxGatherBytes, "1MiB", "64GiB")
+	if s.Gather.Time > 0 && s.Concurrency > 1 {
+		report("concurrency", "a sink that gathers works on one run at a time: leave the key out, or set gather.time = 0")
+	}
+}
+
+// warnOfSmallFiles spares a sink with gather.time = 0, because that is a decision.
+func (f *File) warnOfSmallFiles(report Report) {
+	if f.Batch.Interval <= 0 || f.Batch.Interval >= Duration(time.Minute) {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
+		s := f.Sinks[name]
+		if s.Gather == nil && s.Kind() != "" && f.loaded.kinds.named(s.Kind()).WantsLargeFiles && !f.LettersOnly(name) {
+			report("sinks."+name, "each lane writes up to %d times a day, and small files cost requests and slow down queries: "+
+				`add gather = { time = "5m" } to [sinks.%s], or gather = { time = 0 } to accept that`, Duration(24*time.Hour)/f.Batch.Interval, name)
+		}
+	}
+}
