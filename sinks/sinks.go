@@ -20,6 +20,9 @@
 // except those whose refusal was settled. But the operator may have changed the mapping, the
 // format or the routing. So a sink must recognise a batch by its number, never by its records.
 //
+// Numbers ascend, and may jump. A sink that gathers gets a run of batches as one batch with the
+// number of the last. So a batch follows the sink's cursor, and not always the number before it.
+//
 // A sink reads a batch as a stream, as often as it needs. The record, its slices and the row of a
 // mapping are valid only during the callback that gets them.
 //
