@@ -23,6 +23,7 @@ func TestMistakesAreFound(t *testing.T) {
 		NoSkip:         {"numbers are given again", "which is", 80},
 		OtherHistory:   {"another history is read on", "enters the log behind|not read to its end", 0},
 		ForgetsRefused: {"refusals are forgotten", "which is recorded as refused", 0},
+		GathersAtOnce:  {"a run begins with any batch", "twice|sink .* has it", 0},
 		NoSpare:        {"no snapshot after a start", "cannot bring up node", 90},
 		OwnOffsets:     {"the receiver trusts its own offsets", "passed over in silence|not read to its end", 2},
 	} {

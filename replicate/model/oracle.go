@@ -21,6 +21,7 @@ type oracle struct {
 	open     []int32
 	batches  map[uint64][]int32
 	refused  map[refusedBy]bool
+	runs     map[sinkBatch]uint64 // the first batch, by the last
 	starts   map[string]uint64
 	// lost are records whose batches were lost with all disks but one. Sinks may get them twice.
 	lost map[int32]bool
@@ -51,6 +52,7 @@ func (t *oracle) reset() {
 	*t = oracle{
 		ref: state.New(), taken: map[incarnation][]int32{}, batches: map[uint64][]int32{},
 		refused: map[refusedBy]bool{}, letterState: newLetterState(), receipts: map[record.PostKey]record.Receipt{},
+		runs:   map[sinkBatch]uint64{},
 		starts: map[string]uint64{}, lost: t.lost, forgotten: t.forgotten, doubtful: t.doubtful,
 	}
 	if t.lost == nil {
@@ -111,6 +113,8 @@ func (t *oracle) take(w *World, index uint64, e entry) {
 		t.starts[d.Name] = k.Cursor
 	case state.Refuse:
 		t.refuse(w, d)
+	case state.Run:
+		t.run(w, d)
 	case state.Done:
 		t.done(w, d)
 	}
@@ -175,7 +179,7 @@ func (t *oracle) refuse(w *World, e state.Refuse) {
 // done checks that the sink really has the batch.
 func (t *oracle) done(w *World, e state.Done) {
 	sink := w.sinkNamed(e.Sink)
-	for _, s := range t.batchFor(e.Sink, e.Seq) {
+	for _, s := range t.runFor(e.Sink, e.Seq) {
 		if !sink.has[s] && !sink.gone[s] && !t.leftOut(e.Sink, s) {
 			w.fail("batch %d is done for sink %s, which has not got record %d", e.Seq, e.Sink, s)
 		}
@@ -231,7 +235,7 @@ func (t *oracle) leftOut(sink string, serial int32) bool {
 
 // sameBatch checks that a sink holds exactly this batch under its number, apart from refusals.
 func (t *oracle) sameBatch(w *World, s *sink, seq uint64, have []int32) {
-	want := slices.DeleteFunc(t.batchFor(s.name, seq), func(r int32) bool { return t.leftOut(s.name, r) })
+	want := slices.DeleteFunc(t.runFor(s.name, seq), func(r int32) bool { return t.leftOut(s.name, r) })
 	have = slices.DeleteFunc(slices.Clone(have), func(r int32) bool { return t.leftOut(s.name, r) })
 	if t.doubtful[seq] {
 		for _, r := range want {
@@ -256,6 +260,7 @@ func (t *oracle) rewind(w *World, n *node) {
 	for by := range refused {
 		t.forgotten[by] = true
 	}
+	defer t.loseRuns(w, t.runs)
 	t.reset()
 	for i, e := range entries {
 		t.take(w, uint64(i)+1, e)

@@ -55,6 +55,7 @@ func (n *node) compare(s *sink) bool {
 	}
 	to := n.st.After(newest)
 	if to < k.Cursor {
+		s.reached = max(s.reached, k.Cursor)
 		back := state.SinkBack{Name: s.name, Term: n.lead.term, Cursor: k.Cursor, To: to, At: n.clock()}
 		n.propose(state.Encode(back), nil, nil)
 	}

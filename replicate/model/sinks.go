@@ -29,6 +29,8 @@ type sink struct {
 	// gone are the records that it lost by being restored.
 	gone     map[int32]bool
 	restored bool
+	// reached is the highest cursor that was set back.
+	reached uint64
 }
 
 // stage is the progress of a delivery.
@@ -52,6 +54,8 @@ type delivery struct {
 	records []int32
 	// refused is set by the mistake RefusedLate: these refusals are recorded after the write.
 	refused *state.Refuse
+	// untouched says that the sink has written the last attempt, so a run may follow.
+	untouched bool
 }
 
 // writeLate lets the write of a deposed leader arrive.
@@ -137,7 +141,7 @@ func (n *node) deliver() {
 			break
 		}
 		if n.write(d) {
-			d.stage = writtenStage
+			d.stage, d.untouched = writtenStage, true
 		}
 	case writtenStage:
 		n.done(d)
@@ -158,22 +162,36 @@ func (n *node) attempt(d *delivery) {
 	if !known || k.Paused || k.Behind == 0 || !n.verify() || !n.w.claim(d.sink, d.term) {
 		return
 	}
-	if !n.compare(d.sink) {
+	if !n.compare(d.sink) || n.gather(d, k.Cursor) {
 		return
 	}
-	d.seq = k.Cursor
-	items := append(n.read(d.seq), n.readLetters(d.sink.name, d.seq)...)
+	_, d.seq = n.st.RunOf(d.sink.name, k.Cursor)
+	d.untouched = false
+	var batches [][]item
+	for seq := k.Cursor; seq <= d.seq; seq++ {
+		batches = append(batches, append(n.read(seq), n.readLetters(d.sink.name, seq)...))
+	}
 	if have, there := d.sink.batches[d.seq]; there && d.sink.kind != repeating {
 		n.w.oracle.sameBatch(n.w, d.sink, d.seq, have)
 		d.stage = writtenStage
 		return
 	}
+	d.records = nil
+	n.settle(d, k.Cursor, batches)
+}
+
+// settle records the refusals of the batches from seq on, one batch after the other.
+func (n *node) settle(d *delivery, seq uint64, batches [][]item) {
+	if len(batches) == 0 {
+		d.stage = settledStage
+		return
+	}
+	items := batches[0]
 	excluded := map[record.RecordID]bool{}
-	for _, id := range n.st.Excluded(d.sink.name, d.seq) {
+	for _, id := range n.st.Excluded(d.sink.name, seq) {
 		excluded[id] = true
 	}
-	d.records = nil
-	refuse := state.Refuse{Sink: d.sink.name, Term: d.term, Seq: d.seq, Drop: n.w.chance(3), At: n.clock()}
+	refuse := state.Refuse{Sink: d.sink.name, Term: d.term, Seq: seq, Drop: n.w.chance(3), At: n.clock()}
 	for _, i := range items {
 		switch {
 		case excluded[i.id]:
@@ -186,16 +204,17 @@ func (n *node) attempt(d *delivery) {
 		}
 	}
 	if len(refuse.Refusals) == 0 || n.w.mistake == RefusedLate {
-		d.stage, d.refused = settledStage, nil
+		d.refused = nil
 		if len(refuse.Refusals) > 0 {
 			d.refused = &refuse
 		}
+		n.settle(d, seq+1, batches[1:])
 		return
 	}
 	d.stage = settlingStage
 	n.propose(state.Encode(n.refusalEntry(refuse, items)), nil, func(out state.Outcome) {
 		if d.stage = idleStage; ok(out) && n.verify() {
-			d.stage = settledStage
+			n.settle(d, seq+1, batches[1:])
 		}
 	})
 }
@@ -219,8 +238,8 @@ func (n *node) done(d *delivery) {
 	done := record.Done{Sink: d.sink.name, Seq: d.seq, Attempts: 1, StartedAt: n.clock(), DoneAt: n.clock()}
 	k, _ := n.st.Sink(d.sink.name)
 	keeps := n.w.mistake != ForgetsRefused || k.Delivered == 0
-	n.propose(state.Encode(state.Done{Term: d.term, Done: done, Keeps: keeps}), nil, func(state.Outcome) {
-		d.stage = idleStage
+	n.propose(state.Encode(state.Done{Term: d.term, Done: done, Keeps: keeps}), nil, func(out state.Outcome) {
+		d.stage, d.untouched = idleStage, d.untouched && ok(out)
 		if n.w.mistake == DoneFirst {
 			n.w.write(&delivery{node: n, term: d.term, sink: d.sink, seq: d.seq, records: d.records})
 		}

@@ -41,6 +41,8 @@ const (
 	ForgetsRefused
 	// NoSpare: after a start, followers get no snapshot until the state has caught up.
 	NoSpare
+	// GathersAtOnce: a run begins with a batch that the sink may have got alone.
+	GathersAtOnce
 )
 
 // Violation is an invariant that did not hold.
@@ -88,6 +90,8 @@ type World struct {
 	withLetters bool
 	letters     map[letterKey]int32
 	originals   map[int32]int32
+	// withRuns lets the sinks gather.
+	withRuns bool
 	// posts is nil in a run without an HTTP receiver.
 	posts *posts
 }
@@ -141,6 +145,7 @@ func newWorld(seed uint64, mistake Mistake) *World {
 		now: 1_700_000_000_000, sealer: record.NewSealer(record.None),
 		withLetters: mistake == None && seed%2 == 1, letters: map[letterKey]int32{}, originals: map[int32]int32{},
 	}
+	w.withRuns = mistake == None && seed%5 == 3 || mistake == GathersAtOnce
 	w.oracle.reset()
 	w.source = newSource(w)
 	if mistake == None && seed%4 >= 2 {

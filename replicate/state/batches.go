@@ -198,6 +198,7 @@ func (s *State) drop(n int) {
 	s.batches = s.batches[n:]
 	s.stripped = max(0, s.stripped-n)
 	s.left.release(s.Released())
+	s.releaseRuns()
 }
 
 // Floor is the first index that anything still needs: a kept batch, the open batch, an unfinished

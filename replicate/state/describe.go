@@ -56,6 +56,8 @@ func describeDelivery(e any) (kind, detail string) {
 		return "sink-back", fmt.Sprintf("%s from batch %d back to %d at %s (term %d)", e.Name, e.Cursor, e.To, formatTime(e.At), e.Term)
 	case SinkPlace:
 		return "sink-place", fmt.Sprintf("%s writes to %s, before to %s, generation %d at %s", e.Name, e.To, e.From, e.Generation, formatTime(e.At))
+	case Run:
+		return "run", fmt.Sprintf("%s gets batches %d to %d as one (term %d)", e.Sink, e.First, e.Last, e.Term)
 	case Done:
 		return "done", fmt.Sprintf("%s has batch %d at %s after %d attempts (term %d)", e.Sink, e.Seq, formatTime(e.DoneAt), e.Attempts, e.Term)
 	case Refuse:

@@ -38,6 +38,7 @@ const (
 	tagRedrive
 	tagUnpark
 	tagReaddress
+	tagRun
 )
 
 // kinds lists every kind of entry except blocks and parts. A row gives the first byte of the
@@ -70,6 +71,7 @@ var kinds = []kind{
 	kindOf(tagRedrive, v03, (*State).applyRedrive),
 	kindOf(tagUnpark, v03, (*State).applyUnpark),
 	kindOf(tagReaddress, v03, (*State).applyReaddress),
+	kindOf(tagRun, v04, (*State).applyRun),
 }
 
 // Form is the first entry of a lane. A second one is refused.
@@ -145,7 +147,7 @@ type SinkPause struct {
 }
 
 // Done moves a sink's cursor past a batch. It expects Term to be the state's, the cursor to be
-// Seq, and batch Seq to have been cut.
+// Seq, and batch Seq to have been cut. If the cursor is in a [Run], Seq must be its last batch.
 type Done struct {
 	record.Done
 	Term uint64
@@ -319,4 +321,12 @@ type Unpark struct {
 type Readdress struct {
 	From, To string
 	At       int64
+}
+
+// Run says that a sink gets the batches from First to Last as one batch with the number Last. It
+// expects Term to be the state's, the cursor to be First, and two or more consecutive batches that
+// are in no other run. While the cursor is in a run, refusals may name any of its batches.
+type Run struct {
+	Sink              string
+	Term, First, Last uint64
 }

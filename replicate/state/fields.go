@@ -181,6 +181,13 @@ func (e *SinkBack) fields(c *coder) {
 	c.i64(&e.At)
 }
 
+func (e *Run) fields(c *coder) {
+	c.str(&e.Sink)
+	c.u64(&e.Term)
+	c.u64(&e.First)
+	c.u64(&e.Last)
+}
+
 func (e *SinkPlace) fields(c *coder) {
 	c.str(&e.Name)
 	c.str(&e.From)

@@ -50,12 +50,18 @@ func (l *leftOut) take(seq uint64, sink string) exclusions {
 }
 
 // prune forgets the exclusions of the oldest batches while there are too many.
-func (l *leftOut) prune() {
-	n := 0
-	for runs := l.runs; runs > maxLeftOut; n++ {
-		runs -= l.batches[n].runs()
+// It spares those that are needed.
+func (l *leftOut) prune(needed func(*leftBatch) bool) {
+	kept, n := 0, 0
+	for ; l.runs > maxLeftOut && n < len(l.batches); n++ {
+		if b := &l.batches[n]; needed(b) {
+			l.batches[kept] = *b
+			kept++
+		} else {
+			l.runs -= b.runs()
+		}
 	}
-	l.delete(0, n)
+	l.batches = slices.Delete(l.batches, kept, n)
 }
 
 // release forgets the exclusions of the batches up to seq.

@@ -21,7 +21,7 @@ func TestLeftOutIsBounded(t *testing.T) {
 	l.put(2, "a", scattered(10))
 	l.put(3, "a", exclusions{})
 	l.put(4, "a", scattered(maxLeftOut/2))
-	l.prune()
+	l.prune(New().isUnderWay)
 	left := func() (out []record.Done) {
 		for _, b := range l.batches {
 			out = append(out, record.Done{Sink: b.sink, Seq: b.seq})
@@ -36,7 +36,7 @@ func TestLeftOutIsBounded(t *testing.T) {
 		t.Errorf("%d batches with %d runs are left", len(l.batches), l.runs)
 	}
 	l.put(5, "a", scattered(maxLeftOut+1))
-	if l.prune(); l.runs != 0 {
+	if l.prune(New().isUnderWay); l.runs != 0 {
 		t.Errorf("%d runs are kept", l.runs)
 	}
 }

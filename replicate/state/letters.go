@@ -118,18 +118,20 @@ func (s *State) applySend(e Send) error {
 	if err := s.batch(e.Seq).checkRefused(k.name, e.Letters); err != nil {
 		return err
 	}
+	excluded, giveBack := s.exclusionsOf(k, e.Seq)
+	defer giveBack()
 	// A reader takes every letter of the entry, so the entry is accepted whole or not at all.
 	var named exclusions
 	parcel := s.newParcel(k.name, to.name)
 	for i := range e.Letters {
 		l := &e.Letters[i].Letter
-		if k.excluded.has(l.RecordID) || !named.add(l.RecordID) {
+		if excluded.has(l.RecordID) || !named.add(l.RecordID) {
 			return refused("the record %q/%d at %d is left out of batch %d already", l.Topic, l.Partition, l.Offset, e.Seq)
 		}
 		parcel.add(l)
 	}
 	for _, id := range parcel.ids {
-		k.excluded.add(id)
+		excluded.add(id)
 	}
 	k.sent += parcel.Records
 	s.waiting = append(s.waiting, parcel)
@@ -148,10 +150,12 @@ func (s *State) applyPark(e Park) error {
 	if err := s.batch(e.Seq).checkRefused(k.name, e.Letters); err != nil {
 		return err
 	}
+	excluded, giveBack := s.exclusionsOf(k, e.Seq)
+	defer giveBack()
 	id := record.BatchID{Lane: s.form.Lane, Seq: e.Seq}
 	for i := range e.Letters {
 		l := &e.Letters[i]
-		if !k.excluded.add(l.RecordID) {
+		if !excluded.add(l.RecordID) {
 			continue
 		}
 		k.parked++
@@ -246,6 +250,9 @@ func (s *State) applyReaddress(e Readdress) error {
 		}
 	}
 	s.left.rename(from.name, to.name)
+	if len(from.runs) > 0 {
+		to.runs = slices.Clone(from.runs)
+	}
 	s.advanceClock(e.At)
 	return nil
 }

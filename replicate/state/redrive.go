@@ -36,7 +36,7 @@ func (s *State) redrivable(id uint64) (*ParkedRef, error) {
 	if err != nil {
 		return nil, err
 	}
-	if k.cursor == r.Batch.Seq {
+	if k.underWay(r.Batch.Seq) {
 		return nil, ErrUnderWay
 	}
 	return r, nil
@@ -146,15 +146,10 @@ func (s *State) applyUnpark(e Unpark) error {
 			return refused("parked record %d is out of order, or is not one of sink %q and batch %d", id, e.Sink, e.Seq)
 		}
 	}
-	excluded := &k.excluded
-	if k.cursor != e.Seq {
-		excluded = new(s.left.take(e.Seq, k.name))
-	}
+	excluded, giveBack := s.exclusionsOf(k, e.Seq)
+	defer giveBack()
 	for _, id := range e.IDs {
 		excluded.remove(s.parked.find(id).Record)
-	}
-	if k.cursor != e.Seq {
-		s.left.put(e.Seq, k.name, *excluded)
 	}
 	s.parked.remove(e.IDs)
 	s.advanceClock(e.At)

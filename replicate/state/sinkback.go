@@ -38,7 +38,7 @@ func (s *State) applySinkBack(e SinkBack) error {
 	}
 	k.cursor = s.After(e.To - 1)
 	k.excluded = s.left.take(k.cursor, k.name)
-	s.left.prune()
+	s.left.prune(s.isUnderWay)
 	s.advanceClock(e.At)
 	return nil
 }

@@ -30,6 +30,8 @@ type sink struct {
 	generation, delivered uint64
 	// excluded holds the refused records of the batch at the cursor.
 	excluded exclusions
+	// runs lists the runs of which a batch is kept, in order.
+	runs []seqRange
 }
 
 func (s *State) sinkAt(name string) (int, bool) {
@@ -102,7 +104,7 @@ func (s *State) applySinkPause(e SinkPause) error {
 	return nil
 }
 
-// atCursor returns a sink if the term is current, its cursor is seq, and that batch was cut.
+// atCursor returns a sink if the term is current, and seq is a cut batch of its next delivery.
 // Otherwise it returns a refusal.
 func (s *State) atCursor(name string, term, seq uint64) (*sink, error) {
 	if err := s.checkTerm(term); err != nil {
@@ -112,7 +114,7 @@ func (s *State) atCursor(name string, term, seq uint64) (*sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	if k.cursor != seq {
+	if !k.underWay(seq) {
 		return nil, refused("sink %q needs batch %d next, not %d", name, k.cursor, seq)
 	}
 	if seq > s.lastSeq {
@@ -133,18 +135,23 @@ func (s *State) applyDone(e Done) error {
 	if err != nil {
 		return err
 	}
-	b := s.batch(e.Seq)
-	i, _ := b.doneAt(e.Sink)
-	b.dones = slices.Insert(b.dones, i, done{sink: k.name, attempts: e.Attempts, startedAt: e.StartedAt, doneAt: e.DoneAt})
-	refused := k.excluded
+	if last := k.runOf(k.cursor).last; e.Seq != last {
+		return refused("sink %q gets batches %d to %d as one", e.Sink, k.cursor, last)
+	}
+	for seq := k.cursor; seq <= e.Seq; seq++ {
+		b := s.batch(seq)
+		i, _ := b.doneAt(e.Sink)
+		b.dones = slices.Insert(b.dones, i, done{sink: k.name, attempts: e.Attempts, startedAt: e.StartedAt, doneAt: e.DoneAt})
+	}
+	first, refused := k.cursor, k.excluded
 	k.cursor = s.After(e.Seq)
 	k.excluded = s.left.take(k.cursor, k.name)
 	if e.Keeps || k.delivered > 0 { // otherwise the state must equal that of a 0.2 node
 		k.delivered = e.Seq
 	}
 	if e.Keeps {
-		s.left.put(e.Seq, k.name, refused)
-		s.left.prune()
+		s.left.put(first, k.name, refused)
+		s.left.prune(s.isUnderWay)
 	}
 	s.advanceClock(e.DoneAt)
 	return nil
@@ -159,6 +166,9 @@ func (s *State) DonesTo(name string, last uint64, at int64) []Done {
 	}
 	var dones []Done
 	for seq := k.cursor; seq <= min(last, s.lastSeq); seq = s.After(seq) {
+		if seq = k.runOf(seq).last; seq > last {
+			break // a sink has a run whole or not at all
+		}
 		done := record.Done{Sink: name, Seq: seq, Attempts: 1, StartedAt: at, DoneAt: at}
 		dones = append(dones, Done{Term: s.term, Done: done})
 	}
@@ -183,13 +193,15 @@ func (s *State) applyRefuse(e Refuse) error {
 			return refused("batch %d does not hold the record %q/%d at %d in entries %d", e.Seq, r.Topic, r.Partition, r.Offset, r.Indexes)
 		}
 	}
+	excluded, giveBack := s.exclusionsOf(k, e.Seq)
+	defer giveBack()
 	id := record.BatchID{Lane: s.form.Lane, Seq: e.Seq}
 	for i := range e.Refusals {
 		r := &e.Refusals[i]
 		if t := s.topics[r.Topic]; t != nil {
 			r.Topic = t.name // share memory
 		}
-		if !k.excluded.add(r.RecordID) {
+		if !excluded.add(r.RecordID) {
 			continue
 		}
 		if e.Drop {

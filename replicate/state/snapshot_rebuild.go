@@ -44,6 +44,7 @@ func (s *State) rebuild(c *coder) {
 		require(i == 0 || s.sinks[i-1].name < k.name, "sinks")
 		require(k.cursor == s.lastSeq+1 || s.batch(k.cursor) != nil, "cursor of a sink")
 		k.excluded.rebuild(require)
+		s.checkRuns(k, require)
 	}
 	s.rebuildHistory(require)
 	s.parked.rebuild(require)

@@ -128,14 +128,14 @@ func TestSnapshotThatIsNone(t *testing.T) {
 		return binary.LittleEndian.AppendUint32(bytes.Clone(body), castagnoli(body))
 	}
 	newer := bytes.Clone(good[:len(good)-4])
-	newer[4] = 7
+	newer[4] = 8
 	for name, tc := range map[string]struct {
 		data  []byte
 		words string
 	}{
 		"empty":      {nil, "this is no snapshot of a lane at byte 0"},
 		"another":    {[]byte("something else altogether"), "this is no snapshot of a lane at byte 0"},
-		"newer":      {sealed(newer), "unknown format version: snapshot in version 7"},
+		"newer":      {sealed(newer), "unknown format version: snapshot in version 8"},
 		"short":      {good[:len(good)-5], "checksum of the snapshot is wrong"},
 		"after":      {sealed(append(bytes.Clone(good[:len(good)-4]), 0)), "bytes after the snapshot"},
 		"not formed": {sealed([]byte("FBst\x01\x00\x80\x00")), "bad number"},

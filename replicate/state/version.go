@@ -72,7 +72,7 @@ func Since(data []byte) Version {
 			return v02
 		case snapshotHistory, snapshotLetters, snapshotReceipts:
 			return v03
-		case snapshotFingerprints:
+		case snapshotFingerprints, snapshotRuns:
 			return v04
 		}
 		return First

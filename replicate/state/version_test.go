@@ -62,6 +62,8 @@ func TestEntriesWaitForTheirVersion(t *testing.T) {
 		switch {
 		case tag == tagSkip:
 			since = 2
+		case tag >= tagRun:
+			since = 4
 		case tag > tagSkip:
 			since = 3
 		}

@@ -203,7 +203,7 @@ func (s *State) Dones(seq uint64) []record.Done {
 }
 
 // Excluded lists the records that a sink has refused in batch seq, in order. It returns nil for a
-// batch before the sink's cursor. A later batch has refusals only after a SinkBack.
+// batch before the sink's cursor. A later batch has refusals only in a run, or after a SinkBack.
 func (s *State) Excluded(sink string, seq uint64) []record.RecordID {
 	i, found := s.sinkAt(sink)
 	if !found || seq < s.sinks[i].cursor {
