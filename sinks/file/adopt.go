@@ -137,7 +137,7 @@ func (s *Sink) peek(ctx context.Context, hasLock bool) (sinks.Mark, error) {
 // laneMark describes what was read of the lane. No positions describe batches with a hole.
 func (s *Sink) laneMark(term uint64) sinks.Mark {
 	m := sinks.Mark{Lane: s.id.Lane, Term: term, Next: s.aboveHeld()}
-	if s.firstMissing(s.firstUnmarked(), m.Next) == m.Next {
+	if from := s.firstMissing(s.firstUnmarked(), m.Next); from == m.Next || s.slots.jump(from, m.Next) {
 		_, m.Positions = s.slots.find(m.Next)
 	}
 	return m

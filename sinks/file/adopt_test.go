@@ -128,6 +128,17 @@ func TestPositionsOfAChangedDirectory(t *testing.T) {
 	}
 }
 
+// The mark of a batch with a file is not synced, so a power cut can leave the one before.
+func TestPositionsOfARunWithoutItsMark(t *testing.T) {
+	dir := t.TempDir()
+	s := opened(t, Config{Dir: dir}, deliveredBelow(1, 1))
+	must(t, deliverText(t, s, 1, "one"))
+	before := s.mark
+	must(t, deliverText(t, s, 7, "seven"))
+	must(t, s.writeMark(t.Context(), before, true))
+	hasMark(t, dir, sinks.Mark{Term: 1, Next: 8, Positions: "seven"})
+}
+
 // The term does not shut out an earlier opening of the same term.
 func TestLatePositionsOfTheSameTerm(t *testing.T) {
 	dir := t.TempDir()

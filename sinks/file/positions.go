@@ -104,6 +104,11 @@ func (b *slots) find(next uint64) (i int, text string) {
 	return i, text
 }
 
+// jump tells whether one delivery led from one next batch to the other, as that of a run does.
+func (b *slots) jump(from, to uint64) bool {
+	return from > 0 && min(b[0].next, b[1].next) == from && max(b[0].next, b[1].next) == to
+}
+
 func (s *Sink) readPositions(ctx context.Context) error {
 	lane := s.lane
 	var both slots

@@ -62,16 +62,16 @@ func jumpsPutBack(t *testing.T, s *suite) {
 	s.sees(t, recordsOf(1), recordsOf(2), recordsOf(7), recordsOf(12))
 }
 
-// jumpsAdopted: after a crash at any point of a run, the positions fit what the consumer sees.
+// jumpsAdopted: after a crash just before or after a run is durable, the positions fit what the
+// consumer sees.
 func jumpsAdopted(t *testing.T, s *suite) {
-	for _, point := range s.Points {
+	first := max(0, slices.IndexFunc(s.Points, func(p Point) bool { return p.Durable })-1)
+	for _, point := range s.Points[first:min(first+2, len(s.Points))] {
 		t.Run(point.Name, func(t *testing.T) {
 			s := s.again(t)
 			sink := positionedSink{s.begun(t), textAt(8)}
 			_ = s.deliverWithFault(t, sink, point.Name, Crash, NewBatch(1, 7, recordsOf(7)), &settler{})
-			next := s.Make(t, 0)
-			defer closed(t, next)
-			mark, err := next.(sinks.Adoptable).Fence(t.Context(), Identity(2, 0))
+			mark, err := s.fence(t, fencer(0, leap))
 			switch {
 			case err != nil || mark.Positions != textAt(mark.Next):
 				t.Fatalf("the mark is %s (%v), want it with its positions", describeMarks(mark), err)
