@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"forebay/internal/record"
@@ -15,10 +16,11 @@ type attempt struct {
 	sink     Sink // the worker's, or a gatedAttempt in front of it
 	reader   BatchReader
 	refusals RefusalLog
-	term     context.Context  //nolint:containedctx // settle's entries must outlast the timeout
-	info     record.BatchInfo // only ID is set while the batch is open
-	want     func(topic string) bool
-	omits    func(*record.Record) bool // nil omits nothing
+	term     context.Context //nolint:containedctx // settle's entries must outlast the timeout
+	// info has the ID of the first part, and the sums of all. It has only that ID while the batch
+	// is open.
+	info  record.BatchInfo
+	parts []part
 
 	created time.Time     // when the attempt was made, which may be before the cut
 	waited  time.Duration // for more records of the open batch
@@ -33,6 +35,7 @@ type attempt struct {
 	excluded, leftOut map[record.RecordID]struct{}
 	blocked           *BlockedError
 	settleErr         error // of the last settle
+	settled           bool  // settle has let the sink write
 	done              bool  // settle has moved the cursor
 	logPanicked       bool  // a panic came from the log's code, not from the sink's
 	records, bytes    int64 // of the last complete read
@@ -45,29 +48,37 @@ type attempt struct {
 func newAttempt(ctx context.Context, w *worker, seq uint64) *attempt {
 	a := &attempt{
 		w: w, sink: w.cfg.Sink, reader: w.reader, refusals: w.refusals, term: ctx, created: time.Now(),
-		want: w.routes.at(seq), leftOut: map[record.RecordID]struct{}{},
+		parts: w.partsAt(seq), excluded: map[record.RecordID]struct{}{}, leftOut: map[record.RecordID]struct{}{},
 	}
 	a.info.ID = w.b.id(seq)
-	if w.cfg.Omits != nil {
-		a.omits = w.cfg.Omits(seq)
-	}
-	if ids := a.refusals.Excluded(w.cfg.Name, seq); len(ids) > 0 {
-		a.excluded = make(map[record.RecordID]struct{}, len(ids))
-		for _, id := range ids {
+	for i := range a.parts {
+		for _, id := range a.refusals.Excluded(w.cfg.Name, a.parts[i].seq) {
 			a.excluded[id] = struct{}{}
+			a.parts[i].refused++
 		}
 	}
+	w.gather.reset()
 	return a
 }
 
 // noteCut looks up the batch, which has been cut, and attaches the attempt to the batch's job.
 func (a *attempt) noteCut() error {
-	info, ok := a.reader.Batch(a.info.ID.Seq)
-	if !ok {
-		return fmt.Errorf("batch %s: %w", a.info.ID, record.ErrReleased)
+	var first record.BatchInfo
+	for i := range a.parts {
+		p := &a.parts[i]
+		info, ok := a.reader.Batch(p.seq)
+		if !ok {
+			return fmt.Errorf("batch %s: %w", a.w.b.id(p.seq), record.ErrReleased)
+		}
+		if i == 0 {
+			first = info
+		}
+		p.letters, a.info.CutAt = len(info.Letters) > 0, info.CutAt
+		a.info.Records += info.Records
+		a.info.Bytes += info.Bytes
 	}
-	a.info, a.began = info, time.Now()
-	a.job = a.w.beginAttempt(info)
+	a.began = time.Now()
+	a.job = a.w.beginAttempt(first)
 	return nil
 }
 
@@ -75,7 +86,7 @@ func (a *attempt) noteCut() error {
 func (a *attempt) deliver(ctx context.Context) error {
 	cfg := &a.w.b.cfg
 	return a.sink.Deliver(a.filtered.Attach(ctx), record.Batch{
-		ID: a.info.ID, Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term,
+		ID: a.w.b.id(a.last()), Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term,
 		CutAt: a.info.CutAt, Read: a.read, LastRefusal: a.lastRefusal, Found: a.found,
 		DropsRefused: a.w.cfg.Refused == Drop,
 	}, a.settle)
@@ -87,11 +98,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	inSink, returned := false, false
 	defer func() { a.logPanicked = a.logPanicked || !returned && !inSink }()
 	a.filtered.BeginReading()
-	omits := a.omits
 	each := func(rec *record.Record) error {
-		if omits != nil && omits(rec) {
-			return nil
-		}
 		if len(a.excluded) > 0 {
 			if _, out := a.excluded[idOf(rec)]; out {
 				return nil
@@ -104,17 +111,9 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 		inSink = false
 		return err
 	}
-	var soFar record.ReadSoFar
 	var err error
-	if a.job == nil {
-		soFar, err = a.readUntilCut(ctx, each)
-	}
-	if err == nil {
-		err = a.reader.Read(ctx, a.info.ID.Seq, soFar, a.want, each)
-	}
-	if err == nil && len(a.info.Letters) > 0 {
-		omits = nil
-		err = a.reader.ReadLetters(ctx, a.info.ID.Seq, a.w.cfg.Name, each)
+	for i := 0; i < len(a.parts) && err == nil; i++ {
+		err = a.readPart(ctx, &a.parts[i], each)
 	}
 	returned = true
 	if err == nil {
@@ -128,6 +127,7 @@ func (a *attempt) settle(ctx context.Context, refused []record.Refusal) error {
 	returned := false
 	defer func() { a.logPanicked = a.logPanicked || !returned }()
 	if a.settleErr = a.permit(ctx, refused); a.settleErr == nil {
+		a.settled = true
 		a.keepCounts()
 	}
 	returned = true
@@ -147,8 +147,11 @@ func (a *attempt) permit(ctx context.Context, refused []record.Refusal) error {
 		return a.giveUp()
 	}
 	if fresh := a.newRefusals(refused); len(fresh) > 0 {
-		a.w.metrics.refused(a.w.cfg.Refused, len(fresh))
-		if err := a.applyPolicy(fresh); err != nil {
+		lists, err := a.byPart(fresh)
+		if err == nil {
+			err = a.refuseParts(lists)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -160,7 +163,7 @@ func (a *attempt) permit(ctx context.Context, refused []record.Refusal) error {
 	if !a.done {
 		// The done entry ignores the attempt's timeout. The batcher must know whether the cursor
 		// has moved before the batch is written or given up.
-		if err := a.w.appendDone(a.term, a.job); err != nil {
+		if err := a.w.appendDone(a.term, a.job, a.last()); err != nil {
 			return err
 		}
 		a.done = true
@@ -183,7 +186,7 @@ func (a *attempt) outcome(err error) error {
 
 // delivered counts the records and bytes that the sink got.
 func (a *attempt) delivered() (records, bytes int64) {
-	if a.want == nil && a.omits == nil && len(a.excluded)+len(a.leftOut)+len(a.info.Letters) == 0 {
+	if !slices.ContainsFunc(a.parts, func(p part) bool { return p.want != nil || p.omits != nil || p.letters || p.refused > 0 }) {
 		return a.info.Records, a.info.Bytes
 	}
 	return max(0, a.records-int64(len(a.leftOut))), a.bytes

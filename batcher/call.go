@@ -33,6 +33,9 @@ func (w *worker) call(
 		timedOut := ctx.Err() == nil && errors.Is(context.Cause(limited), context.DeadlineExceeded)
 		if err != nil && timedOut {
 			err = fmt.Errorf("no success within %v: %w", w.cfg.Timeout, err)
+			if what == "deliver" && w.gather.on() {
+				err = fmt.Errorf("%w; if the run is too large for that, raise sinks.%s.timeout: a lower gather.bytes helps only later runs", err, w.cfg.Name)
+			}
 		}
 	}()
 	defer catchPanic(&err, logPanicked)

@@ -111,6 +111,8 @@ type SinkConfig struct {
 	// rate.go and Config.Share.
 	MaxRate float64
 
+	// Gather delivers many batches as one. It turns OpenBatches and Concurrency off.
+	Gather Gather
 	// Sink is called from one goroutine, except with Concurrency or Speculation. Required.
 	Sink Sink
 	// Open claims the destination; next is the batch that the sink needs next. It is called before
@@ -202,6 +204,9 @@ func (s *SinkConfig) validate() []error {
 	}
 	if s.Concurrency < 0 || !(s.MaxRate >= 0) {
 		errs = append(errs, errors.New("concurrency and max rate: want 0 or more"))
+	}
+	if s.Gather.Time < 0 || s.Gather.Time > 0 && s.Gather.Bytes <= 0 {
+		errs = append(errs, errors.New("gather: want a time and bytes above 0"))
 	}
 	return slices.Concat(errs, s.Backoff.validate(), s.Speculation.validate(s.Guarantee))
 }

@@ -70,13 +70,18 @@ func (w *worker) jobOf(info record.BatchInfo) *job {
 		return w.window.jobs[info.ID.Seq]
 	}
 	j := &job{id: w.b.id(info.ID.Seq), began: time.Now(), wall: w.now()}
-	delay, known := w.b.cuts.since(info.ID.Seq, j.began)
-	if !known { // only the cut's wall time is left, as for a cut of an earlier term
-		delay = max(0, j.wall.Sub(time.UnixMilli(info.CutAt)))
-	}
-	j.scheduling = delay
-	w.metrics.scheduling.Observe(delay.Seconds())
+	j.scheduling = w.sinceCut(info)
+	w.metrics.scheduling.Observe(j.scheduling.Seconds())
 	return j
+}
+
+// sinceCut is the age of a batch.
+func (w *worker) sinceCut(info record.BatchInfo) time.Duration {
+	if age, known := w.b.cuts.since(info.ID.Seq, time.Now()); known {
+		return age
+	}
+	// Only the cut's wall time is left, as for a cut of an earlier term.
+	return max(0, w.now().Sub(time.UnixMilli(info.CutAt)))
 }
 
 // conclude handles the result of an attempt at a cut batch.
@@ -90,29 +95,32 @@ func (w *worker) conclude(ctx context.Context, a *attempt, err error) error {
 }
 
 // finish takes the outcome of an attempt at the cursor. After a success it appends the done entry.
-// It returns false and nil if the sink was removed.
+// It returns false and nil if the sink was removed, or if the next attempt can follow at once.
 func (w *worker) finish(ctx context.Context, a *attempt, outcome error) (delivered bool, err error) {
-	err = outcome
+	err = a.shed(outcome)
 	if err == nil && !a.done {
 		// ctx ends when the lead is lost, so the log would refuse a done entry. The next leader
 		// delivers the batch again.
 		if ctx.Err() != nil {
 			return false, context.Cause(ctx)
 		}
-		err = w.appendDone(ctx, a.job)
+		err = w.appendDone(ctx, a.job, a.last())
 	}
 	switch {
+	case errors.Is(err, errShed):
+		return false, nil
 	case errors.Is(err, errGone):
 		w.job = nil
 		return false, nil
 	case err != nil && a.done:
-		w.reportLost(a.job, err)
+		w.reportLost(a, err)
 		w.job = nil
 		return false, err
 	case err != nil:
 		return false, err
 	}
 	w.reportDelivered(a)
+	w.gather.untouched = a.settled || a.readWhole && a.records == 0
 	w.watchAt = time.Now().Add(watchInterval) // the delivery has checked the destination
 	w.job = nil
 	return true, nil
@@ -120,10 +128,10 @@ func (w *worker) finish(ctx context.Context, a *attempt, outcome error) (deliver
 
 // appendDone appends the done entry, and retries for as long as the term lasts. A slow log is no
 // reason to deliver the batch again.
-func (w *worker) appendDone(ctx context.Context, j *job) error {
+func (w *worker) appendDone(ctx context.Context, j *job, last uint64) error {
 	for failures := 1; ; failures++ {
 		err := w.log.Done(ctx, record.Done{
-			Sink: w.cfg.Name, Seq: j.id.Seq, Attempts: j.attempts,
+			Sink: w.cfg.Name, Seq: last, Attempts: j.attempts,
 			StartedAt: j.wall.UnixMilli(), DoneAt: w.now().UnixMilli(),
 		})
 		switch {
@@ -158,7 +166,7 @@ func (w *worker) reportDelivered(a *attempt) {
 	w.measure(a, records)
 	w.count(a)
 	m := w.metrics
-	m.batches.Inc()
+	m.batches.Add(float64(len(a.parts)))
 	m.records.Add(float64(records))
 	m.bytes.Add(float64(bytes))
 	m.processing.Observe(processing.Seconds())
@@ -176,10 +184,11 @@ func (w *worker) reportDelivered(a *attempt) {
 }
 
 // reportLost reports a batch that an at-most-once sink failed to write after its done entry.
-func (w *worker) reportLost(j *job, err error) {
-	w.metrics.lost.Inc()
+func (w *worker) reportLost(a *attempt, err error) {
+	j := a.job
+	w.metrics.lost.Add(float64(len(a.parts)))
 	w.logger.Error("batch lost: the at-most-once sink failed after the cursor had moved",
-		"batch", j.id.String(), "error", err)
+		"batch", j.id.String(), "batches", len(a.parts), "error", err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	d := w.history.slot(j.id)

@@ -32,21 +32,43 @@ func (a *attempt) lastRefusal() uint64 {
 	if count == 0 {
 		return 0
 	}
-	number := uint64(min(count, maxCounted)) << parkedBits
-	if ids := a.refusals.LeftOutParked(a.w.cfg.Name, a.info.ID.Seq, a.leavesOut); len(ids) > 0 {
-		number |= ids[len(ids)-1]
+	var lastParked uint64
+	for _, p := range a.parts {
+		if p.refused == 0 {
+			continue
+		}
+		if ids := a.refusals.LeftOutParked(a.w.cfg.Name, p.seq, a.leavesOut); len(ids) > 0 {
+			lastParked = max(lastParked, ids[len(ids)-1])
+		}
 	}
-	return number
+	return uint64(min(count, maxCounted))<<parkedBits | lastParked
 }
 
 // found is called when the destination already holds the write of an earlier attempt. It takes
 // back the refusals that were recorded after that attempt.
 func (a *attempt) found(_ context.Context, lastRefusal uint64) error {
-	name, seq := a.w.cfg.Name, a.info.ID.Seq
 	count, lastParked := int(lastRefusal>>parkedBits), lastRefusal&(1<<parkedBits-1)
+	stillOut := 0
+	for _, p := range a.parts {
+		n, err := a.unpark(p.seq, lastParked)
+		if err != nil {
+			return err
+		}
+		stillOut += n
+	}
+	if landed := stillOut - count; landed > 0 && count < maxCounted {
+		a.w.logger.Warn("an earlier attempt has delivered records that were later dropped, discarded or sent to another sink: "+
+			"the destination has them all the same", "batch", a.info.ID.String(), "records", landed)
+	}
+	return nil
+}
+
+// unpark takes back one batch's parked records above an id, and counts the refusals that remain.
+func (a *attempt) unpark(seq, lastParked uint64) (int, error) {
+	name := a.w.cfg.Name
 	excluded := a.refusals.Excluded(name, seq)
 	if len(excluded) == 0 {
-		return nil
+		return 0, nil
 	}
 	// An earlier sink of this name may have parked other records of the batch.
 	refused := make(map[record.RecordID]bool, len(excluded))
@@ -58,14 +80,10 @@ func (a *attempt) found(_ context.Context, lastRefusal uint64) error {
 	if len(ids) > 0 {
 		// Like a refusal, the entry ignores the attempt's timeout.
 		if err := a.refusals.Unpark(a.term, name, seq, ids); err != nil {
-			return err
+			return 0, err
 		}
 		a.w.logger.Warn("an earlier attempt has delivered records that were refused later: they are no longer parked",
-			"batch", a.info.ID.String(), "records", len(ids))
+			"batch", a.w.b.id(seq).String(), "records", len(ids))
 	}
-	if landed := len(excluded) - count - len(ids); landed > 0 && count < maxCounted {
-		a.w.logger.Warn("an earlier attempt has delivered records that were later dropped, discarded or sent to another sink: "+
-			"the destination has them all the same", "batch", a.info.ID.String(), "records", landed)
-	}
-	return nil
+	return len(excluded) - len(ids), nil
 }

@@ -60,7 +60,7 @@ type gatedAttempt struct {
 }
 
 func newGatedAttempt(ctx context.Context, w *worker, sl *slot) (*gatedAttempt, error) {
-	g := &gatedAttempt{slot: sl, exclusions: len(w.refusals.Excluded(w.cfg.Name, sl.seq))}
+	g := &gatedAttempt{slot: sl, exclusions: w.countExcluded(sl.seq)}
 	g.attempt = newAttempt(ctx, w, sl.seq)
 	if err := g.noteCut(); err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func (g *gatedAttempt) agrees(refused []record.Refusal) bool {
 		return false // the other attempt may be writing these records
 	}
 	// The batch's exclusions may have changed since the attempt read them.
-	return len(g.refusals.Excluded(g.w.cfg.Name, g.slot.seq)) == g.exclusions
+	return g.w.countExcluded(g.slot.seq) == g.exclusions
 }
 
 // inTurn runs step when all earlier batches are done, and no other attempt is settling. The first

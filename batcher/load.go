@@ -11,6 +11,7 @@ import (
 type Load struct {
 	Sink string
 	// AtWork is false for a sink that is retrying, blocked, failed, paused or removed.
+	// A sink that gathers counts only while its next run is due before the present one is done.
 	AtWork bool
 	// Speed is the records per second of the time in which the sink was busy, averaged over about
 	// two intervals. It is 0 before the first delivery of this term.
@@ -86,11 +87,20 @@ func (w *worker) load() Load {
 		Sink: w.cfg.Name, Speed: meter.speed(), Delivered: meter.batches,
 		AtWork: status.Retries == 0 && (status.State == StateIdle || status.State == StateDelivering),
 	}
+	if l.AtWork && w.gather.on() && !w.gather.tooOld() {
+		l.AtWork = w.gather.overdue(status.Cursor.Seq)
+	}
 	if !l.AtWork {
 		return l
 	}
 	var waiting float64
 	l.Next, waiting = w.waitingRecords(status.Cursor.Seq)
+	if _, last := w.gather.runOf(status.Cursor.Seq); last > status.Cursor.Seq {
+		// A sink that just keeps up has one run under way, and one of the same size to come.
+		_, later := w.waitingRecords(last + 1)
+		run := max(0, waiting-later)
+		l.Next, waiting = int64(run), later-run
+	}
 	if l.Speed == 0 {
 		return l
 	}

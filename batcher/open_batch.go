@@ -21,7 +21,7 @@ var errStillOpen = errors.New("the batch is still open")
 // mayStartOpen reports whether the sink needs the open batch next, and may start it. A window
 // takes only cut batches, because it needs their sizes and compares their durations.
 func (w *worker) mayStartOpen(next uint64) bool {
-	if !w.cfg.OpenBatches || w.window != nil || w.awaitCut == next {
+	if !w.cfg.OpenBatches || w.window != nil || w.gather.on() || w.awaitCut == next {
 		return false
 	}
 	open := w.log.Open()
@@ -74,7 +74,7 @@ func (a *attempt) readUntilCut(
 			return soFar, err
 		}
 		before := soFar.Next
-		if soFar, err = a.reader.ReadOpen(ctx, a.info.ID.Seq, soFar, a.want, fn); err != nil {
+		if soFar, err = a.reader.ReadOpen(ctx, a.info.ID.Seq, soFar, a.parts[0].want, fn); err != nil {
 			return soFar, err
 		}
 		if soFar.Next != before {

@@ -95,8 +95,12 @@ func (win *window) admit(ctx context.Context, seq uint64) (records int64, held t
 		return 0, 0, nil
 	}
 	if win.pacer.counted != seq {
-		if records, err = win.count(ctx, seq); err != nil {
-			return 0, 0, err
+		for _, p := range win.w.partsAt(seq) {
+			n, err := win.count(ctx, p.seq)
+			if err != nil {
+				return 0, 0, err
+			}
+			records += n
 		}
 		win.pacer.counted, win.pacer.records = seq, records
 	}

@@ -65,9 +65,9 @@ func (a *attempt) newRefusals(refused []record.Refusal) []record.Refusal {
 
 // applyPolicy blocks the sink, or parks, drops or sends the records. It returns nil once the
 // refusals are durable.
-func (a *attempt) applyPolicy(fresh []record.Refusal) error {
-	cfg := &a.w.cfg
-	blocked := &BlockedError{Batch: a.info.ID, First: fresh[0], Count: len(fresh)}
+func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
+	cfg, batch := &a.w.cfg, a.w.b.id(p.seq)
+	blocked := &BlockedError{Batch: batch, First: fresh[0], Count: len(fresh)}
 	if cfg.Refused == Block {
 		a.blocked = blocked
 		return blocked
@@ -76,7 +76,7 @@ func (a *attempt) applyPolicy(fresh []record.Refusal) error {
 	for i := range stored {
 		stored[i].Reason = record.StoredReason(stored[i].Reason)
 	}
-	applied, err := a.recordRefusals(stored)
+	applied, err := a.recordRefusals(batch, stored)
 	switch {
 	case err == nil:
 	case a.term.Err() != nil:
@@ -91,8 +91,9 @@ func (a *attempt) applyPolicy(fresh []record.Refusal) error {
 	for _, r := range fresh {
 		a.leftOut[r.RecordID] = struct{}{}
 	}
+	p.refused += len(fresh)
 	//nolint:sloglint // one of three fixed texts
-	a.w.logger.Warn("records that the sink cannot take were "+applied.effect(), "batch", a.info.ID.String(),
+	a.w.logger.Warn("records that the sink cannot take were "+applied.effect(), "batch", batch.String(),
 		"policy", string(applied), "records", len(fresh), "topic", fresh[0].Topic,
 		"partition", fresh[0].Partition, "offset", fresh[0].Offset, "reason", fresh[0].Reason)
 	return nil
@@ -101,8 +102,8 @@ func (a *attempt) applyPolicy(fresh []record.Refusal) error {
 // recordRefusals puts refusals into the log, and returns the policy that it has applied. The
 // entries ignore the attempt's timeout. The next attempt must not start while they may still be
 // applied.
-func (a *attempt) recordRefusals(refusals []record.Refusal) (Policy, error) {
-	name, seq, policy := a.w.cfg.Name, a.info.ID.Seq, a.w.cfg.Refused
+func (a *attempt) recordRefusals(batch record.BatchID, refusals []record.Refusal) (Policy, error) {
+	name, seq, policy := a.w.cfg.Name, batch.Seq, a.w.cfg.Refused
 	if to := policy.target(); to != "" {
 		err := a.refusals.Send(a.term, name, seq, to, refusals)
 		if !errors.Is(err, record.ErrTooNew) {
@@ -110,7 +111,7 @@ func (a *attempt) recordRefusals(refusals []record.Refusal) (Policy, error) {
 		}
 		policy = Park
 		a.w.logger.Warn("dead letters need version 0.3 on every node, so refused records are parked",
-			"batch", a.info.ID.String(), "to", to, "help", "after the upgrade, run `forebay parked redrive --all --sink "+name+"`")
+			"batch", batch.String(), "to", to, "help", "after the upgrade, run `forebay parked redrive --all --sink "+name+"`")
 	}
 	return policy, a.refusals.Refuse(a.term, name, seq, policy == Drop, refusals)
 }

@@ -17,7 +17,16 @@ func (w *worker) showState(state State) {
 
 func (w *worker) setStateLocked(state State) {
 	w.metrics.inState(w.shown.State, state)
-	w.shown.State = state
+	w.shown.State, w.shown.GathersUntil = state, time.Time{}
+}
+
+func (w *worker) showGathering(until time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.shown.State != StateGathering {
+		w.setStateLocked(StateGathering)
+		w.shown.GathersUntil = until
+	}
 }
 
 // showHeld shows that the next attempt waits for the rate, or that it no longer does if wait is 0.
@@ -120,7 +129,7 @@ func (w *worker) showCursor() {
 		return
 	}
 	w.metrics.at(state.Cursor, state.Behind)
-	if state.Behind > 0 && w.shown.State == StateIdle { // see status
+	if state.Behind > 0 && w.shown.State == StateIdle && !w.gather.on() { // see status
 		w.setStateLocked(StateDelivering)
 	}
 }
@@ -141,9 +150,12 @@ func (w *worker) status() SinkStatus {
 }
 
 func (w *worker) delivery(seq uint64) (Delivery, bool) {
+	first, _ := w.gather.runOf(seq)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.history.find(seq)
+	d, ok := w.history.find(first)
+	d.Batch.Seq = seq
+	return d, ok
 }
 
 func (w *worker) recent(limit int) []Delivery {

@@ -14,6 +14,8 @@ type State string
 const (
 	// StateIdle means that the sink has every batch that was cut.
 	StateIdle State = "idle"
+	// StateGathering means that batches wait for later ones. See Gather.
+	StateGathering State = "gathering"
 	// StateDelivering means that an attempt or an opening is under way.
 	StateDelivering State = "delivering"
 	// StateRetrying waits after a temporary error.
@@ -54,6 +56,8 @@ type SinkStatus struct {
 	// before the cut, it is the time of the cut.
 	StartedAt   time.Time
 	LastSuccess time.Time
+	// GathersUntil is when StateGathering ends at the latest.
+	GathersUntil time.Time
 }
 
 // States of a delivery, besides StateDelivering, StateRetrying, StateBlocked and StateFailed.

@@ -27,6 +27,7 @@ type window struct {
 
 	// These fields last for one call of run.
 	slots   []*slot
+	cursor  uint64 // the first batch
 	next    uint64 // the batch after the last slot
 	running int    // attempts that have not returned, including those of withdrawn slots
 	closing bool   // no more batches are started
@@ -54,7 +55,7 @@ func newWindow(w *worker) *window {
 func (win *window) run(ctx context.Context, cursor uint64) error {
 	ctx, win.end = context.WithCancelCause(ctx)
 	defer win.end(nil)
-	win.next, win.closing, win.failure = cursor, false, nil
+	win.cursor, win.next, win.closing, win.failure = cursor, cursor, false, nil
 	maps.DeleteFunc(win.jobs, func(seq uint64, _ *job) bool {
 		return seq < cursor || seq >= cursor+uint64(win.w.cfg.Concurrency)
 	})
@@ -152,6 +153,9 @@ func (win *window) width() int {
 // isNext reports whether the sink needs seq after the slots. Numbers can be skipped, and only the
 // cursor shows the next one.
 func (win *window) isNext(seq uint64) bool {
+	if seq != win.cursor && win.w.gather.concerns(seq) {
+		return false // the worker begins each run
+	}
 	if len(win.slots) == 0 {
 		return win.atCursor(seq)
 	}

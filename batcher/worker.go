@@ -38,6 +38,7 @@ type worker struct {
 	job    *job // the batch being delivered at the cursor; nil between batches
 	// window is nil unless the sink has Concurrency, Speculation or MaxRate.
 	window *window
+	gather gatherer
 	// awaitCut is a batch that must not be started again before its cut.
 	awaitCut uint64
 	// watchAt is when the destination is checked next. Changes of the log do not postpone it.
@@ -68,6 +69,8 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 		shown:     SinkStatus{Name: cfg.Name, State: StateIdle},
 		history:   history{ring: make([]Delivery, b.cfg.History)},
 	}
+	w.gather.w = w
+	w.gather.log, _ = b.log.(RunLog)
 	w.counts.Since = w.now()
 	if cfg.Concurrency > 1 || cfg.Speculation.Enabled || cfg.MaxRate > 0 {
 		w.window = newWindow(w)
@@ -95,6 +98,8 @@ func (w *worker) run(ctx context.Context) error {
 			err = w.deliverOpen(ctx, state.Cursor)
 		case state.Cursor > w.log.LastSeq():
 			err = w.idle(ctx, changed)
+		case w.gather.mayBegin(state.Cursor):
+			err = w.gather.step(ctx, state.Cursor, changed)
 		case w.window != nil:
 			err = w.window.run(ctx, state.Cursor)
 		default:
@@ -115,6 +120,7 @@ func (w *worker) run(ctx context.Context) error {
 // open claims the destination. Its failures are handled like those of a delivery.
 func (w *worker) open(ctx context.Context, next uint64) error {
 	w.forgetFindings()
+	w.gather.reset()
 	if err := w.log.Verify(ctx); err != nil {
 		return err
 	}

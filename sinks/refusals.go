@@ -33,8 +33,8 @@ func (r *Refusals) Add(rec *Record, reason error) error {
 		return reason
 	}
 	if len(r.list) == MaxRefusals {
-		return fmt.Errorf("%w: more than %d in one batch, the last %s/%d offset %d: %w",
-			ErrTooManyRefusals, MaxRefusals, rec.Topic, rec.Partition, rec.Offset, reason)
+		return &record.RefusalsFullError{List: r.list, Err: fmt.Errorf("%w: more than %d in one batch, the last %s/%d offset %d: %w",
+			ErrTooManyRefusals, MaxRefusals, rec.Topic, rec.Partition, rec.Offset, reason)}
 	}
 	if r.topic != rec.Topic {
 		r.topic = strings.Clone(rec.Topic)

@@ -1,0 +1,187 @@
+package batcher
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"forebay/internal/record"
+)
+
+// Gather makes a sink get consecutive batches as one, a run. The zero value turns that off. The
+// log must be a RunLog.
+type Gather struct {
+	// Time is how long the first batch of a run waits after its cut.
+	Time time.Duration
+	// Bytes bounds a run of more than one batch, counted like Config.MaxBytes.
+	Bytes int64
+	// Reached returns the highest cursor from which the sink was set back, or 0. No new run begins
+	// at or below it, because the destination may still have some of those batches. Optional.
+	Reached func() uint64
+}
+
+// RunLog is an optional part of a Log. The done entry of a run names its last batch. Until then,
+// the log takes refusals for each of its batches.
+type RunLog interface {
+	// RunOf returns the bounds of the run that holds a batch. Both are seq if there is none.
+	RunOf(sink string, seq uint64) (first, last uint64)
+	// CanFixRuns returns an error while some node cannot read runs.
+	CanFixRuns() error
+	// FixRun makes a run that begins at the sink's cursor, and returns when that is durable. After
+	// an error other than record.ErrLeadLost, nothing has changed.
+	FixRun(sink string, first, last uint64) error
+	// RangesOf returns the offsets of a batch, also if info lacks them.
+	RangesOf(ctx context.Context, info record.BatchInfo) ([]record.Range, error)
+}
+
+// gatherer decides what one sink gets next. Only the worker's goroutine uses the fields after log.
+type gatherer struct {
+	w   *worker
+	log RunLog // nil if the log has no runs
+
+	// untouched says that nobody can have given the sink the batch at its cursor: the sink has just
+	// written the one before. Only then may a run begin. See DESIGN.md.
+	untouched bool
+	// plan is the run that begins with batch first, so far. It is due at the latest at due.
+	plan  record.RunPlan
+	first uint64
+	due   time.Time
+	// warned says that the wait for an upgrade was logged.
+	warned bool
+}
+
+func (g *gatherer) on() bool { return g.log != nil && g.w.cfg.Gather.Time > 0 }
+
+// runOf answers also if gathering is off, because a run outlasts its settings.
+func (g *gatherer) runOf(seq uint64) (first, last uint64) {
+	if g.log == nil {
+		return seq, seq
+	}
+	return g.log.RunOf(g.w.cfg.Name, seq)
+}
+
+// concerns tells whether a batch is in a run, or may get into one.
+func (g *gatherer) concerns(seq uint64) bool {
+	first, last := g.runOf(seq)
+	return first < last || g.on()
+}
+
+// noticeTooOld is shown while a sink cannot gather.
+const noticeTooOld = "gather needs version 0.4 on every node: until then, batches are delivered one by one"
+
+func (g *gatherer) tooOld() bool { return g.on() && g.log.CanFixRuns() != nil }
+
+// mayBegin tells whether a new run may begin at the cursor.
+func (g *gatherer) mayBegin(cursor uint64) bool {
+	if !g.on() || !g.untouched {
+		return false
+	}
+	if g.first == cursor {
+		return true
+	}
+	if g.tooOld() {
+		if !g.warned {
+			g.w.logger.Warn(noticeTooOld)
+		}
+		g.warned = true
+		return false
+	}
+	first, last := g.runOf(cursor)
+	reached := g.w.cfg.Gather.Reached
+	return first == last && (reached == nil || cursor > reached())
+}
+
+// reset drops the plan. The next delivery is a fixed run, or a single batch.
+func (g *gatherer) reset() { g.untouched, g.first, g.plan = false, 0, record.RunPlan{} }
+
+// step fixes the run at the cursor if it is due. Otherwise it waits for the next change.
+func (g *gatherer) step(ctx context.Context, cursor uint64, changed <-chan struct{}) error {
+	w := g.w
+	held, heldChanged := w.b.log.Held()
+	// A hold makes the cutter cut at once. That batch still belongs in this run.
+	ended := held != "" && w.log.Open().Records == 0
+	if err := g.extend(ctx, cursor); err != nil {
+		return err
+	}
+	wait := time.Until(g.due)
+	if wait <= 0 || g.plan.Full || ended {
+		return g.fix()
+	}
+	w.showGathering(w.now().Add(wait))
+	if err := w.watchIfDue(ctx); err != nil {
+		return err
+	}
+	w.clearFailure()
+	select {
+	case <-changed:
+	case <-heldChanged:
+	case <-time.After(time.Until(g.due)):
+	case <-w.watchTimer():
+	case <-w.stop:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// extend adds the batches that were cut since the last call.
+func (g *gatherer) extend(ctx context.Context, cursor uint64) error {
+	w := g.w
+	if g.first != cursor {
+		info, ok := w.reader.Batch(cursor)
+		if !ok {
+			return fmt.Errorf("batch %s: %w", w.b.id(cursor), record.ErrReleased)
+		}
+		g.first, g.plan = cursor, record.RunPlan{MaxBytes: w.cfg.Gather.Bytes}
+		g.due = time.Now().Add(w.cfg.Gather.Time - w.sinceCut(info))
+	}
+	for seq := max(cursor, g.plan.Last+1); !g.plan.Full && seq <= w.log.LastSeq(); seq++ {
+		info, ok := w.reader.Batch(seq)
+		if first, last := g.runOf(seq); !ok || first < last {
+			g.plan.Full = true
+			break
+		}
+		part := record.RunPart{Seq: seq, Bytes: info.Bytes, Want: w.routes.at(seq)}
+		var err error
+		if part.Ranges, err = g.log.RangesOf(ctx, info); err == nil && len(info.Letters) > 0 {
+			err = w.reader.ReadLetters(ctx, seq, w.cfg.Name, func(rec *record.Record) error {
+				part.AddLetter(rec)
+				return nil
+			})
+		}
+		if err != nil { // its own delivery reports that, after the batches before it
+			g.plan.Full = true
+			break
+		}
+		g.plan.Add(part)
+	}
+	return context.Cause(ctx)
+}
+
+// fix records the plan. A single batch needs no entry.
+func (g *gatherer) fix() error {
+	defer g.reset()
+	if g.plan.Last <= g.first {
+		return nil
+	}
+	err := g.log.FixRun(g.w.cfg.Name, g.first, g.plan.Last)
+	if errors.Is(err, record.ErrRefused) || errors.Is(err, record.ErrTooNew) {
+		return nil // no fault of the sink, and a single batch is always right
+	}
+	return err
+}
+
+// overdue tells whether the run after the one at the cursor is due already.
+func (g *gatherer) overdue(cursor uint64) bool {
+	_, last := g.runOf(cursor)
+	limits := &g.w.cfg.Gather
+	for seq, bytes := last+1, int64(0); ; seq++ {
+		info, ok := g.w.reader.Batch(seq)
+		if !ok {
+			return false
+		}
+		if bytes += info.Bytes; bytes >= limits.Bytes || g.w.sinceCut(info) >= limits.Time {
+			return true
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package batcher
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"forebay/internal/record"
+)
+
+// part is one batch of an attempt. An attempt at a run has several.
+type part struct {
+	seq     uint64
+	want    func(topic string) bool
+	omits   func(*record.Record) bool // nil omits nothing
+	letters bool                      // known after the cut
+	refused int                       // records that the attempt leaves out
+}
+
+// partsAt returns the batches that the sink gets as one, from seq on.
+func (w *worker) partsAt(seq uint64) (parts []part) {
+	for _, last := w.gather.runOf(seq); seq <= last; seq++ {
+		p := part{seq: seq, want: w.routes.at(seq)}
+		if w.cfg.Omits != nil {
+			p.omits = w.cfg.Omits(seq)
+		}
+		parts = append(parts, p)
+	}
+	return parts
+}
+
+// countExcluded counts the refusals that the log has for the delivery that begins with seq.
+func (w *worker) countExcluded(seq uint64) (n int) {
+	for _, last := w.gather.runOf(seq); seq <= last; seq++ {
+		n += len(w.refusals.Excluded(w.cfg.Name, seq))
+	}
+	return n
+}
+
+// last is the number under which the sink gets the batch.
+func (a *attempt) last() uint64 { return a.parts[len(a.parts)-1].seq }
+
+// readPart streams the sink's records and letters of one batch, refused or not.
+func (a *attempt) readPart(ctx context.Context, p *part, fn func(*record.Record) error) (err error) {
+	each := fn
+	if p.omits != nil {
+		each = func(rec *record.Record) error {
+			if p.omits(rec) {
+				return nil
+			}
+			return fn(rec)
+		}
+	}
+	var soFar record.ReadSoFar
+	if a.job == nil {
+		soFar, err = a.readUntilCut(ctx, each)
+	}
+	if err == nil {
+		err = a.reader.Read(ctx, p.seq, soFar, p.want, each)
+	}
+	if err == nil && p.letters {
+		err = a.reader.ReadLetters(ctx, p.seq, a.w.cfg.Name, fn)
+	}
+	return err
+}
+
+// byPart sorts refusals into one list for each part. For that it reads a run once more.
+func (a *attempt) byPart(refusals []record.Refusal) ([][]record.Refusal, error) {
+	lists := make([][]record.Refusal, len(a.parts))
+	if len(a.parts) == 1 {
+		lists[0] = refusals
+		return lists, nil
+	}
+	index, placed := make(map[record.RecordID]int, len(refusals)), make([]bool, len(refusals))
+	for n, r := range refusals {
+		index[r.RecordID] = n
+	}
+	for i := range a.parts {
+		err := a.readPart(a.term, &a.parts[i], func(rec *record.Record) error {
+			if n, refused := index[idOf(rec)]; refused {
+				lists[i], placed[n] = append(lists[i], refusals[n]), true
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if n := slices.Index(placed, false); n >= 0 {
+		lists[0] = append(lists[0], refusals[n]) // the log says that it has no such record
+	}
+	return lists, nil
+}
+
+// errShed ends an attempt at a run after which the next one has fewer records to refuse.
+var errShed = errors.New("the refusals so far are recorded")
+
+// shed handles the error of an attempt that has returned. A run may have more refusals than a sink
+// can list. If no single batch has that many, shed records the list and returns errShed.
+func (a *attempt) shed(failure error) error {
+	full, ok := errors.AsType[*record.RefusalsFullError](failure)
+	if !ok || len(a.parts) == 1 || a.done {
+		return failure
+	}
+	fresh := a.newRefusals(full.List)
+	if len(fresh) == 0 {
+		return failure
+	}
+	lists, err := a.byPart(fresh)
+	if err != nil {
+		return err
+	}
+	for i, list := range lists {
+		if a.parts[i].refused+len(list) >= len(full.List) {
+			return failure
+		}
+	}
+	if err := a.refuseParts(lists); err != nil {
+		return err
+	}
+	return errShed
+}
+
+// refuseParts applies the sink's policy to the lists of byPart.
+func (a *attempt) refuseParts(lists [][]record.Refusal) error {
+	for i, list := range lists {
+		if len(list) == 0 {
+			continue
+		}
+		a.w.metrics.refused(a.w.cfg.Refused, len(list))
+		if err := a.applyPolicy(&a.parts[i], list); err != nil {
+			return err
+		}
+	}
+	return nil
+}
