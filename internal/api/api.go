@@ -157,8 +157,11 @@ type Sink struct {
 	Sent     int64 `json:"sent,omitempty"`
 	Redriven int64 `json:"redriven,omitempty"`
 	// Behind counts the batches that wait for the sink. BehindSeconds is the age of the oldest.
+	// For a working sink that gathers, it is only the age beyond gather.time.
 	Behind        uint64  `json:"behind"`
 	BehindSeconds float64 `json:"behindSeconds"`
+	// GathersUntil is when the state "gathering" ends at the latest.
+	GathersUntil *time.Time `json:"gathersUntil,omitempty"`
 	// HeldBy is "maxRate" while the sink's next batch waits for its rate.
 	HeldBy string `json:"heldBy,omitempty"`
 	// Counts is left out unless the lane's leader answers, and runs 0.4 or later.

@@ -24,7 +24,7 @@ type delivery struct {
 // exempt counts what a sink's check leaves out.
 type exempt struct {
 	// These count batches.
-	early, late, forgotten, otherFormat int64
+	early, late, forgotten, otherFormat, partial int64
 	// These count records.
 	adopted, refused, unmappable, excused int64
 }
@@ -33,6 +33,7 @@ func (e *exempt) addTo(c *Check) {
 	c.noteCount("Batches from before its start or its renaming, not compared", e.early)
 	c.noteCount("Batches still to be delivered, not compared", e.late)
 	c.noteCount("Batches whose refusals the log has forgotten, not compared", e.forgotten)
+	c.noteCount("Batches that were gathered with one outside the audit, not compared", e.partial)
 	c.noteCount("Batches with files of another format, not compared", e.otherFormat)
 	c.noteCount("Records that it had before the adoption, not compared", e.adopted)
 	c.noteCount("Records that it refused, not compared unless they were redriven", e.refused)
@@ -46,9 +47,14 @@ func (s *sinkCheck) deliveryOf(id record.BatchID) *delivery {
 	state, _ := v.Sink(s.Sink)
 	done := doneOf(v, s.Sink, id.Seq)
 	refused, known := v.RefusedIn(s.Sink, id.Seq)
+	first, last := v.RunOf(s.Sink, id.Seq)
 	// At-most-once writes the done entry first.
-	underWay := settings.Delivery == sinks.AtMostOnce.String() && v.After(id.Seq) == state.Cursor &&
+	underWay := settings.Delivery == sinks.AtMostOnce.String() && v.After(last) == state.Cursor &&
 		time.Since(time.UnixMilli(done.DoneAt)) < time.Duration(settings.Timeout)
+	name := id
+	if s.traits.Files { // the files of a run have the name of its last batch
+		name.Seq = last
+	}
 	switch {
 	case !s.pending():
 	case id.Seq >= state.Cursor || underWay:
@@ -57,14 +63,17 @@ func (s *sinkCheck) deliveryOf(id record.BatchID) *delivery {
 		s.exempt.early++
 	case !known:
 		s.exempt.forgotten++
+		delete(s.batches, name)
+	case s.traits.Files && first < id.Seq && !s.batches[name]:
+		s.exempt.partial++
 	default:
 		today := s.audit.File.SinkGets(s.Sink)
 		gets, recorded := destinations.TopicsAt(v, s.Sink, id.Seq)
 		if !recorded {
 			gets = today
 		}
-		s.batches[id] = true
-		return &delivery{to: s, batch: id, gets: gets, today: today, omitted: s.adopted[id.Lane].Omits(id.Seq), refused: refused}
+		s.batches[name] = true
+		return &delivery{to: s, batch: name, gets: gets, today: today, omitted: s.adopted[id.Lane].Omits(id.Seq), refused: refused}
 	}
 	return nil
 }

@@ -65,4 +65,17 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 	if before := viewOf(t, log[:len(log)-1]...); !wentBack("s", before, views) || wentBack("s", views, before) {
 		t.Error("a rewind during an audit is not told from a delivery")
 	}
+
+	// The file of a run has the name of its last batch, and is compared whole or not at all.
+	gathered := viewOf(t, append(log[:7:7], state.Run{Sink: "s", Term: 1, First: 2, Last: 4}, done(4))...)
+	s = newSinkCheck(t.Context(), &audit{Config: Config{File: file}, views: gathered}, "s")
+	defer s.close()
+	if s.deliveryOf(record.BatchID{Seq: 3}) != nil || s.exempt.partial != 1 {
+		t.Error("the end of a run is compared with its whole file")
+	}
+	for seq := uint64(2); seq <= 4; seq++ {
+		if d := s.deliveryOf(record.BatchID{Seq: seq}); d == nil || d.batch.Seq != 4 {
+			t.Errorf("batch %d is expected as %+v", seq, d)
+		}
+	}
 }

@@ -73,6 +73,11 @@ func (s *sinkCheck) advise() {
 	if !s.audit.Since.Oldest {
 		s.Notes = append(s.Notes, "Earlier batches may differ too. An audit without --since covers them.")
 	}
+	for k, lane := range s.damage { // a run is mended whole
+		v := s.audit.views[k]
+		first, _ := v.RunOf(s.Sink, lane.first)
+		s.damage.add(record.BatchID{Lane: k, Seq: max(first, v.FirstSeq())})
+	}
 	from, to := s.bounds()
 	if s.traits.Files {
 		if has(Absent) && has(Unknown) && s.traits.Anonymous {

@@ -214,6 +214,8 @@ func behindText(s api.Sink, l api.Lane) string {
 		return ""
 	case s.Behind == 0:
 		return "0"
+	case s.GathersUntil != nil:
+		return fmt.Sprint(s.Behind)
 	}
 	return fmt.Sprintf("%d, %s", s.Behind, api.Age(s.BehindSeconds))
 }
@@ -222,6 +224,9 @@ func sinkState(s api.Sink) terminal.Brief {
 	switch {
 	case s.Rewind != nil && s.Configured:
 		return rewoundState(s)
+	case s.GathersUntil != nil:
+		text := s.State + " until " + s.GathersUntil.UTC().Format("15:04:05Z")
+		return terminal.Brief{Full: text, Short: text}
 	case s.HeldBy != "":
 		return terminal.Brief{Full: s.State + ", held by " + s.HeldBy, Short: s.State + ", held"}
 	case s.Configured:

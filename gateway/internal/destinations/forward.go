@@ -50,8 +50,13 @@ func (cl *claimer) setForward(ctx context.Context, name, place string, to uint64
 func (cl *claimer) passOver(ctx context.Context, name string, to uint64) error {
 	known, _ := cl.lane.Sink(name)
 	for known.Cursor < to {
+		_, last := cl.lane.RunOf(name, known.Cursor)
+		if last >= to {
+			return sinks.Permanent(fmt.Errorf("the destination's next batch is %v, within batches that the sink gets as one, up to %v: "+
+				"it is not the destination that got them. Put that one back, and `forebay sinks resume %s`", cl.batch(to), cl.batch(last), name))
+		}
 		now := time.Now().UnixMilli()
-		if err := cl.term.Done(ctx, record.Done{Sink: name, Seq: known.Cursor, Attempts: 1, StartedAt: now, DoneAt: now}); err != nil {
+		if err := cl.term.Done(ctx, record.Done{Sink: name, Seq: last, Attempts: 1, StartedAt: now, DoneAt: now}); err != nil {
 			return fmt.Errorf("moving the sink's cursor to %v, the destination's next batch: %w", cl.batch(to), err)
 		}
 		known, _ = cl.lane.Sink(name)

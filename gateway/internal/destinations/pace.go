@@ -6,6 +6,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/config"
+	"forebay/replicate"
 	"forebay/sinks"
 )
 
@@ -22,4 +23,14 @@ func checkOverlap(c *config.Sink, sink sinks.Sink) error {
 		return nil
 	}
 	return fmt.Errorf("this %s sink makes one attempt at a time: leave out concurrency and speculation, and please report this", c.Kind())
+}
+
+var _ batcher.RunLog = (*replicate.Term)(nil)
+
+func (cl *claimer) gatherOf(name string) batcher.Gather {
+	g := cl.config.Sinks[name].Gathering()
+	return batcher.Gather{Time: time.Duration(g.Time), Bytes: int64(g.Bytes), Reached: func() uint64 {
+		h, _ := cl.holders(name)
+		return h.Reached
+	}}
 }

@@ -34,6 +34,8 @@ type sinkIndex interface {
 	Sink(name string) (record.SinkState, bool)
 	// Sinks lists the sinks, by name.
 	Sinks() []record.SinkState
+	// RunOf returns the bounds of the run that holds a batch. Both are seq if there is none.
+	RunOf(sink string, seq uint64) (first, last uint64)
 	// Excluded lists the records of a batch whose refusal by a sink is durable.
 	Excluded(sink string, seq uint64) []record.RecordID
 }

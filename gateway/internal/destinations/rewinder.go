@@ -73,6 +73,16 @@ func (w *Rewinder) Rejected() error {
 	return rejected
 }
 
+// First returns the batch to which a rewind goes. It is the first kept batch of the point's run,
+// because a destination has no mark within a run.
+func (w *Rewinder) First(to logpoint.Point) (uint64, error) {
+	seq, err := to.First(w.cl.lane)
+	if first, _ := w.cl.lane.RunOf(w.name, seq); first < seq {
+		seq = min(seq, max(first, w.cl.lane.FirstSeq()))
+	}
+	return seq, err
+}
+
 // Back returns the steps of a rewind. They never move the cursor forward.
 func (w *Rewinder) Back(id string, to logpoint.Point) []Step {
 	return []Step{
@@ -146,7 +156,7 @@ func (w *Rewinder) readMark(ctx context.Context) (uint64, error) {
 
 // lowerHolders stops demanding the batches that the destination is about to forget.
 func (w *Rewinder) lowerHolders(ctx context.Context, to logpoint.Point) error {
-	first, err := to.First(w.cl.lane)
+	first, err := w.First(to)
 	h, recorded := w.cl.holders(w.name)
 	if err != nil || !recorded {
 		return err
@@ -158,7 +168,7 @@ func (w *Rewinder) lowerHolders(ctx context.Context, to logpoint.Point) error {
 // lowerCursor looks for the point again if the log has just released its batch.
 func (w *Rewinder) lowerCursor(ctx context.Context, to logpoint.Point) error {
 	for {
-		first, err := to.First(w.cl.lane)
+		first, err := w.First(to)
 		if err != nil || first >= w.cursor() {
 			return err
 		}

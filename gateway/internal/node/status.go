@@ -209,14 +209,18 @@ func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []api.Sink 
 	}
 	list := []api.Sink{}
 	for _, s := range lane.Sinks() {
-		_, configured := local.current().Sinks[s.Name]
+		settings, configured := local.current().Sinks[s.Name]
 		shown := api.Sink{
 			Name: s.Name, Cursor: record.BatchID{Lane: local.number, Seq: s.Cursor}.String(), State: "idle",
 			Parked: s.Parked, Dropped: s.Dropped, Configured: configured, Behind: s.Behind,
 			Sent: s.Sent, Redriven: s.Redriven, Rewind: rewind.Progress(lane, s),
 		}
 		if oldest := lane.Batches(s.Cursor, 1); len(oldest) > 0 {
-			shown.BehindSeconds = max(time.Since(millis(oldest[0].CutAt)).Round(time.Millisecond).Seconds(), 0)
+			age := time.Since(millis(oldest[0].CutAt))
+			if !s.Paused && doing[s.Name].Retries == 0 { // to gather is not to be late
+				age -= time.Duration(settings.Gathering().Time)
+			}
+			shown.BehindSeconds = max(age.Round(time.Millisecond).Seconds(), 0)
 		}
 		switch {
 		case s.Paused:
@@ -226,7 +230,7 @@ func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []api.Sink 
 		}
 		if at, ok := doing[s.Name]; ok {
 			shown.State, shown.Retries, shown.LastError = string(at.State), at.Retries, at.LastError
-			shown.LastSuccess, shown.HeldBy = instant(at.LastSuccess), at.HeldBy
+			shown.LastSuccess, shown.HeldBy, shown.GathersUntil = instant(at.LastSuccess), at.HeldBy, instant(at.GathersUntil)
 		}
 		if c, ok := counts[s.Name]; ok {
 			shown.Counts = &api.SinkCounts{Written: c.Written, LeftOut: c.LeftOut, Since: c.Since.UTC()}

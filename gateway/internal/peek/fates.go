@@ -85,17 +85,22 @@ func (j *judge) fateAt(ctx context.Context, s record.SinkState, at sighting, rec
 		return api.FateBeforeStart, "The sink began after this batch, or had another name then."
 	}
 	fate, detail := j.delivered(ctx, s.Name, rec, sure)
+	if _, last := j.log.RunOf(s.Name, at.seq); last > at.seq {
+		detail = " The sink got it gathered, as batch " + short(j.log.id(last)) + "." + detail
+	}
 	return fate, "Batch delivered at " + moment(dones[done].DoneAt) + "." + detail
 }
 
 func (j *judge) whyWaiting(s record.SinkState, at sighting) string {
-	switch _, configured := j.settings[s.Name]; {
+	switch c, configured := j.settings[s.Name]; {
 	case !configured:
 		return "The sink is not configured."
 	case s.Paused:
 		return "The sink is paused."
 	case at.cutAt == 0 && s.Behind == 0:
 		return "The batch is not cut yet."
+	case c.Gathering().Time > 0:
+		return "The sink gathers for up to " + c.Gather.Time.String() + ", and is at batch " + short(j.log.id(s.Cursor)) + "."
 	}
 	return "The sink is at batch " + short(j.log.id(s.Cursor)) + "."
 }

@@ -55,6 +55,7 @@ type intakeHistory interface {
 
 type deliveryHistory interface {
 	Sinks() []record.SinkState
+	RunOf(sink string, seq uint64) (first, last uint64)
 	Dones(seq uint64) []record.Done
 	HasRefused(sink string, seq uint64, id record.RecordID) (refused, sure bool)
 	ParkedAs(id record.RecordID) []record.Parked

@@ -71,9 +71,14 @@ func (t *Tracker) Before(ctx context.Context, sink string, cursor uint64) (strin
 	return t.text(ctx, sink, offsets), nil
 }
 
-// After returns the text to store with the batch at the sink's cursor, once it is settled.
+// After returns the text to store with the batch at the sink's cursor, once it is settled. For a
+// run, seq is its last batch.
 func (t *Tracker) After(ctx context.Context, sink string, seq uint64) (string, error) {
-	offsets, err := t.offsets(ctx, sink, func(w *window) (Offsets, error) { return w.after(ctx, t.lane, seq) })
+	first, _ := t.lane.RunOf(sink, seq)
+	if known, _ := t.lane.Sink(sink); known.Cursor > first {
+		first = min(known.Cursor, seq) // the rest of a run that was partly released
+	}
+	offsets, err := t.offsets(ctx, sink, func(w *window) (Offsets, error) { return w.after(ctx, t.lane, first, seq) })
 	if err != nil {
 		return "", err
 	}

@@ -44,8 +44,8 @@ func (w *window) before(ctx context.Context, log Batches, seq uint64) (Offsets, 
 	return lowest(uncut, w.stretches), err
 }
 
-// after is like before, without the cut batch seq itself.
-func (w *window) after(ctx context.Context, log Batches, seq uint64) (Offsets, error) {
+// after is like before, without the consecutive cut batches from seq to last.
+func (w *window) after(ctx context.Context, log Batches, seq, last uint64) (Offsets, error) {
 	uncut, err := w.slide(ctx, log, seq)
 	if err == nil {
 		err = w.readHead(ctx, log)
@@ -55,6 +55,17 @@ func (w *window) after(ctx context.Context, log Batches, seq uint64) (Offsets, e
 	}
 	rest := maps.Clone(w.stretches)
 	leave(rest, w.head)
+	for next := seq + 1; next <= last; next++ {
+		info := log.Batches(next, 1)
+		if len(info) == 0 || info[0].ID.Seq != next {
+			return nil, fmt.Errorf("batch %d: %w", next, record.ErrReleased)
+		}
+		ranges, err := log.RangesOf(ctx, info[0])
+		if err != nil {
+			return nil, err
+		}
+		leave(rest, ranges)
+	}
 	return lowest(uncut, rest), nil
 }
 

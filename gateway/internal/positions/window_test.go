@@ -98,10 +98,18 @@ func TestTheWindowAgreesWithAScanOfAllBatches(t *testing.T) {
 			case step < 7:
 				log.cut(random.Int64N(9), random.Int64N(2), random.Int64N(10)/9)
 			case step < 12 && cursor <= log.last:
-				if random.IntN(4) > 0 { // otherwise the destination had the batch
-					check(w.after, cursor+1)
+				last := cursor // of a run
+				for _, b := range log.Batches(cursor+1, 1+random.IntN(2)) {
+					if b.ID.Seq == last+1 && random.IntN(2) == 0 {
+						last++
+					}
 				}
-				cursor++
+				if random.IntN(4) > 0 { // otherwise the destination had the batch
+					check(func(ctx context.Context, log Batches, seq uint64) (Offsets, error) {
+						return w.after(ctx, log, seq, last)
+					}, last+1)
+				}
+				cursor = last + 1
 			case step == 12:
 				p := random.IntN(3)
 				log.next[p] = random.Int64N(log.next[p] + 1)
@@ -126,7 +134,7 @@ func TestABacklogIsReadTwiceAtMost(t *testing.T) {
 		log.cut(5, 0, 1)
 	}
 	for seq := uint64(1); seq <= batches; seq++ {
-		_, err := w.after(t.Context(), log, seq)
+		_, err := w.after(t.Context(), log, seq, seq)
 		_, safe := w.before(t.Context(), log, seq)
 		if err != nil || safe != nil {
 			t.Fatal(err, safe)

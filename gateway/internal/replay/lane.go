@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"forebay/gateway/internal/logpoint"
@@ -28,16 +29,22 @@ type lane struct {
 	isOpen bool
 	// next is the cursor that the sink knows. The destination must have all batches below held.
 	next, held uint64
+	// settled is the last batch whose write may have begun.
+	settled uint64
 }
 
 func (l *lane) id(seq uint64) record.BatchID { return record.BatchID{Lane: l.span.Lane, Seq: seq} }
 
+func (l *lane) identity() sinks.Identity {
+	return sinks.Identity{
+		Gateway: l.view.Form.Gateway, LogID: l.job.id.logID, Sink: l.job.Sink, Node: nodeName, Lane: l.span.Lane, Term: l.job.id.term,
+	}
+}
+
 func (l *lane) open(ctx context.Context, claimed bool) error {
-	err := l.sink.Open(ctx, sinks.Identity{
-		Gateway: l.view.Form.Gateway, LogID: l.job.id.logID, Sink: l.job.Sink, Node: nodeName,
-		Lane: l.span.Lane, Term: l.job.id.term, Next: l.id(l.next), Newest: l.id(l.view.LastSeq()),
-		Claimed: claimed, Held: l.held,
-	})
+	id := l.identity()
+	id.Next, id.Newest, id.Claimed, id.Held = l.id(l.next), l.id(l.view.LastSeq()), claimed, l.held
+	err := l.sink.Open(ctx, id)
 	if l.isOpen = err == nil; !l.isOpen {
 		_ = l.sink.Close() // the error of Open says more
 	}
@@ -62,6 +69,8 @@ func (l *lane) begin(ctx context.Context) error {
 		ahead, isAhead := errors.AsType[*sinks.AheadError](err)
 		lacks, isBehind := errors.AsType[*sinks.LacksError](err)
 		switch {
+		case err == nil:
+			return l.job.target.explain(l.passDelivered(ctx))
 		case isAhead && ahead.Next.Seq > l.next:
 			l.next = ahead.Next.Seq
 		case !isBehind || l.held == 0:
@@ -91,15 +100,16 @@ func (l *lane) run(ctx context.Context, turns chan struct{}, began time.Time) er
 	for seq := v.After(l.next - 1); seq < l.span.end; seq = v.After(seq) {
 		var got Counts
 		turns <- struct{}{} // the holders end with ctx
+		last := l.gatherFrom(ctx, seq)
 		err := l.at(ctx, seq, func(ctx context.Context) (err error) {
-			got, err = l.deliver(ctx, seq)
+			got, err = l.deliverUpTo(ctx, seq, &last)
 			return err
 		})
 		<-turns
 		if err != nil {
 			return fmt.Errorf("batch %v: %w", l.id(seq), err)
 		}
-		l.held = seq + 1
+		seq, l.held = last, last+1
 		if records, rate := j.add(got), j.settings().MaxRate; rate > 0 && v.After(seq) < l.span.end {
 			due := began.Add(time.Duration(float64(records) / float64(rate) * float64(time.Second)))
 			if err := retry.Sleep(ctx, time.Until(due)); err != nil {
@@ -131,17 +141,18 @@ func (l *lane) at(ctx context.Context, seq uint64, then func(context.Context) er
 	})
 }
 
-// deliver makes one attempt at a batch.
-func (l *lane) deliver(ctx context.Context, seq uint64) (Counts, error) {
-	info, _ := l.view.Batch(seq)
-	a := &attempt{lane: l, batch: info.ID, got: Counts{Found: 1}}
-	var err error
-	if file := l.job.refusals; file != nil {
-		if a.listed, err = file.of(info.ID); err != nil {
+// deliver makes one attempt at consecutive batches, under the number of the last.
+func (l *lane) deliver(ctx context.Context, first, last uint64) (Counts, error) {
+	info, _ := l.view.Batch(last)
+	a := &attempt{lane: l, first: first, batch: info.ID, listed: map[record.RecordID]bool{}, got: Counts{Found: last - first + 1}}
+	for seq := first; seq <= last && l.job.refusals != nil; seq++ {
+		listed, err := l.job.refusals.of(l.id(seq))
+		if err != nil {
 			return a.got, sinks.Permanent(err)
 		}
+		maps.Copy(a.listed, listed)
 	}
-	err = l.sink.Deliver(ctx, record.Batch{
+	err := l.sink.Deliver(ctx, record.Batch{
 		ID: info.ID, Gateway: l.view.Form.Gateway, LogID: l.job.id.logID, Term: l.job.id.term, CutAt: info.CutAt, Read: a.read,
 	}, a.settle)
 	if a.failure != nil {
@@ -153,6 +164,8 @@ func (l *lane) deliver(ctx context.Context, seq uint64) (Counts, error) {
 // attempt is one call of Deliver. It serves the sink's reads and its settle.
 type attempt struct {
 	*lane
+	// The attempt has the batches from first up to batch.
+	first uint64
 	batch record.BatchID
 	// listed are the batch's records that the file of refusals had before the attempt.
 	listed map[record.RecordID]bool
@@ -168,16 +181,20 @@ func idOf(r *record.Record) record.RecordID {
 func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error {
 	// A destination without an owner gets everything again, perhaps through a corrected mapping.
 	leavesOut := len(a.listed) > 0 && a.job.target.claimant != nil
-	got := Counts{Written: 1}
+	got := Counts{Written: a.batch.Seq - a.first + 1}
 	var ofSink error
-	err := a.reader.Read(ctx, a.batch.Seq, a.job.want, func(r *record.Record) error {
+	each := func(r *record.Record) error {
 		if leavesOut && a.listed[idOf(r)] {
 			return nil
 		}
 		got.Records, got.Bytes = got.Records+1, got.Bytes+r.Size()
 		ofSink = fn(r)
 		return ofSink
-	})
+	}
+	var err error
+	for seq := a.first; seq <= a.batch.Seq && err == nil; seq++ {
+		err = a.reader.Read(ctx, seq, a.job.want, each)
+	}
 	switch {
 	case err == nil:
 		a.got = got
@@ -197,6 +214,7 @@ func (a *attempt) settle(ctx context.Context, refused []record.Refusal) error {
 			"To go on, correct the mapping or add --refused FILE", len(refused), r.Topic, r.Partition, r.Offset, r.Reason)
 		return a.failure
 	}
+	a.settled = a.batch.Seq
 	reasons := map[record.RecordID]string{}
 	for _, r := range refused {
 		if !a.listed[r.RecordID] {
@@ -207,8 +225,10 @@ func (a *attempt) settle(ctx context.Context, refused []record.Refusal) error {
 		return nil
 	}
 	// The timeout must not cut the list short, because a failed append ends the run.
-	a.failure = a.job.refusals.add(a.batch, reasons, func(fn func(*record.Record) error) error {
-		return a.reader.Read(context.WithoutCancel(ctx), a.batch.Seq, a.job.want, fn)
-	})
+	for seq := a.first; seq <= a.batch.Seq && a.failure == nil; seq++ {
+		a.failure = a.job.refusals.add(a.id(seq), reasons, func(fn func(*record.Record) error) error {
+			return a.reader.Read(context.WithoutCancel(ctx), seq, a.job.want, fn)
+		})
+	}
 	return a.failure
 }

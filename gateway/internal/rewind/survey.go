@@ -61,9 +61,12 @@ func (l Leader) survey(ctx context.Context, w *destinations.Rewinder, q Request)
 		lead:   l.Lead, sink: q.Sink, spans: map[positions.Partition]sinks.Span{},
 	}
 	if q.To != nil {
-		first, err := q.To.First(l.Lane)
+		first, err := w.First(*q.To)
 		if err != nil {
 			return Survey{}, err
+		}
+		if asked, _ := q.To.First(l.Lane); first < asked && first < s.Cursor {
+			s.warn("That point lies within batches that the sink got as one. The rewind goes back to the first of them.")
 		}
 		if s.From = min(first, s.Cursor); first > s.Cursor && s.Rewind.Repeats(s.Cursor) {
 			s.warn("The sink already stands before that point, and a rewind never moves it forward.")

@@ -14,7 +14,7 @@ const toneOfShare = (share) => (share >= 0.95 ? 'error' : share >= 0.8 ? 'warnin
 export function holder(update, lanes = update.status.lanes) {
   const sinks = lanes.flatMap((l) => l.sinks.map((s) => ({ ...s, interval: l.batches.intervalSeconds })));
   // A sink at work counts once `forebay status` calls it late.
-  const atWork = (s) => ['idle', 'delivering'].includes(stateOf(s));
+  const atWork = (s) => ['idle', 'gathering', 'delivering'].includes(stateOf(s));
   const [last] = sinks.filter((s) => s.behind > 0 && (!atWork(s) || s.behindSeconds > Math.max(2 * s.interval, 10))).sort((a, b) => b.behindSeconds - a.behindSeconds);
   return last && { name: last.name, text: `${plural(last.behind, 'batch', 'batches')}, ${seconds(last.behindSeconds)}` };
 }

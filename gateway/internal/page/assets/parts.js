@@ -14,7 +14,7 @@ export const dim = (...text) => h('span.dim', {}, text);
 export const prose = (text) => text.split(/`([^`]*)`/).map((part, i) => (i % 2 ? h('code', {}, part) : part));
 
 const TONES = {
-  good: ['idle', 'delivering', 'done', 'consuming', 'leader', 'running', 'reading', 'listening'],
+  good: ['idle', 'gathering', 'delivering', 'done', 'consuming', 'leader', 'running', 'reading', 'listening'],
   plain: ['waiting', 'follower'],
   warning: ['paused', 'notConfigured', 'learner', 'unassigned', 'late', 'held', 'leaving', 'removed'],
 };

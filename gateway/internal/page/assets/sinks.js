@@ -7,7 +7,7 @@ import { count, plural, rate, seconds, sum, time } from './format.js';
 import { badge, batchLink, button, card, empty, facts, link, sinkLink, table } from './parts.js';
 import { rewindButton, rewindNote, rewoundActions } from './rewind.js';
 
-const WORST_FIRST = ['failed', 'blocked', 'retrying', 'notConfigured', 'removed', 'paused', 'delivering', 'idle'];
+const WORST_FIRST = ['failed', 'blocked', 'retrying', 'notConfigured', 'removed', 'paused', 'delivering', 'gathering', 'idle'];
 
 /** A sink's state in one lane. An attempt after a failure still counts as retrying. */
 export const stateOf = (s) => (s.state === 'delivering' && s.retries > 0 ? 'retrying' : s.state);
@@ -24,7 +24,7 @@ export function sinksOf({ status, sinkRates, room }) {
   return [...byName.keys()].sort().map((name) => {
     const lanes = byName.get(name);
     const [worst] = lanes.toSorted((a, b) => WORST_FIRST.indexOf(a.state) - WORST_FIRST.indexOf(b.state));
-    const working = worst.state === 'idle' || worst.state === 'delivering';
+    const working = ['idle', 'gathering', 'delivering'].includes(worst.state);
     const late = status.problems.some((p) => p.kind === 'sinkBehind' && p.subject === name);
     const total = (field) => sum(lanes, (l) => l[field]);
     const counted = (field) => (lanes.every((l) => l.counts) ? sum(lanes, (l) => l.counts[field]) : null);
@@ -34,6 +34,7 @@ export function sinksOf({ status, sinkRates, room }) {
       written: counted('written'), leftOut: counted('leftOut'),
       parked: total('parked'), dropped: total('dropped'), sent: total('sent'), redriven: total('redriven'),
       lastError: worst.lastError || lanes.find((l) => l.lastError)?.lastError, heldBy: lanes.find((l) => l.heldBy)?.heldBy,
+      gathersUntil: lanes.map((l) => l.gathersUntil).filter(Boolean).sort().at(-1),
       lastSuccess: Math.max(0, ...lanes.map((l) => Date.parse(l.lastSuccess) || 0)),
     };
   });
@@ -50,7 +51,8 @@ function actions(s) {
 }
 
 const noteOf = (s) => s.lastError || rewindNote(s) || (s.heldBy && `Its ${s.heldBy} holds it.`)
-  || (s.written === 0 && s.leftOut > 0 && `It has written nothing: its mapping has left out ${plural(s.leftOut, 'record')}.`);
+  || (s.written === 0 && s.leftOut > 0 && `It has written nothing: its mapping has left out ${plural(s.leftOut, 'record')}.`)
+  || (s.gathersUntil && `It gathers batches until ${time(s.gathersUntil)}.`);
 
 /** The table of sinks. The brief one is for the overview. */
 export function sinkTable(update, brief) {
