@@ -56,9 +56,11 @@ type Value struct {
 	// Connect is true if Kafka Connect has written the value without its schema. The column's type
 	// must then tell a decimal's scale and a time's unit.
 	Connect bool
-	Int     int64
-	Float   float64
-	Bytes   []byte
+	// Base64 is true for JSON in which a decoder has written bytes as base64.
+	Base64 bool
+	Int    int64
+	Float  float64
+	Bytes  []byte
 }
 
 // Field is a named value of a record.

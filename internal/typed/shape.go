@@ -1,0 +1,18 @@
+package typed
+
+// The kinds of a Shape that has parts.
+const (
+	KindStruct = "struct"
+	KindList   = "list"
+	KindMap    = "map"
+)
+
+// Shape is what a schema says about a value, at every depth.
+type Shape struct {
+	// Name is that of a struct's member.
+	Name string
+	// Kind is that of a column, unless there are parts.
+	Kind string
+	// Parts are the members of a struct, the element of a list, or the key and the value of a map.
+	Parts []Shape
+}
