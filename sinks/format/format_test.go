@@ -181,7 +181,7 @@ func TestValuesFitOrAreRefused(t *testing.T) {
 func TestBadSettings(t *testing.T) {
 	for says, cfg := range map[string]format.Config{
 		"types: has no effect":         {Layout: format.Layout{Types: map[string]string{"part": "INT32"}}},
-		`types.part: is "TEXT"`:        {Format: format.Parquet, Mapper: formattest.Spread(1), Layout: format.Layout{Types: map[string]string{"part": "TEXT"}}},
+		`types.part: is "WORD"`:        {Format: format.Parquet, Mapper: formattest.Spread(1), Layout: format.Layout{Types: map[string]string{"part": "WORD"}}},
 		"timeZone: has no effect":      {Layout: format.Layout{Path: "{topic}", TimeZone: "UTC"}},
 		`timeZone: is "Berlin"`:        {Layout: format.Layout{Path: "{day}", TimeZone: "Berlin"}},
 		"timeColumn: has no effect":    {Layout: format.Layout{Path: "{topic}", TimeColumn: "at"}},

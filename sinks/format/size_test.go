@@ -16,7 +16,7 @@ import (
 
 // A codec finds repeated values only within a page. Here each of 80 columns has 60 KB.
 func TestManyColumnsDoNotMakeSmallPages(t *testing.T) {
-	m, value := sinks.Mapping{Fields: "json", Columns: []sinks.Column{{Name: "_offset"}}}, ""
+	m, value := sinks.Mapping{Fields: "json", Columns: []sinks.Column{{Name: "unique", Value: `string(1000 + offset) + repeat("x", 900)`}}}, ""
 	for i := range 80 {
 		m.Columns = append(m.Columns, sinks.Column{Name: fmt.Sprint("c", i)})
 		value += fmt.Sprintf(`,"c%d":%q`, i, strings.Repeat("x", 200))
@@ -32,10 +32,10 @@ func TestManyColumnsDoNotMakeSmallPages(t *testing.T) {
 		for _, content := range files {
 			file, err := pq.OpenFile(bytes.NewReader(content), int64(len(content)))
 			must(t, err)
-			offsets, err := file.RowGroups()[0].ColumnChunks()[0].ColumnIndex()
+			bounds, err := file.RowGroups()[0].ColumnChunks()[0].ColumnIndex()
 			must(t, err)
-			if offsets.NumPages() != 2 || file.NumRows() != 300 || offsets.MaxValue(0).Int64()+1 != offsets.MinValue(1).Int64() {
-				t.Errorf("path %q: %d rows in %d pages, want 300 in 2, in order", path, file.NumRows(), offsets.NumPages())
+			if bounds.NumPages() != 2 || file.NumRows() != 300 || bounds.MaxValue(0).String() > bounds.MinValue(1).String() {
+				t.Errorf("path %q: %d rows in %d pages, want 300 in 2, in order", path, file.NumRows(), bounds.NumPages())
 			}
 		}
 	}

@@ -2,67 +2,100 @@ package parquet
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math"
+	"unicode/utf8"
 
 	pq "github.com/parquet-go/parquet-go"
 )
 
-// bounds are the least and the greatest of some values, in the plain encoding. Readers skip data
-// by them. Text and bytes have none, because such a value may have any length.
-type bounds struct {
-	least, greatest [wideBytes]byte
-	// known is false if there is no value, or a NaN. Readers disagree about the order of NaN.
-	known bool
+// boundBytes is the length to which the bounds of text and bytes are cut.
+const boundBytes = 64
+
+// stats describe some values of one leaf. Readers skip data by them.
+type stats struct {
+	// values counts nulls and nans too.
+	rows, values, nulls, nans int
+	// least and greatest bound the values other than NaN, and are nil if there is none. They are
+	// in the plain encoding, without a length. Nobody writes to their bytes.
+	least, greatest []byte
+	// unbounded is true if some value may lie outside them.
+	unbounded bool
 }
 
-// boundsOf finds the bounds of values in the plain encoding.
-func (c *column) boundsOf(values []byte) (b bounds) {
-	if len(values) == 0 || c.width == 0 {
-		return b
+// trusted tells whether a file may have the bounds. Readers disagree about the order of NaN.
+func (s *stats) trusted() bool { return !s.unbounded && s.nans == 0 }
+
+func (s *stats) add(c *column, more *stats) {
+	s.rows, s.values, s.nulls, s.nans = s.rows+more.rows, s.values+more.values, s.nulls+more.nulls, s.nans+more.nans
+	if s.unbounded = s.unbounded || more.unbounded; more.least == nil || s.unbounded {
+		return
 	}
-	var least, greatest uint64
-	switch c.physical {
-	case pq.FixedLenByteArray:
-		return wideBounds(values)
-	case pq.Boolean:
+	if s.least == nil || c.compare(more.least, s.least) < 0 {
+		s.least = more.least
+	}
+	if s.greatest == nil || c.compare(more.greatest, s.greatest) > 0 {
+		s.greatest = more.greatest
+	}
+}
+
+func (c *column) isFloat() bool   { return c.physical == pq.Double || c.physical == pq.Float }
+func (c *column) isInteger() bool { return c.physical == pq.Int64 || c.physical == pq.Int32 }
+
+// compare orders two values without their lengths, as Parquet does.
+func (c *column) compare(a, b []byte) int {
+	switch {
+	case c.isFloat():
+		return cmp.Compare(floatOf(a), floatOf(b))
+	case c.isInteger():
+		return cmp.Compare(integerOf(a)^c.signFlip(), integerOf(b)^c.signFlip())
+	case c.Type == Decimal && a[0] != b[0]:
+		return cmp.Compare(int8(a[0]), int8(b[0]))
+	}
+	return bytes.Compare(a, b)
+}
+
+// signFlip has the bit that makes unsigned numbers sort as signed ones.
+func (c *column) signFlip() int64 {
+	if c.Type == Uint64 {
+		return math.MinInt64
+	}
+	return 0
+}
+
+// bound finds the bounds of values in the plain encoding, and counts NaN.
+func (s *stats) bound(c *column, values []byte) {
+	switch {
+	case len(values) == 0:
+	case c.Type == JSON, c.width > boundBytes: // a bound must be a value of its type
+		s.unbounded = true
+	case c.Type == Boolean:
 		ones := bytes.Count(values, []byte{1})
-		least, greatest = uint64(ones/len(values)), uint64(min(ones, 1))
-	case pq.Int32:
-		low, high := int32(math.MaxInt32), int32(math.MinInt32)
-		for ; len(values) >= 4; values = values[4:] {
-			n := int32(binary.LittleEndian.Uint32(values))
+		s.least, s.greatest = []byte{byte(ones / len(values))}, []byte{byte(min(ones, 1))}
+	case c.isFloat():
+		s.boundFloats(c, values)
+	case c.isInteger():
+		low, high, flip := int64(math.MaxInt64), int64(math.MinInt64), c.signFlip()
+		for width := c.width; len(values) > 0; values = values[width:] {
+			n := integerOf(values[:width]) ^ flip
 			low, high = min(low, n), max(high, n)
 		}
-		least, greatest = uint64(low), uint64(high)
-	case pq.Double:
-		low, high := floatBounds(values)
-		if math.IsNaN(low) {
-			return b
-		}
-		least, greatest = math.Float64bits(low), math.Float64bits(high)
+		s.least, s.greatest = c.appendBits(nil, uint64(low^flip)), c.appendBits(nil, uint64(high^flip))
 	default:
-		sign := uint64(1 << 63) // with this bit flipped, signed numbers sort as unsigned ones
-		if c.typ == Uint64 {
-			sign = 0
-		}
-		for least = math.MaxUint64; len(values) >= 8; values = values[8:] {
-			n := binary.LittleEndian.Uint64(values) ^ sign
-			least, greatest = min(least, n), max(greatest, n)
-		}
-		least, greatest = least^sign, greatest^sign
+		s.boundStrings(c, values)
 	}
-	binary.LittleEndian.PutUint64(b.least[:], least)
-	binary.LittleEndian.PutUint64(b.greatest[:], greatest)
-	b.known = true
-	return b
 }
 
-// floatBounds gives NaN if any value is NaN. A bound of zero covers both zeros, as Parquet asks.
-func floatBounds(values []byte) (low, high float64) {
-	for low, high = math.Inf(1), math.Inf(-1); len(values) >= 8; values = values[8:] {
-		f := math.Float64frombits(binary.LittleEndian.Uint64(values))
-		low, high = min(low, f), max(high, f)
+// boundFloats lets a bound of zero cover both zeros, as Parquet asks.
+func (s *stats) boundFloats(c *column, values []byte) {
+	low, high := math.Inf(1), math.Inf(-1)
+	for width := c.width; len(values) > 0; values = values[width:] {
+		if f := floatOf(values[:width]); math.IsNaN(f) {
+			s.nans++
+		} else if f < low || f > high {
+			low, high = min(low, f), max(high, f)
+		}
 	}
 	if low == 0 {
 		low = math.Copysign(0, -1)
@@ -70,20 +103,69 @@ func floatBounds(values []byte) (low, high float64) {
 	if high == 0 {
 		high = 0
 	}
-	return low, high
+	if low <= high {
+		s.least, s.greatest = c.appendFloat(nil, low), c.appendFloat(nil, high)
+	}
 }
 
-func wideBounds(values []byte) bounds {
-	less := func(a, b []byte) bool {
-		return int8(a[0]) < int8(b[0]) || a[0] == b[0] && bytes.Compare(a[:wideBytes], b[:wideBytes]) < 0
+func (s *stats) boundStrings(c *column, values []byte) {
+	compare := bytes.Compare
+	if c.Type == Decimal {
+		compare = c.compare
 	}
-	least, greatest := values, values
-	for ; len(values) > 0; values = values[wideBytes:] {
-		if less(values, least) {
-			least = values
-		} else if less(greatest, values) {
-			greatest = values
+	plain, values := c.cutPlain(values)
+	least, greatest := c.content(plain), c.content(plain)
+	for len(values) > 0 {
+		plain, values = c.cutPlain(values)
+		if v := c.content(plain); compare(v, least) < 0 {
+			least = v
+		} else if compare(v, greatest) > 0 {
+			greatest = v
 		}
 	}
-	return bounds{least: [wideBytes]byte(least), greatest: [wideBytes]byte(greatest), known: true}
+	if s.least, s.greatest = c.prefix(least), c.prefix(greatest); len(greatest) > boundBytes {
+		s.greatest = c.successor(s.greatest)
+		s.unbounded = s.greatest == nil
+	}
+}
+
+// prefix copies up to boundBytes of a value. Text keeps whole characters.
+func (c *column) prefix(v []byte) []byte {
+	n := min(len(v), boundBytes)
+	for c.Type == String && n < len(v) && !utf8.RuneStart(v[n]) {
+		n--
+	}
+	return bytes.Clone(v[:n])
+}
+
+// successor turns a prefix into a value above all that begin with it. It is nil if there is none.
+func (c *column) successor(prefix []byte) []byte {
+	for len(prefix) > 0 {
+		if c.Type == String {
+			last, size := utf8.DecodeLastRune(prefix)
+			if prefix = prefix[:len(prefix)-size]; utf8.ValidRune(last + 1) {
+				return utf8.AppendRune(prefix, last+1)
+			}
+			continue
+		}
+		last := prefix[len(prefix)-1]
+		if prefix = prefix[:len(prefix)-1]; last < math.MaxUint8 {
+			return append(prefix, last+1)
+		}
+	}
+	return nil
+}
+
+func integerOf(plain []byte) int64 {
+	if len(plain) == 4 {
+		return int64(int32(binary.LittleEndian.Uint32(plain)))
+	}
+	return int64(binary.LittleEndian.Uint64(plain))
+}
+
+func floatOf(plain []byte) float64 {
+	if len(plain) == 4 {
+		return float64(math.Float32frombits(binary.LittleEndian.Uint32(plain)))
+	}
+	return math.Float64frombits(binary.LittleEndian.Uint64(plain))
 }

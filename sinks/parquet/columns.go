@@ -14,10 +14,23 @@ const keepBytes = 5 << 20
 type leafBuffer struct {
 	// values are in Parquet's plain encoding, except that a bool takes a byte. Nil is not there.
 	values []byte
-	// definitions has a level for each value, nil and empty list. Only lists have repetitions.
+	// definitions has a level for each value, nil and empty list. Only a leaf within a list or a
+	// map has repetitions.
 	definitions, repetitions []byte
 	// The lengths before the current record.
 	keptValues, keptLevels int
+}
+
+func (b *leafBuffer) reset() {
+	*b = leafBuffer{values: b.values[:0], definitions: b.definitions[:0], repetitions: b.repetitions[:0]}
+}
+
+func (b *leafBuffer) memory() int { return cap(b.values) + cap(b.definitions) + cap(b.repetitions) }
+
+func (b *leafBuffer) addLevels(leaf *column, definition, repetition byte) {
+	if b.definitions = append(b.definitions, definition); leaf.repeated > 0 {
+		b.repetitions = append(b.repetitions, repetition)
+	}
 }
 
 // Columns collects rows, column by column. One goroutine uses it at a time.
@@ -26,7 +39,6 @@ type Columns struct {
 	leaves     []leafBuffer
 	rows, size int
 	packed     []byte
-	pages      pageEncoder
 	// sealedBytes is the size of the last pages, and so a guess at that of the next.
 	sealedBytes int
 }
@@ -58,7 +70,7 @@ func (c *Columns) Add(rows []sinks.Row) error {
 
 func (c *Columns) addRow(row *sinks.Row) (err error) {
 	s := c.schema
-	if s.header != nil {
+	if s.ofRecord {
 		if c.packed, err = s.Append(c.packed[:0], row); err == nil {
 			c.unpack(c.packed)
 		}
@@ -68,19 +80,21 @@ func (c *Columns) addRow(row *sinks.Row) (err error) {
 	if err != nil {
 		return err
 	}
-	columns, leaves := s.columns[:len(cells)], c.leaves[:len(cells)]
+	columns := s.columns[:len(cells)]
 	for i := range cells {
-		v, column, b := &cells[i], &columns[i], &leaves[i]
-		switch {
-		case column.list:
-			if c.packed, err = s.appendList(c.packed[:0], column, v); err == nil {
-				b.takeList(c.packed, column)
+		v, column := &cells[i], &columns[i]
+		switch b := &c.leaves[column.firstLeaf]; {
+		case column.nested():
+			if c.packed, err = s.appendNested(c.packed[:0], column, v); err == nil {
+				c.take(c.packed, column, 0)
 			}
-		case textform.IsNil(v):
-			b.definitions = append(b.definitions, 0)
-		default:
+		case !textform.IsNil(v):
 			b.values, err = column.appendPlain(b.values, v)
-			b.definitions = append(b.definitions, 1)
+			b.definitions = append(b.definitions, column.defined)
+		case column.Required:
+			err = errRequired
+		default:
+			b.definitions = append(b.definitions, 0)
 		}
 		if err != nil {
 			return column.refusal(err)
@@ -96,7 +110,7 @@ func (c *Columns) keep() {
 	for i := range c.leaves {
 		b := &c.leaves[i]
 		b.keptValues, b.keptLevels = len(b.values), len(b.definitions)
-		size += b.keptValues + b.keptLevels
+		size += b.keptValues + b.keptLevels + len(b.repetitions)
 	}
 	c.size = size
 }
@@ -132,9 +146,8 @@ func (c *Columns) Take(other *Columns) {
 func (c *Columns) release() {
 	memory := 0
 	for i := range c.leaves {
-		b := &c.leaves[i]
-		*b = leafBuffer{values: b.values[:0], definitions: b.definitions[:0], repetitions: b.repetitions[:0]}
-		memory += cap(b.values) + cap(b.definitions) + cap(b.repetitions)
+		c.leaves[i].reset()
+		memory += c.leaves[i].memory()
 	}
 	if c.rows, c.size = 0, 0; memory+cap(c.packed) <= keepBytes {
 		c.schema.idleColumns.Put(c)
@@ -145,62 +158,45 @@ func (c *Columns) unpack(packed []byte) {
 	columns := c.schema.columns
 	for ; len(packed) > 0; c.rows++ {
 		for i := range columns {
-			if column := &columns[i]; column.list {
-				packed = c.leaves[i].takeList(packed, column)
-			} else {
-				packed = c.leaves[i].take(packed, column)
-			}
-		}
-		if c.schema.header != nil {
-			packed = c.takeHeaders(packed)
+			packed = c.take(packed, &columns[i], 0)
 		}
 	}
 }
 
-// take moves the first cell of packed into the buffer.
-func (b *leafBuffer) take(packed []byte, c *column) (rest []byte) {
-	plain, rest := c.cutCell(packed)
-	if plain == nil {
-		b.definitions = append(b.definitions, c.defined-1)
-	} else {
-		b.definitions, b.values = append(b.definitions, c.defined), append(b.values, plain...)
+// take moves the first cell of packed into the leaves of its column. repetition is the level of
+// the first value that each of them gets.
+func (c *Columns) take(packed []byte, of *column, repetition byte) (rest []byte) {
+	switch {
+	case packed[0] == cellNull:
+		c.addEmpty(of, of.defined-1, repetition)
+		return packed[of.leafCount:]
+	case !of.nested():
+		b := &c.leaves[of.firstLeaf]
+		plain, rest := of.cutPlain(packed[1:])
+		b.values = append(b.values, plain...)
+		b.addLevels(of, of.defined, repetition)
+		return rest
 	}
-	return rest
-}
-
-func (b *leafBuffer) takeList(packed []byte, c *column) (rest []byte) {
-	count, rest := cutCount(packed)
-	if count <= 0 { // level 0 is nil, and level 1 an empty list
-		b.definitions, b.repetitions = append(b.definitions, byte(count+1)), append(b.repetitions, 0)
-	}
-	for n := range count {
-		b.repetitions = append(b.repetitions, byte(min(n, 1)))
-		rest = b.take(rest, c)
-	}
-	return rest
-}
-
-func (c *Columns) takeHeaders(packed []byte) (rest []byte) {
-	count, rest := cutCount(packed)
-	for n := range max(count, 1) {
-		for i := range c.schema.header {
-			b := &c.leaves[len(c.schema.columns)+i]
-			if b.repetitions = append(b.repetitions, byte(min(n, 1))); count == 0 {
-				b.definitions = append(b.definitions, 0)
-			} else {
-				rest = b.take(rest, &c.schema.header[i])
-			}
+	count, rest := 1, packed[1:]
+	if of.Type != Struct {
+		if count, rest = of.cutCount(packed); count == 0 {
+			c.addEmpty(of, of.defined, repetition)
 		}
 	}
+	for range count {
+		for i := range of.parts {
+			rest = c.take(rest, &of.parts[i], repetition)
+		}
+		repetition = of.repeated + 1
+	}
 	return rest
 }
 
-// cutCell splits off the first cell of packed. plain is nil for nil.
-func (c *column) cutCell(packed []byte) (plain, rest []byte) {
-	if packed[0] == cellNull {
-		return nil, packed[1:]
+// addEmpty gives each leaf of a column levels without a value.
+func (c *Columns) addEmpty(of *column, definition, repetition byte) {
+	for i := of.firstLeaf; i < of.firstLeaf+of.leafCount; i++ {
+		c.leaves[i].addLevels(c.schema.leaves[i], definition, repetition)
 	}
-	return c.cutPlain(packed[1:])
 }
 
 // cutPlain splits off the first of some values in the plain encoding.
@@ -218,12 +214,4 @@ func (c *column) content(plain []byte) []byte {
 		return plain[lengthBytes:]
 	}
 	return plain
-}
-
-// cutCount splits off the cell that begins a list. count is -1 for nil.
-func cutCount(packed []byte) (count int, rest []byte) {
-	if packed[0] == cellNull {
-		return -1, packed[1:]
-	}
-	return int(binary.LittleEndian.Uint32(packed[1:])), packed[1+lengthBytes:]
 }

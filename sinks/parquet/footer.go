@@ -67,28 +67,16 @@ func (x *pageIndex) place(chunk *format.ColumnChunk, offset int64) {
 	}
 }
 
-// indexBounds returns the bounds of a leaf's pages, and notes those of the whole chunk in stats.
-// It returns nil if some are unknown.
-func (w *Writer) indexBounds(leaf int, stats *format.Statistics) *format.ColumnIndex {
-	var (
-		c     = w.schema.leaves[leaf]
-		index format.ColumnIndex
-		all   []byte
-	)
-	for _, pages := range w.group {
-		p, width := &pages.leaves[leaf], c.width
-		if p.nulls == p.values {
-			width = 0
-		} else if !p.bounds.known {
+// boundsOf returns the index of some pages' bounds. It returns nil if some are unknown.
+func boundsOf(pages []page) *format.ColumnIndex {
+	var index format.ColumnIndex
+	for i := range pages {
+		p := &pages[i]
+		if !p.trusted() {
 			return nil
 		}
-		least, greatest := p.bounds.least[:width], p.bounds.greatest[:width]
-		index.NullPages, index.NullCounts = append(index.NullPages, width == 0), append(index.NullCounts, int64(p.nulls))
-		index.MinValues, index.MaxValues = append(index.MinValues, least), append(index.MaxValues, greatest)
-		all = append(append(all, least...), greatest...)
-	}
-	if b := c.boundsOf(all); b.known {
-		stats.MinValue, stats.MaxValue = b.least[:c.width], b.greatest[:c.width]
+		index.NullPages, index.NullCounts = append(index.NullPages, p.nulls == p.values), append(index.NullCounts, int64(p.nulls))
+		index.MinValues, index.MaxValues = append(index.MinValues, p.least), append(index.MaxValues, p.greatest)
 	}
 	return &index
 }

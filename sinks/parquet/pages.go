@@ -14,59 +14,36 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// Pages holds some rows as one finished page for each column.
-type Pages struct {
-	data       []byte
-	leaves     []page
-	rows, size int
-	// topics takes the place of the page of a record's topic, which needs the file's dictionary.
-	topics []topicRun
+// encoder is the memory with which one goroutine seals rows, or builds chunks.
+type encoder struct {
+	pageEncoder
+	dictionary dictionary
+	// joined and numbers are the content of the next page. lookup goes by the numbers of a piece.
+	joined          leafBuffer
+	numbers, lookup []int32
 }
 
-// page describes a page, with its header.
-type page struct {
-	// start and end are its place in Pages.data.
-	start, end    int
-	uncompressed  int
-	values, nulls int
-	bounds        bounds
-}
-
-// Seal encodes and compresses the rows. c must not be used again.
-func (c *Columns) Seal(codec Codec) (*Pages, error) {
-	s := c.schema
-	p, ok := s.idlePages.Get()
+func (s *Schema) takeEncoder(codec Codec) *encoder {
+	e, ok := s.idleEncoders.Get()
 	if !ok {
-		p = &Pages{leaves: make([]page, len(s.leaves)), data: make([]byte, 0, min(c.sealedBytes, c.size)*9/8)}
+		e = &encoder{}
 	}
-	p.data, p.topics, p.rows, p.size = p.data[:0], p.topics[:0], c.rows, c.size
-	for i, leaf := range s.leaves {
-		b := &c.leaves[i]
-		if leaf.dictionary {
-			p.topics = appendRuns(p.topics, leaf, b.values)
-			continue
-		}
-		page := &p.leaves[i]
-		page.values, page.bounds = len(b.definitions), leaf.boundsOf(b.values)
-		page.nulls = page.values - bytes.Count(b.definitions, []byte{leaf.defined})
-		err := c.pages.fill(leaf, b)
-		if err == nil {
-			p.data, err = c.pages.appendPage(p.data, page, dataHeader(page.values, format.Plain), codec)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("encoding column %q: %w", leaf.name, err)
-		}
-	}
-	if cap(p.data) > 2*p.size+64<<10 { // a row group's memory is counted by the size of its rows
-		p.data = bytes.Clone(p.data)
-	}
-	c.sealedBytes = len(p.data)
-	c.release()
-	return p, nil
+	e.codec = codec
+	return e
 }
+
+func (s *Schema) giveEncoder(e *encoder) {
+	if max(cap(e.body), e.joined.memory(), 4*cap(e.numbers)) <= keepBytes {
+		s.idleEncoders.Put(e)
+	}
+}
+
+// pageSizes are the bytes of a page's header, and of its body before compression.
+type pageSizes struct{ header, body int }
 
 // pageEncoder makes pages of version 1, which every reader supports.
 type pageEncoder struct {
+	codec Codec
 	// body is the content of the next page.
 	body, scratch []byte
 	header        format.PageHeader
@@ -80,26 +57,50 @@ func dataHeader(values int, encoding format.Encoding) format.PageHeader {
 	})}
 }
 
-// fill makes the body of a buffer's page.
-func (e *pageEncoder) fill(c *column, b *leafBuffer) error {
-	e.body = e.body[:0]
-	if err := e.addLevels(b.repetitions, 1); err != nil {
-		return err
+func (e *pageEncoder) appendPlainPage(dst []byte, c *column, b *leafBuffer) ([]byte, pageSizes, error) {
+	if err := e.begin(c, b); err != nil {
+		return nil, pageSizes{}, err
 	}
-	if err := e.addLevels(b.definitions, c.defined); err != nil {
-		return err
-	}
-	if c.physical != pq.Boolean {
-		e.body = append(e.body, b.values...)
-		return nil
-	}
-	for i, bit := range b.values {
-		if i%8 == 0 {
-			e.body = append(e.body, 0)
+	if c.physical == pq.Boolean {
+		for i, bit := range b.values {
+			if i%8 == 0 {
+				e.body = append(e.body, 0)
+			}
+			e.body[len(e.body)-1] |= bit << (i % 8)
 		}
-		e.body[len(e.body)-1] |= bit << (i % 8)
+	} else {
+		e.body = append(e.body, b.values...)
 	}
-	return nil
+	return e.appendPage(dst, dataHeader(len(b.definitions), format.Plain), e.body)
+}
+
+// appendNumbersPage appends a page of e.joined's levels and e.numbers.
+func (e *encoder) appendNumbersPage(dst []byte, c *column) (_ []byte, none pageSizes, err error) {
+	if err := e.begin(c, &e.joined); err != nil {
+		return nil, none, err
+	}
+	encoding := rle.Encoding{BitWidth: bits.Len(uint(max(e.dictionary.entries()-1, 1)))}
+	if e.scratch, err = encoding.EncodeInt32(e.scratch, e.numbers); err != nil {
+		return nil, none, err
+	}
+	e.body = append(append(e.body, byte(encoding.BitWidth)), e.scratch...)
+	return e.appendPage(dst, dataHeader(len(e.joined.definitions), format.RLEDictionary), e.body)
+}
+
+func (e *pageEncoder) appendDictionaryPage(dst []byte, d *dictionary) ([]byte, pageSizes, error) {
+	return e.appendPage(dst, format.PageHeader{
+		Type:                 format.DictionaryPage,
+		DictionaryPageHeader: thrift.New(format.DictionaryPageHeader{NumValues: int32(d.entries()), Encoding: format.Plain}),
+	}, d.values)
+}
+
+// begin starts a body with the levels of a buffer.
+func (e *pageEncoder) begin(c *column, b *leafBuffer) error {
+	e.body = e.body[:0]
+	if err := e.addLevels(b.repetitions, c.repeated); err != nil {
+		return err
+	}
+	return e.addLevels(b.definitions, c.defined)
 }
 
 func (e *pageEncoder) addLevels(levels []byte, highest byte) (err error) {
@@ -112,19 +113,19 @@ func (e *pageEncoder) addLevels(levels []byte, highest byte) (err error) {
 	return err
 }
 
-// appendPage appends the header and the compressed body. It notes their place and size in p.
-func (e *pageEncoder) appendPage(dst []byte, p *page, header format.PageHeader, codec Codec) (_ []byte, err error) {
-	stored := e.body
-	if codec.CompressionCodec() != format.Uncompressed && len(e.body) <= math.MaxInt32 {
-		if e.scratch, err = codec.Encode(e.scratch[:0], e.body); err != nil {
-			return nil, err
+// appendPage appends the header and the compressed body.
+func (e *pageEncoder) appendPage(dst []byte, header format.PageHeader, body []byte) (_ []byte, none pageSizes, err error) {
+	stored := body
+	if e.codec.CompressionCodec() != format.Uncompressed && len(body) <= math.MaxInt32 {
+		if e.scratch, err = e.codec.Encode(e.scratch[:0], body); err != nil {
+			return nil, none, err
 		}
 		stored = e.scratch
 	}
 	if len(stored) > math.MaxInt32 {
-		return nil, fmt.Errorf("a page would have %d bytes, which Parquet cannot hold", len(stored))
+		return nil, none, fmt.Errorf("a page would have %d bytes, which Parquet cannot hold", len(stored))
 	}
-	header.UncompressedPageSize, header.CompressedPageSize = int32(len(e.body)), int32(len(stored))
+	header.UncompressedPageSize, header.CompressedPageSize = int32(len(body)), int32(len(stored))
 	header.CRC = int32(crc32.ChecksumIEEE(stored))
 	e.header = header
 	e.encoded.Reset()
@@ -132,12 +133,9 @@ func (e *pageEncoder) appendPage(dst []byte, p *page, header format.PageHeader, 
 		e.thrift = newThrift(&e.encoded)
 	}
 	if err := e.thrift.Encode(&e.header); err != nil {
-		return nil, err
+		return nil, none, err
 	}
-	p.start, p.uncompressed = len(dst), e.encoded.Len()+len(e.body)
-	dst = append(append(dst, e.encoded.Bytes()...), stored...)
-	p.end = len(dst)
-	return dst, nil
+	return append(append(dst, e.encoded.Bytes()...), stored...), pageSizes{e.encoded.Len(), len(body)}, nil
 }
 
 func newThrift(into *bytes.Buffer) *thrift.Encoder {

@@ -16,66 +16,74 @@ func (s *Schema) Show(dst []byte, row *sinks.Row) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	dst, packed = showCells(dst, packed, s.columns)
-	if s.header != nil {
-		count, packed := cutCount(packed)
-		dst = append(dst, " headers=["...)
-		for range count {
-			dst, packed = showCells(append(dst, '{'), packed, s.header)
-			dst = append(dst, '}')
-		}
-		dst = append(dst, ']')
-	}
+	dst, _ = s.showCells(dst, packed, s.columns)
 	return append(dst, '\n'), nil
 }
 
-func showCells(dst, packed []byte, columns []column) (line, rest []byte) {
+func (s *Schema) showCells(dst, packed []byte, columns []column) (line, rest []byte) {
 	for i := range columns {
 		if i > 0 {
 			dst = append(dst, ' ')
 		}
-		c := &columns[i]
-		if dst = fmt.Appendf(dst, "%s=", c.name); c.list && packed[0] != cellNull {
-			dst, packed = c.showList(dst, packed)
-		} else {
-			dst, packed = c.showCell(dst, packed)
-		}
+		dst, packed = s.showCell(fmt.Appendf(dst, "%s=", columns[i].Name), packed, &columns[i])
 	}
 	return dst, packed
 }
 
-func (c *column) showList(dst, packed []byte) (line, rest []byte) {
-	count, rest := cutCount(packed)
-	dst = append(dst, '[')
-	for i := range count {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst, rest = c.showCell(dst, rest)
+func (s *Schema) showCell(dst, packed []byte, c *column) (line, rest []byte) {
+	switch {
+	case packed[0] == cellNull:
+		return append(dst, "null"...), packed[c.leafCount:]
+	case c.Type == Struct:
+		dst, rest = s.showCells(append(dst, '{'), packed[1:], c.parts)
+		return append(dst, '}'), rest
+	case c.Type == Map:
+		dst, rest = s.showEntries(append(dst, '{'), packed, c)
+		return append(dst, '}'), rest
+	case c.Type == List:
+		dst, rest = s.showEntries(append(dst, '['), packed, c)
+		return append(dst, ']'), rest
 	}
-	return append(dst, ']'), rest
+	plain, rest := c.cutPlain(packed[1:])
+	return c.showValue(dst, c.content(plain)), rest
 }
 
-func (c *column) showCell(dst, packed []byte) (line, rest []byte) {
-	plain, rest := c.cutCell(packed)
-	if plain == nil {
-		return append(dst, "null"...), rest
-	}
-	switch v := c.valueOf(plain); {
-	case v.Class == typed.Bytes:
-		return strconv.AppendQuote(dst, string(v.Bytes)), rest
-	case c.typ == Double:
-		return strconv.AppendFloat(dst, v.Float, 'g', -1, 64), rest
-	case c.typ == Uint64:
-		return strconv.AppendUint(dst, uint64(v.Int), 10), rest
-	case c.typ == decimal:
-		units := big.NewInt(v.Int)
-		if c.width == wideBytes && units.SetBytes(plain).Bit(127) == 1 {
-			units.Sub(units, new(big.Int).Lsh(big.NewInt(1), 128))
+func (s *Schema) showEntries(dst, packed []byte, c *column) (line, rest []byte) {
+	count, rest := c.cutCount(packed)
+	for i := range count {
+		if i > 0 && !s.ofRecord { // version 0.3 has shown headers without commas
+			dst = append(dst, ',')
 		}
-		one := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(c.places)), nil)
-		return append(dst, new(big.Rat).SetFrac(units, one).FloatString(c.places)...), rest
-	default:
-		return v.AppendText(dst), rest
+		if dst, rest = s.showCell(dst, rest, &c.parts[0]); c.Type == Map {
+			dst, rest = s.showCell(append(dst, ':'), rest, &c.parts[1])
+		}
 	}
+	return dst, rest
+}
+
+func (c *column) showValue(dst, v []byte) []byte {
+	switch c.Type {
+	case String, JSON, Bytes, Fixed:
+		return strconv.AppendQuote(dst, string(v))
+	case UUID:
+		return fmt.Appendf(dst, "%x-%x-%x-%x-%x", v[:4], v[4:6], v[6:8], v[8:10], v[10:])
+	case Boolean:
+		return strconv.AppendBool(dst, v[0] == 1)
+	case Float, Double:
+		return strconv.AppendFloat(dst, floatOf(v), 'g', -1, 8*c.width)
+	case Uint64:
+		return strconv.AppendUint(dst, uint64(integerOf(v)), 10)
+	case Decimal:
+		units := big.NewInt(integerOf(v))
+		if !c.isInteger() && units.SetBytes(v).Bit(8*c.width-1) == 1 {
+			units.Sub(units, new(big.Int).Lsh(big.NewInt(1), uint(8*c.width)))
+		}
+		one := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(c.Places)), nil)
+		return append(dst, new(big.Rat).SetFrac(units, one).FloatString(c.Places)...)
+	}
+	number := typed.Value{Class: c.takes.Class, Int: integerOf(v)}
+	if c.Type == Timestamp {
+		number.Int *= 1000
+	}
+	return number.AppendText(dst)
 }

@@ -36,7 +36,10 @@ func (d *Digester) Packed(row []byte) uint64 {
 	c.unpack(row)
 	for i, leaf := range d.schema.leaves {
 		values := c.leaves[i].values
-		for _, level := range c.leaves[i].definitions {
+		for k, level := range c.leaves[i].definitions {
+			if leaf.repeated > 0 {
+				d.repeat(int(c.leaves[i].repetitions[k]))
+			}
 			if level < leaf.defined {
 				d.digest.Number(tagNull, uint64(level))
 				continue
@@ -49,12 +52,19 @@ func (d *Digester) Packed(row []byte) uint64 {
 	return d.digest.Take() ^ d.names
 }
 
-// tagNull is no physical type. The level after it tells nil from an empty list.
-const tagNull = 0xFF
+// These tags are no physical types. The level after tagNull tells nil from an empty list. That
+// after tagRepeat tells [[1,2]] from [[1],[2]].
+const tagNull, tagRepeat = 0xFF, 0xFE
+
+func (d *Digester) repeat(level int) {
+	if level > 0 {
+		d.digest.Number(tagRepeat, uint64(level))
+	}
+}
 
 func (d *Digester) add(values []pq.Value) {
 	for _, v := range values {
-		if v.IsNull() {
+		if d.repeat(v.RepetitionLevel()); v.IsNull() {
 			d.digest.Number(tagNull, uint64(v.DefinitionLevel()))
 			continue
 		}
@@ -90,7 +100,7 @@ func (d *Digester) readGroup(group pq.RowGroup, each func(readback.Row) error) e
 		for _, values := range buffer[:n] {
 			d.add(values)
 			row := readback.Row{Digest: d.digest.Take() ^ names}
-			if d.schema.header != nil && names == d.names {
+			if d.schema.ofRecord && names == d.names {
 				row.Stream, row.Offset = readback.Stream{Topic: values[0].String(), Partition: values[1].Int32()}, values[2].Int64()
 			}
 			if err := each(row); err != nil {

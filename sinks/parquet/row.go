@@ -8,17 +8,19 @@ import (
 
 	"forebay/internal/base/advice"
 	"forebay/internal/typed"
-	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
 	"forebay/sinks/internal/textform"
 )
 
-// A packed row is one cell for each column. A record's row goes on with the list of its headers,
-// each of which has two cells. Packed rows never leave the process.
+// A packed row is one cell for each column. Packed rows never leave the process.
 //
-//	nil     0
-//	value   1, then the value in the plain encoding
-//	list    1, then 4 bytes that count the elements, then their cells
+//	nil         0 for each leaf
+//	value       1, then the value in the plain encoding
+//	struct      1, then the cells of its members
+//	list, map   1, then 4 bytes that count the elements or entries, then their cells; or, if there
+//	            are none, 0 for each leaf
+//
+// The zeros make the size of a packed row a measure of its size in [Columns].
 const (
 	cellNull byte = iota
 	cellValue
@@ -28,7 +30,7 @@ const (
 // then returned unchanged.
 func (s *Schema) Append(dst []byte, row *sinks.Row) ([]byte, error) {
 	pack := s.appendColumns
-	if s.header != nil {
+	if s.ofRecord {
 		pack = s.appendRecord
 	}
 	out, err := pack(dst, row)
@@ -53,8 +55,8 @@ func (s *Schema) appendColumns(dst []byte, row *sinks.Row) ([]byte, error) {
 	}
 	for i := range cells {
 		c := &s.columns[i]
-		if c.list {
-			dst, err = s.appendList(dst, c, &cells[i])
+		if c.nested() {
+			dst, err = s.appendNested(dst, c, &cells[i])
 		} else {
 			dst, err = c.appendCell(dst, &cells[i])
 		}
@@ -80,28 +82,23 @@ func (s *Schema) appendRecord(dst []byte, row *sinks.Row) (_ []byte, err error) 
 			return nil, s.columns[i].recordRefusal(err)
 		}
 	}
-	dst = appendCount(dst, len(rec.Headers))
+	headers := &s.columns[len(cells)]
+	value := &headers.parts[0].parts[1]
+	dst = headers.appendCount(dst, len(rec.Headers))
 	for i, h := range rec.Headers {
 		if !utf8.Valid(h.Key) {
 			return nil, fmt.Errorf("key of header %d: the text is not valid UTF-8", i)
 		}
-		dst = appendSized(append(dst, cellValue), h.Key)
-		if dst, err = s.header[1].appendCell(dst, &typed.Value{Class: typed.Bytes, Bytes: h.Value}); err != nil {
-			return nil, fmt.Errorf("header %d: %w", i, s.header[1].recordRefusal(err))
+		dst = appendSized(append(dst, cellValue, cellValue), h.Key)
+		if dst, err = value.appendCell(dst, &typed.Value{Class: typed.Bytes, Bytes: h.Value}); err != nil {
+			return nil, fmt.Errorf("header %d: %w", i, value.recordRefusal(err))
 		}
 	}
 	return dst, nil
 }
 
 func (c *column) refusal(err error) error {
-	typ := string(c.typ)
-	if c.typ == decimal {
-		typ = fmt.Sprintf("DECIMAL(%d,%d)", c.digits, c.places)
-	}
-	if c.list {
-		typ += "[]"
-	}
-	return fmt.Errorf("column %q is %s: %w", c.name, typ, err)
+	return fmt.Errorf("column %q is %s: %w", c.Name, c.typeName(), err)
 }
 
 // recordRefusal replaces the converter's advice, which is about the columns of a mapping.
@@ -109,47 +106,38 @@ func (c *column) recordRefusal(err error) error {
 	return c.refusal(errors.New(advice.Summary(err) + c.advice))
 }
 
+var errRequired = errors.New("the value is nil or absent, but it is required")
+
+// appendCell appends nil, or the value of a leaf.
 func (c *column) appendCell(dst []byte, v *typed.Value) ([]byte, error) {
-	if textform.IsNil(v) {
-		return append(dst, cellNull), nil
+	switch {
+	case !textform.IsNil(v):
+		return c.appendPlain(append(dst, cellValue), v)
+	case c.Required:
+		return dst, errRequired
 	}
-	return c.appendPlain(append(dst, cellValue), v)
+	return c.appendZeros(dst), nil
 }
 
-func appendCount(dst []byte, n int) []byte {
-	return binary.LittleEndian.AppendUint32(append(dst, cellValue), uint32(n))
+func (c *column) appendZeros(dst []byte) []byte {
+	for range c.leafCount {
+		dst = append(dst, cellNull)
+	}
+	return dst
 }
 
-// listReader holds the elements of one list.
-type listReader struct {
-	scanner  jsonscan.Scanner
-	elements []typed.Value
+// appendCount begins the cell of a List or a Map.
+func (c *column) appendCount(dst []byte, n int) []byte {
+	if dst = binary.LittleEndian.AppendUint32(append(dst, cellValue), uint32(n)); n == 0 {
+		return c.appendZeros(dst)
+	}
+	return dst
 }
 
-// keepElements bounds a listReader that is used again.
-const keepElements = 16 << 10
-
-func (s *Schema) appendList(dst []byte, c *column, v *typed.Value) (_ []byte, err error) {
-	if textform.IsNil(v) || v.Class == typed.Unchanged {
-		return c.appendCell(dst, v)
+// cutCount undoes appendCount.
+func (c *column) cutCount(packed []byte) (n int, rest []byte) {
+	if n, rest = int(binary.LittleEndian.Uint32(packed[1:])), packed[1+lengthBytes:]; n == 0 {
+		return 0, rest[c.leafCount:]
 	}
-	r, ok := s.idleLists.Get().(*listReader)
-	if !ok {
-		r = &listReader{}
-	}
-	r.scanner.Reset()
-	if r.elements, err = r.scanner.List(r.elements[:0], v.Bytes); err != nil {
-		return nil, errors.New(`the value is no list: use type = "json" for values of any shape`)
-	}
-	dst = appendCount(dst, len(r.elements))
-	for i := range r.elements {
-		r.elements[i].Connect = v.Connect
-		if dst, err = c.appendCell(dst, &r.elements[i]); err != nil {
-			return nil, fmt.Errorf("the element at index %d: %w", i, err)
-		}
-	}
-	if cap(r.elements) <= keepElements {
-		s.idleLists.Put(r)
-	}
-	return dst, nil
+	return n, rest
 }

@@ -9,15 +9,12 @@
 package parquet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"regexp"
-	"slices"
-	"strconv"
+	"math"
 	"strings"
 	"sync"
-	"unicode/utf8"
 
 	pq "github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
@@ -25,198 +22,188 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/spare"
-	"forebay/sinks/internal/textform"
 )
 
-// Type is the type of a column, as the key "types" names it.
-type Type string
-
-// The types. A decimal is written with its digits and places, as in DECIMAL(12,2). A type with
-// "[]" after it is a list.
-const (
-	Boolean   Type = "BOOLEAN"
-	Int32     Type = "INT32"
-	Int64     Type = "INT64"
-	Double    Type = "DOUBLE"
-	String    Type = "STRING"
-	Bytes     Type = "BYTES"
-	JSON      Type = "JSON"
-	Timestamp Type = "TIMESTAMP"
-	Date      Type = "DATE"
-	decimal   Type = "DECIMAL"
-	// TimestampMicros takes the same values as Timestamp, and text with microseconds too.
-	TimestampMicros Type = "TIMESTAMP_MICROS"
-	// TimestampLocal is a date and time without a zone, and Time a time of day, in microseconds.
-	TimestampLocal Type = "TIMESTAMP_LOCAL"
-	Time           Type = "TIME"
-	Uint64         Type = "UINT64"
-)
-
-// kinds gives the kind of value that each type holds. A decimal's depends on its digits.
-func kinds() map[Type]string {
-	return map[Type]string{
-		Boolean: "bool", Int32: "int32", Int64: "int", Uint64: sinks.KindUint, Double: "float",
-		String: "string", Bytes: "bytes", JSON: "json", Date: sinks.KindDate, Time: sinks.KindClock,
-		Timestamp: sinks.KindMillis, TimestampMicros: sinks.KindMicros, TimestampLocal: sinks.KindLocal,
-	}
-}
-
-// The most digits of a decimal that fit 4, 8 and 16 bytes.
-const digitsIn4, digitsIn8, digitsIn16 = 9, 18, 38
-
-// column is one leaf of a schema.
+// column is a Field with all that writing it needs. One without parts is a leaf.
 type column struct {
-	name     string
-	typ      Type
-	required bool
-	// digits and places are those of a decimal.
-	digits, places int
-	// list is true if the column has lists of typ. dictionary is true for a record's topic.
-	list, dictionary bool
+	Field
+	parts []column
 	// advice ends the reason to refuse a part of a record.
 	advice string
+	// The column has leafCount of Schema.leaves, from firstLeaf on.
+	firstLeaf, leafCount int
+	// defined is the definition level of a value that is not nil. repeated counts the lists and
+	// maps around it.
+	defined, repeated byte
 
-	// takes and rules convert a value. One of the class ready needs no conversion.
+	// takes is what a value is converted to. One of the class ready needs no conversion.
 	takes typed.Type
-	rules typed.Rules
 	ready typed.Class
 
 	path []string
 	// physical is how the file stores the type. width is its size in bytes, or 0 if that varies.
 	physical pq.Kind
 	width    int
-	// defined is the definition level of a value that is not nil.
-	defined byte
+}
+
+func newColumn(f Field) column {
+	switch f.Type {
+	case List:
+		f.Fields = listOf(f.Fields[0]).Fields
+	case Map:
+		f.Fields = mapOf(f.Fields[0], f.Fields[1]).Fields
+	case Decimal:
+		f.Length = wideBytes // as in the files of version 0.3
+	}
+	c := column{Field: f}
+	for _, part := range f.Fields {
+		part.Rules = cmp.Or(part.Rules, f.Rules)
+		c.parts = append(c.parts, newColumn(part))
+	}
+	return c
+}
+
+// walk visits columns and their parts, with names such as "items.element.sku".
+func walk(columns []column, prefix string, visit func(c *column, name string)) {
+	for i := range columns {
+		c := &columns[i]
+		visit(c, prefix+c.Name)
+		walk(c.parts, prefix+c.Name+".", visit)
+	}
+}
+
+func namesOf(columns []column) (names []string) {
+	for i := range columns {
+		names = append(names, columns[i].Name)
+	}
+	return names
 }
 
 // Schema describes the files of a sink. It is immutable, and safe for concurrent use.
 type Schema struct {
 	columns []column
-	// header holds the leaves of a header's key and value. It is nil for the columns of a mapping.
-	header  []column
-	guessed []string
-	root    *pq.Schema
-	// leaves lists columns and header.
-	leaves []*column
-	footer func() (format.FileMetaData, error)
+	leaves  []*column
+	// ofRecord is true if a row is the record itself.
+	ofRecord bool
+	guessed  []string
+	root     *pq.Schema
+	footer   func() (format.FileMetaData, error)
 
-	idleColumns spare.Pool[Columns]
-	idlePages   spare.Pool[Pages]
-	idleLists   sync.Pool
+	idleColumns  spare.Pool[Columns]
+	idlePages    spare.Pool[Pages]
+	idleEncoders spare.Pool[encoder]
+	idlePackers  sync.Pool
 }
 
 // OfRecord returns the schema of a record as it is. Key, value and header values have the given
 // types: Bytes, String or JSON.
 func OfRecord(key, value, header Type) *Schema {
-	part := func(name string, typ Type, setting string) column {
-		return column{name: name, typ: typ, advice: fmt.Sprintf(`; %s = "base64" keeps any bytes`, setting)}
+	required := func(name string, typ Type, parts ...Field) Field {
+		return Field{Name: name, Type: typ, Required: true, Fields: parts}
 	}
-	s := &Schema{
-		columns: []column{
-			{name: "topic", typ: String, required: true, dictionary: true},
-			{name: "partition", typ: Int32, required: true},
-			{name: "offset", typ: Int64, required: true},
-			{name: "timestamp", typ: Timestamp, required: true},
-			part("key", key, "keyEncoding"),
-			part("value", value, "valueEncoding"),
-		},
-		header: []column{{name: "key", typ: String, required: true}, part("value", header, "headerEncoding")},
+	s := &Schema{ofRecord: true}
+	for _, f := range []Field{
+		required("topic", String), required("partition", Int32), required("offset", Int64), required("timestamp", Timestamp),
+		{Name: "key", Type: key},
+		{Name: "value", Type: value},
+		required("headers", List, required("element", Struct, required("key", String), Field{Name: "value", Type: header})),
+	} {
+		s.columns = append(s.columns, newColumn(f))
 	}
-	root := groupOf(s.columns)
-	root.Group["headers"] = pq.List(groupOf(s.header))
-	root.names = append(root.names, "headers")
-	s.complete(pq.NewSchema("record", root))
+	settings := map[string]string{"key": "keyEncoding", "value": "valueEncoding", "headers.element.value": "headerEncoding"}
+	walk(s.columns, "", func(c *column, name string) {
+		if setting := settings[name]; setting != "" {
+			c.advice = fmt.Sprintf(`; %s = "base64" keeps any bytes`, setting)
+		}
+	})
+	s.complete("record")
 	return s
 }
 
-// OfColumns returns the schema of a mapping's columns. A column has the type that types names.
-// Otherwise it has the type of its kind, or String if that depends on the record. A wrong
-// entry of types gives a [sinks.SettingError].
-func OfColumns(m sinks.Mapper, types map[string]string) (*Schema, error) {
-	var (
-		s    Schema
-		errs []error
-	)
-	for _, mapped := range textform.Of(m) {
-		name := mapped.Name
-		c := column{name: name, rules: mapped.Rules}
-		if stated, ok := types[name]; ok {
-			if err := c.parseType(stated); err != nil {
-				errs = append(errs, &sinks.SettingError{Key: "types." + name, Err: err})
-			}
-		} else if c.takeKind(mapped.Kind, mapped.Stated); c.typ == "" {
-			c.typ, s.guessed = String, append(s.guessed, name)
-		}
-		if !utf8.ValidString(name) {
-			errs = append(errs, fmt.Errorf("the name of column %q is not valid UTF-8", name))
-		}
-		s.columns = append(s.columns, c)
+// OfFields returns the schema for rows whose cells are in the order of fields. The cell of a
+// nested field is JSON. A decimal of more than 18 digits takes as few bytes as hold it, as Iceberg
+// asks.
+func OfFields(fields []Field) (*Schema, error) {
+	if len(fields) == 0 {
+		return nil, errors.New("a file needs a column")
 	}
-	for _, name := range slices.Sorted(maps.Keys(types)) {
-		if !slices.Contains(m.Columns(), name) {
-			errs = append(errs, &sinks.SettingError{Key: "types." + name, Err: fmt.Errorf("%q is not a column of the mapping", name)})
-		}
-	}
-	if err := errors.Join(errs...); err != nil {
+	if err := checkNames(fields, strings.Clone); err != nil {
 		return nil, err
 	}
-	s.complete(pq.NewSchema("row", groupOf(s.columns)))
+	var s Schema
+	for _, f := range fields {
+		if err := f.check(0); err != nil {
+			return nil, fmt.Errorf("column %q: %w", f.Name, err)
+		}
+		s.columns = append(s.columns, newColumn(f))
+	}
+	walk(s.columns, "", func(c *column, _ string) {
+		if c.Type == Decimal {
+			c.Length = int(math.Ceil((float64(c.Digits)*math.Log2(10) + 1) / 8))
+		}
+	})
+	s.complete("table")
 	return &s, nil
 }
 
-// takeKind gives a column the type for a kind of value. The kind "any" has none.
-func (c *column) takeKind(kind string, stated bool) {
-	if kind, c.list = strings.CutSuffix(kind, "[]"); strings.HasSuffix(kind, "[]") {
-		kind = "json" // the inner lists
-	}
-	for typ, its := range kinds() {
-		if its == kind {
-			c.typ = typ
-		}
-	}
-	switch digits, places, sized := sinks.ParseDecimalKind(kind); {
-	case sized && digits <= digitsIn16:
-		c.typ, c.digits, c.places = decimal, digits, places
-	case sized, kind == sinks.KindDecimal, kind == sinks.KindUUID, kind == sinks.KindInterval:
-		if c.typ, c.rules.Strict = String, true; stated { // a number keeps its spelling
-			c.takes = sinks.TypeOf(kind)
-		}
-	}
-}
-
-// complete tells each leaf how it is converted and stored.
-func (s *Schema) complete(root *pq.Schema) {
-	s.root, s.footer = root, sync.OnceValues(s.emptyFooter)
-	widths := map[pq.Kind]int{pq.Boolean: 1, pq.Int32: 4, pq.Int64: 8, pq.Double: 8, pq.FixedLenByteArray: wideBytes}
-	for _, columns := range [][]column{s.columns, s.header} {
-		for i := range columns {
-			s.leaves = append(s.leaves, &columns[i])
-		}
-	}
-	for i, path := range root.Columns() {
-		leaf, _ := root.Lookup(path...)
+// complete tells each column how it is converted and stored.
+func (s *Schema) complete(name string) {
+	s.root, s.footer = pq.NewSchema(name, groupOf(s.columns)), sync.OnceValues(s.emptyFooter)
+	s.place(s.columns, 0, 0)
+	for i, path := range s.root.Columns() {
 		c := s.leaves[i]
-		c.path, c.physical, c.defined = path, leaf.Node.Type().Kind(), byte(leaf.MaxDefinitionLevel)
-		if c.width = widths[c.physical]; c.takes.Class == typed.Null {
-			c.chooseConversion()
+		stored := c.valueNode().Type()
+		c.path, c.physical = path, stored.Kind()
+		c.width = map[pq.Kind]int{
+			pq.Boolean: 1, pq.Int32: 4, pq.Float: 4, pq.Int64: 8, pq.Double: 8, pq.FixedLenByteArray: stored.Length(),
+		}[c.physical]
+		if c.takes.Class == typed.Null {
+			c.chooseConversion(len(path) > 1 && !s.ofRecord)
 		}
 	}
 }
 
-func (c *column) chooseConversion() {
-	switch c.takes = sinks.TypeOf(kinds()[c.typ]); c.typ {
-	case decimal:
-		c.takes = sinks.TypeOf(sinks.DecimalKind(c.digits, c.places))
+// place gives columns their levels and their leaves.
+func (s *Schema) place(columns []column, defined, repeated byte) {
+	for i := range columns {
+		c := &columns[i]
+		if c.firstLeaf, c.defined, c.repeated = len(s.leaves), defined, repeated; !c.Required {
+			c.defined++
+		}
+		switch c.Type {
+		case Struct:
+			s.place(c.parts, c.defined, repeated)
+		case List, Map:
+			s.place(c.parts, c.defined+1, repeated+1)
+		default:
+			s.leaves = append(s.leaves, c)
+		}
+		if c.leafCount = len(s.leaves) - c.firstLeaf; c.nested() {
+			c.takes.Class = typed.JSON
+		}
+	}
+}
+
+func (c *column) chooseConversion(inDocument bool) {
+	switch c.takes = sinks.TypeOf(kinds()[c.Type]); c.Type {
+	case Decimal:
+		c.takes = sinks.TypeOf(sinks.DecimalKind(c.Digits, c.Places))
+	case Float:
+		c.takes = sinks.TypeOf("float")
+		c.takes.Bits = 32
+	case UUID:
+		c.takes = sinks.TypeOf(sinks.KindUUID)
+	case Fixed:
+		c.takes = sinks.TypeOf("bytes")
 	case Boolean, Int64, String, JSON:
 		c.ready = c.takes.Class
 	}
 	// Readers fail on a whole file that has one infinite time.
-	c.takes.NonFinite = c.typ == Double
+	c.takes.NonFinite = c.isFloat()
 	// Version 0.3 has taken far years. With a unit they mean that the unit is wrong.
-	c.takes.AnyYear = !c.rules.Strict && c.rules.Unit == ""
-	if c.list && c.typ == JSON { // text in a list is a string, and never a document
-		c.rules.Strict = true
-	}
+	c.takes.AnyYear = !c.Rules.Strict && c.Rules.Unit == "" && !inDocument
+	// Text within a document is a string. A Float must not round a whole number.
+	c.Rules.Strict = c.Rules.Strict || inDocument && c.Type == JSON || c.Type == Float
 }
 
 // Class returns the class that the values of a mapping's column are converted to.
@@ -225,29 +212,28 @@ func (s *Schema) Class(column int) sinks.Class { return s.columns[column].takes.
 // Guessed names the columns that are String because nothing says their type.
 func (s *Schema) Guessed() []string { return s.guessed }
 
-var decimalType = regexp.MustCompile(`^DECIMAL\( *(\d\d?) *, *(\d\d?) *\)$`)
-
-func (c *column) parseType(text string) error {
-	name, list := strings.CutSuffix(strings.ToUpper(text), "[]")
-	if c.typ, c.list = Type(name), list; kinds()[c.typ] != "" {
-		return nil
+func (c *column) node() pq.Node {
+	node := c.valueNode()
+	if !c.Required {
+		node = pq.Optional(node)
 	}
-	parts := decimalType.FindStringSubmatch(string(c.typ))
-	if parts == nil {
-		return fmt.Errorf("is %q: want BOOLEAN, INT32, INT64, UINT64, DOUBLE, DECIMAL(digits,places), STRING, BYTES, JSON, "+
-			"TIMESTAMP, TIMESTAMP_MICROS, TIMESTAMP_LOCAL, DATE or TIME, with [] after it for a list", text)
-	}
-	c.typ = decimal
-	c.digits, _ = strconv.Atoi(parts[1])
-	c.places, _ = strconv.Atoi(parts[2])
-	if c.digits < 1 || c.digits > digitsIn16 || c.places > c.digits {
-		return fmt.Errorf("is %q: want 1 to %d digits, and no more places than digits", text, digitsIn16)
-	}
-	return nil
+	return pq.FieldID(node, c.ID)
 }
 
-func (c *column) node() pq.Node {
-	switch c.typ {
+func (c *column) valueNode() pq.Node {
+	switch c.Type {
+	case Struct:
+		return groupOf(c.parts)
+	case List:
+		return pq.List(c.parts[0].node())
+	case Map:
+		return pq.Map(c.parts[0].node(), c.parts[1].node())
+	case Float:
+		return pq.Leaf(pq.FloatType)
+	case UUID:
+		return pq.UUID()
+	case Fixed:
+		return pq.Leaf(pq.FixedLenByteArrayType(c.Length))
 	case Boolean:
 		return pq.Leaf(pq.BooleanType)
 	case Int32:
@@ -272,14 +258,14 @@ func (c *column) node() pq.Node {
 		return pq.Uint(64)
 	case Date:
 		return pq.Date()
-	case decimal:
-		stored := pq.FixedLenByteArrayType(wideBytes)
-		if c.digits <= digitsIn4 {
+	case Decimal:
+		stored := pq.FixedLenByteArrayType(c.Length)
+		if c.Digits <= digitsIn4 {
 			stored = pq.Int32Type
-		} else if c.digits <= digitsIn8 {
+		} else if c.Digits <= digitsIn8 {
 			stored = pq.Int64Type
 		}
-		return pq.Decimal(c.places, c.digits, stored)
+		return pq.Decimal(c.Places, c.Digits, stored)
 	}
 	return pq.Leaf(pq.ByteArrayType)
 }
@@ -292,17 +278,9 @@ type ordered struct {
 
 // groupOf makes the group of some columns.
 func groupOf(columns []column) ordered {
-	g := ordered{Group: pq.Group{}}
+	g := ordered{Group: pq.Group{}, names: namesOf(columns)}
 	for i := range columns {
-		c := &columns[i]
-		node := c.node()
-		if c.list {
-			node = pq.List(pq.Optional(node))
-		}
-		if !c.required {
-			node = pq.Optional(node)
-		}
-		g.Group[c.name], g.names = node, append(g.names, c.name)
+		g.Group[columns[i].Name] = columns[i].node()
 	}
 	return g
 }

@@ -3,6 +3,7 @@ package parquet
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math"
 
 	pq "github.com/parquet-go/parquet-go"
@@ -14,10 +15,27 @@ import (
 const (
 	// lengthBytes is the size of the length before text and bytes.
 	lengthBytes = 4
-	// wideBytes is the size of a decimal that does not fit 8 bytes.
+	// wideBytes is the greatest size of a decimal.
 	wideBytes = 16
 	dayMicros = 86_400_000_000
 )
+
+// Plain appends what a file stores for a value of a flat column. v is not nil, and stays unchanged.
+// An error is the reason to refuse the record.
+//
+// A bool is one byte. Numbers, times and decimals of up to 18 digits are little-endian, in 4 or 8
+// bytes. Wider decimals are big-endian. Text and bytes have no length before them.
+func (s *Schema) Plain(dst []byte, column int, v *typed.Value) ([]byte, error) {
+	c := &s.columns[column]
+	if c.nested() || textform.IsNil(v) {
+		return dst, c.refusal(errors.New("it has no single value"))
+	}
+	out, err := c.appendPlain(dst, v)
+	if err != nil {
+		return dst, c.refusal(err)
+	}
+	return append(out[:len(dst)], c.content(out[len(dst):])...), nil
+}
 
 // appendPlain appends a value that is not nil, in Parquet's plain encoding. A bool takes a byte.
 // v stays unchanged, and so does dst after an error.
@@ -36,7 +54,7 @@ func (c *column) appendPlain(dst []byte, v *typed.Value) ([]byte, error) {
 		return dst, textform.ErrUnchanged
 	}
 	converted := *v
-	if err := typed.Convert(&c.takes, &c.rules, &converted); err != nil {
+	if err := typed.Convert(&c.takes, &c.Rules, &converted); err != nil {
 		return dst, err
 	}
 	return c.appendConverted(dst, &converted)
@@ -51,40 +69,44 @@ func (c *column) appendConverted(dst []byte, v *typed.Value) ([]byte, error) {
 		binary.LittleEndian.PutUint32(dst[start:], uint32(len(dst)-start-lengthBytes))
 		return dst, nil
 	case v.Class == typed.Float:
-		n = math.Float64bits(v.Float)
+		return c.appendFloat(dst, v.Float), nil
+	case v.Class == typed.Text:
+		id, ok := typed.ParseUUID(v.Bytes)
+		if !ok {
+			return dst, errors.New("the value is no UUID")
+		}
+		return append(dst, id[:]...), nil
+	case v.Class == typed.Bytes:
+		if len(v.Bytes) != c.width {
+			return dst, fmt.Errorf("the value has %d bytes", len(v.Bytes))
+		}
+		return append(dst, v.Bytes...), nil
 	case v.Class == typed.Decimal:
-		high, low, ok := typed.Unscaled(v.Bytes, c.places)
+		high, low, ok := typed.Unscaled(v.Bytes, c.Places)
 		if !ok {
 			return dst, errors.New("the number is out of its range")
 		}
-		if n = low; c.width == wideBytes {
-			return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(high)), low), nil
+		if n = low; c.physical == pq.FixedLenByteArray {
+			var wide [wideBytes]byte
+			binary.BigEndian.PutUint64(wide[:], uint64(high))
+			binary.BigEndian.PutUint64(wide[8:], low)
+			return append(dst, wide[wideBytes-c.width:]...), nil
 		}
-	case v.Class == typed.Time && c.typ == Timestamp:
+	case v.Class == typed.Time && c.Type == Timestamp:
 		n = uint64(v.Int / 1000)
 	case v.Class == typed.Clock && n >= dayMicros:
 		return dst, errors.New("the time of day is not between 00:00 and the day's last microsecond")
 	}
-	return binary.LittleEndian.AppendUint64(dst, n)[:len(dst)+c.width], nil
+	return c.appendBits(dst, n), nil
 }
 
-// valueOf undoes appendPlain. A decimal of up to 8 bytes has its units in Int.
-func (c *column) valueOf(plain []byte) typed.Value {
-	v := typed.Value{Class: c.takes.Class}
-	switch c.physical {
-	case pq.ByteArray:
-		return typed.Value{Class: typed.Bytes, Bytes: c.content(plain)}
-	case pq.Boolean:
-		v.Int = int64(plain[0])
-	case pq.Int32:
-		v.Int = int64(int32(binary.LittleEndian.Uint32(plain)))
-	case pq.Double:
-		v.Float = math.Float64frombits(binary.LittleEndian.Uint64(plain))
-	default:
-		v.Int = int64(binary.LittleEndian.Uint64(plain))
+func (c *column) appendBits(dst []byte, n uint64) []byte {
+	return binary.LittleEndian.AppendUint64(dst, n)[:len(dst)+c.width]
+}
+
+func (c *column) appendFloat(dst []byte, f float64) []byte {
+	if c.physical == pq.Float {
+		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(f)))
 	}
-	if c.typ == Timestamp {
-		v.Int *= 1000
-	}
-	return v
+	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(f))
 }

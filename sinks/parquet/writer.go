@@ -50,11 +50,13 @@ type Writer struct {
 	held     int
 	written  []format.RowGroup
 	index    pageIndex
+	// totals describes each leaf in the written row groups.
+	totals []stats
 }
 
 // NewWriter begins a file.
 func (s *Schema) NewWriter(out io.Writer, codec Codec) *Writer {
-	return &Writer{schema: s, codec: codec, out: out, written: []format.RowGroup{}}
+	return &Writer{schema: s, codec: codec, out: out, written: []format.RowGroup{}, totals: make([]stats, len(s.leaves))}
 }
 
 // Write adds whole packed rows to the current row group, which is in memory.
@@ -99,11 +101,15 @@ func (w *Writer) Flush() error {
 	if err != nil || len(w.group) == 0 {
 		return err
 	}
+	chunks, err := w.schema.chunksOf(w.group, w.codec)
+	if err != nil {
+		return err
+	}
 	group := format.RowGroup{
 		Columns: make([]format.ColumnChunk, len(w.schema.leaves)), FileOffset: w.offset, Ordinal: int16(len(w.written)),
 	}
 	for i := range group.Columns {
-		if err := w.writeChunk(i, &group.Columns[i]); err != nil {
+		if err := w.writeChunk(i, &chunks[i], &group.Columns[i]); err != nil {
 			return err
 		}
 		group.TotalByteSize += group.Columns[i].MetaData.TotalUncompressedSize
@@ -120,32 +126,45 @@ func (w *Writer) Flush() error {
 }
 
 // writeChunk writes the pages that one leaf has in the row group.
-func (w *Writer) writeChunk(leaf int, chunk *format.ColumnChunk) error {
-	c, meta, start := w.schema.leaves[leaf], &chunk.MetaData, w.offset
+func (w *Writer) writeChunk(leaf int, from *chunk, described *format.ColumnChunk) error {
+	c, meta := w.schema.leaves[leaf], &described.MetaData
 	*meta = format.ColumnMetaData{
 		Type: format.Type(c.physical), PathInSchema: c.path, Codec: w.codec.CompressionCodec(),
 		Encoding: []format.Encoding{format.Plain, format.RLE},
 	}
-	if c.dictionary {
-		if err := w.writeTopics(leaf, meta); err != nil {
+	if from.dictionary != nil {
+		meta.Encoding, meta.DictionaryPageOffset = append(meta.Encoding, format.RLEDictionary), w.offset
+		// These tell a reader that the dictionary has every value, so that it can skip the chunk.
+		meta.EncodingStats = []format.PageEncodingStats{
+			{PageType: format.DictionaryPage, Encoding: format.Plain, Count: 1},
+			{PageType: format.DataPage, Encoding: format.RLEDictionary, Count: int32(len(from.pages))},
+		}
+		if err := w.writePage(from.dictionary, meta); err != nil {
 			return err
 		}
 	}
 	meta.DataPageOffset = w.offset
-	places, row := make([]format.PageLocation, len(w.group)), 0
-	for i, pages := range w.group {
-		p := &pages.leaves[leaf]
-		places[i] = format.PageLocation{Offset: w.offset, CompressedPageSize: int32(p.end - p.start), FirstRowIndex: int64(row)}
-		if err := w.write(pages.data[p.start:p.end]); err != nil {
+	var all stats
+	places := make([]format.PageLocation, len(from.pages))
+	for i := range from.pages {
+		p := &from.pages[i]
+		places[i] = format.PageLocation{Offset: w.offset, CompressedPageSize: int32(len(p.data)), FirstRowIndex: int64(all.rows)}
+		if err := w.writePage(p, meta); err != nil {
 			return err
 		}
-		row += pages.rows
-		meta.NumValues += int64(p.values)
-		meta.Statistics.NullCount += int64(p.nulls)
-		meta.TotalUncompressedSize += int64(p.uncompressed)
+		all.add(c, &p.stats)
 	}
-	meta.TotalCompressedSize = w.offset - start
-	return w.index.add(chunk, w.indexBounds(leaf, &meta.Statistics), &format.OffsetIndex{PageLocations: places})
+	if meta.NumValues, meta.Statistics.NullCount = int64(all.values), int64(all.nulls); all.trusted() {
+		meta.Statistics.MinValue, meta.Statistics.MaxValue = all.least, all.greatest
+	}
+	w.totals[leaf].add(c, &all)
+	return w.index.add(described, boundsOf(from.pages), &format.OffsetIndex{PageLocations: places})
+}
+
+func (w *Writer) writePage(p *page, meta *format.ColumnMetaData) error {
+	meta.TotalUncompressedSize += int64(p.sizes.header + p.sizes.body)
+	meta.TotalCompressedSize += int64(len(p.data))
+	return w.write(p.data)
 }
 
 func (w *Writer) write(b []byte) error {

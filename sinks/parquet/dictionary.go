@@ -1,0 +1,120 @@
+package parquet
+
+import (
+	"bytes"
+	"hash/maphash"
+	"math"
+	"math/bits"
+	"math/rand/v2"
+	"slices"
+)
+
+const (
+	// The bounds of a chunk's dictionary. Readers hold all of it in memory.
+	maxDictionaryBytes, maxDictionaryEntries = 2 << 20, 128 << 10
+	// A piece is first judged when it has so many different values, or bytes of them.
+	sampleEntries, sampleBytes = 1 << 10, 64 << 10
+	leastSlots                 = 256
+)
+
+// dictionary numbers the different values of one leaf. It is a hash table with linear probing, so
+// that a value costs no allocation.
+type dictionary struct {
+	// values are in the plain encoding. Number n lies between offsets[n] and offsets[n+1].
+	values  []byte
+	offsets []uint32
+	hashes  []uint64
+	// slots holds numbers plus one. A search begins at hash>>shift.
+	slots []uint32
+	shift int
+	// seed and salt keep a producer from choosing values that collide.
+	seed   maphash.Seed
+	salt   uint64
+	counts []byte
+}
+
+func (d *dictionary) reset() {
+	d.values, d.offsets, d.hashes = d.values[:0], append(d.offsets[:0], 0), d.hashes[:0]
+	d.seed, d.salt = maphash.MakeSeed(), rand.Uint64()
+	d.resize(leastSlots)
+}
+
+func (d *dictionary) entries() int { return len(d.hashes) }
+
+func (d *dictionary) resize(slots int) {
+	d.slots, d.shift = slices.Grow(d.slots[:0], slots)[:slots], bits.LeadingZeros64(uint64(slots-1))
+	clear(d.slots)
+	for n, hash := range d.hashes {
+		at := int(hash >> d.shift)
+		for d.slots[at] != 0 {
+			at = (at + 1) & (slots - 1)
+		}
+		d.slots[at] = uint32(n + 1)
+	}
+}
+
+// appendNumbers appends the number of each value. It stops at a new value that would take the
+// dictionary beyond some entries or bytes, and returns the values from there on.
+func (d *dictionary) appendNumbers(dst []int32, c *column, values []byte, entries, size int) (numbers []int32, rest []byte) {
+	const odd = 0x9E3779B97F4A7C15
+	word := c.width == 4 || c.width == 8
+	for len(values) > 0 {
+		plain, after := c.cutPlain(values)
+		var hash uint64
+		if word { // each step can be undone, so equal hashes mean equal values
+			hash = (uint64(integerOf(plain)) ^ d.salt) * odd
+			hash = (hash ^ hash>>32) * odd
+		} else {
+			hash = maphash.Bytes(d.seed, plain)
+		}
+		at := int(hash >> (d.shift & 63))
+		n := d.slots[at]
+		for n != 0 && (d.hashes[n-1] != hash || !word && !bytes.Equal(d.values[d.offsets[n-1]:d.offsets[n]], plain)) {
+			at = (at + 1) & (len(d.slots) - 1)
+			n = d.slots[at]
+		}
+		if n == 0 {
+			if d.entries() >= entries || len(d.values)+len(plain) > size {
+				break
+			}
+			d.values, d.hashes = append(d.values, plain...), append(d.hashes, hash)
+			d.offsets, n = append(d.offsets, uint32(len(d.values))), uint32(d.entries())
+			if d.slots[at] = n; 2*d.entries() > len(d.slots) {
+				d.resize(4 * len(d.slots))
+			}
+		}
+		dst, values = append(dst, int32(n-1)), after
+	}
+	return dst, values
+}
+
+// numberPiece starts anew with the values of one piece. It gives up if their numbers exceed 16
+// bits, or as soon as they seem too varied for a chunk's dictionary.
+func (d *dictionary) numberPiece(dst []int32, c *column, values []byte) (numbers []int32, ok bool) {
+	d.reset()
+	for entries, size := sampleEntries, sampleBytes; entries <= math.MaxUint16+1; entries, size = 4*entries, 4*size {
+		dst, values = d.appendNumbers(dst, c, values, entries, min(size, PagesBytes))
+		if varied := d.seemsVaried(dst); varied || len(values) == 0 {
+			return dst, !varied
+		}
+	}
+	return dst, false
+}
+
+// seemsVaried estimates how many different values the source of a sample has. It goes by those
+// seen once and twice (the estimator Chao1), so one frequent value does not hide many rare ones.
+func (d *dictionary) seemsVaried(sample []int32) bool {
+	seen := float64(d.entries())
+	exceeds := func(once, twice float64) bool {
+		all := seen + once*(once-1)/(2*(twice+1))
+		return all > maxDictionaryEntries || all*float64(len(d.values)) > seen*maxDictionaryBytes
+	}
+	if !exceeds(seen, 0) {
+		return false
+	}
+	d.counts = append(d.counts[:0], make([]byte, d.entries())...)
+	for _, n := range sample {
+		d.counts[n] = min(d.counts[n]+1, 3)
+	}
+	return exceeds(float64(bytes.Count(d.counts, []byte{1})), float64(bytes.Count(d.counts, []byte{2})))
+}

@@ -1,0 +1,186 @@
+package parquet
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/textform"
+)
+
+// Options are the keys of a sink that describe its columns.
+type Options struct {
+	// Types states the types of some columns, as [ParseType] reads them.
+	Types map[string]string
+	// Nested gives the other columns their [NestedType], if they have one.
+	Nested bool
+	// FieldIDs is empty, or has an id for each column and part, under names such as "tags.element".
+	FieldIDs map[string]int
+}
+
+// OfColumns is [OfMapping] with types alone.
+func OfColumns(m sinks.Mapper, types map[string]string) (*Schema, error) {
+	return OfMapping(m, Options{Types: types})
+}
+
+// OfMapping returns the schema of a mapping's columns. A column has the type that the options give
+// it. Otherwise it has the type of its kind, or String if that depends on the record. A wrong
+// option gives a [sinks.SettingError].
+func OfMapping(m sinks.Mapper, o Options) (*Schema, error) {
+	var (
+		s    Schema
+		errs []error
+	)
+	for i, mapped := range textform.Of(m) {
+		name, f, spelled := mapped.Name, fieldOfKind(mapped.Kind), false
+		if stated, ok := o.Types[name]; ok {
+			var err error
+			if f, err = ParseType(stated); err != nil {
+				errs = append(errs, &sinks.SettingError{Key: "types." + name, Err: err})
+				continue
+			}
+		} else if nested, ok := o.nestedType(m, i); ok {
+			f = nested
+		} else if spelled = isSpelled(strings.TrimRight(mapped.Kind, "[]")); f.Type == "" {
+			f.Type, s.guessed = String, append(s.guessed, name)
+		}
+		f.Name, f.Rules = name, mapped.Rules
+		if err := f.check(0); err != nil {
+			errs = append(errs, fmt.Errorf("column %q: %w", name, err))
+			continue
+		}
+		if s.columns = append(s.columns, newColumn(f)); spelled {
+			s.columns[len(s.columns)-1].keepSpelling(&mapped)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.Types)) {
+		if !slices.Contains(m.Columns(), name) {
+			errs = append(errs, &sinks.SettingError{Key: "types." + name, Err: fmt.Errorf("%q is not a column of the mapping", name)})
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	if err := giveIDs(s.columns, o.FieldIDs); err != nil {
+		return nil, &sinks.SettingError{Key: "fieldIDs", Err: err}
+	}
+	s.complete("row")
+	return &s, nil
+}
+
+func (o *Options) nestedType(m sinks.Mapper, column int) (f Field, ok bool) {
+	if !o.Nested {
+		return f, false
+	}
+	return NestedType(m, column)
+}
+
+// NestedType returns the Struct, List or Map that a registry's schema has for a column of a
+// mapping. ok is false for any other column. A part without one fixed shape is JSON.
+func NestedType(m sinks.Mapper, column int) (f Field, ok bool) {
+	shaped, ok := m.(interface{ Shape(column int) typed.Shape })
+	if !ok {
+		return f, false
+	}
+	f = fieldOfShape(shaped.Shape(column))
+	f.Name, f.Rules = m.Columns()[column], sinks.RulesOf(m, column)
+	return f, f.nested()
+}
+
+func fieldOfShape(s typed.Shape) (f Field) {
+	switch s.Kind {
+	case typed.KindList:
+		f = listOf(fieldOfShape(s.Parts[0]))
+	case typed.KindMap:
+		f = mapOf(fieldOfShape(s.Parts[0]), fieldOfShape(s.Parts[1]))
+	case typed.KindStruct:
+		f.Type = Struct
+		for _, member := range s.Parts {
+			f.Fields = append(f.Fields, fieldOfShape(member))
+		}
+	default:
+		f = fieldOfKind(s.Kind)
+	}
+	f.Name = s.Name
+	return f
+}
+
+// kinds gives the kind of value that a type holds, if that kind has no other type.
+func kinds() map[Type]string {
+	return map[Type]string{
+		Boolean: "bool", Int32: "int32", Int64: "int", Uint64: sinks.KindUint, Double: "float",
+		String: "string", Bytes: "bytes", JSON: "json", Date: sinks.KindDate, Time: sinks.KindClock,
+		Timestamp: sinks.KindMillis, TimestampMicros: sinks.KindMicros, TimestampLocal: sinks.KindLocal,
+	}
+}
+
+// fieldOfKind returns the type for a kind of value. The kind "any" has none.
+func fieldOfKind(kind string) Field {
+	if element, isList := strings.CutSuffix(kind, "[]"); isList {
+		return listOf(fieldOfKind(element))
+	}
+	if isSpelled(kind) {
+		return Field{Type: String}
+	}
+	if digits, places, sized := sinks.ParseDecimalKind(kind); sized {
+		return Field{Type: Decimal, Digits: digits, Places: places}
+	}
+	for typ, its := range kinds() {
+		if its == kind {
+			return Field{Type: typ}
+		}
+	}
+	return Field{}
+}
+
+// isSpelled tells whether values of a kind other than "string" are stored as text.
+func isSpelled(kind string) bool {
+	digits, _, sized := sinks.ParseDecimalKind(kind)
+	return sized && digits > digitsIn16 || kind == sinks.KindDecimal || kind == sinks.KindUUID || kind == sinks.KindInterval
+}
+
+// keepSpelling lets a number in a column of text keep its digits, and checks a stated kind.
+func (c *column) keepSpelling(mapped *textform.Column) {
+	for c.Type == List {
+		c = &c.parts[0]
+	}
+	if c.Rules.Strict = true; mapped.Stated {
+		c.takes = sinks.TypeOf(strings.TrimRight(mapped.Kind, "[]"))
+	}
+}
+
+// giveIDs wants an id for every field or for none. A reader that goes by ids would show no values
+// for a field without one.
+func giveIDs(columns []column, ids map[string]int) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	var lacking []string
+	var errs []error
+	unused, owners := maps.Clone(ids), map[int]string{}
+	walk(columns, "", func(c *column, name string) {
+		switch id, ok := ids[name]; {
+		case !ok:
+			lacking = append(lacking, name)
+		case id < 1 || id > math.MaxInt32:
+			errs = append(errs, fmt.Errorf("gives %q the id %d: want 1 to %d", name, id, math.MaxInt32))
+		case owners[id] != "":
+			errs = append(errs, fmt.Errorf("gives %q and %q the same id", owners[id], name))
+		default:
+			c.ID, owners[id] = id, name
+		}
+		delete(unused, name)
+	})
+	if len(lacking) > 0 {
+		errs = append(errs, fmt.Errorf("lacks %q: every column and every part of one needs an id", lacking))
+	}
+	if len(unused) > 0 {
+		errs = append(errs, fmt.Errorf("names %q, which the columns lack", slices.Sorted(maps.Keys(unused))))
+	}
+	return errors.Join(errs...)
+}
