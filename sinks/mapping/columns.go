@@ -125,3 +125,12 @@ func (p *Program) noteUnused(row *sinks.Row) {
 		row.Fields = p.reader.AppendUnused(row.Fields, *p.run.value)
 	}
 }
+
+// Shape returns what the registry's schema says about a column, at every depth. It is zero for a
+// column with its own value or type.
+func (p *Program) Shape(column int) typed.Shape {
+	if column >= len(p.fields) || p.cells[column] != nil || p.StatesType(column) {
+		return typed.Shape{}
+	}
+	return p.fields[column].Shape()
+}

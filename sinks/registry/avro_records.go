@@ -34,7 +34,7 @@ func recordShape(n *avro.SchemaNode, record *avroType) *shape {
 			t, _ = t.parts[0].withoutNull()
 			column.listsBytes = t.columnKind() == kindBytes
 		}
-		s.fields = append(s.fields, column)
+		s.fields = append(s.fields, column.withType(record.parts[i].level))
 	}
 	return s
 }

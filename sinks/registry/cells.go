@@ -25,6 +25,7 @@ func (c *Column) Cell(d Decoded, toJSON func(any) ([]byte, error)) (cell sinks.V
 			cell = sinks.Value{Class: typed.Text}
 		}
 		cell.Connect = written.listsBytes // as base64, which an array of bytes must decode
+		cell.Base64 = written.holdsBytes != nil && written.holdsBytes()
 		cell.Bytes, err = toJSON(v)
 		return cell, err
 	case !c.stated && !promotes(written.kind, c.field.kind):

@@ -56,6 +56,8 @@ type jsonNode struct {
 	Properties          json.RawMessage
 	Required            []string
 
+	Items, PrefixItems, AdditionalProperties, PatternProperties json.RawMessage
+
 	document *jsonDocument
 }
 
@@ -271,7 +273,7 @@ func (c *jsonCodec) shape(message string) (*shape, error) {
 	for i := range s.fields {
 		f := &s.fields[i]
 		f.kind, f.wasJSON = w.columnKind(parts[f.name])
-		f.optional = !required[f.name]
+		f.optional, f.open = !required[f.name], w.opener(parts[f.name])
 	}
 	switch {
 	case len(s.fields) == 0:

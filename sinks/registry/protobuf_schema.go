@@ -67,7 +67,7 @@ func (c *protobufCodec) describe(messages protoreflect.MessageDescriptors) {
 			s.fields = append(s.fields, field{
 				name: string(f.Name()), ids: []string{id}, kind: protobufKind(f), optional: true,
 				listsBytes: f.IsList() && f.Kind() == protoreflect.BytesKind,
-			})
+			}.withType(protobufPart(f).open))
 		}
 		c.shapes[m.FullName()] = s
 		c.describe(m.Messages())
@@ -93,6 +93,11 @@ func protobufKind(f protoreflect.FieldDescriptor) string {
 	if f.IsList() || f.IsMap() {
 		return kindJSON
 	}
+	return singleKind(f)
+}
+
+// singleKind gives the kind of one value of a field.
+func singleKind(f protoreflect.FieldDescriptor) string {
 	switch f.Kind() {
 	case protoreflect.BoolKind:
 		return kindBool

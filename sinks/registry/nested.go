@@ -1,0 +1,207 @@
+package registry
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"forebay/internal/typed"
+)
+
+// Bounds of a column's shape. A small schema that uses its types many times has millions of parts.
+const maxShapeDepth, maxShapeParts = 32, 2000
+
+// level is one level of a type in any format. The next is made on demand, because types may hold
+// themselves.
+type level struct {
+	kind string
+	// id identifies a type that may hold itself. It is "" for others.
+	id string
+	// parts of the kind "json" are what the value may hold.
+	parts []part
+}
+
+type part struct {
+	name string
+	open func() level
+}
+
+func flatPart(kind string) part { return part{open: func() level { return level{kind: kind} }} }
+
+// Shape describes a column of the kind "json" at every depth. What has no fixed shape keeps that
+// kind: a union, a type within itself, and a type that is too large.
+func (c *Column) Shape() typed.Shape {
+	if c.field.kind == kindJSON {
+		room := maxShapeParts
+		if s := (part{open: c.field.open}).shape(nil, &room); room >= 0 {
+			return s
+		}
+	}
+	return typed.Shape{Kind: c.Kind}
+}
+
+// shape takes one from room for each part. around has the ids of the levels above.
+func (p part) shape(around []string, room *int) typed.Shape {
+	s := typed.Shape{Name: p.name, Kind: kindJSON}
+	if *room--; *room < 0 || len(around) == maxShapeDepth {
+		return s
+	}
+	l := p.open()
+	if l.kind == kindJSON || l.id != "" && slices.Contains(around, l.id) || l.kind == typed.KindStruct && !l.hasUsableNames() {
+		return s
+	}
+	s.Kind = l.kind
+	for _, inner := range l.parts {
+		s.Parts = append(s.Parts, inner.shape(append(around, l.id), room))
+	}
+	return s
+}
+
+// hasUsableNames tells whether there are members, and whether SQL can tell them apart.
+func (l level) hasUsableNames() bool {
+	names := map[string]bool{}
+	for _, p := range l.parts {
+		names[strings.ToLower(p.name)] = true
+	}
+	return len(names) > 0 && len(names) == len(l.parts) && !names[""]
+}
+
+func (l level) holdsBytes(seen map[string]bool) bool {
+	if seen[l.id] {
+		return false
+	}
+	seen[l.id] = l.id != ""
+	return l.kind == kindBytes || slices.ContainsFunc(l.parts, func(p part) bool { return p.open().holdsBytes(seen) })
+}
+
+// withType gives a field of Avro or Protobuf its type.
+func (f field) withType(open func() level) field {
+	if f.kind == kindJSON {
+		f.open, f.holdsBytes = open, sync.OnceValue(func() bool { return open().holdsBytes(map[string]bool{}) })
+	}
+	return f
+}
+
+func (t *avroType) level() level {
+	t, _ = t.withoutNull()
+	l := level{kind: t.columnKind()}
+	for _, inner := range t.parts {
+		l.parts = append(l.parts, part{open: inner.level})
+	}
+	switch t.kind {
+	case "array":
+		l.kind = typed.KindList
+	case "map":
+		l.kind, l.parts = typed.KindMap, []part{flatPart(kindString), l.parts[0]}
+	case "record":
+		l.kind, l.id = typed.KindStruct, t.name
+		for i, name := range t.names {
+			l.parts[i].name = name
+		}
+	}
+	return l
+}
+
+func protobufPart(f protoreflect.FieldDescriptor) part {
+	single := func() level {
+		m := f.Message()
+		if m == nil || wellKnown(m) != knownNot {
+			return level{kind: singleKind(f)}
+		}
+		l := level{kind: typed.KindStruct, id: string(m.FullName())}
+		for i := range m.Fields().Len() {
+			l.parts = append(l.parts, protobufPart(m.Fields().Get(i)))
+		}
+		return l
+	}
+	return part{string(f.Name()), func() level {
+		switch {
+		case f.IsMap():
+			return level{kind: typed.KindMap, parts: []part{protobufPart(f.MapKey()), protobufPart(f.MapValue())}}
+		case f.IsList():
+			return level{kind: typed.KindList, parts: []part{{open: single}}}
+		}
+		return single()
+	}}
+}
+
+// opener returns the type of a property. Each call walks anew, so that it has the same result.
+func (w *jsonWalk) opener(schemas []jsonPart) func() level {
+	documents := w.documents
+	return func() level {
+		own := &jsonWalk{documents: documents, members: map[*byte]map[string]json.RawMessage{}}
+		return own.level(schemas)
+	}
+}
+
+func (w *jsonWalk) part(name string, schemas []jsonPart) part {
+	return part{name, func() level { return w.level(schemas) }}
+}
+
+// level describes a value for which all the schemas hold.
+func (w *jsonWalk) level(schemas []jsonPart) level {
+	if kind, _ := w.columnKind(schemas); kind != kindJSON {
+		return level{kind: kind}
+	}
+	var all jsonContainer
+	for _, schema := range schemas {
+		nodes, err := w.flatten(schema, 0)
+		all.loose = all.loose || err != nil
+		for _, n := range nodes {
+			all.add(n)
+		}
+	}
+	l := level{kind: kindJSON, id: all.id}
+	switch isObject := all.names != nil || all.others != nil; {
+	case all.loose, isObject == (all.items != nil):
+	case !isObject:
+		l.kind, l.parts = typed.KindList, []part{w.part("", all.items)}
+	case all.names == nil:
+		l.kind, l.parts = typed.KindMap, []part{flatPart(kindString), w.part("", all.others)}
+	case all.others == nil:
+		l.kind = typed.KindStruct
+		for _, name := range all.names {
+			l.parts = append(l.parts, w.part(name, all.members[name]))
+		}
+	}
+	return l
+}
+
+// jsonContainer collects what some schemas say about one list or object.
+type jsonContainer struct {
+	id      string
+	names   []string
+	members map[string][]jsonPart
+	// items are the schemas of the elements, and others those of members that have no name here.
+	items, others []jsonPart
+	// loose is true if a schema expressly allows more than one shape.
+	loose bool
+}
+
+func (c *jsonContainer) add(n *jsonNode) {
+	if n.Ref != "" {
+		c.id = cmp.Or(c.id, fmt.Sprintf("%p %s", n.document, n.Ref))
+	}
+	for name, member := range n.properties {
+		if c.members == nil {
+			c.members = map[string][]jsonPart{}
+		}
+		if c.members[name] == nil {
+			c.names = append(c.names, name)
+		}
+		c.members[name] = append(c.members[name], member)
+	}
+	if len(n.Items) > 0 && n.Items[0] == '{' {
+		c.items = append(c.items, jsonPart{n.document, n.Items})
+	}
+	if n.AdditionalProperties != nil && string(n.AdditionalProperties) != "false" {
+		c.others = append(c.others, jsonPart{n.document, n.AdditionalProperties})
+	}
+	chooses := len(n.OneOf)+len(n.AnyOf) > 0 && n.settleChoices() == nil
+	c.loose = c.loose || chooses || len(n.kinds()) > 1 || n.PatternProperties != nil || n.PrefixItems != nil
+}
