@@ -20,6 +20,8 @@ type stats struct {
 	// least and greatest bound the values other than NaN, and are nil if there is none. They are
 	// in the plain encoding, without a length. Nobody writes to their bytes.
 	least, greatest []byte
+	// leasts and greatests count values that are known to equal the bounds.
+	leasts, greatests int
 	// unbounded is true if some value may lie outside them.
 	unbounded bool
 }
@@ -33,10 +35,14 @@ func (s *stats) add(c *column, more *stats) {
 		return
 	}
 	if s.least == nil || c.compare(more.least, s.least) < 0 {
-		s.least = more.least
+		s.least, s.leasts = more.least, more.leasts
+	} else if bytes.Equal(more.least, s.least) {
+		s.leasts += more.leasts
 	}
 	if s.greatest == nil || c.compare(more.greatest, s.greatest) > 0 {
-		s.greatest = more.greatest
+		s.greatest, s.greatests = more.greatest, more.greatests
+	} else if bytes.Equal(more.greatest, s.greatest) {
+		s.greatests += more.greatests
 	}
 }
 
@@ -76,14 +82,34 @@ func (s *stats) bound(c *column, values []byte) {
 	case c.isFloat():
 		s.boundFloats(c, values)
 	case c.isInteger():
-		low, high, flip := int64(math.MaxInt64), int64(math.MinInt64), c.signFlip()
-		for width := c.width; len(values) > 0; values = values[width:] {
-			n := integerOf(values[:width]) ^ flip
-			low, high = min(low, n), max(high, n)
-		}
-		s.least, s.greatest = c.appendBits(nil, uint64(low^flip)), c.appendBits(nil, uint64(high^flip))
+		s.boundIntegers(c, values)
 	default:
 		s.boundStrings(c, values)
+	}
+}
+
+func (s *stats) boundIntegers(c *column, values []byte) {
+	low, high, flip := int64(math.MaxInt64), int64(math.MinInt64), c.signFlip()
+	for width := c.width; len(values) > 0; values = values[width:] {
+		if n := integerOf(values[:width]) ^ flip; n <= low || n >= high {
+			s.count(cmp.Compare(n, low), cmp.Compare(n, high))
+			low, high = min(low, n), max(high, n)
+		}
+	}
+	s.least, s.greatest = c.appendBits(nil, uint64(low^flip)), c.appendBits(nil, uint64(high^flip))
+}
+
+// count takes the order of a value to the bounds so far.
+func (s *stats) count(toLeast, toGreatest int) {
+	if toLeast < 0 {
+		s.leasts = 1
+	} else if toLeast == 0 {
+		s.leasts++
+	}
+	if toGreatest > 0 {
+		s.greatests = 1
+	} else if toGreatest == 0 {
+		s.greatests++
 	}
 }
 
@@ -93,7 +119,8 @@ func (s *stats) boundFloats(c *column, values []byte) {
 	for width := c.width; len(values) > 0; values = values[width:] {
 		if f := floatOf(values[:width]); math.IsNaN(f) {
 			s.nans++
-		} else if f < low || f > high {
+		} else if f <= low || f >= high {
+			s.count(cmp.Compare(f, low), cmp.Compare(f, high))
 			low, high = min(low, f), max(high, f)
 		}
 	}
@@ -113,19 +140,22 @@ func (s *stats) boundStrings(c *column, values []byte) {
 	if c.Type == Decimal {
 		compare = c.compare
 	}
-	plain, values := c.cutPlain(values)
+	plain, _ := c.cutPlain(values)
 	least, greatest := c.content(plain), c.content(plain)
 	for len(values) > 0 {
 		plain, values = c.cutPlain(values)
-		if v := c.content(plain); compare(v, least) < 0 {
+		v := c.content(plain)
+		toLeast, toGreatest := compare(v, least), compare(v, greatest)
+		if s.count(toLeast, toGreatest); toLeast < 0 {
 			least = v
-		} else if compare(v, greatest) > 0 {
+		} else if toGreatest > 0 {
 			greatest = v
 		}
 	}
 	if s.least, s.greatest = c.prefix(least), c.prefix(greatest); len(greatest) > boundBytes {
 		s.greatest = c.successor(s.greatest)
 		s.unbounded = s.greatest == nil
+		s.greatests-- // different values can have the same cut bound
 	}
 }
 

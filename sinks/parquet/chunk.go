@@ -75,17 +75,27 @@ func (b *chunkBuilder) piece(i int) (x *piece, data []byte) {
 	return &b.group[i].pieces[b.leaf.firstLeaf], b.group[i].data
 }
 
-// build tries a dictionary if most values are numbered, and keeps it if that saves space.
-func (b *chunkBuilder) build() (chunk, error) {
-	numbered, all := 0, 0
+// survey tells whether a dictionary is worth a try: if most values are numbered, or if both bounds
+// recur. The latter finds values that take turns, such as polled devices. Those look unique in the
+// sample of a piece.
+func (b *chunkBuilder) survey() (plainBytes int, repeats bool) {
+	var all stats
+	numbered := 0
 	for i := range b.group {
 		x, _ := b.piece(i)
-		if all += x.plainBytes; x.numbered {
+		all.add(b.leaf, &x.stats)
+		if plainBytes += x.plainBytes; x.numbered {
 			numbered += x.plainBytes
 		}
 	}
+	return plainBytes, 2*numbered > plainBytes || all.leasts > 1 && all.greatests > 1
+}
+
+// build keeps a dictionary if that saves space.
+func (b *chunkBuilder) build() (chunk, error) {
 	var tried chunk
-	if 2*numbered > all {
+	all, repeats := b.survey()
+	if repeats {
 		var err error
 		tried, err = b.withDictionary(all)
 		if err != nil || tried.dictionary != nil && len(b.dictionary.values) < all/surelySmall {

@@ -3,37 +3,8 @@ package parquet
 import (
 	"io"
 
-	"github.com/klauspost/compress/s2"
-	pq "github.com/parquet-go/parquet-go"
-	"github.com/parquet-go/parquet-go/compress"
-	"github.com/parquet-go/parquet-go/compress/snappy"
-	"github.com/parquet-go/parquet-go/compress/zstd"
 	"github.com/parquet-go/parquet-go/format"
 )
-
-// Codec compresses the pages of a file. It is safe for concurrent use.
-type Codec = compress.Codec
-
-// NewCodec returns the codec "zstd", "snappy" or "gzip". Any other name gives no compression.
-func NewCodec(name string) Codec {
-	switch name {
-	case "zstd":
-		return &zstd.Codec{Level: zstd.SpeedFastest}
-	case "snappy":
-		return &fastSnappy{}
-	case "gzip":
-		return &pq.Gzip
-	}
-	return &pq.Uncompressed
-}
-
-// fastSnappy uses the fast level. The library's level takes about twice the time.
-type fastSnappy struct{ snappy.Codec }
-
-// Encode implements [Codec].
-func (*fastSnappy) Encode(dst, src []byte) ([]byte, error) {
-	return s2.EncodeSnappy(dst[:cap(dst)], src), nil
-}
 
 // PagesBytes is a good size of [Columns] to seal. Smaller pages compress worse.
 const PagesBytes = 1 << 20
