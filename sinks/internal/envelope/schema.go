@@ -35,6 +35,8 @@ type Schema struct {
 	// does.
 	rewritten bool
 	byName    map[string]*Schema
+	// holdsBytes is true if there are bytes at any depth below.
+	holdsBytes bool
 }
 
 // form says how a value is written.
@@ -140,6 +142,7 @@ func (s *Schema) prepare(depth int) error {
 			return err
 		}
 		s.rewritten = s.rewritten || part.rewritten
+		s.holdsBytes = s.holdsBytes || part.holdsBytes || part.form == asBase64
 	}
 	if s.Type == "array" && s.Items.form != asNested {
 		s.kind = s.Items.kind + "[]"

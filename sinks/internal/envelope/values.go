@@ -132,6 +132,7 @@ func (d *decoder) value(s *Schema, v *typed.Value) (err error) {
 	case s.Items != nil && s.Items.form == asBase64:
 		v.Connect = true // a document cannot hold bytes, so the column decodes them
 	}
+	v.Base64 = s.holdsBytes && v.Class == typed.JSON
 	return err
 }
 
