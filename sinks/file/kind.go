@@ -52,7 +52,7 @@ func defaults() *Settings {
 // Validate implements [sinks.Settings].
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "dir", s.Dir, `"/var/lib/forebay-out/pages"`)
-	form := format.Config{Format: s.Format, Compression: s.Compression, Encoding: s.Encoding}
+	form := format.Config{Format: s.Format, Compression: s.Compression, Encoding: s.Encoding, Layout: s.Layout}
 	form.Validate(setup, report)
 	if s.Dir == "" && s.Path != "" && !strings.Contains(s.Path, "{") {
 		report("path", "names the partitions within the directory; did you mean dir?")

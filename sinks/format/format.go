@@ -66,6 +66,10 @@ type Layout struct {
 	Overflow Overflow `toml:"overflow,omitempty" since:"0.4"`
 	// Types states the Parquet types of the mapping's columns.
 	Types map[string]string `toml:"types,omitempty"`
+	// Nested gives the nested fields of the mapping's schema their own types in place of JSON.
+	Nested bool `toml:"nested,omitempty" since:"0.4"`
+	// FieldIDs states the ids of Parquet's fields. Without it they have none.
+	FieldIDs map[string]int `toml:"fieldIDs,omitempty" since:"0.4"`
 	// RowGroupBytes bounds the unwritten row groups of one batch together, before compression.
 	// 0 means 32 MiB.
 	RowGroupBytes setting.Size `toml:"rowGroupBytes,omitempty"`
@@ -106,6 +110,9 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 		setting.OneOf(report, "compression", c.Compression, None, Gzip, Zstd)
 	}
 	setting.OneOf(report, "encoding", c.Encoding, lines.Base64, lines.UTF8, lines.JSON)
+	if c.Layout.Nested && setup.Mapping.Schema == nil {
+		report("nested", `has no effect without mapping.schema: state the types, as in types = { user = "STRUCT<id: INT64>" }`)
+	}
 	switch m := &setup.Mapping; {
 	case len(m.Columns) > 0 && (c.Format == lines.CSV || c.Format == Parquet) && mapping.HidesDeletes(m):
 		report("format", `%s would write a delete like any other row: add { name = "_op" } to mapping.columns`, c.Format)
@@ -233,6 +240,12 @@ func (f *Format) prepareLines() (err error) {
 	if len(c.Layout.Types) > 0 {
 		errs = append(errs, badKey("types", onlyParquet, c.Format))
 	}
+	if c.Layout.Nested {
+		errs = append(errs, badKey("nested", onlyParquet, c.Format))
+	}
+	if len(c.Layout.FieldIDs) > 0 {
+		errs = append(errs, badKey("fieldIDs", onlyParquet, c.Format))
+	}
 	if c.Layout.RowGroupBytes != 0 {
 		errs = append(errs, badKey("rowGroupBytes", onlyParquet, c.Format))
 	}
@@ -278,7 +291,9 @@ func (f *Format) prepareParquet() (err error) {
 	header := typeOf("headerEncoding", c.Lines.HeaderEncoding, beside)
 	switch {
 	case hasColumns:
-		f.schema, err = parquet.OfColumns(c.Mapper, c.Layout.Types)
+		f.schema, err = parquet.OfMapping(c.Mapper, parquet.Options{Types: c.Layout.Types, Nested: c.Layout.Nested, FieldIDs: c.Layout.FieldIDs})
+	case len(c.Layout.FieldIDs) > 0:
+		err = badKey("fieldIDs", "names the ids of a mapping's columns: add mapping.columns")
 	case len(c.Layout.Types) > 0:
 		err = badKey("types", "names the types of a mapping's columns: add mapping.columns")
 	default:
