@@ -191,9 +191,10 @@ DOUBLE -2.5 None 0.0 | -2.5 0.0 1
 DECIMAL(30,2) -1.25 None 3.50 | -1.25 3.50 1
 TIME 08:00:00 None 00:00:00.000001 | 00:00:00.000001 08:00:00 1
 TIMESTAMP 2024-06-10 08:00:00 None 1969-12-31 00:00:00 | 1969-12-31 00:00:00 2024-06-10 08:00:00 1
-VARCHAR PT1M30S None None | None None 2
+VARCHAR PT1M30S None None | PT1M30S PT1M30S 2
 BIGINT[] [1, None] None [] | 1 1 3
-VARCHAR[] [] None ['é\n', ''] | None None 2
+VARCHAR[] [] None ['é\n', ''] |  é
+ 2
 DOUBLE nan None 1.0 | None None 1`
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
