@@ -4,4 +4,6 @@
 // Both read the same file of lines, know the types, compress with snappy and sync their output.
 // Forebay's side is one delivery of the file sink, without Kafka and the log. Each run has a
 // process of its own, whose start is not timed.
+//
+// `make bench-size` compares the sizes of Parquet files with pyarrow's.
 package duckdb
