@@ -330,7 +330,7 @@ func (f *Format) Warnings() (warnings []string) {
 func (f *Format) Preview() sinks.Preview {
 	p := sinks.Preview{Mapper: f.cfg.Mapper, Rows: &sinks.Rows{ColumnsOnly: f.watched != nil}}
 	if f.schema != nil {
-		p.Line = f.schema.Show
+		p.Line, p.Types = f.schema.Show, f.schema.Types()
 	} else {
 		p.Header, p.Line = f.lines.Header(nil), f.lines.Append
 	}

@@ -87,3 +87,14 @@ func (c *column) showValue(dst, v []byte) []byte {
 	}
 	return number.AppendText(dst)
 }
+
+// Types returns the type of each column, and of each part of a nested one, by name.
+func (s *Schema) Types() map[string]string {
+	types := map[string]string{}
+	walk(s.columns, "", func(c *column, name string) {
+		if types[name] = c.typeName(); c.nested() {
+			types[name] = string(c.Type)
+		}
+	})
+	return types
+}

@@ -12,6 +12,7 @@ import (
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/gateway/internal/validate"
 	"forebay/internal/api"
 	"forebay/internal/base/retry"
@@ -202,11 +203,11 @@ func (p reloadPorts) Read(ctx context.Context) (*reload.Snapshot, error) {
 	return next, nil
 }
 
-func (reloadPorts) Warnings(ctx context.Context, next *reload.Snapshot) (texts []string) {
+func (p reloadPorts) Warnings(ctx context.Context, next *reload.Snapshot) (texts []string) {
 	for _, warning := range validate.Warnings(ctx, next.File) {
 		texts = append(texts, warning.Text)
 	}
-	return texts
+	return append(texts, sinkbuild.ChangedTypes(ctx, p.InForce().File, next.File)...)
 }
 
 func (p reloadPorts) Stage(ctx context.Context, next *reload.Snapshot) (reload.Staged, error) {
