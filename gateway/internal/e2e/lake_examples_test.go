@@ -1,0 +1,136 @@
+package e2e
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/pelletier/go-toml/v2"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/sinkbuild"
+	"forebay/internal/test/testserver"
+	"forebay/sinks"
+	"forebay/sinks/kinds"
+	"forebay/sinks/sinktest"
+)
+
+// exampleValue has the fields that the manual's examples name.
+const exampleValue = `{"id":%d,"shop":7,"at":1772332200,"price":19.99,"tags":["a"],` +
+	`"items":[{"sku":"x","price":1.5}],"labels":{"k":"v"}}`
+
+// readFolders runs each line of its first argument on each folder, and counts the rows.
+const readFolders = `import sys, duckdb, pandas, polars, pyspark.sql
+duckdb.sql("set autoinstall_known_extensions = false")
+spark = pyspark.sql.SparkSession.builder.master("local[1]").config("spark.ui.enabled", False).getOrCreate()
+for folder in sys.argv[2:]:
+    print("rows:", [len(eval(line)) for line in sys.argv[1].splitlines()])`
+
+func TestLakeReadersReadEachExample(t *testing.T) {
+	testserver.Needed(t, "pandas, Polars, DuckDB and Spark")
+	examples := fencedBlocks(t, "toml", "README.md", "docs/*.md", "docs/*/*.md")
+	for _, kind := range kinds.All() {
+		examples = append(examples, kind.Example)
+	}
+	var folders []string
+	for _, example := range examples {
+		if strings.Contains(example, `= "parquet"`) {
+			folders = append(folders, writeExample(t, example)...)
+		}
+	}
+	cmd := exec.CommandContext(t.Context(), "python3",
+		append([]string{"-c", readFolders, fencedBlocks(t, "python", "docs/formats.md")[0]}, folders...)...)
+	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
+	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "readers"), "SPARK_LOCAL_IP=127.0.0.1")
+	out, err := cmd.CombinedOutput()
+	if err != nil || len(folders) < 8 || strings.Count(string(out), "rows: [2, 2, 2, 2]") != len(folders) {
+		t.Errorf("reading %d folders: %v\n%s", len(folders), err, out)
+	}
+}
+
+func fencedBlocks(t *testing.T, language string, patterns ...string) (blocks []string) {
+	t.Helper()
+	fenced := regexp.MustCompile("(?s)```" + language + "\n(.*?)```")
+	for _, pattern := range patterns {
+		pages, _ := filepath.Glob("../../../" + pattern)
+		for _, page := range pages {
+			text, err := os.ReadFile(page)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, found := range fenced.FindAllStringSubmatch(string(text), -1) {
+				blocks = append(blocks, found[1])
+			}
+		}
+	}
+	return blocks
+}
+
+// writeExample delivers two records by each Parquet sink of an example. A directory stands in for
+// a store, because both get the same files.
+func writeExample(t *testing.T, example string) (folders []string) {
+	t.Helper()
+	type table = map[string]any
+	var file struct{ Sinks map[string]table }
+	if err := toml.Unmarshal([]byte(example), &file); err != nil {
+		t.Fatal(err)
+	}
+	common := []string{"format", "compression", "encoding", "path", "timeZone", "timeColumn", "types"}
+	for _, sink := range file.Sinks {
+		for kind, value := range sink {
+			keys, _ := value.(table)
+			if keys["format"] != "parquet" {
+				continue
+			}
+			if kind != "file" {
+				maps.DeleteFunc(keys, func(key string, _ any) bool { return !slices.Contains(common, key) })
+				keys["hideState"] = true
+			}
+			folders = append(folders, t.TempDir())
+			keys["dir"] = folders[len(folders)-1]
+			text, err := toml.Marshal(table{
+				"node":     table{"dataDir": t.TempDir()},
+				"receiver": table{"kafka": table{"brokers": []string{"127.0.0.1:1"}, "topics": []string{"clicks"}, "group": "g"}},
+				"sinks":    table{"lake": table{"file": keys, "mapping": sink["mapping"]}},
+			})
+			if err = cmp.Or(err, deliverTwo(t.Context(), text)); err != nil {
+				t.Fatalf("%v\n%s", err, example)
+			}
+		}
+	}
+	return folders
+}
+
+func deliverTwo(ctx context.Context, text []byte) error {
+	f, err := config.Parse("example.toml", text)
+	if err != nil {
+		return err
+	}
+	sink, err := sinkbuild.Quiet(f, "lake")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = sink.Close() }()
+	var records []sinks.Record
+	for i := range int64(2) {
+		records = append(records, sinks.Record{Topic: "clicks", Offset: i, Timestamp: i << 40, Value: fmt.Appendf(nil, exampleValue, i)})
+	}
+	b := sinktest.NewBatch(1, 1, records)
+	if err := sink.Open(ctx, sinks.Identity{Gateway: b.Gateway, LogID: b.LogID, Sink: "lake", Term: 1, Next: b.ID}); err != nil {
+		return err
+	}
+	return sink.Deliver(ctx, b, func(_ context.Context, refused []sinks.Refusal) error {
+		if len(refused) > 0 {
+			return fmt.Errorf("refused: %v", refused)
+		}
+		return nil
+	})
+}
