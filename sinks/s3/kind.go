@@ -1,13 +1,11 @@
-// Package s3 is the sink for Amazon S3 and stores that speak its protocol, with minio-go.
+// Package s3 is the sink for Amazon S3 and stores that speak its protocol.
 //
-// It holds only the settings, the credentials and the calls. Package store delivers through them,
-// exactly once.
+// It holds only the settings. Package store delivers, exactly once, through the driver s3store.
 package s3
 
 import (
 	"context"
 	"errors"
-	"net/url"
 	"regexp"
 	"strings"
 
@@ -16,6 +14,8 @@ import (
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/format"
+	"forebay/sinks/internal/s3store"
+	"forebay/sinks/internal/storekind"
 	"forebay/sinks/lines"
 	"forebay/sinks/store"
 )
@@ -23,13 +23,14 @@ import (
 // Kind describes the S3 sink.
 func Kind() sinks.Kind {
 	return sinks.Kind{
-		Name:       "s3",
-		Aliases:    []string{"aws_s3", "minio"},
-		Guarantee:  sinks.ExactlyOnce,
-		Speculates: true,
-		TypedRows:  true,
-		Defaults:   func() sinks.Settings { return defaults() },
-		Example:    example,
+		Name:            "s3",
+		Aliases:         []string{"aws_s3", "minio"},
+		Guarantee:       sinks.ExactlyOnce,
+		Speculates:      true,
+		TypedRows:       true,
+		WantsLargeFiles: true,
+		Defaults:        func() sinks.Settings { return defaults() },
+		Example:         example,
 	}
 }
 
@@ -49,11 +50,13 @@ path        = "topic={topic}/dt={day}"  # without it, a batch is one object
 type Settings struct {
 	Bucket          string             `toml:"bucket"`
 	Prefix          string             `toml:"prefix"`
+	StatePrefix     string             `toml:"statePrefix,omitempty" since:"0.4"`
 	Endpoint        string             `toml:"endpoint,omitempty"`
 	Region          string             `toml:"region,omitempty"`
 	AddressingStyle string             `toml:"addressingStyle"`
 	TLS             *setting.ClientTLS `toml:"tls,omitempty"`
 
+	Credentials  string         `toml:"credentials,omitempty" since:"0.4"`
 	AccessKey    setting.Secret `toml:"accessKey,omitempty"`
 	SecretKey    setting.Secret `toml:"secretKey,omitempty"`
 	SessionToken setting.Secret `toml:"sessionToken,omitempty"`
@@ -97,73 +100,27 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	if s.Bucket != "" && s3utils.CheckValidBucketName(s.Bucket) != nil {
 		report("bucket", `%q is not the name of a bucket: want the name alone, such as "lake", and folders in prefix`, s.Bucket)
 	}
-	if len(s.Prefix) > maxPrefix || badFolder.MatchString(s.folder()) {
-		report("prefix", `%q is not a folder: want a relative path of at most %d bytes, such as "raw/clicks"`, s.Prefix, maxPrefix)
+	validateFolder(report, "prefix", s.Prefix)
+	validateFolder(report, "statePrefix", s.StatePrefix)
+	if s.StatePrefix != "" && strings.HasPrefix(s3store.Folder(s.StatePrefix), s3store.Folder(s.Prefix)) {
+		report("statePrefix", `%q lies within prefix, where loaders would read it: want two separate folders, such as "clicks" and "state/clicks"`, s.StatePrefix)
 	}
-	for i, address := range []string{s.Endpoint, s.STSEndpoint} {
-		if _, err := parseEndpoint(address); err != nil {
-			report([]string{"endpoint", "stsEndpoint"}[i], "%v", err)
-		}
-	}
-	setting.OneOf(report, "addressingStyle", s.AddressingStyle, "auto", "path", "virtual")
-	s.TLS.Validate(report.Under("tls"))
-	if s.TLS != nil && strings.HasPrefix(s.Endpoint, "http:") {
-		report("tls", "has no effect on an endpoint that begins with http: remove it, or use https")
-	}
-	s.validateCredentials(report)
-	setting.OneOf(report, "encryption", s.Encryption, "default", "s3", "kms")
-	if s.KMSKey != "" && s.Encryption != "kms" {
-		report("kmsKey", `goes with encryption = "kms"`)
-	}
-	setting.Within(report, "partBytes", s.PartBytes, 5<<20, 512<<20, "5MiB", "512MiB")
-	form := s.formatConfig(sinks.Env{})
-	form.Validate(setup, report)
+	s.access().ValidateAccess(report)
+	s.files().ValidateFiles(setup, report)
 }
 
-func (s *Settings) validateCredentials(report setting.Report) {
-	switch {
-	case s.AccessKey != "" && s.SecretKey == "":
-		report("accessKey", "goes with secretKey")
-	case s.AccessKey == "" && s.SecretKey != "":
-		report("secretKey", "goes with accessKey")
-	case s.AccessKey == "" && s.SessionToken != "":
-		report("sessionToken", "goes with accessKey and secretKey")
-	case s.AccessKey != "" && s.Profile != "":
-		report("profile", "has no effect beside accessKey: remove one of them")
+func validateFolder(report setting.Report, key, prefix string) {
+	if len(prefix) > maxPrefix || badFolder.MatchString(s3store.Folder(prefix)) {
+		report(key, `%q is not a folder: want a relative path of at most %d bytes, such as "raw/clicks"`, prefix, maxPrefix)
 	}
-	if s.ExternalID != "" && s.RoleARN == "" {
-		report("externalId", "goes with roleArn")
-	}
-}
-
-// parseEndpoint returns Amazon's endpoint for "". Its error does not quote the address, which
-// might hold a password.
-func parseEndpoint(address string) (*url.URL, error) {
-	if address == "" {
-		return &url.URL{Scheme: "https", Host: "s3.amazonaws.com"}, nil
-	}
-	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
-		u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
-		return nil, errors.New(`want http or https, a host and perhaps a port, such as "https://minio.example.com:9000"`)
-	}
-	return u, nil
-}
-
-// folder returns the prefix with a slash at its end, or "".
-func (s *Settings) folder() string {
-	if s.Prefix == "" {
-		return ""
-	}
-	return strings.TrimSuffix(s.Prefix, "/") + "/"
 }
 
 func (s *Settings) destination() string {
-	endpoint, err := parseEndpoint(s.Endpoint)
+	endpoint, err := s.access().Address()
 	if err != nil || s.Bucket == "" {
 		return ""
 	}
-	return "s3:" + strings.ToLower(endpoint.Host) + "/" + s.Bucket + "/" + s.folder()
+	return "s3:" + strings.ToLower(endpoint.Host) + "/" + s.Bucket + "/" + s3store.Folder(s.Prefix)
 }
 
 // Place implements [sinks.Settings].
@@ -181,7 +138,10 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 
 // Check implements [sinks.Settings].
 func (s *Settings) Check(_ context.Context, env sinks.Env) (destination string, err error) {
-	_, err = format.New(s.formatConfig(env))
+	err = s.files().CheckFiles(env)
+	if _, bad := s.access().Address(); s.Endpoint == "" { // Validate does not see the environment
+		err = errors.Join(err, bad)
+	}
 	if _, bad := s.TLS.Load(); bad != nil {
 		err = errors.Join(err, &sinks.SettingError{Key: "tls", Err: bad})
 	}
@@ -190,23 +150,30 @@ func (s *Settings) Check(_ context.Context, env sinks.Env) (destination string, 
 
 // New implements [sinks.Settings].
 func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
-	form, err := format.New(s.formatConfig(env))
+	objects, err := s.access().Open(env, s.Bucket, s.Prefix)
 	if err != nil {
 		return nil, err
 	}
-	objects, err := newBucket(s, env)
-	if err != nil {
-		return nil, err
+	cfg := store.Config{Store: objects, Destination: s.destination()}
+	if s.StatePrefix != "" {
+		cfg.State = objects.At(s.StatePrefix)
 	}
-	return store.New(store.Config{
-		Store: objects, Destination: s.destination(), Format: form,
-		PartBytes: int(s.PartBytes), Logger: env.Logger,
-	}), nil
+	return s.files().NewSink(env, cfg)
 }
 
-func (s *Settings) formatConfig(env sinks.Env) format.Config {
-	return format.Config{
-		Format: s.Format, Compression: s.Compression, Encoding: s.Encoding,
-		Lines: s.Options, Layout: s.Layout, Mapper: env.Mapper, Logger: env.Logger,
+// access and files copy the keys. Embedding would break the struct literals of other programs.
+func (s *Settings) access() *s3store.Access {
+	return &s3store.Access{
+		Endpoint: s.Endpoint, Region: s.Region, AddressingStyle: s.AddressingStyle, TLS: s.TLS,
+		Credentials: s.Credentials, AccessKey: s.AccessKey, SecretKey: s.SecretKey, SessionToken: s.SessionToken,
+		Profile: s.Profile, RoleARN: s.RoleARN, ExternalID: s.ExternalID, STSEndpoint: s.STSEndpoint,
+		Encryption: s.Encryption, KMSKey: s.KMSKey, StorageClass: s.StorageClass,
+	}
+}
+
+func (s *Settings) files() *storekind.Files {
+	return &storekind.Files{
+		PartBytes: s.PartBytes, Format: s.Format, Compression: s.Compression, Encoding: s.Encoding,
+		Options: s.Options, Layout: s.Layout,
 	}
 }

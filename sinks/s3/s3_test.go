@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/pelletier/go-toml/v2"
 
 	"forebay/internal/base/setting"
@@ -27,6 +28,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/format"
 	"forebay/sinks/format/formattest"
+	"forebay/sinks/internal/s3store"
 	"forebay/sinks/lines"
 	"forebay/sinks/sinktest"
 	"forebay/sinks/store"
@@ -61,18 +63,26 @@ func settingsAt(addr string) *Settings {
 	return s
 }
 
-func bucketOf(t testing.TB, s *Settings) *bucket {
+func bucketOf(t testing.TB, s *Settings) *s3store.Bucket {
 	t.Helper()
-	b, err := newBucket(s, sinks.Env{})
+	b, err := s.access().Open(sinks.Env{}, s.Bucket, s.Prefix)
 	must(t, err)
 	t.Cleanup(b.Close)
 	return b
 }
 
+func clientOf(t testing.TB, s *Settings) *minio.Client {
+	t.Helper()
+	keys := credentials.NewStaticV4(testserver.AccessKey, testserver.SecretKey, "")
+	client, err := minio.New(strings.TrimPrefix(s.Endpoint, "http://"), &minio.Options{Creds: keys, Region: "us-east-1"})
+	must(t, err)
+	return client
+}
+
 func startServer(t testing.TB, o testserver.Options) *testserver.Server {
 	t.Helper()
 	server := testserver.MinIO(t, o, "MINIO_KMS_SECRET_KEY=test-key:"+base64.StdEncoding.EncodeToString(make([]byte, 32)))
-	must(t, bucketOf(t, settingsAt(server.Addr)).client.MakeBucket(t.Context(), "lake", minio.MakeBucketOptions{}))
+	must(t, clientOf(t, settingsAt(server.Addr)).MakeBucket(t.Context(), "lake", minio.MakeBucketOptions{}))
 	return server
 }
 
@@ -95,7 +105,7 @@ func opened(t testing.TB, s *Settings, term uint64) *store.Sink {
 const large = 8000
 
 // deliveredOnce delivers batch 1 until that succeeds. It expects each record once, and no uploads.
-func deliveredOnce(t *testing.T, sink *store.Sink, term uint64, direct *bucket, records int) {
+func deliveredOnce(t *testing.T, sink *store.Sink, term uint64, direct *s3store.Bucket, records int) {
 	t.Helper()
 	b := formattest.Large(term, 1, records)
 	await.Success(t, "the delivery", func() error {
@@ -180,7 +190,7 @@ func lateLeader(t *testing.T, server *testserver.Server) {
 	proxy, s := testserver.NewProxy(t, server.Addr), settingsAt(server.Addr)
 	old := *s
 	old.Endpoint, old.Format = "http://"+proxy.Addr, format.Parquet
-	older, held, release, result := opened(t, &old, 1), make(chan struct{}, tries), make(chan struct{}), make(chan error, 1)
+	older, held, release, result := opened(t, &old, 1), make(chan struct{}, 10), make(chan struct{}), make(chan error, 1)
 	proxy.Judge(func(ctx context.Context, sent []byte) testserver.Verdict {
 		if isManifestPut(sent) {
 			held <- struct{}{}
@@ -233,7 +243,7 @@ func serverSettings(t *testing.T, server *testserver.Server) {
 		direct := bucketOf(t, s)
 		deliveredOnce(t, opened(t, s, 1), 1, direct, large)
 		for _, name := range storetest.Names(t, direct, "") {
-			info, err := direct.client.StatObject(t.Context(), s.Bucket, direct.folder+name, minio.StatObjectOptions{})
+			info, err := clientOf(t, s).StatObject(t.Context(), s.Bucket, s.Prefix+"/"+name, minio.StatObjectOptions{})
 			if got := info.Metadata.Get("X-Amz-Server-Side-Encryption"); err != nil || got != want {
 				t.Errorf("%s is encrypted with %q, want %q: %v", name, got, want, err)
 			}
@@ -352,7 +362,7 @@ func measure(t *testing.T, s *Settings, n int) {
 	deliver(1)
 	content, err := direct.Get(t.Context(), storetest.Names(t, direct, "batch-")[0])
 	must(t, err)
-	info, err := direct.client.StatObject(t.Context(), s.Bucket, direct.folder+storetest.Names(t, direct, "batch-")[0], minio.StatObjectOptions{})
+	info, err := clientOf(t, s).StatObject(t.Context(), s.Bucket, s.Prefix+"/"+storetest.Names(t, direct, "batch-")[0], minio.StatObjectOptions{})
 	must(t, err)
 	// Get reads only the start of a large object.
 	content = bytes.Repeat(content, int(info.Size)/len(content)+1)[:info.Size]
@@ -360,7 +370,7 @@ func measure(t *testing.T, s *Settings, n int) {
 	for round := range uint64(rounds) {
 		ours.Add(func() { deliver(round + 2) })
 		bare.Add(func() {
-			_, err := direct.client.Client.PutObject(t.Context(), s.Bucket, "bare", bytes.NewReader(content), info.Size, minio.PutObjectOptions{})
+			_, err := clientOf(t, s).PutObject(t.Context(), s.Bucket, "bare", bytes.NewReader(content), info.Size, minio.PutObjectOptions{})
 			must(t, err)
 		})
 	}

@@ -33,7 +33,7 @@ func (o owner) claim() sinks.Claim {
 
 // read decodes one of the sink's own objects.
 func (s *Sink) read(ctx context.Context, name string, into any) error {
-	content, err := s.store.Get(ctx, name)
+	content, err := s.state.Get(ctx, name)
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", name, err)
 	}
@@ -42,7 +42,7 @@ func (s *Sink) read(ctx context.Context, name string, into any) error {
 		return sinks.Permanent(fmt.Errorf("%s has format %d, which this version does not know: use the version that wrote it", name, head.Format))
 	}
 	if err != nil || json.Unmarshal(content, into) != nil {
-		return sinks.Permanent(fmt.Errorf("%s is not readable: restore it, or %s", name, sinks.Elsewhere("prefix")))
+		return sinks.Permanent(fmt.Errorf("%s is not readable: restore it, or %s", name, sinks.Elsewhere(s.cfg.FolderKey)))
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (s *Sink) judge(ctx context.Context, got owner, err error) (owner, error) {
 		got.Sink = id.Sink
 	}
 	if of := got.claim().Differs(want.claim(), ""); of != "" {
-		return want, sinks.Permanent(fmt.Errorf("%w: it is of %s: %s", sinks.ErrForeign, of, sinks.Elsewhere("prefix")))
+		return want, sinks.Permanent(fmt.Errorf("%w: it is of %s: %s", sinks.ErrForeign, of, sinks.Elsewhere(s.cfg.FolderKey)))
 	}
 	want.Generation = max(want.Generation, got.Generation)
 	return want, nil
@@ -152,7 +152,7 @@ func (s *Sink) checkNoBatches(ctx context.Context) error {
 				return err
 			}
 			return sinks.Permanent(fmt.Errorf("it holds a file of batch %v, but nothing under _forebay/ says whose it is: %w: move its objects away, or %s",
-				id, sinks.ErrForeign, sinks.Elsewhere("prefix")))
+				id, sinks.ErrForeign, sinks.Elsewhere(s.cfg.FolderKey)))
 		}
 		if seen++; seen == maxStrangers {
 			break
@@ -167,7 +167,7 @@ func (s *Sink) probe(ctx context.Context) error {
 	if err := s.put(ctx, e); err != nil {
 		return err
 	}
-	second := s.store.PutIfAbsent(ctx, e.name(), []byte("a second put\n"))
+	second := s.state.PutIfAbsent(ctx, e.name(), []byte("a second put\n"))
 	if second != nil && !errors.Is(second, ErrExists) {
 		return fmt.Errorf("trying a conditional write: %w", second)
 	}
@@ -179,7 +179,7 @@ func (s *Sink) probe(ctx context.Context) error {
 			return s.fenced(v)
 		}
 	}
-	if err := s.store.Delete(ctx, e.name()); err != nil {
+	if err := s.state.Delete(ctx, e.name()); err != nil {
 		return fmt.Errorf("deleting %s: %w", e.name(), err)
 	}
 	if second == nil {

@@ -71,7 +71,7 @@ func (s *Sink) moveCursor(ctx context.Context, v *view, next uint64, positions s
 		if e.number >= below[e.kind] {
 			return nil
 		}
-		if err := s.store.Delete(ctx, e.name()); err != nil {
+		if err := s.state.Delete(ctx, e.name()); err != nil {
 			return fmt.Errorf("deleting %s: %w", e.name(), err)
 		}
 		return nil

@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/format"
 )
 
 // Deliver uploads a batch and publishes it, unless it is there already.
@@ -28,9 +30,11 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 			return err
 		}
 	}
-	d := s.newDraft(ctx, m)
-	refusals, err := s.cfg.Format.Write(d.ctx, &b, d.create)
-	if err = d.wait(err); err != nil {
+	d := s.uploader.newDraft(ctx, s.store, s.discreet)
+	refusals, err := s.cfg.Format.Write(d.ctx, &b, func(of format.File) (io.WriteCloser, error) {
+		return d.create(s.cfg.Format.Name(b.ID, m.revision, of)), nil
+	})
+	if m.Files, err = d.wait(err); err != nil {
 		s.abandon(ctx, m, nil)
 		if errors.Is(err, ErrNoBucket) {
 			err = sinks.Reopen(err)
@@ -114,7 +118,7 @@ func (s *Sink) publish(ctx context.Context, ours *manifest) (first *manifest, er
 	}
 	// From here on the uploads must stay: after any error, our manifest may be the first.
 	name := s.manifestName(ours.seq, ours.revision)
-	putErr := s.store.PutIfAbsent(ctx, name, append(content, '\n'))
+	putErr := s.state.PutIfAbsent(ctx, name, append(content, '\n'))
 	if putErr != nil && !errors.Is(putErr, ErrExists) {
 		return nil, fmt.Errorf("writing %s: %w", name, putErr)
 	}

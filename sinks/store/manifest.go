@@ -55,7 +55,7 @@ func (s *Sink) readManifest(ctx context.Context, seq uint64, revision int) (*man
 	}
 	for _, u := range slices.Concat(m.Files, m.Replaces) {
 		if id, ok := format.BatchOf(u.Name); !ok || id != s.batchID(seq) {
-			return nil, sinks.Permanent(fmt.Errorf("%s lists a file that is not of its batch: restore it, or %s", name, sinks.Elsewhere("prefix")))
+			return nil, sinks.Permanent(fmt.Errorf("%s lists a file that is not of its batch: restore it, or %s", name, sinks.Elsewhere(s.cfg.FolderKey)))
 		}
 	}
 	m.void = v.voids(m)

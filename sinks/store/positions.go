@@ -30,7 +30,7 @@ func (s *Sink) putStanding(ctx context.Context, e entry, positions string) error
 	if err != nil {
 		return err
 	}
-	if err := s.store.PutIfAbsent(ctx, e.name(), append(content, '\n')); err != nil && !errors.Is(err, ErrExists) {
+	if err := s.state.PutIfAbsent(ctx, e.name(), append(content, '\n')); err != nil && !errors.Is(err, ErrExists) {
 		return fmt.Errorf("writing %s: %w", e.name(), err)
 	}
 	return nil

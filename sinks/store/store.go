@@ -53,10 +53,10 @@ type Config struct {
 
 // Sink delivers one lane into a store. Package sinks has the rules for calling it.
 type Sink struct {
-	cfg   Config
-	store Store
-	// buffers holds idle buffers of PartBytes, as *[]byte.
-	buffers sync.Pool
+	cfg Config
+	// store has the files of the batches, and state the sink's own objects.
+	store, state Store
+	uploader     *Uploader
 
 	// These fields change only in Open and Close.
 	open  bool
@@ -86,9 +86,13 @@ var (
 
 // New returns a sink. It does not touch the store.
 func New(cfg Config) *Sink {
-	cfg.PartBytes = cmp.Or(cfg.PartBytes, DefaultPartBytes)
+	cfg.FolderKey = cmp.Or(cfg.FolderKey, "prefix")
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	return &Sink{cfg: cfg, store: cfg.Store}
+	s := &Sink{cfg: cfg, store: cfg.Store, state: cfg.State, uploader: NewUploader(cfg.PartBytes)}
+	if s.state == nil {
+		s.state = s.store
+	}
+	return s
 }
 
 // Destination implements [sinks.Sink].
@@ -134,7 +138,7 @@ func (s *Sink) openLane(ctx context.Context) error {
 		return err
 	}
 	s.tried = v.newest()
-	advice := sinks.Elsewhere("prefix")
+	advice := sinks.Elsewhere(s.cfg.FolderKey)
 	if !s.id.Claimed {
 		advice = "if the sink was removed and added again, move everything out of the prefix, " +
 			"also _forebay/, and try again: the log then fills it; or " + advice
@@ -167,6 +171,9 @@ func (s *Sink) openLane(ctx context.Context) error {
 func (s *Sink) Close() error {
 	s.open = false
 	s.store.Close()
+	if s.cfg.State != nil {
+		s.state.Close()
+	}
 	return nil
 }
 

@@ -3,12 +3,9 @@ package store
 import (
 	"context"
 	"fmt"
-	"io"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
-
-	"forebay/sinks/format"
 )
 
 const (
@@ -22,8 +19,10 @@ const (
 
 // draft is the uploads of one attempt. Parts are sent while the next ones are encoded.
 type draft struct {
-	sink     *Sink
-	manifest *manifest
+	uploader *Uploader
+	store    Store
+	// discreet takes each error of the store.
+	discreet func(error) error
 	// ctx ends with the first error of any part.
 	ctx  context.Context
 	fail context.CancelCauseFunc
@@ -33,29 +32,29 @@ type draft struct {
 	files   []*upload
 }
 
-func (s *Sink) newDraft(ctx context.Context, m *manifest) *draft {
-	d := &draft{sink: s, manifest: m, room: semaphore.NewWeighted(maxCalls)}
+func (p *Uploader) newDraft(ctx context.Context, into Store, discreet func(error) error) *draft {
+	d := &draft{uploader: p, store: into, discreet: discreet, room: semaphore.NewWeighted(maxCalls)}
 	d.ctx, d.fail = context.WithCancelCause(ctx)
 	return d
 }
 
-func (d *draft) create(of format.File) (io.WriteCloser, error) {
-	s, m := d.sink, d.manifest
-	u := &upload{draft: d, name: s.cfg.Format.Name(s.batchID(m.seq), m.revision, of)}
+func (d *draft) create(name string) *upload {
+	u := &upload{draft: d, name: name}
 	u.begin = sync.OnceValue(func() error {
-		id, err := s.store.Begin(d.ctx, u.name)
+		id, err := d.store.Begin(d.ctx, u.name)
 		if err == nil {
 			u.id = id
 		}
 		return err
 	})
 	d.files = append(d.files, u)
-	return u, nil
+	return u
 }
 
-// wait waits for all parts, adds the uploads to the manifest, and returns the first error. err is
-// the result of writing the files.
-func (d *draft) wait(err error) error {
+// wait waits for all parts, and returns the uploads and the first error. err is the result of
+// writing the files.
+func (d *draft) wait(err error) ([]Upload, error) {
+	var files []Upload
 	if err != nil {
 		d.fail(err)
 	}
@@ -68,10 +67,10 @@ func (d *draft) wait(err error) error {
 			file.Tags = append(file.Tags, *tag)
 		}
 		if len(file.Tags) > 0 {
-			d.manifest.Files = append(d.manifest.Files, file)
+			files = append(files, file)
 		}
 	}
-	return err
+	return files, err
 }
 
 // upload is one file of a draft. It begins in the store with its first part.
@@ -87,12 +86,11 @@ type upload struct {
 }
 
 func (u *upload) Write(p []byte) (int, error) {
-	s := u.draft.sink
-	size := s.cfg.PartBytes
+	size := u.draft.uploader.partBytes
 	for rest := p; len(rest) > 0; {
 		n := min(len(rest), size-len(u.part))
 		if cap(u.part) < size && (len(u.tags) > 0 || len(u.part)+n > smallBytes) {
-			u.part = append(s.takeBuffer(), u.part...)
+			u.part = append(u.draft.uploader.takeBuffer(), u.part...)
 		}
 		u.part, rest = append(u.part, rest[:n]...), rest[n:]
 		if len(u.part) == size {
@@ -102,13 +100,6 @@ func (u *upload) Write(p []byte) (int, error) {
 		}
 	}
 	return len(p), nil
-}
-
-func (s *Sink) takeBuffer() []byte {
-	if idle, ok := s.buffers.Get().(*[]byte); ok {
-		return (*idle)[:0]
-	}
-	return make([]byte, 0, s.cfg.PartBytes)
 }
 
 // Close sends the last part.
@@ -121,11 +112,11 @@ func (u *upload) Close() error {
 
 // send starts to send the collected part, as soon as there is room.
 func (u *upload) send() error {
-	d, s, part := u.draft, u.draft.sink, u.part
+	d, size, part := u.draft, u.draft.uploader.partBytes, u.part
 	if len(u.tags) == maxParts {
-		return fmt.Errorf("a file needs more than %d parts of %d bytes: raise partBytes", maxParts, s.cfg.PartBytes)
+		return fmt.Errorf("a file needs more than %d parts of %d bytes: raise partBytes", maxParts, size)
 	}
-	full, units := cap(part) >= s.cfg.PartBytes, int64(1)
+	full, units := cap(part) >= size, int64(1)
 	if full {
 		units = maxCalls / partsInFlight
 	}
@@ -139,12 +130,12 @@ func (u *upload) send() error {
 		defer d.room.Release(units)
 		err := u.begin()
 		if err == nil {
-			*tag, err = s.store.PutPart(d.ctx, u.name, u.id, number, part)
+			*tag, err = d.store.PutPart(d.ctx, u.name, u.id, number, part)
 		}
 		if err != nil {
-			d.fail(s.discreet(err))
+			d.fail(d.discreet(err))
 		} else if full {
-			s.buffers.Put(&part)
+			d.uploader.buffers.Put(&part)
 		}
 	})
 	return nil

@@ -82,7 +82,7 @@ type view struct {
 
 func (s *Sink) look(ctx context.Context) (*view, error) {
 	v, ours := &view{lanes: map[uint32]bool{}, manifests: map[uint64]int{}}, s.termEntry()
-	for name, err := range s.store.List(ctx, ownPrefix) {
+	for name, err := range s.state.List(ctx, ownPrefix) {
 		if err != nil {
 			return nil, fmt.Errorf("listing the sink's own objects: %w", err)
 		}

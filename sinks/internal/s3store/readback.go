@@ -1,4 +1,4 @@
-package s3
+package s3store
 
 import (
 	"context"
@@ -12,10 +12,10 @@ import (
 	"forebay/sinks/store"
 )
 
-var _ readback.Folder = (*bucket)(nil)
+var _ readback.Folder = (*Bucket)(nil)
 
 // Walk implements readback.Folder.
-func (b *bucket) Walk(ctx context.Context, each func(name string) error) error {
+func (b *Bucket) Walk(ctx context.Context, each func(name string) error) error {
 	for name, err := range b.List(ctx, "") {
 		if err == nil {
 			err = each(name)
@@ -29,7 +29,7 @@ func (b *bucket) Walk(ctx context.Context, each func(name string) error) error {
 
 // OpenFile implements readback.Folder. Reading from the start takes one request, and so does each
 // ReadAt.
-func (b *bucket) OpenFile(ctx context.Context, name string) (readback.Content, int64, error) {
+func (b *Bucket) OpenFile(ctx context.Context, name string) (readback.Content, int64, error) {
 	get := func(options minio.GetObjectOptions) (io.ReadCloser, int64, error) {
 		body, info, _, err := b.client.GetObject(ctx, b.name, b.folder+name, options)
 		if err = b.translate(err); errors.Is(err, store.ErrNotFound) {

@@ -1,17 +1,21 @@
-package s3
+package s3store
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"gopkg.in/ini.v1"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/storekind"
 )
 
 const (
@@ -19,19 +23,29 @@ const (
 	askTimeout = 5 * time.Second
 	// profileLife is how long keys from a profile are used before the file is read again.
 	profileLife = time.Minute
+	// roleSession names the session of an assumed role.
+	roleSession = "forebay"
+
+	adviceLogIn = "set accessKey and secretKey, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role"
 )
+
+var errNoKeys = errors.New("it has no keys")
 
 // source finds credentials in the order of Amazon's own clients. The first place that is set up
 // decides, and its error is reported. The library's chain would go on without any credentials.
 //
 // The library calls it under a lock.
 type source struct {
-	settings  *Settings
+	settings  *Access
 	env       sinks.Env
 	region    string
 	transport *http.Transport
 	// until is when the last credentials must be fetched again.
 	until time.Time
+	// vended comes before both chains. It may be nil.
+	vended storekind.Vended
+	// warned is true once a broken profile was logged.
+	warned bool
 }
 
 // IsExpired implements credentials.Provider.
@@ -45,10 +59,7 @@ func (s *source) Retrieve() (credentials.Value, error) {
 // RetrieveWithCredContext implements credentials.Provider.
 func (s *source) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
 	s.until = time.Time{} // keys that cost nothing are fetched for each request
-	found, err := s.find(cc)
-	if err == nil && s.settings.RoleARN != "" {
-		found, err = s.assumeRole(cc, found)
-	}
+	found, err := s.logIn(cc)
 	if err != nil {
 		s.until = time.Time{}
 		return credentials.Value{}, err
@@ -59,15 +70,38 @@ func (s *source) RetrieveWithCredContext(cc *credentials.CredContext) (credentia
 	return found, nil
 }
 
+func (s *source) logIn(cc *credentials.CredContext) (credentials.Value, error) {
+	c, ctx := s.settings, cmp.Or(cc.Context, context.Background())
+	if s.vended != nil {
+		said, err := s.vended(ctx)
+		if id := said["s3.access-key-id"]; err != nil || id != "" {
+			return keysOf(id, said["s3.secret-access-key"], said["s3.session-token"]), err
+		}
+	}
+	if c.Credentials == sdkChain && (c.AccessKey == "" || c.RoleARN != "") {
+		return s.fromSDK(ctx)
+	}
+	found, err := s.find(cc)
+	if err != nil || c.RoleARN == "" {
+		return found, err
+	}
+	return s.assumeRole(cc, found)
+}
+
+func keysOf(id, secret, token string) credentials.Value {
+	return credentials.Value{AccessKeyID: id, SecretAccessKey: secret, SessionToken: token, SignerType: credentials.SignatureV4}
+}
+
+func (s *source) configuredKeys() credentials.Value {
+	c, secret := s.settings, s.env.Secret
+	return keysOf(secret("accessKey", c.AccessKey), secret("secretKey", c.SecretKey), secret("sessionToken", c.SessionToken))
+}
+
+// find walks along the built-in chain.
 func (s *source) find(cc *credentials.CredContext) (credentials.Value, error) {
 	c := s.settings
 	if c.AccessKey != "" {
-		return credentials.Value{
-			AccessKeyID:     s.env.Secret("accessKey", c.AccessKey),
-			SecretAccessKey: s.env.Secret("secretKey", c.SecretKey),
-			SessionToken:    s.env.Secret("sessionToken", c.SessionToken),
-			SignerType:      credentials.SignatureV4,
-		}, nil
+		return s.configuredKeys(), nil
 	}
 	if c.Profile != "" {
 		return s.profile(cc, c.Profile)
@@ -79,9 +113,31 @@ func (s *source) find(cc *credentials.CredContext) (credentials.Value, error) {
 		return ask(cc, "the role of the web identity", &credentials.IAM{Client: s.stsClient(), Endpoint: s.stsEndpoint()})
 	}
 	named := os.Getenv("AWS_PROFILE")
-	if found, err := s.profile(cc, cmp.Or(named, "default")); err == nil || named != "" {
-		return found, err
+	found, broken := s.profile(cc, cmp.Or(named, "default"))
+	if broken == nil || named != "" {
+		return found, broken
 	}
+	found, err := machineRole(cc)
+	switch {
+	case isAbsent(broken):
+	case err != nil:
+		err = fmt.Errorf("%w; apart from that profile, %w", broken, err)
+	case !s.warned && !errors.Is(broken, errNoKeys): // a profile may hold only a region
+		s.warned = true
+		s.env.Logger.Warn("the default AWS profile is broken, so the machine's role is used: repair or remove the profile", "error", broken)
+	}
+	return found, err
+}
+
+// isAbsent tells whether a profile's error says that there is no such profile. The libraries have
+// only a text for a missing section, and for a missing home directory.
+func isAbsent(err error) bool {
+	text := err.Error()
+	return errors.Is(err, fs.ErrNotExist) || strings.HasSuffix(text, `" does not exist`) || strings.HasSuffix(text, "is not defined")
+}
+
+// machineRole gets the credentials of the container, or else of the instance.
+func machineRole(cc *credentials.CredContext) (credentials.Value, error) {
 	// These addresses are local, so no proxy is used.
 	local := &http.Client{Timeout: askTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 	if os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "" {
@@ -95,14 +151,14 @@ func (s *source) find(cc *credentials.CredContext) (credentials.Value, error) {
 			return found, nil
 		}
 	}
-	return credentials.Value{}, fmt.Errorf("there are no credentials: set accessKey and secretKey, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role (%w)", err)
+	return credentials.Value{}, fmt.Errorf("there are no credentials: %s (%w)", adviceLogIn, err)
 }
 
 // ask fetches credentials from one place.
 func ask(cc *credentials.CredContext, what string, place credentials.Provider) (credentials.Value, error) {
 	found, err := place.RetrieveWithCredContext(cc)
 	if err == nil && (found.AccessKeyID == "" || found.SecretAccessKey == "") {
-		err = errors.New("it has no keys")
+		err = errNoKeys
 	}
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("getting the credentials of %s: %w", what, err)
@@ -112,8 +168,14 @@ func ask(cc *credentials.CredContext, what string, place credentials.Provider) (
 
 func (s *source) profile(cc *credentials.CredContext, name string) (credentials.Value, error) {
 	found, err := ask(cc, fmt.Sprintf("profile %q", name), &credentials.FileAWSCredentials{Profile: name})
-	if err == nil {
+	switch {
+	case err == nil:
 		s.until = time.Now().Add(profileLife)
+	case errors.Is(err, errNoKeys):
+		err = fmt.Errorf(`%w: if it names a role, set credentials = "sdk"`, err)
+	case ini.IsErrDelimiterNotFound(errors.Unwrap(err)), ini.IsErrEmptyKeyName(errors.Unwrap(err)):
+		// These errors quote the line, which may hold a secret.
+		err = fmt.Errorf("getting the credentials of profile %q: a line of its files is not of the form key = value", name)
 	}
 	return found, err
 }
@@ -124,7 +186,7 @@ func (s *source) assumeRole(cc *credentials.CredContext, base credentials.Value)
 		Client: s.stsClient(), STSEndpoint: s.stsEndpoint(),
 		Options: credentials.STSAssumeRoleOptions{
 			AccessKey: base.AccessKeyID, SecretKey: base.SecretAccessKey, SessionToken: base.SessionToken,
-			Location: cmp.Or(s.region, "us-east-1"), RoleARN: c.RoleARN, RoleSessionName: "forebay",
+			Location: cmp.Or(s.region, "us-east-1"), RoleARN: c.RoleARN, RoleSessionName: roleSession,
 			ExternalID: s.env.Secret("externalId", c.ExternalID),
 		},
 	})

@@ -1,4 +1,4 @@
-package s3
+package s3store
 
 import (
 	"fmt"
@@ -46,8 +46,7 @@ func TestCredentials(t *testing.T) {
 	must(t, os.WriteFile(token, []byte("token"), 0o600))
 	const profile = "[%s]\naws_access_key_id = %[1]s\naws_secret_access_key = s\n"
 	must(t, os.WriteFile(profiles, []byte(fmt.Sprintf(profile, "default")+fmt.Sprintf(profile, "named")), 0o600))
-	s := settingsAt(server.Listener.Addr().String())
-	s.AccessKey, s.SecretKey = "", ""
+	s := &Access{Endpoint: server.URL}
 	gives := func(want string, variables ...string) {
 		t.Helper()
 		for i := 0; i < len(variables); i += 2 {
@@ -73,11 +72,40 @@ func TestCredentials(t *testing.T) {
 
 func TestSecretsAreReadAgain(t *testing.T) {
 	var today setting.Secret
-	b, err := newBucket(settingsAt("127.0.0.1:1"), sinks.Env{Reread: func(key string) (setting.Secret, bool) { return today, key == "secretKey" }})
+	a := Access{AccessKey: "a", SecretKey: "s"}
+	b, err := a.Open(sinks.Env{Reread: func(key string) (setting.Secret, bool) { return today, key == "secretKey" }}, "lake", "")
 	must(t, err)
 	for _, today = range []setting.Secret{"first", "second"} {
 		if got, err := b.credentials.GetWithContext(nil); err != nil || got.SecretAccessKey != string(today) {
 			t.Errorf("got %q and %v", got.SecretAccessKey, err)
 		}
 	}
+}
+
+// TestMain keeps the tests away from the credentials and the metadata service of this machine.
+func TestMain(m *testing.M) {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+			_ = os.Unsetenv(name)
+		}
+	}
+	_ = os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	_ = os.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	_ = os.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
+	os.Exit(m.Run())
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func bucketOf(t testing.TB, a *Access) *Bucket {
+	t.Helper()
+	b, err := a.Open(sinks.Env{}, "lake", "p")
+	must(t, err)
+	t.Cleanup(b.Close)
+	return b
 }

@@ -1,4 +1,4 @@
-package s3
+package s3store
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"log/slog"
 	"net/http"
 	"os"
 	"strings"
@@ -32,8 +33,8 @@ const (
 	maxSmall = 64 << 20
 )
 
-// bucket is a folder of a bucket, as a [store.Store].
-type bucket struct {
+// Bucket is a folder of a bucket, as a [store.Store].
+type Bucket struct {
 	client       *minio.Core
 	transport    *http.Transport
 	credentials  *credentials.Credentials
@@ -44,13 +45,15 @@ type bucket struct {
 	storageClass   string
 }
 
-func newBucket(s *Settings, env sinks.Env) (*bucket, error) {
-	endpoint, err := parseEndpoint(s.Endpoint)
+func newBucket(login *source, name, prefix string) (*Bucket, error) {
+	s := login.settings
+	endpoint, err := s.Address()
 	if err != nil {
-		return nil, &sinks.SettingError{Key: "endpoint", Err: err}
+		return nil, err
 	}
-	b := &bucket{
-		name: s.Bucket, folder: s.folder(), storageClass: s.StorageClass,
+	login.env.Logger = cmp.Or(login.env.Logger, slog.New(slog.DiscardHandler))
+	b := &Bucket{
+		name: name, folder: Folder(prefix), storageClass: s.StorageClass,
 		amazon: strings.Contains(endpoint.Hostname(), ".amazonaws."),
 	}
 	b.secure = endpoint.Scheme == "https"
@@ -70,8 +73,9 @@ func newBucket(s *Settings, env sinks.Env) (*bucket, error) {
 			return nil, &sinks.SettingError{Key: "kmsKey", Err: err}
 		}
 	}
-	region := cmp.Or(s.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
-	b.credentials = credentials.New(&source{settings: s, env: env, region: region, transport: b.transport})
+	login.transport = b.transport
+	login.region = cmp.Or(s.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+	b.credentials = credentials.New(login)
 	styles := map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "virtual": minio.BucketLookupDNS}
 	// Do not pass the region from the environment. It is the gateway's region, and the bucket may
 	// be in another. Without a configured region, the client looks up the bucket's.
@@ -85,6 +89,13 @@ func newBucket(s *Settings, env sinks.Env) (*bucket, error) {
 	// Amazon's dual-stack names would bypass the private endpoints of a network.
 	b.client.SetS3EnableDualstack(strings.Contains(endpoint.Host, ".dualstack."))
 	return b, nil
+}
+
+// At gives another folder of the bucket. The two share their connections and credentials.
+func (b *Bucket) At(prefix string) *Bucket {
+	other := *b
+	other.folder = Folder(prefix)
+	return &other
 }
 
 // ifAbsent returns the options of a conditional write. Content-MD5 guards the body. It is part of
@@ -101,7 +112,7 @@ func checksum(content []byte) string {
 }
 
 // PutIfAbsent implements [store.Objects].
-func (b *bucket) PutIfAbsent(ctx context.Context, name string, content []byte) error {
+func (b *Bucket) PutIfAbsent(ctx context.Context, name string, content []byte) error {
 	options := ifAbsent()
 	options.ServerSideEncryption = b.encryption
 	_, err := b.client.PutObject(ctx, b.name, b.folder+name, bytes.NewReader(content), int64(len(content)), checksum(content), "", options)
@@ -109,7 +120,7 @@ func (b *bucket) PutIfAbsent(ctx context.Context, name string, content []byte) e
 }
 
 // Get implements [store.Objects].
-func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
+func (b *Bucket) Get(ctx context.Context, name string) ([]byte, error) {
 	body, _, _, err := b.client.GetObject(ctx, b.name, b.folder+name, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, b.explain(err)
@@ -119,7 +130,7 @@ func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
 }
 
 // List implements [store.Objects].
-func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[string, error] {
+func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		options := minio.ListObjectsOptions{Prefix: b.folder + prefix, Recursive: true, FetchOwner: new(bool)}
 		for object := range b.client.ListObjectsIter(ctx, b.name, options) {
@@ -134,7 +145,7 @@ func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[string, erro
 }
 
 // Delete implements [store.Objects].
-func (b *bucket) Delete(ctx context.Context, name string) error {
+func (b *Bucket) Delete(ctx context.Context, name string) error {
 	return unlessMissing(b.explain(b.client.RemoveObject(ctx, b.name, b.folder+name, minio.RemoveObjectOptions{})))
 }
 
@@ -146,14 +157,14 @@ func unlessMissing(err error) error {
 }
 
 // Begin implements [store.Uploads].
-func (b *bucket) Begin(ctx context.Context, name string) (string, error) {
+func (b *Bucket) Begin(ctx context.Context, name string) (string, error) {
 	options := minio.PutObjectOptions{ServerSideEncryption: b.encryption, StorageClass: b.storageClass}
 	id, err := b.client.NewMultipartUpload(ctx, b.name, b.folder+name, options)
 	return id, b.explain(err)
 }
 
 // PutPart implements [store.Uploads].
-func (b *bucket) PutPart(ctx context.Context, name, id string, number int, content []byte) (string, error) {
+func (b *Bucket) PutPart(ctx context.Context, name, id string, number int, content []byte) (string, error) {
 	options := minio.PutObjectPartOptions{DisableContentSha256: true}
 	if b.secure {
 		options.Md5Base64 = checksum(content) // buckets with Object Lock ask for it
@@ -166,7 +177,7 @@ func (b *bucket) PutPart(ctx context.Context, name, id string, number int, conte
 }
 
 // Complete implements [store.Uploads].
-func (b *bucket) Complete(ctx context.Context, u store.Upload) error {
+func (b *Bucket) Complete(ctx context.Context, u store.Upload) error {
 	parts := make([]minio.CompletePart, len(u.Tags))
 	for i, tag := range u.Tags {
 		parts[i] = minio.CompletePart{PartNumber: i + 1, ETag: tag}
@@ -176,13 +187,13 @@ func (b *bucket) Complete(ctx context.Context, u store.Upload) error {
 }
 
 // Abort implements [store.Uploads].
-func (b *bucket) Abort(ctx context.Context, u store.Upload) error {
+func (b *Bucket) Abort(ctx context.Context, u store.Upload) error {
 	return unlessMissing(b.explain(b.client.AbortMultipartUpload(ctx, b.name, b.folder+u.Name, u.ID)))
 }
 
 // Unfinished implements [store.Uploads]. MinIO treats a prefix as a whole key. So only Amazon gets
 // a prefix. For other stores, Unfinished lists the whole bucket and filters the result.
-func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Upload, error] {
+func (b *Bucket) Unfinished(ctx context.Context) iter.Seq2[store.Upload, error] {
 	return func(yield func(store.Upload, error) bool) {
 		var prefix, afterKey, afterID string
 		if b.amazon {
@@ -209,11 +220,11 @@ func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Upload, error] 
 }
 
 // Close implements [store.Store].
-func (b *bucket) Close() { b.transport.CloseIdleConnections() }
+func (b *Bucket) Close() { b.transport.CloseIdleConnections() }
 
 // explain prepares a client error for package store. It searches the error's text for a file name,
 // because nothing else shows whether the client or the server has quoted one.
-func (b *bucket) explain(err error) error {
+func (b *Bucket) explain(err error) error {
 	if err = b.translate(err); err == nil || format.NamesFolder(err.Error()) {
 		return err
 	}
@@ -222,7 +233,7 @@ func (b *bucket) explain(err error) error {
 
 // translate turns an answer into an error of package store, or adds advice. No error is permanent.
 // Credentials are reread and policies change, so a retry can cure even a refusal.
-func (b *bucket) translate(err error) error {
+func (b *Bucket) translate(err error) error {
 	var answer minio.ErrorResponse
 	if !errors.As(err, &answer) {
 		return err
