@@ -21,7 +21,7 @@ const roleSession = "forebay"
 
 // signForMSK makes a token with AWS's signer library. It has not been tested against a real MSK.
 func signForMSK(ctx context.Context, a *setting.AWS) (token, error) {
-	provider, err := awsCredentials(ctx, a)
+	provider, err := AWSCredentials(ctx, a)
 	if err != nil {
 		return token{}, err
 	}
@@ -29,7 +29,8 @@ func signForMSK(ctx context.Context, a *setting.AWS) (token, error) {
 	return token{text, time.UnixMilli(expires)}, err
 }
 
-func awsCredentials(ctx context.Context, a *setting.AWS) (aws.CredentialsProvider, error) {
+// AWSCredentials finds the credentials that a table names.
+func AWSCredentials(ctx context.Context, a *setting.AWS) (aws.CredentialsProvider, error) {
 	options := []func(*config.LoadOptions) error{
 		config.WithRegion(a.Region), config.WithSharedConfigProfile(a.Profile),
 		config.WithWebIdentityRoleCredentialOptions(func(o *stscreds.WebIdentityRoleOptions) {

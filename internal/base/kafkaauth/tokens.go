@@ -172,3 +172,10 @@ func explainRequest(err error, o *setting.OAuth) error {
 	said := strings.Fields(hide.Replace(refused.Response.Status + " " + refused.ErrorCode + " " + refused.ErrorDescription))
 	return fmt.Errorf("it answers %.300s. Check tokenURL, clientID, clientSecret and scopes", strings.Join(said, " "))
 }
+
+// ClientToken gets one token from o.TokenURL, for a server other than Kafka. expires is zero if it
+// is unknown.
+func ClientToken(ctx context.Context, o *setting.OAuth) (text string, expires time.Time, err error) {
+	fresh, err := fetch(ctx, &setting.SASL{Mechanism: setting.OAuthBearer, OAuth: o})
+	return fresh.text, fresh.expires, err
+}

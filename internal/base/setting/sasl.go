@@ -88,7 +88,7 @@ func (s *SASL) Validate(report Report) {
 		s.OAuth.validate(report.Under("oauth"))
 	case AWSMSKIAM:
 		s.refuseUser(report, "aws")
-		s.AWS.validate(report.Under("aws"))
+		s.AWS.Validate(report.Under("aws"))
 	case GSSAPI:
 		Required(report, "user", s.User, `"forebay@EXAMPLE.COM"`)
 		if keytab := s.Kerberos != nil && s.Kerberos.Keytab != ""; keytab == (s.Password != "") {
@@ -138,7 +138,8 @@ func (o *OAuth) validate(report Report) {
 	Required(report, "clientSecret", o.ClientSecret, `"${env:CLIENT_SECRET}"`)
 }
 
-func (a *AWS) validate(report Report) {
+// Validate checks the table. A nil table lacks its region.
+func (a *AWS) Validate(report Report) {
 	if a == nil {
 		a = &AWS{}
 	}
