@@ -1,0 +1,200 @@
+// Package catalog is a client of Iceberg's REST catalog, for one table. It follows
+// open-api/rest-catalog-open-api.yaml of Apache Iceberg.
+//
+// It never repeats a request that changes something, because only the caller can tell whether the
+// first one took effect. Each error names the table and the catalog, and shows no secret. None is
+// permanent. A Client is safe for concurrent use.
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/sinks"
+)
+
+// These errors come only from the catalog's own word, never from the page of a proxy.
+var (
+	// ErrNoTable means that the table or its namespace does not exist.
+	ErrNoTable = errors.New("the table does not exist")
+	// ErrExists means that another has created the table.
+	ErrExists = errors.New("the table exists already")
+	// ErrConflict means that the commit was not applied, because the table has changed.
+	ErrConflict = errors.New("another writer has changed the table")
+)
+
+// Client reads and changes one table.
+type Client struct {
+	name    Name
+	rest    *rest
+	routes  atomic.Pointer[routes]
+	storage *lease[map[string]string]
+}
+
+// New returns a client. It contacts nobody.
+func New(a *Access, env sinks.Env, name Name) (*Client, error) {
+	r, err := newREST(a, env)
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{name: name, rest: r}
+	c.storage = newLease(c.fetchStorage)
+	return c, nil
+}
+
+// Close releases idle connections. The client may be used again.
+func (c *Client) Close() {
+	c.routes.Store(nil)
+	c.rest.http.CloseIdleConnections()
+}
+
+// LoadTable returns the table as it is now, or ErrNoTable.
+func (c *Client) LoadTable(ctx context.Context) (*Metadata, error) {
+	answer, to, err := c.load(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	c.storage.set(answer.storage(to.properties))
+	return answer.Metadata, nil
+}
+
+// Vended is a storekind.Vended. The caller must not change the map.
+func (c *Client) Vended(ctx context.Context) (map[string]string, error) { return c.storage.get(ctx) }
+
+// fetchStorage loads the table, since the route for credentials alone is optional.
+func (c *Client) fetchStorage(ctx context.Context) (map[string]string, time.Time, error) {
+	answer, to, err := c.load(ctx, "?snapshots=refs")
+	if err != nil {
+		return nil, time.Time{}, fmt.Errorf("renewing the credentials of the storage: %w", err)
+	}
+	all, expires := answer.storage(to.properties)
+	return all, expires, nil
+}
+
+func (c *Client) load(ctx context.Context, query string) (*tableAnswer, *routes, error) {
+	return c.exchange(ctx, "loading", func(to *routes, answer *tableAnswer) error {
+		return mark(c.rest.get(ctx, to.table+query, answer), http.StatusNotFound, ErrNoTable)
+	})
+}
+
+// Commit applies all updates if all requirements hold, and returns the table. After ErrConflict
+// and ErrNoTable, nothing was applied. After any other error, the commit may have been applied, or
+// may still be.
+func (c *Client) Commit(ctx context.Context, requirements []Requirement, updates []Update) (*Metadata, error) {
+	request := struct {
+		Identifier   Name          `json:"identifier"`
+		Requirements []Requirement `json:"requirements"`
+		Updates      []Update      `json:"updates"`
+	}{c.name, append([]Requirement{}, requirements...), append([]Update{}, updates...)}
+	answer, _, err := c.exchange(ctx, "committing to", func(to *routes, answer *tableAnswer) error {
+		err := c.rest.post(ctx, to.table, request, answer)
+		return mark(mark(err, http.StatusConflict, ErrConflict), http.StatusNotFound, ErrNoTable)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return answer.Metadata, nil
+}
+
+// NewTable describes a table to create.
+type NewTable struct {
+	Schema *iceberg.Schema       `json:"schema"`
+	Spec   iceberg.PartitionSpec `json:"partition-spec"`
+	// Location is the table's folder. With "" the catalog chooses it.
+	Location   string            `json:"location,omitempty"`
+	Properties map[string]string `json:"properties"`
+}
+
+// CreateTable creates the table in format 2, and its namespace if need be. It gives ErrExists if
+// another was first. The catalog numbers the columns anew, so only the returned schema counts.
+func (c *Client) CreateTable(ctx context.Context, table NewTable) (*Metadata, error) {
+	request := struct {
+		NewTable
+		Name   string `json:"name"`
+		Staged bool   `json:"stage-create"`
+	}{NewTable: table, Name: c.name.Table}
+	request.Properties = map[string]string{"format-version": "2"}
+	maps.Copy(request.Properties, table.Properties)
+	answer, _, err := c.exchange(ctx, "creating", func(to *routes, answer *tableAnswer) error {
+		create := func() error { return c.rest.post(ctx, to.namespace+"/tables", request, answer) }
+		err := create()
+		if answered(err, http.StatusNotFound) {
+			if err := c.createNamespace(ctx, to); err != nil {
+				return fmt.Errorf("creating its namespace: %w", err)
+			}
+			err = create()
+		}
+		if answered(err, http.StatusBadRequest) && table.Location == "" { // Glue chooses no location
+			if request.Location = c.usualLocation(ctx, to); request.Location != "" {
+				err = create()
+			}
+		}
+		return mark(err, http.StatusConflict, ErrExists)
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.storage.drop()
+	return answer.Metadata, nil
+}
+
+// createNamespace creates each level. Only the last one counts: a login may lack the permission
+// for an outer level that exists.
+func (c *Client) createNamespace(ctx context.Context, to *routes) (err error) {
+	for i := range c.name.Namespace {
+		err = c.rest.post(ctx, to.namespaces, struct {
+			Namespace  []string `json:"namespace"`
+			Properties struct{} `json:"properties"`
+		}{Namespace: c.name.Namespace[:i+1]}, nil)
+	}
+	if err != nil && (answered(err, http.StatusConflict) || c.rest.get(ctx, to.namespace, nil) == nil) {
+		return nil // another lane was first
+	}
+	return err
+}
+
+// usualLocation returns a folder in the namespace's location, or "" if that is unknown.
+func (c *Client) usualLocation(ctx context.Context, to *routes) string {
+	var namespace struct{ Properties properties }
+	if c.rest.get(ctx, to.namespace, &namespace) != nil || namespace.Properties["location"] == "" {
+		return ""
+	}
+	return strings.TrimRight(namespace.Properties["location"], "/") + "/" + c.name.Table
+}
+
+// exchange runs requests whose answer is a table.
+func (c *Client) exchange(ctx context.Context, doing string, ask func(*routes, *tableAnswer) error) (*tableAnswer, *routes, error) {
+	var answer tableAnswer
+	var err error
+	to := c.routes.Load()
+	if to == nil {
+		to, err = fetchRoutes(ctx, c.rest, c.name)
+		c.routes.Store(to)
+	}
+	if err == nil {
+		err = ask(to, &answer)
+	}
+	if err == nil {
+		err = answer.Metadata.check()
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s the table %s at %s: %w", doing, c.name, c.rest.access.URL(), err)
+	}
+	return &answer, to, nil
+}
+
+// mark gives a status its meaning.
+func mark(err error, code int, meaning error) error {
+	if answered(err, code) {
+		return fmt.Errorf("%w: %w", meaning, err)
+	}
+	return err
+}

@@ -1,0 +1,197 @@
+package catalog
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"forebay/internal/base/release"
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+)
+
+const (
+	// connectTimeout bounds a dial, and a handshake.
+	connectTimeout = 5 * time.Second
+	// firstTimeout bounds the first request, which costs a catalog next to nothing.
+	firstTimeout = 10 * time.Second
+	// requestTimeout bounds the others. A catalog reads and writes its store for them.
+	requestTimeout = time.Minute
+	// maxAnswer bounds a table's metadata, in bytes. That is some 100,000 snapshots.
+	maxAnswer = 128 << 20
+	// maxComplaint bounds the body of an error, which may hold a stack trace.
+	maxComplaint = 1 << 20
+	// statusLoginExpired is the specification's AuthenticationTimeoutResponse.
+	statusLoginExpired = 419
+
+	checkURL = "Check the key catalog: it is the URL of the REST API, up to but without /v1"
+)
+
+// rest exchanges JSON with a catalog.
+type rest struct {
+	access *Access
+	login  *login
+	http   *http.Client
+}
+
+func newREST(a *Access, env sinks.Env) (*rest, error) {
+	trusted, err := a.TLS.Load()
+	if err != nil {
+		return nil, &sinks.SettingError{Key: "tls", Err: err}
+	}
+	return &rest{access: a, login: newLogin(a, env), http: &http.Client{
+		Transport: &http.Transport{
+			Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext,
+			TLSClientConfig: trusted, TLSHandshakeTimeout: connectTimeout,
+			// Servers often close after 30 s. A commit that meets the close would be in doubt.
+			IdleConnTimeout: 20 * time.Second,
+		},
+		// A redirect could carry a secret to another host, or turn a commit into a GET.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}, nil
+}
+
+// get asks a second time if the login was refused, because a token can be revoked early.
+func (r *rest) get(ctx context.Context, address string, answer any) error {
+	err := r.send(ctx, address, nil, answer)
+	if refused, ok := errors.AsType[*statusError](err); ok && refused.newLogin {
+		return r.send(ctx, address, nil, answer)
+	}
+	return err
+}
+
+// post sends its request at most once.
+func (r *rest) post(ctx context.Context, address string, request, answer any) error {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	return r.send(ctx, address, body, answer)
+}
+
+func within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", setting.Duration(limit)))
+}
+
+func (r *rest) send(ctx context.Context, address string, body []byte, answer any) error {
+	ctx, cancel := within(ctx, requestTimeout)
+	defer cancel()
+	request, err := r.request(ctx, address, body)
+	if err != nil {
+		return err
+	}
+	response, err := r.http.Do(request)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		err = failed.Err
+	}
+	if err != nil {
+		return fmt.Errorf("%w. Check that the catalog runs, and the keys catalog and tls", err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode >= http.StatusMultipleChoices {
+		return r.explain(response)
+	}
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
+	switch {
+	case err != nil:
+		return fmt.Errorf("reading the catalog's answer: %w", err)
+	case len(text) > maxAnswer:
+		return fmt.Errorf("the table's metadata exceeds %s. Expire its old snapshots", setting.Size(maxAnswer))
+	case answer == nil:
+		return nil
+	case !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
+		return errors.New("the answer is not JSON. " + checkURL)
+	}
+	if err := json.Unmarshal(text, answer); err != nil {
+		return fmt.Errorf("decoding the catalog's answer: %w", err)
+	}
+	return nil
+}
+
+func (r *rest) request(ctx context.Context, address string, body []byte) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	if body != nil {
+		request.Method = http.MethodPost
+		request.Header.Set("Content-Type", "application/json")
+	}
+	request.Header.Set("Accept", "application/json")
+	request.Header.Set("User-Agent", "forebay/"+release.Version)
+	if r.access.AccessDelegation != noDelegation {
+		request.Header.Set("X-Iceberg-Access-Delegation", vendedCredentials)
+	}
+	return request, r.login.authorize(ctx, request, body)
+}
+
+// statusError is an answer that is no success.
+type statusError struct {
+	code int
+	// own is true if the body is an error of the specification, and not the page of a proxy.
+	own bool
+	// newLogin is true if the next request logs in anew.
+	newLogin     bool
+	said, advice string
+}
+
+func (e *statusError) Error() string {
+	text := strings.TrimSpace(fmt.Sprintf("the catalog answers %d %s", e.code, http.StatusText(e.code)))
+	if e.said != "" {
+		text += fmt.Sprintf(" (%.400s)", e.said)
+	}
+	if e.advice != "" {
+		text += ". " + e.advice
+	}
+	return text
+}
+
+// answered tells whether the catalog itself has answered with this status.
+func answered(err error, code int) bool {
+	refused, ok := errors.AsType[*statusError](err)
+	return ok && refused.own && refused.code == code
+}
+
+func (r *rest) explain(response *http.Response) error {
+	var body struct {
+		Error struct{ Message, Type string }
+		// Message is where the front of AWS explains itself.
+		Message string
+	}
+	_ = json.NewDecoder(io.LimitReader(response.Body, maxComplaint)).Decode(&body) // the status is enough
+	own := cmp.Or(body.Error.Message, body.Error.Type)
+	e := &statusError{code: response.StatusCode, own: own != "", said: redact(cmp.Or(own, body.Message), response.Request.Header)}
+	logins := r.access.logins()
+	switch unknown := e.code == http.StatusUnauthorized || e.code == statusLoginExpired; {
+	case (unknown || e.code == http.StatusForbidden) && len(logins) == 0:
+		e.advice = "Log in with token, oauth or sigv4"
+	case unknown:
+		e.advice, e.newLogin = "Check the login in "+logins[0], r.login.forget()
+	case e.code == http.StatusForbidden:
+		r.login.forget() // a token may carry the permissions of the time when it was made
+		e.advice = "Check the login in " + logins[0] + ", and its permissions in the catalog"
+	case e.code < http.StatusBadRequest, e.code == http.StatusNotFound && !e.own:
+		e.advice = checkURL
+	}
+	return e
+}
+
+// redact returns the first line of a server's text, without the credentials that it may echo.
+func redact(text string, sent http.Header) string {
+	for name := range sent {
+		if words := strings.Fields(sent.Get(name)); len(words) > 0 && setting.IsCredentialHeader(name) {
+			text = strings.ReplaceAll(text, words[len(words)-1], setting.Redacted)
+		}
+	}
+	text, _, _ = strings.Cut(strings.TrimSpace(text), "\n")
+	return strings.Join(strings.Fields(text), " ")
+}

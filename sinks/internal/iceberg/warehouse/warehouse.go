@@ -1,0 +1,109 @@
+// Package warehouse reads and writes the files of an Iceberg table, by their absolute locations.
+//
+// A location only looks like a URL. Its path is taken as it is, so "%2F" is three characters of a
+// name. A location is written at most once, and a file is durable when Put or Close returns nil.
+//
+// An error may name the file, and the folder of a partition quotes records. The caller marks such
+// errors as private.
+package warehouse
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/internal/storekind"
+)
+
+// abortTimeout bounds the clean-up of one file. What stays is an orphan, which no reader sees.
+const abortTimeout = time.Second
+
+// Access holds the tables that say how to reach the stores. The zero value works.
+type Access struct{}
+
+// ValidateStores reports each broken rule. It does no I/O.
+func (a *Access) ValidateStores(setting.Report) {}
+
+// File is a file that is being written, by one goroutine. It is whole when Close returns nil.
+type File interface {
+	io.WriteCloser
+	// Abort discards the file as far as it can, even if its context has ended. It does nothing
+	// after Close.
+	Abort()
+}
+
+// folder is the file system, or a folder of a store.
+type folder interface {
+	create(ctx context.Context, name string) (File, error)
+	put(ctx context.Context, name string, content []byte) error
+	get(ctx context.Context, name string) ([]byte, error)
+	remove(ctx context.Context, name string) error
+}
+
+// Files reaches the files of one table. It is safe for concurrent use.
+type Files struct {
+	access *Access
+	env    sinks.Env
+	vended storekind.Vended
+}
+
+// New contacts nobody. vended may be nil.
+func New(a *Access, env sinks.Env, vended storekind.Vended) *Files {
+	return &Files{access: a, env: env, vended: vended}
+}
+
+// Create begins a file of any size. ctx must last until the file is closed.
+func (f *Files) Create(ctx context.Context, location string) (File, error) {
+	in, name, err := f.find(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	return in.create(ctx, name)
+}
+
+// Put writes a small file.
+func (f *Files) Put(ctx context.Context, location string, content []byte) error {
+	in, name, err := f.find(ctx, location)
+	if err != nil {
+		return err
+	}
+	return in.put(ctx, name, content)
+}
+
+// Get reads a whole file. It gives fs.ErrNotExist for a missing one.
+func (f *Files) Get(ctx context.Context, location string) ([]byte, error) {
+	in, name, err := f.find(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	return in.get(ctx, name)
+}
+
+// Delete removes a file. A missing file is not an error.
+func (f *Files) Delete(ctx context.Context, location string) error {
+	in, name, err := f.find(ctx, location)
+	if err != nil {
+		return err
+	}
+	return in.remove(ctx, name)
+}
+
+// LocalPath returns the path of a location on the file system: /a, file:/a or file:///a.
+func LocalPath(location string) (path string, ok bool) {
+	path = strings.TrimPrefix(strings.TrimPrefix(location, "file://"), "file:")
+	return path, strings.HasPrefix(path, "/")
+}
+
+// Close releases idle connections. The value may be used again.
+func (f *Files) Close() {}
+
+func (f *Files) find(_ context.Context, location string) (folder, string, error) {
+	if path, ok := LocalPath(location); ok {
+		return local{}, path, nil
+	}
+	return nil, "", fmt.Errorf("%s is not on the file system", location)
+}
