@@ -1,0 +1,63 @@
+package testserver
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// The account that Azurite serves, at http://Addr/AzureAccount.
+const (
+	AzureAccount = "forebay"
+	AzureKey     = "Zm9yZWJheS1zZWNyZXQ="
+)
+
+// FakeGCS starts fake-gcs-server on plain HTTP, with the empty bucket "lake". It checks no login,
+// and keeps its objects in memory.
+func FakeGCS(tb testing.TB) *Server {
+	tb.Helper()
+	program := emulator(tb, "gcs/bin/fake-gcs-server")
+	s := newServer(tb, Options{})
+	check(tb, os.MkdirAll(s.Dir+"/seed/lake", 0o755))
+	s.command = []string{
+		program, "-scheme", "http", "-host", "127.0.0.1", "-port", s.port(),
+		"-backend", "memory", "-data", s.Dir + "/seed", "-log-level", "error",
+	}
+	s.ready = func(ctx context.Context) error { return answersOK(ctx, "http://"+s.Addr+"/storage/v1/b/lake") }
+	s.Boot()
+	return s
+}
+
+// Azurite starts Azure's emulator on plain HTTP, without a container. A kill loses recent writes.
+func Azurite(tb testing.TB) *Server {
+	tb.Helper()
+	script := emulator(tb, "azurite/node_modules/.bin/azurite-blob")
+	s := newServer(tb, Options{})
+	s.env = []string{"AZURITE_ACCOUNTS=" + AzureAccount + ":" + AzureKey}
+	s.command = []string{
+		Program(tb, "node"), script, "--silent", "--disableTelemetry",
+		"--blobHost", "127.0.0.1", "--blobPort", s.port(), "--location", s.Dir,
+	}
+	s.ready = func(ctx context.Context) error {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", s.Addr)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}
+	s.Boot()
+	return s
+}
+
+func emulator(tb testing.TB, path string) string {
+	tb.Helper()
+	Needed(tb, filepath.Base(path))
+	path = filepath.Join(cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers"), path)
+	if _, err := os.Stat(path); err != nil {
+		tb.Fatalf("%s is set, but %v: run .ci/install-emulators", Require, err)
+	}
+	return path
+}

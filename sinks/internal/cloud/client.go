@@ -1,0 +1,175 @@
+// Package cloud holds what the drivers gcs and azure share: requests with retries, cached tokens,
+// and reading in ranges. Its clients and tokens are safe for concurrent use.
+package cloud
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"forebay/internal/base/retry"
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/format"
+	"forebay/sinks/store"
+)
+
+const (
+	// tries bounds how often one request is sent. The batcher retries whole attempts.
+	tries = 3
+	// pause comes before the second try, and four times as much before the third. Together they
+	// outlast the second for which Google may refuse another write to the same name.
+	pause = 250 * time.Millisecond
+
+	connectTimeout = 5 * time.Second
+	answerTimeout  = time.Minute
+	maxIdle        = 32
+	// maxAnswer bounds an answer that is read into memory, and maxRefusal the text of an error.
+	maxAnswer  = 64 << 20
+	maxRefusal = 16 << 10
+)
+
+// Service is the part of a request that differs between stores.
+type Service interface {
+	// Authorize adds the login. It is called for each try.
+	Authorize(r *http.Request) error
+	// Explain turns an answer that is no success into an error.
+	Explain(answer *http.Response, body []byte) error
+}
+
+// Client sends requests to one store.
+type Client struct {
+	service   Service
+	transport *http.Transport
+}
+
+// NewClient returns a client. It follows no redirect. It uses HTTP/1.1, so that each part in flight
+// has a connection of its own.
+func NewClient(service Service, tls *setting.ClientTLS) (*Client, error) {
+	secure, err := tls.Load()
+	if err != nil {
+		return nil, &sinks.SettingError{Key: "tls", Err: err}
+	}
+	return &Client{service, &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSClientConfig: secure, TLSHandshakeTimeout: 2 * connectTimeout, ResponseHeaderTimeout: answerTimeout,
+		MaxIdleConnsPerHost: maxIdle, IdleConnTimeout: time.Minute, DisableCompression: true,
+	}}, nil
+}
+
+// Close releases idle connections. The client may be used again.
+func (c *Client) Close() { c.transport.CloseIdleConnections() }
+
+// Request is one call of a store. It must be safe to repeat.
+type Request struct {
+	Method, URL string
+	Query       url.Values
+	// Header may have empty values, which are left out.
+	Header map[string]string
+	// Body is sent piece after piece.
+	Body [][]byte
+	// Once turns the retries off.
+	Once bool
+}
+
+func (r *Request) build(ctx context.Context) (*http.Request, error) {
+	out, err := http.NewRequestWithContext(ctx, r.Method, r.URL, nil)
+	if err != nil {
+		return nil, err
+	}
+	out.URL.RawQuery = r.Query.Encode()
+	out.Header.Set("User-Agent", "forebay")
+	for name, value := range r.Header {
+		if value != "" {
+			out.Header.Set(name, value)
+		}
+	}
+	for _, piece := range r.Body {
+		out.ContentLength += int64(len(piece))
+	}
+	if out.ContentLength > 0 {
+		pieces := net.Buffers(slices.Clone(r.Body))
+		out.Body = io.NopCloser(&pieces)
+	}
+	return out, nil
+}
+
+// Open sends a request, and returns the answer's body and size. Its errors never quote the query,
+// which may hold a signature.
+func (c *Client) Open(ctx context.Context, r Request) (body io.ReadCloser, size int64, err error) {
+	for try := 1; ; try++ {
+		answer, again, err := c.send(ctx, &r) //nolint:bodyclose // the caller closes it
+		if err == nil {
+			return answer.Body, answer.ContentLength, nil
+		}
+		if !again || r.Once || try == tries || retry.Sleep(ctx, time.Duration(try*try)*pause) != nil {
+			return nil, 0, nameless(err)
+		}
+	}
+}
+
+func (c *Client) send(ctx context.Context, r *Request) (answer *http.Response, again bool, err error) {
+	out, err := r.build(ctx)
+	if err == nil {
+		err = c.service.Authorize(out)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	if answer, err = c.transport.RoundTrip(out); err != nil {
+		if ctx.Err() != nil {
+			return nil, false, context.Cause(ctx)
+		}
+		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+			return nil, false, fmt.Errorf("%s cannot be reached: check the address and the network (%w)", out.URL.Host, err)
+		}
+		return nil, true, fmt.Errorf("calling %s: %w", out.URL.Host, err)
+	}
+	status := answer.StatusCode
+	if status/100 == 2 {
+		return answer, false, nil
+	}
+	defer answer.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxRefusal)) // the status alone will do
+	again = status/100 == 5 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
+	return nil, again, c.service.Explain(answer, text)
+}
+
+// Do sends a request, and returns the whole answer.
+func (c *Client) Do(ctx context.Context, r Request) ([]byte, error) {
+	body, _, err := c.Open(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	content, err := io.ReadAll(io.LimitReader(body, maxAnswer+1))
+	if len(content) > maxAnswer {
+		err = fmt.Errorf("it has more than %d bytes", maxAnswer)
+	}
+	if err != nil {
+		return nil, nameless(fmt.Errorf("reading the store's answer: %w", err))
+	}
+	return content, nil
+}
+
+// nameless marks an error in which the server has quoted no file's folder.
+func nameless(err error) error {
+	if format.NamesFolder(err.Error()) {
+		return err
+	}
+	return &store.NamelessError{Err: err}
+}
+
+// UnlessMissing returns nil for [store.ErrNotFound].
+func UnlessMissing(err error) error {
+	if errors.Is(err, store.ErrNotFound) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,126 @@
+package gcs
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/google"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/internal/cloud"
+	"forebay/sinks/internal/storekind"
+	"forebay/sinks/store"
+)
+
+const (
+	googleEndpoint = "https://storage.googleapis.com"
+	// scope leaves the limits to the roles. Federation and impersonation need it.
+	scope = "https://www.googleapis.com/auth/cloud-platform"
+)
+
+var bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{1,220}[a-z0-9]$`)
+
+// Access holds the keys for address and login. The zero value uses Google's address and the
+// application default credentials.
+type Access struct {
+	Endpoint        string             `toml:"endpoint,omitempty" since:"0.4"`
+	TLS             *setting.ClientTLS `toml:"tls,omitempty" since:"0.4"`
+	CredentialsFile string             `toml:"credentialsFile,omitempty" file:"other" since:"0.4"`
+	Anonymous       bool               `toml:"anonymous,omitempty" since:"0.4"`
+}
+
+// ValidateAccess reports each broken rule.
+func (a *Access) ValidateAccess(report setting.Report) {
+	cloud.ValidateEndpoint(report, a.Endpoint, a.TLS)
+	if a.Anonymous && a.CredentialsFile != "" {
+		report("anonymous", "does not go with credentialsFile: remove one of them")
+	}
+}
+
+// OpenLocation gives the folder at gs://bucket/path. Configured keys win over vended ones, and
+// vended may be nil.
+func (a *Access) OpenLocation(ctx context.Context, _ sinks.Env, location *url.URL, vended storekind.Vended) (store.Store, error) {
+	if !bucketName.MatchString(location.Host) {
+		return nil, fmt.Errorf("%s names no bucket: want gs://bucket/folder", location.Redacted())
+	}
+	access := *a
+	if vended != nil && a.Endpoint == "" {
+		given, err := vended(ctx)
+		if err != nil {
+			return nil, err
+		}
+		access.Endpoint = given["gcs.service.host"]
+	}
+	b, err := access.open(location.Host, location.Path, vended)
+	if err != nil {
+		return nil, err
+	}
+	return b, nil
+}
+
+func (a *Access) endpoint() (*url.URL, error) {
+	// Google's libraries take an endpoint with the API's path.
+	address := strings.TrimSuffix(strings.TrimRight(a.Endpoint, "/"), "/storage/v1")
+	return cloud.ParseEndpoint(cmp.Or(address, googleEndpoint))
+}
+
+func (a *Access) open(name, prefix string, vended storekind.Vended) (*bucket, error) {
+	endpoint, err := a.endpoint()
+	if err != nil {
+		return nil, &sinks.SettingError{Key: "endpoint", Err: err}
+	}
+	client, err := cloud.NewClient(&service{access: a, vended: vended, tokens: cloud.Tokens{Fetch: a.logIn}}, a.TLS)
+	if err != nil {
+		return nil, err
+	}
+	objects, folder := "/storage/v1/b/"+name+"/o", cloud.Folder(prefix)
+	return &bucket{
+		client: client, objects: endpoint.String() + objects, uploads: endpoint.String() + "/upload" + objects,
+		folder: folder, parts: folder + partsPrefix,
+	}, nil
+}
+
+// logIn looks for the credentials anew, so a replaced key needs no restart.
+func (a *Access) logIn(ctx context.Context) (cloud.Token, error) {
+	found, err := a.credentials(context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Timeout: cloud.LoginTimeout}))
+	if err != nil {
+		return cloud.Token{}, fmt.Errorf("there are no usable credentials: set credentialsFile, or anonymous = true for an emulator (%w)", err)
+	}
+	token, err := found.TokenSource.Token()
+	if err != nil {
+		return cloud.Token{}, fmt.Errorf("the login at Google failed: check the credentials (%s)", strings.Join(strings.Fields(err.Error()), " "))
+	}
+	return cloud.Token{Value: token.AccessToken, Expires: token.Expiry}, nil
+}
+
+// credentials contacts no server if a file is configured.
+func (a *Access) credentials(ctx context.Context) (*google.Credentials, error) {
+	if a.CredentialsFile == "" {
+		return google.FindDefaultCredentials(ctx, scope)
+	}
+	if strings.Contains(a.CredentialsFile, `"`) {
+		return nil, errors.New("want the path of the key's file, not its content")
+	}
+	if !setting.IsRegular(a.CredentialsFile) {
+		return nil, fmt.Errorf("%s is missing, or is no regular file", a.CredentialsFile)
+	}
+	content, err := os.ReadFile(a.CredentialsFile)
+	if err != nil {
+		return nil, err
+	}
+	var head struct{ Type google.CredentialsType }
+	if json.Unmarshal(content, &head) != nil || head.Type == "" {
+		return nil, fmt.Errorf("%s holds no credentials: want the JSON key of a service account", a.CredentialsFile)
+	}
+	return google.CredentialsFromJSONWithType(ctx, content, head.Type, scope)
+}

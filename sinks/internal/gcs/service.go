@@ -1,0 +1,71 @@
+package gcs
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"forebay/sinks/internal/cloud"
+	"forebay/sinks/internal/storekind"
+	"forebay/sinks/store"
+)
+
+// service is the JSON API, as a [cloud.Service].
+type service struct {
+	access *Access
+	vended storekind.Vended
+	tokens cloud.Tokens
+}
+
+func (s *service) Authorize(r *http.Request) error {
+	token, err := s.token(r.Context())
+	if token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	}
+	return err
+}
+
+func (s *service) token(ctx context.Context) (string, error) {
+	if s.access.Anonymous {
+		return "", nil
+	}
+	if s.vended != nil && s.access.CredentialsFile == "" {
+		given, err := s.vended(ctx)
+		if token := given["gcs.oauth2.token"]; err != nil || token != "" || given["gcs.no-auth"] == "true" {
+			return token, err
+		}
+	}
+	return s.tokens.Get(ctx)
+}
+
+// Explain gives no permanent error, because credentials are reread and roles change.
+func (s *service) Explain(answer *http.Response, body []byte) error {
+	var refusal struct{ Error struct{ Message string } }
+	said := answer.Status
+	if json.Unmarshal(body, &refusal) == nil && refusal.Error.Message != "" {
+		said += ": " + refusal.Error.Message
+	}
+	advice := "the store answers"
+	switch answer.StatusCode {
+	case http.StatusNotFound:
+		if strings.HasSuffix(answer.Request.URL.EscapedPath(), "/o") { // the call names no object
+			return store.ErrNoBucket
+		}
+		return store.ErrNotFound
+	case http.StatusPreconditionFailed:
+		if !strings.Contains(said, "constraints/") {
+			return store.ErrExists
+		}
+		advice = "a policy of the organization forbids the write"
+	case http.StatusUnauthorized:
+		s.tokens.Forget()
+		advice = "the store does not accept the credentials: correct them"
+	case http.StatusForbidden:
+		advice = "the credentials may not do this: allow them to list, get, create and delete objects, as roles/storage.objectUser does"
+	case http.StatusTooManyRequests:
+		advice = "the store limits the rate of requests: gather more batches"
+	}
+	return fmt.Errorf("%s (%s)", advice, said)
+}
