@@ -145,6 +145,9 @@ func requestToken(ctx context.Context, o *setting.OAuth) (token, error) {
 		// A redirect could carry the secret to another host.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+	if own, ok := ctx.Value(oauth2.HTTPClient).(*http.Client); ok {
+		client.Transport = own.Transport
+	}
 	grant := clientcredentials.Config{
 		TokenURL: o.TokenURL, ClientID: o.ClientID, ClientSecret: string(o.ClientSecret), Scopes: o.Scopes,
 	}
@@ -174,7 +177,7 @@ func explainRequest(err error, o *setting.OAuth) error {
 }
 
 // ClientToken gets one token from o.TokenURL, for a server other than Kafka. expires is zero if it
-// is unknown.
+// is unknown. If ctx holds an [oauth2.HTTPClient], its transport is used.
 func ClientToken(ctx context.Context, o *setting.OAuth) (text string, expires time.Time, err error) {
 	fresh, err := fetch(ctx, &setting.SASL{Mechanism: setting.OAuthBearer, OAuth: o})
 	return fresh.text, fresh.expires, err
