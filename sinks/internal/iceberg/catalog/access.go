@@ -42,7 +42,7 @@ type OAuth struct {
 	ClientSecret setting.Secret `toml:"clientSecret"`
 	Scopes       []string       `toml:"scopes"`
 	Audience     string         `toml:"audience"`
-	// CA holds the authorities of the token server.
+	// CA holds the authorities of a token server on another host than the catalog.
 	CA string `toml:"ca" file:"pem"`
 }
 

@@ -1,17 +1,18 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"golang.org/x/oauth2"
 
 	"forebay/internal/base/kafkaauth"
 	"forebay/internal/base/setting"
@@ -22,23 +23,22 @@ import (
 type login struct {
 	access *Access
 	env    sinks.Env
-	token  *lease[string]
-	keys   *lease[aws.Credentials]
+	// transport reaches the catalog.
+	transport http.RoundTripper
+	token     *lease[string]
+	keys      *lease[aws.Credentials]
 }
 
-func newLogin(a *Access, env sinks.Env) *login {
-	l := &login{access: a, env: env}
+func newLogin(a *Access, env sinks.Env, transport http.RoundTripper) *login {
+	l := &login{access: a, env: env, transport: transport}
 	l.token, l.keys = newLease(l.fetchToken), newLease(l.fetchKeys)
 	return l
 }
 
 // authorize adds the configured headers and the login. It comes last, since it may sign the rest.
 func (l *login) authorize(ctx context.Context, r *http.Request, body []byte) error {
-	a := l.access
-	for name, value := range a.Headers {
-		r.Header.Set(name, strings.TrimSpace(l.env.Secret("headers."+name, value)))
-	}
-	switch {
+	l.addHeaders(r)
+	switch a := l.access; {
 	case a.Token != "":
 		token := strings.TrimSpace(l.env.Secret("token", a.Token))
 		r.Header.Set("Authorization", "Bearer "+strings.TrimPrefix(token, "Bearer "))
@@ -61,6 +61,19 @@ func (l *login) authorize(ctx context.Context, r *http.Request, body []byte) err
 	return nil
 }
 
+func (l *login) addHeaders(r *http.Request) {
+	for name, value := range l.access.Headers {
+		r.Header.Set(name, strings.TrimSpace(l.env.Secret("headers."+name, value)))
+	}
+}
+
+// RoundTrip asks the catalog's own host for a token. A header may choose the realm, as in Polaris.
+func (l *login) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	l.addHeaders(r)
+	return l.transport.RoundTrip(r)
+}
+
 // forget drops what the catalog has refused. It tells whether the next login may differ.
 func (l *login) forget() bool {
 	l.token.drop()
@@ -79,9 +92,9 @@ func (l *login) fetchToken(ctx context.Context) (string, time.Time, error) {
 		if len(o.Scopes) == 0 {
 			ask.Scopes = []string{"catalog"}
 		}
-		if l.access.TLS != nil {
-			ask.CA = cmp.Or(o.CA, l.access.TLS.CA)
-		}
+	}
+	if u, err := url.Parse(ask.TokenURL); err == nil && strings.HasPrefix(l.access.URL()+"/", u.Scheme+"://"+u.Host+"/") {
+		ctx = context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: l})
 	}
 	return kafkaauth.ClientToken(ctx, &ask)
 }

@@ -48,13 +48,14 @@ func newREST(a *Access, env sinks.Env) (*rest, error) {
 	if err != nil {
 		return nil, &sinks.SettingError{Key: "tls", Err: err}
 	}
-	return &rest{access: a, login: newLogin(a, env), http: &http.Client{
-		Transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext,
-			TLSClientConfig: trusted, TLSHandshakeTimeout: connectTimeout,
-			// Servers often close after 30 s. A commit that meets the close would be in doubt.
-			IdleConnTimeout: 20 * time.Second,
-		},
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSClientConfig: trusted, TLSHandshakeTimeout: connectTimeout,
+		// Servers often close after 30 s. A commit that meets the close would be in doubt.
+		IdleConnTimeout: 20 * time.Second,
+	}
+	return &rest{access: a, login: newLogin(a, env, transport), http: &http.Client{
+		Transport: transport,
 		// A redirect could carry a secret to another host, or turn a commit into a GET.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
