@@ -56,6 +56,9 @@ type Update struct {
 	Properties   map[string]string `json:"updates,omitzero"`
 	Removals     []string          `json:"removals,omitzero"`
 	SnapshotIDs  []int64           `json:"snapshot-ids,omitzero"`
+
+	Spec   *iceberg.PartitionSpec `json:"spec,omitempty"`
+	SpecID *int                   `json:"spec-id,omitempty"`
 }
 
 // AddSnapshot adds a snapshot. Readers see it after [Metadata.MoveMain].
@@ -80,6 +83,12 @@ func SetSchema(schema *iceberg.Schema, lastColumnID int) []Update {
 		{Action: "add-schema", Schema: schema, LastColumnID: lastColumnID},
 		{Action: "set-current-schema", SchemaID: new(lastAdded)},
 	}
+}
+
+// SetSpec adds a partition spec and makes it the one for new files. The catalog chooses its id.
+func SetSpec(spec iceberg.PartitionSpec) []Update {
+	const lastAdded = -1
+	return []Update{{Action: "add-spec", Spec: &spec}, {Action: "set-default-spec", SpecID: new(lastAdded)}}
 }
 
 // SetProperties sets these properties of the table, and keeps the others.

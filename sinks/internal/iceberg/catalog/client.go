@@ -57,8 +57,15 @@ func (c *Client) Close() {
 }
 
 // LoadTable returns the table as it is now, or ErrNoTable.
-func (c *Client) LoadTable(ctx context.Context) (*Metadata, error) {
-	answer, to, err := c.load(ctx, "")
+func (c *Client) LoadTable(ctx context.Context) (*Metadata, error) { return c.loadTable(ctx, "") }
+
+// LoadHeads is LoadTable, but the catalog may leave out the snapshots that no branch or tag names.
+func (c *Client) LoadHeads(ctx context.Context) (*Metadata, error) {
+	return c.loadTable(ctx, "?snapshots=refs")
+}
+
+func (c *Client) loadTable(ctx context.Context, query string) (*Metadata, error) {
+	answer, to, err := c.load(ctx, query)
 	if err != nil {
 		return nil, err
 	}

@@ -79,6 +79,16 @@ func update(m *catalog.Metadata, u catalog.Update) error {
 		if m.CurrentSchemaID = *u.SchemaID; m.CurrentSchemaID == -1 {
 			m.CurrentSchemaID = m.Schemas[len(m.Schemas)-1].ID
 		}
+	case "add-spec":
+		var fields []iceberg.PartitionField
+		for _, field := range u.Spec.Fields() {
+			fields = append(fields, field)
+		}
+		m.Specs = append(m.Specs, iceberg.NewPartitionSpecID(len(m.Specs), fields...))
+	case "set-default-spec":
+		if m.DefaultSpecID = *u.SpecID; m.DefaultSpecID == -1 {
+			m.DefaultSpecID = len(m.Specs) - 1
+		}
 	case "set-properties":
 		maps.Copy(m.Properties, u.Properties)
 	case "remove-properties":
