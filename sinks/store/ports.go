@@ -56,6 +56,14 @@ type Uploads interface {
 	Unfinished(ctx context.Context) iter.Seq2[Upload, error]
 }
 
+// Sequential is a [Store] that writes the parts of an upload as one stream. PutPart may wait for
+// the earlier parts, and makes nothing durable. Each part is sent once. All get the same context,
+// which ends after the last part or the first error.
+type Sequential interface {
+	// PutLastPart replaces PutPart for the last part. It makes all parts durable.
+	PutLastPart(ctx context.Context, name, id string, number int, content []byte) (tag string, err error)
+}
+
 // Upload is one file on its way into the store.
 type Upload struct {
 	Name string `json:"name"`

@@ -88,16 +88,16 @@ type upload struct {
 func (u *upload) Write(p []byte) (int, error) {
 	size := u.draft.uploader.partBytes
 	for rest := p; len(rest) > 0; {
+		if len(u.part) == size { // only now is it known not to be the last
+			if err := u.send(false); err != nil {
+				return 0, err
+			}
+		}
 		n := min(len(rest), size-len(u.part))
 		if cap(u.part) < size && (len(u.tags) > 0 || len(u.part)+n > smallBytes) {
 			u.part = append(u.draft.uploader.takeBuffer(), u.part...)
 		}
 		u.part, rest = append(u.part, rest[:n]...), rest[n:]
-		if len(u.part) == size {
-			if err := u.send(); err != nil {
-				return 0, err
-			}
-		}
 	}
 	return len(p), nil
 }
@@ -107,11 +107,11 @@ func (u *upload) Close() error {
 	if len(u.part) == 0 {
 		return nil
 	}
-	return u.send()
+	return u.send(true)
 }
 
 // send starts to send the collected part, as soon as there is room.
-func (u *upload) send() error {
+func (u *upload) send(last bool) error {
 	d, size, part := u.draft, u.draft.uploader.partBytes, u.part
 	if len(u.tags) == maxParts {
 		return fmt.Errorf("a file needs more than %d parts of %d bytes: raise partBytes", maxParts, size)
@@ -126,11 +126,15 @@ func (u *upload) send() error {
 	tag := new(string)
 	u.part, u.tags = nil, append(u.tags, tag)
 	number := len(u.tags)
+	put := d.store.PutPart
+	if sequential, ok := d.store.(Sequential); ok && last {
+		put = sequential.PutLastPart
+	}
 	d.sending.Go(func() {
 		defer d.room.Release(units)
 		err := u.begin()
 		if err == nil {
-			*tag, err = d.store.PutPart(d.ctx, u.name, u.id, number, part)
+			*tag, err = put(d.ctx, u.name, u.id, number, part)
 		}
 		if err != nil {
 			d.fail(d.discreet(err))

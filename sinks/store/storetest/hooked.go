@@ -104,6 +104,19 @@ func (h Hooked) PutPart(ctx context.Context, name, id string, number int, conten
 	return tag, err
 }
 
+// PutLastPart implements [store.Sequential], for any store.
+func (h Hooked) PutLastPart(ctx context.Context, name, id string, number int, content []byte) (tag string, err error) {
+	sequential, ok := h.Store.(store.Sequential)
+	if !ok {
+		return h.PutPart(ctx, name, id, number, content)
+	}
+	err = h.Hook(ctx, Part, func(ctx context.Context) (err error) {
+		tag, err = sequential.PutLastPart(ctx, name, id, number, content)
+		return err
+	})
+	return tag, err
+}
+
 // Complete implements [store.Uploads].
 func (h Hooked) Complete(ctx context.Context, u store.Upload) error {
 	return h.Hook(ctx, Complete, func(ctx context.Context) error { return h.Store.Complete(ctx, u) })
