@@ -72,19 +72,22 @@ func (p *principal) loadKeytab() error {
 	return nil
 }
 
+// newClient turns FAST off, because Active Directory does not answer the library's request for it.
+func (p *principal) newClient() *client.Client {
+	if p.keys != nil {
+		return client.NewWithKeytab(p.name, p.realm, p.keys, p.krb5, client.DisablePAFXFAST(true))
+	}
+	return client.NewWithPassword(p.name, p.realm, string(p.password), p.krb5, client.DisablePAFXFAST(true))
+}
+
 // beginKerberos gets a ticket for a broker. Each login asks the KDC again, so no ticket needs
-// renewing. FAST is off, because Active Directory does not answer the library's request for it.
+// renewing.
 func beginKerberos(ctx context.Context, s *setting.SASL, address string) (sasl.Session, []byte, error) {
 	p, err := loadPrincipal(s)
 	if err != nil {
 		return nil, nil, err
 	}
-	var user *client.Client
-	if p.keys != nil {
-		user = client.NewWithKeytab(p.name, p.realm, p.keys, p.krb5, client.DisablePAFXFAST(true))
-	} else {
-		user = client.NewWithPassword(p.name, p.realm, string(p.password), p.krb5, client.DisablePAFXFAST(true))
-	}
+	user := p.newClient()
 	defer user.Destroy() // the session needs only the ticket's key
 	session, first, err := kerberos.Auth{Client: user, Service: p.ServiceName}.AsMechanism().Authenticate(ctx, address)
 	if err != nil {
