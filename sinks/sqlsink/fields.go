@@ -6,26 +6,11 @@ import (
 	"slices"
 
 	"forebay/internal/typed"
-	"forebay/sinks"
+	"forebay/sinks/internal/byname"
 )
 
 // ownID is the column that a dialect may add to a new table as its primary key.
 const ownID = "forebay_id"
-
-func isOrigin(name string) bool { return sinks.OriginKind(LowerASCII(name)) != "" }
-
-// lookUp finds the column that a setting names under fields, as a field would. It returns -1 if
-// there is none.
-func lookUp(names []string, name string) int {
-	if i := slices.Index(names, name); i >= 0 {
-		return i
-	}
-	if i := slices.IndexFunc(names, func(n string) bool { return SameName(n, name) }); i >= 0 {
-		return i
-	}
-	folded := typed.Fold(name)
-	return slices.IndexFunc(names, func(n string) bool { return !isOrigin(n) && !isOrigin(name) && typed.Fold(n) == folded })
-}
 
 func namesOf(columns []Column) []string {
 	names := make([]string, len(columns))
@@ -55,7 +40,7 @@ func (l *layout) fieldTable(name string, stored *Stored) *Table {
 	for _, loosely := range []bool{false, true} {
 		for i := range t.Columns {
 			c := &t.Columns[i]
-			if at := lookUp(free, c.Name); c.stored == nil && at >= 0 && (loosely || free[at] == c.Name) {
+			if at := byname.LookUp(free, c.Name); c.stored == nil && at >= 0 && (loosely || free[at] == c.Name) {
 				c.stored, free[at] = &stored.Columns[at], ""
 			}
 		}
@@ -83,7 +68,7 @@ func (l *layout) fieldTable(name string, stored *Stored) *Table {
 func (l *layout) applyNamed(t *Table) {
 	names := namesOf(t.Columns)
 	for _, n := range l.named {
-		if i := lookUp(names, n.Name); i >= 0 {
+		if i := byname.LookUp(names, n.Name); i >= 0 {
 			c := &t.Columns[i]
 			if c.Key, c.Version, c.Update = c.Key || n.Key, n.Version, n.Update; n.declared {
 				c.Type, c.declared = n.Type, true
@@ -127,7 +112,7 @@ func (l *layout) lacking(t *Table) []Column {
 func (l *layout) unplaced(t *Table) []Column {
 	names := namesOf(t.Columns)
 	return slices.DeleteFunc(slices.Clone(l.named), func(c Column) bool {
-		return !c.NotNull() && !c.Version || lookUp(names, c.Name) >= 0
+		return !c.NotNull() && !c.Version || byname.LookUp(names, c.Name) >= 0
 	})
 }
 
@@ -159,7 +144,7 @@ func (l *layout) takePrimaryKey(t *Table) error {
 func (l *layout) newMatcher(t *Table) *typed.Matcher {
 	names := namesOf(t.Columns)
 	for i, name := range names {
-		if i < len(l.columns) || isOrigin(name) {
+		if i < len(l.columns) || byname.IsOrigin(name) {
 			names[i] = ""
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/byname"
 )
 
 // filler puts the values of a mapping's rows into the columns of one table. It serves one reading
@@ -51,7 +52,7 @@ func (l *layout) fillerOf(t *Table) *filler {
 			watched[i].Reads = l.reads[i]
 		}
 		f.marksDeletes = f.marksDeletes || SameName(c.Name, sinks.OpColumn)
-		if isOrigin(c.Name) && c.expression == "" {
+		if byname.IsOrigin(c.Name) && c.expression == "" {
 			f.origins = append(f.origins, originColumn{i, LowerASCII(c.Name)})
 		} else if c.fromValue {
 			f.content = append(f.content, i)
@@ -126,7 +127,7 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 	switch {
 	case deletes:
 	case !matched:
-		return errNoMatch(from.Fields)
+		return byname.NoMatch(from.Fields)
 	case from.Op == sinks.OpDelete && !f.marksDeletes:
 		return errors.New(`the event is a delete, and its row would look like any other: set mode = "upsert", or give the table a column _op`)
 	}
@@ -142,28 +143,4 @@ func (f *filler) leaveOut(field *typed.Field) {
 		f.outgrown = f.outgrown || l.checkColumnName(string(field.Name)) == nil
 	}
 	f.watch.Unused(field.Name)
-}
-
-func errNoMatch(fields []typed.Field) error {
-	if len(fields) == 0 {
-		return errors.New("the record has no field for any column")
-	}
-	if unwrap := envelopeOf(fields); unwrap != "" {
-		return fmt.Errorf("no field of the record matches a column, and it looks like an envelope: set %s in the mapping", unwrap)
-	}
-	return errors.New("no field of the record matches a column: name the columns as the fields, or fill them in mapping.columns")
-}
-
-// envelopeOf returns the setting that would unwrap a record, or "".
-func envelopeOf(fields []typed.Field) string {
-	has := func(name string) bool {
-		return slices.ContainsFunc(fields, func(f typed.Field) bool { return string(f.Name) == name })
-	}
-	switch {
-	case has("op") && has("after"):
-		return `unwrap = "debezium"`
-	case has("schema") && has("payload"):
-		return `unwrap = "connect" or "debezium"`
-	}
-	return ""
 }

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"slices"
 	"strings"
 
 	"forebay/internal/base/setting"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/byname"
 	"forebay/sinks/mapping"
 )
 
@@ -97,9 +97,6 @@ func recordColumns() []Column {
 	}
 }
 
-// readsValue matches an expression that depends on the record's value.
-var readsValue = regexp.MustCompile(`\b(value|item|row|source)\b`)
-
 // mappedColumns returns the mapping's columns with their static types.
 func mappedColumns(m sinks.Mapper) []Column {
 	var kinds []string
@@ -120,7 +117,7 @@ func mappedColumns(m sinks.Mapper) []Column {
 		if p, ok := m.(*mapping.Program); ok {
 			c.expression = p.Expression(i)
 		}
-		c.fromValue = c.expression == "" && !isOrigin(name) || readsValue.MatchString(c.expression)
+		c.fromValue = byname.FromValue(name, c.expression)
 		cols = append(cols, c)
 	}
 	return cols
@@ -139,7 +136,7 @@ func newLayout(cfg *Config) (*layout, error) {
 		}
 		l.changes = p.GivesChanges()
 	}
-	if l.changes && l.target.Mode == Insert && lookUp(namesOf(l.columns), sinks.OpColumn) < 0 {
+	if l.changes && l.target.Mode == Insert && byname.LookUp(namesOf(l.columns), sinks.OpColumn) < 0 {
 		l.doubts = append(l.doubts, `each change event adds a row, also an update or a delete. For a copy of the source table, `+
 			`set mode = "upsert". For a history, add { name = "_op" } to mapping.columns`)
 	}
@@ -247,7 +244,7 @@ func (l *layout) declare() (errs []error) {
 func (l *layout) namedField(name string) *Column {
 	for _, columns := range [][]Column{l.columns, l.named} {
 		// Records often have both id and _id.
-		if i := lookUp(namesOf(columns), name); i >= 0 && strings.HasPrefix(name, "_") == strings.HasPrefix(columns[i].Name, "_") {
+		if i := byname.LookUp(namesOf(columns), name); i >= 0 && strings.HasPrefix(name, "_") == strings.HasPrefix(columns[i].Name, "_") {
 			return &columns[i]
 		}
 	}

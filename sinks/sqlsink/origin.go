@@ -2,6 +2,7 @@ package sqlsink
 
 import (
 	"forebay/sinks"
+	"forebay/sinks/internal/byname"
 	"forebay/sinks/mapping"
 )
 
@@ -34,7 +35,7 @@ func (l *layout) origin() origin {
 func (l *layout) originIn(columns []Column) origin {
 	o, names := l.origin(), namesOf(columns)
 	take := func(part *int, name string) bool {
-		i := lookUp(names, name)
+		i := byname.LookUp(names, name)
 		if !l.fields || *part >= 0 || i < 0 || columns[i].expression != "" {
 			return false
 		}

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/byname"
 )
 
 // PreviewBy returns a preview whose lines are JSON objects of the columns. Bytes are written as in
@@ -85,7 +86,7 @@ func (l *layout) previewTable(row *sinks.Row) (*Table, error) {
 	if row.Delete && len(t.keyNames()) == 0 { // any value may belong to the primary key
 		values, _ := l.fillerOf(t).appendRow(nil, row, true) // chunk.add reports the error
 		for i := range values {
-			t.Columns[i].Key = !values[i].IsNil() && values[i].Class != typed.Unchanged && !isOrigin(t.Columns[i].Name)
+			t.Columns[i].Key = !values[i].IsNil() && values[i].Class != typed.Unchanged && !byname.IsOrigin(t.Columns[i].Name)
 		}
 	}
 	return t, nil

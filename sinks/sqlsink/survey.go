@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
-	"unicode/utf8"
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/infer"
 	"forebay/sinks"
+	"forebay/sinks/internal/byname"
 )
 
 // survey finds the columns that some rows need in one table, under fields. It does no I/O.
@@ -25,7 +24,7 @@ type survey struct {
 	fields infer.Fields
 	// narrow marks the columns of whole numbers that must hold decimals.
 	narrow []bool
-	// filled is true if some row had a value. unwrap is the result of envelopeOf.
+	// filled is true if some row had a value. unwrap is the result of byname.EnvelopeOf.
 	filled bool
 	unwrap string
 	left   []typed.Field
@@ -68,7 +67,7 @@ func (s *survey) add(row *sinks.Row) {
 		}
 	}
 	s.fields.Add(s.left)
-	s.unwrap = cmp.Or(s.unwrap, envelopeOf(s.left))
+	s.unwrap = cmp.Or(s.unwrap, byname.EnvelopeOf(s.left))
 }
 
 // widens tells whether addColumns changes a column of whole numbers for a value. A type that the
@@ -130,7 +129,7 @@ func (s *survey) propose() (*Table, error) {
 		later := f.Kind == "" && l.target.AddColumns && !s.showsAll
 		if err := l.checkColumnName(name); err != nil && key {
 			return nil, fmt.Errorf("a field of the key cannot name a column: %w", err)
-		} else if err != nil || (later || len(t.Columns) >= l.maxColumns()) && !key && lookUp(named, f.Name) < 0 {
+		} else if err != nil || (later || len(t.Columns) >= l.maxColumns()) && !key && byname.LookUp(named, f.Name) < 0 {
 			continue
 		}
 		t.Columns = append(t.Columns, Column{Name: name, Kind: "any", Rules: l.fieldRules, Key: key})
@@ -160,10 +159,10 @@ func (l *layout) takesEventKey(t *Table) bool {
 // those of the origin.
 func (l *layout) complete(t *Table) (err error) {
 	for _, c := range l.named {
-		if lookUp(namesOf(t.Columns), c.Name) >= 0 || t.Stored != nil && !c.NotNull() && !c.Version {
+		if byname.LookUp(namesOf(t.Columns), c.Name) >= 0 || t.Stored != nil && !c.NotNull() && !c.Version {
 			continue
 		}
-		if (c.Key || c.Version) && !c.declared && !isOrigin(c.Name) && err == nil {
+		if (c.Key || c.Version) && !c.declared && !byname.IsOrigin(c.Name) && err == nil {
 			err = Misfit.Mark(fmt.Errorf("the record has no field %q, which key or version names", c.Name))
 		}
 		t.Columns = append(t.Columns, c)
@@ -173,7 +172,7 @@ func (l *layout) complete(t *Table) (err error) {
 		origins = append(origins, sinks.OpColumn)
 	}
 	for _, name := range origins {
-		if t.Stored == nil && lookUp(namesOf(t.Columns), name) < 0 {
+		if t.Stored == nil && byname.LookUp(namesOf(t.Columns), name) < 0 {
 			c := Column{Name: name, Kind: sinks.OriginKind(name), Rules: l.fieldRules}
 			c.Type, _ = l.dialect.Type(&c, "")
 			t.Columns = append(t.Columns, c)
@@ -192,12 +191,9 @@ func (l *layout) chooseType(t *Table, c *Column, seen infer.Values) error {
 	if c.Kind == sinks.KindDecimal && c.Digits > 0 && (seen.Places > c.Places || seen.Whole > c.Digits-c.Places) {
 		l.setKind(c, "string") // the database's largest decimal would round it
 	}
-	const why = "events without a schema do not tell a time from a number, or a decimal from a text"
 	switch {
-	case seen.Connect && t.Stored == nil:
-		return errors.New("the table must exist, because " + why + ": make it, and the sink goes on")
 	case seen.Connect:
-		return fmt.Errorf("column %q must exist, because %s: add it, and the sink goes on", c.Name, why)
+		return byname.MustExist(c.Name, t.Stored != nil)
 	case seen.Kind == "" && (c.Key || c.Version):
 		return Misfit.Mark(fmt.Errorf("the record has no value for %q, which key or version names", c.Name))
 	}
@@ -205,22 +201,18 @@ func (l *layout) chooseType(t *Table, c *Column, seen infer.Values) error {
 }
 
 // maxColumns is the number of columns from which on no field makes another.
-func (l *layout) maxColumns() int { return cmp.Or(l.traits.MaxColumns, 500) }
+func (l *layout) maxColumns() int { return cmp.Or(l.traits.MaxColumns, byname.MaxColumns) }
 
 func (l *layout) checkColumnName(name string) error {
-	if name == "" || len(name) > infer.MaxName || !utf8.ValidString(name) || strings.ContainsRune(name, 0) {
-		return errors.New("the name is empty, too long or no text")
+	if err := byname.CheckName(name); err != nil {
+		return err
 	}
 	return l.dialect.CheckName(name)
 }
 
-// freeName appends underscores to a name that is taken. The field still matches such a column.
 func (l *layout) freeName(t *Table, name string) string {
 	taken := slices.Concat(namesOf(t.Columns), l.traits.SystemColumns, []string{ownID})
-	for isOrigin(name) || slices.ContainsFunc(taken, func(n string) bool { return strings.EqualFold(n, name) }) {
-		name += "_"
-	}
-	return name
+	return byname.FreeName(taken, name)
 }
 
 // tableFor returns the table that the sink would make of these rows of its mapping. It needs no

@@ -20,6 +20,8 @@ type Values struct {
 	// Connect is true if a value had [typed.Value.Connect]. Kind must then not be used, because a
 	// number may be a time, and a text may be a decimal.
 	Connect bool
+	// Exact is true if a float would change a number, or if a schema says that it is a decimal.
+	Exact bool
 }
 
 // Add takes one value. kind is what a schema says about it, or "".
@@ -30,12 +32,16 @@ func (s *Values) Add(v *typed.Value, kind string) {
 	}
 	if v.Class == typed.Decimal {
 		one.Whole, one.Places = digits(v.Bytes)
+		_, same := typed.SameFloat(v.Bytes)
+		one.Exact = !same || family(kind) == "decimal"
+	} else if v.Class == typed.Int {
+		one.Exact = v.Int > 1<<53 || v.Int < -1<<53
 	}
 	s.merge(one)
 }
 
 func (s *Values) merge(o Values) {
-	*s = Values{common(s.Kind, o.Kind), max(s.Whole, o.Whole), max(s.Places, o.Places), s.Connect || o.Connect}
+	*s = Values{common(s.Kind, o.Kind), max(s.Whole, o.Whole), max(s.Places, o.Places), s.Connect || o.Connect, s.Exact || o.Exact}
 }
 
 func kindOf(v *typed.Value) string {

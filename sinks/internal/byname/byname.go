@@ -1,0 +1,96 @@
+// Package byname holds the rules by which a record's fields meet the columns of a table. The SQL
+// sinks and the Iceberg sink share them.
+package byname
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/infer"
+	"forebay/sinks"
+)
+
+// MaxColumns is the usual number of columns from which on no field makes another.
+const MaxColumns = 500
+
+// IsOrigin tells whether a column says where its row came from.
+func IsOrigin(name string) bool {
+	lower := strings.ToLower(name)
+	return len(lower) == len(name) && sinks.OriginKind(lower) != ""
+}
+
+// CheckName fails for a field that cannot name a column.
+func CheckName(name string) error {
+	if name == "" || len(name) > infer.MaxName || !utf8.ValidString(name) || strings.ContainsRune(name, 0) {
+		return errors.New("the name is empty, too long or no text")
+	}
+	return nil
+}
+
+// FreeName appends underscores to a name that is taken. The field still matches such a column.
+func FreeName(taken []string, name string) string {
+	for IsOrigin(name) || slices.ContainsFunc(taken, func(n string) bool { return strings.EqualFold(n, name) }) {
+		name += "_"
+	}
+	return name
+}
+
+// LookUp finds the column that a setting names under fields, as a field would. It returns -1 if
+// there is none.
+func LookUp(names []string, name string) int {
+	if i := slices.Index(names, name); i >= 0 {
+		return i
+	}
+	if i := slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, name) }); i >= 0 {
+		return i
+	}
+	folded := typed.Fold(name)
+	return slices.IndexFunc(names, func(n string) bool { return !IsOrigin(n) && !IsOrigin(name) && typed.Fold(n) == folded })
+}
+
+// NoMatch is the reason to refuse a record none of whose fields has a column.
+func NoMatch(fields []typed.Field) error {
+	if len(fields) == 0 {
+		return errors.New("the record has no field for any column")
+	}
+	if unwrap := EnvelopeOf(fields); unwrap != "" {
+		return fmt.Errorf("no field of the record matches a column, and it looks like an envelope: set %s in the mapping", unwrap)
+	}
+	return errors.New("no field of the record matches a column: name the columns as the fields, or fill them in mapping.columns")
+}
+
+// EnvelopeOf returns the setting that would unwrap a record, or "".
+func EnvelopeOf(fields []typed.Field) string {
+	has := func(name string) bool {
+		return slices.ContainsFunc(fields, func(f typed.Field) bool { return string(f.Name) == name })
+	}
+	switch {
+	case has("op") && has("after"):
+		return `unwrap = "debezium"`
+	case has("schema") && has("payload"):
+		return `unwrap = "connect" or "debezium"`
+	}
+	return ""
+}
+
+// readsValue matches an expression that depends on the record's value.
+var readsValue = regexp.MustCompile(`\b(value|item|row|source)\b`)
+
+// FromValue tells whether a column of the mapping depends on the record's value.
+func FromValue(name, expression string) bool {
+	return expression == "" && !IsOrigin(name) || readsValue.MatchString(expression)
+}
+
+// MustExist is the error for a column whose values have [infer.Values.Connect].
+func MustExist(column string, hasTable bool) error {
+	const why = "events without a schema do not tell a time from a number, or a decimal from a text"
+	if !hasTable {
+		return errors.New("the table must exist, because " + why + ": make it, and the sink goes on")
+	}
+	return fmt.Errorf("column %q must exist, because %s: add it, and the sink goes on", column, why)
+}
