@@ -38,7 +38,7 @@
 //   - Fencing, if the destination can check it. Once a term has opened the destination, a lower
 //     term of the same LogID gets ErrFenced.
 //   - Empty batches. A batch without records for the sink is delivered too. A consumer sees
-//     nothing of it, but an exactly-once sink keeps a mark.
+//     nothing of it, but an exactly-once sink keeps a mark, unless it calls Batch.Unmarked.
 //   - Changed destinations. The sink notices a restored, emptied, unmounted or replaced
 //     destination before it writes. [Identity] says what must be there.
 //   - Memory. Its use is bounded by the largest record, whatever the size of the batch.
@@ -160,6 +160,9 @@ type Identity struct {
 	// Positions is the text that an [Adoptable] stores if it has no batch from Next on. With "" it
 	// keeps the stored text, which counts only while the mark does not move.
 	Positions string
+	// Unmarked says that the batches from this one up to Next were empty, and may have no marks.
+	// It is 0 unless the sink has called Batch.Unmarked. Open must store a mark that covers them.
+	Unmarked uint64
 }
 
 // Settle records the refusals of an attempt, by the operator's policy. If it returns nil, they are

@@ -41,6 +41,10 @@ type Batch struct {
 	// DropsRefused is true if a refused record is lost. A sink then waits where it cannot tell
 	// whether the record or the destination is at fault.
 	DropsRefused bool
+	// Unmarked serves a destination in which each mark costs money. After settle, a sink that has
+	// nothing to write may call it. If it returns nil, the log has noted that the batch was empty,
+	// and the sink need keep no mark. It may be nil.
+	Unmarked func(ctx context.Context) error
 }
 
 // StoredPositions calls Positions, if the batch has it.

@@ -240,6 +240,9 @@ func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Ident
 		Claimed: claimed, Held: held, Generation: known.Generation, Was: was,
 	}
 	id.New = cl.neverOpened(name)
+	if h, _ := cl.holders(name); claimed {
+		id.Unmarked = h.Unmarked
+	}
 	if cl.term != nil {
 		id.Term = cl.term.Number()
 	}

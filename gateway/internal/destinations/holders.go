@@ -28,6 +28,8 @@ type holders struct {
 	Below uint64 `json:"below,omitempty"`
 	// Others holds the same for earlier holders.
 	Others map[string]uint64 `json:"others,omitempty"`
+	// Unmarked says that all delivered batches from this one on were empty, and need no marks.
+	Unmarked uint64 `json:"unmarked,omitempty"`
 	// Reached is the highest cursor that was set back. This log has delivered all batches below
 	// it.
 	Reached uint64 `json:"reached,omitempty"`
@@ -188,7 +190,7 @@ func (cl *claimer) noteHolder(ctx context.Context, name, place string, settings 
 	default: // a node of 0.2 may have delivered since, without recording it
 		h.Others, h.Below = nil, 0
 	}
-	h.By, h.Unused = who, false
+	h.By, h.Unused, h.Unmarked = who, false, 0
 	if settings != nil && !cl.rewinding {
 		h.noteMapping(checksumOf(settings), known.Cursor, time.Now())
 	}

@@ -20,6 +20,8 @@ type reloadable struct {
 	cl   *claimer
 	name string
 	now  atomic.Pointer[builtSink]
+
+	unmarked unmarked
 }
 
 // builtSink is a sink with the settings that it was built from.
@@ -33,7 +35,7 @@ type builtSink struct {
 
 // reloadable builds a sink from the settings in force.
 func (cl *claimer) reloadable(name string) (*reloadable, error) {
-	r := &reloadable{cl: cl, name: name}
+	r := &reloadable{cl: cl, name: name, unmarked: unmarked{name: name, lane: cl.lane, set: cl.term.Set}}
 	return r, r.build()
 }
 
@@ -90,7 +92,9 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	if r.cl.storesPositions(r.name, sink) {
 		settle = r.cl.withPositions(r.name, &b, settle)
 	}
-	err := sink.Deliver(ctx, b, r.unlessStale(settle))
+	// A leader of 0.3 would take the missing marks for a restore.
+	mayOmitMarks := r.cl.exactlyOnce(r.name) && r.cl.allRun(version04)
+	err := r.unmarked.deliver(ctx, sink, b, r.unlessStale(settle), mayOmitMarks)
 	var blocked *batcher.BlockedError
 	if _, rejected := r.cl.sinks.Settings(r.name); rejected != nil && errors.As(err, &blocked) {
 		// This changes a copy, which the status shows.
