@@ -34,16 +34,19 @@ func Kind() sinks.Kind {
 	}
 }
 
-const example = `[sinks.lake.s3]
+const example = `[sinks.lake]
+gather = { time = "5m", bytes = "256MiB" }  # few large objects
+
+[sinks.lake.s3]
 bucket      = "lake"
-prefix      = "clicks"                  # for this sink alone
+prefix      = "clicks"        # for this sink alone
 region      = "eu-central-1"
-format      = "parquet"                 # jsonl, csv, raw or parquet
-compression = "zstd"                    # none, gzip or zstd; for parquet also snappy
-encoding    = "utf8"                    # or json; binary records need base64
-path        = "topic={topic}/dt={day}"  # without it, a batch is one object
+credentials = "sdk"           # from the environment, a profile or a role; or set accessKey and secretKey
+format      = "parquet"       # jsonl, csv, raw or parquet
+compression = "zstd"          # none, gzip or zstd; for parquet also snappy
+encoding    = "utf8"          # or json; binary records need base64
+path        = "dt={day}"      # without it, a batch is one object
 # endpoint  = "https://minio.example.com:9000"  # for a store other than Amazon's
-# Without accessKey and secretKey, credentials come from the environment, a profile or a role.
 `
 
 // Settings is the table [sinks.NAME.s3]. docs/sinks/s3.md explains the keys.

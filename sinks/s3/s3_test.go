@@ -140,6 +140,7 @@ func TestMinIO(t *testing.T) {
 	for name, run := range map[string]func(*testing.T, *testserver.Server){
 		"network": brokenNetwork, "late": lateLeader, "killed": killedServer,
 		"settings": serverSettings, "example": exampleOfThePage, "ReadBack": filesReadBack,
+		"conflicts": conflicts, "versioned": versionedBucket,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, server) })
 	}
@@ -279,11 +280,14 @@ func serverSettings(t *testing.T, server *testserver.Server) {
 func exampleOfThePage(t *testing.T, server *testserver.Server) {
 	page, err := os.ReadFile("../../docs/sinks/s3.md")
 	must(t, err)
-	_, text, _ := strings.Cut(string(page), "```toml\n[sinks.lake.s3]\n")
+	_, text, _ := strings.Cut(string(page), "\n[sinks.lake.s3]\n")
 	text, _, _ = strings.Cut(text, "```")
 	s := defaults()
 	must(t, toml.NewDecoder(strings.NewReader(text)).DisallowUnknownFields().Decode(s))
-	s.Endpoint, s.Region = "http://"+server.Addr, ""
+	s.Region = ""
+	if t.Setenv("AWS_ENDPOINT_URL", "http://"+server.Addr); !strings.Contains(s.destination(), server.Addr) {
+		t.Fatalf("the example writes to %s", s.destination())
+	}
 	s.Validate(sinks.Setup{}, func(key, text string, args ...any) { t.Errorf(key+": "+text, args...) })
 	t.Setenv("AWS_ACCESS_KEY_ID", testserver.AccessKey)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", testserver.SecretKey)
@@ -321,6 +325,8 @@ func TestBadSettings(t *testing.T) {
 	for key, change := range map[string]func(*Settings){
 		"bucket":      func(s *Settings) { s.Bucket = "s3://lake/clicks" },
 		"prefix":      func(s *Settings) { s.Prefix = "a/../b" },
+		"statePrefix": func(s *Settings) { s.StatePrefix = s.Prefix + "/" },
+		"credentials": func(s *Settings) { s.Credentials = "aws" },
 		"endpoint":    func(s *Settings) { s.Endpoint = "http://user:password@127.0.0.1" },
 		"accessKey":   func(s *Settings) { s.SecretKey = "" },
 		"kmsKey":      func(s *Settings) { s.KMSKey = "k" },

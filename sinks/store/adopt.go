@@ -90,23 +90,27 @@ func (s *Sink) peek(ctx context.Context) (sinks.Mark, error) {
 
 func (s *Sink) markOf(ctx context.Context, v *view) (mark sinks.Mark, err error) {
 	mark = sinks.Mark{Lane: s.id.Lane, Term: v.term, Next: v.cursor}
-	for _, seq := range slices.Backward(slices.Sorted(maps.Keys(v.manifests))) {
+	unbroken := v.cursor
+	for _, seq := range slices.Sorted(maps.Keys(v.manifests)) {
 		if seq < v.cursor {
-			break
+			continue
 		}
-		var m manifest
+		m := manifest{seq: seq}
 		if err := s.read(ctx, s.manifestName(seq, v.manifests[seq]), &m); err != nil {
 			return mark, err
 		}
-		if v.voids(&m) {
-			continue
+		if m.follows(unbroken) {
+			unbroken = seq + 1
+		} else {
+			m.Positions = "" // no positions describe batches with a hole
 		}
-		if mark.Next = seq + 1; v.undecided() > seq { // no positions describe batches with a hole
-			mark.Positions = m.Positions
+		if !v.voids(&m) {
+			mark.Next, mark.Positions = seq+1, m.Positions
 		}
-		return mark, nil
 	}
-	mark.Positions, err = s.positionsAtCursor(ctx, v)
+	if mark.Next == v.cursor {
+		mark.Positions, err = s.positionsAtCursor(ctx, v)
+	}
 	return mark, err
 }
 

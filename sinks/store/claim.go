@@ -42,7 +42,7 @@ func (s *Sink) read(ctx context.Context, name string, into any) error {
 		return sinks.Permanent(fmt.Errorf("%s has format %d, which this version does not know: use the version that wrote it", name, head.Format))
 	}
 	if err != nil || json.Unmarshal(content, into) != nil {
-		return sinks.Permanent(fmt.Errorf("%s is not readable: restore it, or %s", name, sinks.Elsewhere(s.cfg.FolderKey)))
+		return sinks.Permanent(fmt.Errorf("%s is not readable: restore it, or %s", name, sinks.Elsewhere(s.cfg.folderKeys())))
 	}
 	return nil
 }
@@ -84,6 +84,9 @@ func (s *Sink) findOwner(ctx context.Context) (got owner, v *view, err error) {
 // claim takes a store without an owner, and refuses one with another owner. A change of the owner
 // is a new revision. If several lanes put one at once, all of them read the first.
 func (s *Sink) claim(ctx context.Context) error {
+	if err := s.checkApart(ctx); err != nil {
+		return err
+	}
 	probed := false
 	for range maxLooks {
 		got, v, err := s.findOwner(ctx)
@@ -121,7 +124,8 @@ func (s *Sink) judge(ctx context.Context, got owner, err error) (owner, error) {
 		}
 		return want, fmt.Errorf("%w: make it, or correct its name", ErrNoBucket)
 	case errors.Is(err, errUnowned):
-		if err := id.Unclaimed("there is nothing under _forebay/"); err != nil || id.Accepted {
+		found := "there is nothing under _forebay/ (if " + s.cfg.stateKey() + " was changed, move _forebay/ along)"
+		if err := id.Unclaimed(found); err != nil || id.Accepted {
 			return want, err
 		}
 		return want, s.checkNoBatches(ctx)
@@ -132,7 +136,7 @@ func (s *Sink) judge(ctx context.Context, got owner, err error) (owner, error) {
 		got.Sink = id.Sink
 	}
 	if of := got.claim().Differs(want.claim(), ""); of != "" {
-		return want, sinks.Permanent(fmt.Errorf("%w: it is of %s: %s", sinks.ErrForeign, of, sinks.Elsewhere(s.cfg.FolderKey)))
+		return want, sinks.Permanent(fmt.Errorf("%w: it is of %s: %s", sinks.ErrForeign, of, sinks.Elsewhere(s.cfg.folderKeys())))
 	}
 	want.Generation = max(want.Generation, got.Generation)
 	return want, nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"forebay/internal/record"
@@ -28,22 +29,43 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 	if next.Lane != s.id.Lane {
 		return fmt.Errorf("cursor %v came to the sink of lane %d", next, s.id.Lane)
 	}
-	cursor, whole := s.progress()
-	if next.Seq <= cursor {
+	switch at := s.progress(); {
+	case next.Seq <= at.cursor:
+		return nil
+	case at.offered < at.cursor && next.Seq <= at.idle.next: // only empty batches: see review
+		s.update(func(p *progress) { p.idle.told = max(p.idle.told, next.Seq) })
 		return nil
 	}
 	v, err := s.verify(ctx, 0)
-	if err == nil { // at-most-once goes on after a failed publication
-		_, err = s.completeAll(ctx, v, v.firstReplaced(cursor, whole), next.Seq)
+	if err != nil {
+		return s.errMoving(next.Seq, err)
+	}
+	return s.advance(ctx, v, next.Seq)
+}
+
+func (s *Sink) errMoving(next uint64, err error) error {
+	return fmt.Errorf("moving the cursor in %s to %v: %w", s.cfg.Destination, s.batchID(next), err)
+}
+
+// advance makes the batches below next whole, and moves the cursor there.
+func (s *Sink) advance(ctx context.Context, v *view, next uint64) error {
+	at, positions := s.progress(), ""
+	_, err := s.completeAll(ctx, v, v.firstUnsure(&at, next), next)
+	switch {
+	case err != nil:
+	case next == at.idle.next:
+		positions = at.idle.positions
+	case next < at.idle.next:
+		positions, err = s.positionsBelow(ctx, v, next)
 	}
 	if err == nil {
-		err = s.moveCursor(ctx, v, next.Seq, "")
+		err = s.moveCursor(ctx, v, next, positions)
 	}
 	if err != nil {
-		return fmt.Errorf("moving the cursor in %s to %v: %w", s.cfg.Destination, next, err)
+		return s.errMoving(next, err)
 	}
-	if s.takeLitter(next.Seq) || next.Seq/sweepEvery > cursor/sweepEvery {
-		s.sweep(ctx, next.Seq, false)
+	if s.takeLitter(next) || next/sweepEvery > at.cursor/sweepEvery {
+		s.sweep(ctx, next, false)
 	}
 	return nil
 }
@@ -57,18 +79,26 @@ func (s *Sink) moveCursor(ctx context.Context, v *view, next uint64, positions s
 				return err
 			}
 		}
-		if err := s.putStanding(ctx, entry{kind: cursorKind, lane: s.id.Lane, number: next}, positions); err != nil {
+		if err := s.putStanding(ctx, s.cursorEntry(next), positions); err != nil {
 			return err
 		}
+		s.update((*progress).renewed)
 	}
-	s.raise(&s.cursor, next)
-	s.raise(&s.whole, next)
+	s.update(func(p *progress) { p.movedTo(next) })
+	below := map[string]uint64{
+		cursorKind: next, manifestKind: next, positionsKind: next, sealKind: next,
+		termKind: s.id.Term, probeKind: s.id.Term + 1,
+	}
+	if err = s.remove(ctx, v, func(e entry) bool { return e.number < below[e.kind] }); err == nil {
+		s.update(func(p *progress) { p.tidied = max(p.tidied, next) })
+	}
+	return err
+}
+
+// remove deletes some of the view's entries.
+func (s *Sink) remove(ctx context.Context, v *view, outdated func(entry) bool) error {
 	return each(ctx, v.entries, func(ctx context.Context, e entry) error {
-		below := map[string]uint64{
-			cursorKind: next, manifestKind: next, positionsKind: next, sealKind: next,
-			termKind: s.id.Term, probeKind: s.id.Term + 1,
-		}
-		if e.number >= below[e.kind] {
+		if !outdated(e) {
 			return nil
 		}
 		if err := s.state.Delete(ctx, e.name()); err != nil {
@@ -124,7 +154,7 @@ func (s *Sink) sweep(ctx context.Context, cursor uint64, opening bool) {
 		switch id, ok := format.BatchOf(u.Name); {
 		case err != nil:
 			failed = s.discreet(err)
-		case !ok || id.Lane != s.id.Lane:
+		case !ok || id.Lane != s.id.Lane || !strings.Contains(u.Name, s.fileTag()):
 		case id.Seq < cursor:
 			stale = append(stale, u)
 		case opening:

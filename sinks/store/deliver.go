@@ -25,14 +25,15 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 		return context.Cause(ctx)
 	}
 	m := &manifest{Format: objectFormat, Term: s.id.Term, seq: b.ID.Seq}
-	if cursor, _ := s.progress(); s.raise(&s.tried, m.seq) >= m.seq || m.seq < cursor {
+	was := s.update(func(p *progress) { p.tried = max(p.tried, m.seq) })
+	if m.seq <= was.tried || m.seq < was.cursor {
 		if there, err := s.findEarlier(ctx, &b, m); there || err != nil {
 			return err
 		}
 	}
 	d := s.uploader.newDraft(ctx, s.store, s.discreet)
 	refusals, err := s.cfg.Format.Write(d.ctx, &b, func(of format.File) (io.WriteCloser, error) {
-		return d.create(s.cfg.Format.Name(b.ID, m.revision, of)), nil
+		return d.create(s.fileName(m, of)), nil
 	})
 	if m.Files, err = d.wait(err); err != nil {
 		s.abandon(ctx, m, nil)
@@ -49,6 +50,9 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 		m.LastRefusal = b.LastRefusal()
 	}
 	m.Positions = b.StoredPositions()
+	if skipped, err := s.skip(ctx, &b, m); skipped || err != nil {
+		return err
+	}
 	first, err := s.publish(ctx, m)
 	if err != nil {
 		s.noteLitter(m.seq)
@@ -80,6 +84,7 @@ func (s *Sink) findEarlier(ctx context.Context, b *record.Batch, next *manifest)
 	if !ok {
 		return false, nil
 	}
+	s.update(func(p *progress) { p.offered = max(p.offered, next.seq) })
 	m, err := s.readManifest(ctx, next.seq, revision)
 	if err != nil || m == nil {
 		return err == nil, err
@@ -93,24 +98,26 @@ func (s *Sink) findEarlier(ctx context.Context, b *record.Batch, next *manifest)
 	if err != nil {
 		return false, fmt.Errorf("completing batch %v in %s: %w", b.ID, s.cfg.Destination, err)
 	}
-	s.raise(&s.whole, m.seq+1)
+	s.update(func(p *progress) { p.madeWhole(m.seq) })
 	return true, found(ctx, b, m)
 }
 
 // passed tells whether the cursor has passed a batch. The batch's manifest may then be gone. If
 // one exists, a deposed leader may have written it late.
 func (s *Sink) passed(v *view, seq uint64) bool {
-	cursor, _ := s.progress()
-	return seq < max(cursor, v.cursor)
+	return seq < max(s.progress().cursor, v.cursor)
 }
 
 // publish commits the batch with a manifest, and completes the uploads. It returns the manifest
 // that came first, or nil if the cursor has passed the batch.
 func (s *Sink) publish(ctx context.Context, ours *manifest) (first *manifest, err error) {
-	v, err := s.verify(ctx, ours.seq)
+	v, err := s.verify(ctx, 0)
 	if err != nil || s.passed(v, ours.seq) {
 		s.abandon(ctx, ours, nil)
 		return nil, err
+	}
+	if at := s.update(func(p *progress) { p.offered = max(p.offered, ours.seq) }); at.whole < ours.seq {
+		ours.First = at.whole
 	}
 	content, err := json.Marshal(ours)
 	if err != nil {
@@ -124,7 +131,7 @@ func (s *Sink) publish(ctx context.Context, ours *manifest) (first *manifest, er
 	}
 	// The put also succeeds if an earlier manifest was written and already deleted. Only a new
 	// listing can detect that.
-	if v, err = s.verify(ctx, ours.seq+1); err != nil {
+	if v, err = s.verify(ctx, ours.seq); err != nil {
 		return nil, err
 	}
 	if s.passed(v, ours.seq) {
@@ -144,6 +151,6 @@ func (s *Sink) publish(ctx context.Context, ours *manifest) (first *manifest, er
 	if err := s.complete(ctx, first); err != nil {
 		return nil, err
 	}
-	s.raise(&s.whole, ours.seq+1)
+	s.update(func(p *progress) { p.madeWhole(ours.seq) })
 	return first, nil
 }

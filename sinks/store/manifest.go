@@ -23,6 +23,8 @@ type manifest struct {
 	Format int `json:"format"`
 	// Term is the writer's term.
 	Term uint64 `json:"term"`
+	// First is the lowest number that the manifest stands for, if numbers have jumped.
+	First uint64 `json:"first,omitempty"`
 	// LastRefusal is record.Batch.LastRefusal after the writer's settle.
 	LastRefusal uint64   `json:"lastRefusal"`
 	Files       []Upload `json:"files"`
@@ -37,6 +39,9 @@ type manifest struct {
 	// void is true if an adoption has decided that the store does not hold the batch.
 	void bool
 }
+
+// follows tells whether nothing is missing between the batches below next and the manifest.
+func (m *manifest) follows(next uint64) bool { return cmp.Or(m.First, m.seq) <= next }
 
 // readManifest returns the manifest that commits a batch. It returns nil if the cursor has passed
 // the batch. The object may then be gone, or a deposed leader may have written it late.
@@ -55,7 +60,7 @@ func (s *Sink) readManifest(ctx context.Context, seq uint64, revision int) (*man
 	}
 	for _, u := range slices.Concat(m.Files, m.Replaces) {
 		if id, ok := format.BatchOf(u.Name); !ok || id != s.batchID(seq) {
-			return nil, sinks.Permanent(fmt.Errorf("%s lists a file that is not of its batch: restore it, or %s", name, sinks.Elsewhere(s.cfg.FolderKey)))
+			return nil, sinks.Permanent(fmt.Errorf("%s lists a file that is not of its batch: restore it, or %s", name, sinks.Elsewhere(s.cfg.folderKeys())))
 		}
 	}
 	m.void = v.voids(m)
@@ -131,8 +136,8 @@ func (s *Sink) completeAll(ctx context.Context, v *view, from, to uint64) (whole
 		if err != nil && !errors.Is(err, errLost) {
 			return 0, fmt.Errorf("completing batch %v: %w", s.batchID(seq), err)
 		}
-		if err == nil && seq == whole {
-			whole++
+		if err == nil && (seq == whole || m != nil && m.follows(whole)) {
+			whole = seq + 1
 		}
 	}
 	return whole, nil

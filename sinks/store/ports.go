@@ -48,7 +48,8 @@ type Uploads interface {
 	// same size. After an error it may go on reading content.
 	PutPart(ctx context.Context, name, id string, number int, content []byte) (tag string, err error)
 	// Complete makes the object. It gives ErrExists if the name is taken. It gives ErrNotFound if
-	// the upload or one of its parts is gone, as it is after an earlier Complete.
+	// the upload or one of its parts is gone, as it is after an earlier Complete. It also gives
+	// ErrNotFound if the store asks for a new upload.
 	Complete(ctx context.Context, u Upload) error
 	// Abort discards an upload. A missing upload is not an error.
 	Abort(ctx context.Context, u Upload) error
@@ -62,6 +63,15 @@ type Uploads interface {
 type Sequential interface {
 	// PutLastPart replaces PutPart for the last part. It makes all parts durable.
 	PutLastPart(ctx context.Context, name, id string, number int, content []byte) (tag string, err error)
+}
+
+// Versioned is an optional part of a [Store] in which a delete can leave a marker, which each later
+// listing has to pass.
+type Versioned interface {
+	// KeepsVersions tells whether there may be such markers. It sends no request.
+	KeepsVersions() bool
+	// ListAfter is List for the names that sort after a name.
+	ListAfter(ctx context.Context, prefix, after string) iter.Seq2[string, error]
 }
 
 // Upload is one file on its way into the store.

@@ -42,7 +42,7 @@ func (s *Sink) remember(m *manifest) {
 	defer s.mu.Unlock()
 	s.positions[manifestID{m.seq, m.revision}] = m.Positions
 	maps.DeleteFunc(s.positions, func(id manifestID, _ string) bool {
-		return id.seq < s.cursor || id.seq+keptManifests <= m.seq
+		return id.seq < s.at.cursor || id.seq+keptManifests <= m.seq
 	})
 }
 
@@ -65,12 +65,21 @@ func (s *Sink) positionsAfter(ctx context.Context, v *view, seq uint64) (string,
 	return m.Positions, nil
 }
 
+// positionsBelow returns the newest stored positions below a batch. They hold for that batch too,
+// if the batches in between were empty.
+func (s *Sink) positionsBelow(ctx context.Context, v *view, next uint64) (string, error) {
+	if seq := v.newestBelow(next); seq > 0 {
+		return s.positionsAfter(ctx, v, seq)
+	}
+	return s.positionsAtCursor(ctx, v)
+}
+
 // positionsAtCursor reads the positions of the view's cursor.
 func (s *Sink) positionsAtCursor(ctx context.Context, v *view) (string, error) {
 	if v.cursor == 0 {
 		return "", nil
 	}
-	e := entry{kind: cursorKind, lane: s.id.Lane, number: v.cursor}
+	e := s.cursorEntry(v.cursor)
 	if revision := v.highest(positionsKind); revision > 0 {
 		e = s.entryAt(positionsKind, v.cursor, revision)
 	}

@@ -14,7 +14,7 @@
 // The sink uploads the files of a batch, but does not yet complete the uploads. After settle, it
 // puts the batch's manifest, unless one exists. The manifest lists the uploads, and its name does
 // not depend on the format. So the first manifest decides the batch's content. Only the uploads in
-// that manifest are ever completed, by any sink that finds it. sinks/file/DESIGN.md explains why a
+// that manifest are ever completed, by any sink that finds it. DESIGN.md explains why a
 // crash at any step is safe.
 package store
 
@@ -37,7 +37,8 @@ const DefaultPartBytes = 8 << 20
 // Config is the argument of [New].
 type Config struct {
 	Store Store
-	// State is the folder that holds _forebay/. With nil, that is Store.
+	// State is the folder that holds _forebay/. With nil, that is Store. Otherwise it must be
+	// another folder, and the names of the files get a tag of the log.
 	State Store
 	// FolderKey is the key that names the folder, for messages. The default is "prefix".
 	FolderKey string
@@ -65,12 +66,7 @@ type Sink struct {
 
 	// mu guards the rest. It is never held during a call of the store.
 	mu sync.Mutex
-	// cursor is the highest cursor that we have put. It is set before any delete below it.
-	cursor uint64
-	// whole is the first batch that we do not know to be whole in the store.
-	whole uint64
-	// tried is the newest batch that may have a manifest, as far as we know.
-	tried uint64
+	at progress
 	// littered holds the batches that may have left uploads behind.
 	littered map[uint64]bool
 	// positions holds those of the newest manifests.
@@ -125,7 +121,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 }
 
 func (s *Sink) reset(id sinks.Identity) {
-	s.id, s.cursor, s.whole, s.tried = id, 0, 0, 0
+	s.id, s.at = id, progress{}
 	s.littered, s.positions = map[uint64]bool{}, map[manifestID]string{}
 }
 
@@ -137,27 +133,33 @@ func (s *Sink) openLane(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.tried = v.newest()
-	advice := sinks.Elsewhere(s.cfg.FolderKey)
+	newest := v.newest()
+	advice := sinks.Elsewhere(s.cfg.folderKeys())
 	if !s.id.Claimed {
-		advice = "if the sink was removed and added again, move everything out of the prefix, " +
-			"also _forebay/, and try again: the log then fills it; or " + advice
+		advice = "if the sink was removed and added again, move everything out of the " + s.cfg.folderKeys() +
+			", also _forebay/, and try again: the log then fills it; or " + advice
 	}
-	if err := cmp.Or(s.id.CheckNext(v.cursor, advice), s.id.CheckHeld(s.tried, advice)); err != nil {
+	if err := cmp.Or(s.id.CheckNext(v.cursor, advice), s.id.CheckHeld(newest, advice)); err != nil {
 		return err
 	}
-	s.cursor = v.cursor
-	has, err := s.completeAll(ctx, v, cmp.Or(v.cursor, s.id.Next.Seq), s.tried+1)
+	s.at = progress{cursor: v.cursor, offered: newest, tried: newest}
+	has, err := s.completeAll(ctx, v, cmp.Or(v.cursor, s.id.Next.Seq), newest+1)
 	if err != nil {
 		return err
 	}
 	if v.cursor == 0 {
 		has = 0 // nothing says which earlier batches it has
 	}
-	if err := s.id.CheckHas(has); err != nil {
+	positions := s.id.Positions
+	if s.id.Unmarked > 0 && s.id.Unmarked <= has && has < s.id.Next.Seq { // the rest was empty
+		if has = s.id.Next.Seq; positions == "" {
+			positions, err = s.positionsBelow(ctx, v, has)
+		}
+	}
+	if err := cmp.Or(err, s.id.CheckHas(has)); err != nil {
 		return err
 	}
-	if err := s.moveCursor(ctx, v, s.id.Next.Seq, s.id.Positions); err != nil {
+	if err := s.moveCursor(ctx, v, s.id.Next.Seq, positions); err != nil {
 		return err
 	}
 	if err := s.restate(ctx); err != nil {
@@ -169,21 +171,15 @@ func (s *Sink) openLane(ctx context.Context) error {
 
 // Close implements [sinks.Sink].
 func (s *Sink) Close() error {
+	if s.open {
+		s.catchUp()
+	}
 	s.open = false
 	s.store.Close()
 	if s.cfg.State != nil {
 		s.state.Close()
 	}
 	return nil
-}
-
-// Watch checks the store while nothing is delivered.
-func (s *Sink) Watch(ctx context.Context) error {
-	if !s.open {
-		return sinks.ErrNotOpen
-	}
-	_, err := s.verify(ctx, 0)
-	return err
 }
 
 // batchID names a batch of the lane.
@@ -196,19 +192,4 @@ func (s *Sink) discreet(err error) error {
 		return err
 	}
 	return s.cfg.Format.Discreet(err)
-}
-
-// progress returns the fields cursor and whole.
-func (s *Sink) progress() (cursor, whole uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.cursor, s.whole
-}
-
-// raise sets a field that mu guards to at least a value, and returns what it was.
-func (s *Sink) raise(field *uint64, to uint64) (was uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	was, *field = *field, max(*field, to)
-	return was
 }

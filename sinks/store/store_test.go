@@ -419,15 +419,6 @@ func TestALateAttemptOfTheSameTerm(t *testing.T) {
 	tidy(t, s)
 }
 
-func TestABatchOverAHoleIsNotPublished(t *testing.T) {
-	s := storetest.NewMemory()
-	if err := opened(t, s, parquet, 1, 1).Deliver(t.Context(), batch(1, 2), sinktest.Accept); err == nil {
-		t.Error("batch 2 was delivered before batch 1")
-	}
-	holds(t, s, 1, 0)
-	tidy(t, s)
-}
-
 func TestAFolderThatQuotesARecordStaysPrivate(t *testing.T) {
 	failing := instead(storetest.NewMemory(), storetest.Part, func(context.Context, func(context.Context) error) error {
 		return errors.New("PUT /part=1/batch-0-1: connection reset")

@@ -5,16 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"iter"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"forebay/sinks"
 )
 
+// OwnFolder holds the sink's own objects.
+const OwnFolder = "_forebay/"
+
 // These name the sink's own objects. Spark and Athena skip names that begin with an underscore.
 // Some readers check only folder names and some only file names, so both begin with an underscore.
 const (
-	ownPrefix = "_forebay/_"
+	ownPrefix = OwnFolder + "_"
 
 	ownerKind    = "owner"
 	termKind     = "term"
@@ -60,6 +66,10 @@ func (s *Sink) termEntry() entry {
 	return entry{termKind, s.id.Lane, s.id.Term, fmt.Sprintf("%08x", tag)}
 }
 
+func (s *Sink) cursorEntry(next uint64) entry {
+	return entry{kind: cursorKind, lane: s.id.Lane, number: next}
+}
+
 func (s *Sink) manifestName(seq uint64, revision int) string {
 	return entry{manifestKind, s.id.Lane, seq, strconv.Itoa(revision)}.name()
 }
@@ -76,13 +86,40 @@ type view struct {
 	entries      []entry
 	term, cursor uint64
 	hasOurTerm   bool
+	// cursorExpired is true if only a positions object shows the cursor.
+	cursorExpired bool
 	// manifests holds the highest revision for each batch.
 	manifests map[uint64]int
 }
 
+// ownNames lists the sink's own objects. In a store with versions, an open sink steps over all that
+// it has deleted, and so leaves out the cursors and manifests of other lanes.
+func (s *Sink) ownNames(ctx context.Context) iter.Seq2[string, error] {
+	versioned, ok := s.state.(Versioned)
+	if !ok || !s.open || !versioned.KeepsVersions() {
+		return s.state.List(ctx, ownPrefix)
+	}
+	type span struct{ prefix, after string }
+	current := func(kind string) span {
+		last := entry{kind: kind, lane: s.id.Lane, number: s.progress().tidied - 1}
+		return span{fmt.Sprintf("%s%s-%d-", ownPrefix, kind, s.id.Lane), last.name()}
+	}
+	// The owner and all other kinds sort after the manifests.
+	spans := []span{current(cursorKind), current(manifestKind), {ownPrefix, ownPrefix + ownerKind}}
+	return func(yield func(string, error) bool) {
+		for _, span := range spans {
+			for name, err := range versioned.ListAfter(ctx, span.prefix, span.after) {
+				if !yield(name, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
+}
+
 func (s *Sink) look(ctx context.Context) (*view, error) {
 	v, ours := &view{lanes: map[uint32]bool{}, manifests: map[uint64]int{}}, s.termEntry()
-	for name, err := range s.state.List(ctx, ownPrefix) {
+	for name, err := range s.ownNames(ctx) {
 		if err != nil {
 			return nil, fmt.Errorf("listing the sink's own objects: %w", err)
 		}
@@ -94,7 +131,7 @@ func (s *Sink) look(ctx context.Context) (*view, error) {
 		case ownerKind:
 			v.owner = max(v.owner, e.number)
 			continue
-		case cursorKind:
+		case cursorKind, positionsKind:
 			v.anyCursor = name
 		}
 		v.lanes[e.lane] = true
@@ -105,8 +142,8 @@ func (s *Sink) look(ctx context.Context) (*view, error) {
 		switch revision, err := strconv.Atoi(e.rest); {
 		case e.kind == termKind && e.rest == ours.rest:
 			v.term, v.hasOurTerm = max(v.term, e.number), v.hasOurTerm || e == ours
-		case e.kind == cursorKind:
-			v.cursor = max(v.cursor, e.number)
+		case e.kind == cursorKind && e.number >= v.cursor, e.kind == positionsKind && e.number > v.cursor:
+			v.cursor, v.cursorExpired = e.number, e.kind == positionsKind
 		case e.kind == manifestKind && err == nil:
 			v.manifests[e.number] = max(v.manifests[e.number], revision)
 		}
@@ -115,34 +152,33 @@ func (s *Sink) look(ctx context.Context) (*view, error) {
 }
 
 // newest returns the newest batch that has a manifest at or above the cursor, or 0.
-func (v *view) newest() (newest uint64) {
+func (v *view) newest() uint64 { return v.newestBelow(math.MaxUint64) }
+
+func (v *view) newestBelow(end uint64) (newest uint64) {
 	for seq := range v.manifests {
-		if seq >= v.cursor {
+		if seq >= v.cursor && seq < end {
 			newest = max(newest, seq)
 		}
 	}
 	return newest
 }
 
-// firstReplaced returns the first batch in a range that has a later revision, or the range's end.
-// Such a batch may lack its files. An attempt may have deleted the old files, and been cancelled
-// before it completed the new ones.
-func (v *view) firstReplaced(from, to uint64) uint64 {
+// firstUnsure returns the first batch from our cursor on that may lack its files, or else to.
+// At-most-once goes on after a failed publication. And with a later revision, an attempt may have
+// deleted the old files, and been cancelled before it completed the new ones.
+func (v *view) firstUnsure(at *progress, to uint64) uint64 {
 	for seq, revision := range v.manifests {
-		if revision > 0 && seq >= from {
+		if seq >= at.cursor && (revision > 0 || !slices.Contains(at.completed, seq)) {
 			to = min(to, seq)
 		}
 	}
 	return to
 }
 
-// undecided returns the first batch at or above the cursor that has no manifest.
-func (v *view) undecided() uint64 {
-	for seq := v.cursor; ; seq++ {
-		if _, ok := v.manifests[seq]; !ok {
-			return seq
-		}
-	}
+// lacks tells whether a batch has no manifest, although the cursor has not passed it.
+func (v *view) lacks(seq uint64) bool {
+	_, decided := v.manifests[seq]
+	return seq > 0 && seq >= v.cursor && !decided
 }
 
 // maxLooks bounds the listings for one decision. A listing is not a snapshot. While the cursor
@@ -150,11 +186,11 @@ func (v *view) undecided() uint64 {
 const maxLooks = 4
 
 // verify checks that our term holds the lane, and that the store is still the one that we opened.
-// The store must have our cursor, every batch that we know to be whole, and every batch below
-// need.
+// The store must have our cursor, every batch that we know to be whole, and batch need, unless
+// that is 0.
 func (s *Sink) verify(ctx context.Context, need uint64) (*view, error) {
 	for range maxLooks {
-		cursor, whole := s.progress()
+		at := s.progress()
 		v, err := s.look(ctx)
 		switch {
 		case errors.Is(err, ErrNoBucket):
@@ -163,7 +199,7 @@ func (s *Sink) verify(ctx context.Context, need uint64) (*view, error) {
 			return nil, err
 		case v.term > s.id.Term:
 			return nil, s.fenced(v)
-		case v.owner > 0 && v.hasOurTerm && v.cursor >= cursor && v.undecided() >= max(whole, need):
+		case v.owner > 0 && v.hasOurTerm && v.cursor >= at.cursor && !v.lacks(need) && !slices.ContainsFunc(at.completed, v.lacks):
 			return v, nil
 		}
 	}

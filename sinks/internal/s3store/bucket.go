@@ -43,6 +43,8 @@ type Bucket struct {
 	amazon, secure bool
 	encryption     encrypt.ServerSide
 	storageClass   string
+	versioning     *versioning
+	logger         *slog.Logger
 }
 
 func newBucket(login *source, name, prefix string) (*Bucket, error) {
@@ -54,6 +56,7 @@ func newBucket(login *source, name, prefix string) (*Bucket, error) {
 	login.env.Logger = cmp.Or(login.env.Logger, slog.New(slog.DiscardHandler))
 	b := &Bucket{
 		name: name, folder: Folder(prefix), storageClass: s.StorageClass,
+		versioning: &versioning{}, logger: login.env.Logger,
 		amazon: strings.Contains(endpoint.Hostname(), ".amazonaws."),
 	}
 	b.secure = endpoint.Scheme == "https"
@@ -115,8 +118,23 @@ func checksum(content []byte) string {
 func (b *Bucket) PutIfAbsent(ctx context.Context, name string, content []byte) error {
 	options := ifAbsent()
 	options.ServerSideEncryption = b.encryption
-	_, err := b.client.PutObject(ctx, b.name, b.folder+name, bytes.NewReader(content), int64(len(content)), checksum(content), "", options)
-	return b.explain(err)
+	if !isOwn(name) {
+		options.StorageClass = b.storageClass
+	}
+	for try := 1; ; try++ {
+		info, err := b.client.PutObject(ctx, b.name, b.folder+name, bytes.NewReader(content), int64(len(content)), checksum(content), "", options)
+		if info.VersionID != "" && info.VersionID != "null" {
+			b.versioning.on.Store(true)
+		}
+		if !isConflict(err) || try == tries {
+			return b.explain(err)
+		}
+	}
+}
+
+// isConflict recognises a conditional write that has met another request for its name.
+func isConflict(err error) bool {
+	return minio.ToErrorResponse(err).Code == "ConditionalRequestConflict"
 }
 
 // Get implements [store.Objects].
@@ -131,8 +149,16 @@ func (b *Bucket) Get(ctx context.Context, name string) ([]byte, error) {
 
 // List implements [store.Objects].
 func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[string, error] {
+	return b.ListAfter(ctx, prefix, "")
+}
+
+// ListAfter implements [store.Versioned].
+func (b *Bucket) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		options := minio.ListObjectsOptions{Prefix: b.folder + prefix, Recursive: true, FetchOwner: new(bool)}
+		if after != "" {
+			options.StartAfter = b.folder + after
+		}
 		for object := range b.client.ListObjectsIter(ctx, b.name, options) {
 			if !yield(strings.TrimPrefix(object.Key, b.folder), b.explain(object.Err)) || object.Err != nil {
 				return
@@ -142,11 +168,6 @@ func (b *Bucket) List(ctx context.Context, prefix string) iter.Seq2[string, erro
 			yield("", context.Cause(ctx))
 		}
 	}
-}
-
-// Delete implements [store.Objects].
-func (b *Bucket) Delete(ctx context.Context, name string) error {
-	return unlessMissing(b.explain(b.client.RemoveObject(ctx, b.name, b.folder+name, minio.RemoveObjectOptions{})))
 }
 
 func unlessMissing(err error) error {
@@ -183,6 +204,9 @@ func (b *Bucket) Complete(ctx context.Context, u store.Upload) error {
 		parts[i] = minio.CompletePart{PartNumber: i + 1, ETag: tag}
 	}
 	_, err := b.client.CompleteMultipartUpload(ctx, b.name, b.folder+u.Name, u.ID, parts, ifAbsent())
+	if isConflict(err) { // Amazon asks for a new upload
+		err = fmt.Errorf("%w: ConditionalRequestConflict", store.ErrNotFound)
+	}
 	return b.explain(err)
 }
 
@@ -242,7 +266,7 @@ func (b *Bucket) translate(err error) error {
 	switch answer.Code {
 	case "PreconditionFailed":
 		return store.ErrExists
-	case "NoSuchKey", "NoSuchUpload", "InvalidPart":
+	case "NoSuchKey", "NoSuchVersion", "NoSuchUpload", "InvalidPart":
 		return fmt.Errorf("%w: %s", store.ErrNotFound, answer.Code)
 	case "NoSuchBucket":
 		return store.ErrNoBucket
@@ -250,7 +274,7 @@ func (b *Bucket) translate(err error) error {
 		b.credentials.Expire()
 		advice = "the store does not accept the credentials: correct them"
 	case "AccessDenied":
-		advice = "the credentials may not do this: allow them to list, get, put and delete under the prefix"
+		advice = "the credentials may not do this: allow them to list, get, put and delete under the prefix, and to use its KMS key if it has one"
 	case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
 		advice = "the bucket is in another region: correct region"
 	case "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded", "QuotaExceeded", "InsufficientCapacity":

@@ -1,9 +1,12 @@
 package s3store
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -68,6 +71,73 @@ func TestCredentials(t *testing.T) {
 	gives("named")
 	s.RoleARN, s.ExternalID = "arn:aws:iam::1:role/writer", "external"
 	gives("AssumeRole")
+}
+
+// withMock sends all logins to the mock, and sets up a file of profiles.
+func withMock(t *testing.T, profiles string) *Access {
+	t.Helper()
+	server, file := httptest.NewServer(http.HandlerFunc(mock)), filepath.Join(t.TempDir(), "config")
+	t.Cleanup(server.Close)
+	must(t, os.WriteFile(file, []byte(profiles), 0o600))
+	t.Setenv("AWS_CONFIG_FILE", file)
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.URL)
+	t.Setenv("AWS_ENDPOINT_URL_STS", server.URL)
+	return &Access{Endpoint: server.URL}
+}
+
+func TestTheChainOfTheSDK(t *testing.T) {
+	const role = "arn:aws:iam::1:role/writer"
+	withMock(t, "[profile base]\naws_access_key_id = base\naws_secret_access_key = s\n"+
+		"[profile role]\nsource_profile = base\nexternal_id = external\nrole_arn = "+role+"\n")
+	for a, want := range map[Access]string{
+		{}:                                 "the AWS SDK gets no credentials",
+		{Profile: "missing"}:               "reading the configuration",
+		{Profile: "base"}:                  "base",
+		{Profile: "role"}:                  "AssumeRole",
+		{AccessKey: "own", SecretKey: "s"}: "own",
+		{Profile: "base", RoleARN: role, ExternalID: "external"}: "AssumeRole",
+	} {
+		a.Credentials = sdkChain
+		got, err := bucketOf(t, &a).credentials.GetWithContext(nil)
+		if err == nil && got.AccessKeyID != want || err != nil && !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("got the key %q and %v, want %q", got.AccessKeyID, err, want)
+		}
+	}
+}
+
+func TestABrokenProfileIsReported(t *testing.T) {
+	var logged strings.Builder
+	a := withMock(t, "[default]\naws_secret_access_key hidden\n")
+	b, err := a.Open(sinks.Env{Logger: slog.New(slog.NewTextHandler(&logged, nil))}, "lake", "")
+	must(t, err)
+	_, err = b.credentials.GetWithContext(nil)
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "")
+	if got, err := b.credentials.GetWithContext(nil); got.AccessKeyID != "instance" {
+		t.Errorf("got the key %q and %v", got.AccessKeyID, err)
+	}
+	for _, said := range []string{fmt.Sprint(err), logged.String()} {
+		if !strings.Contains(said, "key = value") || strings.Contains(said, "hidden") {
+			t.Errorf("it says %q", said)
+		}
+	}
+}
+
+func TestVendedKeysComeAfterConfiguredOnes(t *testing.T) {
+	said := map[string]string{"s3.endpoint": "http://127.0.0.1:1", "s3.secret-access-key": "s"}
+	for a, want := range map[Access]string{{}: "first second ", {AccessKey: "own", SecretKey: "s"}: "own own "} {
+		s, err := a.OpenLocation(t.Context(), sinks.Env{}, &url.URL{Scheme: "s3", Host: "lake", Path: "/a/b"},
+			func(context.Context) (map[string]string, error) { return said, nil })
+		must(t, err)
+		b, got := s.(*Bucket), ""
+		for _, said["s3.access-key-id"] = range []string{"first", "second"} {
+			keys, err := b.credentials.GetWithContext(nil)
+			must(t, err)
+			got += keys.AccessKeyID + " "
+		}
+		if got != want || b.folder != "a/b/" || b.client.EndpointURL().Port() != "1" {
+			t.Errorf("got the keys %q for %s at %s", got, b.folder, b.client.EndpointURL())
+		}
+	}
 }
 
 func TestSecretsAreReadAgain(t *testing.T) {
