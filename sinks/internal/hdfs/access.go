@@ -1,0 +1,161 @@
+package hdfs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"os/user"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/internal/storekind"
+	"forebay/sinks/store"
+)
+
+const (
+	apiPath      = "/webhdfs/v1"
+	defaultUmask = "022"
+	// These are the NameNode's default ports since Hadoop 3.
+	httpPort, httpsPort = "9870", "9871"
+)
+
+// Access holds the keys that say how to reach HDFS, and how to make files there.
+type Access struct {
+	NameNodes   []string           `toml:"nameNodes" since:"0.4"`
+	TLS         *setting.ClientTLS `toml:"tls,omitempty" since:"0.4"`
+	User        string             `toml:"user,omitempty" since:"0.4"`
+	Password    setting.Secret     `toml:"password,omitempty" since:"0.4"`
+	Kerberos    *setting.Kerberos  `toml:"kerberos,omitempty" since:"0.4"`
+	Replication int                `toml:"replication,omitempty" since:"0.4"`
+	Umask       string             `toml:"umask,omitempty" since:"0.4"`
+}
+
+// ValidateAccess reports the broken rules. The zero value breaks none.
+func (a *Access) ValidateAccess(report setting.Report) {
+	plain := false
+	for _, address := range a.NameNodes {
+		if u, err := parseAddress(address); err != nil {
+			report("nameNodes", "%v", err)
+		} else if u.Scheme == "http" {
+			plain = true
+		}
+	}
+	a.TLS.Validate(report.Under("tls"))
+	if a.TLS != nil && plain {
+		report("tls", "has no effect on an address that begins with http: remove it, or use https")
+	}
+	switch {
+	case a.Kerberos != nil && a.User == "":
+		report("kerberos", `goes with user, the principal, such as "forebay@EXAMPLE.COM"`)
+	case a.Kerberos != nil && (a.Kerberos.Keytab == "") == (a.Password == ""):
+		report("kerberos", "want either kerberos.keytab or password")
+	case a.Password != "" && a.User == "":
+		report("password", "goes with user")
+	case a.sendsPassword() && plain:
+		report("password", "%v", errClearText)
+	}
+	setting.Within(report, "replication", a.Replication, 0, 512, "0", "512")
+	if _, err := a.umask(); err != nil {
+		report("umask", "%v", err)
+	}
+}
+
+var errClearText = errors.New("would be sent in the clear: use https, or add the table kerberos if it is a principal's password")
+
+// sendsPassword tells whether the login is HTTP's basic one, as Knox has it.
+func (a *Access) sendsPassword() bool { return a.Password != "" && a.Kerberos == nil }
+
+func (a *Access) umask() (uint64, error) {
+	mask, err := strconv.ParseUint(cmp.Or(a.Umask, defaultUmask), 8, 6)
+	if err != nil {
+		return 0, fmt.Errorf(`%q is not a umask that leaves the owner all rights: want "000" to "077"`, a.Umask)
+	}
+	return mask, nil
+}
+
+// userName chooses the user as Hadoop's own client does.
+func (a *Access) userName() (string, error) {
+	if name := cmp.Or(a.User, os.Getenv("HADOOP_USER_NAME")); name != "" {
+		return name, nil
+	}
+	current, err := user.Current()
+	if err != nil {
+		return "", fmt.Errorf("is required, because the user of this process has no name: %w", err)
+	}
+	return current.Username, nil
+}
+
+// parseAddress returns the address without the path of the API. Its error quotes only the host,
+// because the rest might hold a password.
+func parseAddress(address string) (*url.URL, error) {
+	u, err := url.Parse(address)
+	if err != nil || u.Hostname() == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+		return nil, errAddress
+	}
+	switch u.Scheme {
+	case "http", "https":
+		u.Path = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), apiPath)
+		return u, nil
+	case "hdfs":
+		return nil, fmt.Errorf("hdfs:// is Hadoop's RPC, and the sink speaks WebHDFS: want dfs.namenode.http-address of each NameNode, such as %q", webAddress(u, false))
+	case "webhdfs", "swebhdfs":
+		return nil, fmt.Errorf("write the %s:// address as %q", u.Scheme, webAddress(u, false))
+	}
+	return nil, errAddress
+}
+
+var errAddress = errors.New(`want http or https, a host and a port, such as "http://nn1.example.com:9870"`)
+
+// webAddress returns the usual address of WebHDFS for one of Hadoop's locations.
+func webAddress(location *url.URL, secure bool) string {
+	scheme, port := "http://", httpPort
+	if secure || location.Scheme == "swebhdfs" {
+		scheme, port = "https://", httpsPort
+	}
+	if location.Scheme != "hdfs" {
+		port = cmp.Or(location.Port(), port)
+	}
+	return scheme + net.JoinHostPort(location.Hostname(), port)
+}
+
+var badDir = regexp.MustCompile(`^[^/]|/\.{0,2}/|[\x00-\x1f:]`)
+
+func checkDir(dir string) error {
+	if _, rest, pasted := strings.Cut(dir, "://"); pasted {
+		_, rest, _ = strings.Cut(rest, "/")
+		return fmt.Errorf("want the path alone, %q, and the address in nameNodes", "/"+rest)
+	}
+	if badDir.MatchString(strings.TrimSuffix(dir, "/") + "/") {
+		return fmt.Errorf(`%q is not a directory of HDFS: want an absolute path without colons, such as "/data/clicks"`, dir)
+	}
+	return nil
+}
+
+// OpenLocation gives the directory at a location such as hdfs://ns/a/b. Without NameNodes, it asks
+// the location's host. Catalogs vend no credentials for HDFS.
+func (a *Access) OpenLocation(_ context.Context, env sinks.Env, location *url.URL, _ storekind.Vended) (store.Store, error) {
+	access := *a
+	if len(a.NameNodes) == 0 {
+		if location.Hostname() == "" {
+			return nil, fmt.Errorf("%s names no NameNode: set nameNodes", location.Redacted())
+		}
+		access.NameNodes = []string{webAddress(location, a.TLS != nil)}
+	}
+	if err := checkDir(location.Path); err != nil {
+		return nil, err
+	}
+	fs, err := newFileSystem(&access, env)
+	if err != nil {
+		return nil, err
+	}
+	dir := path.Join("/", location.Path)
+	return newFolder(fs, dir, dir), nil
+}

@@ -1,0 +1,99 @@
+package hdfs
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"forebay/sinks/store"
+)
+
+var (
+	errNoWebHDFS = errors.New("this is not WebHDFS: nameNodes wants a NameNode's web address, usually port 9870, or that of HttpFS or Knox")
+	errBrokeOff  = errors.New("the transfer broke off")
+)
+
+// remoteError is an exception of Hadoop. Its message may name a file.
+type remoteError struct {
+	Exception string `json:"exception"`
+	Message   string `json:"message"`
+}
+
+// advice says what to do about an exception. DataNodes and HttpFS wrap the NameNode's exceptions
+// in others, so the message counts too.
+var advice = []struct{ sign, text string }{
+	{"state standby", "list every NameNode in nameNodes"},
+	{"safe mode", "delivery goes on when the NameNode leaves safe mode"},
+	{"DiskSpace quota", "raise the quota or delete files; each open file counts as a whole block"},
+	{"NameSpace quota", "raise the quota or delete files; gather makes fewer of them"},
+	{"directory item limit", "spread the files over folders with path, and set gather"},
+	{"encryption zone", "dir and stateDir must lie in the same encryption zone"},
+	{"Permission denied", "give the user the directory with `hdfs dfs -mkdir -p` and `-chown`, or set another user"},
+}
+
+func (e *remoteError) Error() string {
+	message, _, _ := strings.Cut(e.Message, "\n\tat ") // Java's stack
+	text := fmt.Sprintf("HDFS answers %s: %.400s", e.Exception, strings.Join(strings.Fields(message), " "))
+	for _, a := range advice {
+		if strings.Contains(message, a.sign) {
+			return strings.TrimSuffix(text, ".") + ": " + a.text
+		}
+	}
+	return text
+}
+
+// Is counts only Hadoop's own word as a missing file. A bare 404 may come from any server.
+func (e *remoteError) Is(target error) bool {
+	return target == store.ErrNotFound && e.Exception == "FileNotFoundException"
+}
+
+// inactive tells whether another NameNode might serve. One that starts asks for a retry.
+func (e *remoteError) inactive() bool {
+	switch e.Exception {
+	case "StandbyException", "ObserverRetryOnActiveException":
+		return true
+	case "RetriableException":
+		return !strings.Contains(e.Message, "safe mode")
+	case "SecurityException":
+		return strings.Contains(e.Message, "StandbyException")
+	}
+	return e.Message == "Namesystem has not been initialized yet."
+}
+
+// failure explains an answer. It quotes no page, because those repeat the request's address.
+func failure(answer *http.Response, l *login) error {
+	body, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
+	var said struct{ RemoteException *remoteError }
+	switch status := answer.StatusCode; {
+	case json.Unmarshal(body, &said) == nil && said.RemoteException != nil:
+		return said.RemoteException
+	case status == http.StatusUnauthorized || status == http.StatusForbidden:
+		return l.refused(answer)
+	case bytes.Contains(body, []byte("Hadoop IPC port")):
+		return errors.New("this is Hadoop's RPC port: nameNodes wants dfs.namenode.http-address, usually port 9870")
+	case status == http.StatusNotFound || status < http.StatusBadRequest:
+		return fmt.Errorf("it answers HTTP %d, so %w", status, errNoWebHDFS)
+	default:
+		return fmt.Errorf("%s answers HTTP %d %s", answer.Request.URL.Host, status, http.StatusText(status))
+	}
+}
+
+// nameless marks an error about a temporary file, whose name quotes no record.
+func nameless(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &store.NamelessError{Err: err}
+}
+
+// namelessUnlessRemote marks an error about a batch's file, unless Hadoop wrote its text.
+func namelessUnlessRemote(err error) error {
+	if _, remote := errors.AsType[*remoteError](err); remote {
+		return err
+	}
+	return nameless(err)
+}

@@ -1,0 +1,204 @@
+package hdfs
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"path"
+	"strconv"
+	"strings"
+	"sync"
+
+	"forebay/sinks"
+	"forebay/sinks/store"
+)
+
+// fileSystem has the operations of WebHDFS, on absolute paths.
+type fileSystem struct {
+	client      *client
+	replication int
+	umask       uint64
+	// warnOfHTTPFS logs once.
+	warnOfHTTPFS func()
+}
+
+func newFileSystem(a *Access, env sinks.Env) (*fileSystem, error) {
+	umask, err := a.umask()
+	if err != nil {
+		return nil, &sinks.SettingError{Key: "umask", Err: err}
+	}
+	c, err := newClient(a, env)
+	if err != nil {
+		return nil, err
+	}
+	logger := cmp.Or(env.Logger, slog.New(slog.DiscardHandler))
+	return &fileSystem{client: c, replication: a.Replication, umask: umask, warnOfHTTPFS: sync.OnceFunc(func() {
+		logger.Warn("HttpFS cannot ask for a sync, so a power cut may lose delivered files: make sure that the DataNodes have dfs.datanode.synconclose = true")
+	})}, nil
+}
+
+// status describes a file or a directory.
+type status struct {
+	Name   string `json:"pathSuffix"`
+	Type   string `json:"type"`
+	Length int64  `json:"length"`
+	// Modified is in milliseconds since 1970.
+	Modified int64 `json:"modificationTime"`
+}
+
+// result is the answer to a short operation. One field is set.
+type result struct {
+	Boolean    *bool
+	FileStatus *status
+}
+
+func (fs *fileSystem) call(ctx context.Context, o operation) (r result, err error) {
+	answer, err := fs.client.ask(ctx, o) //nolint:bodyclose // discard closes it
+	if err != nil {
+		return r, err
+	}
+	defer discard(answer)
+	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
+	if err == nil && json.Unmarshal(body, &r) != nil {
+		err = errNoWebHDFS
+	}
+	return r, err
+}
+
+// change runs an operation that answers whether it has done anything.
+func (fs *fileSystem) change(ctx context.Context, o operation) (bool, error) {
+	r, err := fs.call(ctx, o)
+	if err != nil || r.Boolean == nil {
+		return false, cmp.Or(err, errNoWebHDFS)
+	}
+	return *r.Boolean, nil
+}
+
+func (fs *fileSystem) size(ctx context.Context, file string) (int64, error) {
+	r, err := fs.call(ctx, newOperation(http.MethodGet, "GETFILESTATUS", file))
+	if err != nil || r.FileStatus == nil {
+		return 0, cmp.Or(err, errNoWebHDFS)
+	}
+	return r.FileStatus.Length, nil
+}
+
+// remove deletes a file, even while a dead writer holds its lease. It may be missing.
+func (fs *fileSystem) remove(ctx context.Context, file string) error {
+	_, err := fs.change(ctx, newOperation(http.MethodDelete, "DELETE", file))
+	return err
+}
+
+func (fs *fileSystem) mode(full uint64) string { return strconv.FormatUint(full&^fs.umask, 8) }
+
+func (fs *fileSystem) makeDirs(ctx context.Context, dir string) error {
+	_, err := fs.change(ctx, newOperation(http.MethodPut, "MKDIRS", dir).with("permission", fs.mode(0o777)))
+	return err
+}
+
+// makeDirsBelow makes each level by itself, because HDFS gives the mode only to the last.
+func (fs *fileSystem) makeDirsBelow(ctx context.Context, top, dir string) error {
+	if len(dir) > len(top) {
+		if err := fs.makeDirsBelow(ctx, top, path.Dir(dir)); err != nil {
+			return err
+		}
+	}
+	return fs.makeDirs(ctx, dir)
+}
+
+// rename moves a file to a name below top. It gives ErrExists if that is taken, and ErrNotFound if
+// the file is gone. HDFS answers just "false" to both, and to a missing directory.
+func (fs *fileSystem) rename(ctx context.Context, from, top, name string) error {
+	to := path.Join(top, name)
+	for range 3 { // a consumer may remove empty directories
+		done, err := fs.change(ctx, newOperation(http.MethodPut, "RENAME", from).with("destination", to))
+		if done || err != nil && !errors.Is(err, store.ErrNotFound) {
+			return err
+		}
+		if _, err := fs.size(ctx, to); !errors.Is(err, store.ErrNotFound) {
+			return cmp.Or(err, store.ErrExists)
+		}
+		if _, err := fs.size(ctx, from); err != nil {
+			return err
+		}
+		if err := fs.makeDirsBelow(ctx, top, path.Dir(to)); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("HDFS refuses to rename %s: the NameNode's log says why", from)
+}
+
+// create writes and closes a new file. Without sync_block, DataNodes would answer while the file
+// is only in their memory.
+func (fs *fileSystem) create(ctx context.Context, file string, content payload) error {
+	o := newOperation(http.MethodPut, "CREATE", file).with("overwrite", "false").
+		with("createflag", "create,sync_block").with("permission", fs.mode(0o666))
+	if fs.replication > 0 {
+		o = o.with("replication", strconv.Itoa(fs.replication))
+	}
+	answer, err := fs.client.transfer(ctx, o, &content) //nolint:bodyclose // discard closes it
+	if err != nil {
+		return err
+	}
+	defer discard(answer)
+	if answer.StatusCode != http.StatusCreated {
+		return fmt.Errorf("a new file gets HTTP %d, so %w", answer.StatusCode, errNoWebHDFS)
+	}
+	if answer.Request.URL.Query().Has("data") {
+		fs.warnOfHTTPFS()
+	}
+	return nil
+}
+
+// open reads a range of a file. A length of 0 means all the rest.
+func (fs *fileSystem) open(ctx context.Context, file string, offset, length int64) (io.ReadCloser, error) {
+	o := newOperation(http.MethodGet, "OPEN", file).with("offset", strconv.FormatInt(offset, 10))
+	if length > 0 {
+		o = o.with("length", strconv.FormatInt(length, 10))
+	}
+	answer, err := fs.client.transfer(ctx, o, nil)
+	if err != nil {
+		return nil, err
+	}
+	if answer.StatusCode != http.StatusOK {
+		discard(answer)
+		return nil, fmt.Errorf("a read gets HTTP %d, so %w", answer.StatusCode, errNoWebHDFS)
+	}
+	return answer.Body, nil
+}
+
+// readDir returns the entries whose names have a prefix. A missing directory has none. HDFS bounds
+// their number, to about a million by default.
+func (fs *fileSystem) readDir(ctx context.Context, dir, prefix string) (entries []status, err error) {
+	answer, err := fs.client.ask(ctx, newOperation(http.MethodGet, "LISTSTATUS", dir)) //nolint:bodyclose // discard closes it
+	if errors.Is(err, store.ErrNotFound) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer discard(answer)
+	listing := json.NewDecoder(answer.Body)
+	for _, want := range []json.Token{json.Delim('{'), "FileStatuses", json.Delim('{'), "FileStatus", json.Delim('[')} {
+		if got, _ := listing.Token(); got != want {
+			return nil, fmt.Errorf("%s sends no listing: %w", answer.Request.URL.Host, cmp.Or(context.Cause(ctx), errNoWebHDFS))
+		}
+	}
+	for err == nil && listing.More() {
+		var entry status
+		// The listing of a file has one entry without a name.
+		if err = listing.Decode(&entry); entry.Name != "" && strings.HasPrefix(entry.Name, prefix) {
+			entries = append(entries, entry)
+		}
+	}
+	if err == nil {
+		_, err = listing.Token() // the closing bracket
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the listing from %s broke off: %w", answer.Request.URL.Host, err)
+	}
+	return entries, nil
+}

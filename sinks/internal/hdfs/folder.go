@@ -1,0 +1,186 @@
+package hdfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"path"
+
+	"forebay/internal/readback"
+	"forebay/sinks/store"
+)
+
+// maxSmall bounds a file that Get reads.
+const maxSmall = 64 << 20
+
+// folder is a directory of HDFS, as a [store.Store]. Each file gets there by a rename.
+type folder struct {
+	*staging
+	dir string
+}
+
+var (
+	_ store.Store      = (*folder)(nil)
+	_ store.Sequential = (*folder)(nil)
+	_ readback.Folder  = (*folder)(nil)
+)
+
+// newFolder keeps the temporary files below stateDir.
+func newFolder(fs *fileSystem, dir, stateDir string) *folder {
+	return &folder{staging: newStaging(fs, stateDir), dir: path.Clean(dir)}
+}
+
+// Close implements [store.Store].
+func (f *folder) Close() { f.fs.client.close() }
+
+// PutIfAbsent implements [store.Objects].
+func (f *folder) PutIfAbsent(ctx context.Context, name string, content []byte) error {
+	id, err := f.Begin(ctx, "object")
+	if err != nil {
+		return err
+	}
+	if _, err = f.PutLastPart(ctx, name, id, 1, content); err == nil {
+		err = f.fs.rename(ctx, f.file(id), f.dir, name)
+	}
+	if err != nil {
+		_ = f.fs.remove(ctx, f.file(id)) // or else tidy does
+	}
+	return err
+}
+
+// Complete implements [store.Uploads]. A file of the wrong size counts as lost: a backup may have
+// copied it while it was written.
+func (f *folder) Complete(ctx context.Context, u store.Upload) error {
+	size, err := f.fs.size(ctx, f.file(u.ID))
+	if err != nil {
+		return nameless(err)
+	}
+	if want := sizeOf(u); size != want {
+		return nameless(fmt.Errorf("%s has %d bytes instead of %d: %w", f.file(u.ID), size, want, store.ErrNotFound))
+	}
+	return namelessUnlessRemote(f.fs.rename(ctx, f.file(u.ID), f.dir, u.Name))
+}
+
+// Get implements [store.Objects].
+func (f *folder) Get(ctx context.Context, name string) ([]byte, error) {
+	body, err := f.fs.open(ctx, path.Join(f.dir, name), 0, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = body.Close() }()
+	content, err := io.ReadAll(io.LimitReader(body, maxSmall+1))
+	if len(content) > maxSmall {
+		return nil, fmt.Errorf("the file has more than %d MiB", maxSmall>>20)
+	}
+	return content, err
+}
+
+// Delete implements [store.Objects].
+func (f *folder) Delete(ctx context.Context, name string) error {
+	return namelessUnlessRemote(f.fs.remove(ctx, path.Join(f.dir, name)))
+}
+
+// List implements [store.Objects]. It leaves the temporary files out.
+func (f *folder) List(ctx context.Context, prefix string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) { f.list(ctx, prefix, yield) }
+}
+
+func (f *folder) list(ctx context.Context, prefix string, yield func(string, error) bool) (more bool) {
+	dir, start := path.Split(prefix)
+	if dir == stagingDir {
+		return true
+	}
+	entries, err := f.fs.readDir(ctx, path.Join(f.dir, dir), start)
+	if err != nil {
+		yield("", namelessUnlessRemote(err))
+		return false
+	}
+	for _, entry := range entries {
+		if entry.Type == "DIRECTORY" {
+			more = f.list(ctx, dir+entry.Name+"/", yield)
+		} else {
+			more = yield(dir+entry.Name, nil)
+		}
+		if !more {
+			return false
+		}
+	}
+	return true
+}
+
+// Walk implements readback.Folder.
+func (f *folder) Walk(ctx context.Context, each func(name string) error) error {
+	for name, err := range f.List(ctx, "") {
+		if err == nil {
+			err = each(name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// OpenFile implements readback.Folder. Reading from the start is one transfer, and so is each
+// ReadAt.
+func (f *folder) OpenFile(ctx context.Context, name string) (readback.Content, int64, error) {
+	file := path.Join(f.dir, name)
+	size, err := f.fs.size(ctx, file)
+	if err != nil {
+		return nil, 0, asNotExist(err)
+	}
+	return &download{size: size, open: func(offset, length int64) (io.ReadCloser, error) {
+		body, err := f.fs.open(ctx, file, offset, length)
+		return body, asNotExist(err)
+	}}, size, nil
+}
+
+func asNotExist(err error) error {
+	if errors.Is(err, store.ErrNotFound) {
+		return fs.ErrNotExist
+	}
+	return err
+}
+
+type download struct {
+	size int64
+	open func(offset, length int64) (io.ReadCloser, error)
+	// body is nil until the first Read.
+	body io.ReadCloser
+}
+
+func (d *download) Read(p []byte) (n int, err error) {
+	if d.body == nil {
+		if d.body, err = d.open(0, 0); err != nil {
+			return 0, err
+		}
+	}
+	return d.body.Read(p)
+}
+
+func (d *download) ReadAt(p []byte, at int64) (int, error) {
+	want := min(int64(len(p)), d.size-at)
+	if want <= 0 {
+		return 0, io.EOF
+	}
+	body, err := d.open(at, want)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = body.Close() }()
+	n, err := io.ReadFull(body, p[:want])
+	if err == nil && n < len(p) {
+		err = io.EOF
+	}
+	return n, err
+}
+
+func (d *download) Close() error {
+	if d.body == nil {
+		return nil
+	}
+	return d.body.Close()
+}

@@ -1,0 +1,137 @@
+// Package hdfs is the sink for Hadoop's file system, by WebHDFS. It also works through HttpFS and
+// Knox.
+//
+// It is a driver: package store delivers through it, exactly once. HDFS shows a file while it is
+// written. So each file is written under a temporary name, synced, and renamed. DESIGN.md explains
+// why a crash at any step is safe.
+package hdfs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/internal/storekind"
+	"forebay/sinks/store"
+)
+
+// Kind describes the HDFS sink.
+func Kind() sinks.Kind {
+	return sinks.Kind{
+		Name:            "hdfs",
+		Aliases:         []string{"webhdfs", "httpfs", "hadoop"},
+		Guarantee:       sinks.ExactlyOnce,
+		Speculates:      true,
+		TypedRows:       true,
+		WantsLargeFiles: true,
+		Defaults:        func() sinks.Settings { return defaults() },
+		Example:         example,
+	}
+}
+
+const example = `[sinks.lake]
+gather = { time = "5m", bytes = "256MiB" }  # a NameNode wants few, large files
+
+[sinks.lake.hdfs]
+nameNodes   = ["http://localhost:9870"]  # the web address of each NameNode, or of HttpFS
+dir         = "/data/clicks"             # for this sink alone
+user        = "forebay"
+format      = "parquet"                  # jsonl, csv, raw or parquet
+compression = "zstd"                     # none, gzip or zstd; for parquet also snappy
+encoding    = "utf8"                     # or json; binary records need base64
+path        = "dt={day}"
+# kerberos  = { keytab = "/etc/forebay/forebay.keytab" }
+`
+
+// Settings is the table [sinks.NAME.hdfs]. docs/sinks/hdfs.md explains the keys.
+type Settings struct {
+	Dir      string `toml:"dir" since:"0.4"`
+	StateDir string `toml:"stateDir,omitempty" since:"0.4"`
+	Access
+	storekind.Files
+}
+
+var (
+	_ sinks.ColumnSettings  = (*Settings)(nil)
+	_ sinks.OverlapSettings = (*Settings)(nil)
+)
+
+func defaults() *Settings {
+	return &Settings{Access: Access{Umask: defaultUmask}, Files: storekind.DefaultFiles()}
+}
+
+// Validate implements [sinks.Settings].
+func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
+	if len(s.NameNodes) == 0 {
+		setting.Required(report, "nameNodes", "", `["http://nn1.example.com:9870"]`)
+	}
+	setting.Required(report, "dir", s.Dir, `"/data/clicks"`)
+	if err := checkDir(s.Dir); err != nil {
+		report("dir", "%v", err)
+	} else if strings.Contains(s.Dir, "%Y") || strings.Contains(s.Dir, "{") {
+		report("dir", `is taken as it is: folders by time or topic go in path, such as "dt={day}"`)
+	}
+	if err := checkDir(s.StateDir); err != nil {
+		report("stateDir", "%v", err)
+	} else if s.StateDir != "" && s.Dir != "" && strings.HasPrefix(withSlash(s.StateDir), withSlash(s.Dir)) {
+		report("stateDir", "%q lies within dir, where loaders would read it: want a separate directory", s.StateDir)
+	}
+	if strings.Contains(placeholder.ReplaceAllString(s.Path, ""), ":") {
+		report("path", "HDFS allows no colon in a name: use a dash")
+	}
+	s.ValidateAccess(report)
+	s.ValidateFiles(setup, report)
+}
+
+var placeholder = regexp.MustCompile(`\{[^}]*\}`)
+
+func withSlash(dir string) string { return strings.TrimSuffix(dir, "/") + "/" }
+
+// destination does not depend on the order of the NameNodes.
+func (s *Settings) destination() string {
+	if len(s.NameNodes) == 0 || s.Dir == "" {
+		return ""
+	}
+	address, err := parseAddress(slices.Min(s.NameNodes))
+	if err != nil {
+		return ""
+	}
+	return "hdfs:" + strings.ToLower(address.Host) + address.Path + withSlash(s.Dir)
+}
+
+// Place implements [sinks.Settings].
+func (s *Settings) Place() sinks.Place { return sinks.Place{Key: "dir", Shared: true} }
+
+// WithColumnsOf implements [sinks.ColumnSettings]. The types change with the mapping.
+func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
+	next := *s
+	next.Types = other.(*Settings).Types
+	return &next
+}
+
+// Check implements [sinks.Settings]. It reads the certificates and the keytab.
+func (s *Settings) Check(_ context.Context, env sinks.Env) (destination string, err error) {
+	if _, bad := s.TLS.Load(); bad != nil {
+		err = &sinks.SettingError{Key: "tls", Err: bad}
+	}
+	_, badLogin := newLogin(&s.Access, env)
+	return s.destination(), errors.Join(s.CheckFiles(env), err, badLogin)
+}
+
+// New implements [sinks.Settings].
+func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
+	fs, err := newFileSystem(&s.Access, env)
+	if err != nil {
+		return nil, err
+	}
+	cfg := store.Config{Store: newFolder(fs, s.Dir, cmp.Or(s.StateDir, s.Dir)), Destination: s.destination(), FolderKey: "dir"}
+	if s.StateDir != "" {
+		cfg.State = newFolder(fs, s.StateDir, s.StateDir)
+	}
+	return s.NewSink(env, cfg)
+}
