@@ -65,6 +65,10 @@ type encoder struct {
 	// shared guards a mapper that cannot be cloned. It is nil for any other.
 	shared *sync.Mutex
 	rows   sinks.Rows
+	// shaper is nil outside a table.
+	shaper Shaper
+	// appendFolder is nil if the batch is not split.
+	appendFolder func(dst []byte, row *sinks.Row) (_ []byte, refused error)
 	// watch is nil unless the format has columns, and the batch is read for the first time.
 	watch *typed.Watch
 	// wanted tells whether a later reading writes a folder. It is nil in the first one.
@@ -77,6 +81,14 @@ func (f *Format) newEncoder() *encoder {
 		e.mapper = f.clone()
 	} else if e.mapper != nil {
 		e.shared = &f.mapping
+	}
+	if f.table != nil {
+		e.shaper = f.table.NewShaper()
+	}
+	if f.path != nil {
+		e.appendFolder = f.path.Append
+	} else if f.Splits() {
+		e.appendFolder = e.shaper.Append
 	}
 	return e
 }
@@ -105,10 +117,15 @@ func (e *encoder) add(ctx context.Context, rec *record.Record, c *chunk) (refuse
 	if refused, err = sinks.ApplyAll(ctx, e.mapper, rec, &e.rows); len(e.rows.List) == 0 {
 		return refused, err
 	}
+	if e.shaper != nil {
+		if refused, err = e.shaper.Shape(e.rows.List); refused != nil || err != nil {
+			return refused, err
+		}
+	}
 	if e.watch != nil {
 		e.observe()
 	}
-	if e.schema != nil && e.path == nil {
+	if e.schema != nil && !e.Splits() {
 		if c.columns == nil {
 			c.columns = e.schema.NewColumns()
 		}
@@ -119,7 +136,7 @@ func (e *encoder) add(ctx context.Context, rec *record.Record, c *chunk) (refuse
 	for i := 0; i < len(e.rows.List) && wanted && refused == nil; i++ {
 		if c.bytes, refused = e.appendRow(c.bytes, &e.rows.List[i]); refused != nil {
 			refused = sinks.InRow(refused, i, len(e.rows.List))
-		} else if e.path != nil {
+		} else if e.Splits() {
 			c.ends[ends+i].row = len(c.bytes)
 		}
 	}
@@ -132,12 +149,12 @@ func (e *encoder) add(ctx context.Context, rec *record.Record, c *chunk) (refuse
 // addFolders appends the folder of each row. If this reading wants one of them, all rows must be
 // encoded, because any of them can refuse the record.
 func (e *encoder) addFolders(c *chunk) (wanted bool, refused error) {
-	if e.path == nil {
+	if !e.Splits() {
 		return true, nil
 	}
 	for i := range e.rows.List {
 		start := len(c.folders)
-		if c.folders, refused = e.path.Append(c.folders, &e.rows.List[i]); refused != nil {
+		if c.folders, refused = e.appendFolder(c.folders, &e.rows.List[i]); refused != nil {
 			return false, sinks.InRow(refused, i, len(e.rows.List))
 		}
 		c.ends = append(c.ends, rowEnd{folder: len(c.folders)})

@@ -24,6 +24,8 @@ type files struct {
 	*Format
 	*tools
 	create Create
+	// spools takes the place of create in a table.
+	spools *spools
 	// sealing holds the chunks that other cores seal. They come before the rows of their parts.
 	sealing *queue
 
@@ -45,6 +47,8 @@ func (f *Format) newFiles(t *tools, create Create) *files {
 	s := &files{Format: f, tools: t, create: create, byFolder: map[string]*part{}}
 	if f.path != nil {
 		s.defaultFolder, _ = f.path.Append(nil, nil) // Parse has tried it
+	}
+	if f.Splits() {
 		return s
 	}
 	s.whole = &part{File: File{Number: 1}}
@@ -98,7 +102,9 @@ func (s *files) sort(c *chunk) error {
 		}
 		start = end
 	}
-	c.reset()
+	if c.reset(); len(s.parts) > MaxTablePartitions {
+		return ErrPartitions
+	}
 	return nil
 }
 
@@ -133,7 +139,7 @@ func (s *files) addRow(p *part, row []byte) error {
 	}
 	s.waiting += cap(rows.bytes) - before
 	switch full := s.waiting > s.waitingBytes; {
-	case len(s.open) < maxOpen && (full || len(rows.bytes) >= ChunkBytes):
+	case len(s.open) < s.maxOpen && (full || len(rows.bytes) >= ChunkBytes):
 		return s.grown(p)
 	case full:
 		s.waiting -= cap(rows.bytes)
@@ -153,7 +159,7 @@ func (s *files) wholeGrown() error {
 
 // grown opens a part, and passes its rows on if they are enough.
 func (s *files) grown(p *part) error {
-	if err := s.openPart(p); err != nil || p.rows.size() < s.sealBytes {
+	if err := s.openPart(p); err != nil || p.rows.size() < s.share() {
 		return err
 	}
 	if !s.seals() || p.rows.size() > s.sealBytes+s.chunkBytes {
@@ -166,7 +172,11 @@ func (s *files) grown(p *part) error {
 	if j == nil {
 		return s.flush(p)
 	}
-	j.part, j.rows, p.rows = p, p.rows, j.rows
+	if j.part = p; len(s.open) > maxOpen { // so many parts must not each get a job's large buffer
+		j.rows.take(&p.rows)
+	} else {
+		j.rows, p.rows = p.rows, j.rows
+	}
 	s.sealing.start(j, func() error { return s.seal(&j.rows) })
 	return nil
 }
@@ -175,6 +185,9 @@ func (s *files) grown(p *part) error {
 func (s *files) openPart(p *part) error {
 	if p.out != nil {
 		return nil
+	}
+	if s.spools != nil {
+		return s.openSpool(p)
 	}
 	file, err := s.create(p.File)
 	if err != nil {
@@ -212,9 +225,13 @@ func (s *files) write(p *part, c *chunk) error {
 			break
 		}
 		largest := slices.MaxFunc(s.open, func(a, b *part) int { return cmp.Compare(a.out.held(), b.out.held()) })
+		largest.out.groups++
 		if err := largest.out.parquet.Flush(); err != nil {
 			return err
 		}
+	}
+	if s.spools != nil {
+		return s.spools.roll(s.open)
 	}
 	return nil
 }

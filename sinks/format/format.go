@@ -133,8 +133,12 @@ type Format struct {
 	codec  parquet.Codec
 	// path is nil if a batch is one file.
 	path *partition.Template
+	// table is set for a [Table], which has no path.
+	table *TableConfig
 	// waitingBytes is the constant of that name. Tests lower it.
 	waitingBytes int
+	// maxOpen is the constant of that name, or maxSpools.
+	maxOpen int
 	// chunkBytes is the size of a slice. sealBytes is the size from which an open file's rows are
 	// sealed. It is no smaller.
 	chunkBytes, sealBytes int
@@ -155,17 +159,22 @@ type Format struct {
 	misfiled misfiled
 }
 
-// New checks that the settings fit each other and the mapping. It touches nothing outside the
-// process.
-func New(cfg Config) (*Format, error) {
+func newFormat(cfg Config) *Format {
 	cfg.Format = cmp.Or(cfg.Format, lines.JSONL)
 	cfg.Compression = cmp.Or(cfg.Compression, None)
 	cfg.Encoding = cmp.Or(cfg.Encoding, lines.Base64)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	f := &Format{cfg: cfg, waitingBytes: waitingBytes, chunkBytes: ChunkBytes, sealBytes: ChunkBytes, budget: budget.New(ownBudget)}
+	f := &Format{cfg: cfg, waitingBytes: waitingBytes, maxOpen: maxOpen, chunkBytes: ChunkBytes, sealBytes: ChunkBytes, budget: budget.New(ownBudget)}
 	if m, ok := cfg.Mapper.(*mapping.Program); ok {
 		f.clone = func() sinks.Mapper { return m.Clone() }
 	}
+	return f
+}
+
+// New checks that the settings fit each other and the mapping. It touches nothing outside the
+// process.
+func New(cfg Config) (*Format, error) {
+	f := newFormat(cfg)
 	if sinks.HasFields(cfg.Mapper) && len(cfg.Mapper.Columns()) == 0 && (cfg.Format == Parquet || cfg.Format == lines.CSV) {
 		return nil, badKey("format", needsColumns, cfg.Format, setting.ErrNoColumns)
 	}
@@ -173,7 +182,7 @@ func New(cfg Config) (*Format, error) {
 	if cfg.Format == Parquet {
 		prepare = f.prepareParquet
 	}
-	if err := errors.Join(prepare(), f.preparePath(), cfg.checkFormulas()); err != nil {
+	if err := errors.Join(prepare(), f.preparePath(), f.cfg.checkFormulas()); err != nil {
 		return nil, err
 	}
 	f.prepareColumns()
@@ -252,7 +261,8 @@ func (f *Format) prepareLines() (err error) {
 	return errors.Join(errs...)
 }
 
-func (f *Format) prepareParquet() (err error) {
+// preparePages chooses the codec and the sizes for Parquet.
+func (f *Format) preparePages(columns int) error {
 	c := &f.cfg
 	var errs []error
 	if !slices.Contains([]Compression{None, Zstd, Snappy, Gzip}, c.Compression) {
@@ -263,8 +273,14 @@ func (f *Format) prepareParquet() (err error) {
 	if size := c.Layout.RowGroupBytes; size < leastRowGroup || size > mostRowGroup {
 		errs = append(errs, badKey("rowGroupBytes", "is %v: want 1MiB to 1GiB", size))
 	}
-	f.sealBytes = min(sealBytesOf(c.Compression, len(sinks.Columns(c.Mapper))), int(c.Layout.RowGroupBytes)/maxOpen)
+	f.sealBytes = min(sealBytesOf(c.Compression, columns), int(c.Layout.RowGroupBytes)/maxOpen)
 	f.chunkBytes = min(parquet.PagesBytes, f.sealBytes)
+	return errors.Join(errs...)
+}
+
+func (f *Format) prepareParquet() (err error) {
+	c := &f.cfg
+	errs := []error{f.preparePages(len(sinks.Columns(c.Mapper)))}
 	if c.Lines.Newlines != "" && c.Lines.Newlines != lines.KeepNewlines {
 		errs = append(errs, badKey("newlines", `has no effect on format "parquet": remove it`))
 	}
@@ -302,8 +318,8 @@ func (f *Format) prepareParquet() (err error) {
 	return errors.Join(append(errs, err)...)
 }
 
-// Splits tells whether a batch is split by a path.
-func (f *Format) Splits() bool { return f.path != nil }
+// Splits tells whether a batch is split into partitions.
+func (f *Format) Splits() bool { return f.path != nil || f.table != nil && f.table.Partitioned }
 
 // Warnings implements [sinks.Warner].
 func (f *Format) Warnings() (warnings []string) {
@@ -352,7 +368,7 @@ func (f *Format) Preview() sinks.Preview {
 // Discreet marks a destination's error as private, if the names of files quote records.
 // Such an error may name a file. Nil stays nil.
 func (f *Format) Discreet(err error) error {
-	if err == nil || f.path == nil || !f.path.UsesColumns() {
+	if quotes := f.path != nil && f.path.UsesColumns() || f.table != nil && f.table.Private; err == nil || !quotes {
 		return err
 	}
 	return &privateError{err}

@@ -94,6 +94,10 @@ type output struct {
 	parquet *parquet.Writer
 	zip     *zstd.Encoder
 	gzip    *gzipSum
+	// spool takes the place of file and chunks in a table.
+	spool *spool
+	// groups counts the row groups that are written.
+	groups int
 }
 
 // newOutput begins a file, with its header if the format has one.
@@ -149,6 +153,8 @@ func (o *output) held() int {
 
 func (o *output) close(t *tools) (err error) {
 	switch {
+	case o.spool != nil:
+		return o.spool.all.complete(o)
 	case o.parquet != nil:
 		err = o.parquet.Close()
 	case o.zip != nil:

@@ -95,7 +95,7 @@ func (f *Format) mapSlice(ctx context.Context, j *job, wanted func(folder []byte
 		}
 	}
 	s.leftOut, s.size = tally.LeftOut(), j.rows.size()
-	if f.path != nil || f.sealBytes > f.chunkBytes || s.size < f.chunkBytes/4 {
+	if f.Splits() || f.sealBytes > f.chunkBytes || s.size < f.chunkBytes/4 {
 		// Few rows are joined with others first.
 		return nil
 	}

@@ -31,9 +31,15 @@ type Create func(File) (io.WriteCloser, error)
 // It calls create and the files from the caller's goroutine. After an error some files may not be
 // closed, and the caller discards all of them.
 func (f *Format) Write(ctx context.Context, b *record.Batch, create Create) ([]record.Refusal, error) {
+	return f.writeBatch(ctx, b, create, nil)
+}
+
+// writeBatch takes either create or spools.
+func (f *Format) writeBatch(ctx context.Context, b *record.Batch, create Create, spools *spools) ([]record.Refusal, error) {
 	t := f.takeTools()
 	defer f.giveTools(t) // they hold nothing that an unfinished file uses
 	w := &writing{files: f.newFiles(t, create)}
+	w.spools = spools
 	w.sealing = f.newQueue(ctx, func(j *job) error { return w.write(j.part, &j.rows) })
 	defer w.sealing.close()
 	for done := false; !done; {
@@ -78,7 +84,7 @@ func (w *writing) read(ctx context.Context, b *record.Batch) error {
 
 // each skips the records of other readings, if their folders are known without the mapping.
 func (w *writing) each(ctx context.Context, b *record.Batch, take func(*record.Record) error) error {
-	if w.pass == 1 || w.path.UsesColumns() {
+	if w.pass == 1 || w.table != nil || w.path.UsesColumns() {
 		return b.Read(ctx, take)
 	}
 	return b.Read(ctx, func(rec *record.Record) error {
