@@ -25,6 +25,8 @@ import (
 type Table struct {
 	// Schema is the current schema. In a plan, its id is left to the caller.
 	Schema *iceberg.Schema
+	// Schemas lists all schemas in the table's metadata. They tell a column's earlier names.
+	Schemas []*iceberg.Schema
 	// Spec is the default partition spec.
 	Spec iceberg.PartitionSpec
 	// LastColumnID is the highest field id that the table has ever had.

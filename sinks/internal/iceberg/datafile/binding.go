@@ -1,0 +1,190 @@
+package datafile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/parquet"
+)
+
+// column is a column of the table that the sink fills.
+type column struct {
+	field iceberg.NestedField
+	from  *source
+	// cell is its index in the mapping's cells, or -1. Then origin fills it, or else a field.
+	cell   int
+	origin string
+	rules  typed.Rules
+	// checks is true if a value must first pass the mapping's type, which Iceberg lacks.
+	checks bool
+	// whole is true for int and long. spells is true if a whole number is converted as text.
+	whole, spells bool
+	// wide is the type to which the column may grow, and widened converts to it. They may be nil.
+	wide    iceberg.Type
+	widened *parquet.Schema
+	// given is true once a record has had the field of a required column. missed is true if one of
+	// this batch has lacked it.
+	given, missed atomic.Bool
+}
+
+// binding joins a layout and one state of the table. It is safe for concurrent use.
+type binding struct {
+	*layout
+	table *Table
+	// columns are those of the files, and schema stores them. It is nil if there are none.
+	columns []*column
+	schema  *parquet.Schema
+	// names are those that fields can match, and owners has the column of each. The names after
+	// one for each column are earlier ones.
+	names  []string
+	owners []int
+	// lacking lists the mapping's cells that have no column.
+	lacking      []int
+	marksDeletes bool
+	partitions   []partitionField
+}
+
+func (l *layout) bind(t *Table) (*binding, error) {
+	b := &binding{layout: l, table: t}
+	b.names, b.owners = t.allNames()
+	for _, f := range t.Schema.Fields() {
+		b.columns = append(b.columns, &column{field: f, cell: -1, from: l.fieldSource(f.Name)})
+	}
+	b.placeCells()
+	for i, name := range b.names {
+		c := b.columns[b.owners[i]]
+		b.marksDeletes = b.marksDeletes || originOf(name) == sinks.OpColumn
+		if c.cell < 0 && c.origin == "" {
+			c.origin = originOf(name)
+		}
+	}
+	for i, owner := range b.owners {
+		if c := b.columns[owner]; c.cell >= 0 || c.origin != "" {
+			b.names[i] = ""
+		}
+	}
+	if len(b.lacking) > 0 && !l.AddColumns {
+		return nil, fmt.Errorf("the table has no column named %s: add it, or set addColumns = true", l.cells[b.lacking[0]].Name)
+	}
+	if !l.fields {
+		if i := slices.IndexFunc(b.columns, func(c *column) bool { return c.cell < 0 && c.field.Required }); i >= 0 {
+			return nil, fmt.Errorf("column %q of the table is required, and nothing fills it. The sink waits: "+
+				"make the column optional, or add it to mapping.columns", b.columns[i].field.Name)
+		}
+		b.columns, b.names = slices.DeleteFunc(b.columns, func(c *column) bool { return c.cell < 0 }), nil
+	}
+	if err := b.bindTypes(); err != nil {
+		return nil, err
+	}
+	return b, b.bindPartitions()
+}
+
+// placeCells gives each cell of the mapping its column: first by exact names, then as for a field.
+func (b *binding) placeCells() {
+	free := slices.Clone(b.names)
+	for cell := range b.cells {
+		b.lacking = append(b.lacking, cell)
+	}
+	exactly := func(names []string, name string) int { return slices.Index(names[:len(b.columns)], name) }
+	for _, find := range []func([]string, string) int{exactly, lookUp} {
+		b.lacking = slices.DeleteFunc(b.lacking, func(cell int) bool {
+			at := find(free, b.cells[cell].Name)
+			if at < 0 {
+				return false
+			}
+			c := b.columns[b.owners[at]]
+			c.cell, c.from = cell, b.cells[cell]
+			for i, owner := range b.owners {
+				if owner == b.owners[at] {
+					free[i] = "\x00"
+				}
+			}
+			return true
+		})
+	}
+}
+
+func (b *binding) bindTypes() (err error) {
+	fields := make([]parquet.Field, len(b.columns))
+	for i, c := range b.columns {
+		t, kind := c.field.Type, c.from.Kind
+		_, spelled := typeOfKind(kind)
+		_, decimal := t.(iceberg.DecimalType)
+		text := t == iceberg.StringType{}
+		c.checks = c.from.Stated && (spelled && text || kind == sinks.KindUint) || kind == "json" && text
+		c.rules, c.whole, c.spells = c.from.Rules, isWhole(t), decimal || text
+		if text && strings.HasPrefix(kind, sinks.KindDecimal) { // a number keeps its spelling
+			c.rules.Strict = true
+		}
+		if fields[i], err = storedField(c.field, c.rules); err != nil {
+			return err
+		}
+		if c.wide = b.widerOf(c); c.wide != nil {
+			if c.widened, err = storedAlone(c.field.Name, c.wide, c.rules); err != nil {
+				return err
+			}
+		}
+	}
+	if len(fields) > 0 {
+		b.schema, err = parquet.OfFields(fields)
+	}
+	return err
+}
+
+func (b *binding) widerOf(c *column) iceberg.Type {
+	switch {
+	case b.table.identifiesBy(c.field.ID):
+		return nil
+	case c.from.fixed:
+		return wider(c.field.Type, c.from.typ)
+	}
+	return wider(c.field.Type, nil)
+}
+
+// takesFields tells whether a new field gets a column.
+func (b *binding) takesFields() bool {
+	return b.fields && b.AddColumns && len(b.columns) < byname.MaxColumns
+}
+
+// incomplete tells whether the table needs columns for any batch.
+func (b *binding) incomplete() bool {
+	return b.AddColumns && (len(b.lacking) > 0 || b.changes && !b.marksDeletes || len(b.grownNested(new(int))) > 0)
+}
+
+func (b *binding) watched() (all []typed.Watched) {
+	if b.bare {
+		return nil
+	}
+	for i, c := range b.columns {
+		all = append(all, typed.Watched{Name: c.field.Name, Class: b.schema.Class(i), Rules: c.rules, Reads: c.from.Reads})
+	}
+	return all
+}
+
+// checkRequired ends a batch. It fails if rows were refused for the lack of a field that no record
+// has had. The table is then ahead of the producers, and no record is at fault.
+func (b *binding) checkRequired() (err error) {
+	for _, c := range b.columns {
+		if c.missed.Swap(false) && !c.given.Load() {
+			err = fmt.Errorf("column %q of the table is required, and no record of the batch has such a field. The sink waits: "+
+				"make the column optional. To refuse such records instead, add { name = %[1]q } to mapping.columns", c.field.Name)
+		}
+	}
+	return err
+}
+
+// inherit keeps what an earlier binding has learned about required columns.
+func (b *binding) inherit(old *binding) {
+	for _, c := range b.columns {
+		c.given.Store(c.field.Required && slices.ContainsFunc(old.columns, func(o *column) bool {
+			return o.field.ID == c.field.ID && o.given.Load()
+		}))
+	}
+}

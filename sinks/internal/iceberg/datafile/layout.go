@@ -1,0 +1,186 @@
+package datafile
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/textform"
+	"forebay/sinks/mapping"
+)
+
+// source is what the settings say about a column.
+type source struct {
+	textform.Column
+	// typ is the type of a new column. It is nil if only the values can tell.
+	typ iceberg.Type
+	// fixed is true if the settings state typ.
+	fixed bool
+	// fromValue is true if the column depends on the record's value. computed is true if an
+	// expression gives it.
+	fromValue, computed bool
+	// partitions is true if partitionBy names the column.
+	partitions bool
+}
+
+// layout is what the settings and the mapping say about the table. It never changes.
+type layout struct {
+	Settings
+	mapper sinks.Mapper
+	// cells describes Row.Cells. named has the fields that only types or partitionBy name.
+	cells, named []*source
+	terms        []term
+	// fields is true if the record's fields fill further columns, by fieldRules. bare is true if
+	// the columns are the parts of the record. changes is true for change events.
+	fields, bare, changes bool
+	fieldRules            typed.Rules
+	warnings              []string
+}
+
+// newLayout reports all problems at once.
+func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
+	l := &layout{Settings: *s, mapper: m, fields: sinks.HasFields(m), fieldRules: sinks.RulesOf(m, -1)}
+	program, _ := m.(*mapping.Program)
+	for i, column := range textform.Of(m) {
+		c, expression := &source{Column: column, fixed: column.Stated}, ""
+		if program != nil {
+			c.Reads, expression = program.FieldsRead(i), program.Expression(i)
+		}
+		if c.Kind != "" && c.Kind != "any" {
+			c.typ, _ = typeOfKind(c.Kind)
+		}
+		if m, ok := m.(interface{ Shape(column int) typed.Shape }); ok && !c.Stated && len(m.Shape(i).Parts) > 0 {
+			c.typ = typeOfShape(m.Shape(i))
+		}
+		c.fromValue, c.computed = byname.FromValue(c.Name, expression), expression != ""
+		l.cells = append(l.cells, c)
+	}
+	if len(l.cells) == 0 && !l.fields {
+		l.cells, l.bare = recordSources(), true
+	}
+	if l.changes = program != nil && program.GivesChanges(); l.changes && findSource(l.cells, sinks.OpColumn) == nil {
+		l.warnings = append(l.warnings, `each change event adds a row, also an update or a delete, so the table is a history and no copy. `+
+			`If that is meant, add { name = "_op" } to mapping.columns`)
+	}
+	errs := l.stateTypes()
+	for i, text := range l.PartitionBy {
+		if err := l.addTerm(text); err != nil {
+			errs = append(errs, badKey(fmt.Sprintf("partitionBy[%d]", i), "is %q: %w", text, err))
+		}
+	}
+	for i, c := range l.cells {
+		if c.typ == nil && !l.fields {
+			c.typ = iceberg.StringType{}
+			l.warnings = append(l.warnings, fmt.Sprintf("column %q has no known type, so the sink would make it a string: give it a type", c.Name))
+		}
+		if program != nil && c.Kind == "float" && isWhole(c.typ) && program.Fractional()[i] {
+			l.warnings = append(l.warnings, fmt.Sprintf(`column %q is %v and its expression gives a float, so a record with decimals is refused: `+
+				`use scaled(x, places), or declare it "double" in types`, c.Name, c.typ))
+		}
+	}
+	return l, errors.Join(errs...)
+}
+
+func isWhole(t iceberg.Type) bool { return t == iceberg.Int32Type{} || t == iceberg.Int64Type{} }
+
+func (l *layout) stateTypes() (errs []error) {
+	for _, name := range slices.Sorted(maps.Keys(l.Types)) {
+		typ, wrong := parseType(l.Types[name])
+		switch c, err := l.name(name); {
+		case err != nil:
+			errs = append(errs, badKey("types."+name, "%w", err))
+		case wrong != nil:
+			errs = append(errs, badKey("types."+name, "is %q: %w", l.Types[name], wrong))
+		default:
+			c.typ, c.fixed = typ, true
+		}
+	}
+	return errs
+}
+
+func (l *layout) addTerm(text string) error {
+	t, err := parseTerm(text)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(l.terms, t.repeats) {
+		return errors.New("an earlier entry divides this column in the same way: keep only the finer one")
+	}
+	l.terms = append(l.terms, t)
+	outer, _, _ := strings.Cut(t.column, ".")
+	c := findSource(slices.Concat(l.cells, l.named), outer)
+	if c == nil || c.typ == nil || c.typ.Type() != "struct" {
+		if c, err = l.name(t.column); err != nil {
+			return err
+		}
+	}
+	if t.ofTime() && !c.fixed && !l.bare && (c.typ == nil || c.Kind == "int" || c.Kind == "string") {
+		c.typ = iceberg.TimestampTzType{}
+	}
+	if c.partitions = true; c.typ != nil {
+		_, err = t.source([]iceberg.NestedField{{Name: c.Name, Type: c.typ}})
+	}
+	return err
+}
+
+// name returns the column that a setting names. Under fields, that may be any field.
+func (l *layout) name(name string) (*source, error) {
+	if c := findSource(slices.Concat(l.cells, l.named), name); c != nil {
+		return c, nil
+	}
+	if !l.fields {
+		return nil, fmt.Errorf("%q is no column of the mapping: there are %s", name, strings.Join(sourceNames(l.cells), ", "))
+	}
+	c := l.fieldSource(name)
+	if origin := originOf(name); origin != "" {
+		c.typ, _ = typeOfKind(sinks.OriginKind(origin))
+	}
+	l.named = append(l.named, c)
+	return c, byname.CheckName(name)
+}
+
+// fieldSource describes a column that the mapping does not have.
+func (l *layout) fieldSource(name string) *source {
+	if c := findSource(l.named, name); c != nil {
+		return c
+	}
+	return &source{Column: textform.Column{Watched: typed.Watched{Name: name, Rules: l.fieldRules}}}
+}
+
+func findSource(among []*source, name string) *source {
+	// Records often have both id and _id.
+	if i := lookUp(sourceNames(among), name); i >= 0 && strings.HasPrefix(name, "_") == strings.HasPrefix(among[i].Name, "_") {
+		return among[i]
+	}
+	return nil
+}
+
+func sourceNames(sources []*source) []string {
+	names := make([]string, len(sources))
+	for i, c := range sources {
+		names[i] = c.Name
+	}
+	return names
+}
+
+// bringsColumn tells whether a field shows a type, and has a name for a column.
+func bringsColumn(f *typed.Field) bool {
+	return (f.Kind != "" || !f.IsNil() && f.Class != typed.Unchanged) && byname.CheckName(string(f.Name)) == nil
+}
+
+// makesTable tells whether a row has anything of which a table could be made.
+func (l *layout) makesTable(row *sinks.Row) bool {
+	for i := range row.Cells {
+		if l.cells[i].fromValue && !row.Cells[i].IsNil() {
+			return true
+		}
+	}
+	return slices.ContainsFunc(row.Fields, func(f typed.Field) bool { return bringsColumn(&f) })
+}

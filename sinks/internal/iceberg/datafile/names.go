@@ -1,0 +1,68 @@
+package datafile
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+)
+
+// partitionColumn takes the place of [sinks.PartitionColumn], which is reserved.
+const partitionColumn = "_kafka_partition"
+
+// reserved lists Iceberg's metadata columns. Spark cannot select a column of such a name.
+func reserved() []string {
+	return []string{"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number"}
+}
+
+// originOf returns the argument of [sinks.Row.Origin] for a column, or "".
+func originOf(name string) string {
+	switch {
+	case strings.EqualFold(name, partitionColumn):
+		return sinks.PartitionColumn
+	case byname.IsOrigin(name):
+		return strings.ToLower(name)
+	}
+	return ""
+}
+
+// lookUp finds the column that a setting names, or returns -1.
+func lookUp(names []string, name string) int {
+	i := byname.LookUp(names, name)
+	if origin := originOf(name); i < 0 && origin != "" {
+		return slices.IndexFunc(names, func(n string) bool { return originOf(n) == origin })
+	}
+	return i
+}
+
+func namesOf(fields []iceberg.NestedField) []string {
+	names := make([]string, len(fields))
+	for i, f := range fields {
+		names[i] = f.Name
+	}
+	return names
+}
+
+// allNames returns the names of a table's columns, and after them those that they had earlier.
+// owners has the column of each. A name belongs to the column that has had it last.
+func (t *Table) allNames() (names []string, owners []int) {
+	columns, seen := map[int]int{}, map[string]bool{}
+	for i, f := range t.Schema.Fields() {
+		names, owners = append(names, f.Name), append(owners, i)
+		columns[f.ID], seen[f.Name] = i, true
+	}
+	newestFirst := func(a, b *iceberg.Schema) int { return cmp.Compare(b.ID, a.ID) }
+	for _, schema := range slices.SortedFunc(slices.Values(t.Schemas), newestFirst) {
+		for _, f := range schema.Fields() {
+			if i, kept := columns[f.ID]; kept && !seen[f.Name] && lookUp(names, f.Name) < 0 {
+				names, owners = append(names, f.Name), append(owners, i)
+			}
+			seen[f.Name] = true
+		}
+	}
+	return names, owners
+}

@@ -1,0 +1,82 @@
+package datafile
+
+import (
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/byname"
+)
+
+// typeOfShape returns the type for a field of a registry's schema.
+func typeOfShape(s typed.Shape) iceberg.Type {
+	switch s.Kind {
+	case typed.KindList:
+		return &iceberg.ListType{Element: typeOfShape(s.Parts[0])}
+	case typed.KindMap:
+		return &iceberg.MapType{KeyType: typeOfShape(s.Parts[0]), ValueType: typeOfShape(s.Parts[1])}
+	case typed.KindStruct:
+		t := new(iceberg.StructType)
+		for _, member := range s.Parts {
+			t.FieldList = append(t.FieldList, iceberg.NestedField{Name: member.Name, Type: typeOfShape(member)})
+		}
+		return t
+	}
+	t, _ := typeOfKind(s.Kind)
+	return t
+}
+
+// grown returns a nested type with the members and the wider parts that want has. New fields get
+// the ids after last.
+func (t *Table) grown(have, want iceberg.Type, last *int) iceberg.Type {
+	part := func(id int, have, want iceberg.Type) iceberg.Type {
+		if wider(have, want) != nil && !t.identifiesBy(id) {
+			return want
+		}
+		return t.grown(have, want, last)
+	}
+	switch have := have.(type) {
+	case *iceberg.ListType:
+		if want, ok := want.(*iceberg.ListType); ok {
+			list := *have
+			list.Element = part(have.ElementID, have.Element, want.Element)
+			return &list
+		}
+	case *iceberg.MapType:
+		if want, ok := want.(*iceberg.MapType); ok {
+			entries := *have
+			entries.ValueType = part(have.ValueID, have.ValueType, want.ValueType)
+			return &entries
+		}
+	case *iceberg.StructType:
+		if want, ok := want.(*iceberg.StructType); ok {
+			members, names := slices.Clone(have.FieldList), namesOf(have.FieldList)
+			for _, m := range want.FieldList {
+				if i := byname.LookUp(names, m.Name); i >= 0 {
+					members[i].Type = part(members[i].ID, members[i].Type, m.Type)
+				} else {
+					members = append(members, numberedFields([]iceberg.NestedField{m}, last)...)
+				}
+			}
+			return &iceberg.StructType{FieldList: members}
+		}
+	}
+	return have
+}
+
+// identifiesBy tells whether a field identifies a row or a partition. The sink does not widen it.
+func (t *Table) identifiesBy(id int) bool {
+	return len(t.Spec.FieldsBySourceID(id)) > 0 || slices.Contains(t.Schema.IdentifierFieldIDs, id)
+}
+
+// grownNested returns the new types of nested columns, by field id.
+func (b *binding) grownNested(last *int) map[int]iceberg.Type {
+	types := map[int]iceberg.Type{}
+	for _, c := range b.columns {
+		if t := b.table.grown(c.field.Type, c.from.typ, last); !t.Equals(c.field.Type) {
+			types[c.field.ID] = t
+		}
+	}
+	return types
+}

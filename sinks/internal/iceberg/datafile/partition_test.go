@@ -1,0 +1,114 @@
+package datafile
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/sinks/format"
+)
+
+func literal(t *testing.T, typ iceberg.Type, text string) iceberg.Optional[iceberg.Literal] {
+	t.Helper()
+	value, err := iceberg.StringLiteral(text).To(typ)
+	must(t, err)
+	return iceberg.Optional[iceberg.Literal]{Val: value, Valid: true}
+}
+
+func TestPartitionsAndBoundsAgreeWithTheLibrary(t *testing.T) {
+	for name, values := range map[string][]string{
+		"boolean": {"true"}, "int": {"34", "-1"}, "long": {"-21", "9223372036854775807"}, "float": {"1.5"}, "double": {"-2.5"},
+		"decimal(9,2)": {"14.20", "-0.05", "0.00"}, "decimal(18,2)": {"1.28", "-1.28"}, "decimal(22,2)": {"-12345678901234567890.01", "1.29"},
+		"date": {"2017-11-16", "1969-12-31"}, "time": {"22:31:08"}, "timestamp": {"1969-12-31T23:00:00"},
+		"timestamptz": {"2017-11-16T22:31:08-08:00", "1969-12-31T23:59:59.999999Z"},
+		"string":      {"äöü€/..", ""}, "uuid": {"f79c3e09-677c-4bbd-a479-3f349cb785e7"}, "binary": {"äöü"}, "fixed[2]": {"ab"},
+	} {
+		typ, _ := parseType(name)
+		for _, text := range []string{"v", "years(v)", "month(v)", "date(v)", "date_hour(v)", "bucket(1000, v)", "TRUNCATE(`v`, 3)"} {
+			if term, _ := parseTerm(text); term.transform.CanTransform(typ) {
+				t.Run(name+" "+text, func(t *testing.T) {
+					l := newLake(t, Settings{Compression: format.None}, fields(t), tableOf(t, "v:"+name, text))
+					for _, value := range values {
+						l.deliver(fmt.Sprintf(`{"v":%q}`, value))
+						want, f := literal(t, typ, value), l.files[0]
+						same(t, fmt.Sprint(f.Partition()[1000]), fmt.Sprint(term.transform.Apply(want).Val.Any()))
+						bound, err := want.Val.MarshalBinary()
+						must(t, err)
+						same(t, fmt.Sprint(f.LowerBoundValues()[1], f.UpperBoundValues()[1]), fmt.Sprint(bound, bound))
+					}
+					entry := iceberg.NewManifestEntry(iceberg.EntryStatusADDED, new(int64(1)), nil, nil, l.files[0])
+					_, err := iceberg.WriteManifest("m", new(bytes.Buffer), 2, l.table.Spec, l.table.Schema, 1, []iceberg.ManifestEntry{entry})
+					must(t, err)
+				})
+			}
+		}
+	}
+}
+
+func TestThePartitionsAreThoseOfTheTable(t *testing.T) {
+	l := newLake(t, Settings{PartitionBy: []string{"n"}}, fields(t), tableOf(t, "n:int,to:struct<zip_code:string>", "to.zip_code", "truncate(10,n)"))
+	l.deliver(`{"n":-1,"to":{"zipCode":"a/b"}}`, `{"n":-1,"to":{"zipCode":"a b"}}`, `{"to":{}}`, `{"to":1}`, `{"n":-2147483648}`,
+		`{"to":{"zip_code":"`+strings.Repeat("x", 2000)+`"}}`)
+	l.wantRefusals("no object", "no partition", "1 KiB")
+	l.wantRows("zip_code=a_b/n_trunc=-10[-1 a/b]", "zip_code=a_b/n_trunc=-10[-1 a b]", "zip_code=null/n_trunc=null[<null> <null>]")
+	same(t, len(l.files), 3)
+	same(t, len(l.Notices()), 1)
+}
+
+func TestManyPartitionsTakeFewReadings(t *testing.T) {
+	random, noise := rand.NewChaCha8([32]byte{}), make([]byte, 4<<10)
+	values := make([]string, 7000) // more than the rows that may wait
+	for i := range values {
+		_, _ = random.Read(noise)
+		values[i] = fmt.Sprintf(`{"id":%d,"noise":"%x"}`, i, noise)
+	}
+	for by, readings := range map[string]int{"bucket(24, id)": 1, "truncate(300, id)": 1, "bucket(300, id)": 3} {
+		l := newLake(t, Settings{RowGroupBytes: 8 << 20, Compression: format.None}, fields(t), tableOf(t, "id:long,noise:string", by))
+		l.deliver(values...)
+		if l.readings > readings || l.mostOpen > 3 || l.open > 0 {
+			t.Errorf("%s: %d readings, with %d files open at a time and %d at the end", by, l.readings, l.mostOpen, l.open)
+		}
+		seen, transform := map[int64]bool{}, l.table.Spec.Field(0).Transform
+		for _, f := range l.files {
+			for _, row := range l.rowsOf(f) {
+				id := row[0].Int64()
+				if seen[id] || f.Partition()[1000] != transform.Apply(literal(t, iceberg.Int64Type{}, row[0].String())).Val.Any() {
+					t.Fatalf("%s: row %d is repeated or misplaced in %s", by, id, f.FilePath())
+				}
+				seen[id] = true
+			}
+		}
+		same(t, len(seen), len(values))
+	}
+}
+
+func TestABatchWithTooManyPartitionsFollowsANewSpec(t *testing.T) {
+	values := make([]string, format.MaxTablePartitions+1)
+	for i := range values {
+		values[i] = `{"id":` + strconv.Itoa(i) + `}`
+	}
+	l := newLake(t, Settings{}, fields(t), tableOf(t, "id:long", "id"))
+	fails(t, l.try(values...), "coarser")
+	same(t, len(l.content), 0)
+	l.table = tableOf(t, "id:long", "bucket(2, id)")
+	l.deliver(values...)
+	same(t, l.files[0].Count()+l.files[1].Count(), int64(len(values)))
+}
+
+func TestStatisticsFollowTheProperties(t *testing.T) {
+	table := tableOf(t, "s:string,secret:string,f:double,l:list<int>")
+	table.Properties = map[string]string{
+		"write.metadata.metrics.default": "truncate(2)", "write.metadata.metrics.column.secret": "none", "write.metadata.metrics.column.f": "counts",
+	}
+	l := newLake(t, Settings{}, fields(t), table)
+	l.deliver(`{"s":"aäz","secret":"x","f":"NaN","l":[1]}`, `{"s":"ä\ud7ffz"}`)
+	f := l.files[0]
+	same(t, f.LowerBoundValues(), map[int][]byte{1: []byte("aä")})
+	same(t, f.UpperBoundValues(), map[int][]byte{1: []byte("å")})
+	same(t, []map[int]int64{f.ValueCounts(), f.NullValueCounts(), f.NaNValueCounts()}, []map[int]int64{{1: 2, 3: 2}, {1: 0, 3: 1}, {3: 1}})
+}

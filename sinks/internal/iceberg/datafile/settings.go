@@ -1,0 +1,55 @@
+package datafile
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/format"
+)
+
+// Settings holds the keys for columns, partitions and files. The zero value works.
+type Settings struct {
+	// PartitionBy gives the partitions of a new table, as in Spark: "days(at)", "bucket(16, id)".
+	PartitionBy []string `toml:"partitionBy,omitempty" since:"0.4"`
+	// Types states the Iceberg types of new columns.
+	Types map[string]string `toml:"types,omitempty" since:"0.4"`
+	// AddColumns adds the columns that the table lacks, and widens those that are too narrow.
+	AddColumns bool `toml:"addColumns" since:"0.4"`
+	// Compression is by default that of the table's properties, or else zstd.
+	Compression format.Compression `toml:"compression,omitempty" since:"0.4"`
+	// RowGroupBytes bounds the unwritten row groups together, and also the files that wait in
+	// memory. 0 means 32 MiB.
+	RowGroupBytes setting.Size `toml:"rowGroupBytes,omitempty" since:"0.4"`
+}
+
+// Validate reports the broken rules that show without the compiled mapping. [New] finds the rest.
+func (s *Settings) Validate(_ sinks.Setup, report setting.Report) {
+	if s.Compression != "" {
+		setting.OneOf(report, "compression", s.Compression, format.None, format.Zstd, format.Snappy, format.Gzip)
+	}
+	_, err := format.NewTable(format.TableConfig{RowGroupBytes: s.RowGroupBytes})
+	sinks.EachSetting(err, func(key string, reason error) { report(key, "%v", reason) })
+}
+
+// NamedColumns lists the columns that the keys name. See [sinks.ColumnSettings].
+func (s *Settings) NamedColumns() []string {
+	names := slices.Sorted(maps.Keys(s.Types))
+	for _, text := range s.PartitionBy {
+		if t, err := parseTerm(text); err == nil {
+			names = append(names, t.column)
+		}
+	}
+	return names
+}
+
+// TakeColumnsOf copies from other the settings that change with the mapping.
+func (s *Settings) TakeColumnsOf(other *Settings) {
+	s.Types, s.AddColumns, s.PartitionBy = other.Types, other.AddColumns, other.PartitionBy
+}
+
+func badKey(key, text string, args ...any) error {
+	return &sinks.SettingError{Key: key, Err: fmt.Errorf(text, args...)}
+}

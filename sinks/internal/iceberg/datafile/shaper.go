@@ -1,0 +1,177 @@
+package datafile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+)
+
+// shaper puts the values of a mapping's rows into the columns of the table. It implements
+// format.Shaper, and serves one goroutine.
+type shaper struct {
+	*binding
+	*partitioner
+	matcher *typed.Matcher
+	// values has one value for each column. It changes places with the cells of each row.
+	values []typed.Value
+	// text holds the bytes that were made for the current record.
+	text, plain []byte
+	// headers is the column for those of a bare record, or nil.
+	headers       *column
+	binaryHeaders bool
+	// matched is true if the current row has something for a column.
+	matched bool
+}
+
+func (b *binding) newShaper() *shaper {
+	s := &shaper{binding: b, partitioner: newPartitioner(b.partitions), matcher: typed.NewMatcher(b.names)}
+	for _, c := range b.columns {
+		if b.bare && c.cell == headersCell {
+			s.headers, s.binaryHeaders = c, holdsBytes(c.field.Type)
+		}
+	}
+	return s
+}
+
+// Shape fails with [ErrOutgrown] only if a survey of these rows would change the table.
+func (s *shaper) Shape(rows []sinks.Row) (refused, err error) {
+	s.text = s.text[:0]
+	for i := range rows {
+		row := &rows[i]
+		if refused = s.place(row); refused == nil {
+			refused = s.check(row)
+		}
+		switch {
+		case refused == nil:
+		case errors.Is(refused, ErrOutgrown):
+			return nil, refused
+		default:
+			return sinks.InRow(refused, i, len(rows)), nil
+		}
+		row.Cells, row.Columns, s.values = s.values, row.Columns[:0], row.Cells
+	}
+	return nil, nil
+}
+
+// place fills values as the record has them. It leaves in Fields those that match no name.
+func (s *shaper) place(row *sinks.Row) (refused error) {
+	if s.bare {
+		if refused = s.fillRecord(row); refused != nil {
+			return refused
+		}
+	}
+	if len(row.Cells) != len(s.cells) {
+		return fmt.Errorf("the mapping gave %d columns, want %d", len(row.Cells), len(s.cells))
+	}
+	values := slices.Grow(s.values[:0], len(s.columns))[:len(s.columns)]
+	s.values, s.matched = values, !s.fields
+	for i, c := range s.columns {
+		switch v := &values[i]; {
+		case c.cell >= 0:
+			*v = row.Cells[c.cell]
+			s.matched = s.matched || c.from.fromValue && (!v.IsNil() || v.Class == typed.Null && !c.from.computed)
+		case c.origin != "":
+			*v = row.Origin(c.origin)
+		default:
+			*v = typed.Value{Class: typed.Absent}
+		}
+	}
+	if !s.fields {
+		return nil
+	}
+	to, refused := s.matcher.Match(row.Fields)
+	left := row.Fields[:0]
+	for i, name := range to {
+		if name < 0 {
+			left = append(left, row.Fields[i])
+		} else if v := &values[s.owners[name]]; name < len(values) || v.Class == typed.Absent { // an earlier name gives way
+			*v, s.matched = row.Fields[i].Value, true
+		}
+	}
+	row.Fields = left
+	return refused
+}
+
+// check returns the reason to refuse a placed row, or [ErrOutgrown].
+func (s *shaper) check(row *sinks.Row) (refused error) {
+	unmatched := row.Fields
+	if len(unmatched) > 0 && s.takesFields() {
+		if slices.ContainsFunc(unmatched, func(f typed.Field) bool { return bringsColumn(&f) }) {
+			return ErrOutgrown
+		}
+		if s.matched { // a field that is nil is not lost: its first value brings the column
+			row.Fields = slices.DeleteFunc(unmatched, func(f typed.Field) bool { return f.IsNil() })
+		}
+	}
+	switch {
+	case !s.matched:
+		return byname.NoMatch(unmatched)
+	case row.Op == sinks.OpDelete && !s.marksDeletes:
+		return errors.New("the event is a delete, and its row would look like any other: give the table a column _op, or set addColumns = true")
+	}
+	for i, c := range s.columns {
+		v := &s.values[i]
+		if c.field.Required && c.cell < 0 && !c.given.Load() {
+			if v.Class == typed.Absent {
+				c.missed.Store(true)
+			} else {
+				c.given.Store(true)
+			}
+		}
+		isInt := v.Class == typed.Int
+		if refused == nil && (c.checks || c.wide != nil || c.spells && isInt || c.whole && !isInt) {
+			refused = s.prepare(i, v)
+		}
+	}
+	return refused
+}
+
+// prepare does for a value what package parquet does not.
+func (s *shaper) prepare(i int, v *typed.Value) (refused error) {
+	c := s.columns[i]
+	if c.spells && !c.checks && v.Class == typed.Int { // the converter would allocate
+		start := len(s.text)
+		s.text = strconv.AppendInt(s.text, v.Int, 10)
+		*v = typed.Value{Class: typed.Text, Checked: true, Bytes: s.text[start:]}
+	}
+	switch {
+	case v.IsNil():
+	case s.tooNarrow(i, v):
+		if s.AddColumns {
+			return ErrOutgrown
+		}
+		refused = fmt.Errorf("the number is too large: set addColumns = true to widen the column to %v", c.wide)
+	case c.whole && !c.from.fixed && (v.Class == typed.Decimal || v.Class == typed.Float) && !s.fits(i, v):
+		refused = errors.New("the number has decimals or is too large, and Iceberg cannot widen the column for it: " +
+			"rename the column, and add one of its old name with the type decimal or double")
+	case c.checks && c.from.Stated:
+		refused = c.from.Convert(v)
+	case c.checks && v.Class == typed.Text: // a schema's document
+		refused = typed.Convert(&typed.Type{Class: typed.JSON}, &c.rules, v)
+	}
+	if refused != nil {
+		return fmt.Errorf("column %q is %v: %w", c.field.Name, c.field.Type, refused)
+	}
+	return nil
+}
+
+func (s *shaper) fits(i int, v *typed.Value) bool {
+	var err error
+	s.plain, err = s.schema.Plain(s.plain[:0], i, v)
+	return err == nil
+}
+
+// tooNarrow tells whether a value fits its column only once that is widened.
+func (s *shaper) tooNarrow(i int, v *typed.Value) bool {
+	c := s.columns[i]
+	if c.wide == nil || v.IsNil() || s.fits(i, v) {
+		return false
+	}
+	_, err := c.widened.Plain(nil, 0, v)
+	return err == nil
+}

@@ -1,0 +1,136 @@
+package datafile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/sinks/internal/byname"
+)
+
+// term is an entry of partitionBy.
+type term struct {
+	column    string
+	transform iceberg.Transform
+	// suffix ends the name of its partition field.
+	suffix string
+}
+
+var errTerm = errors.New("want a column, years(column), months(column), days(column), hours(column), " +
+	"bucket(count, column) or truncate(width, column)")
+
+func parseTerm(text string) (term, error) {
+	name, rest, isCall := strings.Cut(strings.TrimSpace(text), "(")
+	if !isCall || strings.HasPrefix(name, "`") {
+		name, rest = "identity", text+")"
+	}
+	rest, closed := strings.CutSuffix(rest, ")")
+	args, size := splitMembers(rest), 0
+	for i := 0; len(args) == 2 && i < 2; i++ { // Spark takes the number on either side
+		if n, err := strconv.ParseInt(strings.TrimSpace(args[i]), 10, 32); err == nil && n > 0 {
+			args, size = []string{args[1-i]}, int(n)
+		}
+	}
+	t, sized := term{column: unquote(args[0])}, false
+	switch strings.ToLower(strings.TrimSpace(name)) {
+	case "identity":
+		t.transform = iceberg.IdentityTransform{}
+	case "year", "years":
+		t.transform, t.suffix = iceberg.YearTransform{}, "_year"
+	case "month", "months":
+		t.transform, t.suffix = iceberg.MonthTransform{}, "_month"
+	case "day", "days", "date":
+		t.transform, t.suffix = iceberg.DayTransform{}, "_day"
+	case "hour", "hours", "date_hour":
+		t.transform, t.suffix = iceberg.HourTransform{}, "_hour"
+	case "bucket":
+		t.transform, t.suffix, sized = iceberg.BucketTransform{NumBuckets: size}, "_bucket", true
+	case "truncate":
+		t.transform, t.suffix, sized = iceberg.TruncateTransform{Width: size}, "_trunc", true
+	}
+	if !closed || len(args) != 1 || t.column == "" || t.transform == nil || sized != (size > 0) {
+		return t, errTerm
+	}
+	return t, nil
+}
+
+func (t term) ofTime() bool {
+	_, ok := t.transform.(iceberg.TimeTransform)
+	return ok
+}
+
+// repeats tells whether Iceberg would call one of two terms redundant.
+func (t term) repeats(other term) bool {
+	return byname.LookUp([]string{t.column}, other.column) == 0 && (t.suffix == other.suffix || t.ofTime() && other.ofTime())
+}
+
+// source finds the field that a term reads.
+func (t term) source(fields []iceberg.NestedField) (iceberg.NestedField, error) {
+	f, found := findField(fields, t.column)
+	switch {
+	case !found:
+		return f, fmt.Errorf("%q is no column, and no member of a struct: there are %s", t.column, strings.Join(namesOf(fields), ", "))
+	case !t.transform.CanTransform(f.Type):
+		return f, fmt.Errorf("column %q is %v, which %v does not take: state another type for it in types", t.column, f.Type, t.transform)
+	}
+	return f, nil
+}
+
+// findField finds a column, or with dots the member of a struct.
+func findField(fields []iceberg.NestedField, name string) (_ iceberg.NestedField, found bool) {
+	if i := lookUp(namesOf(fields), name); i >= 0 {
+		return fields[i], true
+	}
+	if outer, inner, dotted := strings.Cut(name, "."); dotted {
+		f, _ := findField(fields, outer)
+		if members, ok := f.Type.(*iceberg.StructType); ok {
+			return findField(members.FieldList, inner)
+		}
+	}
+	return iceberg.NestedField{}, false
+}
+
+// notAvro matches what a manifest does not allow in the name of a partition field.
+var notAvro = regexp.MustCompile(`^\d|\W`)
+
+func newSpec(terms []term, fields []iceberg.NestedField) (iceberg.PartitionSpec, error) {
+	var parts []iceberg.PartitionField
+	taken := namesOf(fields)
+	for i, t := range terms {
+		from, err := t.source(fields)
+		if err != nil {
+			return iceberg.PartitionSpec{}, badKey(fmt.Sprintf("partitionBy[%d]", i), "%w", err)
+		}
+		name := notAvro.ReplaceAllString(from.Name, "_") + t.suffix
+		if !slices.ContainsFunc(fields, func(f iceberg.NestedField) bool { return f.ID == from.ID && f.Name == name }) {
+			name = byname.FreeName(taken, name)
+		}
+		taken = append(taken, name)
+		parts = append(parts, iceberg.PartitionField{
+			SourceIDs: []int{from.ID}, FieldID: iceberg.PartitionDataIDStart + i, Name: name, Transform: t.transform,
+		})
+	}
+	return iceberg.NewPartitionSpec(parts...), nil
+}
+
+// follows tells whether a table is partitioned by exactly these terms.
+func (t *Table) follows(terms []term) bool {
+	fields, active := t.Schema.Fields(), 0
+	for _, p := range t.Spec.Fields() {
+		if p.Transform.Equals(iceberg.VoidTransform{}) {
+			continue
+		}
+		if active++; !slices.ContainsFunc(terms, func(t term) bool {
+			f, _ := findField(fields, t.column)
+			return f.ID == p.SourceID() && t.transform.Equals(p.Transform)
+		}) {
+			return false
+		}
+	}
+	return active == len(terms)
+}

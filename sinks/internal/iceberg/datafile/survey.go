@@ -1,0 +1,206 @@
+package datafile
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/infer"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+)
+
+// survey finds the columns that some rows need.
+type survey struct {
+	*layout
+	// known is nil if there is no table yet.
+	known *shaper
+	// seen sums up the mapping's cells, and left the fields without a column.
+	seen []infer.Values
+	left infer.Fields
+	// empty holds the names that left has got without a value. They must not crowd out the others.
+	empty map[string]bool
+	// widen has the new types by field id.
+	widen map[int]iceberg.Type
+	// filled is true if some row can make a table. unwrap is the result of [byname.EnvelopeOf].
+	filled bool
+	unwrap string
+	// previews is true if the real table may exist, with any columns.
+	previews bool
+	kept     []typed.Field
+}
+
+// newSurvey takes nil for a table that is to be made.
+func (l *layout) newSurvey(b *binding) *survey {
+	s := &survey{layout: l, seen: make([]infer.Values, len(l.cells)), empty: map[string]bool{}, widen: map[int]iceberg.Type{}}
+	if b != nil {
+		s.known = b.newShaper()
+	}
+	return s
+}
+
+func (s *survey) add(row *sinks.Row) {
+	if k := s.known; k != nil {
+		if k.text = k.text[:0]; k.place(row) != nil {
+			return // the record will be refused
+		}
+		for i, c := range k.columns {
+			if k.tooNarrow(i, &k.values[i]) {
+				s.widen[c.field.ID] = c.wide
+			}
+		}
+	}
+	if !s.fields {
+		return
+	}
+	for i, c := range s.cells {
+		kind := ""
+		if i < len(row.Taken) && !c.computed {
+			kind = row.Taken[i].Kind
+		}
+		s.seen[i].Add(&row.Cells[i], kind)
+	}
+	s.kept = s.kept[:0]
+	for i := range row.Fields {
+		if f := &row.Fields[i]; bringsColumn(f) || s.keepsEmpty(f.Name) {
+			s.kept = append(s.kept, *f)
+		}
+	}
+	s.left.Add(s.kept)
+	s.filled, s.unwrap = s.filled || s.makesTable(row), cmp.Or(s.unwrap, byname.EnvelopeOf(row.Fields))
+}
+
+func (s *survey) keepsEmpty(name []byte) bool {
+	if !s.empty[string(name)] && len(s.empty) < byname.MaxColumns && byname.CheckName(string(name)) == nil {
+		s.empty[string(name)] = true
+	}
+	return s.empty[string(name)]
+}
+
+// propose returns the table that holds the rows, or nil if there is nothing to make or change.
+func (s *survey) propose() (*Table, error) {
+	if s.known != nil {
+		return s.grownTable()
+	}
+	if s.fields && !s.filled && !s.previews {
+		return nil, nil
+	}
+	p := &proposal{survey: s}
+	for i, c := range s.cells {
+		p.addNamed(c, s.seen[i])
+	}
+	if s.fields {
+		p.addFields(0)
+		for _, c := range s.named {
+			if originOf(c.Name) == "" && !slices.Contains(p.sources, c) {
+				p.addNamed(c, infer.Values{})
+			}
+		}
+		p.addOrigins(sinks.TopicColumn, sinks.PartitionColumn, sinks.OffsetColumn)
+	}
+	if s.changes {
+		p.addOrigins(sinks.OpColumn)
+	}
+	t := new(Table)
+	fields := numberedFields(p.added, &t.LastColumnID)
+	spec, err := newSpec(s.terms, fields)
+	if err = cmp.Or(p.err, err); err != nil {
+		return nil, err
+	}
+	t.Schema, t.Spec = iceberg.NewSchema(0, fields...), spec
+	return t, nil
+}
+
+func (s *survey) grownTable() (*Table, error) {
+	t := *s.known.table
+	fields := t.Schema.Fields()
+	p := &proposal{survey: s, taken: namesOf(fields)}
+	for _, f := range t.Spec.Fields() {
+		p.taken = append(p.taken, f.Name)
+	}
+	for _, i := range s.known.lacking {
+		p.addNamed(s.cells[i], s.seen[i])
+	}
+	p.addFields(len(fields))
+	if s.changes && !s.known.marksDeletes {
+		p.addOrigins(sinks.OpColumn)
+	}
+	maps.Copy(s.widen, s.known.grownNested(&t.LastColumnID))
+	if p.err != nil || len(p.added)+len(s.widen) == 0 {
+		return nil, p.err
+	}
+	for i, f := range fields {
+		if wide := s.widen[f.ID]; wide != nil {
+			fields[i].Type = wide
+		}
+	}
+	fields = append(fields, numberedFields(p.added, &t.LastColumnID)...)
+	t.Schema = iceberg.NewSchemaWithIdentifiers(t.Schema.ID, t.Schema.IdentifierFieldIDs, fields...)
+	return &t, nil
+}
+
+// proposal collects new columns, which are all optional.
+type proposal struct {
+	*survey
+	added   []iceberg.NestedField
+	sources []*source
+	taken   []string
+	err     error
+}
+
+// addNamed adds a column that the settings name. Unlike a field, it can be one of the origin.
+func (p *proposal) addNamed(c *source, seen infer.Values) {
+	switch originOf(c.Name) {
+	case "":
+		p.addColumn(p.freeName(c.Name), c, seen)
+	case sinks.PartitionColumn:
+		p.addColumn(partitionColumn, c, seen)
+	default:
+		p.addColumn(c.Name, c, seen)
+	}
+}
+
+func (p *proposal) addOrigins(names ...string) {
+	for _, name := range names {
+		if lookUp(p.taken, name) < 0 {
+			p.addNamed(p.fieldSource(name), infer.Values{Kind: sinks.OriginKind(name)})
+		}
+	}
+}
+
+// addFields adds the fields to a table that has some columns already.
+func (p *proposal) addFields(columns int) {
+	for _, f := range p.left.Columns() {
+		name := p.freeName(f.Name)
+		c := p.fieldSource(name)
+		later := f.Kind == "" && p.AddColumns && !p.previews // its first value tells the type
+		if c.partitions && p.known == nil || !later && columns+len(p.added) < byname.MaxColumns {
+			p.addColumn(name, c, f.Values)
+		}
+	}
+}
+
+func (p *proposal) freeName(name string) string {
+	return byname.FreeName(slices.Concat(p.taken, reserved(), []string{partitionColumn}), name)
+}
+
+func (p *proposal) addColumn(name string, c *source, seen infer.Values) {
+	switch {
+	case p.err != nil || p.previews || c.fixed:
+	case c.typ == nil && seen.Connect:
+		p.err = byname.MustExist(name, p.known != nil)
+	case c.partitions && seen.Kind == "" && p.known == nil && p.fields && !c.computed:
+		p.err = fmt.Errorf("no record of the batch has a value for %q, which partitionBy names. The sink waits: "+
+			"correct the name, or state the column's type in types", c.Name)
+	}
+	typ := c.typ
+	if typ == nil {
+		typ = typeOfValues(seen)
+	}
+	p.added = append(p.added, iceberg.NestedField{Name: name, Type: typ})
+	p.sources, p.taken = append(p.sources, c), append(p.taken, name)
+}

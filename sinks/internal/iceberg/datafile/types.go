@@ -1,0 +1,246 @@
+package datafile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/infer"
+	"forebay/sinks"
+	"forebay/sinks/parquet"
+)
+
+const (
+	maxDigits = 38
+	// usualPlaces leaves room for any whole number of 64 bits.
+	usualPlaces = 18
+	// floatPlaces is the most places that do not look like the tail of a float.
+	floatPlaces = 12
+)
+
+// primitive is a type without arguments.
+type primitive struct {
+	typ    iceberg.Type
+	stored parquet.Type
+	// spark is another name for it.
+	spark string
+	// kinds lists the kinds of value that get this type in a new column.
+	kinds []string
+}
+
+func primitives() []primitive {
+	return []primitive{
+		{iceberg.BooleanType{}, parquet.Boolean, "", []string{"bool"}},
+		{iceberg.Int32Type{}, parquet.Int32, "integer", []string{"int32"}},
+		{iceberg.Int64Type{}, parquet.Int64, "bigint", []string{"int"}},
+		{iceberg.Float32Type{}, parquet.Float, "", nil},
+		{iceberg.Float64Type{}, parquet.Double, "", []string{"float"}},
+		{iceberg.DateType{}, parquet.Date, "", []string{sinks.KindDate}},
+		{iceberg.TimeType{}, parquet.Time, "", nil}, // Spark cannot open a table that has one
+		{iceberg.TimestampType{}, parquet.TimestampLocal, "timestamp_ntz", []string{sinks.KindLocal}},
+		{iceberg.TimestampTzType{}, parquet.TimestampMicros, "", []string{sinks.KindMicros, sinks.KindMillis, "time"}},
+		{iceberg.StringType{}, parquet.String, "", []string{"string", sinks.KindUUID}},
+		{iceberg.UUIDType{}, parquet.UUID, "", nil},
+		{iceberg.BinaryType{}, parquet.Bytes, "", []string{"bytes"}},
+	}
+}
+
+// typeOfKind returns the type of a new column. spelled is true if text stands in for the kind.
+func typeOfKind(kind string) (t iceberg.Type, spelled bool) {
+	if of, isList := strings.CutSuffix(kind, "[]"); isList {
+		if element, spelled := typeOfKind(of); !spelled {
+			return &iceberg.ListType{Element: element}, false
+		}
+	}
+	if digits, places, ok := sinks.ParseDecimalKind(kind); ok && isDecimal(digits, places) {
+		return iceberg.DecimalTypeOf(digits, places), false
+	}
+	if kind == sinks.KindUint {
+		return iceberg.DecimalTypeOf(20, 0), false
+	}
+	for _, p := range primitives() {
+		if slices.Contains(p.kinds, kind) {
+			return p.typ, false
+		}
+	}
+	return iceberg.StringType{}, true
+}
+
+func isDecimal(digits, places int) bool {
+	return digits >= 1 && digits <= maxDigits && places >= 0 && places <= digits
+}
+
+// typeOfValues returns a type that holds all values which were seen.
+func typeOfValues(seen infer.Values) iceberg.Type {
+	fits := seen.Places <= usualPlaces && seen.Whole <= maxDigits-usualPlaces
+	switch {
+	case seen.Kind != sinks.KindDecimal:
+	case !seen.Exact && (!fits || seen.Places > floatPlaces): // a longer tail will come
+		return iceberg.Float64Type{}
+	case fits:
+		return iceberg.DecimalTypeOf(maxDigits, usualPlaces)
+	}
+	t, _ := typeOfKind(seen.Kind)
+	return t
+}
+
+// wider returns the type to which format 2 lets a column grow, or nil. If the settings state a
+// type, the column grows only to that.
+func wider(t, stated iceberg.Type) (wide iceberg.Type) {
+	switch t := t.(type) {
+	case iceberg.Int32Type:
+		wide = iceberg.Int64Type{}
+	case iceberg.Float32Type:
+		wide = iceberg.Float64Type{}
+	case iceberg.DecimalType:
+		digits := maxDigits
+		if stated, ok := stated.(iceberg.DecimalType); ok {
+			digits = stated.Precision()
+		}
+		if digits > t.Precision() {
+			wide = iceberg.DecimalTypeOf(digits, t.Scale())
+		}
+	}
+	if wide == nil || stated != nil && !wide.Equals(stated) {
+		return nil
+	}
+	return wide
+}
+
+// storedField says how a file stores a field.
+func storedField(f iceberg.NestedField, rules typed.Rules) (parquet.Field, error) {
+	out := parquet.Field{Name: f.Name, ID: f.ID, Required: f.Required, Rules: rules}
+	switch t := f.Type.(type) {
+	case iceberg.DecimalType:
+		out.Type, out.Digits, out.Places = parquet.Decimal, t.Precision(), t.Scale()
+	case iceberg.FixedType:
+		out.Type, out.Length = parquet.Fixed, t.Len()
+	case iceberg.NestedType:
+		out.Type = map[string]parquet.Type{"struct": parquet.Struct, "list": parquet.List, "map": parquet.Map}[t.Type()]
+		for _, member := range t.Fields() {
+			inner, err := storedField(member, rules)
+			if err != nil {
+				return out, err
+			}
+			out.Fields = append(out.Fields, inner)
+		}
+	default:
+		all := primitives()
+		i := slices.IndexFunc(all, func(p primitive) bool { return p.typ.Equals(t) })
+		if i < 0 {
+			return out, fmt.Errorf("column %q is %v, which is no type of Iceberg's format 2", f.Name, t)
+		}
+		out.Type = all[i].stored
+	}
+	return out, nil
+}
+
+// storedAlone returns a schema that converts single values to a type.
+func storedAlone(name string, t iceberg.Type, rules typed.Rules) (*parquet.Schema, error) {
+	f, err := storedField(iceberg.NestedField{ID: 1, Name: name, Type: t}, rules)
+	if err != nil {
+		return nil, err
+	}
+	return parquet.OfFields([]parquet.Field{f})
+}
+
+// numbered returns a copy of a type whose fields have the ids after last, in the order of Java.
+func numbered(t iceberg.Type, last *int) iceberg.Type {
+	id := *last + 1
+	switch t := t.(type) {
+	case *iceberg.StructType:
+		return &iceberg.StructType{FieldList: numberedFields(t.FieldList, last)}
+	case *iceberg.ListType:
+		*last++
+		return &iceberg.ListType{ElementID: id, Element: numbered(t.Element, last)}
+	case *iceberg.MapType:
+		*last += 2
+		return &iceberg.MapType{KeyID: id, KeyType: t.KeyType, ValueID: id + 1, ValueType: numbered(t.ValueType, last)}
+	}
+	return t
+}
+
+func numberedFields(fields []iceberg.NestedField, last *int) []iceberg.NestedField {
+	fields, id := slices.Clone(fields), *last+1
+	*last += len(fields)
+	for i := range fields {
+		fields[i].ID, fields[i].Type = id+i, numbered(fields[i].Type, last)
+	}
+	return fields
+}
+
+var errType = errors.New("want boolean, int, long, float, double, decimal(digits,places) with up to 38 digits, date, time, " +
+	"timestamp, timestamptz, string, uuid, fixed[length], binary, list<TYPE>, map<TYPE,TYPE> or struct<NAME:TYPE,…>")
+
+// parseType reads an entry of types. The fields of the result have no ids.
+func parseType(text string) (iceberg.Type, error) {
+	head, body, nested := strings.Cut(strings.TrimSpace(text), "<")
+	name := strings.ToLower(strings.Join(strings.Fields(head), ""))
+	if body, closed := strings.CutSuffix(body, ">"); closed {
+		return parseNested(name, splitMembers(body))
+	}
+	if nested || name == "" {
+		return nil, errType
+	}
+	for _, p := range primitives() {
+		if name == p.typ.String() || name == p.spark {
+			return p.typ, nil
+		}
+	}
+	if digits, places, _ := sinks.ParseDecimalKind(name); isDecimal(digits, places) && name == sinks.DecimalKind(digits, places) {
+		return iceberg.DecimalTypeOf(digits, places), nil
+	}
+	var length uint16
+	if _, err := fmt.Sscanf(name, "fixed[%d]", &length); err == nil && length > 0 && name == fmt.Sprintf("fixed[%d]", length) {
+		return iceberg.FixedTypeOf(int(length)), nil
+	}
+	return nil, errType
+}
+
+func parseNested(name string, members []string) (_ iceberg.Type, err error) {
+	fields := make([]iceberg.NestedField, len(members))
+	for i, text := range members {
+		f := &fields[i]
+		if name == "struct" {
+			f.Name, text, _ = strings.Cut(text, ":")
+			f.Name = unquote(f.Name)
+			if f.Name == "" || slices.ContainsFunc(fields[:i], func(o iceberg.NestedField) bool { return strings.EqualFold(o.Name, f.Name) }) {
+				return nil, errors.New("each member of a struct needs a name of its own")
+			}
+		}
+		if f.Type, err = parseType(text); err != nil {
+			return nil, err
+		}
+	}
+	switch _, nestedKey := fields[0].Type.(iceberg.NestedType); {
+	case name == "struct":
+		return &iceberg.StructType{FieldList: fields}, nil
+	case (name == "list" || name == "array") && len(fields) == 1:
+		return &iceberg.ListType{Element: fields[0].Type}, nil
+	case name == "map" && len(fields) == 2 && !nestedKey:
+		return &iceberg.MapType{KeyType: fields[0].Type, ValueType: fields[1].Type}, nil
+	}
+	return nil, errType
+}
+
+// splitMembers splits at the commas outside brackets.
+func splitMembers(text string) (members []string) {
+	depth, start := 0, 0
+	for i, c := range text {
+		switch {
+		case c == '<' || c == '(':
+			depth++
+		case c == '>' || c == ')':
+			depth--
+		case c == ',' && depth == 0:
+			members, start = append(members, text[start:i]), i+1
+		}
+	}
+	return append(members, text[start:])
+}
+
+func unquote(name string) string { return strings.Trim(strings.TrimSpace(name), "`") }

@@ -1,0 +1,201 @@
+package datafile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/format"
+)
+
+const (
+	// defaultFileBytes is Iceberg's default of write.target-file-size-bytes.
+	defaultFileBytes = 512 << 20
+	// manyFiles is the number of files in one batch from which the partitions seem too fine.
+	manyFiles = 1000
+	coarser   = "give the table coarser partitions, as with ALTER TABLE … REPLACE PARTITION FIELD in Spark. The sink follows at once"
+)
+
+// Writer writes the data files of one sink. One goroutine uses it at a time, but for Notices.
+type Writer struct {
+	layout *layout
+	logger *slog.Logger
+	// bound and files serve the table of the last Write. They keep their buffers until it changes.
+	bound *binding
+	files *format.Table
+
+	otherSpec, tooFine atomic.Bool
+}
+
+// New checks that the settings fit the mapping. The error joins a [sinks.SettingError] for each
+// problem.
+func New(s *Settings, env sinks.Env) (*Writer, error) {
+	l, err := newLayout(s, env.Mapper)
+	if err != nil {
+		return nil, err
+	}
+	return &Writer{layout: l, logger: cmp.Or(env.Logger, slog.New(slog.DiscardHandler))}, nil
+}
+
+// Warnings implements [sinks.Warner].
+func (w *Writer) Warnings() []string { return w.layout.warnings }
+
+// Notices implements [sinks.Notifier].
+func (w *Writer) Notices() (notices []string) {
+	if w.otherSpec.Load() {
+		notices = append(notices, "the table has other partitions than partitionBy says, and the sink follows the table: "+
+			"alter the table, or remove partitionBy")
+	}
+	if w.tooFine.Load() {
+		notices = append(notices, fmt.Sprintf("the last delivery made more than %d files, which slows down the sink and queries. "+
+			"If it was no backlog, %s", manyFiles, coarser))
+	}
+	return notices
+}
+
+// Plan returns the table to make, or the table with a grown schema, or nil. It fails if the table
+// does not fit. table and b may be nil. Only another lane's columns, or two spellings of one field,
+// make a batch need a second plan.
+func (w *Writer) Plan(ctx context.Context, table *Table, b *record.Batch) (_ *Table, err error) {
+	l := w.layout
+	var bound *binding
+	if table != nil {
+		if bound, err = w.bind(table); err != nil || !l.AddColumns {
+			return nil, err
+		}
+	}
+	found := l.newSurvey(bound)
+	switch {
+	case b == nil && l.fields:
+		return nil, nil
+	case b != nil && (l.fields || table != nil):
+		err = l.read(ctx, b, func(_ *record.Record, rows []sinks.Row, _ error) error {
+			for i := range rows {
+				found.add(&rows[i])
+			}
+			return nil
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	want, err := found.propose()
+	if want != nil && found.unwrap != "" {
+		w.logger.WarnContext(ctx, "sink has made columns of what looks like an envelope: the mapping may need unwrap", "setting", found.unwrap)
+	}
+	return want, err
+}
+
+func (w *Writer) bind(table *Table) (*binding, error) {
+	w.otherSpec.Store(len(w.layout.terms) > 0 && !table.follows(w.layout.terms))
+	return w.layout.bind(table)
+}
+
+// read maps each record of a batch on the caller's goroutine.
+func (l *layout) read(ctx context.Context, b *record.Batch, take func(rec *record.Record, rows []sinks.Row, refused error) error) error {
+	rows := sinks.Rows{ColumnsOnly: !l.bare}
+	return b.Read(ctx, func(rec *record.Record) error {
+		refused, err := sinks.ApplyAll(ctx, l.mapper, rec, &rows)
+		if err != nil {
+			return err
+		}
+		return take(rec, rows.List, refused)
+	})
+}
+
+// Write writes the rows of a batch, and returns the refusals in order. [ErrOutgrown] can come after
+// some files were created. It calls create and the files from the caller's goroutine.
+func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, create Create) ([]iceberg.DataFile, []record.Refusal, error) {
+	if table == nil {
+		refusals, err := w.layout.refuseAll(ctx, b)
+		return nil, refusals, err
+	}
+	if err := w.follow(table); err != nil {
+		return nil, nil, err
+	}
+	made := &made{binding: w.bound, create: create, metrics: metricsOf(table)}
+	refusals, err := w.files.Write(ctx, b, made.begin)
+	w.tooFine.Store(made.count > manyFiles)
+	if errors.Is(err, format.ErrPartitions) {
+		err = fmt.Errorf("%w: %s", err, coarser)
+	}
+	if err = cmp.Or(err, w.bound.checkRequired()); err != nil {
+		return nil, nil, err
+	}
+	record.NoteFindings(ctx, &record.Findings{Table: namesOf(table.Schema.Fields())})
+	return made.files, refusals, nil
+}
+
+// refuseAll is Write without a table.
+func (l *layout) refuseAll(ctx context.Context, b *record.Batch) ([]record.Refusal, error) {
+	var refusals sinks.Refusals
+	err := l.read(ctx, b, func(rec *record.Record, rows []sinks.Row, refused error) error {
+		for i := range rows {
+			if !l.fields || l.makesTable(&rows[i]) {
+				return ErrOutgrown
+			}
+			refused = errors.New("the record has no field from which the table could be made")
+		}
+		if refused == nil {
+			return nil
+		}
+		return refusals.Add(rec, refused)
+	})
+	return refusals.List(), err
+}
+
+// follow binds again if the table has changed.
+func (w *Writer) follow(table *Table) error {
+	if w.bound != nil && w.bound.table.writesLike(table) {
+		return nil
+	}
+	own := *table
+	b, err := w.bind(&own)
+	switch {
+	case err != nil:
+		return err
+	case b.incomplete():
+		return ErrOutgrown
+	case b.schema == nil:
+		return errors.New("the table has no columns: add one, or drop the table")
+	case w.bound != nil:
+		b.inherit(w.bound)
+	}
+	files, err := format.NewTable(format.TableConfig{
+		Mapper: b.mapper, Schema: b.schema, Watched: b.watched(),
+		NewShaper:   func() format.Shaper { return b.newShaper() },
+		Partitioned: len(b.partitions) > 0, Private: slices.ContainsFunc(b.partitions, partitionField.quotes),
+		Compression: cmp.Or(b.Compression, table.compression()), RowGroupBytes: b.RowGroupBytes, FileBytes: table.fileBytes(),
+	})
+	if err == nil {
+		w.bound, w.files = b, files
+	}
+	return err
+}
+
+func (t *Table) writesLike(o *Table) bool {
+	return t.Schema.Equals(o.Schema) && len(t.Schemas) == len(o.Schemas) && t.Spec.Equals(o.Spec) &&
+		t.compression() == o.compression() && t.fileBytes() == o.fileBytes()
+}
+
+func (t *Table) compression() format.Compression {
+	known := map[string]format.Compression{"snappy": format.Snappy, "gzip": format.Gzip, "uncompressed": format.None}
+	return cmp.Or(known[strings.ToLower(t.Properties["write.parquet.compression-codec"])], format.Zstd)
+}
+
+func (t *Table) fileBytes() int64 {
+	if n, err := strconv.ParseInt(t.Properties["write.target-file-size-bytes"], 10, 64); err == nil && n > 0 {
+		return n
+	}
+	return defaultFileBytes
+}
