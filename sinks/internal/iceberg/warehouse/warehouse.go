@@ -9,24 +9,21 @@ package warehouse
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"time"
 
-	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/internal/storekind"
+	"forebay/sinks/store"
 )
 
 // abortTimeout bounds the clean-up of one file. What stays is an orphan, which no reader sees.
 const abortTimeout = time.Second
 
-// Access holds the tables that say how to reach the stores. The zero value works.
-type Access struct{}
-
-// ValidateStores reports each broken rule. It does no I/O.
-func (a *Access) ValidateStores(setting.Report) {}
+// maxFolders bounds the open folders of stores. A table usually has two.
+const maxFolders = 16
 
 // File is a file that is being written, by one goroutine. It is whole when Close returns nil.
 type File interface {
@@ -46,14 +43,18 @@ type folder interface {
 
 // Files reaches the files of one table. It is safe for concurrent use.
 type Files struct {
-	access *Access
-	env    sinks.Env
-	vended storekind.Vended
+	access   *Access
+	env      sinks.Env
+	vended   storekind.Vended
+	uploader *store.Uploader
+
+	mu      sync.Mutex
+	folders map[string]store.Store
 }
 
 // New contacts nobody. vended may be nil.
 func New(a *Access, env sinks.Env, vended storekind.Vended) *Files {
-	return &Files{access: a, env: env, vended: vended}
+	return &Files{access: a, env: env, vended: vended, uploader: store.NewUploader(0), folders: map[string]store.Store{}}
 }
 
 // Create begins a file of any size. ctx must last until the file is closed.
@@ -99,11 +100,38 @@ func LocalPath(location string) (path string, ok bool) {
 }
 
 // Close releases idle connections. The value may be used again.
-func (f *Files) Close() {}
+func (f *Files) Close() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, s := range f.folders {
+		s.Close()
+	}
+	clear(f.folders)
+}
 
-func (f *Files) find(_ context.Context, location string) (folder, string, error) {
+// find returns the folder of a location, and the file's name in it.
+func (f *Files) find(ctx context.Context, location string) (folder, string, error) {
 	if path, ok := LocalPath(location); ok {
 		return local{}, path, nil
 	}
-	return nil, "", fmt.Errorf("%s is not on the file system", location)
+	root, name := split(location)
+	f.mu.Lock()
+	s, open := f.folders[root], len(f.folders)
+	f.mu.Unlock()
+	if s != nil {
+		return remote{s, f.uploader}, name, nil
+	}
+	if open >= maxFolders {
+		f.Close()
+	}
+	s, err := f.access.open(ctx, f.env, root, f.vended)
+	if err != nil {
+		return nil, "", err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.folders[root] == nil { // else another call was first, and s has no connection yet
+		f.folders[root] = s
+	}
+	return remote{f.folders[root], f.uploader}, name, nil
 }
