@@ -35,15 +35,12 @@ func TestPartitionsAndBoundsAgreeWithTheLibrary(t *testing.T) {
 					l := newLake(t, Settings{Compression: format.None}, fields(t), tableOf(t, "v:"+name, text))
 					for _, value := range values {
 						l.deliver(fmt.Sprintf(`{"v":%q}`, value))
-						want, f := literal(t, typ, value), l.files[0]
+						want, f := literal(t, typ, value), l.throughManifest()
 						same(t, fmt.Sprint(f.Partition()[1000]), fmt.Sprint(term.transform.Apply(want).Val.Any()))
 						bound, err := want.Val.MarshalBinary()
 						must(t, err)
 						same(t, fmt.Sprint(f.LowerBoundValues()[1], f.UpperBoundValues()[1]), fmt.Sprint(bound, bound))
 					}
-					entry := iceberg.NewManifestEntry(iceberg.EntryStatusADDED, new(int64(1)), nil, nil, l.files[0])
-					_, err := iceberg.WriteManifest("m", new(bytes.Buffer), 2, l.table.Spec, l.table.Schema, 1, []iceberg.ManifestEntry{entry})
-					must(t, err)
 				})
 			}
 		}
@@ -58,6 +55,28 @@ func TestThePartitionsAreThoseOfTheTable(t *testing.T) {
 	l.wantRows("zip_code=a_b/n_trunc=-10[-1 a/b]", "zip_code=a_b/n_trunc=-10[-1 a b]", "zip_code=null/n_trunc=null[<null> <null>]")
 	same(t, len(l.files), 3)
 	same(t, len(l.Notices()), 1)
+}
+
+func TestAManifestTakesAnyNameOfAPartitionField(t *testing.T) {
+	table := tableOf(t, "event-type:string")
+	table.Spec = iceberg.NewPartitionSpec(iceberg.PartitionField{
+		SourceIDs: []int{1}, FieldID: 1000, Name: "event-type", Transform: iceberg.IdentityTransform{},
+	})
+	l := newLake(t, Settings{}, fields(t), table)
+	l.deliver(`{"event-type":"a"}`)
+	same(t, l.throughManifest().Partition(), map[int]any{1000: "a"})
+}
+
+// throughManifest writes the first file's entry, and reads it again.
+func (l *lake) throughManifest() iceberg.DataFile {
+	l.t.Helper()
+	var content bytes.Buffer
+	entries := []iceberg.ManifestEntry{iceberg.NewManifestEntry(iceberg.EntryStatusADDED, new(int64(1)), new(int64(1)), nil, l.files[0])}
+	manifest, err := iceberg.WriteManifest("m", &content, 2, l.table.ManifestSpec(), l.table.Schema, 1, entries)
+	must(l.t, err)
+	entries, err = iceberg.ReadManifest(manifest, &content, false)
+	must(l.t, err)
+	return entries[0].DataFile()
 }
 
 func TestManyPartitionsTakeFewReadings(t *testing.T) {

@@ -98,6 +98,17 @@ func findField(fields []iceberg.NestedField, name string) (_ iceberg.NestedField
 // notAvro matches what a manifest does not allow in the name of a partition field.
 var notAvro = regexp.MustCompile(`^\d|\W`)
 
+// ManifestSpec returns the spec with names that Avro allows. The library fails on others, such as
+// Spark's "address.city". Readers go by the ids.
+func (t *Table) ManifestSpec() iceberg.PartitionSpec {
+	var fields []iceberg.PartitionField
+	for _, f := range t.Spec.Fields() {
+		f.Name = notAvro.ReplaceAllStringFunc(f.Name, func(c string) string { return fmt.Sprintf("_x%X", c) })
+		fields = append(fields, f)
+	}
+	return iceberg.NewPartitionSpecID(t.Spec.ID(), fields...)
+}
+
 func newSpec(terms []term, fields []iceberg.NestedField) (iceberg.PartitionSpec, error) {
 	var parts []iceberg.PartitionField
 	taken := namesOf(fields)
