@@ -66,11 +66,7 @@ func NewTable(cfg TableConfig) (*Table, error) {
 		Layout: Layout{RowGroupBytes: cfg.RowGroupBytes, MaxPartitions: math.MaxInt},
 	})
 	f.table, f.schema, f.watched, f.maxOpen = &cfg, cfg.Schema, cfg.Watched, maxSpools
-	err := f.preparePages(len(cfg.Watched))
-	if cfg.Partitioned { // buffers for large pages would later hold the small ones of many files
-		f.sealBytes = f.chunkBytes
-	}
-	return &Table{f}, err
+	return &Table{f}, f.preparePages(len(cfg.Watched))
 }
 
 // Write is like [Format.Write].
