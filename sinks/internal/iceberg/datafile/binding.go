@@ -120,6 +120,9 @@ func (b *binding) bindTypes() (err error) {
 		text := t == iceberg.StringType{}
 		c.checks = c.from.Stated && (spelled && text || kind == sinks.KindUint) || kind == "json" && text
 		c.rules, c.whole, c.spells = c.from.Rules, isWhole(t), decimal || text
+		if c.origin == timeColumn {
+			c.rules.Unit = typed.Millis
+		}
 		if text && strings.HasPrefix(kind, sinks.KindDecimal) { // a number keeps its spelling
 			c.rules.Strict = true
 		}

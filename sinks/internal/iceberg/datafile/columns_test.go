@@ -123,6 +123,12 @@ func TestARecordWithoutAMapping(t *testing.T) {
 		"timestamp_hour=2024-06-10-06[t 0 1 1718000000000000 <null>  <null> <null>]")
 }
 
+func TestTheRecordsTimeIsNoField(t *testing.T) {
+	l := newLake(t, Settings{PartitionBy: []string{"days(_timestamp)"}, AddColumns: true}, fields(t), nil)
+	l.deliver(`{"timestamp":1,"_timestamp":2}`)
+	l.wantRows("timestamp_day=2024-06-10[1 2 t 0 0 1718000000000000]")
+}
+
 func TestWrongSettings(t *testing.T) {
 	for text, words := range map[string]string{
 		"week(timestamp)": "want a column", "bucket(0, key)": "want a column", "days(3, timestamp)": "want a column",

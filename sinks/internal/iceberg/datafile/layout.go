@@ -139,7 +139,9 @@ func (l *layout) name(name string) (*source, error) {
 		return nil, fmt.Errorf("%q is no column of the mapping: there are %s", name, strings.Join(sourceNames(l.cells), ", "))
 	}
 	c := l.fieldSource(name)
-	if origin := originOf(name); origin != "" {
+	if origin := originOf(name); origin == timeColumn {
+		c.typ = iceberg.TimestampTzType{}
+	} else if origin != "" {
 		c.typ, _ = typeOfKind(sinks.OriginKind(origin))
 	}
 	l.named = append(l.named, c)

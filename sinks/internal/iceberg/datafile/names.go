@@ -14,17 +14,20 @@ import (
 // partitionColumn takes the place of [sinks.PartitionColumn], which is reserved.
 const partitionColumn = "_kafka_partition"
 
+// timeColumn holds the record's own time. A new table gets it only if the settings name it.
+const timeColumn = "_timestamp"
+
 // reserved lists Iceberg's metadata columns. Spark cannot select a column of such a name.
 func reserved() []string {
 	return []string{"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number"}
 }
 
-// originOf returns the argument of [sinks.Row.Origin] for a column, or "".
+// originOf returns timeColumn, an argument of [sinks.Row.Origin], or "".
 func originOf(name string) string {
 	switch {
 	case strings.EqualFold(name, partitionColumn):
 		return sinks.PartitionColumn
-	case byname.IsOrigin(name):
+	case byname.IsOrigin(name), strings.EqualFold(name, timeColumn):
 		return strings.ToLower(name)
 	}
 	return ""
@@ -32,11 +35,14 @@ func originOf(name string) string {
 
 // lookUp finds the column that a setting names, or returns -1.
 func lookUp(names []string, name string) int {
-	i := byname.LookUp(names, name)
-	if origin := originOf(name); i < 0 && origin != "" {
+	if origin := originOf(name); origin != "" {
 		return slices.IndexFunc(names, func(n string) bool { return originOf(n) == origin })
 	}
-	return i
+	others := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return originOf(n) != "" })
+	if i := byname.LookUp(others, name); i >= 0 {
+		return slices.Index(names, others[i])
+	}
+	return -1
 }
 
 func namesOf(fields []iceberg.NestedField) []string {

@@ -75,6 +75,8 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 		case c.cell >= 0:
 			*v = row.Cells[c.cell]
 			s.matched = s.matched || c.from.fromValue && (!v.IsNil() || v.Class == typed.Null && !c.from.computed)
+		case c.origin == timeColumn:
+			*v = typed.Value{Class: typed.Int, Int: row.Record.Timestamp}
 		case c.origin != "":
 			*v = row.Origin(c.origin)
 		default:

@@ -101,6 +101,9 @@ func (s *survey) propose() (*Table, error) {
 			}
 		}
 		p.addOrigins(sinks.TopicColumn, sinks.PartitionColumn, sinks.OffsetColumn)
+		if findSource(s.named, timeColumn) != nil {
+			p.addOrigins(timeColumn)
+		}
 	}
 	if s.changes {
 		p.addOrigins(sinks.OpColumn)
@@ -185,7 +188,7 @@ func (p *proposal) addFields(columns int) {
 }
 
 func (p *proposal) freeName(name string) string {
-	return byname.FreeName(slices.Concat(p.taken, reserved(), []string{partitionColumn}), name)
+	return byname.FreeName(slices.Concat(p.taken, reserved(), []string{partitionColumn, timeColumn}), name)
 }
 
 func (p *proposal) addColumn(name string, c *source, seen infer.Values) {
@@ -193,7 +196,7 @@ func (p *proposal) addColumn(name string, c *source, seen infer.Values) {
 	case p.err != nil || p.previews || c.fixed:
 	case c.typ == nil && seen.Connect:
 		p.err = byname.MustExist(name, p.known != nil)
-	case c.partitions && seen.Kind == "" && p.known == nil && p.fields && !c.computed:
+	case c.partitions && seen.Kind == "" && p.known == nil && p.fields && !c.computed && originOf(name) == "":
 		p.err = fmt.Errorf("no record of the batch has a value for %q, which partitionBy names. The sink waits: "+
 			"correct the name, or state the column's type in types", c.Name)
 	}
