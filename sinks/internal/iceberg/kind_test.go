@@ -1,0 +1,29 @@
+package iceberg
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"forebay/sinks"
+)
+
+func TestIcebergSettings(t *testing.T) {
+	for want, change := range map[string]func(*Settings){
+		"table: wants a namespace":          func(s *Settings) { s.Table = "events" },
+		"table: names one table":            func(s *Settings) { s.Table = "db.{topic}" },
+		"location: wants the table's whole": func(s *Settings) { s.Location = "lake/events" },
+		`properties: the sink sets "format`: func(s *Settings) { s.Properties = map[string]string{"format-version": "3"} },
+		`properties: the sink sets "foreb`:  func(s *Settings) { s.Properties = map[string]string{ownerKey: ""} },
+		"warnSnapshots: ":                   func(s *Settings) { s.WarnSnapshots = 0 },
+	} {
+		s := defaults()
+		s.Catalog, s.Table = "http://127.0.0.1:8181", "db.events"
+		change(s)
+		var got []string
+		s.Validate(sinks.Setup{}, func(key, text string, args ...any) { got = append(got, key+": "+fmt.Sprintf(text, args...)) })
+		if len(got) != 1 || !strings.HasPrefix(got[0], want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

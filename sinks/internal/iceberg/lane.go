@@ -1,0 +1,106 @@
+package iceberg
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"forebay/sinks"
+)
+
+// lane compares a table with what one lane's leader knows of it. It does no I/O.
+type lane struct {
+	// id.Next follows the log's cursor.
+	id sinks.Identity
+	// uuid is that of the opened table, which must have all batches below held.
+	uuid string
+	held uint64
+}
+
+var (
+	errReplaced   = sinks.Reopen(errors.New("it was replaced, or has another owner"))
+	errRolledBack = sinks.Reopen(errors.New("it was rolled back or restored"))
+)
+
+// mayClaim refuses a table without an owner if the sink has delivered before.
+func (l *lane) mayClaim(found string) error {
+	if l.id.Unclaimed(found) == nil {
+		return nil
+	}
+	return sinks.Reopen(fmt.Errorf("%w: %s, and the sink has delivered into it. Nothing is written until the old table is back. "+
+		"If it was renamed, set the key table. If it was dropped for good, `forebay sinks rewind %s --to oldest` fills a new one from the log, and `%s` goes on without the old rows",
+		sinks.ErrAbsent, found, l.id.Sink, l.id.AcceptCommand()))
+}
+
+// take returns the change that claims the table and raises the lane's term.
+func (l *lane) take(v *view) (change, error) {
+	id := &l.id
+	c := change{lane: id.Lane, mark: v.marks[id.Lane], owner: owner{
+		Format: marksFormat, Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink,
+		Generation: max(id.Generation, v.owner.Generation), Since: v.owner.Since,
+	}}
+	c.mark.Term = id.Term
+	is := v.owner.claim()
+	if id.Was != "" && is.Sink == id.Was {
+		is.Sink = id.Sink
+	}
+	switch of := is.Differs(c.owner.claim(), ""); {
+	case v.UUID != l.uuid:
+		return c, errReplaced
+	case !v.owned():
+		return c, l.mayClaim("the table of this name has no property " + ownerKey)
+	case of != "":
+		return c, sinks.Permanent(fmt.Errorf("%w: it is of %s: %s", sinks.ErrForeign, of, sinks.Elsewhere("table")))
+	}
+	return c, l.checkTerm(v.marks[id.Lane])
+}
+
+// admit returns the change of an opening, or says why the table and the log do not fit.
+func (l *lane) admit(v *view) (change, error) {
+	c, err := l.take(v)
+	if err != nil {
+		return c, err
+	}
+	id, m, next := &l.id, &c.mark, l.id.Next.Seq
+	before := m.Next
+	switch {
+	case id.Forget:
+		m.Next, m.Cursor = min(m.Next, next), min(m.Cursor, next)
+	case id.New: // the earlier sink's last run may have other bounds than ours
+		m.Cursor = m.Next
+	}
+	advice := sinks.Elsewhere("table")
+	if err := cmp.Or(id.CheckNext(m.Cursor, advice), id.CheckHeld(max(m.Next, 1)-1, advice)); err != nil {
+		return c, err
+	}
+	if err := id.CheckHas(m.Next); err != nil {
+		return c, fmt.Errorf("it was rolled back or replaced: %w", err)
+	}
+	m.Next, m.Cursor = max(m.Next, next), next
+	if m.Next == next && (before != next || id.Positions != "") {
+		m.Positions = id.Positions
+	}
+	return c, nil
+}
+
+// verify checks that the table is still the opened one, and has what was delivered.
+func (l *lane) verify(v *view) error {
+	id, m := &l.id, v.marks[l.id.Lane]
+	if v.UUID != l.uuid || v.owner.LogID != id.LogID || v.owner.Sink != id.Sink {
+		return errReplaced
+	}
+	if err := l.checkTerm(m); err != nil {
+		return err
+	}
+	if v.undone[id.Lane] || m.Term < id.Term || m.Next < l.held {
+		return errRolledBack
+	}
+	return nil
+}
+
+func (l *lane) checkTerm(m mark) error {
+	if m.Term <= l.id.Term {
+		return nil
+	}
+	return sinks.Permanent(fmt.Errorf("%w: term %d, and this is term %d", sinks.ErrFenced, m.Term, l.id.Term))
+}
