@@ -10,6 +10,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/file"
+	"forebay/sinks/internal/iceberg"
 	"forebay/sinks/kafka"
 	"forebay/sinks/mysql"
 	"forebay/sinks/postgres"
@@ -28,6 +29,7 @@ func All() []sinks.Kind {
 		mysql.Kind(),
 		kafka.Kind(),
 		s3.Kind(),
+		iceberg.Kind(),
 		stdout.Kind(),
 	}
 }
