@@ -3,7 +3,6 @@ package typetable
 import (
 	"bytes"
 	"fmt"
-	"math/big"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -84,35 +83,7 @@ func checkParquet(t *testing.T, b *Batch, m sinks.Mapper) {
 			t.Fatal(err)
 		}
 		at := slices.Index(m.Columns(), c.Column.Name)
-		c.Check(t, show(c.Column.Type, slices.DeleteFunc(row[0], func(v pq.Value) bool { return v.Column() != at })), "")
+		c.Check(t, ShowParquet(c.Column.Type, row[0], at), "")
 		must(t, reader.Close())
 	}
-}
-
-func show(typ string, values []pq.Value) string {
-	v := values[0]
-	switch _, places, decimal := sinks.ParseDecimalKind(typ); {
-	case typ == "int[]" && v.DefinitionLevel() == 1:
-		return "[]"
-	case typ == "int[]":
-		return strings.NewReplacer(" ", ",", "<null>", "null").Replace(fmt.Sprint(values))
-	case v.IsNull():
-		return Null
-	case decimal && v.Kind() == pq.FixedLenByteArray:
-		n := new(big.Int).SetBytes(v.ByteArray())
-		return fmt.Sprintf("%ve-%d", n.Sub(n, new(big.Int).Lsh(big.NewInt(int64(n.Bit(127))), 128)), places)
-	case decimal:
-		return fmt.Sprintf("%ve-%d", v, places)
-	case typ == "uint64":
-		return fmt.Sprint(v.Uint64())
-	case typ == "float":
-		return fmt.Sprint(v.Double())
-	case typ == "timestamp", typ == "datetime":
-		return time.UnixMicro(v.Int64()).UTC().Format(time.RFC3339Nano)
-	case typ == "time":
-		return time.UnixMicro(v.Int64()).UTC().Format("15:04:05.000000")
-	case typ == "date":
-		return time.Unix(0, 0).UTC().AddDate(0, 0, int(v.Int32())).Format(time.DateOnly)
-	}
-	return v.String()
 }
