@@ -56,8 +56,8 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 		if c.Kind != "" && c.Kind != "any" {
 			c.typ, _ = typeOfKind(c.Kind)
 		}
-		if m, ok := m.(interface{ Shape(column int) typed.Shape }); ok && !c.Stated && len(m.Shape(i).Parts) > 0 {
-			c.typ = typeOfShape(m.Shape(i))
+		if program != nil && !c.Stated && len(program.Shape(i).Parts) > 0 {
+			c.typ = typeOfShape(program.Shape(i))
 		}
 		c.fromValue, c.computed = byname.FromValue(c.Name, expression), expression != ""
 		l.cells = append(l.cells, c)
