@@ -125,7 +125,7 @@ func (p *partitioner) Append(dst []byte, row *sinks.Row) (_ []byte, refused erro
 	return dst, nil
 }
 
-// descend finds a member as package parquet does. That refuses the row for each error left out here.
+// descend finds a member as package parquet does, which refuses the row for any error here.
 func (p *partitioner) descend(f *partitionField, outer *typed.Value) *typed.Value {
 	p.scanner.Reset()
 	p.inner = *outer
