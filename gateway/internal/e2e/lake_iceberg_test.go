@@ -1,0 +1,193 @@
+package e2e_test
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	_ "embed"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"forebay/internal/test/await"
+	"forebay/internal/test/testserver"
+)
+
+const icebergSink = `
+[sinks.lake]
+gather  = { time = "1s" }
+mapping = { fields = "json", columns = [
+  { name = "at", type = "timestamp" }, { name = "price", type = "decimal(12,2)" }, { name = "tags", type = "string[]" },
+] }
+[sinks.lake.iceberg]
+catalog     = "http://%s"
+table       = "db.events"
+partitionBy = ["days(at)", "bucket(2, id)"]
+`
+
+// The steps share one table, because Spark is slow to start.
+func TestLakeIcebergBesideSparkAndPyiceberg(t *testing.T) {
+	server := testserver.Iceberg(t, testserver.Options{})
+	readers := startIcebergReaders(t, "http://"+server.Addr)
+	b := newBroker(t, sharedKafka(t))
+	topic := b.topic("t", 3)
+	s := b.settings(topic)
+	s.sinks = fmt.Sprintf(icebergSink, server.Addr)
+	e := &icebergEvents{icebergReaders: readers, g: newGateway(t, s), producer: b.producer(topic, 1)}
+	e.g.up()
+	e.send(300)
+	e.eachOnce("at first")
+	e.send(300)
+	e.eachOnce("after a second commit")
+
+	const day = "at >= '2026-03-02T00:00:00+00:00' and at < '2026-03-03T00:00:00+00:00'"
+	files := e.sql("SELECT count(*) FROM db.events.files WHERE partition.at_day = '2026-03-02'")
+	for _, reader := range []string{"spark", "pyiceberg"} {
+		if got, want := e.scan(reader, day), (icebergScan{200, 200, files}); got != want {
+			t.Errorf("%s reads %+v for one day, want %+v", reader, got, want)
+		}
+		// Only one file's statistics admit the first id, and that file must be in the id's bucket.
+		if got, want := e.scan(reader, "id = 0"), (icebergScan{1, 1, 1}); got != want {
+			t.Errorf("%s reads %+v for one id, want %+v", reader, got, want)
+		}
+	}
+	if n := e.sql("SELECT count(*) FROM db.events WHERE _partition.id_bucket != system.bucket(2, id)"); n > 0 {
+		t.Errorf("%d rows are in the wrong bucket", n)
+	}
+
+	// On a slow machine, Spark loses many races against a commit each second.
+	e.sql("ALTER TABLE db.events SET TBLPROPERTIES ('commit.retry.num-retries' = '100', 'commit.retry.max-wait-ms' = '500')")
+	e.whileSending(e.maintain)
+	e.eachOnce("after maintenance beside commits")
+
+	e.maintain() // leaves only Spark's snapshot, which has no mark
+	e.g.kill9()
+	e.g.up()
+	e.send(30)
+	e.eachOnce("after all snapshots of the sink have expired")
+
+	snapshot := e.sql("SELECT snapshot_id FROM db.events.refs")
+	e.send(30)
+	e.eachOnce("before the rollback")
+	e.sql(fmt.Sprintf("CALL system.rollback_to_snapshot('db.events', %d)", snapshot))
+	e.send(30)
+	e.g.awaitLog("what it lacks is delivered again", await.Patience)
+	e.eachOnce("after the rollback")
+	e.g.stop()
+}
+
+// icebergEvents sends numbered records to a table. Their values follow from their numbers.
+type icebergEvents struct {
+	*icebergReaders
+	g        *gateway
+	producer *producer
+	sent     int64
+}
+
+func (e *icebergEvents) send(n int) {
+	e.producer.send(e.t.Context(), n, func(*rand.Rand) *kgo.Record {
+		id := e.sent
+		e.sent++
+		return &kgo.Record{Value: fmt.Appendf(nil, `{"id":%d,"at":"2026-03-0%dT12:00:00Z","price":%d.%02d,"name":"né %[1]d","tags":["a","%[1]d"]}`,
+			id, 1+id%3, id/100, id%100)}
+	})
+}
+
+func (e *icebergEvents) whileSending(work func()) {
+	ctx, cancel := context.WithCancel(e.t.Context())
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	defer cancel()
+	sending.Go(func() {
+		for pace := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-pace {
+			e.send(5)
+		}
+	})
+	work()
+}
+
+func (e *icebergEvents) maintain() {
+	rewritten := e.sql("CALL system.rewrite_data_files(table => 'db.events', options => map('rewrite-all', 'true'))")
+	deleted := e.sql("CALL system.expire_snapshots(table => 'db.events', older_than => TIMESTAMP '2200-01-01', retain_last => 1)")
+	if rewritten == 0 || deleted == 0 {
+		e.t.Errorf("Spark has rewritten %d files and deleted %d, want some", rewritten, deleted)
+	}
+}
+
+func (e *icebergEvents) eachOnce(when string) {
+	e.t.Helper()
+	await.That(e.t, "all rows "+when, func() bool {
+		var rows int64
+		e.ask("committed", &rows)
+		return rows >= e.sent
+	}, e.g.show)
+	for _, reader := range []string{"spark", "pyiceberg"} {
+		if got := e.scan(reader, "true"); got.rows != e.sent || got.right != e.sent {
+			e.t.Fatalf("%s, %s reads %+v of %d records", when, reader, got, e.sent)
+		}
+	}
+}
+
+//go:embed testdata/iceberg_readers.py
+var icebergReadersScript string
+
+// icebergReaders is the process of that script. It ends with its input.
+type icebergReaders struct {
+	t         *testing.T
+	log       string
+	questions io.Writer
+	answers   *bufio.Reader
+}
+
+// icebergScan counts the rows, the distinct ones with the right values, and the files read.
+type icebergScan struct{ rows, right, files int64 }
+
+func startIcebergReaders(t *testing.T, catalog string) *icebergReaders {
+	t.Helper()
+	cmd := exec.Command("python3", "-c", icebergReadersScript, catalog)
+	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
+	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "readers"), "SPARK_LOCAL_IP=127.0.0.1")
+	log, errLog := os.Create(filepath.Join(cmd.Dir, "log"))
+	questions, errIn := cmd.StdinPipe()
+	answers, theirs, errOut := os.Pipe()
+	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, []*os.File{theirs}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := cmp.Or(errLog, errIn, errOut, cmd.Start(), log.Close(), theirs.Close()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		_, _ = cmd.Wait(), answers.Close()
+	})
+	return &icebergReaders{t, log.Name(), questions, bufio.NewReader(answers)}
+}
+
+func (r *icebergReaders) ask(question string, answer ...any) {
+	r.t.Helper()
+	fmt.Fprintln(r.questions, question)
+	if _, err := fmt.Fscanln(r.answers, answer...); err != nil {
+		said, _ := os.ReadFile(r.log)
+		r.t.Fatalf("%s: %v. The readers of .ci/install-readers say:\n%.12000s", question, err, said)
+	}
+}
+
+func (r *icebergReaders) sql(statement string) (first int64) {
+	r.t.Helper()
+	r.ask("sql "+statement, &first)
+	return first
+}
+
+func (r *icebergReaders) scan(reader, condition string) (s icebergScan) {
+	r.t.Helper()
+	r.ask(reader+" "+condition, &s.rows, &s.right, &s.files)
+	return s
+}
