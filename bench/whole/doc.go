@@ -39,6 +39,12 @@
 // timed ones then wait in an open Kafka transaction. The clock runs from its commit to the last
 // row, so it covers Forebay's intake and log, but no start and no producer.
 //
+// # Into Iceberg
+//
+// `make bench-iceberg` runs iceberg_test.go in the same way, beside iceberg-kafka-connect. Both
+// commit every two seconds to equal tables on the file system, with zstd. The clock stops at the
+// commit of the last row. `make bench-runs` runs runs_test.go: peak memory by the size of a run.
+//
 // # Files
 //
 // scenario.go defines the topics, and peer.go the participants. forebay.go, connect.go, flume.go,

@@ -5,15 +5,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/bench/internal/orders"
 	"forebay/internal/test/await"
@@ -42,7 +38,7 @@ func TestJDBC(t *testing.T) {
 	c.compare()
 	var out strings.Builder
 	fmt.Fprintf(&out, "%d records of about %d bytes, after %d to warm up. The tables are equal, row by row.\n\n",
-		c.timed, len(c.records.Append(nil, c.timed)), c.warm)
+		c.timed, len(c.record(nil, c.timed)), c.warm)
 	out.WriteString("| | records/s | seconds | own CPU s | PostgreSQL's | Kafka's | peak MiB |\n|---|---|---|---|---|---|---|\n")
 	row := func(name string, f copied) {
 		fmt.Fprintf(&out, "| %s | %.0f | %.1f | %.1f | %.1f | %.1f | %d |\n",
@@ -56,12 +52,9 @@ func TestJDBC(t *testing.T) {
 
 // copying holds the servers that both programs use, one after the other.
 type copying struct {
-	*harness
-	t           *testing.T
+	*staging
 	address     string // of PostgreSQL
 	db          *pgx.Conn
-	producer    *kgo.Client
-	records     orders.WithSchema
 	warm, timed int // records
 }
 
@@ -74,19 +67,13 @@ type copied struct {
 
 func newCopying(t *testing.T, records int) *copying {
 	t.Helper()
-	c := &copying{harness: newHarness(t), t: t, records: orders.New().WithSchema(), warm: records / 4, timed: records}
+	c := &copying{staging: newStaging(t, orders.New().WithSchema().Append), warm: records / 4, timed: records}
 	// A vacuum of the first table would fall into the second program's time.
 	c.address = testserver.Postgres(t, testserver.Options{Args: []string{"-c", "autovacuum=off"}}).Addr
 	var err error
 	c.db, err = pgx.Connect(t.Context(), c.dsn())
 	c.check(err)
 	t.Cleanup(func() { _ = c.db.Close(context.WithoutCancel(t.Context())) })
-	c.producer, err = kgo.NewClient(kgo.SeedBrokers(c.cluster.Brokers()...),
-		kgo.TransactionalID("orders"), kgo.TransactionTimeout(15*time.Minute),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.ProducerBatchMaxBytes(256<<10), kgo.ProducerLinger(50*time.Millisecond))
-	c.check(err)
-	t.Cleanup(c.producer.Close)
 	var columns string
 	for _, f := range orders.New() {
 		columns += f.Name + " " + f.SQL + ", "
@@ -94,8 +81,7 @@ func newCopying(t *testing.T, records int) *copying {
 	for _, name := range []string{byForebay, byJDBC} {
 		_, err = c.db.Exec(t.Context(), "CREATE TABLE "+name+" ("+columns+"PRIMARY KEY (id))")
 		c.check(err)
-		_, err = kadm.NewClient(c.producer).CreateTopic(t.Context(), orderPartitions, 1, nil, name)
-		c.check(err)
+		c.createTopic(name, orderPartitions)
 		c.stage(name, 0, c.warm)
 		c.commit()
 	}
@@ -103,13 +89,6 @@ func newCopying(t *testing.T, records int) *copying {
 }
 
 func (c *copying) dsn() string { return "postgres://postgres@" + c.address + "/postgres" }
-
-func (c *copying) check(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
 
 func (c *copying) byForebay() copied {
 	j := c.job(c.t, scenario{}, byForebay)
@@ -123,65 +102,27 @@ func (c *copying) byForebay() copied {
 	defer l.stop()
 	l.until(c.t, "the warm-up", func(context.Context) bool { return c.arrived(byForebay, c.warm) })
 	c.stage(byForebay, c.warm, c.timed)
-	dir, profile := os.Getenv("FOREBAY_BENCH_PROFILE"), make(chan []byte, 1)
-	if dir != "" {
-		go func() {
-			defer close(profile)
-			if taken, ok := l.profile(c.t.Context()); ok {
-				profile <- taken
-			}
-		}()
-	}
+	keepProfile := c.startProfile(l, "jdbc")
 	cost := c.drain(byForebay, l.processes[0].pid, func() string { return string(l.processes[0].said()) })
-	if dir != "" {
-		taken, ok := <-profile
-		if !ok {
-			c.t.Fatal("the gateway gave no profile")
-		}
-		c.check(os.MkdirAll(dir, 0o755))
-		c.check(os.WriteFile(filepath.Join(dir, "jdbc.pprof"), taken, 0o644))
-	}
+	keepProfile()
 	return cost
 }
 
-// byJDBC gives the worker the heap and the fetch sizes that Kafka Connect has in `make peers`.
 func (c *copying) byJDBC() copied {
-	w := debezium.Start(c.t, debezium.Options{
-		Brokers:    c.cluster.Brokers(),
-		Connectors: []debezium.Connector{debezium.Sink(byJDBC, c.address, byJDBC, "tasks.max=2", "batch.size=5000")},
-		Java:       []string{"-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", "-Duser.timezone=UTC"},
-		Set: []string{
-			"consumer.isolation.level=read_committed", "consumer.max.poll.records=5000",
-			"consumer.max.partition.fetch.bytes=4194304", "consumer.receive.buffer.bytes=1048576",
-		},
-	})
+	w := c.worker(debezium.Sink(byJDBC, c.address, byJDBC, "tasks.max=2", "batch.size=5000"))
 	defer w.Kill9()
 	w.Await("the warm-up", func() bool { return c.arrived(byJDBC, c.warm) })
-	w.Await("both tasks to have partitions", func() bool {
-		groups, _ := kadm.NewClient(c.producer).DescribeGroups(c.t.Context(), "connect-"+byJDBC)
-		group := groups["connect-"+byJDBC]
-		return group.State == "Stable" && len(group.Members) == 2
-	})
+	c.awaitBothTasks(w, byJDBC)
 	c.stage(byJDBC, c.warm, c.timed)
 	return c.drain(byJDBC, w.PID(), w.Log)
 }
 
-// stage produces records in a transaction, and leaves it open. So nobody can fetch them yet.
+// stage also has PostgreSQL write what the warm-up has left.
 func (c *copying) stage(topic string, first, count int) {
-	c.check(c.producer.BeginTransaction())
-	sent := kgo.AbortingFirstErrPromise(c.producer)
-	for n := first; n < first+count; n++ {
-		r := &kgo.Record{Topic: topic, Partition: int32(n % orderPartitions), Value: c.records.Append(nil, n)}
-		c.producer.Produce(c.t.Context(), r, sent.Promise())
-	}
-	c.check(c.producer.Flush(c.t.Context()))
-	c.check(sent.Err())
 	_, err := c.db.Exec(c.t.Context(), "CHECKPOINT")
 	c.check(err)
-	syscall.Sync() // so that no run pays for another's dirty pages
+	c.staging.stage(topic, first, count)
 }
-
-func (c *copying) commit() { c.check(c.producer.EndTransaction(c.t.Context(), kgo.TryCommit)) }
 
 // drain measures from the commit of the staged records to their last row. It does not ask the
 // program anything, because that would cost it time.
@@ -210,12 +151,6 @@ func (c *copying) arrived(table string, records int) bool {
 func (c *copying) count(from string) (rows int) {
 	c.check(c.db.QueryRow(c.t.Context(), "SELECT count(*) FROM "+from).Scan(&rows))
 	return rows
-}
-
-func (c *copying) used(pid int) usage {
-	u, err := usageOf(pid)
-	c.check(err)
-	return u
 }
 
 // postgresCPU returns the CPU seconds of the server's processes, except the one that serves db.

@@ -10,7 +10,7 @@ import (
 	"forebay/internal/test/realkafka"
 )
 
-// Plugin is a connector's artifact in Maven Central.
+// Plugin is a connector's artifacts in Maven Central, with spaces between them.
 type Plugin string
 
 // The plugins. Later versions of the JDBC sink need jars that Maven Central lacks.
@@ -46,7 +46,7 @@ func (p Plugin) jars(tb testing.TB) string {
 	if p == JDBCSink {
 		shared += ",jackson-core,jackson-databind,jackson-annotations"
 	}
-	return fetch(tb, shared, string(p))
+	return fetch(tb, shared, strings.Fields(string(p))...)
 }
 
 // fetch returns a directory of [realkafka.Fetch].

@@ -1,0 +1,204 @@
+package whole
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"forebay/bench/internal/orders"
+	"forebay/internal/api/apiclient"
+	"forebay/internal/test/await"
+	"forebay/internal/test/debezium"
+	"forebay/internal/test/testserver"
+)
+
+const (
+	// byConnect names a topic and its table.
+	byConnect = "by_connect"
+
+	icebergPlugin debezium.Plugin = "org.apache.iceberg:iceberg-kafka-connect:1.12.0 " +
+		"org.apache.iceberg:iceberg-parquet:1.12.0 org.apache.iceberg:iceberg-orc:1.12.0 " +
+		"org.apache.hadoop:hadoop-client-api:3.4.2 org.apache.hadoop:hadoop-client-runtime:3.4.2"
+
+	// commitInterval is short, because the wait for the last commit is on the clock.
+	commitInterval = 2 * time.Second
+)
+
+// TestIceberg copies JSON into Iceberg tables, by Forebay and by iceberg-kafka-connect. It takes
+// the variables of [TestJDBC].
+func TestIceberg(t *testing.T) {
+	if os.Getenv("FOREBAY_BENCH") == "" {
+		t.Skip("skipped: measures Forebay beside iceberg-kafka-connect; run it with `make bench-iceberg`")
+	}
+	records := max(100, int(setting(t, "FOREBAY_BENCH_RECORDS", 3_000_000)))
+	k := &lake{
+		staging: newStaging(t, orders.New().Append), catalog: testserver.Iceberg(t, testserver.Options{}),
+		warm: records / 4, timed: records, pace: time.Tick(200 * time.Millisecond),
+	}
+	k.ask(http.MethodPost, "", `{"namespace":["db"]}`)
+	ours, theirs := k.byForebay(), k.byConnect()
+	if a, b := k.digest(byForebay), k.digest(byConnect); a != b {
+		t.Fatalf("the rows and their hash are %s by Forebay, and %s by Connect", a, b)
+	}
+	var out strings.Builder
+	fmt.Fprintf(&out, "%d records of about %d bytes, after %d to warm up. The tables have the same rows.\n\n",
+		k.timed, len(k.record(nil, k.timed)), k.warm)
+	out.WriteString("| | records/s | seconds | own CPU s | Kafka's | peak MiB | files | their MiB |\n|---|---|---|---|---|---|---|---|\n")
+	row := func(name string, f copied, s summary) {
+		fmt.Fprintf(&out, "| %s | %.0f | %.1f | %.1f | %.1f | %d | %d | %.1f |\n",
+			name, float64(k.timed)/f.seconds, f.seconds, f.own, f.kafka, f.peak>>20, s.Files, float64(s.Bytes)/(1<<20))
+	}
+	row("Forebay", ours, k.summary(byForebay))
+	row("iceberg-kafka-connect, with a heap of 1 GiB", theirs, k.summary(byConnect))
+	fmt.Fprintf(&out, "\nForebay has %.2f times the rate, and takes %.2f times the CPU.\n", theirs.seconds/ours.seconds, ours.own/theirs.own)
+	publish(t, "iceberg", out.String())
+}
+
+// lake holds the servers that both programs use, one after the other.
+type lake struct {
+	*staging
+	catalog     *testserver.Server
+	warm, timed int // records
+	// pace keeps the questions to the catalog from taking the programs' CPU.
+	pace <-chan time.Time
+}
+
+// create makes a topic and its table. Left to itself, Connect would store times as text and prices
+// as floats.
+func (k *lake) create(name string) {
+	types := map[string]string{"int": "long", "float": "double", "bool": "boolean", "timestamp": "timestamptz"}
+	var fields []string
+	for i, f := range orders.New() {
+		fields = append(fields, fmt.Sprintf(`{"id":%d,"name":%q,"type":%q,"required":false}`, i+1, f.Name, cmp.Or(types[f.Type], f.Type)))
+	}
+	k.ask(http.MethodPost, "/db/tables", fmt.Sprintf(`{"name":%q,"schema":{"type":"struct","fields":[%s]}}`, name, strings.Join(fields, ",")))
+	k.createTopic(name, orderPartitions)
+}
+
+// startLake starts a gateway with further lines for its tables batch and sinks.orders.
+func (s *staging) startLake(topic, batch, sink string) *live {
+	j := s.job(s.t, scenario{partitions: orderPartitions}, topic)
+	path, err := configure(j.Dir, "forebay/lake.toml", struct {
+		job
+		HTTP, Batch, Sink string
+		Fields            orders.Fields
+	}{j, j.address(1), batch, sink, orders.New()})
+	s.check(err)
+	l := &live{job: j, client: apiclient.New(j.address(1), ""), plan: &plan{commands: []*exec.Cmd{exec.Command(j.Forebay, "run", "-c", path)}}}
+	l.begin(s.t)
+	return l
+}
+
+func icebergKeys(catalog *testserver.Server, table string) string {
+	return fmt.Sprintf(`iceberg = { catalog = "http://%s", table = "db.%s" }`, catalog.Addr, table)
+}
+
+func (k *lake) byForebay() copied {
+	k.create(byForebay)
+	l := k.startLake(byForebay, "", fmt.Sprintf("gather = { time = %q }\n%s", commitInterval, icebergKeys(k.catalog, byForebay)))
+	defer l.stop()
+	k.warmUp(byForebay, func(done func() bool) { l.until(k.t, "the warm-up", func(context.Context) bool { return done() }) })
+	keepProfile := k.startProfile(l, "iceberg")
+	cost := k.drain(byForebay, l.processes[0].pid, func() string { return string(l.processes[0].said()) })
+	keepProfile()
+	return cost
+}
+
+func (k *lake) byConnect() copied {
+	k.create(byConnect)
+	k.createTopic("control-iceberg", 1)
+	// An idle task answers its coordinator only when its poll ends, at the next flush of offsets.
+	// With the default, the last commit would wait for up to a minute.
+	w := k.worker(debezium.Connector{Name: byConnect, Plugin: icebergPlugin, Set: []string{
+		"connector.class=org.apache.iceberg.connect.IcebergSinkConnector", "tasks.max=2", debezium.WithoutSchemas,
+		"topics=" + byConnect, "iceberg.tables=db." + byConnect, "iceberg.kafka.bootstrap.servers=" + k.cluster.Brokers()[0],
+		"iceberg.catalog.type=rest", "iceberg.catalog.uri=http://" + k.catalog.Addr,
+		"iceberg.catalog.io-impl=org.apache.iceberg.hadoop.HadoopFileIO",
+		fmt.Sprint("iceberg.control.commit.interval-ms=", commitInterval.Milliseconds()), "iceberg.control.commit.timeout-ms=5000",
+	}}, "offset.flush.interval.ms=200")
+	defer w.Kill9()
+	k.awaitBothTasks(w, byConnect)
+	k.warmUp(byConnect, func(done func() bool) { w.Await("the warm-up", done) })
+	return k.drain(byConnect, w.PID(), w.Log)
+}
+
+// warmUp lasts until its records are committed, so Connect's slow first commit is not timed. It
+// then stages the timed records.
+func (k *lake) warmUp(table string, wait func(done func() bool)) {
+	k.stage(table, 0, k.warm)
+	k.commit()
+	wait(func() bool { return k.summary(table).Rows >= k.warm })
+	k.stage(table, k.warm, k.timed)
+}
+
+// drain measures from the release of the staged records to the commit of the last.
+func (k *lake) drain(table string, pid int, log func() string) copied {
+	all, broker := k.warm+k.timed, k.cluster.PID(0)
+	own, kafka, began := k.used(pid), k.used(broker), time.Now()
+	k.commit()
+	await.Within(k.t, "all rows of "+table, runTimeout, func() bool { return k.summary(table).Rows >= all }, log)
+	seconds, now := time.Since(began).Seconds(), k.used(pid)
+	if rows := k.summary(table).Rows; rows != all {
+		k.t.Fatalf("%s has %d rows, want %d", table, rows, all)
+	}
+	return copied{seconds: seconds, own: now.cpu - own.cpu, kafka: k.used(broker).cpu - kafka.cpu, peak: now.peak}
+}
+
+// summary is that of a table's current snapshot.
+type summary struct {
+	Rows  int `json:"total-records,string"`
+	Files int `json:"total-data-files,string"`
+	Bytes int `json:"total-files-size,string"`
+}
+
+func (k *lake) summary(table string) (current summary) {
+	<-k.pace
+	var answer struct {
+		Metadata struct{ Snapshots []struct{ Summary summary } }
+	}
+	k.check(json.Unmarshal(k.ask(http.MethodGet, "/db/tables/"+table+"?snapshots=refs", ""), &answer))
+	for _, snapshot := range answer.Metadata.Snapshots {
+		current = snapshot.Summary
+	}
+	return current
+}
+
+func (k *lake) ask(method, path, body string) []byte {
+	request, err := http.NewRequestWithContext(k.t.Context(), method, "http://"+k.catalog.Addr+"/v1/namespaces"+path, strings.NewReader(body))
+	k.check(err)
+	answer, err := http.DefaultClient.Do(request)
+	k.check(err)
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	if err != nil || answer.StatusCode != http.StatusOK {
+		k.t.Fatalf("the catalog answers %s: %s %v", answer.Status, text, err)
+	}
+	return text
+}
+
+// digest counts and hashes the rows of a table's committed files.
+func (k *lake) digest(table string) string {
+	const script = `
+import sys, duckdb
+from pyiceberg.catalog.rest import RestCatalog
+tasks = RestCatalog("lake", uri=sys.argv[1]).load_table(sys.argv[2]).scan().plan_files()
+files = ["/" + task.file.file_path.removeprefix("file:").lstrip("/") for task in tasks]
+db = duckdb.connect(config={"autoinstall_known_extensions": False})
+db.execute("SET enable_progress_bar = false")
+print(db.execute("SELECT count(*), sum(hash(t)) FROM read_parquet(?) t", [files]).fetchone(), end="")`
+	cmd := exec.CommandContext(k.t.Context(), "python3", "-c", script, "http://"+k.catalog.Addr, "db."+table)
+	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
+	cmd.Env, cmd.Stderr = append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "readers")), os.Stderr
+	out, err := cmd.Output()
+	k.check(err)
+	return string(out)
+}
