@@ -180,7 +180,7 @@ func (l *lake) foreignManifest(s *catalog.Snapshot, content iceberg.ManifestCont
 	manifest, err := w.ToManifestFile(m.Location+"/metadata/"+rand.Text()+".avro", int64(file.Len()))
 	check(l.t, err)
 	check(l.t, l.other.files.Put(l.t.Context(), manifest.FilePath(), file.Bytes()))
-	return manifest
+	return withEmptyBounds(manifest)
 }
 
 // compact replaces all manifests by one.

@@ -73,7 +73,7 @@ func merge(t *testing.T, l *lake) {
 	l.settings.Types = map[string]string{"d": "decimal(9,2)", "u": "uuid", "t": "timestamptz", "l": "timestamp", "c": "time", "day": "date", "x": "binary"}
 	l.byFields("days(t)", "bucket(4, n)", "n", "s", "ok", "d", "u", "t", "l", "c", "day", "x")
 	values := []string{`{"n":-5,"s":"","ok":true,"d":-1.25,"u":"f79c3e09-677c-4bbd-a479-3f349cb785e7","t":"1969-01-02T03:04:05.000006Z",
-		"l":"2026-01-02T03:04:05","c":"03:04:05","day":"1969-12-30","x":"ab"}`, `{"s":"a/b"}`}
+		"l":"2026-01-02T03:04:05","c":"03:04:05","day":"1969-12-30","x":""}`, `{"s":"a/b"}`}
 	s := l.open(at(0, 1))
 	for i := range mergeCount {
 		l.deliver(s, uint64(i+1), values[i%2])
@@ -99,6 +99,9 @@ func merge(t *testing.T, l *lake) {
 	}
 	if diff := cmp.Diff(before.Manifests[mergeCount].Partitions(), after.Manifests[2].Partitions()); diff != "" {
 		t.Errorf("the foreign manifest's partitions have changed:\n%s", diff)
+	}
+	if got, want := after.Manifests[1].MinSequenceNum(), before.Entries[0].SequenceNum(); got != want {
+		t.Errorf("the merged manifest begins at sequence number %d, want %d", got, want)
 	}
 	for i, merged := range after.Manifests[1].Partitions() {
 		if want := after.Manifests[0].Partitions()[i].LowerBound; want == nil || !cmp.Equal(want, merged.LowerBound) {

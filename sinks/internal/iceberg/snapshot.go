@@ -109,7 +109,28 @@ func (d *draft) writeManifest(ctx context.Context, v *view, fill func(*iceberg.M
 	if err != nil {
 		return nil, err
 	}
-	return w.ToManifestFile(location, int64(content.Len()))
+	m, err := w.ToManifestFile(location, int64(content.Len()))
+	if err != nil {
+		return nil, err
+	}
+	return withEmptyBounds(m), nil
+}
+
+// withEmptyBounds corrects a new manifest. The library gives a nil slice as the bound "", and that
+// is stored as null. Readers would take all its partitions for null, and skip the manifest.
+func withEmptyBounds(m iceberg.ManifestFile) iceberg.ManifestFile {
+	fields := m.Partitions()
+	for _, f := range fields {
+		for _, bound := range []*[]byte{f.LowerBound, f.UpperBound} {
+			if bound != nil && *bound == nil {
+				*bound = []byte{}
+			}
+		}
+	}
+	return iceberg.NewManifestFile(tableFormat, m.FilePath(), m.Length(), m.PartitionSpecID(), m.SnapshotID()).
+		Content(m.ManifestContent()).SequenceNum(m.SequenceNum(), m.MinSequenceNum()).Partitions(fields).
+		AddedFiles(m.AddedDataFiles()).AddedRows(m.AddedRows()).
+		ExistingFiles(m.ExistingDataFiles()).ExistingRows(m.ExistingRows()).Build()
 }
 
 // summarize returns the usual summary of an append. Engines plan with the totals, so one that the
