@@ -24,31 +24,31 @@ type Access struct {
 	// Catalog is the URL that comes before /v1.
 	Catalog string `toml:"catalog" since:"0.4"`
 	// Warehouse chooses among the warehouses of a catalog. Its form is up to the catalog.
-	Warehouse string `toml:"warehouse" since:"0.4"`
+	Warehouse string `toml:"warehouse,omitempty" since:"0.4"`
 	// AccessDelegation says whether to ask for credentials of the storage. "" asks.
-	AccessDelegation string                    `toml:"accessDelegation" since:"0.4"`
-	Token            setting.Secret            `toml:"token" since:"0.4"`
-	Headers          map[string]setting.Secret `toml:"headers" since:"0.4"`
-	OAuth            *OAuth                    `toml:"oauth" since:"0.4"`
-	SigV4            *SigV4                    `toml:"sigv4" since:"0.4"`
-	TLS              *setting.ClientTLS        `toml:"tls" since:"0.4"`
+	AccessDelegation string                    `toml:"accessDelegation,omitempty" since:"0.4"`
+	Token            setting.Secret            `toml:"token,omitempty" since:"0.4"`
+	Headers          map[string]setting.Secret `toml:"headers,omitempty" since:"0.4"`
+	OAuth            *OAuth                    `toml:"oauth,omitempty" since:"0.4"`
+	SigV4            *SigV4                    `toml:"sigv4,omitempty" since:"0.4"`
+	TLS              *setting.ClientTLS        `toml:"tls,omitempty" since:"0.4"`
 }
 
 // OAuth is the table oauth: a login by client credentials (RFC 6749, section 4.4).
 type OAuth struct {
 	// TokenURL is the catalog's own /v1/oauth/tokens by default.
-	TokenURL     string         `toml:"tokenURL"`
+	TokenURL     string         `toml:"tokenURL,omitempty"`
 	ClientID     string         `toml:"clientID"`
 	ClientSecret setting.Secret `toml:"clientSecret"`
-	Scopes       []string       `toml:"scopes"`
-	Audience     string         `toml:"audience"`
+	Scopes       []string       `toml:"scopes,omitempty"`
+	Audience     string         `toml:"audience,omitempty"`
 	// CA holds the authorities of a token server on another host than the catalog.
-	CA string `toml:"ca" file:"pem"`
+	CA string `toml:"ca,omitempty" file:"pem"`
 }
 
 // SigV4 is the table sigv4. Service and region default to those in the catalog's host name.
 type SigV4 struct {
-	Service string `toml:"service"`
+	Service string `toml:"service,omitempty"`
 	setting.AWS
 }
 
