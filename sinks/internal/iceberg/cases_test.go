@@ -213,7 +213,9 @@ func madeAgain(t *testing.T, l *lake) {
 // newOwner: the marks of the earlier owner must not swallow the new one's batches.
 func newOwner(t *testing.T, l *lake) {
 	l.deliver(l.open(at(1, 1)), 1, "old")
-	says(t, l.sink().Open(t.Context(), func() sinks.Identity { id := at(1, 1); id.New = true; return id }()), "an earlier sink")
+	namesake := at(1, 1)
+	namesake.New = true
+	says(t, l.sink().Open(t.Context(), namesake), "an earlier sink")
 	l.update(catalog.RemoveProperties(ownerKey))
 	for lane := range uint32(2) {
 		id := at(lane, 1)
@@ -255,6 +257,9 @@ func rewind(t *testing.T, l *lake) {
 	finds(sinks.RepeatsNoTable)
 	s := l.open(at(0, 1))
 	finds(sinks.RepeatsNone)
+	if got := l.sink().Removal(t.Context(), sinks.Redelivery{Spans: again.Spans, Whole: true}); len(got.Statements) > 0 {
+		t.Errorf("the removal for a table without columns is %q", got)
+	}
 	l.deliver(s, 1, `{"a":1}`)
 	finds(sinks.RepeatsPossible)
 	want := "[DELETE FROM `db`.`" + l.settings.Table[len("db."):] + "` WHERE\n     (`_topic` = 'eu:a' AND `_kafka_partition` = 3 AND `_offset` BETWEEN 5 AND 9);]"

@@ -52,6 +52,8 @@ func (s *Sink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Rem
 	switch v, err := s.table.load(ctx); {
 	case errors.Is(err, catalog.ErrNoTable):
 		return sinks.Removal{Note: "The table is gone, so there is nothing to delete."}
+	case err == nil && v.shape() == nil:
+		return sinks.Removal{Note: "The table is new and empty, so there is nothing to delete."}
 	case err == nil:
 		o = o.in(v.Schema())
 	}
