@@ -38,7 +38,7 @@ func All() []sinks.Kind {
 // says "not in this version" instead of "unknown key".
 func Planned() []string {
 	return []string{
-		"hdfs", "webhdfs", "clickhouse", "opensearch", "webhook", "iceberg",
+		"hdfs", "webhdfs", "clickhouse", "opensearch", "webhook",
 	}
 }
 
