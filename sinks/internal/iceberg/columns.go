@@ -13,7 +13,7 @@ import (
 	"forebay/sinks/internal/iceberg/datafile"
 )
 
-// shape describes the table for its data files. It is nil while the table awaits its first columns.
+// shape describes the table for its data files. It is nil while the table has no columns.
 func (v *view) shape() *datafile.Table {
 	if v.LastColumnID == 0 {
 		return nil

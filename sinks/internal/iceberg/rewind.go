@@ -74,7 +74,7 @@ func (s *Sink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Rem
 	return r
 }
 
-// origin names the columns that tell where a row's record came from. A name is "" if there is none.
+// origin names the columns that tell where a row's record came from. A missing one is "".
 type origin struct {
 	topic, partition, offset string
 	// bareTopic is true if the topic's column lacks the receiver's prefix.

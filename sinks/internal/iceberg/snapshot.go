@@ -75,7 +75,7 @@ func (t *table) manifests(ctx context.Context, v *view) ([]iceberg.ManifestFile,
 	return all, nil
 }
 
-// writeAdded writes the manifest of the data files, once. Its entries inherit their sequence number
+// writeAdded writes the manifest of the data files, once. Its entries get their sequence number
 // from the list, so it serves every try.
 func (d *draft) writeAdded(ctx context.Context) (err error) {
 	if d.added != nil {
