@@ -24,8 +24,8 @@ import (
 type container struct {
 	client          *cloud.Client
 	address, folder string
-	// tier is the access tier of uploads, and ownTier that of small objects. "" is the account's.
-	tier, ownTier string
+	// tier is the access tier of uploads. "" is the account's.
+	tier string
 }
 
 var _ readback.Folder = (*container)(nil)
@@ -49,7 +49,7 @@ func (c *container) put(ctx context.Context, name string, content []byte, with c
 
 func (c *container) PutIfAbsent(ctx context.Context, name string, content []byte) error {
 	return c.put(ctx, name, content, cloud.Request{
-		Header: map[string]string{"If-None-Match": "*", "X-Ms-Blob-Type": "BlockBlob", "X-Ms-Access-Tier": c.ownTier},
+		Header: map[string]string{"If-None-Match": "*", "X-Ms-Blob-Type": "BlockBlob"},
 	})
 }
 

@@ -1,0 +1,122 @@
+// Package gcs is the sink for Google Cloud Storage, by its JSON API.
+//
+// It holds the settings, the login and the calls. Package store delivers through them, exactly
+// once. The parts of an upload are objects under _forebay/parts/, until they are composed.
+// sinks/file/DESIGN.md argues each step.
+package gcs
+
+import (
+	"context"
+	"errors"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/internal/cloud"
+	"forebay/sinks/internal/storekind"
+	"forebay/sinks/store"
+)
+
+const example = `[sinks.bucket]
+gather = { time = "5m", bytes = "256MiB" }  # few large objects
+
+[sinks.bucket.gcs]
+bucket      = "lake"
+prefix      = "clicks"    # for this sink alone
+format      = "parquet"   # jsonl, csv, raw or parquet
+compression = "zstd"      # none, gzip or zstd; for parquet also snappy
+encoding    = "utf8"      # or json; binary records need base64
+path        = "dt={day}"
+# Without credentialsFile, the sink uses the application default credentials.
+`
+
+// Settings is the table [sinks.NAME.gcs]. docs/sinks/gcs.md explains the keys.
+type Settings struct {
+	Bucket      string `toml:"bucket" since:"0.4"`
+	Prefix      string `toml:"prefix" since:"0.4"`
+	StatePrefix string `toml:"statePrefix,omitempty" since:"0.4"`
+	Access
+	StorageClass string `toml:"storageClass,omitempty" since:"0.4"`
+	KMSKey       string `toml:"kmsKey,omitempty" since:"0.4"`
+	storekind.Files
+}
+
+var (
+	_ sinks.ColumnSettings  = (*Settings)(nil)
+	_ sinks.OverlapSettings = (*Settings)(nil)
+)
+
+// Kind describes the sink.
+func Kind() sinks.Kind {
+	return sinks.Kind{
+		Name:            "gcs",
+		Aliases:         []string{"gcp_cloud_storage", "gs"},
+		Guarantee:       sinks.ExactlyOnce,
+		Speculates:      true,
+		TypedRows:       true,
+		WantsLargeFiles: true,
+		Defaults:        func() sinks.Settings { return &Settings{Files: storekind.DefaultFiles()} },
+		Example:         example,
+	}
+}
+
+// Place implements [sinks.Settings].
+func (s *Settings) Place() sinks.Place { return sinks.Place{Key: "bucket", Shared: true} }
+
+// WithColumnsOf implements [sinks.ColumnSettings]. The types change with the mapping.
+func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
+	next := *s
+	next.Types = other.(*Settings).Types
+	return &next
+}
+
+// Validate implements [sinks.Settings].
+func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
+	setting.Required(report, "bucket", s.Bucket, `"lake"`)
+	if s.Bucket != "" && !bucketName.MatchString(s.Bucket) {
+		report("bucket", `%q is not the name of a bucket: want the name alone, such as "lake", and folders in prefix`, s.Bucket)
+	}
+	cloud.ValidatePrefixes(report, s.Prefix, s.StatePrefix)
+	s.ValidateAccess(report)
+	if s.StorageClass != "" {
+		setting.OneOf(report, "storageClass", s.StorageClass, "STANDARD", "NEARLINE", "COLDLINE", "ARCHIVE")
+	}
+	s.ValidateFiles(setup, report)
+}
+
+// Check implements [sinks.Settings].
+func (s *Settings) Check(ctx context.Context, env sinks.Env) (destination string, err error) {
+	err = s.CheckFiles(env)
+	if _, bad := s.TLS.Load(); bad != nil {
+		err = errors.Join(err, &sinks.SettingError{Key: "tls", Err: bad})
+	}
+	if s.CredentialsFile != "" {
+		if _, bad := s.credentials(ctx); bad != nil {
+			err = errors.Join(err, &sinks.SettingError{Key: "credentialsFile", Err: bad})
+		}
+	}
+	return s.destination(), err
+}
+
+func (s *Settings) destination() string {
+	endpoint, err := s.endpoint()
+	if err != nil || s.Bucket == "" {
+		return ""
+	}
+	return "gcs:" + endpoint.Host + endpoint.Path + "/" + s.Bucket + "/" + cloud.Folder(s.Prefix)
+}
+
+// New implements [sinks.Settings].
+func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
+	files, err := s.open(s.Bucket, s.Prefix, nil)
+	if err != nil {
+		return nil, err
+	}
+	files.storageClass, files.kmsKey = s.StorageClass, s.KMSKey
+	cfg := store.Config{Store: files, Destination: s.destination()}
+	if s.StatePrefix != "" {
+		files.parts = cloud.Folder(s.StatePrefix) + partsPrefix
+		state := *files
+		state.folder, cfg.State = cloud.Folder(s.StatePrefix), &state
+	}
+	return s.NewSink(env, cfg)
+}
