@@ -57,7 +57,7 @@ func TestAzurite(t *testing.T) {
 	d := start(t)
 	d.Run(t)
 	for name, run := range map[string]func(*testing.T, string){
-		"logins": logins, "vended": vended, "taken names": takenNames, "state and tier": stateAndTier,
+		"logins": logins, "vended": vended, "taken names": takenNames, "state and tier": stateAndTier, "purge": purge,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, d.Addr) })
 	}
@@ -121,6 +121,19 @@ func takenNames(t *testing.T, addr string) {
 		if err := c.Complete(t.Context(), u); !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)
 		}
+	}
+}
+
+// purge asks for the list of blocks. It cannot try a late commit, which Azurite would still take.
+func purge(t *testing.T, addr string) {
+	c := containerOf(t, settingsAt(addr))
+	blocks := c.request(http.MethodGet, cloudtest.Upload(t, c, "file", "a").Name)
+	blocks.Query = url.Values{"comp": {"blocklist"}, "blocklisttype": {"uncommitted"}}
+	_, err := c.client.Do(t.Context(), blocks)
+	must(t, err)
+	must(t, c.Delete(t.Context(), "file"))
+	if left, err := c.client.Do(t.Context(), blocks); !errors.Is(err, store.ErrNotFound) {
+		t.Errorf("got %s and %v", left, err)
 	}
 }
 

@@ -1,7 +1,7 @@
 // Package azure is the sink for Azure Blob Storage and Data Lake Storage, by the Blob API.
 //
 // It holds the settings, the logins and the calls. Package store delivers through them, exactly
-// once. The parts of an upload are uncommitted blocks. sinks/file/DESIGN.md argues each step.
+// once. The parts of an upload are uncommitted blocks. sinks/store/DESIGN.md argues each step.
 package azure
 
 import (

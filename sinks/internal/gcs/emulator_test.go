@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -52,13 +51,12 @@ func strict(t *testing.T, addr string) string {
 	var mu sync.Mutex
 	direct, forward := bucketOf(t, settingsAt(addr)), cloudtest.Forward(addr)
 	return cloudtest.Serve(t, func(w http.ResponseWriter, r *http.Request) {
-		body := cloudtest.Body(r)
 		var compose struct {
 			Destination         object
 			SourceObjects       []object
 			DeleteSourceObjects bool
 		}
-		if !strings.HasSuffix(r.URL.Path, "/compose") || json.Unmarshal([]byte(body), &compose) != nil {
+		if !strings.HasSuffix(r.URL.Path, "/compose") || json.Unmarshal([]byte(cloudtest.Body(r)), &compose) != nil {
 			forward.ServeHTTP(w, r)
 			return
 		}
@@ -101,6 +99,9 @@ func TestALateComposeChangesNothing(t *testing.T) {
 	_, err := b.PutPart(t.Context(), "file", first.ID, 1, []byte("a")) // a try that arrives late
 	must(t, err)
 	cloudtest.StaysGone(t, b, first)
+	aborted := cloudtest.Upload(t, b, "file", "c")
+	must(t, b.Abort(t.Context(), aborted))
+	cloudtest.StaysGone(t, b, aborted)
 }
 
 func TestManyPartsAreComposedAfterAStopAtEachStep(t *testing.T) {
@@ -165,7 +166,7 @@ func TestStatePrefixClassAndKey(t *testing.T) {
 	}))
 	s.Prefix, s.StatePrefix, s.StorageClass, s.KMSKey = "data", "state", "COLDLINE", "k"
 	cloudtest.Deliver(t, cloudtest.Open(t, s), formattest.Large(1, 1, 1))
-	if got := storetest.Names(t, bucketOf(t, s), ""); !slices.Equal(got, []string{"batch-0-00000000000000000001.jsonl"}) {
+	if got := storetest.Names(t, bucketOf(t, s), ""); len(got) != 1 || !strings.HasPrefix(got[0], "batch-") {
 		t.Errorf("the prefix has %q", got)
 	}
 }

@@ -2,7 +2,7 @@
 //
 // It holds the settings, the login and the calls. Package store delivers through them, exactly
 // once. The parts of an upload are objects under _forebay/parts/, until they are composed.
-// sinks/file/DESIGN.md argues each step.
+// sinks/store/DESIGN.md argues each step.
 package gcs
 
 import (

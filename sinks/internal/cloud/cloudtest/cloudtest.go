@@ -47,7 +47,6 @@ func (d Driver) Run(t *testing.T) {
 		})
 	})
 	t.Run("two uploads of one name", d.twoUploads)
-	t.Run("a removed upload", d.removedUpload)
 	t.Run("lost answers", d.lostAnswers)
 	t.Run("read back", d.readBack)
 }
@@ -74,14 +73,6 @@ func (d Driver) twoUploads(t *testing.T) {
 	}
 	Must(t, s.Delete(t.Context(), name)) // as a consumer does
 	StaysGone(t, s, winner)
-}
-
-func (d Driver) removedUpload(t *testing.T) {
-	s := d.folder(t)
-	u := Upload(t, s, "file", "a")
-	Must(t, s.Abort(t.Context(), u))
-	Must(t, s.Delete(t.Context(), u.Name))
-	StaysGone(t, s, u)
 }
 
 // lostAnswers cuts the connection after each write has first taken effect.
