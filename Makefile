@@ -202,7 +202,7 @@ bench-cluster:
 	FOREBAY_BENCH=1 $(GO) test -count 1 -timeout 60m -v -run TestCluster ./bench
 
 bench-sinks:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS)
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS) ./sinks/internal/gcs ./sinks/internal/azure
 
 $(TOOLS)/python/duckdb:
 	python3 -m pip install -q --target '$(TOOLS)/python' duckdb

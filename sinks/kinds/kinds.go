@@ -11,6 +11,8 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/file"
 	"forebay/sinks/internal/iceberg"
+	"forebay/sinks/internal/azure"
+	"forebay/sinks/internal/gcs"
 	"forebay/sinks/kafka"
 	"forebay/sinks/mysql"
 	"forebay/sinks/postgres"
@@ -30,6 +32,8 @@ func All() []sinks.Kind {
 		kafka.Kind(),
 		s3.Kind(),
 		iceberg.Kind(),
+		gcs.Kind(),
+		azure.Kind(),
 		stdout.Kind(),
 	}
 }
