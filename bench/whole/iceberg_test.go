@@ -104,7 +104,8 @@ func icebergKeys(catalog *testserver.Server, table string) string {
 
 func (k *lake) byForebay() copied {
 	k.create(byForebay)
-	l := k.startLake(byForebay, "", fmt.Sprintf("gather = { time = %q }\n%s", commitInterval, icebergKeys(k.catalog, byForebay)))
+	wait := commitInterval - time.Second // it counts from the end of the first batch
+	l := k.startLake(byForebay, "", fmt.Sprintf("gather = { time = %q }\n%s", wait, icebergKeys(k.catalog, byForebay)))
 	defer l.stop()
 	k.warmUp(byForebay, func(done func() bool) { l.until(k.t, "the warm-up", func(context.Context) bool { return done() }) })
 	keepProfile := k.startProfile(l, "iceberg")
