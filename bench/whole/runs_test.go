@@ -30,7 +30,8 @@ func TestMemoryOfRuns(t *testing.T) {
 	}
 	perMiB := sample << 20 / len(sampled) // records
 	s.createTopic(byForebay, orderPartitions)
-	s.stage(byForebay, 0, (large+2*small+32)*perMiB) // the first run is short, and the last stays open
+	// The first run is short, and the last stays open.
+	s.stage(byForebay, 0, (large+2*small+32)*perMiB)
 	s.commit()
 
 	var out strings.Builder

@@ -139,7 +139,7 @@ func (c *Client) CreateTable(ctx context.Context, table NewTable) (*Metadata, er
 			}
 			err = create()
 		}
-		if answered(err, http.StatusBadRequest) && table.Location == "" { // Glue chooses no location
+		if answered(err, http.StatusBadRequest) && table.Location == "" { // Glue chooses none
 			if request.Location = c.usualLocation(ctx, to); request.Location != "" {
 				err = create()
 			}

@@ -168,7 +168,8 @@ func (r *rest) explain(response *http.Response) error {
 		// Message is where the front of AWS explains itself.
 		Message string
 	}
-	_ = json.NewDecoder(io.LimitReader(response.Body, maxComplaint)).Decode(&body) // the status is enough
+	// Any other body is left out, and the status speaks alone.
+	_ = json.NewDecoder(io.LimitReader(response.Body, maxComplaint)).Decode(&body)
 	own := cmp.Or(body.Error.Message, body.Error.Type)
 	e := &statusError{code: response.StatusCode, own: own != "", said: redact(cmp.Or(own, body.Message), response.Request.Header)}
 	logins := r.access.logins()

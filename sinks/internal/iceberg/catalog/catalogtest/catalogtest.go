@@ -1,4 +1,4 @@
-// Package catalogtest is a REST catalog inside a test's process. It checks requirements as the real
+// Package catalogtest is a REST catalog in a test's process. It checks requirements as the real
 // one does, and has a hook for faults. The tests of package catalog run against both.
 //
 // Its tables lie in a temporary directory. All methods are safe for concurrent use.
