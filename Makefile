@@ -12,6 +12,8 @@
 # make bench-sinks   each sink beside its bare client
 # make bench-typed   JSON into typed Parquet beside DuckDB, under a minute (pip); PROFILE=DIR keeps CPU profiles
 # make bench-jdbc   RECORDS=600000 from Kafka into PostgreSQL beside Debezium's JDBC sink (Java 17, Maven, PostgreSQL); PROFILE=DIR as above
+# make bench-iceberg   RECORDS=3000000 from Kafka into Iceberg beside iceberg-kafka-connect (.ci/install-iceberg, .ci/install-readers); PROFILE=DIR as above
+# make bench-runs   peak memory with runs of 64 MiB and 1 GiB, into Iceberg and S3 (.ci/install-iceberg, .ci/servers)
 # make faults  every fault that three nodes have to survive (root, /dev/fuse, /dev/net/tun), about an hour
 # make soak-cluster   100 times kill -9 of one of three nodes under load, and a table of how long the intake takes
 # make torture crash states, damages and fuzzing of the log, 10 minutes (Linux, root, /dev/fuse)
@@ -31,7 +33,7 @@ NFPM     := $(TOOLS)/nfpm
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
 TESTING = test check lint race race-rest example cross e2e scenarios sinks debezium soak-sinks soak faults soak-cluster \
-  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-jdbc
+  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-jdbc bench-iceberg bench-runs
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
 .PHONY: $(TESTING) build install uninstall packages try-packages fmt corpus tools clean
@@ -214,6 +216,14 @@ bench-typed: $(TOOLS)/python/duckdb
 bench-jdbc:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
 	  $(GO) test -count 1 -timeout 60m -v -run '^TestJDBC$$' ./bench/whole
+
+bench-iceberg:
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
+	  $(GO) test -count 1 -timeout 60m -v -run '^TestIceberg$$' ./bench/whole
+
+bench-runs:
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
+	  $(GO) test -count 1 -timeout 60m -v -run '^TestMemoryOfRuns$$' ./bench/whole
 
 bench-log:
 	FOREBAY_BENCH=1 $(GO) test -count 1 -timeout 30m -v -run TestLog ./bench
