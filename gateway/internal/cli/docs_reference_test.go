@@ -78,9 +78,11 @@ func configurationKeys() []string {
 	return keys
 }
 
-// hasShortForm reports whether the key also exists in [receiver.kafka]. One reference entry then
-// covers both.
-func hasShortForm(key string) bool { return strings.HasPrefix(key, "receivers.NAME.kafka.") }
+// hasShortForm reports whether the key also exists in [receiver.kafka], or in the sink of a store.
+// One reference entry then covers both.
+func hasShortForm(key string) bool {
+	return regexp.MustCompile(`^(receivers\.NAME\.kafka|sinks\.NAME\.iceberg\.(s3|hdfs|gcs|azure))\.`).MatchString(key)
+}
 
 // commandPaths returns the commands that do something, such as "forebay wal ls". The shells
 // below "completion" count as its argument.
