@@ -61,6 +61,11 @@ func SecureHadoop(tb testing.TB, kdc *KDC) *HDFS {
 		"dfs.datanode.keytab.file":                  serverKeys,
 		"dfs.block.access.token.enable":             "true",
 		"ignore.secure.ports.for.testing":           "true",
+
+		"hadoop.http.authentication.type":                        "kerberos",
+		"hadoop.http.authentication.kerberos.principal":          web,
+		"hadoop.http.authentication.kerberos.keytab":             webKeys,
+		"hadoop.http.authentication.kerberos.endpoint.whitelist": "/jmx",
 	}, "-Djava.security.krb5.conf="+kdc.Config)
 }
 
