@@ -37,6 +37,7 @@ type client struct {
 	active      atomic.Int64
 	names, data *http.Transport
 	login       *login
+	delegation  delegation
 }
 
 func newClient(a *Access, env sinks.Env) (*client, error) {
@@ -169,7 +170,7 @@ func (c *client) transfer(ctx context.Context, o operation, content *payload) (*
 	var dead []string
 	var unreached error
 	for range maxDataNodes {
-		answer, err := c.ask(ctx, o)
+		answer, err := c.askForDataNode(ctx, o)
 		switch {
 		case err != nil && unreached != nil: // there is no other DataNode
 			return nil, unreached
@@ -194,6 +195,24 @@ func (c *client) transfer(ctx context.Context, o operation, content *payload) (*
 		o = o.with("excludedatanodes", strings.Join(dead, ","))
 	}
 	return nil, unreached
+}
+
+// askForDataNode brings a recent delegation token. After any error it asks again without.
+func (c *client) askForDataNode(ctx context.Context, o operation) (*http.Response, error) {
+	if token := c.delegation.get(); token != "" {
+		answer, err := c.ask(ctx, o.with("delegation", token))
+		if o.query.Del("delegation"); err == nil {
+			return answer, nil
+		}
+	}
+	answer, err := c.ask(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	if to, err := answer.Location(); err == nil {
+		c.delegation.set(to.Query().Get("delegation"))
+	}
+	return answer, nil
 }
 
 // redirected makes the second request of a transfer. Only a configured host gets our login.

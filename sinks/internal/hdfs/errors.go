@@ -32,6 +32,7 @@ var advice = []struct{ sign, text string }{
 	{"NameSpace quota", "raise the quota or delete files; gather makes fewer of them"},
 	{"directory item limit", "spread the files over folders with path, and set gather"},
 	{"encryption zone", "dir and stateDir must lie in the same encryption zone"},
+	{"not authenticated by filter", "its web server checks no tickets: set hadoop.http.authentication.type = kerberos there"},
 	{"Permission denied", "give the user the directory with `hdfs dfs -mkdir -p` and `-chown`, or set another user"},
 }
 

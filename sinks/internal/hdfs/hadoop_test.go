@@ -328,7 +328,12 @@ func TestKerberos(t *testing.T) {
 	must(t, f.PutIfAbsent(t.Context(), "first", nil))
 	must(t, os.Rename(kdc.Keytab(s.User), s.Kerberos.Keytab))
 	f.fs.client.login.sessions[h.NameNode.Addr].Value = "ended"
+	f.fs.client.delegation.set("ended")
 	must(t, f.PutIfAbsent(t.Context(), "second", nil))
 	kdc.Kill9()
+	token := f.fs.client.delegation.get()
 	must(t, f.PutIfAbsent(t.Context(), "third", nil))
+	if token == "" || token != f.fs.client.delegation.get() {
+		t.Error("the delegation token is not used again")
+	}
 }
