@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"forebay/internal/test/await"
+	"forebay/internal/test/testserver"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -25,7 +26,6 @@ type store struct {
 	read func() ledger
 }
 
-// holds wants each record as often as the sorted ledger has it.
 // holds fails the test unless the store has exactly these records. want must be sorted.
 func (st store) holds(t *testing.T, want ledger) {
 	t.Helper()
@@ -38,11 +38,16 @@ func (st store) holds(t *testing.T, want ledger) {
 
 // Three nodes deliver from a real Kafka into PostgreSQL, MySQL, another Kafka and MinIO. Nodes and
 // servers are killed under load. At the end each store holds every record once.
-// `make soak-sinks` plays 30 kills of nodes, and 10 of each server.
+// `make soak-sinks` plays 30 kills of nodes, and 10 of each server. It adds HDFS, Iceberg, and sinks
+// that gather.
 func TestStoresThroughKills(t *testing.T) {
 	sharedKafka(t)
 	random := newRandom(t)
 	stores := []store{postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t)}
+	if soak() {
+		stores[0] = stores[0].gathering(t, "postgres-counts")
+		stores = append(stores, s3RunsStore(t), hdfsStore(t, testserver.Hadoop(t)), icebergStore(t))
+	}
 	c := newCluster(t, 181, clusterOptions{settings: func(s *settings) {
 		s.batch = `interval = "500ms"`
 		for _, st := range stores {
@@ -127,7 +132,7 @@ func (c *cluster) awaitDelivery(name string, random *rand.Rand) {
 	await.That(c.t, name+" to get a batch", func() bool {
 		for _, lane := range c.g.status().Lanes {
 			for _, sink := range lane.Sinks {
-				if strings.HasPrefix(sink.Name, name) && sink.Behind > 0 {
+				if strings.HasPrefix(sink.Name, name) && sink.Behind > 0 && sink.GathersUntil == nil {
 					return true
 				}
 			}
