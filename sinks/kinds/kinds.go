@@ -10,6 +10,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/file"
+	"forebay/sinks/internal/hdfs"
 	"forebay/sinks/internal/iceberg"
 	"forebay/sinks/internal/azure"
 	"forebay/sinks/internal/gcs"
@@ -31,6 +32,7 @@ func All() []sinks.Kind {
 		mysql.Kind(),
 		kafka.Kind(),
 		s3.Kind(),
+		hdfs.Kind(),
 		iceberg.Kind(),
 		gcs.Kind(),
 		azure.Kind(),
@@ -42,7 +44,7 @@ func All() []sinks.Kind {
 // says "not in this version" instead of "unknown key".
 func Planned() []string {
 	return []string{
-		"hdfs", "webhdfs", "clickhouse", "opensearch", "webhook",
+		"clickhouse", "opensearch", "webhook",
 	}
 }
 
