@@ -129,6 +129,9 @@ var rules = []rule{
 	{pattern: "sinks.*.*.sasl", effect: reopensSink, own: true},
 	{pattern: "sinks.*.*.sasl.**", effect: reopensSink, own: true},
 	{pattern: "sinks.*.*.brokers", effect: reopensSink, own: true},
+	{pattern: "sinks.*.hdfs.user", effect: reopensSink, own: true},
+	{pattern: "sinks.*.hdfs.kerberos", effect: reopensSink, own: true},
+	{pattern: "sinks.*.hdfs.kerberos.**", effect: reopensSink, own: true},
 	{pattern: "sinks.**", effect: reopensSink},
 }
 
