@@ -140,7 +140,7 @@ debezium:
 	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/e2e
 
 soak-sinks:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 60m -v -run '^TestStoresThroughKills$$' ./gateway/internal/e2e
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 90m -v -run '^Test(StoresThroughKills|TheLakeIsAdopted)$$' ./gateway/internal/e2e
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -v -run '^TestKafkaKeepsTheMarkOfAnIdleSink$$' ./sinks/kafka
 
 # The long versions: 50 rounds of kill -9, a million records, …
@@ -204,7 +204,7 @@ bench-cluster:
 	FOREBAY_BENCH=1 $(GO) test -count 1 -timeout 60m -v -run TestCluster ./bench
 
 bench-sinks:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS) ./sinks/internal/gcs ./sinks/internal/azure
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS) ./sinks/internal/gcs ./sinks/internal/azure ./sinks/internal/hdfs
 
 $(TOOLS)/python/duckdb:
 	python3 -m pip install -q --target '$(TOOLS)/python' duckdb
