@@ -14,7 +14,7 @@ import (
 
 func TestAFileIsWholeOrAbsent(t *testing.T) {
 	uploader := store.NewUploader(10)
-	for _, size := range []int{0, 9, 10, 95} {
+	for _, size := range []int{0, 10, 11, 20, 95} {
 		s, content := storetest.NewMemory(), strings.Repeat("abcdefg", 20)[:size]
 		written := func(into store.Store, name string) *store.File {
 			f := uploader.Create(t.Context(), into, name)
@@ -27,7 +27,7 @@ func TestAFileIsWholeOrAbsent(t *testing.T) {
 			t.Errorf("%d bytes: a taken name gave %v", size, err)
 		}
 		failing := instead(s, storetest.Part, func(context.Context, func(context.Context) error) error { return sinktest.ErrInjected })
-		if size >= 10 && !errors.Is(written(failing, "broken").Close(), sinktest.ErrInjected) {
+		if size > 10 && !errors.Is(written(failing, "broken").Close(), sinktest.ErrInjected) {
 			t.Errorf("%d bytes: a failed part gave no error", size)
 		}
 		if got, left := storetest.Objects(t, s), storetest.Uploads(t, s); len(got) != 1 || string(got["whole"]) != content || len(left) > 0 {
