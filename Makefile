@@ -11,6 +11,7 @@
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
 # make bench-sinks   each sink beside its bare client
 # make bench-typed   JSON into typed Parquet beside DuckDB, under a minute (pip); PROFILE=DIR keeps CPU profiles
+# make bench-size    the size of Parquet files beside pyarrow's, two minutes (pip)
 # make bench-jdbc   RECORDS=600000 from Kafka into PostgreSQL beside Debezium's JDBC sink (Java 17, Maven, PostgreSQL); PROFILE=DIR as above
 # make bench-iceberg   RECORDS=3000000 from Kafka into Iceberg beside iceberg-kafka-connect (.ci/install-iceberg, .ci/install-readers); PROFILE=DIR as above
 # make bench-runs   peak memory with runs of 64 MiB and 1 GiB, into Iceberg and S3 (.ci/install-iceberg, .ci/servers)
@@ -33,7 +34,7 @@ NFPM     := $(TOOLS)/nfpm
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
 TESTING = test check lint race race-rest example cross e2e scenarios sinks debezium soak-sinks soak faults soak-cluster \
-  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-jdbc bench-iceberg bench-runs
+  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-runs
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
 .PHONY: $(TESTING) build install uninstall packages try-packages fmt corpus tools clean
@@ -206,12 +207,16 @@ bench-cluster:
 bench-sinks:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS) ./sinks/internal/gcs ./sinks/internal/azure ./sinks/internal/hdfs
 
-$(TOOLS)/python/duckdb:
-	python3 -m pip install -q --target '$(TOOLS)/python' duckdb
+$(TOOLS)/python/duckdb $(TOOLS)/python/pyarrow:
+	python3 -m pip install -q --target '$(TOOLS)/python' $(@F)
 
 bench-typed: $(TOOLS)/python/duckdb
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
 	  $(GO) test -count 1 -timeout 10m -v -run TestBesideDuckDB ./bench/duckdb
+
+bench-size: $(TOOLS)/python/pyarrow
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' \
+	  $(GO) test -count 1 -timeout 10m -v -run TestSizeBesidePyarrow ./bench/duckdb
 
 bench-jdbc:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
