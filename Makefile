@@ -9,6 +9,7 @@
 # make sinks   the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO (.ci/servers installs them)
 # make debezium   a real Debezium copies a table through three nodes, with kills (Java 17, Maven, PostgreSQL)
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
+# make lake    HDFS, Iceberg and the emulators of GCS and Azure, read by Spark and others (`.ci/run lake` installs them)
 # make bench-sinks   each sink beside its bare client
 # make bench-typed   JSON into typed Parquet beside DuckDB, under a minute (pip); PROFILE=DIR keeps CPU profiles
 # make bench-size    the size of Parquet files beside pyarrow's, two minutes (pip)
@@ -33,7 +34,7 @@ NFPM     := $(TOOLS)/nfpm
 
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
-TESTING = test check lint race race-rest example cross e2e scenarios sinks debezium soak-sinks soak faults soak-cluster \
+TESTING = test check lint race race-rest example cross e2e scenarios sinks lake debezium soak-sinks soak faults soak-cluster \
   torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-runs
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
@@ -137,6 +138,11 @@ WITH_SERVERS = ./sinks/postgres ./sinks/mysql ./sinks/kafka ./sinks/s3 ./sinks/f
 sinks:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(WITH_SERVERS)
 
+STORES = ./sinks/internal/hdfs ./sinks/internal/gcs ./sinks/internal/azure
+lake:
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(STORES) ./sinks/internal/iceberg/...
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestLake' ./gateway/internal/e2e
+
 debezium:
 	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/e2e
 
@@ -205,7 +211,7 @@ bench-cluster:
 	FOREBAY_BENCH=1 $(GO) test -count 1 -timeout 60m -v -run TestCluster ./bench
 
 bench-sinks:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS) ./sinks/internal/gcs ./sinks/internal/azure ./sinks/internal/hdfs
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS) $(STORES)
 
 $(TOOLS)/python/duckdb $(TOOLS)/python/pyarrow:
 	python3 -m pip install -q --target '$(TOOLS)/python' $(@F)

@@ -40,8 +40,8 @@ type gatherer struct {
 	w   *worker
 	log RunLog // nil if the log has no runs
 
-	// untouched says that nobody can have given the sink the batch at its cursor: the sink has just
-	// written the one before. Only then may a run begin. See DESIGN.md.
+	// untouched says that nobody can have given the sink the batch at its cursor: the sink has
+	// just written the one before. Only then may a run begin. See DESIGN.md.
 	untouched bool
 	// plan is the run that begins with batch first, so far. It is due at the latest at due.
 	plan  record.RunPlan

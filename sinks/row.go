@@ -109,8 +109,8 @@ type Preview struct {
 	Line func(dst []byte, row *Row) ([]byte, error)
 	// Caveat says why the destination may get something else than the lines show, or is "".
 	Caveat string
-	// Types has the type of each column, by name, if files store it. Readers of a whole folder need
-	// the same type in every file, so a reload that changes one warns.
+	// Types has the type of each column, by name, if files store it. Readers of a whole folder
+	// need the same type in every file, so a reload that changes one warns.
 	Types map[string]string
 	// Close releases the resources of the Preview. It may be nil.
 	Close func()

@@ -14,8 +14,8 @@ import (
 // A snapshot consists of snapshotMagic, its version, the fields of the state, and the
 // little-endian CRC-32C of all that. Version 2 adds the list of given-up batch numbers. Version 3
 // adds that list and the fields of history. Version 4 adds both, and the fields of letterState.
-// Version 5 adds the receipts to those, version 6 the fingerprints, and version 7 the runs. Marshal
-// writes the lowest version that can hold the state.
+// Version 5 adds the receipts to those, version 6 the fingerprints, and version 7 the runs.
+// Marshal writes the lowest version that can hold the state.
 const (
 	snapshotMagic             = "FBst"
 	snapshotPlain        byte = 1

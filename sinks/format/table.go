@@ -21,8 +21,8 @@ var ErrPartitions = fmt.Errorf("the batch has more than %d partitions", MaxTable
 
 // Shaper fits the rows of a mapping to a table. One goroutine uses it at a time.
 type Shaper interface {
-	// Shape gives the rows of one record the Cells of the table's schema. It leaves in Fields those
-	// that have no column. Its results are those of [sinks.ApplyAll].
+	// Shape gives the rows of one record the Cells of the table's schema. It leaves in Fields
+	// those that have no column. Its results are those of [sinks.ApplyAll].
 	Shape(rows []sinks.Row) (refused, err error)
 	// Append appends any bytes that identify the partition of a shaped row.
 	Append(dst []byte, row *sinks.Row) (_ []byte, refused error)

@@ -10,10 +10,10 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/file"
-	"forebay/sinks/internal/hdfs"
-	"forebay/sinks/internal/iceberg"
 	"forebay/sinks/internal/azure"
 	"forebay/sinks/internal/gcs"
+	"forebay/sinks/internal/hdfs"
+	"forebay/sinks/internal/iceberg"
 	"forebay/sinks/kafka"
 	"forebay/sinks/mysql"
 	"forebay/sinks/postgres"
@@ -33,9 +33,9 @@ func All() []sinks.Kind {
 		kafka.Kind(),
 		s3.Kind(),
 		hdfs.Kind(),
-		iceberg.Kind(),
 		gcs.Kind(),
 		azure.Kind(),
+		iceberg.Kind(),
 		stdout.Kind(),
 	}
 }

@@ -35,8 +35,8 @@ func (*fastSnappy) Encode(dst, src []byte) ([]byte, error) {
 	return s2.EncodeSnappy(dst[:cap(dst)], src), nil
 }
 
-// fastZstd uses the fastest level. Unlike the library's, it also compresses blocks in which nothing
-// repeats, such as hexadecimal ids and the numbers of a dictionary.
+// fastZstd uses the fastest level. Unlike the library's, it also compresses blocks in which
+// nothing repeats, such as hexadecimal ids and the numbers of a dictionary.
 type fastZstd struct {
 	pqzstd.Codec
 	idle spare.Pool[zstd.Encoder]

@@ -19,7 +19,8 @@ type Options struct {
 	Types map[string]string
 	// Nested gives the other columns their [NestedType], if they have one.
 	Nested bool
-	// FieldIDs is empty, or has an id for each column and part, under names such as "tags.element".
+	// FieldIDs is empty, or has an id for each column and part, under names such as
+	// "tags.element".
 	FieldIDs map[string]int
 }
 

@@ -17,8 +17,8 @@ type LeafSummary struct {
 	// Bytes is the size in the file. Values includes Nulls and NaNs. Nulls includes each parent
 	// that is nil or empty.
 	Bytes, Values, Nulls, NaNs int64
-	// Min and Max bound the values other than NaN, in the form of [Schema.Plain]. Those of text and
-	// bytes are cut to about 64 bytes. Both are nil if there is no such value, or no bound.
+	// Min and Max bound the values other than NaN, in the form of [Schema.Plain]. Those of text
+	// and bytes are cut to about 64 bytes. Both are nil if there is no such value, or no bound.
 	Min, Max []byte
 }
 

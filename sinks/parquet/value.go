@@ -20,8 +20,8 @@ const (
 	dayMicros = 86_400_000_000
 )
 
-// Plain appends what a file stores for a value of a flat column. v is not nil, and stays unchanged.
-// An error is the reason to refuse the record.
+// Plain appends what a file stores for a value of a flat column. v is not nil, and stays
+// unchanged. An error is the reason to refuse the record.
 //
 // A bool is one byte. Numbers, times and decimals of up to 18 digits are little-endian, in 4 or 8
 // bytes. Wider decimals are big-endian. Text and bytes have no length before them.

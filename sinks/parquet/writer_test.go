@@ -40,7 +40,8 @@ func schemaOf(t *testing.T, typ string) *parquet.Schema {
 	return s
 }
 
-// write makes a file of one column. It seals so many values at a time, and so many make a row group.
+// write makes a file of one column. It seals so many values at a time, and so many make a row
+// group.
 func write(t *testing.T, s *parquet.Schema, values []string, sealed, grouped int) (*pq.File, parquet.Summary) {
 	t.Helper()
 	var out bytes.Buffer

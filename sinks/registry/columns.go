@@ -42,8 +42,8 @@ type field struct {
 	absent   any
 	// listsBytes marks a list of bytes. For wasJSON, see [Column.WasJSON].
 	listsBytes, wasJSON bool
-	// open gives the type of a field of the kind "json". holdsBytes tells whether that has bytes at
-	// any depth, and may be nil.
+	// open gives the type of a field of the kind "json". holdsBytes tells whether that has bytes
+	// at any depth, and may be nil.
 	open       func() level
 	holdsBytes func() bool
 }

@@ -33,7 +33,8 @@ type idling struct {
 // skip delivers an empty batch without a manifest, if the log takes note of that.
 func (s *Sink) skip(ctx context.Context, b *record.Batch, m *manifest) (skipped bool, err error) {
 	at := s.progress()
-	// After a refusal, a manifest must decide against a deposed leader's, which may hold the record.
+	// After a refusal, a manifest must decide against a deposed leader's, which may hold the
+	// record.
 	if b.Unmarked == nil || len(m.Files) > 0 || m.LastRefusal > 0 || m.seq <= at.offered {
 		return false, nil
 	}

@@ -65,8 +65,8 @@ type Sequential interface {
 	PutLastPart(ctx context.Context, name, id string, number int, content []byte) (tag string, err error)
 }
 
-// Versioned is an optional part of a [Store] in which a delete can leave a marker, which each later
-// listing has to pass.
+// Versioned is an optional part of a [Store] in which a delete can leave a marker, which each
+// later listing has to pass.
 type Versioned interface {
 	// KeepsVersions tells whether there may be such markers. It sends no request.
 	KeepsVersions() bool

@@ -103,6 +103,9 @@ func (s *Sink) Preview(context.Context) (sinks.Preview, error) { return s.cfg.Fo
 // Warnings implements [sinks.Warner].
 func (s *Sink) Warnings() []string { return s.cfg.Format.Warnings() }
 
+// Notices implements [sinks.Notifier].
+func (s *Sink) Notices() []string { return s.cfg.Format.Notices() }
+
 // Open claims the store and fences lower terms. It completes the batches that a crash has left
 // unfinished, and moves the lane's cursor up to the log's.
 func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {

@@ -92,8 +92,8 @@ type view struct {
 	manifests map[uint64]int
 }
 
-// ownNames lists the sink's own objects. In a store with versions, an open sink steps over all that
-// it has deleted, and so leaves out the cursors and manifests of other lanes.
+// ownNames lists the sink's own objects. In a store with versions, an open sink steps over all
+// that it has deleted, and so leaves out the cursors and manifests of other lanes.
 func (s *Sink) ownNames(ctx context.Context) iter.Seq2[string, error] {
 	versioned, ok := s.state.(Versioned)
 	if !ok || !s.open || !versioned.KeepsVersions() {

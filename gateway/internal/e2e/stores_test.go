@@ -38,8 +38,8 @@ func (st store) holds(t *testing.T, want ledger) {
 
 // Three nodes deliver from a real Kafka into PostgreSQL, MySQL, another Kafka and MinIO. Nodes and
 // servers are killed under load. At the end each store holds every record once.
-// `make soak-sinks` plays 30 kills of nodes, and 10 of each server. It adds HDFS, Iceberg, and sinks
-// that gather.
+// `make soak-sinks` plays 30 kills of nodes, and 10 of each server. It adds HDFS, Iceberg, and
+// sinks that gather.
 func TestStoresThroughKills(t *testing.T) {
 	sharedKafka(t)
 	random := newRandom(t)

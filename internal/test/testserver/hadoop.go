@@ -83,7 +83,8 @@ func startHadoop(tb testing.TB, more map[string]string, flags ...string) *HDFS {
 		"-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-DHADOOP_USER_NAME=" + HadoopAdmin,
 		"-cp", h.conf + ":" + lib + "/*",
 	}, flags...)
-	for _, app := range []string{"hdfs", "datanode"} { // the servers want these, and the jars lack them
+	for _, app := range []string{"hdfs", "datanode"} {
+		// The servers want these, and the jars lack them.
 		check(tb, os.MkdirAll(filepath.Join(h.conf, "webapps", app), 0o755))
 	}
 	check(tb, os.WriteFile(filepath.Join(h.conf, "log4j.properties"), []byte(hadoopLogging), 0o644))
@@ -122,7 +123,8 @@ func (h *HDFS) site() map[string]string {
 
 		"hadoop.user.group.static.mapping.overrides":           "hdfs=supergroup;forebay=users",
 		"dfs.namenode.datanode.registration.ip-hostname-check": "false",
-		// The only DataNode must be chosen however busy it is, and whatever space open files claim.
+		// The only DataNode must be chosen however busy it is, and whatever space open files
+		// claim.
 		"dfs.namenode.redundancy.considerLoad": "false",
 		"dfs.blocksize":                        "32m",
 		// By default, a close that overtakes the DataNode's report sleeps for 400 ms.

@@ -69,8 +69,9 @@ func (a *Access) logins() (keys []string) {
 	return keys
 }
 
-// OpenLocation gives the folder at abfss://container@account.dfs.core.windows.net/path. The schemes
-// abfs, wasb and wasbs mean the same. Configured keys win over vended ones, and vended may be nil.
+// OpenLocation gives the folder at abfss://container@account.dfs.core.windows.net/path. The
+// schemes abfs, wasb and wasbs mean the same. Configured keys win over vended ones, and vended may
+// be nil.
 func (a *Access) OpenLocation(ctx context.Context, env sinks.Env, location *url.URL, vended storekind.Vended) (store.Store, error) {
 	host, name := location.Hostname(), location.User.Username()
 	account, suffix, _ := strings.Cut(host, ".")
@@ -155,7 +156,8 @@ func parseConnection(text string) login {
 	return l
 }
 
-// vendedLogin reads Iceberg's properties. Catalogs end a name with the host, the account or nothing.
+// vendedLogin reads Iceberg's properties. Catalogs end a name with the host, the account or
+// nothing.
 func vendedLogin(given map[string]string, host string) login {
 	account, _, _ := strings.Cut(host, ".")
 	find := func(name string) string { return cmp.Or(given[name+"."+host], given[name+"."+account], given[name]) }

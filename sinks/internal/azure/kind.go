@@ -75,7 +75,8 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	if s.ConnectionString == "" {
 		setting.Required(report, "account", s.Account, `"myaccount"`)
 	}
-	if s.Account != "" && !accountName.MatchString(s.Account) { // not quoted: it may be a signed URL
+	if s.Account != "" && !accountName.MatchString(s.Account) {
+		// Not quoted: it may be a signed URL.
 		report("account", "is not the name of a storage account: want 3 to 24 small letters and digits")
 	}
 	setting.Required(report, "container", s.Container, `"lake"`)

@@ -177,7 +177,8 @@ func (s *service) Explain(answer *http.Response, body []byte) error {
 	case "AuthorizationPermissionMismatch", "AuthorizationResourceTypeMismatch":
 		advice = "the credentials may not do this: allow them to read, write, delete and list, as the role Storage Blob Data Contributor does"
 	}
-	if message, _, _ := strings.Cut(refusal.Message, "\n"); message != "" { // the rest differs each time
+	if message, _, _ := strings.Cut(refusal.Message, "\n"); message != "" {
+		// The rest differs each time.
 		code += ": " + message
 	}
 	return fmt.Errorf("%s (%s)", advice, code)

@@ -49,8 +49,8 @@ type Client struct {
 	transport *http.Transport
 }
 
-// NewClient returns a client. It follows no redirect. It uses HTTP/1.1, so that each part in flight
-// has a connection of its own.
+// NewClient returns a client. It follows no redirect. It uses HTTP/1.1, so that each part in
+// flight has a connection of its own.
 func NewClient(service Service, tls *setting.ClientTLS) (*Client, error) {
 	secure, err := tls.Load()
 	if err != nil {

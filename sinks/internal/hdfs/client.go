@@ -49,7 +49,8 @@ func newClient(a *Access, env sinks.Env) (*client, error) {
 		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
 		TLSClientConfig: secure, TLSHandshakeTimeout: answerTimeout, DisableCompression: true,
 		MaxIdleConnsPerHost: idleConnections,
-		IdleConnTimeout:     5 * time.Second, // we close first, so no request meets a closing server
+		// We close first, so no request meets a closing server.
+		IdleConnTimeout: 5 * time.Second,
 	}}
 	c.names = c.data.Clone()
 	c.names.ResponseHeaderTimeout = answerTimeout

@@ -43,7 +43,8 @@ type draft struct {
 
 	// open has the data files that are not closed yet.
 	open map[*dataStream]bool
-	// unused has the locations that close deletes. offered has those that the last commit took out.
+	// unused has the locations that close deletes. offered has those that the last commit took
+	// out.
 	unused, offered map[string]bool
 }
 

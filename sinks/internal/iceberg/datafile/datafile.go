@@ -1,6 +1,6 @@
 // Package datafile turns a batch into the data files of an Iceberg table. It decides the table's
-// columns, puts each row into its partition, and describes each file for a manifest. It does no I/O
-// of its own. DESIGN.md has the reasons.
+// columns, puts each row into its partition, and describes each file for a manifest. It does no
+// I/O of its own. DESIGN.md has the reasons.
 //
 // A sink embeds Settings, makes a Writer with New(&settings, env), and then calls:
 //
@@ -8,10 +8,10 @@
 //	files, refusals, err := w.Write(ctx, table, b, create) // for each batch
 //	want, err = w.Plan(ctx, table, b)                      // after ErrOutgrown, then Write again
 //
-// table is nil while there is none. want is the *Table to create, or the table with a grown schema.
-// It is nil if there is nothing to do, or if only later records can tell the columns. Without a
-// table, Write gives no files: it refuses the records, or gives ErrOutgrown. A catalog may renumber
-// a new table's fields, so Write needs the table as the catalog has it.
+// table is nil while there is none. want is the *Table to create, or the table with a grown
+// schema. It is nil if there is nothing to do, or if only later records can tell the columns.
+// Without a table, Write gives no files: it refuses the records, or gives ErrOutgrown. A catalog
+// may renumber a new table's fields, so Write needs the table as the catalog has it.
 package datafile
 
 import (
@@ -34,9 +34,9 @@ type Table struct {
 	Properties   map[string]string
 }
 
-// Create makes one data file, which is whole once it is closed. folder is "" or the escaped path of
-// a partition. number counts the files of one Write from 1. After an error of Write some files may
-// be open, and the caller discards all of them.
+// Create makes one data file, which is whole once it is closed. folder is "" or the escaped path
+// of a partition. number counts the files of one Write from 1. After an error of Write some files
+// may be open, and the caller discards all of them.
 type Create func(folder string, number int) (file io.WriteCloser, location string, err error)
 
 // ErrOutgrown says that the table must be made or changed before it takes the batch.

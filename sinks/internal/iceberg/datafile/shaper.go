@@ -91,7 +91,8 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 	for i, name := range to {
 		if name < 0 {
 			left = append(left, row.Fields[i])
-		} else if v := &values[s.owners[name]]; name < len(values) || v.Class == typed.Absent { // an earlier name gives way
+		} else if v := &values[s.owners[name]]; name < len(values) || v.Class == typed.Absent {
+			// An earlier name gives way.
 			*v, s.matched = row.Fields[i].Value, true
 		}
 	}

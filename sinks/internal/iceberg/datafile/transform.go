@@ -25,7 +25,8 @@ const (
 
 var errNoPartition = errors.New("the value is so far from zero that it has no partition")
 
-// serialize turns Parquet's form of a value into Iceberg's, in place. Text has no length in either.
+// serialize turns Parquet's form of a value into Iceberg's, in place. Text has no length in
+// either.
 func serialize(t iceberg.Type, plain []byte) []byte {
 	decimal, ok := t.(iceberg.DecimalType)
 	if !ok {

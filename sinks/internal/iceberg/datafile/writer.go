@@ -64,8 +64,8 @@ func (w *Writer) Notices() (notices []string) {
 }
 
 // Plan returns the table to make, or the table with a grown schema, or nil. It fails if the table
-// does not fit. table and b may be nil. Only another lane's columns, or two spellings of one field,
-// make a batch need a second plan.
+// does not fit. table and b may be nil. Only another lane's columns, or two spellings of one
+// field, make a batch need a second plan.
 func (w *Writer) Plan(ctx context.Context, table *Table, b *record.Batch) (_ *Table, err error) {
 	l := w.layout
 	var bound *binding
@@ -113,8 +113,8 @@ func (l *layout) read(ctx context.Context, b *record.Batch, take func(rec *recor
 	})
 }
 
-// Write writes the rows of a batch, and returns the refusals in order. [ErrOutgrown] can come after
-// some files were created. It calls create and the files from the caller's goroutine.
+// Write writes the rows of a batch, and returns the refusals in order. [ErrOutgrown] can come
+// after some files were created. It calls create and the files from the caller's goroutine.
 func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, create Create) ([]iceberg.DataFile, []record.Refusal, error) {
 	if table == nil {
 		refusals, err := w.layout.refuseAll(ctx, b)
