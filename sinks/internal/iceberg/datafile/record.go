@@ -18,8 +18,13 @@ const headersCell = 6
 // recordSources returns the columns of a record whose mapping has none.
 func recordSources() (all []*source) {
 	for _, column := range [][2]string{
-		{"topic", "string"}, {"partition", "int"}, {"offset", "long"}, {"timestamp", "timestamptz"},
-		{"key", "binary"}, {"value", "binary"}, {"headers", "list<struct<key:string,value:binary>>"},
+		{"topic", "string"},
+		{"partition", "int"},
+		{"offset", "long"},
+		{"timestamp", "timestamptz"},
+		{"key", "binary"},
+		{"value", "binary"},
+		{"headers", "list<struct<key:string,value:binary>>"},
 	} {
 		c := new(source)
 		c.Name = column[0]
