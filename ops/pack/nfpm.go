@@ -14,7 +14,7 @@ const summary = "Kafka ingestion gateway with a replicated write-ahead log"
 const description = summary + `
 Forebay appends each record to a Raft-replicated log before it acknowledges
 it. It cuts the log into batches, and delivers each batch to files, databases,
-Kafka or S3, exactly once where the destination allows.`
+Kafka or a lake, exactly once where the destination allows.`
 
 const copyright = `Forebay is under the Apache License 2.0: /usr/share/common-licenses/Apache-2.0.
 /usr/share/doc/forebay/NOTICES has the licences of the libraries that it contains.

@@ -21,7 +21,7 @@ notices. This command fetches the source code of one, as the Mozilla Public Lice
 `
 
 // legalFile matches the names of licences and notices, such as LICENSE-MIT and SQLITE-LICENSE.
-var legalFile = regexp.MustCompile(`(?i)^([\w-]*licen[cs]e|copying|copyright|notice|patents)([.-].*)?$`)
+var legalFile = regexp.MustCompile(`(?i)^([\w-]*licen[cs]e|copying|copyright|notice|patents)([._-].*)?$`)
 
 // notices returns the licences of all that is linked into the program for a platform.
 func (r *release) notices(ctx context.Context, p platform) ([]byte, error) {
