@@ -8,7 +8,7 @@ import (
 func TestTheProgramLimitsItsHeap(t *testing.T) {
 	t.Parallel()
 	for setting, want := range map[string]float64{
-		"GOMEMLIMIT=":     (256 << 20) * 5 / 6, // from the default of node.memory
+		"GOMEMLIMIT=":     196 << 20, // from the default of node.memory
 		"GOMEMLIMIT=1GiB": 1 << 30,
 	} {
 		t.Run(setting, func(t *testing.T) {

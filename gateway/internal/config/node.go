@@ -30,7 +30,7 @@ type Node struct {
 	// Insecure lifts the requirement of TLS and Token.
 	Insecure bool `toml:"insecure"`
 	// Memory is the budget for buffers and a soft limit of the process.
-	// The Go heap gets five sixths of it.
+	// The Go heap gets what the machine code leaves of it.
 	Memory Size `toml:"memory"`
 	// StopTimeout bounds a graceful stop.
 	StopTimeout Duration `toml:"stopTimeout"`

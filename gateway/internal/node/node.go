@@ -154,8 +154,7 @@ const closeTimeout = 10 * time.Second
 // and returns the reason. The caller must then end the process, because hung parts may remain.
 func Run(ctx context.Context, o Options) error {
 	if o.OwnsProcess && os.Getenv("GOMEMLIMIT") == "" {
-		// The last sixth is for the program's machine code, which Go does not count.
-		debug.SetMemoryLimit(int64(o.Config.Node.Memory) * 5 / 6)
+		debug.SetMemoryLimit(resources.GoLimit(int64(o.Config.Node.Memory)))
 	}
 	m := thisMachine()
 	if !o.OwnsProcess {
