@@ -17,8 +17,8 @@ import (
 //	nil         0 for each leaf
 //	value       1, then the value in the plain encoding
 //	struct      1, then the cells of its members
-//	list, map   1, then 4 bytes that count the elements or entries, then their cells; or, if there
-//	            are none, 0 for each leaf
+//	list, map   1, then 4 bytes that count the elements or entries, then their cells; or,
+//	            if there are none, 0 for each leaf
 //
 // The zeros make the size of a packed row a measure of its size in [Columns].
 const (

@@ -29,7 +29,7 @@ func sinkWithSchema(name, more string) string {
 func TestASinkWithASchemaWarnsOfItsOwnColumnsOnly(t *testing.T) {
 	e, registry := newExtended(t), shopRegistry(t)
 	for _, table := range []string{
-		fmt.Sprintf(`file = { dir = %q, format = "parquet", path = "id={column.id}" }`, t.TempDir()),
+		fmt.Sprintf(`file = { dir = %q, format = "parquet", path = "by_id={column.id}" }`, t.TempDir()),
 		`postgres = { dsn = "postgres://u@127.0.0.1:1/d", table = "t", mode = "upsert", key = ["id"] }`,
 	} {
 		e.configure(registry + sinkWithSchema("a", table+`

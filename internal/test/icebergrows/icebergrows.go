@@ -108,7 +108,7 @@ func (t *Table) yieldFile(tb testing.TB, f iceberg.DataFile, yield func(Row) boo
 		tb.Fatalf("%s has %d rows, and its manifest says %d", f.FilePath(), file.NumRows(), f.Count())
 	}
 	names, reader := t.leafNames(file.Root()), parquet.NewReader(file)
-	defer reader.Close()
+	defer func() { _ = reader.Close() }()
 	some := make([]parquet.Row, 64)
 	for {
 		n, err := reader.ReadRows(some)
