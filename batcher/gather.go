@@ -31,6 +31,8 @@ type RunLog interface {
 	// FixRun makes a run that begins at the sink's cursor, and returns when that is durable. After
 	// an error other than record.ErrLeadLost, nothing has changed.
 	FixRun(sink string, first, last uint64) error
+	// MaxRunBytes is the largest run that the log has room for, or 0 for any.
+	MaxRunBytes() int64
 	// RangesOf returns the offsets of a batch, also if info lacks them.
 	RangesOf(ctx context.Context, info record.BatchInfo) ([]record.Range, error)
 }
@@ -52,6 +54,14 @@ type gatherer struct {
 }
 
 func (g *gatherer) on() bool { return g.log != nil && g.w.cfg.Gather.Time > 0 }
+
+// maxBytes bounds a new run.
+func (g *gatherer) maxBytes() int64 {
+	if room := g.log.MaxRunBytes(); room > 0 {
+		return min(room, g.w.cfg.Gather.Bytes)
+	}
+	return g.w.cfg.Gather.Bytes
+}
 
 // runOf answers also if gathering is off, because a run outlasts its settings.
 func (g *gatherer) runOf(seq uint64) (first, last uint64) {
@@ -104,15 +114,15 @@ func (g *gatherer) step(ctx context.Context, cursor uint64, changed <-chan struc
 	if err := g.extend(ctx, cursor); err != nil {
 		return err
 	}
-	wait := time.Until(g.due)
-	if wait <= 0 || g.plan.Full || ended {
+	if time.Until(g.due) <= 0 || g.plan.Full || ended {
 		return g.fix()
 	}
-	w.showGathering(w.now().Add(wait))
 	if err := w.watchIfDue(ctx); err != nil {
+		w.watchAt = time.Time{} // only a check that succeeds ends the failure
 		return err
 	}
 	w.clearFailure()
+	w.showGathering(w.now().Add(time.Until(g.due)))
 	select {
 	case <-changed:
 	case <-heldChanged:
@@ -132,7 +142,7 @@ func (g *gatherer) extend(ctx context.Context, cursor uint64) error {
 		if !ok {
 			return fmt.Errorf("batch %s: %w", w.b.id(cursor), record.ErrReleased)
 		}
-		g.first, g.plan = cursor, record.RunPlan{MaxBytes: w.cfg.Gather.Bytes}
+		g.first, g.plan = cursor, record.RunPlan{MaxBytes: g.maxBytes()}
 		g.due = time.Now().Add(w.cfg.Gather.Time - w.sinceCut(info))
 	}
 	for seq := max(cursor, g.plan.Last+1); !g.plan.Full && seq <= w.log.LastSeq(); seq++ {
@@ -174,13 +184,13 @@ func (g *gatherer) fix() error {
 // overdue tells whether the run after the one at the cursor is due already.
 func (g *gatherer) overdue(cursor uint64) bool {
 	_, last := g.runOf(cursor)
-	limits := &g.w.cfg.Gather
+	maxBytes := g.maxBytes()
 	for seq, bytes := last+1, int64(0); ; seq++ {
 		info, ok := g.w.reader.Batch(seq)
 		if !ok {
 			return false
 		}
-		if bytes += info.Bytes; bytes >= limits.Bytes || g.w.sinceCut(info) >= limits.Time {
+		if bytes += info.Bytes; bytes >= maxBytes || g.w.sinceCut(info) >= g.w.cfg.Gather.Time {
 			return true
 		}
 	}

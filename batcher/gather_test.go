@@ -16,6 +16,7 @@ type runLog struct {
 	runs   [][2]uint64
 	out    map[uint64][]record.RecordID
 	tooNew error
+	room   int64
 }
 
 func (l *runLog) add(batches int) {
@@ -37,6 +38,8 @@ func (l *runLog) RunOf(_ string, seq uint64) (first, last uint64) {
 }
 
 func (l *runLog) CanFixRuns() error { return l.tooNew }
+
+func (l *runLog) MaxRunBytes() int64 { return l.room }
 
 func (l *runLog) FixRun(_ string, first, last uint64) error {
 	defer l.lock()()
@@ -171,4 +174,45 @@ func TestTheLimitOfRefusalsCountsPerBatch(t *testing.T) {
 			expect(t, "of batch 3", l.out[3], []record.RecordID{{Topic: "t", Offset: 31}})
 		})
 	}
+}
+
+func TestARunDoesNotFillASmallLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, sink, cfg := gathering(6)
+		l.room = cfg.Gather.Bytes / 2
+		r := run(t, testConfig(cfg), l)
+		defer r.end()
+		expect(t, "batches", seqs(sink.took()), []uint64{1, 3, 5})
+	})
+}
+
+// unreachableSink fails its checks with an error that needs no reopening.
+type unreachableSink struct{ watchedSink }
+
+func (s *unreachableSink) Watch(context.Context) error {
+	if s.away.Load() {
+		return errDown
+	}
+	return nil
+}
+
+func TestAFailedCheckShowsWhileARunWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, plain, cfg := gathering(2)
+		sink := &unreachableSink{watchedSink{fakeSink: plain}}
+		sink.away.Store(true)
+		cfg.Sink, cfg.Gather.Time = sink, time.Hour
+		r := run(t, testConfig(cfg), l)
+		defer r.end()
+		pass(watchInterval)
+		for range 3 {
+			pass(7 * time.Second)
+			expect(t, "state", r.state("a").State, StateRetrying)
+		}
+		sink.away.Store(false)
+		pass(time.Minute)
+		expect(t, "state", r.state("a").State, StateGathering)
+		expect(t, "retries", r.state("a").Retries, 0)
+		expect(t, "batches", seqs(plain.took()), []uint64{1})
+	})
 }

@@ -26,6 +26,12 @@ func (t *Term) FixRun(sink string, first, last uint64) error {
 	return t.propose(t.ctx, state.Run{Sink: sink, Term: t.number, First: first, Last: last})
 }
 
+// MaxRunBytes is a quarter of the lane's share of Config.MaxBytes. So the run under way and the
+// next one take at most half the log, and the intake goes on.
+func (t *Term) MaxRunBytes() int64 {
+	return t.lane.limits.Load().MaxBytes / 4 / int64(max(t.lane.cfg.Lanes, 1))
+}
+
 // RangesOf is [Lane.RangesOf].
 func (t *Term) RangesOf(ctx context.Context, info record.BatchInfo) ([]record.Range, error) {
 	return t.lane.RangesOf(ctx, info)
