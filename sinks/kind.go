@@ -24,6 +24,9 @@ type Kind struct {
 	// TypedRows is true if the kind calls [ApplyAll], and writes all rows of a record or none.
 	// Only such a kind takes a mapping with "each".
 	TypedRows bool
+	// TakesRuns is true if a batch's number may lie above the cursor that the sink was told.
+	// Package sinktest then tests that. An exactly-once kind can gather only with it.
+	TakesRuns bool
 	// WantsLargeFiles is true if each delivery makes files that cost requests or slow down
 	// queries. `forebay validate` then warns of a sink that does not gather.
 	WantsLargeFiles bool

@@ -16,6 +16,7 @@ func Kind() sinks.Kind {
 		Name:      "file",
 		Aliases:   []string{"parquet", "csv"},
 		Guarantee: sinks.ExactlyOnce,
+		TakesRuns: true,
 		TypedRows: true,
 		Defaults:  func() sinks.Settings { return defaults() },
 		Example:   example,

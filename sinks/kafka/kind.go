@@ -22,6 +22,7 @@ func Kind() sinks.Kind {
 	return sinks.Kind{
 		Name:      "kafka",
 		Guarantee: sinks.ExactlyOnce,
+		TakesRuns: true,
 		TypedRows: true,
 		Defaults:  func() sinks.Settings { return defaults() },
 		Example:   example,

@@ -21,6 +21,7 @@ func Kind() sinks.Kind {
 		Name:      "mysql",
 		Aliases:   []string{"mariadb"},
 		Guarantee: sinks.ExactlyOnce,
+		TakesRuns: true,
 		TypedRows: true,
 		Defaults:  func() sinks.Settings { return defaults() },
 		Example:   example,

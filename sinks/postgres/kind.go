@@ -19,6 +19,7 @@ func Kind() sinks.Kind {
 		Name:      "postgres",
 		Aliases:   []string{"postgresql", "pg"},
 		Guarantee: sinks.ExactlyOnce,
+		TakesRuns: true,
 		TypedRows: true,
 		Defaults:  func() sinks.Settings { return defaults() },
 		Example:   example,

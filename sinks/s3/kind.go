@@ -26,6 +26,7 @@ func Kind() sinks.Kind {
 		Name:            "s3",
 		Aliases:         []string{"aws_s3", "minio"},
 		Guarantee:       sinks.ExactlyOnce,
+		TakesRuns:       true,
 		Speculates:      true,
 		TypedRows:       true,
 		WantsLargeFiles: true,

@@ -15,6 +15,14 @@ func jumpCases() []testCase {
 	}, only[sinks.Adoptable]([]testCase{{"JumpsAdopted", jumpsAdopted}}))
 }
 
+// takesRuns skips the case if the kind does not declare that.
+func (s *suite) takesRuns(t *testing.T) {
+	t.Helper()
+	if !s.Kind.TakesRuns {
+		t.Skip("the kind does not set TakesRuns")
+	}
+}
+
 // jump delivers the runs that end with these batches, and moves the cursor.
 func (s *suite) jump(t testing.TB, sink sinks.Sink, term uint64, lasts ...uint64) {
 	t.Helper()
@@ -26,6 +34,7 @@ func (s *suite) jump(t testing.TB, sink sinks.Sink, term uint64, lasts ...uint64
 
 // jumps includes an empty run, one without its done entry, and one without Advanced.
 func jumps(t *testing.T, s *suite) {
+	s.takesRuns(t)
 	sink := s.fill(t, 1, 1, 1, true)
 	s.jump(t, sink, 1, 4, 7)
 	s.deliver(t, sink, NewBatch(1, 12, recordsOf(12)))
@@ -44,6 +53,7 @@ func jumps(t *testing.T, s *suite) {
 
 // jumpsPutBack: a run that a restore has taken away is not mistaken for a longer jump.
 func jumpsPutBack(t *testing.T, s *suite) {
+	s.takesRuns(t)
 	s.copied(t)
 	s.fill(t, 1, 1, 2, false)
 	back := s.Copy(t)
@@ -65,6 +75,7 @@ func jumpsPutBack(t *testing.T, s *suite) {
 // jumpsAdopted: after a crash just before or after a run is durable, the positions fit what the
 // consumer sees.
 func jumpsAdopted(t *testing.T, s *suite) {
+	s.takesRuns(t)
 	first := max(0, slices.IndexFunc(s.Points, func(p Point) bool { return p.Durable })-1)
 	for _, point := range s.Points[first:min(first+2, len(s.Points))] {
 		t.Run(point.Name, func(t *testing.T) {

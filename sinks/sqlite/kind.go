@@ -13,6 +13,7 @@ func Kind() sinks.Kind {
 	return sinks.Kind{
 		Name:      "sqlite",
 		Guarantee: sinks.ExactlyOnce,
+		TakesRuns: true,
 		TypedRows: true,
 		Defaults:  func() sinks.Settings { return defaults() },
 		Example:   example,

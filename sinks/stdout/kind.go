@@ -14,6 +14,7 @@ func Kind() sinks.Kind {
 		Name:      "stdout",
 		Aliases:   []string{"console"},
 		Guarantee: sinks.AtLeastOnce,
+		TakesRuns: true,
 		TypedRows: true,
 		Defaults:  func() sinks.Settings { return defaults() },
 		Example:   example,

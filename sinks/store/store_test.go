@@ -26,7 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 var parquet = format.Config{Format: format.Parquet, Compression: format.Snappy}
 
 func TestConformance(t *testing.T) {
-	kind := sinks.Kind{Name: "memory", Guarantee: sinks.ExactlyOnce, Speculates: true}
+	kind := sinks.Kind{Name: "memory", Guarantee: sinks.ExactlyOnce, Speculates: true, TakesRuns: true}
 	for name, variants := range map[string][]format.Config{
 		"parquet": {parquet, storetest.Split()},
 		"split":   {storetest.Split(), parquet, {}},

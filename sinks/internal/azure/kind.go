@@ -52,6 +52,7 @@ func Kind() sinks.Kind {
 		Name:            "azure",
 		Aliases:         []string{"azure_blob", "azure_blob_storage", "adls", "abfs"},
 		Guarantee:       sinks.ExactlyOnce,
+		TakesRuns:       true,
 		Speculates:      true,
 		TypedRows:       true,
 		WantsLargeFiles: true,

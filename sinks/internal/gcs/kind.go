@@ -51,6 +51,7 @@ func Kind() sinks.Kind {
 		Name:            "gcs",
 		Aliases:         []string{"gcp_cloud_storage", "gs"},
 		Guarantee:       sinks.ExactlyOnce,
+		TakesRuns:       true,
 		Speculates:      true,
 		TypedRows:       true,
 		WantsLargeFiles: true,

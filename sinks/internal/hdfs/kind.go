@@ -26,6 +26,7 @@ func Kind() sinks.Kind {
 		Name:            "hdfs",
 		Aliases:         []string{"webhdfs", "httpfs", "hadoop"},
 		Guarantee:       sinks.ExactlyOnce,
+		TakesRuns:       true,
 		Speculates:      true,
 		TypedRows:       true,
 		WantsLargeFiles: true,

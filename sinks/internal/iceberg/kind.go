@@ -22,6 +22,7 @@ func Kind() sinks.Kind {
 	return sinks.Kind{
 		Name:            "iceberg",
 		Guarantee:       sinks.ExactlyOnce,
+		TakesRuns:       true,
 		TypedRows:       true,
 		WantsLargeFiles: true,
 		GatherTime:      time.Minute,
