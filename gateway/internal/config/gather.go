@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"forebay/internal/base/setting"
+	"forebay/sinks"
 )
 
 // Gather is the table gather of a sink: it gets many batches as one.
@@ -45,7 +46,7 @@ func (s *Sink) fillGather(kinds kindList, table map[string]any) {
 
 const maxGatherBytes Size = 64 << 30
 
-func (s Sink) validateGather(report Report) {
+func (s Sink) validateGather(kinds kindList, report Report) {
 	if s.Gather == nil {
 		return
 	}
@@ -53,6 +54,12 @@ func (s Sink) validateGather(report Report) {
 	setting.Within(report, "gather.bytes", s.Gather.Bytes, 1<<20, maxGatherBytes, "1MiB", "64GiB")
 	if s.Gather.Time > 0 && s.Concurrency > 1 {
 		report("concurrency", "a sink that gathers works on one run at a time: leave the key out, or set gather.time = 0")
+	}
+	if s.Gather.Time == 0 || len(s.Tables) != 1 {
+		return
+	}
+	if kind := kinds.named(s.Kind()); kind.Guarantee == sinks.ExactlyOnce && !kind.TakesRuns {
+		report("gather", "a %s sink takes only single batches: leave the key out, or ask its author to set Kind.TakesRuns", kind.Name)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/sinks"
 	"forebay/sinks/kinds"
 )
 
@@ -34,6 +35,23 @@ func TestGatherAndItsDefaults(t *testing.T) {
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%q with a default of %v: got %s, want %s", c.keys, c.ofKind, got, c.want)
+		}
+	}
+}
+
+// A sink written for 0.3 may take a jump for a restored destination, and a run cannot be undone.
+func TestAnExactlyOnceKindMustTakeRunsToGather(t *testing.T) {
+	for _, kind := range kinds.All() {
+		if !kind.TakesRuns {
+			t.Errorf("the kind %s does not take runs", kind.Name)
+		}
+	}
+	for guarantee, refused := range map[sinks.Guarantee]bool{sinks.ExactlyOnce: true, sinks.AtLeastOnce: false} {
+		kind := kindList(kinds.All()).named("stdout")
+		kind.Name, kind.Guarantee, kind.TakesRuns = "old", guarantee, false
+		_, err := Parse("f.toml", []byte("node.dataDir = 'data'\nreceiver.kafka = { brokers = ['127.0.0.1:1'], topics = ['t'] }\n[sinks.s]\nold = {}\ngather = {}"), kind)
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "TakesRuns") {
+			t.Errorf("%v: got %v", guarantee, err)
 		}
 	}
 }

@@ -145,7 +145,7 @@ func (c *Config) validateSinks(kinds kindList, report Report) {
 		c.validateRoutes(sink, report)
 		sink.validateCommonKeys(report)
 		sink.validatePace(kinds, report)
-		sink.validateGather(report)
+		sink.validateGather(kinds, report)
 		setup := c.setupOf(sink)
 		setup.OnlyPosts = c.getsOnlyPosts(name)
 		for _, table := range sink.Tables {
