@@ -30,11 +30,12 @@ func (s *Values) Add(v *typed.Value, kind string) {
 	if kind == "" {
 		one.Kind = kindOf(v)
 	}
-	if v.Class == typed.Decimal {
+	switch v.Class {
+	case typed.Decimal:
 		one.Whole, one.Places = digits(v.Bytes)
 		_, same := typed.SameFloat(v.Bytes)
 		one.Exact = !same || family(kind) == "decimal"
-	} else if v.Class == typed.Int {
+	case typed.Int:
 		one.Exact = v.Int > 1<<53 || v.Int < -1<<53
 	}
 	s.merge(one)
