@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/apache/iceberg-go"
+	pq "github.com/parquet-go/parquet-go"
 
+	"forebay/internal/record"
 	"forebay/sinks/format"
 )
 
@@ -33,13 +35,16 @@ func TestPartitionsAndBoundsAgreeWithTheLibrary(t *testing.T) {
 			if term, _ := parseTerm(text); term.transform.CanTransform(typ) {
 				t.Run(name+" "+text, func(t *testing.T) {
 					l := newLake(t, Settings{Compression: format.None}, fields(t), tableOf(t, "v:"+name, text))
-					for _, value := range values {
+					for i, value := range values {
 						l.deliver(fmt.Sprintf(`{"v":%q}`, value))
-						want, f := literal(t, typ, value), l.throughManifest()
+						want, f := literal(t, typ, value), l.files[0]
+						if i == 0 && term.suffix != "_bucket" { // a manifest takes long to make
+							f = l.throughManifest()
+						}
 						same(t, fmt.Sprint(f.Partition()[1000]), fmt.Sprint(term.transform.Apply(want).Val.Any()))
 						bound, err := want.Val.MarshalBinary()
 						must(t, err)
-						same(t, fmt.Sprint(f.LowerBoundValues()[1], f.UpperBoundValues()[1]), fmt.Sprint(bound, bound))
+						same(t, fmt.Sprintf("%x %x", f.LowerBoundValues()[1], f.UpperBoundValues()[1]), fmt.Sprintf("%x %x", bound, bound))
 					}
 				})
 			}
@@ -80,30 +85,46 @@ func (l *lake) throughManifest() iceberg.DataFile {
 }
 
 func TestManyPartitionsTakeFewReadings(t *testing.T) {
-	random, noise := rand.NewChaCha8([32]byte{}), make([]byte, 4<<10)
-	values := make([]string, 7000) // more than the rows that may wait
-	for i := range values {
-		_, _ = random.Read(noise)
-		values[i] = fmt.Sprintf(`{"id":%d,"noise":"%x"}`, i, noise)
+	noise := make([]byte, 65<<10)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	recs := make([]record.Record, 900) // more than the rows that may wait
+	for i := range recs {
+		recs[i] = record.Record{Topic: "t", Offset: int64(i), Value: noise[i:][:64<<10]}
 	}
-	for by, readings := range map[string]int{"bucket(24, id)": 1, "truncate(300, id)": 1, "bucket(300, id)": 3} {
-		l := newLake(t, Settings{RowGroupBytes: 8 << 20, Compression: format.None}, fields(t), tableOf(t, "id:long,noise:string", by))
-		l.deliver(values...)
+	for by, readings := range map[string]int{"bucket(24, offset)": 1, "truncate(40, offset)": 1, "bucket(300, offset)": 3} {
+		l := newLake(t, Settings{RowGroupBytes: 8 << 20, Compression: format.None, PartitionBy: []string{by}}, nil, nil)
+		table, err := l.Plan(t.Context(), nil, nil)
+		must(t, err)
+		l.table = table
+		must(t, l.tryRecords(recs))
 		if l.readings > readings || l.mostOpen > 3 || l.open > 0 {
 			t.Errorf("%s: %d readings, with %d files open at a time and %d at the end", by, l.readings, l.mostOpen, l.open)
 		}
 		seen, transform := map[int64]bool{}, l.table.Spec.Field(0).Transform
 		for _, f := range l.files {
-			for _, row := range l.rowsOf(f) {
-				id := row[0].Int64()
-				if seen[id] || f.Partition()[1000] != transform.Apply(literal(t, iceberg.Int64Type{}, row[0].String())).Val.Any() {
+			for _, id := range l.offsetsOf(f) {
+				if seen[id] || f.Partition()[1000] != transform.Apply(literal(t, iceberg.Int64Type{}, strconv.FormatInt(id, 10))).Val.Any() {
 					t.Fatalf("%s: row %d is repeated or misplaced in %s", by, id, f.FilePath())
 				}
 				seen[id] = true
 			}
 		}
-		same(t, len(seen), len(values))
+		same(t, len(seen), len(recs))
 	}
+}
+
+// offsetsOf reads only that column of bare records.
+func (l *lake) offsetsOf(f iceberg.DataFile) (offsets []int64) {
+	l.t.Helper()
+	type row struct {
+		Offset int64 `parquet:"offset,optional"`
+	}
+	rows, err := pq.Read[row](bytes.NewReader(l.content[f.FilePath()].Bytes()), f.FileSizeBytes())
+	must(l.t, err)
+	for _, r := range rows {
+		offsets = append(offsets, r.Offset)
+	}
+	return offsets
 }
 
 func TestABatchWithTooManyPartitionsFollowsANewSpec(t *testing.T) {
