@@ -86,11 +86,13 @@ func FromValue(name, expression string) bool {
 	return expression == "" && !IsOrigin(name) || readsValue.MatchString(expression)
 }
 
+// WhyUntyped says why values with [infer.Values.Connect] give a column no type.
+const WhyUntyped = "events without a schema do not tell a time from a number, or a decimal from a text"
+
 // MustExist is the error for a column whose values have [infer.Values.Connect].
 func MustExist(column string, hasTable bool) error {
-	const why = "events without a schema do not tell a time from a number, or a decimal from a text"
 	if !hasTable {
-		return errors.New("the table must exist, because " + why + ": make it, and the sink goes on")
+		return errors.New("the table must exist, because " + WhyUntyped + ": make it, and the sink goes on")
 	}
-	return fmt.Errorf("column %q must exist, because %s: add it, and the sink goes on", column, why)
+	return fmt.Errorf("column %q must exist, because %s: add it, and the sink goes on", column, WhyUntyped)
 }

@@ -24,8 +24,10 @@ type column struct {
 	rules  typed.Rules
 	// checks is true if a value must first pass the mapping's type, which Iceberg lacks.
 	checks bool
-	// whole is true for int and long. spells is true if a whole number is converted as text.
-	whole, spells bool
+	// spells is true if a whole number is converted as text.
+	spells bool
+	// guarded is the result of guardedClass.
+	guarded typed.Class
 	// wide is the type to which the column may grow, and widened converts to it. They may be nil.
 	wide    iceberg.Type
 	widened *parquet.Schema
@@ -83,6 +85,9 @@ func (l *layout) bind(t *Table) (*binding, error) {
 	if err := b.bindTypes(); err != nil {
 		return nil, err
 	}
+	for i, c := range b.columns {
+		c.guarded = b.guardedClass(i)
+	}
 	return b, b.bindPartitions()
 }
 
@@ -119,7 +124,7 @@ func (b *binding) bindTypes() (err error) {
 		_, decimal := t.(iceberg.DecimalType)
 		text := t == iceberg.StringType{}
 		c.checks = c.from.Stated && (spelled && text || kind == sinks.KindUint) || kind == "json" && text
-		c.rules, c.whole, c.spells = c.from.Rules, isWhole(t), decimal || text
+		c.rules, c.spells = c.from.Rules, decimal || text
 		if c.origin == timeColumn {
 			c.rules.Unit = typed.Millis
 		}

@@ -68,7 +68,7 @@ func (b *binding) bindPartitions() (err error) {
 		}
 		b.partitions = append(b.partitions, p)
 	}
-	return nil
+	return b.table.checkDecimalPartitions()
 }
 
 func pathTo(f iceberg.NestedField, id int) (_ []member, found bool) {

@@ -126,9 +126,11 @@ func (s *shaper) check(row *sinks.Row) (refused error) {
 				c.given.Store(true)
 			}
 		}
-		isInt := v.Class == typed.Int
-		if refused == nil && (c.checks || c.wide != nil || c.spells && isInt || c.whole && !isInt) {
+		if refused == nil && (c.checks || c.wide != nil || c.spells && v.Class == typed.Int) {
 			refused = s.prepare(i, v)
+		}
+		if refused == nil && c.guarded != typed.Null && !v.IsNil() && !c.surelyHolds(v) {
+			refused = s.guard(i, v)
 		}
 	}
 	return refused
@@ -149,9 +151,6 @@ func (s *shaper) prepare(i int, v *typed.Value) (refused error) {
 			return ErrOutgrown
 		}
 		refused = fmt.Errorf("the number is too large: set addColumns = true to widen the column to %v", c.wide)
-	case c.whole && !c.from.fixed && (v.Class == typed.Decimal || v.Class == typed.Float) && !s.fits(i, v):
-		refused = errors.New("the number has decimals or is too large, and Iceberg cannot widen the column for it: " +
-			"rename the column, and add one of its old name with the type decimal or double")
 	case c.checks && c.from.Stated:
 		refused = c.from.Convert(v)
 	case c.checks && v.Class == typed.Text: // a schema's document

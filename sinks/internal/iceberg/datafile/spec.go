@@ -109,6 +109,23 @@ func (t *Table) ManifestSpec() iceberg.PartitionSpec {
 	return iceberg.NewPartitionSpecID(t.Spec.ID(), fields...)
 }
 
+// checkDecimalPartitions fails for a spec of which the library makes no manifest. It gives all
+// decimals one name in Avro.
+func (t *Table) checkDecimalPartitions() error {
+	var last iceberg.NestedField
+	for _, f := range t.Spec.PartitionType(t.Schema).FieldList {
+		if _, decimal := f.Type.(iceberg.DecimalType); !decimal {
+			continue
+		}
+		if last.Type != nil {
+			return fmt.Errorf("the partition fields %q and %q are both decimals, which the sink cannot write: "+
+				"drop one, or use bucket for it", last.Name, f.Name)
+		}
+		last = f
+	}
+	return nil
+}
+
 func newSpec(terms []term, fields []iceberg.NestedField) (iceberg.PartitionSpec, error) {
 	var parts []iceberg.PartitionField
 	taken := namesOf(fields)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 
@@ -115,6 +116,9 @@ func (s *survey) propose() (*Table, error) {
 		return nil, err
 	}
 	t.Schema, t.Spec = iceberg.NewSchema(0, fields...), spec
+	if err := t.checkDecimalPartitions(); err != nil {
+		return nil, err
+	}
 	return t, nil
 }
 
@@ -191,11 +195,22 @@ func (p *proposal) freeName(name string) string {
 	return byname.FreeName(slices.Concat(p.taken, reserved(), []string{partitionColumn, timeColumn}), name)
 }
 
+// inObject tells whether a name with dots leads into a field that holds JSON.
+func (p *proposal) inObject(name string) bool {
+	outer, _, dotted := strings.Cut(name, ".")
+	return dotted && slices.ContainsFunc(p.left.Columns(), func(f infer.Column) bool { return f.Name == outer && f.Kind == "json" })
+}
+
 func (p *proposal) addColumn(name string, c *source, seen infer.Values) {
 	switch {
-	case p.err != nil || p.previews || c.fixed:
+	case p.err != nil:
+	case c.partitions && seen.Kind == "" && !c.computed && p.inObject(c.Name):
+		p.err = fmt.Errorf("partitionBy names %q, but that object is no struct: add { name = %q, value = 'json(value).%s' } "+
+			"to mapping.columns, and partition by that column", c.Name, strings.ReplaceAll(c.Name, ".", "_"), strings.ReplaceAll(c.Name, ".", "?."))
+	case p.previews || c.fixed:
 	case c.typ == nil && seen.Connect:
-		p.err = byname.MustExist(name, p.known != nil)
+		p.err = fmt.Errorf("column %q needs a type, because %s. The sink waits: state the type of each new column in types",
+			name, byname.WhyUntyped)
 	case c.partitions && seen.Kind == "" && p.known == nil && p.fields && !c.computed && originOf(name) == "":
 		p.err = fmt.Errorf("no record of the batch has a value for %q, which partitionBy names. The sink waits: "+
 			"correct the name, or state the column's type in types", c.Name)

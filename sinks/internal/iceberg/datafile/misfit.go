@@ -1,0 +1,97 @@
+package datafile
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/infer"
+)
+
+// guardedClass returns the class of a column for numbers or booleans whose type the settings did
+// not choose, or else [typed.Null]. Such a type may be a guess from a few records.
+func (b *binding) guardedClass(i int) typed.Class {
+	c, class := b.columns[i], b.schema.Class(i)
+	switch {
+	case c.origin != "", c.from.typ != nil && c.from.typ.Equals(c.field.Type):
+	case class == typed.Int, class == typed.Decimal, class == typed.Bool, b.fields && c.field.Type == iceberg.Float64Type{}:
+		return class
+	}
+	return typed.Null
+}
+
+// guard refuses a value that a guarded column would change or cannot hold. The converter's own
+// advice is to change the column's type, which Iceberg forbids.
+func (s *shaper) guard(i int, v *typed.Value) (refused error) {
+	c, text := s.columns[i], v.Class == typed.Text
+	switch {
+	case text && v.Connect, !text && !v.IsNumber() && v.Class != typed.JSON: // the converter knows more
+	case text && s.fields && c.from.typ == nil && isCode(v.Bytes) && s.fits(i, v):
+		return c.wouldChange("drop the leading 0 or +", iceberg.StringType{})
+	case c.guarded == typed.Float && (text || v.Class == typed.Decimal) && rounds(v) && s.fits(i, v):
+		return c.wouldChange("round the number", c.typeFor(*v))
+	case !c.surelyHolds(v) && !s.fits(i, v):
+		return fmt.Errorf("column %q is %v, and Iceberg cannot widen it for this value: %s", c.field.Name, c.field.Type, c.replacement(c.typeFor(*v)))
+	}
+	return nil
+}
+
+// isCode tells whether a text begins as a postal code or a telephone number may, and no number does.
+func isCode(text []byte) bool {
+	return len(text) > 1 && (text[0] == '+' || text[0] == '0') && text[1]-'0' <= 9
+}
+
+// rounds tells whether a double changes a fraction. The converter guards whole numbers. A number
+// that is a float becomes one, so that it is parsed only once.
+func rounds(v *typed.Value) bool {
+	if !bytes.ContainsAny(v.Bytes, ".eE") || v.Class == typed.Text && !typed.IsNumeral(v.Bytes) {
+		return false
+	}
+	f, same := typed.SameFloat(v.Bytes)
+	if !same {
+		f, same = typed.PrintedFloat(v.Bytes)
+	}
+	if same {
+		*v = typed.Value{Class: typed.Float, Float: f}
+	}
+	return !same
+}
+
+// surelyHolds spares the usual values a second conversion.
+func (c *column) surelyHolds(v *typed.Value) bool {
+	if t, ok := c.field.Type.(iceberg.DecimalType); ok {
+		return v.Class == typed.Decimal && len(v.Bytes) <= min(t.Scale(), t.Precision()-t.Scale()) && !bytes.ContainsAny(v.Bytes, "eE")
+	}
+	return v.Class == c.guarded
+}
+
+// typeFor returns a type for a column that takes the place of c, and holds v.
+func (c *column) typeFor(v typed.Value) iceberg.Type {
+	if c.from.fixed {
+		return c.from.typ
+	}
+	if number := v.AppendText(nil); c.guarded != typed.Bool && typed.IsNumeral(number) {
+		var seen infer.Values
+		seen.Add(&typed.Value{Class: typed.Decimal, Bytes: number}, "")
+		return typeOfValues(seen)
+	}
+	return iceberg.StringType{}
+}
+
+func (c *column) wouldChange(how string, better iceberg.Type) error {
+	return fmt.Errorf("column %q is %v, which would %s: state that type in types to allow it, or %s",
+		c.field.Name, c.field.Type, how, c.replacement(better))
+}
+
+// replacement is short, because the reason for a refusal is cut at 256 bytes.
+func (c *column) replacement(t iceberg.Type) string {
+	name, old := c.field.Name, c.field.Name+"_old"
+	if notAvro.MatchString(name) {
+		name, old = "`"+name+"`", "`"+old+"`"
+	}
+	return fmt.Sprintf("alter the table with RENAME COLUMN %s TO %s, then ADD COLUMN %[1]s %[3]s, and copy the old values",
+		name, old, strings.ReplaceAll(t.String(), " ", ""))
+}
