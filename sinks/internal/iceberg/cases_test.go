@@ -21,7 +21,8 @@ func runCases(t *testing.T, url string) {
 		"CompactedAndExpired": compactedAndExpired, "Rollback": rollback, "UnknownLoss": unknownLoss,
 		"MadeAgain": madeAgain, "NewOwner": newOwner, "Refused": refusedTables, "Rewind": rewind,
 		"FirstColumns": firstColumns, "ColumnsChange": columnsChange,
-		"Merge": merge, "MergeMeetsCompaction": mergeMeetsCompaction,
+		"Merge": merge, "MergeMeetsCompaction": mergeMeetsCompaction, "MergeAfterWidening": mergeAfterWidening,
+		"CherryPick": cherryPick, "RollForward": rollForward, "BesideMain": besideMain,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, newLake(t, url)) })
 	}

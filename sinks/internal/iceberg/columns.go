@@ -54,6 +54,8 @@ func (t *table) reshape(ctx context.Context, v *view, want *datafile.Table) (*vi
 	switch {
 	case errors.Is(err, catalog.ErrConflict):
 		return t.load(ctx)
+	case errors.Is(err, catalog.ErrRefused) && v.shape() != nil:
+		return nil, fmt.Errorf("changing columns: %w. To keep the table's columns as they are, set addColumns = false", err)
 	case err != nil:
 		return nil, fmt.Errorf("changing columns: %w", err)
 	}

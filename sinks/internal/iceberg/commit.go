@@ -25,22 +25,28 @@ func (t *table) commit(ctx context.Context, v *view, d *draft, decide decision) 
 		if err != nil {
 			return err
 		}
-		if err = t.try(ctx, v, d, c); !errors.Is(err, catalog.ErrConflict) {
-			return err
-		}
-		if try == maxTries {
-			return fmt.Errorf("%w, %d times in a row: let its writers commit less often", err, try)
+		failure := t.try(ctx, v, d, c)
+		refused := errors.Is(failure, catalog.ErrRefused)
+		if !refused && !errors.Is(failure, catalog.ErrConflict) {
+			return failure
 		}
 		if err := retry.Sleep(ctx, waits.Delay(try)); err != nil {
 			return err
 		}
-		before := v.marks[c.lane].Sequence
+		before := v
 		if v, err = t.load(ctx); err != nil {
 			return err
 		}
-		// A proxy that repeats a request gets a conflict for a commit that was applied.
-		if v.marks[c.lane].Sequence == before {
+		// A proxy that repeats a request gets an error for a commit that was applied.
+		if v.marks[c.lane].Sequence == before.marks[c.lane].Sequence {
 			d.rejected()
+		}
+		switch {
+		// A snapshot is also refused if one of another branch has taken its sequence number.
+		case refused && (v.LastSequenceNumber == before.LastSequenceNumber || try == maxTries):
+			return failure
+		case try == maxTries:
+			return fmt.Errorf("%w, %d times in a row: let its writers commit less often", failure, try)
 		}
 	}
 }

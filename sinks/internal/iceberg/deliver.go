@@ -13,6 +13,9 @@ import (
 // maxPlans bounds how often one attempt changes the columns. Other lanes may get in between.
 const maxPlans = 10
 
+// maxStranded bounds the copies of a batch that are left while the catalog fails every commit.
+const maxStranded = 2
+
 // errFound ends an attempt whose batch is in the table.
 var errFound = errors.New("the table has the batch")
 
@@ -32,7 +35,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	if err != nil {
 		return reopenIfDropped(err)
 	}
-	s.lane.held = max(s.lane.held, b.ID.Seq+1)
+	s.lane.held, s.lane.stranded = max(s.lane.held, b.ID.Seq+1), 0
 	return nil
 }
 
@@ -71,6 +74,9 @@ func (a *attempt) append(ctx context.Context, v *view, settle sinks.Settle) erro
 	if err := a.check(v); err != nil {
 		return err
 	}
+	if err := a.probe(ctx, v); err != nil {
+		return err
+	}
 	b, d := a.batch, a.table.newDraft(v)
 	defer d.close(ctx)
 	data, refusals, err := a.rows.Write(ctx, v.shape(), b, d.creator(ctx, b.ID))
@@ -89,13 +95,31 @@ func (a *attempt) append(ctx context.Context, v *view, settle sinks.Settle) erro
 	if b.LastRefusal != nil {
 		next.LastRefusal = b.LastRefusal()
 	}
-	return a.table.commit(ctx, v, d, func(v *view) (change, error) {
+	err = a.table.commit(ctx, v, d, func(v *view) (change, error) {
 		err := a.check(v)
 		if err == nil && len(data) > 0 && !v.takesFilesOf(d.base) {
 			err = a.table.about(errReshaped)
 		}
 		next.Sequence = a.seen.Sequence
 		return change{owner: v.owner, lane: b.ID.Lane, mark: next}, err
+	})
+	if err != nil && len(data) > 0 && len(d.offered) > 0 {
+		if a.lane.stranded++; a.lane.stranded == 1 {
+			a.lane.strandedAt = a.seen.Sequence
+		}
+	}
+	return err
+}
+
+// probe commits a snapshot without rows if earlier attempts have left their files. So a catalog
+// that fails for hours does not fill the storage. At most one probe lands for a batch.
+func (a *attempt) probe(ctx context.Context, v *view) error {
+	if a.lane.stranded < maxStranded || a.seen.Sequence != a.lane.strandedAt {
+		return nil
+	}
+	return a.table.fence(ctx, v, func(v *view) (change, error) {
+		err := a.check(v)
+		return change{owner: v.owner, lane: a.batch.ID.Lane, mark: a.seen}, err
 	})
 }
 

@@ -19,7 +19,8 @@ import (
 	"forebay/sinks/internal/iceberg/warehouse"
 )
 
-// undoTimeout bounds the removal of an attempt's unused files. What stays is an orphan.
+// undoTimeout bounds the removal of one unused file, and that of all once the attempt's context
+// has ended. What stays is an orphan.
 const undoTimeout = 2 * time.Second
 
 // draft holds the files of one attempt, and knows which of them no snapshot can have.
@@ -106,19 +107,24 @@ func (d *draft) offer() {
 }
 
 // rejected takes the last offer back. The caller has seen that the commit was not applied.
-func (d *draft) rejected() { maps.Copy(d.unused, d.offered) }
+func (d *draft) rejected() {
+	maps.Copy(d.unused, d.offered)
+	d.offered = nil
+}
 
 // close deletes the files that no snapshot can have, even if ctx has ended.
 func (d *draft) close(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
-	defer cancel()
+	start := time.Now()
 	var aborts sync.WaitGroup
 	for f := range d.open {
 		aborts.Go(f.file.Abort)
 	}
 	aborts.Wait()
 	for location := range d.unused {
-		if d.table.files.Delete(ctx, location) != nil {
+		one, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+		err := d.table.files.Delete(one, location)
+		cancel()
+		if err != nil || ctx.Err() != nil && time.Since(start) >= undoTimeout {
 			return // no reader sees the rest
 		}
 	}

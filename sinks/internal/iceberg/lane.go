@@ -15,6 +15,12 @@ type lane struct {
 	// uuid is that of the opened table, which must have all batches below held.
 	uuid string
 	held uint64
+	// skips is the number of idle checks to leave out.
+	skips int64
+	// stranded counts the attempts at the present batch whose files had to stay. strandedAt is the
+	// mark's Sequence at the first of them.
+	stranded   int
+	strandedAt int64
 }
 
 var (

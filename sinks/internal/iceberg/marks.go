@@ -81,9 +81,16 @@ func readView(m *catalog.Metadata) (*view, error) {
 		return v, err
 	}
 	var oldest *catalog.Snapshot
+	picked := map[string]bool{}
 	for s := m.Main(); s != nil; s = m.Parent(s) {
 		if v.isMarked(s) {
-			return v, v.followSummary(s)
+			if err := v.followSummary(s); err != nil {
+				return v, err
+			}
+			return v, v.forgetPicked(picked)
+		}
+		if source := s.Summary["source-snapshot-id"]; source != "" {
+			picked[source] = true
 		}
 		if oldest = s; s.SequenceNumber < v.owner.Since {
 			break
@@ -91,10 +98,36 @@ func readView(m *catalog.Metadata) (*view, error) {
 	}
 	for lane, stored := range v.marks {
 		if stored.Sequence >= expiredBelow(oldest) {
-			v.marks[lane], v.undone[lane] = mark{Term: stored.Term, Sequence: stored.Sequence}, true
+			v.forget(lane)
 		}
 	}
 	return v, nil
+}
+
+// forget notes that nobody can tell which batches of a lane the table has.
+func (v *view) forget(lane uint32) {
+	m := v.marks[lane]
+	v.marks[lane], v.undone[lane] = mark{Term: m.Term, Sequence: m.Sequence}, true
+}
+
+// forgetPicked takes the ids of cherry-picked snapshots. Their rows have come back without marks.
+func (v *view) forgetPicked(ids map[string]bool) error {
+	for i := 0; len(ids) > 0 && i < len(v.Snapshots); i++ {
+		s := &v.Snapshots[i]
+		if !ids[strconv.FormatInt(s.ID, 10)] || !v.isMarked(s) {
+			continue
+		}
+		var then marks
+		if err := decode(s.Summary, marksKey, &then); err != nil {
+			return err
+		}
+		for lane, m := range then {
+			if m.Sequence == s.SequenceNumber {
+				v.forget(lane)
+			}
+		}
+	}
+	return nil
 }
 
 // expiredBelow takes the oldest known ancestor of main, or nil. Snapshots below the returned
@@ -155,6 +188,8 @@ func (v *view) followSummary(s *catalog.Snapshot) error {
 			was.Sequence = stored.Sequence
 		case stored.Sequence == was.Sequence && stored.Next >= was.Next:
 			continue
+		case was.Next > stored.Next: // rolled forward: the log's next run may have other bounds
+			was.Cursor = was.Next
 		}
 		was.Term, was.Positions = max(was.Term, stored.Term), v.positionsOf(lane, was)
 		v.marks[lane], v.undone[lane] = was, true

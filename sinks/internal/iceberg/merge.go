@@ -101,7 +101,7 @@ func (t *table) copyEntries(ctx context.Context, w *iceberg.ManifestWriter, m ic
 	if err != nil {
 		return err
 	}
-	defer r.Close()
+	defer func() { _ = r.Close() }() // it reads from memory
 	for range liveFiles(m) {
 		entry, err := r.ReadEntry()
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"sync/atomic"
+	"time"
 
 	"forebay/sinks"
 	"forebay/sinks/internal/iceberg/catalog"
@@ -15,6 +16,9 @@ import (
 
 // tableFormat is the version of Iceberg's specification that the sink writes.
 const tableFormat = 2
+
+// recountEvery is how often a lane that commits nothing counts the snapshots of a crowded table.
+const recountEvery = 5 * time.Minute
 
 // client is a [catalog.Client].
 type client interface {
@@ -41,9 +45,12 @@ type table struct {
 	files   storage
 	logger  *slog.Logger
 
-	// crowded is true if the table has more than warnSnapshots snapshots.
+	// crowded is true if the table had more than warnSnapshots snapshots when they were counted.
 	crowded       atomic.Bool
+	counted       atomic.Pointer[time.Time]
 	warnSnapshots int
+	// heads counts the snapshots in the last answer to LoadHeads. Some catalogs send them all.
+	heads atomic.Int64
 	// last is the newest view that was read from all snapshots, or nil.
 	last atomic.Pointer[view]
 	// doubt is true if a commit of ours may still be applied. The next snapshot rules that out.
@@ -56,11 +63,13 @@ func (t *table) load(ctx context.Context) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.heads.Store(int64(len(m.Snapshots)))
 	if last := t.last.Load(); last != nil && unchanged(last.Metadata, m) {
 		return last, nil
 	}
+	recount := t.crowded.Load() && time.Since(*t.counted.Load()) >= recountEvery
 	v, err := t.read(m)
-	if err != nil || !v.owned() || v.isMarked(v.Main()) && len(v.undone) == 0 && !t.crowded.Load() {
+	if err != nil || !v.owned() || v.isMarked(v.Main()) && len(v.undone) == 0 && !recount {
 		return v, err
 	}
 	if m, err = t.catalog.LoadTable(ctx); err != nil {
@@ -77,6 +86,7 @@ func unchanged(a, b *catalog.Metadata) bool {
 
 // readWhole is read for metadata with all snapshots.
 func (t *table) readWhole(m *catalog.Metadata) (*view, error) {
+	t.counted.Store(new(time.Now()))
 	t.crowded.Store(len(m.Snapshots) > t.warnSnapshots)
 	v, err := t.read(m)
 	t.last.Store(v)

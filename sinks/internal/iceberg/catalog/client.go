@@ -29,6 +29,8 @@ var (
 	ErrExists = errors.New("the table exists already")
 	// ErrConflict means that the commit was not applied, because the table has changed.
 	ErrConflict = errors.New("another writer has changed the table")
+	// ErrRefused means that the commit is invalid or forbidden, and was not applied.
+	ErrRefused = errors.New("the commit is refused")
 )
 
 // Client reads and changes one table.
@@ -92,9 +94,9 @@ func (c *Client) load(ctx context.Context, query string) (*tableAnswer, *routes,
 	})
 }
 
-// Commit applies all updates if all requirements hold, and returns the table. After ErrConflict
-// and ErrNoTable, nothing was applied. After any other error, the commit may have been applied, or
-// may still be.
+// Commit applies all updates if all requirements hold, and returns the table. After ErrConflict,
+// ErrRefused and ErrNoTable, nothing was applied. After any other error, the commit may have been
+// applied, or may still be.
 func (c *Client) Commit(ctx context.Context, requirements []Requirement, updates []Update) (*Metadata, error) {
 	request := struct {
 		Identifier   Name          `json:"identifier"`
@@ -103,6 +105,7 @@ func (c *Client) Commit(ctx context.Context, requirements []Requirement, updates
 	}{c.name, append([]Requirement{}, requirements...), append([]Update{}, updates...)}
 	answer, _, err := c.exchange(ctx, "committing to", func(to *routes, answer *tableAnswer) error {
 		err := c.rest.post(ctx, to.table, request, answer)
+		err = mark(mark(err, http.StatusBadRequest, ErrRefused), http.StatusForbidden, ErrRefused)
 		return mark(mark(err, http.StatusConflict, ErrConflict), http.StatusNotFound, ErrNoTable)
 	})
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -176,6 +177,13 @@ func (s *Server) serveTable(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodDelete:
 		s.write(name, nil)
 		w.WriteHeader(http.StatusNoContent)
+	case r.URL.Query().Get("snapshots") == "refs":
+		m, named := s.read(name), map[int64]bool{}
+		for _, ref := range m.Refs {
+			named[ref.SnapshotID] = true
+		}
+		m.Snapshots = slices.DeleteFunc(m.Snapshots, func(s catalog.Snapshot) bool { return !named[s.ID] })
+		_ = json.NewEncoder(w).Encode(map[string]*catalog.Metadata{"metadata": m})
 	case r.Method == http.MethodGet || s.commit(w, r, name):
 		fmt.Fprintf(w, `{"metadata":%s}`, s.tables[name])
 	}
