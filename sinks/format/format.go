@@ -199,6 +199,9 @@ func (f *Format) prepareColumns() {
 	case f.schema != nil:
 		for i, name := range sinks.Columns(m) {
 			f.watched = append(f.watched, typed.Watched{Name: name, Class: f.schema.Class(i), Rules: sinks.RulesOf(m, i)})
+			if f.path != nil && name == f.cfg.Layout.TimeColumn {
+				f.path = f.path.StoredAs(f.schema.Class(i))
+			}
 		}
 	case f.cfg.Format == lines.CSV:
 		f.lines = f.lines.For(m).WithFormulas(f.cfg.Layout.Formulas)

@@ -69,6 +69,8 @@ func TestFoldersByEventTimeFollowTheZone(t *testing.T) {
 		{"", "", `1772332200000`, evening},
 		{"", "", `1772332200`, `unit = "s"`},
 		{"timestamp", "", `1772332200`, `unit = "s"`},
+		{"datetime", "", `1772332200`, `unit = "s"`},
+		{"", "", `"1772332200"`, `is the timeColumn`},
 		{"", "", `"2026-03-01"`, "2026-03-01/00"},
 		{"date", "", `"2026-03-01"`, "2026-03-01/00"},
 		{"datetime", "", `"2026-03-01 02:30:00"`, "2026-03-01/02"},
@@ -86,6 +88,29 @@ func TestFoldersByEventTimeFollowTheZone(t *testing.T) {
 			got = r.Reason
 		}
 		if !strings.Contains(got, c.want) {
+			t.Errorf("%+v gives %s", c, got)
+		}
+	}
+}
+
+func TestAFolderHasTheTimeThatItsFileStores(t *testing.T) {
+	for _, c := range []struct{ typ, unit, value, want string }{
+		{"TIMESTAMP_LOCAL", "", `"2026-03-01 02:30:00"`, "2026-03-01/02"},
+		{"TIMESTAMP", "", `"2026-03-01"`, "2026-02-28/19"},
+		{"DATE", "", `"2026-03-01T00:00:00Z"`, "2026-03-01/00"},
+		{"DATE", "s", `1772323200`, "2026-03-01/00"},
+		{"INT64", "s", `1772332200`, "2026-02-28/21"},
+	} {
+		m := compile(t, sinks.Mapping{Fields: "json", Columns: []sinks.Column{{Name: "at", Unit: sinks.Unit(c.unit)}}})
+		f := newFormat(t, format.Config{Format: format.Parquet, Mapper: m, Layout: format.Layout{
+			Path: "{day}/{hour}", TimeColumn: "at", TimeZone: "America/New_York", Types: map[string]string{"at": c.typ},
+		}})
+		files, refused := write(t, f, sinktest.NewBatch(1, 1, []record.Record{{Topic: "t", Value: []byte(`{"at":` + c.value + "}")}}))
+		got := fmt.Sprint(refused)
+		for name := range files {
+			got = path.Dir(name)
+		}
+		if got != c.want {
 			t.Errorf("%+v gives %s", c, got)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/textform"
 )
 
 // eventTime is the column that takes the place of the record's timestamp.
@@ -14,6 +15,8 @@ type eventTime struct {
 	name    string
 	column  int
 	instant typed.Type
+	// stored has the class Null unless the files hold the column as a date or a time.
+	stored typed.Type
 }
 
 // TimeFrom returns a Template whose dates and times are those of one of the mapping's columns.
@@ -24,6 +27,18 @@ func (t *Template) TimeFrom(name string, columns []string) (*Template, error) {
 		return nil, fmt.Errorf("names %q, which is not in mapping.columns: add it there, with a type or a unit", name)
 	}
 	return &with, nil
+}
+
+// StoredAs returns a Template that reads the column of [Template.TimeFrom] as files do that hold it
+// in the given class. So a row's folder agrees with its value.
+func (t *Template) StoredAs(class sinks.Class) *Template {
+	kind, ok := map[sinks.Class]string{typed.Time: sinks.KindMicros, typed.Local: sinks.KindLocal, typed.Date: sinks.KindDate}[class]
+	if !ok || t.event == nil {
+		return t
+	}
+	with, event := *t, *t.event
+	with.event, event.stored = &event, sinks.TypeOf(kind)
+	return &with
 }
 
 // moment is the time of a row, and the zone in which it is read. The zero value is no time.
@@ -61,6 +76,19 @@ func (t *Template) momentOf(row *sinks.Row) (moment, error) {
 func (t *Template) toTime(v *typed.Value) error {
 	form := &t.columns[t.event.column]
 	bare := v.IsNumber() && form.Rules.Unit == ""
+	if err := t.event.convert(form, v); err != nil || !bare || v.Class == typed.Date {
+		return err
+	}
+	if unit := typed.LikelyUnit(v.Time().UnixMilli()); unit != "" && unit != typed.Millis {
+		return fmt.Errorf("the number does not seem to count milliseconds: give the column its unit, such as unit = %q", unit)
+	}
+	return nil
+}
+
+func (e *eventTime) convert(form *textform.Column, v *typed.Value) error {
+	if e.stored.Class != typed.Null && !textform.IsNil(v) && v.Class != typed.Unchanged {
+		return typed.Convert(&e.stored, &form.Rules, v)
+	}
 	if err := form.Convert(v); err != nil || v.IsNil() || v.Class == typed.Local || v.Class == typed.Date {
 		return err
 	}
@@ -70,11 +98,5 @@ func (t *Template) toTime(v *typed.Value) error {
 			return nil
 		}
 	}
-	if err := typed.Convert(&t.event.instant, &form.Rules, v); err != nil || !bare {
-		return err
-	}
-	if unit := typed.LikelyUnit(v.Time().UnixMilli()); unit != "" && unit != typed.Millis {
-		return fmt.Errorf("the number does not seem to count milliseconds: give the column its unit, such as unit = %q", unit)
-	}
-	return nil
+	return typed.Convert(&e.instant, &form.Rules, v)
 }
