@@ -18,7 +18,15 @@ const (
 	OverflowRefuse  Overflow = "refuse"
 )
 
-const overflowAdvice = "use a coarser path, or a lower gather.bytes or batch.maxBytes, or raise maxPartitions"
+func (f *Format) overflowAdvice() string {
+	if f.cfg.Layout.MaxPartitions < mostPartitions {
+		return "raise maxPartitions, or use a coarser path"
+	}
+	return "use a coarser path"
+}
+
+// smallerBatches helps only with batches that are not cut yet.
+const smallerBatches = ", or lower gather.bytes or batch.maxBytes"
 
 // excludes tells whether some rows of c need folders that the batch must refuse. Parts are only
 // added, and never beyond the limit. So every reading gives the same answer for one record.
@@ -38,8 +46,8 @@ func (s *files) excludes(c *chunk) bool {
 }
 
 func (f *Format) errOverflow() error {
-	return fmt.Errorf("the batch would have more than %d folders: raise maxPartitions, use a coarser path, or park the record and retry it",
-		f.cfg.Layout.MaxPartitions)
+	return fmt.Errorf("the batch would have more than %d folders: %s, or park the record and redrive it",
+		f.cfg.Layout.MaxPartitions, f.overflowAdvice())
 }
 
 // misfiled counts the rows that went to the default partition because of the limit.
@@ -54,7 +62,7 @@ const maxMisfiled = 1000
 
 // noteOverflow counts a batch once, however often it is tried.
 func (f *Format) noteOverflow(ctx context.Context, batch record.BatchID, rows int) {
-	f.cfg.Logger.WarnContext(ctx, "the batch has too many partitions, so some records go to the default partition: "+overflowAdvice,
+	f.cfg.Logger.WarnContext(ctx, "the batch has too many partitions, so some records go to the default partition: "+f.overflowAdvice()+smallerBatches,
 		"batch", batch.String(), "max_partitions", f.cfg.Layout.MaxPartitions, "records", rows)
 	m := &f.misfiled
 	m.mu.Lock()
@@ -88,5 +96,5 @@ func (f *Format) Notices() []string {
 		count = "at least " + count
 	}
 	return []string{fmt.Sprintf(`rows lie under %s, where a query by folder misses them: %s since batch %v, which had more than %d folders: `+
-		`%s; overflow = "refuse" refuses such records`, partition.Default, count, first, f.cfg.Layout.MaxPartitions, overflowAdvice)}
+		`%s; overflow = "refuse" refuses such records`, partition.Default, count, first, f.cfg.Layout.MaxPartitions, f.overflowAdvice()+smallerBatches)}
 }

@@ -40,6 +40,14 @@ func TestMisfiledRowsAreCountedOnce(t *testing.T) {
 	}
 }
 
+func TestOverflowDoesNotAdviseALimitAboveTheMaximum(t *testing.T) {
+	f := newFormat(t, format.Config{Layout: format.Layout{Path: "{day}/{hour}"}})
+	discard(t, f, hourly(10_001))
+	if got := f.Notices(); len(got) != 1 || strings.Contains(got[0], "raise") {
+		t.Errorf("the notices are %q", got)
+	}
+}
+
 func TestOverflowRefusesAllRowsOfARecord(t *testing.T) {
 	m := compile(t, sinks.Mapping{Each: "json(value)", Columns: []sinks.Column{{Name: "p", Value: "item"}, {Name: "o", Value: "offset"}}})
 	f := newFormat(t, format.Config{Format: lines.CSV, Mapper: m, Layout: format.Layout{Path: "{column.p}", MaxPartitions: 6, Overflow: "refuse"}})
