@@ -23,12 +23,15 @@ import (
 	"forebay/sinks/sinktest"
 )
 
-// exampleValue has the fields that the manual's examples name.
-const exampleValue = `{"id":%d,"shop":7,"at":1772332200,"price":19.99,"tags":["a"],` +
+// sparseValue gives folders of NULL, on which pandas fails by default.
+const sparseValue = `{"id":2}`
+
+// fullValue has the fields that the manual's examples name.
+const fullValue = `{"id":1,"shop":7,"at":1772332200,"price":19.99,"tags":["a"],` +
 	`"items":[{"sku":"x","price":1.5}],"labels":{"k":"v"}}`
 
 // readFolders runs each line of its first argument on each folder, and counts the rows.
-const readFolders = `import sys, duckdb, pandas, polars, pyspark.sql
+const readFolders = `import sys, duckdb, pandas, polars, pyarrow.dataset, pyspark.sql
 duckdb.sql("set autoinstall_known_extensions = false")
 spark = pyspark.sql.SparkSession.builder.master("local[1]").config("spark.ui.enabled", False).getOrCreate()
 for folder in sys.argv[2:]:
@@ -43,17 +46,39 @@ func TestLakeReadersReadEachExample(t *testing.T) {
 	var folders []string
 	for _, example := range examples {
 		if strings.Contains(example, `= "parquet"`) {
-			folders = append(folders, writeExample(t, example)...)
+			folders = append(folders, writeExample(t, example, fullValue, sparseValue)...)
 		}
 	}
-	cmd := exec.CommandContext(t.Context(), "python3",
-		append([]string{"-c", readFolders, fencedBlocks(t, "python", "docs/formats.md")[0]}, folders...)...)
-	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
-	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "readers"), "SPARK_LOCAL_IP=127.0.0.1")
-	out, err := cmd.CombinedOutput()
-	if err != nil || len(folders) < 8 || strings.Count(string(out), "rows: [2, 2, 2, 2]") != len(folders) {
-		t.Errorf("reading %d folders: %v\n%s", len(folders), err, out)
+	out := runReaders(t, append([]string{"-c", readFolders, fencedBlocks(t, "python", "docs/formats.md")[0]}, folders...)...)
+	if len(folders) < 8 || strings.Count(out, "rows: [2, 2, 2, 2]") != len(folders) {
+		t.Errorf("reading %d folders:\n%s", len(folders), out)
 	}
+}
+
+func TestLakeFiltersOfReadersLoseNoRow(t *testing.T) {
+	testserver.Needed(t, "pyarrow, Polars, DuckDB and Spark")
+	script, err := filepath.Abs("testdata/lake_filters.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.Split(strings.TrimSpace(runReaders(t, script)), "\n")
+	runReaders(t, script, writeExample(t, lines[0], lines[1:]...)[0])
+}
+
+// runReaders runs Python with the packages of .ci/install-readers, and returns its stdout.
+func runReaders(t *testing.T, args ...string) string {
+	t.Helper()
+	var stderr strings.Builder
+	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
+	cmd := exec.CommandContext(t.Context(), "python3", args...)
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "readers"), "SPARK_LOCAL_IP=127.0.0.1",
+		"JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
+	cmd.Dir, cmd.Stderr = t.TempDir(), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v\n%s%s", err, out, &stderr)
+	}
+	return string(out)
 }
 
 func fencedBlocks(t *testing.T, language string, patterns ...string) (blocks []string) {
@@ -74,9 +99,9 @@ func fencedBlocks(t *testing.T, language string, patterns ...string) (blocks []s
 	return blocks
 }
 
-// writeExample delivers two records by each Parquet sink of an example. A directory stands in for
+// writeExample delivers some values by each Parquet sink of an example. A directory stands in for
 // a store, because both get the same files.
-func writeExample(t *testing.T, example string) (folders []string) {
+func writeExample(t *testing.T, example string, values ...string) (folders []string) {
 	t.Helper()
 	type table = map[string]any
 	var file struct{ Sinks map[string]table }
@@ -101,7 +126,7 @@ func writeExample(t *testing.T, example string) (folders []string) {
 				"receiver": table{"kafka": table{"brokers": []string{"127.0.0.1:1"}, "topics": []string{"clicks"}, "group": "g"}},
 				"sinks":    table{"lake": table{"file": keys, "mapping": sink["mapping"]}},
 			})
-			if err = cmp.Or(err, deliverTwo(t.Context(), text)); err != nil {
+			if err = cmp.Or(err, deliverValues(t.Context(), text, values)); err != nil {
 				t.Fatalf("%v\n%s", err, example)
 			}
 		}
@@ -109,7 +134,7 @@ func writeExample(t *testing.T, example string) (folders []string) {
 	return folders
 }
 
-func deliverTwo(ctx context.Context, text []byte) error {
+func deliverValues(ctx context.Context, text []byte, values []string) error {
 	f, err := config.Parse("example.toml", text)
 	if err != nil {
 		return err
@@ -120,11 +145,11 @@ func deliverTwo(ctx context.Context, text []byte) error {
 	}
 	defer func() { _ = sink.Close() }()
 	var records []sinks.Record
-	for i := range int64(2) {
-		records = append(records, sinks.Record{Topic: "clicks", Offset: i, Timestamp: i << 40, Value: fmt.Appendf(nil, exampleValue, i)})
+	for i := range int64(len(values)) {
+		records = append(records, sinks.Record{Topic: "clicks", Offset: i, Timestamp: i << 40, Value: []byte(values[i])})
 	}
 	b := sinktest.NewBatch(1, 1, records)
-	if err := sink.Open(ctx, sinks.Identity{Gateway: b.Gateway, LogID: b.LogID, Sink: "lake", Term: 1, Next: b.ID}); err != nil {
+	if err := sink.Open(ctx, sinks.Identity{Gateway: b.Gateway, LogID: b.LogID, Sink: "lake", Node: "n1", Term: 1, Next: b.ID}); err != nil {
 		return err
 	}
 	return sink.Deliver(ctx, b, func(_ context.Context, refused []sinks.Refusal) error {
