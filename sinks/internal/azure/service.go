@@ -130,9 +130,8 @@ func (s *service) logIn(ctx context.Context) (cloud.Token, error) {
 	if err == nil {
 		token, err = identity.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{scope}})
 	}
-	if err != nil { // the library's text has many lines, with rules between them
-		words := slices.DeleteFunc(strings.Fields(err.Error()), func(word string) bool { return strings.HasPrefix(word, "---") })
-		return cloud.Token{}, fmt.Errorf("the login at Entra ID failed: check the identity, or set accountKey, sasToken or connectionString (%s)", strings.Join(words, " "))
+	if err != nil {
+		return cloud.Token{}, cloud.LoginFailed("Entra ID", "check the identity, or set accountKey, sasToken or connectionString", err)
 	}
 	return cloud.Token{Value: token.Token, Expires: token.ExpiresOn}, nil
 }

@@ -104,7 +104,7 @@ func (r *Request) build(ctx context.Context) (*http.Request, error) {
 // which may hold a signature.
 func (c *Client) Open(ctx context.Context, r Request) (body io.ReadCloser, size int64, err error) {
 	for try := 1; ; try++ {
-		answer, again, err := c.send(ctx, &r) //nolint:bodyclose // the caller closes it
+		answer, again, err := c.send(ctx, &r)
 		if err == nil {
 			return answer.Body, answer.ContentLength, nil
 		}

@@ -2,6 +2,9 @@ package cloud
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -54,3 +57,9 @@ func (t *Tokens) Get(ctx context.Context) (string, error) {
 
 // Forget drops a token that the store has refused.
 func (t *Tokens) Forget() { t.held.Store(nil) }
+
+// LoginFailed puts the error of a cloud's library on one line, without its horizontal rules.
+func LoginFailed(at, advice string, err error) error {
+	words := slices.DeleteFunc(strings.Fields(err.Error()), func(word string) bool { return strings.HasPrefix(word, "---") })
+	return fmt.Errorf("the login at %s failed: %s (%s)", at, advice, strings.Join(words, " "))
+}

@@ -98,7 +98,7 @@ func (a *Access) logIn(ctx context.Context) (cloud.Token, error) {
 	}
 	token, err := found.TokenSource.Token()
 	if err != nil {
-		return cloud.Token{}, fmt.Errorf("the login at Google failed: check the credentials (%s)", strings.Join(strings.Fields(err.Error()), " "))
+		return cloud.Token{}, cloud.LoginFailed("Google", "check the credentials", err)
 	}
 	return cloud.Token{Value: token.AccessToken, Expires: token.Expiry}, nil
 }

@@ -58,7 +58,7 @@ type result struct {
 }
 
 func (fs *fileSystem) call(ctx context.Context, o operation) (r result, err error) {
-	answer, err := fs.client.ask(ctx, o) //nolint:bodyclose // discard closes it
+	answer, err := fs.client.ask(ctx, o)
 	if err != nil {
 		return r, err
 	}
@@ -140,7 +140,7 @@ func (fs *fileSystem) create(ctx context.Context, file string, content payload) 
 	if fs.replication > 0 {
 		o = o.with("replication", strconv.Itoa(fs.replication))
 	}
-	answer, err := fs.client.transfer(ctx, o, &content) //nolint:bodyclose // discard closes it
+	answer, err := fs.client.transfer(ctx, o, &content)
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (fs *fileSystem) open(ctx context.Context, file string, offset, length int6
 // readDir returns the entries whose names have a prefix. A missing directory has none. HDFS bounds
 // their number, to about a million by default.
 func (fs *fileSystem) readDir(ctx context.Context, dir, prefix string) (entries []status, err error) {
-	answer, err := fs.client.ask(ctx, newOperation(http.MethodGet, "LISTSTATUS", dir)) //nolint:bodyclose // discard closes it
+	answer, err := fs.client.ask(ctx, newOperation(http.MethodGet, "LISTSTATUS", dir))
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, nil
 	} else if err != nil {
