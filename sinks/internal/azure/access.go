@@ -90,7 +90,7 @@ func (a *Access) OpenLocation(ctx context.Context, env sinks.Env, location *url.
 		}
 		endpoint = cmp.Or(given.endpoint, endpoint)
 	}
-	c, err := s.open(endpoint, name, location.Path)
+	c, err := s.open(endpoint, name, strings.TrimPrefix(location.Path, "/"))
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/sinks/internal/cloud"
+	"forebay/sinks/internal/storekind"
 	"forebay/sinks/store"
 )
 
@@ -180,7 +181,7 @@ func (c *container) Unfinished(context.Context) iter.Seq2[store.Upload, error] {
 }
 
 func (c *container) Walk(ctx context.Context, each func(name string) error) error {
-	return cloud.Walk(ctx, c, each)
+	return storekind.Walk(ctx, c, each)
 }
 
 func (c *container) OpenFile(ctx context.Context, name string) (readback.Content, int64, error) {

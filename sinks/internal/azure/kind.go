@@ -84,7 +84,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	if s.Container != "" && !containerName.MatchString(s.Container) {
 		report("container", `is not the name of a container: want the name alone, such as "lake", and folders in prefix`)
 	}
-	cloud.ValidatePrefixes(report, s.Prefix, s.StatePrefix)
+	storekind.ValidatePrefixes(report, s.Prefix, s.StatePrefix)
 	s.ValidateAccess(report)
 	if s.AccessTier != "" {
 		setting.OneOf(report, "accessTier", s.AccessTier, "Hot", "Cool", "Cold")
@@ -132,7 +132,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	cfg := store.Config{Store: files, Destination: files.destination()}
 	if s.StatePrefix != "" {
 		state := *files
-		state.folder, cfg.State = cloud.Folder(s.StatePrefix), &state
+		state.folder, cfg.State = storekind.Folder(s.StatePrefix), &state
 	}
 	return s.NewSink(env, cfg)
 }

@@ -23,6 +23,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/internal/cloud"
+	"forebay/sinks/internal/storekind"
 	"forebay/sinks/store"
 )
 
@@ -64,7 +65,7 @@ func (s *service) open(address, name, prefix string) (*container, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &container{client: client, address: endpoint.String() + "/" + name, folder: cloud.Folder(prefix)}, nil
+	return &container{client: client, address: endpoint.String() + "/" + name, folder: storekind.Folder(prefix)}, nil
 }
 
 func (s *service) Authorize(r *http.Request) error {

@@ -61,7 +61,7 @@ func (a *Access) OpenLocation(ctx context.Context, _ sinks.Env, location *url.UR
 		}
 		access.Endpoint = given["gcs.service.host"]
 	}
-	b, err := access.open(location.Host, location.Path, vended)
+	b, err := access.open(location.Host, strings.TrimPrefix(location.Path, "/"), vended)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (a *Access) open(name, prefix string, vended storekind.Vended) (*bucket, er
 	if err != nil {
 		return nil, err
 	}
-	objects, folder := "/storage/v1/b/"+name+"/o", cloud.Folder(prefix)
+	objects, folder := "/storage/v1/b/"+name+"/o", storekind.Folder(prefix)
 	return &bucket{
 		client: client, objects: endpoint.String() + objects, uploads: endpoint.String() + "/upload" + objects,
 		folder: folder, parts: folder + partsPrefix,

@@ -14,6 +14,7 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/sinks/internal/cloud"
+	"forebay/sinks/internal/storekind"
 )
 
 const contentType = "application/octet-stream"
@@ -166,7 +167,7 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 }
 
 func (b *bucket) Walk(ctx context.Context, each func(name string) error) error {
-	return cloud.Walk(ctx, b, each)
+	return storekind.Walk(ctx, b, each)
 }
 
 func (b *bucket) OpenFile(ctx context.Context, name string) (readback.Content, int64, error) {

@@ -11,7 +11,6 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
-	"forebay/sinks/internal/cloud"
 	"forebay/sinks/internal/storekind"
 	"forebay/sinks/store"
 )
@@ -76,7 +75,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	if s.Bucket != "" && !bucketName.MatchString(s.Bucket) {
 		report("bucket", `%q is not the name of a bucket: want the name alone, such as "lake", and folders in prefix`, s.Bucket)
 	}
-	cloud.ValidatePrefixes(report, s.Prefix, s.StatePrefix)
+	storekind.ValidatePrefixes(report, s.Prefix, s.StatePrefix)
 	s.ValidateAccess(report)
 	if s.StorageClass != "" {
 		setting.OneOf(report, "storageClass", s.StorageClass, "STANDARD", "NEARLINE", "COLDLINE", "ARCHIVE")
@@ -103,7 +102,7 @@ func (s *Settings) destination() string {
 	if err != nil || s.Bucket == "" {
 		return ""
 	}
-	return "gcs:" + endpoint.Host + endpoint.Path + "/" + s.Bucket + "/" + cloud.Folder(s.Prefix)
+	return "gcs:" + endpoint.Host + endpoint.Path + "/" + s.Bucket + "/" + storekind.Folder(s.Prefix)
 }
 
 // New implements [sinks.Settings].
@@ -115,9 +114,9 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	files.storageClass, files.kmsKey = s.StorageClass, s.KMSKey
 	cfg := store.Config{Store: files, Destination: s.destination()}
 	if s.StatePrefix != "" {
-		files.parts = cloud.Folder(s.StatePrefix) + partsPrefix
+		files.parts = storekind.Folder(s.StatePrefix) + partsPrefix
 		state := *files
-		state.folder, cfg.State = cloud.Folder(s.StatePrefix), &state
+		state.folder, cfg.State = storekind.Folder(s.StatePrefix), &state
 	}
 	return s.NewSink(env, cfg)
 }

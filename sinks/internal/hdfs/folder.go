@@ -2,14 +2,13 @@ package hdfs
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"iter"
 	"path"
 
 	"forebay/internal/readback"
+	"forebay/sinks/internal/storekind"
 	"forebay/sinks/store"
 )
 
@@ -113,74 +112,17 @@ func (f *folder) list(ctx context.Context, prefix string, yield func(string, err
 
 // Walk implements readback.Folder.
 func (f *folder) Walk(ctx context.Context, each func(name string) error) error {
-	for name, err := range f.List(ctx, "") {
-		if err == nil {
-			err = each(name)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return storekind.Walk(ctx, f, each)
 }
 
-// OpenFile implements readback.Folder. Reading from the start is one transfer, and so is each
-// ReadAt.
+// OpenFile implements readback.Folder.
 func (f *folder) OpenFile(ctx context.Context, name string) (readback.Content, int64, error) {
 	file := path.Join(f.dir, name)
 	size, err := f.fs.size(ctx, file)
 	if err != nil {
-		return nil, 0, asNotExist(err)
+		return nil, 0, storekind.AsNotExist(err)
 	}
-	return &download{size: size, open: func(offset, length int64) (io.ReadCloser, error) {
-		body, err := f.fs.open(ctx, file, offset, length)
-		return body, asNotExist(err)
+	return &storekind.Download{Size: size, Open: func(offset, length int64) (io.ReadCloser, error) {
+		return f.fs.open(ctx, file, offset, length)
 	}}, size, nil
-}
-
-func asNotExist(err error) error {
-	if errors.Is(err, store.ErrNotFound) {
-		return fs.ErrNotExist
-	}
-	return err
-}
-
-type download struct {
-	size int64
-	open func(offset, length int64) (io.ReadCloser, error)
-	// body is nil until the first Read.
-	body io.ReadCloser
-}
-
-func (d *download) Read(p []byte) (n int, err error) {
-	if d.body == nil {
-		if d.body, err = d.open(0, 0); err != nil {
-			return 0, err
-		}
-	}
-	return d.body.Read(p)
-}
-
-func (d *download) ReadAt(p []byte, at int64) (int, error) {
-	want := min(int64(len(p)), d.size-at)
-	if want <= 0 {
-		return 0, io.EOF
-	}
-	body, err := d.open(at, want)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = body.Close() }()
-	n, err := io.ReadFull(body, p[:want])
-	if err == nil && n < len(p) {
-		err = io.EOF
-	}
-	return n, err
-}
-
-func (d *download) Close() error {
-	if d.body == nil {
-		return nil
-	}
-	return d.body.Close()
 }
