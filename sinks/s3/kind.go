@@ -6,7 +6,6 @@ package s3
 import (
 	"context"
 	"errors"
-	"regexp"
 	"strings"
 
 	"github.com/minio/minio-go/v7/pkg/s3utils"
@@ -93,30 +92,15 @@ func defaults() *Settings {
 	}
 }
 
-// maxPrefix leaves room for a path and a file's name in the 1,024 bytes of a key.
-const maxPrefix = 200
-
-var badFolder = regexp.MustCompile(`(^|/)\.{0,2}/|[\x00-\x1f\\]`)
-
 // Validate implements [sinks.Settings].
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "bucket", s.Bucket, `"lake"`)
 	if s.Bucket != "" && s3utils.CheckValidBucketName(s.Bucket) != nil {
 		report("bucket", `%q is not the name of a bucket: want the name alone, such as "lake", and folders in prefix`, s.Bucket)
 	}
-	validateFolder(report, "prefix", s.Prefix)
-	validateFolder(report, "statePrefix", s.StatePrefix)
-	if s.StatePrefix != "" && strings.HasPrefix(s3store.Folder(s.StatePrefix), s3store.Folder(s.Prefix)) {
-		report("statePrefix", `%q lies within prefix, where loaders would read it: want two separate folders, such as "clicks" and "state/clicks"`, s.StatePrefix)
-	}
+	storekind.ValidatePrefixes(report, s.Prefix, s.StatePrefix)
 	s.access().ValidateAccess(report)
 	s.files().ValidateFiles(setup, report)
-}
-
-func validateFolder(report setting.Report, key, prefix string) {
-	if len(prefix) > maxPrefix || badFolder.MatchString(s3store.Folder(prefix)) {
-		report(key, `%q is not a folder: want a relative path of at most %d bytes, such as "raw/clicks"`, prefix, maxPrefix)
-	}
 }
 
 func (s *Settings) destination() string {
@@ -124,7 +108,7 @@ func (s *Settings) destination() string {
 	if err != nil || s.Bucket == "" {
 		return ""
 	}
-	return "s3:" + strings.ToLower(endpoint.Host) + "/" + s.Bucket + "/" + s3store.Folder(s.Prefix)
+	return "s3:" + strings.ToLower(endpoint.Host) + "/" + s.Bucket + "/" + storekind.Folder(s.Prefix)
 }
 
 // Place implements [sinks.Settings].

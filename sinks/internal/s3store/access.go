@@ -110,14 +110,6 @@ func (a *Access) Address() (*url.URL, error) {
 	return u, nil
 }
 
-// Folder returns a prefix with a slash at its end, or "".
-func Folder(prefix string) string {
-	if prefix == "" {
-		return ""
-	}
-	return strings.TrimSuffix(prefix, "/") + "/"
-}
-
 // Open gives a folder of a bucket. It sends no request.
 func (a *Access) Open(env sinks.Env, bucket, prefix string) (*Bucket, error) {
 	return newBucket(&source{settings: a, env: env}, bucket, prefix)

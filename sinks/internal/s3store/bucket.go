@@ -23,6 +23,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/format"
+	"forebay/sinks/internal/storekind"
 	"forebay/sinks/store"
 )
 
@@ -55,7 +56,7 @@ func newBucket(login *source, name, prefix string) (*Bucket, error) {
 	}
 	login.env.Logger = cmp.Or(login.env.Logger, slog.New(slog.DiscardHandler))
 	b := &Bucket{
-		name: name, folder: Folder(prefix), storageClass: s.StorageClass,
+		name: name, folder: storekind.Folder(prefix), storageClass: s.StorageClass,
 		versioning: &versioning{}, logger: login.env.Logger,
 		amazon: strings.Contains(endpoint.Hostname(), ".amazonaws."),
 	}
@@ -97,7 +98,7 @@ func newBucket(login *source, name, prefix string) (*Bucket, error) {
 // At gives another folder of the bucket. The two share their connections and credentials.
 func (b *Bucket) At(prefix string) *Bucket {
 	other := *b
-	other.folder = Folder(prefix)
+	other.folder = storekind.Folder(prefix)
 	return &other
 }
 
