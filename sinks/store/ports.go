@@ -74,6 +74,14 @@ type Versioned interface {
 	ListAfter(ctx context.Context, prefix, after string) iter.Seq2[string, error]
 }
 
+// Inspector is an optional part of the [Store] that holds the files.
+type Inspector interface {
+	// Inspect is the last step of [Sink.Open], which fails with its error.
+	Inspect(ctx context.Context) error
+	// Notices gives the dangers that Inspect has found, as [sinks.Notifier] does.
+	Notices() []string
+}
+
 // Upload is one file on its way into the store.
 type Upload struct {
 	Name string `json:"name"`

@@ -104,7 +104,13 @@ func (s *Sink) Preview(context.Context) (sinks.Preview, error) { return s.cfg.Fo
 func (s *Sink) Warnings() []string { return s.cfg.Format.Warnings() }
 
 // Notices implements [sinks.Notifier].
-func (s *Sink) Notices() []string { return s.cfg.Format.Notices() }
+func (s *Sink) Notices() []string {
+	notices := s.cfg.Format.Notices()
+	if inspector, ok := s.store.(Inspector); ok {
+		notices = append(notices, inspector.Notices()...)
+	}
+	return notices
+}
 
 // Open claims the store and fences lower terms. It completes the batches that a crash has left
 // unfinished, and moves the lane's cursor up to the log's.
@@ -169,6 +175,9 @@ func (s *Sink) openLane(ctx context.Context) error {
 		return err
 	}
 	s.sweep(ctx, s.id.Next.Seq, true)
+	if inspector, ok := s.store.(Inspector); ok {
+		return inspector.Inspect(ctx)
+	}
 	return nil
 }
 
