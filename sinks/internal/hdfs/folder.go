@@ -6,6 +6,7 @@ import (
 	"io"
 	"iter"
 	"path"
+	"sync/atomic"
 
 	"forebay/internal/readback"
 	"forebay/sinks/internal/storekind"
@@ -19,6 +20,8 @@ const maxSmall = 64 << 20
 type folder struct {
 	*staging
 	dir string
+	// listedBySpark is true if Inspect has found sparkList.
+	listedBySpark atomic.Bool
 }
 
 var (

@@ -113,6 +113,8 @@ func TestHadoop(t *testing.T) {
 		{"race", oneWriterWins},
 		{"lease", aDeadWritersFile},
 		{"settings", serverSettings},
+		{"streaming", aDirectoryOfStructuredStreaming},
+		{"forbidden", aForbiddenDirBesideAStateDir},
 		{"refusals", quotasAndSafeMode},
 		{"ReadBack", filesReadBack},
 		{"HttpFS", throughHTTPFS},

@@ -1,0 +1,54 @@
+package hdfs
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"path"
+
+	"forebay/sinks/store"
+)
+
+// sparkList is where Structured Streaming lists the files that it has written.
+const sparkList = "_spark_metadata"
+
+var _ store.Inspector = (*folder)(nil)
+
+// Inspect implements [store.Inspector].
+func (f *folder) Inspect(ctx context.Context) error {
+	if f.dir != f.home { // else the sink has just written there
+		if err := f.checkWritable(ctx); err != nil {
+			return err
+		}
+	}
+	_, err := f.fs.size(ctx, path.Join(f.dir, sparkList))
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return err
+	}
+	f.listedBySpark.Store(err == nil)
+	return nil
+}
+
+// checkWritable makes the directory. Of CHECKACCESS only a refusal counts, because a gateway may
+// lack that operation.
+func (f *folder) checkWritable(ctx context.Context) error {
+	if err := f.fs.makeDirs(ctx, f.dir); err != nil {
+		return err
+	}
+	answer, err := f.fs.client.ask(ctx, newOperation(http.MethodGet, "CHECKACCESS", f.dir).with("fsaction", "-wx"))
+	if err == nil {
+		discard(answer)
+	} else if remote, ok := errors.AsType[*remoteError](err); ok && remote.Exception == "AccessControlException" {
+		return err
+	}
+	return nil
+}
+
+// Notices implements [store.Inspector].
+func (f *folder) Notices() []string {
+	if !f.listedBySpark.Load() {
+		return nil
+	}
+	return []string{f.dir + " holds " + sparkList + " of Structured Streaming. Spark reads only the files that are listed there, " +
+		"and misses all of this sink's: use a sink with a new dir"}
+}
