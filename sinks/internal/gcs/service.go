@@ -50,10 +50,13 @@ func (s *service) Explain(answer *http.Response, body []byte) error {
 	advice := "the store answers"
 	switch answer.StatusCode {
 	case http.StatusNotFound:
-		if strings.HasSuffix(answer.Request.URL.EscapedPath(), "/o") { // the call names no object
+		if !strings.HasSuffix(answer.Request.URL.EscapedPath(), "/o") { // the call names an object
+			return store.ErrNotFound
+		}
+		if !strings.HasPrefix(http.DetectContentType(body), "text/html") {
 			return store.ErrNoBucket
 		}
-		return store.ErrNotFound
+		advice = "the answer is not from Cloud Storage: check endpoint"
 	case http.StatusPreconditionFailed:
 		if !strings.Contains(said, "constraints/") {
 			return store.ErrExists

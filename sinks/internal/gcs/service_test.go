@@ -127,3 +127,12 @@ func TestBadSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestAWebServersPageIsNoMissingBucket(t *testing.T) {
+	b := bucketOf(t, settingsAt(cloudtest.Serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "<html>Not here</html>", http.StatusNotFound)
+	})))
+	if err := b.PutIfAbsent(t.Context(), "file", nil); err == nil || !strings.Contains(err.Error(), "check endpoint") {
+		t.Errorf("got %v, want advice about endpoint", err)
+	}
+}
