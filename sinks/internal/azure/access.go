@@ -59,6 +59,12 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	}
 }
 
+// CheckAccess reads the certificates and the secrets. It contacts nobody.
+func (a *Access) CheckAccess(env sinks.Env) error {
+	_, err := a.configured(env)
+	return errors.Join(storekind.CheckTLS(a.TLS), err)
+}
+
 // logins returns the keys that are set and choose a login.
 func (a *Access) logins() (keys []string) {
 	for i, value := range []setting.Secret{a.ConnectionString, a.AccountKey, a.SASToken, setting.Secret(a.ClientID)} {

@@ -47,6 +47,17 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	}
 }
 
+// CheckAccess reads the certificates and credentialsFile. It contacts nobody.
+func (a *Access) CheckAccess(ctx context.Context) error {
+	err := storekind.CheckTLS(a.TLS)
+	if a.CredentialsFile != "" {
+		if _, bad := a.credentials(ctx); bad != nil {
+			err = errors.Join(err, &sinks.SettingError{Key: "credentialsFile", Err: bad})
+		}
+	}
+	return err
+}
+
 // OpenLocation gives the folder at gs://bucket/path. Configured keys win over vended ones, and
 // vended may be nil.
 func (a *Access) OpenLocation(ctx context.Context, _ sinks.Env, location *url.URL, vended storekind.Vended) (store.Store, error) {

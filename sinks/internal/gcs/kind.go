@@ -85,16 +85,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 
 // Check implements [sinks.Settings].
 func (s *Settings) Check(ctx context.Context, env sinks.Env) (destination string, err error) {
-	err = s.CheckFiles(env)
-	if _, bad := s.TLS.Load(); bad != nil {
-		err = errors.Join(err, &sinks.SettingError{Key: "tls", Err: bad})
-	}
-	if s.CredentialsFile != "" {
-		if _, bad := s.credentials(ctx); bad != nil {
-			err = errors.Join(err, &sinks.SettingError{Key: "credentialsFile", Err: bad})
-		}
-	}
-	return s.destination(), err
+	return s.destination(), errors.Join(s.CheckFiles(env), s.CheckAccess(ctx))
 }
 
 func (s *Settings) destination() string {

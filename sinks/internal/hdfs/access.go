@@ -68,6 +68,12 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	}
 }
 
+// CheckAccess reads the certificates and the keytab. It contacts nobody.
+func (a *Access) CheckAccess(env sinks.Env) error {
+	_, err := newLogin(a, env)
+	return errors.Join(storekind.CheckTLS(a.TLS), err)
+}
+
 var errClearText = errors.New("would be sent in the clear: use https, or add the table kerberos if it is a principal's password")
 
 // sendsPassword tells whether the login is HTTP's basic one, as Knox has it.

@@ -115,13 +115,9 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 	return &next
 }
 
-// Check implements [sinks.Settings]. It reads the certificates and the keytab.
+// Check implements [sinks.Settings].
 func (s *Settings) Check(_ context.Context, env sinks.Env) (destination string, err error) {
-	if _, bad := s.TLS.Load(); bad != nil {
-		err = &sinks.SettingError{Key: "tls", Err: bad}
-	}
-	_, badLogin := newLogin(&s.Access, env)
-	return s.destination(), errors.Join(s.CheckFiles(env), err, badLogin)
+	return s.destination(), errors.Join(s.CheckFiles(env), s.CheckAccess(env))
 }
 
 // New implements [sinks.Settings].

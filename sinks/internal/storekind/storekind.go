@@ -63,3 +63,11 @@ func (f *Files) config(env sinks.Env) format.Config {
 // "s3.access-key-id". It renews credentials before they expire, and is otherwise cheap. So a
 // driver calls it for each request.
 type Vended func(ctx context.Context) (map[string]string, error)
+
+// CheckTLS reads the files of the table tls, which may be nil.
+func CheckTLS(tls *setting.ClientTLS) error {
+	if _, err := tls.Load(); err != nil {
+		return &sinks.SettingError{Key: "tls", Err: err}
+	}
+	return nil
+}

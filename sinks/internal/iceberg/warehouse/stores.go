@@ -57,6 +57,37 @@ func (a *Access) ValidateStores(report setting.Report) {
 	}
 }
 
+// CheckStores reads the files and secrets that the tables name. It contacts nobody.
+func (a *Access) CheckStores(ctx context.Context, env sinks.Env) error {
+	var problems []error
+	add := func(table string, err error) {
+		sinks.EachSetting(err, func(key string, reason error) {
+			problems = append(problems, &sinks.SettingError{Key: table + "." + key, Err: reason})
+		})
+	}
+	if a.S3 != nil {
+		add("s3", storekind.CheckTLS(a.S3.TLS))
+	}
+	if a.HDFS != nil {
+		add("hdfs", a.HDFS.CheckAccess(under(env, "hdfs")))
+	}
+	if a.GCS != nil {
+		add("gcs", a.GCS.CheckAccess(ctx))
+	}
+	if a.Azure != nil {
+		add("azure", a.Azure.CheckAccess(under(env, "azure")))
+	}
+	return errors.Join(problems...)
+}
+
+// under lets a driver find its secrets in a table.
+func under(env sinks.Env, table string) sinks.Env {
+	if reread := env.Reread; reread != nil {
+		env.Reread = func(key string) (setting.Secret, bool) { return reread(table + "." + key) }
+	}
+	return env
+}
+
 // open gives the folder at a location.
 func (a *Access) open(ctx context.Context, env sinks.Env, location string, vended storekind.Vended) (store.Store, error) {
 	scheme, rest, _ := strings.Cut(location, ":")
@@ -69,10 +100,7 @@ func (a *Access) open(ctx context.Context, env sinks.Env, location string, vende
 	if container, host, ok := strings.Cut(authority, "@"); ok {
 		u.User, u.Host = url.User(container), host
 	}
-	if reread := env.Reread; reread != nil {
-		env.Reread = func(inner string) (setting.Secret, bool) { return reread(key + "." + inner) }
-	}
-	opened, err := d.OpenLocation(ctx, env, u, vended)
+	opened, err := d.OpenLocation(ctx, under(env, key), u, vended)
 	if err != nil {
 		return nil, fmt.Errorf("opening %s with the keys of iceberg.%s: %w", location, key, err)
 	}
