@@ -3,9 +3,14 @@ package testserver
 import (
 	"cmp"
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -31,7 +36,8 @@ func FakeGCS(tb testing.TB) *Server {
 	return s
 }
 
-// Azurite starts Azure's emulator on plain HTTP, without a container. A kill loses recent writes.
+// Azurite starts Azure's emulator on plain HTTP, with the empty container "lake". A kill loses
+// recent writes.
 func Azurite(tb testing.TB) *Server {
 	tb.Helper()
 	script := emulator(tb, "azurite/node_modules/.bin/azurite-blob")
@@ -49,7 +55,28 @@ func Azurite(tb testing.TB) *Server {
 		return conn.Close()
 	}
 	s.Boot()
+	makeContainer(tb, s.Addr)
 	return s
+}
+
+func makeContainer(tb testing.TB, addr string) {
+	tb.Helper()
+	const path, version = "/" + AzureAccount + "/lake", "2021-12-02"
+	key, err := base64.StdEncoding.DecodeString(AzureKey)
+	check(tb, err)
+	mac := hmac.New(sha256.New, key)
+	mac.Write([]byte("PUT" + strings.Repeat("\n", 12) + "x-ms-version:" + version + "\n/" + AzureAccount + path + "\nrestype:container"))
+	request, err := http.NewRequestWithContext(tb.Context(), http.MethodPut, "http://"+addr+path+"?restype=container", nil)
+	check(tb, err)
+	request.Close = true
+	request.Header.Set("X-Ms-Version", version)
+	request.Header.Set("Authorization", "SharedKey "+AzureAccount+":"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	answer, err := http.DefaultClient.Do(request)
+	check(tb, err)
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusCreated {
+		tb.Fatalf("making a container in Azurite: %s", answer.Status)
+	}
 }
 
 func emulator(tb testing.TB, path string) string {

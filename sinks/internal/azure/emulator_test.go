@@ -43,9 +43,6 @@ func containerOf(t testing.TB, s *Settings) *container {
 
 func start(t *testing.T) cloudtest.Driver {
 	addr := testserver.Azurite(t).Addr
-	c := containerOf(t, settingsAt(addr))
-	_, err := c.client.Do(t.Context(), cloud.Request{Method: http.MethodPut, URL: c.address, Query: url.Values{"restype": {"container"}}})
-	must(t, err)
 	return cloudtest.Driver{Kind: Kind(), Addr: addr, At: func(t testing.TB, addr string, files storekind.Files) (sinks.Settings, store.Store) {
 		s := settingsAt(addr)
 		s.Files = files
