@@ -21,6 +21,7 @@ import (
 	"forebay/sinks/internal/gcs"
 	"forebay/sinks/internal/hdfs"
 	"forebay/sinks/internal/iceberg/catalog"
+	"forebay/sinks/internal/iceberg/catalog/catalogtest"
 	"forebay/sinks/internal/iceberg/warehouse"
 	"forebay/sinks/store"
 )
@@ -123,15 +124,26 @@ func TestMinIOWithWhatTheCatalogVends(t *testing.T) {
 		t.Fatalf("the catalog vends no address or no key, so the driver would turn to Amazon: %v", err)
 	}
 	exercise(t, warehouse.New(&warehouse.Access{}, sinks.Env{}, c.Vended), table.Location, store.DefaultPartBytes)
+	deliversATable(t, "http://"+server.Addr, &warehouse.Access{}, "")
 }
 
 func TestHadoop(t *testing.T) {
 	h := testserver.Hadoop(t)
 	a := &warehouse.Access{HDFS: &hdfs.Access{NameNodes: []string{h.URL}, User: "forebay"}}
 	exercise(t, warehouse.New(a, sinks.Env{}, nil), "hdfs://"+h.RPC+"/data/t", store.DefaultPartBytes)
+	deliversATable(t, catalogtest.New(t).URL, a, "hdfs://"+h.RPC+"/data/events")
 }
 
 func TestTheEmulatorOfGCS(t *testing.T) {
 	a := &warehouse.Access{GCS: &gcs.Access{Endpoint: "http://" + testserver.FakeGCS(t).Addr, Anonymous: true}}
 	exercise(t, warehouse.New(a, sinks.Env{}, nil), "gs://lake/t", store.DefaultPartBytes)
+	deliversATable(t, catalogtest.New(t).URL, a, "gs://lake/events")
+}
+
+func TestTheEmulatorOfAzure(t *testing.T) {
+	const container = "abfss://lake@" + testserver.AzureAccount + ".localhost"
+	endpoint := "http://" + testserver.Azurite(t).Addr + "/" + testserver.AzureAccount
+	a := &warehouse.Access{Azure: &azure.Access{Endpoint: endpoint, AccountKey: testserver.AzureKey}}
+	exercise(t, warehouse.New(a, sinks.Env{}, nil), container+"/t", store.DefaultPartBytes)
+	deliversATable(t, catalogtest.New(t).URL, a, container+"/events")
 }
