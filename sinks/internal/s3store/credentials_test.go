@@ -122,6 +122,17 @@ func TestABrokenProfileIsReported(t *testing.T) {
 	}
 }
 
+func TestTheOutputOfACredentialProcessIsNotQuoted(t *testing.T) {
+	a := withMock(t, "[default]\ncredential_process = echo AWS_SECRET_ACCESS_KEY=hidden\n")
+	a.Credentials = sdkChain
+	for _, a.RoleARN = range []string{"", "arn:aws:iam::1:role/writer"} {
+		_, err := bucketOf(t, a).credentials.GetWithContext(nil)
+		if said := fmt.Sprint(err); !strings.Contains(said, "credential_process") || strings.Contains(said, "hidden") {
+			t.Errorf("it says %q", said)
+		}
+	}
+}
+
 func TestVendedKeysComeAfterConfiguredOnes(t *testing.T) {
 	said := map[string]string{"s3.endpoint": "http://127.0.0.1:1", "s3.secret-access-key": "s"}
 	for a, want := range map[Access]string{{}: "first second ", {AccessKey: "own", SecretKey: "s"}: "own own "} {
