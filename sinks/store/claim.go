@@ -119,10 +119,14 @@ func (s *Sink) judge(ctx context.Context, got owner, err error) (owner, error) {
 	want := owner{Format: objectFormat, Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink, Generation: id.Generation}
 	switch {
 	case errors.Is(err, ErrNoBucket):
-		if absent := id.Unclaimed(ErrNoBucket.Error()); absent != nil {
+		missing := ErrNoBucket
+		if named, ok := errors.AsType[*NoBucketError](err); ok {
+			missing = named
+		}
+		if absent := id.Unclaimed(missing.Error()); absent != nil {
 			return want, absent
 		}
-		return want, fmt.Errorf("%w: make it, or correct its name", ErrNoBucket)
+		return want, fmt.Errorf("%w: make it, or correct its name", missing)
 	case errors.Is(err, errUnowned):
 		found := "there is nothing under _forebay/ (if " + s.cfg.stateKey() + " was changed, move _forebay/ along)"
 		if err := id.Unclaimed(found); err != nil || id.Accepted {

@@ -99,6 +99,18 @@ func (e *NamelessError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *NamelessError) Unwrap() error { return e.Err }
 
+// NoBucketError is [ErrNoBucket] in the words of a store that has another name for a bucket.
+type NoBucketError struct {
+	// Noun is that name, such as "container".
+	Noun string
+}
+
+// Error says what does not exist.
+func (e *NoBucketError) Error() string { return "the " + e.Noun + " does not exist" }
+
+// Unwrap returns ErrNoBucket.
+func (e *NoBucketError) Unwrap() error { return ErrNoBucket }
+
 // Errors of a [Store].
 var (
 	ErrExists   = errors.New("the object exists already")
