@@ -29,18 +29,24 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 	if next.Lane != s.id.Lane {
 		return fmt.Errorf("cursor %v came to the sink of lane %d", next, s.id.Lane)
 	}
+	leaveToReview := func(p *progress) { p.idle.told = max(p.idle.told, next.Seq) }
 	switch at := s.progress(); {
 	case next.Seq <= at.cursor:
 		return nil
-	case at.offered < at.cursor && next.Seq <= at.idle.next: // only empty batches: see review
-		s.update(func(p *progress) { p.idle.told = max(p.idle.told, next.Seq) })
+	case at.offered < at.cursor && next.Seq <= at.idle.next: // only empty batches
+		s.update(leaveToReview)
 		return nil
 	}
 	v, err := s.verify(ctx, 0)
 	if err != nil {
-		return s.errMoving(next.Seq, err)
+		err = s.errMoving(next.Seq, err)
+	} else {
+		err = s.advance(ctx, v, next.Seq)
 	}
-	return s.advance(ctx, v, next.Seq)
+	if err != nil {
+		s.update(leaveToReview)
+	}
+	return err
 }
 
 func (s *Sink) errMoving(next uint64, err error) error {

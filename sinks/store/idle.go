@@ -74,7 +74,7 @@ func (s *Sink) Watch(ctx context.Context) (err error) {
 	return err
 }
 
-// review verifies the store. It moves the cursor past empty batches, or else renews it.
+// review verifies the store. It moves a cursor that lags, or else renews it.
 func (s *Sink) review(ctx context.Context) error {
 	v, err := s.verify(ctx, 0)
 	switch at := s.progress(); {
@@ -109,7 +109,7 @@ func (s *Sink) renew(ctx context.Context, v *view) error {
 	return nil
 }
 
-// catchUp moves the cursor past empty batches, so that a clean stop leaves current positions.
+// catchUp moves a cursor that lags, so that a clean stop leaves current positions.
 func (s *Sink) catchUp() {
 	if at := s.progress(); at.idle.told > at.cursor {
 		ctx, cancel := context.WithTimeout(context.Background(), undoTimeout)

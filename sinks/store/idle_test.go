@@ -249,3 +249,36 @@ func TestAnIdleCursorOutlivesALifecycleRule(t *testing.T) {
 		fencesAt(t, s, 2)
 	})
 }
+
+// No batch follows that would move the cursor. Consumers wait for it.
+func TestAnIdleSinkRepeatsAFailedMoveOfTheCursor(t *testing.T) {
+	var left atomic.Int64
+	left.Store(1000)
+	s := storetest.NewMemory()
+	_, sink := started(t, dying(s, &left))
+	must(t, deliverText(t, sink, 1, 5, textAt(6)))
+	left.Store(0)
+	if advance(t.Context(), sink, 6) == nil {
+		t.Fatal("the cursor has moved in a dead store")
+	}
+	left.Store(1000)
+	must(t, sink.Watch(t.Context()))
+	tidy(t, s)
+	fencesAt(t, s, 6)
+}
+
+// The deposed leader had another filter. Its manifest arrives after the batch was done as empty.
+func TestALateManifestAmongEmptyBatches(t *testing.T) {
+	s := begun(t)
+	arrive, l := delayed(t, s, storetest.PutManifest), &laneLog{term: 5, next: 2}
+	sink, err := l.open(t, s)
+	must(t, err)
+	must(t, l.run(t, sink, 2, 0))
+	must(t, arrive(t.Context()))
+	must(t, l.run(t, sink, 9, 6))
+	if batches := storetest.Read(t, s); len(batches) != 3 {
+		t.Errorf("the store has %d batches, want 1, 2 and 9", len(batches))
+	}
+	tidy(t, s)
+	fencesAt(t, s, 10)
+}
