@@ -83,7 +83,7 @@ func logins(t *testing.T, addr string) {
 		cloudtest.Deliver(t, cloudtest.Open(t, s), formattest.Large(1, 1, 1))
 	}
 	for says, change := range map[string]func(*Settings){
-		"does not exist":                  func(s *Settings) { s.Container = "other" },
+		"the container does not exist":    func(s *Settings) { s.Container = "other" },
 		"does not accept the credentials": func(s *Settings) { s.AccountKey = "d3Jvbmc=" },
 		"may not do this":                 func(s *Settings) { s.AccountKey, s.SASToken = "", setting.Secret(sas("rl")) },
 	} {

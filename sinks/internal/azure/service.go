@@ -168,7 +168,7 @@ func (s *service) Explain(answer *http.Response, body []byte) error {
 	case "BlobNotFound", "InvalidBlockList":
 		return fmt.Errorf("%w: %s", store.ErrNotFound, code)
 	case "ContainerNotFound":
-		return store.ErrNoBucket
+		return &store.NoBucketError{Noun: "container"}
 	case "AuthenticationFailed", "InvalidAuthenticationInfo", "NoAuthenticationInformation":
 		s.tokens.Forget()
 		advice = "the store does not accept the credentials: correct or renew them, and check this machine's clock"
