@@ -26,6 +26,8 @@ var readsErrorText = map[string]string{
 	"sinks/sqlite/tx.go: Define":                     "SQLite has one code for all errors of a statement",
 	"internal/api/api.go: OneLine":                   "it joins the lines, and reads and drops nothing",
 	"internal/base/setting/report.go: Failure":       "it gives each line a position, and reads and drops nothing",
+
+	"sinks/internal/s3store/credentials.go: isAbsent": "ini and os have no type for a missing section or home",
 }
 
 // TestErrorTextsAreNotTakenApart: a caller learns about our errors from fields and sentinels.
