@@ -29,8 +29,8 @@ func (t *Template) TimeFrom(name string, columns []string) (*Template, error) {
 	return &with, nil
 }
 
-// StoredAs returns a Template that reads the column of [Template.TimeFrom] as files do that hold it
-// in the given class. So a row's folder agrees with its value.
+// StoredAs returns a Template that reads the column of [Template.TimeFrom] as files do that hold
+// it in the given class. So a row's folder agrees with its value.
 func (t *Template) StoredAs(class sinks.Class) *Template {
 	kind, ok := map[sinks.Class]string{typed.Time: sinks.KindMicros, typed.Local: sinks.KindLocal, typed.Date: sinks.KindDate}[class]
 	if !ok || t.event == nil {

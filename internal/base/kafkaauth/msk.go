@@ -3,12 +3,15 @@ package kafkaauth
 import (
 	"cmp"
 	"context"
+	"errors"
+	"os/exec"
 	"time"
 
 	"github.com/aws/aws-msk-iam-sasl-signer-go/signer"
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
@@ -47,9 +50,22 @@ func AWSCredentials(ctx context.Context, a *setting.AWS) (aws.CredentialsProvide
 	}
 	found, err := config.LoadDefaultConfig(ctx, options...)
 	if err != nil || a.RoleARN == "" {
-		return found.Credentials, err
+		return Discreet(found.Credentials), err
 	}
-	return stscreds.NewAssumeRoleProvider(sts.NewFromConfig(found), a.RoleARN, nameSession), nil
+	return Discreet(stscreds.NewAssumeRoleProvider(sts.NewFromConfig(found), a.RoleARN, nameSession)), nil
+}
+
+// Discreet keeps the output of a profile's credential_process out of a provider's errors.
+func Discreet(provider aws.CredentialsProvider) aws.CredentialsProvider {
+	return aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) {
+		keys, err := provider.Retrieve(ctx)
+		if errors.As(err, new(*processcreds.ProviderError)) && !errors.As(err, new(*exec.ExitError)) {
+			// The SDK may quote the output, with the secret key.
+			return keys, errors.New("the profile's credential_process gives no credentials: " +
+				"it must print only JSON, with Version 1, AccessKeyId and SecretAccessKey")
+		}
+		return keys, err
+	})
 }
 
 func nameSession(o *stscreds.AssumeRoleOptions) {

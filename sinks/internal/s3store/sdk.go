@@ -3,18 +3,17 @@ package s3store
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os/exec"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	awskeys "github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"forebay/internal/base/kafkaauth"
 )
 
 // sdkTimeout bounds one walk along the SDK's chain, which may take several requests.
@@ -28,12 +27,7 @@ func (s *source) fromSDK(ctx context.Context) (credentials.Value, error) {
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("reading the configuration of the AWS SDK: %w", err)
 	}
-	keys, err := chain.Retrieve(ctx)
-	if errors.As(err, new(*processcreds.ProviderError)) && !errors.As(err, new(*exec.ExitError)) {
-		// The SDK may quote the output, with the secret key.
-		return credentials.Value{}, errors.New("the profile's credential_process gives no credentials: " +
-			"it must print only JSON, with Version 1, AccessKeyId and SecretAccessKey")
-	}
+	keys, err := kafkaauth.Discreet(chain).Retrieve(ctx)
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("the AWS SDK gets no credentials: %s (%w)", adviceLogIn, err)
 	}

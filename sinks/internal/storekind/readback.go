@@ -30,8 +30,8 @@ func AsNotExist(err error) error {
 	return err
 }
 
-// Download is a file of a store, as a [readback.Content]. Reading from the start takes one request,
-// and so does each ReadAt.
+// Download is a file of a store, as a [readback.Content]. Reading from the start takes one
+// request, and so does each ReadAt.
 type Download struct {
 	Size int64
 	// Open reads a range of the file.

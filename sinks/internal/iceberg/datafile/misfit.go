@@ -28,7 +28,8 @@ func (b *binding) guardedClass(i int) typed.Class {
 func (s *shaper) guard(i int, v *typed.Value) (refused error) {
 	c, text := s.columns[i], v.Class == typed.Text
 	switch {
-	case text && v.Connect, !text && !v.IsNumber() && v.Class != typed.JSON: // the converter knows more
+	case text && v.Connect, !text && !v.IsNumber() && v.Class != typed.JSON:
+		// The converter knows more.
 	case text && s.fields && c.from.typ == nil && isCode(v.Bytes) && s.fits(i, v):
 		return c.wouldChange("drop the leading 0 or +", iceberg.StringType{})
 	case c.guarded == typed.Float && (text || v.Class == typed.Decimal) && rounds(v) && s.fits(i, v):
@@ -39,7 +40,8 @@ func (s *shaper) guard(i int, v *typed.Value) (refused error) {
 	return nil
 }
 
-// isCode tells whether a text begins as a postal code or a telephone number may, and no number does.
+// isCode tells whether a text begins as a postal code or a telephone number may, and no number
+// does.
 func isCode(text []byte) bool {
 	return len(text) > 1 && (text[0] == '+' || text[0] == '0') && text[1]-'0' <= 9
 }

@@ -53,7 +53,8 @@ func TestAPartitionByAMemberOfPlainJSON(t *testing.T) {
 	const value = `{"address":{"country":"DE"}}`
 	s := Settings{PartitionBy: []string{"address.country"}}
 	fails(t, newLake(t, s, fields(t), nil).try(value), `value = 'json(value).address?.country'`)
-	s.Types = map[string]string{"address.country": "string"} // no field would ever fill this column
+	// No field would ever fill this column.
+	s.Types = map[string]string{"address.country": "string"}
 	fails(t, newLake(t, s, fields(t), nil).try(value), "no struct")
 
 	s = Settings{PartitionBy: []string{"address_country"}}
