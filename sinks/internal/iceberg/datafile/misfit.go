@@ -28,6 +28,8 @@ func (b *binding) guardedClass(i int) typed.Class {
 func (s *shaper) guard(i int, v *typed.Value) (refused error) {
 	c, text := s.columns[i], v.Class == typed.Text
 	switch {
+	case v.Class == typed.Bool && c.guarded != typed.Bool && s.fields && c.from.typ == nil && s.fits(i, v):
+		return c.wouldChange("store true and false as numbers", iceberg.StringType{})
 	case text && v.Connect, !text && !v.IsNumber() && v.Class != typed.JSON:
 		// The converter knows more.
 	case text && s.fields && c.from.typ == nil && isCode(v.Bytes) && s.fits(i, v):

@@ -28,6 +28,7 @@ func TestTheAdvisedColumnTakesTheValue(t *testing.T) {
 		{"long", "decimal(12,2)", `10.75`, "decimal(12,2)"},
 		{"long", "", `"A1"`, "string"},
 		{"long", "", `{"a":1}`, "string"},
+		{"long", "", `true`, "string"},
 		{"boolean", "", `2`, "string"},
 		{"decimal(38,18)", "", `0.0012345678901234567`, "double"},
 		{"decimal(38,18)", "", `1e25`, "double"},
