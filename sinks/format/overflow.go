@@ -62,7 +62,8 @@ const maxMisfiled = 1000
 
 // noteOverflow counts a batch once, however often it is tried.
 func (f *Format) noteOverflow(ctx context.Context, batch record.BatchID, rows int) {
-	f.cfg.Logger.WarnContext(ctx, "the batch has too many partitions, so some records go to the default partition: "+f.overflowAdvice()+smallerBatches,
+	f.cfg.Logger.WarnContext(ctx, "the batch has too many partitions, so some records go to the default partition",
+		"advice", f.overflowAdvice()+smallerBatches,
 		"batch", batch.String(), "max_partitions", f.cfg.Layout.MaxPartitions, "records", rows)
 	m := &f.misfiled
 	m.mu.Lock()
