@@ -147,7 +147,7 @@ debezium:
 	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/e2e
 
 soak-sinks:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 90m -v -run '^Test(StoresThroughKills|TheLakeIsAdopted)$$' ./gateway/internal/e2e
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 90m -v -run '^Test(StoresThroughKills|TheLakeThroughKills|TheLakeIsAdopted)$$' ./gateway/internal/e2e
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -v -run '^TestKafkaKeepsTheMarkOfAnIdleSink$$' ./sinks/kafka
 
 # The long versions: 50 rounds of kill -9, a million records, …

@@ -38,16 +38,24 @@ func (st store) holds(t *testing.T, want ledger) {
 
 // Three nodes deliver from a real Kafka into PostgreSQL, MySQL, another Kafka and MinIO. Nodes and
 // servers are killed under load. At the end each store holds every record once.
-// `make soak-sinks` plays 30 kills of nodes, and 10 of each server. It adds HDFS, Iceberg, and
-// sinks that gather.
+// `make soak-sinks` plays 30 kills of nodes, and 10 of each server.
 func TestStoresThroughKills(t *testing.T) {
 	sharedKafka(t)
-	random := newRandom(t)
-	stores := []store{postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t)}
-	if soak() {
-		stores[0] = stores[0].gathering(t, "postgres-counts")
-		stores = append(stores, s3RunsStore(t), hdfsStore(t, testserver.Hadoop(t)), icebergStore(t))
+	throughKills(t, postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t))
+}
+
+// The same for sinks that gather. Two cores cannot run the servers of both tests at once.
+func TestTheLakeThroughKills(t *testing.T) {
+	if !soak() {
+		t.Skip("skipped: takes many minutes; run it with `make soak-sinks`")
 	}
+	sharedKafka(t)
+	throughKills(t, postgresStore(t).gathering(t, "postgres-counts"), s3RunsStore(t),
+		hdfsStore(t, testserver.Hadoop(t)), icebergStore(t))
+}
+
+func throughKills(t *testing.T, stores ...store) {
+	random := newRandom(t)
 	c := newCluster(t, 181, clusterOptions{settings: func(s *settings) {
 		s.batch = `interval = "500ms"`
 		for _, st := range stores {
