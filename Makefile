@@ -97,7 +97,7 @@ lint: tools
 	$(GO) vet ./...
 
 RACE     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race,$(warning WITHOUT the race detector, which needs a C compiler))
-PIPELINE = ./receiver/... ./sinks/... ./replicate/... ./wal/... ./batcher/... ./internal/record
+PIPELINE = ./receiver/... ./sinks ./sinks/store ./replicate/... ./wal/... ./batcher/... ./internal/record
 # TestBudgets computes on one goroutine, and takes ten times as long here. `make test` runs it.
 race:
 	$(GO) test -count 1 -skip '^TestBudgets$$' $(RACE) $(PIPELINE)
