@@ -1,9 +1,11 @@
 package node
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,6 +27,27 @@ func (p *place) withoutCluster() *place {
 	plain := *p
 	plain.node, _, _ = strings.Cut(p.node, "[cluster]")
 	return &plain
+}
+
+// rewrite changes the first file that matches a pattern.
+func (p *place) rewrite(pattern string, change func([]byte) []byte) {
+	p.t.Helper()
+	names, err := filepath.Glob(p.path(pattern))
+	if err != nil || len(names) == 0 {
+		p.t.Fatalf("no file matches %s: %v", pattern, err)
+	}
+	text, err := os.ReadFile(names[0])
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	if err := os.WriteFile(names[0], change(text), 0o640); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func flipMiddle(text []byte) []byte {
+	text[len(text)/2] ^= 1
+	return text
 }
 
 func TestANodeRunsAloneAgain(t *testing.T) {
@@ -59,20 +82,7 @@ func TestANodeRunsAloneAgain(t *testing.T) {
 	c.wantOnce(60)
 
 	// Damage ends the node, because no other node could repair it.
-	names, err := filepath.Glob(p.path("data/lanes/1/log/*"))
-	if err != nil || len(names) == 0 {
-		t.Fatalf("%v, %v", names, err)
-	}
-	flip := func() {
-		text, err := os.ReadFile(names[0])
-		if err != nil {
-			t.Fatal(err)
-		}
-		text[len(text)/2] ^= 1
-		if err := os.WriteFile(names[0], text, 0o640); err != nil {
-			t.Fatal(err)
-		}
-	}
+	flip := func() { p.rewrite("data/lanes/1/log/*", flipMiddle) }
 	flip()
 	for _, q := range []*place{p, p.withoutCluster()} {
 		var damage *wal.CorruptError
@@ -100,14 +110,42 @@ func TestAloneIsCheckedAgainstTheLog(t *testing.T) {
 		n.stop()
 	}
 	p := c.places[0]
-	text, err := os.ReadFile(p.path("data/node.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(p.path("data/node.json"), []byte(strings.Replace(string(text), "{", `{"alone": true,`, 1)), 0o640); err != nil {
-		t.Fatal(err)
-	}
+	p.rewrite("data/node.json", func(text []byte) []byte {
+		return bytes.Replace(text, []byte("{"), []byte(`{"alone": true,`), 1)
+	})
 	_ = p.withoutCluster().mustFail("n1, n2 and n3", "`forebay operator recover -c ")
 	p.start()
 	await.That(t, "node.json to be corrected", func() bool { own, _ := datadir.OwnerOf(p.path("data")); return own.Member })
+}
+
+// A node that is stopped right after its first start must not count as one member of several.
+// `wal repair` would refuse its directory, and no other node could repair it.
+func TestAClusterOfOneIsAloneFromItsFirstTerm(t *testing.T) {
+	t.Parallel()
+	p := newClusterOfOne(t, newBroker(t, 1, "clicks"))
+	p.node += "\nlanes = 2"
+	r := p.start()
+	await.That(t, "both lanes to be at work", func() bool {
+		lanes := r.localLanes()
+		return len(lanes) == 2 && !slices.ContainsFunc(lanes, func(l *localLane) bool { _, lead := l.view(); return lead == nil })
+	})
+	r.stop()
+	p.wantMember(false)
+}
+
+// A crash can leave the mark missing. The error must still say where the damage is, and what to do.
+func TestDamageIsNamedWhenNoOtherNodeCanBeAsked(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 1, "clicks")
+	p := newClusterOfOne(t, b)
+	r := p.up()
+	b.produce("clicks", 0, numbers(0, 10)...)
+	r.awaitDelivered("files", 10)
+	r.stop()
+	p.rewrite("data/node.json", func(text []byte) []byte {
+		return bytes.Replace(text, []byte(`"alone": true`), []byte(`"alone": false`), 1)
+	})
+	p.wantMember(true)
+	p.rewrite("data/lanes/0/log/*", flipMiddle)
+	_ = p.mustFail("cannot be mended", "log is damaged: ", "`forebay wal verify -c ")
 }

@@ -161,6 +161,10 @@ const handOverDrain = 5 * time.Second
 func (local *localLane) work(stop, term context.Context, current *lead) (*membership.HandOver, error) {
 	local.setLead(current)
 	defer local.setLead(nil)
+	if local.hub() != nil {
+		// The node may be stopped before the reconciler's first check.
+		_ = local.members.MarkIfAlone() // the reconciler tries again, and logs a failure
+	}
 	receiving, endIntake := context.WithCancel(term)
 	defer local.posts.Take(receiving, current.term, local.admitPost)()
 	defer endIntake()

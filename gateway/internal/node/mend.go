@@ -56,6 +56,9 @@ func (local *localLane) mend(ctx context.Context, damaged error) error {
 	if needsCopy {
 		return local.leaveCluster(ctx, err)
 	}
+	if failed, ok := errors.AsType[*mend.Error](err); ok && len(failed.Lacking) > 0 {
+		return fmt.Errorf("%w; %w", err, damaged) // the node ends, so say where the damage is
+	}
 	return err
 }
 

@@ -26,6 +26,7 @@ func names(member replicate.Member, who peer.Identity) bool {
 }
 
 // isAlone tells whether this node leads all lanes as their only member, and the roster agrees.
+// A missing roster agrees, because the first one is made from the members of lane 0.
 func (m *Manager) isAlone() bool {
 	for k, own := range m.node.Lanes() {
 		l, _ := own.View()
@@ -37,15 +38,15 @@ func (m *Manager) isAlone() bool {
 		}
 		// A leader may not have applied the newest roster before its term is at work.
 		_, term := own.View()
-		if r, err := readRoster(l); term == nil || err != nil || !r.only(m.config.Node.ID) {
+		if r, err := readRoster(l); term == nil || err != nil || r != nil && !r.only(m.config.Node.ID) {
 			return false
 		}
 	}
 	return true
 }
 
-// markIfAlone sets the mark if this node is the only member.
-func (m *Manager) markIfAlone() error {
+// MarkIfAlone sets the mark if this node is the only member.
+func (m *Manager) MarkIfAlone() error {
 	if m.storage.Alone() || !m.isAlone() {
 		return nil
 	}

@@ -74,7 +74,7 @@ func (m *Manager) Cluster(ctx context.Context) (api.Cluster, error) {
 	// An operator who sees a single member may stop the node at once and remove [cluster]. So the
 	// mark must be set before this returns.
 	if len(c.Members) == 1 {
-		if err := m.markIfAlone(); err != nil {
+		if err := m.MarkIfAlone(); err != nil {
 			c.Problems = append(c.Problems, err.Error())
 		}
 	}

@@ -37,7 +37,7 @@ func (m *Manager) Reconcile(term context.Context, number uint32, own Lane, l *re
 		case <-tick.C:
 		}
 		reason := ""
-		err := errors.Join(r.check(term), m.markIfAlone())
+		err := errors.Join(r.check(term), m.MarkIfAlone())
 		if err != nil && term.Err() == nil {
 			reason = err.Error()
 		}
