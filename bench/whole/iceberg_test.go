@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -197,8 +196,7 @@ db = duckdb.connect(config={"autoinstall_known_extensions": False})
 db.execute("SET enable_progress_bar = false")
 print(db.execute("SELECT count(*), sum(hash(t)) FROM read_parquet(?) t", [files]).fetchone(), end="")`
 	cmd := exec.CommandContext(k.t.Context(), "python3", "-c", script, "http://"+k.catalog.Addr, "db."+table)
-	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
-	cmd.Env, cmd.Stderr = append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "readers")), os.Stderr
+	cmd.Env, cmd.Stderr = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers")), os.Stderr
 	out, err := cmd.Output()
 	k.check(err)
 	return string(out)

@@ -1,7 +1,6 @@
 package e2e_test
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"os"
@@ -56,9 +55,8 @@ func (g *gateway) awaitCSV(header string, want ...string) {
 func TestTheCloudEventsSDKPosts(t *testing.T) {
 	testserver.Needed(t, "the CloudEvents SDK")
 	g, page, _ := startWithPage(t, "ce_type")
-	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
 	cmd := exec.CommandContext(t.Context(), "python3", "-c", page.block("python", "cloudevents"))
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "cloudevents"), "no_proxy=127.0.0.1")
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("cloudevents"), "no_proxy=127.0.0.1")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("the manual's program, which needs .ci/install-cloudevents: %v\n%s", err, out)
 	}

@@ -69,9 +69,8 @@ func TestLakeFiltersOfReadersLoseNoRow(t *testing.T) {
 func runReaders(t *testing.T, args ...string) string {
 	t.Helper()
 	var stderr strings.Builder
-	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
 	cmd := exec.CommandContext(t.Context(), "python3", args...)
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "readers"), "SPARK_LOCAL_IP=127.0.0.1",
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers"), "SPARK_LOCAL_IP=127.0.0.1",
 		"JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
 	cmd.Dir, cmd.Stderr = t.TempDir(), &stderr
 	out, err := cmd.Output()

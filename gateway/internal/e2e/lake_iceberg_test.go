@@ -154,8 +154,7 @@ type icebergScan struct{ rows, right, files int64 }
 func startIcebergReaders(t *testing.T, catalog string) *icebergReaders {
 	t.Helper()
 	cmd := exec.Command("python3", "-c", icebergReadersScript, catalog)
-	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
-	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "readers"), "SPARK_LOCAL_IP=127.0.0.1")
+	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers"), "SPARK_LOCAL_IP=127.0.0.1")
 	log, errLog := os.Create(filepath.Join(cmd.Dir, "log"))
 	questions, errIn := cmd.StdinPipe()
 	answers, theirs, errOut := os.Pipe()

@@ -1,7 +1,6 @@
 package opstest_test
 
 import (
-	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net/http"
@@ -21,6 +20,7 @@ import (
 	"forebay/internal/base/release"
 	"forebay/internal/base/systemd/systemdtest"
 	"forebay/internal/test/await"
+	"forebay/internal/test/testserver"
 )
 
 const manifests = "kubernetes/forebay.yaml"
@@ -151,7 +151,7 @@ func TestTheManifestsFitTogether(t *testing.T) {
 
 func TestKubeconformPassesTheManifests(t *testing.T) {
 	needE2E(t)
-	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers") + "/kubernetes"
+	home := testserver.Installed("kubernetes")
 	versions, _ := filepath.Glob(home + "/schemas/*")
 	if len(versions) == 0 {
 		t.Fatalf("%s has no schemas: run .ci/install-packaging", home)

@@ -22,7 +22,7 @@ const unitMounts = `1 0 254:0 / / ro,nosuid,relatime shared:1 - ext4 /dev/vda rw
 
 func TestASandboxNamesTheSettingThatIsInTheWay(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("these paths are links on other systems")
+		t.Skip("skipped: these paths are links on other systems")
 	}
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink("/run/user/nobody/x", link); err != nil {

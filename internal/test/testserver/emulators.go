@@ -1,7 +1,6 @@
 package testserver
 
 import (
-	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -82,7 +81,7 @@ func makeContainer(tb testing.TB, addr string) {
 func emulator(tb testing.TB, path string) string {
 	tb.Helper()
 	Needed(tb, filepath.Base(path))
-	path = filepath.Join(cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers"), path)
+	path = Installed(path)
 	if _, err := os.Stat(path); err != nil {
 		tb.Fatalf("%s is set, but %v: run .ci/install-emulators", Require, err)
 	}

@@ -1,7 +1,6 @@
 package testserver
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -72,7 +71,7 @@ func SecureHadoop(tb testing.TB, kdc *KDC) *HDFS {
 func startHadoop(tb testing.TB, more map[string]string, flags ...string) *HDFS {
 	tb.Helper()
 	java := Program(tb, "java", "/usr/bin")
-	lib := filepath.Join(cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers"), "hadoop", "lib")
+	lib := Installed("hadoop", "lib")
 	if _, err := os.Stat(lib); err != nil {
 		tb.Fatalf("%s is set, but there is no Hadoop: run .ci/install-hadoop", Require)
 	}

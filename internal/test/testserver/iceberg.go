@@ -1,10 +1,8 @@
 package testserver
 
 import (
-	"cmp"
 	"context"
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/minio/minio-go/v7"
@@ -16,7 +14,7 @@ import (
 func Iceberg(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	java := Program(tb, "java", "/usr/bin")
-	home := filepath.Join(cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers"), "iceberg")
+	home := Installed("iceberg")
 	if _, err := os.Stat(home); err != nil {
 		tb.Fatalf("%s is set, but there is no Iceberg catalog: run .ci/install-iceberg", Require)
 	}

@@ -1,7 +1,6 @@
 package testserver
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -26,8 +25,7 @@ var tokenScript []byte
 func Tokens(tb testing.TB, life time.Duration) *Server {
 	tb.Helper()
 	node := Program(tb, "node")
-	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
-	library := filepath.Join(home, "oauth/node_modules/oauth2-mock-server/dist/index.mjs")
+	library := Installed("oauth/node_modules/oauth2-mock-server/dist/index.mjs")
 	if _, err := os.Stat(library); err != nil {
 		tb.Fatalf("%s is set, but there is no token server: run .ci/install-logins: %v", Require, err)
 	}

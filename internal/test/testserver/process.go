@@ -7,6 +7,7 @@
 package testserver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -64,16 +65,18 @@ func Needed(tb testing.TB, what string) {
 	}
 }
 
+// Installed returns a path in the folder that .ci/servers and .ci/install-* fill.
+func Installed(path ...string) string {
+	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
+	return filepath.Join(home, filepath.Join(path...))
+}
+
 // Program finds a program in the folders that match the patterns, then in those of
 // `.ci/servers`, then on the path.
 func Program(tb testing.TB, name string, patterns ...string) string {
 	tb.Helper()
 	Needed(tb, name)
-	home := os.Getenv("FOREBAY_TEST_SERVERS")
-	if home == "" {
-		home = "/var/tmp/forebay-test-servers"
-	}
-	for _, pattern := range append(patterns, filepath.Join(home, "*", "bin")) {
+	for _, pattern := range append(patterns, Installed("*", "bin")) {
 		if found, _ := filepath.Glob(filepath.Join(pattern, name)); len(found) > 0 {
 			return found[len(found)-1]
 		}

@@ -1,9 +1,7 @@
 package testserver
 
 import (
-	"cmp"
 	"context"
-	"os"
 	"path/filepath"
 	"testing"
 )
@@ -16,8 +14,7 @@ const RegistryPath = "/apis/ccompat/v7"
 func Registry(tb testing.TB) *Server {
 	tb.Helper()
 	java := Program(tb, "java", "/usr/bin")
-	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
-	jars, _ := filepath.Glob(filepath.Join(home, "apicurio", "*-runner.jar"))
+	jars, _ := filepath.Glob(Installed("apicurio", "*-runner.jar"))
 	if len(jars) == 0 {
 		tb.Fatalf("%s is set, but there is no Apicurio: run .ci/install-registry", Require)
 	}

@@ -14,7 +14,6 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -136,9 +135,8 @@ func parquetRecords(t testing.TB, content []byte) (recs []record.Record) {
 func Python(t testing.TB, script string, args ...string) string {
 	t.Helper()
 	testserver.Needed(t, "pyarrow and DuckDB")
-	home := cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers")
 	cmd := exec.CommandContext(t.Context(), "python3", append([]string{"-c", script}, args...)...)
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "python"), "PYTHONUTF8=1")
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("python"), "PYTHONUTF8=1")
 	var complaints strings.Builder
 	cmd.Stderr = &complaints
 	out, err := cmd.Output()

@@ -1,7 +1,6 @@
 package hdfs
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -36,7 +35,7 @@ func sparkReadsThePage(t *testing.T, h *testserver.HDFS) {
 	deliveredOnce(t, opened(t, s), s, 100)
 	halfWritten(t, folderOf(t, s), fmt.Sprintf("dt=2023-11-14/batch-0-%020d.1.parquet", 2))
 
-	readers := filepath.Join(cmp.Or(os.Getenv("FOREBAY_TEST_SERVERS"), "/var/tmp/forebay-test-servers"), "readers")
+	readers := testserver.Installed("readers")
 	spark := exec.CommandContext(t.Context(), "python3", "-c", sparkScript, "hdfs://"+h.RPC+s.Dir)
 	spark.Dir = t.TempDir()
 	spark.Env = append(os.Environ(), "PYTHONPATH="+readers, "SPARK_HOME="+filepath.Join(readers, "pyspark"),
