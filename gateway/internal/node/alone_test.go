@@ -133,7 +133,7 @@ func TestAClusterOfOneIsAloneFromItsFirstTerm(t *testing.T) {
 	p.wantMember(false)
 }
 
-// A crash can leave the mark missing. The error must still say where the damage is, and what to do.
+// A crash can leave the mark missing. The error must still name the damage and a remedy.
 func TestDamageIsNamedWhenNoOtherNodeCanBeAsked(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")

@@ -218,7 +218,8 @@ func (r *running) awaitNext(topic string, partition int32, next int64) {
 	}, func() string { return fmt.Sprintf("%+v", r.lane0()) })
 }
 
-// awaitDelivered waits until a sink has so many records in batches.
+// awaitDelivered waits until a sink is done with batches of so many records. Records of topics
+// that the sink does not take count too.
 func (r *running) awaitDelivered(sink string, records int64) {
 	r.t.Helper()
 	await.That(r.t, fmt.Sprintf("%d records delivered to %s", records, sink), func() bool {

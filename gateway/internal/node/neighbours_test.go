@@ -30,8 +30,8 @@ func TestSinksWithDifferentTopicsShareAPattern(t *testing.T) {
 	r := p.up()
 	b.produce("rows", 0, "1")
 	b.produce("orders", 0, "order")
-	r.awaitDelivered("a", 1)
-	r.awaitDelivered("b", 1)
+	r.awaitDelivered("a", 2)
+	r.awaitDelivered("b", 2)
 
 	set(sink("a", "rows", "clicks") + sink("b", "orders", "rows"))
 	r.refusesReload("the same place as sinks.a")
