@@ -1,6 +1,7 @@
 package testserver
 
 import (
+	"context"
 	"testing"
 
 	"forebay/internal/base/loopback"
@@ -11,11 +12,18 @@ func Galera(tb testing.TB) *Server {
 	tb.Helper()
 	peers, err := loopback.Free()
 	check(tb, err)
-	return MariaDB(tb, Options{Args: []string{
+	s := MariaDB(tb, Options{Args: []string{
 		"--log-bin=binlog", "--binlog-format=ROW", "--wsrep-on=ON", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
 		"--wsrep-cluster-address=gcomm://", "--wsrep-node-address=127.0.0.1",
 		"--wsrep-provider-options=gcache.size=32M;gmcast.listen_addr=tcp://" + peers,
 	}})
+	// The server greets its clients before it has joined its cluster.
+	client := Program(tb, "mariadb")
+	s.ready = func(ctx context.Context) error {
+		return s.run(ctx, client, "--no-defaults", "--socket="+s.Dir+"/socket", "-uroot", "-e", "SELECT 1 FROM mysql.user")
+	}
+	s.Boot()
+	return s
 }
 
 // GroupReplication starts MySQL. The statements make it the only member of a group.
