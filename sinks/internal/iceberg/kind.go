@@ -122,7 +122,7 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 // Check implements [sinks.Settings].
 func (s *Settings) Check(ctx context.Context, env sinks.Env) (destination string, err error) {
 	_, err = datafile.New(&s.RowKeys, env)
-	return s.destination(), errors.Join(err, s.CheckAccess(), s.CheckStores(ctx, env))
+	return s.destination(), errors.Join(err, s.CheckLogin(), s.CheckStores(ctx, env))
 }
 
 // New implements [sinks.Settings].

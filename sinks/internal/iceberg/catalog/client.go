@@ -19,6 +19,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/httplogin"
 )
 
 // These errors come only from the catalog's own word, never from the page of a proxy.
@@ -38,7 +39,7 @@ type Client struct {
 	name    Name
 	rest    *rest
 	routes  atomic.Pointer[routes]
-	storage *lease[map[string]string]
+	storage *httplogin.Lease[map[string]string]
 }
 
 // New returns a client. It contacts nobody.
@@ -48,7 +49,7 @@ func New(a *Access, env sinks.Env, name Name) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{name: name, rest: r}
-	c.storage = newLease(c.fetchStorage)
+	c.storage = httplogin.NewLease(c.fetchStorage)
 	return c, nil
 }
 
@@ -71,12 +72,12 @@ func (c *Client) loadTable(ctx context.Context, query string) (*Metadata, error)
 	if err != nil {
 		return nil, err
 	}
-	c.storage.set(answer.storage(to.properties))
+	c.storage.Set(answer.storage(to.properties))
 	return answer.Metadata, nil
 }
 
 // Vended is a storekind.Vended. The caller must not change the map.
-func (c *Client) Vended(ctx context.Context) (map[string]string, error) { return c.storage.get(ctx) }
+func (c *Client) Vended(ctx context.Context) (map[string]string, error) { return c.storage.Get(ctx) }
 
 // fetchStorage loads the table, since the route for credentials alone is optional.
 func (c *Client) fetchStorage(ctx context.Context) (map[string]string, time.Time, error) {
@@ -152,7 +153,7 @@ func (c *Client) CreateTable(ctx context.Context, table NewTable) (*Metadata, er
 	if err != nil {
 		return nil, err
 	}
-	c.storage.drop()
+	c.storage.Drop()
 	return answer.Metadata, nil
 }
 

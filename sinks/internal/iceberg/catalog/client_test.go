@@ -16,6 +16,7 @@ import (
 
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
+	"forebay/sinks/internal/httplogin"
 	"forebay/sinks/internal/iceberg/catalog"
 	"forebay/sinks/internal/iceberg/catalog/catalogtest"
 )
@@ -211,7 +212,7 @@ func TestABadAnswerIsNamedAndIsNoMissingTable(t *testing.T) {
 			w.WriteHeader(c.code)
 			fmt.Fprint(w, c.body)
 		})
-		_, err := client(t, catalog.Access{Catalog: address, Token: "s3cret"}, sinks.Env{}).LoadTable(t.Context())
+		_, err := client(t, catalog.Access{Catalog: address, Keys: httplogin.Keys{Token: "s3cret"}}, sinks.Env{}).LoadTable(t.Context())
 		if text := fmt.Sprint(err); errors.Is(err, catalog.ErrNoTable) || strings.Contains(text, "s3cret") ||
 			!strings.Contains(text, c.want) || !strings.Contains(text, "sales.eu.orders at "+address) {
 			t.Errorf("got %v, want %q", err, c.want)

@@ -17,6 +17,7 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/internal/httplogin"
 	"forebay/sinks/internal/iceberg/catalog"
 	"forebay/sinks/internal/iceberg/catalog/catalogtest"
 )
@@ -38,7 +39,7 @@ func TestATokenIsReadAgain(t *testing.T) {
 	server := admitting(t, func(r *http.Request) bool {
 		return r.Header.Get("Authorization") == "Bearer new" && r.Header.Get("Polaris-Realm") == "eu"
 	})
-	a := catalog.Access{Catalog: server.URL, Token: "old", Headers: map[string]setting.Secret{"Polaris-Realm": "eu"}}
+	a := catalog.Access{Catalog: server.URL, Keys: httplogin.Keys{Token: "old", Headers: map[string]setting.Secret{"Polaris-Realm": "eu"}}}
 	env := sinks.Env{Reread: func(key string) (setting.Secret, bool) { return "new\n", key == "token" }}
 	_, err := client(t, a, env).CreateTable(t.Context(), orders())
 	is(t, err, nil)
@@ -64,9 +65,9 @@ func TestOAuthOverTLS(t *testing.T) {
 	ca := t.TempDir() + "/ca.pem"
 	is(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600), nil)
 	with := func(secret setting.Secret) *catalog.Client {
-		login := &catalog.OAuth{ClientID: "forebay", ClientSecret: secret}
+		login := &httplogin.OAuth{ClientID: "forebay", ClientSecret: secret}
 		return client(t, catalog.Access{
-			Catalog: server.URL, TLS: &setting.ClientTLS{CA: ca}, OAuth: login, Headers: map[string]setting.Secret{"Realm": "eu"},
+			Catalog: server.URL, Keys: httplogin.Keys{TLS: &setting.ClientTLS{CA: ca}, OAuth: login, Headers: map[string]setting.Secret{"Realm": "eu"}},
 		}, sinks.Env{})
 	}
 
@@ -89,8 +90,8 @@ func TestAnotherTokenServerGetsNoHeaders(t *testing.T) {
 		fmt.Fprintf(w, `{"access_token":"t%s"}`, r.Header.Get("Api-Key"))
 	})
 	server := admitting(t, func(r *http.Request) bool { return r.Header.Get("Authorization") == "Bearer t" })
-	login := &catalog.OAuth{TokenURL: tokens, ClientID: "forebay", ClientSecret: "right"}
-	a := catalog.Access{Catalog: server.URL, OAuth: login, Headers: map[string]setting.Secret{"Api-Key": "k"}}
+	login := &httplogin.OAuth{TokenURL: tokens, ClientID: "forebay", ClientSecret: "right"}
+	a := catalog.Access{Catalog: server.URL, Keys: httplogin.Keys{OAuth: login, Headers: map[string]setting.Secret{"Api-Key": "k"}}}
 	_, err := client(t, a, sinks.Env{}).CreateTable(t.Context(), orders())
 	is(t, err, nil)
 }
@@ -133,7 +134,7 @@ func TestSigV4(t *testing.T) {
 		server := admitting(t, func(r *http.Request) bool {
 			return signed(r, secret) && r.Header.Get("X-Amz-Security-Token") == "session"
 		})
-		a := catalog.Access{Catalog: server.URL, Warehouse: "1:s3tablescatalog/b", SigV4: &catalog.SigV4{Service: "glue", AWS: keys}}
+		a := catalog.Access{Catalog: server.URL, Warehouse: "1:s3tablescatalog/b", Keys: httplogin.Keys{SigV4: &httplogin.SigV4{Service: "glue", AWS: keys}}}
 		_, err := client(t, a, sinks.Env{}).CreateTable(t.Context(), orders())
 		is(t, err, nil)
 	}
@@ -142,13 +143,13 @@ func TestSigV4(t *testing.T) {
 func TestBadKeysAreReported(t *testing.T) {
 	const good = "http://127.0.0.1"
 	for want, a := range map[string]catalog.Access{
-		"":                                  {Catalog: "https://s3tables.eu-west-1.amazonaws.com/iceberg", SigV4: &catalog.SigV4{}},
+		"":                                  {Catalog: "https://s3tables.eu-west-1.amazonaws.com/iceberg", Keys: httplogin.Keys{SigV4: &httplogin.SigV4{}}},
 		"catalog":                           {Catalog: "thrift://127.0.0.1"},
 		"catalog catalog":                   {Catalog: "http://u:s3cret@127.0.0.1?key=s3cret"},
-		"accessDelegation tls":              {Catalog: good, AccessDelegation: "remote-signing", TLS: &setting.ClientTLS{}},
-		"headers token":                     {Catalog: good, Token: "t", Headers: map[string]setting.Secret{"a b": "", "authorization": ""}},
-		"oauth.clientID oauth.clientSecret": {Catalog: good, OAuth: &catalog.OAuth{}},
-		"sigv4.service sigv4.region":        {Catalog: good, SigV4: &catalog.SigV4{}},
+		"accessDelegation tls":              {Catalog: good, AccessDelegation: "remote-signing", Keys: httplogin.Keys{TLS: &setting.ClientTLS{}}},
+		"headers token":                     {Catalog: good, Keys: httplogin.Keys{Token: "t", Headers: map[string]setting.Secret{"a b": "", "authorization": ""}}},
+		"oauth.clientID oauth.clientSecret": {Catalog: good, Keys: httplogin.Keys{OAuth: &httplogin.OAuth{}}},
+		"sigv4.service sigv4.region":        {Catalog: good, Keys: httplogin.Keys{SigV4: &httplogin.SigV4{}}},
 	} {
 		var keys []string
 		shown := a.URL()

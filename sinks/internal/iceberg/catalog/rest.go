@@ -17,6 +17,7 @@ import (
 	"forebay/internal/base/release"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/internal/httplogin"
 )
 
 const (
@@ -39,7 +40,7 @@ const (
 // rest exchanges JSON with a catalog.
 type rest struct {
 	access *Access
-	login  *login
+	login  *httplogin.Login
 	http   *http.Client
 }
 
@@ -54,7 +55,7 @@ func newREST(a *Access, env sinks.Env) (*rest, error) {
 		// Servers often close after 30 s. A commit that meets the close would be in doubt.
 		IdleConnTimeout: 20 * time.Second,
 	}
-	return &rest{access: a, login: newLogin(a, env, transport), http: &http.Client{
+	return &rest{access: a, login: httplogin.New(*a.login(), a.URL(), env, transport), http: &http.Client{
 		Transport: transport,
 		// A redirect could carry a secret to another host, or turn a commit into a GET.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -132,7 +133,7 @@ func (r *rest) request(ctx context.Context, address string, body []byte) (*http.
 	if r.access.AccessDelegation != noDelegation {
 		request.Header.Set("X-Iceberg-Access-Delegation", vendedCredentials)
 	}
-	return request, r.login.authorize(ctx, request, body)
+	return request, r.login.Authorize(ctx, request, body)
 }
 
 // statusError is an answer that is no success.
@@ -172,14 +173,14 @@ func (r *rest) explain(response *http.Response) error {
 	_ = json.NewDecoder(io.LimitReader(response.Body, maxComplaint)).Decode(&body)
 	own := cmp.Or(body.Error.Message, body.Error.Type)
 	e := &statusError{code: response.StatusCode, own: own != "", said: redact(cmp.Or(own, body.Message), response.Request.Header)}
-	logins := r.access.logins()
+	logins := r.access.Logins()
 	switch unknown := e.code == http.StatusUnauthorized || e.code == statusLoginExpired; {
 	case (unknown || e.code == http.StatusForbidden) && len(logins) == 0:
 		e.advice = "Log in with token, oauth or sigv4"
 	case unknown:
-		e.advice, e.newLogin = "Check the login in "+logins[0], r.login.forget()
+		e.advice, e.newLogin = "Check the login in "+logins[0], r.login.Forget()
 	case e.code == http.StatusForbidden:
-		r.login.forget() // a token may carry the permissions of the time when it was made
+		r.login.Forget() // a token may carry the permissions of the time when it was made
 		e.advice = "Check the login in " + logins[0] + ", and its permissions in the catalog"
 	case e.code < http.StatusBadRequest, e.code == http.StatusNotFound && !e.own:
 		e.advice = checkURL

@@ -69,13 +69,13 @@ func (a *Access) CheckStores(ctx context.Context, env sinks.Env) error {
 		add("s3", storekind.CheckTLS(a.S3.TLS))
 	}
 	if a.HDFS != nil {
-		add("hdfs", a.HDFS.CheckAccess(under(env, "hdfs")))
+		add("hdfs", a.HDFS.CheckLogin(under(env, "hdfs")))
 	}
 	if a.GCS != nil {
-		add("gcs", a.GCS.CheckAccess(ctx))
+		add("gcs", a.GCS.CheckLogin(ctx))
 	}
 	if a.Azure != nil {
-		add("azure", a.Azure.CheckAccess(under(env, "azure")))
+		add("azure", a.Azure.CheckLogin(under(env, "azure")))
 	}
 	return errors.Join(problems...)
 }

@@ -1,4 +1,4 @@
-package catalog
+package httplogin
 
 import (
 	"context"
@@ -14,9 +14,9 @@ const (
 	minReuse = 5 * time.Second
 )
 
-// lease keeps credentials, and renews them after half of their life. While their source fails,
+// Lease keeps credentials, and renews them after half of their life. While their source fails,
 // they serve until they expire.
-type lease[T any] struct {
+type Lease[T any] struct {
 	// fetch returns a zero time if the expiry is unknown.
 	fetch func(context.Context) (T, time.Time, error)
 	// turn lets one caller fetch; capacity 1. Unlike a mutex, it lets the others give up.
@@ -29,11 +29,13 @@ type grant[T any] struct {
 	renew, expires time.Time
 }
 
-func newLease[T any](fetch func(context.Context) (T, time.Time, error)) *lease[T] {
-	return &lease[T]{fetch: fetch, turn: make(chan struct{}, 1)}
+// NewLease returns a Lease that holds nothing yet.
+func NewLease[T any](fetch func(context.Context) (T, time.Time, error)) *Lease[T] {
+	return &Lease[T]{fetch: fetch, turn: make(chan struct{}, 1)}
 }
 
-func (l *lease[T]) get(ctx context.Context) (none T, _ error) {
+// Get returns the credentials, and fetches them if that is due.
+func (l *Lease[T]) Get(ctx context.Context) (none T, _ error) {
 	select {
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
@@ -46,7 +48,7 @@ func (l *lease[T]) get(ctx context.Context) (none T, _ error) {
 	}
 	value, expires, err := l.fetch(ctx)
 	if err == nil {
-		l.set(value, expires)
+		l.Set(value, expires)
 		return value, nil
 	}
 	if old == nil || !old.expires.IsZero() && !time.Now().Before(old.expires) {
@@ -56,7 +58,8 @@ func (l *lease[T]) get(ctx context.Context) (none T, _ error) {
 	return old.value, nil
 }
 
-func (l *lease[T]) set(value T, expires time.Time) {
+// Set stores credentials that came by another way.
+func (l *Lease[T]) Set(value T, expires time.Time) {
 	reuse := maxReuse
 	if !expires.IsZero() {
 		reuse = min(maxReuse, max(minReuse, time.Until(expires)/2))
@@ -64,5 +67,5 @@ func (l *lease[T]) set(value T, expires time.Time) {
 	l.held.Store(&grant[T]{value, time.Now().Add(reuse), expires})
 }
 
-// drop forgets credentials that a server has refused.
-func (l *lease[T]) drop() { l.held.Store(nil) }
+// Drop forgets credentials that a server has refused.
+func (l *Lease[T]) Drop() { l.held.Store(nil) }

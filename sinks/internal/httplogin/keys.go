@@ -1,0 +1,134 @@
+// Package httplogin logs in at HTTP servers: by a token, headers, OAuth 2, AWS's SigV4 or a
+// client certificate. A [Login] and a [Lease] are safe for concurrent use.
+package httplogin
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+)
+
+// Keys say how to log in. A kind embeds them in its table.
+type Keys struct {
+	Token   setting.Secret            `toml:"token,omitempty" since:"0.4"`
+	Headers map[string]setting.Secret `toml:"headers,omitempty" since:"0.4"`
+	OAuth   *OAuth                    `toml:"oauth,omitempty" since:"0.4"`
+	SigV4   *SigV4                    `toml:"sigv4,omitempty" since:"0.4"`
+	TLS     *setting.ClientTLS        `toml:"tls,omitempty" since:"0.4"`
+}
+
+// OAuth is the table oauth: a login by client credentials (RFC 6749, section 4.4).
+type OAuth struct {
+	// TokenURL has a default only for an Iceberg catalog.
+	TokenURL     string         `toml:"tokenURL,omitempty"`
+	ClientID     string         `toml:"clientID"`
+	ClientSecret setting.Secret `toml:"clientSecret"`
+	Scopes       []string       `toml:"scopes,omitempty"`
+	Audience     string         `toml:"audience,omitempty"`
+	// CA holds the authorities of a token server on another host than the server.
+	CA string `toml:"ca,omitempty" file:"pem"`
+}
+
+// SigV4 is the table sigv4. Service and region default to those in the server's host name.
+type SigV4 struct {
+	Service string `toml:"service,omitempty"`
+	setting.AWS
+}
+
+var (
+	headerName = regexp.MustCompile(`^[\w.-]+$`)
+	awsHost    = regexp.MustCompile(`[/.](glue|s3tables|execute-api)(?:-fips)?\.([a-z0-9-]+)\.(?:vpce\.)?(?:amazonaws\.com|api\.aws)`)
+	// searchHost has the region first.
+	searchHost = regexp.MustCompile(`\.([a-z0-9-]+)\.(es|aoss)\.amazonaws\.com`)
+)
+
+// IsHeaderName tells whether a header can have this name.
+func IsHeaderName(name string) bool { return headerName.MatchString(name) }
+
+// ValidateLogin reports each broken rule. server is the value of the key serverKey. others are the
+// keys of further logins that are configured.
+func (k *Keys) ValidateLogin(report setting.Report, serverKey, server string, others ...string) {
+	k.TLS.Validate(report.Under("tls"))
+	if k.TLS != nil && strings.HasPrefix(server, "http:") {
+		report("tls", "needs a %s that begins with https://", serverKey)
+	}
+	logins := append(k.Logins(), others...)
+	for _, name := range slices.Sorted(maps.Keys(k.Headers)) {
+		if !headerName.MatchString(name) {
+			report("headers", "%q is not the name of a header", name)
+		}
+		if strings.EqualFold(name, "Authorization") {
+			logins = append(logins, "headers."+name)
+		}
+	}
+	if len(logins) > 1 {
+		report(logins[0], "and %s exclude each other: keep one", logins[1])
+	}
+	if o := k.OAuth; o != nil {
+		ValidateURL(report, "oauth.tokenURL", o.TokenURL, `"https://login.example.com/oauth2/token"`)
+		setting.Required(report, "oauth.clientID", o.ClientID, `"forebay"`)
+		setting.Required(report, "oauth.clientSecret", o.ClientSecret, `"${env:CLIENT_SECRET}"`)
+	}
+	if k.SigV4 != nil {
+		signing := k.signing(server)
+		setting.Required(report, "sigv4.service", signing.Service, `"glue" or "es"`)
+		signing.Validate(report.Under("sigv4"))
+	}
+}
+
+// ValidateURL reports a text that is neither empty nor a server's URL. It does not quote it.
+func ValidateURL(report setting.Report, key, text, example string) {
+	switch u, err := url.Parse(text); {
+	case text == "":
+	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
+		report(key, "wants a URL such as %s", example)
+	case u.User != nil:
+		report(key, "holds a user: give the login in keys of its own")
+	}
+}
+
+// CheckLogin reads the files that the keys name. It contacts nobody.
+func (k *Keys) CheckLogin() error {
+	var problems []error
+	if _, err := k.TLS.Load(); err != nil {
+		problems = append(problems, &sinks.SettingError{Key: "tls", Err: err})
+	}
+	if k.OAuth != nil {
+		if _, err := (&setting.ClientTLS{CA: k.OAuth.CA}).Load(); err != nil {
+			problems = append(problems, &sinks.SettingError{Key: "oauth.ca", Err: err})
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// Logins lists the keys of the configured logins.
+func (k *Keys) Logins() (keys []string) {
+	if k.Token != "" {
+		keys = append(keys, "token")
+	}
+	if k.OAuth != nil {
+		keys = append(keys, "oauth")
+	}
+	if k.SigV4 != nil {
+		keys = append(keys, "sigv4")
+	}
+	return keys
+}
+
+// signing returns the table sigv4 with its defaults.
+func (k *Keys) signing(server string) SigV4 {
+	s := *k.SigV4
+	if host := awsHost.FindStringSubmatch(server); host != nil {
+		s.Service, s.Region = cmp.Or(s.Service, host[1]), cmp.Or(s.Region, host[2])
+	} else if host := searchHost.FindStringSubmatch(server); host != nil {
+		s.Service, s.Region = cmp.Or(s.Service, host[2]), cmp.Or(s.Region, host[1])
+	}
+	return s
+}
