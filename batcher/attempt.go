@@ -40,6 +40,7 @@ type attempt struct {
 	logPanicked       bool  // a panic came from the log's code, not from the sink's
 	records, bytes    int64 // of the last complete read
 
+	slot      record.Slot  // of the record that the sink is given
 	readWhole bool         // a read was complete
 	filtered  record.Tally // what the mapping has left out
 }
@@ -73,7 +74,7 @@ func (a *attempt) noteCut() error {
 		if i == 0 {
 			first = info
 		}
-		p.letters, a.info.CutAt = len(info.Letters) > 0, info.CutAt
+		p.letters, p.cutAt, a.info.CutAt = len(info.Letters) > 0, info.CutAt, info.CutAt
 		a.info.Records += info.Records
 		a.info.Bytes += info.Bytes
 	}
@@ -88,7 +89,8 @@ func (a *attempt) deliver(ctx context.Context) error {
 	return a.sink.Deliver(a.filtered.Attach(ctx), record.Batch{
 		ID: a.w.b.id(a.last()), Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term,
 		CutAt: a.info.CutAt, Read: a.read, LastRefusal: a.lastRefusal, Found: a.found,
-		DropsRefused: a.w.cfg.Refused == Drop,
+		DropsRefused: a.w.cfg.Refused == Drop, Blocks: a.w.cfg.Refused == Block,
+		Slot: func() record.Slot { return a.slot },
 	}, a.settle)
 }
 
@@ -99,6 +101,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	defer func() { a.logPanicked = a.logPanicked || !returned && !inSink }()
 	a.filtered.BeginReading()
 	each := func(rec *record.Record) error {
+		a.slot.Index++
 		if len(a.excluded) > 0 {
 			if _, out := a.excluded[idOf(rec)]; out {
 				return nil
@@ -113,6 +116,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	}
 	var err error
 	for i := 0; i < len(a.parts) && err == nil; i++ {
+		a.slot = record.Slot{Seq: a.parts[i].seq, CutAt: a.parts[i].cutAt, Index: -1}
 		err = a.readPart(ctx, &a.parts[i], each)
 	}
 	returned = true

@@ -216,3 +216,26 @@ func TestAFailedCheckShowsWhileARunWaits(t *testing.T) {
 		expect(t, "batches", seqs(plain.took()), []uint64{1})
 	})
 }
+
+// HARD-CASES 126 and 166.
+func TestASlotIgnoresRunsAndRefusals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, sink, cfg := gathering(2)
+		first := time.Now().UnixMilli()
+		pass(time.Second)
+		l.add(1)
+		l.out[2] = []record.RecordID{{Topic: "t", Offset: 20}}
+		var slots []record.Slot
+		sink.refuse = func(*record.Record) string {
+			slots = append(slots, sink.batch.Slot())
+			return ""
+		}
+		r := run(t, testConfig(cfg), l)
+		defer r.end()
+		pass(time.Minute)
+		expect(t, "batches", seqs(sink.took()), []uint64{1, 3})
+		expect(t, "slots", slots[2:], []record.Slot{
+			{Seq: 2, CutAt: first, Index: 1}, {Seq: 3, CutAt: first + 1000}, {Seq: 3, CutAt: first + 1000, Index: 1},
+		})
+	})
+}

@@ -14,6 +14,7 @@ type part struct {
 	want    func(topic string) bool
 	omits   func(*record.Record) bool // nil omits nothing
 	letters bool                      // known after the cut
+	cutAt   int64                     // known after the cut
 	refused int                       // records that the attempt leaves out
 }
 

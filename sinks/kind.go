@@ -27,6 +27,10 @@ type Kind struct {
 	// TakesRuns is true if a batch's number may lie above the cursor that the sink was told.
 	// Package sinktest then tests that. An exactly-once kind can gather only with it.
 	TakesRuns bool
+	// WritesFirst is true if the destination rejects records only while it takes others. The sink
+	// then settles after it has written, and a consumer may see a part of a batch. Such a kind
+	// takes neither at-most-once nor a mapping with "each".
+	WritesFirst bool
 	// WantsLargeFiles is true if each delivery makes files that cost requests or slow down
 	// queries. `forebay validate` then warns of a sink that does not gather.
 	WantsLargeFiles bool

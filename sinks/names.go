@@ -18,6 +18,8 @@ type (
 	Batch = record.Batch
 	// BatchID names a batch by lane and number.
 	BatchID = record.BatchID
+	// Slot is the place of a record in a lane.
+	Slot = record.Slot
 	// Refusal names a record that a sink cannot take, with the reason.
 	Refusal = record.Refusal
 )

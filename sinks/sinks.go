@@ -56,6 +56,9 @@
 //     ever, and later readings of this batch leave those records out.
 //  4. Make the batch durable and visible, in one atomic and fenced step.
 //
+// A kind with [Kind.WritesFirst] writes in step 2, in pieces that are safe to repeat. It does so in
+// every attempt, and then settles.
+//
 // # Errors
 //
 //   - An ordinary error is temporary. The batcher backs off and delivers the same batch again,
@@ -157,6 +160,9 @@ type Identity struct {
 	Was string
 	// Forget tells a [Forgetter] to lower its mark to Next, because an operator has rewound it.
 	Forget bool
+	// Rewinds grows with each rewind that was resumed. A sink puts it into the keys by which a
+	// server drops repeats, or the server would drop the rewound batches too.
+	Rewinds uint64
 	// Positions is the text that an [Adoptable] stores if it has no batch from Next on. With "" it
 	// keeps the stored text, which counts only while the mark does not move.
 	Positions string

@@ -45,6 +45,21 @@ type Batch struct {
 	// nothing to write may call it. If it returns nil, the log has noted that the batch was empty,
 	// and the sink need keep no mark. It may be nil.
 	Unmarked func(ctx context.Context) error
+	// Blocks is true if settle fails for any refusal. A sink that writes before it settles then
+	// writes nothing after the first one.
+	Blocks bool
+	// Slot returns the place of the record that Read is passing to fn. It may be nil.
+	Slot func() Slot
+}
+
+// Slot is the place of a record in a lane. It is the same in every attempt, whatever the mapping,
+// the refusals and the gathering.
+type Slot struct {
+	// Seq and CutAt are those of the record's own batch, also in a run.
+	Seq   uint64
+	CutAt int64
+	// Index counts the sink's earlier records of that batch, refused or not.
+	Index int64
 }
 
 // StoredPositions calls Positions, if the batch has it.

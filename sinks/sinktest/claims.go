@@ -54,7 +54,7 @@ func foreign(t *testing.T, s *suite) {
 // olderLog: the data directory is restored from a backup that predates the last delivered batch.
 // The log would give that batch's number to other records, so Open must refuse.
 func olderLog(t *testing.T, s *suite) {
-	s.exactlyOnce(t)
+	s.atomic(t)
 	one, two := Records(100, 5), Records(200, 5)
 	sink := s.open(t, 0, Identity(1, 1))
 	s.deliver(t, sink, NewBatch(1, 1, one))

@@ -77,7 +77,7 @@ func againAfterSuccess(t *testing.T, s *suite) {
 func settledBeforeVisible(t *testing.T, s *suite) {
 	sink := s.open(t, 0, Identity(1, 1))
 	defer closed(t, sink)
-	st := &settler{before: func() { s.sees(t) }}
+	st := &settler{before: func() { s.seesOnly(t) }}
 	recs := Records(100, 5)
 	if err := sink.Deliver(t.Context(), NewBatch(1, 1, recs), st.settle); err != nil || st.calls != 1 {
 		t.Fatalf("Deliver returned %v after %d calls of settle, want nil after one", err, st.calls)
@@ -95,7 +95,7 @@ func settleFails(t *testing.T, s *suite) {
 		if err := sink.Deliver(t.Context(), NewBatch(1, 1, recs), st.settle); !errors.Is(err, blocked) || sinks.IsPermanent(err) {
 			t.Fatalf("Deliver returned %v, want settle's own error", err)
 		}
-		s.sees(t)
+		s.seesOnly(t)
 		s.clean(t)
 	}
 	s.deliver(t, sink, NewBatch(1, 1, recs))
@@ -139,7 +139,7 @@ func readFails(t *testing.T, s *suite) {
 	if err := sink.Deliver(t.Context(), b, (&settler{}).settle); !errors.Is(err, record.ErrLeadLost) {
 		t.Fatalf("Deliver returned %v, want the reading's own error", err)
 	}
-	s.sees(t)
+	s.seesOnly(t)
 	s.clean(t)
 	s.deliver(t, sink, NewBatch(1, 1, recs))
 	s.sees(t, recs)
@@ -208,7 +208,7 @@ func contextEnds(t *testing.T, s *suite) {
 	if err := within(t, "Deliver", func() error { return sink.Deliver(ctx, b, st.settle) }); !errors.Is(err, context.Canceled) {
 		t.Fatalf("Deliver returned %v, want that of its context", err)
 	}
-	s.sees(t)
+	s.seesOnly(t)
 	s.clean(t)
 	s.deliver(t, sink, NewBatch(1, 1, recs))
 	s.sees(t, recs)

@@ -60,7 +60,7 @@ func againAfterAFault(t *testing.T, s *suite) {
 		}
 		sink, term := s.sinkAfterFault(t, sink, kind, 0, 2)
 		if s.Kind.Guarantee == sinks.ExactlyOnce && !p.Durable {
-			s.sees(t, one)
+			s.seesOnly(t, one)
 		}
 		s.redeliver(t, sink, NewBatch(term, 2, two))
 		s.clean(t)
@@ -74,7 +74,7 @@ func againAfterAFault(t *testing.T, s *suite) {
 // changedBetweenAttempts: mapping, format, compression and routing change before the batch comes
 // again. A batch that was already durable stays as it was.
 func changedBetweenAttempts(t *testing.T, s *suite) {
-	s.exactlyOnce(t)
+	s.atomic(t)
 	one, two := Records(100, 20), Records(200, 20)
 	fewer := one[5:10]
 	for v := 1; v < s.Variants; v++ {
@@ -162,7 +162,7 @@ func refusals(t *testing.T, s *suite) {
 	all, good, bad := s.withRefused(t, 9, 0, 4, 8)
 	sink := s.open(t, 0, Identity(1, 1))
 	defer closed(t, sink)
-	st := &settler{before: func() { s.sees(t) }}
+	st := &settler{before: func() { s.seesOnly(t) }}
 	if err := sink.Deliver(t.Context(), NewBatch(1, 1, all), st.settle); err != nil || st.calls != 1 {
 		t.Fatalf("Deliver returned %v after %d calls of settle, want nil after one", err, st.calls)
 	}

@@ -150,6 +150,14 @@ func (s *suite) sees(t testing.TB, want ...[]record.Record) {
 	}
 }
 
+// seesOnly is sees while a batch is not delivered. A kind that writes first may show some of it.
+func (s *suite) seesOnly(t testing.TB, want ...[]record.Record) {
+	t.Helper()
+	if !s.Kind.WritesFirst {
+		s.sees(t, want...)
+	}
+}
+
 // kept returns a copy of a record with only the parts that the destination keeps.
 func (s *suite) kept(r *record.Record) *record.Record {
 	c := clone(r)
@@ -164,6 +172,14 @@ func (s *suite) exactlyOnce(t testing.TB) {
 	t.Helper()
 	if s.Kind.Guarantee != sinks.ExactlyOnce {
 		t.Skip("the sink is not exactly-once")
+	}
+}
+
+// atomic skips the case unless the destination takes each batch whole, and once.
+func (s *suite) atomic(t testing.TB) {
+	t.Helper()
+	if s.exactlyOnce(t); s.Kind.WritesFirst {
+		t.Skip("the destination knows records, not batches")
 	}
 }
 

@@ -60,6 +60,8 @@ func checkKind(kind sinks.Kind) error {
 	switch {
 	case !kindName.MatchString(kind.Name):
 		return errors.New("its Name wants lower-case letters, digits, '-' or '_', at most 64, beginning with a letter")
+	case kind.WritesFirst && kind.TypedRows:
+		return errors.New("its WritesFirst excludes TypedRows, because it could write a part of a record's rows")
 	case kind.Guarantee < sinks.AtMostOnce || kind.Guarantee > sinks.ExactlyOnce:
 		return errors.New("its Guarantee wants sinks.AtMostOnce, sinks.AtLeastOnce or sinks.ExactlyOnce")
 	case kind.Defaults == nil:

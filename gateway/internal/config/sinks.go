@@ -203,7 +203,10 @@ func (s Sink) validateKind(name string, kinds kindList, report Report) {
 		report("", "is %s at once: keep one of them", strings.Join(given, " and "))
 	}
 	if s.Mapping != nil && s.Mapping.Each != "" && len(given) > 0 && !kinds.named(s.Kind()).TypedRows {
-		report("mapping.each", "a %s sink takes one row for each record: leave each out", s.Kind())
+		report("mapping.each", "the kind %s takes one row for each record: leave each out", s.Kind())
+	}
+	if len(given) > 0 && kinds.named(s.Kind()).WritesFirst && s.Delivery == sinks.AtMostOnce.String() {
+		report("delivery", "the kind %s learns of rejected records only by writing, so it cannot do at-most-once: leave the key out", s.Kind())
 	}
 	if s.Delivery != "" { // a sink without a kind has no default
 		setting.OneOf(report, "delivery", s.Delivery, "at-most-once", "at-least-once", "exactly-once")

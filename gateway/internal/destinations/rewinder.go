@@ -106,7 +106,7 @@ func (w *Rewinder) Undo() []Step {
 
 // Release returns the step that lets the sink be resumed. For anew, see [Rewind].
 func (w *Rewinder) Release(anew bool) Step {
-	return w.change(func(r *Rewind) { r.Phase, r.Anew = Released, anew })
+	return w.change(func(r *Rewind) { r.Phase, r.Anew, r.Count = Released, anew, r.Count+1 })
 }
 
 func (w *Rewinder) change(edit func(*Rewind)) Step {
@@ -126,7 +126,7 @@ func (w *Rewinder) begin(ctx context.Context, id string) error {
 		if err != nil {
 			return err
 		}
-		r = Rewind{To: w.cursor(), Until: max(r.Until, before, had), Had: had}
+		r = Rewind{To: w.cursor(), Until: max(r.Until, before, had), Had: had, Count: r.Count}
 	}
 	r.ID, r.Phase = id, Lowering
 	return w.cl.setRewind(ctx, w.name, r)

@@ -41,6 +41,8 @@ type Rewind struct {
 	Had uint64 `json:"had,omitempty"`
 	// Anew lets the opening after the resume make a missing table or destination.
 	Anew bool `json:"anew,omitempty"`
+	// Count counts the sink's rewinds that were resumed.
+	Count uint64 `json:"count,omitempty"`
 }
 
 func rewindKey(sink string) string { return "rewind/" + sink }
@@ -66,7 +68,9 @@ func (cl *claimer) setRewind(ctx context.Context, name string, r Rewind) error {
 
 // followRewind makes an opening move the destination's mark to the cursor, if a rewind needs that.
 func (cl *claimer) followRewind(id *sinks.Identity) error {
-	switch r := RewindOf(cl.lane, id.Sink); {
+	r := RewindOf(cl.lane, id.Sink)
+	id.Rewinds = r.Count
+	switch {
 	case r.Holds() && !cl.rewinding:
 		return fmt.Errorf("it is rewound, and gets nothing before `forebay sinks resume %s`", id.Sink)
 	case r.Phase == Lowering || r.Phase == Released:
@@ -84,5 +88,5 @@ func (cl *claimer) endRewind(ctx context.Context, name string) error {
 	if r.Phase != Released && r.Phase != Undone {
 		return nil
 	}
-	return cl.setRewind(ctx, name, Rewind{ID: r.ID, Phase: Running, To: r.To, Until: r.Until})
+	return cl.setRewind(ctx, name, Rewind{ID: r.ID, Phase: Running, To: r.To, Until: r.Until, Count: r.Count})
 }

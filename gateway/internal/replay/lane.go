@@ -154,6 +154,7 @@ func (l *lane) deliver(ctx context.Context, first, last uint64) (Counts, error) 
 	}
 	err := l.sink.Deliver(ctx, record.Batch{
 		ID: info.ID, Gateway: l.view.Form.Gateway, LogID: l.job.id.logID, Term: l.job.id.term, CutAt: info.CutAt, Read: a.read,
+		Blocks: l.job.refusals == nil, Slot: func() record.Slot { return a.slot },
 	}, a.settle)
 	if a.failure != nil {
 		return a.got, sinks.Permanent(a.failure)
@@ -170,6 +171,7 @@ type attempt struct {
 	// listed are the batch's records that the file of refusals had before the attempt.
 	listed map[record.RecordID]bool
 	got    Counts
+	slot   record.Slot // of the record that the sink is given
 	// failure is an error that is not the sink's, and that another attempt would meet again.
 	failure error
 }
@@ -184,6 +186,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	got := Counts{Written: a.batch.Seq - a.first + 1}
 	var ofSink error
 	each := func(r *record.Record) error {
+		a.slot.Index++
 		if leavesOut && a.listed[idOf(r)] {
 			return nil
 		}
@@ -193,6 +196,8 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	}
 	var err error
 	for seq := a.first; seq <= a.batch.Seq && err == nil; seq++ {
+		info, _ := a.view.Batch(seq)
+		a.slot = record.Slot{Seq: seq, CutAt: info.CutAt, Index: -1}
 		err = a.reader.Read(ctx, seq, a.job.want, each)
 	}
 	switch {
@@ -210,7 +215,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 func (a *attempt) settle(ctx context.Context, refused []record.Refusal) error {
 	if len(refused) > 0 && a.job.refusals == nil {
 		r := refused[0]
-		a.failure = fmt.Errorf("the sink refuses %d of its records, first %s/%d offset %d: %s. Nothing of this batch is written. "+
+		a.failure = fmt.Errorf("the sink refuses %d of its records, first %s/%d offset %d: %s. The replay stops at this batch. "+
 			"To go on, correct the mapping or add --refused FILE", len(refused), r.Topic, r.Partition, r.Offset, r.Reason)
 		return a.failure
 	}
