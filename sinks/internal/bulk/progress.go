@@ -1,0 +1,73 @@
+package bulk
+
+import (
+	"errors"
+	"sync"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// progress is what the server has said to the chunks of an unfinished batch. The next attempt goes
+// on from there. It is kept only in memory, and no guarantee rests on it.
+type progress struct {
+	batch  sinks.BatchID
+	chunks map[digest]*fates
+}
+
+// turnTo drops the progress of another batch. It returns true for a batch's first attempt.
+func (p *progress) turnTo(batch sinks.BatchID) bool {
+	if p.batch == batch {
+		return false
+	}
+	*p = progress{batch, map[digest]*fates{}}
+	return true
+}
+
+func (p *progress) of(chunk digest, records int) *fates {
+	if p.chunks[chunk] == nil {
+		p.chunks[chunk] = &fates{chunk: chunk, states: make([]state, records)}
+	}
+	return p.chunks[chunk]
+}
+
+// forgetRejections has the rejected records sent again, and with all set every other one too.
+func (p *progress) forgetRejections(all bool) {
+	if all {
+		clear(p.chunks)
+	}
+	for _, f := range p.chunks {
+		for at := range f.reasons {
+			f.states[at] = unanswered
+		}
+		f.reasons = nil
+	}
+}
+
+type state uint8
+
+const (
+	unanswered state = iota
+	taken
+	rejected
+)
+
+// fates is the progress of one chunk. Each state belongs to the request that carries its record.
+type fates struct {
+	chunk digest
+	// states is nil once the server has taken all records.
+	states []state
+
+	mu      sync.Mutex
+	reasons map[int]error
+}
+
+// reject keeps only the reason's text, because an error may hold a whole answer.
+func (f *fates) reject(at int, reason error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.reasons == nil {
+		f.reasons = map[int]error{}
+	}
+	f.states[at], f.reasons[at] = rejected, errors.New(record.Shorten(reason.Error(), maxQuote))
+}

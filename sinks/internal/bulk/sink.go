@@ -1,0 +1,115 @@
+// Package bulk delivers batches as HTTP requests. It is what the kinds http, opensearch and
+// clickhouse share: chunks, retries, the search for rejected records, logins and compression. A
+// kind adds a [Protocol]. DESIGN.md has the reasons and the crash points.
+package bulk
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"forebay/sinks"
+)
+
+// Protocol is the part that differs between kinds.
+type Protocol interface {
+	// Encode appends a row to a body, and says where it goes. Rows share a request only if their
+	// targets are equal. An error refuses the record. One goroutine calls it at a time.
+	Encode(dst []byte, row *sinks.Row, slot sinks.Slot) (out []byte, target Target, err error)
+	// Send makes one request. With nil, the server has taken each record that Send has not marked.
+	// After an error, only the marks count. Several calls may run at once, and beside Encode.
+	Send(ctx context.Context, p *Piece) error
+}
+
+// Target is where a record goes, in a form of the protocol's choice.
+type Target struct{ Path, Headers string }
+
+// Config describes a sink to [New].
+type Config struct {
+	Client   *Client
+	Protocol Protocol
+	Mapper   sinks.Mapper
+	// Rows has the options for the mapper.
+	Rows sinks.Rows
+	// Single gives each record a request of its own.
+	Single bool
+	// Replaces is true if a record that comes again does no harm, and one out of order does.
+	Replaces bool
+	// Prepare runs before an attempt's first record is encoded. It may be nil.
+	Prepare func(context.Context) error
+	// Probe makes a request without records, to clear a [Suspected] verdict. It may be nil.
+	Probe func(context.Context, Target) error
+}
+
+// Sink is a [sinks.Sink] but for Destination. A kind embeds it.
+type Sink struct {
+	config  Config
+	options *Options
+	id      sinks.Identity
+	open    bool
+
+	progress progress
+	trust    trust
+	chunks   sync.Pool
+}
+
+// New returns a sink that is not open.
+func New(c Config) *Sink { return &Sink{config: c, options: c.Client.options} }
+
+// Open implements [sinks.Sink]. It contacts nobody.
+func (s *Sink) Open(_ context.Context, id sinks.Identity) error {
+	s.id, s.open = id, true
+	return nil
+}
+
+// Identity returns that of the last Open.
+func (s *Sink) Identity() *sinks.Identity { return &s.id }
+
+// Close implements [sinks.Sink]. The progress of an unfinished batch is kept.
+func (s *Sink) Close() error {
+	s.open = false
+	s.config.Client.Close()
+	return nil
+}
+
+// Deliver implements [sinks.Sink].
+func (s *Sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) error {
+	if !s.open {
+		return sinks.ErrNotOpen
+	}
+	if err := s.id.CheckBatch(&b); err != nil {
+		return err
+	}
+	if s.progress.turnTo(b.ID) && b.DropsRefused {
+		s.trust.lose()
+	}
+	a := &attempt{sink: s, batch: &b}
+	refused, err := a.run(ctx)
+	if a.doubted.Load() || a.refusals.tooMany {
+		s.progress.forgetRejections(s.config.Replaces)
+	}
+	if err != nil {
+		return err
+	}
+	if err := settle(ctx, refused); err != nil {
+		// The operator may cure the cause at the server.
+		s.progress.forgetRejections(s.config.Replaces)
+		return err
+	}
+	if a.halted.Load() {
+		return errors.New("settle has passed a refusal of a batch that blocks, so the batch is incomplete")
+	}
+	s.progress = progress{}
+	return nil
+}
+
+// Preview implements [sinks.Previewer].
+func (s *Sink) Preview(context.Context) (sinks.Preview, error) {
+	rows := s.config.Rows
+	rows.List = nil
+	line := func(dst []byte, row *sinks.Row) ([]byte, error) {
+		out, _, err := s.config.Protocol.Encode(dst, row, sinks.Slot{})
+		return out, err
+	}
+	return sinks.Preview{Mapper: s.config.Mapper, Rows: &rows, Line: line, Caveat: "the server was not asked, and may reject more"}, nil
+}
