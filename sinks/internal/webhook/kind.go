@@ -1,0 +1,134 @@
+// Package webhook is the kind http. It sends records to any URL, at least once. Package bulk does
+// the delivery.
+package webhook
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/httplogin"
+	"forebay/sinks/lines"
+)
+
+// Kind describes the http sink.
+func Kind() sinks.Kind {
+	return sinks.Kind{
+		Name: "http", Aliases: []string{"webhook", "https", "http_client", "rest"},
+		Guarantee: sinks.AtLeastOnce, TakesRuns: true, WritesFirst: true,
+		Defaults: func() sinks.Settings { return defaults() }, Example: example,
+	}
+}
+
+const example = `[sinks.hook.http]
+url    = "https://api.example.com/events"
+format = "jsonl"  # jsonl, array, or single for one request per record
+# token = "${env:API_TOKEN}"
+`
+
+// format says how records share a request.
+type format string
+
+const (
+	jsonl  format = "jsonl"
+	array  format = "array"
+	single format = "single"
+)
+
+// content says what is sent of a record.
+type content string
+
+const (
+	document    content = "json"
+	wholeRecord content = "record"
+	raw         content = "raw"
+)
+
+// Settings is the table [sinks.NAME.http].
+type Settings struct {
+	// URL is a secret, because that of a webhook often is its login. It may have placeholders.
+	URL     setting.Secret `toml:"url" since:"0.4"`
+	Method  string         `toml:"method" since:"0.4"`
+	Format  format         `toml:"format" since:"0.4"`
+	Content content        `toml:"content" since:"0.4"`
+	// Encoding is that of a whole record's key, value and headers.
+	Encoding lines.Encoding `toml:"encoding" since:"0.4"`
+	// RefuseOn lists the statuses that always blame a record.
+	RefuseOn []int `toml:"refuseOn,omitempty" since:"0.4"`
+	bulk.Options
+}
+
+func defaults() *Settings {
+	return &Settings{Method: http.MethodPost, Format: jsonl, Content: document, Encoding: lines.UTF8, Options: bulk.Defaults(1<<20, 10_000)}
+}
+
+// split cuts the URL before its path or query.
+func (s *Settings) split() (server, path string) {
+	scheme, host, _ := strings.Cut(string(s.URL), "://")
+	if at := strings.IndexAny(host, "/?#"); at >= 0 {
+		host, path = host[:at], host[at:]
+	}
+	return strings.ToLower(scheme + "://" + host), path
+}
+
+// Validate implements [sinks.Settings].
+func (s *Settings) Validate(_ sinks.Setup, report setting.Report) {
+	const sample = `"https://api.example.com/events"`
+	setting.Required(report, "url", s.URL, sample)
+	server, path := s.split()
+	switch t, _ := bulk.Split(string(s.URL)); { // Check reports the braces
+	case strings.ContainsAny(server, "{}"):
+		report("url", "takes placeholders only after the host, so that no record chooses who gets the login")
+	case strings.ContainsAny(path, "# "):
+		report("url", "has a space or #: write %%20 or %%23")
+	default:
+		httplogin.ValidateURL(report, "url", t.With("x"), sample)
+	}
+	setting.OneOf(report, "method", strings.ToUpper(s.Method), http.MethodPost, http.MethodPut, http.MethodPatch)
+	setting.OneOf(report, "format", s.Format, jsonl, array, single)
+	setting.OneOf(report, "content", s.Content, document, wholeRecord, raw)
+	setting.OneOf(report, "encoding", s.Encoding, lines.Base64, lines.UTF8, lines.JSON)
+	if s.Content == raw && s.Format == array {
+		report("content", `raw values make no JSON array: set format to "jsonl" or "single"`)
+	}
+	if s.Content != wholeRecord && s.Encoding != lines.UTF8 {
+		report("encoding", `has an effect only with content = "record": leave it out`)
+	}
+	never := []int{http.StatusUnauthorized, http.StatusProxyAuthRequired, http.StatusRequestTimeout, http.StatusTooManyRequests}
+	for _, code := range s.RefuseOn {
+		if code/100 != 4 || slices.Contains(never, code) {
+			report("refuseOn", "%d says nothing about a record: want a status from 400 to 499, other than %v", code, never)
+		}
+	}
+	s.ValidateOptions(report, server)
+}
+
+// Place implements [sinks.Settings].
+func (s *Settings) Place() sinks.Place { return sinks.Place{Key: "url", Shared: true} }
+
+// destination has a digest in place of the path.
+func (s *Settings) destination() string {
+	server, path := s.split()
+	if !strings.HasPrefix(server, "http") || strings.Contains(server, "@") {
+		return "" // Validate reports that
+	}
+	return fmt.Sprintf("%s/#%.6x", server, sha256.Sum256([]byte(path)))
+}
+
+// NamedColumns implements [sinks.ColumnSettings].
+func (s *Settings) NamedColumns() []string { return bulk.NamedColumns(string(s.URL)) }
+
+// WithColumnsOf implements [sinks.ColumnSettings].
+func (s *Settings) WithColumnsOf(sinks.Settings) sinks.Settings { return s }
+
+// Check implements [sinks.Settings].
+func (s *Settings) Check(_ context.Context, env sinks.Env) (string, error) {
+	_, err := s.New(env)
+	return s.destination(), err
+}

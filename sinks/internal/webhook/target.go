@@ -1,0 +1,128 @@
+package webhook
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"forebay/sinks"
+	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/httplogin"
+)
+
+const (
+	// headerPrefix begins the name of a column that sets one header.
+	headerPrefix = "header."
+	// maxTarget bounds the path and the headers of a record together. Few servers take more.
+	maxTarget = 16 << 10
+)
+
+// router finds the path and the headers of a row.
+type router struct {
+	path bulk.Template
+	// headers has each name in Text.
+	headers []bulk.Part
+
+	last       bulk.Target
+	text, part []byte
+}
+
+func newRouter(s *Settings, m sinks.Mapper) (r *router, err error) {
+	r = new(router)
+	_, path := s.split()
+	if r.path, err = bulk.Parse(path, m); err != nil {
+		return nil, &sinks.SettingError{Key: "url", Err: err}
+	}
+	for i := range r.path { // net/url would otherwise escape the whole path anew
+		r.path[i].Text = escapeOdd(r.path[i].Text)
+	}
+	for _, column := range sinks.Columns(m) {
+		name, isHeader := strings.CutPrefix(column, headerPrefix)
+		if !isHeader {
+			continue
+		}
+		if !httplogin.IsHeaderName(name) || s.Sets(name) {
+			return nil, fmt.Errorf("the mapping's column %q names no header that a record may set", column)
+		}
+		source, err := bulk.ColumnSource(m, column)
+		if err != nil {
+			return nil, err
+		}
+		r.headers = append(r.headers, bulk.Part{Text: name, Name: column, Source: source})
+	}
+	return r, nil
+}
+
+// escapeOdd escapes the bytes that no URL may hold.
+func escapeOdd(text string) string {
+	var out []byte
+	for _, c := range []byte(text) {
+		if c >= 0x7f || strings.IndexByte("\"<>\\^`|", c) >= 0 {
+			out = fmt.Appendf(out, "%%%02X", c)
+		} else {
+			out = append(out, c)
+		}
+	}
+	return string(out)
+}
+
+// targetOf allocates only if the target differs from the last.
+func (r *router) targetOf(row *sinks.Row) (bulk.Target, error) {
+	r.text = r.text[:0]
+	if err := r.addPath(row); err != nil {
+		return r.last, fmt.Errorf("url: %w", err)
+	}
+	end := len(r.text)
+	if err := r.addHeaders(row); err != nil {
+		return r.last, err
+	}
+	if len(r.text) > maxTarget {
+		return r.last, fmt.Errorf("the URL and the headers have more than %d bytes", maxTarget)
+	}
+	if path, headers := r.text[:end], r.text[end:]; string(path) != r.last.Path || string(headers) != r.last.Headers {
+		r.last = bulk.Target{Path: string(path), Headers: string(headers)}
+	}
+	return r.last, nil
+}
+
+func (r *router) addPath(row *sinks.Row) (err error) {
+	for _, part := range r.path {
+		if r.text = append(r.text, part.Text...); part.Source == nil {
+			break
+		}
+		if r.part, err = part.Source(r.part[:0], row); err != nil {
+			return err
+		}
+		if inPath := bytes.IndexByte(r.text, '?') < 0; inPath && len(r.part) <= 2 && len(bytes.Trim(r.part, ".")) == 0 {
+			return fmt.Errorf("{%s} is empty or only dots, which would name another path", part.Name)
+		}
+		r.text = append(r.text, strings.ReplaceAll(url.QueryEscape(string(r.part)), "+", "%20")...)
+	}
+	return nil
+}
+
+// addHeaders adds a line for each header that has a value.
+func (r *router) addHeaders(row *sinks.Row) (err error) {
+	for _, h := range r.headers {
+		switch r.part, err = h.Source(r.part[:0], row); {
+		case errors.Is(err, bulk.ErrNil):
+		case err != nil:
+			return err
+		case bytes.ContainsFunc(r.part, func(c rune) bool { return c < ' ' || c == 0x7f }) || len(bytes.Trim(r.part, " ")) < len(r.part):
+			return fmt.Errorf("column %q has a control character or a space at an end, which no header carries: use trim or toBase64", h.Name)
+		default:
+			r.text = fmt.Appendf(r.text, "%s: %s\n", h.Text, r.part)
+		}
+	}
+	return nil
+}
+
+func setHeaders(header http.Header, target bulk.Target) {
+	for line := range strings.Lines(target.Headers) {
+		name, value, _ := strings.Cut(line[:len(line)-1], ": ")
+		header.Set(name, value)
+	}
+}
