@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -23,7 +22,7 @@ const (
 // and keeps its objects in memory.
 func FakeGCS(tb testing.TB) *Server {
 	tb.Helper()
-	program := emulator(tb, "gcs/bin/fake-gcs-server")
+	program := installedBy(tb, "emulators", "gcs/bin/fake-gcs-server")
 	s := newServer(tb, Options{})
 	check(tb, os.MkdirAll(s.Dir+"/seed/lake", 0o755))
 	s.command = []string{
@@ -39,7 +38,7 @@ func FakeGCS(tb testing.TB) *Server {
 // recent writes.
 func Azurite(tb testing.TB) *Server {
 	tb.Helper()
-	script := emulator(tb, "azurite/node_modules/.bin/azurite-blob")
+	script := installedBy(tb, "emulators", "azurite/node_modules/.bin/azurite-blob")
 	s := newServer(tb, Options{})
 	s.env = []string{"AZURITE_ACCOUNTS=" + AzureAccount + ":" + AzureKey}
 	s.command = []string{
@@ -76,14 +75,4 @@ func makeContainer(tb testing.TB, addr string) {
 	if answer.StatusCode != http.StatusCreated {
 		tb.Fatalf("making a container in Azurite: %s", answer.Status)
 	}
-}
-
-func emulator(tb testing.TB, path string) string {
-	tb.Helper()
-	Needed(tb, filepath.Base(path))
-	path = Installed(path)
-	if _, err := os.Stat(path); err != nil {
-		tb.Fatalf("%s is set, but %v: run .ci/install-emulators", Require, err)
-	}
-	return path
 }

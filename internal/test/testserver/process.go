@@ -71,6 +71,17 @@ func Installed(path ...string) string {
 	return filepath.Join(home, filepath.Join(path...))
 }
 
+// installedBy is Installed for a path that the script .ci/install-NAME makes.
+func installedBy(tb testing.TB, name, path string) string {
+	tb.Helper()
+	Needed(tb, filepath.Base(path))
+	path = Installed(path)
+	if _, err := os.Stat(path); err != nil {
+		tb.Fatalf("%s is set, but %v: run .ci/install-%s", Require, err, name)
+	}
+	return path
+}
+
 // Program finds a program in the folders that match the patterns, then in those of
 // `.ci/servers`, then on the path.
 func Program(tb testing.TB, name string, patterns ...string) string {

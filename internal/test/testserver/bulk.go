@@ -1,0 +1,91 @@
+package testserver
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"forebay/internal/base/loopback"
+)
+
+// OpenSearch starts one node on plain HTTP, without logins. It takes requests of up to 32 MiB.
+func OpenSearch(tb testing.TB) *Server {
+	tb.Helper()
+	home := installedBy(tb, "bulk", "opensearch")
+	s := newServer(tb, Options{})
+	peers, err := loopback.Free()
+	check(tb, err)
+	check(tb, s.run(tb.Context(), "cp", "-r", home+"/libexec/opensearch/config", "conf"))
+	options, err := os.ReadFile(s.Dir + "/conf/jvm.options")
+	check(tb, err)
+	check(tb, os.WriteFile(s.Dir+"/conf/jvm.options", []byte(strings.ReplaceAll(string(options), "logs/", s.Dir+"/")), 0o644))
+	s.env = []string{"OPENSEARCH_JAVA_HOME=" + home + "/lib/jvm", "OPENSEARCH_PATH_CONF=" + s.Dir + "/conf", "OPENSEARCH_TMPDIR=" + s.Dir}
+	s.command = []string{
+		home + "/libexec/opensearch/bin/opensearch", "-Epath.data=" + s.Dir + "/data", "-Epath.logs=" + s.Dir + "/logs",
+		"-Enetwork.host=127.0.0.1", "-Ehttp.port=" + s.port(), "-Etransport.port=" + peers[strings.LastIndex(peers, ":")+1:],
+		"-Ediscovery.type=single-node", "-Ecluster.routing.allocation.disk.threshold_enabled=false", "-Ehttp.max_content_length=32mb",
+	}
+	s.ready = func(ctx context.Context) error {
+		return answersOK(ctx, "http://"+s.Addr+"/_cluster/health?wait_for_status=yellow&timeout=1s")
+	}
+	s.Boot()
+	return s
+}
+
+//go:embed chdb_front.py
+var chdbFront string
+
+// ChDB starts a current engine of ClickHouse. Its HTTP interface is an imitation.
+func ChDB(tb testing.TB) *Server {
+	tb.Helper()
+	library := installedBy(tb, "bulk", "chdb")
+	s := newServer(tb, Options{})
+	s.env = []string{"PYTHONPATH=" + library, "TZ=America/New_York"}
+	s.bootClickHouse(Program(tb, "python3", "/usr/bin"), "-c", chdbFront, s.port())
+	return s
+}
+
+// ClickHouse starts Debian's server, which is of 2018. The user "default" needs no password.
+func ClickHouse(tb testing.TB) *Server {
+	tb.Helper()
+	program := Program(tb, "clickhouse-server", "/usr/sbin")
+	s := newServer(tb, Options{})
+	check(tb, os.WriteFile(s.Dir+"/config.xml", fmt.Appendf(nil, `<yandex>
+<logger><level>warning</level><console>true</console></logger>
+<listen_host>127.0.0.1</listen_host><http_port>%s</http_port><path>%s/data/</path>
+<mark_cache_size>67108864</mark_cache_size><timezone>America/New_York</timezone>
+<profiles><default/></profiles><quotas><default/></quotas>
+<users><default><password/><networks><ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota></default></users>
+</yandex>`, s.port(), s.Dir), 0o644))
+	s.bootClickHouse(program, "--config-file="+s.Dir+"/config.xml")
+	return s
+}
+
+func (s *Server) bootClickHouse(command ...string) {
+	s.tb.Helper()
+	s.command = command
+	s.ready = func(ctx context.Context) error { return answersOK(ctx, "http://"+s.Addr+"/?query=SELECT+1") }
+	s.Boot()
+}
+
+// Call makes an HTTP request that must succeed, and returns the answer.
+func (s *Server) Call(tb testing.TB, method, path, body string) []byte {
+	tb.Helper()
+	request, err := http.NewRequestWithContext(tb.Context(), method, "http://"+s.Addr+path, strings.NewReader(body))
+	check(tb, err)
+	request.Close = true
+	request.Header.Set("Content-Type", "application/json")
+	answer, err := http.DefaultClient.Do(request)
+	check(tb, err)
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	if err != nil || answer.StatusCode/100 != 2 {
+		tb.Fatalf("%s %s %.300s: %s, %v: %.1000s", method, path, body, answer.Status, err, text)
+	}
+	return text
+}
