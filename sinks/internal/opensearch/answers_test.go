@@ -1,0 +1,75 @@
+package opensearch
+
+import (
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"forebay/sinks/internal/bulk/bulktest"
+)
+
+// scripted gives these lists of items in turn, and reports the verbs of each request.
+func scripted(t *testing.T, answers ...string) (*Settings, chan string) {
+	s, asked := defaults(), make(chan string, 9)
+	s.Index, s.URL = "i", bulktest.Serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		asked <- strings.Join(regexp.MustCompile(`\b(index|delete)\b`).FindAllString(string(body), -1), " ")
+		_, _ = io.WriteString(w, `{"items":[`+answers[len(asked)-1]+`]}`)
+	})
+	return s, asked
+}
+
+const (
+	written = `{"index":{"_index":"i","status":201}}`
+	deleted = `{"delete":{"_index":"i","status":200}}`
+	busy    = `{"index":{"_index":"i","status":429,"error":{"type":"es_rejected_execution_exception"}}}`
+	unfit   = `{"index":{"_index":"i","status":400,"error":{"type":"document_parsing_exception","reason":"no long"}}}`
+)
+
+// HARD-CASES 127.
+func TestOnlyBusyRecordsAndLaterDeletesComeAgain(t *testing.T) {
+	s, asked := scripted(t, strings.Join([]string{deleted, busy, written, unfit, deleted}, ","), written+","+deleted)
+	s.Key, s.DeleteOnNil = []string{"id"}, true
+	b := bulktest.Batch(1, "nil 1", `{"id":2}`, `{"id":3}`, `{"id":4}`, "nil 2")
+	bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, bulktest.Refused{3: "no long"})
+	bulktest.Equal(t, "requests", []string{<-asked, <-asked}, []string{"delete index index index delete", "index delete"})
+}
+
+func TestAnOddAnswerIsNoSuccess(t *testing.T) {
+	s, _ := scripted(t, "", "<html>", "{}")
+	sink := bulktest.Open(t, s, nil)
+	for _, words := range []string{"check the url", "check the url", "status 0"} {
+		bulktest.Waits(t, sink, bulktest.Batch(1, "{}"), words)
+	}
+}
+
+func TestAnotherServerTakesOver(t *testing.T) {
+	s, asked := scripted(t, written)
+	s.FallbackURLs, s.URL = []string{s.URL}, bulktest.Serve(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	bulktest.Deliver(t, bulktest.Open(t, s, nil), bulktest.Batch(1, "{}"), nil)
+	bulktest.Equal(t, "request", <-asked, "index")
+}
+
+func TestBadSettings(t *testing.T) {
+	for want, change := range map[string]func(*Settings){
+		"url: wants a URL":    func(s *Settings) { s.URL = "localhost:9200" },
+		"is in lower case":    func(s *Settings) { s.Index = "Logs" },
+		"write {day}":         func(s *Settings) { s.Index = "logs-%m" },
+		"needs key":           func(s *Settings) { s.DeleteOnNil = true },
+		`set fields = "json"`: func(s *Settings) { s.Key = []string{"id"} },
+		"must be 1 with key":  func(s *Settings) { s.Key, s.InFlight = []string{"id"}, 2 },
+	} {
+		s := defaults()
+		s.URL, s.Index = "http://localhost:9200", "logs"
+		change(s)
+		if got := bulktest.Problems(t, s, nil); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
