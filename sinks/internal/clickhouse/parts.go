@@ -1,0 +1,62 @@
+package clickhouse
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/byname"
+)
+
+// appendParts converts each part of an array, a map or a tuple like a column.
+func (w *writer) appendParts(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
+	if k.form == list || k.form == tuple && len(k.names) < len(k.parts) {
+		return w.appendList(dst, k, r, v)
+	}
+	fields, err := w.scanner.Object(nil, v.Bytes)
+	if err != nil {
+		return nil, errors.New("the value is no object")
+	}
+	dst = append(dst, '{')
+	for i := range fields {
+		f := &fields[i]
+		dst = separate(dst)
+		part, start := k.parts[len(k.parts)-1], len(dst)
+		if k.form == tuple {
+			at := byname.LookUp(k.names, string(f.Name))
+			if at < 0 {
+				return nil, fmt.Errorf("it has no member %s", bulk.Quote(string(f.Name)))
+			}
+			dst, part = typed.AppendQuoted(dst, []byte(k.names[at])), k.parts[at]
+		} else if dst, err = w.append(dst, k.parts[0], r, &typed.Value{Class: typed.Text, Bytes: f.Name}); err != nil {
+			return nil, fmt.Errorf("a key: %w", err)
+		} else if dst[start] != '"' {
+			dst = append(slices.Insert(dst, start, '"'), '"')
+		}
+		f.Connect = v.Connect
+		if dst, err = w.append(append(dst, ':'), part, r, &f.Value); err != nil {
+			return nil, fmt.Errorf("at %s: %w", bulk.Quote(string(f.Name)), err)
+		}
+	}
+	return append(dst, '}'), nil
+}
+
+func (w *writer) appendList(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
+	items, err := w.scanner.List(nil, v.Bytes)
+	if err != nil {
+		return nil, errors.New("the value is no list")
+	}
+	if k.form == tuple && len(items) != len(k.parts) {
+		return nil, fmt.Errorf("the list has %d elements, want %d", len(items), len(k.parts))
+	}
+	dst = append(dst, '[')
+	for i := range items {
+		items[i].Connect = v.Connect
+		if dst, err = w.append(separate(dst), k.parts[i%len(k.parts)], r, &items[i]); err != nil {
+			return nil, fmt.Errorf("at index %d: %w", i, err)
+		}
+	}
+	return append(dst, ']'), nil
+}

@@ -1,0 +1,155 @@
+package clickhouse
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"forebay/sinks"
+	"forebay/sinks/internal/bulk"
+	"forebay/sinks/mapping"
+)
+
+// studyEvery is how long the server's settings and the table's engine count as unchanged.
+const studyEvery = 30 * time.Second
+
+type sink struct {
+	*bulk.Sink
+	server server
+	mapper sinks.Mapper
+
+	abilities abilities
+	studied   time.Time
+	notices   atomic.Pointer[[]string]
+	// table is nil between attempts.
+	table *table
+}
+
+// New implements [sinks.Settings].
+func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
+	client, err := bulk.NewClient(&s.Options, s.Servers(), env)
+	if err != nil {
+		return nil, err
+	}
+	k := &sink{server: server{client, s}, mapper: env.Mapper}
+	k.Sink = bulk.New(bulk.Config{Client: client, Protocol: k, Mapper: env.Mapper, Rows: sinks.Rows{ColumnsOnly: true}, Prepare: k.prepare})
+	return k, nil
+}
+
+// Destination implements [sinks.Sink].
+func (k *sink) Destination() string { return k.server.settings.destination() }
+
+// Open implements [sinks.Sink]. It asks the server, so that its warnings come before any record.
+func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
+	k.studied = time.Time{}
+	if _, err := k.study(ctx); err != nil {
+		return err
+	}
+	return k.Sink.Open(ctx, id)
+}
+
+// study returns the table's columns, and brings the notices up to date.
+func (k *sink) study(ctx context.Context) ([]fact, error) {
+	columns, err := k.server.describe(ctx)
+	if err != nil || time.Since(k.studied) < studyEvery {
+		return columns, err
+	}
+	if k.abilities, err = k.server.abilities(ctx); err != nil {
+		return nil, err
+	}
+	repeats := "the server is too old for tokens. Upgrade it"
+	if k.abilities.tokens {
+		if repeats, err = k.server.whyRepeats(ctx); err != nil {
+			repeats = "whether it heeds tokens is unknown. Let the user read system.tables and system.merge_tree_settings"
+		}
+	}
+	var notices []string
+	if repeats != "" {
+		notices = append(notices, fmt.Sprintf("after a crash or a timeout, the table %s can get rows twice: %s", k.server.settings.Table, repeats))
+	}
+	if hidesDeletes(k.mapper, columns) {
+		notices = append(notices, fmt.Sprintf("in the table %s, a delete looks like any other row: add a column %s String", k.server.settings.Table, sinks.OpColumn))
+	}
+	k.notices.Store(&notices)
+	k.studied = time.Now()
+	return columns, nil
+}
+
+// hidesDeletes tells whether the rows are change events, and no column gets their operation.
+func hidesDeletes(m sinks.Mapper, columns []fact) bool {
+	program, ok := m.(*mapping.Program)
+	if !ok || !program.GivesChanges() || slices.ContainsFunc(columns, func(c fact) bool { return c.Name == sinks.OpColumn }) {
+		return false
+	}
+	config := sinks.Mapping{Unwrap: "debezium"}
+	for i, name := range program.Columns() {
+		config.Columns = append(config.Columns, sinks.Column{Name: name, Value: program.Expression(i)})
+	}
+	return mapping.HidesDeletes(&config)
+}
+
+// Notices implements [sinks.Notifier].
+func (k *sink) Notices() []string {
+	if notices := k.notices.Load(); notices != nil {
+		return *notices
+	}
+	return nil
+}
+
+// prepare reads the columns for each attempt, so that a new one is filled at once.
+func (k *sink) prepare(ctx context.Context) error {
+	columns, err := k.study(ctx)
+	if err == nil {
+		k.table, err = newTable(columns, k.mapper, k.server.settings.Nulls, k.abilities.defaults)
+	}
+	return err
+}
+
+// Deliver implements [sinks.Sink].
+func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) error {
+	defer func() { k.table = nil }()
+	return k.Sink.Deliver(ctx, b, func(settling context.Context, refused []sinks.Refusal) error {
+		if k.table != nil {
+			k.table.watch.Report(ctx)
+		}
+		return settle(settling, refused)
+	})
+}
+
+// Encode implements [bulk.Protocol].
+func (k *sink) Encode(dst []byte, row *sinks.Row, _ sinks.Slot) ([]byte, bulk.Target, error) {
+	out, err := k.table.appendRow(dst, row)
+	return out, bulk.Target{}, err
+}
+
+// Send implements [bulk.Protocol].
+func (k *sink) Send(ctx context.Context, p *bulk.Piece) error {
+	name, _ := k.server.table()
+	parameters := maps.Clone(k.abilities.parameters)
+	parameters.Set("query", "INSERT INTO "+name+k.table.list+" FORMAT JSONEachRow")
+	if k.abilities.tokens {
+		parameters.Set(tokenSetting, p.Key())
+	}
+	answer, err := k.server.client.Do(ctx, bulk.Request{Method: http.MethodPost, Path: "/?" + parameters.Encode(), Body: p.Body()})
+	if text := strings.TrimSpace(string(answer)); text != "" { // an error can follow the status 200
+		return fmt.Errorf("the server answers an INSERT with %s", bulk.Quote(text))
+	}
+	return judge(err)
+}
+
+// Preview implements [sinks.Previewer].
+func (k *sink) Preview(ctx context.Context) (sinks.Preview, error) {
+	preview, err := k.Sink.Preview(ctx)
+	documents := bulk.NewDocuments(k.mapper)
+	preview.Caveat = "the server was not asked, so the table's columns and types play no part"
+	preview.Line = func(dst []byte, row *sinks.Row) ([]byte, error) {
+		out, err := documents.Append(dst, row)
+		return append(out, '\n'), err
+	}
+	return preview, err
+}

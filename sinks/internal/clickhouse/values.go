@@ -1,0 +1,167 @@
+package clickhouse
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
+	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/envelope"
+)
+
+var (
+	errNull  = errors.New(`the value is null: make the type Nullable, or set nulls = "default"`)
+	errRange = errors.New("the value is outside the type's range")
+)
+
+// writer spells values so that the server reads them as they were meant. Left alone, the server
+// stores 300 in a UInt8 as 44, and clamps times.
+type writer struct {
+	nulls   nulls
+	scanner jsonscan.Scanner
+}
+
+// append may change v. An error refuses the record.
+func (w *writer) append(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
+	switch {
+	case v.Class == typed.Unchanged:
+		return nil, bulk.ErrUnchanged
+	case v.IsNil() && !k.nullable && w.nulls == refuseNulls:
+		return nil, errNull
+	case v.IsNil():
+		return append(dst, "null"...), nil
+	case k.form == asIs:
+		return envelope.AppendJSON(dst, v), nil
+	case k.form == moment:
+		return appendMoment(dst, k, r, v)
+	case k.form == text && (v.Class == typed.Text || v.Class == typed.Bytes): // any bytes will do
+	default:
+		connect := v.Connect
+		if err := typed.Convert(&k.Type, r, v); err != nil {
+			return nil, err
+		}
+		v.Connect = connect // for the parts
+	}
+	switch k.form {
+	case list, dictionary, tuple:
+		return w.appendParts(dst, k, r, v)
+	case scalar, wide:
+		return appendNumber(dst, k, v)
+	case date:
+		if v.Int < k.first || v.Int > k.last {
+			return nil, errRange
+		}
+		return envelope.AppendJSON(dst, v), nil
+	}
+	return appendText(dst, k, v.Bytes)
+}
+
+func appendNumber(dst []byte, k *kind, v *typed.Value) ([]byte, error) {
+	switch {
+	case v.Class == typed.Float && (math.IsNaN(v.Float) || math.IsInf(v.Float, 0)):
+		return strconv.AppendQuote(dst, strings.ToLower(strings.TrimPrefix(fmt.Sprint(v.Float), "+"))), nil
+	case v.Class == typed.Float && k.Bits == 32:
+		return strconv.AppendFloat(dst, v.Float, 'g', -1, 32), nil
+	case v.Class == typed.Float:
+		return strconv.AppendFloat(dst, v.Float, 'g', -1, 64), nil
+	case v.Class != typed.Decimal:
+		return v.AppendText(dst), nil
+	}
+	_, fraction, _ := bytes.Cut(v.Bytes, []byte("."))
+	if k.form == scalar && len(fraction) <= k.Places && !bytes.ContainsAny(v.Bytes, "eE") {
+		return bulk.AppendNumber(dst, v.Bytes), nil
+	}
+	n, ok := new(big.Rat).SetString(string(v.Bytes))
+	if !ok || k.form == wide && (n.Num().Cmp(k.least) < 0 || n.Num().Cmp(k.most) > 0) {
+		return nil, errRange
+	}
+	return append(dst, n.FloatString(k.Places)...), nil
+}
+
+func appendText(dst []byte, k *kind, value []byte) ([]byte, error) {
+	switch k.form {
+	case enum:
+		for _, first := range [...]int{0, 1} { // names come before numbers
+			for i := first; i < len(k.names); i += 2 {
+				if k.names[i] == string(value) {
+					return typed.AppendQuoted(dst, []byte(k.names[i-first])), nil
+				}
+			}
+		}
+		return nil, errors.New("the value is none of its members")
+	case uuid:
+		id, ok := typed.ParseUUID(value)
+		if !ok {
+			return nil, errors.New("the value is no UUID")
+		}
+		if len(value) == 2*len(id) {
+			return fmt.Appendf(dst, `"%s-%s-%s-%s-%s"`, value[:8], value[8:12], value[12:16], value[16:20], value[20:]), nil
+		}
+	case address:
+		if ip, err := netip.ParseAddr(string(value)); err != nil || ip.Zone() != "" || k.SQL == "IPv4" && !ip.Is4() {
+			return nil, errors.New("the value is no such address")
+		}
+	default:
+		if k.size > 0 && len(value) > k.size {
+			return nil, fmt.Errorf("the value has %d bytes", len(value))
+		}
+	}
+	return typed.AppendQuoted(dst, value), nil
+}
+
+// appendMoment writes a time that no zone of the server or the column can shift.
+func appendMoment(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
+	var nanos int64
+	if k.size > 6 {
+		nanos = nanosOf(v, r.Unit)
+	}
+	if err := typed.Convert(&k.Type, r, v); err != nil {
+		return nil, err
+	}
+	at := v.Time().Add(time.Duration(nanos)).Truncate(time.Duration(math.Pow10(9 - k.size)))
+	seconds := at.Unix()
+	switch {
+	case seconds < k.first || seconds > k.last:
+		return nil, errRange
+	case k.first == 0: // DateTime
+		return strconv.AppendInt(dst, seconds, 10), nil
+	case seconds < 1e9 || seconds >= 1e10: // only ten digits surely count as seconds
+		return append(at.AppendFormat(append(dst, '"'), time.RFC3339Nano), '"'), nil
+	}
+	dst = strconv.AppendInt(append(dst, '"'), seconds, 10)
+	if point := len(dst); k.size > 0 {
+		dst = strconv.AppendInt(dst, 1e9+int64(at.Nanosecond()), 10)[:point+1+k.size]
+		dst[point] = '.'
+	}
+	return append(dst, '"'), nil
+}
+
+// nanosOf returns the nanoseconds beyond the microsecond, which [typed.Convert] drops.
+func nanosOf(v *typed.Value, unit typed.Unit) (nanos int64) {
+	spelled := v.AppendText(make([]byte, 0, 40))
+	if typed.IsNumeral(spelled) {
+		places := 3 * slices.Index([]typed.Unit{typed.Nanos, typed.Micros, typed.Millis, typed.Seconds}, unit)
+		if high, low, ok := typed.Unscaled(spelled, max(0, places)); ok && high == 0 && places >= 0 {
+			return int64(low % 1000)
+		}
+		return 0
+	}
+	if point := bytes.IndexAny(spelled, ".,"); point >= 0 {
+		for i, c := range spelled[point+1:] {
+			if c < '0' || c > '9' || i == 9 {
+				break
+			}
+			nanos += int64(c-'0') * int64(math.Pow10(8-i))
+		}
+	}
+	return nanos % 1000
+}
