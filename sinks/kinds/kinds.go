@@ -11,9 +11,12 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/file"
 	"forebay/sinks/internal/azure"
+	"forebay/sinks/internal/clickhouse"
 	"forebay/sinks/internal/gcs"
 	"forebay/sinks/internal/hdfs"
 	"forebay/sinks/internal/iceberg"
+	"forebay/sinks/internal/opensearch"
+	"forebay/sinks/internal/webhook"
 	"forebay/sinks/kafka"
 	"forebay/sinks/mysql"
 	"forebay/sinks/postgres"
@@ -36,17 +39,17 @@ func All() []sinks.Kind {
 		gcs.Kind(),
 		azure.Kind(),
 		iceberg.Kind(),
+		webhook.Kind(),
+		opensearch.Kind(),
+		clickhouse.Kind(),
 		stdout.Kind(),
 	}
 }
 
-// Planned names the kinds that a user may expect. If [All] lacks one of them, the configuration
-// says "not in this version" instead of "unknown key".
-func Planned() []string {
-	return []string{
-		"clickhouse", "opensearch", "webhook",
-	}
-}
+// Planned returns nothing.
+//
+// Deprecated: [All] has every kind that was planned.
+func Planned() []string { return nil }
 
 // Find looks a kind up by its name, or else by the name that another tool has for it.
 func Find(name string) (sinks.Kind, bool) {

@@ -78,10 +78,12 @@ func configurationKeys() []string {
 	return keys
 }
 
-// hasShortForm reports whether the key also exists in [receiver.kafka], or in the sink of a store.
-// One reference entry then covers both.
+// hasShortForm reports whether the key also exists in [receiver.kafka], or in another kind of sink
+// with the same meaning. One reference entry then covers both.
 func hasShortForm(key string) bool {
-	return regexp.MustCompile(`^(receivers\.NAME\.kafka|sinks\.NAME\.iceberg\.(s3|hdfs|gcs|azure))\.`).MatchString(key)
+	return regexp.MustCompile(`^(receivers\.NAME\.kafka|sinks\.NAME\.iceberg\.(s3|hdfs|gcs|azure))\.` +
+		`|\.(http|opensearch|clickhouse)\.(oauth|sigv4)\.|^sinks\.NAME\.(http|opensearch|clickhouse)\.tls\.` +
+		`|\.(opensearch|clickhouse)\.(max\w+|inFlight|requestTimeout|compression|headers|user|password|token)$`).MatchString(key)
 }
 
 // commandPaths returns the commands that do something, such as "forebay wal ls". The shells

@@ -4,13 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"forebay/internal/base/setting"
-	"forebay/sinks/kinds"
 )
 
 // decoder fills a Config from the output of the TOML parser. It goes on after a problem, so that
@@ -27,14 +25,6 @@ type decoder struct {
 	// These count the bytes and the list elements that all references have given.
 	expandedBytes  Size
 	expandedValues int
-}
-
-var sinkTable = regexp.MustCompile(`^sinks\.[^.]+$`)
-
-// planned tells whether a later version is meant to have this kind of sink.
-func planned(key string) bool {
-	table := parent(key)
-	return sinkTable.MatchString(table) && slices.Contains(kinds.Planned(), strings.TrimPrefix(key, table+"."))
 }
 
 // decode sets target, a part of the Config, from a TOML value.
@@ -203,8 +193,6 @@ func (d *decoder) decodeTable(key string, table map[string]any, fields []field) 
 			return
 		case known:
 			d.decode(full, table[name], target)
-		case planned(full):
-			d.add(full, "not in this version of Forebay")
 		default:
 			d.add(full, "%v%s", errUnknownKey, d.kinds.advice(key, name, table[name], slices.Sorted(maps.Keys(targets))))
 		}

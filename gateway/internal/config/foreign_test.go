@@ -65,7 +65,7 @@ func TestWordsOfOtherToolsLeadOn(t *testing.T) {
 		"[kafka]\nx = 1":                     "is written in [receiver.kafka]",
 		"[output.file]":                      "[sinks.NAME.file]",
 		"[sinks.a]\ntype = \"file\"":         "write [sinks.a.file] in place of this line",
-		"[sinks.a]\ntype = \"clickhouse\"":   "this version has [sinks.a.file], ",
+		"[sinks.a]\ntype = \"snowflake\"":   "this version has [sinks.a.file], ",
 		"[sinks.a]\ndir = \"out\"":           "write dir in [sinks.a.file]",
 		"[sinks.a.file]\npath = \"out\"":     "did you mean dir?",
 		"[sinks.a]\ntopics = \"a\"":          "write it in brackets",

@@ -59,8 +59,8 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	}
 }
 
-// CheckAccess reads the certificates and the secrets. It contacts nobody.
-func (a *Access) CheckAccess(env sinks.Env) error {
+// CheckLogin reads the certificates and the secrets. It contacts nobody.
+func (a *Access) CheckLogin(env sinks.Env) error {
 	_, err := a.configured(env)
 	return errors.Join(storekind.CheckTLS(a.TLS), err)
 }

@@ -47,8 +47,8 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	}
 }
 
-// CheckAccess reads the certificates and credentialsFile. It contacts nobody.
-func (a *Access) CheckAccess(ctx context.Context) error {
+// CheckLogin reads the certificates and credentialsFile. It contacts nobody.
+func (a *Access) CheckLogin(ctx context.Context) error {
 	err := storekind.CheckTLS(a.TLS)
 	if a.CredentialsFile != "" {
 		if _, bad := a.credentials(ctx); bad != nil {

@@ -85,7 +85,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 
 // Check implements [sinks.Settings].
 func (s *Settings) Check(ctx context.Context, env sinks.Env) (destination string, err error) {
-	return s.destination(), errors.Join(s.CheckFiles(env), s.CheckAccess(ctx))
+	return s.destination(), errors.Join(s.CheckFiles(env), s.CheckLogin(ctx))
 }
 
 func (s *Settings) destination() string {

@@ -68,8 +68,8 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	}
 }
 
-// CheckAccess reads the certificates and the keytab. It contacts nobody.
-func (a *Access) CheckAccess(env sinks.Env) error {
+// CheckLogin reads the certificates and the keytab. It contacts nobody.
+func (a *Access) CheckLogin(env sinks.Env) error {
 	_, err := newLogin(a, env)
 	return errors.Join(storekind.CheckTLS(a.TLS), err)
 }

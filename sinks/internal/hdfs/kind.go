@@ -117,7 +117,7 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 
 // Check implements [sinks.Settings].
 func (s *Settings) Check(_ context.Context, env sinks.Env) (destination string, err error) {
-	return s.destination(), errors.Join(s.CheckFiles(env), s.CheckAccess(env))
+	return s.destination(), errors.Join(s.CheckFiles(env), s.CheckLogin(env))
 }
 
 // New implements [sinks.Settings].
