@@ -19,9 +19,12 @@ func (cl *claimer) formerName(ctx context.Context, name string, sink sinks.Sink)
 	if was, begun := cl.lane.Value(formerKey(name)); begun {
 		return was
 	}
-	claimant, ok := sink.(sinks.Claimant)
-	if _, known := cl.lane.Sink(name); known || !ok {
+	if _, known := cl.lane.Sink(name); known {
 		return ""
+	}
+	claimant, ok := sink.(sinks.Claimant)
+	if !ok {
+		return cl.formerNameByPlace(ctx, name, sink)
 	}
 	claim, err := claimant.Claim(ctx)
 	if err != nil || claim.Gateway != cl.config.Node.Gateway || claim.LogID != cl.logID || claim.Node != "" && claim.Node != cl.config.Node.ID {
@@ -35,6 +38,22 @@ func (cl *claimer) formerName(ctx context.Context, name string, sink sinks.Sink)
 		_, configured := cl.config.Sinks[old.Name]
 		// Another lane may have written the new name there already.
 		if !configured && (claim.Sink == old.Name || claim.Sink == name && !claim.NeverRenamed && old.Destination == place) {
+			return old.Name
+		}
+	}
+	return ""
+}
+
+// formerNameByPlace is formerName for a server that stores no owner. A stream begins anew, because
+// its place says nothing about its reader.
+func (cl *claimer) formerNameByPlace(ctx context.Context, name string, sink sinks.Sink) string {
+	if !cl.config.Sinks[name].Place().Shared {
+		return ""
+	}
+	place, err := Find(ctx, sink)
+	for _, old := range cl.lane.Sinks() {
+		_, configured := cl.config.Sinks[old.Name]
+		if h, _ := cl.holders(old.Name); err == nil && !configured && h.By == cl.holder(name, place) {
 			return old.Name
 		}
 	}
