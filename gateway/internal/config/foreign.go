@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"forebay/sinks"
 )
 
 // foreignWords maps keys of Kafka's clients, Kafka Connect, Spark and log shippers to advice. The
@@ -68,6 +70,9 @@ func (l kindList) advice(table, name string, value any, known []string) string {
 	ofSink := slices.Contains(known, "backoff") && slices.Contains(known, l[0].Name)
 	if ofSink && slices.Contains([]string{"type", "kind", "driver", "connector"}, plain(name)) {
 		return "; " + l.kindAdvice(table, value)
+	}
+	if at := slices.IndexFunc(l, func(k sinks.Kind) bool { return slices.Contains(k.Aliases, plain(name)) }); ofSink && at >= 0 {
+		return fmt.Sprintf("; did you mean [%s.%s]?", table, l[at].Name)
 	}
 	if slices.Contains(known, "dir") && slices.Contains([]string{"path", "directory", "folder"}, plain(name)) {
 		return "; did you mean dir?"
