@@ -99,11 +99,10 @@ func appendText(dst []byte, k *kind, value []byte) ([]byte, error) {
 		}
 		return nil, errors.New("the value is none of its members")
 	case uuid:
-		id, ok := typed.ParseUUID(value)
-		if !ok {
+		if _, ok := typed.ParseUUID(value); !ok {
 			return nil, errors.New("the value is no UUID")
 		}
-		if len(value) == 2*len(id) {
+		if bytes.IndexByte(value, '-') < 0 {
 			return fmt.Appendf(dst, `"%s-%s-%s-%s-%s"`, value[:8], value[8:12], value[12:16], value[16:20], value[20:]), nil
 		}
 	case address:

@@ -40,17 +40,25 @@ func TestBodies(t *testing.T) {
 		"raw":       {single, raw, nil, []string{"a\n\xff", ""}, "application/octet-stream", []string{"a\n\xff", ""}, nil},
 		"raw lines": {jsonl, raw, nil, []string{"a", "b\nc"}, "text/plain", []string{"a\n"}, bulktest.Refused{1: "line break"}},
 		"record": {
-			single, wholeRecord, nil, []string{"a", "\xff"}, "application/json",
+			single, wholeRecord, nil,
+			[]string{"a", "\xff"},
+			"application/json",
 			[]string{`{"topic":"user-behavior-topic","partition":3,"offset":1000,"timestamp":1700000001000,"key":"page-6","value":"a","headers":[]}`},
 			bulktest.Refused{1: `: encoding = "base64"`},
 		},
 		"fields": {
 			single, document, &sinks.Mapping{Fields: "json", Columns: []sinks.Column{{Name: "t", Unit: "s"}, {Name: "none"}, {Name: "_offset"}, {Name: "meta.a", Value: "1"}}},
-			[]string{pretty}, "application/json", []string{`{"t":"1970-01-02T00:00:00Z","_offset":1000,"a":1.50,"big":12345678901234567890123}`}, nil,
+			[]string{pretty},
+			"application/json",
+			[]string{`{"t":"1970-01-02T00:00:00Z","_offset":1000,"a":1.50,"big":12345678901234567890123}`},
+			nil,
 		},
 		"a delete": {
 			single, document, &sinks.Mapping{Unwrap: "debezium"},
-			[]string{`{"op":"d","before":{"id":1},"after":null,"source":{}}`}, "application/json", []string{`{"id":1,"_op":"d"}`}, nil,
+			[]string{`{"op":"d","before":{"id":1},"after":null,"source":{}}`},
+			"application/json",
+			[]string{`{"id":1,"_op":"d"}`},
+			nil,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
