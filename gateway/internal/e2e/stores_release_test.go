@@ -2,8 +2,12 @@ package e2e_test
 
 import (
 	"os/exec"
+	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"forebay/replicate/state"
 )
 
 // The last release makes the destinations in PostgreSQL, MySQL, Kafka and MinIO. It then takes
@@ -48,4 +52,59 @@ func TestStoresOfTheLastRelease(t *testing.T) {
 	for _, st := range stores {
 		st.holds(t, c.sorted())
 	}
+}
+
+// Three nodes of the last release have every kind of sink that it had, and are upgraded one by one
+// under load.
+func TestStoresThroughARollingUpgrade(t *testing.T) {
+	sharedKafka(t)
+	last := releases[len(releases)-1]
+	old := last.program(t)
+	stores := []store{postgresStore(t), mysqlStore(t), sqliteStore(t), kafkaStore(t), s3Store(t)}
+	c := newCluster(t, 184, clusterOptions{settings: func(s *settings) {
+		s.batch = `interval = "500ms"`
+		s.sinks += "\n[sinks.out.stdout]\nencoding = \"base64\"\n"
+		for _, st := range stores {
+			s.sinks += "\n" + st.sinks
+		}
+	}})
+	for _, n := range c.nodes {
+		n.prepare = func(cmd *exec.Cmd) { cmd.Path = old }
+	}
+	c.up()
+	c.awaitBalanced(time.Minute)
+	c.loadOf(300, pageView)
+	random := newRandom(t)
+	for i := range c.nodes {
+		c.awaitVersion(last.version)
+		c.awaitDelivery("postgres", random)
+		c.sinksGoOn()
+		c.restartAs(i, nil)
+	}
+	c.awaitVersion(state.Newest)
+	c.awaitDelivery("postgres", random)
+	c.stopLoad()
+	c.delivered(2 * time.Minute)
+	c.sinksGoOn()
+	c.finish() // checks the file sink
+	for _, st := range append(stores, store{name: "stdout", read: c.printed}) {
+		st.holds(t, c.sorted())
+	}
+}
+
+// printed returns the records on the nodes' stdout, without repeats.
+func (c *cluster) printed() ledger {
+	got := ledger{}
+	for _, n := range c.nodes {
+		for text := range strings.Lines(n.log()) {
+			if at, r, err := parseLine([]byte(text)); err == nil {
+				got.add(at, entry{r.Offset, newHasher().record(r)})
+			}
+		}
+	}
+	got.sort()
+	for at := range got {
+		got[at] = slices.Compact(got[at])
+	}
+	return got
 }
