@@ -10,6 +10,7 @@
 # make debezium   a real Debezium copies a table through three nodes, with kills (Java 17, Maven, PostgreSQL)
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
 # make lake    HDFS, Iceberg and the emulators of GCS and Azure, read by Spark and others (`.ci/run lake` installs them)
+# make bulk    OpenSearch, ClickHouse and a second Forebay as destinations (`.ci/run bulk` installs them)
 # make bench-sinks   each sink beside its bare client
 # make bench-typed   JSON into typed Parquet beside DuckDB, under a minute (pip); PROFILE=DIR keeps CPU profiles
 # make bench-size    the size of Parquet files beside pyarrow's, two minutes (pip)
@@ -34,7 +35,7 @@ NFPM     := $(TOOLS)/nfpm
 
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
-TESTING = test check lint race race-rest example cross e2e scenarios sinks lake debezium soak-sinks soak faults soak-cluster \
+TESTING = test check lint race race-rest example cross e2e scenarios sinks lake bulk debezium soak-sinks soak faults soak-cluster \
   torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-runs
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
@@ -143,11 +144,16 @@ lake:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(STORES) ./sinks/internal/iceberg/...
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestLake' ./gateway/internal/e2e
 
+BULK = ./sinks/internal/webhook ./sinks/internal/opensearch ./sinks/internal/clickhouse
+bulk:
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(BULK)
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestBulk' ./gateway/internal/e2e
+
 debezium:
 	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/e2e
 
 soak-sinks:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 90m -v -run '^Test(StoresThroughKills|TheLakeThroughKills|TheLakeIsAdopted)$$' ./gateway/internal/e2e
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 90m -v -run '^Test(StoresThroughKills|TheLakeThroughKills|TheLakeIsAdopted|BulkThroughKills)$$' ./gateway/internal/e2e
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -v -run '^TestKafkaKeepsTheMarkOfAnIdleSink$$' ./sinks/kafka
 
 # The long versions: 50 rounds of kill -9, a million records, …
@@ -211,7 +217,7 @@ bench-cluster:
 	FOREBAY_BENCH=1 $(GO) test -count 1 -timeout 60m -v -run TestCluster ./bench
 
 bench-sinks:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS) $(STORES)
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS) $(STORES) $(BULK)
 
 $(TOOLS)/python/duckdb $(TOOLS)/python/pyarrow:
 	python3 -m pip install -q --target '$(TOOLS)/python' $(@F)
