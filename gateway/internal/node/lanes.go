@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/membership"
+	"forebay/gateway/internal/resources"
 	"forebay/internal/storage/datadir"
 	"forebay/replicate"
 	"forebay/wal"
@@ -165,10 +166,11 @@ func (local *localLane) openLog(path string) (*wal.Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("looking for the newest snapshot in %s: %w", path, err)
 	}
+	recent := resources.RecentEntries(int64(local.config.Node.Memory), local.config.Cluster != nil)
 	log, err := wal.Open(wal.Config{
 		Dir: path, SnapshotIndex: newest.Index, SnapshotTerm: newest.Term, SnapshotTaken: newest.TakenHere,
 		KeepStart: replicate.KeepStart,
-		RingBytes: int64(local.config.Node.Memory) / 8 / int64(local.bootstrap.Lanes), StallTimeout: time.Duration(local.config.WAL.StallTimeout),
+		RingBytes: recent / int64(local.bootstrap.Lanes), StallTimeout: time.Duration(local.config.WAL.StallTimeout),
 		OnFailure: local.logFailed, LockWait: cmp.Or(local.machine.lockWait, -1), Files: local.machine.files,
 		Logger: local.partLogger, Registerer: local.metrics, Lane: fmt.Sprint(local.number),
 	})
