@@ -28,6 +28,10 @@ func checkUnwrap(c *Config, report setting.Report) {
 	}
 }
 
+// ValueReplacesEvent tells whether the mapping has both "unwrap" and "value". A row's fields are
+// then those of the event, and not those of its value.
+func (p *Program) ValueReplacesEvent() bool { return p.config.Unwrap != "" && p.value != nil }
+
 // unwrapper is the part of a Program that only "unwrap" needs.
 type unwrapper struct {
 	reader envelope.Reader

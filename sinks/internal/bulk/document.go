@@ -13,6 +13,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
 	"forebay/sinks/internal/textform"
+	"forebay/sinks/mapping"
 )
 
 // MetaPrefix begins the name of a column that only steers its record, and is not written.
@@ -38,6 +39,9 @@ type Documents struct {
 // NewDocuments leaves out the columns that begin with MetaPrefix or one of the further prefixes.
 func NewDocuments(m sinks.Mapper, prefixes ...string) *Documents {
 	d := &Documents{columns: textform.Of(m), fields: sinks.HasFields(m)}
+	if program, ok := m.(*mapping.Program); ok && program.ValueReplacesEvent() {
+		d.fields = false
+	}
 	for i, name := range sinks.Columns(m) {
 		begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
 		if !begins(MetaPrefix) && !slices.ContainsFunc(prefixes, begins) {
@@ -95,7 +99,7 @@ func (d *Documents) appendObject(dst []byte, row *sinks.Row) (_ []byte, err erro
 		}
 		lacksOp = lacksOp && c.Name != sinks.OpColumn
 	}
-	for i := range row.Fields {
+	for i := 0; d.fields && i < len(row.Fields); i++ {
 		f := &row.Fields[i]
 		if row.Op != "" && string(f.Name) == sinks.OpColumn {
 			continue

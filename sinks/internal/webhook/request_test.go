@@ -53,6 +53,13 @@ func TestBodies(t *testing.T) {
 			[]string{`{"t":"1970-01-02T00:00:00Z","_offset":1000,"a":1.50,"big":12345678901234567890123}`},
 			nil,
 		},
+		"an event's own value": {
+			single, document, &sinks.Mapping{Unwrap: "debezium", Value: `toJSON({"n": row.id})`},
+			[]string{`{"op":"c","after":{"id":1,"secret":2},"source":{}}`},
+			"application/json",
+			[]string{`{"n":1}`},
+			nil,
+		},
 		"a delete": {
 			single, document, &sinks.Mapping{Unwrap: "debezium"},
 			[]string{`{"op":"d","before":{"id":1},"after":null,"source":{}}`},
