@@ -122,6 +122,8 @@ type Env struct {
 	Stdout io.Writer
 	// Reread reads a secret from its file again. It may be nil, so sinks use [Env.Secret].
 	Reread func(key string) (Secret, bool)
+	// Delivery is the guarantee that the sink is configured for, or 0 during Check.
+	Delivery Guarantee
 	// Neighbours is nil unless the settings have a TopicPattern. See [PatternSettings].
 	Neighbours *Neighbours
 }

@@ -29,8 +29,10 @@ func New(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.
 	} else if c.Fetched != nil {
 		mapper = c.Fetched
 	}
+	delivery, _ := sinks.ParseGuarantee(c.Delivery) // package config has checked it
 	return c.Settings().New(sinks.Env{
 		Mapper: mapper, Logger: logger.With("sink", name), Stdout: out, Reread: c.Secrets.Reread, Neighbours: c.Neighbours,
+		Delivery: delivery,
 	})
 }
 

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/sinks"
 	"forebay/sinks/internal/bulk/bulktest"
+	"forebay/sinks/sinktest"
 )
 
 // scripted gives these lists of items in turn, and reports the verbs of each request.
@@ -39,6 +41,18 @@ func TestOnlyBusyRecordsAndLaterDeletesComeAgain(t *testing.T) {
 	b := bulktest.Batch(1, "nil 1", `{"id":2}`, `{"id":3}`, `{"id":4}`, "nil 2")
 	bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, bulktest.Refused{3: "no long"})
 	bulktest.Equal(t, "requests", []string{<-asked, <-asked}, []string{"delete index index index delete", "index delete"})
+}
+
+func TestAtLeastOnceEndsTheWarningOfAnAlias(t *testing.T) {
+	for delivery, want := range map[sinks.Guarantee]int{sinks.ExactlyOnce: 1, sinks.AtLeastOnce: 0} {
+		s, _ := scripted(t, written)
+		s.Index = "alias"
+		sink, err := s.New(sinks.Env{Delivery: delivery})
+		bulktest.Check(t, err)
+		bulktest.Check(t, sink.Open(t.Context(), sinktest.Identity(1, 1)))
+		bulktest.Deliver(t, sink, bulktest.Batch(1, "{}"), nil)
+		bulktest.Equal(t, "notices", len(sink.(sinks.Notifier).Notices()), want)
+	}
 }
 
 func TestAnOddAnswerIsNoSuccess(t *testing.T) {

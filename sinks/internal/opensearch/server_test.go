@@ -193,6 +193,12 @@ func (c cluster) keys(t *testing.T) {
 	bulktest.Deliver(t, bulktest.Open(t, c.into("bylog", "id"), fields()), sinktest.NewBatch(1, 5, anew), nil)
 	c.holds(t, "bylog", `{"id":1,"v":3}`, `{"id":3,"v":2}`, `{}`)
 
+	s := c.into("bykafka", "meta.id")
+	s.DeleteOnNil = true
+	byKey := &sinks.Mapping{Columns: []sinks.Column{{Name: "meta.id", Value: "key"}}}
+	bulktest.Deliver(t, bulktest.Open(t, s, byKey), bulktest.Batch(1, `{"id":6}`, `{"id":0}`, "nil page-6"), nil)
+	c.holds(t, "bykafka", `{"id":0}`)
+
 	bulktest.Deliver(t, bulktest.Open(t, c.into("pairs", "_id", "b"), fields()), bulktest.Batch(1, `{"_id":"1,2","b":"3"}`, `{"_id":"1","b":"2,3"}`), nil)
 	c.holds(t, "pairs", `{"b":"2,3"}`, `{"b":"3"}`)
 }

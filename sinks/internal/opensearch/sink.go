@@ -17,7 +17,8 @@ import (
 type sink struct {
 	*bulk.Sink
 	*encoder
-	client *bulk.Client
+	client   *bulk.Client
+	delivery sinks.Guarantee
 }
 
 // New implements [sinks.Settings].
@@ -32,7 +33,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	for _, name := range sinks.Columns(env.Mapper) {
 		rows.Key = append(rows.Key, slices.Contains(rows.KeyNames, name))
 	}
-	k := &sink{encoder: encoder, client: client}
+	k := &sink{encoder: encoder, client: client, delivery: env.Delivery}
 	k.Sink = bulk.New(bulk.Config{Client: client, Protocol: k, Mapper: env.Mapper, Rows: rows, Replaces: true})
 	encoder.id = k.Identity()
 	return k, nil
@@ -69,11 +70,12 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 
 // Notices implements [sinks.Notifier].
 func (k *sink) Notices() []string {
-	if !k.names.indirect.Load() {
+	if !k.names.indirect.Load() || k.delivery == sinks.AtLeastOnce {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s leads to an alias or a data stream, so delivery is at least once: "+
-		"a record that is repeated after a rollover makes a second document. Concrete indexes, such as events-{day}, avoid that", k.settings.Index)}
+		"a record that is repeated after a rollover makes a second document. "+
+		`Use concrete indexes, such as events-{day}, or accept that with delivery = "at-least-once"`, k.settings.Index)}
 }
 
 // Warnings implements [sinks.Warner].
