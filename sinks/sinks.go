@@ -56,8 +56,8 @@
 //     ever, and later readings of this batch leave those records out.
 //  4. Make the batch durable and visible, in one atomic and fenced step.
 //
-// A kind with [Kind.WritesFirst] writes in step 2, in pieces that are safe to repeat. It does so in
-// every attempt, and then settles.
+// A kind with [Kind.WritesFirst] writes in step 2, in pieces that are safe to repeat. It does so
+// in every attempt, and then settles.
 //
 // # Errors
 //

@@ -136,7 +136,7 @@ func (k *sink) Send(ctx context.Context, p *bulk.Piece) error {
 		parameters.Set(tokenSetting, p.Key())
 	}
 	answer, err := k.server.client.Do(ctx, bulk.Request{Method: http.MethodPost, Path: "/?" + parameters.Encode(), Body: p.Body()})
-	if text := strings.TrimSpace(string(answer)); text != "" { // an error can follow the status 200
+	if text := strings.TrimSpace(string(answer)); text != "" { // an error after the 200
 		return fmt.Errorf("the server answers an INSERT with %s", bulk.Quote(text))
 	}
 	return judge(err)

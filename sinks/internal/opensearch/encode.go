@@ -16,7 +16,7 @@ import (
 const (
 	// maxID is the server's limit. A longer id would fail the whole request.
 	maxID = 512
-	// versionsPerCut is the room for the records of one batch. Further ones share the last version.
+	// versionsPerCut is the room for the records of one batch. Further ones share the last.
 	versionsPerCut = 1_000_000
 	// lastCut lies in the year 2255. Versions have 63 bits.
 	lastCut = 9_000_000_000_000

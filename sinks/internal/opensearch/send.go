@@ -130,8 +130,8 @@ func (k *sink) judge(p *bulk.Piece, i int, o *outcome) error {
 	return nil
 }
 
-// checkNewer returns nil if the stored document can stem from a newer record. Otherwise its version
-// would swallow every further record of its key.
+// checkNewer returns nil if the stored document can stem from a newer record. Otherwise its
+// version would swallow every further record of its key.
 func (k *sink) checkNewer(conflict *fault) error {
 	const before = "current version ["
 	var stored int64

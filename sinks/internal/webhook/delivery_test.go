@@ -176,7 +176,7 @@ func TestAWrongAddressOrTokenRefusesNothing(t *testing.T) {
 			t.Parallel()
 			r := newReceiver(t)
 			sink := bulktest.Open(t, at(r.url), nil)
-			for seq, values := range [][]string{numbers(1), numbers(900)} { // the second after a success
+			for seq, values := range [][]string{numbers(1), numbers(900)} { // after a success too
 				r.rule, r.requests, r.bodies = always(status), nil, nil
 				bulktest.Waits(t, sink, bulktest.Batch(uint64(seq+1), values...), words)
 				if len(r.requests) > 150 {
@@ -193,7 +193,7 @@ func TestAWrongAddressOrTokenRefusesNothing(t *testing.T) {
 func TestABatchOfOnlyBadRecords(t *testing.T) {
 	r, refused := newReceiver(t), bulktest.Refused{0: "not to my taste"}
 	s := at(r.url)
-	bulktest.Deliver(t, bulktest.Open(t, s, nil), bulktest.Batch(1, `"bad"`), refused) // an empty request passes
+	bulktest.Deliver(t, bulktest.Open(t, s, nil), bulktest.Batch(1, `"bad"`), refused) // by the probe
 
 	s.Format = single
 	sink := bulktest.Open(t, s, nil)

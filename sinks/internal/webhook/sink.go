@@ -58,7 +58,8 @@ func (s *Settings) contentOf(documents *bulk.Documents) (bulk.Source, error) {
 	encoder, err := lines.New(lines.JSONL, s.Encoding, nil, lines.Options{})
 	return func(dst []byte, row *sinks.Row) ([]byte, error) {
 		out, err := encoder.Append(dst, row)
-		if errors.Is(err, lines.ErrNotUTF8) || errors.Is(err, lines.ErrNotJSON) { // its advice names other keys
+		if errors.Is(err, lines.ErrNotUTF8) || errors.Is(err, lines.ErrNotJSON) {
+			// Its own advice names keys that this kind lacks.
 			return nil, fmt.Errorf(`a part of the record is %w: encoding = "base64" carries any key and value`, errors.Unwrap(err))
 		}
 		return bytes.TrimSuffix(out, []byte("\n")), err
