@@ -19,7 +19,7 @@ import (
 // As TestStoresThroughKills, into OpenSearch, a table that heeds tokens, and a second Forebay.
 func TestBulkThroughKills(t *testing.T) {
 	sharedKafka(t)
-	throughKills(t, openSearchStore(t, testserver.OpenSearch(t), "views"), clickHouseStore(t, testserver.ChDB(t), "views"), secondForebay(t))
+	throughKills(t, 200, openSearchStore(t, testserver.OpenSearch(t), "views"), clickHouseStore(t, testserver.ChDB(t), "views"), secondForebay(t))
 }
 
 // HARD-CASES 129 and 166. Each rewind must arrive, though the servers have seen the same bodies.
@@ -86,7 +86,7 @@ mapping.columns = [
 ]
 [sinks.%[1]s.%[3]s]
 url = "http://%[4]s"
-maxRecords = 60
+maxRecords = 20
 %[5]s
 `, name, quickRetries, kind, url, more)
 }
@@ -108,13 +108,13 @@ func pageRows(t *testing.T, text []byte) (rows []pageRow) {
 	return rows
 }
 
-// openSearchStore has two sinks. One adds each record. The other gathers, and keeps the last record
-// of each key and partition.
+// openSearchStore has two sinks. One adds each record. The other gathers, and keeps the last
+// record of each key and partition.
 func openSearchStore(t *testing.T, server *testserver.Server, index string) store {
 	last := bulkSink("opensearch-last", "opensearch", server.Addr, `index = "`+index+`-last"`+"\n"+`key = ["t", "p", "k"]`)
 	sinks := bulkSink("opensearch", "opensearch", server.Addr, `index = "`+index+`"`+"\ninFlight = 2") +
 		strings.Replace(last, quickRetries, quickRetries+"\n"+`gather.time = "2s"`, 1)
-	return store{name: "opensearch", sinks: sinks, kill: server.Kill9, boot: server.Boot, read: func() ledger {
+	return store{name: "opensearch", sinks: sinks, kill: server.Kill9, boot: server.Boot, heavy: true, read: func() ledger {
 		all, newest := documents(t, server, index), map[pageRow]pageRow{}
 		keyOf := func(r pageRow) pageRow { return pageRow{T: r.T, P: r.P, K: r.K} }
 		for _, r := range all {

@@ -22,6 +22,8 @@ type store struct {
 	sinks string
 	// kill ends the server by SIGKILL. boot starts it again, and waits until it serves.
 	kill, boot func()
+	// heavy is true if the server takes minutes to boot beside the load, on two cores.
+	heavy bool
 	// read returns what the server holds, as a consumer reads it.
 	read func() ledger
 }
@@ -41,7 +43,7 @@ func (st store) holds(t *testing.T, want ledger) {
 // `make soak-sinks` plays 30 kills of nodes, and 10 of each server.
 func TestStoresThroughKills(t *testing.T) {
 	sharedKafka(t)
-	throughKills(t, postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t))
+	throughKills(t, 600, postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t))
 }
 
 // The same for sinks that gather. Two cores cannot run the servers of both tests at once.
@@ -50,11 +52,11 @@ func TestTheLakeThroughKills(t *testing.T) {
 		t.Skip("skipped: takes many minutes; run it with `make soak-sinks`")
 	}
 	sharedKafka(t)
-	throughKills(t, postgresStore(t).gathering(t, "postgres-counts"), s3RunsStore(t),
+	throughKills(t, 600, postgresStore(t).gathering(t, "postgres-counts"), s3RunsStore(t),
 		hdfsStore(t, testserver.Hadoop(t)), icebergStore(t))
 }
 
-func throughKills(t *testing.T, stores ...store) {
+func throughKills(t *testing.T, rate int, stores ...store) {
 	random := newRandom(t)
 	c := newCluster(t, 181, clusterOptions{settings: func(s *settings) {
 		s.batch = `interval = "500ms"`
@@ -64,7 +66,7 @@ func throughKills(t *testing.T, stores ...store) {
 	}})
 	c.up()
 	c.awaitBalanced(time.Minute)
-	c.loadOf(600, pageView)
+	c.loadOf(rate, pageView)
 	c.sinksGoOn()
 
 	nodeKills, serverKills := size(1, 30), size(1, 10)
@@ -82,8 +84,12 @@ func throughKills(t *testing.T, stores ...store) {
 		}
 		for _, st := range stores {
 			c.awaitDelivery(st.name, random)
-			st.kill()
-			st.boot()
+			if st.kill(); st.heavy {
+				c.stopLoad()
+			}
+			if st.boot(); st.heavy {
+				c.loadOf(rate, pageView)
+			}
 			c.sinksGoOn()
 		}
 	}

@@ -25,6 +25,9 @@ func OpenSearch(tb testing.TB) *Server {
 	check(tb, err)
 	check(tb, os.WriteFile(s.Dir+"/conf/jvm.options", []byte(strings.ReplaceAll(string(options), "logs/", s.Dir+"/")), 0o644))
 	s.env = []string{"OPENSEARCH_JAVA_HOME=" + home + "/lib/jvm", "OPENSEARCH_PATH_CONF=" + s.Dir + "/conf", "OPENSEARCH_TMPDIR=" + s.Dir}
+	if os.Getenv("FOREBAY_BENCH") == "" { // the optimizing compiler takes a core for minutes
+		s.env = append(s.env, "OPENSEARCH_JAVA_OPTS=-XX:TieredStopAtLevel=1")
+	}
 	s.command = []string{
 		home + "/libexec/opensearch/bin/opensearch", "-Epath.data=" + s.Dir + "/data", "-Epath.logs=" + s.Dir + "/logs",
 		"-Enetwork.host=127.0.0.1", "-Ehttp.port=" + s.port(), "-Etransport.port=" + peers[strings.LastIndex(peers, ":")+1:],
