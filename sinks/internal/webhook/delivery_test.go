@@ -193,7 +193,7 @@ func TestAWrongAddressOrTokenRefusesNothing(t *testing.T) {
 func TestABatchOfOnlyBadRecords(t *testing.T) {
 	r, refused := newReceiver(t), bulktest.Refused{0: "not to my taste"}
 	s := at(r.url)
-	bulktest.Deliver(t, bulktest.Open(t, s, nil), bulktest.Batch(1, `"bad"`), refused) // by the probe
+	bulktest.Deliver(t, bulktest.Open(t, s, nil), bulktest.Batch(1, `"bad"`), refused)
 
 	s.Format = single
 	sink := bulktest.Open(t, s, nil)
