@@ -29,6 +29,8 @@ type Config struct {
 	Client   *Client
 	Protocol Protocol
 	Mapper   sinks.Mapper
+	// Destination is that of [sinks.Sink].
+	Destination string
 	// Rows has the options for the mapper.
 	Rows sinks.Rows
 	// Single gives each record a request of its own.
@@ -41,7 +43,7 @@ type Config struct {
 	Probe func(context.Context, Target) error
 }
 
-// Sink is a [sinks.Sink] but for Destination. A kind embeds it.
+// Sink implements [sinks.Sink]. A kind embeds it.
 type Sink struct {
 	config  Config
 	options *Options
@@ -61,6 +63,9 @@ func (s *Sink) Open(_ context.Context, id sinks.Identity) error {
 	s.id, s.open = id, true
 	return nil
 }
+
+// Destination implements [sinks.Sink].
+func (s *Sink) Destination() string { return s.config.Destination }
 
 // Identity returns that of the last Open.
 func (s *Sink) Identity() *sinks.Identity { return &s.id }

@@ -37,12 +37,12 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 		return nil, err
 	}
 	k := &sink{server: server{client, s}, mapper: env.Mapper}
-	k.Sink = bulk.New(bulk.Config{Client: client, Protocol: k, Mapper: env.Mapper, Rows: sinks.Rows{ColumnsOnly: true}, Prepare: k.prepare})
+	k.Sink = bulk.New(bulk.Config{
+		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper,
+		Rows: sinks.Rows{ColumnsOnly: true}, Prepare: k.prepare,
+	})
 	return k, nil
 }
-
-// Destination implements [sinks.Sink].
-func (k *sink) Destination() string { return k.server.settings.destination() }
 
 // Open implements [sinks.Sink]. It asks the server, so that its warnings come before any record.
 func (k *sink) Open(ctx context.Context, id sinks.Identity) error {

@@ -34,13 +34,13 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 		rows.Key = append(rows.Key, slices.Contains(rows.KeyNames, name))
 	}
 	k := &sink{encoder: encoder, client: client, delivery: env.Delivery}
-	k.Sink = bulk.New(bulk.Config{Client: client, Protocol: k, Mapper: env.Mapper, Rows: rows, Replaces: true})
+	k.Sink = bulk.New(bulk.Config{
+		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper,
+		Rows: rows, Replaces: true,
+	})
 	encoder.id = k.Identity()
 	return k, nil
 }
-
-// Destination implements [sinks.Sink].
-func (k *sink) Destination() string { return k.settings.destination() }
 
 // Open implements [sinks.Sink]. It fails at a wrong address, so that the address can be corrected.
 func (k *sink) Open(ctx context.Context, id sinks.Identity) error {

@@ -36,7 +36,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	}
 	k := &sink{settings: s, client: client, router: router, content: content}
 	config := bulk.Config{
-		Client: client, Protocol: k, Mapper: env.Mapper, Single: s.Format == single,
+		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper, Single: s.Format == single,
 		Rows: sinks.Rows{ColumnsOnly: documents.FromColumns()},
 	}
 	if !config.Single && strings.EqualFold(s.Method, http.MethodPost) { // an empty PUT could erase
@@ -75,9 +75,6 @@ func (s *Settings) appendRaw(dst []byte, row *sinks.Row) ([]byte, error) {
 	}
 	return append(dst, row.Value...), nil
 }
-
-// Destination implements [sinks.Sink].
-func (k *sink) Destination() string { return k.settings.destination() }
 
 // Encode implements [bulk.Protocol].
 func (k *sink) Encode(dst []byte, row *sinks.Row, _ sinks.Slot) ([]byte, bulk.Target, error) {
