@@ -27,7 +27,12 @@ func Serve(tb testing.TB, handler http.HandlerFunc) string {
 func Proxy(addr string) http.Handler {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: addr})
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
-	return proxy
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// net/http closes a request's body when the answer begins. The proxy may still be reading.
+		body, _ := io.ReadAll(r.Body) // a short one fails in the proxy
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		proxy.ServeHTTP(w, r)
+	})
 }
 
 // Destination describes an empty destination to [Harness].
