@@ -24,6 +24,14 @@ func defaultSpeculation() Speculation {
 // maxConcurrency bounds a sink's concurrent batches. Each has its own buffers and connection.
 const maxConcurrency = 64
 
+// RequestsAtOnce is the inFlight of a sink that sends a batch in requests, and 0 for other sinks.
+func (s Sink) RequestsAtOnce() int {
+	if settings, ok := s.Settings().(interface{ RequestsAtOnce() int }); ok {
+		return settings.RequestsAtOnce()
+	}
+	return 0
+}
+
 // validatePace checks maxRate, concurrency and speculation.
 func (s Sink) validatePace(kinds kindList, report Report) {
 	setting.Within(report, "maxRate", s.MaxRate, 0, math.MaxInt64, "0 (no cap)", "")
@@ -40,6 +48,8 @@ func (s Sink) validatePace(kinds kindList, report Report) {
 	}
 	switch {
 	case s.Concurrency <= 1 || s.Concurrency > maxConcurrency:
+	case s.RequestsAtOnce() > 0:
+		report("concurrency", "this sink works on one batch at a time: leave the key out; for several requests at a time, set %s.inFlight", kind.Name)
 	case !overlaps && !kind.Speculates:
 		report("concurrency", "a %s sink works on one batch at a time: leave the key out", kind.Name)
 	case why != "":

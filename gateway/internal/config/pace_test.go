@@ -56,6 +56,8 @@ func TestWhichSinksMayOverlap(t *testing.T) {
 		"table = {}\nconcurrency = 65":         "sinks.a.concurrency: is more than 64",
 		"table = {}\nmaxRate = -1":             "sinks.a.maxRate: is less than 0",
 
+		"http.url = 'http://127.0.0.1:1'\nconcurrency = 2": "for several requests at a time, set http.inFlight",
+
 		"table = {}\n" + on:                            ":5: sinks.a.speculation.enabled: a table sink cannot make two attempts",
 		"store.upsert = true\n" + on:                   "one attempt at a time: an older upsert could",
 		"store = {}\ndelivery = 'at-most-once'\n" + on: "delivery is at-most-once",

@@ -65,7 +65,7 @@ func FilesNeeded(c *config.Config) int {
 // sinkFiles estimates the open files of one sink in one lane. Each attempt has a connection.
 func sinkFiles(s config.Sink) int {
 	const besides = 3
-	attempts := max(s.Concurrency, 1)
+	attempts := max(s.Concurrency, s.RequestsAtOnce(), 1)
 	if s.Speculation.Enabled {
 		attempts *= 2
 	}

@@ -118,3 +118,6 @@ func (c *Cluster) Servers() []string {
 	}
 	return all
 }
+
+// RequestsAtOnce is how many connections a lane may have open.
+func (o *Options) RequestsAtOnce() int { return o.InFlight }
