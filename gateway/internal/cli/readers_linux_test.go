@@ -19,7 +19,7 @@ import (
 
 var manyParked = flag.Int("parked", 0, "have TestMemoryOfTwelveReaders park so many records, a multiple of 50000")
 
-// TestMemoryOfTwelveReaders measures the figures of docs/figures.md. One reader is the command.
+// TestMemoryOfTwelveReaders measures the cost of long lists. One reader is the command.
 func TestMemoryOfTwelveReaders(t *testing.T) {
 	if *manyParked == 0 {
 		t.Skip("a measurement: give -parked")
