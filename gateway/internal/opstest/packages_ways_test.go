@@ -45,6 +45,7 @@ func (tr *trial) newGateway(t *testing.T) gateway {
 func (g gateway) configured(t *testing.T, sample string) string {
 	t.Helper()
 	sample = regexp.MustCompile(`(?m)^(http|group) *=.*\n`).ReplaceAllString(sample, "")
+	sample = strings.ReplaceAll(sample, `"base64"`, `"utf8"`) // awaitDelivered reads text
 	return replaced(t, sample, "[node]", fmt.Sprintf("[node]\nhttp = %q", g.http), "[receiver.kafka]", fmt.Sprintf("[receiver.kafka]\ngroup = %q", g.name),
 		"localhost:9092", g.broker, "user-behavior-topic", g.name, `"5s"`, `"500ms"`)
 }
