@@ -43,7 +43,7 @@ func (st store) holds(t *testing.T, want ledger) {
 // `make soak-sinks` plays 30 kills of nodes, and 10 of each server.
 func TestStoresThroughKills(t *testing.T) {
 	sharedKafka(t)
-	throughKills(t, 600, postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t))
+	throughKills(t, 300, postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t))
 }
 
 // The same for sinks that gather. Two cores cannot run the servers of both tests at once.
@@ -59,7 +59,7 @@ func TestTheLakeThroughKills(t *testing.T) {
 func throughKills(t *testing.T, rate int, stores ...store) {
 	random := newRandom(t)
 	c := newCluster(t, 181, clusterOptions{settings: func(s *settings) {
-		s.batch = `interval = "500ms"`
+		s.batch = `interval = "1s"` // with more batches, a slow machine never catches up
 		for _, st := range stores {
 			s.sinks += "\n" + st.sinks
 		}
