@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -19,7 +20,8 @@ import (
 // As TestStoresThroughKills, into OpenSearch, a table that heeds tokens, and a second Forebay.
 func TestBulkThroughKills(t *testing.T) {
 	sharedKafka(t)
-	throughKills(t, 200, openSearchStore(t, testserver.OpenSearch(t), "views"), clickHouseStore(t, testserver.ChDB(t), "views"), secondForebay(t))
+	throughKills(t, 200, time.Second/2, openSearchStore(t, testserver.OpenSearch(t), "views"),
+		clickHouseStore(t, testserver.ChDB(t), "views"), secondForebay(t))
 }
 
 // HARD-CASES 129 and 166. Each rewind must arrive, though the servers have seen the same bodies.
