@@ -39,7 +39,7 @@ func curves(scale float64) []curve {
 	}
 	sized := func(p *point, size float64) { p.size, p.records = int(size), int(min(gib/2*1024/size, 5e6)) }
 	return []curve{
-		along("backlog in Kafka, GiB", func(p *point) { p.records = int(p.at * gib) }, 1, 5, 20),
+		along("backlog in Kafka, GiB", func(p *point) { p.records = int(p.at / scale * gib) }, scale, 5*scale, 20*scale),
 		along("partitions", func(p *point) { p.partitions = int(p.at) }, 1, 10, 100, 1000),
 		along("sinks on one log", func(p *point) { p.sinks = int(p.at) }, 1, 2, 4, 8),
 		along("bytes of a record", func(p *point) { sized(p, p.at) }, numberDigits+1, 100, 1000, 10_000,
