@@ -2,7 +2,10 @@ package cli
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+
+	"forebay/internal/test/await"
 )
 
 // A cluster is ready before it has recorded its version. Each command gets a cluster of its own,
@@ -15,7 +18,14 @@ func TestANewClusterDoesNotAskForAnUpgrade(t *testing.T) {
 			d := auditHarness{newHarness(t)}
 			d.produce(0, "1")
 			d.run(d.inDir(auditedRows) + fmt.Sprintf("[cluster]\nlanes = 1\npeers = { n1 = %q }\n", freeAddress(t)))
-			d.order(line)
+			// Waiting for the first delivery beforehand would also wait for the version.
+			await.That(t, line, func() bool {
+				_, errs, code := d.command(line)
+				if code != exitOK && !strings.Contains(errs, "there is nothing to rewind") {
+					t.Fatalf("%s: %s", line, errs)
+				}
+				return code == exitOK
+			})
 		})
 	}
 }
