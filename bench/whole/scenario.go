@@ -91,7 +91,7 @@ func (s scenario) produce(ctx context.Context, brokers []string, topic string) e
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytes(int32(max(256<<10, s.size+4<<10))), kgo.ProducerLinger(50*time.Millisecond),
-		// A broker learns of the new topic only after it has deleted the previous one's partitions.
+		// A broker that is deleting many partitions learns of a new topic late.
 		kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(runTimeout),
 		kgo.MaxBufferedRecords(100_000), kgo.MaxBufferedBytes(64<<20))
 	if err != nil {
