@@ -118,6 +118,7 @@ func TestADrainNamesWhatIsInItsWay(t *testing.T) {
 	d := newHarness(t)
 	stop := d.runUncut("park")
 	d.drainSays("sinks pause files", exitOK)
+	d.statusNames("forebay sinks resume files")
 	said := d.drainSays("drain", exitFailure, "Sink files is paused", "stays held")
 	d.drainSays("drain --dry-run", exitFailure, "Sink files is paused")
 	wants(t, exitOK, only(t, said, "forebay sinks resume"))

@@ -40,6 +40,7 @@ func TestCommandsFindTheNodeInItsFile(t *testing.T) {
 
 	d.edit("'csv'", "'${env:FOREBAY_ONLY_THE_SERVICE_HAS_IT}'")
 	says("sinks pause files", exitOK, "files")
+	d.awaitSinks("paused", 1, "files")
 	says("status", exitOK, "forebay sinks resume files -c "+file)
 	says("config reload", exitBadConfig, "FOREBAY_ONLY_THE_SERVICE_HAS_IT")
 
