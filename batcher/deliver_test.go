@@ -297,6 +297,18 @@ func TestPauseAndResume(t *testing.T) {
 	})
 }
 
+// An election, a reload and a rewind each give the sink a new worker.
+func TestAPausedSinkShowsThatBeforeItsWorkerRuns(t *testing.T) {
+	l := newFakeLog("a")
+	l.batch("t", 1)
+	l.set("a", func(s *record.SinkState) { s.Paused = true })
+	b, err := New(testConfig(newFakeSink().config("a")), l)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(t, "state", b.Status()[0].State, StatePaused)
+}
+
 func TestRemovedSinkStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, sink := newFakeLog("a"), newFakeSink()

@@ -69,6 +69,11 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 		shown:     SinkStatus{Name: cfg.Name, State: StateIdle},
 		history:   history{ring: make([]Delivery, b.cfg.History)},
 	}
+	if b.log != nil { // New also checks a configuration without a log
+		if state, _ := b.log.Sink(cfg.Name); state.Paused {
+			w.shown.State = StatePaused
+		}
+	}
 	w.gather.w = w
 	w.gather.log, _ = b.log.(RunLog)
 	w.counts.Since = w.now()
