@@ -76,7 +76,7 @@ func (g *gateway) start(t *testing.T) (*exec.Cmd, *bytes.Buffer) {
 	process := exec.CommandContext(t.Context(), g.program, "run", "-c", g.config)
 	process.Stderr = log
 	process.SysProcAttr = system.Child(false)
-	if err := process.Start(); err != nil {
+	if err := system.Start(process); err != nil {
 		t.Fatal(err)
 	}
 	return process, log

@@ -122,7 +122,7 @@ func secured(t *testing.T, d *sqltest.DB) {
 	file := filepath.Join(d.Server.Dir, "server.pem")
 	write := d.Server.Command(t.Context(), "sh", "-c", "umask 077; cat > server.pem")
 	write.Stdin = bytes.NewReader(sqltest.Certificate(t))
-	sqltest.Must(t, write.Run())
+	sqltest.Must(t, testserver.Run(write))
 	_, port, _ := net.SplitHostPort(d.Addr)
 	connects := func(host, mode, root string) bool {
 		s := settingsFor(host+":"+port, d.Space, sqltest.Raw())
@@ -165,10 +165,8 @@ func TestPromotedStandby(t *testing.T) {
 	data := filepath.Join(standby.Dir, "data")
 	sqltest.Must(t, os.RemoveAll(data))
 	backup := testserver.Program(t, "pg_basebackup", "/usr/lib/postgresql/*/bin")
-	if out, err := standby.Command(t.Context(), backup, "-d", dsn(primary.Addr), "-D", data, "-c", "fast", "-N").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	sqltest.Must(t, standby.Command(t.Context(), "touch", "data/standby.signal").Run())
+	sqltest.Must(t, testserver.Run(standby.Command(t.Context(), backup, "-d", dsn(primary.Addr), "-D", data, "-c", "fast", "-N")))
+	sqltest.Must(t, testserver.Run(standby.Command(t.Context(), "touch", "data/standby.signal")))
 	standby.Boot()
 	sqltest.OnCommit(p, func(context.Context) testserver.Verdict { return testserver.LoseAnswers })
 	done := sqltest.Start(t.Context(), sink, 1, 2, "a|10")

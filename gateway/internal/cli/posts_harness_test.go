@@ -116,7 +116,7 @@ func (n *postNode) start(through ...string) {
 	args := append(through, "forebay", "run", "-c", n.config())
 	process := exec.Command(args[0], args[1:]...)
 	process.Stdout, process.Stderr, process.SysProcAttr = log, log, system.Child(false)
-	if err := process.Start(); err != nil {
+	if err := system.Start(process); err != nil {
 		n.t.Fatal(err)
 	}
 	n.process = process

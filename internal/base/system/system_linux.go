@@ -69,7 +69,8 @@ func ThreadClock() func() (time.Duration, error) {
 }
 
 // Child returns the attributes for a child process that is killed when the thread that started it
-// ends. With ownGroup it gets its own process group, which Ctrl-C does not reach.
+// ends. So keep that thread locked until the child has ended, or use [Start]. With ownGroup the
+// child gets its own process group, which Ctrl-C does not reach.
 func Child(ownGroup bool) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: ownGroup}
 }

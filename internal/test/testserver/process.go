@@ -140,10 +140,15 @@ func (s *Server) Command(ctx context.Context, args ...string) *exec.Cmd {
 
 // run runs a program of the server to its end.
 func (s *Server) run(ctx context.Context, args ...string) error {
+	return Run(s.Command(ctx, args...))
+}
+
+// Run runs a [Server.Command] to its end. An error includes what the program has printed.
+func Run(cmd *exec.Cmd) error {
 	runtime.LockOSThread() // Linux kills a child when the thread that started it ends.
 	defer runtime.UnlockOSThread()
-	if out, err := s.Command(ctx, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", args[0], err, out)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", cmd.Args[0], err, out)
 	}
 	return nil
 }
