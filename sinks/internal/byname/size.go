@@ -1,0 +1,22 @@
+package byname
+
+import (
+	"fmt"
+	"unsafe"
+
+	"forebay/internal/typed"
+	"forebay/sinks/mapping"
+)
+
+// maxCells is how many values fit into the budget of one record.
+const maxCells = mapping.MaxGrowth / int(unsafe.Sizeof(typed.Value{}))
+
+// CheckSize refuses a record whose rows exceed its budget at the whole width of their table. The
+// mapping has counted only the fields that they have.
+func CheckSize(rows, columns int) error {
+	if rows*columns <= maxCells {
+		return nil
+	}
+	return fmt.Errorf("%w: %d rows of %d columns take more than %d MiB: send at most %d items in a record",
+		mapping.ErrBudget, rows, columns, mapping.MaxGrowth>>20, maxCells/columns)
+}
