@@ -66,6 +66,13 @@ func (w *worker) count(a *attempt) {
 	w.metrics.written.Add(float64(c.Written))
 	w.metrics.leftOut.Add(float64(c.LeftOut))
 	found := a.filtered.Findings()
+	if found.Rest != "" {
+		var misfits int64
+		for _, use := range found.Columns {
+			misfits += use.Misfits
+		}
+		w.metrics.add(w.metrics.all.restValues, float64(misfits))
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.findings.Add(&found)

@@ -40,6 +40,9 @@ type Mapping struct {
 	Fields string `toml:"fields,omitempty" since:"0.4"`
 	// Unwrap takes the fields out of an envelope: "connect" or "debezium". It implies Fields.
 	Unwrap string `toml:"unwrap,omitempty" since:"0.4"`
+	// Rest names a column for the fields that no other takes, and for the values that their column
+	// cannot hold. It gets a JSON object.
+	Rest string `toml:"rest,omitempty" since:"0.5"`
 	// Each gives a list. Each element makes one row.
 	Each string `toml:"each,omitempty" since:"0.4"`
 	// Nils is "pass" if nil passes through the functions that convert a value.

@@ -34,6 +34,9 @@ type Rows struct {
 	KeyNames []string
 	// ColumnsOnly is true if the sink does not read Row.Value, so the mapper need not build it.
 	ColumnsOnly bool
+	// FillsRest is true if the sink fills the column of Mapping.Rest. Otherwise the mapper puts all
+	// of Row.Fields there.
+	FillsRest bool
 	// Room bounds the memory for the rows that "each" makes of a record, in bytes. Beyond it the
 	// mapper gives [ErrNoRoom]. With 0, only the mapper's own limits hold.
 	Room int

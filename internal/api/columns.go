@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,16 +19,21 @@ type SinkColumns struct {
 	// Units has the likely unit of each column whose numbers are taken for milliseconds, and do
 	// not look like them.
 	Units map[string]string `json:"units,omitempty"`
+	// Rest names the column of mapping.rest, which keeps the unused fields.
+	Rest string `json:"rest,omitempty"`
+	// RestValues counts for each column the values that it could not hold, and that Rest has.
+	RestValues map[string]int64 `json:"restValues,omitempty"`
 }
 
 // ShowColumns returns nil if no column has got a row.
 func ShowColumns(f record.Findings) *SinkColumns {
-	shown, rows := &SinkColumns{Units: map[string]string{}}, false
+	shown, rows := &SinkColumns{Units: map[string]string{}, Rest: f.Rest}, false
 	for _, name := range slices.Sorted(maps.Keys(f.Columns)) {
 		use := f.Columns[name]
 		if rows = rows || use.Rows > 0; use.Rows > 0 && !use.Filled {
 			shown.AlwaysNil = append(shown.AlwaysNil, name)
 		}
+		shown.addRestValues(name, use.Misfits)
 		if use.Unit != "" {
 			shown.Units[name] = use.Unit
 		}
@@ -40,6 +46,16 @@ func ShowColumns(f record.Findings) *SinkColumns {
 		return nil
 	}
 	return shown
+}
+
+func (c *SinkColumns) addRestValues(column string, n int64) {
+	if n == 0 {
+		return
+	}
+	if c.RestValues == nil {
+		c.RestValues = map[string]int64{}
+	}
+	c.RestValues[column] += n
 }
 
 // ColumnsOf joins what the lanes say about each sink.
@@ -57,6 +73,10 @@ func ColumnsOf(lanes []Lane) map[string]SinkColumns {
 			sum.AlwaysNil = slices.DeleteFunc(sum.AlwaysNil, func(c string) bool { return !slices.Contains(s.Columns.AlwaysNil, c) })
 			sum.UnusedFields = slices.Compact(slices.Sorted(slices.Values(append(sum.UnusedFields, s.Columns.UnusedFields...))))
 			maps.Copy(sum.Units, s.Columns.Units)
+			sum.Rest = cmp.Or(sum.Rest, s.Columns.Rest)
+			for column, n := range s.Columns.RestValues {
+				sum.addRestValues(column, n)
+			}
 			all[s.Name] = sum
 		}
 	}

@@ -21,6 +21,8 @@ type Findings struct {
 	Columns map[string]ColumnUse
 	// Table lists the columns of the sink's only table, if others can alter that. Or it is nil.
 	Table []string
+	// Rest names the column that keeps the unused fields and the misfits, or is "".
+	Rest string
 }
 
 // ColumnUse says what a column has got.
@@ -30,6 +32,8 @@ type ColumnUse struct {
 	Filled bool
 	// Unit is the unit that a number seemed to have, though it was taken for milliseconds.
 	Unit string
+	// Misfits counts the values that went into the rest column, because this one cannot hold them.
+	Misfits int64
 }
 
 // NoteUnused adds a field that no column takes.
@@ -56,7 +60,10 @@ func (f *Findings) NoteColumn(name string, use ColumnUse) {
 	if f.Columns == nil {
 		f.Columns = map[string]ColumnUse{}
 	}
-	f.Columns[name] = ColumnUse{Rows: sum.Rows + use.Rows, Filled: sum.Filled || use.Filled, Unit: cmp.Or(sum.Unit, use.Unit)}
+	f.Columns[name] = ColumnUse{
+		Rows: sum.Rows + use.Rows, Filled: sum.Filled || use.Filled, Unit: cmp.Or(sum.Unit, use.Unit),
+		Misfits: sum.Misfits + use.Misfits,
+	}
 }
 
 // Add adds all of other, and shares no memory with it. If the table was altered, it first forgets
@@ -69,6 +76,7 @@ func (f *Findings) Add(other *Findings) {
 		}
 		f.Table = slices.Clone(other.Table)
 	}
+	f.Rest = cmp.Or(other.Rest, f.Rest)
 	for name := range other.Unused {
 		f.NoteUnused([]byte(name))
 	}

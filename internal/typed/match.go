@@ -14,6 +14,10 @@ const maxShapeBytes = 256 << 10
 // Matcher gives fields to the columns of the same name: exact first, then ignoring case and
 // underscores. One goroutine uses it at a time.
 type Matcher struct {
+	// SkipAmbiguous gives no column to a field that matches two, or to two that match one.
+	// Otherwise Match fails. Set it before the first Match.
+	SkipAmbiguous bool
+
 	columns []string
 	exact   map[string]int
 	loose   map[string][]int
@@ -37,6 +41,13 @@ func NewMatcher(columns []string) *Matcher {
 		}
 	}
 	return m
+}
+
+// RequireExact lets a column take only the field of exactly its name. Call it before the first
+// Match.
+func (m *Matcher) RequireExact(column int) {
+	folded := Fold(m.columns[column])
+	m.loose[folded] = slices.DeleteFunc(m.loose[folded], func(i int) bool { return i == column })
 }
 
 // Fold returns a name in lower case and without underscores.
@@ -71,12 +82,21 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 		}
 		m.to, size = append(m.to, column), size+len(fields[i].Name)
 	}
+	var ambiguous []string
 	for i := range fields {
-		if m.to[i] < 0 {
-			if err := m.matchLoosely(fields, i); err != nil {
-				return nil, err
-			}
+		if m.to[i] >= 0 {
+			continue
 		}
+		switch err := m.matchLoosely(fields, i); {
+		case err == nil:
+		case !m.SkipAmbiguous:
+			return nil, err
+		case !slices.Contains(ambiguous, string(m.folded)):
+			ambiguous = append(ambiguous, string(m.folded))
+		}
+	}
+	if ambiguous != nil {
+		m.unmatch(fields, ambiguous)
 	}
 	if size <= maxShapeBytes {
 		for i := range fields {
@@ -85,6 +105,15 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 		}
 	}
 	return m.to, nil
+}
+
+// unmatch takes back the inexact matches of some folded names.
+func (m *Matcher) unmatch(fields []Field, folded []string) {
+	for i, column := range m.to {
+		if column >= 0 && string(fields[i].Name) != m.columns[column] && slices.Contains(folded, Fold(m.columns[column])) {
+			m.to[i] = -1
+		}
+	}
 }
 
 func (m *Matcher) sameShape(fields []Field) bool {

@@ -16,6 +16,8 @@ type Watched struct {
 	ClockDigits bool
 	// Reads lists the fields that the column's expression names.
 	Reads []string
+	// Rest is true for the column of mapping.rest.
+	Rest bool
 }
 
 // Watch notices what hints at a wrong mapping, though no record is refused: fields without a
@@ -36,6 +38,10 @@ type Watch struct {
 func NewWatch(columns []Watched) *Watch {
 	w := &Watch{columns: columns, read: map[string]bool{}}
 	for i, c := range columns {
+		if c.Rest { // it is meant to be empty
+			w.found.Rest = c.Name
+			continue
+		}
 		w.empty = append(w.empty, i)
 		for _, name := range c.Reads {
 			w.read[name] = true
@@ -82,6 +88,11 @@ func (w *Watch) Unused(name []byte) {
 	if !w.read[string(name)] {
 		w.found.NoteUnused(name)
 	}
+}
+
+// Misfit counts a value that has gone into the rest column, because its own cannot hold it.
+func (w *Watch) Misfit(column int) {
+	w.found.NoteColumn(w.columns[column].Name, record.ColumnUse{Misfits: 1})
 }
 
 // Report ends the Watch. Pass the context of Deliver, or one made from it.

@@ -39,6 +39,7 @@ func (p *Program) declare() (errs []error) {
 	for i, column := range c.Columns {
 		p.declared[column.Name] = declareColumn(column, c.HasFields(), report.Under(fmt.Sprintf("columns[%d]", i)))
 	}
+	p.declareRest(report)
 	return errs
 }
 

@@ -16,3 +16,6 @@ func (p *Program) Expression(column int) string {
 	}
 	return strings.TrimSpace(p.config.Columns[i].Value)
 }
+
+// Unwraps tells whether the fields come out of an envelope.
+func (p *Program) Unwraps() bool { return p.config.Unwrap != "" }

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
+	"forebay/sinks/internal/rest"
 )
 
 // HasFields implements [sinks.RowsMapper].
@@ -31,7 +32,14 @@ func (p *Program) takeFields(row *sinks.Row, rows *sinks.Rows) (err error) {
 	if err != nil {
 		return err
 	}
-	return p.filler.fill(row, fields)
+	err = p.filler.fill(row, fields)
+	if err != nil || p.filler.rest < 0 || rows.FillsRest {
+		return err
+	}
+	if len(rows.List) == 1 {
+		p.filler.objects.Reset()
+	}
+	return p.filler.fillRest(row)
 }
 
 // valueFields shares its pass over the value with the columns that read the same document.
@@ -136,6 +144,9 @@ type filler struct {
 	// origins lists the columns that say where a row came from.
 	origins []int
 	fields  []typed.Field
+	// rest is the index of the rest column, or -1.
+	rest    int
+	objects rest.Builder
 }
 
 // newFiller returns nil for a mapping without fields.
@@ -143,17 +154,20 @@ func (p *Program) newFiller() *filler {
 	if !p.HasFields() {
 		return nil
 	}
-	f := &filler{names: p.names, computed: map[string]bool{}}
+	f := &filler{names: p.names, computed: map[string]bool{}, rest: p.RestColumn()}
 	all, open := slices.Clone(p.names), slices.Clone(p.names)
 	for i, name := range p.names {
 		f.folded = append(f.folded, typed.Fold(name))
 		if sinks.OriginKind(name) != "" {
 			all[i], open[i], f.folded[i], f.origins = "", "", "", append(f.origins, i)
+		} else if i == f.rest {
+			all[i], open[i], f.folded[i] = "", "", ""
 		} else if p.cells[i] != nil {
 			open[i], f.computed[f.folded[i]] = "", true
 		}
 	}
 	f.all, f.open = typed.NewMatcher(all), typed.NewMatcher(open)
+	f.open.SkipAmbiguous = f.rest >= 0
 	return f
 }
 
@@ -173,7 +187,7 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field) error {
 	for i, column := range to {
 		if column >= 0 {
 			row.Cells[column] = fields[i].Value
-			if fields[i].Key || fields[i].Kind != "" {
+			if fields[i].Key || fields[i].Kind != "" || f.rest >= 0 && string(fields[i].Name) != f.names[column] {
 				for len(row.Taken) <= column {
 					row.Taken = append(row.Taken, typed.Field{})
 				}

@@ -103,10 +103,11 @@ func Compile(c Config) (*Program, error) {
 }
 
 func compileWith(c Config, s *schemas) (*Program, error) {
+	c.Columns = slices.Clone(c.Columns)
+	addRestColumn(&c)
 	if len(c.Columns) > MaxColumns {
 		return nil, &sinks.SettingError{Key: "columns", Err: fmt.Errorf("has %d columns, and a mapping may have %d", len(c.Columns), MaxColumns)}
 	}
-	c.Columns = slices.Clone(c.Columns)
 	p := &Program{config: c, uses: map[string]bool{}, env: make(map[string]any, 8)}
 	p.vm.MemoryBudget, p.run.literals, p.run.schemas = MaxElements, map[string]bool{}, s
 	var errs []error

@@ -45,8 +45,8 @@ func leftOutLines(t *terminal.Table, lanes []api.Lane) {
 	}
 }
 
-// columnLines names the fields without a column, and the columns without a value. Both can be
-// meant, so they are not among the problems.
+// columnLines names the fields without a column, the values in the rest column, and the columns
+// without a value. All can be meant, so they are not among the problems.
 func columnLines(t *terminal.Table, lanes []api.Lane) {
 	all, said := api.ColumnsOf(lanes), false
 	say := func(sink, what string, names []string) {
@@ -56,7 +56,16 @@ func columnLines(t *terminal.Table, lanes []api.Lane) {
 		}
 	}
 	for _, sink := range slices.Sorted(maps.Keys(all)) {
-		say(sink, "fields that no column takes", all[sink].UnusedFields)
+		kept := ""
+		if all[sink].Rest != "" {
+			kept = ", kept in " + all[sink].Rest
+		}
+		var counts []string
+		for _, column := range slices.Sorted(maps.Keys(all[sink].RestValues)) {
+			counts = append(counts, fmt.Sprintf("%s (%d)", column, all[sink].RestValues[column]))
+		}
+		say(sink, "fields that no column takes"+kept, all[sink].UnusedFields)
+		say(sink, "values that their column cannot hold"+kept, counts)
 		say(sink, "columns that are always nil", all[sink].AlwaysNil)
 	}
 	if said {

@@ -43,6 +43,9 @@ func checksumOf(c *config.Sink) uint32 {
 	if newer := [...]string{m.Fields, m.Unwrap, m.Each, m.Nils, m.TimeZone}; cmp.Or(newer[:]...) != "" {
 		text = fmt.Appendf(text, "%q", newer)
 	}
+	if m.Rest != "" {
+		text = fmt.Appendf(text, "rest%q", m.Rest)
+	}
 	if s := m.Schema; s != nil {
 		text = fmt.Appendf(text, "%q%d%q%q", s.Subject, s.Version, s.Message, s.Exclude)
 	}

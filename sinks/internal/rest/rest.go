@@ -1,0 +1,96 @@
+// Package rest builds the value of the column that mapping.rest names. That is a JSON object with
+// the fields that no column takes, and the values that their column cannot hold.
+package rest
+
+import (
+	"fmt"
+	"unicode/utf8"
+
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/envelope"
+)
+
+// Column is the rest column of a mapping.
+type Column struct {
+	// Index is its place among the mapping's columns.
+	Index int
+	Name  string
+	// TakesMisfits is false under unwrap. A value that does not fit then refuses its record.
+	TakesMisfits bool
+}
+
+// mapper is a sinks.Mapper that may have a rest column.
+type mapper interface {
+	RestColumn() int
+	Unwraps() bool
+}
+
+// Of returns the rest column of a mapper, or nil.
+func Of(m sinks.Mapper) *Column {
+	p, ok := m.(mapper)
+	if !ok || p.RestColumn() < 0 {
+		return nil
+	}
+	at := p.RestColumn()
+	return &Column{Index: at, Name: m.Columns()[at], TakesMisfits: !p.Unwraps()}
+}
+
+// NameOf returns the name for the value of a mapping's column: that of its field, if it has one.
+func NameOf(row *sinks.Row, cell int, column string) []byte {
+	if cell < len(row.Taken) && row.Taken[cell].Name != nil {
+		return row.Taken[cell].Name
+	}
+	return typed.OfText(column).Bytes
+}
+
+// keepBytes bounds the memory that a Builder keeps after Reset.
+const keepBytes = 1 << 20
+
+// Builder makes the objects of row after row, for one goroutine. The zero value is ready to use.
+type Builder struct {
+	// The open object is buffer[start:].
+	buffer []byte
+	start  int
+}
+
+// Reset drops the open object, and reuses the memory of those that Take has returned.
+func (b *Builder) Reset() {
+	if cap(b.buffer) > keepBytes {
+		b.buffer = nil
+	}
+	b.buffer = b.buffer[:0]
+	b.start = 0
+}
+
+// Add adds a member to the open object. v must not have been converted. An error refuses the
+// record.
+func (b *Builder) Add(name []byte, v *typed.Value) error {
+	switch {
+	case v.Class == typed.Unchanged:
+		return fmt.Errorf("the event leaves out the unchanged value of %s, which has no column: "+
+			"add one, or set REPLICA IDENTITY FULL on the source table", quote(name))
+	case v.Class == typed.Text && !v.Checked && !utf8.Valid(v.Bytes):
+		return fmt.Errorf("the value of %s is not valid UTF-8: use a column for bytes", quote(name))
+	}
+	if len(b.buffer) == b.start {
+		b.buffer = append(b.buffer, '{')
+	}
+	b.buffer = envelope.AppendName(b.buffer, name)
+	b.buffer = envelope.AppendJSON(b.buffer, v)
+	return nil
+}
+
+// Take closes the open object and returns it. Without members it is NULL. It is valid until Reset.
+func (b *Builder) Take() typed.Value {
+	if len(b.buffer) == b.start {
+		return typed.Value{}
+	}
+	b.buffer = append(b.buffer, '}')
+	object := b.buffer[b.start:len(b.buffer):len(b.buffer)]
+	b.start = len(b.buffer)
+	return typed.Value{Class: typed.JSON, Checked: true, Bytes: object}
+}
+
+func quote(name []byte) string { return record.Private(fmt.Sprintf("%.40q", name)) }

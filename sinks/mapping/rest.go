@@ -1,0 +1,56 @@
+package mapping
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+)
+
+// RestColumn returns the index of the column that "rest" names, or -1.
+func (p *Program) RestColumn() int {
+	if p.config.Rest == "" {
+		return -1
+	}
+	return slices.Index(p.names, p.config.Rest)
+}
+
+// addRestColumn makes the rest column the last of the mapping, unless "columns" lists it.
+func addRestColumn(c *Config) {
+	listed := slices.ContainsFunc(c.Columns, func(column Column) bool { return strings.EqualFold(column.Name, c.Rest) })
+	if c.Rest != "" && c.HasFields() && !listed {
+		c.Columns = append(c.Columns, Column{Name: c.Rest})
+	}
+}
+
+// declareRest checks the rest column, and gives it its kind.
+func (p *Program) declareRest(report setting.Report) {
+	name := p.config.Rest
+	d, listed := p.declared[name]
+	switch {
+	case name == "":
+	case !p.HasFields():
+		report("rest", `goes with fields = "json" or unwrap`)
+	case sinks.OriginKind(strings.ToLower(name)) != "":
+		report("rest", `is %q, which says where a row came from: choose another name, such as "_rest"`, name)
+	case !listed || d.syntax != nil || d.unit != "":
+		report("rest", `is %q, which columns uses for something else: choose another name`, name)
+	case d.kind == "":
+		p.declared[name] = declaration{kind: "json"}
+	case d.kind != "json" && d.kind != "string":
+		report("rest", `is %q, whose type holds no JSON object: want "json" or "string"`, name)
+	}
+}
+
+// fillRest moves the fields that the mapping's columns have left into the rest column.
+func (f *filler) fillRest(row *sinks.Row) error {
+	for i := range row.Fields {
+		if err := f.objects.Add(row.Fields[i].Name, &row.Fields[i].Value); err != nil {
+			return fmt.Errorf("rest: %w", err)
+		}
+	}
+	row.Cells[f.rest] = f.objects.Take()
+	return nil
+}
