@@ -79,20 +79,21 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 
 func (c *conn) describeColumns(ctx context.Context, name string, stored *sqlsink.Stored) error {
 	const none = "\x00none" // "" is a default too
-	columns, err := c.query(ctx, none, "SHOW COLUMNS FROM "+quote(name))
+	columns, err := c.query(ctx, none, "SHOW FULL COLUMNS FROM "+quote(name))
 	if err != nil {
 		return err
 	}
 	generated := map[string]bool{}
 	for _, row := range columns {
-		serial := strings.Contains(row[5], "auto_increment")
+		nullable, fallback, extra := row[3], row[5], row[6]
+		serial := strings.Contains(extra, "auto_increment")
 		if serial {
 			detailOf(stored).serial = row[0]
 		}
-		generated[row[0]] = strings.Contains(row[5], " GENERATED")
+		generated[row[0]] = strings.Contains(extra, " GENERATED")
 		stored.Columns = append(stored.Columns, sqlsink.StoredColumn{
-			Name: row[0], Type: typeOf(row[1]), Nullable: row[2] == "YES", HasDefault: serial || row[4] != none,
-			Computed: generated[row[0]] || serial && row[0] == "forebay_id",
+			Name: row[0], Type: typeOf(row[1]), Nullable: nullable == "YES", HasDefault: serial || fallback != none,
+			Computed: generated[row[0]] || serial && row[0] == "forebay_id", Comment: row[8],
 		})
 	}
 	parts, err := c.Query(ctx, "SHOW INDEX FROM "+quote(name)+" WHERE Non_unique = 0")

@@ -26,7 +26,7 @@ type dialect struct {
 
 func (*dialect) Traits() sqlsink.Traits {
 	return sqlsink.Traits{
-		Where: "MySQL", Elsewhere: "table or database", Server: true, Applied: "had",
+		Where: "MySQL", Elsewhere: "table or database", Server: true, Applied: "had", FloatJSON: true,
 		AllClasses: true, ChunkRows: 8 << 10, ChunkBytes: statementBytes * 3 / 4,
 
 		SystemColumns: []string{"db_row_id", "db_trx_id", "db_roll_ptr", "fts_doc_id"},

@@ -1,7 +1,9 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -66,7 +68,7 @@ func (c *conn) CreateSQL(t *sqlsink.Table) string {
 		if c.NotNull() {
 			sql += " NOT NULL"
 		}
-		return quote(c.Name) + " " + sql
+		return quote(c.Name) + " " + sql + commentSQL(c)
 	})
 	key := sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string {
 		if c.Key {
@@ -82,7 +84,31 @@ func (c *conn) CreateSQL(t *sqlsink.Table) string {
 }
 
 func (*conn) AddSQL(t *sqlsink.Table, c *sqlsink.Column) string {
-	return "ALTER TABLE " + quote(t.Name) + " ADD COLUMN " + quote(c.Name) + " " + c.SQL
+	return "ALTER TABLE " + quote(t.Name) + " ADD COLUMN " + quote(c.Name) + " " + c.SQL + commentSQL(c)
+}
+
+func commentSQL(c *sqlsink.Column) string {
+	if c.Comment == "" {
+		return ""
+	}
+	return " COMMENT '" + c.Comment + "'"
+}
+
+// LockDefinitions implements [sqlsink.DefinitionLocker]. It takes a named lock, because each change
+// commits. A server without named locks goes on without one.
+func (c *conn) LockDefinitions(ctx context.Context, change func() error) error {
+	name := "forebay define " + sqlsink.Digest(c.database, c.settings.Table)
+	granted, err := c.Query(ctx, "SELECT GET_LOCK(?, 30)", name)
+	switch {
+	case unlessRefused(err) != nil:
+		return err
+	case err != nil:
+		return change()
+	case granted[0][0] != "1":
+		return sqlsink.LockWait.Mark(errors.New("another lane is changing the table, and the batch is tried again"))
+	}
+	err = change()
+	return cmp.Or(c.Exec(ctx, "DO RELEASE_LOCK(?)", name), err)
 }
 
 // Widen implements [sqlsink.Widener]. MODIFY forgets all that it does not repeat, so it gets the

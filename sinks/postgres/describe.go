@@ -16,7 +16,7 @@ SELECT a.attname, format_type(b.id, b.modifier), format_type(b.id, -1), NOT (a.a
 	a.attgenerated <> '', a.attidentity, t.typtype = 'd', CASE
 	WHEN a.attidentity = '' THEN coalesce(pg_get_expr(d.adbin, d.adrelid), pg_get_expr(t.typdefaultbin, 0))
 	ELSE (SELECT format('nextval(%L)', s) FROM pg_get_serial_sequence(a.attrelid::regclass::text, a.attname) s
-		WHERE has_sequence_privilege(s, 'USAGE')) END
+		WHERE has_sequence_privilege(s, 'USAGE')) END, col_description(a.attrelid, a.attnum)
 FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
 	LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum, LATERAL (SELECT
 	CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.oid END AS id,
@@ -111,7 +111,7 @@ func columnsOf(rows [][]string, unique []sqlsink.Index, view bool) (all []sqlsin
 		if typ.Class == sqlsink.Other { // a cast to a type with a length would cut the value
 			typ.SQL = row[2]
 		}
-		c := sqlsink.StoredColumn{Name: row[0], Type: typ, Nullable: row[3] == "t", Computed: row[4] == "t"}
+		c := sqlsink.StoredColumn{Name: row[0], Type: typ, Nullable: row[3] == "t", Computed: row[4] == "t", Comment: row[8]}
 		identity, sql := row[5], row[7]
 		c.HasDefault = !c.Computed && (view || identity != "" || sql != "")
 		identifies := typ.Base == "uuid" || slices.ContainsFunc(unique, func(x sqlsink.Index) bool {

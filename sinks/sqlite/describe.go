@@ -31,7 +31,7 @@ func (ses *session) Describe(_ context.Context, name string) (*sqlsink.Stored, e
 func (ses *session) stored(name string) (*sqlsink.Stored, error) {
 	tables, err := ses.Query(uncancelled(), `SELECT name, (SELECT strict FROM pragma_table_list(t.name)),
 			EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = t.name COLLATE NOCASE)
-			OR EXISTS (SELECT 1 FROM pragma_foreign_key_list(t.name))
+			OR EXISTS (SELECT 1 FROM pragma_foreign_key_list(t.name)), sql
 		FROM sqlite_schema t WHERE type IN ('table', 'view') AND name = ? COLLATE NOCASE`, name)
 	if err != nil || len(tables) == 0 {
 		return nil, err
@@ -47,6 +47,7 @@ func (ses *session) stored(name string) (*sqlsink.Stored, error) {
 		FROM pragma_table_xinfo(?) WHERE hidden <> 1 ORDER BY cid`, name)
 	for _, row := range columns {
 		c := sqlsink.StoredColumn{Name: row[0], Type: storedType(row[1], d.strict), Nullable: row[2] == "0", Computed: row[5] != "0"}
+		c.Comment = commentIn(tables[0][3], c.Name)
 		switch {
 		case row[4] != "0" && !indexed:
 			c.HasDefault, d.rowID = true, c.Name

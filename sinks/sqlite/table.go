@@ -19,6 +19,8 @@ type column struct {
 	update string
 	// mayBeUnset is [sqlsink.Column.MayBeUnset].
 	mayBeUnset bool
+	// comment stands behind the name in the definition, which SQLite stores as it is written.
+	comment string
 	// fallback is the SQL for the stored column's default, or "".
 	fallback string
 	// id is true if the table generates the column to identify a row. rowID is true if it does so
@@ -68,7 +70,7 @@ func tableOf(from *sqlsink.Table) *table {
 }
 
 func columnOf(c *sqlsink.Column) column {
-	return column{name: c.Name, kind: c.SQL, key: c.Key, notNull: c.NotNull(), update: c.Update, mayBeUnset: c.MayBeUnset}
+	return column{name: c.Name, kind: c.SQL, key: c.Key, notNull: c.NotNull(), update: c.Update, mayBeUnset: c.MayBeUnset, comment: c.Comment}
 }
 
 // quote turns any name into an SQL identifier.
@@ -105,6 +107,9 @@ func (t *table) createSQL() string {
 // definition returns a column as it stands in CREATE TABLE and ADD COLUMN.
 func (t *table) definition(c column) string {
 	sql := quote(c.name)
+	if c.comment != "" {
+		sql += " /* " + c.comment + " */"
+	}
 	if t.strict || c.kind != "ANY" { // without STRICT, ANY would turn "007" into a number
 		sql += " " + c.kind
 	}
@@ -115,6 +120,17 @@ func (t *table) definition(c column) string {
 		sql += " CHECK (" + c.check() + ")"
 	}
 	return sql
+}
+
+// commentIn finds the comment of a column in the statement that SQLite has stored for its table.
+func commentIn(statement, column string) string {
+	for _, before := range []string{"(", ", "} {
+		if _, after, found := strings.Cut(statement, before+quote(column)+" /* "); found {
+			comment, _, _ := strings.Cut(after, " */")
+			return comment
+		}
+	}
+	return ""
 }
 
 // check returns SQL that is true for NULL and for a value of the column's type.

@@ -120,6 +120,7 @@ func (ses *session) describe(name string) (t table, definition string, err error
 		if err := rows.Scan(&c.name, &c.kind, &c.notNull, &c.key); err != nil {
 			return t, "", err
 		}
+		c.comment = commentIn(definition, c.name)
 		t.cols = append(t.cols, c)
 	}
 	return t, definition, rows.Err()

@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 	"unsafe"
@@ -10,6 +11,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/byname"
 )
 
 // Row is one record on its way into a table.
@@ -32,6 +34,9 @@ type Row struct {
 // blockBytes is the unit in which a chunk takes memory. A larger value has memory of its own.
 const blockBytes = 256 << 10
 
+// keepValues bounds the room for values that a chunk keeps after a record with many rows.
+const keepValues = 256 << 10
+
 // chunk holds the rows of one step, in the order of their records. It owns all its memory, so a
 // call that hangs can keep it.
 type chunk struct {
@@ -51,6 +56,9 @@ func (c *chunk) reset() {
 		c.blocks[i] = c.blocks[i][:0]
 	}
 	c.rows, c.values, c.current, c.size = c.rows[:0], c.values[:0], 0, 0
+	if cap(c.values) > keepValues {
+		c.values = nil
+	}
 	if cap(c.headers) > blockBytes {
 		c.headers = nil
 	}
@@ -69,6 +77,12 @@ func (c *chunk) note(rec *record.Record, row Row) {
 
 // addAll adds the rows of one record. If one is refused, only that one stays.
 func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) {
+	if err := byname.CheckSize(len(rows), len(t.Columns)); err != nil {
+		c.note(rows[0].Record, Row{Refused: err})
+		return
+	}
+	// Growing by steps would leave each smaller copy in use by its rows.
+	c.values = slices.Grow(c.values, len(rows)*len(t.Columns))
 	first := len(c.rows)
 	for i := range rows {
 		c.add(l, t, &rows[i])
@@ -94,6 +108,13 @@ func (c *chunk) add(l *layout, t *Table, from *sinks.Row) {
 	}
 	values := c.values[at:len(c.values):len(c.values)]
 	for i := 0; i < len(values) && err == nil; i++ {
+		if !t.Columns[i].isRest {
+			err = c.fit(l, t, i, &values[i], deletes)
+		}
+	}
+	if err == nil && l.rest != nil {
+		i := t.filler.rest.column
+		values[i] = t.filler.rest.take(t)
 		err = c.fit(l, t, i, &values[i], deletes)
 	}
 	if err != nil {
@@ -115,15 +136,9 @@ func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 		return NothingToKeep(col.Name)
 	case v.Class == typed.Unchanged:
 		*v = Value{Class: typed.Unchanged}
-	case l.losesZeros(col, v):
-		return col.Refuse(errLeadingZeros)
 	case !v.IsNil():
-		given := *v
-		if err := l.fit(col, v); err != nil && l.widens(t, col, &given) {
-			t.filler.outgrown = l.target.AddColumns
-			return col.Refuse(l.errNarrow())
-		} else if err != nil {
-			return l.advise(col, &given, err)
+		if err := l.convert(t, i, v); err != nil {
+			return err
 		}
 		v.Bytes = c.keep(v.Bytes)
 	case col.Key:
@@ -131,7 +146,7 @@ func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 	case col.Update != "" && (col.MayBeUnset || l.traits.Server):
 		return fmt.Errorf("column %q accumulates and has no value", col.Name)
 	case v.Class == Null, col.stored != nil && col.stored.HasDefault && col.Update == "":
-	case i >= len(l.columns) && l.traits.Server && col.stored != nil && col.stored.required() && (!t.Stored.Triggers || t.Stored.OnlyRefers):
+	case l.fields && col.cell == 0 && l.traits.Server && col.stored != nil && col.stored.required() && (!t.Stored.Triggers || t.Stored.OnlyRefers):
 		t.filler.missed[i] = true // the server would take a statement for each such row
 		return fmt.Errorf("column %q is NOT NULL, and the record has no such field", col.Name)
 	default:

@@ -53,6 +53,8 @@ type Traits struct {
 	// Aborts is true if a failed statement ends the transaction, unless Write was called with
 	// careful set.
 	Aborts bool
+	// FloatJSON is true if the type json stores fractions and long numbers as floats.
+	FloatJSON bool
 	// Reserved is a prefix of names that the database keeps for its own tables, or "".
 	Reserved string
 	// SystemColumns are names that no new column can have.
@@ -122,6 +124,13 @@ type Definer interface {
 	// Define runs such a statement. A server gets it outside any transaction. There it succeeds
 	// if another lane was faster.
 	Define(ctx context.Context, statement string) error
+}
+
+// DefinitionLocker is an optional part of a server's Definer.
+type DefinitionLocker interface {
+	// LockDefinitions runs change while no other lane is inside this call. It is called outside any
+	// transaction. If it fails, the definitions that change has made may be undone.
+	LockDefinitions(ctx context.Context, change func() error) error
 }
 
 // Widener is an optional part of a Definer.

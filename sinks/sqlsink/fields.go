@@ -1,6 +1,7 @@
 package sqlsink
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -36,18 +37,13 @@ func (t *Table) keyNames() []string {
 func (l *layout) fieldTable(name string, stored *Stored) *Table {
 	t := l.newTable(name)
 	t.Stored = stored
-	free := stored.names()
-	for _, loosely := range []bool{false, true} {
-		for i := range t.Columns {
-			c := &t.Columns[i]
-			if at := byname.LookUp(free, c.Name); c.stored == nil && at >= 0 && (loosely || free[at] == c.Name) {
-				c.stored, free[at] = &stored.Columns[at], ""
-			}
-		}
-	}
+	l.bindListed(t)
+	listed := t.Columns
 	for i := range stored.Columns {
-		if is := &stored.Columns[i]; free[i] != "" && !is.Computed && is.Name != ownID {
-			t.Columns = append(t.Columns, Column{Name: is.Name, Kind: "any", Rules: l.fieldRules, stored: is})
+		is := &stored.Columns[i]
+		taken := slices.ContainsFunc(listed, func(c Column) bool { return c.stored == is })
+		if !taken && !is.Computed && is.Name != ownID {
+			t.Columns = append(t.Columns, Column{Name: is.Name, Kind: "any", Rules: l.fieldRules, stored: is, note: l.noteOf(is)})
 		}
 	}
 	l.applyNamed(t)
@@ -64,11 +60,39 @@ func (l *layout) fieldTable(name string, stored *Stored) *Table {
 	return t
 }
 
+// bindListed finds the stored column for each of the mapping's: by exact names first, and then
+// loosely. A column with a note goes by the name of its field.
+func (l *layout) bindListed(t *Table) {
+	if len(t.Columns) == 0 {
+		return
+	}
+	free := t.Stored.names()
+	for i := range free {
+		free[i] = cmp.Or(l.noteOf(&t.Stored.Columns[i]).field, free[i])
+	}
+	bind := func(c *Column, at int) {
+		if c.stored == nil && at >= 0 && free[at] != "" {
+			c.stored = &t.Stored.Columns[at]
+			free[at] = ""
+		}
+	}
+	if i := t.restColumn(); i >= 0 {
+		bind(&t.Columns[i], slices.IndexFunc(t.Stored.Columns, func(c StoredColumn) bool { return SameName(c.Name, l.rest.Name) }))
+	}
+	exactly := slices.Index[[]string]
+	for _, find := range []func([]string, string) int{exactly, byname.LookUp} {
+		for i := range t.Columns {
+			if c := &t.Columns[i]; !c.isRest {
+				bind(c, find(free, c.Name))
+			}
+		}
+	}
+}
+
 // applyNamed gives the columns of fields what the settings say about them.
 func (l *layout) applyNamed(t *Table) {
-	names := namesOf(t.Columns)
 	for _, n := range l.named {
-		if i := byname.LookUp(names, n.Name); i >= 0 {
+		if i := t.lookUp(n.Name); i >= 0 {
 			c := &t.Columns[i]
 			if c.Key, c.Version, c.Update = c.Key || n.Key, n.Version, n.Update; n.declared {
 				c.Type, c.declared = n.Type, true
@@ -84,6 +108,9 @@ func (l *layout) planFields(name string, stored *Stored) (*Table, error) {
 		return nil, Misfit.Mark(errors.New(stored.Unfit))
 	}
 	t := l.fieldTable(name, stored)
+	if err := l.checkRestColumn(t); err != nil {
+		return nil, Misfit.Mark(err)
+	}
 	lacking := l.lacking(t)
 	for i := range lacking {
 		if c := &lacking[i]; c.Key || !l.target.AddColumns {
@@ -105,14 +132,19 @@ func (l *layout) planFields(name string, stored *Stored) (*Table, error) {
 
 // lacking lists the columns that the settings need and the stored table does not have.
 func (l *layout) lacking(t *Table) []Column {
-	return append(slices.DeleteFunc(slices.Clone(t.Columns), func(c Column) bool { return c.stored != nil }), l.unplaced(t)...)
+	listed := slices.DeleteFunc(slices.Clone(t.Columns), func(c Column) bool { return c.stored != nil || l.awaitsValue(&c) })
+	return append(listed, l.unplaced(t)...)
+}
+
+// awaitsValue tells whether a column is made only once a value has told its type.
+func (l *layout) awaitsValue(c *Column) bool {
+	return l.target.AddColumns && c.takesAnyType() && !c.NotNull() && !c.Version
 }
 
 // unplaced lists the fields of key, version and update that are not among a table's columns.
 func (l *layout) unplaced(t *Table) []Column {
-	names := namesOf(t.Columns)
 	return slices.DeleteFunc(slices.Clone(l.named), func(c Column) bool {
-		return !c.NotNull() && !c.Version || byname.LookUp(names, c.Name) >= 0
+		return !c.NotNull() && !c.Version || t.lookUp(c.Name) >= 0
 	})
 }
 
@@ -142,10 +174,10 @@ func (l *layout) takePrimaryKey(t *Table) error {
 // newMatcher returns the matcher for a table's fields. The numbers after those of the table's
 // columns stand for computed columns, whose fields are neither written nor missed.
 func (l *layout) newMatcher(t *Table) *typed.Matcher {
-	names := namesOf(t.Columns)
-	for i, name := range names {
-		if i < len(l.columns) || byname.IsOrigin(name) {
-			names[i] = ""
+	names := make([]string, len(t.Columns))
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.cell == 0 && !byname.IsOrigin(c.Name) {
+			names[i] = c.fieldName()
 		}
 	}
 	if t.Stored != nil {
@@ -155,5 +187,12 @@ func (l *layout) newMatcher(t *Table) *typed.Matcher {
 			}
 		}
 	}
-	return typed.NewMatcher(names)
+	m := typed.NewMatcher(names)
+	m.SkipAmbiguous = l.rest != nil
+	for i := range t.Columns {
+		if t.Columns[i].note.field != "" {
+			m.RequireExact(i)
+		}
+	}
+	return m
 }

@@ -1,15 +1,19 @@
 package sqlsink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/envelope"
+	"forebay/sinks/internal/rest"
 )
 
 // filler puts the values of a mapping's rows into the columns of one table. It serves one reading
@@ -18,12 +22,16 @@ type filler struct {
 	layout *layout
 	table  *Table
 	watch  *typed.Watch
+	// cells has the column for each of the mapping's, or -1 for one that awaits its first value.
+	cells []int
 
 	// The rest is used only under fields.
 	matcher *typed.Matcher
 	origins []originColumn
-	// content lists the mapping's columns that come from the record's value.
-	content []int
+	// fields has for each column the field that fills it in the current row, if that is known.
+	fields []*typed.Field
+	// rest is nil without mapping.rest.
+	rest *restFiller
 	// given marks the columns whose field some record has had. missed marks those for whose NULL a
 	// row was refused.
 	given, missed []bool
@@ -45,21 +53,43 @@ func (l *layout) fillerOf(t *Table) *filler {
 	}
 	n := len(t.Columns)
 	f := &filler{layout: l, table: t, matcher: l.newMatcher(t), given: make([]bool, n), missed: make([]bool, n)}
+	f.cells = slices.Repeat([]int{-1}, len(l.columns))
+	f.fields = make([]*typed.Field, n)
+	f.rest = l.newRestFiller(t)
 	watched := make([]typed.Watched, n)
 	for i, c := range t.Columns {
-		watched[i] = typed.Watched{Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits()}
-		if i < len(l.reads) {
-			watched[i].Reads = l.reads[i]
+		watched[i] = typed.Watched{Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits(), Rest: c.isRest}
+		watched[i].Reads = l.readsOf(&c)
+		if c.cell > 0 {
+			f.cells[c.cell-1] = i
 		}
 		f.marksDeletes = f.marksDeletes || SameName(c.Name, sinks.OpColumn)
 		if byname.IsOrigin(c.Name) && c.expression == "" {
 			f.origins = append(f.origins, originColumn{i, LowerASCII(c.Name)})
-		} else if c.fromValue {
-			f.content = append(f.content, i)
 		}
 	}
 	f.watch, t.filler = typed.NewWatch(watched), f
 	return f
+}
+
+// readsOf lists the fields that a column's expression names.
+func (l *layout) readsOf(c *Column) []string {
+	if c.cell == 0 || l.reads == nil {
+		return nil
+	}
+	return l.reads[c.cell-1]
+}
+
+// fieldOfCell returns the field that a column of the mapping has taken as it is. It returns nil if
+// there is none, or if the field says no more than the column.
+func (l *layout) fieldOfCell(row *sinks.Row, cell int) *typed.Field {
+	if name, renames := strings.CutPrefix(l.columns[cell].expression, "row."); renames {
+		return cmp.Or(envelope.Find(row.Fields, name), envelope.Find(row.Taken, name))
+	}
+	if l.columns[cell].expression != "" || cell >= len(row.Taken) || row.Taken[cell].Name == nil {
+		return nil
+	}
+	return &row.Taken[cell]
 }
 
 // appendRow appends one value for each column, as the record has it. An error refuses the record.
@@ -72,13 +102,13 @@ func (f *filler) appendRow(dst []Value, from *sinks.Row, deletes bool) ([]Value,
 		return dst, err
 	}
 	at := len(dst)
-	dst = append(dst, cells...)
-	for range len(f.table.Columns) - len(cells) {
-		dst = append(dst, Value{Class: typed.Absent})
-	}
 	if f.layout.fields {
+		for range f.table.Columns {
+			dst = append(dst, Value{Class: typed.Absent})
+		}
 		err = f.place(dst[at:], from, deletes)
 	} else {
+		dst = append(dst, cells...)
 		for i := range from.Fields { // those of a newer schema
 			f.watch.Unused(from.Fields[i].Name)
 		}
@@ -96,8 +126,8 @@ func (f *filler) report(ctx context.Context) {
 	if f.layout.names == nil {
 		defaults.Table = f.table.Stored.names()
 	}
-	for _, c := range f.table.Columns[len(f.layout.columns):] {
-		if c.stored.HasDefault {
+	for _, c := range f.table.Columns {
+		if c.cell == 0 && c.stored.HasDefault {
 			defaults.NoteColumn(c.Name, record.ColumnUse{Filled: true})
 		}
 	}
@@ -109,16 +139,24 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 	if err != nil {
 		return err
 	}
-	matched := slices.ContainsFunc(f.content, func(i int) bool {
-		return !values[i].IsNil() || values[i].Class == Null && f.table.Columns[i].expression == ""
-	})
+	clear(f.fields)
+	if f.rest != nil {
+		f.rest.Reset()
+	}
+	matched, err := f.placeCells(values, from, deletes)
+	if err != nil {
+		return err
+	}
 	for i, column := range to {
 		switch {
 		case column >= len(values):
 		case column >= 0:
+			f.fields[column] = &from.Fields[i]
 			values[column], matched, f.given[column] = from.Fields[i].Value, true, true
 		case !deletes:
-			f.leaveOut(&from.Fields[i])
+			if err := f.leaveOut(&from.Fields[i]); err != nil {
+				return err
+			}
 		}
 	}
 	for _, o := range f.origins {
@@ -126,7 +164,7 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 	}
 	switch {
 	case deletes:
-	case !matched:
+	case !matched && f.rest == nil:
 		return byname.NoMatch(from.Fields)
 	case from.Op == sinks.OpDelete && !f.marksDeletes:
 		return errors.New(`the event is a delete, and its row would look like any other: set mode = "upsert", or give the table a column _op`)
@@ -134,13 +172,40 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 	return nil
 }
 
-// leaveOut notes a field that has no column.
-func (f *filler) leaveOut(field *typed.Field) {
-	if l := f.layout; l.target.AddColumns && len(f.table.Columns) < l.maxColumns() {
-		if field.IsNil() && field.Kind == "" {
-			return // its first value brings the column
+// placeCells places the mapping's columns, and tells whether the record's value has filled one.
+func (f *filler) placeCells(values []Value, from *sinks.Row, deletes bool) (matched bool, err error) {
+	for cell, column := range f.cells {
+		c, v := &f.layout.columns[cell], &from.Cells[cell]
+		matched = matched || c.fromValue && (!v.IsNil() || v.Class == Null && c.expression == "")
+		switch {
+		case column >= 0:
+			values[column] = *v
+			f.fields[column] = f.layout.fieldOfCell(from, cell)
+		case !v.IsNil() && !deletes:
+			f.outgrown = true
+			if err := f.leaveOut(&typed.Field{Name: rest.NameOf(from, cell, c.Name), Value: *v}); err != nil {
+				return false, err
+			}
 		}
-		f.outgrown = f.outgrown || l.checkColumnName(string(field.Name)) == nil
 	}
+	return matched, nil
+}
+
+// leaveOut takes a field that has no column. An error refuses the record.
+func (f *filler) leaveOut(field *typed.Field) error {
+	l := f.layout
+	if l.target.AddColumns && field.IsNil() && field.Kind == "" {
+		return nil // its first value brings the column
+	}
+	f.outgrown = f.outgrown || l.mayAdd(f.table, field.Name)
 	f.watch.Unused(field.Name)
+	if f.rest != nil {
+		return f.rest.Add(field.Name, &field.Value)
+	}
+	return nil
+}
+
+// mayAdd tells whether addColumns gives a table a column for a field.
+func (l *layout) mayAdd(t *Table, field []byte) bool {
+	return l.target.AddColumns && len(t.Columns) < l.maxColumns() && l.checkColumnName(string(field)) == nil
 }

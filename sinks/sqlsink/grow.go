@@ -68,16 +68,18 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 		a.unmade[s.table.Name] = err
 		return nil
 	}
-	if err != nil || !slices.Contains(s.narrow, true) && !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.stored == nil }) {
+	if err != nil || len(s.wider) == 0 && !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.stored == nil }) {
 		return err
 	}
 	l, changed := a.layout, true
-	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) (err error) {
-		if t.Stored == nil {
-			return l.create(ctx, tx, t)
-		}
-		changed, err = l.alter(ctx, tx, t, s.narrow)
-		return err
+	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) error {
+		return lockDefinitions(ctx, tx, func() (err error) {
+			if t.Stored == nil {
+				return l.create(ctx, tx, t)
+			}
+			changed, err = l.alter(ctx, tx, t, s.wider)
+			return err
+		})
 	})
 	if Misfit.Is(err) && t.Stored == nil && a.fixed == "" {
 		a.unmade[t.Name] = err
@@ -90,6 +92,15 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 		l.logger.Warn("sink has made columns of what looks like an envelope: the mapping may need unwrap", "table", t.Name, "setting", s.unwrap)
 	}
 	return nil
+}
+
+// lockDefinitions keeps other lanes from changing a table between a look at it and its change. A
+// file has only one writer anyway.
+func lockDefinitions(ctx context.Context, tx Definer, change func() error) error {
+	if locker, ok := tx.(DefinitionLocker); ok {
+		return locker.LockDefinitions(ctx, change)
+	}
+	return change()
 }
 
 func (l *layout) create(ctx context.Context, tx Definer, t *Table) error {
@@ -107,34 +118,50 @@ func (l *layout) create(ctx context.Context, tx Definer, t *Table) error {
 	return nil
 }
 
-// alter adds the columns that are not stored, and widens those that narrow marks.
-func (l *layout) alter(ctx context.Context, tx Definer, t *Table, narrow []bool) (changed bool, err error) {
-	if now, err := tx.Describe(ctx, t.Name); err != nil || now == nil || len(now.Columns) != len(t.Stored.Columns) {
+// alter adds the columns that are not stored, and gives some their wider type.
+func (l *layout) alter(ctx context.Context, tx Definer, t *Table, wider map[string]Column) (changed bool, err error) {
+	if now, err := tx.Describe(ctx, t.Name); err != nil || !now.sameAs(t.Stored) {
 		return true, err // the survey is out of date
 	}
-	for i, c := range t.Columns {
-		switch {
-		case c.stored == nil:
-			statement := tx.AddSQL(t, &c)
-			if err := tx.Define(ctx, statement); err != nil {
-				return false, fmt.Errorf("adding column %q: %w", c.Name, err)
-			}
-			changed = true
-			l.logger.Info("sink adds a column to its table", "table", t.Name, "statement", statement)
-		case narrow[i]:
-			wide, err := l.widened(c), Misfit.Mark(errors.ErrUnsupported)
-			if widener, ok := tx.(Widener); ok {
-				err = widener.Widen(ctx, t, &wide)
-			}
-			if Misfit.Is(err) { // one record must not stop the sink
-				l.logger.Warn("sink cannot widen a column, and refuses decimals for it", "table", t.Name, "column", c.Name, "reason", err)
-				continue
-			} else if err != nil {
-				return false, fmt.Errorf("widening column %q to %s: %w", c.Name, wide.SQL, err)
-			}
-			changed = true
-			l.logger.Info("sink widens a column of its table", "table", t.Name, "column", c.Name, "type", wide.SQL)
+	for _, c := range t.Columns {
+		if c.stored == nil {
+			err = l.addColumn(ctx, tx, t, &c)
+		} else if wide, ok := wider[c.Name]; ok {
+			err = l.widenColumn(ctx, tx, t, &wide)
+		}
+		if err != nil {
+			return false, err
 		}
 	}
-	return changed, nil
+	now, err := tx.Describe(ctx, t.Name)
+	return !now.sameAs(t.Stored), err
+}
+
+func (l *layout) addColumn(ctx context.Context, tx Definer, t *Table, c *Column) error {
+	statement := tx.AddSQL(t, c)
+	switch err := tx.Define(ctx, statement); {
+	case err == nil:
+		l.logger.Info("sink adds a column to its table", "table", t.Name, "statement", statement)
+	case Misfit.Is(err) && l.rest != nil && c.cell == 0 && !c.NotNull() && !c.Version:
+		l.logger.Warn("sink cannot add a column, and keeps its field in the rest column", "table", t.Name, "column", c.Name, "reason", err)
+	default:
+		return fmt.Errorf("adding column %q: %w", c.Name, err)
+	}
+	return nil
+}
+
+func (l *layout) widenColumn(ctx context.Context, tx Definer, t *Table, wide *Column) error {
+	err := Misfit.Mark(errors.ErrUnsupported)
+	if widener, ok := tx.(Widener); ok {
+		err = widener.Widen(ctx, t, wide)
+	}
+	switch {
+	case err == nil:
+		l.logger.Info("sink widens a column of its table", "table", t.Name, "column", wide.Name, "type", wide.SQL)
+	case Misfit.Is(err): // one record must not stop the sink
+		l.logger.Warn("sink cannot widen a column", "table", t.Name, "column", wide.Name, "type", wide.SQL, "reason", err)
+	default:
+		return fmt.Errorf("widening column %q to %s: %w", wide.Name, wide.SQL, err)
+	}
+	return nil
 }

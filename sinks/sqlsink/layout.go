@@ -12,6 +12,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/rest"
 	"forebay/sinks/mapping"
 )
 
@@ -33,6 +34,8 @@ type Column struct {
 	// MayBeUnset is true for an accumulated column that is NULL in rows which predate the column.
 	// The first value then starts the total, as it does in a new row.
 	MayBeUnset bool
+	// Comment is for a new column, or is "". It has no quotes, backslashes or asterisks.
+	Comment string
 
 	// stored is the column in the database, or nil.
 	stored *StoredColumn
@@ -42,6 +45,12 @@ type Column struct {
 	// depends on the record's value.
 	expression string
 	fromValue  bool
+	// cell counts the mapping's columns from 1. It is 0 for a column that only the table has.
+	cell int
+	// note is zero unless addColumns has made the column for a field.
+	note fieldNote
+	// isRest is true for the column of mapping.rest.
+	isRest bool
 }
 
 // takesAnyType tells whether the settings leave the column's type open.
@@ -67,6 +76,8 @@ type layout struct {
 	// if the records are change events.
 	fields, changes bool
 	fieldRules      sinks.Rules
+	// rest is nil without mapping.rest.
+	rest *rest.Column
 	// named holds what key, types, update and version say about fields.
 	named []Column
 	// names gives each record's table. It is nil if Target.Table has no expression.
@@ -105,7 +116,7 @@ func mappedColumns(m sinks.Mapper) []Column {
 	}
 	var cols []Column
 	for i, name := range sinks.Columns(m) {
-		c := Column{Name: name, Kind: "any", Rules: sinks.RulesOf(m, i)}
+		c := Column{Name: name, Kind: "any", Rules: sinks.RulesOf(m, i), cell: i + 1}
 		if i < len(kinds) {
 			c.Kind = kinds[i]
 		}
@@ -136,6 +147,7 @@ func newLayout(cfg *Config) (*layout, error) {
 		}
 		l.changes = p.GivesChanges()
 	}
+	l.findRest()
 	if l.changes && l.target.Mode == Insert && byname.LookUp(namesOf(l.columns), sinks.OpColumn) < 0 {
 		l.doubts = append(l.doubts, `each change event adds a row, also an update or a delete. For a copy of the source table, `+
 			`set mode = "upsert". For a history, add { name = "_op" } to mapping.columns`)
@@ -148,6 +160,7 @@ func newLayout(cfg *Config) (*layout, error) {
 		errs = append(errs, Bad("table", "%w", err))
 	}
 	errs = append(errs, l.declare()...)
+	errs = append(errs, l.checkRestSettings())
 	for _, c := range l.columns {
 		if err := l.dialect.CheckName(c.Name); err != nil {
 			errs = append(errs, fmt.Errorf("column %q of the mapping: %w", c.Name, err))

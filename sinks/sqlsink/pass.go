@@ -70,7 +70,8 @@ func (p *pass) run(ctx context.Context) error {
 		case to.table == nil: // it has changed since the survey
 			return cmp.Or(p.wait(), errUndefined)
 		default:
-			if p.filling.addAll(p.layout, to.table, rows); p.fields && to.table.filler.outgrown && !p.grown {
+			p.filling.addAll(p.layout, to.table, rows)
+			if p.fields && !p.grown && p.fillerOf(to.table).outgrown {
 				// Cancelling the write would end the connection.
 				return cmp.Or(p.wait(), errUndefined)
 			}

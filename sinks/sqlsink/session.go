@@ -136,13 +136,23 @@ func (l *layout) ownMapper() sinks.Mapper {
 
 // newRows tells the mapper which rows the sink wants. only is the table of all rows, or nil.
 func (l *layout) newRows(only *Table) *sinks.Rows {
-	rows := &sinks.Rows{Keyed: l.target.Mode == Upsert, DeleteOnNil: l.target.DeleteOnNil, ColumnsOnly: l.mapped, KeyNames: l.target.Key}
-	columns := l.columns
-	if only != nil && len(l.target.Key) == 0 {
-		columns, rows.KeyNames = only.Columns[:len(columns)], only.keyNames()
+	rows := &sinks.Rows{
+		Keyed: l.target.Mode == Upsert, DeleteOnNil: l.target.DeleteOnNil, ColumnsOnly: l.mapped, FillsRest: true,
+		KeyNames: l.target.Key, Key: make([]bool, len(l.columns)),
 	}
-	for _, c := range columns {
-		rows.Key = append(rows.Key, c.Key)
+	for i := range l.columns {
+		rows.Key[i] = l.columns[i].Key
+	}
+	if only == nil || len(l.target.Key) > 0 {
+		return rows
+	}
+	for _, c := range only.Columns {
+		if c.Key {
+			rows.KeyNames = append(rows.KeyNames, c.fieldName())
+		}
+		if c.cell > 0 {
+			rows.Key[c.cell-1] = c.Key
+		}
 	}
 	return rows
 }

@@ -22,8 +22,8 @@ type survey struct {
 	// cells sums up the mapping's columns, and fields the fields without a column.
 	cells  []infer.Values
 	fields infer.Fields
-	// narrow marks the columns of whole numbers that must hold decimals.
-	narrow []bool
+	// wider has the new type of each stored column that is too narrow, by its name.
+	wider map[string]Column
 	// filled is true if some row had a value. unwrap is the result of byname.EnvelopeOf.
 	filled bool
 	unwrap string
@@ -35,7 +35,21 @@ type survey struct {
 func (l *layout) newSurvey(t *Table) *survey {
 	return &survey{
 		layout: l, table: t, matcher: l.newMatcher(t),
-		cells: make([]infer.Values, len(l.columns)), narrow: make([]bool, len(t.Columns)),
+		cells: make([]infer.Values, len(l.columns)), wider: map[string]Column{},
+		fields: infer.Fields{Apart: l.keepsApart},
+	}
+}
+
+// keepsApart tells whether a field gets a column that no other spelling fills. One that the
+// settings name takes all spellings.
+func (l *layout) keepsApart(field string) bool {
+	return l.target.AddColumns && byname.LookUp(namesOf(l.named), field) < 0
+}
+
+// widenFor notes the type that a stored column needs for a value.
+func (s *survey) widenFor(c *Column, v *Value) {
+	if _, known := s.wider[c.Name]; !known && s.layout.widens(s.table, c, v) {
+		s.wider[c.Name] = s.layout.widened(*c)
 	}
 }
 
@@ -43,9 +57,6 @@ func (s *survey) add(row *sinks.Row) {
 	to, err := s.matcher.Match(row.Fields)
 	if err != nil || len(row.Cells) != len(s.cells) {
 		return // the record will be refused
-	}
-	look := func(i int, v *Value) {
-		s.narrow[i] = s.narrow[i] || s.layout.widens(s.table, &s.table.Columns[i], v)
 	}
 	for i := range row.Cells {
 		c, kind := &s.table.Columns[i], ""
@@ -55,15 +66,16 @@ func (s *survey) add(row *sinks.Row) {
 			}
 		}
 		s.cells[i].Add(&row.Cells[i], kind)
-		look(i, &row.Cells[i])
+		s.widenFor(c, &row.Cells[i])
 		s.filled = s.filled || !row.Cells[i].IsNil() && c.fromValue
 	}
+	s.filled = s.filled || s.layout.rest != nil
 	s.left = s.left[:0]
 	for i, column := range to {
 		if column < 0 {
 			s.left = append(s.left, row.Fields[i])
-		} else if column < len(s.narrow) {
-			look(column, &row.Fields[i].Value)
+		} else if column < len(s.table.Columns) {
+			s.widenFor(&s.table.Columns[column], &row.Fields[i].Value)
 		}
 	}
 	s.fields.Add(s.left)
@@ -74,7 +86,7 @@ func (s *survey) add(row *sinks.Row) {
 // settings state stays, and so does that of an id or a flag.
 func (l *layout) widens(t *Table, c *Column, v *Value) bool {
 	if !l.fields || c.Class != Int || v.Class != Decimal && v.Class != Float || c.stored == nil || !c.takesAnyType() ||
-		c.Key || c.Version || slices.Contains([]string{"bit", "year"}, c.Base) || SameName(c.SQL, "tinyint(1)") ||
+		c.Key || c.Version || c.note.kind == "bool" || slices.Contains([]string{"bit", "year"}, c.Base) || SameName(c.SQL, "tinyint(1)") ||
 		slices.ContainsFunc(t.Stored.Unique, func(x Index) bool { return slices.Contains(x.Columns, c.Name) }) {
 		return false
 	}
@@ -122,32 +134,74 @@ func (s *survey) propose() (*Table, error) {
 	for i, values := range s.cells {
 		seen[t.Columns[i].Name] = values
 	}
-	named := namesOf(l.named)
-	for _, f := range s.fields.Columns() {
-		name, key := l.freeName(t, f.Name), f.Key && l.takesEventKey(t)
-		// Its first value tells the type.
-		later := f.Kind == "" && l.target.AddColumns && !s.showsAll
-		if err := l.checkColumnName(name); err != nil && key {
-			return nil, fmt.Errorf("a field of the key cannot name a column: %w", err)
-		} else if err != nil || (later || len(t.Columns) >= l.maxColumns()) && !key && byname.LookUp(named, f.Name) < 0 {
-			continue
-		}
-		t.Columns = append(t.Columns, Column{Name: name, Kind: "any", Rules: l.fieldRules, Key: key})
-		seen[name] = f.Values
+	if err := s.addFields(t, seen); err != nil {
+		return nil, err
 	}
 	if t.Stored == nil && !s.filled && !s.showsAll && len(t.Columns) == len(l.columns) {
 		return nil, Misfit.Mark(errors.New("the record has no field from which the table could be made"))
+	}
+	t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool {
+		return c.cell > 0 && c.stored == nil && seen[c.Name].Kind == "" && l.awaitsValue(&c) && !s.showsAll
+	})
+	if i := t.restColumn(); i >= 0 && t.Stored == nil { // it stands behind the fields
+		t.Columns = slices.Concat(t.Columns[:i], t.Columns[i+1:], t.Columns[i:i+1])
 	}
 	unknown := l.complete(t)
 	for i := range t.Columns {
 		if c := &t.Columns[i]; c.stored == nil && !c.declared {
 			unknown = cmp.Or(unknown, l.chooseType(t, c, seen[c.Name]))
+			l.annotate(t, c)
 		}
 	}
 	if unknown == nil && t.Mode != Insert && len(t.keyNames()) == 0 {
 		unknown = errors.New("a new table needs a key, and the records name none: set key, or make the table with a primary key")
 	}
 	return t, unknown
+}
+
+// addFields appends a column for each field that gets one, and adds its values to seen.
+func (s *survey) addFields(t *Table, seen map[string]infer.Values) error {
+	l, fields := s.layout, s.fields.Columns()
+	named := namesOf(l.named)
+	// No other field may take a name by which a setting finds its column.
+	reserved := slices.DeleteFunc(slices.Clone(named), func(name string) bool {
+		return !slices.ContainsFunc(fields, func(f infer.Column) bool { return f.Name == name })
+	})
+	for _, f := range fields {
+		name, key := l.freeName(t, f.Name), f.Key && l.takesEventKey(t)
+		if !slices.Contains(reserved, f.Name) {
+			name = l.freeName(t, byname.FreeName(reserved, name))
+		}
+		needed := key || byname.LookUp(named, f.Name) >= 0 && t.lookUp(f.Name) < 0
+		later := f.Kind == "" && l.target.AddColumns && !s.showsAll // its first value tells the type
+		untyped := f.Connect && l.rest != nil && t.Stored != nil
+		err := l.checkColumnName(name)
+		if err != nil && key {
+			return fmt.Errorf("a field of the key cannot name a column: %w", err)
+		}
+		if err != nil || !needed && (later || untyped || len(t.Columns) >= l.maxColumns()) {
+			continue
+		}
+		t.Columns = append(t.Columns, Column{Name: name, Kind: "any", Rules: l.fieldRules, Key: key, note: fieldNote{field: f.Name}})
+		seen[name] = f.Values
+	}
+	return nil
+}
+
+// annotate lets a new column remember its field and its kind, unless a setting names it.
+func (l *layout) annotate(t *Table, c *Column) {
+	named := slices.ContainsFunc(l.named, func(n Column) bool {
+		i := t.lookUp(n.Name)
+		return i >= 0 && t.Columns[i].Name == c.Name
+	})
+	if c.note.field == "" || !l.target.AddColumns || named {
+		return
+	}
+	c.note.kind = c.Kind
+	if c.Kind == "any" { // a file has no type for decimals
+		c.note.kind = sinks.KindDecimal
+	}
+	c.Comment = c.note.comment()
 }
 
 // takesEventKey tells whether the key of the change events becomes that of the table.
@@ -159,7 +213,7 @@ func (l *layout) takesEventKey(t *Table) bool {
 // those of the origin.
 func (l *layout) complete(t *Table) (err error) {
 	for _, c := range l.named {
-		if byname.LookUp(namesOf(t.Columns), c.Name) >= 0 || t.Stored != nil && !c.NotNull() && !c.Version {
+		if t.lookUp(c.Name) >= 0 || t.Stored != nil && !c.NotNull() && !c.Version {
 			continue
 		}
 		if (c.Key || c.Version) && !c.declared && !byname.IsOrigin(c.Name) && err == nil {
@@ -187,8 +241,12 @@ func (l *layout) chooseType(t *Table, c *Column, seen infer.Values) error {
 	if c.Kind != "any" {
 		return nil
 	}
+	usesRest := l.usesRest(t, c)
+	if usesRest { // one odd value does not turn numbers into text
+		seen.Kind = seen.First
+	}
 	l.setKind(c, seen.Kind)
-	if c.Kind == sinks.KindDecimal && c.Digits > 0 && (seen.Places > c.Places || seen.Whole > c.Digits-c.Places) {
+	if !usesRest && c.Kind == sinks.KindDecimal && c.Digits > 0 && (seen.Places > c.Places || seen.Whole > c.Digits-c.Places) {
 		l.setKind(c, "string") // the database's largest decimal would round it
 	}
 	switch {
@@ -225,5 +283,12 @@ func (s *Sink) tableFor(name string, rows iter.Seq[*sinks.Row]) (*Table, error) 
 	for row := range rows {
 		found.add(row)
 	}
-	return found.propose()
+	t, err := found.propose()
+	if err != nil {
+		return nil, err
+	}
+	for i := range t.Columns { // a table that a person makes goes by names
+		t.Columns[i].Comment = ""
+	}
+	return t, nil
 }

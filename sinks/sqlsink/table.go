@@ -56,6 +56,8 @@ type StoredColumn struct {
 	HasDefault bool
 	// Computed is true if the table computes the column from others, so nobody can write it.
 	Computed bool
+	// Comment is the column's comment in the database.
+	Comment string
 }
 
 // Index is a unique index or an exclusion constraint.
@@ -96,6 +98,16 @@ func (l *layout) newTable(name string) *Table {
 	}
 }
 
+// sameAs tells whether two definitions have the same columns, types and unique indexes. Either may
+// be nil.
+func (s *Stored) sameAs(other *Stored) bool {
+	if s == nil || other == nil {
+		return s == other
+	}
+	return slices.EqualFunc(s.Columns, other.Columns, func(a, b StoredColumn) bool { return a.Name == b.Name && a.SQL == b.SQL }) &&
+		slices.EqualFunc(s.Unique, other.Unique, func(a, b Index) bool { return slices.Equal(a.Columns, b.Columns) })
+}
+
 // column finds a column by its exact name, or else ignoring case.
 func (s *Stored) column(name string) *StoredColumn {
 	i := slices.IndexFunc(s.Columns, func(c StoredColumn) bool { return c.Name == name })
@@ -120,6 +132,9 @@ func (l *layout) plan(tx Definer, name string, stored *Stored) (t *Table, change
 		return nil, nil, errNotYet
 	case l.fields:
 		t, err = l.planFields(name, stored)
+		if err == nil { // the others await their first value
+			t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool { return c.stored == nil })
+		}
 		return t, nil, err
 	case stored == nil:
 		return t, []string{tx.CreateSQL(t)}, nil

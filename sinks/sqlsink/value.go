@@ -1,9 +1,11 @@
 package sqlsink
 
 import (
+	"errors"
 	"fmt"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
 )
 
@@ -35,6 +37,68 @@ const (
 func Convert(c *Column, v *Value) error {
 	if err := typed.Convert(&c.Type, &c.Rules, v); err != nil {
 		return c.Refuse(err)
+	}
+	return nil
+}
+
+// convert readies a value that is not nil for a column of a table. An error refuses the record.
+func (l *layout) convert(t *Table, column int, v *Value) error {
+	switch f := t.filler; {
+	case !l.fields:
+		return l.fit(&t.Columns[column], v)
+	case f.rest != nil && f.rest.takes[column]:
+		return f.fitOrMove(column, v)
+	default:
+		return f.fit(column, v)
+	}
+}
+
+// fit converts a value under fields. It notes a column that addColumns would widen.
+func (f *filler) fit(column int, v *Value) error {
+	l, c, given := f.layout, &f.table.Columns[column], *v
+	if l.losesZeros(c, v) {
+		return c.Refuse(errLeadingZeros)
+	}
+	switch err := l.fit(c, v); {
+	case err == nil:
+		return nil
+	case l.widens(f.table, c, &given):
+		f.outgrown = f.outgrown || l.target.AddColumns
+		return c.Refuse(l.errNarrow())
+	default:
+		return l.advise(c, &given, err)
+	}
+}
+
+// rounds tells whether the database would drop digits of a value that fits its column.
+func (l *layout) rounds(c *Column, v *Value) bool {
+	switch t := c.StoredType(); {
+	case t.Class == JSON:
+		return l.traits.FloatJSON && t.Base == "json" && hasLongNumber(v)
+	case t.Base == "time":
+		return v.Class != typed.Interval && typed.Rounds(&Type{Class: typed.Clock, Places: t.Places}, &c.Rules, v)
+	default:
+		return typed.Rounds(t, &c.Rules, v)
+	}
+}
+
+// hasLongNumber tells whether a value has, at any depth, a number that a float would change.
+func hasLongNumber(v *Value) bool {
+	if v.Class != JSON && v.Class != Decimal {
+		return false
+	}
+	_, err := jsonscan.Walk(v.Bytes, longNumberFinder{})
+	return errors.Is(err, errLongNumber)
+}
+
+type longNumberFinder struct{}
+
+var errLongNumber = errors.New("a float would change the number")
+
+// Visit implements [jsonscan.Visitor].
+func (longNumberFinder) Visit(_ []byte, v Value, _ int) error {
+	if v.Class == Decimal && typed.Rounds(&Type{Class: Float}, &typed.Rules{}, &v) {
+		return errLongNumber
 	}
 	return nil
 }

@@ -27,6 +27,8 @@ type Column struct {
 type Fields struct {
 	// Skipped is true if a name was beyond the bounds.
 	Skipped bool
+	// Apart tells whether a name needs a column of its own beside other spellings. It may be nil.
+	Apart func(name string) bool
 
 	list    []*field
 	byName  map[string]*field
@@ -74,7 +76,7 @@ func (f *Fields) named(name []byte) *field {
 	}
 	folded := typed.Fold(string(name))
 	if f.byFold[folded] == nil {
-		f.byFold[folded] = new(spellings)
+		f.byFold[folded] = &spellings{apart: f.Apart != nil && f.Apart(string(name))}
 	}
 	added := &field{Column: Column{Name: string(name)}, alike: f.byFold[folded]}
 	f.byName[added.Name], f.list = added, append(f.list, added)

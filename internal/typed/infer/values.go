@@ -15,6 +15,8 @@ import (
 type Values struct {
 	// Kind is a kind of package sinks. It is "" if all values were nil and no schema gave one.
 	Kind string
+	// First is Kind for only those values that have the first one's type of JSON.
+	First string
 	// Whole and Places are the most digits of a Decimal before and after its point.
 	Whole, Places int
 	// Connect is true if a value had [typed.Value.Connect]. Kind must then not be used, because a
@@ -28,8 +30,9 @@ type Values struct {
 func (s *Values) Add(v *typed.Value, kind string) {
 	one := Values{Kind: kind, Connect: v.Connect && kind == "" && !v.IsNil()}
 	if kind == "" {
-		one.Kind = kindOf(v)
+		one.Kind = KindOf(v)
 	}
+	one.First = one.Kind
 	switch v.Class {
 	case typed.Decimal:
 		one.Whole, one.Places = digits(v.Bytes)
@@ -42,10 +45,27 @@ func (s *Values) Add(v *typed.Value, kind string) {
 }
 
 func (s *Values) merge(o Values) {
-	*s = Values{common(s.Kind, o.Kind), max(s.Whole, o.Whole), max(s.Places, o.Places), s.Connect || o.Connect, s.Exact || o.Exact}
+	if s.First != o.First && (s.First == "" || jsonType(s.First) == jsonType(o.First)) {
+		s.First = common(s.First, o.First)
+	}
+	s.Kind = common(s.Kind, o.Kind)
+	s.Whole, s.Places = max(s.Whole, o.Whole), max(s.Places, o.Places)
+	s.Connect, s.Exact = s.Connect || o.Connect, s.Exact || o.Exact
 }
 
-func kindOf(v *typed.Value) string {
+// jsonType groups the kinds that JSON writes alike.
+func jsonType(kind string) string {
+	switch kind = family(kind); kind {
+	case "int", "int32", "uint64", "float", "decimal":
+		return "number"
+	case "bool", "json":
+		return kind
+	}
+	return "string"
+}
+
+// KindOf returns the kind of column for one value, or "" for nil.
+func KindOf(v *typed.Value) string {
 	if v.Class == typed.Text && isMoment(v.Bytes) {
 		return "micros"
 	}

@@ -45,6 +45,11 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Each", c.each)
 	t.Run("Awaited", c.awaited)
 	t.Run("Changes", c.changes)
+	t.Run("Spellings", c.spellings)
+	t.Run("OnlyNull", c.onlyNull)
+	t.Run("Rest", c.rest)
+	t.Run("WideRows", c.wideRows)
+	t.Run("Drift", c.drift)
 }
 
 func ofJSON(columns ...mapping.Column) mapping.Config {

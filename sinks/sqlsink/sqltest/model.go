@@ -30,10 +30,15 @@ type Model struct {
 
 // Run plays the seeds.
 func (m Model) Run(t *testing.T) {
+	eachSeed(t, 6, func(t *testing.T, seed int) { m.play(t, newWorld(seed)) })
+}
+
+// eachSeed runs the usual count of seeds, or those that FOREBAY_SEED and FOREBAY_SEEDS name.
+func eachSeed(t *testing.T, usual int, run func(t *testing.T, seed int)) {
 	first, _ := strconv.Atoi(os.Getenv("FOREBAY_SEED"))
 	count, _ := strconv.Atoi(os.Getenv("FOREBAY_SEEDS"))
-	for seed := first; seed < first+cmp.Or(count, 6); seed++ {
-		t.Run(strconv.Itoa(seed), func(t *testing.T) { m.play(t, newWorld(seed)) })
+	for seed := first; seed < first+cmp.Or(count, usual); seed++ {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) { run(t, seed) })
 	}
 }
 

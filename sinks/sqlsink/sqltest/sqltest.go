@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -147,29 +148,39 @@ func (d *DB) Exec(t testing.TB, statements ...string) {
 // Expect compares the result of a query. Rows are separated by spaces, and columns by |.
 func (d *DB) Expect(t testing.TB, query, want string) {
 	t.Helper()
-	rows, err := d.SQL.QueryContext(t.Context(), query)
-	Must(t, err)
-	defer rows.Close()
-	names, err := rows.Columns()
-	Must(t, err)
+	_, rows := d.query(t, query)
 	var lines []string
-	for rows.Next() {
-		values, into, words := make([]sql.NullString, len(names)), make([]any, len(names)), make([]string, len(names))
-		for i := range values {
-			into[i] = &values[i]
-		}
-		Must(t, rows.Scan(into...))
+	for _, values := range rows {
+		words := slices.Repeat([]string{"NULL"}, len(values))
 		for i, v := range values {
-			if words[i] = v.String; !v.Valid {
-				words[i] = "NULL"
+			if v.Valid {
+				words[i] = v.String
 			}
 		}
 		lines = append(lines, strings.Join(words, "|"))
 	}
-	Must(t, rows.Err())
 	if got := strings.Join(lines, " "); got != want {
 		t.Errorf("%s\n got %s\nwant %s", query, got, want)
 	}
+}
+
+func (d *DB) query(t testing.TB, query string) (names []string, all [][]sql.NullString) {
+	t.Helper()
+	rows, err := d.SQL.QueryContext(t.Context(), query)
+	Must(t, err)
+	defer rows.Close()
+	names, err = rows.Columns()
+	Must(t, err)
+	for rows.Next() {
+		values, into := make([]sql.NullString, len(names)), make([]any, len(names))
+		for i := range values {
+			into[i] = &values[i]
+		}
+		Must(t, rows.Scan(into...))
+		all = append(all, values)
+	}
+	Must(t, rows.Err())
+	return names, all
 }
 
 // faulty is a dialect whose steps meet the faults of sinktest.

@@ -1,0 +1,113 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"forebay/sinks/sqlsink"
+)
+
+// LockDefinitions implements [sqlsink.DefinitionLocker]. All changes are one transaction.
+func (c *conn) LockDefinitions(ctx context.Context, change func() error) error {
+	if err := c.Begin(ctx); err != nil {
+		return err
+	}
+	err := c.Lock(ctx, "define", false)
+	if err == nil {
+		err = change()
+	}
+	if err != nil {
+		return cmp.Or(c.Rollback(ctx), err)
+	}
+	return c.Commit(ctx)
+}
+
+// runAtomically runs statements all or none. Their failure does not end an open transaction.
+func (c *conn) runAtomically(ctx context.Context, statements string) error {
+	const idle = 'I'
+	if c.pg.TxStatus() == idle { // several statements in one message are one transaction
+		_, err := c.run(ctx, statements)
+		return err
+	}
+	_, err := c.run(ctx, "SAVEPOINT forebay; "+statements+"; RELEASE forebay")
+	if err != nil && !sqlsink.Lost.Is(err) {
+		return cmp.Or(c.Exec(ctx, "ROLLBACK TO forebay"), err)
+	}
+	return err
+}
+
+// Define takes a lock first, because two CREATE TABLE IF NOT EXISTS at once can fail.
+func (c *conn) Define(ctx context.Context, statement string) error {
+	schemas, err := c.Query(ctx, `SELECT 1 FROM pg_namespace WHERE nspname = ?`, c.settings.Schema)
+	if err != nil {
+		return err
+	}
+	if len(schemas) == 0 && c.settings.Create { // even IF NOT EXISTS needs the CREATE privilege
+		statement = "CREATE SCHEMA IF NOT EXISTS " + quote(c.settings.Schema) + "; " + statement
+	}
+	err = c.runAtomically(ctx, "SET LOCAL lock_timeout = '"+defineWait+"'; "+c.lockSQL("define", false)+"; "+statement)
+	if state := stateOf(err); state == "42710" || state == "42809" || state == "54011" {
+		// The name is taken, or the table takes no further column.
+		return sqlsink.Misfit.Mark(err)
+	}
+	return err
+}
+
+func (d *dialect) OwnTables() []sqlsink.OwnTable {
+	own := func(name, columns string) sqlsink.OwnTable {
+		return sqlsink.OwnTable{Name: name, SQL: "CREATE TABLE IF NOT EXISTS " + d.Qualify(name) + " (" + columns + ")"}
+	}
+	const lane = "target text, log_id text, lane bigint, "
+	return []sqlsink.OwnTable{
+		own("forebay_sinks", `target text PRIMARY KEY, format integer NOT NULL, gateway text NOT NULL, log_id text NOT NULL,
+			sink text NOT NULL, node text, generation bigint NOT NULL, renamed integer NOT NULL DEFAULT 0`),
+		own("forebay_lanes", lane+`term bigint NOT NULL, next bigint NOT NULL, pruned_below bigint NOT NULL,
+			had bigint NOT NULL DEFAULT 0, writes bigint NOT NULL DEFAULT 0, PRIMARY KEY (target, log_id, lane)`),
+		own("forebay_ledger", lane+`seq bigint, gateway text NOT NULL, sink text NOT NULL, term bigint NOT NULL,
+			at bigint NOT NULL, "rows" bigint NOT NULL, PRIMARY KEY (target, log_id, lane, seq)`),
+	}
+}
+
+func (c *conn) CreateSQL(t *sqlsink.Table) string {
+	columns := sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string {
+		if c.NotNull() {
+			return quote(c.Name) + " " + c.SQL + " NOT NULL"
+		}
+		return quote(c.Name) + " " + c.SQL
+	})
+	if t.Mode != sqlsink.Insert {
+		columns += ", PRIMARY KEY (" + keyNames(t) + ")"
+	}
+	return "CREATE TABLE IF NOT EXISTS " + c.Qualify(t.Name) + " (" + columns + ")" + c.commentSQL(t, t.Columns...)
+}
+
+// commentSQL returns the statements that follow the one which makes some columns.
+func (c *conn) commentSQL(t *sqlsink.Table, columns ...sqlsink.Column) string {
+	var sql strings.Builder
+	for _, column := range columns {
+		if column.Comment != "" {
+			fmt.Fprintf(&sql, "; COMMENT ON COLUMN %s.%s IS '%s'", c.Qualify(t.Name), quote(column.Name), column.Comment)
+		}
+	}
+	return sql.String()
+}
+
+func (c *conn) AddSQL(t *sqlsink.Table, column *sqlsink.Column) string {
+	return "ALTER TABLE " + c.Qualify(t.Name) + " ADD COLUMN IF NOT EXISTS " + quote(column.Name) + " " + column.SQL + c.commentSQL(t, *column)
+}
+
+// Widen implements [sqlsink.Widener]. It rewrites the table.
+func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Column) error {
+	if detailOf(t).columns[column.Name].domain {
+		return sqlsink.Misfit.Mark(fmt.Errorf("column %q would lose the rules of its domain", column.Name))
+	}
+	err := c.Define(ctx, "ALTER TABLE "+c.Qualify(t.Name)+" ALTER COLUMN "+quote(column.Name)+" TYPE "+column.SQL)
+	switch stateOf(err) {
+	case "0A000", "22023", "42804", "42P16":
+		// A view, an identity, a foreign key or a partition needs it.
+		return sqlsink.Misfit.Mark(err)
+	}
+	return err
+}
