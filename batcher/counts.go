@@ -58,6 +58,7 @@ func (a *attempt) keepCounts() {
 
 // count adds a delivered batch. One that an earlier term has written is not counted.
 func (w *worker) count(a *attempt) {
+	w.showUnstored()
 	a.keepCounts()
 	c := a.job.counts.Load()
 	if c == nil {

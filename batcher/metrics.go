@@ -19,6 +19,7 @@ type laneMetrics struct {
 	refused                  *prometheus.CounterVec // lane, sink, policy
 	state                    *prometheus.GaugeVec   // lane, sink, state
 	cursor, lag, lastSuccess *prometheus.GaugeVec
+	unstored                 *prometheus.GaugeVec
 	delivery                 *prometheus.HistogramVec
 	scheduling, processing   *prometheus.HistogramVec
 	total                    *prometheus.HistogramVec
@@ -66,6 +67,7 @@ func newLaneMetrics(reg prometheus.Registerer, lane string) (*laneMetrics, error
 		cursor:      gauge("forebay_sink_cursor", "Sequence number of the batch that the sink needs next.", "lane", "sink"),
 		lag:         gauge("forebay_sink_lag_batches", "Batches cut that the sink does not have.", "lane", "sink"),
 		lastSuccess: gauge("forebay_sink_last_success_timestamp_seconds", "Unix time of the last batch delivered.", "lane", "sink"),
+		unstored:    gauge("forebay_sink_unstored_fields", "Fields of delivered records that the sink has not stored, and warns of.", "lane", "sink"),
 		delivery:    histogram("forebay_sink_delivery_seconds", "Duration of an attempt to deliver a batch, without what came before its cut."),
 		scheduling:  histogram("forebay_batch_scheduling_delay_seconds", "From the cut until the sink is given the batch, or the rest of one that it has begun."),
 		processing:  histogram("forebay_batch_processing_seconds", "From there to the done, over all attempts."),
@@ -139,6 +141,7 @@ func (s *sinkMetrics) end() {
 	s.all.state.DeletePartialMatch(prometheus.Labels{"lane": s.lane, "sink": s.sink})
 	s.all.cursor.DeleteLabelValues(s.lane, s.sink)
 	s.all.lag.DeleteLabelValues(s.lane, s.sink)
+	s.all.unstored.DeleteLabelValues(s.lane, s.sink)
 	s.all.concurrent.DeleteLabelValues(s.lane, s.sink)
 	s.all.rateLimit.DeleteLabelValues(s.lane, s.sink)
 }

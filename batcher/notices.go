@@ -16,3 +16,13 @@ func (b *Batcher) Notices(sink string) (all []string) {
 	}
 	return all
 }
+
+// unstoredCounter is a Sink that warns of fields which it does not store.
+type unstoredCounter interface{ UnstoredFields() int }
+
+// showUnstored follows each call in which a sink may find such fields, or their columns.
+func (w *worker) showUnstored() {
+	if sink, ok := w.cfg.Sink.(unstoredCounter); ok {
+		w.metrics.set(w.metrics.all.unstored, float64(sink.UnstoredFields()))
+	}
+}

@@ -134,6 +134,7 @@ func (w *worker) open(ctx context.Context, next uint64) error {
 	err := w.callWithTimeout(ctx, "open", func(ctx context.Context) error {
 		return w.cfg.Open(ctx, w.b.id(next))
 	})
+	w.showUnstored()
 	w.opened, w.watchAt = err == nil, time.Now().Add(watchInterval)
 	if err == nil && w.job == nil {
 		w.clearFailure()
@@ -195,6 +196,7 @@ func (w *worker) watchIfDue(ctx context.Context) error {
 		return nil
 	}
 	defer func() { w.watchAt = time.Now().Add(watchInterval) }()
+	defer w.showUnstored()
 	return w.callWithTimeout(ctx, "watch", sink.Watch)
 }
 

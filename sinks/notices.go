@@ -7,3 +7,9 @@ type Notifier interface {
 	// the same text share a warning. Any goroutine may call it at any time, and it does not block.
 	Notices() []string
 }
+
+// UnstoredCounter is an optional part of a Notifier that warns of fields which it does not store.
+type UnstoredCounter interface {
+	// UnstoredFields counts the fields that Notices names, for a metric. It has the same rules.
+	UnstoredFields() int
+}

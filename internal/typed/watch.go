@@ -83,9 +83,12 @@ func (w *Watch) Row(values []Value) {
 	}
 }
 
+// Reads tells whether an expression reads a field.
+func (w *Watch) Reads(name []byte) bool { return w.read[string(name)] }
+
 // Unused notes a field without a column of its name, unless an expression reads it.
 func (w *Watch) Unused(name []byte) {
-	if !w.read[string(name)] {
+	if !w.Reads(name) {
 		w.found.NoteUnused(name)
 	}
 }

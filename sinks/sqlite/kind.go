@@ -77,7 +77,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) { return New(s.config(
 func (s *Settings) config(env sinks.Env) Config {
 	return Config{
 		Path: s.file(), Table: s.Table, Mode: s.Mode, Key: s.Key, Update: s.Update, Types: s.Types,
-		Create: s.Create, AddColumns: s.AddColumns, DeleteOnNil: s.DeleteOnNil,
+		Create: s.Create, AddColumns: s.AddColumns, AddColumnsStated: s.AddColumnsStated, DeleteOnNil: s.DeleteOnNil,
 		Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates,
 		Shared: s.Shared, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
 	}

@@ -61,6 +61,8 @@ type Config struct {
 	Create bool
 	// AddColumns adds the mapping's columns to a table that lacks them.
 	AddColumns bool
+	// AddColumnsStated is [sqlsink.Target.AddColumnsStated].
+	AddColumnsStated bool
 	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert.
 	DeleteOnNil bool
 	// Version names a column, in Upsert. A row then replaces no stored row with a greater value.
@@ -166,7 +168,7 @@ func build(cfg Config) (*Sink, error) {
 		Dialect: dialect{s}, Mapper: cfg.Mapper, Logger: cfg.Logger, Neighbours: cfg.Neighbours,
 		Target: sqlsink.Target{
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
-			Create: cfg.Create, AddColumns: cfg.AddColumns, DeleteOnNil: cfg.DeleteOnNil,
+			Create: cfg.Create, AddColumns: cfg.AddColumns, AddColumnsStated: cfg.AddColumnsStated, DeleteOnNil: cfg.DeleteOnNil,
 			Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates,
 		},
 	})
@@ -196,6 +198,12 @@ func (s *Sink) Advanced(ctx context.Context, next, oldest record.BatchID) error 
 // Warnings implements [sinks.Warner].
 func (s *Sink) Warnings() []string { return s.shared.Warnings() }
 
+// Notices implements [sinks.Notifier].
+func (s *Sink) Notices() []string { return s.shared.Notices() }
+
+// UnstoredFields implements [sinks.UnstoredCounter].
+func (s *Sink) UnstoredFields() int { return s.shared.UnstoredFields() }
+
 // Watch checks that the path still leads to the database that was opened.
 func (s *Sink) Watch(ctx context.Context) error {
 	if !s.open {
@@ -204,7 +212,13 @@ func (s *Sink) Watch(ctx context.Context) error {
 	if s.session == nil || s.broken {
 		return nil // the next attempt checks
 	}
-	return explain(s.do(ctx, "", s.session.CheckFile))
+	ses := s.session
+	return explain(s.do(ctx, "", func() error {
+		if err := ses.CheckFile(); err != nil {
+			return err
+		}
+		return s.shared.RefreshNotices(uncancelled(), ses)
+	}))
 }
 
 // Destination returns the real path of the file and the name of the table.

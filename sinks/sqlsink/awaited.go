@@ -12,9 +12,7 @@ func (l *layout) awaited(ctx context.Context, tx Querier) (bool, error) {
 }
 
 func (lg *ledger) noteAwaited(ctx context.Context, tx Querier) error {
-	note := *lg
-	note.id.LogID, note.id.Lane = "", 0
-	return note.enter(ctx, tx, 0, 0)
+	return lg.notesOf(0).enter(ctx, tx, 0, 0)
 }
 
 func (l *layout) endAwaited(ctx context.Context, tx Querier) error {

@@ -90,9 +90,12 @@ func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) {
 		if last.Refused != nil {
 			last.Refused = sinks.InRow(last.Refused, i, len(rows))
 			c.rows = append(c.rows[:first], *last)
-			return
+			break
 		}
 		last.more = i+1 < len(rows)
+	}
+	if l.fields {
+		t.filler.endRecord(c.rows[first].Refused != nil)
 	}
 }
 

@@ -17,13 +17,18 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	}
 	c := s.newClaim(id)
 	id = c.id
-	n, err := s.startClaim(ctx, func(n *session) error { return c.run(ctx, n.conn) })
+	n, err := s.startClaim(ctx, func(n *session) error {
+		if err := c.run(ctx, n.conn); err != nil {
+			return err
+		}
+		return s.restoreNotices(ctx, n.conn, c.notes.unstored)
+	})
 	if err != nil {
 		s.ledger = nil
 		return fmt.Errorf("opening %s, table %q: %w", s.traits.Where, s.target.Table, s.explain(err))
 	}
 	s.release(n)
-	s.fixed = c.fixed
+	s.fixed, s.found = c.fixed, c.notes.found
 	s.progress = progress{next: id.Next.Seq, oldest: c.lane.pruned, firstNew: id.Next.Seq}
 	adopted := id.Positions != "" && !id.New && !id.Claimed // other lanes have its earlier records
 	if c.lane.isNew && id.Next.Seq > 1 && !adopted {
@@ -40,6 +45,7 @@ type claim struct {
 	lane      laneRow
 	// fixed becomes Sink.fixed.
 	fixed string
+	notes *storedNotes
 }
 
 // newClaim gives the sink the ledger of an identity.
@@ -151,6 +157,9 @@ func (c *claim) make(ctx context.Context, tx Tx) error {
 	if err := c.raiseTerm(ctx, tx); err != nil {
 		return err
 	}
+	if c.notes, err = c.readNotes(ctx, tx); err != nil {
+		return err
+	}
 	return commitFlushed(ctx, tx)
 }
 
@@ -232,6 +241,9 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 		err = c.beginEmpty(ctx, tx, owned)
 	} else if stored != nil {
 		err = c.endAwaited(ctx, tx)
+	}
+	if err == nil && stored != nil && !owned && c.fields && looksMade(stored) {
+		err = c.notesOf(0).replaceRow(ctx, tx, seqFound)
 	}
 	if err != nil {
 		return err

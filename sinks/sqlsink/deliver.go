@@ -97,7 +97,8 @@ func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 	if a.settleErr = settle(ctx, p.refusals.List()); a.settleErr != nil {
 		return a.settleErr
 	}
-	err = a.commit(ctx, p.rows)
+	unstored := a.sink.unstored.unknown(p.unstored)
+	err = a.commit(ctx, p.rows, unstored)
 	if Lost.Is(err) && ctx.Err() == nil {
 		return a.askLedger(ctx, err)
 	}
@@ -136,16 +137,21 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 	if err != nil || seq > lane.applied { // batches are applied in order
 		return false, err
 	}
-	err = a.step(ctx, "confirm", func(ctx context.Context, tx Tx) error {
+	var notes *storedNotes // the attempt that committed may not have learnt of it
+	err = a.step(ctx, "confirm", func(ctx context.Context, tx Tx) (err error) {
+		if notes, err = lg.readNotes(ctx, tx); err != nil {
+			return err
+		}
 		if err := lg.advance(ctx, tx, lane, seq, known); err != nil {
 			return err
 		}
 		return commitFlushed(ctx, tx)
 	})
-	if err == nil {
-		a.sink.saw(seq)
+	if err != nil {
+		return true, err
 	}
-	return true, err
+	a.sink.saw(seq)
+	return true, a.sink.restoreNotices(ctx, a.session.conn, notes.unstored)
 }
 
 // checkFile fails if the database is a file that was moved or replaced. The lane's row cannot show
@@ -206,7 +212,7 @@ func (a *attempt) rollBack(ctx context.Context) error {
 
 // commit locks the lane's row, checks it again, adds the batch to the ledger and commits. It does
 // so for a batch without rows too. Otherwise an idle table would look like a restored one.
-func (a *attempt) commit(ctx context.Context, rows int64) error {
+func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredField) error {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
 	positions, text := a.sink.positions, a.batch.StoredPositions()
 	err := a.step(ctx, "ledger", func(ctx context.Context, tx Tx) error {
@@ -225,6 +231,9 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 				return err
 			}
 		}
+		if err := lg.noteUnstored(ctx, tx, unstored); err != nil {
+			return err
+		}
 		if err := lg.enter(ctx, tx, seq, rows); err != nil {
 			return err
 		}
@@ -240,6 +249,10 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 		return err
 	}
 	a.sink.saw(seq)
+	if len(unstored) > 0 {
+		a.sink.unstored.add(unstored)
+		a.sink.logUnstored()
+	}
 	return nil
 }
 

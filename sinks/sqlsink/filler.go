@@ -35,6 +35,10 @@ type filler struct {
 	// given marks the columns whose field some record has had. missed marks those for whose NULL a
 	// row was refused.
 	given, missed []bool
+	// unstored has the fields with a value that no column has got.
+	unstored record.Findings
+	// leftOut has those of the current record, which may yet be refused.
+	leftOut [][]byte
 	// marksDeletes is true if the table has a column for the operation.
 	marksDeletes bool
 	// outgrown is true once a row has needed a change that addColumns allows.
@@ -202,7 +206,18 @@ func (f *filler) leaveOut(field *typed.Field) error {
 	if f.rest != nil {
 		return f.rest.Add(field.Name, &field.Value)
 	}
+	if !field.IsNil() && !f.watch.Reads(field.Name) {
+		f.leftOut = append(f.leftOut, field.Name)
+	}
 	return nil
+}
+
+// endRecord follows the last row of a record.
+func (f *filler) endRecord(refused bool) {
+	for i := 0; i < len(f.leftOut) && !refused; i++ {
+		f.unstored.NoteUnused(f.leftOut[i])
+	}
+	f.leftOut = f.leftOut[:0]
 }
 
 // mayAdd tells whether addColumns gives a table a column for a field.

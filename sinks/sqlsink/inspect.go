@@ -79,9 +79,9 @@ func (s *Sink) inspectIfDue(ctx context.Context, n *session) error {
 	return nil
 }
 
-// Notices returns the warnings of the last inspection, for the sink's status.
+// Notices implements [sinks.Notifier]. It includes the warnings of the last inspection.
 func (s ServerSink) Notices() []string {
 	s.inspection.mu.Lock()
 	defer s.inspection.mu.Unlock()
-	return slices.Clone(s.inspection.warnings)
+	return slices.Concat(s.inspection.warnings, s.Sink.Notices())
 }

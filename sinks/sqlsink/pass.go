@@ -22,6 +22,8 @@ type pass struct {
 	tables   map[string]binding
 	refusals sinks.Refusals
 	rows     int64
+	// unstored lists the fields of which the sink warns once the batch is committed.
+	unstored []unstoredField
 	// badRows is true if the database has failed a statement because of a row.
 	badRows bool
 
@@ -102,6 +104,8 @@ func (p *pass) review(ctx context.Context) error {
 		}
 		done[b.table] = true
 		b.table.filler.report(ctx)
+		p.sink.endMended(b.table.Name, b.table.Stored)
+		p.unstored = append(p.unstored, p.sink.unstoredBy(b.table.filler)...)
 		if err := p.sink.checkRequired(b.table.filler); err != nil {
 			return err
 		}

@@ -262,6 +262,10 @@ func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(re
 		if t == nil || t.Stored == nil {
 			continue
 		}
+		if t.filler != nil && len(t.filler.unstored.Unused) > 0 {
+			r.note("Table %q has no column for %s. Those values are not stored, and were not compared.",
+				name, record.Reveal(quoteFields(slices.Collect(maps.Keys(t.filler.unstored.Unused)))))
+		}
 		query := "SELECT " + List(t.Columns, func(i int, _ *Column) string { return t.comparisons[i].Select }) +
 			" FROM " + r.dialect.Qualify(name) + r.within(t, byTable[name])
 		err := r.access(ctx, func(db TableReader) error {

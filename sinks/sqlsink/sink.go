@@ -64,6 +64,8 @@ type Sink struct {
 	positions *positionsTable
 	// fixed is the table of all records, or "" if an expression names the table of each.
 	fixed string
+	// found is true if that table was there before the sink.
+	found bool
 
 	// careful is true if the server refused a row of the last batch.
 	careful atomic.Bool
@@ -72,6 +74,7 @@ type Sink struct {
 	exclusive atomic.Bool
 
 	inspection inspection
+	unstored   unstoredSet
 
 	mu       sync.Mutex
 	progress progress
@@ -220,7 +223,10 @@ func (s ServerSink) Watch(ctx context.Context) error {
 	known := s.known()
 	n, err := s.start(ctx, func(n *session) error {
 		return n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error {
-			if _, err := s.ledger.checkLane(ctx, tx, known, unlocked); err != nil || s.fixed == "" {
+			if _, err := s.ledger.checkLane(ctx, tx, known, unlocked); err != nil {
+				return err
+			}
+			if err := s.RefreshNotices(ctx, tx); err != nil || s.fixed == "" {
 				return err
 			}
 			_, err := s.describe(ctx, tx, s.fixed, true)

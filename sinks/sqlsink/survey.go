@@ -171,6 +171,8 @@ func (s *survey) addFields(t *Table, seen map[string]infer.Values) error {
 		name, key := l.freeName(t, f.Name), f.Key && l.takesEventKey(t)
 		if !slices.Contains(reserved, f.Name) {
 			name = l.freeName(t, byname.FreeName(reserved, name))
+		} else if i := t.lookUp(f.Name); i >= 0 && t.Columns[i].stored != nil {
+			continue // the setting has its column already
 		}
 		needed := key || byname.LookUp(named, f.Name) >= 0 && t.lookUp(f.Name) < 0
 		later := f.Kind == "" && l.target.AddColumns && !s.showsAll // its first value tells the type

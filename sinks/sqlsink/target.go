@@ -39,8 +39,10 @@ type Target struct {
 	// Create makes missing tables.
 	Create bool `toml:"create"`
 	// AddColumns adds the mapping's columns to a table that lacks them. Under fields, it also adds
-	// new fields, and widens whole numbers to decimals.
+	// new fields, and widens columns that are too narrow.
 	AddColumns bool `toml:"addColumns"`
+	// AddColumnsStated is true if the file has that key. With false, unstored fields are then meant.
+	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
 	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert.
 	DeleteOnNil bool `toml:"deleteOnNil"`
 	// Version names a column, in Upsert. A row then replaces no stored row with a greater value.
@@ -131,6 +133,7 @@ func (t *Target) NamedColumns() []string {
 // unchanged, because Key identifies the rows that are already in the table.
 func (t *Target) TakeColumnsOf(other *Target) {
 	t.Types, t.Update, t.AddColumns = other.Types, other.Update, other.AddColumns
+	t.AddColumnsStated = other.AddColumnsStated
 }
 
 // Ordered says why batches must be applied one at a time, or returns "".

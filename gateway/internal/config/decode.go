@@ -184,6 +184,9 @@ func (d *decoder) decodeTable(key string, table map[string]any, fields []field) 
 	targets := map[string]reflect.Value{}
 	for _, f := range fields {
 		targets[f.key] = f.value
+		if _, given := table[f.key]; given && f.stated.IsValid() {
+			f.stated.SetBool(true)
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(table)) {
 		full := join(key, name)

@@ -11,6 +11,9 @@ type field struct {
 	table, key string
 	tag        reflect.StructTag
 	value      reflect.Value
+	// stated is the next field, if that has the tag stated:"KEY". It tells whether the file has the
+	// key, which a default that is written out does not show.
+	stated reflect.Value
 }
 
 // fieldsOf returns the keys of a struct in order, including those of embedded structs.
@@ -18,7 +21,9 @@ func fieldsOf(table string, v reflect.Value) []field {
 	var fields []field
 	for _, f := range reflect.VisibleFields(v.Type()) {
 		if key, _, _ := strings.Cut(f.Tag.Get("toml"), ","); key != "" && key != "-" {
-			fields = append(fields, field{table, key, f.Tag, v.FieldByIndex(f.Index)})
+			fields = append(fields, field{table: table, key: key, tag: f.Tag, value: v.FieldByIndex(f.Index)})
+		} else if last := len(fields) - 1; last >= 0 && f.Tag.Get("stated") == fields[last].key {
+			fields[last].stated = v.FieldByIndex(f.Index)
 		}
 	}
 	return fields

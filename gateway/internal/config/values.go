@@ -20,6 +20,8 @@ type Value struct {
 	// NewDefault marks the default of a key that an earlier release lacks. The field of such a
 	// key, or of a table around it, has a tag such as since:"0.4".
 	NewDefault bool
+	// Unset marks the default of a key that has another effect if the file states that value.
+	Unset bool
 	// actual has its references resolved. content is a digest of the file that a path names.
 	// Neither may leave the process.
 	actual  Secret
@@ -27,7 +29,7 @@ type Value struct {
 }
 
 // Same tells whether two values are equal once their references are resolved.
-func (v Value) Same(other Value) bool { return v.actual == other.actual }
+func (v Value) Same(other Value) bool { return v.actual == other.actual && v.Unset == other.Unset }
 
 // SameContent tells whether the certificates or keys that two values name were equal when read.
 func (v Value) SameContent(other Value) bool { return v.content == other.content }
@@ -45,6 +47,7 @@ func (f *File) Values() map[string]Value {
 		if value.actual == "" {
 			return
 		}
+		value.Unset = tag.Get("unset") != ""
 		// A column has no defaults, and under [[…]] its keys have no lines of their own.
 		value.NewDefault = tag.Get("since") != "" && f.source != nil && f.source.lines[key] == 0 &&
 			!strings.Contains(key, ".mapping.columns[")
@@ -97,6 +100,9 @@ func walk(key string, tag reflect.StructTag, v reflect.Value, visit func(string,
 		for _, f := range fieldsOf(key, v) {
 			if since := tag.Get("since"); since != "" {
 				f.tag += reflect.StructTag(fmt.Sprintf(" since:%q", since))
+			}
+			if f.stated.IsValid() && !f.stated.Bool() {
+				f.tag += ` unset:"true"`
 			}
 			walk(join(key, f.key), f.tag, f.value, visit)
 		}

@@ -126,3 +126,11 @@ func (r *reloadable) Notices() []string {
 	}
 	return nil
 }
+
+// UnstoredFields implements sinks.UnstoredCounter.
+func (r *reloadable) UnstoredFields() int {
+	if sink, ok := r.now.Load().sink.(sinks.UnstoredCounter); ok {
+		return sink.UnstoredFields()
+	}
+	return 0
+}

@@ -47,6 +47,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Changes", c.changes)
 	t.Run("Spellings", c.spellings)
 	t.Run("OnlyNull", c.onlyNull)
+	t.Run("Unstored", c.unstored)
 	t.Run("Rest", c.rest)
 	t.Run("WideRows", c.wideRows)
 	t.Run("Drift", c.drift)

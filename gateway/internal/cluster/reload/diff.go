@@ -110,6 +110,11 @@ func Compare(from, to *Snapshot) Plan {
 			continue
 		}
 		change := api.KeyChange{Key: name, Old: was.Shown, New: is.Shown, Renewed: was.Shown == is.Shown}
+		if change.Renewed && was.Unset {
+			change = api.KeyChange{Key: name, New: is.Shown}
+		} else if change.Renewed && is.Unset {
+			change = api.KeyChange{Key: name, Old: was.Shown}
+		}
 		if k.sink != "" {
 			var listed bool
 			if change, listed = p.noteSink(from, to, k, change); !listed {
