@@ -160,7 +160,7 @@ spec:
                   app.kubernetes.io/name: forebay
       containers:
         - name: forebay
-          image: forebay:0.4.0
+          image: forebay:0.5.0
           args: [run, --config, /etc/forebay/forebay.toml]
           env:
             - name: POD_NAME

@@ -25,8 +25,9 @@ const (
 	v02   Version = 0<<16 | 2
 	v03   Version = 0<<16 | 3
 	v04   Version = 0<<16 | 4
+	v05   Version = 0<<16 | 5
 	// Newest is the version whose entries this program knows.
-	Newest = v04
+	Newest = v05
 )
 
 // String returns a text such as "0.2".

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"forebay/internal/test/await"
+	"forebay/internal/test/releaselist"
 	"forebay/replicate/state"
 	"forebay/wal"
 )
@@ -22,9 +23,13 @@ type released struct {
 }
 
 // releases lists those that upgrades start from, oldest first.
-var releases = []released{
-	{0<<16 | 2, "071d9610a6f5b19a34c368c80fcef5b661116b8f"},
-	{0<<16 | 3, "5a0b01059ffcaf2e17148f020a30477481eeab83"},
+var releases = listReleases()
+
+func listReleases() (all []released) {
+	for _, r := range releaselist.All() {
+		all = append(all, released{r.Minor, r.Commit})
+	}
+	return all
 }
 
 // lastEntries is the newest version that brought entries which every cluster writes.

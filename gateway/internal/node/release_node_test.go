@@ -11,6 +11,7 @@ import (
 
 	"forebay/internal/base/release"
 	"forebay/internal/test/await"
+	"forebay/internal/test/releaselist"
 	"forebay/replicate/state"
 
 	"github.com/google/go-cmp/cmp"
@@ -135,10 +136,10 @@ func archived(t testing.TB, name, dir string) {
 
 // eachRelease runs a test on the archive of each release.
 func eachRelease(t *testing.T, pattern string, test func(t *testing.T, path string)) {
-	for _, version := range []string{"0.2", "0.3"} {
-		t.Run(version, func(t *testing.T) {
+	for _, r := range releaselist.All() {
+		t.Run(r.Minor.String(), func(t *testing.T) {
 			t.Parallel()
-			test(t, fmt.Sprintf(pattern, version))
+			test(t, fmt.Sprintf(pattern, r.Minor))
 		})
 	}
 }

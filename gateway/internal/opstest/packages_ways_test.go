@@ -17,6 +17,7 @@ import (
 	"forebay/internal/base/release"
 	"forebay/internal/base/systemd/systemdtest"
 	"forebay/internal/test/await"
+	"forebay/internal/test/releaselist"
 )
 
 const (
@@ -157,16 +158,13 @@ func (tr *trial) deb(t *testing.T) {
 	dataStays(t)
 }
 
-// lastRelease builds a .deb of the commit that CONTRIBUTING.md names.
+// lastRelease builds a .deb of the last release.
 func (tr *trial) lastRelease(t *testing.T) (deb string) {
 	t.Helper()
-	commit := regexp.MustCompile("last release is ([0-9.]+), the commit `([0-9a-f]+)`").FindStringSubmatch(read(t, "../CONTRIBUTING.md"))
-	if commit == nil {
-		t.Fatal("CONTRIBUTING.md names no last release")
-	}
+	last := releaselist.Last()
 	dir := tr.place(t)
 	write(t, dir+"/p/DEBIAN/control", fmt.Sprintf(
-		"Package: forebay\nVersion: %s\nArchitecture: %s\nMaintainer: trial <trial@example.invalid>\nDescription: the last release\n", commit[1], runtime.GOARCH))
+		"Package: forebay\nVersion: %s\nArchitecture: %s\nMaintainer: trial <trial@example.invalid>\nDescription: the last release\n", last.Version, runtime.GOARCH))
 	run(t, "sh", "-ec", `umask 022; mkdir "$1/s"; git -C .. archive "$2" | tar -xC "$1/s"
 		install "$1/s/ops/scripts/setup.sh" "$1/p/DEBIAN/postinst"
 		install "$1/s/ops/scripts/before-removal.sh" "$1/p/DEBIAN/prerm"
@@ -176,7 +174,7 @@ func (tr *trial) lastRelease(t *testing.T) (deb string) {
 		install -D "${FOREBAY_LAST_RELEASE:-forebay}" p/usr/bin/forebay
 		install -D -m 644 s/ops/forebay.service p/usr/lib/systemd/system/forebay.service
 		install -D -m 644 s/ops/forebay.toml p/usr/share/forebay/forebay.toml
-		dpkg-deb -Znone --build p old.deb`, "sh", dir, commit[2])
+		dpkg-deb -Znone --build p old.deb`, "sh", dir, last.Commit)
 	return dir + "/old.deb"
 }
 

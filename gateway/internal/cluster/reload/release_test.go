@@ -5,17 +5,22 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/base/setting"
+	"forebay/internal/test/releaselist"
 	"forebay/sinks"
 )
 
 func TestAFileOfTheLastReleaseKeepsItsFingerprint(t *testing.T) {
-	const of03 = "9fda1ec654244b18" // as commit 5a0b0105 computes it
-	f, err := config.Load("testdata/tables-0.3.toml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := NewSnapshot(f).Fingerprint; got != of03 {
-		t.Errorf("the fingerprint is %s, want %s: tag new keys with since, and keep old defaults", got, of03)
+	// Each release has computed the fingerprint of its own file.
+	fingerprints := map[string]string{"0.3": "9fda1ec654244b18", "0.4": "9ffcc208fb81b854"}
+	for _, r := range releaselist.All()[1:] { // 0.2 has no reloads
+		version := r.Minor.String()
+		f, err := config.Load("testdata/tables-" + version + ".toml")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := NewSnapshot(f).Fingerprint, fingerprints[version]; got != want {
+			t.Errorf("%s: the fingerprint is %s, want %s: tag new keys with since, and keep old defaults", version, got, want)
+		}
 	}
 }
 
@@ -24,7 +29,7 @@ type (
 	plainSettings struct{ inert }
 	grownSettings struct {
 		inert
-		Rows  int `toml:"rows" since:"0.4"`
+		Rows  int `toml:"rows" since:"0.5"`
 		Flush struct {
 			Every int `toml:"every"`
 		} `toml:"flush" since:"0.4"`
