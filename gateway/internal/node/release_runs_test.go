@@ -12,7 +12,7 @@ import (
 )
 
 // runsData holds a stopped node of 0.4 with its destinations, and the formats that came with that
-// release: blocks with fingerprints, a run in a snapshot, a run in an entry after it, and positions
+// release: blocks with fingerprints, a run in a snapshot, a run in a later entry, and positions
 // in a directory and in SQLite. "backup" is the directory "large" before the runs. The last record
 // waits for both sinks that gather. makeRunsData made it in the sources of 0.4. Never change this
 // archive.
@@ -27,7 +27,7 @@ func newRunsPlace(t *testing.T, b *broker, gather string) *place {
 	return p
 }
 
-// A restored destination gets the runs that the release has fixed, though no sink gathers any more.
+// A restored destination gets the runs that the release has fixed, even without gather.
 func TestRunsOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat(runsData); err != nil && os.Getenv("FOREBAY_MAKE_DATA") != "" {
