@@ -7,7 +7,7 @@
 # make e2e     whole-program tests against a real Kafka, and the unit file (Java 17, Maven, systemd-analyze)
 # make scenarios ONLY='KillNine|MaxRate'   some of the tests in gateway/internal/e2e
 # make sinks   the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO (.ci/servers installs them)
-# make debezium   a real Debezium copies a table through three nodes, with kills (Java 17, Maven, PostgreSQL)
+# make debezium   a real Debezium copies a table through three nodes, with kills (Java 17, Maven, PostgreSQL, MySQL)
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
 # make lake    HDFS, Iceberg and the emulators of GCS and Azure, read by Spark and others (`.ci/run lake` installs them)
 # make bulk    OpenSearch, ClickHouse and a second Forebay as destinations (`.ci/run bulk` installs them)

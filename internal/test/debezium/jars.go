@@ -16,6 +16,7 @@ type Plugin string
 // The plugins. Later versions of the JDBC sink need jars that Maven Central lacks.
 const (
 	PostgresSource Plugin = "io.debezium:debezium-connector-postgres:3.7.1.Final"
+	MySQLSource    Plugin = "io.debezium:debezium-connector-mysql:3.7.1.Final"
 	JDBCSink       Plugin = "io.debezium:debezium-connector-jdbc:3.3.1.Final"
 )
 

@@ -18,10 +18,10 @@ var testdata embed.FS
 // Publication is the statement that lets a [Source] read all tables.
 const Publication = "CREATE PUBLICATION dbz_publication FOR ALL TABLES;"
 
-// Script names some statements for PostgreSQL.
+// Script names a file of SQL statements.
 type Script string
 
-// The history of a recorded table, in order. A snapshot has read the row of First.
+// The history of a recorded PostgreSQL table, in order. A snapshot has read the row of First.
 const (
 	Table   Script = "table"
 	First   Script = "first"
