@@ -38,7 +38,8 @@ type Mapping struct {
 	Columns []Column `toml:"columns"`
 	// Fields is "json" if the fields of the value fill the columns of their names.
 	Fields string `toml:"fields,omitempty" since:"0.4"`
-	// Unwrap takes the fields out of an envelope: "connect" or "debezium". It implies Fields.
+	// Unwrap takes the fields out of an envelope: "connect", "debezium" or "debezium-flat". It
+	// implies Fields.
 	Unwrap string `toml:"unwrap,omitempty" since:"0.4"`
 	// Rest names a column for the fields that no other takes, and for the values that their column
 	// cannot hold. It gets a JSON object.

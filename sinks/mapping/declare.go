@@ -53,8 +53,8 @@ func checkModes(c *Config, report setting.Report) {
 	if c.Nils != "" && c.Nils != "pass" {
 		report("nils", `is %q: want "pass", or leave it out`, c.Nils)
 	}
-	if c.Each != "" && c.Unwrap == "debezium" {
-		report("each", `cannot be used with unwrap = "debezium": a change event stands for one row`)
+	if c.Each != "" && givesChanges(c) {
+		report("each", `cannot be used with unwrap = %q: a change event stands for one row`, c.Unwrap)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // GivesChanges tells whether the rows are change events, which may update and delete.
-func (p *Program) GivesChanges() bool { return p.config.Unwrap == "debezium" }
+func (p *Program) GivesChanges() bool { return givesChanges(&p.config) }
 
 // Expression returns the source of a column, or "" if a field fills it.
 func (p *Program) Expression(column int) string {

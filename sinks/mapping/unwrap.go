@@ -15,11 +15,35 @@ import (
 // keepFlatBytes bounds the buffer of a flat value that is kept for the next record.
 const keepFlatBytes = 1 << 20
 
+// The values of "unwrap".
+const (
+	unwrapConnect  = "connect"
+	unwrapDebezium = "debezium"
+	unwrapFlat     = "debezium-flat"
+)
+
+func givesChanges(c *Config) bool { return c.Unwrap == unwrapDebezium || c.Unwrap == unwrapFlat }
+
+// OfSameEvents compiles other columns for the events that p unwraps. If they read source, the
+// result leaves out tombstones, as a "when" would.
+func (p *Program) OfSameEvents(columns []Column) (*Program, error) {
+	c := Config{Unwrap: p.config.Unwrap, Registry: p.config.Registry, Registries: p.config.Registries, Columns: columns}
+	derived, err := compileWith(c, p.run.schemas)
+	if err != nil || !derived.uses["source"] {
+		return derived, err
+	}
+	if c.Unwrap != unwrapDebezium {
+		return nil, errors.New(`only the events of unwrap = "debezium" have a source`)
+	}
+	c.When = "true || source == nil"
+	return compileWith(c, p.run.schemas)
+}
+
 func checkUnwrap(c *Config, report setting.Report) {
 	if c.Unwrap == "" {
 		return
 	}
-	setting.OneOf(report, "unwrap", c.Unwrap, "connect", "debezium")
+	setting.OneOf(report, "unwrap", c.Unwrap, unwrapConnect, unwrapDebezium, unwrapFlat)
 	if c.Schema != nil {
 		report("unwrap", "cannot be used with schema: leave schema out, because unwrap reads Avro with each record's own")
 	}
@@ -46,7 +70,9 @@ func (p *Program) newUnwrapper() *unwrapper {
 	if p.config.Unwrap == "" {
 		return nil
 	}
-	u := &unwrapper{reader: envelope.Reader{Debezium: p.GivesChanges(), Avro: p.run.connectAvro}}
+	u := &unwrapper{reader: envelope.Reader{
+		Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,
+	}}
 	u.variables = p.studyExpressions()
 	return u
 }
@@ -63,7 +89,7 @@ func (p *Program) evaluateEvent(rec *record.Record, rows *sinks.Rows) error {
 		return fmt.Errorf("mapping unwrap: %w", err)
 	}
 	// A tombstone repeats the delete before it. It has no source, so "when" may judge it wrongly.
-	if u.Tombstone && p.GivesChanges() && (!keyed || rec.Key == nil || u.reads[p.when].identifiers["source"]) {
+	if u.Tombstone && u.reader.Debezium && (!keyed || rec.Key == nil || u.reads[p.when].identifiers["source"]) {
 		return nil
 	}
 	if !u.early {
@@ -145,7 +171,7 @@ func (p *Program) checkEvent(rows *sinks.Rows) error {
 		return errors.New(`the event is a message, and changes no row: leave it out with when = 'op != "m"'`)
 	case u.Tombstone && !p.GivesChanges() && !rows.DeleteOnNil:
 		return errors.New(`the record is a tombstone: leave it out with when = 'op != "d"', or set deleteOnNil for an upsert table`)
-	case p.event.deletes && len(p.event.fields) == 0:
+	case (p.event.deletes || u.Tombstone) && len(p.event.fields) == 0:
 		return p.nameKey(rows)
 	}
 	return nil

@@ -49,7 +49,7 @@ func (r *rowReads) has(field []byte) bool { return r.whole > 0 || r.fields[strin
 
 // HidesDeletes tells whether a mapping gives change events, and no column has their operation.
 func HidesDeletes(c *Config) bool {
-	if c.Unwrap != "debezium" {
+	if !givesChanges(c) {
 		return false
 	}
 	reads := newRowReads()

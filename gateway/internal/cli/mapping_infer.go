@@ -44,7 +44,7 @@ The exit code is 1 if the sink would refuse a record even with these columns.`,
 	c.Flags().StringVar(&f.options.Dialect, "dialect", "", "propose for this `KIND`: postgres, mysql or sqlite")
 	c.Flags().StringVar(&f.options.Table, "table", "records", "the `TABLE` for --dialect")
 	c.Flags().StringVar(&f.options.Each, "each", "", "the mapping's each, an `EXPRESSION`")
-	c.Flags().StringVar(&f.options.Unwrap, "unwrap", "", "the mapping's unwrap: the `ENVELOPE` connect or debezium")
+	c.Flags().StringVar(&f.options.Unwrap, "unwrap", "", "the mapping's unwrap: the `ENVELOPE` connect, debezium or debezium-flat")
 	c.Flags().BoolVar(&f.sql, "sql", false, "print only the CREATE TABLE")
 	return c
 }

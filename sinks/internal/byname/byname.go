@@ -72,6 +72,8 @@ func EnvelopeOf(fields []typed.Field) string {
 	switch {
 	case has("op") && has("after"):
 		return `unwrap = "debezium"`
+	case has("__deleted"):
+		return `unwrap = "debezium-flat"`
 	case has("schema") && has("payload"):
 		return `unwrap = "connect" or "debezium"`
 	}

@@ -41,6 +41,8 @@ type Event struct {
 type Reader struct {
 	// Debezium is true if the payloads are change events.
 	Debezium bool
+	// Flattened is true if they are what ExtractNewRecordState makes of those.
+	Flattened bool
 	// Avro appends a key or value to dst as Connect's JSON. The schema is nil if the data is not
 	// in a registry's format.
 	Avro func(dst, data []byte, isKey bool) ([]byte, *Schema, error)
@@ -52,9 +54,10 @@ type Reader struct {
 
 var (
 	errNoStruct  = errors.New("the payload is no struct, so it has no fields")
-	errNoConnect = errors.New(`the value has no "schema" and "payload": use fields = "json" for plain JSON, or unwrap = "debezium" for change events`)
-	errNoChange  = errors.New(`the value is no change event, with "op" and "after" or "before": ` +
-		`use unwrap = "connect" or fields = "json" for flat records, and leave out Debezium's topics of heartbeats and schemas`)
+	errNoConnect = errors.New(`the value has no "schema" and "payload": use fields = "json" for plain JSON, ` +
+		`unwrap = "debezium" for change events, or "debezium-flat" for flattened ones`)
+	errNoChange = errors.New(`the value is no change event, with "op" and "after" or "before": ` +
+		`use unwrap = "debezium-flat", "connect" or fields = "json" for flat records, and leave out Debezium's topics of heartbeats and schemas`)
 	errChange = errors.New(`the value is a change event: use unwrap = "debezium"`)
 )
 
@@ -133,10 +136,12 @@ func (r *Reader) readValue(e *Event, value []byte) error {
 		return err
 	case r.Debezium:
 		return r.readChange(e, p.schema)
-	case !p.wrapped:
+	case !p.wrapped && !r.Flattened:
 		return errNoConnect
 	case Find(r.outer, "op") != nil && Find(r.outer, "after") != nil && Find(r.outer, "source") != nil:
 		return errChange
+	case r.Flattened:
+		return r.readFlattened(e, p.schema)
 	}
 	e.Row = r.outer
 	if p.schema == nil { // such a payload has no logical types
@@ -150,18 +155,14 @@ func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
 	if op == nil || op.Class != typed.Text {
 		return errNoChange
 	}
-	for _, known := range [...]sinks.Op{sinks.OpCreate, sinks.OpUpdate, sinks.OpRead, sinks.OpDelete, OpTruncate, OpMessage} {
-		if string(op.Bytes) == string(known) {
-			e.Op = known
-		}
+	if e.Op, err = parseOp(op.Bytes); err != nil {
+		return err
 	}
 	if source := Find(r.outer, "source"); source != nil && isObject(&source.Value) {
 		e.Source = source.Bytes
 	}
 	side := "after"
 	switch e.Op {
-	case "":
-		return fmt.Errorf("the operation %s is none of Debezium's", quote(string(op.Bytes)))
 	case OpTruncate, OpMessage:
 		return nil
 	case sinks.OpDelete:
@@ -185,6 +186,15 @@ func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
 	}
 	e.Row = r.row
 	return r.fields(schema, e.Row)
+}
+
+func parseOp(text []byte) (sinks.Op, error) {
+	for _, known := range [...]sinks.Op{sinks.OpCreate, sinks.OpUpdate, sinks.OpRead, sinks.OpDelete, OpTruncate, OpMessage} {
+		if string(text) == string(known) {
+			return known, nil
+		}
+	}
+	return "", fmt.Errorf("the operation %s is none of Debezium's", quote(string(text)))
 }
 
 // payload describes an opened key or value.
