@@ -133,8 +133,8 @@ func (c *conn) Define(ctx context.Context, statement string) error {
 		}
 	case errWrongTableName, errNameTooLong, errPathTooLong, errNoBaseTable,
 		1117, 1118, 1166, // too many columns, or a name that InnoDB keeps
-		1063, 1659, 1832, 1833, 3780:
-		// AUTO_INCREMENT, partitions or a foreign key need the old type.
+		1063, 1067, 1071, 1101, 1170, 1294, 1659, 1832, 1833, 3780:
+		// AUTO_INCREMENT, a default, an index, partitions or a foreign key need the old type.
 		return sqlsink.Misfit.Mark(err)
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"forebay/sinks/sqlsink"
@@ -55,16 +56,22 @@ func keyShare(t *sqlsink.Table) int {
 	return left / max(shares, 1)
 }
 
+// typeSQL returns a column's type, with a length if the key needs one.
+func typeSQL(t *sqlsink.Table, c *sqlsink.Column) string {
+	switch {
+	case !c.Key || !unbounded(c):
+		return c.SQL
+	case c.Class == sqlsink.Text:
+		return fmt.Sprintf("VARCHAR(%d)", keyShare(t)/4)
+	}
+	return fmt.Sprintf("VARBINARY(%d)", keyShare(t))
+}
+
 // CreateSQL adds an invisible primary key to a table without a key, because many servers require a
 // primary key.
 func (c *conn) CreateSQL(t *sqlsink.Table) string {
 	columns := sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string {
-		sql := c.SQL
-		if c.Key && unbounded(c) {
-			if sql = fmt.Sprintf("VARBINARY(%d)", keyShare(t)); c.Class == sqlsink.Text {
-				sql = fmt.Sprintf("VARCHAR(%d)", keyShare(t)/4)
-			}
-		}
+		sql := typeSQL(t, c)
 		if c.NotNull() {
 			sql += " NOT NULL"
 		}
@@ -114,20 +121,55 @@ func (c *conn) LockDefinitions(ctx context.Context, change func() error) error {
 // Widen implements [sqlsink.Widener]. MODIFY forgets all that it does not repeat, so it gets the
 // server's own definition of the column.
 func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Column) error {
-	stored, err := c.Describe(ctx, t.Name)
-	if err != nil || stored == nil {
-		return err
-	}
-	made, err := c.Query(ctx, "SHOW CREATE TABLE "+quote(stored.Name))
+	made, err := c.Query(ctx, "SHOW CREATE TABLE "+quote(t.Stored.Name))
 	if err != nil {
 		return err
 	}
-	for _, is := range stored.Columns {
+	for _, is := range t.Stored.Columns {
 		_, rest, found := strings.Cut(made[0][1], "\n  "+quote(is.Name)+" "+is.SQL)
-		if found && is.Class == sqlsink.Int && sqlsink.SameName(is.Name, column.Name) {
+		if found && is.Name == column.Name {
 			rest, _, _ = strings.Cut(rest, "\n")
-			return c.Define(ctx, "ALTER TABLE "+quote(stored.Name)+" MODIFY "+quote(is.Name)+" "+column.SQL+strings.TrimSuffix(rest, ","))
+			return c.Define(ctx, modifySQL(t, column.Name, column.SQL)+strings.TrimSuffix(rest, ","))
 		}
 	}
-	return nil // another lane was faster
+	return sqlsink.Misfit.Mark(errors.New("SHOW CREATE TABLE does not give its definition"))
+}
+
+// modifySQL begins the statement that gives a column another type.
+func modifySQL(t *sqlsink.Table, column, typ string) string {
+	changed := &sqlsink.Table{Columns: slices.Clone(t.Columns)}
+	c := &changed.Columns[slices.IndexFunc(t.Columns, func(c sqlsink.Column) bool { return c.Name == column })]
+	c.Type = typeOf(typ)
+	return "ALTER TABLE " + quote(t.Stored.Name) + " MODIFY " + quote(column) + " " + typeSQL(changed, c)
+}
+
+// AlterTypeSQL implements [sqlsink.Alterer].
+func (*dialect) AlterTypeSQL(t *sqlsink.Table, c *sqlsink.StoredColumn, typ string) string {
+	sql := modifySQL(t, c.Name, typ)
+	if !c.Nullable {
+		sql += " NOT NULL"
+	}
+	if c.HasDefault {
+		sql += " /* repeat its DEFAULT or AUTO_INCREMENT */"
+	}
+	return sql
+}
+
+// AlterKeySQL implements [sqlsink.Alterer]. The columns of text share the bytes of the key anew.
+func (*dialect) AlterKeySQL(t *sqlsink.Table, _ *sqlsink.Index, columns []string) string {
+	changed := &sqlsink.Table{Columns: slices.Clone(t.Columns)}
+	for i := range changed.Columns {
+		c := &changed.Columns[i]
+		if c.Key && c.Limit > 255 {
+			c.Type = typeOf("LONGTEXT")
+		}
+		c.Key = slices.Contains(columns, quote(c.Name))
+	}
+	sql := "ALTER TABLE " + quote(t.Stored.Name)
+	for _, c := range changed.Columns {
+		if c.Key && unbounded(&c) {
+			sql += " MODIFY " + quote(c.Name) + " " + typeSQL(changed, &c) + ","
+		}
+	}
+	return sql + " DROP PRIMARY KEY, ADD PRIMARY KEY (" + strings.Join(columns, ", ") + ")"
 }

@@ -103,11 +103,29 @@ func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Colu
 	if detailOf(t).columns[column.Name].domain {
 		return sqlsink.Misfit.Mark(fmt.Errorf("column %q would lose the rules of its domain", column.Name))
 	}
-	err := c.Define(ctx, "ALTER TABLE "+c.Qualify(t.Name)+" ALTER COLUMN "+quote(column.Name)+" TYPE "+column.SQL)
+	err := c.Define(ctx, c.retypeSQL(t, column.Name, column.SQL))
 	switch stateOf(err) {
-	case "0A000", "22023", "42804", "42P16":
-		// A view, an identity, a foreign key or a partition needs it.
+	case "0A000", "22023", "42804", "42883", "42P16":
+		// A view, an identity, a check, a foreign key or a partition needs it.
 		return sqlsink.Misfit.Mark(err)
 	}
 	return err
+}
+
+func (d *dialect) retypeSQL(t *sqlsink.Table, column, typ string) string {
+	return "ALTER TABLE " + d.Qualify(t.Name) + " ALTER COLUMN " + quote(column) + " TYPE " + typ
+}
+
+// AlterTypeSQL implements [sqlsink.Alterer].
+func (d *dialect) AlterTypeSQL(t *sqlsink.Table, c *sqlsink.StoredColumn, typ string) string {
+	sql := d.retypeSQL(t, c.Name, typ)
+	if class := typeOf(typ).Class; class == c.Class || class == sqlsink.Text {
+		return sql
+	}
+	return sql + " USING " + quote(c.Name) + "::" + typ
+}
+
+// AlterKeySQL implements [sqlsink.Alterer].
+func (d *dialect) AlterKeySQL(t *sqlsink.Table, old *sqlsink.Index, columns []string) string {
+	return "ALTER TABLE " + d.Qualify(t.Name) + " DROP CONSTRAINT " + quote(old.Name) + ", ADD PRIMARY KEY (" + strings.Join(columns, ", ") + ")"
 }

@@ -78,7 +78,7 @@ func (s *Settings) config(env sinks.Env) Config {
 	return Config{
 		Path: s.file(), Table: s.Table, Mode: s.Mode, Key: s.Key, Update: s.Update, Types: s.Types,
 		Create: s.Create, AddColumns: s.AddColumns, AddColumnsStated: s.AddColumnsStated, DeleteOnNil: s.DeleteOnNil,
-		Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates,
+		Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates, IgnoreEventKey: s.IgnoreEventKey,
 		Shared: s.Shared, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
 	}
 }

@@ -69,6 +69,8 @@ type Config struct {
 	Version string
 	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
 	IgnoreDuplicates bool
+	// IgnoreEventKey is [sqlsink.Target.IgnoreEventKey].
+	IgnoreEventKey bool
 	// Shared is true if several nodes deliver into this file. All must run on this host.
 	Shared bool
 	// Mapper transforms each record. Without one, records are written as they are. If it has the
@@ -169,7 +171,7 @@ func build(cfg Config) (*Sink, error) {
 		Target: sqlsink.Target{
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
 			Create: cfg.Create, AddColumns: cfg.AddColumns, AddColumnsStated: cfg.AddColumnsStated, DeleteOnNil: cfg.DeleteOnNil,
-			Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates,
+			Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates, IgnoreEventKey: cfg.IgnoreEventKey,
 		},
 	})
 	return s, errors.Join(append(errs, err)...)

@@ -47,7 +47,7 @@ func (c *column) notWhole(v any) error {
 func (ses *session) Widen(_ context.Context, t *sqlsink.Table, c *sqlsink.Column) error {
 	done, err := ses.widen(t.Name, columnOf(c))
 	if err == nil && !done {
-		return sqlsink.Misfit.Mark(fmt.Errorf("column %q takes whole numbers, and the sink changes only a table that it has made: make the column %s", c.Name, c.SQL))
+		return sqlsink.Misfit.Mark(fmt.Errorf("the sink changes only a table that it has made: make column %q %s", c.Name, c.SQL))
 	}
 	return err
 }

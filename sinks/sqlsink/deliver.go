@@ -34,7 +34,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	}
 	ctx, f := s.beginCall(ctx, b.ID.Seq)
 	defer s.endCall(f)
-	a := &attempt{ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load()}
+	a := &attempt{ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load(), unfit: map[string]error{}}
 	defer a.abandon()
 	err := a.run(ctx, settle)
 	switch {
@@ -64,6 +64,8 @@ type attempt struct {
 	careful bool
 	// unmade holds the reason for each table that could not be made.
 	unmade map[string]error
+	// unfit holds the reason for each table that refuses all its records until an operator acts.
+	unfit map[string]error
 	// grown is true if the tables have all that the fields of the batch can give them.
 	grown     bool
 	settleErr error
@@ -164,9 +166,9 @@ func checkFile(tx Tx) error {
 }
 
 // prepare writes the rows into a transaction and leaves it open. On a server, it restarts the
-// transaction in three cases. After a bad row, it restarts in careful mode. After a deadlock, it
-// takes an exclusive lock. If a table or a column is missing, it creates that first. Under
-// fields, a file needs the last restart too.
+// transaction in four cases. After a bad row, it restarts in careful mode. After a deadlock, it
+// takes an exclusive lock. If a table or a column is missing, it creates that first. If one of
+// several tables fails, it leaves that out. A file needs the last two restarts too.
 func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	for restarts := 0; ; restarts++ {
 		p := &pass{attempt: a, tables: map[string]binding{}}
@@ -175,7 +177,11 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 			a.sink.careful.Store(p.badRows)
 			return p, nil
 		}
+		misfit, ofTable := errors.AsType[*tableError](err)
 		switch {
+		case ofTable && a.isolatesTables() && a.unfit[misfit.table] == nil:
+			a.unfit[misfit.table] = misfit.error
+			restarts-- // each table gets here once
 		case errors.Is(err, errCareful):
 			a.careful = true
 		case Deadlock.Is(err):

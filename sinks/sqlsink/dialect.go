@@ -38,6 +38,14 @@ type Converter interface {
 	Fit(c *Column, v *Value) error
 }
 
+// Alterer is an optional part of a Dialect. It gives statements for an operator.
+type Alterer interface {
+	// AlterTypeSQL gives a stored column another type.
+	AlterTypeSQL(t *Table, c *StoredColumn, typ string) string
+	// AlterKeySQL replaces a table's primary key. The columns are identifiers.
+	AlterKeySQL(t *Table, old *Index, columns []string) string
+}
+
 // Traits are the facts in which databases differ.
 type Traits struct {
 	// Where names the database in messages. Elsewhere names the operator's alternative to it,
@@ -135,7 +143,7 @@ type DefinitionLocker interface {
 
 // Widener is an optional part of a Definer.
 type Widener interface {
-	// Widen gives a stored column of whole numbers the type of c, which holds exact decimals. It
+	// Widen gives a stored column the type of c, which holds all values of its present one. It
 	// keeps all else about the column, and has the rules of Define.
 	Widen(ctx context.Context, t *Table, c *Column) error
 }

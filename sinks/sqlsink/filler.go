@@ -43,6 +43,21 @@ type filler struct {
 	marksDeletes bool
 	// outgrown is true once a row has needed a change that addColumns allows.
 	outgrown bool
+	schemaCheck
+}
+
+// schemaCheck is what a filler finds as it compares the events' schemas and keys with its table.
+type schemaCheck struct {
+	// kinds has the kind that was last compared with each column.
+	kinds []string
+	// keys lists the columns of the key, if that is compared. otherKey is true if an event had
+	// another one, and was written.
+	keys     []int
+	otherKey bool
+	// narrow is the notice for a column that addColumns should widen, or "".
+	narrow string
+	// mismatch is the first refusal that a change of the table would mend.
+	mismatch error
 }
 
 type originColumn struct {
@@ -59,6 +74,7 @@ func (l *layout) fillerOf(t *Table) *filler {
 	f := &filler{layout: l, table: t, matcher: l.newMatcher(t), given: make([]bool, n), missed: make([]bool, n)}
 	f.cells = slices.Repeat([]int{-1}, len(l.columns))
 	f.fields = make([]*typed.Field, n)
+	f.kinds = make([]string, n)
 	f.rest = l.newRestFiller(t)
 	watched := make([]typed.Watched, n)
 	for i, c := range t.Columns {
@@ -66,6 +82,9 @@ func (l *layout) fillerOf(t *Table) *filler {
 		watched[i].Reads = l.readsOf(&c)
 		if c.cell > 0 {
 			f.cells[c.cell-1] = i
+		}
+		if c.Key && l.comparesKeys(t) {
+			f.keys = append(f.keys, i)
 		}
 		f.marksDeletes = f.marksDeletes || SameName(c.Name, sinks.OpColumn)
 		if byname.IsOrigin(c.Name) && c.expression == "" {
@@ -165,6 +184,11 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 	}
 	for _, o := range f.origins {
 		values[o.index] = from.Origin(o.name)
+	}
+	if f.keys != nil {
+		if err := f.checkKey(from); err != nil {
+			return err
+		}
 	}
 	switch {
 	case deletes:

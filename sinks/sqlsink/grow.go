@@ -16,7 +16,7 @@ import (
 func (a *attempt) growTables(ctx context.Context) error {
 	a.unmade, a.grown = map[string]error{}, true
 	surveys := map[string]*survey{}
-	err := a.read(ctx, a.newRows(nil), func(_ *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
+	err := a.read(ctx, a.newRows(nil), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
 		if refused != nil {
 			return nil //nolint:nilerr // the next pass refuses the record
 		}
@@ -25,8 +25,11 @@ func (a *attempt) growTables(ctx context.Context) error {
 			s, err = a.beginSurvey(ctx, string(name))
 			surveys[string(name)] = s
 		}
-		for i := 0; s != nil && i < len(rows) && !rows[i].Delete; i++ {
-			s.add(&rows[i])
+		for i := 0; s != nil && i < len(rows); i++ {
+			// The delete of a source table without a key has the whole row, and tells that fault.
+			if !rows[i].Delete || a.changes && rec.Key == nil {
+				s.add(&rows[i])
+			}
 		}
 		return err
 	})
@@ -68,6 +71,10 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 		a.unmade[s.table.Name] = err
 		return nil
 	}
+	if err != nil && a.isolatesTables() || errors.Is(err, errKeyless) && a.fixed == "" {
+		a.unfit[s.table.Name] = err
+		return nil
+	}
 	if err != nil || len(s.wider) == 0 && !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.stored == nil }) {
 		return err
 	}
@@ -83,6 +90,10 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 	})
 	if Misfit.Is(err) && t.Stored == nil && a.fixed == "" {
 		a.unmade[t.Name] = err
+		return nil
+	}
+	if Misfit.Is(err) && a.isolatesTables() {
+		a.unfit[t.Name] = err
 		return nil
 	}
 	if err != nil {

@@ -75,7 +75,9 @@ type layout struct {
 	// fields is true if the record's fields fill further columns, by fieldRules. changes is true
 	// if the records are change events.
 	fields, changes bool
-	fieldRules      sinks.Rules
+	// unwraps is true if the fields come out of an envelope.
+	unwraps    bool
+	fieldRules sinks.Rules
 	// rest is nil without mapping.rest.
 	rest *rest.Column
 	// named holds what key, types, update and version say about fields.
@@ -145,7 +147,7 @@ func newLayout(cfg *Config) (*layout, error) {
 		for i := range p.Columns() {
 			l.reads = append(l.reads, p.FieldsRead(i))
 		}
-		l.changes = p.GivesChanges()
+		l.changes, l.unwraps = p.GivesChanges(), p.Unwraps()
 	}
 	l.findRest()
 	if l.changes && l.target.Mode == Insert && byname.LookUp(namesOf(l.columns), sinks.OpColumn) < 0 {

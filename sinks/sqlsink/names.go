@@ -3,7 +3,7 @@ package sqlsink
 import (
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -22,7 +22,7 @@ type names struct {
 	// the columns of the program.
 	texts   []string
 	program *mapping.Program
-	row     sinks.Row
+	rows    sinks.Rows
 	name    []byte
 }
 
@@ -34,7 +34,7 @@ func (l *layout) parseTable() error {
 	}
 	if strings.Contains(table, "{") {
 		var err error
-		switch l.names, err = parseNames(table); {
+		switch l.names, err = parseNames(table, l.mapper); {
 		case l.traits.Server && len(table) > maxTarget:
 			return fmt.Errorf("is longer than %d bytes", maxTarget)
 		case err == nil:
@@ -69,8 +69,8 @@ func (l *layout) checkTableName(name string) error {
 	return l.dialect.CheckName(name)
 }
 
-// parseNames compiles a name such as events_{topic}.
-func parseNames(table string) (*names, error) {
+// parseNames compiles a name such as events_{topic}. mapper is that of the sink.
+func parseNames(table string, mapper sinks.Mapper) (*names, error) {
 	n := new(names)
 	var source mapping.Config
 	for {
@@ -86,12 +86,17 @@ func parseNames(table string) (*names, error) {
 		table = rest[end+1:]
 	}
 	program, err := mapping.Compile(source)
+	if p, ok := mapper.(*mapping.Program); ok && err != nil && p.Unwraps() {
+		// Only a name that needs the event pays for reading it again.
+		program, err = p.OfSameEvents(source.Columns)
+	}
 	if err != nil {
 		var reasons []string
 		sinks.EachSetting(err, func(_ string, reason error) { reasons = append(reasons, reason.Error()) })
 		return nil, fmt.Errorf("an expression in {…} does not compile: %s", strings.Join(reasons, "; "))
 	}
 	n.program = program
+	n.rows = sinks.Rows{Keyed: true, ColumnsOnly: true, Key: slices.Repeat([]bool{true}, len(source.Columns))}
 	return n, nil
 }
 
@@ -122,24 +127,29 @@ func (n *names) clone() *names {
 	if n == nil {
 		return nil
 	}
-	return &names{texts: n.texts, program: n.program.Clone()}
+	c := &names{texts: n.texts, program: n.program.Clone(), rows: n.rows}
+	c.rows.List = nil
+	return c
 }
+
+// errTombstone leaves out a tombstone, which has no source. The delete before it had one.
+var errTombstone = errors.New("the tombstone has no source to name its table, so it is left out")
 
 // of returns the name of a record's table. It is valid until the next call. An error refuses the
 // record.
 func (n *names) of(rec *record.Record) ([]byte, error) {
-	if _, err := n.program.Map(rec, &n.row); err != nil {
+	n.rows.List = n.rows.List[:0]
+	if err := n.program.MapRows(rec, &n.rows); err != nil {
 		return nil, err
 	}
+	if len(n.rows.List) == 0 {
+		return nil, errTombstone
+	}
 	n.name = append(n.name[:0], n.texts[0]...)
-	for i, part := range n.row.Columns {
-		switch part := part.(type) {
-		case string:
-			n.name = append(n.name, part...)
-		case []byte:
-			n.name = append(n.name, part...)
-		case int64:
-			n.name = strconv.AppendInt(n.name, part, 10)
+	for i, part := range n.rows.List[0].Cells {
+		switch part.Class {
+		case Text, Bytes, Int:
+			n.name = part.AppendText(n.name)
 		default:
 			return nil, errors.New("an expression in table gives neither text nor a whole number")
 		}

@@ -39,6 +39,8 @@ type binding struct {
 	refused error
 	// missing is true if the table does not exist yet, so a delete has nothing to do.
 	missing bool
+	// staysNarrow is true if an earlier batch has failed to widen the table.
+	staysNarrow bool
 }
 
 // run leaves the transaction open. No write is under way when it returns.
@@ -66,14 +68,14 @@ func (p *pass) run(ctx context.Context) error {
 			}
 		}
 		switch {
-		case to.missing && rows[0].Delete:
+		case to.missing && rows[0].Delete && (!p.changes || rec.Key != nil):
 		case to.refused != nil:
 			p.filling.note(rec, Row{Refused: to.refused})
 		case to.table == nil: // it has changed since the survey
 			return cmp.Or(p.wait(), errUndefined)
 		default:
 			p.filling.addAll(p.layout, to.table, rows)
-			if p.fields && !p.grown && p.fillerOf(to.table).outgrown {
+			if p.needsSurvey(to) {
 				// Cancelling the write would end the connection.
 				return cmp.Or(p.wait(), errUndefined)
 			}
@@ -93,24 +95,6 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	return p.review(ctx)
-}
-
-// review judges and reports how the records have met each table.
-func (p *pass) review(ctx context.Context) error {
-	done := map[*Table]bool{nil: true}
-	for _, b := range p.tables {
-		if done[b.table] || b.table.filler == nil {
-			continue
-		}
-		done[b.table] = true
-		b.table.filler.report(ctx)
-		p.sink.endMended(b.table.Name, b.table.Stored)
-		p.unstored = append(p.unstored, p.sink.unstoredBy(b.table.filler)...)
-		if err := p.sink.checkRequired(b.table.filler); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // begin starts the transaction on a server. In upsert mode, lanes take a shared lock until they
@@ -163,6 +147,10 @@ func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *recor
 		if refused == nil && a.fixed == "" {
 			name, refused = n.names.of(rec)
 		}
+		if errors.Is(refused, errTombstone) {
+			record.NoteLeftOut(ctx, rec)
+			return nil
+		}
 		return fn(rec, rows.List, name, refused)
 	})
 }
@@ -210,13 +198,24 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
 	l, fixed := p.layout, p.fixed != ""
 	var t *Table
-	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) error {
-		stored, err := l.describe(ctx, tx, name, fixed)
+	var stored *Stored
+	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
+		stored, err = l.describe(ctx, tx, name, fixed)
 		if err == nil {
 			t, err = l.bind(ctx, tx, name, stored)
 		}
 		return err
 	})
+	if err != nil && !Misfit.Is(err) && !errors.Is(err, errUndefined) {
+		return binding{}, err
+	}
+	p.sink.endMended(name, stored)
+	if reason := p.unfit[name]; reason != nil {
+		err = Misfit.Mark(reason)
+	}
+	if Misfit.Is(err) && !fixed && p.changes {
+		p.sink.warnOfRefusals(name, stored, err)
+	}
 	if errors.Is(err, errUndefined) && p.grown {
 		return binding{missing: errors.Is(err, errNotYet), refused: p.unmade[name]}, nil
 	}
@@ -226,7 +225,7 @@ func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
 	if t.Entangled() {
 		err = p.sink.awaitTurn(ctx, p.call)
 	}
-	return binding{table: t}, err
+	return binding{table: t, staysNarrow: p.sink.notices.find(name, causeNarrow).text != ""}, err
 }
 
 // defineTables makes and changes all tables of the batch on a server, outside any transaction.

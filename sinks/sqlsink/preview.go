@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -46,6 +47,9 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 		var table []byte
 		if names != nil {
 			name, err := names.of(from.Record)
+			if errors.Is(err, errTombstone) {
+				return dst, nil
+			}
 			if err != nil {
 				return dst, err
 			}

@@ -28,11 +28,11 @@ func (p *pass) blameTable(row *Row) error {
 			continue
 		}
 		at := slices.IndexFunc(t.Columns, func(c Column) bool { return c.stored == is })
-		if at < 0 {
+		if at < 0 && !p.isolatesTables() {
 			return fmt.Errorf("column %q of table %q is NOT NULL, and nothing fills it. The sink waits: "+
 				"give the column a default, or add it to mapping.columns", is.Name, t.Name)
 		}
-		if p.fields && t.Columns[at].cell == 0 {
+		if at >= 0 && p.fields && t.Columns[at].cell == 0 {
 			t.filler.missed[at] = true
 		}
 	}

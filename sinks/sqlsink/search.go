@@ -132,7 +132,7 @@ func wholeRecords(rows []*Row, n int) int {
 func (s search) try(ctx context.Context, tx Tx, rows []*Row) (n int, err error) {
 	t := rows[0].table
 	if !slices.ContainsFunc(rows, func(r *Row) bool { return r.more || r.table != t }) {
-		return tx.Write(ctx, t, rows, s.careful)
+		return writeRows(ctx, tx, rows, s.careful)
 	}
 	if !s.recovers() {
 		return len(rows), writeAll(ctx, tx, rows)
@@ -160,12 +160,12 @@ func (s search) try(ctx context.Context, tx Tx, rows []*Row) (n int, err error) 
 }
 
 // writeAll applies rows of any tables in order. After an error, some of them may be applied.
-func writeAll(ctx context.Context, tx RowWriter, rows []*Row) error {
+func writeAll(ctx context.Context, tx Tx, rows []*Row) error {
 	for at, end := 0, 0; at < len(rows); {
 		for end < len(rows) && rows[end].table == rows[at].table {
 			end++
 		}
-		n, err := tx.Write(ctx, rows[at].table, rows[at:end], false)
+		n, err := writeRows(ctx, tx, rows[at:end], false)
 		if err != nil {
 			return err
 		}

@@ -75,6 +75,7 @@ type Sink struct {
 
 	inspection inspection
 	unstored   unstoredSet
+	notices    tableNotices
 
 	mu       sync.Mutex
 	progress progress

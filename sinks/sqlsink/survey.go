@@ -46,10 +46,26 @@ func (l *layout) keepsApart(field string) bool {
 	return l.target.AddColumns && byname.LookUp(namesOf(l.named), field) < 0
 }
 
-// widenFor notes the type that a stored column needs for a value.
-func (s *survey) widenFor(c *Column, v *Value) {
-	if _, known := s.wider[c.Name]; !known && s.layout.widens(s.table, c, v) {
-		s.wider[c.Name] = s.layout.widened(*c)
+// widenFor notes the type that a stored column needs for a value. field may be nil.
+func (s *survey) widenFor(c *Column, field *typed.Field, v *Value) {
+	if c.stored == nil || v.IsNil() || v.Class == typed.Unchanged {
+		return
+	}
+	l := s.layout
+	now, widened := s.wider[c.Name]
+	if !widened {
+		now = *c
+	}
+	holds := func(c *Column) bool { return l.fitUnchanged(c, new(*v)) == nil }
+	switch {
+	case !c.followsSchema(field):
+		if !widened && l.widens(s.table, c, v) {
+			s.wider[c.Name] = l.widened(*c)
+		}
+	case l.hasNewSchema(c, field.Kind) || !holds(&now):
+		if wide, ok := l.widerColumn(&now, field.Kind); ok && holds(&wide) {
+			s.wider[c.Name] = wide
+		}
 	}
 }
 
@@ -66,7 +82,7 @@ func (s *survey) add(row *sinks.Row) {
 			}
 		}
 		s.cells[i].Add(&row.Cells[i], kind)
-		s.widenFor(c, &row.Cells[i])
+		s.widenFor(c, s.layout.fieldOfCell(row, i), &row.Cells[i])
 		s.filled = s.filled || !row.Cells[i].IsNil() && c.fromValue
 	}
 	s.filled = s.filled || s.layout.rest != nil
@@ -75,7 +91,7 @@ func (s *survey) add(row *sinks.Row) {
 		if column < 0 {
 			s.left = append(s.left, row.Fields[i])
 		} else if column < len(s.table.Columns) {
-			s.widenFor(&s.table.Columns[column], &row.Fields[i].Value)
+			s.widenFor(&s.table.Columns[column], &row.Fields[i], &row.Fields[i].Value)
 		}
 	}
 	s.fields.Add(s.left)
@@ -86,7 +102,7 @@ func (s *survey) add(row *sinks.Row) {
 // settings state stays, and so does that of an id or a flag.
 func (l *layout) widens(t *Table, c *Column, v *Value) bool {
 	if !l.fields || c.Class != Int || v.Class != Decimal && v.Class != Float || c.stored == nil || !c.takesAnyType() ||
-		c.Key || c.Version || c.note.kind == "bool" || slices.Contains([]string{"bit", "year"}, c.Base) || SameName(c.SQL, "tinyint(1)") ||
+		c.Key || c.Version || c.isFlag() ||
 		slices.ContainsFunc(t.Stored.Unique, func(x Index) bool { return slices.Contains(x.Columns, c.Name) }) {
 		return false
 	}
@@ -124,6 +140,8 @@ func (l *layout) setKind(c *Column, kind string) {
 	c.Type, _ = l.dialect.Type(c, "") // only a declared type can be wrong
 }
 
+var errKeyless = errors.New("a new table needs a key, and the records name none: set key, or make the table with a primary key")
+
 // propose returns the table with the new columns, which are those that are not stored. A [Misfit]
 // means that these rows give no table, though others may. A table that comes with an error is only
 // good for a preview.
@@ -154,7 +172,7 @@ func (s *survey) propose() (*Table, error) {
 		}
 	}
 	if unknown == nil && t.Mode != Insert && len(t.keyNames()) == 0 {
-		unknown = errors.New("a new table needs a key, and the records name none: set key, or make the table with a primary key")
+		unknown = errKeyless
 	}
 	return t, unknown
 }

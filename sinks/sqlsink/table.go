@@ -104,7 +104,9 @@ func (s *Stored) sameAs(other *Stored) bool {
 	if s == nil || other == nil {
 		return s == other
 	}
-	return slices.EqualFunc(s.Columns, other.Columns, func(a, b StoredColumn) bool { return a.Name == b.Name && a.SQL == b.SQL }) &&
+	return s.Unfit == other.Unfit && slices.EqualFunc(s.Columns, other.Columns, func(a, b StoredColumn) bool {
+		return a.Name == b.Name && a.SQL == b.SQL && a.required() == b.required()
+	}) &&
 		slices.EqualFunc(s.Unique, other.Unique, func(a, b Index) bool { return slices.Equal(a.Columns, b.Columns) })
 }
 

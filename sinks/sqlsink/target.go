@@ -49,6 +49,8 @@ type Target struct {
 	Version string `toml:"version,omitempty" since:"0.4"`
 	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
 	IgnoreDuplicates bool `toml:"ignoreDuplicates,omitempty" since:"0.4"`
+	// IgnoreEventKey says that the table's key is right, though the events have another, in Upsert.
+	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
 }
 
 // Defaults returns the default of each key.
@@ -89,6 +91,9 @@ func (t *Target) validateConflicts(report setting.Report) {
 		report("version", "keeps the newer row, and ignoreDuplicates keeps the first: choose one")
 	case slices.ContainsFunc(t.Key, func(name string) bool { return SameName(name, t.Version) }):
 		report("version", "names %q, which is part of the key", t.Version)
+	}
+	if t.IgnoreEventKey && t.Mode != Upsert {
+		report("ignoreEventKey", `goes with mode = "upsert"`)
 	}
 	if t.IgnoreDuplicates && t.Mode != Upsert {
 		report("ignoreDuplicates", `goes with mode = "upsert"`)

@@ -48,6 +48,8 @@ func (l *layout) convert(t *Table, column int, v *Value) error {
 		return l.fit(&t.Columns[column], v)
 	case f.rest != nil && f.rest.takes[column]:
 		return f.fitOrMove(column, v)
+	case t.Columns[column].followsSchema(f.fields[column]):
+		return f.fitSchema(column, f.fields[column], v)
 	default:
 		return f.fit(column, v)
 	}

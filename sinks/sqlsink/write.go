@@ -95,3 +95,21 @@ func (c *chunk) groups(server bool) [][]*Row {
 	}
 	return groups
 }
+
+// tableError says that a table takes none of the sink's rows until an operator acts.
+type tableError struct {
+	table string
+	error
+}
+
+func (e *tableError) Unwrap() error { return e.error }
+
+// writeRows is [RowWriter.Write] for rows of one table.
+func writeRows(ctx context.Context, tx Tx, rows []*Row, careful bool) (int, error) {
+	t := rows[0].table
+	n, err := tx.Write(ctx, t, rows, careful)
+	if Misfit.Is(err) {
+		err = &tableError{t.Name, err}
+	}
+	return n, err
+}

@@ -99,6 +99,9 @@ func PlaceholderMapper(c config.Sink) sinks.Mapper {
 	if c.Mapping.HasFields() {
 		m.Fields = "json"
 	}
+	if c.Mapping.Unwrap != "" { // a table's name may read the event
+		m.Unwrap = "debezium"
+	}
 	for _, column := range c.Mapping.Columns {
 		at := slices.IndexFunc(m.Columns, func(made sinks.Column) bool { return made.Name == column.Name })
 		if _, err := sinks.ParseType(column.Type); err == nil && at >= 0 {

@@ -99,6 +99,8 @@ func common(a, b string) string {
 		return "decimal"
 	case both("millis", "micros"):
 		return "micros"
+	case both("date", "local"):
+		return "local"
 	case both("bytes", "string"):
 		return "bytes"
 	case both("json"):

@@ -48,6 +48,10 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Spellings", c.spellings)
 	t.Run("OnlyNull", c.onlyNull)
 	t.Run("Unstored", c.unstored)
+	t.Run("Database", c.database)
+	t.Run("NarrowColumns", c.narrowColumns)
+	t.Run("EventKeys", c.eventKeys)
+	t.Run("Flattened", c.flattened)
 	t.Run("Rest", c.rest)
 	t.Run("WideRows", c.wideRows)
 	t.Run("Drift", c.drift)
@@ -83,7 +87,21 @@ func reasonsHave(t *testing.T, refused []record.Refusal, parts ...string) {
 // holdsBack expects a batch to fail before any record is refused.
 func holdsBack(t *testing.T, sink sinks.Sink, seq uint64, recs []record.Record, part string) {
 	t.Helper()
-	err := sink.Deliver(t.Context(), sinktest.NewBatch(1, seq, recs), func(_ context.Context, r []record.Refusal) error {
+	holdsBackBatch(t, sink, sinktest.NewBatch(1, seq, recs), part)
+}
+
+// refusesUnlessDropped expects one of several tables to refuse a record, but not to lose it.
+func refusesUnlessDropped(t *testing.T, sink sinks.Sink, seq uint64, rec []record.Record, part string) {
+	t.Helper()
+	batch := sinktest.NewBatch(1, seq, rec)
+	batch.DropsRefused = true
+	holdsBackBatch(t, sink, batch, part)
+	reasonsHave(t, Deliver(t, sink, 1, seq, rec, 0), part)
+}
+
+func holdsBackBatch(t *testing.T, sink sinks.Sink, batch record.Batch, part string) {
+	t.Helper()
+	err := sink.Deliver(t.Context(), batch, func(_ context.Context, r []record.Refusal) error {
 		t.Errorf("settled with %v", r)
 		return nil
 	})
@@ -193,7 +211,7 @@ func (c FieldCases) required(t *testing.T) {
 	Deliver(t, sink, 1, 2, lacks, 0)
 	Deliver(t, Open(t, c.sink(t, insertInto("stated"), ofJSON(mapping.Column{Name: "tenant"})), 1, 1), 1, 1, lacks, 0)
 	listed := mapping.Config{Columns: []mapping.Column{{Name: "id", Value: "offset"}}}
-	holdsBack(t, Open(t, c.sink(t, insertInto(`{"listed"}`), listed), 1, 1), 1, lacks, "tenant")
+	refusesUnlessDropped(t, Open(t, c.sink(t, insertInto(`{"listed"}`), listed), 1, 1), 1, lacks, "tenant")
 }
 
 func (c FieldCases) each(t *testing.T) {

@@ -1,0 +1,89 @@
+package sqlsink
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+)
+
+// comparesKeys tells whether a table's key must be that of the events. One that an expression takes
+// from the record's bytes cannot be compared.
+func (l *layout) comparesKeys(t *Table) bool {
+	return t.Stored != nil && t.Mode == Upsert && l.unwraps && !l.target.IgnoreEventKey &&
+		!slices.ContainsFunc(t.Columns, func(c Column) bool {
+			return c.Key && (byname.IsOrigin(c.Name) || readsRecord.MatchString(c.expression))
+		})
+}
+
+var readsRecord = regexp.MustCompile(`(^|[^.\w])(key|value|item|index|offset)\b`)
+
+// checkKey refuses an event whose key has more fields than the table's. Rows that differ only in
+// those would replace each other.
+func (f *filler) checkKey(row *sinks.Row) error {
+	var further []string
+	hasKey, otherKey := false, false
+	for _, fields := range [...][]typed.Field{row.Taken, row.Fields} {
+		for i := range fields {
+			field := &fields[i]
+			hasKey = hasKey || field.Key
+			switch fills := f.fillsKey(field); {
+			case fills && !field.Key:
+				otherKey = true
+			case field.Key && !fills:
+				further = append(further, f.columnNameOf(field))
+			}
+		}
+	}
+	if otherKey || further == nil {
+		// Both keys may be unique, so only the operator can tell.
+		f.otherKey = f.otherKey || otherKey && hasKey && f.layout.changes
+		return nil
+	}
+	err := fmt.Errorf("the event's key has more columns than the table's, so rows would merge: %s", f.layout.keyAdvice(f.table, further))
+	f.mismatch = cmp.Or(f.mismatch, err)
+	return err
+}
+
+func (f *filler) fillsKey(field *typed.Field) bool {
+	for _, i := range f.keys {
+		if f.fields[i] == field || slices.Contains(f.layout.readsOf(&f.table.Columns[i]), string(field.Name)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (f *filler) columnNameOf(field *typed.Field) string {
+	if i := slices.Index(f.fields, field); i >= 0 {
+		return f.layout.dialect.Quote(f.table.Columns[i].Name)
+	}
+	return record.Private(f.layout.dialect.Quote(string(field.Name)))
+}
+
+// keyAdvice says how a table's key gets further columns, which are identifiers.
+func (l *layout) keyAdvice(t *Table, further []string) string {
+	var names []string
+	for _, name := range t.keyNames() {
+		names = append(names, l.dialect.Quote(name))
+	}
+	columns := slices.Concat(names, further)
+	advice := "give it the primary key (" + strings.Join(columns, ", ") + ")"
+	primary := slices.IndexFunc(t.Stored.Unique, func(x Index) bool { return x.Primary && x.Covers(t) })
+	if d, ok := l.dialect.(Alterer); ok && primary >= 0 {
+		advice = "run " + d.AlterKeySQL(t, &t.Stored.Unique[primary], columns)
+	}
+	if len(l.target.Key) > 0 {
+		return "extend key, and " + advice
+	}
+	return advice
+}
+
+const otherKeyNotice = "has another key than its events, so rows may merge or stay behind: " +
+	"give it the source's primary key, or set ignoreEventKey = true if its own is right"
