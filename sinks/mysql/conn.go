@@ -72,11 +72,16 @@ func (c *conn) Query(ctx context.Context, query string, args ...any) ([][]string
 }
 
 // query is Query with another text for NULL.
-func (c *conn) query(ctx context.Context, null, query string, args ...any) (all [][]string, err error) {
+func (c *conn) query(ctx context.Context, null, query string, args ...any) ([][]string, error) {
 	rows, err := c.raw.QueryContext(ctx, query, named(args))
 	if err != nil {
 		return nil, classify(ctx, err, false)
 	}
+	return readTexts(ctx, rows, null)
+}
+
+// readTexts reads all rows and closes them.
+func readTexts(ctx context.Context, rows driver.Rows, null string) (all [][]string, err error) {
 	values := make([]driver.Value, len(rows.Columns()))
 	for err = rows.Next(values); err == nil; err = rows.Next(values) {
 		texts := make([]string, len(values))

@@ -24,6 +24,10 @@ type statements struct {
 	ids []int
 	// defaults tells for each column whether DEFAULT stands for an absent value.
 	defaults []bool
+	// kept lists the columns with KeepsAbsent, and required those of them that a new row needs.
+	kept, required []int
+	// assigning has the plan of the current statement for each column.
+	assigning []assigning
 	// others lists the unique indexes in which a row can meet that of another key.
 	others []sqlsink.Index
 	// offset is that of the session, in which the server reads the literal of a TIMESTAMP.
@@ -56,6 +60,7 @@ func (c *conn) Prepare(_ context.Context, t *sqlsink.Table) error {
 	rank := func(i int) int { return slices.Index(order, strings.ToLower(t.Columns[i].Name)) }
 	slices.SortStableFunc(s.order, func(a, b int) int { return rank(a) - rank(b) })
 	s.others = slices.DeleteFunc(slices.Clone(t.Stored.Unique), func(x sqlsink.Index) bool { return t.Mode != sqlsink.Insert && x.Covers(t) })
+	s.findKept()
 	t.Prepared = s
 	return nil
 }
@@ -82,7 +87,7 @@ func (s *statements) onConflict(first *sqlsink.Row) string {
 		c := &s.Columns[i]
 		if name := quote(c.Name); c.Key {
 			key, same = name, append(same, name+" <=> VALUES("+name+")")
-		} else if value := s.assignment(c); value != "" && !s.generates(first, i) {
+		} else if value := s.assignment(i); value != "" && !s.generates(first, i) {
 			sets = append(sets, name+" = "+value)
 		}
 	}
@@ -95,21 +100,26 @@ func (s *statements) onConflict(first *sqlsink.Row) string {
 }
 
 // assignment returns the SQL for a column's new value in a stored row, or "" if it stays.
-func (s *statements) assignment(c *sqlsink.Column) string {
+func (s *statements) assignment(column int) string {
+	c := &s.Columns[column]
 	name := quote(c.Name)
+	value := "VALUES(" + name + ")"
+	if s.assigning[column] == unlessNull {
+		value = "COALESCE(" + value + ", " + name + ")"
+	}
 	update, _ := translate(c.Update)
 	switch {
 	case c.MayBeUnset:
 		return "IF(" + name + " IS NULL, VALUES(" + name + "), (" + update + "))"
 	case c.Update != "":
 		return "(" + update + ")"
-	case s.Mode != sqlsink.Upsert || s.IgnoreDuplicates:
+	case s.Mode != sqlsink.Upsert || s.IgnoreDuplicates || s.assigning[column] == never:
 		return ""
 	case s.version >= 0:
 		version := quote(s.Columns[s.version].Name)
-		return "IF(" + version + " IS NULL OR " + version + " <= VALUES(" + version + "), VALUES(" + name + "), " + name + ")"
+		return "IF(" + version + " IS NULL OR " + version + " <= VALUES(" + version + "), " + value + ", " + name + ")"
 	}
-	return "VALUES(" + name + ")"
+	return value
 }
 
 // appendRow appends (1,'a') for an insert, and the condition for a delete.
@@ -182,7 +192,7 @@ func rounded(c *sqlsink.Column, literal []byte) string {
 func (s *statements) updateSQL(row *sqlsink.Row) (b []byte) {
 	before := "UPDATE " + s.name + " SET "
 	for i := range s.Columns {
-		if c := &s.Columns[i]; !c.Key && !s.generates(row, i) && !s.IgnoreDuplicates {
+		if c := &s.Columns[i]; !c.Key && !s.generates(row, i) && !s.keeps(row, i) && !s.IgnoreDuplicates {
 			b, before = s.appendCell(append(b, before+quote(c.Name)+"="...), row, i), ","
 		}
 	}

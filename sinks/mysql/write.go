@@ -39,12 +39,19 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 	}
 	s, first := t.Prepared.(*statements), rows[0]
 	s.offset = c.offset
+	if s.lacksRequired(first) && unchangedIn(first) < 0 {
+		if err := c.update(ctx, s, first, errNoStoredRow); !errors.Is(err, errNoStoredRow) {
+			return 1, err
+		}
+		rows = rows[:1] // a trigger may fill the column
+	}
 	if i := unchangedIn(first); i >= 0 {
 		return 1, c.update(ctx, s, first, sqlsink.NothingToKeep(t.Columns[i].Name))
 	}
 	head, between, tail := "DELETE FROM "+s.name+" WHERE ", " OR ", ""
 	switch {
 	case !first.Delete:
+		rows = s.planAssignments(rows)
 		head, between, tail = s.insert, ",", s.onConflict(first)
 	case detailOf(t.Stored).ordered: // one statement deletes in the order of an index
 		rows = rows[:1]
@@ -64,6 +71,10 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 		c.buffer = b
 	}
 	_, err = c.send(ctx, b)
+	if n > 1 && sqlsink.BadRow.Is(err) && slices.ContainsFunc(rows[:n], s.isPartial) {
+		// Such a row may pass alone, and the caller does not divide the rows of one record.
+		return c.Write(ctx, t, rows[:n/2], false)
+	}
 	if n == 1 && errors.Is(err, errOtherKey) {
 		// The server may have stopped short of the key's index.
 		names := make([]string, len(s.others))
@@ -71,6 +82,9 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 			names[i] = quote(x.Name)
 		}
 		err = c.update(ctx, s, first, fmt.Errorf("%w: %s", errOtherKey, strings.Join(names, " or ")))
+	} else if n == 1 && sqlsink.BadRow.Is(err) && s.isPartial(first) {
+		// A constraint may have refused values that the stored row would not get.
+		err = c.update(ctx, s, first, err)
 	}
 	if n == 1 && (errors.Is(err, errOtherKey) || numberOf(err) == errDuplicate) {
 		err = cmp.Or(c.checkIDs(ctx, s, first), err)

@@ -29,7 +29,8 @@ func (c *conn) CheckDeferred(ctx context.Context) error {
 // Write sends rows by one COPY, in one round trip. Careful puts a savepoint around it.
 func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row, careful bool) (int, error) {
 	s, n := shapeOf(t, rows)
-	if rows = rows[:n]; s.ordered() {
+	rows = rows[:n]
+	if s.ordered() {
 		rows = s.thin(rows)
 	}
 	err := c.send(ctx, s, rows, careful)
@@ -38,12 +39,17 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 		return n, errors.New("a unique index refuses a value that the table itself gives, and the batch is tried again: " +
 			"if a sequence is behind the table's ids, move it on with setval")
 	}
+	return n, c.recoverFrom(ctx, err, careful)
+}
+
+// recoverFrom returns to the savepoint of a careful statement that a row has failed.
+func (c *conn) recoverFrom(ctx context.Context, err error, careful bool) error {
 	if careful && sqlsink.BadRow.Is(err) {
 		if _, err := c.run(ctx, "ROLLBACK TO forebay; RELEASE forebay"); err != nil {
-			return n, err
+			return err
 		}
 	}
-	return n, err
+	return err
 }
 
 func (c *conn) send(ctx context.Context, of *shape, rows []*sqlsink.Row, careful bool) error {

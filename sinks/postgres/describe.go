@@ -29,7 +29,7 @@ SELECT (SELECT relname FROM pg_class WHERE oid = i.indexrelid),
 FROM pg_index i, generate_series(0, i.indnkeyatts - 1) k
 WHERE i.indrelid = ANY ($tree) AND (i.indisunique OR i.indisexclusion) ORDER BY i.indexrelid, k;
 SELECT bool_or(relpersistence <> 'p' OR relkind = 'f'), bool_or(relhastriggers OR relhasrules),
-	bool_or(relrowsecurity OR relhasrules), bool_or(relhasrules)
+	bool_or(relrowsecurity OR relhasrules), bool_or(relhasrules), bool_or(relchecks > 0 OR relrowsecurity)
 FROM pg_class WHERE oid = ANY ($tree);
 SELECT bool_or(NOT g.tgisinternal), bool_or(k.conrelid = g.tgrelid), bool_or(k.confrelid = g.tgrelid)
 FROM pg_trigger g LEFT JOIN pg_constraint k ON k.oid = g.tgconstraint AND k.contype = 'f' WHERE g.tgrelid = ANY ($tree);
@@ -43,6 +43,8 @@ type detail struct {
 	noCopy bool
 	// triggers is true if the table has rules, or triggers beside those of its constraints.
 	triggers bool
+	// checks is true if it has CHECK constraints or row security.
+	checks bool
 	// cyclic is true if foreign keys lead both to and from the table. Deleting one of its rows may
 	// then affect another.
 	cyclic  bool
@@ -60,6 +62,8 @@ type columnDetail struct {
 	// id is true for a generated id. always is true if no UPDATE may set it.
 	id, always bool
 	domain     bool
+	// required is true for NOT NULL without a default.
+	required bool
 }
 
 func detailOf(t *sqlsink.Table) *detail { return t.Stored.Detail.(*detail) }
@@ -86,7 +90,7 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 		stored.Unfit = "it or a partition is unlogged or foreign, so a crash could lose rows that the ledger counts: use ALTER TABLE … SET LOGGED"
 	}
 	refers, referred := links[1] == "t", links[2] == "t"
-	d := &detail{noCopy: traits[2] == "t", triggers: traits[3] == "t" || links[0] == "t", cyclic: refers && referred}
+	d := &detail{noCopy: traits[2] == "t", triggers: traits[3] == "t" || links[0] == "t", cyclic: refers && referred, checks: traits[4] == "t"}
 	stored.Detail, stored.Triggers, stored.OnlyRefers = d, traits[1] == "t", !d.triggers && !referred
 	stored.Unique, d.indexed = indexesOf(results[2]), slices.Concat(results[5]...)
 	stored.Columns, d.columns = columnsOf(results[1], stored.Unique, found[0][0] == "v")
@@ -119,7 +123,8 @@ func columnsOf(rows [][]string, unique []sqlsink.Index, view bool) (all []sqlsin
 		})
 		details[c.Name] = columnDetail{
 			defaultSQL: sql, hidden: c.HasDefault && (view || sql == ""), always: identity == "a", domain: row[6] == "t",
-			id: identity != "" || strings.Contains(sql, "nextval(") || identifies && strings.Contains(sql, "("),
+			required: !c.Nullable && !c.HasDefault,
+			id:       identity != "" || strings.Contains(sql, "nextval(") || identifies && strings.Contains(sql, "("),
 		}
 		all = append(all, c)
 	}

@@ -25,6 +25,9 @@ type use struct {
 	// Each of these is true if it holds for some row that does not delete. Without a default, an
 	// absent value counts as a given NULL.
 	given, absent, unchanged bool
+	// kept is true if some row leaves the stored value alone by its absence, and set if some row
+	// does not.
+	kept, set bool
 	// omitted is true if the statements leave the column to the table.
 	omitted bool
 }
@@ -72,7 +75,13 @@ func (s *shape) add(row *sqlsink.Row) {
 		return
 	}
 	for i := range row.Values {
-		switch u, class := &s.uses[i], row.Values[i].Class; {
+		u, class := &s.uses[i], row.Values[i].Class
+		if class == typed.Absent && s.t.Columns[i].KeepsAbsent {
+			u.kept = true
+		} else {
+			u.set = true
+		}
+		switch {
 		case class == typed.Unchanged:
 			u.unchanged = true
 		case class == typed.Absent && (u.hidden || u.defaultSQL != ""):
@@ -137,6 +146,11 @@ func (s *shape) ordered() bool {
 		if u.unchanged || !t.Columns[i].Key && !u.omitted && (u.always || u.id && u.absent) {
 			return true
 		}
+		// The last row of a key then does not say all. And an INSERT checks the row that it
+		// proposes, with its defaults, before it finds the stored one.
+		if u.set && (u.kept || t.Columns[i].Preserved) || u.kept && (u.required || u.domain || d.checks) {
+			return true
+		}
 	}
 	return d.triggers || slices.ContainsFunc(t.Stored.Unique, s.contested) ||
 		s.deletes && (d.cyclic || t.IgnoreDuplicates || s.version() >= 0)
@@ -144,7 +158,7 @@ func (s *shape) ordered() bool {
 
 // thin leaves out rows of an ordered upsert that have no effect, because updating one row n times
 // takes time in proportion to n². Such a row lies between two others of its key. It changes no
-// value that another row could notice, and the next one replaces all that it sets.
+// value that another row could notice, and the next one replaces or takes over all that it sets.
 func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
 	noticed, ok := s.noticed()
 	if !ok {
@@ -163,7 +177,8 @@ func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
 		}
 		p, follows := last[string(key)]
 		before := rows[p.at]
-		if p.quiet && s.replaces(row, before) {
+		if p.quiet && s.replaces(row, kept[p.at]) {
+			kept[at] = s.completed(row, kept[p.at])
 			kept[p.at] = nil
 		}
 		last[string(key)] = previous{at, follows && !slices.ContainsFunc(noticed, func(i int) bool {
@@ -188,7 +203,7 @@ func (s *shape) noticed() (columns []int, ok bool) {
 	return columns, !d.triggers && (!d.cyclic || !s.deletes) && (s.version() < 0 || columns == nil)
 }
 
-// replaces tells whether a row overwrites all that the one before has set.
+// replaces tells whether a row can stand for the one before too.
 func (s *shape) replaces(row, before *sqlsink.Row) bool {
 	for i := range row.Values {
 		v, old, c := &row.Values[i], &before.Values[i], &s.t.Columns[i]
@@ -196,9 +211,26 @@ func (s *shape) replaces(row, before *sqlsink.Row) bool {
 		switch {
 		case v.Class == typed.Unchanged && old.Class != typed.Unchanged, c.Key && v.IsNil(), c.Version && (!counts || v.Int < old.Int):
 			return false
+		case c.KeepsAbsent && v.Class == typed.Absent && old.Class != typed.Absent && s.version() >= 0:
+			return false // the stored version may hold back only the row before
 		}
 	}
 	return true
+}
+
+// completed returns a row with the values of the one before that it would leave alone.
+func (s *shape) completed(row, before *sqlsink.Row) *sqlsink.Row {
+	whole := row
+	for i := range row.Values {
+		if !s.uses[i].kept || row.Values[i].Class != typed.Absent || before.Values[i].Class == typed.Absent {
+			continue
+		}
+		if whole == row {
+			whole = &sqlsink.Row{Values: slices.Clone(row.Values)}
+		}
+		whole.Values[i] = before.Values[i]
+	}
+	return whole
 }
 
 func (s *shape) appendKey(b []byte, row *sqlsink.Row) []byte {

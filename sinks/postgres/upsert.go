@@ -1,7 +1,9 @@
 package postgres
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"forebay/internal/typed"
@@ -43,15 +45,15 @@ func (m merge) notOlder(value func(int, *sqlsink.Column) string) string {
 // replace returns the assignments that replace a stored row, or "".
 func (m merge) replace(value func(int, *sqlsink.Column) string) string {
 	return m.list(func(i int, c *sqlsink.Column) string {
-		if c.Key || m.uses[i].always || m.t.IgnoreDuplicates {
+		if u := &m.uses[i]; c.Key || c.Preserved || u.always || u.kept && !u.set || m.t.IgnoreDuplicates {
 			return ""
 		}
 		return quote(c.Name) + " = " + value(i, c)
 	})
 }
 
-// orStored makes a value of the loop give way to the stored one, if it is unchanged or an absent
-// id.
+// orStored makes a value of the loop give way to the stored one, if it is unchanged, an absent
+// id, or absent and kept.
 func (m merge) orStored(value func(int, *sqlsink.Column) string) func(int, *sqlsink.Column) string {
 	return func(i int, c *sqlsink.Column) string {
 		sql := value(i, c)
@@ -61,7 +63,7 @@ func (m merge) orStored(value func(int, *sqlsink.Column) string) func(int, *sqls
 		if m.uses[i].unchanged {
 			keep(typed.Unchanged)
 		}
-		if m.uses[i].id && m.uses[i].absent {
+		if m.uses[i].id && m.uses[i].absent || m.uses[i].kept {
 			keep(typed.Absent)
 		}
 		return sql
@@ -70,8 +72,8 @@ func (m merge) orStored(value func(int, *sqlsink.Column) string) func(int, *sqls
 
 func current(i int, c *sqlsink.Column) string { return "forebay_new." + staged(i, c) }
 
-// loop upserts the rows one by one, inside the server. A row with an unchanged value is an UPDATE,
-// because an INSERT checks NOT NULL before it looks for a conflict.
+// loop upserts the rows one by one, inside the server. A row that keeps a stored value is an
+// UPDATE, because an INSERT checks NOT NULL before it looks for a conflict.
 func (m merge) loop() string {
 	table, where := m.table+" AS forebay_row", " WHERE "+m.sameKey("forebay_new")
 	value := m.orStored(current)
@@ -84,7 +86,7 @@ func (m merge) loop() string {
 	var partial []string
 	for i, u := range m.uses {
 		c := &m.t.Columns[i]
-		if u.always && u.given && !c.Key && !m.t.IgnoreDuplicates {
+		if u.always && u.given && !c.Key && !c.Preserved && !m.t.IgnoreDuplicates {
 			steps += "IF EXISTS (SELECT FROM " + table + replaced + " AND forebay_row." + quote(c.Name) + " <> " + value(i, c) + ") THEN " +
 				raise(stateOtherID, literal(c.Name)) + " END IF;\n"
 		}
@@ -92,12 +94,17 @@ func (m merge) loop() string {
 			partial = append(partial, "WHEN "+marked("forebay_new.", i, typed.Unchanged)+" THEN "+literal(c.Name))
 		}
 	}
+	var update string
+	if sets := m.replace(value); sets != "" {
+		update = "UPDATE " + table + " SET " + sets + replaced + "; CONTINUE WHEN FOUND;\n"
+	}
+	update += "CONTINUE WHEN EXISTS (SELECT FROM " + table + where + ");\n"
 	if partial != nil {
-		steps += "forebay_kept := CASE " + strings.Join(partial, " ") + " END;\nIF forebay_kept IS NOT NULL THEN\n"
-		if sets := m.replace(value); sets != "" {
-			steps += "UPDATE " + table + " SET " + sets + replaced + "; CONTINUE WHEN FOUND;\n"
-		}
-		steps += "CONTINUE WHEN EXISTS (SELECT FROM " + table + where + "); " + raise(stateNothingToKeep, "forebay_kept") + "\nEND IF;\n"
+		steps += "forebay_kept := CASE " + strings.Join(partial, " ") + " END;\n"
+		steps += "IF forebay_kept IS NOT NULL THEN\n" + update + raise(stateNothingToKeep, "forebay_kept") + "\nEND IF;\n"
+	}
+	if slices.ContainsFunc(m.uses, func(u use) bool { return u.kept }) {
+		steps += "IF forebay_new.marks IS NOT NULL THEN\n" + update + "END IF;\n"
 	}
 	return "DO " + literal(`#variable_conflict use_column
 DECLARE forebay_new record; forebay_kept text;
@@ -110,4 +117,29 @@ END`)
 
 func raise(state, column string) string {
 	return "RAISE SQLSTATE '" + state + "' USING MESSAGE = 'forebay refuses a row', COLUMN = " + column + ";"
+}
+
+// KeySQL implements [sqlsink.KeyMatcher].
+func (*conn) KeySQL(t *sqlsink.Table, row *sqlsink.Row) string {
+	values := keys(t, func(i int, c *sqlsink.Column) string {
+		v := &row.Values[i]
+		if v.Class == sqlsink.Bytes {
+			return literal(fmt.Sprintf(`\x%x`, v.Bytes))
+		}
+		return "CAST(" + literal(string(v.AppendText(nil))) + " AS " + c.SQL + ")"
+	})
+	return "(" + keyNames(t) + ") = (" + values + ")"
+}
+
+// QueryByKeys implements [sqlsink.KeyMatcher].
+func (c *conn) QueryByKeys(ctx context.Context, query string, careful bool) ([][]string, error) {
+	at := 0
+	if careful {
+		query, at = "SAVEPOINT forebay; "+query+"; RELEASE forebay", 1
+	}
+	results, err := c.pg.Exec(ctx, query).ReadAll()
+	if err == nil {
+		return texts(results[at]), nil
+	}
+	return nil, c.recoverFrom(ctx, classify(ctx, err, true), careful)
 }

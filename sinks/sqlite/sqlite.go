@@ -69,7 +69,9 @@ type Config struct {
 	Version string
 	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
 	IgnoreDuplicates bool
-	// IgnoreEventKey is [sqlsink.Target.IgnoreEventKey].
+	// These are the fields of [sqlsink.Target].
+	Absent         sqlsink.Absent
+	Preserve       []string
 	IgnoreEventKey bool
 	// Shared is true if several nodes deliver into this file. All must run on this host.
 	Shared bool
@@ -172,6 +174,7 @@ func build(cfg Config) (*Sink, error) {
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
 			Create: cfg.Create, AddColumns: cfg.AddColumns, AddColumnsStated: cfg.AddColumnsStated, DeleteOnNil: cfg.DeleteOnNil,
 			Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates, IgnoreEventKey: cfg.IgnoreEventKey,
+			Absent: cfg.Absent, Preserve: cfg.Preserve,
 		},
 	})
 	return s, errors.Join(append(errs, err)...)

@@ -19,6 +19,8 @@ type column struct {
 	update string
 	// mayBeUnset is [sqlsink.Column.MayBeUnset].
 	mayBeUnset bool
+	// keepsAbsent and preserved are those of [sqlsink.Column].
+	keepsAbsent, preserved bool
 	// comment stands behind the name in the definition, which SQLite stores as it is written.
 	comment string
 	// fallback is the SQL for the stored column's default, or "".
@@ -70,7 +72,10 @@ func tableOf(from *sqlsink.Table) *table {
 }
 
 func columnOf(c *sqlsink.Column) column {
-	return column{name: c.Name, kind: c.SQL, key: c.Key, notNull: c.NotNull(), update: c.Update, mayBeUnset: c.MayBeUnset, comment: c.Comment}
+	return column{
+		name: c.Name, kind: c.SQL, key: c.Key, notNull: c.NotNull(), update: c.Update, mayBeUnset: c.MayBeUnset, comment: c.Comment,
+		keepsAbsent: c.KeepsAbsent, preserved: c.Preserved,
+	}
 }
 
 // quote turns any name into an SQL identifier.
@@ -156,7 +161,7 @@ func (t *table) writeSQL(sparse bool) string {
 		switch {
 		case c.key:
 			keys = append(keys, n)
-		case t.ignoreDuplicates:
+		case t.ignoreDuplicates, c.preserved:
 		case t.mode == Upsert && sparse && c.id:
 			sets = append(sets, fmt.Sprintf("%s = iif(%s = '%c', %[1]s, excluded.%[1]s)", n, t.letterSQL(i), absent))
 		case t.mode == Upsert:

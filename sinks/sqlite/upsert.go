@@ -3,12 +3,14 @@ package sqlite
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"database/sql/driver"
 	"errors"
 	"fmt"
 	"io"
 	"math/big"
 	"slices"
+	"strconv"
 	"strings"
 
 	"forebay/internal/typed"
@@ -31,7 +33,7 @@ func (t *table) shapeOf(row *sqlsink.Row) string {
 		switch v, c := &row.Values[i], &t.cols[i]; {
 		case v.Class == typed.Unchanged:
 			letter = unchanged
-		case v.Class == typed.Absent && c.fallback != "", v.IsNil() && c.rowID && t.mode == Upsert:
+		case v.Class == typed.Absent && (c.fallback != "" || c.keepsAbsent), v.IsNil() && c.rowID && t.mode == Upsert:
 		default:
 			continue
 		}
@@ -46,11 +48,15 @@ func (t *table) shapeOf(row *sqlsink.Row) string {
 // letterSQL returns the SQL for a column's letter in the shape.
 func (t *table) letterSQL(i int) string { return fmt.Sprintf("substr(?%d, %d, 1)", len(t.cols)+1, i+1) }
 
-// sparseSQL returns the SQL for a column's value in a sparse row. An unchanged value is read from
+// sparseSQL returns the SQL for a column's value in a sparse row. A value that stays is read from
 // the table, because SQLite checks NOT NULL and CHECK before it finds the conflict.
 func (t *table) sparseSQL(i int) string {
 	c := &t.cols[i]
-	sql := fmt.Sprintf("CASE %s WHEN '%c' THEN %s", t.letterSQL(i), absent, cmp.Or(c.fallback, "NULL"))
+	fallback := cmp.Or(c.fallback, "NULL")
+	if c.keepsAbsent {
+		fallback = fmt.Sprintf("iif(EXISTS (SELECT 1%[1]s), (SELECT %[2]s%[1]s), %[3]s)", t.fromKey(), quote(c.name), fallback)
+	}
+	sql := fmt.Sprintf("CASE %s WHEN '%c' THEN %s", t.letterSQL(i), absent, fallback)
 	if t.mode == Upsert && !c.key {
 		sql += fmt.Sprintf(" WHEN '%c' THEN (SELECT %s%s)", unchanged, quote(c.name), t.fromKey())
 	}
@@ -66,6 +72,35 @@ func (t *table) fromKey() string {
 		}
 	}
 	return " FROM " + quote(t.name) + " WHERE " + strings.Join(keys, " AND ")
+}
+
+// KeySQL implements [sqlsink.KeyMatcher].
+func (*session) KeySQL(t *sqlsink.Table, row *sqlsink.Row) string {
+	var terms []string
+	for i := range t.Columns {
+		if t.Columns[i].Key {
+			terms = append(terms, quote(t.Columns[i].Name)+" = "+literal(&row.Values[i]))
+		}
+	}
+	return strings.Join(terms, " AND ")
+}
+
+// QueryByKeys implements [sqlsink.KeyMatcher].
+func (ses *session) QueryByKeys(ctx context.Context, query string, _ bool) ([][]string, error) {
+	return ses.Query(ctx, query)
+}
+
+// literal writes a value that Fit has given.
+func literal(v *sqlsink.Value) string {
+	switch v.Class {
+	case sqlsink.Text:
+		return "'" + strings.NewReplacer("'", "''", "\x00", "' || char(0) || '").Replace(string(v.Bytes)) + "'"
+	case sqlsink.Bytes:
+		return fmt.Sprintf("x'%x'", v.Bytes)
+	case sqlsink.Float:
+		return strings.Replace(strconv.FormatFloat(v.Float, 'e', -1, 64), "Inf", "9e999", 1)
+	}
+	return strconv.FormatInt(v.Int, 10)
 }
 
 // admit tells whether a row is to be applied. It is not if the stored row is newer, or if a stored

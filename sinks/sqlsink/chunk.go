@@ -18,7 +18,7 @@ import (
 type Row struct {
 	// Values has one value for each column. With Delete, only those of the key are set, and
 	// that of the version if the record has one. A value may be typed.Absent in a column that has
-	// a default, and typed.Unchanged in Upsert.
+	// a default or KeepsAbsent, and typed.Unchanged in Upsert.
 	Values []Value
 	// Delete removes the row with this key.
 	Delete bool
@@ -27,6 +27,8 @@ type Row struct {
 
 	id    record.RecordID
 	table *Table
+	// restPatch is the object for restMerger.
+	restPatch []byte
 	// more is true if the next row belongs to the same record.
 	more bool
 }
@@ -115,9 +117,14 @@ func (c *chunk) add(l *layout, t *Table, from *sinks.Row) {
 			err = c.fit(l, t, i, &values[i], deletes)
 		}
 	}
-	if err == nil && l.rest != nil {
+	var patch []byte
+	switch {
+	case err != nil || l.rest == nil:
+	case t.merger != nil:
+		patch, err = t.filler.takeRestPatch(from)
+	default:
 		i := t.filler.rest.column
-		values[i] = t.filler.rest.take(t)
+		values[i] = t.Columns[i].restValue(&t.filler.rest.Builder)
 		err = c.fit(l, t, i, &values[i], deletes)
 	}
 	if err != nil {
@@ -127,7 +134,7 @@ func (c *chunk) add(l *layout, t *Table, from *sinks.Row) {
 		return
 	}
 	c.size += len(values) * int(unsafe.Sizeof(Value{}))
-	c.note(from.Record, Row{Values: values, Delete: deletes, table: t})
+	c.note(from.Record, Row{Values: values, Delete: deletes, table: t, restPatch: c.keep(patch)})
 }
 
 // fit converts a value for its column, and copies its bytes.
@@ -148,7 +155,9 @@ func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 		return l.errNoKey(col)
 	case col.Update != "" && (col.MayBeUnset || l.traits.Server):
 		return fmt.Errorf("column %q accumulates and has no value", col.Name)
-	case v.Class == Null, col.stored != nil && col.stored.HasDefault && col.Update == "":
+	case v.Class == typed.Absent && col.Version && l.target.Absent == Keep:
+		return fmt.Errorf("column %q is the version, and the record has no such field", col.Name)
+	case v.Class == Null, col.KeepsAbsent, col.stored != nil && col.stored.HasDefault && col.Update == "":
 	case l.fields && col.cell == 0 && l.traits.Server && col.stored != nil && col.stored.required() && (!t.Stored.Triggers || t.Stored.OnlyRefers):
 		t.filler.missed[i] = true // the server would take a statement for each such row
 		return fmt.Errorf("column %q is NOT NULL, and the record has no such field", col.Name)

@@ -161,6 +161,14 @@ type RowWriter interface {
 	Write(ctx context.Context, t *Table, rows []*Row, careful bool) (n int, err error)
 }
 
+// KeyMatcher is an optional part of a RowWriter. [Keep] needs it beside a rest column.
+type KeyMatcher interface {
+	// KeySQL returns a condition without arguments, for the stored row that has a row's key.
+	KeySQL(t *Table, row *Row) string
+	// QueryByKeys is Query for such conditions. It fails like Write if a key is at fault.
+	QueryByKeys(ctx context.Context, query string, careful bool) ([][]string, error)
+}
+
 // FileTx is the Tx of a database in a file. A transaction is its only writer, and may change
 // definitions.
 type FileTx interface {

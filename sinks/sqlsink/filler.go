@@ -39,6 +39,8 @@ type filler struct {
 	unstored record.Findings
 	// leftOut has those of the current record, which may yet be refused.
 	leftOut [][]byte
+	// absences is nil unless the sink warns of the columns that it resets.
+	absences *absences
 	// marksDeletes is true if the table has a column for the operation.
 	marksDeletes bool
 	// outgrown is true once a row has needed a change that addColumns allows.
@@ -75,6 +77,7 @@ func (l *layout) fillerOf(t *Table) *filler {
 	f.cells = slices.Repeat([]int{-1}, len(l.columns))
 	f.fields = make([]*typed.Field, n)
 	f.kinds = make([]string, n)
+	f.absences = l.newAbsences(t)
 	f.rest = l.newRestFiller(t)
 	watched := make([]typed.Watched, n)
 	for i, c := range t.Columns {
@@ -138,6 +141,7 @@ func (f *filler) appendRow(dst []Value, from *sinks.Row, deletes bool) ([]Value,
 	}
 	if err == nil && !deletes {
 		f.watch.Row(dst[at:])
+		f.absences.count(dst[at:])
 	}
 	return dst, err
 }

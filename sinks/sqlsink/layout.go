@@ -34,6 +34,9 @@ type Column struct {
 	// MayBeUnset is true for an accumulated column that is NULL in rows which predate the column.
 	// The first value then starts the total, as it does in a new row.
 	MayBeUnset bool
+	// KeepsAbsent is true if an absent value leaves a stored row's alone. A new row gets the default.
+	// Preserved is true if every value does. It implies KeepsAbsent.
+	KeepsAbsent, Preserved bool
 	// Comment is for a new column, or is "". It has no quotes, backslashes or asterisks.
 	Comment string
 
@@ -163,6 +166,7 @@ func newLayout(cfg *Config) (*layout, error) {
 	}
 	errs = append(errs, l.declare()...)
 	errs = append(errs, l.checkRestSettings())
+	l.doubtExpressions()
 	for _, c := range l.columns {
 		if err := l.dialect.CheckName(c.Name); err != nil {
 			errs = append(errs, fmt.Errorf("column %q of the mapping: %w", c.Name, err))

@@ -17,13 +17,17 @@ const (
 	causeRefusals noticeCause = iota
 	causeOtherKey
 	causeNarrow
+	causeResets
+	causePreserve
 )
 
-// tableNotice is a warning that holds until its table is changed.
+// tableNotice is a warning that holds until its table is changed. Only a setting ends causeResets.
 type tableNotice struct {
 	table string
 	cause noticeCause
 	text  string
+	// columns are those that the text names, for causeResets.
+	columns []string
 	// stored is the definition that it is about. It is nil for a missing table.
 	stored *Stored
 }
@@ -70,7 +74,9 @@ func (n *tableNotices) find(table string, cause noticeCause) tableNotice {
 func (n *tableNotices) removeOutdated(table string, now *Stored) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.notices = slices.DeleteFunc(n.notices, func(old tableNotice) bool { return old.table == table && !old.stored.sameAs(now) })
+	n.notices = slices.DeleteFunc(n.notices, func(old tableNotice) bool {
+		return old.table == table && old.cause != causeResets && !old.stored.sameAs(now)
+	})
 }
 
 // warn adds a notice, and logs it once.
@@ -94,7 +100,9 @@ func (s *Sink) Notices() []string {
 func (s *Sink) RefreshNotices(ctx context.Context, tx Definer) error {
 	tables := s.unstored.tables()
 	for _, notice := range s.notices.list() {
-		tables = append(tables, notice.table)
+		if notice.cause != causeResets {
+			tables = append(tables, notice.table)
+		}
 	}
 	slices.Sort(tables)
 	for _, name := range slices.Compact(tables) {

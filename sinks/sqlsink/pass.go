@@ -107,7 +107,7 @@ func (p *pass) begin(ctx context.Context) error {
 		}
 	}
 	if p.traits.Server && p.target.Mode != Insert {
-		shared := p.target.Mode == Upsert && !p.sink.exclusive.Load()
+		shared := p.target.Mode == Upsert && !p.sink.exclusive.Load() && !p.mergesRest()
 		err := p.step(ctx, "lock", func(ctx context.Context, tx Tx) error {
 			return tx.(ServerTx).Lock(ctx, "rows "+p.key, shared)
 		})

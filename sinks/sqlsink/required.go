@@ -32,7 +32,7 @@ func (p *pass) blameTable(row *Row) error {
 			return fmt.Errorf("column %q of table %q is NOT NULL, and nothing fills it. The sink waits: "+
 				"give the column a default, or add it to mapping.columns", is.Name, t.Name)
 		}
-		if at >= 0 && p.fields && t.Columns[at].cell == 0 {
+		if at >= 0 && p.fields && t.Columns[at].cell == 0 && !t.Columns[at].KeepsAbsent {
 			t.filler.missed[at] = true
 		}
 	}

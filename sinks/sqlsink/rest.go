@@ -77,20 +77,13 @@ func (l *layout) newRestFiller(t *Table) *restFiller {
 	return r
 }
 
-// take returns the value for the current row.
-func (r *restFiller) take(t *Table) Value {
-	v := r.Take()
-	if v.IsNil() {
-		return t.Columns[r.column].emptyRest()
+// restValue closes the object for a rest column. An empty one is NULL, if the column takes that.
+func (c *Column) restValue(objects *rest.Builder) Value {
+	v := objects.Take()
+	if v.IsNil() && c.stored != nil && !c.stored.Nullable {
+		return Value{Class: JSON, Checked: true, Bytes: []byte("{}")}
 	}
 	return v
-}
-
-func (c *Column) emptyRest() Value {
-	if c.stored == nil || c.stored.Nullable {
-		return Value{}
-	}
-	return Value{Class: JSON, Checked: true, Bytes: []byte("{}")}
 }
 
 // usesRest tells whether a value that does not fit a column goes into the rest column.

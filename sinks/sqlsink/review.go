@@ -17,6 +17,8 @@ func (p *pass) review(ctx context.Context) error {
 		}
 		p.unstored = append(p.unstored, p.sink.unstoredBy(f)...)
 		p.sink.warnOfSchemas(f)
+		p.sink.warnOfResets(f)
+		p.sink.warnOfPreserve(b.table)
 	}
 	return nil
 }

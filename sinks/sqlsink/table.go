@@ -26,6 +26,8 @@ type Table struct {
 	Prepared any
 
 	filler *filler
+	// merger is nil unless rows change the stored rest column in part.
+	merger *restMerger
 }
 
 // Stored is the definition of a table in the database.
@@ -208,6 +210,7 @@ func (l *layout) bind(ctx context.Context, tx Tx, name string, stored *Stored) (
 			return nil, err
 		}
 	}
+	l.markKept(t)
 	return t, tx.Prepare(ctx, t)
 }
 

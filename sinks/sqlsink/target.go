@@ -22,6 +22,17 @@ const (
 	Accumulate Mode = "accumulate"
 )
 
+// Absent is a value of [Target.Absent].
+type Absent string
+
+// The values of Absent.
+const (
+	// Keep leaves the column alone.
+	Keep Absent = "keep"
+	// Reset gives it its default, or else NULL.
+	Reset Absent = "reset"
+)
+
 // Target holds the keys that all SQL sinks have. Each kind embeds it in its settings.
 type Target struct {
 	// Table takes the rows. Each {…} in it is an expression of the mapping's language.
@@ -49,6 +60,11 @@ type Target struct {
 	Version string `toml:"version,omitempty" since:"0.4"`
 	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
 	IgnoreDuplicates bool `toml:"ignoreDuplicates,omitempty" since:"0.4"`
+	// Absent says what a record without a field does to the stored row, in Upsert. With "" it
+	// resets the column, and the sink warns.
+	Absent Absent `toml:"absent,omitempty" since:"0.5"`
+	// Preserve names columns that only a new row sets, in Upsert.
+	Preserve []string `toml:"preserve,omitempty" since:"0.5"`
 	// IgnoreEventKey says that the table's key is right, though the events have another, in Upsert.
 	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
 }
@@ -76,6 +92,7 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 		report("deleteOnNil", `goes with mode = "upsert"`)
 	}
 	t.validateConflicts(report)
+	t.validateKept(setup.Mapping.HasFields(), report)
 	if len(setup.Mapping.Columns) > 0 && !setup.Mapping.HasFields() && setup.Mapping.Schema == nil {
 		t.validateColumns(setup.Mapping.Columns, report)
 	}
@@ -100,6 +117,27 @@ func (t *Target) validateConflicts(report setting.Report) {
 	}
 }
 
+// validateKept checks the keys that say which stored values an upsert leaves alone.
+func (t *Target) validateKept(fields bool, report setting.Report) {
+	switch {
+	case t.Absent == "":
+	case t.Mode != Upsert:
+		report("absent", `goes with mode = "upsert"`)
+	case !fields:
+		report("absent", "goes with fields or unwrap in the mapping: without those, an upsert sets only the mapping's columns")
+	default:
+		setting.OneOf(report, "absent", t.Absent, Keep, Reset)
+	}
+	for i, name := range t.Preserve {
+		key := fmt.Sprintf("preserve[%d]", i)
+		if t.Mode != Upsert {
+			report(key, `goes with mode = "upsert"`)
+		} else if name == "" || SameName(name, t.Version) {
+			report(key, "%q: want a column other than the version", name)
+		}
+	}
+}
+
 // validateColumns reports each key that names a column which the mapping lacks.
 func (t *Target) validateColumns(columns []sinks.Column, report setting.Report) {
 	mapped := map[string]bool{}
@@ -117,6 +155,9 @@ func (t *Target) validateColumns(columns []sinks.Column, report setting.Report) 
 	if t.Version != "" {
 		check("version", t.Version)
 	}
+	for i, column := range t.Preserve {
+		check(fmt.Sprintf("preserve[%d]", i), column)
+	}
 	for _, column := range sorted(t.Update) {
 		check("update."+column, column)
 	}
@@ -127,7 +168,7 @@ func (t *Target) validateColumns(columns []sinks.Column, report setting.Report) 
 
 // NamedColumns implements a part of [sinks.ColumnSettings].
 func (t *Target) NamedColumns() []string {
-	named := slices.Concat(t.Key, sorted(t.Update), sorted(t.Types))
+	named := slices.Concat(t.Key, t.Preserve, sorted(t.Update), sorted(t.Types))
 	if t.Version != "" {
 		named = append(named, t.Version)
 	}
@@ -138,7 +179,8 @@ func (t *Target) NamedColumns() []string {
 // unchanged, because Key identifies the rows that are already in the table.
 func (t *Target) TakeColumnsOf(other *Target) {
 	t.Types, t.Update, t.AddColumns = other.Types, other.Update, other.AddColumns
-	t.AddColumnsStated = other.AddColumnsStated
+	t.AddColumnsStated, t.IgnoreEventKey = other.AddColumnsStated, other.IgnoreEventKey
+	t.Absent, t.Preserve = other.Absent, other.Preserve
 }
 
 // Ordered says why batches must be applied one at a time, or returns "".

@@ -105,9 +105,13 @@ type tableError struct {
 func (e *tableError) Unwrap() error { return e.error }
 
 // writeRows is [RowWriter.Write] for rows of one table.
-func writeRows(ctx context.Context, tx Tx, rows []*Row, careful bool) (int, error) {
+func writeRows(ctx context.Context, tx Tx, rows []*Row, careful bool) (n int, err error) {
 	t := rows[0].table
-	n, err := tx.Write(ctx, t, rows, careful)
+	if t.merger != nil {
+		n, err = t.merger.write(ctx, tx, rows, careful)
+	} else {
+		n, err = tx.Write(ctx, t, rows, careful)
+	}
 	if Misfit.Is(err) {
 		err = &tableError{t.Name, err}
 	}

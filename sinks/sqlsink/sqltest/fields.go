@@ -52,6 +52,8 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("NarrowColumns", c.narrowColumns)
 	t.Run("EventKeys", c.eventKeys)
 	t.Run("Flattened", c.flattened)
+	t.Run("Partial", c.partial)
+	t.Run("PartialRest", c.partialRest)
 	t.Run("Rest", c.rest)
 	t.Run("WideRows", c.wideRows)
 	t.Run("Drift", c.drift)

@@ -30,7 +30,15 @@ type Model struct {
 
 // Run plays the seeds.
 func (m Model) Run(t *testing.T) {
-	eachSeed(t, 6, func(t *testing.T, seed int) { m.play(t, newWorld(seed)) })
+	eachSeed(t, 6, func(t *testing.T, seed int) {
+		m.play(t, newWorld(seed))
+		partial := newWorld(seed)
+		partial.target.Absent = sqlsink.Keep
+		if seed%5 > 2 {
+			partial.target.Preserve = []string{"up"}
+		}
+		m.play(t, partial)
+	})
 }
 
 // eachSeed runs the usual count of seeds, or those that FOREBAY_SEED and FOREBAY_SEEDS name.
@@ -194,12 +202,12 @@ func (w *world) apply(record string) (v verdict) {
 	for text := range strings.SplitSeq(rows, ";") {
 		var row modelRow
 		text, deletes := strings.CutPrefix(text, "-")
-		for i, cell := range strings.Split(text, ",") {
-			row[i] = strings.ReplaceAll(cell, "?", modelRow{cellChecked: "7"}[i])
-		}
+		copy(row[:], strings.Split(text, ","))
 		key := modelKey{table, row[cellID]}
+		unversioned := !deletes && row[cellVersion] == "?" && w.target.Version != "" && w.target.Absent == sqlsink.Keep
+		row = w.resolve(key, row, deletes)
 		switch older := w.target.Version != "" && row[cellVersion] < w.rows[key][cellVersion]; {
-		case key.id == "":
+		case key.id == "", unversioned:
 			v = bad
 		case !deletes:
 			v = max(v, w.upsert(key, row, older || w.target.IgnoreDuplicates))
@@ -208,6 +216,21 @@ func (w *world) apply(record string) (v verdict) {
 		}
 	}
 	return v
+}
+
+// resolve gives a row's absent and preserved cells their values.
+func (w *world) resolve(key modelKey, row modelRow, deletes bool) modelRow {
+	fallback, stored := w.rows[key]
+	if stored && w.target.Preserve != nil {
+		row[cellParent] = fallback[cellParent]
+	}
+	if !stored || deletes || w.target.Absent != sqlsink.Keep {
+		fallback = modelRow{cellChecked: "7"}
+	}
+	for i := range row {
+		row[i] = strings.ReplaceAll(row[i], "?", fallback[i])
+	}
+	return row
 }
 
 func (w *world) upsert(key modelKey, row modelRow, yields bool) (v verdict) {

@@ -1,0 +1,181 @@
+package sqlsink
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
+	"forebay/sinks"
+	"forebay/sinks/internal/rest"
+)
+
+// maxMergedRows bounds the keys of one query. SQLite refuses an expression of 1,000 terms.
+const maxMergedRows = 256
+
+// mergesRest tells whether a record changes only those members of the stored rest column that it
+// names. A change event has the whole row, and replaces them all.
+func (l *layout) mergesRest() bool {
+	return l.rest != nil && l.target.Absent == Keep && !l.changes && !l.target.IgnoreDuplicates
+}
+
+// takeRestPatch returns the rest of the current row, with a null for each field of the record.
+func (f *filler) takeRestPatch(row *sinks.Row) ([]byte, error) {
+	var err error
+	for i := 0; i < len(row.Fields) && err == nil; i++ {
+		err = f.rest.Add(row.Fields[i].Name, &Value{})
+	}
+	for i := 0; i < len(row.Cells) && err == nil; i++ {
+		c := &f.layout.columns[i]
+		if field := f.layout.fieldOfCell(row, i); field != nil {
+			err = f.rest.Add(field.Name, &Value{})
+		} else if row.Cells[i].Class != typed.Absent {
+			err = f.rest.Add([]byte(c.Name), &Value{})
+		}
+	}
+	return f.rest.Take().Bytes, err
+}
+
+// restMerger writes rows whose rest column depends on the stored one. It merges outside the
+// database, because the functions of MySQL round numbers. It serves the goroutine that writes.
+type restMerger struct {
+	*layout
+	column int
+	// window is how many rows the next query looks up. It follows how many the dialect takes.
+	window  int
+	scanner jsonscan.Scanner
+	objects rest.Builder
+	members []typed.Field
+}
+
+// write is [RowWriter.Write].
+func (m *restMerger) write(ctx context.Context, tx Tx, rows []*Row, careful bool) (int, error) {
+	matcher, ok := tx.(KeyMatcher)
+	if !ok {
+		return 1, Misfit.Mark(fmt.Errorf(`%s cannot use absent = "keep" with mapping.rest`, m.traits.Where))
+	}
+	t, keys := rows[0].table, make([]string, min(len(rows), m.window))
+	for i := range keys {
+		keys[i] = matcher.KeySQL(t, rows[i])
+	}
+	stored, err := m.read(ctx, matcher, t, keys, careful)
+	if err != nil {
+		return len(keys), err
+	}
+	n, err := m.fill(rows, keys, stored)
+	if n == 0 {
+		return 1, BadRow.Mark(err)
+	}
+	n, err = tx.Write(ctx, t, rows[:n], careful)
+	m.window = min(2*n, maxMergedRows)
+	return n, err
+}
+
+// read returns the stored rest for the first row of each key.
+func (m *restMerger) read(ctx context.Context, tx KeyMatcher, t *Table, keys []string, careful bool) ([][]byte, error) {
+	var which strings.Builder
+	for i, key := range keys {
+		fmt.Fprintf(&which, " WHEN %s THEN %d", key, i)
+	}
+	column := m.dialect.Quote(t.Columns[m.column].Name)
+	found, err := tx.QueryByKeys(ctx, "SELECT CASE"+which.String()+" END, "+column+" FROM "+m.dialect.Qualify(t.Name)+
+		" WHERE "+column+" IS NOT NULL AND ("+strings.Join(keys, " OR ")+")", careful)
+	stored := make([][]byte, len(keys))
+	for _, row := range found {
+		i, err := strconv.Atoi(row[0])
+		if err != nil {
+			return nil, err
+		}
+		stored[i] = []byte(row[1])
+	}
+	return stored, err
+}
+
+// fill gives the first n rows their rest column. It stops before a row that it refuses, and before
+// one that depends on what the database makes of an earlier one.
+func (m *restMerger) fill(rows []*Row, keys []string, stored [][]byte) (n int, refused error) {
+	type state struct {
+		key  string
+		rest []byte
+		// known is true if the key has that rest, whether or not its rows so far are applied.
+		known bool
+	}
+	// A version may hold a row back, and a file refuses single rows.
+	allApply := m.traits.Server && m.target.Version == ""
+	byKey := map[string]state{}
+	m.objects.Reset()
+	for i, key := range keys {
+		alike := foldKey(key)
+		before, repeated := byKey[alike]
+		if !repeated {
+			before.rest = stored[i]
+		} else if before.key != key || !before.known && !allApply {
+			return i, nil
+		}
+		after, err := m.fillRow(rows[i], before.rest)
+		if err != nil {
+			return i, err
+		}
+		byKey[alike] = state{key, after, bytes.Equal(before.rest, after)}
+	}
+	return len(keys), nil
+}
+
+// foldKey gives the same text for keys that a usual collation takes for equal.
+func foldKey(key string) string {
+	return strings.Map(func(r rune) rune {
+		if r == ' ' || unicode.IsMark(r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, norm.NFD.String(key))
+}
+
+// fillRow applies a row's patch to a stored object, and returns the result.
+func (m *restMerger) fillRow(row *Row, stored []byte) ([]byte, error) {
+	c, v := &row.table.Columns[m.column], &row.Values[m.column]
+	*v = Value{}
+	if row.Delete {
+		return nil, nil
+	}
+	if err := m.merge(stored, row.restPatch); err != nil {
+		return nil, c.Refuse(errors.New("the stored row has no JSON object there: set it to NULL"))
+	}
+	*v = c.restValue(&m.objects)
+	if v.IsNil() {
+		return nil, nil
+	}
+	merged := v.Bytes
+	return merged, m.fit(c, v)
+}
+
+// merge builds the stored members that a patch does not name, and then those of its own that are
+// not null. Either object may be empty.
+func (m *restMerger) merge(stored, patch []byte) (err error) {
+	m.scanner.Reset()
+	m.members = m.members[:0]
+	if len(stored) > 0 {
+		m.members, err = m.scanner.Object(m.members, stored)
+	}
+	old := len(m.members)
+	if err == nil && len(patch) > 0 {
+		m.members, err = m.scanner.Object(m.members, patch)
+	}
+	named := map[string]bool{}
+	for i := old; i < len(m.members) && old > 0; i++ {
+		named[string(m.members[i].Name)] = true
+	}
+	for i := 0; i < len(m.members) && err == nil; i++ {
+		if f := &m.members[i]; !f.IsNil() && (i >= old || !named[string(f.Name)]) {
+			err = m.objects.Add(f.Name, &f.Value)
+		}
+	}
+	return err
+}
