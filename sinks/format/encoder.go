@@ -118,9 +118,15 @@ func (e *encoder) add(ctx context.Context, rec *record.Record, c *chunk) (refuse
 		return refused, err
 	}
 	if e.shaper != nil {
+		if e.outgrowsRoom(&e.rows) {
+			return sinks.ErrNoRoom, nil
+		}
 		if refused, err = e.shaper.Shape(e.rows.List); refused != nil || err != nil {
 			return refused, err
 		}
+	}
+	if refused = e.checkNestedSize(&e.rows); refused != nil {
+		return refused, nil
 	}
 	if e.watch != nil {
 		e.observe()

@@ -144,6 +144,8 @@ type Format struct {
 	chunkBytes, sealBytes int
 	// watched lists the mapping's columns. It is nil if the format does not write them.
 	watched []typed.Watched
+	// nestedParts is the result of countNestedParts.
+	nestedParts int
 	// clone copies the mapper for another goroutine. It is nil if that cannot be done.
 	clone func() sinks.Mapper
 	// budget bounds the jobs, unless the context has one.
@@ -186,6 +188,7 @@ func New(cfg Config) (*Format, error) {
 		return nil, err
 	}
 	f.prepareColumns()
+	f.nestedParts = f.countNestedParts()
 	return f, nil
 }
 

@@ -63,6 +63,9 @@ func (r *fileReader) Traits() readback.Traits {
 
 func (r *fileReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
 	refused, err := sinks.ApplyAll(ctx, r.cfg.Mapper, rec, &r.rows)
+	if refused == nil {
+		refused = r.checkNestedSize(&r.rows)
+	}
 	digests := into.Digests[:0]
 	for i := 0; i < len(r.rows.List) && refused == nil; i++ {
 		digests, refused = r.appendDigests(digests, &r.rows.List[i])

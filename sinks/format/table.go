@@ -66,6 +66,7 @@ func NewTable(cfg TableConfig) (*Table, error) {
 		Layout: Layout{RowGroupBytes: cfg.RowGroupBytes, MaxPartitions: math.MaxInt},
 	})
 	f.table, f.schema, f.watched, f.maxOpen = &cfg, cfg.Schema, cfg.Watched, maxSpools
+	f.nestedParts = f.countNestedParts()
 	return &Table{f}, f.preparePages(len(cfg.Watched))
 }
 

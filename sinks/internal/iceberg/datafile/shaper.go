@@ -40,6 +40,9 @@ func (b *binding) newShaper() *shaper {
 
 // Shape fails with [ErrOutgrown] only if a survey of these rows would change the table.
 func (s *shaper) Shape(rows []sinks.Row) (refused, err error) {
+	if refused = byname.CheckSize(len(rows), len(s.columns)); refused != nil {
+		return refused, nil
+	}
 	s.text = s.text[:0]
 	for i := range rows {
 		row := &rows[i]
