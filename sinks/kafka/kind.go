@@ -15,6 +15,7 @@ import (
 	"forebay/internal/base/kafkaauth"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/internal/rest"
 )
 
 // Kind describes the Kafka sink.
@@ -91,6 +92,7 @@ const maxName = 255
 
 // Validate implements [sinks.Settings].
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
+	rest.Forbid(setup, report)
 	if len(s.Brokers) == 0 {
 		report("brokers", `%v, such as ["localhost:9092"]`, setting.ErrRequired)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/internal/rest"
 	"forebay/sinks/lines"
 )
 
@@ -36,7 +37,8 @@ type Settings struct {
 func defaults() *Settings { return &Settings{Format: lines.JSONL, Encoding: lines.UTF8} }
 
 // Validate implements [sinks.Settings].
-func (s *Settings) Validate(_ sinks.Setup, report setting.Report) {
+func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
+	rest.Forbid(setup, report)
 	setting.OneOf(report, "format", s.Format, lines.JSONL, lines.Raw)
 	setting.OneOf(report, "encoding", s.Encoding, lines.Base64, lines.UTF8, lines.JSON)
 }

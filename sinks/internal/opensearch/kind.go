@@ -11,6 +11,7 @@ import (
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/rest"
 )
 
 // Kind describes the opensearch sink.
@@ -56,7 +57,8 @@ func defaults() *Settings { return &Settings{Order: byLog, Options: bulk.Default
 func (s *Settings) keyed() bool { return len(s.Key) > 0 }
 
 // Validate implements [sinks.Settings].
-func (s *Settings) Validate(_ sinks.Setup, report setting.Report) {
+func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
+	rest.Forbid(setup, report)
 	s.ValidateCluster(report, `"http://localhost:9200"`)
 	setting.Required(report, "index", s.Index, `"{topic}-{day}"`)
 	if t, err := bulk.Split(s.Index); err == nil && s.Index != "" { // Check reports the braces

@@ -14,6 +14,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
 	"forebay/sinks/internal/httplogin"
+	"forebay/sinks/internal/rest"
 	"forebay/sinks/lines"
 )
 
@@ -78,7 +79,8 @@ func (s *Settings) split() (server, path string) {
 }
 
 // Validate implements [sinks.Settings].
-func (s *Settings) Validate(_ sinks.Setup, report setting.Report) {
+func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
+	rest.Forbid(setup, report)
 	const sample = `"https://api.example.com/events"`
 	setting.Required(report, "url", s.URL, sample)
 	server, path := s.split()
