@@ -2,11 +2,13 @@ package format
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/rest"
 	"forebay/sinks/parquet"
 )
 
@@ -67,6 +69,12 @@ type encoder struct {
 	rows   sinks.Rows
 	// shaper is nil outside a table.
 	shaper Shaper
+	// filler is that of the shaper or of fileRest. Both are nil without a rest column.
+	filler   *rest.Filler
+	fileRest *fileRest
+	// misfits counts the values that have gone there since begin. It is reported after a whole
+	// reading, because a table that must grow gets the batch again.
+	misfits record.Findings
 	// appendFolder is nil if the batch is not split.
 	appendFolder func(dst []byte, row *sinks.Row) (_ []byte, refused error)
 	// watch is nil unless the format has columns, and the batch is read for the first time.
@@ -85,6 +93,13 @@ func (f *Format) newEncoder() *encoder {
 	if f.table != nil {
 		e.shaper = f.table.NewShaper()
 	}
+	if shaper, ok := e.shaper.(restShaper); ok && f.rest != nil {
+		e.filler = shaper.RestFiller()
+	} else if f.table == nil && f.rest != nil {
+		e.fileRest = f.newFileRest()
+		e.filler = &e.fileRest.Filler
+	}
+	e.rows.FillsRest = e.filler != nil
 	if f.path != nil {
 		e.appendFolder = f.path.Append
 	} else if f.Splits() {
@@ -97,6 +112,10 @@ func (f *Format) newEncoder() *encoder {
 func (e *encoder) begin(wanted func(folder []byte) bool) {
 	if e.wanted, e.watch = wanted, nil; wanted == nil && e.watched != nil {
 		e.watch = typed.NewWatch(e.watched)
+	}
+	if e.filler != nil {
+		e.filler.Optimistic = true
+		e.misfits = record.Findings{}
 	}
 }
 
@@ -114,28 +133,56 @@ func (e *encoder) add(ctx context.Context, rec *record.Record, c *chunk) (refuse
 		e.shared.Lock()
 		defer e.shared.Unlock()
 	}
-	if refused, err = sinks.ApplyAll(ctx, e.mapper, rec, &e.rows); len(e.rows.List) == 0 {
+	if refused, err = e.mapRecord(ctx, rec); refused != nil || err != nil {
 		return refused, err
 	}
-	if e.shaper != nil {
-		if e.outgrowsRoom(&e.rows) {
-			return sinks.ErrNoRoom, nil
-		}
-		if refused, err = e.shaper.Shape(e.rows.List); refused != nil || err != nil {
+	refused = e.encode(c)
+	if refused != nil && e.filler != nil && e.filler.Optimistic {
+		// Misfits seldom come alone, so the following records are checked first too.
+		e.filler.Optimistic = false
+		if refused, err = e.mapRecord(ctx, rec); refused != nil || err != nil {
 			return refused, err
 		}
+		refused = e.encode(c)
+	}
+	if e.watch != nil && !errors.Is(refused, sinks.ErrNoRoom) {
+		e.observe()
+	}
+	if refused == nil && e.filler != nil && e.wanted == nil && len(e.rows.List) > 0 {
+		e.countMisfits()
+	}
+	return refused, nil
+}
+
+// mapRecord gives e.rows the rows of a record, with the cells of the files.
+func (e *encoder) mapRecord(ctx context.Context, rec *record.Record) (refused, err error) {
+	refused, err = sinks.ApplyAll(ctx, e.mapper, rec, &e.rows)
+	switch {
+	case len(e.rows.List) == 0:
+		return refused, err
+	case e.fileRest != nil:
+		return e.fileRest.fill(e.rows.List), nil
+	case e.shaper == nil:
+		return nil, nil
+	case e.outgrowsRoom(&e.rows):
+		return sinks.ErrNoRoom, nil
+	}
+	return e.shaper.Shape(e.rows.List)
+}
+
+// encode appends all of e.rows to c, or none.
+func (e *encoder) encode(c *chunk) (refused error) {
+	if len(e.rows.List) == 0 {
+		return nil
 	}
 	if refused = e.checkNestedSize(&e.rows); refused != nil {
-		return refused, nil
-	}
-	if e.watch != nil {
-		e.observe()
+		return refused
 	}
 	if e.schema != nil && !e.Splits() {
 		if c.columns == nil {
 			c.columns = e.schema.NewColumns()
 		}
-		return c.columns.Add(e.rows.List), nil
+		return c.columns.Add(e.rows.List)
 	}
 	bytes, folders, ends := len(c.bytes), len(c.folders), len(c.ends)
 	wanted, refused := e.addFolders(c)
@@ -149,7 +196,7 @@ func (e *encoder) add(ctx context.Context, rec *record.Record, c *chunk) (refuse
 	if !wanted || refused != nil {
 		c.bytes, c.folders, c.ends = c.bytes[:bytes], c.folders[:folders], c.ends[:ends]
 	}
-	return refused, nil
+	return refused
 }
 
 // addFolders appends the folder of each row. If this reading wants one of them, all rows must be
@@ -178,6 +225,12 @@ func (e *encoder) observe() {
 		for k := range row.Fields {
 			e.watch.Unused(row.Fields[k].Name)
 		}
+	}
+}
+
+func (e *encoder) countMisfits() {
+	for _, column := range e.filler.Misfits {
+		e.misfits.NoteColumn(e.watched[column].Name, record.ColumnUse{Misfits: 1})
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/rest"
 	"forebay/sinks/internal/spare"
 	"forebay/sinks/internal/textform"
 	"forebay/sinks/lines"
@@ -110,6 +111,9 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 		setting.OneOf(report, "compression", c.Compression, None, Gzip, Zstd)
 	}
 	setting.OneOf(report, "encoding", c.Encoding, lines.Base64, lines.UTF8, lines.JSON)
+	if c.Format == lines.JSONL || c.Format == lines.Raw {
+		rest.Forbid(setup, report.Under("format"))
+	}
 	if c.Layout.Nested && setup.Mapping.Schema == nil {
 		report("nested", `has no effect without mapping.schema: state the types, as in types = { user = "STRUCT<id: INT64>" }`)
 	}
@@ -144,6 +148,8 @@ type Format struct {
 	chunkBytes, sealBytes int
 	// watched lists the mapping's columns. It is nil if the format does not write them.
 	watched []typed.Watched
+	// rest is the column of mapping.rest, or nil.
+	rest *rest.Column
 	// nestedParts is the result of countNestedParts.
 	nestedParts int
 	// clone copies the mapper for another goroutine. It is nil if that cannot be done.
@@ -188,6 +194,9 @@ func New(cfg Config) (*Format, error) {
 		return nil, err
 	}
 	f.prepareColumns()
+	if err := f.prepareRest(); err != nil {
+		return nil, err
+	}
 	f.nestedParts = f.countNestedParts()
 	return f, nil
 }
@@ -350,11 +359,14 @@ func (f *Format) Warnings() (warnings []string) {
 // Preview shows rows as [Format.Write] would write them. A line begins with its folder and a tab,
 // if there is a path.
 func (f *Format) Preview() sinks.Preview {
-	p := sinks.Preview{Mapper: f.cfg.Mapper, Rows: &sinks.Rows{ColumnsOnly: f.watched != nil}}
+	p := sinks.Preview{Mapper: f.cfg.Mapper, Rows: &sinks.Rows{ColumnsOnly: f.watched != nil, FillsRest: true}}
 	if f.schema != nil {
 		p.Line, p.Types = f.schema.Show, f.schema.Types()
 	} else {
 		p.Header, p.Line = f.lines.Header(nil), f.lines.Append
+	}
+	if filler := f.newFileRest(); filler != nil {
+		filler.addTo(&p)
 	}
 	if line := p.Line; f.path != nil {
 		p.Line = func(dst []byte, row *sinks.Row) ([]byte, error) {

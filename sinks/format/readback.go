@@ -35,7 +35,7 @@ const (
 
 // ReadBack returns the reader with which an audit compares the files of a folder.
 func (f *Format) ReadBack(folder readback.Folder) readback.Reader {
-	r := &fileReader{Format: f, folder: folder, rows: sinks.Rows{ColumnsOnly: f.watched != nil}}
+	r := &fileReader{Format: f, folder: folder, rows: sinks.Rows{ColumnsOnly: f.watched != nil, FillsRest: true}, filler: f.newFileRest()}
 	if f.schema != nil {
 		r.digester = f.schema.NewDigester()
 	}
@@ -52,6 +52,8 @@ type fileReader struct {
 	notes    []string
 	rows     sinks.Rows
 	scratch  []byte
+	// filler is nil without a rest column.
+	filler *fileRest
 }
 
 func (r *fileReader) Close() { r.folder.Close() }
@@ -63,6 +65,9 @@ func (r *fileReader) Traits() readback.Traits {
 
 func (r *fileReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
 	refused, err := sinks.ApplyAll(ctx, r.cfg.Mapper, rec, &r.rows)
+	if refused == nil && r.filler != nil {
+		refused = r.filler.fill(r.rows.List)
+	}
 	if refused == nil {
 		refused = r.checkNestedSize(&r.rows)
 	}

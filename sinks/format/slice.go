@@ -29,6 +29,7 @@ type slice struct {
 	mapped, size int
 	refusals     []refusal
 	leftOut      int64
+	misfits      record.Findings
 }
 
 type refusal struct {
@@ -73,8 +74,9 @@ func (f *Format) mapSlice(ctx context.Context, j *job, wanted func(folder []byte
 		s.encoder = f.newEncoder()
 		s.encoder.rows.Room = jobSpareBytes
 	}
-	s.encoder.begin(wanted)
-	defer s.encoder.end(ctx)
+	e := s.encoder
+	e.begin(wanted)
+	defer e.end(ctx)
 	var tally record.Tally // the jobs would wait for each other at that of the attempt
 	counting := tally.Attach(ctx)
 	for ; s.mapped < len(s.records) && j.rows.size() < f.jobRowBytes(); s.mapped++ {
@@ -82,7 +84,7 @@ func (f *Format) mapSlice(ctx context.Context, j *job, wanted func(folder []byte
 			return err
 		}
 		rec := &s.records[s.mapped]
-		refused, err := s.encoder.add(counting, rec, &j.rows)
+		refused, err := e.add(counting, rec, &j.rows)
 		if err != nil {
 			return err
 		}
@@ -95,6 +97,7 @@ func (f *Format) mapSlice(ctx context.Context, j *job, wanted func(folder []byte
 		}
 	}
 	s.leftOut, s.size = tally.LeftOut(), j.rows.size()
+	s.misfits = e.misfits
 	if f.Splits() || f.sealBytes > f.chunkBytes || s.size < f.chunkBytes/4 {
 		// Few rows are joined with others first.
 		return nil
@@ -171,6 +174,7 @@ func (s *slicer) finish(ctx context.Context, j *job) error {
 		return s.mapAgain(ctx, j)
 	}
 	record.AddLeftOut(ctx, done.leftOut)
+	s.encoder.misfits.Add(&done.misfits)
 	for _, r := range done.refusals {
 		if err := s.refuse(r.rec, r.reason); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/rest"
 	"forebay/sinks/parquet"
 )
 
@@ -66,6 +67,7 @@ func NewTable(cfg TableConfig) (*Table, error) {
 		Layout: Layout{RowGroupBytes: cfg.RowGroupBytes, MaxPartitions: math.MaxInt},
 	})
 	f.table, f.schema, f.watched, f.maxOpen = &cfg, cfg.Schema, cfg.Watched, maxSpools
+	f.rest = rest.Of(cfg.Mapper)
 	f.nestedParts = f.countNestedParts()
 	return &Table{f}, f.preparePages(len(cfg.Watched))
 }

@@ -76,10 +76,16 @@ func (w *writing) read(ctx context.Context, b *record.Batch) error {
 	}
 	w.encoder.begin(w.wanted)
 	defer w.encoder.end(ctx)
+	var err error
 	if w.clone != nil && w.sealing.limit > 0 {
-		return w.readSliced(ctx, b)
+		err = w.readSliced(ctx, b)
+	} else {
+		err = w.each(ctx, b, func(rec *record.Record) error { return w.take(ctx, rec) })
 	}
-	return w.each(ctx, b, func(rec *record.Record) error { return w.take(ctx, rec) })
+	if err == nil {
+		record.NoteFindings(ctx, &w.encoder.misfits)
+	}
+	return err
 }
 
 // each skips the records of other readings, if their folders are known without the mapping.

@@ -35,6 +35,16 @@ type packer struct {
 	// connect and base64 are the marks of the whole value. limit bounds the length of dst.
 	connect, base64 bool
 	limit           int
+	// With notesRounding, rounded tells whether a part of the value has lost digits.
+	notesRounding, rounded bool
+}
+
+// begin prepares for a value whose cell starts at an offset in dst.
+func (p *packer) begin(v *typed.Value, offset int) {
+	p.scanner.Reset()
+	p.elements, p.members, p.keys = p.elements[:0], p.members[:0], p.keys[:0]
+	p.connect, p.base64, p.limit = v.Connect, v.Base64, offset+2*len(v.Bytes)+maxGrowth
+	p.rounded = false
 }
 
 // appendNested appends the cell of a Struct, List or Map.
@@ -46,9 +56,7 @@ func (s *Schema) appendNested(dst []byte, c *column, v *typed.Value) ([]byte, er
 	if !ok {
 		p = &packer{matchers: map[*column]*typed.Matcher{}}
 	}
-	p.scanner.Reset()
-	p.elements, p.members, p.keys = p.elements[:0], p.members[:0], p.keys[:0]
-	p.connect, p.base64, p.limit = v.Connect, v.Base64, len(dst)+2*len(v.Bytes)+maxGrowth
+	p.begin(v, len(dst))
 	dst, err := p.appendPart(dst, c, v)
 	if cap(p.elements)+cap(p.members) <= keepElements {
 		s.idlePackers.Put(p)
@@ -72,6 +80,9 @@ func (p *packer) appendPart(dst []byte, c *column, v *typed.Value) (_ []byte, er
 		}
 	default:
 		v.Connect = p.connect
+		if p.notesRounding && typed.Rounds(&c.takes, &c.Rules, v) {
+			p.rounded = true
+		}
 	}
 	return c.appendCell(dst, v)
 }
