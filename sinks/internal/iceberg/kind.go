@@ -35,7 +35,8 @@ const example = `[sinks.events]
 gather = { time = "1m", bytes = "256MiB" }  # each lane commits at the first of these
 
 [sinks.events.mapping]
-fields  = "json"  # a column for each field of a record
+fields  = "json"   # a column for each field of a record
+rest    = "_rest"  # keeps the values that fit no column
 columns = [{ name = "kafka_time", value = "timestamp", type = "timestamp" }]
 
 [sinks.events.iceberg]

@@ -26,6 +26,8 @@ type column struct {
 	checks bool
 	// spells is true if a whole number is converted as text.
 	spells bool
+	// usesRest is true if a value that the column cannot hold goes into the rest column.
+	usesRest bool
 	// guarded is the result of guardedClass.
 	guarded typed.Class
 	// wide is the type to which the column may grow, and widened converts to it. They may be nil.
@@ -82,6 +84,9 @@ func (l *layout) bind(t *Table) (*binding, error) {
 		}
 		b.columns, b.names = slices.DeleteFunc(b.columns, func(c *column) bool { return c.cell < 0 }), nil
 	}
+	if err := b.bindRest(); err != nil {
+		return nil, err
+	}
 	if err := b.bindTypes(); err != nil {
 		return nil, err
 	}
@@ -92,6 +97,7 @@ func (l *layout) bind(t *Table) (*binding, error) {
 }
 
 // placeCells gives each cell of the mapping its column: first by exact names, then as for a field.
+// The rest column goes only by its own name.
 func (b *binding) placeCells() {
 	free := slices.Clone(b.names)
 	for cell := range b.cells {
@@ -101,7 +107,7 @@ func (b *binding) placeCells() {
 	for _, find := range []func([]string, string) int{exactly, lookUp} {
 		b.lacking = slices.DeleteFunc(b.lacking, func(cell int) bool {
 			at := find(free, b.cells[cell].Name)
-			if at < 0 {
+			if at < 0 || b.isRest(cell) && !strings.EqualFold(free[at], b.rest.Name) {
 				return false
 			}
 			c := b.columns[b.owners[at]]
@@ -171,7 +177,7 @@ func (b *binding) watched() (all []typed.Watched) {
 		return nil
 	}
 	for i, c := range b.columns {
-		all = append(all, typed.Watched{Name: c.field.Name, Class: b.schema.Class(i), Rules: c.rules, Reads: c.from.Reads})
+		all = append(all, typed.Watched{Name: c.field.Name, Class: b.schema.Class(i), Rules: c.rules, Reads: c.from.Reads, Rest: b.isRest(c.cell)})
 	}
 	return all
 }

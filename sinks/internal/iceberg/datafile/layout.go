@@ -12,6 +12,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/rest"
 	"forebay/sinks/internal/textform"
 	"forebay/sinks/mapping"
 )
@@ -42,11 +43,13 @@ type layout struct {
 	fields, bare, changes bool
 	fieldRules            typed.Rules
 	warnings              []string
+	// rest is the column of mapping.rest, or nil.
+	rest *rest.Column
 }
 
 // newLayout reports all problems at once.
 func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
-	l := &layout{Settings: *s, mapper: m, fields: sinks.HasFields(m), fieldRules: sinks.RulesOf(m, -1)}
+	l := &layout{Settings: *s, mapper: m, fields: sinks.HasFields(m), fieldRules: sinks.RulesOf(m, -1), rest: rest.Of(m)}
 	program, _ := m.(*mapping.Program)
 	for i, column := range textform.Of(m) {
 		c, expression := &source{Column: column, fixed: column.Stated}, ""
@@ -85,6 +88,7 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 				`use scaled(x, places), or declare it "double" in types`, c.Name, c.typ))
 		}
 	}
+	errs = append(errs, l.checkRest())
 	return l, errors.Join(errs...)
 }
 
@@ -179,6 +183,9 @@ func bringsColumn(f *typed.Field) bool {
 
 // makesTable tells whether a row has anything of which a table could be made.
 func (l *layout) makesTable(row *sinks.Row) bool {
+	if l.rest != nil {
+		return true
+	}
 	for i := range row.Cells {
 		if l.cells[i].fromValue && !row.Cells[i].IsNil() {
 			return true

@@ -10,7 +10,7 @@ import (
 // partition and a tab, if there is one.
 func (w *Writer) Preview() sinks.Preview {
 	return sinks.Preview{
-		Mapper: w.layout.mapper, Rows: &sinks.Rows{ColumnsOnly: !w.layout.bare}, Line: (&previewer{layout: w.layout}).line,
+		Mapper: w.layout.mapper, Rows: &sinks.Rows{ColumnsOnly: !w.layout.bare, FillsRest: true}, Line: (&previewer{layout: w.layout}).line,
 		Caveat: "the table is not asked, so each row is shown as a new table would take it. " +
 			"The real one may leave out fields, convert or refuse values, and have other partitions",
 	}

@@ -26,10 +26,12 @@ type shaper struct {
 	binaryHeaders bool
 	// matched is true if the current row has something for a column.
 	matched bool
+	// filler is nil without mapping.rest.
+	filler *tableRest
 }
 
 func (b *binding) newShaper() *shaper {
-	s := &shaper{binding: b, partitioner: newPartitioner(b.partitions), matcher: typed.NewMatcher(b.names)}
+	s := &shaper{binding: b, partitioner: newPartitioner(b.partitions), matcher: typed.NewMatcher(b.names), filler: b.newTableRest()}
 	for _, c := range b.columns {
 		if b.bare && c.cell == headersCell {
 			s.headers, s.binaryHeaders = c, holdsBytes(c.field.Type)
@@ -44,10 +46,16 @@ func (s *shaper) Shape(rows []sinks.Row) (refused, err error) {
 		return refused, nil
 	}
 	s.text = s.text[:0]
+	if s.filler != nil {
+		s.filler.Reset()
+	}
 	for i := range rows {
 		row := &rows[i]
 		if refused = s.place(row); refused == nil {
 			refused = s.check(row)
+		}
+		if refused == nil && s.filler != nil {
+			refused = s.fillRest(row)
 		}
 		switch {
 		case refused == nil:
@@ -89,6 +97,9 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 	if !s.fields {
 		return nil
 	}
+	if s.filler != nil {
+		return s.placeFieldsWithRest(row)
+	}
 	to, refused := s.matcher.Match(row.Fields)
 	left := row.Fields[:0]
 	for i, name := range to {
@@ -129,12 +140,25 @@ func (s *shaper) check(row *sinks.Row) (refused error) {
 				c.given.Store(true)
 			}
 		}
-		if refused == nil && (c.checks || c.wide != nil || c.spells && v.Class == typed.Int) {
-			refused = s.prepare(i, v)
+		switch {
+		case refused != nil, v.IsNil():
+		case c.usesRest:
+			refused = s.admitWithRest(row, i)
+		default:
+			refused = s.admit(i, v)
 		}
-		if refused == nil && c.guarded != typed.Null && !v.IsNil() && !c.surelyHolds(v) {
-			refused = s.guard(i, v)
-		}
+	}
+	return refused
+}
+
+// admit prepares and guards a value that is not nil.
+func (s *shaper) admit(i int, v *typed.Value) (refused error) {
+	c := s.columns[i]
+	if c.checks || c.wide != nil || c.spells && v.Class == typed.Int {
+		refused = s.prepare(i, v)
+	}
+	if refused == nil && c.guarded != typed.Null && !v.IsNil() && !c.surelyHolds(v) {
+		refused = s.guard(i, v)
 	}
 	return refused
 }
@@ -174,7 +198,7 @@ func (s *shaper) fits(i int, v *typed.Value) bool {
 // tooNarrow tells whether a value fits its column only once that is widened.
 func (s *shaper) tooNarrow(i int, v *typed.Value) bool {
 	c := s.columns[i]
-	if c.wide == nil || v.IsNil() || s.fits(i, v) {
+	if c.wide == nil || v.IsNil() || s.fits(i, v) && !s.widensBeforeRest(i, v) {
 		return false
 	}
 	_, err := c.widened.Plain(nil, 0, v)

@@ -109,6 +109,10 @@ func (s *survey) propose() (*Table, error) {
 	if s.changes {
 		p.addOrigins(sinks.OpColumn)
 	}
+	if s.rest != nil { // it reads best at the end
+		at := s.rest.Index
+		p.added = slices.Concat(p.added[:at], p.added[at+1:], p.added[at:at+1])
+	}
 	t := new(Table)
 	fields := numberedFields(p.added, &t.LastColumnID)
 	spec, err := newSpec(s.terms, fields)

@@ -103,7 +103,7 @@ func (w *Writer) bind(table *Table) (*binding, error) {
 
 // read maps each record of a batch on the caller's goroutine.
 func (l *layout) read(ctx context.Context, b *record.Batch, take func(rec *record.Record, rows []sinks.Row, refused error) error) error {
-	rows := sinks.Rows{ColumnsOnly: !l.bare}
+	rows := sinks.Rows{ColumnsOnly: !l.bare, FillsRest: true}
 	return b.Read(ctx, func(rec *record.Record) error {
 		refused, err := sinks.ApplyAll(ctx, l.mapper, rec, &rows)
 		if err != nil {
