@@ -22,11 +22,11 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.events]
-mapping = { fields = "json" }
+mapping = { fields = "json", rest = "_rest" }
 
 [sinks.events.clickhouse]  # experimental
 url   = "http://localhost:8123"
-table = "default.events"   # it must exist
+table = "default.events"   # it must exist, with a column _rest Nullable(String)
 # user     = "forebay"
 # password = "${env:CLICKHOUSE_PASSWORD}"
 `

@@ -19,6 +19,9 @@ func (w *writer) appendParts(dst []byte, k *kind, r *typed.Rules, v *typed.Value
 	if err != nil {
 		return nil, errors.New("the value is no object")
 	}
+	if w.lenient && k.form == tuple {
+		fields = w.knownMembers(k, fields)
+	}
 	dst = append(dst, '{')
 	for i := range fields {
 		f := &fields[i]
@@ -41,6 +44,21 @@ func (w *writer) appendParts(dst []byte, k *kind, r *typed.Rules, v *typed.Value
 		}
 	}
 	return append(dst, '}'), nil
+}
+
+// knownMembers removes the members for which a tuple has no place, or no second one.
+func (w *writer) knownMembers(k *kind, fields []typed.Field) []typed.Field {
+	taken := make([]bool, len(k.names))
+	known := fields[:0]
+	for _, f := range fields {
+		if at := byname.LookUp(k.names, string(f.Name)); at >= 0 && !taken[at] {
+			taken[at] = true
+			known = append(known, f)
+		} else if !f.IsNil() {
+			w.lost = true
+		}
+	}
+	return known
 }
 
 func (w *writer) appendList(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {

@@ -40,6 +40,7 @@ func (s server) table() (name, where string) {
 type fact struct {
 	Name, Value, Type string
 	Default           string `json:"default_type"`
+	Expression        string `json:"default_expression"`
 }
 
 func (s server) ask(ctx context.Context, query string) ([]fact, error) {

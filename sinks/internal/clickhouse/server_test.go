@@ -60,6 +60,9 @@ func TestOnChDB(t *testing.T) {
 	t.Run("Tokens", d.tokens)
 	t.Run("Columns", d.columns)
 	t.Run("Rejections", d.rejections)
+	t.Run("RestValues", d.restValues)
+	t.Run("RestColumns", d.restColumns)
+	t.Run("RestKeys", d.restKeys)
 }
 
 func TestOnDebiansServer(t *testing.T) {

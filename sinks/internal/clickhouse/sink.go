@@ -12,6 +12,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/rest"
 	"forebay/sinks/mapping"
 )
 
@@ -39,7 +40,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	k := &sink{server: server{client, s}, mapper: env.Mapper}
 	k.Sink = bulk.New(bulk.Config{
 		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper,
-		Rows: sinks.Rows{ColumnsOnly: true}, Prepare: k.prepare,
+		Rows: sinks.Rows{ColumnsOnly: true, FillsRest: true}, Prepare: k.prepare,
 	})
 	return k, nil
 }
@@ -107,7 +108,15 @@ func (k *sink) prepare(ctx context.Context) error {
 	if err == nil {
 		k.table, err = newTable(columns, k.mapper, k.server.settings.Nulls, k.abilities.defaults)
 	}
-	return err
+	if column := rest.Of(k.mapper); err != nil || column == nil || !column.TakesMisfits {
+		return err
+	}
+	keys, err := k.server.keyColumns(ctx, columns)
+	if err != nil {
+		return err
+	}
+	k.table.allowMisfits(keys)
+	return nil
 }
 
 // Deliver implements [sinks.Sink].

@@ -23,6 +23,11 @@ type table struct {
 	watch      *typed.Watch
 	writer     writer
 	values     []typed.Value
+	// places has the column of each field of the current row. unused lists the fields without one.
+	places []int
+	unused []typed.Field
+	// rest is nil without mapping.rest.
+	rest *tableRest
 }
 
 type column struct {
@@ -37,6 +42,8 @@ type column struct {
 	byField, origin bool
 	// required is true if the server would put a zero in place of the column's DEFAULT.
 	required bool
+	// usesRest is true if a value that the column cannot hold goes into the rest column.
+	usesRest bool
 }
 
 func newTable(described []fact, m sinks.Mapper, n nulls, fillsDefaults bool) (*table, error) {
@@ -55,8 +62,15 @@ func newTable(described []fact, m sinks.Mapper, n nulls, fillsDefaults bool) (*t
 	if slices.ContainsFunc(described, func(d fact) bool { return d.Default == "EPHEMERAL" }) {
 		t.list = " (" + strings.Join(quoted, ",") + ")"
 	}
+	if err := t.bindRest(m, names); err != nil {
+		return nil, err
+	}
 	watched := make([]typed.Watched, len(names))
 	for i, name := range sinks.Columns(m) {
+		if t.rest != nil && i == t.rest.cell {
+			watched[t.rest.column].Rest = true
+			continue
+		}
 		at := byname.LookUp(names, name)
 		if at < 0 || t.columns[at].cell >= 0 {
 			return nil, fmt.Errorf("the table has no column %q that takes values: add it, or correct the mapping", name)
@@ -78,6 +92,7 @@ func newTable(described []fact, m sinks.Mapper, n nulls, fillsDefaults bool) (*t
 		}
 	}
 	t.matcher, t.watch, t.values = typed.NewMatcher(names), typed.NewWatch(watched), make([]typed.Value, len(names))
+	t.matcher.SkipAmbiguous = t.rest != nil
 	return t, nil
 }
 
@@ -99,9 +114,11 @@ func (t *table) gather(row *sinks.Row) error {
 	if err != nil {
 		return err
 	}
+	t.places, t.unused = columns, t.unused[:0]
 	for i, at := range columns {
 		if at < 0 {
 			t.watch.Unused(row.Fields[i].Name)
+			t.unused = append(t.unused, row.Fields[i])
 		} else {
 			t.values[at], matched = row.Fields[i].Value, true
 		}
@@ -119,19 +136,39 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 		return nil, err
 	}
 	t.writer.scanner.Reset()
+	if t.rest != nil {
+		t.rest.Reset()
+	}
 	dst = append(dst, '{')
 	for i := range t.columns {
 		switch c, v := &t.columns[i], &t.values[i]; {
-		case v.Class != typed.Absent && (v.Class != typed.Null || c.kind.nullable || t.writer.nulls == refuseNulls):
-			dst, err = t.writer.append(append(separate(dst), c.label...), c.kind, &c.rules, v)
-		case c.required:
-			err = errors.New("the record has no value, and this old server would not fill in the DEFAULT")
+		case t.rest != nil && i == t.rest.column:
+		case c.usesRest && !v.IsNil():
+			dst, err = t.appendOrKeep(dst, row, i)
+		default:
+			dst, err = t.appendColumn(dst, c, v)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("column %q is %s: %w", t.columns[i].name, t.columns[i].kind.SQL, err)
 		}
 	}
+	if t.rest != nil {
+		if dst, err = t.appendRest(dst); err != nil {
+			return nil, err
+		}
+	}
 	return append(dst, "}\n"...), nil
+}
+
+// appendColumn appends a name and its value, or nothing for the column's default. It may change v.
+func (t *table) appendColumn(dst []byte, c *column, v *typed.Value) ([]byte, error) {
+	switch {
+	case v.Class != typed.Absent && (v.Class != typed.Null || c.kind.nullable || t.writer.nulls == refuseNulls):
+		return t.writer.append(append(separate(dst), c.label...), c.kind, &c.rules, v)
+	case c.required:
+		return nil, errors.New("the record has no value, and this old server would not fill in the DEFAULT")
+	}
+	return dst, nil
 }
 
 // separate appends a comma, unless a list or an object has just begun.

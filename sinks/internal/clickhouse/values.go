@@ -28,10 +28,15 @@ var (
 type writer struct {
 	nulls   nulls
 	scanner jsonscan.Scanner
+	// lenient leaves out the members that a tuple lacks. lost then notes that, and dropped digits.
+	lenient, lost bool
 }
 
 // append may change v. An error refuses the record.
 func (w *writer) append(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
+	if w.lenient && !v.IsNil() && k.rounds(r, v) {
+		w.lost = true
+	}
 	switch {
 	case v.Class == typed.Unchanged:
 		return nil, bulk.ErrUnchanged

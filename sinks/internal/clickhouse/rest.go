@@ -1,0 +1,110 @@
+package clickhouse
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/rest"
+)
+
+// tableRest is what a table needs to fill the column of mapping.rest.
+type tableRest struct {
+	rest.Filler
+	// column is its place in the table, and cell that in the mapping.
+	column, cell int
+	cellNames    []string
+}
+
+// bindRest finds the rest column by its own name, and removes that from names.
+func (t *table) bindRest(m sinks.Mapper, names []string) error {
+	mapped := rest.Of(m)
+	if mapped == nil {
+		return nil
+	}
+	at := slices.Index(names, mapped.Name)
+	if at < 0 {
+		return fmt.Errorf("the table has no column %q for mapping.rest: ADD COLUMN %s Nullable(String), and the sink goes on",
+			mapped.Name, quote(mapped.Name, "`"))
+	}
+	if k := t.columns[at].kind; k.SQL != "String" && !k.isJSON() {
+		return fmt.Errorf("column %q of mapping.rest is %s: make it Nullable(String), or name another", mapped.Name, k.SQL)
+	}
+	t.rest = &tableRest{column: at, cell: mapped.Index, cellNames: m.Columns()}
+	t.needsField = false
+	names[at] = ""
+	return nil
+}
+
+// allowMisfits lets the columns that take a null give values to the rest column, but for keys.
+func (t *table) allowMisfits(keys []string) {
+	for i := range t.columns {
+		c := &t.columns[i]
+		optional := c.kind.nullable || t.writer.nulls == defaultNulls && !c.required
+		c.usesRest = optional && !c.origin && !slices.Contains(keys, c.name)
+	}
+}
+
+func (k *kind) isJSON() bool { return k.form == asIs && strings.HasPrefix(k.SQL, "JSON") }
+
+// appendOrKeep appends what a column holds of its value. The rest column gets the value, unless
+// that is all of it.
+func (t *table) appendOrKeep(dst []byte, row *sinks.Row, i int) ([]byte, error) {
+	c, v := &t.columns[i], &t.values[i]
+	converted := *v
+	t.writer.lenient, t.writer.lost = true, false
+	out, misfit := t.appendColumn(dst, c, &converted)
+	t.writer.lenient = false
+	fits := misfit == nil && (!c.kind.isJSON() || v.Class == typed.JSON && bytes.HasPrefix(v.Bytes, []byte("{")))
+	if fits && !t.writer.lost {
+		return out, nil
+	}
+	if err := t.rest.AddMisfit(i, t.fieldName(row, i), v); err != nil {
+		return nil, err
+	}
+	if fits {
+		return out, nil
+	}
+	return t.appendColumn(dst, c, &typed.Value{})
+}
+
+// fieldName returns the name under which a column's value has come.
+func (t *table) fieldName(row *sinks.Row, column int) []byte {
+	if cell := t.columns[column].cell; cell >= 0 {
+		return rest.NameOf(row, cell, t.rest.cellNames[cell])
+	}
+	return row.Fields[slices.Index(t.places, column)].Name
+}
+
+// appendRest appends the rest column, which ends a row.
+func (t *table) appendRest(dst []byte) ([]byte, error) {
+	object, err := t.rest.EndRow(t.unused)
+	if err != nil {
+		return nil, err
+	}
+	for _, column := range t.rest.Misfits {
+		t.watch.Misfit(column)
+	}
+	c := &t.columns[t.rest.column]
+	if object.IsNil() && !c.kind.nullable {
+		return dst, nil
+	}
+	return t.appendColumn(dst, c, &object)
+}
+
+// rounds tells whether the type drops digits of a value that it takes.
+func (k *kind) rounds(r *typed.Rules, v *typed.Value) bool {
+	if k.form != moment {
+		return typed.Rounds(&k.Type, r, v)
+	}
+	if k.size > 6 {
+		return nanosOf(v, r.Unit)%int64(math.Pow10(9-k.size)) != 0
+	}
+	declared := k.Type
+	declared.Places = k.size
+	return typed.Rounds(&declared, r, v)
+}
