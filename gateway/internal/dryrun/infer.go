@@ -77,7 +77,7 @@ func Infer(ctx context.Context, c Config, o InferOptions) (*Inference, error) {
 			return nil, err
 		}
 		source := propose.Source{Mapping: *sink.Mapping, Warn: c.Warn, Rows: func(m sinks.Mapper) iter.Seq[*sinks.Row] {
-			return rowsOf(ctx, m, &sinks.Rows{ColumnsOnly: true}, s.records)
+			return rowsOf(ctx, m, &sinks.Rows{ColumnsOnly: true, FillsRest: true}, s.records)
 		}}
 		if found.Columns, err = propose.Columns(source, targetOf(ctx, sink)); err != nil {
 			return nil, err
@@ -87,8 +87,22 @@ func Infer(ctx context.Context, c Config, o InferOptions) (*Inference, error) {
 	if err = found.try(ctx, c, sink, s); ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
+	if lacksRest(sink) {
+		found.SuggestRest()
+	}
 	found.TOML = found.Text(cmp.Or(c.Sink, "NAME"), found.SQL)
 	return found, err
+}
+
+// lacksRest tells whether mapping.rest is unset, and the sink's kind would not object to it.
+func lacksRest(sink config.Sink) bool {
+	problems := func(rest string) (n int) {
+		setup := sinks.Setup{Mapping: *sink.Mapping}
+		setup.Mapping.Rest = rest
+		sink.Settings().Validate(setup, func(string, string, ...any) { n++ })
+		return n
+	}
+	return sink.Mapping.HasFields() && sink.Mapping.Rest == "" && problems("_rest") <= problems("")
 }
 
 // apply returns the sink with a mapping of its own, and notes in p the keys that it has set.

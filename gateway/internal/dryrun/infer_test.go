@@ -130,3 +130,26 @@ func TestPastedColumnsTakeTheirRecords(t *testing.T) {
 		})
 	}
 }
+
+func TestInferAndRest(t *testing.T) {
+	const parquet = `file = { dir = "out", format = "parquet" }`
+	for _, c := range []struct{ sink, mapping, record, want, unwanted string }{
+		{parquet, ``, `{"a":1}`, `# rest = "_rest" `, `name = "_rest"`},
+		{parquet, ``, `{"_rest":1}`, `# rest = "_rest_" `, `name = "_rest_"`},
+		{parquet, `, rest = "more"`, `{"a":1,"more":2}`, `{ name = "more_", type = "int" }`, `# rest`},
+		{parquet, `, rest = "more", columns = [{ name = "more" }]`, `{"a":1}`, `{ name = "more" }`, `# rest`},
+		{`http.url = "http://127.0.0.1:1"`, ``, `{"a":1}`, `name = "a"`, `# rest`},
+	} {
+		path := filepath.Join(t.TempDir(), "forebay.toml")
+		text := "node.dataDir = 'data'\nreceivers.web.http.listen = '127.0.0.1:1'\n[sinks.s]\n" +
+			c.sink + "\nmapping = { fields = 'json'" + c.mapping + " }\n"
+		sqltest.Must(t, os.WriteFile(path, []byte(text), 0o600))
+		file, err := LoadUnfinished(path)
+		sqltest.Must(t, err)
+		found, err := Infer(t.Context(), fromStdin(t, file, c.record), InferOptions{})
+		sqltest.Must(t, err)
+		if !strings.Contains(found.TOML, c.want) || strings.Contains(found.TOML, c.unwanted) {
+			t.Errorf("%+v gives:\n%s", c, found.TOML)
+		}
+	}
+}

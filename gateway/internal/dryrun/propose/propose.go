@@ -62,7 +62,7 @@ func Columns(from Source, to Target) ([]Column, error) {
 	}
 	seen := make([]values, len(m.Columns))
 	for row := range from.Rows(program) {
-		for i := range row.Cells {
+		for i := range seen { // the rest column may follow
 			kind := ""
 			if i < len(row.Taken) && m.Columns[i].Value == "" {
 				kind = row.Taken[i].Kind
@@ -71,7 +71,7 @@ func Columns(from Source, to Target) ([]Column, error) {
 		}
 	}
 	var columns []Column
-	for i, kind := range program.Kinds() {
+	for i, kind := range program.Kinds()[:len(seen)] {
 		stated := m.Columns[i]
 		c := Column{Name: stated.Name, Value: stated.Value, Type: stated.Type, Unit: stated.Unit}
 		if kind == "any" && program.Rules(i).Unit == "" {
@@ -101,8 +101,8 @@ func (s Source) withFields(program *mapping.Program, to Target) []sinks.Column {
 			s.Warn(fmt.Sprintf("no column is proposed for the field %q: %v", field.Name, err))
 			continue
 		}
-		for has(name) || sinks.OriginKind(name) != "" { // the field still matches such a name
-			name += "_"
+		for has(name) || sinks.OriginKind(name) != "" || strings.EqualFold(name, s.Mapping.Rest) {
+			name += "_" // the field still matches such a name
 		}
 		columns = append(columns, sinks.Column{Name: name})
 	}

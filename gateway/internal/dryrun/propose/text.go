@@ -2,6 +2,7 @@ package propose
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -14,6 +15,16 @@ type Proposal struct {
 	Unwrap  string   `json:"unwrap,omitempty"`
 	Each    string   `json:"each,omitempty"`
 	Columns []Column `json:"columns,omitempty"`
+	// rest is the name that a comment suggests for mapping.rest, or "".
+	rest string
+}
+
+// SuggestRest adds a comment about mapping.rest, with a name that no column has.
+func (p *Proposal) SuggestRest() {
+	p.rest = "_rest"
+	for slices.ContainsFunc(p.Columns, func(c Column) bool { return strings.EqualFold(c.Name, p.rest) }) {
+		p.rest += "_"
+	}
 }
 
 // Column is a [sinks.Column] with a note for the reader.
@@ -51,6 +62,9 @@ func (p *Proposal) Text(sink, sql string) string {
 	fmt.Fprintf(&b, "# For [sinks.%s.mapping]\n", sink)
 	for _, line := range pairs("fields", p.Fields, "unwrap", p.Unwrap, "each", p.Each) {
 		b.WriteString(line + "\n")
+	}
+	if p.rest != "" {
+		fmt.Fprintf(&b, "# rest = %q  # keeps what later records have and these columns do not take\n", p.rest)
 	}
 	if len(p.Columns) == 0 {
 		b.WriteString("# The schema gives the columns.\n")
