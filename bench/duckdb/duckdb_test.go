@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	duckDB, byFields, byExpressions = "DuckDB", "fields", "json(value).x"
+	duckDB, byFields, withRest, byExpressions = "DuckDB", "fields", "fields+rest", "json(value).x"
 
 	rounds = 3
 )
@@ -51,7 +51,16 @@ func TestBesideDuckDB(t *testing.T) {
 	n, dir := formattest.Scaled(t, 500_000), t.TempDir()
 	input := filepath.Join(dir, "orders.jsonl")
 	writeInput(t, input, n)
-	all := []contender{{duckDB, 1}, {byFields, 1}, {byExpressions, 1}, {duckDB, 2}, {byFields, 2}, {byExpressions, 2}}
+	all := []contender{
+		{duckDB, 1},
+		{byFields, 1},
+		{withRest, 1},
+		{byExpressions, 1},
+		{duckDB, 2},
+		{byFields, 2},
+		{withRest, 2},
+		{byExpressions, 2},
+	}
 	costs, outputs := map[contender][]cost{}, make([]string, len(all))
 	for range rounds {
 		for i, c := range all {
@@ -127,7 +136,11 @@ os.fsync(os.open(out, os.O_RDONLY))
 print(time.process_time() - cpu, time.perf_counter() - wall, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)`
 
 const compare = formattest.DuckDB + `db.sql("set enable_progress_bar = false")
-def rows(name): return f"select * replace (epoch_us(created_at) as created_at) from '{name}'"
+def rows(name):
+    source = f"'{name}'"
+    if "_rest" in db.sql(f"from {source}").columns:
+        source = f"(select * exclude (_rest) from {source} where _rest is null)"
+    return f"select * replace (epoch_us(created_at) as created_at) from {source}"
 want = rows(sys.argv[2])
 for got in map(rows, sys.argv[3:]):
     assert db.sql(got).types == db.sql(want).types, got
@@ -169,9 +182,12 @@ func TestOneDelivery(t *testing.T) {
 		t.Skip("skipped: TestBesideDuckDB runs it")
 	}
 	var m sinks.Mapping
+	if way == withRest {
+		m.Rest = "_rest"
+	}
 	for _, f := range orders.New() {
 		column := sinks.Column{Name: f.Name, Type: f.Type, Value: "json(value)." + f.Name}
-		if way == byFields {
+		if way != byExpressions {
 			m.Fields, column.Value = "json", ""
 		}
 		m.Columns = append(m.Columns, column)
