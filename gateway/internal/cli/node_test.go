@@ -201,7 +201,7 @@ func (d *harness) command(line string) (out, errs string, code int) {
 	d.t.Helper()
 	var stdout, stderr bytes.Buffer
 	args := strings.Fields(line)
-	if !strings.Contains(line, "wal ") && !strings.Contains(line, "validate") {
+	if !strings.Contains(line, "wal ") && !strings.Contains(line, "validate") && args[0] != "audit" {
 		args = append(args, "--addr", d.address)
 	}
 	code = (&program{out: &stdout, err: &stderr}).run(d.t.Context(), args)
