@@ -26,19 +26,21 @@ func Kind() sinks.Kind {
 	}
 }
 
-const example = `[sinks.pages.mapping]
-columns = [
-  { name = "page",   value = 'split(value, "|")[0]' },
-  { name = "clicks", value = 'int(split(value, "|")[1])' },
-]
+const example = `[sinks.orders.mapping]
+fields = "json"   # each field fills the column of its name
+rest   = "_rest"  # keeps, as JSON, what no other column can hold
 
-[sinks.pages.postgres]
-dsn    = "postgres://forebay@localhost:5432/shop"
-# password = "…"       # best taken from a file or the environment
-table  = "pages"       # or one for each topic: "kafka_{topic}"
-mode   = "accumulate"  # insert, upsert (by key) or accumulate (by key, with update)
-key    = ["page"]
-update = { clicks = "clicks + excluded.clicks" }
+[sinks.orders.postgres]
+dsn        = "postgres://forebay@localhost:5432/shop"
+# password = "…"             # best taken from a file or the environment
+table      = "orders"        # or one for each topic: "kafka_{topic}"
+addColumns = true            # a new field gets a column
+
+# For one row of each key:
+# mode     = "upsert"
+# key      = ["id"]
+# absent   = "keep"          # a record changes only the columns that it names
+# preserve = ["created_at"]  # only a new row sets these
 `
 
 // Settings is the table [sinks.NAME.postgres]. The keys for TLS have libpq's names.

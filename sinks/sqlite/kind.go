@@ -27,14 +27,15 @@ columns = [
 ]
 
 [sinks.pages.sqlite]
-path   = "/var/lib/forebay-out/pages.db"
-table  = "pages"
-mode   = "accumulate"  # insert, upsert (by key) or accumulate (by key, with update)
-key    = ["page"]
-update = { clicks = "clicks + excluded.clicks" }
-types  = { page = "TEXT", clicks = "INTEGER" }
-create = true          # make the table when it is missing
-shared = false         # true if all nodes run on this machine and open the same database
+path       = "/var/lib/forebay-out/pages.db"
+table      = "pages"
+mode       = "accumulate"  # insert, upsert (by key) or accumulate (by key, with update)
+key        = ["page"]
+update     = { clicks = "clicks + excluded.clicks" }
+types      = { page = "TEXT", clicks = "INTEGER" }
+create     = true          # make the table when it is missing
+addColumns = true          # add the columns that it lacks
+shared     = false         # true if all nodes run on this machine and open the same database
 `
 
 // Settings is the table [sinks.NAME.sqlite]. [Config] explains the fields.
