@@ -19,7 +19,9 @@ type envelope struct {
 	how reading
 	// asDeclared says that how is the declared reading.
 	asDeclared bool
-	maxBytes   int64
+	// allDeclared is [Settings.Declared].
+	allDeclared bool
+	maxBytes    int64
 	// ignored names some of the sender's own parameters.
 	ignored []string
 }
@@ -36,7 +38,7 @@ func address(r *http.Request, settings *Settings, p *Post) (q *envelope, refused
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "the query cannot be read: escape its values")
 	}
-	q = &envelope{maxBytes: settings.MaxBodyBytes}
+	q = &envelope{maxBytes: settings.MaxBodyBytes, allDeclared: settings.Declared}
 	if q.ignored, refused = foreignParameters(query); refused != nil {
 		return nil, refused
 	}
@@ -51,14 +53,24 @@ func address(r *http.Request, settings *Settings, p *Post) (q *envelope, refused
 		return nil, refuse(http.StatusBadRequest, "format %s is not known: use lines, json, csv, tsv or raw", forSender(string(named)))
 	}
 	q.declaration = declarationOf(r.Header, named, format(settings.Format))
-	// No client of 0.3 names csv or tsv, so those need no setting.
-	if q.asDeclared = settings.Declared || q.named.isTable(); q.asDeclared {
-		q.how, refused = q.declared()
-	} else {
-		q.how, refused = q.simple()
-	}
+	refused = q.chooseReading(settings.CSVObjects)
 	p.Headers = keptHeaders(r, settings, q)
 	return q, refused
+}
+
+// chooseReading sets how and asDeclared. objects may be nil.
+func (q *envelope) chooseReading(objects *CSVObjects) (refused *refusal) {
+	q.asDeclared = true
+	switch {
+	case objects != nil && q.declaresTable():
+		q.how, refused = objects.reading(&q.declaration)
+	case q.allDeclared, q.named.isTable(): // no client of 0.3 names csv or tsv
+		q.how, refused = q.declared()
+	default:
+		q.asDeclared = false
+		q.how, refused = q.simple()
+	}
+	return refused
 }
 
 func topicOf(path string, topics []string) (string, *refusal) {

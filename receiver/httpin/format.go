@@ -39,6 +39,10 @@ type reading struct {
 	charset string
 	// header says that the first row is no record.
 	header bool
+	// separator is that of CSV, or 0 while any usual one may be.
+	separator byte
+	// objects is nil for rows that stay text.
+	objects *CSVObjects
 }
 
 // declaration is what a request says about its body.
@@ -115,6 +119,11 @@ func (d *declaration) declared() (reading, *refusal) {
 		}
 	}
 	return how, nil
+}
+
+func (d *declaration) declaresTable() bool {
+	f, _ := d.declaredFormat()
+	return f.isTable()
 }
 
 func (d *declaration) declaredFormat() (format, *refusal) {

@@ -42,6 +42,8 @@ type Settings struct {
 	Format string
 	// KeepHeaders names the headers of a request that its records get. Credentials are left out.
 	KeepHeaders []string
+	// CSVObjects turns the rows of CSV and TSV into JSON objects. With nil they stay text.
+	CSVObjects *CSVObjects
 }
 
 // Handler answers the requests to one receiver. A field is required unless it may be nil.
@@ -58,7 +60,8 @@ type Handler struct {
 	// Logger may be nil.
 	Logger *slog.Logger
 
-	notices notices
+	notices     notices
+	lastHeaders lastHeaders
 }
 
 // Server returns a server for the handler. It speaks only HTTP/1, so that a limit on its
@@ -66,6 +69,7 @@ type Handler struct {
 func (h *Handler) Server() *http.Server {
 	if h.Metrics != nil {
 		h.Metrics.expectRefusals(h.Receiver)
+		h.Metrics.headerChanges.WithLabelValues(h.Receiver)
 	}
 	s := &http.Server{
 		Handler: h, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader,
@@ -164,12 +168,15 @@ func (h *Handler) post(r *http.Request, settings *Settings) (*stored, *refusal) 
 		return nil, refused
 	}
 	body, refused := memory.body(r, settings.MaxBodyBytes)
-	if refused == nil {
-		refused = h.records(r.Context(), memory, q, body, p)
-	}
-	switch {
-	case refused != nil:
+	if refused != nil {
 		return nil, refused
+	}
+	text, refused := memory.records(r.Context(), q, body, p)
+	if refused != nil {
+		return nil, refused
+	}
+	h.notice(q, text, p)
+	switch {
 	case len(p.Values) == 0:
 		return &stored{Topic: p.Topic}, nil
 	case int64(p.size()) > settings.MaxBodyBytes && !h.shedAttributes(p, settings):
@@ -177,7 +184,20 @@ func (h *Handler) post(r *http.Request, settings *Settings) (*stored, *refusal) 
 	case key != "":
 		p.SetKey(key)
 	}
-	return result(p, h.Send(r.Context(), p))
+	answer := h.Send(r.Context(), p)
+	if answer.Outcome == KeyInUse && q.how.objects != nil {
+		repeat, refused := memory.withTextDigest(r.Context(), *q, body, p)
+		if refused == nil {
+			answer = h.Send(r.Context(), repeat)
+		} else if refused.code == http.StatusTooManyRequests {
+			return nil, refused
+		}
+	}
+	// A repeat counts too, because its original may have had no answer.
+	if answer.Outcome == Stored || answer.Outcome == Repeated {
+		h.noticeHeader(q, text, p.Topic, answer)
+	}
+	return result(p, answer)
 }
 
 // result turns an outcome into the answer for the client.

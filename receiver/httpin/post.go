@@ -57,6 +57,10 @@ const (
 func (p *Post) SetKey(key string) {
 	sum := sha256.Sum256([]byte(key))
 	p.Keyed, p.Key = true, record.PostKey(sum[:])
+	p.Digest = p.digest()
+}
+
+func (p *Post) digest() uint64 {
 	digest := xxhash.New()
 	var length [4]byte
 	mark := func(n uint32) {
@@ -88,7 +92,7 @@ func (p *Post) SetKey(key string) {
 			add(h.Value)
 		}
 	}
-	p.Digest = digest.Sum64()
+	return digest.Sum64()
 }
 
 // namesEvent is false for attributes that a sender may set for each attempt, such as a trace.

@@ -13,11 +13,11 @@ const (
 	sliceBytes = 24
 )
 
-// records fills p with the records of a body.
-func (h *Handler) records(ctx context.Context, memory *share, q *envelope, body []byte, p *Post) (refused *refusal) {
+// records fills p with the records of a body. text is the body after its charset is converted.
+func (s *share) records(ctx context.Context, q *envelope, body []byte, p *Post) (text []byte, refused *refusal) {
 	if q.how.charset != "" {
-		if body, refused = memory.toUTF8(ctx, q.how.charset, body, q.maxBytes); refused != nil {
-			return refused
+		if body, refused = s.toUTF8(ctx, q.how.charset, body, q.maxBytes); refused != nil {
+			return nil, refused
 		}
 	}
 	switch {
@@ -25,18 +25,19 @@ func (h *Handler) records(ctx context.Context, memory *share, q *envelope, body 
 		// Only a post with RecordKeys can have a null value.
 		p.RecordKeys, p.Values = [][]byte{p.RecordKey}, [][]byte{nil}
 	case q.how.format.isProxy():
-		refused = memory.produceRequest(ctx, q.how.format, body, p)
+		refused = s.produceRequest(ctx, q.how.format, body, p)
+	case q.how.objects != nil:
+		refused = s.csvObjects(ctx, q, body, p)
 	default:
-		refused = q.how.split(body, func(value []byte) *refusal { return memory.add(ctx, &p.Values, value) })
+		refused = q.how.split(body, func(value []byte) *refusal { return s.add(ctx, &p.Values, value) })
 	}
 	if refused != nil {
-		return refused
+		return nil, refused
 	}
 	if q.event && len(p.Values) == 0 { // data such as [] must not make the event vanish
 		p.Values = [][]byte{body}
 	}
-	h.notice(q, body, p)
-	return nil
+	return body, nil
 }
 
 // add appends to a list that has an item for each record.
@@ -101,8 +102,15 @@ func refuseCompressed(body []byte) *refusal {
 
 func begins(b []byte, prefix string) bool { return bytes.HasPrefix(b, []byte(prefix)) }
 
-// lineAt returns the number of the line that holds a byte, from 1.
-func lineAt(body []byte, at int) int { return 1 + bytes.Count(body[:at], []byte{'\n'}) }
+// lineAt returns the number of the line that holds a byte, from 1. In a body without LF, a CR ends
+// a line.
+func lineAt(body []byte, at int) int {
+	end := []byte{'\n'}
+	if !bytes.Contains(body, end) {
+		end = []byte{'\r'}
+	}
+	return 1 + bytes.Count(body[:at], end)
+}
 
 // lines leaves out the line ends, LF or CRLF, and the empty lines.
 func lines(body []byte, take taker) *refusal {

@@ -60,6 +60,9 @@ func precedesHeader(row []byte) bool {
 
 // separates reports whether a byte may end a field. No parameter declares the separator of CSV.
 func (how reading) separates(c byte) bool {
+	if how.separator != 0 {
+		return c == how.separator
+	}
 	return c == '\t' || how.format == formatCSV && (c == ',' || c == ';' || c == '|')
 }
 

@@ -94,6 +94,7 @@ func (w *Writer) Status(receiver string) Status {
 
 // Metrics are those of all HTTP receivers of a node.
 type Metrics struct {
+	headerChanges                *prometheus.CounterVec
 	requests, repeats, forwarded *prometheus.CounterVec
 	records, bytes, limited      *prometheus.CounterVec
 	seconds                      *prometheus.HistogramVec
@@ -108,13 +109,14 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		return metrics.Share(s, prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, append([]string{"receiver"}, labels...)))
 	}
 	return &Metrics{
-		requests:  counter("forebay_posts_total", "Requests that this node has answered, by status code.", "code"),
-		refused:   counter("forebay_posts_refused_total", "Posts that this node has refused, by status code.", "code"),
-		repeats:   counter("forebay_posts_repeated_total", "POSTs that were answered with 200 because their key was known."),
-		forwarded: counter("forebay_posts_forwarded_total", "Attempts to pass a POST to another node."),
-		limited:   counter("forebay_posts_limited_total", "POSTs that this node, as a leader, has refused at a limit.", "limit"),
-		records:   counter("forebay_posted_records_total", "Records that this node has stored as a lane's leader.", "lane"),
-		bytes:     counter("forebay_posted_bytes_total", "The bytes of their keys and values.", "lane"),
+		requests:      counter("forebay_posts_total", "Requests that this node has answered, by status code.", "code"),
+		refused:       counter("forebay_posts_refused_total", "Posts that this node has refused, by status code.", "code"),
+		headerChanges: counter("forebay_post_header_changes_total", "POSTs of CSV as text whose header row differed from the topic's last."),
+		repeats:       counter("forebay_posts_repeated_total", "POSTs that were answered with 200 because their key was known."),
+		forwarded:     counter("forebay_posts_forwarded_total", "Attempts to pass a POST to another node."),
+		limited:       counter("forebay_posts_limited_total", "POSTs that this node, as a leader, has refused at a limit.", "limit"),
+		records:       counter("forebay_posted_records_total", "Records that this node has stored as a lane's leader.", "lane"),
+		bytes:         counter("forebay_posted_bytes_total", "The bytes of their keys and values.", "lane"),
 		seconds: metrics.Share(s, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "forebay_post_duration_seconds", Help: "The time from a POST's header to its answer 200.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
