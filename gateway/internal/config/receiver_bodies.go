@@ -23,6 +23,7 @@ func (h *HTTPReceiver) validateBodies(report Report) {
 	if h.Format != "" {
 		setting.OneOf(report, "format", h.Format, "lines", "json", "csv", "tsv", "raw")
 	}
+	h.CSV.validate(report)
 	for i, name := range h.KeepHeaders {
 		switch {
 		case !keptHeaderName.MatchString(name):

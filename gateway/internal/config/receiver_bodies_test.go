@@ -9,6 +9,9 @@ func TestHTTPReceiverBodiesProblems(t *testing.T) {
 	for keys, words := range map[string]string{
 		`bodies = "strict"`:                     "simple, declared",
 		`format = "xml"`:                        "lines, json, csv, tsv, raw",
+		`csv.rows = "json"`:                     "text, objects",
+		`csv.separator = "ab"`:                  "is no separator",
+		`csv.keepSpaces = true`:                 `add rows = "objects"`,
 		`keepHeaders = ["X-*"]`:                 "item 1 is no name",
 		`keepHeaders = ["X-Id", "x-id"]`:        "twice",
 		`keepHeaders = ["authorization"]`:       "credential",

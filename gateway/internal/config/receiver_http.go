@@ -29,6 +29,8 @@ type HTTPReceiver struct {
 	Bodies string `toml:"bodies" since:"0.4"`
 	// Format cuts the bodies whose Content-Type does not say how.
 	Format string `toml:"format" since:"0.4"`
+	// CSV says how the rows of CSV and TSV are stored.
+	CSV PostedCSV `toml:"csv" since:"0.5"`
 	// KeepHeaders names the headers of a request that its records get.
 	KeepHeaders []string `toml:"keepHeaders" since:"0.4"`
 	// MaxConnections bounds the connections to this node's listener.
@@ -44,6 +46,7 @@ type HTTPReceiver struct {
 func defaultHTTPReceiver() HTTPReceiver {
 	return HTTPReceiver{
 		Bodies:       BodiesSimple,
+		CSV:          PostedCSV{Rows: RowsText},
 		MaxBodyBytes: 8 << 20, BodyTimeout: Duration(30 * time.Second), MaxConnections: 2048,
 		KeyWindow: Duration(5 * time.Minute), MaxKeys: 500_000,
 		Order: OrderNone,

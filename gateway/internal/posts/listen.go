@@ -110,6 +110,7 @@ func (s *Service) settings(from config.Source) httpin.Settings {
 	set := httpin.Settings{
 		Topics: from.PostedTopics(), MaxBodyBytes: int64(from.HTTP.MaxBodyBytes), BodyTimeout: time.Duration(from.HTTP.BodyTimeout),
 		Declared: from.HTTP.Bodies == config.BodiesDeclared, Format: from.HTTP.Format, KeepHeaders: from.HTTP.KeepHeaders,
+		CSVObjects: csvObjectsOf(from.HTTP.CSV),
 	}
 	for _, token := range from.HTTP.Tokens {
 		set.Tokens = append(set.Tokens, string(token))
@@ -118,6 +119,17 @@ func (s *Service) settings(from config.Source) httpin.Settings {
 		set.Signature = signatureOf(from.HTTP.Signature)
 	}
 	return set
+}
+
+func csvObjectsOf(table config.PostedCSV) *httpin.CSVObjects {
+	if table.Rows != config.RowsObjects {
+		return nil
+	}
+	objects := &httpin.CSVObjects{AssumeHeader: table.AssumeHeader, KeepSpaces: table.KeepSpaces, KeepEmptyStrings: table.KeepEmptyStrings}
+	if table.Separator != "" {
+		objects.Separator = table.Separator[0]
+	}
+	return objects
 }
 
 func signatureOf(table *config.Signature) *httpin.Signature {

@@ -110,6 +110,7 @@ var rules = []rule{
 	{pattern: "receiver.http.bodyTimeout", effect: atOnce},
 	{pattern: "receiver.http.bodies", effect: atOnce},
 	{pattern: "receiver.http.format", effect: atOnce},
+	{pattern: "receiver.http.csv.*", effect: atOnce},
 	{pattern: "receiver.http.keepHeaders", effect: atOnce},
 	{pattern: "receiver.http.keyWindow", effect: atOnce},
 	{pattern: "receiver.http.maxKeys", effect: atOnce},
