@@ -139,12 +139,12 @@ WITH_SERVERS = ./sinks/postgres ./sinks/mysql ./sinks/kafka ./sinks/s3 ./sinks/f
 sinks:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(WITH_SERVERS)
 
-STORES = ./sinks/internal/hdfs ./sinks/internal/gcs ./sinks/internal/azure
+STORES = ./sinks/internal/kind/hdfs ./sinks/internal/kind/gcs ./sinks/internal/kind/azure
 lake:
-	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(STORES) ./sinks/internal/iceberg/...
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(STORES) ./sinks/internal/kind/iceberg/...
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestLake' ./gateway/internal/e2e
 
-BULK = ./sinks/internal/webhook ./sinks/internal/opensearch ./sinks/internal/clickhouse
+BULK = ./sinks/internal/kind/webhook ./sinks/internal/kind/opensearch ./sinks/internal/kind/clickhouse
 bulk:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(BULK)
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestBulk' ./gateway/internal/e2e

@@ -1,0 +1,132 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+)
+
+// maxPlans bounds how often one attempt changes the columns. Other lanes may get in between.
+const maxPlans = 10
+
+// maxStranded bounds the copies of a batch that are left while the catalog fails every commit.
+const maxStranded = 2
+
+// errFound ends an attempt whose batch is in the table.
+var errFound = errors.New("the table has the batch")
+
+// Deliver writes a batch's data files and commits them, unless the table has the batch.
+func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
+	if s.lane == nil {
+		return sinks.ErrNotOpen
+	}
+	if err := s.lane.id.CheckBatch(&b); err != nil {
+		return err
+	}
+	a := &attempt{Sink: s, batch: &b}
+	err := a.run(ctx, settle)
+	if errors.Is(err, errFound) {
+		err = a.reportFound(ctx)
+	}
+	if err != nil {
+		return reopenIfDropped(err)
+	}
+	s.lane.held, s.lane.stranded = max(s.lane.held, b.ID.Seq+1), 0
+	return nil
+}
+
+// attempt is one call of Deliver.
+type attempt struct {
+	*Sink
+	batch *record.Batch
+	// seen is the lane's mark at the last check.
+	seen mark
+}
+
+func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
+	v, err := a.table.load(ctx)
+	for plans := 0; err == nil; plans++ {
+		if err = a.append(ctx, v, settle); !errors.Is(err, datafile.ErrOutgrown) || plans == maxPlans {
+			break
+		}
+		v, err = a.grow(ctx, v, a.batch)
+	}
+	return err
+}
+
+// check returns nil if the table may get the batch.
+func (a *attempt) check(v *view) error {
+	if err := a.lane.verify(v); err != nil {
+		return a.table.about(err)
+	}
+	if a.seen = v.marks[a.batch.ID.Lane]; a.seen.Next > a.batch.ID.Seq {
+		return errFound
+	}
+	return nil
+}
+
+// append writes, settles and commits. ErrOutgrown comes only before settle.
+func (a *attempt) append(ctx context.Context, v *view, settle sinks.Settle) error {
+	if err := a.check(v); err != nil {
+		return err
+	}
+	if err := a.probe(ctx, v); err != nil {
+		return err
+	}
+	b, d := a.batch, a.table.newDraft(v)
+	defer d.close(ctx)
+	data, refusals, err := a.rows.Write(ctx, v.shape(), b, d.creator(ctx, b.ID))
+	if err != nil {
+		return fmt.Errorf("writing batch %v to the table %s: %w", b.ID, a.table.name, err)
+	}
+	if err := settle(ctx, refusals); err != nil {
+		return err
+	}
+	if d.data = data; len(data) > 0 { // other lanes have probably committed meanwhile
+		if v, err = a.table.load(ctx); err != nil {
+			return err
+		}
+	}
+	next := mark{Term: b.Term, Next: b.ID.Seq + 1, Cursor: a.lane.id.Next.Seq, Positions: b.StoredPositions()}
+	if b.LastRefusal != nil {
+		next.LastRefusal = b.LastRefusal()
+	}
+	err = a.table.commit(ctx, v, d, func(v *view) (change, error) {
+		err := a.check(v)
+		if err == nil && len(data) > 0 && !v.takesFilesOf(d.base) {
+			err = a.table.about(errReshaped)
+		}
+		next.Sequence = a.seen.Sequence
+		return change{owner: v.owner, lane: b.ID.Lane, mark: next}, err
+	})
+	if err != nil && len(data) > 0 && len(d.offered) > 0 {
+		if a.lane.stranded++; a.lane.stranded == 1 {
+			a.lane.strandedAt = a.seen.Sequence
+		}
+	}
+	return err
+}
+
+// probe commits a snapshot without rows if earlier attempts have left their files. So a catalog
+// that fails for hours does not fill the storage. At most one probe lands for a batch.
+func (a *attempt) probe(ctx context.Context, v *view) error {
+	if a.lane.stranded < maxStranded || a.seen.Sequence != a.lane.strandedAt {
+		return nil
+	}
+	return a.table.fence(ctx, v, func(v *view) (change, error) {
+		err := a.check(v)
+		return change{owner: v.owner, lane: a.batch.ID.Lane, mark: a.seen}, err
+	})
+}
+
+// reportFound tells the log which refusals the stored batch leaves out, if the mark knows that.
+func (a *attempt) reportFound(ctx context.Context) error {
+	if b, m := a.batch, a.seen; b.Found != nil && m.Next == b.ID.Seq+1 && m.Cursor < m.Next {
+		return b.Found(ctx, m.LastRefusal)
+	}
+	return nil
+}

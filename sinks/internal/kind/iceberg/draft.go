@@ -1,0 +1,160 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/record"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/warehouse"
+)
+
+// undoTimeout bounds the removal of one unused file, and that of all once the attempt's context
+// has ended. What stays is an orphan.
+const undoTimeout = 2 * time.Second
+
+// draft holds the files of one attempt, and knows which of them no snapshot can have.
+type draft struct {
+	table *table
+	// token makes the names of the files unique.
+	token string
+	// fences asks for a snapshot even without data.
+	fences bool
+	// data was written for the schema and spec of base.
+	data []iceberg.DataFile
+	base *view
+
+	// A try after a conflict uses these again.
+	snapshotID int64
+	added      iceberg.ManifestFile
+	merged     *merger
+	// list is the location of the newest manifest list. numbered counts the metadata files.
+	list     string
+	numbered int
+
+	// open has the data files that are not closed yet.
+	open map[*dataStream]bool
+	// unused has the locations that close deletes. offered has those that the last commit took
+	// out.
+	unused, offered map[string]bool
+}
+
+func (t *table) newDraft(base *view) *draft {
+	return &draft{table: t, base: base, token: strings.ToLower(rand.Text()), open: map[*dataStream]bool{}, unused: map[string]bool{}}
+}
+
+// folder returns the table's folder for "data" or for "metadata", with a slash at its end.
+func (v *view) folder(of string) string {
+	usual := strings.TrimRight(v.Location, "/") + "/" + of
+	return strings.TrimRight(cmp.Or(v.Properties["write."+of+".path"], usual), "/") + "/"
+}
+
+// creator returns the function that makes the data files of a batch.
+func (d *draft) creator(ctx context.Context, id record.BatchID) datafile.Create {
+	return func(folder string, number int) (io.WriteCloser, string, error) {
+		name := fmt.Sprintf("batch-%d-%020d-%s-%05d.parquet", id.Lane, id.Seq, d.token, number)
+		location := d.base.folder("data") + path.Join(folder, name)
+		stream, err := d.table.files.Create(ctx, location)
+		f := &dataStream{draft: d, file: stream, private: folder != ""}
+		if err != nil {
+			return nil, "", f.discreet(err)
+		}
+		d.open[f], d.unused[location] = true, true
+		return f, location, nil
+	}
+}
+
+// put writes a manifest or a manifest list.
+func (d *draft) put(ctx context.Context, prefix string, content []byte) (location string, err error) {
+	d.numbered++
+	location = fmt.Sprintf("%s%s%s-%d.avro", d.base.folder("metadata"), prefix, d.token, d.numbered)
+	d.unused[location] = true
+	if err := d.table.files.Put(ctx, location, content); err != nil {
+		return "", fmt.Errorf("writing into %s: %w", d.base.folder("metadata"), err)
+	}
+	return location, nil
+}
+
+// offer protects the files of the newest snapshot, before its commit is sent.
+func (d *draft) offer() {
+	locations := []string{d.list}
+	if d.added != nil {
+		locations = append(locations, d.added.FilePath())
+	}
+	if d.merged != nil {
+		locations = append(locations, d.merged.into.FilePath())
+	}
+	for _, f := range d.data {
+		locations = append(locations, f.FilePath())
+	}
+	d.offered = map[string]bool{}
+	for _, location := range locations {
+		if d.unused[location] {
+			d.offered[location] = true
+			delete(d.unused, location)
+		}
+	}
+}
+
+// rejected takes the last offer back. The caller has seen that the commit was not applied.
+func (d *draft) rejected() {
+	maps.Copy(d.unused, d.offered)
+	d.offered = nil
+}
+
+// close deletes the files that no snapshot can have, even if ctx has ended.
+func (d *draft) close(ctx context.Context) {
+	start := time.Now()
+	var aborts sync.WaitGroup
+	for f := range d.open {
+		aborts.Go(f.file.Abort)
+	}
+	aborts.Wait()
+	for location := range d.unused {
+		one, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+		err := d.table.files.Delete(one, location)
+		cancel()
+		if err != nil || ctx.Err() != nil && time.Since(start) >= undoTimeout {
+			return // no reader sees the rest
+		}
+	}
+}
+
+// dataStream marks a file's errors as private if they may name a partition, which quotes records.
+type dataStream struct {
+	draft   *draft
+	file    warehouse.File
+	private bool
+}
+
+func (f *dataStream) Write(p []byte) (int, error) {
+	n, err := f.file.Write(p)
+	return n, f.discreet(err)
+}
+
+func (f *dataStream) Close() error {
+	delete(f.draft.open, f)
+	return f.discreet(f.file.Close())
+}
+
+func (f *dataStream) discreet(err error) error {
+	if err == nil || !f.private {
+		return err
+	}
+	return &privateError{err}
+}
+
+type privateError struct{ err error }
+
+func (e *privateError) Error() string { return record.Private(e.err.Error()) }
+func (e *privateError) Unwrap() error { return e.err }

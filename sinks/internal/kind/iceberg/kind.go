@@ -1,0 +1,148 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/warehouse"
+)
+
+// Kind describes the Iceberg sink.
+func Kind() sinks.Kind {
+	return sinks.Kind{
+		Name:            "iceberg",
+		Guarantee:       sinks.ExactlyOnce,
+		TakesRuns:       true,
+		TypedRows:       true,
+		WantsLargeFiles: true,
+		GatherTime:      time.Minute,
+		Defaults:        func() sinks.Settings { return defaults() },
+		Example:         example,
+	}
+}
+
+const example = `[sinks.events]
+gather = { time = "1m", bytes = "256MiB" }  # each lane commits at the first of these
+
+[sinks.events.mapping]
+fields  = "json"   # a column for each field of a record
+rest    = "_rest"  # keeps the values that fit no column
+columns = [{ name = "kafka_time", value = "timestamp", type = "timestamp" }]
+
+[sinks.events.iceberg]
+catalog     = "http://localhost:8181"
+table       = "db.events"
+partitionBy = ["days(kafka_time)"]  # or a field: "days(at)", "bucket(16, user)", "country"
+addColumns  = true                  # for fields that come later
+# warehouse = "lake"                # if the catalog has several
+# The catalog's login is token, oauth or sigv4. The storage takes the catalog's credentials.
+`
+
+// These names let Settings embed all three.
+type (
+	// CatalogKeys say where the catalog is, and how to log in.
+	CatalogKeys = catalog.Access
+	// StorageKeys say how to reach the table's files.
+	StorageKeys = warehouse.Access
+	// RowKeys say how rows are written.
+	RowKeys = datafile.Settings
+)
+
+// Settings is the table [sinks.NAME.iceberg]. docs/sinks/iceberg.md explains the keys.
+type Settings struct {
+	CatalogKeys
+
+	Table         string            `toml:"table" since:"0.4"`
+	Create        bool              `toml:"create" since:"0.4"`
+	Location      string            `toml:"location,omitempty" since:"0.4"`
+	Properties    map[string]string `toml:"properties,omitempty" since:"0.4"`
+	WarnSnapshots int               `toml:"warnSnapshots" since:"0.4"`
+
+	RowKeys
+	StorageKeys
+}
+
+var _ sinks.ColumnSettings = (*Settings)(nil)
+
+// The default of warnSnapshots lets three lanes keep one day of snapshots, with a daily expiry.
+func defaults() *Settings { return &Settings{Create: true, WarnSnapshots: 10_000} }
+
+// Validate implements [sinks.Settings].
+func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
+	s.ValidateAccess(report)
+	s.ValidateStores(report)
+	s.RowKeys.Validate(setup, report)
+	setting.Required(report, "table", s.Table, `"db.events"`)
+	if _, err := catalog.ParseName(s.Table); err != nil && s.Table != "" {
+		report("table", "%v", err)
+	} else if strings.ContainsAny(s.Table, "{}") {
+		report("table", "names one table, and takes no {topic}: give each table a sink with its own topics")
+	}
+	if _, local := warehouse.LocalPath(s.Location); s.Location != "" && !local && !strings.Contains(s.Location, "://") {
+		report("location", `wants the table's whole location, such as "s3://lake/db/events"`)
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.Properties)) {
+		if strings.HasPrefix(key, ownPrefix) || key == "format-version" && s.Properties[key] != "2" {
+			report("properties", "the sink sets %q itself: remove it", key)
+		}
+	}
+	setting.Within(report, "warnSnapshots", s.WarnSnapshots, 1, 100_000, "1", "100000")
+}
+
+func (s *Settings) destination() string {
+	if s.Catalog == "" || s.Table == "" {
+		return ""
+	}
+	_, place, _ := strings.Cut(s.URL(), "://")
+	if s.Warehouse != "" {
+		place += "/" + s.Warehouse
+	}
+	return "iceberg:" + place + "/" + s.Table
+}
+
+// Place implements [sinks.Settings].
+func (s *Settings) Place() sinks.Place { return sinks.Place{Key: "table", Shared: true} }
+
+// WithColumnsOf implements [sinks.ColumnSettings].
+func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
+	next := *s
+	next.TakeColumnsOf(&other.(*Settings).RowKeys)
+	return &next
+}
+
+// Check implements [sinks.Settings].
+func (s *Settings) Check(ctx context.Context, env sinks.Env) (destination string, err error) {
+	_, err = datafile.New(&s.RowKeys, env)
+	return s.destination(), errors.Join(err, s.CheckLogin(), s.CheckStores(ctx, env))
+}
+
+// New implements [sinks.Settings].
+func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
+	env.Logger = cmp.Or(env.Logger, slog.New(slog.DiscardHandler))
+	name, err := catalog.ParseName(s.Table)
+	if err != nil {
+		return nil, &sinks.SettingError{Key: "table", Err: err}
+	}
+	rows, err := datafile.New(&s.RowKeys, env)
+	if err != nil {
+		return nil, err
+	}
+	rest, err := catalog.New(&s.CatalogKeys, env, name)
+	if err != nil {
+		return nil, err
+	}
+	return &Sink{settings: s, rows: rows, origin: originOf(env.Mapper), table: &table{
+		name: s.Table, catalog: rest, files: warehouse.New(&s.StorageKeys, env, rest.Vended),
+		logger: env.Logger, warnSnapshots: s.WarnSnapshots,
+	}}, nil
+}

@@ -1,0 +1,260 @@
+package iceberg
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"strconv"
+	"strings"
+
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+)
+
+// The sink's own keys. DESIGN.md shows their values.
+const (
+	ownPrefix = "forebay."
+	// These are properties of the table.
+	ownerKey   = ownPrefix + "owner"
+	lanePrefix = ownPrefix + "lane."
+	// These are in the summary of a snapshot.
+	marksKey     = ownPrefix + "marks"
+	positionsKey = ownPrefix + "positions"
+)
+
+// marksFormat is the version of all those values.
+const marksFormat = 1
+
+// maxSummaryPositions bounds the positions in a summary, in bytes. Every reader of the table loads
+// all summaries.
+const maxSummaryPositions = 2048
+
+// owner says whose table it is.
+type owner struct {
+	Format     int    `json:"format"`
+	Gateway    string `json:"gateway"`
+	LogID      string `json:"logId"`
+	Sink       string `json:"sink"`
+	Generation uint64 `json:"generation,omitempty"`
+	// Since is the sequence number of the owner's first snapshot. Older marks are another's.
+	Since int64 `json:"since"`
+}
+
+func (o owner) claim() sinks.Claim {
+	return sinks.Claim{Gateway: o.Gateway, LogID: o.LogID, Sink: o.Sink, Generation: o.Generation}
+}
+
+// mark says what the table has of one lane.
+type mark struct {
+	Term uint64 `json:"term"`
+	// Next is the first batch that the table lacks. It is 0 if nobody can tell.
+	Next uint64 `json:"next"`
+	// Cursor is where the log's cursor was at the commit.
+	Cursor uint64 `json:"cursor"`
+	// LastRefusal belongs to batch Next-1, if Cursor is below Next.
+	LastRefusal uint64 `json:"lastRefusal,omitempty"`
+	// Sequence is the sequence number of the lane's newest snapshot.
+	Sequence  int64  `json:"sequence"`
+	Positions string `json:"positions,omitempty"`
+}
+
+// marks holds the mark of each lane that was ever opened.
+type marks map[uint32]mark
+
+// view is a table at one moment, with the marks that count. Nobody changes one.
+type view struct {
+	*catalog.Metadata
+	// owner is zero if the table has none. It then has no marks either.
+	owner owner
+	marks marks
+	// undone has the lanes whose property does not describe the main branch, as after a rollback.
+	undone map[uint32]bool
+}
+
+func (v *view) owned() bool { return v.owner != owner{} }
+
+// readView finds the marks that describe the rows of the main branch.
+func readView(m *catalog.Metadata) (*view, error) {
+	v := &view{Metadata: m, marks: marks{}, undone: map[uint32]bool{}}
+	if err := v.readProperties(); err != nil || !v.owned() {
+		return v, err
+	}
+	var oldest *catalog.Snapshot
+	picked := map[string]bool{}
+	for s := m.Main(); s != nil; s = m.Parent(s) {
+		if v.isMarked(s) {
+			if err := v.followSummary(s); err != nil {
+				return v, err
+			}
+			return v, v.forgetPicked(picked)
+		}
+		if source := s.Summary["source-snapshot-id"]; source != "" {
+			picked[source] = true
+		}
+		if oldest = s; s.SequenceNumber < v.owner.Since {
+			break
+		}
+	}
+	for lane, stored := range v.marks {
+		if stored.Sequence >= expiredBelow(oldest) {
+			v.forget(lane)
+		}
+	}
+	return v, nil
+}
+
+// forget notes that nobody can tell which batches of a lane the table has.
+func (v *view) forget(lane uint32) {
+	m := v.marks[lane]
+	v.marks[lane], v.undone[lane] = mark{Term: m.Term, Sequence: m.Sequence}, true
+}
+
+// forgetPicked takes the ids of cherry-picked snapshots. Their rows have come back without marks.
+func (v *view) forgetPicked(ids map[string]bool) error {
+	for i := 0; len(ids) > 0 && i < len(v.Snapshots); i++ {
+		s := &v.Snapshots[i]
+		if !ids[strconv.FormatInt(s.ID, 10)] || !v.isMarked(s) {
+			continue
+		}
+		var then marks
+		if err := decode(s.Summary, marksKey, &then); err != nil {
+			return err
+		}
+		for lane, m := range then {
+			if m.Sequence == s.SequenceNumber {
+				v.forget(lane)
+			}
+		}
+	}
+	return nil
+}
+
+// expiredBelow takes the oldest known ancestor of main, or nil. Snapshots below the returned
+// sequence number may be ancestors that have expired.
+func expiredBelow(oldest *catalog.Snapshot) int64 {
+	// A compaction had a parent, even if the catalog no longer names it.
+	if oldest == nil || oldest.ParentID == nil && oldest.Summary["operation"] != "replace" {
+		return math.MinInt64
+	}
+	return oldest.SequenceNumber
+}
+
+func (v *view) isMarked(s *catalog.Snapshot) bool {
+	return s != nil && s.SequenceNumber >= v.owner.Since && s.Summary[marksKey] != ""
+}
+
+func (v *view) readProperties() error {
+	if v.Properties[ownerKey] == "" {
+		return nil
+	}
+	if err := decode(v.Properties, ownerKey, &v.owner); err != nil {
+		return err
+	}
+	if v.owner.Format != marksFormat {
+		return sinks.Permanent(fmt.Errorf("its property %s has format %d, which this version does not know: use the version that wrote it", ownerKey, v.owner.Format))
+	}
+	for key := range v.Properties {
+		number, ours := strings.CutPrefix(key, lanePrefix)
+		lane, err := strconv.ParseUint(number, 10, 32)
+		if !ours || err != nil {
+			continue
+		}
+		var stored mark
+		if err := decode(v.Properties, key, &stored); err != nil {
+			return err
+		}
+		if stored.Sequence >= v.owner.Since {
+			v.marks[uint32(lane)] = stored
+		}
+	}
+	return nil
+}
+
+// followSummary corrects the properties by main's nearest marked ancestor. A property that names
+// the same snapshot of its lane is ahead only by batches without rows. Terms never go back.
+func (v *view) followSummary(s *catalog.Snapshot) error {
+	var summarized marks
+	if err := decode(s.Summary, marksKey, &summarized); err != nil {
+		return err
+	}
+	lanes := maps.Clone(v.marks)
+	maps.Copy(lanes, summarized)
+	for lane := range lanes {
+		stored := v.marks[lane]
+		was, known := summarized[lane]
+		switch {
+		case !known:
+			was.Sequence = stored.Sequence
+		case stored.Sequence == was.Sequence && stored.Next >= was.Next:
+			continue
+		case was.Next > stored.Next: // rolled forward: the log's next run may have other bounds
+			was.Cursor = was.Next
+		}
+		was.Term, was.Positions = max(was.Term, stored.Term), v.positionsOf(lane, was)
+		v.marks[lane], v.undone[lane] = was, true
+	}
+	return nil
+}
+
+// positionsOf returns the positions that a snapshot has stored with exactly this mark, or "".
+func (v *view) positionsOf(lane uint32, m mark) string {
+	for _, s := range v.Snapshots {
+		var then marks
+		if s.SequenceNumber == m.Sequence && decode(s.Summary, marksKey, &then) == nil && then[lane].Next == m.Next {
+			return s.Summary[positionsKey]
+		}
+	}
+	return ""
+}
+
+// change is what one commit makes of the owner and of a lane's mark.
+type change struct {
+	owner owner
+	lane  uint32
+	mark  mark
+}
+
+// properties returns the properties that a change sets. With a snapshot it also corrects those of
+// other lanes, which would count again once the snapshots have expired.
+func (v *view) properties(c change, withSnapshot bool) map[string]string {
+	all := map[string]string{}
+	if c.owner != v.owner {
+		all[ownerKey] = encode(c.owner)
+	}
+	if withSnapshot {
+		for lane := range v.undone {
+			all[laneKey(lane)] = encode(v.marks[lane])
+		}
+	}
+	all[laneKey(c.lane)] = encode(c.mark)
+	return all
+}
+
+// addMarks puts the marks of all lanes into the summary of a change's snapshot.
+func (v *view) addMarks(summary map[string]string, c change) {
+	all := maps.Clone(v.marks)
+	all[c.lane] = c.mark
+	for lane, m := range all {
+		m.Positions = ""
+		all[lane] = m
+	}
+	summary[marksKey] = encode(all)
+	if text := c.mark.Positions; text != "" && len(text) <= maxSummaryPositions {
+		summary[positionsKey] = text
+	}
+}
+
+func laneKey(lane uint32) string { return fmt.Sprint(lanePrefix, lane) }
+
+func encode[T owner | mark | marks](value T) string {
+	text, _ := json.Marshal(value) // cannot fail for these types
+	return string(text)
+}
+
+func decode[T owner | mark | marks](values map[string]string, key string, into *T) error {
+	if err := json.Unmarshal([]byte(values[key]), into); err != nil {
+		return sinks.Permanent(fmt.Errorf("its %s is not readable (%w): restore it, or %s", key, err, sinks.Elsewhere("table")))
+	}
+	return nil
+}

@@ -1,0 +1,162 @@
+// Package iceberg is the sink that appends to an Apache Iceberg table, exactly once.
+//
+// Each lane commits for itself. One commit adds a batch's data files and moves the lane's mark. It
+// requires that the table's main branch is where the lane last saw it. Other programs may write,
+// compact and expire meanwhile. DESIGN.md has the stored values, and argues each crash.
+//
+// Package datafile writes the rows, catalog talks to the catalog, and warehouse to the storage.
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+)
+
+// Sink delivers one lane into a table. Package sinks has the rules for calling it.
+type Sink struct {
+	settings *Settings
+	table    *table
+	rows     *datafile.Writer
+	origin   origin
+	// lane is nil unless the sink is open.
+	lane *lane
+}
+
+var (
+	_ sinks.Advancer     = (*Sink)(nil)
+	_ sinks.Watcher      = (*Sink)(nil)
+	_ sinks.Notifier     = (*Sink)(nil)
+	_ sinks.Adoptable    = (*Sink)(nil)
+	_ sinks.Forgetter    = (*Sink)(nil)
+	_ sinks.RepeatFinder = (*Sink)(nil)
+	_ sinks.Previewer    = (*Sink)(nil)
+	_ sinks.Warner       = (*Sink)(nil)
+)
+
+// Destination implements [sinks.Sink].
+func (s *Sink) Destination() string { return s.settings.destination() }
+
+// Preview implements [sinks.Previewer].
+func (s *Sink) Preview(context.Context) (sinks.Preview, error) { return s.rows.Preview(), nil }
+
+// Warnings implements [sinks.Warner].
+func (s *Sink) Warnings() []string { return s.rows.Warnings() }
+
+// Notices implements [sinks.Notifier].
+func (s *Sink) Notices() []string {
+	if !s.table.crowded.Load() {
+		return s.rows.Notices()
+	}
+	return append(s.rows.Notices(), fmt.Sprintf("the table %s has more than %d snapshots, which slows every commit and query: "+
+		"expire old ones regularly, in Spark with expire_snapshots. A longer gather.time makes fewer", s.table.name, s.table.warnSnapshots))
+}
+
+// Open makes the table if need be, and claims it. Its snapshot shuts out every earlier commit of
+// the lane that is still on its way.
+func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
+	if s.lane != nil {
+		return errors.New("the sink is open already")
+	}
+	id.Next = record.BatchID{Lane: id.Lane, Seq: max(id.Next.Seq, 1)}
+	l := &lane{id: id}
+	v, err := s.table.load(ctx)
+	if errors.Is(err, catalog.ErrNoTable) {
+		v, err = s.create(ctx, l, err)
+	}
+	if err != nil {
+		return err
+	}
+	l.uuid = v.UUID
+	admit := func(v *view) (change, error) {
+		c, err := l.admit(v)
+		l.held = c.mark.Next
+		return c, s.table.about(err)
+	}
+	if _, err := admit(v); err != nil { // another's table keeps its columns
+		return err
+	}
+	if v, err = s.grow(ctx, v, nil); err != nil {
+		return err
+	}
+	if err := s.table.fence(ctx, v, admit); err != nil {
+		return err
+	}
+	s.lane = l
+	return nil
+}
+
+// create makes the table if that hides no loss. missing is the catalog's error.
+func (s *Sink) create(ctx context.Context, l *lane, missing error) (*view, error) {
+	if err := l.mayClaim("the catalog has no such table"); err != nil {
+		return nil, s.table.about(err)
+	}
+	if !s.settings.Create {
+		return nil, fmt.Errorf("%w. Create it, or set create = true", missing)
+	}
+	want, err := s.rows.Plan(ctx, nil, nil)
+	if err != nil {
+		return nil, s.table.about(err)
+	}
+	return s.table.create(ctx, want, s.settings)
+}
+
+// grow tries once to give the table the columns of the settings, and of b unless that is nil.
+func (s *Sink) grow(ctx context.Context, v *view, b *record.Batch) (*view, error) {
+	want, err := s.rows.Plan(ctx, v.shape(), b)
+	if err != nil || want == nil {
+		return v, s.table.about(err)
+	}
+	return s.table.reshape(ctx, v, want)
+}
+
+// Advanced notes the cursor for the next commit.
+func (s *Sink) Advanced(_ context.Context, next, _ record.BatchID) error {
+	if s.lane == nil {
+		return sinks.ErrNotOpen
+	}
+	s.lane.id.Next = next
+	return nil
+}
+
+// An idle lane leaves out one check for each snapshotsPerSkip that the catalog sends, about 1 MB.
+const (
+	snapshotsPerSkip = 1000
+	maxSkips         = 5
+)
+
+// Watch notices a table that was rolled back, dropped or replaced.
+func (s *Sink) Watch(ctx context.Context) error {
+	if s.lane == nil {
+		return sinks.ErrNotOpen
+	}
+	if s.lane.skips > 0 {
+		s.lane.skips--
+		return nil
+	}
+	v, err := s.table.load(ctx)
+	if err != nil {
+		return reopenIfDropped(err)
+	}
+	s.lane.skips = min(s.table.heads.Load()/snapshotsPerSkip, maxSkips)
+	return s.table.about(s.lane.verify(v))
+}
+
+func reopenIfDropped(err error) error {
+	if errors.Is(err, catalog.ErrNoTable) {
+		return sinks.Reopen(err)
+	}
+	return err
+}
+
+// Close implements [sinks.Sink].
+func (s *Sink) Close() error {
+	s.lane = nil
+	s.table.close()
+	return nil
+}

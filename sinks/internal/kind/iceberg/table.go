@@ -1,0 +1,139 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/warehouse"
+)
+
+// tableFormat is the version of Iceberg's specification that the sink writes.
+const tableFormat = 2
+
+// recountEvery is how often a lane that commits nothing counts the snapshots of a crowded table.
+const recountEvery = 5 * time.Minute
+
+// client is a [catalog.Client].
+type client interface {
+	LoadTable(ctx context.Context) (*catalog.Metadata, error)
+	LoadHeads(ctx context.Context) (*catalog.Metadata, error)
+	CreateTable(ctx context.Context, table catalog.NewTable) (*catalog.Metadata, error)
+	Commit(ctx context.Context, requirements []catalog.Requirement, updates []catalog.Update) (*catalog.Metadata, error)
+	Close()
+}
+
+// storage is a [warehouse.Files].
+type storage interface {
+	Create(ctx context.Context, location string) (warehouse.File, error)
+	Put(ctx context.Context, location string, content []byte) error
+	Get(ctx context.Context, location string) ([]byte, error)
+	Delete(ctx context.Context, location string) error
+	Close()
+}
+
+// table reads and changes the table. It knows nothing of batches.
+type table struct {
+	name    string
+	catalog client
+	files   storage
+	logger  *slog.Logger
+
+	// crowded is true if the table had more than warnSnapshots snapshots when they were counted.
+	crowded       atomic.Bool
+	counted       atomic.Pointer[time.Time]
+	warnSnapshots int
+	// heads counts the snapshots in the last answer to LoadHeads. Some catalogs send them all.
+	heads atomic.Int64
+	// last is the newest view that was read from all snapshots, or nil.
+	last atomic.Pointer[view]
+	// doubt is true if a commit of ours may still be applied. The next snapshot rules that out.
+	doubt bool
+}
+
+// load returns the table as it is now. It fetches the older snapshots only if they matter.
+func (t *table) load(ctx context.Context) (*view, error) {
+	m, err := t.catalog.LoadHeads(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t.heads.Store(int64(len(m.Snapshots)))
+	if last := t.last.Load(); last != nil && unchanged(last.Metadata, m) {
+		return last, nil
+	}
+	recount := t.crowded.Load() && time.Since(*t.counted.Load()) >= recountEvery
+	v, err := t.read(m)
+	if err != nil || !v.owned() || v.isMarked(v.Main()) && len(v.undone) == 0 && !recount {
+		return v, err
+	}
+	if m, err = t.catalog.LoadTable(ctx); err != nil {
+		return nil, err
+	}
+	return t.readWhole(m)
+}
+
+func unchanged(a, b *catalog.Metadata) bool {
+	return a.UUID == b.UUID && a.LastUpdatedMS == b.LastUpdatedMS && a.LastSequenceNumber == b.LastSequenceNumber &&
+		a.FormatVersion == b.FormatVersion && a.CurrentSchemaID == b.CurrentSchemaID && a.DefaultSpecID == b.DefaultSpecID &&
+		len(a.Refs) > 0 && maps.Equal(a.Refs, b.Refs) && maps.Equal(a.Properties, b.Properties)
+}
+
+// readWhole is read for metadata with all snapshots.
+func (t *table) readWhole(m *catalog.Metadata) (*view, error) {
+	t.counted.Store(new(time.Now()))
+	t.crowded.Store(len(m.Snapshots) > t.warnSnapshots)
+	v, err := t.read(m)
+	t.last.Store(v)
+	return v, err
+}
+
+// read makes a view. Of the snapshots, which can take megabytes, it keeps only main's.
+func (t *table) read(m *catalog.Metadata) (*view, error) {
+	if m.FormatVersion != tableFormat {
+		advice := "use a table that was created with 'format-version' = '2'"
+		if m.FormatVersion < tableFormat {
+			advice = fmt.Sprintf("upgrade it, in Spark with ALTER TABLE %s SET TBLPROPERTIES ('format-version' = '2')", t.name)
+		}
+		return nil, sinks.Permanent(fmt.Errorf("the table %s has format %d, and the sink writes only format 2: %s", t.name, m.FormatVersion, advice))
+	}
+	v, err := readView(m)
+	if err != nil {
+		return nil, t.about(err)
+	}
+	if main := m.Main(); main != nil {
+		m.Snapshots = []catalog.Snapshot{*main}
+	}
+	return v, nil
+}
+
+// loadOwned is load with ErrAbsent for a table that is missing or has no owner.
+func (t *table) loadOwned(ctx context.Context) (*view, error) {
+	v, err := t.load(ctx)
+	switch {
+	case errors.Is(err, catalog.ErrNoTable):
+		return nil, fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
+	case err == nil && !v.owned():
+		return nil, fmt.Errorf("%w: the table %s has no property %s", sinks.ErrAbsent, t.name, ownerKey)
+	}
+	return v, err
+}
+
+// about names the table in an error, which may be nil. The catalog's errors name it already.
+func (t *table) about(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("table %s: %w", t.name, err)
+}
+
+func (t *table) close() {
+	t.last.Store(nil)
+	t.catalog.Close()
+	t.files.Close()
+}
