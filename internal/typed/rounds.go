@@ -65,5 +65,9 @@ func hasNanos(r *Rules, v *Value) bool {
 		return false
 	}
 	fraction, _ := cutDigits(v.Bytes[point+1:])
-	return len(bytes.TrimRight(fraction, "0")) > 6
+	places := 6
+	if r.Unit != "" && IsNumeral(v.Bytes) {
+		places = map[Unit]int{Days: 8, Seconds: 6, Millis: 3}[r.Unit]
+	}
+	return len(bytes.TrimRight(fraction, "0")) > places
 }

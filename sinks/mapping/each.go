@@ -113,6 +113,7 @@ func (p *Program) itemValue() (value []byte, err error) {
 // sizeOf also counts the bytes that rows share, because a sink copies them for each row.
 func sizeOf(row *sinks.Row) int {
 	size := rowBytes + len(row.Value) + len(row.Record.Key)
+	size += len(row.Taken) * valueBytes
 	for _, h := range row.Record.Headers {
 		size += valueBytes + len(h.Key) + len(h.Value)
 	}
