@@ -22,6 +22,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/internal/spare"
 	"forebay/sinks/internal/textform"
@@ -173,9 +174,7 @@ func newFormat(cfg Config) *Format {
 	cfg.Encoding = cmp.Or(cfg.Encoding, lines.Base64)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	f := &Format{cfg: cfg, waitingBytes: waitingBytes, maxOpen: maxOpen, chunkBytes: ChunkBytes, sealBytes: ChunkBytes, budget: budget.New(ownBudget)}
-	if m, ok := cfg.Mapper.(*mapping.Program); ok {
-		f.clone = func() sinks.Mapper { return m.Clone() }
-	}
+	f.clone = mapping.Cloner(cfg.Mapper)
 	return f
 }
 
@@ -221,10 +220,9 @@ func (f *Format) prepareColumns() {
 			f.watched = append(f.watched, column.Watched)
 		}
 	}
-	if m, ok := m.(interface{ FieldsRead(column int) []string }); ok {
-		for i := range f.watched {
-			f.watched[i].Reads = m.FieldsRead(i)
-		}
+	columns := mapped.Describe(m).Columns
+	for i := range f.watched {
+		f.watched[i].Reads = columns[i].Reads
 	}
 }
 
@@ -338,8 +336,7 @@ func (f *Format) Splits() bool { return f.path != nil || f.table != nil && f.tab
 
 // Warnings implements [sinks.Warner].
 func (f *Format) Warnings() (warnings []string) {
-	m, ok := f.cfg.Mapper.(interface{ GivesChanges() bool })
-	if ok && m.GivesChanges() && f.watched != nil && !slices.Contains(f.cfg.Mapper.Columns(), sinks.OpColumn) {
+	if mapped.Describe(f.cfg.Mapper).Changes && f.watched != nil && !slices.Contains(f.cfg.Mapper.Columns(), sinks.OpColumn) {
 		warnings = append(warnings, `without its operation, a deleted row looks like a new one: add { name = "_op" } to mapping.columns`)
 	}
 	if f.cfg.Format == lines.CSV && f.cfg.Layout.Formulas == "" {

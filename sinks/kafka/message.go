@@ -17,6 +17,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/registry"
 )
 
@@ -67,16 +68,9 @@ func newBuilder(cfg *Settings, mapper sinks.Mapper) (*builder, error) {
 		cfg: cfg, byKey: javaPartitioner(), text: make([]byte, 0, 256),
 		topic: -1, partition: -1, key: -1, timestamp: -1, headers: -1, names: sinks.Columns(mapper),
 	}
-	var kinds []string
-	if known, ok := mapper.(interface{ Kinds() []string }); ok {
-		kinds = known.Kinds()
-	}
 	var errs []error
-	for i, name := range b.names {
-		want, kind := "", "any"
-		if i < len(kinds) {
-			kind = kinds[i]
-		}
+	for i, column := range mapped.Describe(mapper).Columns {
+		name, kind, want := column.Name, column.Kind, ""
 		switch name {
 		case "topic":
 			b.topic, want = i, "string"

@@ -165,6 +165,16 @@ func (p *Program) Clone() *Program {
 	return c
 }
 
+// Cloner returns a function that copies a mapper for another goroutine. It returns nil unless the
+// mapper is a Program.
+func Cloner(m sinks.Mapper) func() sinks.Mapper {
+	p, ok := m.(*Program)
+	if !ok {
+		return nil
+	}
+	return func() sinks.Mapper { return p.Clone() }
+}
+
 // Warnings lists what compiles, but is probably a mistake.
 func (p *Program) Warnings() []string {
 	if p.run.warnsOfYear {

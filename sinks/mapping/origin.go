@@ -1,17 +1,9 @@
 package mapping
 
-import (
-	"slices"
-	"strings"
-)
+import "forebay/sinks/internal/mapped"
 
 // ColumnOf returns the index of the first column whose whole expression is one variable, such as
 // "offset". It returns -1 if there is none.
 func (p *Program) ColumnOf(variable string) int {
-	for _, c := range p.config.Columns {
-		if strings.Trim(c.Value, " \t\r\n()") == variable {
-			return slices.Index(p.names, c.Name)
-		}
-	}
-	return -1
+	return mapped.Describe(p).ColumnOf(variable)
 }

@@ -24,9 +24,13 @@ const (
 
 func givesChanges(c *Config) bool { return c.Unwrap == unwrapDebezium || c.Unwrap == unwrapFlat }
 
-// OfSameEvents compiles other columns for the events that p unwraps. If they read source, the
+// OfSameEvents compiles other columns for the events that m unwraps. If they read source, the
 // result leaves out tombstones, as a "when" would.
-func (p *Program) OfSameEvents(columns []Column) (*Program, error) {
+func OfSameEvents(m sinks.Mapper, columns []Column) (*Program, error) {
+	p, ok := m.(*Program)
+	if !ok || !p.Unwraps() {
+		return Compile(Config{Columns: columns})
+	}
 	c := Config{Unwrap: p.config.Unwrap, Registry: p.config.Registry, Registries: p.config.Registries, Columns: columns}
 	derived, err := compileWith(c, p.run.schemas)
 	if err != nil || !derived.uses["source"] {

@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/textform"
 )
 
@@ -84,11 +85,11 @@ func (o *Options) nestedType(m sinks.Mapper, column int) (f Field, ok bool) {
 // NestedType returns the Struct, List or Map that a registry's schema has for a column of a
 // mapping. ok is false for any other column. A part without one fixed shape is JSON.
 func NestedType(m sinks.Mapper, column int) (f Field, ok bool) {
-	shaped, ok := m.(interface{ Shape(column int) typed.Shape })
-	if !ok {
+	shape := mapped.ShapeOf(m, column)
+	if shape.Kind == "" {
 		return f, false
 	}
-	f = fieldOfShape(shaped.Shape(column))
+	f = fieldOfShape(shape)
 	f.Name, f.Rules = m.Columns()[column], sinks.RulesOf(m, column)
 	return f, f.nested()
 }

@@ -100,10 +100,10 @@ func (l *layout) fillerOf(t *Table) *filler {
 
 // readsOf lists the fields that a column's expression names.
 func (l *layout) readsOf(c *Column) []string {
-	if c.cell == 0 || l.reads == nil {
+	if c.cell == 0 {
 		return nil
 	}
-	return l.reads[c.cell-1]
+	return l.described.Columns[c.cell-1].Reads
 }
 
 // fieldOfCell returns the field that a column of the mapping has taken as it is. It returns nil if

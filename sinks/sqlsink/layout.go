@@ -12,8 +12,8 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
-	"forebay/sinks/mapping"
 )
 
 // Column is one column that the sink fills.
@@ -71,8 +71,8 @@ type layout struct {
 	mapper  sinks.Mapper
 	logger  *slog.Logger
 	columns []Column
-	// reads has, for each of the mapping's columns, the fields that its expression names.
-	reads [][]string
+	// described has the mapping's own view of those columns.
+	described mapped.Mapping
 	// mapped is true if the columns come from the mapping, not from the record.
 	mapped bool
 	// fields is true if the record's fields fill further columns, by fieldRules. changes is true
@@ -114,26 +114,16 @@ func recordColumns() []Column {
 }
 
 // mappedColumns returns the mapping's columns with their static types.
-func mappedColumns(m sinks.Mapper) []Column {
-	var kinds []string
-	if k, ok := m.(interface{ Kinds() []string }); ok {
-		kinds = k.Kinds()
-	}
+func mappedColumns(m mapped.Mapping) []Column {
 	var cols []Column
-	for i, name := range sinks.Columns(m) {
-		c := Column{Name: name, Kind: "any", Rules: sinks.RulesOf(m, i), cell: i + 1}
-		if i < len(kinds) {
-			c.Kind = kinds[i]
-		}
+	for i, from := range m.Columns {
+		c := Column{Name: from.Name, Kind: from.Kind, Rules: from.Rules, cell: i + 1, expression: from.Expression}
 		if c.Kind == "any" && c.Rules.Unit == typed.Days {
 			c.Kind = sinks.KindDate
 		} else if c.Kind == "any" && c.Rules.Unit != "" {
 			c.Kind = sinks.KindMicros
 		}
-		if p, ok := m.(*mapping.Program); ok {
-			c.expression = p.Expression(i)
-		}
-		c.fromValue = byname.FromValue(name, c.expression)
+		c.fromValue = byname.FromValue(c.Name, c.expression)
 		cols = append(cols, c)
 	}
 	return cols
@@ -141,16 +131,11 @@ func mappedColumns(m sinks.Mapper) []Column {
 
 // newLayout reports all problems at once. Even then it returns as much as it understood.
 func newLayout(cfg *Config) (*layout, error) {
+	described := mapped.Describe(cfg.Mapper)
 	l := &layout{
 		target: cfg.Target, dialect: cfg.Dialect, traits: cfg.Dialect.Traits(),
-		mapper: cfg.Mapper, logger: cfg.Logger, columns: mappedColumns(cfg.Mapper), mapped: true,
-		fields: sinks.HasFields(cfg.Mapper), fieldRules: sinks.RulesOf(cfg.Mapper, -1),
-	}
-	if p, ok := cfg.Mapper.(*mapping.Program); ok {
-		for i := range p.Columns() {
-			l.reads = append(l.reads, p.FieldsRead(i))
-		}
-		l.changes, l.unwraps = p.GivesChanges(), p.Unwraps()
+		mapper: cfg.Mapper, logger: cfg.Logger, columns: mappedColumns(described), described: described, mapped: true,
+		fields: described.Fields, changes: described.Changes, unwraps: described.Unwraps, fieldRules: sinks.RulesOf(cfg.Mapper, -1),
 	}
 	l.findRest()
 	if l.changes && l.target.Mode == Insert && byname.LookUp(namesOf(l.columns), sinks.OpColumn) < 0 {
@@ -295,13 +280,9 @@ func (l *layout) Warnings() []string {
 	if d, ok := l.dialect.(sinks.Warner); ok {
 		warnings = append(warnings, d.Warnings()...)
 	}
-	m, ok := l.mapper.(interface{ Fractional() []bool })
-	if !ok {
-		return warnings
-	}
 	float, _ := l.dialect.Type(&Column{Kind: "float"}, "")
-	for i, fractional := range m.Fractional() {
-		if c := l.columns[i]; fractional && c.Class == Int {
+	for i, from := range l.described.Columns {
+		if c := l.columns[i]; from.Fractional && c.Class == Int {
 			warnings = append(warnings, fmt.Sprintf(`column %q is %s and its expression gives a float, so a record with decimals is refused: `+
 				`use scaled(x, places), or declare it %q in types`, c.Name, c.SQL, float.SQL))
 		}

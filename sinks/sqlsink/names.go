@@ -86,9 +86,9 @@ func parseNames(table string, mapper sinks.Mapper) (*names, error) {
 		table = rest[end+1:]
 	}
 	program, err := mapping.Compile(source)
-	if p, ok := mapper.(*mapping.Program); ok && err != nil && p.Unwraps() {
+	if err != nil {
 		// Only a name that needs the event pays for reading it again.
-		program, err = p.OfSameEvents(source.Columns)
+		program, err = mapping.OfSameEvents(mapper, source.Columns)
 	}
 	if err != nil {
 		var reasons []string

@@ -3,7 +3,6 @@ package sqlsink
 import (
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/mapping"
 )
 
 // origin says which columns tell where a row's record came from. Each number is an index of
@@ -20,10 +19,7 @@ func (l *layout) origin() origin {
 	if !l.mapped {
 		return origin{receiver: -1, topic: colTopic, partition: colPartition, offset: colOffset, prefixed: true}
 	}
-	p, ok := l.mapper.(*mapping.Program)
-	if !ok {
-		return origin{receiver: -1, topic: -1, partition: -1, offset: -1}
-	}
+	p := l.described
 	return origin{
 		receiver: p.ColumnOf("receiver"), topic: p.ColumnOf("topic"),
 		partition: p.ColumnOf("partition"), offset: p.ColumnOf("offset"),

@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"testing"
 
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/mapping"
 )
 
@@ -18,7 +19,7 @@ func TestOriginFindsColumnsByTheirExpressions(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := origin{receiver: 4, topic: -1, partition: 3, offset: 1}
-	if got := (&layout{mapper: p, mapped: true}).origin(); got != want {
+	if got := (&layout{described: mapped.Describe(p), mapped: true}).origin(); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if got := new(layout).origin(); !got.hasOffsets() || !got.prefixed {

@@ -121,15 +121,14 @@ func (s *Sink) closeIdle() {
 
 // sharesMapper tells whether all sessions must use the one mapper, because it cannot be copied.
 func (l *layout) sharesMapper() bool {
-	_, copies := l.mapper.(*mapping.Program)
-	return l.mapper != nil && !copies
+	return l.mapper != nil && mapping.Cloner(l.mapper) == nil
 }
 
 // ownMapper returns a copy of the mapper for another goroutine. It returns the shared mapper if
 // that cannot be cloned.
 func (l *layout) ownMapper() sinks.Mapper {
-	if program, ok := l.mapper.(*mapping.Program); ok {
-		return program.Clone()
+	if clone := mapping.Cloner(l.mapper); clone != nil {
+		return clone()
 	}
 	return l.mapper
 }

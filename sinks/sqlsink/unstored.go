@@ -10,6 +10,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/mapped"
 )
 
 // unstoredField is a field whose values a table has not got.
@@ -94,7 +95,8 @@ func (s *Stored) columnsLike(field string) (n int) {
 
 // hasPlace tells whether the next value of a field would be stored. stored may be nil.
 func (l *layout) hasPlace(stored *Stored, f unstoredField) bool {
-	if stored == nil || stored.columnsLike(f.field) > f.rivals || slices.Contains(slices.Concat(l.reads...), f.field) {
+	reads := func(c mapped.Column) bool { return slices.Contains(c.Reads, f.field) }
+	if stored == nil || stored.columnsLike(f.field) > f.rivals || slices.ContainsFunc(l.described.Columns, reads) {
 		return true
 	}
 	return l.target.AddColumns && !f.unaddable

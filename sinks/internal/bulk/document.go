@@ -12,8 +12,8 @@ import (
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/textform"
-	"forebay/sinks/mapping"
 )
 
 // MetaPrefix begins the name of a column that only steers its record, and is not written.
@@ -38,10 +38,8 @@ type Documents struct {
 
 // NewDocuments leaves out the columns that begin with MetaPrefix or one of the further prefixes.
 func NewDocuments(m sinks.Mapper, prefixes ...string) *Documents {
-	d := &Documents{columns: textform.Of(m), fields: sinks.HasFields(m)}
-	if program, ok := m.(*mapping.Program); ok && program.ValueReplacesEvent() {
-		d.fields = false
-	}
+	described := mapped.Describe(m)
+	d := &Documents{columns: textform.Of(m), fields: described.Fields && !described.ValueReplacesEvent}
 	for i, name := range sinks.Columns(m) {
 		begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
 		if !begins(MetaPrefix) && !slices.ContainsFunc(prefixes, begins) {

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/internal/mapped"
 )
 
 // Column is the rest column of a mapping.
@@ -21,20 +22,13 @@ type Column struct {
 	TakesMisfits bool
 }
 
-// mapper is a sinks.Mapper that may have a rest column.
-type mapper interface {
-	RestColumn() int
-	Unwraps() bool
-}
-
 // Of returns the rest column of a mapper, or nil.
 func Of(m sinks.Mapper) *Column {
-	p, ok := m.(mapper)
-	if !ok || p.RestColumn() < 0 {
+	d := mapped.Describe(m)
+	if d.Rest < 0 {
 		return nil
 	}
-	at := p.RestColumn()
-	return &Column{Index: at, Name: m.Columns()[at], TakesMisfits: !p.Unwraps()}
+	return &Column{Index: d.Rest, Name: d.Columns[d.Rest].Name, TakesMisfits: !d.Unwraps}
 }
 
 // NameOf returns the name for the value of a mapping's column: that of its field, if it has one.

@@ -11,6 +11,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/mapped"
 )
 
 // ErrUnchanged refuses a change event that leaves a value out.
@@ -27,18 +28,11 @@ type Column struct {
 
 // Of describes the columns of a mapper, which may be nil.
 func Of(m sinks.Mapper) []Column {
-	var kinds []string
-	if m, ok := m.(interface{ Kinds() []string }); ok {
-		kinds = m.Kinds()
-	}
-	stater, states := m.(interface{ StatesType(column int) bool })
 	columns := make([]Column, len(sinks.Columns(m)))
-	for i, name := range sinks.Columns(m) {
+	for i, from := range mapped.Describe(m).Columns {
 		c := &columns[i]
-		c.Name, c.Rules, c.Stated = name, sinks.RulesOf(m, i), states && stater.StatesType(i)
-		if i < len(kinds) {
-			c.Kind = kinds[i]
-		}
+		c.Watched = typed.Watched{Name: from.Name, Rules: from.Rules, Reads: from.Reads}
+		c.Kind, c.Stated = from.Kind, from.Stated
 		if !c.Stated && c.Rules.Unit != "" {
 			c.Kind, c.Stated = kindWith(c.Rules.Unit, c.Kind), true
 		}

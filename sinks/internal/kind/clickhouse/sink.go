@@ -12,6 +12,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/mapping"
 )
@@ -83,13 +84,13 @@ func (k *sink) study(ctx context.Context) ([]fact, error) {
 
 // hidesDeletes tells whether the rows are change events, and no column gets their operation.
 func hidesDeletes(m sinks.Mapper, columns []fact) bool {
-	program, ok := m.(*mapping.Program)
-	if !ok || !program.GivesChanges() || slices.ContainsFunc(columns, func(c fact) bool { return c.Name == sinks.OpColumn }) {
+	described := mapped.Describe(m)
+	if !described.Changes || slices.ContainsFunc(columns, func(c fact) bool { return c.Name == sinks.OpColumn }) {
 		return false
 	}
 	config := sinks.Mapping{Unwrap: "debezium"}
-	for i, name := range program.Columns() {
-		config.Columns = append(config.Columns, sinks.Column{Name: name, Value: program.Expression(i)})
+	for _, c := range described.Columns {
+		config.Columns = append(config.Columns, sinks.Column{Name: c.Name, Value: c.Expression})
 	}
 	return mapping.HidesDeletes(&config)
 }

@@ -9,7 +9,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/mapping"
+	"forebay/sinks/internal/mapped"
 )
 
 // table writes rows as JSONEachRow, for one attempt.
@@ -66,23 +66,21 @@ func newTable(described []fact, m sinks.Mapper, n nulls, fillsDefaults bool) (*t
 		return nil, err
 	}
 	watched := make([]typed.Watched, len(names))
-	for i, name := range sinks.Columns(m) {
+	for i, c := range mapped.Describe(m).Columns {
 		if t.rest != nil && i == t.rest.cell {
 			watched[t.rest.column].Rest = true
 			continue
 		}
-		at := byname.LookUp(names, name)
+		at := byname.LookUp(names, c.Name)
 		if at < 0 || t.columns[at].cell >= 0 {
-			return nil, fmt.Errorf("the table has no column %q that takes values: add it, or correct the mapping", name)
+			return nil, fmt.Errorf("the table has no column %q that takes values: add it, or correct the mapping", c.Name)
 		}
-		t.columns[at].cell, t.columns[at].rules = i, sinks.RulesOf(m, i)
-		if program, ok := m.(*mapping.Program); ok {
-			watched[at].Reads = program.FieldsRead(i)
-			if source := program.Expression(i); source == "" {
-				t.columns[at].byField = !t.columns[at].origin
-			} else if byname.FromValue(name, source) {
-				t.needsField = false
-			}
+		t.columns[at].cell, t.columns[at].rules = i, c.Rules
+		watched[at].Reads = c.Reads
+		if c.Expression == "" {
+			t.columns[at].byField = !t.columns[at].origin
+		} else if byname.FromValue(c.Name, c.Expression) {
+			t.needsField = false
 		}
 	}
 	for i, c := range t.columns {

@@ -12,9 +12,9 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/internal/textform"
-	"forebay/sinks/mapping"
 )
 
 // source is what the settings say about a column.
@@ -50,17 +50,14 @@ type layout struct {
 // newLayout reports all problems at once.
 func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 	l := &layout{Settings: *s, mapper: m, fields: sinks.HasFields(m), fieldRules: sinks.RulesOf(m, -1), rest: rest.Of(m)}
-	program, _ := m.(*mapping.Program)
+	described := mapped.Describe(m)
 	for i, column := range textform.Of(m) {
-		c, expression := &source{Column: column, fixed: column.Stated}, ""
-		if program != nil {
-			c.Reads, expression = program.FieldsRead(i), program.Expression(i)
-		}
+		c, expression := &source{Column: column, fixed: column.Stated}, described.Columns[i].Expression
 		if c.Kind != "" && c.Kind != "any" {
 			c.typ, _ = typeOfKind(c.Kind)
 		}
-		if program != nil && !c.Stated && len(program.Shape(i).Parts) > 0 {
-			c.typ = typeOfShape(program.Shape(i))
+		if shape := described.Columns[i].Shape; !c.Stated && len(shape.Parts) > 0 {
+			c.typ = typeOfShape(shape)
 		}
 		c.fromValue, c.computed = byname.FromValue(c.Name, expression), expression != ""
 		l.cells = append(l.cells, c)
@@ -68,7 +65,8 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 	if len(l.cells) == 0 && !l.fields {
 		l.cells, l.bare = recordSources(), true
 	}
-	if l.changes = program != nil && program.GivesChanges(); l.changes && findSource(l.cells, sinks.OpColumn) == nil {
+	l.changes = described.Changes
+	if l.changes && findSource(l.cells, sinks.OpColumn) == nil {
 		l.warnings = append(l.warnings, `each change event adds a row, also an update or a delete, so the table is a history and no copy. `+
 			`If that is meant, add { name = "_op" } to mapping.columns`)
 	}
@@ -83,7 +81,7 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 			c.typ = iceberg.StringType{}
 			l.warnings = append(l.warnings, fmt.Sprintf("column %q has no known type, so the sink would make it a string: give it a type", c.Name))
 		}
-		if program != nil && c.Kind == "float" && isWhole(c.typ) && program.Fractional()[i] {
+		if c.Kind == "float" && isWhole(c.typ) && described.Columns[i].Fractional {
 			l.warnings = append(l.warnings, fmt.Sprintf(`column %q is %v and its expression gives a float, so a record with decimals is refused: `+
 				`use scaled(x, places), or declare it "double" in types`, c.Name, c.typ))
 		}
