@@ -37,6 +37,8 @@ type Removal struct {
 	Statements []string `json:"statements,omitempty"`
 	// Note holds whole sentences to read first, or is "".
 	Note string `json:"note,omitempty"`
+	// Unchecked is true if FindRepeats never finds the rows gone, so a resume must accept repeats.
+	Unchecked bool `json:"unchecked,omitempty"`
 }
 
 // Repeats is the result of [RepeatFinder.FindRepeats].

@@ -7,14 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/deletion"
 )
 
-// maxSpans bounds the spans of one statement. SQLite refuses an expression of 1,000 terms.
-const maxSpans = 200
-
-// UpdateRules returns Update. Like the mapping, it decides which values a row gets.
+// UpdateRules implements [sinks.UpdateSettings].
 func (t *Target) UpdateRules() map[string]string { return t.Update }
 
 // Removal implements a part of [sinks.RepeatFinder].
@@ -53,15 +50,14 @@ func (s *Sink) RemovalIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 func (s *Sink) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
 	columns := s.Table().Columns
 	r, o := s.removal(again, columns), s.originIn(columns)
-	if len(r.Statements) > 0 && s.untraceable(again, columns) == "" && max(o.topic, o.partition, o.offset) >= len(s.columns) {
+	if len(r.Statements) > 0 && s.deletionOf(columns).Untraceable(again) == "" && max(o.topic, o.partition, o.offset) >= len(s.columns) {
 		r.Note = strings.TrimSpace("The statement needs the columns _topic, _partition and _offset. A table that you made yourself may lack them. " + r.Note)
 	}
 	return r
 }
 
 func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Removal) {
-	deletion := "DELETE FROM " + s.dialect.Qualify(s.target.Table)
-	switch why := s.untraceable(again, columns); {
+	switch {
 	case len(again.Spans) == 0:
 		return r
 	case s.target.IgnoreDuplicates:
@@ -70,83 +66,36 @@ func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Remova
 	case s.target.Mode == Upsert:
 		r.Note = "New rows replace the old ones by their key. Delete only rows whose key was wrong, or that the mapping now filters out."
 		return r
-	case why != "" && !again.Whole:
-		r.Note = "No statement deletes just the rows that come again, because " + why + ". " +
-			"If you empty the table, it gets back only the records that are listed here."
-		return r
-	case why != "":
-		r.Statements = []string{deletion + ";"}
-		r.Note = "The statement empties the table, because " + why + ". All records of this log come again. Rows from other sources do not."
-	default:
-		for _, condition := range s.spanConditions(again.Spans, columns) {
-			r.Statements = append(r.Statements, deletion+" WHERE\n     "+condition+";")
-		}
-		if s.originIn(columns).topic < 0 {
-			r.Note = "No column holds the topic. The statement is right only if all rows are of topic " + again.Spans[0].Topic + "."
-		}
 	}
-	if s.names != nil {
+	r = s.deletionOf(columns).Removal(again)
+	if s.names != nil && len(r.Statements) > 0 {
 		r.Note = strings.TrimSpace(r.Note + " Run the statement for each table that the sink fills. The resume cannot check them, so it needs --accept-repeats.")
 	}
 	return r
 }
 
-// untraceable says why the rows of some records cannot be selected, or returns "".
-func (l *layout) untraceable(again sinks.Redelivery, columns []Column) string {
-	o := l.originIn(columns)
-	switch {
-	case l.target.Mode != Insert:
-		return "a row combines many records"
-	case !o.hasOffsets():
-		return "the table has no columns for partition and offset"
-	case comparesAsText(&columns[o.offset]):
-		return "the table stores offsets as text"
-	}
-	seen := map[string]string{}
-	for _, topic := range again.Topics {
-		key := LowerASCII(l.topicCondition(topic, columns)) // a collation may ignore case
-		if other, twice := seen[key]; twice {
-			return fmt.Sprintf("no column tells topic %s from %s", other, topic)
+// deletionOf describes the sink's table with some columns.
+func (l *layout) deletionOf(columns []Column) deletion.Table {
+	identifier := func(i int) string {
+		if i < 0 {
+			return ""
 		}
-		seen[key] = topic
+		return l.dialect.Quote(columns[i].Name)
 	}
-	return again.Unsure
+	o := l.originIn(columns)
+	return deletion.Table{
+		Identifier: l.dialect.Qualify(l.target.Table), Combines: l.target.Mode != Insert,
+		Instead: "If you empty the table, it gets back only the records that are listed here.",
+		Origin: deletion.Origin{
+			Receiver: identifier(o.receiver), Topic: identifier(o.topic), Partition: identifier(o.partition), Offset: identifier(o.offset),
+			Prefixed: o.prefixed, TextOffsets: o.offset >= 0 && comparesAsText(&columns[o.offset]),
+		},
+	}
 }
 
 func comparesAsText(c *Column) bool {
 	name := LowerASCII(c.SQL)
 	return strings.Contains(name, "char") || strings.Contains(name, "text")
-}
-
-// topicCondition selects a topic as far as the columns allow. It is "", or ends with AND.
-func (l *layout) topicCondition(topic string, columns []Column) string {
-	equals := func(column int, value string) string {
-		if column < 0 {
-			return ""
-		}
-		return l.dialect.Quote(columns[column].Name) + " = '" + strings.ReplaceAll(value, "'", "''") + "' AND "
-	}
-	o := l.originIn(columns)
-	if o.prefixed {
-		return equals(o.topic, topic)
-	}
-	_, inKafka := record.SplitTopic(topic)
-	return equals(o.receiver, record.ReceiverOf(topic)) + equals(o.topic, inKafka)
-}
-
-// spanConditions together select the rows of the spans.
-func (l *layout) spanConditions(spans []sinks.Span, columns []Column) (all []string) {
-	o := l.originIn(columns)
-	partition, offset := l.dialect.Quote(columns[o.partition].Name), l.dialect.Quote(columns[o.offset].Name)
-	for some := range slices.Chunk(spans, maxSpans) {
-		var terms []string
-		for _, s := range some {
-			terms = append(terms, fmt.Sprintf("(%s%s = %d AND %s BETWEEN %d AND %d)",
-				l.topicCondition(s.Topic, columns), partition, s.Partition, offset, s.First, s.Last))
-		}
-		all = append(all, strings.Join(terms, "\n  OR "))
-	}
-	return all
 }
 
 // FindRepeats implements a part of [sinks.RepeatFinder].
@@ -188,10 +137,10 @@ func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 		return sinks.RepeatsNone, nil
 	}
 	columns, unset, ok := s.storedOrigin(stored)
-	if !ok || s.untraceable(again, columns) != "" {
+	if !ok || s.deletionOf(columns).Untraceable(again) != "" {
 		return s.ifAnyRow(ctx, tx, anyRow, "1 = 1")
 	}
-	found, err := s.ifAnyRow(ctx, tx, sinks.RepeatsFound, s.spanConditions(again.Spans, columns)...)
+	found, err := s.ifAnyRow(ctx, tx, sinks.RepeatsFound, s.deletionOf(columns).Conditions(again.Spans)...)
 	if found != sinks.RepeatsNone {
 		return found, err
 	}

@@ -124,6 +124,9 @@ func (s Sink) advise(ctx context.Context, r *api.SinkRewound, again sinks.Redeli
 		r.Next += " --accept-repeats"
 	default:
 		r.Statements = append(r.Statements, a.Removal.Statements...)
+		if a.Removal.Unchecked {
+			r.Next += " --accept-repeats"
+		}
 		if a.Removal.Note != "" {
 			r.Warnings = append(r.Warnings, a.Removal.Note)
 		}

@@ -60,6 +60,7 @@ func TestOnChDB(t *testing.T) {
 	t.Run("Tokens", d.tokens)
 	t.Run("Columns", d.columns)
 	t.Run("Rejections", d.rejections)
+	t.Run("Removal", d.removal)
 	t.Run("RestValues", d.restValues)
 	t.Run("RestColumns", d.restColumns)
 	t.Run("RestKeys", d.restKeys)

@@ -259,16 +259,16 @@ func rewind(t *testing.T, l *lake) {
 	s := l.open(at(0, 1))
 	finds(sinks.RepeatsNone)
 	if got := l.sink().Removal(t.Context(), sinks.Redelivery{Spans: again.Spans, Whole: true}); len(got.Statements) > 0 {
-		t.Errorf("the removal for a table without columns is %q", got)
+		t.Errorf("the removal for a table without columns is %+v", got)
 	}
 	l.deliver(s, 1, `{"a":1}`)
 	finds(sinks.RepeatsPossible)
 	want := "[DELETE FROM `db`.`" + l.settings.Table[len("db."):] + "` WHERE\n     (`_topic` = 'eu:a' AND `_kafka_partition` = 3 AND `_offset` BETWEEN 5 AND 9);]"
 	if got := l.sink().Removal(t.Context(), again); fmt.Sprint(got.Statements) != want {
-		t.Errorf("the removal is %q, want %q", got, want)
+		t.Errorf("the removal is %+v, want %q", got, want)
 	}
 	l.mapping = nil
 	if got := l.sink().Removal(t.Context(), again); len(got.Statements) > 0 {
-		t.Errorf("the removal %q names columns that the table lacks", got)
+		t.Errorf("the removal %+v names columns that the table lacks", got)
 	}
 }

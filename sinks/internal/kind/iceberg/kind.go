@@ -15,6 +15,7 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
+	"forebay/sinks/internal/mapped"
 )
 
 // Kind describes the Iceberg sink.
@@ -141,7 +142,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Sink{settings: s, rows: rows, origin: originOf(env.Mapper), table: &table{
+	return &Sink{settings: s, rows: rows, mapping: mapped.Describe(env.Mapper), table: &table{
 		name: s.Table, catalog: rest, files: warehouse.New(&s.StorageKeys, env, rest.Vended),
 		logger: env.Logger, warnSnapshots: s.WarnSnapshots,
 	}}, nil

@@ -16,6 +16,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/mapped"
 )
 
 // Sink delivers one lane into a table. Package sinks has the rules for calling it.
@@ -23,7 +24,7 @@ type Sink struct {
 	settings *Settings
 	table    *table
 	rows     *datafile.Writer
-	origin   origin
+	mapping  mapped.Mapping
 	// lane is nil unless the sink is open.
 	lane *lane
 }
