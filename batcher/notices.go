@@ -1,5 +1,8 @@
 package batcher
 
+// notifier is a Sink that can find a danger in its destination.
+type notifier interface{ Notices() []string }
+
 // Notices returns what a sink has to say about its destination, if it has a method for that.
 // It adds why the sink cannot gather.
 func (b *Batcher) Notices(sink string) (all []string) {
@@ -7,8 +10,8 @@ func (b *Batcher) Notices(sink string) (all []string) {
 		if w.cfg.Name != sink {
 			continue
 		}
-		if notifier, ok := w.cfg.Sink.(interface{ Notices() []string }); ok {
-			all = append(all, notifier.Notices()...)
+		if sink, ok := w.cfg.Sink.(notifier); ok {
+			all = append(all, sink.Notices()...)
 		}
 		if w.gather.tooOld() {
 			all = append(all, noticeTooOld)

@@ -80,6 +80,27 @@ type OverlapSettings interface {
 	NoOverlap() string
 }
 
+// RequestSettings is an optional part of Settings, for a kind that sends parts of a batch side by
+// side.
+type RequestSettings interface {
+	// RequestsAtOnce bounds the open requests of one lane. Each takes a file descriptor.
+	RequestsAtOnce() int
+}
+
+// BrokerSettings is an optional part of Settings, for a kind that connects to each of several
+// servers.
+type BrokerSettings interface {
+	// ListedBrokers counts those that the settings name. Each takes file descriptors.
+	ListedBrokers() int
+}
+
+// UpdateSettings is an optional part of Settings, for a kind that combines a record with stored
+// values.
+type UpdateSettings interface {
+	// UpdateRules has the rule of each column. A change of them counts as one of the mapping.
+	UpdateRules() map[string]string
+}
+
 // Setup holds the other parts of the configuration that a kind's rules may depend on.
 type Setup struct {
 	// Mapping is the sink's mapping. It is zero if the sink has none.

@@ -41,8 +41,8 @@ func (d *destination) markOf(lane uint32) (sinks.Mark, bool) {
 }
 
 // build makes a sink that can be opened.
-func (c *Command) build(ctx context.Context, name string) (sinks.Sink, error) {
-	build := func(s config.Sink) (sinks.Sink, error) { return sinkbuild.New(name, s, io.Discard, c.Logger) }
+func (c *Command) build(ctx context.Context, name string) (*sinkbuild.Sink, error) {
+	build := func(s config.Sink) (*sinkbuild.Sink, error) { return sinkbuild.New(name, s, io.Discard, c.Logger) }
 	settings := c.File.Sinks[name]
 	if sinkbuild.LacksColumns(settings) {
 		return (&sinkbuild.Completer{Settings: settings, Build: build}).Complete(ctx)
@@ -62,12 +62,11 @@ func (c *Command) readDestination(ctx context.Context, name string) (*destinatio
 	if d.place, err = destinations.Find(ctx, sink); err != nil {
 		return nil, err
 	}
-	d.sink, _ = sink.(sinks.Adoptable)
-	claimant, ok := sink.(sinks.Claimant)
-	if !ok {
+	d.sink = sink.Adoptable
+	if sink.Claimant == nil {
 		return d, nil
 	}
-	if d.claim, err = claimant.Claim(ctx); err == nil {
+	if d.claim, err = sink.Claimant.Claim(ctx); err == nil {
 		want := sinks.Claim{Gateway: c.File.Node.Gateway, LogID: d.claim.LogID, Sink: name, Node: c.File.Node.ID}
 		if settings.Place().Shared {
 			want.Node = ""
@@ -144,8 +143,8 @@ func (c *Command) openOnce(ctx context.Context, s *SinkPlan, id sinks.Identity) 
 	if err == nil && place != s.Destination {
 		err = fmt.Errorf("the adoption began with the destination %s, and the sink now points to %s: set the first one again", s.Destination, place)
 	}
-	if claimant, ok := sink.(sinks.Claimant); ok && err == nil && s.Basis != NewDestination {
-		_, err = claimant.Claim(ctx)
+	if err == nil && sink.Claimant != nil && s.Basis != NewDestination {
+		_, err = sink.Claimant.Claim(ctx)
 	}
 	if err != nil {
 		return err

@@ -17,7 +17,6 @@ import (
 	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/readback"
 	"forebay/internal/record"
-	"forebay/sinks"
 )
 
 // sinkCheck compares one sink's destination with the log.
@@ -66,23 +65,22 @@ func (s *sinkCheck) connect(ctx context.Context) error {
 		s.adopted = append(s.adopted, adopted)
 	}
 	settings := s.audit.File.Sinks[s.Sink]
-	build := func(c config.Sink) (sinks.Sink, error) {
+	build := func(c config.Sink) (*sinkbuild.Sink, error) {
 		return sinkbuild.New(s.Sink, c, io.Discard, slog.New(slog.DiscardHandler))
 	}
 	sink, err := build(settings)
 	if err == nil && sinkbuild.LacksColumns(settings) {
 		sink, err = (&sinkbuild.Completer{Settings: settings, Build: build}).Complete(ctx)
 	}
-	source, readable := sink.(readback.Source)
 	switch {
 	case err != nil:
 		return err
-	case !readable:
+	case sink.Auditable == nil:
 		return fmt.Errorf("a sink of the kind %s cannot be read back", settings.Kind())
 	case s.audit.File.WritesPerNode(s.Sink):
 		return errors.New("each node has a destination of its own, and the log does not say which has which batch")
 	}
-	if s.reader, err = source.ReadBack(ctx); err != nil {
+	if s.reader, err = sink.Auditable.ReadBack(ctx); err != nil {
 		return err
 	}
 	s.traits = s.reader.Traits()

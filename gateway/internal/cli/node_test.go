@@ -27,6 +27,7 @@ import (
 	"forebay/internal/storage/datadir"
 	"forebay/internal/test/await"
 	"forebay/internal/test/fakekafka"
+	"forebay/sinks"
 )
 
 // patience bounds every wait of these tests.
@@ -34,6 +35,9 @@ const patience = 30 * time.Second
 
 // harness has a fake Kafka, a node that may be running, and runs commands against that node.
 type harness struct {
+	// extra has the kinds of other modules.
+	extra []sinks.Kind
+
 	t       *testing.T
 	dir     string
 	address string
@@ -129,7 +133,7 @@ func (d *harness) start() (stop func()) {
 	var log bytes.Buffer
 	ended := make(chan int, 1)
 	go func() {
-		ended <- (&program{out: new(bytes.Buffer), err: &log}).run(ctx, []string{"run", "-c", d.path("forebay.toml")})
+		ended <- (&program{out: new(bytes.Buffer), err: &log, extra: d.extra}).run(ctx, []string{"run", "-c", d.path("forebay.toml")})
 	}()
 	stop = sync.OnceFunc(func() {
 		cancel()
@@ -204,7 +208,7 @@ func (d *harness) command(line string) (out, errs string, code int) {
 	if !strings.Contains(line, "wal ") && !strings.Contains(line, "validate") && args[0] != "audit" {
 		args = append(args, "--addr", d.address)
 	}
-	code = (&program{out: &stdout, err: &stderr}).run(d.t.Context(), args)
+	code = (&program{out: &stdout, err: &stderr, extra: d.extra}).run(d.t.Context(), args)
 	return stdout.String(), stderr.String(), code
 }
 

@@ -26,7 +26,7 @@ const maxConcurrency = 64
 
 // RequestsAtOnce is the inFlight of a sink that sends a batch in requests, and 0 for other sinks.
 func (s Sink) RequestsAtOnce() int {
-	if settings, ok := s.Settings().(interface{ RequestsAtOnce() int }); ok {
+	if settings, ok := s.Settings().(sinks.RequestSettings); ok {
 		return settings.RequestsAtOnce()
 	}
 	return 0

@@ -9,6 +9,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/positions"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/replicate/state"
 	"forebay/sinks"
 )
@@ -34,12 +35,12 @@ func AdoptedValues(c *config.Config, name, place string, first uint64, marked bo
 
 // checkAdopted refuses a new sink whose destination has marks from before the adoption. This log
 // does not know where in Kafka that destination ends.
-func (cl *claimer) checkAdopted(ctx context.Context, name string, sink sinks.Sink) error {
+func (cl *claimer) checkAdopted(ctx context.Context, name string, sink *sinkbuild.Sink) error {
 	first := positions.Adoption(cl.lane)
 	if h, _ := cl.holders(name); first == 0 || h.By != "" || !cl.storesPositions(name, sink) {
 		return nil
 	}
-	adoptable := sink.(sinks.Adoptable)
+	adoptable := sink.Adoptable
 	claim, err := adoptable.Claim(ctx)
 	var marks []sinks.Mark
 	if err == nil && claim.LogID == cl.logID {

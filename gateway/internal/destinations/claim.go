@@ -13,6 +13,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/positions"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/sinks"
@@ -107,7 +108,7 @@ func (cl *claimer) misrouted(name string) error {
 
 func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkConfig, error) {
 	var configured []batcher.SinkConfig
-	var made []sinks.Sink
+	var made []*sinkbuild.Sink
 	for _, name := range names {
 		c := cl.config.Sinks[name]
 		if err := cl.misrouted(name); err != nil {
@@ -128,12 +129,11 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 			return nil, errDestination(name, err)
 		}
 		made = append(made, sink)
-		_, takesOpen := sink.(sinks.OpenBatchTaker)
 		configured = append(configured, batcher.SinkConfig{
 			Name: name, Topics: cl.topics(name), Guarantee: batcher.Guarantee(c.Delivery), Refused: batcher.Policy(c.Refused),
 			Timeout: time.Duration(c.Timeout), Backoff: batcher.Backoff{Initial: time.Duration(c.Backoff.Initial), Max: time.Duration(c.Backoff.Max)},
 			Concurrency: c.Concurrency, Speculation: speculationOf(c.Speculation), MaxRate: float64(c.MaxRate),
-			Gather: cl.gatherOf(name), OpenBatches: takesOpen, Sink: live, Open: live.open, Close: live.close,
+			Gather: cl.gatherOf(name), OpenBatches: sink.TakesOpenBatches, Sink: live, Open: live.open, Close: live.close,
 		})
 	}
 	errs := cl.probeAll(ctx, configured)
@@ -156,7 +156,7 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 
 // recognize runs before anything is opened. It checks that an exactly-once sink still points to
 // its destination, whether a new sink is a renamed one, and where it begins.
-func (cl *claimer) recognize(term context.Context, name string, sink sinks.Sink) error {
+func (cl *claimer) recognize(term context.Context, name string, sink *sinkbuild.Sink) error {
 	if _, known := cl.lane.Sink(name); !known {
 		// An earlier sink of this name may have left these.
 		if err := unset(term, cl.lane, cl.term, rewindKey(name), startKey(name)); err != nil {
@@ -185,7 +185,7 @@ func (cl *claimer) recognize(term context.Context, name string, sink sinks.Sink)
 
 // enroll records what the log needs to know of a probed sink: a cursor if it is new, a mark if it
 // did not answer, and its topics.
-func (cl *claimer) enroll(ctx context.Context, c *batcher.SinkConfig, sink sinks.Sink) error {
+func (cl *claimer) enroll(ctx context.Context, c *batcher.SinkConfig, sink *sinkbuild.Sink) error {
 	if _, known := cl.lane.Sink(c.Name); !known {
 		if _, opened := cl.opened.Load(c.Name); !opened {
 			// Record that nothing was delivered yet, whatever the destination turns out to hold.
@@ -217,7 +217,7 @@ func (cl *claimer) enroll(ctx context.Context, c *batcher.SinkConfig, sink sinks
 
 // add gives a new sink its cursor, and records its place. An exactly-once sink is tied to that
 // place.
-func (cl *claimer) add(ctx context.Context, name string, sink sinks.Sink, newest bool) error {
+func (cl *claimer) add(ctx context.Context, name string, sink *sinkbuild.Sink, newest bool) error {
 	limited, cancel := context.WithTimeout(ctx, OpenTimeout)
 	defer cancel()
 	place, err := Find(limited, sink)

@@ -20,6 +20,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/positions"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/replicate"
 	"forebay/replicate/state"
 	"forebay/sinks"
@@ -45,7 +46,7 @@ type Sinks interface {
 	Settings(name string) (settings *config.Sink, rejected error)
 	// Build makes a sink, and touches nothing outside the process. The sink may be a stand-in that
 	// must not be opened: see sinkbuild.LacksColumns.
-	Build(name string, settings config.Sink) (sinks.Sink, error)
+	Build(name string, settings config.Sink) (*sinkbuild.Sink, error)
 }
 
 // Config holds what a registry needs. All fields are required.

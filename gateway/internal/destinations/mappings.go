@@ -8,6 +8,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/positions"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/sinks"
 )
 
@@ -49,8 +50,8 @@ func checksumOf(c *config.Sink) uint32 {
 	if s := m.Schema; s != nil {
 		text = fmt.Appendf(text, "%q%d%q%q", s.Subject, s.Version, s.Message, s.Exclude)
 	}
-	if totals, ok := c.Settings().(interface{ UpdateRules() map[string]string }); ok {
-		text = fmt.Appendf(text, "%q", totals.UpdateRules())
+	if rules, ok := sinkbuild.UpdateRules(c); ok {
+		text = fmt.Appendf(text, "%q", rules)
 	}
 	return crc32.ChecksumIEEE(text)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/replicate/state"
@@ -15,7 +16,7 @@ import (
 // locator finds the place where a sink writes. That follows links, so it can hang with the file
 // system.
 type locator struct {
-	sink  sinks.Sink
+	sink  *sinkbuild.Sink
 	calls sinks.Stubborn
 }
 
@@ -29,7 +30,7 @@ func (l *locator) find(ctx context.Context) (string, error) {
 
 // Find returns the place where a sink writes. It returns soon after ctx ends, even if the file
 // system hangs.
-func Find(ctx context.Context, sink sinks.Sink) (string, error) {
+func Find(ctx context.Context, sink *sinkbuild.Sink) (string, error) {
 	return (&locator{sink: sink}).find(ctx)
 }
 
@@ -98,7 +99,7 @@ func (r *Registry) CheckPlaces(l *replicate.Lane, s *LaneState) error {
 
 // checkMove returns nil if place is the recorded place of an exactly-once sink, if the
 // destination was moved there, or if the sink is still free to take another. It changes nothing.
-func (r *Registry) checkMove(ctx context.Context, l laneFacts, known record.SinkState, sink sinks.Sink, place string) error {
+func (r *Registry) checkMove(ctx context.Context, l laneFacts, known record.SinkState, sink *sinkbuild.Sink, place string) error {
 	if place == known.Destination || r.mayRedirect(l, known.Name, place) {
 		return nil
 	}
@@ -106,7 +107,7 @@ func (r *Registry) checkMove(ctx context.Context, l laneFacts, known record.Sink
 }
 
 // checkSame returns nil if the destination was moved to place, and the log can record that.
-func (r *Registry) checkSame(ctx context.Context, l laneFacts, known record.SinkState, sink sinks.Sink, place string) error {
+func (r *Registry) checkSame(ctx context.Context, l laneFacts, known record.SinkState, sink *sinkbuild.Sink, place string) error {
 	identity, _ := l.Identity()
 	owner := sinks.Claim{Gateway: r.config.Node.Gateway, LogID: identity.LogID.String(), Sink: known.Name, Node: r.config.Node.ID}
 	err := Same(ctx, owner, known, sink, place)
@@ -118,15 +119,14 @@ func (r *Registry) checkSame(ctx context.Context, l laneFacts, known record.Sink
 
 // Same returns nil if a sink points to the destination that the log knows. Either the place is the
 // same, or the destination's own claim shows that it was moved.
-func Same(ctx context.Context, owner sinks.Claim, known record.SinkState, sink sinks.Sink, place string) error {
+func Same(ctx context.Context, owner sinks.Claim, known record.SinkState, sink *sinkbuild.Sink, place string) error {
 	if place == known.Destination {
 		return nil
 	}
-	claimant, ok := sink.(sinks.Claimant)
-	if !ok {
+	if sink.Claimant == nil {
 		return errMoved(known, place)
 	}
-	claim, err := claimant.Claim(ctx)
+	claim, err := sink.Claimant.Claim(ctx)
 	switch {
 	case errors.Is(err, sinks.ErrAbsent):
 		return errMoved(known, place)
@@ -148,7 +148,7 @@ func errMoved(known record.SinkState, now string) error {
 
 // followMove records the new place of a moved destination, before anything is changed there. The
 // new generation is above that of every copy left behind.
-func (cl *claimer) followMove(ctx context.Context, name string, sink sinks.Sink, place string) error {
+func (cl *claimer) followMove(ctx context.Context, name string, sink *sinkbuild.Sink, place string) error {
 	known, there := cl.lane.Sink(name)
 	if !there || !cl.exactlyOnce(name) || place == known.Destination {
 		return nil
@@ -159,7 +159,7 @@ func (cl *claimer) followMove(ctx context.Context, name string, sink sinks.Sink,
 	if err := cl.checkSame(ctx, cl.lane, known, sink, place); err != nil {
 		return err
 	}
-	claim, err := sink.(sinks.Claimant).Claim(ctx)
+	claim, err := sink.Claimant.Claim(ctx)
 	if err != nil {
 		return err
 	}

@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"slices"
 
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
 
 // checkNeighbours refuses a change among sinks that share a destination, if two of them would
 // write the same records into it.
-func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink sinks.Sink) error {
+func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink *sinkbuild.Sink) error {
 	neighbours := cl.config.Sinks[name].Neighbours
-	sharer, ok := sink.(sinks.Sharer)
-	if !ok || neighbours == nil {
+	if sink.Sharer == nil || neighbours == nil {
 		return nil
 	}
 	inLog := name
@@ -46,7 +46,7 @@ func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink sinks.
 		if err != nil {
 			return err
 		}
-		switch shares, err := cl.sharesWith(ctx, sharer, place, &other); {
+		switch shares, err := cl.sharesWith(ctx, sink.Sharer, place, &other); {
 		case err != nil:
 			return fmt.Errorf("it may repeat records of topic %q that sink %s writes, and its database does not answer: %w. "+
 				"Keep the old names and topics until it does", topic, other.Name, err)

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/replicate/state"
@@ -18,7 +19,7 @@ import (
 // opener returns the function that opens a sink for the lane. That function compares the
 // destination with the log: it follows a move, and has missing batches delivered again. It changes
 // the log before the destination. first may be a stand-in, and complete returns the sink to open.
-func (cl *claimer) opener(name string, settings *config.Sink, first sinks.Sink, complete func(context.Context) (sinks.Sink, error)) func(context.Context, record.BatchID) error {
+func (cl *claimer) opener(name string, settings *config.Sink, first *sinkbuild.Sink, complete func(context.Context) (*sinkbuild.Sink, error)) func(context.Context, record.BatchID) error {
 	where := locator{sink: first}
 	return func(ctx context.Context, next record.BatchID) error {
 		place, err := where.find(ctx)
@@ -58,7 +59,7 @@ func (cl *claimer) opener(name string, settings *config.Sink, first sinks.Sink, 
 
 // open opens the sink. It sets the cursor back if the destination lacks batches that the log still
 // has. It moves the cursor forward again if the destination turns out to have them.
-func (cl *claimer) open(ctx context.Context, name string, sink sinks.Sink, place string, next record.BatchID) error {
+func (cl *claimer) open(ctx context.Context, name string, sink *sinkbuild.Sink, place string, next record.BatchID) error {
 	for {
 		id := cl.identity(name, place, next)
 		err := cl.followRewind(&id)

@@ -6,8 +6,8 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/replicate"
-	"forebay/sinks"
 )
 
 func speculationOf(s config.Speculation) batcher.Speculation {
@@ -18,8 +18,8 @@ func speculationOf(s config.Speculation) batcher.Speculation {
 
 // checkOverlap refuses to call a sink from several goroutines if it does not allow that. The
 // configuration has asked the kind's table, so an error here is a bug of the kind.
-func checkOverlap(c *config.Sink, sink sinks.Sink) error {
-	if _, overlaps := sink.(sinks.Overlapper); overlaps || c.Concurrency <= 1 && !c.Speculation.Enabled {
+func checkOverlap(c *config.Sink, sink *sinkbuild.Sink) error {
+	if sink.Overlaps || c.Concurrency <= 1 && !c.Speculation.Enabled {
 		return nil
 	}
 	return fmt.Errorf("this %s sink makes one attempt at a time: leave out concurrency and speculation, and please report this", c.Kind())

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/positions"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/sinks"
@@ -39,14 +40,13 @@ func (l *LaneState) SafeOffsets(ctx context.Context, lane *replicate.Lane) (posi
 }
 
 // storesPositions tells whether a sink's destination gets positions with its marks.
-func (cl *claimer) storesPositions(name string, sink sinks.Sink) bool {
-	_, adoptable := sink.(sinks.Adoptable)
-	return adoptable && cl.exactlyOnce(name)
+func (cl *claimer) storesPositions(name string, sink *sinkbuild.Sink) bool {
+	return sink.Adoptable != nil && cl.exactlyOnce(name)
 }
 
 // positionsBefore returns the positions for an opening. A probe gets none, because it must not
 // wait for a backlog to be read.
-func (cl *claimer) positionsBefore(ctx context.Context, name string, sink sinks.Sink, next uint64) (string, error) {
+func (cl *claimer) positionsBefore(ctx context.Context, name string, sink *sinkbuild.Sink, next uint64) (string, error) {
 	if sinks.IsProbe(ctx) || !cl.storesPositions(name, sink) {
 		return "", nil
 	}

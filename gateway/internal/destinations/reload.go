@@ -26,7 +26,7 @@ type reloadable struct {
 
 // builtSink is a sink with the settings that it was built from.
 type builtSink struct {
-	sink     sinks.Sink
+	sink     *sinkbuild.Sink
 	settings *config.Sink
 	open     func(context.Context, record.BatchID) error
 	// completer is nil unless sink is a stand-in.
@@ -41,7 +41,7 @@ func (cl *claimer) reloadable(name string) (*reloadable, error) {
 
 func (r *reloadable) build() error {
 	settings, _ := r.cl.sinks.Settings(r.name)
-	build := func(c config.Sink) (sinks.Sink, error) { return r.cl.sinks.Build(r.name, c) }
+	build := func(c config.Sink) (*sinkbuild.Sink, error) { return r.cl.sinks.Build(r.name, c) }
 	sink, err := build(*settings)
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (r *reloadable) build() error {
 }
 
 // complete returns the sink to open. It first replaces a stand-in.
-func (r *reloadable) complete(ctx context.Context) (sinks.Sink, error) {
+func (r *reloadable) complete(ctx context.Context) (*sinkbuild.Sink, error) {
 	now := r.now.Load()
 	if now.completer == nil {
 		return now.sink, nil
@@ -105,7 +105,7 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 
 // Advanced implements batcher.Advancer.
 func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) error {
-	if sink, ok := r.now.Load().sink.(sinks.Advancer); ok {
+	if sink := r.now.Load().sink.Advancer; sink != nil {
 		return sink.Advanced(ctx, next, oldest)
 	}
 	return nil
@@ -113,7 +113,7 @@ func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) 
 
 // Watch implements batcher.Watcher.
 func (r *reloadable) Watch(ctx context.Context) error {
-	if sink, ok := r.now.Load().sink.(sinks.Watcher); ok {
+	if sink := r.now.Load().sink.Watcher; sink != nil {
 		return sink.Watch(ctx)
 	}
 	return nil
@@ -121,7 +121,7 @@ func (r *reloadable) Watch(ctx context.Context) error {
 
 // Notices implements sinks.Notifier.
 func (r *reloadable) Notices() []string {
-	if sink, ok := r.now.Load().sink.(sinks.Notifier); ok {
+	if sink := r.now.Load().sink.Notifier; sink != nil {
 		return sink.Notices()
 	}
 	return nil
@@ -129,7 +129,7 @@ func (r *reloadable) Notices() []string {
 
 // UnstoredFields implements sinks.UnstoredCounter.
 func (r *reloadable) UnstoredFields() int {
-	if sink, ok := r.now.Load().sink.(sinks.UnstoredCounter); ok {
+	if sink := r.now.Load().sink.UnstoredCounter; sink != nil {
 		return sink.UnstoredFields()
 	}
 	return 0

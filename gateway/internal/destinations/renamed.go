@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
-	"forebay/sinks"
 )
 
 // formerKey is the key that holds a renamed sink's old name. The value is written before the log
@@ -15,18 +15,17 @@ func formerKey(sink string) string { return "was/" + sink }
 
 // formerName returns the old name of a renamed sink, or "". The old sink is known to the log, is
 // no longer configured, and has the same destination.
-func (cl *claimer) formerName(ctx context.Context, name string, sink sinks.Sink) string {
+func (cl *claimer) formerName(ctx context.Context, name string, sink *sinkbuild.Sink) string {
 	if was, begun := cl.lane.Value(formerKey(name)); begun {
 		return was
 	}
 	if _, known := cl.lane.Sink(name); known {
 		return ""
 	}
-	claimant, ok := sink.(sinks.Claimant)
-	if !ok {
+	if sink.Claimant == nil {
 		return cl.formerNameByPlace(ctx, name, sink)
 	}
-	claim, err := claimant.Claim(ctx)
+	claim, err := sink.Claimant.Claim(ctx)
 	if err != nil || claim.Gateway != cl.config.Node.Gateway || claim.LogID != cl.logID || claim.Node != "" && claim.Node != cl.config.Node.ID {
 		return "" // opening the sink will report the fault
 	}
@@ -46,7 +45,7 @@ func (cl *claimer) formerName(ctx context.Context, name string, sink sinks.Sink)
 
 // formerNameByPlace is formerName for a server that stores no owner. A stream begins anew, because
 // its place says nothing about its reader.
-func (cl *claimer) formerNameByPlace(ctx context.Context, name string, sink sinks.Sink) string {
+func (cl *claimer) formerNameByPlace(ctx context.Context, name string, sink *sinkbuild.Sink) string {
 	if !cl.config.Sinks[name].Place().Shared {
 		return ""
 	}
@@ -62,7 +61,7 @@ func (cl *claimer) formerNameByPlace(ctx context.Context, name string, sink sink
 
 // rename continues a sink under a new name, at the old cursor. Each step is an entry. After a
 // crash the next start repeats all steps. Nothing is delivered before the last one.
-func (cl *claimer) rename(ctx context.Context, name, was string, sink sinks.Sink) error {
+func (cl *claimer) rename(ctx context.Context, name, was string, sink *sinkbuild.Sink) error {
 	if !cl.allRun(version03) {
 		return fmt.Errorf("it was sink %q, which can be recorded once all nodes run version %v: upgrade the others, or set the old name again", was, version03)
 	}

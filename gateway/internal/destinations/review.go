@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/replicate"
 	"forebay/replicate/state"
 	"forebay/sinks"
@@ -69,9 +70,9 @@ func (r *Review) Topics(ctx context.Context, name string) error {
 
 // Destination refuses the destination of a sink if a start would. Without a log it asks no server,
 // because people check a configuration on machines that are not the gateway's.
-func (r *Review) Destination(ctx context.Context, name string, sink sinks.Sink) error {
-	claimant, ok := sink.(sinks.Claimant)
-	if c := r.File.Sinks[name]; !ok || len(r.Lanes) == 0 && c.Place().Path == "" {
+func (r *Review) Destination(ctx context.Context, name string, sink *sinkbuild.Sink) error {
+	claimant := sink.Claimant
+	if c := r.File.Sinks[name]; claimant == nil || len(r.Lanes) == 0 && c.Place().Path == "" {
 		return nil
 	}
 	place, err := Find(ctx, sink)
@@ -112,7 +113,7 @@ func (r *Review) withoutLog(claim sinks.Claim) error {
 }
 
 // reviewOwner compares the place and the owner of a Claimant's destination with the lane.
-func (cl *claimer) reviewOwner(ctx context.Context, name string, sink sinks.Sink, place string) error {
+func (cl *claimer) reviewOwner(ctx context.Context, name string, sink *sinkbuild.Sink, place string) error {
 	owner := sinks.Claim{Gateway: cl.config.Node.Gateway, LogID: cl.logID, Sink: name, Node: cl.config.Node.ID}
 	known, there := cl.lane.Sink(name)
 	if there && known.Paused {
@@ -126,7 +127,7 @@ func (cl *claimer) reviewOwner(ctx context.Context, name string, sink sinks.Sink
 	if _, err := cl.timedStart(name); err != nil && cl.formerName(ctx, name, sink) == "" {
 		return err
 	}
-	claim, err := sink.(sinks.Claimant).Claim(ctx)
+	claim, err := sink.Claimant.Claim(ctx)
 	if cl.config.Sinks[name].Neighbours != nil && errors.Is(err, sinks.ErrForeign) {
 		return err
 	}
@@ -145,12 +146,11 @@ func (cl *claimer) reviewOwner(ctx context.Context, name string, sink sinks.Sink
 }
 
 // inspect returns what a probe would find, if the sink can tell that without being opened.
-func (cl *claimer) inspect(ctx context.Context, name string, sink sinks.Sink, place string) error {
-	inspector, ok := sink.(sinks.Inspector)
-	if !ok || cl.probeTimeout(name) == 0 || cl.formerName(ctx, name, sink) != "" {
+func (cl *claimer) inspect(ctx context.Context, name string, sink *sinkbuild.Sink, place string) error {
+	if sink.Inspector == nil || cl.probeTimeout(name) == 0 || cl.formerName(ctx, name, sink) != "" {
 		return nil
 	}
-	err := inspector.Inspect(ctx, cl.identity(name, place, cl.batch(cl.next(name))))
+	err := sink.Inspector.Inspect(ctx, cl.identity(name, place, cl.batch(cl.next(name))))
 	if _, ok := cl.deliveredBefore(name, err); ok {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/logpoint"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -42,18 +43,17 @@ func (r *Registry) Rewinder(lead Lead, name string) (*Rewinder, error) {
 		return nil, errDestination(name, err)
 	}
 	w := &Rewinder{cl: cl, name: name, live: live}
-	_, marks := w.sink().(sinks.Claimant)
 	const replay = "Write the range into a new destination: `forebay replay -c FILE --sink NAME --from … --to …`"
-	switch _, forgets := w.sink().(sinks.Forgetter); {
-	case !forgets && (marks || cl.exactlyOnce(name)):
+	switch {
+	case !w.sink().Rewindable(cl.exactlyOnce(name)):
 		return nil, fmt.Errorf("sink %s cannot be rewound, because its destination never takes a batch twice. %s", name, replay)
-	case forgets && !cl.shared(name) && !cl.exactlyOnce(name): // exactly-once means a lone node
+	case w.sink().Forgets && !cl.shared(name) && !cl.exactlyOnce(name): // exactly-once means a lone node
 		return nil, fmt.Errorf("sink %s cannot be rewound, because each node has a destination of its own. %s", name, replay)
 	}
 	return w, nil
 }
 
-func (w *Rewinder) sink() sinks.Sink { return w.live.now.Load().sink }
+func (w *Rewinder) sink() *sinkbuild.Sink { return w.live.now.Load().sink }
 
 func (w *Rewinder) cursor() uint64 {
 	known, _ := w.cl.lane.Sink(w.name)
@@ -63,8 +63,10 @@ func (w *Rewinder) cursor() uint64 {
 // Finder returns the sink if it can look for repeats, and otherwise nil.
 func (w *Rewinder) Finder(ctx context.Context) (sinks.RepeatFinder, error) {
 	sink, err := w.live.complete(ctx)
-	finder, _ := sink.(sinks.RepeatFinder)
-	return finder, err
+	if err != nil {
+		return nil, err
+	}
+	return sink.RepeatFinder, nil
 }
 
 // Rejected says why the last resume did not take the file's mapping, or is nil.

@@ -86,7 +86,7 @@ func (r *Registry) vetSink(ctx context.Context, name string, lanes []*claimer) e
 }
 
 // vetPlace compares a destination with one lane. A paused sink is not touched.
-func (cl *claimer) vetPlace(ctx context.Context, name string, sink sinks.Sink, place string) error {
+func (cl *claimer) vetPlace(ctx context.Context, name string, sink *sinkbuild.Sink, place string) error {
 	if err := cl.checkNeighbours(ctx, name, sink); err != nil {
 		return err
 	}
@@ -104,11 +104,10 @@ func (cl *claimer) vetPlace(ctx context.Context, name string, sink sinks.Sink, p
 	if _, err := cl.timedStart(name); err != nil && cl.formerName(ctx, name, sink) == "" {
 		return err
 	}
-	claimant, ok := sink.(sinks.Claimant)
-	if !ok || cl.formerName(ctx, name, sink) != "" {
+	if sink.Claimant == nil || cl.formerName(ctx, name, sink) != "" {
 		return nil
 	}
-	claim, err := claimant.Claim(ctx)
+	claim, err := sink.Claimant.Claim(ctx)
 	if errors.Is(err, sinks.ErrForeign) {
 		return err
 	}

@@ -139,8 +139,8 @@ func targetOf(ctx context.Context, c config.Sink) (target propose.Target) {
 	if preview.Close != nil {
 		preview.Close()
 	}
-	if sql, ok := sink.(sqlsink.Proposer); ok {
-		_, target.HasDecimals = sink.(sqlsink.ServerSink)
+	if sql := sink.Proposer; sql != nil {
+		target.HasDecimals = sink.Server != nil
 		target.ColumnOf, target.Keyed = sql.ColumnOf, preview.Rows.Keyed
 	}
 	return target
@@ -198,7 +198,7 @@ func (found *Inference) try(ctx context.Context, c Config, finished config.Sink,
 			}
 		}
 	}
-	if sql, ok := sink.(sqlsink.Proposer); ok {
+	if sql := sink.Proposer; sql != nil {
 		found.SQL, err = s.tables(ctx, sql, preview)
 	}
 	if err == nil && found.Refused > 0 {

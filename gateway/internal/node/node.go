@@ -142,7 +142,7 @@ type machine struct {
 func thisMachine() machine {
 	return machine{
 		lockWait: 5 * time.Second, serveWait: 5 * time.Second, endGrace: 3 * time.Second,
-		retryLead: 10 * time.Second, quickOpen: time.Second, free: resources.FreeBytes, sink: sinkbuild.New,
+		retryLead: 10 * time.Second, quickOpen: time.Second, free: resources.FreeBytes, sink: sinkbuild.NewValue,
 		allocate: system.Allocate, manager: systemd.FromEnvironment(),
 	}
 }

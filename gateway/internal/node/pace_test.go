@@ -127,8 +127,8 @@ func TestKindsThatAllowOverlapBuildOverlappers(t *testing.T) {
 				allowed = settings.NoOverlap() == ""
 			}
 			sink, err := sinkbuild.Quiet(f, name)
-			if _, overlaps := sink.(sinks.Overlapper); err != nil || allowed && !overlaps {
-				t.Errorf("the configuration allows concurrency for %s, and its sink is a %T: %v", kind.Name, sink, err)
+			if err != nil || allowed && !sink.Overlaps {
+				t.Errorf("the configuration allows concurrency for %s, and its sink cannot overlap: %v", kind.Name, err)
 			}
 		}
 	}
@@ -154,7 +154,7 @@ sasl = { mechanism = "PLAIN", user = "u", password = "${file:password}" }
 		t.Fatal(err)
 	}
 	rotate("new")
-	if q := sink.(*queueSink); q.env.Secret("sasl.password", q.settings.SASL.Password) != "new" {
+	if q := sink.Sink.(*queueSink); q.env.Secret("sasl.password", q.settings.SASL.Password) != "new" {
 		t.Error("the sink gets the old password")
 	}
 }

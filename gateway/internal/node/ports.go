@@ -15,7 +15,6 @@ import (
 	"forebay/replicate"
 	"forebay/replicate/peer"
 	"forebay/replicate/state"
-	"forebay/sinks"
 )
 
 // ports is the node as other rooms see it. It implements membership.Node, membership.Storage,
@@ -92,13 +91,15 @@ func (p ports) OpenLanes() iter.Seq2[*replicate.Lane, *destinations.LaneState] {
 }
 
 // Build makes a sink, and touches nothing outside the process.
-func (p ports) Build(name string, settings config.Sink) (sinks.Sink, error) {
-	sink, err := p.n.machine.sink(name, settings, p.n.stdout, p.n.partLogger)
-	if err == nil {
-		p.tellSource(name, sink)
-		sinkbuild.KeepInspecting(sink, func() config.Batch { return p.n.current().Batch })
+func (p ports) Build(name string, settings config.Sink) (*sinkbuild.Sink, error) {
+	value, err := p.n.machine.sink(name, settings, p.n.stdout, p.n.partLogger)
+	if err != nil {
+		return nil, err
 	}
-	return sink, err
+	sink := sinkbuild.Describe(value)
+	p.tellSource(name, sink)
+	sinkbuild.KeepInspecting(sink, func() config.Batch { return p.n.current().Batch })
+	return sink, nil
 }
 
 // lanePorts implements membership.Lane.

@@ -14,10 +14,10 @@ import (
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/replicate"
-	"forebay/sinks"
 )
 
 // setup is one configuration with what is built from it. A reload replaces it as a whole. It
@@ -81,7 +81,7 @@ func (s *setup) Settings(name string) (*config.Sink, error) {
 }
 
 // Build implements destinations.Sinks.
-func (s *setup) Build(name string, settings config.Sink) (sinks.Sink, error) {
+func (s *setup) Build(name string, settings config.Sink) (*sinkbuild.Sink, error) {
 	return ports{s.n}.Build(name, settings)
 }
 

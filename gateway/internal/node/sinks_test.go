@@ -123,7 +123,7 @@ sasl = { mechanism = "PLAIN", user = "u", password = "${file:password}" }
 		t.Fatal(err)
 	}
 
-	sink, err := sinkbuild.New("q", f.Sinks["q"], io.Discard, slog.New(slog.DiscardHandler))
+	sink, err := sinkbuild.NewValue("q", f.Sinks["q"], io.Discard, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

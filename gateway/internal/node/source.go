@@ -7,6 +7,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/origins"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/base/kafkaauth"
 	"forebay/internal/record"
 	"forebay/receiver"
@@ -84,14 +85,14 @@ func (t *topicPatterns) readers(topic string) []sinks.Reader {
 }
 
 // tellSource tells a sink what the gateway reads, if the sink wants to know.
-func (p ports) tellSource(name string, sink sinks.Sink) {
-	if user, ok := sink.(sinks.OriginUser); ok {
+func (p ports) tellSource(name string, sink *sinkbuild.Sink) {
+	if user := sink.OriginUser; user != nil {
 		user.SetOrigins(func(ctx context.Context, topics, keys []string) ([]sinks.Origin, error) {
 			finder := origins.Finder{File: p.n.current(), Sink: name, Lanes: len(p.n.localLanes()), Kafka: p.n.kafkaReader}
 			return finder.Find(ctx, topics, keys)
 		})
 	}
-	if guard, ok := sink.(sinks.LoopGuard); ok {
+	if guard := sink.LoopGuard; guard != nil {
 		guard.SetSource((&topicPatterns{n: p.n}).readers)
 	}
 }

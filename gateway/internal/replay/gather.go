@@ -11,8 +11,8 @@ import (
 
 // adoptable returns the sink if it can tell exactly which batches it has.
 func (l *lane) adoptable() (sinks.Adoptable, bool) {
-	sink, ok := l.sink.(sinks.Adoptable)
-	return sink, ok && l.job.settings().Delivery == sinks.ExactlyOnce.String()
+	sink := l.sink.Adoptable
+	return sink, sink != nil && l.job.settings().Delivery == sinks.ExactlyOnce.String()
 }
 
 // passDelivered moves the cursor of the open sink past all that the destination has. An earlier

@@ -9,6 +9,7 @@ import (
 
 	"forebay/gateway/internal/logpoint"
 	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/base/hint"
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
@@ -23,7 +24,7 @@ type lane struct {
 	job    *job
 	view   *offline.View
 	span   Span
-	sink   sinks.Sink
+	sink   *sinkbuild.Sink
 	reader *offline.BatchReader
 
 	isOpen bool
@@ -127,7 +128,7 @@ func (l *lane) at(ctx context.Context, seq uint64, then func(context.Context) er
 		l.next = max(l.next, seq)
 		if !l.isOpen {
 			err = l.open(ctx, l.held > 0)
-		} else if sink, ok := l.sink.(sinks.Advancer); ok && moves {
+		} else if sink := l.sink.Advancer; sink != nil && moves {
 			err = sink.Advanced(ctx, l.id(seq), l.id(seq))
 		}
 		if err == nil {

@@ -49,15 +49,15 @@ func newTarget(ctx context.Context, j *job) (*target, error) {
 		return nil, err
 	}
 	t.place = sink.Destination()
-	t.claimant, _ = sink.(sinks.Claimant)
+	t.claimant = sink.Claimant
 	t.elsewhere = fmt.Sprintf("give sink %s a new destination", j.Sink)
-	if t.writesTopics() {
+	if sinkbuild.WritesTopics(&t.settings) {
 		t.elsewhere = fmt.Sprintf("set a new group for sink %s", j.Sink)
 	}
 	if err := t.checkNotLive(j.views); err != nil || !sinkbuild.LacksColumns(t.settings) {
 		return t, err
 	}
-	completer := sinkbuild.Completer{Settings: t.settings, Build: func(c config.Sink) (sinks.Sink, error) {
+	completer := sinkbuild.Completer{Settings: t.settings, Build: func(c config.Sink) (*sinkbuild.Sink, error) {
 		t.settings = c
 		return t.build(c)
 	}}
@@ -67,25 +67,23 @@ func newTarget(ctx context.Context, j *job) (*target, error) {
 	})
 }
 
-func (t *target) build(c config.Sink) (sinks.Sink, error) {
+func (t *target) build(c config.Sink) (*sinkbuild.Sink, error) {
 	sink, err := sinkbuild.New(t.name, c, t.stdout, t.logger)
-	if guard, ok := sink.(sinks.LoopGuard); ok && err == nil {
+	if err != nil {
+		return nil, err
+	}
+	if guard := sink.LoopGuard; guard != nil {
 		guard.SetSource(t.readers)
 	}
-	if user, ok := sink.(sinks.OriginUser); ok && err == nil {
+	if user := sink.OriginUser; user != nil {
 		user.SetOrigins(t.origins.Find)
 	}
-	return sink, err
+	return sink, nil
 }
 
 // showWarnings is called once the lanes are open. An opening warns that the destination lacks the
 // earlier batches, which is what a replay asks for.
 func (t *target) showWarnings() { t.level.Set(slog.LevelWarn) }
-
-func (t *target) writesTopics() bool {
-	_, is := t.settings.Settings().(sinks.TopicSettings)
-	return is
-}
 
 // checkNotLive refuses the destinations that the log knows. They may have no owner yet.
 //
@@ -103,7 +101,7 @@ func (t *target) checkNotLive(views []*offline.View) error {
 	scheme, _, _ := strings.Cut(t.place, "/")
 	for _, v := range views {
 		for _, live := range v.Sinks() {
-			sameGroup := t.writesTopics() && strings.HasPrefix(live.Destination, scheme) && path.Base(live.Destination) == path.Base(t.place)
+			sameGroup := sinkbuild.WritesTopics(&t.settings) && strings.HasPrefix(live.Destination, scheme) && path.Base(live.Destination) == path.Base(t.place)
 			switch samePlace := live.Destination == t.place; {
 			case sameGroup, samePlace && !onServer:
 				return t.errLive(v.Form.Gateway, live.Name)

@@ -5,6 +5,7 @@ import (
 	"syscall"
 
 	"forebay/gateway/internal/config"
+	"forebay/sinks"
 )
 
 // LimitNOFILE, or ulimit -n, bounds the open files and connections of the process. Clients must
@@ -69,7 +70,7 @@ func sinkFiles(s config.Sink) int {
 	if s.Speculation.Enabled {
 		attempts *= 2
 	}
-	if kafka, ok := s.Settings().(interface{ ListedBrokers() int }); ok {
+	if kafka, ok := s.Settings().(sinks.BrokerSettings); ok {
 		return besides + attempts + brokerFiles*kafka.ListedBrokers()
 	}
 	return besides + attempts

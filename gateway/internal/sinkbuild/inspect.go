@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
-	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
 
@@ -28,9 +27,9 @@ func ServerWarnings(ctx context.Context, f *config.File) []string {
 	all := make([][]string, len(f.Sinks))
 	for i, name := range slices.Sorted(maps.Keys(f.Sinks)) {
 		sink, err := Quiet(f, name)
-		if inspector, ok := sink.(sqlsink.Inspector); ok && err == nil {
+		if err == nil && sink.ServerInspector != nil {
 			asking.Go(func() {
-				warnings, _ := inspector.Inspect(ctx, batchSize(f.Batch))
+				warnings, _ := sink.ServerInspector.Inspect(ctx, batchSize(f.Batch))
 				for _, warning := range warnings {
 					all[i] = append(all[i], "sinks."+name+": "+warning)
 				}
@@ -43,8 +42,8 @@ func ServerWarnings(ctx context.Context, f *config.File) []string {
 
 // KeepInspecting makes a sink give the warnings of [ServerWarnings] while it runs. inForce returns
 // the table batch, which a reload changes without building the sink again.
-func KeepInspecting(sink sinks.Sink, inForce func() config.Batch) {
-	if server, ok := sink.(sqlsink.ServerSink); ok {
-		server.KeepInspecting(func() sqlsink.BatchSize { return batchSize(inForce()) })
+func KeepInspecting(sink *Sink, inForce func() config.Batch) {
+	if sink.Server != nil {
+		sink.Server.KeepInspecting(func() sqlsink.BatchSize { return batchSize(inForce()) })
 	}
 }

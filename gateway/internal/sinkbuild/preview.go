@@ -28,21 +28,20 @@ func Preview(ctx context.Context, f *config.File, name string) (sinks.Preview, [
 var errNoPreview = errors.New("cannot show what it would write")
 
 // PreviewOf is Preview for settings that need not be those of a file.
-func PreviewOf(ctx context.Context, c config.Sink) (sinks.Sink, sinks.Preview, error) {
+func PreviewOf(ctx context.Context, c config.Sink) (*Sink, sinks.Preview, error) {
 	sink, err := whole(ctx, c)
 	if err != nil {
 		return nil, sinks.Preview{}, err
 	}
-	previewer, ok := sink.(sinks.Previewer)
-	if !ok {
+	if sink.Previewer == nil {
 		return nil, sinks.Preview{}, errNoPreview
 	}
-	preview, err := previewer.Preview(ctx)
+	preview, err := sink.Previewer.Preview(ctx)
 	return sink, preview, err
 }
 
 // whole builds a quiet sink that is no stand-in.
-func whole(ctx context.Context, c config.Sink) (sinks.Sink, error) {
+func whole(ctx context.Context, c config.Sink) (*Sink, error) {
 	if LacksColumns(c) {
 		return (&Completer{Settings: c, Build: quiet}).Complete(ctx)
 	}
@@ -87,12 +86,11 @@ func WhyLeftOut(m *sinks.Mapping) string {
 }
 
 // warningsOf leaves out the warnings about made-up columns, whose types only the registry knows.
-func warningsOf(name string, sink sinks.Sink, madeUp []sinks.Column) (all []string) {
-	warner, ok := sink.(sinks.Warner)
-	if !ok {
+func warningsOf(name string, sink *Sink, madeUp []sinks.Column) (all []string) {
+	if sink.Warner == nil {
 		return nil
 	}
-	for _, warning := range warner.Warnings() {
+	for _, warning := range sink.Warner.Warnings() {
 		about := func(c sinks.Column) bool { return strings.Contains(warning, fmt.Sprintf("column %q", c.Name)) }
 		if !slices.ContainsFunc(madeUp, about) {
 			all = append(all, "sinks."+name+": "+warning)

@@ -47,13 +47,13 @@ type Completer struct {
 	// Settings are those of the stand-in. See [LacksColumns].
 	Settings config.Sink
 	// Build is what built the stand-in, so both sinks are set up alike.
-	Build func(config.Sink) (sinks.Sink, error)
+	Build func(config.Sink) (*Sink, error)
 	// program keeps its connections to the registry from one attempt to the next.
 	program *mapping.Program
 }
 
 // Complete fetches the columns and builds the sink. After an error it may be called again.
-func (c *Completer) Complete(ctx context.Context) (sink sinks.Sink, err error) {
+func (c *Completer) Complete(ctx context.Context) (sink *Sink, err error) {
 	if sinks.IsProbe(ctx) {
 		return nil, errors.New("the columns are not yet fetched from the schema registry")
 	}

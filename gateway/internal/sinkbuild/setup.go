@@ -17,12 +17,12 @@ func Setup(ctx context.Context, f *config.File, o sqlsink.SetupOptions) (sqlsink
 	if err != nil {
 		return nil, fmt.Errorf("sink %s: %w", o.Sink, err)
 	}
-	server, ok := sink.(sqlsink.ServerSink)
-	if !ok {
+	server := sink.Server
+	if server == nil {
 		return nil, fmt.Errorf("sink %s is a %s sink: only one for a database server needs tables and grants", o.Sink, c.Kind())
 	}
 	if sink, o.NoColumns = whole(ctx, c); o.NoColumns == nil {
-		server = sink.(sqlsink.ServerSink)
+		server = sink.Server
 	}
 	wants := record.SelectTopics(c.Selectors())
 	for _, from := range f.Sources() {

@@ -17,9 +17,17 @@ import (
 // New builds one sink from its configuration. It touches nothing outside the process.
 // Each lane and term gets its own sink, because a sink value serves one lane.
 //
-// The result is the kind's own value, never a wrapper, so it has all its optional interfaces. Ask
-// [LacksColumns] before opening it.
-func New(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.Sink, error) {
+// Ask [LacksColumns] before opening it.
+func New(name string, c config.Sink, out io.Writer, logger *slog.Logger) (*Sink, error) {
+	sink, err := NewValue(name, c, out, logger)
+	if err != nil {
+		return nil, err
+	}
+	return Describe(sink), nil
+}
+
+// NewValue is [New] without [Describe]. It returns the kind's own value.
+func NewValue(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.Sink, error) {
 	mapper, err := Mapper(c.Mapping)
 	if err != nil {
 		return nil, err
@@ -37,11 +45,11 @@ func New(name string, c config.Sink, out io.Writer, logger *slog.Logger) (sinks.
 }
 
 // Quiet builds a sink that prints and logs nothing, for commands that only ask questions.
-func Quiet(f *config.File, name string) (sinks.Sink, error) {
+func Quiet(f *config.File, name string) (*Sink, error) {
 	return quiet(f.Sinks[name])
 }
 
-func quiet(c config.Sink) (sinks.Sink, error) {
+func quiet(c config.Sink) (*Sink, error) {
 	return New("", c, io.Discard, slog.New(slog.DiscardHandler))
 }
 

@@ -1,0 +1,94 @@
+package sinkbuild
+
+import (
+	"forebay/gateway/internal/config"
+	"forebay/sinks"
+	"forebay/sinks/sqlsink"
+)
+
+// Sink is a kind's value, with the description of what it can do.
+type Sink struct {
+	sinks.Sink
+	Capabilities
+}
+
+// Capabilities has the optional parts of a sink. Each is nil or false if the sink lacks it. The rest
+// of the gateway reads only this, and never asserts the type of a sink.
+type Capabilities struct {
+	// These take part in a delivery.
+	Advancer                   sinks.Advancer
+	Watcher                    sinks.Watcher
+	LoopGuard                  sinks.LoopGuard
+	OriginUser                 sinks.OriginUser
+	Overlaps, TakesOpenBatches bool
+
+	// These tell whose a destination is.
+	Claimant  sinks.Claimant
+	Inspector sinks.Inspector
+	Sharer    sinks.Sharer
+
+	// These serve an adoption, a rewind and an audit.
+	Adoptable    sinks.Adoptable
+	Forgets      bool
+	RepeatFinder sinks.RepeatFinder
+	Auditable    sinks.Auditable
+
+	// These inform the operator.
+	Previewer       sinks.Previewer
+	Warner          sinks.Warner
+	Notifier        sinks.Notifier
+	UnstoredCounter sinks.UnstoredCounter
+
+	// Only SQL sinks have these.
+	Proposer        sqlsink.Proposer
+	ServerInspector sqlsink.Inspector
+	Server          *sqlsink.ServerSink
+}
+
+// Describe finds the optional parts of a kind's value.
+func Describe(sink sinks.Sink) *Sink {
+	var c Capabilities
+	c.Advancer, _ = sink.(sinks.Advancer)
+	c.Watcher, _ = sink.(sinks.Watcher)
+	c.LoopGuard, _ = sink.(sinks.LoopGuard)
+	c.OriginUser, _ = sink.(sinks.OriginUser)
+	_, c.Overlaps = sink.(sinks.Overlapper)
+	_, c.TakesOpenBatches = sink.(sinks.OpenBatchTaker)
+	c.Claimant, _ = sink.(sinks.Claimant)
+	c.Inspector, _ = sink.(sinks.Inspector)
+	c.Sharer, _ = sink.(sinks.Sharer)
+	c.Adoptable, _ = sink.(sinks.Adoptable)
+	_, c.Forgets = sink.(sinks.Forgetter)
+	c.RepeatFinder, _ = sink.(sinks.RepeatFinder)
+	c.Auditable, _ = sink.(sinks.Auditable)
+	c.Previewer, _ = sink.(sinks.Previewer)
+	c.Warner, _ = sink.(sinks.Warner)
+	c.Notifier, _ = sink.(sinks.Notifier)
+	c.UnstoredCounter, _ = sink.(sinks.UnstoredCounter)
+	c.Proposer, _ = sink.(sqlsink.Proposer)
+	c.ServerInspector, _ = sink.(sqlsink.Inspector)
+	if server, ok := sink.(sqlsink.ServerSink); ok {
+		c.Server = &server
+	}
+	return &Sink{sink, c}
+}
+
+// Rewindable tells whether the destination can take a batch a second time.
+func (c *Capabilities) Rewindable(exactlyOnce bool) bool {
+	return c.Forgets || c.Claimant == nil && !exactlyOnce
+}
+
+// WritesTopics tells whether a sink writes to Kafka. Its settings say so before it is built.
+func WritesTopics(c *config.Sink) bool {
+	_, writes := c.Settings().(sinks.TopicSettings)
+	return writes
+}
+
+// UpdateRules returns those of [sinks.UpdateSettings]. ok is false for a kind that has none.
+func UpdateRules(c *config.Sink) (rules map[string]string, ok bool) {
+	settings, ok := c.Settings().(sinks.UpdateSettings)
+	if !ok {
+		return nil, false
+	}
+	return settings.UpdateRules(), true
+}
