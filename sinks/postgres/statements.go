@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/aggregate"
 	"forebay/sinks/sqlsink"
 )
 
@@ -95,14 +96,14 @@ func (m merge) sql() string {
 	case t.Mode == sqlsink.Upsert:
 		return m.upsert()
 	}
-	if slices.ContainsFunc(t.Columns, func(c sqlsink.Column) bool { return c.Update != "" && aggregate(&c) == "" }) {
+	if slices.ContainsFunc(t.Columns, func(c sqlsink.Column) bool { return c.Update != "" && aggregateOf(&c) == "" }) {
 		return m.fold()
 	}
 	totals := m.list(func(i int, c *sqlsink.Column) string {
 		if c.Update == "" {
 			return staged(i, c)
 		}
-		return fmt.Sprintf("%s(s.c%d) OVER (PARTITION BY %s)", aggregate(c), i, key)
+		return fmt.Sprintf("%s(s.c%d) OVER (PARTITION BY %s)", aggregateOf(c), i, key)
 	})
 	return m.insert("SELECT DISTINCT ON (" + key + ") " + totals + " FROM " + m.source + " ORDER BY " + key + ", s.n")
 }
@@ -145,9 +146,9 @@ func (m merge) updated(c *sqlsink.Column, old string) string {
 	return "(SELECT " + value + " FROM (SELECT " + old + ".*) AS " + quote(m.t.Name) + ")"
 }
 
-// aggregate returns the SQL aggregate that can combine the rows of one key before the column's
+// aggregateOf returns the SQL aggregate that can combine the rows of one key before the column's
 // update runs. It returns "" if there is none.
-func aggregate(c *sqlsink.Column) string {
+func aggregateOf(c *sqlsink.Column) aggregate.Function {
 	number := c.Class == sqlsink.Int || c.Class == sqlsink.Float || c.Class == sqlsink.Decimal
 	if !number && !c.Class.IsTemporal() {
 		return ""
@@ -156,19 +157,11 @@ func aggregate(c *sqlsink.Column) string {
 	if c.Name == sqlsink.LowerASCII(c.Name) && !strings.Contains(update, `"`) {
 		update = sqlsink.LowerASCII(update)
 	}
-	for _, name := range []string{c.Name, quote(c.Name)} {
-		for _, pair := range [][2]string{{name, "excluded." + name}, {"excluded." + name, name}} {
-			switch {
-			case update == pair[0]+"+"+pair[1] && number:
-				return "sum"
-			case update == "greatest("+pair[0]+","+pair[1]+")":
-				return "max"
-			case update == "least("+pair[0]+","+pair[1]+")":
-				return "min"
-			}
-		}
+	function := aggregate.Of(update, c.Name, quote(c.Name))
+	if function == aggregate.Sum && !number {
+		return ""
 	}
-	return ""
+	return function
 }
 
 // fold returns SQL that accumulates with arbitrary update expressions. It applies the first row of
