@@ -32,6 +32,8 @@ type statements struct {
 	others []sqlsink.Index
 	// offset is that of the session, in which the server reads the literal of a TIMESTAMP.
 	offset time.Duration
+	// sensitivity is known once a fold has needed it.
+	sensitivity sensitivity
 }
 
 // Prepare implements [sqlsink.Tx].
@@ -76,8 +78,8 @@ const overflow = "18446744073709551615 + "
 // onConflict returns the text after the rows. They all generate the same ids as first.
 //
 // MySQL updates the row that conflicts in any unique index. So the first assignment fails the
-// statement if that row has another key.
-func (s *statements) onConflict(first *sqlsink.Row) string {
+// statement if that row has another key, or does not meet the conditions in guards.
+func (s *statements) onConflict(first *sqlsink.Row, guards ...string) string {
 	if s.Mode == sqlsink.Insert {
 		return ""
 	}
@@ -92,7 +94,10 @@ func (s *statements) onConflict(first *sqlsink.Row) string {
 		}
 	}
 	if len(s.others) > 0 {
-		sets = slices.Insert(sets, 0, key+" = IF("+overflow+"IF("+strings.Join(same, " AND ")+", 0, 1), "+key+", NULL)")
+		guards = append(same, guards...)
+	}
+	if len(guards) > 0 {
+		sets = slices.Insert(sets, 0, key+" = IF("+overflow+"IF("+strings.Join(guards, " AND ")+", 0, 1), "+key+", NULL)")
 	} else if len(sets) == 0 {
 		sets = []string{key + " = " + key}
 	}

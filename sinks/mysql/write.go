@@ -48,6 +48,9 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 	if i := unchangedIn(first); i >= 0 {
 		return 1, c.update(ctx, s, first, sqlsink.NothingToKeep(t.Columns[i].Name))
 	}
+	if done, err := c.writeFolded(ctx, s, rows); done || err != nil {
+		return len(rows), err
+	}
 	head, between, tail := "DELETE FROM "+s.name+" WHERE ", " OR ", ""
 	switch {
 	case !first.Delete:
