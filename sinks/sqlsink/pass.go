@@ -106,15 +106,21 @@ func (p *pass) begin(ctx context.Context) error {
 			return err
 		}
 	}
-	if p.traits.Server && p.target.Mode != Insert {
-		shared := p.target.Mode == Upsert && !p.sink.exclusive.Load() && !p.mergesRest()
-		err := p.step(ctx, "lock", func(ctx context.Context, tx Tx) error {
-			return tx.(ServerTx).Lock(ctx, "rows "+p.key, shared)
-		})
-		if err != nil {
-			return err
-		}
+	// This comes before the lock, because it can take longer than writing a small batch.
+	if err := p.bindFixed(ctx); err != nil {
+		return err
 	}
+	if !p.traits.Server || p.target.Mode == Insert {
+		return nil
+	}
+	shared := p.target.Mode == Upsert && !p.sink.exclusive.Load() && !p.mergesRest()
+	return p.step(ctx, "lock", func(ctx context.Context, tx Tx) error {
+		return tx.(ServerTx).Lock(ctx, "rows "+p.key, shared)
+	})
+}
+
+// bindFixed reads the table's definition, unless an expression names the tables.
+func (p *pass) bindFixed(ctx context.Context) error {
 	if p.fixed == "" {
 		return nil
 	}
