@@ -48,6 +48,10 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 	case err != nil:
 		return nil, err
 	}
+	return c.definition(ctx, name)
+}
+
+func (c *conn) readDefinition(ctx context.Context, name string) (*sqlsink.Stored, error) {
 	tables, err := c.Query(ctx, `SELECT table_name, engine, (SELECT transactions FROM information_schema.ENGINES e WHERE e.engine = t.engine),
 			EXISTS (SELECT 1 FROM information_schema.TRIGGERS WHERE event_object_schema = DATABASE() AND event_object_table = ?),
 			(SELECT MAX(referenced_table_name = table_name) FROM information_schema.KEY_COLUMN_USAGE WHERE table_schema = DATABASE() AND table_name = ?)

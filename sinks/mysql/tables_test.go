@@ -21,6 +21,7 @@ func applicationTables(t *testing.T, f *sqltest.Flavor) {
 	t.Run("Model", f.Model(false).Run)
 	t.Run("Folds", func(t *testing.T) { folds(t, f) })
 	t.Run("WriteLock", func(t *testing.T) { describesBeforeTheLock(t, f.New(t)) })
+	t.Run("Definition", func(t *testing.T) { cachedDefinition(t, f.New(t)) })
 	t.Run("ChangeEvents", func(t *testing.T) { changeEvents(t, d) })
 	t.Run("Namesakes", func(t *testing.T) { namesakes(t, d) })
 	t.Run("Zones", func(t *testing.T) { zones(t, d) })
