@@ -19,7 +19,9 @@ func TestStoresOfTheLastRelease(t *testing.T) {
 	older := func(cmd *exec.Cmd) { cmd.Path = old }
 	stores := []store{postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t)}
 	c := newCluster(t, 183, clusterOptions{settings: func(s *settings) {
-		s.batch = `interval = "500ms"`
+		// 0.4 reads the definition of the totals for each batch, while the other lanes wait. On
+		// two busy cores, it cannot write six batches a second into MySQL.
+		s.batch = `interval = "2s"`
 		for _, st := range stores {
 			s.sinks += "\n" + st.sinks
 		}
