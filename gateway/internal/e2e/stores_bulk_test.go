@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -20,7 +19,7 @@ import (
 // As TestStoresThroughKills, into OpenSearch, a table that heeds tokens, and a second Forebay.
 func TestBulkThroughKills(t *testing.T) {
 	sharedKafka(t)
-	throughKills(t, 200, time.Second/2, openSearchStore(t, testserver.OpenSearch(t), "views"),
+	throughKills(t, 200, openSearchStore(t, testserver.OpenSearch(t), "views"),
 		clickHouseStore(t, testserver.ChDB(t), "views"), secondForebay(t))
 }
 

@@ -113,7 +113,8 @@ update = { n = "n + excluded.n" }
 
 // kafkaStore is a second cluster, so that its death does not stop the intake.
 func kafkaStore(t *testing.T) store {
-	server := realkafka.Start(t, realkafka.Options{})
+	// After each boot, the optimizing compiler would take CPU time from the sinks for minutes.
+	server := realkafka.Start(t, realkafka.Options{Java: []string{"-XX:TieredStopAtLevel=1"}})
 	sinks := fmt.Sprintf(`
 [sinks.kafka]
 %s

@@ -43,8 +43,7 @@ func (st store) holds(t *testing.T, want ledger) {
 // `make soak-sinks` plays 30 kills of nodes, and 10 of each server.
 func TestStoresThroughKills(t *testing.T) {
 	sharedKafka(t)
-	// With more batches, the totals in MySQL never catch up on a slow machine.
-	throughKills(t, 300, time.Second, postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t))
+	throughKills(t, 600, postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t))
 }
 
 // The same for sinks that gather. Two cores cannot run the servers of both tests at once.
@@ -53,14 +52,14 @@ func TestTheLakeThroughKills(t *testing.T) {
 		t.Skip("skipped: takes many minutes; run it with `make soak-sinks`")
 	}
 	sharedKafka(t)
-	throughKills(t, 600, time.Second/2, postgresStore(t).gathering(t, "postgres-counts"), s3RunsStore(t),
+	throughKills(t, 600, postgresStore(t).gathering(t, "postgres-counts"), s3RunsStore(t),
 		hdfsStore(t, testserver.Hadoop(t)), icebergStore(t))
 }
 
-func throughKills(t *testing.T, rate int, interval time.Duration, stores ...store) {
+func throughKills(t *testing.T, rate int, stores ...store) {
 	random := newRandom(t)
 	c := newCluster(t, 181, clusterOptions{settings: func(s *settings) {
-		s.batch = fmt.Sprintf("interval = %q", interval)
+		s.batch = `interval = "500ms"`
 		for _, st := range stores {
 			s.sinks += "\n" + st.sinks
 		}
@@ -118,7 +117,10 @@ func (c *cluster) sinksGoOn() {
 	c.t.Helper()
 	owed := map[string]uint64{} // by lane and sink: the cursor to reach
 	var late []string
+	poll := time.NewTicker(250 * time.Millisecond) // each status takes CPU time from the nodes
+	defer poll.Stop()
 	await.That(c.t, "all sinks to deliver", func() bool {
+		<-poll.C
 		late = late[:0]
 		lanes := c.g.status().Lanes
 		for _, lane := range lanes {
