@@ -159,7 +159,7 @@ func (s *Sink) sweep(ctx context.Context, cursor uint64, opening bool) {
 	for u, err := range s.store.Unfinished(ctx) {
 		switch id, ok := format.BatchOf(u.Name); {
 		case err != nil:
-			failed = s.discreet(err)
+			failed = s.redact(err)
 		case !ok || id.Lane != s.id.Lane || !strings.Contains(u.Name, s.fileTag()):
 		case id.Seq < cursor:
 			stale = append(stale, u)
@@ -169,7 +169,7 @@ func (s *Sink) sweep(ctx context.Context, cursor uint64, opening bool) {
 	}
 	if failed == nil {
 		failed = each(ctx, stale, func(ctx context.Context, u Upload) error {
-			return s.discreet(s.store.Abort(ctx, u))
+			return s.redact(s.store.Abort(ctx, u))
 		})
 	}
 	switch {

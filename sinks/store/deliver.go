@@ -31,7 +31,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 			return err
 		}
 	}
-	d := s.uploader.newDraft(ctx, s.store, s.discreet)
+	d := s.uploader.newDraft(ctx, s.store, s.redact)
 	refusals, err := s.cfg.Format.Write(d.ctx, &b, func(of format.File) (io.WriteCloser, error) {
 		return d.create(s.fileName(m, of)), nil
 	})

@@ -96,9 +96,9 @@ func (s *Sink) complete(ctx context.Context, m *manifest) error {
 // removeFile aborts first, so that nobody can complete the upload after the delete.
 func (s *Sink) removeFile(ctx context.Context, u Upload) error {
 	if err := s.store.Abort(ctx, u); err != nil {
-		return s.discreet(err)
+		return s.redact(err)
 	}
-	return s.discreet(s.store.Delete(ctx, u.Name))
+	return s.redact(s.store.Delete(ctx, u.Name))
 }
 
 func (s *Sink) completeFile(ctx context.Context, u Upload) error {
@@ -111,11 +111,11 @@ func (s *Sink) completeFile(ctx context.Context, u Upload) error {
 		return nil
 	}
 	if !errors.Is(err, ErrNotFound) {
-		return s.discreet(err)
+		return s.redact(err)
 	}
 	for name, err := range s.store.List(ctx, u.Name) {
 		if err != nil || name == u.Name {
-			return s.discreet(err)
+			return s.redact(err)
 		}
 	}
 	return errLost

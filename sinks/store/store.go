@@ -197,10 +197,10 @@ func (s *Sink) Close() error {
 // batchID names a batch of the lane.
 func (s *Sink) batchID(seq uint64) record.BatchID { return record.BatchID{Lane: s.id.Lane, Seq: seq} }
 
-// discreet takes the store's error from a call about the files of batches. It marks the error as
+// redact takes the store's error from a call about the files of batches. It marks the error as
 // private if it may name a file whose folder quotes a record.
-func (s *Sink) discreet(err error) error {
-	if _, nameless := err.(*NamelessError); nameless { //nolint:errorlint // a wrapper may add a name
+func (s *Sink) redact(err error) error {
+	if _, redacted := err.(*NamelessError); redacted { //nolint:errorlint // a wrapper may add a name
 		return err
 	}
 	return s.cfg.Format.Discreet(err)

@@ -21,8 +21,8 @@ const (
 type draft struct {
 	uploader *Uploader
 	store    Store
-	// discreet takes each error of the store.
-	discreet func(error) error
+	// redact takes each error of the store.
+	redact func(error) error
 	// ctx ends with the first error of any part.
 	ctx  context.Context
 	fail context.CancelCauseFunc
@@ -32,8 +32,8 @@ type draft struct {
 	files   []*upload
 }
 
-func (p *Uploader) newDraft(ctx context.Context, into Store, discreet func(error) error) *draft {
-	d := &draft{uploader: p, store: into, discreet: discreet, room: semaphore.NewWeighted(maxCalls)}
+func (p *Uploader) newDraft(ctx context.Context, into Store, redact func(error) error) *draft {
+	d := &draft{uploader: p, store: into, redact: redact, room: semaphore.NewWeighted(maxCalls)}
 	d.ctx, d.fail = context.WithCancelCause(ctx)
 	return d
 }
@@ -137,7 +137,7 @@ func (u *upload) send(last bool) error {
 			*tag, err = put(d.ctx, u.name, u.id, number, part)
 		}
 		if err != nil {
-			d.fail(d.discreet(err))
+			d.fail(d.redact(err))
 		} else if full {
 			d.uploader.buffers.Put(&part)
 		}

@@ -118,19 +118,19 @@ func (a *attempt) dispatch(ctx, reading context.Context, c *chunk) {
 		s.chunks.Put(c)
 		return
 	}
-	f := s.progress.of(c.digestOf(&s.id, 0, len(c.items)-1), len(c.items))
+	r := s.progress.of(c.digestOf(&s.id, 0, len(c.items)-1), len(c.items))
 	a.sending.Go(func() error {
 		defer s.chunks.Put(c)
-		if reading.Err() != nil || f.states == nil {
+		if reading.Err() != nil || r.states == nil {
 			return context.Cause(reading)
 		}
-		if err := a.sendChunk(ctx, c, f); err != nil {
+		if err := a.sendChunk(ctx, c, r); err != nil {
 			return err
 		}
-		if len(f.reasons) == 0 && !slices.Contains(f.states, unanswered) {
-			f.states = nil
+		if len(r.reasons) == 0 && !slices.Contains(r.states, unanswered) {
+			r.states = nil
 		}
-		for at, reason := range f.reasons {
+		for at, reason := range r.reasons {
 			if err := a.refuse(&c.items[at], reason); err != nil {
 				return err
 			}

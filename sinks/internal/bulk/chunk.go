@@ -59,9 +59,9 @@ func (c *chunk) digestOf(id *sinks.Identity, first, last int) digest {
 
 // Piece is the part of a chunk that one request carries.
 type Piece struct {
-	chunk *chunk
-	id    *sinks.Identity
-	fates *fates
+	chunk   *chunk
+	id      *sinks.Identity
+	results *results
 	// at lists its items. They are consecutive, unless the protocol has called Take.
 	at []int
 }
@@ -91,7 +91,7 @@ func (p *Piece) Body() (body []byte) {
 
 // Key is the same whenever any node repeats this request, and differs for every other request.
 func (p *Piece) Key() string {
-	key := p.fates.chunk
+	key := p.results.chunk
 	if len(p.at) < len(p.chunk.items) {
 		key = p.chunk.digestOf(p.id, p.at[0], p.at[len(p.at)-1])
 	}
@@ -99,19 +99,19 @@ func (p *Piece) Key() string {
 }
 
 // Take marks a record as taken by the server.
-func (p *Piece) Take(i int) { p.fates.states[p.at[i]] = taken }
+func (p *Piece) Take(i int) { p.results.states[p.at[i]] = taken }
 
 // Reject marks a record as one that the server will never take.
-func (p *Piece) Reject(i int, reason error) { p.fates.reject(p.at[i], reason) }
+func (p *Piece) Reject(i int, reason error) { p.results.reject(p.at[i], reason) }
 
 // part returns the records from one index up to another.
-func (p *Piece) part(from, to int) *Piece { return &Piece{p.chunk, p.id, p.fates, p.at[from:to]} }
+func (p *Piece) part(from, to int) *Piece { return &Piece{p.chunk, p.id, p.results, p.at[from:to]} }
 
 // unanswered returns the records without a mark.
 func (p *Piece) unanswered() *Piece {
-	marked := func(at int) bool { return p.fates.states[at] != unanswered }
+	marked := func(at int) bool { return p.results.states[at] != unanswered }
 	if !slices.ContainsFunc(p.at, marked) {
 		return p
 	}
-	return &Piece{p.chunk, p.id, p.fates, slices.DeleteFunc(slices.Clone(p.at), marked)}
+	return &Piece{p.chunk, p.id, p.results, slices.DeleteFunc(slices.Clone(p.at), marked)}
 }

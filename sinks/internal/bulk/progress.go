@@ -12,7 +12,7 @@ import (
 // on from there. It is kept only in memory, and no guarantee rests on it.
 type progress struct {
 	batch  sinks.BatchID
-	chunks map[digest]*fates
+	chunks map[digest]*results
 }
 
 // turnTo drops the progress of another batch. It returns true for a batch's first attempt.
@@ -20,13 +20,13 @@ func (p *progress) turnTo(batch sinks.BatchID) bool {
 	if p.batch == batch {
 		return false
 	}
-	*p = progress{batch, map[digest]*fates{}}
+	*p = progress{batch, map[digest]*results{}}
 	return true
 }
 
-func (p *progress) of(chunk digest, records int) *fates {
+func (p *progress) of(chunk digest, records int) *results {
 	if p.chunks[chunk] == nil {
-		p.chunks[chunk] = &fates{chunk: chunk, states: make([]state, records)}
+		p.chunks[chunk] = &results{chunk: chunk, states: make([]state, records)}
 	}
 	return p.chunks[chunk]
 }
@@ -36,11 +36,11 @@ func (p *progress) forgetRejections(all bool) {
 	if all {
 		clear(p.chunks)
 	}
-	for _, f := range p.chunks {
-		for at := range f.reasons {
-			f.states[at] = unanswered
+	for _, r := range p.chunks {
+		for at := range r.reasons {
+			r.states[at] = unanswered
 		}
-		f.reasons = nil
+		r.reasons = nil
 	}
 }
 
@@ -52,8 +52,8 @@ const (
 	rejected
 )
 
-// fates is the progress of one chunk. Each state belongs to the request that carries its record.
-type fates struct {
+// results is the progress of one chunk. Each state belongs to the request that carries its record.
+type results struct {
 	chunk digest
 	// states is nil once the server has taken all records.
 	states []state
@@ -63,11 +63,11 @@ type fates struct {
 }
 
 // reject keeps only the reason's text, because an error may hold a whole answer.
-func (f *fates) reject(at int, reason error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.reasons == nil {
-		f.reasons = map[int]error{}
+func (r *results) reject(at int, reason error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.reasons == nil {
+		r.reasons = map[int]error{}
 	}
-	f.states[at], f.reasons[at] = rejected, errors.New(record.Shorten(reason.Error(), maxQuote))
+	r.states[at], r.reasons[at] = rejected, errors.New(record.Shorten(reason.Error(), maxQuote))
 }

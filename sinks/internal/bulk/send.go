@@ -19,8 +19,8 @@ const (
 )
 
 // sendChunk returns nil when each record is taken or rejected, or when the attempt is halted.
-func (a *attempt) sendChunk(ctx context.Context, c *chunk, f *fates) error {
-	whole := &Piece{chunk: c, id: &a.sink.id, fates: f, at: make([]int, len(c.items))}
+func (a *attempt) sendChunk(ctx context.Context, c *chunk, r *results) error {
+	whole := &Piece{chunk: c, id: &a.sink.id, results: r, at: make([]int, len(c.items))}
 	for i := range whole.at {
 		whole.at[i] = i
 	}
@@ -52,7 +52,7 @@ func (a *attempt) send(ctx context.Context, p *Piece) error {
 	case open == 0 || a.halted.Load():
 		return nil
 	case open == p.Len():
-		err := a.insist(ctx, p)
+		err := a.retry(ctx, p)
 		verdict := VerdictOf(err)
 		if verdict != Rejected && verdict != Suspected {
 			return err
@@ -71,8 +71,8 @@ func (a *attempt) send(ctx context.Context, p *Piece) error {
 	return a.send(ctx, p.part(p.Len()/2, p.Len()))
 }
 
-// insist repeats a request while the server is busy, without the records that it has answered.
-func (a *attempt) insist(ctx context.Context, p *Piece) error {
+// retry repeats a request while the server is busy, without the records that it has answered.
+func (a *attempt) retry(ctx context.Context, p *Piece) error {
 	for try := 1; ; try++ {
 		err := a.sink.config.Protocol.Send(ctx, p)
 		rest := p.unanswered()
@@ -80,7 +80,7 @@ func (a *attempt) insist(ctx context.Context, p *Piece) error {
 			for i := range rest.Len() {
 				rest.Take(i)
 			}
-			a.sink.trust.earn()
+			a.sink.trust.recordSuccess()
 			return nil
 		}
 		if rest.Len() < p.Len() {

@@ -21,7 +21,7 @@ type trust struct {
 	target Target
 }
 
-func (t *trust) earn() {
+func (t *trust) recordSuccess() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.earned, t.suspects = true, 0

@@ -4,6 +4,7 @@ package cloud
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -109,7 +110,7 @@ func (c *Client) Open(ctx context.Context, r Request) (body io.ReadCloser, size 
 			return answer.Body, answer.ContentLength, nil
 		}
 		if !again || r.Once || try == tries || retry.Sleep(ctx, time.Duration(try*try)*pause) != nil {
-			return nil, 0, nameless(err)
+			return nil, 0, redacted(err)
 		}
 	}
 }
@@ -153,13 +154,13 @@ func (c *Client) Do(ctx context.Context, r Request) ([]byte, error) {
 		err = fmt.Errorf("it has more than %d bytes", maxAnswer)
 	}
 	if err != nil {
-		return nil, nameless(fmt.Errorf("reading the store's answer: %w", err))
+		return nil, redacted(fmt.Errorf("reading the store's answer: %w", err))
 	}
 	return content, nil
 }
 
-// nameless marks an error in which the server has quoted no file's folder.
-func nameless(err error) error {
+// redacted marks an error in which the server has quoted no file's folder.
+func redacted(err error) error {
 	if format.NamesFolder(err.Error()) {
 		return err
 	}

@@ -83,18 +83,18 @@ func failure(answer *http.Response, l *login) error {
 	}
 }
 
-// nameless marks an error about a temporary file, whose name quotes no record.
-func nameless(err error) error {
+// redacted marks an error about a temporary file, whose name quotes no record.
+func redacted(err error) error {
 	if err == nil {
 		return nil
 	}
 	return &store.NamelessError{Err: err}
 }
 
-// namelessUnlessRemote marks an error about a batch's file, unless Hadoop wrote its text.
-func namelessUnlessRemote(err error) error {
+// redactedUnlessRemote marks an error about a batch's file, unless Hadoop wrote its text.
+func redactedUnlessRemote(err error) error {
 	if _, remote := errors.AsType[*remoteError](err); remote {
 		return err
 	}
-	return nameless(err)
+	return redacted(err)
 }

@@ -58,12 +58,12 @@ func (f *folder) PutIfAbsent(ctx context.Context, name string, content []byte) e
 func (f *folder) Complete(ctx context.Context, u store.Upload) error {
 	size, err := f.fs.size(ctx, f.file(u.ID))
 	if err != nil {
-		return nameless(err)
+		return redacted(err)
 	}
 	if want := sizeOf(u); size != want {
-		return nameless(fmt.Errorf("%s has %d bytes instead of %d: %w", f.file(u.ID), size, want, store.ErrNotFound))
+		return redacted(fmt.Errorf("%s has %d bytes instead of %d: %w", f.file(u.ID), size, want, store.ErrNotFound))
 	}
-	return namelessUnlessRemote(f.fs.rename(ctx, f.file(u.ID), f.dir, u.Name))
+	return redactedUnlessRemote(f.fs.rename(ctx, f.file(u.ID), f.dir, u.Name))
 }
 
 // Get implements [store.Objects].
@@ -82,7 +82,7 @@ func (f *folder) Get(ctx context.Context, name string) ([]byte, error) {
 
 // Delete implements [store.Objects].
 func (f *folder) Delete(ctx context.Context, name string) error {
-	return namelessUnlessRemote(f.fs.remove(ctx, path.Join(f.dir, name)))
+	return redactedUnlessRemote(f.fs.remove(ctx, path.Join(f.dir, name)))
 }
 
 // List implements [store.Objects]. It leaves the temporary files out.
@@ -97,7 +97,7 @@ func (f *folder) list(ctx context.Context, prefix string, yield func(string, err
 	}
 	entries, err := f.fs.readDir(ctx, path.Join(f.dir, dir), start)
 	if err != nil {
-		yield("", namelessUnlessRemote(err))
+		yield("", redactedUnlessRemote(err))
 		return false
 	}
 	for _, entry := range entries {

@@ -64,7 +64,7 @@ func sizeOf(u store.Upload) (size int64) {
 // Begin implements [store.Uploads]. The file comes with the first part.
 func (s *staging) Begin(ctx context.Context, name string) (string, error) {
 	if err := s.tidy(ctx); err != nil {
-		return "", nameless(err)
+		return "", redacted(err)
 	}
 	return rand.Text() + "-" + path.Base(name), nil
 }
@@ -99,20 +99,20 @@ func (s *staging) tidy(ctx context.Context) error {
 
 // PutPart implements [store.Uploads]. It waits for the earlier parts.
 func (s *staging) PutPart(ctx context.Context, _, id string, number int, content []byte) (string, error) {
-	return strconv.Itoa(len(content)), nameless(s.streamOf(ctx, id).put(number, content))
+	return strconv.Itoa(len(content)), redacted(s.streamOf(ctx, id).put(number, content))
 }
 
 // PutLastPart implements [store.Sequential].
 func (s *staging) PutLastPart(ctx context.Context, _, id string, number int, content []byte) (string, error) {
 	tag := strconv.Itoa(len(content))
 	if number == 1 {
-		return tag, nameless(s.write(ctx, id, payload{bytes.NewReader(content), int64(len(content))}))
+		return tag, redacted(s.write(ctx, id, payload{bytes.NewReader(content), int64(len(content))}))
 	}
 	to := s.streamOf(ctx, id)
 	if err := to.put(number, content); err != nil {
-		return "", nameless(err)
+		return "", redacted(err)
 	}
-	return tag, nameless(to.finish())
+	return tag, redacted(to.finish())
 }
 
 // streamOf starts an upload's stream with the first part that arrives. A failed stream stays
@@ -149,7 +149,7 @@ func (s *staging) write(ctx context.Context, id string, content payload) error {
 
 // Abort implements [store.Uploads].
 func (s *staging) Abort(ctx context.Context, u store.Upload) error {
-	return nameless(s.fs.remove(ctx, s.file(u.ID)))
+	return redacted(s.fs.remove(ctx, s.file(u.ID)))
 }
 
 // Unfinished implements [store.Uploads]. The names lack their folders.
@@ -157,7 +157,7 @@ func (s *staging) Unfinished(ctx context.Context) iter.Seq2[store.Upload, error]
 	return func(yield func(store.Upload, error) bool) {
 		entries, err := s.fs.readDir(ctx, path.Join(s.home, stagingDir), "_")
 		if err != nil {
-			yield(store.Upload{}, nameless(err))
+			yield(store.Upload{}, redacted(err))
 		}
 		for _, entry := range entries {
 			if u, ok := uploadOf(entry); ok && !yield(u, nil) {

@@ -67,7 +67,7 @@ func (d *draft) creator(ctx context.Context, id record.BatchID) datafile.Create 
 		stream, err := d.table.files.Create(ctx, location)
 		f := &dataStream{draft: d, file: stream, private: folder != ""}
 		if err != nil {
-			return nil, "", f.discreet(err)
+			return nil, "", f.redact(err)
 		}
 		d.open[f], d.unused[location] = true, true
 		return f, location, nil
@@ -139,15 +139,15 @@ type dataStream struct {
 
 func (f *dataStream) Write(p []byte) (int, error) {
 	n, err := f.file.Write(p)
-	return n, f.discreet(err)
+	return n, f.redact(err)
 }
 
 func (f *dataStream) Close() error {
 	delete(f.draft.open, f)
-	return f.discreet(f.file.Close())
+	return f.redact(f.file.Close())
 }
 
-func (f *dataStream) discreet(err error) error {
+func (f *dataStream) redact(err error) error {
 	if err == nil || !f.private {
 		return err
 	}
