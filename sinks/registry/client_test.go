@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"forebay/internal/base/httpclient"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 	rt "forebay/sinks/registry/registrytest"
@@ -30,7 +31,7 @@ func (p inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func clientOf(h http.Handler, urls ...string) *Client {
 	c := New("main", sinks.Registry{URLs: urls, Timeout: setting.Duration(10 * time.Second)})
-	c.server.http = &http.Client{Transport: inProcess{h}}
+	c.server.http = &httpclient.Client{Transport: inProcess{h}}
 	return c
 }
 

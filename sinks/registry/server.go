@@ -6,14 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
 	"golang.org/x/time/rate"
 
+	"forebay/internal/base/httpclient"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
@@ -29,7 +28,7 @@ const (
 type server struct {
 	settings sinks.Registry
 	pace     *rate.Limiter
-	http     *http.Client
+	http     *httpclient.Client
 	// first is the index of the URL that answered last.
 	first int
 }
@@ -70,11 +69,7 @@ func (s *server) connect() error {
 	if err != nil {
 		return err
 	}
-	s.http = &http.Client{
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: secure, IdleConnTimeout: idleTime},
-		// Credentials go only to the configured addresses.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	s.http = httpclient.New(httpclient.Config{TLS: secure, DialTimeout: time.Duration(s.settings.Timeout), IdleTimeout: idleTime, Gzip: true})
 	return nil
 }
 
@@ -90,6 +85,10 @@ func (s *server) ask(ctx context.Context, address string) (source, error) {
 		return source{}, err
 	}
 	request.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")
+	if user := request.URL.User; user != nil { // only a Go program can give one
+		password, _ := user.Password()
+		request.SetBasicAuth(user.Username(), password)
+	}
 	for name, value := range s.settings.Headers {
 		request.Header.Set(name, s.secret("headers."+name, value))
 	}
@@ -101,13 +100,13 @@ func (s *server) ask(ctx context.Context, address string) (source, error) {
 	}
 	answer, err := s.http.Do(request)
 	if err != nil {
-		if withURL, ok := errors.AsType[*url.Error](err); ok {
-			err = withURL.Err
-		}
 		return source{}, err
 	}
 	defer answer.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer+1))
+	body, err := httpclient.ReadBody(answer, maxAnswer)
+	if errors.Is(err, httpclient.ErrTooLarge) {
+		return source{}, fmt.Errorf("the answer is larger than %d MiB", maxAnswer>>20)
+	}
 	if err != nil {
 		return source{}, err
 	}
@@ -132,8 +131,6 @@ func parseAnswer(status int, body []byte) (source, error) {
 	valid := json.Unmarshal(body, &answer) == nil
 	const checkPath = "check the URL and its path, which is /apis/ccompat/v7 for Apicurio"
 	switch words := fmt.Sprint("answers ", status, " ", http.StatusText(status)); {
-	case len(body) > maxAnswer:
-		return source{}, fmt.Errorf("the answer is larger than %d MiB", maxAnswer>>20)
 	case status == http.StatusOK && valid && answer.Schema != "":
 		return answer.source, nil
 	case status == http.StatusOK:

@@ -1,23 +1,19 @@
 package bulk
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
 	"maps"
-	"net"
 	"net/http"
 	"sync/atomic"
 	"time"
 
-	"forebay/internal/base/release"
+	"forebay/internal/base/httpclient"
 	"forebay/sinks"
 	"forebay/sinks/internal/httplogin"
 )
 
 const (
-	connectTimeout = 5 * time.Second
 	// idleTimeout is below the time after which common servers close a connection.
 	idleTimeout = 2 * time.Second
 	// maxAnswer bounds the part of an answer that is kept, and maxFailure that of a failure.
@@ -34,18 +30,18 @@ type Request struct {
 	Body   []byte
 }
 
-// Client calls the servers of one sink. It follows no redirect, since that could carry a secret to
-// another host or turn a POST into a GET. It is safe for concurrent use.
+// Client calls the servers of one sink. It is safe for concurrent use.
 type Client struct {
 	options   *Options
 	env       sinks.Env
 	servers   []string
-	transport *http.Transport
+	transport *httpclient.Client
 	login     *httplogin.Login
 	packer    packer
 	// failures picks the server in use.
 	failures atomic.Uint32
-	pause    pause
+	// pause covers all servers, since they are one destination.
+	pause httpclient.Pause
 }
 
 // NewClient returns a client that has contacted nobody. The URLs may appear in errors.
@@ -57,11 +53,7 @@ func NewClient(o *Options, servers []string, env sinks.Env) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext,
-		TLSClientConfig: trusted, TLSHandshakeTimeout: 2 * connectTimeout,
-		MaxIdleConnsPerHost: o.InFlight, IdleConnTimeout: idleTimeout, DisableCompression: true,
-	}
+	transport := httpclient.New(httpclient.Config{TLS: trusted, IdleTimeout: idleTimeout, IdleConnections: o.InFlight})
 	return &Client{
 		options: o, env: env, servers: servers, transport: transport,
 		login: httplogin.New(o.Keys, servers[0], env, transport),
@@ -69,12 +61,12 @@ func NewClient(o *Options, servers []string, env sinks.Env) (*Client, error) {
 }
 
 // Close releases idle connections. The client may be used again.
-func (c *Client) Close() { c.transport.CloseIdleConnections() }
+func (c *Client) Close() { c.transport.Close() }
 
 // Do returns the body of a successful answer. Any other answer gives a [StatusError]. If a server
 // is down, the request goes to the next, so it must be safe to repeat.
 func (c *Client) Do(ctx context.Context, r Request) (answer []byte, err error) {
-	if err := c.pause.await(ctx); err != nil {
+	if err := c.pause.Wait(ctx); err != nil {
 		return nil, err
 	}
 	if len(r.Body) > 0 && c.options.Compression != None {
@@ -92,7 +84,7 @@ func (c *Client) Do(ctx context.Context, r Request) (answer []byte, err error) {
 		c.failures.CompareAndSwap(failures, failures+1)
 	}
 	if status, answered := errors.AsType[*StatusError](err); answered {
-		c.pause.obey(status)
+		c.pause.ByRetryAfter(status.Header, status)
 		if status.Code == http.StatusUnauthorized || status.Code == http.StatusForbidden {
 			c.login.Forget()
 		}
@@ -116,17 +108,14 @@ func (c *Client) call(ctx context.Context, server string, r *Request) ([]byte, e
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode/100 != 2 {
-		text, _ := io.ReadAll(io.LimitReader(answer.Body, maxFailure)) // the status alone will do
+		text, _ := httpclient.ReadBody(answer, maxFailure) // the status alone will do
 		return nil, &StatusError{Server: server, Code: answer.StatusCode, Header: answer.Header, Body: text}
 	}
-	if answer.ContentLength == 0 {
-		return nil, nil
-	}
-	text := bytes.NewBuffer(make([]byte, 0, min(answer.ContentLength, maxAnswer)+bytes.MinRead))
-	if _, err := text.ReadFrom(io.LimitReader(answer.Body, maxAnswer)); err != nil {
+	text, err := httpclient.ReadBody(answer, maxAnswer)
+	if err != nil && !errors.Is(err, httpclient.ErrTooLarge) {
 		return nil, explain(server, err)
 	}
-	return text.Bytes(), nil
+	return text, nil
 }
 
 func (c *Client) build(ctx context.Context, server string, r *Request) (*http.Request, error) {
@@ -135,7 +124,6 @@ func (c *Client) build(ctx context.Context, server string, r *Request) (*http.Re
 		return nil, errors.New("the URL is invalid") // err quotes it, and it may hold a secret
 	}
 	request.ContentLength = int64(len(r.Body))
-	request.Header.Set("User-Agent", "forebay/"+release.Version)
 	maps.Copy(request.Header, r.Header)
 	o := c.options
 	if len(r.Body) > 0 && o.Compression != None {

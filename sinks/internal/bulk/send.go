@@ -7,15 +7,15 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"forebay/internal/base/retry"
+	"forebay/internal/base/httpclient"
 )
 
 const (
 	// tries bounds the requests in a row that a busy server turns down whole. Then the attempt
 	// fails, so that the operator sees why.
 	tries = 4
-	// firstWait follows the first of them. The n-th wait is n² times as long.
-	firstWait = 100 * time.Millisecond
+	// firstWait follows the first of them.
+	firstWait = 120 * time.Millisecond
 )
 
 // sendChunk returns nil when each record is taken or rejected, or when the attempt is halted.
@@ -86,7 +86,7 @@ func (a *attempt) retry(ctx context.Context, p *Piece) error {
 		if rest.Len() < p.Len() {
 			p, try = rest, 1
 		}
-		if VerdictOf(err) != Busy || try == tries || retry.Sleep(ctx, time.Duration(try*try)*firstWait) != nil {
+		if VerdictOf(err) != Busy || try == tries || httpclient.Backoff(ctx, firstWait, try) != nil {
 			return err
 		}
 	}

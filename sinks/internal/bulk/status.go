@@ -1,32 +1,21 @@
 package bulk
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
-	"time"
 
-	"forebay/internal/base/retry"
+	"forebay/internal/base/httpclient"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
 
-const (
-	// maxQuote bounds a server's words in a message.
-	maxQuote = 400
-	// maxPause bounds what Retry-After can demand.
-	maxPause = time.Hour
-	// quietPause is the longest that is spent within an attempt. A longer one shows as an error.
-	quietPause = 10 * time.Second
-)
+// maxQuote bounds a server's words in a message.
+const maxQuote = 400
 
 // Quote puts a server's words on one line. They may hold a part of a record.
 func Quote(words string) string {
@@ -93,7 +82,7 @@ func VerdictOf(err error) Verdict {
 	case !answered:
 	case status.Code == http.StatusRequestEntityTooLarge:
 		return Rejected
-	case status.Code == http.StatusRequestTimeout || status.Code == http.StatusTooManyRequests || status.Code/100 == 5:
+	case httpclient.IsBusy(status.Code):
 		return Busy
 	}
 	return Failed
@@ -101,9 +90,8 @@ func VerdictOf(err error) Verdict {
 
 // explain words an error of the network.
 func explain(server string, err error) error {
-	op, _ := errors.AsType[*net.OpError](err)
 	switch {
-	case op != nil && op.Op == "dial":
+	case httpclient.IsDialError(err):
 		return fmt.Errorf("%s cannot be reached: check the url and the network (%w)", server, err)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return fmt.Errorf("the certificate of %s is not trusted: set tls.ca (%w)", server, err)
@@ -113,38 +101,4 @@ func explain(server string, err error) error {
 		return fmt.Errorf("%s has closed the connection: if that repeats, it may want https:// or a lower maxBytes (%w)", server, err)
 	}
 	return fmt.Errorf("calling %s: %w", server, err)
-}
-
-// pause holds all requests back for as long as Retry-After has demanded, also across attempts.
-type pause struct{ last atomic.Pointer[demand] }
-
-type demand struct {
-	until  time.Time
-	answer *StatusError
-}
-
-func (p *pause) obey(answer *StatusError) {
-	text := answer.Header.Get("Retry-After")
-	var wait time.Duration
-	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds > 0 {
-		wait = time.Duration(min(seconds, maxPause.Seconds()) * float64(time.Second))
-	} else if at, err := http.ParseTime(text); err == nil {
-		wait = min(time.Until(at), maxPause)
-	}
-	until := time.Now().Add(wait)
-	if last := p.last.Load(); wait > 0 && (last == nil || last.until.Before(until)) {
-		p.last.Store(&demand{until, answer})
-	}
-}
-
-func (p *pause) await(ctx context.Context) error {
-	last := p.last.Load()
-	switch {
-	case last == nil || time.Until(last.until) <= 0:
-		return nil
-	case time.Until(last.until) > quietPause:
-		// The answer is not wrapped, because it says nothing about this request's records.
-		return fmt.Errorf("waiting until %s, as Retry-After demands: %s", last.until.UTC().Format(time.RFC3339), last.answer.Error())
-	}
-	return retry.Sleep(ctx, time.Until(last.until))
 }

@@ -4,7 +4,6 @@ package cloud
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"forebay/internal/base/retry"
+	"forebay/internal/base/httpclient"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/format"
@@ -24,13 +23,12 @@ import (
 const (
 	// tries bounds how often one request is sent. The batcher retries whole attempts.
 	tries = 3
-	// pause comes before the second try, and four times as much before the third. Together they
+	// pause comes before the second try, and three times as much before the third. Together they
 	// outlast the second for which Google may refuse another write to the same name.
-	pause = 250 * time.Millisecond
+	pause = 400 * time.Millisecond
 
-	connectTimeout = 5 * time.Second
-	answerTimeout  = time.Minute
-	maxIdle        = 32
+	answerTimeout = time.Minute
+	maxIdle       = 32
 	// maxAnswer bounds an answer that is read into memory, and maxRefusal the text of an error.
 	maxAnswer  = 64 << 20
 	maxRefusal = 16 << 10
@@ -46,26 +44,23 @@ type Service interface {
 
 // Client sends requests to one store.
 type Client struct {
-	service   Service
-	transport *http.Transport
+	service Service
+	http    *httpclient.Client
 }
 
-// NewClient returns a client. It follows no redirect. It uses HTTP/1.1, so that each part in
-// flight has a connection of its own.
+// NewClient returns a client that has contacted nobody.
 func NewClient(service Service, tls *setting.ClientTLS) (*Client, error) {
 	secure, err := tls.Load()
 	if err != nil {
 		return nil, &sinks.SettingError{Key: "tls", Err: err}
 	}
-	return &Client{service, &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext,
-		TLSClientConfig: secure, TLSHandshakeTimeout: 2 * connectTimeout, ResponseHeaderTimeout: answerTimeout,
-		MaxIdleConnsPerHost: maxIdle, IdleConnTimeout: time.Minute, DisableCompression: true,
-	}}, nil
+	return &Client{service, httpclient.New(httpclient.Config{
+		TLS: secure, HeaderTimeout: answerTimeout, IdleTimeout: time.Minute, IdleConnections: maxIdle,
+	})}, nil
 }
 
 // Close releases idle connections. The client may be used again.
-func (c *Client) Close() { c.transport.CloseIdleConnections() }
+func (c *Client) Close() { c.http.Close() }
 
 // Request is one call of a store. It must be safe to repeat.
 type Request struct {
@@ -85,7 +80,6 @@ func (r *Request) build(ctx context.Context) (*http.Request, error) {
 		return nil, err
 	}
 	out.URL.RawQuery = r.Query.Encode()
-	out.Header.Set("User-Agent", "forebay")
 	for name, value := range r.Header {
 		if value != "" {
 			out.Header.Set(name, value)
@@ -104,13 +98,21 @@ func (r *Request) build(ctx context.Context) (*http.Request, error) {
 // Open sends a request, and returns the answer's body and size. Its errors never quote the query,
 // which may hold a signature.
 func (c *Client) Open(ctx context.Context, r Request) (body io.ReadCloser, size int64, err error) {
+	answer, err := c.retry(ctx, r)
+	if err != nil {
+		return nil, 0, err
+	}
+	return answer.Body, answer.ContentLength, nil
+}
+
+func (c *Client) retry(ctx context.Context, r Request) (*http.Response, error) {
 	for try := 1; ; try++ {
 		answer, again, err := c.send(ctx, &r)
 		if err == nil {
-			return answer.Body, answer.ContentLength, nil
+			return answer, nil
 		}
-		if !again || r.Once || try == tries || retry.Sleep(ctx, time.Duration(try*try)*pause) != nil {
-			return nil, 0, redacted(err)
+		if !again || r.Once || try == tries || httpclient.Backoff(ctx, pause, try) != nil {
+			return nil, redacted(err)
 		}
 	}
 }
@@ -123,36 +125,32 @@ func (c *Client) send(ctx context.Context, r *Request) (answer *http.Response, a
 	if err != nil {
 		return nil, false, err
 	}
-	if answer, err = c.transport.RoundTrip(out); err != nil {
+	if answer, err = c.http.Do(out); err != nil {
 		if ctx.Err() != nil {
 			return nil, false, context.Cause(ctx)
 		}
-		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		if httpclient.IsDialError(err) {
 			return nil, false, fmt.Errorf("%s cannot be reached: check the address and the network (%w)", out.URL.Host, err)
 		}
-		return nil, true, fmt.Errorf("calling %s: %w", out.URL.Host, err)
+		return nil, !errors.Is(err, httpclient.ErrPaused), fmt.Errorf("calling %s: %w", out.URL.Host, err)
 	}
 	status := answer.StatusCode
 	if status/100 == 2 {
 		return answer, false, nil
 	}
 	defer answer.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxRefusal)) // the status alone will do
-	again = status/100 == 5 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
-	return nil, again, c.service.Explain(answer, text)
+	text, _ := httpclient.ReadBody(answer, maxRefusal) // the status alone will do
+	return nil, httpclient.IsBusy(status), c.service.Explain(answer, text)
 }
 
 // Do sends a request, and returns the whole answer.
 func (c *Client) Do(ctx context.Context, r Request) ([]byte, error) {
-	body, _, err := c.Open(ctx, r)
+	answer, err := c.retry(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	defer body.Close()
-	content, err := io.ReadAll(io.LimitReader(body, maxAnswer+1))
-	if len(content) > maxAnswer {
-		err = fmt.Errorf("it has more than %d bytes", maxAnswer)
-	}
+	defer answer.Body.Close()
+	content, err := httpclient.ReadBody(answer, maxAnswer)
 	if err != nil {
 		return nil, redacted(fmt.Errorf("reading the store's answer: %w", err))
 	}

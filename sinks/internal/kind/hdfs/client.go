@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"forebay/internal/base/httpclient"
 	"forebay/sinks"
 )
 
@@ -35,7 +35,7 @@ type client struct {
 	nameNodes []*url.URL
 	// active is the index of the NameNode to ask first.
 	active      atomic.Int64
-	names, data *http.Transport
+	names, data *httpclient.Client
 	login       *login
 	delegation  delegation
 }
@@ -45,15 +45,10 @@ func newClient(a *Access, env sinks.Env) (*client, error) {
 	if err != nil {
 		return nil, &sinks.SettingError{Key: "tls", Err: err}
 	}
-	c := &client{data: &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
-		TLSClientConfig: secure, TLSHandshakeTimeout: answerTimeout, DisableCompression: true,
-		MaxIdleConnsPerHost: idleConnections,
-		// We close first, so no request meets a closing server.
-		IdleConnTimeout: 5 * time.Second,
-	}}
-	c.names = c.data.Clone()
-	c.names.ResponseHeaderTimeout = answerTimeout
+	config := httpclient.Config{TLS: secure, DialTimeout: dialTimeout, IdleTimeout: 5 * time.Second, IdleConnections: idleConnections}
+	c := &client{data: httpclient.New(config)}
+	config.HeaderTimeout = answerTimeout
+	c.names = httpclient.New(config)
 	for _, address := range a.NameNodes {
 		u, err := parseAddress(address)
 		if err != nil {
@@ -69,8 +64,8 @@ func newClient(a *Access, env sinks.Env) (*client, error) {
 }
 
 func (c *client) close() {
-	c.names.CloseIdleConnections()
-	c.data.CloseIdleConnections()
+	c.names.Close()
+	c.data.Close()
 }
 
 // operation is one request of WebHDFS.
@@ -128,6 +123,9 @@ func (c *client) askOne(ctx context.Context, nameNode *url.URL, o operation) (*h
 			return nil, err
 		}
 		answer, err := c.send(c.names, request)
+		if errors.Is(err, httpclient.ErrPaused) {
+			return nil, err
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%w: check that it runs, and that nameNodes has its web address", err)
 		}
@@ -139,10 +137,9 @@ func (c *client) askOne(ctx context.Context, nameNode *url.URL, o operation) (*h
 	}
 }
 
-// send uses no http.Client, whose errors would quote a URL with a delegation token.
-func (c *client) send(by *http.Transport, request *http.Request) (*http.Response, error) {
+func (c *client) send(by *httpclient.Client, request *http.Request) (*http.Response, error) {
 	request.Header.Set("X-Xsrf-Header", "forebay") // for dfs.webhdfs.rest-csrf.enabled
-	answer, err := by.RoundTrip(request)
+	answer, err := by.Do(request)
 	if err == nil {
 		c.login.remember(answer)
 	}
@@ -188,7 +185,7 @@ func (c *client) transfer(ctx context.Context, o operation, content *payload) (*
 		if answer, err = c.send(c.data, request); err == nil {
 			return c.judge(answer)
 		}
-		if op, ok := errors.AsType[*net.OpError](err); !ok || op.Op != "dial" {
+		if !httpclient.IsDialError(err) {
 			return nil, fmt.Errorf("%w with %s: %w", errBrokeOff, request.URL.Host, err)
 		}
 		unreached = fmt.Errorf("reaching the DataNode %s: %w: every DataNode must be reachable by its name; otherwise use HttpFS", request.URL.Host, err)

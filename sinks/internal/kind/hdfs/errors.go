@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
+	"forebay/internal/base/httpclient"
 	"forebay/sinks/store"
 )
 
@@ -67,7 +67,7 @@ func (e *remoteError) inactive() bool {
 
 // failure explains an answer. It quotes no page, because those repeat the request's address.
 func failure(answer *http.Response, l *login) error {
-	body, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
+	body, _ := httpclient.ReadBody(answer, maxAnswer)
 	var said struct{ RemoteException *remoteError }
 	switch status := answer.StatusCode; {
 	case json.Unmarshal(body, &said) == nil && said.RemoteException != nil:

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"forebay/internal/base/httpclient"
 	"forebay/sinks"
 	"forebay/sinks/store"
 )
@@ -63,8 +64,8 @@ func (fs *fileSystem) call(ctx context.Context, o operation) (r result, err erro
 		return r, err
 	}
 	defer discard(answer)
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
-	if err == nil && json.Unmarshal(body, &r) != nil {
+	body, err := httpclient.ReadBody(answer, maxAnswer)
+	if errors.Is(err, httpclient.ErrTooLarge) || err == nil && json.Unmarshal(body, &r) != nil {
 		err = errNoWebHDFS
 	}
 	return r, err

@@ -56,7 +56,7 @@ func New(a *Access, env sinks.Env, name Name) (*Client, error) {
 // Close releases idle connections. The client may be used again.
 func (c *Client) Close() {
 	c.routes.Store(nil)
-	c.rest.http.CloseIdleConnections()
+	c.rest.http.Close()
 }
 
 // LoadTable returns the table as it is now, or ErrNoTable.

@@ -7,22 +7,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
-	"forebay/internal/base/release"
+	"forebay/internal/base/httpclient"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/internal/httplogin"
 )
 
 const (
-	// connectTimeout bounds a dial, and a handshake.
-	connectTimeout = 5 * time.Second
 	// firstTimeout bounds the first request, which costs a catalog next to nothing.
 	firstTimeout = 10 * time.Second
 	// requestTimeout bounds the others. A catalog reads and writes its store for them.
@@ -41,7 +36,7 @@ const (
 type rest struct {
 	access *Access
 	login  *httplogin.Login
-	http   *http.Client
+	http   *httpclient.Client
 }
 
 func newREST(a *Access, env sinks.Env) (*rest, error) {
@@ -49,17 +44,9 @@ func newREST(a *Access, env sinks.Env) (*rest, error) {
 	if err != nil {
 		return nil, &sinks.SettingError{Key: "tls", Err: err}
 	}
-	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext,
-		TLSClientConfig: trusted, TLSHandshakeTimeout: connectTimeout,
-		// Servers often close after 30 s. A commit that meets the close would be in doubt.
-		IdleConnTimeout: 20 * time.Second,
-	}
-	return &rest{access: a, login: httplogin.New(*a.login(), a.URL(), env, transport), http: &http.Client{
-		Transport: transport,
-		// A redirect could carry a secret to another host, or turn a commit into a GET.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}, nil
+	// Servers often close after 30 s. A commit that meets the close would be in doubt.
+	client := httpclient.New(httpclient.Config{TLS: trusted, IdleTimeout: 20 * time.Second, Gzip: true})
+	return &rest{access: a, login: httplogin.New(*a.login(), a.URL(), env, client), http: client}, nil
 }
 
 // get asks a second time if the login was refused, because a token can be revoked early.
@@ -92,8 +79,8 @@ func (r *rest) send(ctx context.Context, address string, body []byte, answer any
 		return err
 	}
 	response, err := r.http.Do(request)
-	if failed, ok := errors.AsType[*url.Error](err); ok {
-		err = failed.Err
+	if errors.Is(err, httpclient.ErrPaused) {
+		return err
 	}
 	if err != nil {
 		return fmt.Errorf("%w. Check that the catalog runs, and the keys catalog and tls", err)
@@ -102,12 +89,12 @@ func (r *rest) send(ctx context.Context, address string, body []byte, answer any
 	if response.StatusCode >= http.StatusMultipleChoices {
 		return r.explain(response)
 	}
-	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
+	text, err := httpclient.ReadBody(response, maxAnswer)
 	switch {
+	case errors.Is(err, httpclient.ErrTooLarge):
+		return fmt.Errorf("the table's metadata exceeds %s. Expire its old snapshots", setting.Size(maxAnswer))
 	case err != nil:
 		return fmt.Errorf("reading the catalog's answer: %w", err)
-	case len(text) > maxAnswer:
-		return fmt.Errorf("the table's metadata exceeds %s. Expire its old snapshots", setting.Size(maxAnswer))
 	case answer == nil:
 		return nil
 	case !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
@@ -129,7 +116,6 @@ func (r *rest) request(ctx context.Context, address string, body []byte) (*http.
 		request.Header.Set("Content-Type", "application/json")
 	}
 	request.Header.Set("Accept", "application/json")
-	request.Header.Set("User-Agent", "forebay/"+release.Version)
 	if r.access.AccessDelegation != noDelegation {
 		request.Header.Set("X-Iceberg-Access-Delegation", vendedCredentials)
 	}
@@ -170,7 +156,8 @@ func (r *rest) explain(response *http.Response) error {
 		Message string
 	}
 	// Any other body is left out, and the status speaks alone.
-	_ = json.NewDecoder(io.LimitReader(response.Body, maxComplaint)).Decode(&body)
+	text, _ := httpclient.ReadBody(response, maxComplaint)
+	_ = json.Unmarshal(text, &body)
 	own := cmp.Or(body.Error.Message, body.Error.Type)
 	e := &statusError{code: response.StatusCode, own: own != "", said: redact(cmp.Or(own, body.Message), response.Request.Header)}
 	logins := r.access.Logins()
