@@ -17,7 +17,7 @@ import (
 var readsErrorText = map[string]string{
 	"gateway/internal/config/load.go: parse":         "go-toml offers its message only with a prefix",
 	"receiver/internal/kafkaconn/fetch.go: TooLarge": "franz-go has no type for an answer that is too large",
-	"sinks/internal/cloud/token.go: LoginFailed":     "the clouds' libraries print an answer over many lines",
+	"sinks/internal/cloud/login.go: LoginFailed":     "the clouds' libraries print an answer over many lines",
 	"sinks/mapping/reasons.go: oneLine":              "expr prints the source below its message",
 	"sinks/postgres/connect.go: connConfig":          "pgx quotes the connection string before the reason",
 	"sinks/postgres/connect.go: Dial":                "pgx gives each address that it tried a line",

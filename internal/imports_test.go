@@ -196,3 +196,11 @@ func roomOf(pkg string) string {
 	}
 	return pkg
 }
+
+func TestOnlyKafkaLogsInByKafkaauth(t *testing.T) {
+	for pkg, deps := range list(t, `{{join .Deps " "}}`, "forebay/sinks/internal/...", "forebay/sinks/s3", "forebay/sinks/registry") {
+		if slices.Contains(deps, "internal/base/kafkaauth") {
+			t.Errorf("%s depends on kafkaauth", pkg)
+		}
+	}
+}

@@ -110,6 +110,9 @@ func (g *group) call(ctx context.Context, limit time.Duration, request func(*sar
 	defer cancel()
 	stop := context.AfterFunc(limited, g.cancelConn)
 	err := request(g.coordinator)
+	if login := g.r.cfg.Login; login != nil && errors.Is(err, sarama.ErrSASLAuthenticationFailed) {
+		login.Refused()
+	}
 	if !stop() || err != nil {
 		g.disconnect()
 	}

@@ -16,10 +16,14 @@ type field struct {
 	stated reflect.Value
 }
 
-// fieldsOf returns the keys of a struct in order, including those of embedded structs.
+// fieldsOf returns the keys of a struct in order, including those of embedded structs. A field
+// with the tag only:"TABLE" is a key only in tables whose names end so.
 func fieldsOf(table string, v reflect.Value) []field {
 	var fields []field
 	for _, f := range reflect.VisibleFields(v.Type()) {
+		if !strings.HasSuffix(table, f.Tag.Get("only")) {
+			continue
+		}
 		if key, _, _ := strings.Cut(f.Tag.Get("toml"), ","); key != "" && key != "-" {
 			fields = append(fields, field{table: table, key: key, tag: f.Tag, value: v.FieldByIndex(f.Index)})
 		} else if last := len(fields) - 1; last >= 0 && f.Tag.Get("stated") == fields[last].key {

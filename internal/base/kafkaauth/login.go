@@ -9,7 +9,9 @@ package kafkaauth
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -17,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"forebay/internal/base/auth"
+	"forebay/internal/base/auth/krb"
 	"forebay/internal/base/setting"
 )
 
@@ -25,7 +29,12 @@ import (
 type Login struct {
 	current func() *setting.SASL
 	last    atomic.Pointer[setting.SASL]
-	tokens  tokens
+	// unconfirmed is when franz-go first sent a token since a broker last accepted one, or nil.
+	unconfirmed atomic.Pointer[time.Time]
+
+	mu       sync.Mutex
+	tokens   *auth.Cache[string]
+	tokensOf *setting.SASL
 }
 
 // NewLogin returns nil if current returns nil now, which means that the client does not use SASL.
@@ -36,7 +45,7 @@ func NewLogin(current func() *setting.SASL) *Login {
 	if first == nil {
 		return nil
 	}
-	l := &Login{current: current, tokens: tokens{turn: make(chan struct{}, 1)}}
+	l := &Login{current: current, tokens: new(auth.Cache[string])}
 	l.last.Store(first)
 	return l
 }
@@ -78,13 +87,14 @@ func (l *Login) Authenticate(ctx context.Context, address string) (sasl.Session,
 	case setting.GSSAPI:
 		return beginKerberos(ctx, s, address)
 	case setting.OAuthBearer:
-		token, err := l.tokens.get(ctx, s)
+		l.noteAttempt()
+		token, err := l.token(ctx, s)
 		if err != nil {
 			return nil, nil, err
 		}
-		auth := oauth.Auth{Token: token, Extensions: extensions(s)}
-		_, first, err := auth.AsMechanism().Authenticate(ctx, address)
-		return bearerSession{origin(s)}, first, err
+		bearer := oauth.Auth{Token: token, Extensions: extensions(s)}
+		_, first, err := bearer.AsMechanism().Authenticate(ctx, address)
+		return bearerSession{l, origin(s)}, first, err
 	}
 	return plain.Auth{User: user, Pass: password}.AsMechanism().Authenticate(ctx, address)
 }
@@ -98,13 +108,17 @@ func extensions(s *setting.SASL) map[string]string {
 
 // bearerSession reads the broker's answer to a token. The library's session drops the reason of a
 // refusal.
-type bearerSession struct{ origin string }
+type bearerSession struct {
+	login  *Login
+	origin string
+}
 
 func (b bearerSession) Challenge(answer []byte) (bool, []byte, error) {
 	if len(answer) > 0 {
 		return false, nil, fmt.Errorf("the broker refuses the token from %s: %.200s. Check its expiry, audience and issuer; the broker's log has the reason",
 			b.origin, answer)
 	}
+	b.login.unconfirmed.Store(nil)
 	return true, nil, nil
 }
 
@@ -119,18 +133,18 @@ func (l *Login) Configure(ctx context.Context, c *sarama.Config) error {
 	case setting.ScramSHA256, setting.ScramSHA512:
 		to.SCRAMClientGeneratorFunc = newSCRAM(s.Mechanism)
 	case setting.GSSAPI:
-		p, err := loadPrincipal(s)
+		p, err := krb.Load(s, defaultService)
 		if err != nil {
 			return err
 		}
-		to.GSSAPI = p.forSarama()
+		to.GSSAPI = forSarama(p)
 	case setting.OAuthBearer:
 		to.TokenProvider = tokenProvider(func() (*sarama.AccessToken, error) {
 			now := l.settings()
 			if wireName(now) != setting.OAuthBearer {
 				return nil, fmt.Errorf("the SASL mechanism has changed to %s", now.Mechanism)
 			}
-			token, err := l.tokens.get(ctx, now)
+			token, err := l.token(ctx, now)
 			return &sarama.AccessToken{Token: token, Extensions: extensions(now)}, err
 		})
 	}
@@ -148,9 +162,9 @@ func Check(s *setting.SASL) error {
 	switch {
 	case s == nil:
 	case s.Mechanism == setting.GSSAPI:
-		_, err = loadPrincipal(s)
+		_, err = krb.Load(s, defaultService)
 	case s.OAuth != nil:
-		_, err = authorities(s.OAuth)
+		err = auth.CheckOAuth(s.OAuth)
 	}
 	return err
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 
+	"forebay/internal/base/auth/awsauth"
 	"forebay/internal/base/setting"
 )
 
@@ -106,26 +107,21 @@ func TestClientCredentials(t *testing.T) {
 	if _, first, _ := l.Authenticate(t.Context(), ""); !strings.Contains(string(first), "\x01logicalCluster=lkc-1\x01") {
 		t.Errorf("franz-go sends %q, want the extension", first)
 	}
-	l.tokens.askAt = time.Now()
+	l.unconfirmed.Store(new(time.Now().Add(-maxUnconfirmed)))
+	_, _, err = bearerSession{login: l}.Challenge(nil)
+	check(t, err)
+	wantToken(t, l, "t1")
+	l.unconfirmed.Store(new(time.Now().Add(-maxUnconfirmed)))
 	wantToken(t, l, "t2")
 	o.ClientSecret = "good too"
 	wantToken(t, l, "t3")
 
 	down.Store(true)
-	l.tokens.askAt = time.Now()
+	l.Refused()
 	wantToken(t, l, "t3")
-	l.tokens.last.expires = time.Now()
+	l.tokens.Forget()
 	_, err = sent(t, l)
 	wantError(t, err, "503", "t3")
-}
-
-func TestATokenServesAtMostHalfOfItsLife(t *testing.T) {
-	s := withOAuth(setting.OAuth{TokenURL: "http://127.0.0.1:1"})
-	for life, most := range map[time.Duration]time.Duration{10 * time.Second: 5 * time.Second, time.Hour: maxReuse} {
-		if got := reuse(s, token{expires: time.Now().Add(life)}); got > most {
-			t.Errorf("a token of %v serves %v, want at most %v", life, got, most)
-		}
-	}
 }
 
 func TestTheSecretFollowsNoRedirect(t *testing.T) {
@@ -177,7 +173,8 @@ func withoutAWS(t *testing.T, sts string) {
 
 func TestMSKTokensAreSigned(t *testing.T) {
 	sts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !strings.Contains(r.Header.Get("Authorization"), "Credential=OWN/") || r.FormValue("RoleSessionName") != roleSession {
+		if !strings.Contains(r.Header.Get("Authorization"), "Credential=OWN/") || r.FormValue("RoleSessionName") != awsauth.RoleSession ||
+			r.FormValue("ExternalId") != "shop" {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}
@@ -193,7 +190,7 @@ func TestMSKTokensAreSigned(t *testing.T) {
 		"[msk]\naws_access_key_id = PROFILE\naws_secret_access_key = hunter2\n"))
 	for key, a := range map[string]setting.AWS{
 		"OWN":     {AccessKey: "OWN", SecretKey: "hunter2"},
-		"ROLE":    {AccessKey: "OWN", SecretKey: "hunter2", RoleARN: "arn:aws:iam::123456789012:role/forebay"},
+		"ROLE":    {AccessKey: "OWN", SecretKey: "hunter2", RoleARN: "arn:aws:iam::123456789012:role/forebay", ExternalID: "shop"},
 		"ENV":     {},
 		"PROFILE": {Profile: "msk"},
 	} {

@@ -18,7 +18,7 @@ func TestTheOutputOfACredentialProcessIsNotQuoted(t *testing.T) {
 	t.Setenv("AWS_CONFIG_FILE", file)
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file+".none")
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	_, err := signForMSK(t.Context(), &setting.AWS{Region: "eu-west-1", Profile: "p"})
+	_, _, err := signForMSK(t.Context(), &setting.AWS{Region: "eu-west-1", Profile: "p"})
 	if said := fmt.Sprint(err); !strings.Contains(said, "credential_process") || strings.Contains(said, "hidden") {
 		t.Errorf("it says %q", said)
 	}

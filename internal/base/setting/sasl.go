@@ -31,21 +31,22 @@ type SASL struct {
 	AWS      *AWS      `toml:"aws"`
 }
 
-// OAuth is the table sasl.oauth. Tokens come from TokenURL or from TokenFile.
+// OAuth is the table oauth of any client. Tokens come from TokenURL or from TokenFile.
+// The tag only:"sasl.oauth" marks the keys that no other table has.
 type OAuth struct {
 	// TokenURL gives tokens for client credentials (RFC 6749, section 4.4).
-	TokenURL     string   `toml:"tokenURL"`
+	TokenURL     string   `toml:"tokenURL,omitempty"`
 	ClientID     string   `toml:"clientID"`
 	ClientSecret Secret   `toml:"clientSecret"`
-	Scopes       []string `toml:"scopes"`
+	Scopes       []string `toml:"scopes,omitempty"`
 	// Audience is a parameter of the request that some token servers require.
-	Audience string `toml:"audience"`
+	Audience string `toml:"audience,omitempty"`
 	// CA holds the authorities of the token server. "" means the system's.
-	CA string `toml:"ca" file:"pem"`
+	CA string `toml:"ca,omitempty" file:"pem"`
 	// TokenFile holds a token that another program renews.
-	TokenFile string `toml:"tokenFile" file:"other"`
+	TokenFile string `toml:"tokenFile,omitempty" file:"other" only:"sasl.oauth"`
 	// Extensions go to the broker with the token (KIP-342).
-	Extensions map[string]string `toml:"extensions"`
+	Extensions map[string]string `toml:"extensions,omitempty" only:"sasl.oauth"`
 }
 
 // Kerberos is the table sasl.kerberos. It may be left out with a password.
@@ -57,7 +58,7 @@ type Kerberos struct {
 	Config string `toml:"config" file:"other"`
 }
 
-// AWS is the table sasl.aws. Without keys, the credentials come from the AWS SDK's default chain.
+// AWS is the table sasl.aws, and most of sigv4. Without keys, the AWS SDK's default chain applies.
 type AWS struct {
 	Region       string `toml:"region"`
 	Profile      string `toml:"profile"`
@@ -66,6 +67,8 @@ type AWS struct {
 	SessionToken Secret `toml:"sessionToken"`
 	// RoleARN is a role to assume with those credentials.
 	RoleARN string `toml:"roleARN"`
+	// ExternalID is what the trust policy of that role asks for.
+	ExternalID Secret `toml:"externalId,omitempty" since:"0.5"`
 }
 
 // Validate checks the table. A nil table is valid.
@@ -128,7 +131,13 @@ func (o *OAuth) validate(report Report) {
 		}
 		return
 	}
+	o.ValidateClient(report)
+}
+
+// ValidateClient checks the keys of a login by client credentials. TokenURL may be empty.
+func (o *OAuth) ValidateClient(report Report) {
 	switch u, err := url.Parse(o.TokenURL); {
+	case o.TokenURL == "":
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
 		report("tokenURL", `wants a URL such as "https://login.example.com/oauth2/token"`)
 	case u.User != nil:
@@ -151,6 +160,9 @@ func (a *AWS) Validate(report Report) {
 		report("sessionToken", "goes with accessKey and secretKey")
 	case keys && a.Profile != "":
 		report("profile", "and accessKey exclude each other: keep one")
+	}
+	if a.ExternalID != "" && a.RoleARN == "" {
+		report("externalId", "goes with roleARN")
 	}
 	if a.RoleARN != "" && !strings.HasPrefix(a.RoleARN, "arn:") {
 		report("roleARN", `wants an ARN such as "arn:aws:iam::123456789012:role/forebay"`)
@@ -192,6 +204,7 @@ func (s *SASL) Renewed(fresh func(key string, loaded Secret) string) *SASL {
 		now.AWS = new(*s.AWS)
 		renew("aws.secretKey", &now.AWS.SecretKey)
 		renew("aws.sessionToken", &now.AWS.SessionToken)
+		renew("aws.externalId", &now.AWS.ExternalID)
 	}
 	return &now
 }

@@ -1,5 +1,5 @@
-// Package cloud holds what the drivers gcs and azure share: requests with retries, cached tokens,
-// and reading in ranges. Its clients and tokens are safe for concurrent use.
+// Package cloud holds what the drivers gcs and azure share: requests with retries, and reading in
+// ranges. Its clients are safe for concurrent use.
 package cloud
 
 import (

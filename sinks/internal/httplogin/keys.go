@@ -1,5 +1,5 @@
 // Package httplogin logs in at HTTP servers: by a token, headers, OAuth 2, AWS's SigV4 or a
-// client certificate. A [Login] and a [Lease] are safe for concurrent use.
+// client certificate. Package auth gets the credentials. A [Login] is safe for concurrent use.
 package httplogin
 
 import (
@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/base/auth"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
@@ -19,21 +20,9 @@ import (
 type Keys struct {
 	Token   setting.Secret            `toml:"token,omitempty" since:"0.4"`
 	Headers map[string]setting.Secret `toml:"headers,omitempty" since:"0.4"`
-	OAuth   *OAuth                    `toml:"oauth,omitempty" since:"0.4"`
+	OAuth   *setting.OAuth            `toml:"oauth,omitempty" since:"0.4"`
 	SigV4   *SigV4                    `toml:"sigv4,omitempty" since:"0.4"`
 	TLS     *setting.ClientTLS        `toml:"tls,omitempty" since:"0.4"`
-}
-
-// OAuth is the table oauth: a login by client credentials (RFC 6749, section 4.4).
-type OAuth struct {
-	// TokenURL has a default only for an Iceberg catalog.
-	TokenURL     string         `toml:"tokenURL,omitempty"`
-	ClientID     string         `toml:"clientID"`
-	ClientSecret setting.Secret `toml:"clientSecret"`
-	Scopes       []string       `toml:"scopes,omitempty"`
-	Audience     string         `toml:"audience,omitempty"`
-	// CA holds the authorities of a token server on another host than the server.
-	CA string `toml:"ca,omitempty" file:"pem"`
 }
 
 // SigV4 is the table sigv4. Service and region default to those in the server's host name.
@@ -71,10 +60,8 @@ func (k *Keys) ValidateLogin(report setting.Report, serverKey, server string, ot
 	if len(logins) > 1 {
 		report(logins[0], "and %s exclude each other: keep one", logins[1])
 	}
-	if o := k.OAuth; o != nil {
-		ValidateURL(report, "oauth.tokenURL", o.TokenURL, `"https://login.example.com/oauth2/token"`)
-		setting.Required(report, "oauth.clientID", o.ClientID, `"forebay"`)
-		setting.Required(report, "oauth.clientSecret", o.ClientSecret, `"${env:CLIENT_SECRET}"`)
+	if k.OAuth != nil {
+		k.OAuth.ValidateClient(report.Under("oauth"))
 	}
 	if k.SigV4 != nil {
 		signing := k.signing(server)
@@ -100,10 +87,8 @@ func (k *Keys) CheckLogin() error {
 	if _, err := k.TLS.Load(); err != nil {
 		problems = append(problems, &sinks.SettingError{Key: "tls", Err: err})
 	}
-	if k.OAuth != nil {
-		if _, err := (&setting.ClientTLS{CA: k.OAuth.CA}).Load(); err != nil {
-			problems = append(problems, &sinks.SettingError{Key: "oauth.ca", Err: err})
-		}
+	if err := auth.CheckOAuth(k.OAuth); err != nil {
+		problems = append(problems, &sinks.SettingError{Key: "oauth.ca", Err: err})
 	}
 	return errors.Join(problems...)
 }

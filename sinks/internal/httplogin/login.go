@@ -12,9 +12,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	"golang.org/x/oauth2"
 
-	"forebay/internal/base/kafkaauth"
+	"forebay/internal/base/auth"
+	"forebay/internal/base/auth/awsauth"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
@@ -26,15 +26,13 @@ type Login struct {
 	server string
 	// transport reaches the server.
 	transport http.RoundTripper
-	token     *Lease[string]
-	keys      *Lease[aws.Credentials]
+	token     auth.Cache[string]
+	keys      auth.Cache[aws.Credentials]
 }
 
 // New returns the login at the server of this URL. It contacts nobody.
 func New(k Keys, server string, env sinks.Env, transport http.RoundTripper) *Login {
-	l := &Login{config: k, server: server, env: env, transport: transport}
-	l.token, l.keys = NewLease(l.fetchToken), NewLease(l.fetchKeys)
-	return l
+	return &Login{config: k, server: server, env: env, transport: transport}
 }
 
 // Authorize adds the configured headers and the login. It comes last, since it may sign the rest.
@@ -45,13 +43,13 @@ func (l *Login) Authorize(ctx context.Context, r *http.Request, body []byte) err
 		token := strings.TrimSpace(l.env.Secret("token", a.Token))
 		r.Header.Set("Authorization", "Bearer "+strings.TrimPrefix(token, "Bearer "))
 	case a.OAuth != nil:
-		token, err := l.token.Get(ctx)
+		token, err := l.token.Get(ctx, l.fetchToken)
 		if err != nil {
 			return err
 		}
 		r.Header.Set("Authorization", "Bearer "+token)
 	case a.SigV4 != nil:
-		keys, err := l.keys.Get(ctx)
+		keys, err := l.keys.Get(ctx, l.fetchKeys)
 		if err != nil {
 			return fmt.Errorf("finding AWS credentials for sigv4: %w", err)
 		}
@@ -78,32 +76,26 @@ func (l *Login) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // Forget drops what the server has refused. It tells whether the next login may differ.
 func (l *Login) Forget() bool {
-	l.token.Drop()
-	l.keys.Drop()
+	l.token.Forget()
+	l.keys.Forget()
 	return l.config.OAuth != nil || l.config.SigV4 != nil
 }
 
 func (l *Login) fetchToken(ctx context.Context) (string, time.Time, error) {
-	o := l.config.OAuth
-	ask := setting.OAuth{
-		TokenURL: o.TokenURL, ClientID: o.ClientID, Scopes: o.Scopes, Audience: o.Audience, CA: o.CA,
-		ClientSecret: l.secret("oauth.clientSecret", o.ClientSecret),
+	o := *l.config.OAuth
+	o.ClientSecret = l.secret("oauth.clientSecret", o.ClientSecret)
+	if u, err := url.Parse(o.TokenURL); err == nil && strings.HasPrefix(l.server+"/", u.Scheme+"://"+u.Host+"/") {
+		return auth.OAuthToken(ctx, &o, l)
 	}
-	if u, err := url.Parse(ask.TokenURL); err == nil && strings.HasPrefix(l.server+"/", u.Scheme+"://"+u.Host+"/") {
-		ctx = context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: l})
-	}
-	return kafkaauth.ClientToken(ctx, &ask)
+	return auth.OAuthToken(ctx, &o, nil)
 }
 
 func (l *Login) fetchKeys(ctx context.Context) (aws.Credentials, time.Time, error) {
 	s := l.config.signing(l.server)
 	s.SecretKey = l.secret("sigv4.secretKey", s.SecretKey)
 	s.SessionToken = l.secret("sigv4.sessionToken", s.SessionToken)
-	provider, err := kafkaauth.AWSCredentials(ctx, &s.AWS)
-	if err != nil {
-		return aws.Credentials{}, time.Time{}, err
-	}
-	keys, err := provider.Retrieve(ctx)
+	s.ExternalID = l.secret("sigv4.externalId", s.ExternalID)
+	keys, err := awsauth.Credentials(ctx, &s.AWS)
 	return keys, keys.Expires, err
 }
 

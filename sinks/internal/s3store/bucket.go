@@ -39,6 +39,7 @@ type Bucket struct {
 	client       *minio.Core
 	transport    *http.Transport
 	credentials  *credentials.Credentials
+	login        *source
 	name, folder string
 	// amazon is true for Amazon's own endpoints, and secure for HTTPS.
 	amazon, secure bool
@@ -79,6 +80,7 @@ func newBucket(login *source, name, prefix string) (*Bucket, error) {
 	}
 	login.transport = b.transport
 	login.region = cmp.Or(s.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+	b.login = login
 	b.credentials = credentials.New(login)
 	styles := map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "virtual": minio.BucketLookupDNS}
 	// Do not pass the region from the environment. It is the gateway's region, and the bucket may
@@ -272,6 +274,7 @@ func (b *Bucket) translate(err error) error {
 	case "NoSuchBucket":
 		return store.ErrNoBucket
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "InvalidTokenId":
+		b.login.temporary.Forget()
 		b.credentials.Expire()
 		advice = "the store does not accept the credentials: correct them"
 	case "AccessDenied":

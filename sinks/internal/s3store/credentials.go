@@ -14,6 +14,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"gopkg.in/ini.v1"
 
+	"forebay/internal/base/auth"
+	"forebay/internal/base/auth/awsauth"
 	"forebay/sinks"
 	"forebay/sinks/internal/storekind"
 )
@@ -23,8 +25,6 @@ const (
 	askTimeout = 5 * time.Second
 	// profileLife is how long keys from a profile are used before the file is read again.
 	profileLife = time.Minute
-	// roleSession names the session of an assumed role.
-	roleSession = "forebay"
 
 	adviceLogIn = "set accessKey and secretKey, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role"
 )
@@ -40,7 +40,9 @@ type source struct {
 	env       sinks.Env
 	region    string
 	transport *http.Transport
-	// until is when the last credentials must be fetched again.
+	// temporary keeps credentials that expire.
+	temporary auth.Cache[credentials.Value]
+	// until is when the library must ask again.
 	until time.Time
 	// vended comes before both chains. It may be nil.
 	vended storekind.Vended
@@ -59,15 +61,19 @@ func (s *source) Retrieve() (credentials.Value, error) {
 // RetrieveWithCredContext implements credentials.Provider.
 func (s *source) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
 	s.until = time.Time{} // keys that cost nothing are fetched for each request
-	found, err := s.logIn(cc)
-	if err != nil {
+	found, err := s.temporary.Get(cmp.Or(cc.Context, context.Background()), func(ctx context.Context) (credentials.Value, time.Time, error) {
+		bounded := *cc
+		bounded.Context = ctx
+		found, err := s.logIn(&bounded)
+		return found, found.Expiration, err
+	})
+	if found.Expiration.IsZero() {
+		s.temporary.Forget()
+	}
+	if err != nil || !found.Expiration.IsZero() {
 		s.until = time.Time{}
-		return credentials.Value{}, err
 	}
-	if now := time.Now(); !found.Expiration.IsZero() {
-		s.until = now.Add(found.Expiration.Sub(now) / 2)
-	}
-	return found, nil
+	return found, err
 }
 
 func (s *source) logIn(cc *credentials.CredContext) (credentials.Value, error) {
@@ -186,7 +192,7 @@ func (s *source) assumeRole(cc *credentials.CredContext, base credentials.Value)
 		Client: s.stsClient(), STSEndpoint: s.stsEndpoint(),
 		Options: credentials.STSAssumeRoleOptions{
 			AccessKey: base.AccessKeyID, SecretKey: base.SecretAccessKey, SessionToken: base.SessionToken,
-			Location: cmp.Or(s.region, "us-east-1"), RoleARN: c.RoleARN, RoleSessionName: roleSession,
+			Location: cmp.Or(s.region, "us-east-1"), RoleARN: c.RoleARN, RoleSessionName: awsauth.RoleSession,
 			ExternalID: s.env.Secret("externalId", c.ExternalID),
 		},
 	})

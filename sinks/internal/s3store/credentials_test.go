@@ -105,6 +105,24 @@ func TestTheChainOfTheSDK(t *testing.T) {
 	}
 }
 
+func TestTemporaryKeysServeWhileTheirRenewalFails(t *testing.T) {
+	s := withMock(t, "")
+	s.AccessKey, s.SecretKey = "own", "s"
+	s.RoleARN, s.ExternalID = "arn:aws:iam::1:role/writer", "external"
+	b := bucketOf(t, s)
+	for range 2 {
+		if got, err := b.credentials.GetWithContext(nil); got.AccessKeyID != "AssumeRole" {
+			t.Fatalf("got the key %q and %v", got.AccessKeyID, err)
+		}
+		b.login.settings.ExternalID = "refused"
+		b.login.temporary.MarkStale()
+	}
+	b.login.temporary.Forget()
+	if _, err := b.credentials.GetWithContext(nil); err == nil {
+		t.Error("keys that the store has refused still serve")
+	}
+}
+
 func TestABrokenProfileIsReported(t *testing.T) {
 	var logged strings.Builder
 	a := withMock(t, "[default]\naws_secret_access_key hidden\n")

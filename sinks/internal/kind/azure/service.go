@@ -21,6 +21,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 
+	"forebay/internal/base/auth"
 	"forebay/sinks"
 	"forebay/sinks/internal/cloud"
 	"forebay/sinks/internal/storekind"
@@ -42,7 +43,7 @@ type service struct {
 	vended func(context.Context) (login, error)
 	// entra carries the requests for tokens. With nil, Microsoft's library chooses.
 	entra  policy.Transporter
-	tokens cloud.Tokens
+	tokens auth.Cache[string]
 }
 
 // open returns a folder. It uses address unless the keys give another.
@@ -54,7 +55,7 @@ func (s *service) open(address, name, prefix string) (*container, error) {
 	if l.account != "" && s.account != "" && l.account != s.account {
 		return nil, &sinks.SettingError{Key: "connectionString", Err: fmt.Errorf("is for another account than %q", s.account)}
 	}
-	s.account, s.tokens.Fetch = cmp.Or(s.account, l.account), s.logIn
+	s.account = cmp.Or(s.account, l.account)
 	endpoint, err := cloud.ParseEndpoint(cmp.Or(s.access.Endpoint, l.endpoint, address))
 	if err != nil {
 		return nil, &sinks.SettingError{Key: "endpoint", Err: err}
@@ -87,7 +88,7 @@ func (s *service) Authorize(r *http.Request) error {
 	case r.URL.Scheme != "https":
 		return errors.New("a login at Entra ID needs an endpoint with https: use that, or set accountKey, sasToken or connectionString")
 	case l.token == "":
-		l.token, err = s.tokens.Get(r.Context())
+		l.token, err = s.tokens.Get(r.Context(), s.logIn)
 	}
 	r.Header.Set("Authorization", "Bearer "+l.token)
 	return err
@@ -125,16 +126,18 @@ func sign(r *http.Request, account, key string) error {
 	return nil
 }
 
-func (s *service) logIn(ctx context.Context) (cloud.Token, error) {
+func (s *service) logIn(ctx context.Context) (string, time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, cloud.LoginTimeout)
+	defer cancel()
 	var token azcore.AccessToken
 	identity, err := s.identity()
 	if err == nil {
 		token, err = identity.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{scope}})
 	}
 	if err != nil {
-		return cloud.Token{}, cloud.LoginFailed("Entra ID", "check the identity, or set accountKey, sasToken or connectionString", err)
+		return "", time.Time{}, cloud.LoginFailed("Entra ID", "check the identity, or set accountKey, sasToken or connectionString", err)
 	}
-	return cloud.Token{Value: token.Token, Expires: token.ExpiresOn}, nil
+	return token.Token, token.ExpiresOn, nil
 }
 
 // identity turns instance discovery off. The operator chooses the authority, and a private cloud

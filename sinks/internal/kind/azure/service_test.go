@@ -51,7 +51,6 @@ func TestIdentities(t *testing.T) {
 	t.Setenv("IDENTITY_HEADER", "header")
 	authorize := func(scheme string, a Access) (string, error) {
 		s, r := &service{access: &a, entra: entra{}}, httptest.NewRequest(http.MethodGet, scheme+"://"+mock+"/", nil)
-		s.tokens.Fetch = s.logIn
 		err := s.Authorize(r)
 		return r.Header.Get("Authorization"), err
 	}

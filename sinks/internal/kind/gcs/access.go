@@ -11,6 +11,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"time"
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
@@ -90,7 +91,7 @@ func (a *Access) open(name, prefix string, vended storekind.Vended) (*bucket, er
 	if err != nil {
 		return nil, &sinks.SettingError{Key: "endpoint", Err: err}
 	}
-	client, err := cloud.NewClient(&service{access: a, vended: vended, tokens: cloud.Tokens{Fetch: a.logIn}}, a.TLS)
+	client, err := cloud.NewClient(&service{access: a, vended: vended}, a.TLS)
 	if err != nil {
 		return nil, err
 	}
@@ -101,17 +102,39 @@ func (a *Access) open(name, prefix string, vended storekind.Vended) (*bucket, er
 	}, nil
 }
 
-// logIn looks for the credentials anew, so a replaced key needs no restart.
-func (a *Access) logIn(ctx context.Context) (cloud.Token, error) {
+// logIn returns when ctx ends. Google's library does not, but it has timeouts of its own.
+func (a *Access) logIn(ctx context.Context) (string, time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, cloud.LoginTimeout)
+	defer cancel()
+	var token *oauth2.Token
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		token, err = a.fetchToken(ctx)
+		done <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return "", time.Time{}, fmt.Errorf("waiting for the login at Google: %w", context.Cause(ctx))
+	case err := <-done:
+		if err != nil {
+			return "", time.Time{}, err
+		}
+		return token.AccessToken, token.Expiry, nil
+	}
+}
+
+// fetchToken looks for the credentials anew, so a replaced key needs no restart.
+func (a *Access) fetchToken(ctx context.Context) (*oauth2.Token, error) {
 	found, err := a.credentials(context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Timeout: cloud.LoginTimeout}))
 	if err != nil {
-		return cloud.Token{}, fmt.Errorf("there are no usable credentials: set credentialsFile, or anonymous = true for an emulator (%w)", err)
+		return nil, fmt.Errorf("there are no usable credentials: set credentialsFile, or anonymous = true for an emulator (%w)", err)
 	}
 	token, err := found.TokenSource.Token()
 	if err != nil {
-		return cloud.Token{}, cloud.LoginFailed("Google", "check the credentials", err)
+		return nil, cloud.LoginFailed("Google", "check the credentials", err)
 	}
-	return cloud.Token{Value: token.AccessToken, Expires: token.Expiry}, nil
+	return token, nil
 }
 
 // credentials contacts no server if a file is configured.

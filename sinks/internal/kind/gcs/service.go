@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"forebay/sinks/internal/cloud"
+	"forebay/internal/base/auth"
 	"forebay/sinks/internal/storekind"
 	"forebay/sinks/store"
 )
@@ -16,7 +16,7 @@ import (
 type service struct {
 	access *Access
 	vended storekind.Vended
-	tokens cloud.Tokens
+	tokens auth.Cache[string]
 }
 
 func (s *service) Authorize(r *http.Request) error {
@@ -37,7 +37,7 @@ func (s *service) token(ctx context.Context) (string, error) {
 			return token, err
 		}
 	}
-	return s.tokens.Get(ctx)
+	return s.tokens.Get(ctx, s.access.logIn)
 }
 
 // Explain gives no permanent error, because credentials are reread and roles change.

@@ -1,14 +1,13 @@
 package hdfs
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync"
 
-	"forebay/internal/base/kafkaauth"
+	"forebay/internal/base/auth/krb"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
@@ -34,7 +33,7 @@ func newLogin(a *Access, env sinks.Env) (*login, error) {
 	}
 	l := &login{access: a, env: env, user: user, sessions: map[string]*http.Cookie{}}
 	if a.Kerberos != nil {
-		if err := kafkaauth.CheckKerberos(l.principal()); err != nil {
+		if _, err := l.principal(); err != nil {
 			return nil, &sinks.SettingError{Key: "kerberos", Err: err}
 		}
 	}
@@ -43,10 +42,8 @@ func newLogin(a *Access, env sinks.Env) (*login, error) {
 
 func (l *login) password() string { return l.env.Secret("password", l.access.Password) }
 
-func (l *login) principal() *setting.SASL {
-	kerberos := *l.access.Kerberos
-	kerberos.ServiceName = cmp.Or(kerberos.ServiceName, "HTTP")
-	return &setting.SASL{User: l.user, Password: setting.Secret(l.password()), Kerberos: &kerberos}
+func (l *login) principal() (*krb.Principal, error) {
+	return krb.Load(&setting.SASL{User: l.user, Password: setting.Secret(l.password()), Kerberos: l.access.Kerberos}, "HTTP")
 }
 
 // name adds the user to a query, if the login is by name alone.
@@ -71,7 +68,11 @@ func (l *login) sign(request *http.Request, afresh bool) error {
 		request.AddCookie(session)
 		return nil
 	}
-	header, err := kafkaauth.Negotiate(request.Context(), l.principal(), request.URL.Hostname())
+	principal, err := l.principal()
+	if err != nil {
+		return err
+	}
+	header, err := principal.Negotiate(request.Context(), request.URL.Hostname())
 	request.Header.Set("Authorization", header)
 	return err
 }

@@ -134,7 +134,7 @@ func TestLoginsOverTLS(t *testing.T) {
 		"Bearer abc": func(s *Settings) { s.Token = "abc" },
 		"ApiKey abc": func(s *Settings) { s.Headers = map[string]sinks.Secret{"authorization": "ApiKey abc"} },
 		"Bearer t2": func(s *Settings) {
-			s.OAuth = &httplogin.OAuth{TokenURL: server.URL + "/token", ClientID: "i", ClientSecret: "s"}
+			s.OAuth = &setting.OAuth{TokenURL: server.URL + "/token", ClientID: "i", ClientSecret: "s"}
 		},
 		"/eu-west-1/es/aws4_request": func(s *Settings) {
 			s.SigV4 = &httplogin.SigV4{Service: "es", AWS: setting.AWS{Region: "eu-west-1", AccessKey: "a", SecretKey: "s"}}

@@ -18,8 +18,8 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"forebay/internal/base/auth"
 	"forebay/sinks"
-	"forebay/sinks/internal/httplogin"
 )
 
 // These errors come only from the catalog's own word, never from the page of a proxy.
@@ -39,7 +39,7 @@ type Client struct {
 	name    Name
 	rest    *rest
 	routes  atomic.Pointer[routes]
-	storage *httplogin.Lease[map[string]string]
+	storage auth.Cache[map[string]string]
 }
 
 // New returns a client. It contacts nobody.
@@ -48,9 +48,7 @@ func New(a *Access, env sinks.Env, name Name) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{name: name, rest: r}
-	c.storage = httplogin.NewLease(c.fetchStorage)
-	return c, nil
+	return &Client{name: name, rest: r}, nil
 }
 
 // Close releases idle connections. The client may be used again.
@@ -77,7 +75,9 @@ func (c *Client) loadTable(ctx context.Context, query string) (*Metadata, error)
 }
 
 // Vended is a storekind.Vended. The caller must not change the map.
-func (c *Client) Vended(ctx context.Context) (map[string]string, error) { return c.storage.Get(ctx) }
+func (c *Client) Vended(ctx context.Context) (map[string]string, error) {
+	return c.storage.Get(ctx, c.fetchStorage)
+}
 
 // fetchStorage loads the table, since the route for credentials alone is optional.
 func (c *Client) fetchStorage(ctx context.Context) (map[string]string, time.Time, error) {
@@ -153,7 +153,7 @@ func (c *Client) CreateTable(ctx context.Context, table NewTable) (*Metadata, er
 	if err != nil {
 		return nil, err
 	}
-	c.storage.Drop()
+	c.storage.Forget()
 	return answer.Metadata, nil
 }
 

@@ -65,7 +65,7 @@ func TestOAuthOverTLS(t *testing.T) {
 	ca := t.TempDir() + "/ca.pem"
 	is(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600), nil)
 	with := func(secret setting.Secret) *catalog.Client {
-		login := &httplogin.OAuth{ClientID: "forebay", ClientSecret: secret}
+		login := &setting.OAuth{ClientID: "forebay", ClientSecret: secret}
 		return client(t, catalog.Access{
 			Catalog: server.URL, Keys: httplogin.Keys{TLS: &setting.ClientTLS{CA: ca}, OAuth: login, Headers: map[string]setting.Secret{"Realm": "eu"}},
 		}, sinks.Env{})
@@ -90,7 +90,7 @@ func TestAnotherTokenServerGetsNoHeaders(t *testing.T) {
 		fmt.Fprintf(w, `{"access_token":"t%s"}`, r.Header.Get("Api-Key"))
 	})
 	server := admitting(t, func(r *http.Request) bool { return r.Header.Get("Authorization") == "Bearer t" })
-	login := &httplogin.OAuth{TokenURL: tokens, ClientID: "forebay", ClientSecret: "right"}
+	login := &setting.OAuth{TokenURL: tokens, ClientID: "forebay", ClientSecret: "right"}
 	a := catalog.Access{Catalog: server.URL, Keys: httplogin.Keys{OAuth: login, Headers: map[string]setting.Secret{"Api-Key": "k"}}}
 	_, err := client(t, a, sinks.Env{}).CreateTable(t.Context(), orders())
 	is(t, err, nil)
@@ -148,7 +148,7 @@ func TestBadKeysAreReported(t *testing.T) {
 		"catalog catalog":                   {Catalog: "http://u:s3cret@127.0.0.1?key=s3cret"},
 		"accessDelegation tls":              {Catalog: good, AccessDelegation: "remote-signing", Keys: httplogin.Keys{TLS: &setting.ClientTLS{}}},
 		"headers token":                     {Catalog: good, Keys: httplogin.Keys{Token: "t", Headers: map[string]setting.Secret{"a b": "", "authorization": ""}}},
-		"oauth.clientID oauth.clientSecret": {Catalog: good, Keys: httplogin.Keys{OAuth: &httplogin.OAuth{}}},
+		"oauth.clientID oauth.clientSecret": {Catalog: good, Keys: httplogin.Keys{OAuth: &setting.OAuth{}}},
 		"sigv4.service sigv4.region":        {Catalog: good, Keys: httplogin.Keys{SigV4: &httplogin.SigV4{}}},
 	} {
 		var keys []string

@@ -1,10 +1,9 @@
-package kafkaauth
+package auth
 
 import (
 	"crypto/tls"
 	"fmt"
 	"os"
-	"sync/atomic"
 
 	"forebay/internal/base/setting"
 )
@@ -21,14 +20,16 @@ func checkFile(path string) error {
 	return nil // whoever reads it reports what else is wrong
 }
 
-func readFile(path string) ([]byte, error) {
+// ReadFile reads a file of credentials, which must be regular and at most 16 MiB.
+func ReadFile(path string) ([]byte, error) {
 	if err := checkFile(path); err != nil {
 		return nil, err
 	}
 	return os.ReadFile(path)
 }
 
-func loadTLS(t *setting.ClientTLS) (*tls.Config, error) {
+// LoadTLS is [setting.ClientTLS.Load] for files that [ReadFile] would take.
+func LoadTLS(t *setting.ClientTLS) (*tls.Config, error) {
 	if t == nil {
 		return nil, nil //nolint:nilnil // no table means no TLS
 	}
@@ -38,22 +39,4 @@ func loadTLS(t *setting.ClientTLS) (*tls.Config, error) {
 		}
 	}
 	return t.Load()
-}
-
-// RenewingTLS returns a function that gives the TLS settings for one connection, or nil for none.
-// It reads the authorities, the certificate and the key each time. While they cannot be read or do
-// not match, it gives the last good settings. So it fails only until its first success. Once it
-// has given TLS, it never gives nil.
-func RenewingTLS(current func() *setting.ClientTLS) func() (*tls.Config, error) {
-	var last atomic.Pointer[tls.Config]
-	return func() (*tls.Config, error) {
-		fresh, err := loadTLS(current())
-		if fresh != nil {
-			last.Store(fresh)
-		}
-		if good := last.Load(); good != nil {
-			return good.Clone(), nil
-		}
-		return nil, err
-	}
 }

@@ -1,0 +1,122 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"time"
+
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+
+	"forebay/internal/base/httpclient"
+	"forebay/internal/base/setting"
+)
+
+const (
+	// FetchTimeout bounds the time to fetch one token. It is below the receiver's limit for a
+	// query, so that the status names the token server and not the broker.
+	FetchTimeout = 8 * time.Second
+	// fileLife is how long a file's token counts as valid, so that logins still work while a
+	// writer has briefly emptied the file.
+	fileLife = time.Minute
+)
+
+// bearer is the form of a token (RFC 6750, section 2.1).
+var bearer = regexp.MustCompile(`^[A-Za-z0-9._~+/-]+=*$`)
+
+// OAuthToken gets one token from o.TokenURL or o.TokenFile. expires is zero if it is unknown. With
+// a nil transport, it makes a connection of its own, which trusts o.CA.
+func OAuthToken(ctx context.Context, o *setting.OAuth, transport http.RoundTripper) (token string, expires time.Time, err error) {
+	if o.TokenFile != "" {
+		token, expires, err = readToken(o.TokenFile)
+	} else {
+		token, expires, err = requestToken(ctx, o, transport)
+	}
+	if err == nil && !bearer.MatchString(token) {
+		err = errors.New("it is empty, or holds more than one token in ASCII")
+	}
+	if err != nil {
+		return "", time.Time{}, TokenError(Origin(o), err)
+	}
+	return token, expires, nil
+}
+
+// TokenError does not wrap the cause, because a client would blame a network error on its server.
+func TokenError(origin string, cause error) error {
+	return fmt.Errorf("getting a token from %s: %s", origin, cause.Error())
+}
+
+// Origin names the source of tokens for a message.
+func Origin(o *setting.OAuth) string {
+	if o.TokenFile != "" {
+		return "the file " + o.TokenFile
+	}
+	address, _, _ := strings.Cut(o.TokenURL, "?")
+	return address
+}
+
+// CheckOAuth reads the authorities of the token server. A nil table is fine.
+func CheckOAuth(o *setting.OAuth) error {
+	if o == nil {
+		return nil
+	}
+	_, err := LoadTLS(&setting.ClientTLS{CA: o.CA})
+	return err
+}
+
+func readToken(path string) (string, time.Time, error) {
+	content, err := ReadFile(path)
+	text := strings.TrimSpace(strings.TrimPrefix(string(content), "\ufeff"))
+	return strings.TrimPrefix(text, "Bearer "), time.Now().Add(fileLife), err
+}
+
+// requestToken asks the token server, with the client's credentials.
+func requestToken(ctx context.Context, o *setting.OAuth, transport http.RoundTripper) (string, time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, FetchTimeout)
+	defer cancel()
+	if transport == nil {
+		trusted, err := LoadTLS(&setting.ClientTLS{CA: o.CA})
+		if err != nil {
+			return "", time.Time{}, err
+		}
+		own := httpclient.New(httpclient.Config{TLS: trusted, DialTimeout: FetchTimeout, IdleTimeout: time.Second, Gzip: true})
+		defer own.Close()
+		transport = own
+	}
+	client := &http.Client{
+		Transport: transport,
+		// A redirect could carry the secret to another host.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	grant := clientcredentials.Config{
+		TokenURL: o.TokenURL, ClientID: o.ClientID, ClientSecret: string(o.ClientSecret), Scopes: o.Scopes,
+	}
+	if o.Audience != "" {
+		grant.EndpointParams = url.Values{"audience": {o.Audience}}
+	}
+	got, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+	if err != nil {
+		return "", time.Time{}, explainRequest(err, o)
+	}
+	return got.AccessToken, got.Expiry, nil
+}
+
+// explainRequest leaves out the server's body and the URL's query. Both may hold a secret.
+func explainRequest(err error, o *setting.OAuth) error {
+	if failed := (*url.Error)(nil); errors.As(err, &failed) {
+		return failed.Err
+	}
+	var refused *oauth2.RetrieveError
+	if !errors.As(err, &refused) {
+		return err
+	}
+	secret := string(o.ClientSecret)
+	hide := strings.NewReplacer(secret, setting.Redacted, url.QueryEscape(secret), setting.Redacted)
+	said := strings.Fields(hide.Replace(refused.Response.Status + " " + refused.ErrorCode + " " + refused.ErrorDescription))
+	return fmt.Errorf("it answers %.300s. Check tokenURL, clientID, clientSecret and scopes", strings.Join(said, " "))
+}
