@@ -95,6 +95,8 @@ type (
 	Size = setting.Size
 	// ClientTLS is the table tls of a client. Its Load makes a tls.Config.
 	ClientTLS = setting.ClientTLS
+	// OAuth is the table oauth of a [Registry].
+	OAuth = setting.OAuth
 )
 
 // ErrRequired says that a key is missing. A [Report] gets it as an argument, alone or wrapped.

@@ -19,6 +19,8 @@ type Registry struct {
 	User     string `toml:"user"`
 	Password Secret `toml:"password"`
 	Token    Secret `toml:"token"`
+	// OAuth gets bearer tokens for client credentials.
+	OAuth *OAuth `toml:"oauth,omitempty" since:"0.5"`
 	// Headers go with every request.
 	Headers map[string]Secret `toml:"headers,omitempty" since:"0.4"`
 	// Context is the schema context of ids and subjects, such as ".shop".
@@ -27,7 +29,7 @@ type Registry struct {
 	Timeout Duration   `toml:"timeout"`
 	TLS     *ClientTLS `toml:"tls"`
 
-	// Secrets reads "password", "token" and "headers.NAME" again from their files. It may be nil.
+	// Secrets reads a secret such as "password" or "headers.NAME" again from its file. It may be nil.
 	Secrets interface {
 		Reread(key string) (Secret, bool)
 	} `toml:"-" json:"-"`

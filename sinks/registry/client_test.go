@@ -4,12 +4,15 @@ import (
 	"context"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -156,5 +159,27 @@ func TestTLSAndCredentials(t *testing.T) {
 	err := fetch(sinks.Registry{TLS: trust, Token: "expired"})
 	if wantError(t, err, "401 Unauthorized: check user and password, or token"); strings.Contains(err.Error(), "expired") {
 		t.Errorf("the error shows the token: %v", err)
+	}
+}
+
+func TestOAuthTokensServeUntilTheyAreRefused(t *testing.T) {
+	var issued atomic.Int64
+	tokens := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"access_token":"t%d","expires_in":3600}`, issued.Add(1))
+	}))
+	defer tokens.Close()
+	var sent []string
+	c := clientOf(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		sent = append(sent, r.Header.Get("Authorization"))
+		if len(sent) == 2 {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		fmt.Fprint(w, `{"schema":"\"int\""}`)
+	}), "http://a", "http://b")
+	c.server.settings.OAuth = &sinks.OAuth{TokenURL: tokens.URL, ClientID: "id", ClientSecret: "s"}
+	err := errors.Join(c.Fetch(t.Context(), 1), c.Fetch(t.Context(), 2))
+	if err != nil || !slices.Equal(sent, []string{"Bearer t1", "Bearer t1", "Bearer t2"}) {
+		t.Errorf("it sends %q, and gives %v", sent, err)
 	}
 }

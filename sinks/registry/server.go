@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"forebay/internal/base/auth"
 	"forebay/internal/base/httpclient"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
@@ -29,6 +30,7 @@ type server struct {
 	settings sinks.Registry
 	pace     *rate.Limiter
 	http     *httpclient.Client
+	token    auth.Cache[string]
 	// first is the index of the URL that answered last.
 	first int
 }
@@ -93,16 +95,17 @@ func (s *server) ask(ctx context.Context, address string) (source, error) {
 		request.Header.Set(name, s.secret("headers."+name, value))
 	}
 	request.Host = cmp.Or(request.Header.Get("Host"), request.Host)
-	if s.settings.Token != "" {
-		request.Header.Set("Authorization", "Bearer "+s.secret("token", s.settings.Token))
-	} else if s.settings.User != "" {
-		request.SetBasicAuth(s.settings.User, s.secret("password", s.settings.Password))
+	if err := s.authorize(request); err != nil {
+		return source{}, err
 	}
 	answer, err := s.http.Do(request)
 	if err != nil {
 		return source{}, err
 	}
 	defer answer.Body.Close()
+	if answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden {
+		s.token.Forget()
+	}
 	body, err := httpclient.ReadBody(answer, maxAnswer)
 	if errors.Is(err, httpclient.ErrTooLarge) {
 		return source{}, fmt.Errorf("the answer is larger than %d MiB", maxAnswer>>20)
@@ -111,6 +114,28 @@ func (s *server) ask(ctx context.Context, address string) (source, error) {
 		return source{}, err
 	}
 	return parseAnswer(answer.StatusCode, body)
+}
+
+func (s *server) authorize(request *http.Request) error {
+	switch {
+	case s.settings.OAuth != nil:
+		token, err := s.token.Get(request.Context(), s.fetchToken)
+		if err != nil {
+			return err
+		}
+		request.Header.Set("Authorization", "Bearer "+token)
+	case s.settings.Token != "":
+		request.Header.Set("Authorization", "Bearer "+s.secret("token", s.settings.Token))
+	case s.settings.User != "":
+		request.SetBasicAuth(s.settings.User, s.secret("password", s.settings.Password))
+	}
+	return nil
+}
+
+func (s *server) fetchToken(ctx context.Context) (string, time.Time, error) {
+	o := *s.settings.OAuth
+	o.ClientSecret = setting.Secret(s.secret("oauth.clientSecret", o.ClientSecret))
+	return auth.OAuthToken(ctx, &o, nil)
 }
 
 func (s *server) secret(key string, loaded setting.Secret) string {
@@ -140,7 +165,7 @@ func parseAnswer(status int, body []byte) (source, error) {
 	case status == http.StatusNotFound, status/100 == 3:
 		return source{}, errors.New(words + ": " + checkPath)
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
-		return source{}, errors.New(words + ": check user and password, or token, and that they may read schemas")
+		return source{}, errors.New(words + ": check user and password, or token, or oauth, and that they may read schemas")
 	default:
 		return source{}, errors.New(words)
 	}

@@ -31,7 +31,7 @@ func (d *decoder) decodeRegistry(key string, value any, registry *Registry) {
 	registry.Secrets = d.secrets.under(key)
 }
 
-// registryFields returns the keys of all registries. The fields under tls are settable.
+// registryFields returns the keys of all registries. The fields under tls and oauth are settable.
 func (c *Config) registryFields() (fields []field) {
 	for name, registry := range c.Registries {
 		fields = append(fields, allFields("registries."+name, reflect.ValueOf(&registry))...)
@@ -66,7 +66,13 @@ func (c *Config) validateRegistries(report Report) {
 		if strings.ContainsAny(r.Context, ":/ ") {
 			report("context", `is %q: want just the name, such as ".shop"`, r.Context)
 		}
+		if r.OAuth != nil {
+			setting.Required(report, "oauth.tokenURL", r.OAuth.TokenURL, `"https://login.example.com/oauth2/token"`)
+			r.OAuth.ValidateClient(report.Under("oauth"))
+		}
 		switch {
+		case r.OAuth != nil && (r.Token != "" || r.User != ""):
+			report("oauth", "stands beside user or token: keep one of the two ways")
 		case r.Token != "" && (r.User != "" || r.Password != ""):
 			report("token", "stands beside user and password: keep one of the two ways")
 		case (r.User == "") != (r.Password == ""):
@@ -94,6 +100,8 @@ func validateRegistryHeaders(r Registry, report Report) {
 			report(key, "holds a line break or another control character")
 		case seen[lower]:
 			report(key, "is there twice (upper and lower case count as the same)")
+		case lower == "authorization" && r.OAuth != nil:
+			report(key, "stands beside oauth: keep one of the two ways")
 		case lower == "authorization" && (r.Token != "" || r.User != ""):
 			report(key, "stands beside user or token: keep one of the two ways")
 		}

@@ -7,6 +7,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/sinkbuild"
+	"forebay/internal/base/auth"
 	"forebay/internal/base/certs"
 	"forebay/internal/base/dirs"
 	"forebay/internal/base/kafkaauth"
@@ -137,5 +138,6 @@ func checkOutsideDataDir(name string, c config.Sink, dataDir string, report conf
 func checkRegistries(f *config.File, try func(table string, load func() error)) {
 	for _, name := range slices.Sorted(maps.Keys(f.Registries)) {
 		try("registries."+name+".tls", func() error { _, err := f.Registries[name].TLS.Load(); return err })
+		try("registries."+name+".oauth", func() error { return auth.CheckOAuth(f.Registries[name].OAuth) })
 	}
 }
