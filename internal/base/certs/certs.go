@@ -23,6 +23,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"forebay/internal/base/dirs"
 )
 
 const (
@@ -132,10 +134,7 @@ func (a *authority) issue(dir, name string, template *x509.Certificate, valid ti
 		mode         os.FileMode
 	}{{".key", "PRIVATE KEY", keyDER, 0o600}, {".crt", "CERTIFICATE", der, 0o644}} {
 		path := filepath.Join(dir, name+f.suffix)
-		if err := os.WriteFile(path+".new", pem.EncodeToMemory(&pem.Block{Type: f.kind, Bytes: f.data}), f.mode); err != nil {
-			return nil, err
-		}
-		if err := os.Rename(path+".new", path); err != nil {
+		if err := dirs.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: f.kind, Bytes: f.data}), f.mode); err != nil {
 			return nil, err
 		}
 	}

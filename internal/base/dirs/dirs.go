@@ -1,5 +1,5 @@
-// Package dirs creates directories that survive a power cut. It also tells a damaged file from one
-// that only cannot be read at the moment.
+// Package dirs creates directories and files that survive a power cut. It also tells a damaged
+// file from one that only cannot be read at the moment.
 package dirs
 
 import (

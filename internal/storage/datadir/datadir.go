@@ -197,20 +197,5 @@ func (d *Dir) reincarnate() {
 
 // writeSynced replaces a file atomically and durably.
 func writeSynced(path string, data []byte) error {
-	temporary := path + ".tmp"
-	f, err := os.OpenFile(temporary, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o640)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, path); err != nil {
-		return err
-	}
-	return dirs.Sync(filepath.Dir(path))
+	return dirs.WriteFile(path, data, 0o640)
 }
