@@ -383,7 +383,7 @@ func (f *Format) Preview() sinks.Preview {
 // Discreet marks a destination's error as private, if the names of files quote records.
 // Such an error may name a file. Nil stays nil.
 func (f *Format) Discreet(err error) error {
-	if quotes := f.path != nil && f.path.UsesColumns() || f.table != nil && f.table.Private; err == nil || !quotes {
+	if quotes := f.path != nil && f.path.QuotesRecords() || f.table != nil && f.table.Private; err == nil || !quotes {
 		return err
 	}
 	return &privateError{err}

@@ -11,13 +11,13 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 	"unsafe"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/placeholder"
 	"forebay/sinks/internal/textform"
 )
 
@@ -33,36 +33,9 @@ const (
 	firstMilli, endMilli = -62_135_596_800_000, 253_402_300_800_000
 )
 
-// field is what a placeholder stands for.
-type field uint8
-
-const (
-	literal field = iota
-	receiver
-	topic
-	kafkaPartition
-	column
-	day // this field and the following ones come from the timestamp
-	year
-	month
-	dayOfMonth
-	hour
-	minute
-)
-
-const columnPrefix = "column."
-
-func fieldNamed(name string) (field, bool) {
-	f, ok := map[string]field{
-		"topic": topic, "partition": kafkaPartition, "day": day, "year": year, "month": month,
-		"dayOfMonth": dayOfMonth, "hour": hour, "minute": minute, "receiver": receiver,
-	}[name]
-	return f, ok
-}
-
 // piece is literal text or one placeholder.
 type piece struct {
-	field field
+	field placeholder.Field
 	// text is the literal text, or the name of the column.
 	text   string
 	column int
@@ -78,14 +51,14 @@ type Template struct {
 }
 
 var (
-	placeholder = regexp.MustCompile(`\{[^{}]*\}`)
-	plainText   = regexp.MustCompile(`^[A-Za-z0-9._=-]*$`)
+	braces    = regexp.MustCompile(`\{[^{}]*\}`)
+	plainText = regexp.MustCompile(`^[A-Za-z0-9._=-]*$`)
 )
 
 // NamedColumns lists the columns that a path names. The path need not be valid.
 func NamedColumns(path string) (names []string) {
-	for _, found := range placeholder.FindAllString(path, -1) {
-		if name, ok := strings.CutPrefix(strings.Trim(found, "{}"), columnPrefix); ok {
+	for _, found := range braces.FindAllString(path, -1) {
+		if f, name, _ := placeholder.Parse(strings.Trim(found, "{}")); f == placeholder.Column {
 			names = append(names, name)
 		}
 	}
@@ -124,8 +97,8 @@ func parseFolder(name string, columns []string) (pieces []piece, err error) {
 	case name[0] == '.' || name[0] == '_':
 		return nil, fmt.Errorf("has the folder %q, which readers would skip: begin it with a letter", name)
 	}
-	holes := placeholder.FindAllString(name, -1)
-	for i, text := range placeholder.Split(name, -1) {
+	holes := braces.FindAllString(name, -1)
+	for i, text := range braces.Split(name, -1) {
 		if !plainText.MatchString(text) {
 			return nil, fmt.Errorf("has the text %q: want letters, digits, . _ = - and placeholders such as {day}", text)
 		}
@@ -142,28 +115,29 @@ func parseFolder(name string, columns []string) (pieces []piece, err error) {
 }
 
 func parsePlaceholder(name string, columns []string) (piece, error) {
-	if name, ok := strings.CutPrefix(name, columnPrefix); ok {
-		i := slices.Index(columns, name)
-		if i < 0 {
-			return piece{}, fmt.Errorf("names %q, which is not a column of the mapping", name)
-		}
-		return piece{field: column, text: name, column: i}, nil
+	f, column, err := placeholder.Parse(name)
+	if f != placeholder.Column {
+		return piece{field: f}, err
 	}
-	f, ok := fieldNamed(name)
-	if !ok {
-		return piece{}, fmt.Errorf("has {%s}: want {topic}, {receiver}, {partition}, {day}, {year}, {month}, {dayOfMonth}, {hour}, {minute} or {column.NAME}", name)
+	i := slices.Index(columns, column)
+	if i < 0 {
+		return piece{}, fmt.Errorf("names %q, which is not a column of the mapping", column)
 	}
-	return piece{field: f}, nil
+	return piece{field: f, text: column, column: i}, nil
 }
 
-// UsesColumns tells whether the path needs the mapping's columns. Such a path contains record
-// data.
+// QuotesRecords tells whether the path contains record data: a column or the key.
+func (t *Template) QuotesRecords() bool {
+	return t.UsesColumns() || t.has(func(p piece) bool { return p.field == placeholder.Key })
+}
+
+// UsesColumns tells whether the path needs the mapping's columns.
 func (t *Template) UsesColumns() bool {
-	return t.event != nil || t.has(func(p piece) bool { return p.field == column })
+	return t.event != nil || t.has(func(p piece) bool { return p.field == placeholder.Column })
 }
 
 // UsesTime tells whether the path has a date or a time.
-func (t *Template) UsesTime() bool { return t.has(func(p piece) bool { return p.field >= day }) }
+func (t *Template) UsesTime() bool { return t.has(func(p piece) bool { return p.field.IsTime() }) }
 
 func (t *Template) has(is func(piece) bool) bool {
 	return slices.ContainsFunc(t.folders, func(pieces []piece) bool { return slices.ContainsFunc(pieces, is) })
@@ -183,7 +157,7 @@ func (t *Template) Append(dst []byte, row *sinks.Row) ([]byte, error) {
 		}
 		start := len(dst)
 		for _, p := range pieces {
-			if p.field != column || row == nil {
+			if p.field != placeholder.Column || row == nil {
 				dst = appendPiece(dst, p, row, at)
 			} else if dst, err = t.appendColumn(dst, p.column, row); err != nil {
 				return dst[:begin], fmt.Errorf("column %q: %w", p.text, err)
@@ -213,43 +187,27 @@ func reserved(name []byte) bool {
 
 func appendPiece(dst []byte, p piece, row *sinks.Row, at moment) []byte {
 	switch {
-	case p.field == literal:
+	case p.field == placeholder.None:
 		return append(dst, p.text...)
 	case row == nil:
 		return append(dst, Default...)
-	case p.field == receiver:
-		return appendText(dst, row.Record.Receiver())
-	case p.field == topic:
-		return appendText(dst, row.Record.SourceTopic())
-	case p.field == kafkaPartition:
-		return strconv.AppendInt(dst, int64(row.Record.Partition), 10)
+	case !p.field.IsTime():
+		var room [maxName + 1]byte
+		text := p.field.Append(room[:0], row.Record)
+		return appendText(dst, unsafe.String(unsafe.SliceData(text), len(text)))
 	case at.zone == nil:
 		return append(dst, Default...)
 	}
 	return appendTime(dst, p.field, at.milli, at.zone)
 }
 
-func appendTime(dst []byte, f field, milli int64, zone *time.Location) []byte {
+func appendTime(dst []byte, f placeholder.Field, milli int64, zone *time.Location) []byte {
 	at := time.UnixMilli(min(max(milli, firstMilli-1), endMilli)).In(zone)
-	y, m, d := at.Date()
+	y := at.Year()
 	if milli < firstMilli || milli >= endMilli || y < 1 || y > 9999 {
 		return append(dst, Default...)
 	}
-	two := func(dst []byte, n int) []byte { return append(dst, byte('0'+n/10), byte('0'+n%10)) }
-	switch f {
-	case year:
-		return two(two(dst, y/100), y%100)
-	case month:
-		return two(dst, int(m))
-	case dayOfMonth:
-		return two(dst, d)
-	case hour:
-		return two(dst, at.Hour())
-	case minute:
-		return two(dst, at.Minute())
-	}
-	dst = append(two(two(dst, y/100), y%100), '-')
-	return two(append(two(dst, int(m)), '-'), d)
+	return f.AppendTime(dst, at)
 }
 
 func (t *Template) appendColumn(dst []byte, column int, row *sinks.Row) ([]byte, error) {

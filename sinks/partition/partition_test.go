@@ -137,3 +137,16 @@ func FuzzFolder(f *testing.F) {
 		}
 	})
 }
+
+func TestAKeyIsEscapedAndCountsAsRecordData(t *testing.T) {
+	template, err := Parse("{key}", nil, time.UTC)
+	if err != nil || !template.QuotesRecords() {
+		t.Fatalf("got %v, or a path that quotes no record", err)
+	}
+	for key, want := range map[string]string{"a": "a", "../b": "%2E.%2Fb", "": "%5F" + Default[1:]} {
+		got, err := template.Append(nil, &sinks.Row{Record: &record.Record{Key: []byte(key)}})
+		if err != nil || string(got) != want {
+			t.Errorf("%q gives %q, %v; want %q", key, got, err, want)
+		}
+	}
+}

@@ -4,8 +4,11 @@ import (
 	"encoding/json"
 	"math/big"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
+
+	"forebay/sinks"
 )
 
 // The tests of package webhook cover the delivery.
@@ -30,6 +33,19 @@ func TestSplitLosesNothing(t *testing.T) {
 		}
 		if err == nil && joined != text+"{}" {
 			t.Fatalf("%s gives %v", text, parts)
+		}
+	})
+}
+
+func TestTimesInTemplates(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		row := &sinks.Row{Record: &sinks.Record{Timestamp: rapid.Int64().Draw(t, "timestamp")}}
+		for name, layout := range map[string]string{"day": time.DateOnly, "year": "2006", "month": "01", "dayOfMonth": "02", "hour": "15", "minute": "04"} {
+			source, _ := sourceOf(name, nil)
+			got, _ := source(nil, row)
+			if want := time.UnixMilli(row.Record.Timestamp).UTC().Format(layout); string(got) != want {
+				t.Fatalf("{%s} gives %s, want %s", name, got, want)
+			}
 		}
 	})
 }

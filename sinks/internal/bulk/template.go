@@ -4,12 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/placeholder"
 	"forebay/sinks/internal/textform"
 )
 
@@ -95,40 +94,20 @@ func (t Template) With(text string) string {
 func NamedColumns(text string) (names []string) {
 	t, _ := Split(text)
 	for _, part := range t {
-		if name, ok := columnOf(part.Name); ok {
+		if f, name, _ := placeholder.Parse(part.Name); f == placeholder.Column {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-func columnOf(placeholder string) (string, bool) {
-	name, ok := strings.CutPrefix(placeholder, "column.")
-	return name, ok || strings.HasPrefix(name, MetaPrefix)
-}
-
 func sourceOf(name string, m sinks.Mapper) (Source, error) {
-	if column, ok := columnOf(name); ok {
+	f, column, err := placeholder.Parse(name)
+	switch {
+	case err != nil:
+		return nil, err
+	case f == placeholder.Column:
 		return ColumnSource(m, column)
 	}
-	of := func(add func([]byte, *sinks.Record) []byte) (Source, error) {
-		return func(dst []byte, row *sinks.Row) ([]byte, error) { return add(dst, row.Record), nil }, nil
-	}
-	switch name {
-	case "topic":
-		return of(func(dst []byte, r *sinks.Record) []byte { return append(dst, r.SourceTopic()...) })
-	case "receiver":
-		return of(func(dst []byte, r *sinks.Record) []byte { return append(dst, r.Receiver()...) })
-	case "partition":
-		return of(func(dst []byte, r *sinks.Record) []byte { return strconv.AppendInt(dst, int64(r.Partition), 10) })
-	case "key":
-		return of(func(dst []byte, r *sinks.Record) []byte { return append(dst, r.Key...) })
-	}
-	layouts := map[string]string{"day": time.DateOnly, "year": "2006", "month": "01", "dayOfMonth": "02", "hour": "15"}
-	if layout, ok := layouts[name]; ok {
-		return of(func(dst []byte, r *sinks.Record) []byte {
-			return time.UnixMilli(r.Timestamp).UTC().AppendFormat(dst, layout)
-		})
-	}
-	return nil, fmt.Errorf("{%s} is none of {topic}, {receiver}, {partition}, {key}, {day}, {year}, {month}, {dayOfMonth}, {hour}, {column.NAME}, {meta.NAME}", name)
+	return func(dst []byte, row *sinks.Row) ([]byte, error) { return f.Append(dst, row.Record), nil }, nil
 }

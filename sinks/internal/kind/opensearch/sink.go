@@ -12,6 +12,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/placeholder"
 )
 
 type sink struct {
@@ -81,7 +82,7 @@ func (k *sink) Notices() []string {
 // Warnings implements [sinks.Warner].
 func (k *sink) Warnings() []string {
 	for _, part := range k.index {
-		if k.settings.keyed() && slices.Contains([]string{"day", "year", "month", "dayOfMonth", "hour"}, part.Name) {
+		if field, _, _ := placeholder.Parse(part.Name); k.settings.keyed() && field.IsTime() {
 			return []string{"index has {" + part.Name + "}, so a later record of a key may go to another index, and replace nothing"}
 		}
 	}

@@ -169,7 +169,7 @@ func TestBadSettings(t *testing.T) {
 		"url: holds a user":             func(s *Settings) { s.URL = "https://u:s3cret@example.com" },
 		"only after the host":           func(s *Settings) { s.URL = "https://example.com{key}" },
 		"brace without":                 func(s *Settings) { s.URL += "/{topic" },
-		"{id} is none of":               func(s *Settings) { s.URL += "/{id}" },
+		"has {id}: want":                func(s *Settings) { s.URL += "/{id}" },
 		`the mapping has no column "x"`: func(s *Settings) { s.URL += "/{column.x}" },
 		"exclude each other":            func(s *Settings) { s.User, s.Token = "u", "s3cret" },
 		"sets Idempotency-Key itself":   func(s *Settings) { s.Headers = map[string]sinks.Secret{"idempotency-key": "1"} },
