@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/internal/base/setting"
 	"forebay/internal/record"
 	"forebay/receiver/internal/kafkaconn"
 )
@@ -29,9 +30,10 @@ type Target struct {
 	query  int64 // kafkaconn.AtStart, kafkaconn.AtEnd or Unix milliseconds
 }
 
-// ParseTarget reads an offset, a time as in RFC 3339, "earliest" or "latest".
+// ParseTarget reads an offset, a time as in RFC 3339, "earliest" or "latest". It also takes
+// "oldest" and "newest".
 func ParseTarget(text string) (Target, error) {
-	switch strings.ToLower(text) {
+	switch setting.Canonical(strings.ToLower(text), Earliest, Latest) {
 	case Earliest:
 		return Target{-1, kafkaconn.AtStart}, nil
 	case Latest:

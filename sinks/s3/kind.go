@@ -64,7 +64,7 @@ type Settings struct {
 	SecretKey    setting.Secret `toml:"secretKey,omitempty"`
 	SessionToken setting.Secret `toml:"sessionToken,omitempty"`
 	Profile      string         `toml:"profile,omitempty"`
-	RoleARN      string         `toml:"roleArn,omitempty"`
+	RoleARN      string         `toml:"roleARN,omitempty" was:"roleArn"`
 	ExternalID   setting.Secret `toml:"externalId,omitempty"`
 	STSEndpoint  string         `toml:"stsEndpoint,omitempty"`
 

@@ -128,3 +128,20 @@ func TestDocsSchemaRefusesMistakes(t *testing.T) {
 		t.Errorf("only %d files were tried", tried)
 	}
 }
+
+func TestDocsSchemaTakesBothSpellings(t *testing.T) {
+	const registry = "[registries.r]\nurls = ['http://a']\noauth.tokenURL = 'http://b'\noauth.clientSecret = 's'\n"
+	const kafka = "[receiver.kafka]\nbrokers = ['h:1']\ntopics = ['t']\n"
+	schema := printedSchema(t, false)
+	for text, valid := range map[string]bool{
+		registry + "oauth.clientID = 'c'":     true,
+		registry + "oauth.clientId = 'c'":     true,
+		registry:                              false,
+		kafka + "offsetOutOfRange = 'newest'": true,
+		kafka + "startFrom = '2026-03-01'":    true,
+	} {
+		if err := schema.Validate(parseTOML(t, text)); (err == nil) != valid {
+			t.Errorf("%s gives %v", text, err)
+		}
+	}
+}

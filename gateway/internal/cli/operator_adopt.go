@@ -60,7 +60,7 @@ interrupted, type it again.`,
 }
 
 func adoptFrom(text string) (time.Time, error) {
-	switch strings.ToLower(text) {
+	switch setting.Canonical(strings.ToLower(text), "oldest") {
 	case "":
 		return time.Time{}, nil
 	case "oldest":

@@ -17,6 +17,7 @@ import (
 	"forebay/gateway/internal/replay"
 	"forebay/internal/api"
 	"forebay/internal/base/hint"
+	"forebay/internal/base/setting"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -51,6 +52,8 @@ first run.`,
 			if cfg.Sink == "" || cfg.Range.From == "" {
 				return usageError{wrongArguments(c, "--sink NAME and --from oldest|TIME|BATCHES")}
 			}
+			cfg.Range.From = setting.Canonical(cfg.Range.From, "oldest") // it names the replay
+			cfg.Range.To = setting.Canonical(cfg.Range.To, replay.ToNewest)
 			cfg.Now = time.Now()
 			if err := cfg.Range.Check(cfg.Now); err != nil {
 				return usageError{err}

@@ -181,6 +181,7 @@ func (d *decoder) mismatch(key, want string, value any) {
 
 // decodeTable decodes each key of a table into its field. A key without a field is a problem.
 func (d *decoder) decodeTable(key string, table map[string]any, fields []field) {
+	table = d.respell(key, table, fields)
 	targets := map[string]reflect.Value{}
 	for _, f := range fields {
 		targets[f.key] = f.value
@@ -200,6 +201,7 @@ func (d *decoder) decodeTable(key string, table map[string]any, fields []field) 
 			d.add(full, "%v%s", errUnknownKey, d.kinds.advice(key, name, table[name], slices.Sorted(maps.Keys(targets))))
 		}
 	}
+	replaceSynonyms(fields)
 }
 
 // decodeSink decodes [sinks.NAME]. Its keys are the fields of Sink and the names of the kinds.

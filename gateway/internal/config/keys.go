@@ -19,6 +19,8 @@ type Key struct {
 	// Default is written as in TOML. It is "" for an empty string, list or table.
 	// So it is also "" where the key is required, or its default is decided later.
 	Default string
+	// Words are those of the values that have a synonym.
+	Words []string
 }
 
 // Type describes the values of a key.
@@ -46,7 +48,7 @@ func keysOf(fields []field) []Key {
 		if typeOf(t).Kind == "table" || name == "sinks" || name == "registries" || name == "receivers" {
 			continue // its keys are among the fields
 		}
-		keys = append(keys, Key{name, typeOf(t), literal(f.value)})
+		keys = append(keys, Key{name, typeOf(t), literal(f.value), f.words()})
 		if t.Kind() == reflect.Slice {
 			keys = append(keys, keysOf(allFields(name+"[]", reflect.New(t.Elem())))...)
 		} else if t.Kind() == reflect.Map {

@@ -23,12 +23,12 @@ type Kafka struct {
 	MaxRatePerPartition int64 `toml:"maxRatePerPartition"`
 	// OffsetOutOfRange says what happens when Kafka lacks a partition's next offset.
 	// "pause" stops that partition alone.
-	OffsetOutOfRange string `toml:"offsetOutOfRange"`
+	OffsetOutOfRange string `toml:"offsetOutOfRange" words:"earliest latest"`
 	IsolationLevel   string `toml:"isolationLevel"`
 	// StartFrom is where a topic begins if the group has no committed offset for it.
 	// "earliest" and "latest" apply only to topics that exist at the first start. A time also
 	// applies to topics that appear later.
-	StartFrom string `toml:"startFrom"`
+	StartFrom string `toml:"startFrom" words:"earliest latest"`
 	// Inherit says where a new log begins in a group that an earlier gateway has used: at the
 	// "safe" offsets, which all its sinks had reached, or at the "committed" ones.
 	Inherit  string `toml:"inherit" since:"0.4"`

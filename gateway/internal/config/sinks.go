@@ -23,7 +23,7 @@ type Sink struct {
 	// Refused says what happens to a record that the sink cannot take.
 	Refused string `toml:"refused"`
 	// StartFrom is where a sink begins that is new to the log: oldest, newest or a time.
-	StartFrom string `toml:"startFrom"`
+	StartFrom string `toml:"startFrom" words:"oldest newest"`
 	// Timeout bounds one attempt. Waiting for records, earlier batches or MaxRate does not count.
 	Timeout Duration `toml:"timeout"`
 	// MaxRate caps the records per second that the sink gets from all lanes. 0 means no cap.

@@ -104,7 +104,7 @@ func walk(key string, tag reflect.StructTag, v reflect.Value, visit func(string,
 			if f.stated.IsValid() && !f.stated.Bool() {
 				f.tag += ` unset:"true"`
 			}
-			walk(join(key, f.key), f.tag, f.value, visit)
+			walk(join(key, f.comparedKey()), f.tag, f.value, visit)
 		}
 		if sink, ok := v.Interface().(Sink); ok && sink.Kind() != "" {
 			optional(join(key, sink.Kind()), reflect.ValueOf(sink.Settings()))

@@ -29,7 +29,7 @@ var ErrUnnamedLane = errors.New("name one batch of each lane, separated by comma
 
 // Parse reads "oldest", a time as setting.ParseTime does, or batches such as "0-42,1-40".
 func Parse(text string, now time.Time) (Point, error) {
-	if strings.EqualFold(strings.TrimSpace(text), "oldest") {
+	if setting.Canonical(strings.ToLower(strings.TrimSpace(text)), "oldest") == "oldest" {
 		return Point{Oldest: true}, nil
 	}
 	if at, err := setting.ParseTime(text, now); err == nil {

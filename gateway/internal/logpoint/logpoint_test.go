@@ -59,6 +59,7 @@ func TestPoints(t *testing.T) {
 		{"whole", "1-0", "90m or 2d"},
 		{"whole", "", "90m or 2d"},
 		{"trimmed", "oldest", "=2"},
+		{"trimmed", "Earliest", "=2"},
 		{"trimmed", "3h", "=2"},
 		{"trimmed", "4h", "lane 1 reaches back to 2026-01-31T09:00:00Z, batch 1-00000000000000000002 (see wal.retention)"},
 		{"trimmed", "1-1", "(see wal.retention)"},

@@ -35,7 +35,7 @@ type Access struct {
 	SecretKey    setting.Secret `toml:"secretKey,omitempty"`
 	SessionToken setting.Secret `toml:"sessionToken,omitempty"`
 	Profile      string         `toml:"profile,omitempty"`
-	RoleARN      string         `toml:"roleArn,omitempty"`
+	RoleARN      string         `toml:"roleARN,omitempty" was:"roleArn"`
 	ExternalID   setting.Secret `toml:"externalId,omitempty"`
 	STSEndpoint  string         `toml:"stsEndpoint,omitempty"`
 
@@ -76,7 +76,7 @@ func (a *Access) validateCredentials(report setting.Report) {
 		report("profile", "has no effect beside accessKey: remove one of them")
 	}
 	if a.ExternalID != "" && a.RoleARN == "" {
-		report("externalId", "goes with roleArn")
+		report("externalId", "goes with roleARN")
 	}
 }
 

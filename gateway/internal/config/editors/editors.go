@@ -12,6 +12,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"forebay/gateway/internal/config"
+	"forebay/internal/base/setting"
 	"forebay/sinks"
 )
 
@@ -53,9 +54,15 @@ func Add(root object, key Key, extra ...sinks.Kind) {
 	path := strings.Split(key.Name, ".")
 	table, name := tableAt(root, path[:len(path)-1]), path[len(path)-1]
 	schema := valueSchema(key.Type)
+	var synonyms []string
+	for _, word := range key.Words {
+		synonyms = append(synonyms, setting.Synonym(word))
+	}
 	if words := allowedWords(key.Key, extra); words != nil {
 		// An empty string often stands for the default.
-		schema = object{"anyOf": []object{{"enum": words}, {"type": "string", "pattern": "^$|" + ReferencePattern}}}
+		schema = object{"anyOf": []object{{"enum": slices.Concat(words, synonyms)}, {"type": "string", "pattern": "^$|" + ReferencePattern}}}
+	} else if key.Words != nil { // the key also takes a time
+		schema = object{"anyOf": []object{{"enum": slices.Concat(key.Words, synonyms)}, schema}}
 	}
 	schema["description"] = key.Meaning
 	// An empty default is no TOML, and neither is that of a list of tables.
@@ -63,11 +70,21 @@ func Add(root object, key Key, extra ...sinks.Kind) {
 	if toml.Unmarshal([]byte("v = "+key.Default), &parsed) == nil {
 		schema["default"] = parsed["v"]
 	}
-	if key.Required {
+	properties, other := table["properties"].(object), config.OtherSpelling(name)
+	properties[name] = schema
+	if other != "" && properties[other] == nil {
+		alias := valueSchema(key.Type)
+		alias["description"] = "Another spelling of `" + name + "`."
+		properties[other] = alias
+	}
+	switch {
+	case key.Required && other != "":
+		rules, _ := table["allOf"].([]object)
+		table["allOf"] = append(rules, object{"anyOf": []object{{"required": []string{name}}, {"required": []string{other}}}})
+	case key.Required:
 		required, _ := table["required"].([]string)
 		table["required"] = append(required, name)
 	}
-	table["properties"].(object)[name] = schema
 }
 
 // Table returns the schema of a table that has no keys yet.

@@ -46,7 +46,7 @@ const rewind = (name) => confirm({
     const to = form.get('to').trim();
     const preview = await request(sinkPath(name, 'rewind'), { to, dryRun: true });
     // A duration would move on while the operator reads, and the oldest batch may be released.
-    return () => carryOut(name, to.toLowerCase() === 'oldest' ? to : preview.to, preview);
+    return () => carryOut(name, /^(oldest|earliest)$/i.test(to) ? to : preview.to, preview);
   },
 });
 

@@ -39,7 +39,7 @@ type Access struct {
 	AccountKey       setting.Secret `toml:"accountKey,omitempty" since:"0.4"`
 	SASToken         setting.Secret `toml:"sasToken,omitempty" since:"0.4"`
 	TenantID         string         `toml:"tenantId,omitempty" since:"0.4"`
-	ClientID         string         `toml:"clientId,omitempty" since:"0.4"`
+	ClientID         string         `toml:"clientID,omitempty" was:"clientId" since:"0.4"`
 	ClientSecret     setting.Secret `toml:"clientSecret,omitempty" since:"0.4"`
 }
 
@@ -51,11 +51,11 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	}
 	switch {
 	case a.ClientSecret != "" && (a.TenantID == "" || a.ClientID == ""):
-		report("clientSecret", "goes with tenantId and clientId")
+		report("clientSecret", "goes with tenantId and clientID")
 	case a.TenantID != "" && a.ClientID == "":
-		report("tenantId", "goes with clientId")
+		report("tenantId", "goes with clientID")
 	case a.TenantID != "" && a.ClientSecret == "":
-		report("tenantId", "goes with clientSecret: a managed or workload identity needs only clientId")
+		report("tenantId", "goes with clientSecret: a managed or workload identity needs only clientID")
 	}
 }
 
@@ -69,7 +69,7 @@ func (a *Access) CheckLogin(env sinks.Env) error {
 func (a *Access) logins() (keys []string) {
 	for i, value := range []setting.Secret{a.ConnectionString, a.AccountKey, a.SASToken, setting.Secret(a.ClientID)} {
 		if value != "" {
-			keys = append(keys, []string{"connectionString", "accountKey", "sasToken", "clientId"}[i])
+			keys = append(keys, []string{"connectionString", "accountKey", "sasToken", "clientID"}[i])
 		}
 	}
 	return keys

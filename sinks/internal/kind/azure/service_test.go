@@ -144,7 +144,7 @@ func TestBadSettings(t *testing.T) {
 		"accountKey":       func(s *Settings) { s.AccountKey = "not base64" },
 		"sasToken":         func(s *Settings) { s.AccountKey, s.SASToken = "", "https://host/lake?sv=1&sig=secret" },
 		"connectionString": func(s *Settings) { s.AccountKey, s.ConnectionString = "", "AccountName=other" },
-		"clientId":         func(s *Settings) { s.ClientID = "a second login" },
+		"clientID":         func(s *Settings) { s.ClientID = "a second login" },
 		"clientSecret":     func(s *Settings) { s.ClientSecret = "alone" },
 		"accessTier":       func(s *Settings) { s.AccessTier = "Archive" },
 	} {
