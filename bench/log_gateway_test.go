@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"forebay/internal/api/apiclient"
-	"forebay/internal/base/system"
 	"forebay/internal/record"
+	"forebay/internal/test/subprocess"
 	"forebay/replicate"
 )
 
@@ -59,7 +59,7 @@ func newGateway(t *testing.T) *gateway {
 	if err := g.client.PauseSink(t.Context(), "files", true); err != nil {
 		t.Fatal(err)
 	}
-	if err := process.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	if err := process.Wait(); err != nil {
@@ -70,16 +70,12 @@ func newGateway(t *testing.T) *gateway {
 }
 
 // start starts the program. Its log may be read after it has exited.
-func (g *gateway) start(t *testing.T) (*exec.Cmd, *bytes.Buffer) {
+func (g *gateway) start(t *testing.T) (*subprocess.Process, *bytes.Buffer) {
 	t.Helper()
 	log := new(bytes.Buffer)
-	process := exec.CommandContext(t.Context(), g.program, "run", "-c", g.config)
-	process.Stderr = log
-	process.SysProcAttr = system.Child(false)
-	if err := system.Start(process); err != nil {
-		t.Fatal(err)
-	}
-	return process, log
+	cmd := exec.CommandContext(t.Context(), g.program, "run", "-c", g.config)
+	cmd.Stderr = log
+	return subprocess.ForTest(t, cmd), log
 }
 
 // awaitReady polls /-/ready until the program is ready.

@@ -124,12 +124,9 @@ func (g *gateway) run(t *testing.T) opening {
 	process, log := g.start(t)
 	g.awaitReady(t, log)
 	seconds := time.Since(start).Seconds()
-	o := ioOf(t, process.Process.Pid)
+	o := ioOf(t, process.PID())
 	o.seconds = seconds
-	if err := process.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
-	_ = process.Wait() // killed
+	process.Kill()
 	return o
 }
 

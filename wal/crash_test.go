@@ -15,6 +15,7 @@ import (
 
 	"forebay/internal/storage/logfile"
 	"forebay/internal/storage/logfile/logtest"
+	"forebay/internal/test/subprocess"
 )
 
 // TestKilledAtEachStep kills each change of the log before each of its file operations. It then
@@ -268,15 +269,8 @@ func killOnce(t *testing.T, dir string) (acked uint64) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), writerDirEnv+"="+dir)
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	kill := func() { _ = cmd.Process.Kill() }
-	limit := time.AfterFunc(testWait, kill)
+	process, out := subprocess.ForTestPiped(t, cmd, &cmd.Stdout)
+	limit := time.AfterFunc(testWait, process.Kill)
 	defer limit.Stop()
 	lines := bufio.NewScanner(out)
 	for after := rand.IntN(60); lines.Scan(); after-- {
@@ -285,15 +279,17 @@ func killOnce(t *testing.T, dir string) (acked uint64) {
 			t.Errorf("the writer %s", lines.Text())
 			break
 		}
-		if acked, err = strconv.ParseUint(n, 10, 64); err != nil {
+		var err error
+		acked, err = strconv.ParseUint(n, 10, 64)
+		if err != nil {
 			t.Errorf("the writer said %q", lines.Text())
 		}
 		if after == 0 {
 			// Delay the kill, so that it hits a random point in one of the next stores.
-			time.AfterFunc(time.Duration(rand.IntN(3000))*time.Microsecond, kill)
+			time.AfterFunc(time.Duration(rand.IntN(3000))*time.Microsecond, process.Kill)
 		}
 	}
-	_ = cmd.Wait() // it was killed
+	_ = process.Wait() // it was killed
 	return acked
 }
 

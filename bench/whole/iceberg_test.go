@@ -108,7 +108,7 @@ func (k *lake) byForebay() copied {
 	defer l.stop()
 	k.warmUp(byForebay, func(done func() bool) { l.until(k.t, "the warm-up", func(context.Context) bool { return done() }) })
 	keepProfile := k.startProfile(l, "iceberg")
-	cost := k.drain(byForebay, l.processes[0].pid, func() string { return string(l.processes[0].said()) })
+	cost := k.drain(byForebay, l.processes[0].PID(), func() string { return string(l.processes[0].said()) })
 	keepProfile()
 	return cost
 }

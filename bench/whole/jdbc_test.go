@@ -103,7 +103,7 @@ func (c *copying) byForebay() copied {
 	l.until(c.t, "the warm-up", func(context.Context) bool { return c.arrived(byForebay, c.warm) })
 	c.stage(byForebay, c.warm, c.timed)
 	keepProfile := c.startProfile(l, "jdbc")
-	cost := c.drain(byForebay, l.processes[0].pid, func() string { return string(l.processes[0].said()) })
+	cost := c.drain(byForebay, l.processes[0].PID(), func() string { return string(l.processes[0].said()) })
 	keepProfile()
 	return cost
 }

@@ -57,10 +57,10 @@ func (l *live) begin(t *testing.T) {
 // needs root. It returns the time of the start.
 func (l *live) restart(t *testing.T) time.Time {
 	t.Helper()
-	if err := syscall.Kill(l.processes[0].pid, syscall.SIGKILL); err != nil {
+	if err := l.processes[0].Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	<-l.processes[0].done
+	<-l.processes[0].Done()
 	syscall.Sync()
 	if err := errors.Join(os.Remove(filepath.Join(l.Dir, "out0")),
 		os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0)); err != nil {

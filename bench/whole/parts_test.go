@@ -81,7 +81,7 @@ func TestStopEndsAllThatDoNotEndByThemselves(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range all {
-		p.signal(syscall.SIGSTOP) // a stopped process does not act on SIGTERM
+		_ = p.Signal(syscall.SIGSTOP) // a stopped process does not act on SIGTERM
 	}
 	all.stopWithin(time.Millisecond)
 	if all.ended() == nil {

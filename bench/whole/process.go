@@ -7,50 +7,37 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
-	"forebay/internal/base/system"
+	"forebay/internal/test/subprocess"
 )
 
 // processes are the processes of one run. They die with the test, however that ends.
 type processes []process
 
 type process struct {
-	pid  int
-	done chan struct{} // closed when the process has exited
-	log  string
+	*subprocess.Process
+	log string
 }
 
 // start starts all commands. Each one's output goes into its own file.
 func start(commands []*exec.Cmd, dir string) (processes, error) {
 	var all processes
 	for i, cmd := range commands {
-		p := process{done: make(chan struct{}), log: fmt.Sprintf("%s/log-%d", dir, i)}
+		p := process{log: fmt.Sprintf("%s/log-%d", dir, i)}
 		log, err := os.Create(p.log)
 		if err != nil {
 			return all, err
 		}
 		cmd.Stdout, cmd.Stderr = log, log
-		cmd.SysProcAttr = system.Child(false)
-		started := make(chan error)
-		go func() {
-			runtime.LockOSThread() // Linux ends the process with the thread that started it
-			defer log.Close()
-			err := cmd.Start()
-			started <- err
-			if err == nil {
-				_ = cmd.Wait() // the exit status does not matter, only the files do
-				close(p.done)
-			}
-		}()
-		if err := <-started; err != nil {
+		p.Process, err = subprocess.Start(cmd)
+		log.Close()
+		if err != nil {
 			return all, err
 		}
-		p.pid = cmd.Process.Pid
 		all = append(all, p)
 	}
 	return all, nil
@@ -61,36 +48,24 @@ func (ps processes) stop() { ps.stopWithin(time.Minute) }
 
 func (ps processes) stopWithin(grace time.Duration) {
 	for _, p := range ps {
-		p.signal(syscall.SIGTERM)
+		_ = p.Signal(syscall.SIGTERM)
 	}
 	late, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
 	for _, p := range ps {
 		select {
-		case <-p.done:
+		case <-p.Done():
 		case <-late.Done():
-			p.signal(syscall.SIGKILL)
-			<-p.done
+			p.Kill()
 		}
-	}
-}
-
-// signal skips a process that has exited, because its pid may have been reused.
-func (p process) signal(s syscall.Signal) {
-	select {
-	case <-p.done:
-	default:
-		_ = syscall.Kill(p.pid, s)
 	}
 }
 
 // ended returns an error with the last output if a process has exited.
 func (ps processes) ended() error {
 	for _, p := range ps {
-		select {
-		case <-p.done:
+		if p.Exited() {
 			return fmt.Errorf("a process ended early, and said:\n%s", p.said())
-		default:
 		}
 	}
 	return nil
@@ -112,7 +87,7 @@ type usage struct {
 func (ps processes) usage() (usage, error) {
 	var sum usage
 	for _, p := range ps {
-		u, err := usageOf(p.pid)
+		u, err := usageOf(p.PID())
 		if err != nil {
 			return usage{}, err
 		}

@@ -36,8 +36,8 @@ func TestReplay(t *testing.T) {
 	topic := h.fill(t, s)
 	l := h.live(t, s, topic, true)
 	l.until(t, "all records in the log", l.has(s.records))
-	l.processes[0].signal(syscall.SIGKILL)
-	<-l.processes[0].done
+	_ = l.processes[0].Signal(syscall.SIGKILL)
+	<-l.processes[0].Done()
 
 	table := "| way | s | MiB/s | CPU s per GiB | peak memory, MiB | lost, repeated |\n|---|---|---|---|---|---|\n"
 	row := func(way, dir string, took time.Duration, u usage) {

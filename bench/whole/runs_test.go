@@ -44,7 +44,7 @@ func TestMemoryOfRuns(t *testing.T) {
 			l := s.startLake(byForebay, fmt.Sprintf(`maxBytes = "%dMiB"`, max(1, small/2)),
 				fmt.Sprintf("gather = { time = \"1h\", bytes = \"%dMiB\" }\n%s", size, keys))
 			largest := l.largestRun(t, large*perMiB*3/4)
-			fmt.Fprintf(&out, "| %s | %d | %d | %d |\n", strings.Fields(keys)[0], size, largest/perMiB, s.used(l.processes[0].pid).peak>>20)
+			fmt.Fprintf(&out, "| %s | %d | %d | %d |\n", strings.Fields(keys)[0], size, largest/perMiB, s.used(l.processes[0].PID()).peak>>20)
 			l.stop()
 			s.check(os.RemoveAll(l.Dir))
 		}

@@ -17,6 +17,7 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
+	"forebay/internal/test/subprocess"
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
@@ -122,7 +123,7 @@ func secured(t *testing.T, d *sqltest.DB) {
 	file := filepath.Join(d.Server.Dir, "server.pem")
 	write := d.Server.Command(t.Context(), "sh", "-c", "umask 077; cat > server.pem")
 	write.Stdin = bytes.NewReader(sqltest.Certificate(t))
-	sqltest.Must(t, testserver.Run(write))
+	sqltest.Must(t, subprocess.Run(write))
 	_, port, _ := net.SplitHostPort(d.Addr)
 	connects := func(host, mode, root string) bool {
 		s := settingsFor(host+":"+port, d.Space, sqltest.Raw())
@@ -165,8 +166,8 @@ func TestPromotedStandby(t *testing.T) {
 	data := filepath.Join(standby.Dir, "data")
 	sqltest.Must(t, os.RemoveAll(data))
 	backup := testserver.Program(t, "pg_basebackup", "/usr/lib/postgresql/*/bin")
-	sqltest.Must(t, testserver.Run(standby.Command(t.Context(), backup, "-d", dsn(primary.Addr), "-D", data, "-c", "fast", "-N")))
-	sqltest.Must(t, testserver.Run(standby.Command(t.Context(), "touch", "data/standby.signal")))
+	sqltest.Must(t, subprocess.Run(standby.Command(t.Context(), backup, "-d", dsn(primary.Addr), "-D", data, "-c", "fast", "-N")))
+	sqltest.Must(t, subprocess.Run(standby.Command(t.Context(), "touch", "data/standby.signal")))
 	standby.Boot()
 	sqltest.OnCommit(p, func(context.Context) testserver.Verdict { return testserver.LoseAnswers })
 	done := sqltest.Start(t.Context(), sink, 1, 2, "a|10")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/internal/test/subprocess"
 )
 
 // The child process delivers batches from a given number on, and prints "done n" after each. If
@@ -87,13 +88,7 @@ func child(t *testing.T, path string, term, from uint64, step string, kill func(
 	cmd.Env = append(os.Environ(), envPath+"="+path, envStep+"="+step,
 		envFrom+"="+strconv.FormatUint(from, 10), envTerm+"="+strconv.FormatUint(term, 10))
 	cmd.Stderr = os.Stderr
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	process, out := subprocess.ForTestPiped(t, cmd, &cmd.Stdout)
 	last := from - 1
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		if _, err := fmt.Sscanf(lines.Text(), "done %d", &last); err != nil {
@@ -103,8 +98,8 @@ func child(t *testing.T, path string, term, from uint64, step string, kill func(
 			kill(cmd.Process, last)
 		}
 	}
-	err = cmd.Wait()
-	status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus)
+	err := process.Wait()
+	status, ok := process.State().Sys().(syscall.WaitStatus)
 	killed := ok && status.Signaled() && status.Signal() == syscall.SIGKILL
 	if !killed && (err != nil || last != crashBatches) {
 		t.Fatalf("the child ended with %v after batch %d, neither killed nor done", err, last)

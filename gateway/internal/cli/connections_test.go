@@ -84,7 +84,7 @@ func TestSilentConnectionsToThePortOfTheOtherNodes(t *testing.T) {
 	}
 	// The node's number of open files must stay low while it closes these connections.
 	for _, conn := range conns[:silent-few] {
-		open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", gateway.Process.Pid))
+		open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", gateway.PID()))
 		if err != nil || len(open) > few {
 			t.Fatalf("%d files are open, %v", len(open), err)
 		}
@@ -147,7 +147,7 @@ func TestALowLimitOfOpenFiles(t *testing.T) {
 			var log bytes.Buffer
 			gateway := d.process(nil, &log, "sh", "-c", `ulimit `+limit+`; exec "$@"`, "sh")
 			d.awaitReady()
-			limits, err := os.ReadFile(fmt.Sprintf("/proc/%d/limits", gateway.Process.Pid))
+			limits, err := os.ReadFile(fmt.Sprintf("/proc/%d/limits", gateway.PID()))
 			if err != nil || regexp.MustCompile(`Max open files +50 `).Match(limits) != stays {
 				t.Errorf("%v\n%s", err, limits)
 			}

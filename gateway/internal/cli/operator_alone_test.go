@@ -2,7 +2,6 @@ package cli
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -60,19 +59,7 @@ func TestTheLastNodeIsRepaired(t *testing.T) {
 	if err := os.WriteFile(f.config(0), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	log, err := os.Create(f.log(0))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
-	p := &process{exec.Command("forebay", "run", "-c", f.config(0)), t, make(chan error, 1)}
-	p.Stderr = log
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() { p.ended <- p.Wait() }()
-	t.Cleanup(func() { _ = p.Process.Kill() })
-	f.running[0] = p
+	f.launch(0)
 	for _, lane := range []string{"0", "1", "2"} {
 		f.says(0, "leading lane="+lane)
 	}

@@ -260,6 +260,6 @@ func TestPostFigures(t *testing.T) {
 	}
 	process := n.process
 	n.stop()
-	used := process.ProcessState.UserTime() + process.ProcessState.SystemTime()
+	used := process.State().UserTime() + process.State().SystemTime()
 	t.Logf("the node used %s of processor time for each record, with its sink", used/time.Duration(sent.Load()*records))
 }

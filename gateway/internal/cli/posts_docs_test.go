@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"forebay/cmd/forebay/demo"
+	"forebay/internal/test/subprocess"
 )
 
 // curlExamples returns the commands of a page that post to the demo.
@@ -38,11 +39,9 @@ func TestPostsOfTheCurlExamples(t *testing.T) {
 	}
 	defer out.Close()
 	said := func() string { text, _ := os.ReadFile(out.Name()); return string(text) }
-	process := exec.CommandContext(t.Context(), "forebay", "demo", "--for", "0", "--rate", "10", "--dir", g.dir, "--listen", listen)
-	process.Stdout, process.Stderr = out, out
-	if err := process.Start(); err != nil {
-		t.Fatal(err)
-	}
+	cmd := exec.CommandContext(t.Context(), "forebay", "demo", "--for", "0", "--rate", "10", "--dir", g.dir, "--listen", listen)
+	cmd.Stdout, cmd.Stderr = out, out
+	process := subprocess.ForTest(t, cmd)
 	const invitation = "post your own: "
 	g.await("the demo is ready", func() bool { return strings.Contains(said(), invitation) })
 	_, own, _ := strings.Cut(said(), invitation)
@@ -83,7 +82,7 @@ func TestPostsOfTheCurlExamples(t *testing.T) {
 		}
 		return len(values) >= want
 	})
-	_ = process.Process.Signal(syscall.SIGINT)
+	_ = process.Signal(syscall.SIGINT)
 	if err := process.Wait(); err != nil || !strings.Contains(said(), "proved: ") || !strings.Contains(said(), `: "hello"`) {
 		t.Errorf("%v; the demo said:\n%s", err, said())
 	}

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"forebay/internal/api/apiclient"
-	"forebay/internal/base/system"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 )
 
 // postPatience bounds every wait of the tests of the HTTP receiver.
@@ -49,7 +49,7 @@ type postGateway struct {
 type postNode struct {
 	*postGateway
 	name, admin, listen string
-	process             *exec.Cmd
+	process             *subprocess.Process
 }
 
 // postFiles is the sink that delivered reads.
@@ -114,25 +114,24 @@ func (n *postNode) start(through ...string) {
 	}
 	defer log.Close()
 	args := append(through, "forebay", "run", "-c", n.config())
-	process := exec.Command(args[0], args[1:]...)
-	process.Stdout, process.Stderr, process.SysProcAttr = log, log, system.Child(false)
-	if err := system.Start(process); err != nil {
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Stdout, cmd.Stderr = log, log
+	n.process, err = subprocess.Start(cmd)
+	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.process = process
 }
 
 func (n *postNode) kill() {
 	if n.process != nil {
-		_ = n.process.Process.Kill()
-		_ = n.process.Wait()
+		n.process.Kill()
 		n.process = nil
 	}
 }
 
 func (n *postNode) stop() {
 	n.t.Helper()
-	_ = n.process.Process.Signal(syscall.SIGTERM)
+	_ = n.process.Signal(syscall.SIGTERM)
 	if err := n.process.Wait(); err != nil {
 		n.t.Errorf("%s ended with %v", n.name, err)
 	}

@@ -14,39 +14,35 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"forebay/internal/test/subprocess"
 )
 
 // process is the gateway as a process of its own.
 type process struct {
-	*exec.Cmd
-	t     *testing.T
-	ended chan error
+	*subprocess.Process
+	t *testing.T
 }
 
 // process starts the configured gateway. through is a command that wraps it, such as a shell.
 func (d *harness) process(stdout, stderr io.Writer, through ...string) *process {
 	d.t.Helper()
 	args := append(through, "forebay", "run", "-c", d.path("forebay.toml"))
-	p := &process{exec.Command(args[0], args[1:]...), d.t, make(chan error, 1)}
-	p.Stdout, p.Stderr = stdout, stderr
-	if err := p.Start(); err != nil {
-		d.t.Fatal(err)
-	}
-	go func() { p.ended <- p.Wait() }()
-	d.t.Cleanup(func() { _ = p.Process.Kill() })
-	return p
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Stdout, cmd.Stderr = stdout, stderr
+	return &process{subprocess.ForTest(d.t, cmd), d.t}
 }
 
 // stop tells the gateway to end. It returns how long that took, and the process's error.
 func (p *process) stop() (time.Duration, error) {
 	p.t.Helper()
 	began := time.Now()
-	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := p.Signal(syscall.SIGTERM); err != nil {
 		p.t.Fatal(err)
 	}
 	select {
-	case err := <-p.ended:
-		return time.Since(began), err
+	case <-p.Done():
+		return time.Since(began), p.Wait()
 	case <-time.After(patience):
 		p.t.Fatal("told to stop, it does not end")
 		return 0, nil

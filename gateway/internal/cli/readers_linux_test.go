@@ -43,7 +43,7 @@ func TestMemoryOfTwelveReaders(t *testing.T) {
 			return err == nil && s.Lanes[0].Sinks[0].Parked == int64(done)
 		})
 	}
-	pid := gateway.Process.Pid
+	pid := gateway.PID()
 	// This resets the peak.
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0); err != nil {
 		t.Fatal(err)

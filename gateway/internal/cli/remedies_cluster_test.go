@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"forebay/internal/test/subprocess"
 )
 
 // fleet is the processes of one cluster. n1 to n3 form it, and n4 may join.
@@ -75,14 +77,10 @@ func (f *fleet) launch(i int) {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	p := &process{exec.Command("forebay", "run", "-c", f.config(i)), f.t, make(chan error, 1)}
-	p.Stderr = log
-	if err := p.Start(); err != nil {
-		f.t.Fatal(err)
-	}
-	go func() { p.ended <- p.Wait() }()
-	f.t.Cleanup(func() { _ = p.Process.Kill() })
-	f.running[i] = p
+	defer log.Close()
+	cmd := exec.Command("forebay", "run", "-c", f.config(i))
+	cmd.Stderr = log
+	f.running[i] = &process{subprocess.ForTest(f.t, cmd), f.t}
 }
 
 func (f *fleet) log(i int) string { return f.data(i) + ".log" }
@@ -123,7 +121,7 @@ func (f *fleet) on(i int, command string) string {
 func (f *fleet) ends(i int) string {
 	f.t.Helper()
 	line := f.says(i, "forebay ends")
-	_ = <-f.running[i].ended
+	<-f.running[i].Done()
 	return line
 }
 

@@ -201,7 +201,7 @@ func TestRemediesForDamageThatADeliveryFinds(t *testing.T) {
 	}
 	d.command("sinks resume files") // the node may end before it answers
 	d.await("the node to end", func() bool { return d.logLine("forebay ends") != "" })
-	if err := <-gateway.ended; err == nil {
+	if err := gateway.Wait(); err == nil {
 		t.Error("the node ended without an error")
 	}
 	wants(t, exitFailure, only(t, d.logLine("forebay ends"), "forebay wal verify"))

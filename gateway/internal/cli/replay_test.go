@@ -15,6 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"forebay/internal/test/subprocess"
 )
 
 // killedSink refuses partition 2. Its rate keeps a run from ending before its kill.
@@ -53,13 +55,12 @@ func TestAReplaySurvivesKills(t *testing.T) {
 		args := []string{"replay", "-c", d.path("forebay.toml"), "--sink", "s", "--data-dir", data, "--from", "1h", "--to", "end", "--refused", list}
 		d.configure(fmt.Sprintf(killedSink, 20, kind+" = "+c.table))
 		for range 4 {
-			had, run := len(textOfFiles(list)), exec.CommandContext(t.Context(), "forebay", args...)
-			run.Stderr = t.Output()
-			if err := run.Start(); err != nil {
-				t.Fatal(err)
-			}
+			had := len(textOfFiles(list))
+			cmd := exec.CommandContext(t.Context(), "forebay", args...)
+			cmd.Stderr = t.Output()
+			run := subprocess.ForTest(t, cmd)
 			d.await("more refusals", func() bool { return len(textOfFiles(list)) > had })
-			if err := run.Process.Kill(); err != nil || run.Wait() == nil {
+			if err := run.Signal(os.Kill); err != nil || run.Wait() == nil {
 				t.Fatalf("%s: the run was not killed: %v", kind, err)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"forebay/internal/api/apiclient"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 )
 
 // TestTheGatewayOutlivesTheReadersOfItsLog: a dead log shipper or a closed pipe does not end it.
@@ -32,15 +33,10 @@ func TestTheGatewayOutlivesTheReadersOfItsLog(t *testing.T) {
 			defer write.Close()
 			cmd, client := unjoined(t)
 			cmd.Stdout, cmd.Stderr = write, write
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
-			ended := make(chan error, 1)
-			go func() { ended <- cmd.Wait() }()
-			t.Cleanup(func() { _ = cmd.Process.Kill() })
+			p := subprocess.ForTest(t, cmd)
 			await.That(t, "the node to come up", func() bool {
-				if len(ended) > 0 {
-					t.Fatalf("ended by itself: %v", <-ended)
+				if p.Exited() {
+					t.Fatalf("ended by itself: %v", p.Wait())
 				}
 				status, err := client.Status(t.Context())
 				return err == nil && len(status.Lanes) > 0
@@ -53,11 +49,11 @@ func TestTheGatewayOutlivesTheReadersOfItsLog(t *testing.T) {
 				select {
 				case <-tick.C:
 					if time.Since(began) < sameSignal/2 { // the exit may take longer under -race
-						_ = cmd.Process.Signal(told)
+						_ = p.Signal(told)
 					}
 					continue
-				case err := <-ended:
-					if err != nil {
+				case <-p.Done():
+					if err := p.Wait(); err != nil {
 						t.Errorf("told to stop, it ended with: %v", err)
 					}
 				case <-deadline:
@@ -78,11 +74,7 @@ func TestASecondSignalEndsWhatDoesNotStop(t *testing.T) {
 	}
 	// The command blocks, because nothing is written to the FIFO.
 	cmd := exec.CommandContext(t.Context(), "forebay", "validate", "-c", fifo)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	p := subprocess.ForTest(t, cmd)
 	reading, err := os.OpenFile(fifo, os.O_WRONLY, 0) // returns once the command opens it
 	if err != nil {
 		t.Fatal(err)
@@ -94,11 +86,11 @@ func TestASecondSignalEndsWhatDoesNotStop(t *testing.T) {
 	for began := time.Now(); ; {
 		select {
 		case <-tick.C:
-			_ = cmd.Process.Signal(syscall.SIGTERM)
-		case err := <-ended:
-			status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus)
+			_ = p.Signal(syscall.SIGTERM)
+		case <-p.Done():
+			status, ok := p.State().Sys().(syscall.WaitStatus)
 			if took := time.Since(began); !ok || status.Signal() != syscall.SIGTERM || took < sameSignal {
-				t.Errorf("ended after %s with %v", took, err)
+				t.Errorf("ended after %s with %v", took, p.Wait())
 			}
 			return
 		case <-deadline:

@@ -115,10 +115,7 @@ func TestStatusBeginsWithAFullLog(t *testing.T) {
 func TestStatusBeginsWithADeadNode(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)
-	kill := func(i int) {
-		_ = f.running[i].Process.Kill()
-		_ = <-f.running[i].ended
-	}
+	kill := func(i int) { f.running[i].Kill() }
 	f.start(0, 1, 2)
 	f.allIsWell(f.http[0])
 	kill(2)

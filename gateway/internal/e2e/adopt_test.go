@@ -3,7 +3,6 @@ package e2e_test
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"math/rand/v2"
 	"os/exec"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 )
 
 // The data directory is deleted under load, while the sinks are at different cursors. Each
@@ -87,16 +87,14 @@ func (g *gateway) adoptThroughAKill(random *rand.Rand) {
 	g.t.Helper()
 	args := []string{"operator", "adopt", "-c", g.path("forebay.toml")}
 	cmd := exec.CommandContext(g.t.Context(), program(g.t), args...)
-	steps, err := cmd.StderrPipe()
-	must(g.t, errors.Join(err, cmd.Start()))
+	process, steps := subprocess.ForTestPiped(g.t, cmd, &cmd.Stderr)
 	said, left, changing := bufio.NewScanner(steps), random.IntN(20), false
 	for left >= 0 && said.Scan() {
 		if changing = changing || strings.HasPrefix(said.Text(), "fencing"); changing {
 			left--
 		}
 	}
-	_ = cmd.Process.Kill()
-	_ = cmd.Wait()
+	process.Kill()
 	out, err := exec.CommandContext(g.t.Context(), program(g.t), args...).CombinedOutput()
 	if err != nil || !bytes.Contains(out, []byte("No record is missing")) {
 		g.t.Fatalf("after a kill at %q: %v\n%s", said.Text(), err, out)

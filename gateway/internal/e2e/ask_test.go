@@ -18,12 +18,13 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 )
 
 // peakMemory returns the peak resident memory of the running process, in bytes.
 func (g *gateway) peakMemory() int64 {
 	g.t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", g.run.cmd.Process.Pid))
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", g.run.PID()))
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -203,19 +204,13 @@ func (g *gateway) lines(each func([]byte), args ...string) {
 	cmd := exec.CommandContext(g.t.Context(), program(g.t), args...)
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		g.t.Fatal(err)
-	}
+	process, out := subprocess.ForTestPiped(g.t, cmd, &cmd.Stdout)
 	lines := bufio.NewScanner(out)
 	lines.Buffer(nil, 256<<20)
 	for lines.Scan() {
 		each(lines.Bytes())
 	}
-	if err := cmd.Wait(); err != nil || lines.Err() != nil {
+	if err := process.Wait(); err != nil || lines.Err() != nil {
 		g.t.Errorf("forebay %q: %v, %v\n%s", args, err, lines.Err(), errs.String())
 	}
 }

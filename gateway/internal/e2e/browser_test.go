@@ -10,11 +10,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
+	"forebay/internal/base/system"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 )
 
 // browser is one tab of a real Chromium. It speaks the DevTools protocol over a pair of pipes:
@@ -59,19 +60,18 @@ func newBrowser(t *testing.T) *browser {
 		"--no-first-run", "--hide-scrollbars", "--disable-dev-shm-usage", "--disable-background-networking", "--disable-component-update",
 		"--disable-extensions", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "about:blank")
 	// Chromium ends when the pipe closes, so it does not outlive a test that is killed.
-	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{commands, answers}, &syscall.SysProcAttr{Setpgid: true}
-	err = cmd.Start()
+	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{commands, answers}, system.Child(true)
+	process, err := subprocess.Start(cmd)
 	commands.Close()
 	answers.Close()
 	if err != nil {
 		t.Fatalf("starting Chromium, which .ci/install-chromium installs: %v", err)
 	}
-	b := &browser{t: t, pid: cmd.Process.Pid, to: to, waiting: map[int]chan devtoolsMessage{}}
+	b := &browser{t: t, pid: process.PID(), to: to, waiting: map[int]chan devtoolsMessage{}}
 	var reading sync.WaitGroup
 	reading.Go(func() { b.read(bufio.NewReader(from)) })
 	t.Cleanup(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		_ = cmd.Wait()
+		process.Kill()
 		to.Close()
 		from.Close()
 		reading.Wait()

@@ -38,7 +38,7 @@ func (c *cluster) restartEnded(node int) {
 	c.t.Helper()
 	n := c.nodes[node]
 	select {
-	case <-n.run.done:
+	case <-n.run.Done():
 		if code := n.exit(time.Second); code != 1 {
 			c.t.Errorf("%s: exit code %d, want 1", nodeID(node), code)
 		}
@@ -154,7 +154,7 @@ func TestClusterADiskFails(t *testing.T) {
 		var injected *faultfs.Injection
 		f := c.failNode(node, func() {
 			injected = inject(t, c.disks[node], rule)
-			<-c.nodes[node].run.done
+			<-c.nodes[node].run.Done()
 		})
 		injected.Remove()
 		t.Logf("row 17: %v on %s: %s", rule.Errno, nodeID(node), f)

@@ -117,7 +117,7 @@ func TestClusterRollingRestart(t *testing.T) {
 	at := time.Now()
 	for node := range c.nodes {
 		began := time.Now()
-		_ = c.nodes[node].run.cmd.Process.Signal(syscall.SIGTERM)
+		_ = c.nodes[node].run.Signal(syscall.SIGTERM)
 		if code := c.nodes[node].exit(35 * time.Second); code != 0 {
 			t.Errorf("%s: exit code %d after SIGTERM, want 0", nodeID(node), code)
 		}
@@ -141,7 +141,7 @@ func TestClusterAStoppedNodeGoesOn(t *testing.T) {
 	c.form(1000)
 	for node := range size(2, 6) {
 		node %= nodes
-		process := c.nodes[node].run.cmd.Process
+		process := c.nodes[node].run
 		f := c.failNode(node, func() { _ = process.Signal(syscall.SIGSTOP) })
 		select { // the node is stopped this long
 		case <-time.After(time.Duration(size(10, 30)) * time.Second):

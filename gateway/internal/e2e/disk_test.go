@@ -279,7 +279,7 @@ func TestADiskFilledByOthers(t *testing.T) {
 	ended := false
 	await.That(t, "the full disk to be noticed", func() bool {
 		select {
-		case <-g.run.done:
+		case <-g.run.Done():
 			ended = true
 		default:
 		}
@@ -305,7 +305,7 @@ func TestADiskFilledByOthers(t *testing.T) {
 	g.start()
 	await.That(t, "the start on a full disk to be decided", func() bool {
 		select {
-		case <-g.run.done:
+		case <-g.run.Done():
 			ended = true
 			return true
 		default:

@@ -129,7 +129,7 @@ compression = "none"`)
 		injection := f.inject(rule)
 		f.g.start()
 		select {
-		case <-f.g.run.done:
+		case <-f.g.run.Done():
 			ends++
 			if code := f.g.exit(time.Second); code != 1 {
 				t.Errorf("exit code %d, want 1", code)

@@ -93,7 +93,7 @@ func (f *faulty) endedByItself(cut <-chan struct{}) {
 	select {
 	case <-cut:
 	default:
-		f.t.Fatalf("the gateway ended by itself with exit code %d", f.g.run.code)
+		f.t.Fatalf("the gateway ended by itself with exit code %d", f.g.run.State().ExitCode())
 	}
 }
 

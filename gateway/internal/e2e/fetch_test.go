@@ -107,7 +107,7 @@ func (b *broker) trafficPerSecond(window time.Duration, owners map[string]string
 	return all
 }
 
-func (g *gateway) socketOwner() string { return fmt.Sprintf("pid=%d,", g.run.cmd.Process.Pid) }
+func (g *gateway) socketOwner() string { return fmt.Sprintf("pid=%d,", g.run.PID()) }
 
 // With FOREBAY_BENCH=1, Java's consumer runs beside the gateway. So does the program that
 // FOREBAY_BENCH_BESIDE names, such as an earlier release.

@@ -45,7 +45,7 @@ func TestAFirstStartThatFailsAnywhere(t *testing.T) {
 		g.start()
 		ended := func() bool {
 			select {
-			case <-g.run.done:
+			case <-g.run.Done():
 				return true
 			default:
 				return false

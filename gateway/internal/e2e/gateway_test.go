@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"forebay/internal/base/system"
 	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
+	"forebay/internal/test/subprocess"
 )
 
 // settings are a test's changes to the default configuration.
@@ -46,19 +46,12 @@ type gateway struct {
 	settings settings
 	http     string
 	client   *apiclient.Client
-	host     *host           // its network namespace; nil is the machine's
-	prepare  func(*exec.Cmd) // may change how the program is started
-	run      *run            // nil while it does not run
+	host     *host               // its network namespace; nil is the machine's
+	prepare  func(*exec.Cmd)     // may change how the program is started
+	run      *subprocess.Process // nil while it does not run
 	runs     int
 	// powerless marks the starts that lost their disk. A panic in their output is ignored.
 	powerless map[int]bool
-}
-
-// run is one process.
-type run struct {
-	cmd  *exec.Cmd
-	done chan struct{} // closed when the process has exited and code is set
-	code int           // the exit code, or -1 after a signal
 }
 
 func newGateway(t *testing.T, s settings) *gateway {
@@ -209,39 +202,21 @@ func (g *gateway) startNode() {
 	if err != nil {
 		g.t.Fatal(err)
 	}
+	defer out.Close()
 	g.runs++
 	fmt.Fprintf(out, startLine+"%d at %s\n", g.runs, time.Now().Format("15:04:05.000"))
-	r := &run{done: make(chan struct{})}
-	r.cmd = exec.Command(program(g.t), "run", "-c", g.path("forebay.toml"))
+	cmd := exec.Command(program(g.t), "run", "-c", g.path("forebay.toml"))
 	if g.prepare != nil {
-		g.prepare(r.cmd)
+		g.prepare(cmd)
 	}
-	r.cmd.Stdout, r.cmd.Stderr = out, out
-	r.cmd.SysProcAttr = system.Child(true)
-	started := make(chan error)
-	go func() {
-		// Pdeathsig fires when the starting thread ends, so keep that thread.
-		runtime.LockOSThread()
-		defer out.Close()
-		var err error
-		if g.host != nil {
-			err = g.host.enter()
-		}
-		if err == nil {
-			err = r.cmd.Start()
-		}
-		started <- err
-		if err != nil {
-			return
-		}
-		_ = r.cmd.Wait()
-		r.code = r.cmd.ProcessState.ExitCode()
-		close(r.done)
-	}()
-	if err := <-started; err != nil {
-		g.t.Fatal(err)
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.SysProcAttr = system.Child(true)
+	if g.host != nil {
+		g.run, err = subprocess.StartInNamespace(cmd, g.host.enter)
+	} else {
+		g.run, err = subprocess.Start(cmd)
 	}
-	g.run = r
+	must(g.t, err)
 }
 
 // up starts the program and waits until it is ready.
@@ -271,10 +246,8 @@ func (g *gateway) ready(within time.Duration) {
 func (g *gateway) alive() {
 	g.t.Helper()
 	for _, n := range g.all() {
-		select {
-		case <-n.run.done:
-			g.t.Fatalf("the gateway ended by itself with exit code %d", n.run.code)
-		default:
+		if n.run.Exited() {
+			g.t.Fatalf("the gateway ended by itself with exit code %d", n.run.State().ExitCode())
 		}
 	}
 }
@@ -286,7 +259,7 @@ func (g *gateway) kill9() {
 	}
 	for _, n := range g.all() {
 		if n.run != nil {
-			<-n.run.done
+			<-n.run.Done()
 			n.run = nil
 		}
 	}
@@ -296,7 +269,7 @@ func (g *gateway) kill9() {
 func (g *gateway) signal(s syscall.Signal) {
 	for _, n := range g.all() {
 		if n.run != nil {
-			_ = n.run.cmd.Process.Signal(s)
+			_ = n.run.Signal(s)
 		}
 	}
 }
@@ -315,14 +288,14 @@ func (g *gateway) exit(within time.Duration) (code int) {
 func (g *gateway) exitNode(within time.Duration) int {
 	g.t.Helper()
 	select {
-	case <-g.run.done:
+	case <-g.run.Done():
 	case <-time.After(within):
-		_ = g.run.cmd.Process.Signal(syscall.SIGQUIT) // dumps its goroutines into the log
-		<-g.run.done
+		_ = g.run.Signal(syscall.SIGQUIT) // dumps its goroutines into the log
+		<-g.run.Done()
 		g.run = nil
 		g.t.Fatalf("the gateway did not end within %s", within)
 	}
-	code := g.run.code
+	code := g.run.State().ExitCode()
 	g.run = nil
 	return code
 }

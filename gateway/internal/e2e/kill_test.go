@@ -108,14 +108,14 @@ func (g *gateway) killSoon(random *rand.Rand) {
 	defer g.kill9()
 	select { // pick a random moment
 	case <-time.After(time.Duration(random.IntN(1500)) * time.Millisecond):
-	case <-g.run.done:
-		g.t.Fatalf("the gateway ended by itself with exit code %d", g.run.code)
+	case <-g.run.Done():
+		g.t.Fatalf("the gateway ended by itself with exit code %d", g.run.State().ExitCode())
 	}
 	if random.IntN(4) == 0 {
 		g.signal(syscall.SIGTERM)
 		select {
 		case <-time.After(time.Duration(random.IntN(20)) * time.Millisecond):
-		case <-g.run.done:
+		case <-g.run.Done():
 		}
 	}
 }

@@ -12,13 +12,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"forebay/internal/base/system"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 	"forebay/internal/test/testserver"
 )
 
@@ -159,14 +160,12 @@ func startIcebergReaders(t *testing.T, catalog string) *icebergReaders {
 	questions, errIn := cmd.StdinPipe()
 	answers, theirs, errOut := os.Pipe()
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, []*os.File{theirs}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := cmp.Or(errLog, errIn, errOut, cmd.Start(), log.Close(), theirs.Close()); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		_, _ = cmd.Wait(), answers.Close()
-	})
+	cmd.SysProcAttr = system.Child(true)
+	must(t, cmp.Or(errLog, errIn, errOut))
+	defer log.Close()
+	defer theirs.Close()
+	t.Cleanup(func() { answers.Close() })
+	subprocess.ForTest(t, cmd)
 	return &icebergReaders{t, log.Name(), questions, bufio.NewReader(answers)}
 }
 

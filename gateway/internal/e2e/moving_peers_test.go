@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -13,16 +12,11 @@ import (
 	"forebay/bench/whole"
 	"forebay/internal/base/system"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 )
 
 // peerLimit bounds each wait for a program in Java.
 const peerLimit = 5 * time.Minute
-
-// peerProcess is a running peer.
-type peerProcess struct {
-	cmd  *exec.Cmd
-	done chan struct{}
-}
 
 func (m *move) peerLog() string {
 	text, _ := os.ReadFile(filepath.Join(m.dir, "peer.log"))
@@ -30,31 +24,15 @@ func (m *move) peerLog() string {
 }
 
 // java starts a program in the move's directory. It ends with the test.
-func (m *move) java(args ...string) *peerProcess {
+func (m *move) java(args ...string) *subprocess.Process {
 	out, err := os.OpenFile(filepath.Join(m.dir, "peer.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	must(m.t, err)
 	defer out.Close()
-	p := &peerProcess{exec.Command("java", append([]string{"-XX:TieredStopAtLevel=1"}, args...)...), make(chan struct{})}
-	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr, p.cmd.SysProcAttr = m.dir, out, out, system.Child(true)
-	started := make(chan error)
-	go func() {
-		runtime.LockOSThread() // Linux kills a child when the thread that started it ends.
-		defer close(p.done)
-		started <- p.cmd.Start()
-		_ = p.cmd.Wait()
-	}()
-	must(m.t, <-started)
-	m.t.Cleanup(func() { _ = p.cmd.Process.Kill(); <-p.done })
-	return p
-}
-
-func (p *peerProcess) ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
+	cmd := exec.Command("java", append([]string{"-XX:TieredStopAtLevel=1"}, args...)...)
+	cmd.Dir = m.dir
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.SysProcAttr = system.Child(true)
+	return subprocess.ForTest(m.t, cmd)
 }
 
 // output returns the lines of the files that match a pattern.
@@ -69,17 +47,17 @@ func (m *move) output(pattern string) (lines []string) {
 }
 
 // stopUnderLoad sends SIGTERM once the peer is at work. Records arrive until it has ended.
-func (m *move) stopUnderLoad(p *peerProcess, files string) {
+func (m *move) stopUnderLoad(p *subprocess.Process, files string) {
 	before := len(m.sent)
 	await.Within(m.t, "the peer to write", peerLimit, func() bool {
-		if p.ended() {
+		if p.Exited() {
 			m.t.Fatalf("the peer has ended:\n%s", m.peerLog())
 		}
 		m.send(4)
 		return len(m.output(files)) > before
 	}, m.peerLog)
-	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
-	await.Within(m.t, "the peer to end", peerLimit, func() bool { m.send(4); return p.ended() }, m.peerLog)
+	must(m.t, p.Signal(syscall.SIGTERM))
+	await.Within(m.t, "the peer to end", peerLimit, func() bool { m.send(4); return p.Exited() }, m.peerLog)
 	m.written = m.output(files)
 }
 
@@ -103,8 +81,8 @@ func (m *move) runSparkReceiver() {
 		m.written = m.output(files)
 		return len(m.written) >= len(m.sent) && m.committed() == len(m.sent)
 	}, m.peerLog)
-	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
-	await.Within(m.t, "the job to end", peerLimit, p.ended, m.peerLog)
+	must(m.t, p.Signal(syscall.SIGTERM))
+	await.Within(m.t, "the job to end", peerLimit, p.Exited, m.peerLog)
 	m.written = m.output(files)
 }
 
@@ -128,8 +106,8 @@ func (m *move) runFlume() {
 	// Count the output instead of reading the metric ChannelSize, because Flume would serve its
 	// metrics on all addresses.
 	await.Within(m.t, "the channels to be empty", peerLimit, func() bool { return len(m.output(files)) >= committed }, m.peerLog)
-	must(m.t, p.cmd.Process.Signal(syscall.SIGTERM))
-	await.Within(m.t, "the agent to end", peerLimit, p.ended, m.peerLog)
+	must(m.t, p.Signal(syscall.SIGTERM))
+	await.Within(m.t, "the agent to end", peerLimit, p.Exited, m.peerLog)
 	m.written = m.output(files)
 	m.t.Logf("the channels held %d records", len(m.written)-stopped)
 }

@@ -148,7 +148,7 @@ func TestMeasureThePage(t *testing.T) {
 		}
 	}
 	pause(45) // a browser collects the garbage of its start
-	node := p.c.nodes[0].run.cmd.Process.Pid
+	node := p.c.nodes[0].run.PID()
 	meters, ofNode, ofDays := map[string]func() float64{}, processMeter(node), processMeter(os.Getpid())
 	for name, b := range browsers {
 		meters[name] = meter(func(_, group string) bool { return group == strconv.Itoa(b.pid) })

@@ -30,7 +30,7 @@ func TestAPowerCutLosesNothing(t *testing.T) {
 		select {
 		case <-cut:
 		case <-moment:
-		case <-f.g.run.done:
+		case <-f.g.run.Done():
 			f.endedByItself(cut)
 		}
 		keep := keeps(round/2, random.Uint64())
@@ -90,7 +90,7 @@ compression = "none"`)
 			f.g.start()
 			select {
 			case <-cut:
-			case <-f.g.run.done:
+			case <-f.g.run.Done():
 				f.endedByItself(cut)
 			case <-time.After(15 * time.Second):
 				t.Errorf("%s: never came", step.name)

@@ -103,7 +103,7 @@ func (g *gateway) sampleIntake(total float64) []sample {
 	for {
 		select {
 		case <-tick.C:
-		case <-g.run.done:
+		case <-g.run.Done():
 			g.alive()
 		case <-ctx.Done():
 			g.t.Fatalf("not all was taken in: %s", g.show())

@@ -62,7 +62,7 @@ func (f *faulty) hangs(rule faultfs.Rule) {
 	wait := f.p.stream(ctx, 2000, mixed)
 	had := len(f.output.files)
 	await.That(f.t, "some batches", func() bool { f.output.scan(f.t); return len(f.output.files) >= had+3 })
-	pid, logged := f.g.run.cmd.Process.Pid, len(f.g.log())
+	pid, logged := f.g.run.PID(), len(f.g.log())
 	if n := sockets(f.t, pid); n < 2 {
 		f.t.Fatalf("%d sockets", n)
 	}

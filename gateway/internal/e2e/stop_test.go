@@ -65,7 +65,7 @@ func TestSigtermAtAnyMoment(t *testing.T) {
 		g.awaitLog("serving HTTP", 10*time.Second)
 		select { // pick a random moment
 		case <-time.After(time.Duration(random.IntN(800)) * time.Millisecond):
-		case <-g.run.done:
+		case <-g.run.Done():
 		}
 		at := time.Now()
 		g.stop()

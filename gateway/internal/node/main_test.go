@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"forebay/internal/test/subprocess"
 )
 
 // childEnv is set in a process that runs one test by itself.
@@ -38,8 +40,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(childEnv) != "" {
 		os.Exit(m.Run())
 	}
+	subprocess.Init()
 	// The metrics library of sarama keeps this goroutine for the life of the process.
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"))
+	goleak.VerifyTestMain(m, goleak.IgnoreCurrent(), goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"))
 }
 
 // inChild runs a test in a process of its own, and returns true only there. It is for tests that
@@ -54,11 +57,9 @@ func inChild(t *testing.T) bool {
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), childEnv+"=1"), &out, &out
 	// The child starts while no other test runs. Between fork and exec it shares all open files,
 	// so it would hold the locks and ports that another test has just released.
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	process := subprocess.ForTest(t, cmd)
 	t.Parallel()
-	if err := cmd.Wait(); err != nil {
+	if err := process.Wait(); err != nil {
 		t.Errorf("%v\n%s", err, &out)
 	}
 	return false

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -130,18 +131,17 @@ func start(t *testing.T, cmd *exec.Cmd) (stop func()) {
 	t.Helper()
 	var log bytes.Buffer
 	cmd.Stderr = &log
-	must(t, cmd.Start())
-	wait := sync.OnceValue(cmd.Wait)
+	process := subprocess.ForTest(t, cmd)
 	t.Cleanup(func() {
-		_ = wait() // the end of the test's context has killed it
+		process.Kill() // completes the log
 		if t.Failed() {
 			t.Logf("log of the node %s:\n%s", cmd, &log)
 		}
 	})
 	return func() {
 		t.Helper()
-		must(t, cmd.Process.Signal(syscall.SIGTERM))
-		must(t, wait())
+		must(t, process.Signal(syscall.SIGTERM))
+		must(t, process.Wait())
 	}
 }
 

@@ -11,13 +11,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
 	"forebay/internal/base/loopback"
 	"forebay/internal/base/system"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 )
 
 // Needed skips the test unless the real Debezium was asked for.
@@ -80,8 +80,7 @@ type Options struct {
 type Worker struct {
 	tb       testing.TB
 	dir, url string
-	cmd      *exec.Cmd
-	gone     chan struct{}
+	process  *subprocess.Process
 }
 
 // Start fetches the jars once into the user's cache, and starts a worker. It does not wait for the
@@ -91,7 +90,7 @@ func Start(tb testing.TB, o Options) *Worker {
 	jars := workerJars(tb)
 	addr, err := loopback.Free()
 	check(tb, err)
-	w := &Worker{tb: tb, dir: tb.TempDir(), url: "http://" + addr, gone: make(chan struct{})}
+	w := &Worker{tb: tb, dir: tb.TempDir(), url: "http://" + addr}
 	if o.Java == nil {
 		o.Java = []string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}
 	}
@@ -103,14 +102,14 @@ func Start(tb testing.TB, o Options) *Worker {
 		}
 		files = append(files, w.properties("connector-"+c.Name, c.Set, "name="+c.Name))
 	}
-	w.cmd = exec.Command("java", o.Java...)
-	w.cmd.Args = append(w.cmd.Args, "-Dlog4j2.configurationFile="+filepath.Join(jars, "log4j2.properties"),
+	cmd := exec.Command("java", o.Java...)
+	cmd.Args = append(cmd.Args, "-Dlog4j2.configurationFile="+filepath.Join(jars, "log4j2.properties"),
 		"-cp", filepath.Join(jars, "lib", "*"), "org.apache.kafka.connect.cli.ConnectStandalone",
 		w.properties("worker", o.Set, "bootstrap.servers="+strings.Join(o.Brokers, ","), "listeners="+w.url,
 			"offset.storage.file.filename="+filepath.Join(w.dir, "offsets"),
 			"plugin.discovery=service_load", "plugin.path="+strings.Join(plugins, ",")))
-	w.cmd.Args = append(w.cmd.Args, files...)
-	w.start()
+	cmd.Args = append(cmd.Args, files...)
+	w.start(cmd)
 	return w
 }
 
@@ -120,30 +119,19 @@ func (w *Worker) properties(name string, set []string, defaults ...string) (path
 	return path
 }
 
-func (w *Worker) start() {
+func (w *Worker) start(cmd *exec.Cmd) {
 	out, err := os.Create(filepath.Join(w.dir, "log"))
 	check(w.tb, err)
 	defer out.Close()
-	w.cmd.Stdout, w.cmd.Stderr, w.cmd.SysProcAttr = out, out, system.Child(true)
-	started := make(chan error)
-	go func() {
-		runtime.LockOSThread() // Linux kills a child when the thread that started it ends.
-		defer close(w.gone)
-		started <- w.cmd.Start()
-		_ = w.cmd.Wait()
-	}()
-	check(w.tb, <-started)
-	w.tb.Cleanup(w.Kill9)
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, system.Child(true)
+	w.process = subprocess.ForTest(w.tb, cmd)
 }
 
 // PID is the worker's process id.
-func (w *Worker) PID() int { return w.cmd.Process.Pid }
+func (w *Worker) PID() int { return w.process.PID() }
 
 // Kill9 ends the worker at once.
-func (w *Worker) Kill9() {
-	_ = w.cmd.Process.Kill()
-	<-w.gone
-}
+func (w *Worker) Kill9() { w.process.Kill() }
 
 // Log is the end of what the worker has printed.
 func (w *Worker) Log() string {
@@ -161,10 +149,8 @@ func (w *Worker) Await(what string, ok func() bool, state ...func() string) {
 }
 
 func (w *Worker) failure() error {
-	select {
-	case <-w.gone:
+	if w.process.Exited() {
 		return fmt.Errorf("the worker has ended:\n%s", w.Log())
-	default:
 	}
 	request, err := http.NewRequestWithContext(w.tb.Context(), http.MethodGet, w.url+"/connectors?expand=status", nil)
 	if err != nil {

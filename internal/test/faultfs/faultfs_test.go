@@ -1,7 +1,6 @@
 package faultfs_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"forebay/internal/test/faultfs"
+	"forebay/internal/test/subprocess"
 )
 
 const (
@@ -56,23 +56,19 @@ func mount(t *testing.T) *faultfs.FS {
 	return f
 }
 
-// workload starts the test binary as a process that works in the mount.
+// workload prepares the test binary as a process that works in the mount.
 func workload(t *testing.T, f *faultfs.FS, name string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), workloadEnv+"="+name, workloadDirEnv+"="+f.Dir())
-	cmd.Stderr = &bytes.Buffer{}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
 	return cmd
 }
 
-// finish waits for a workload, which must succeed.
+// finish runs a workload, which must succeed.
 func finish(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
-	if err := cmd.Wait(); err != nil {
-		t.Fatalf("the workload: %v: %s", err, cmd.Stderr)
+	if err := subprocess.Run(cmd); err != nil {
+		t.Fatalf("the workload: %v", err)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	_ "modernc.org/sqlite" // the driver of the workload
 
 	"forebay/internal/test/faultfs"
+	"forebay/internal/test/subprocess"
 )
 
 // workloads run in a child process, in a mount of the parent.
@@ -70,8 +71,7 @@ func TestDatabasesSurvive(t *testing.T) {
 			for seed := range uint64(12) {
 				must(t, f.Record())
 				inject(t, f, faultfs.Rule{Op: faultfs.OpSync, Nth: 3 + int(seed*7), Times: 1, Cut: faultfs.CutBefore})
-				cmd := workload(t, f, name)
-				if err := cmd.Wait(); err == nil {
+				if err := subprocess.Run(workload(t, f, name)); err == nil {
 					t.Fatal("the workload came through a power cut")
 				}
 				wait(t, "the power cut", f.WasCut())

@@ -22,6 +22,7 @@ import (
 
 	"forebay/internal/base/system"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 )
 
 // The credentials of the only user of a cluster with SASL.
@@ -62,14 +63,8 @@ type Cluster struct {
 }
 
 type node struct {
-	cmd  *exec.Cmd
-	done chan struct{} // closed when the process is gone
-	log  string
-}
-
-func (n *node) kill() {
-	_ = n.cmd.Process.Kill()
-	<-n.done
+	*subprocess.Process
+	log string
 }
 
 // Start starts a cluster, and returns when every node serves. If Kafka is not available, it skips
@@ -125,21 +120,21 @@ func (c *Cluster) ClientCert() string { return filepath.Join(c.tlsDir(), "client
 func (c *Cluster) ClientKey() string { return filepath.Join(c.tlsDir(), "client.key") }
 
 // PID returns the process id of a running node, counted from 0.
-func (c *Cluster) PID(i int) int { return c.nodes[i].cmd.Process.Pid }
+func (c *Cluster) PID(i int) int { return c.nodes[i].PID() }
 
 // Kill9 kills a node, counted from 0. It does nothing if the node does not run.
 func (c *Cluster) Kill9(i int) {
 	if n := c.nodes[i]; n != nil {
-		n.kill()
+		n.Kill()
 		c.nodes[i] = nil
 	}
 }
 
 // Pause stops a node with SIGSTOP.
-func (c *Cluster) Pause(i int) { _ = c.nodes[i].cmd.Process.Signal(syscall.SIGSTOP) }
+func (c *Cluster) Pause(i int) { _ = c.nodes[i].Signal(syscall.SIGSTOP) }
 
 // Resume undoes Pause.
-func (c *Cluster) Resume(i int) { _ = c.nodes[i].cmd.Process.Signal(syscall.SIGCONT) }
+func (c *Cluster) Resume(i int) { _ = c.nodes[i].Signal(syscall.SIGCONT) }
 
 // Restart kills a node if it runs, starts it, and waits until it serves.
 func (c *Cluster) Restart(i int) {
@@ -233,35 +228,24 @@ func (c *Cluster) start(i int) {
 	c.nodes[i] = c.launch("kafka.Kafka", filepath.Join(c.nodeDir(i), "server.properties"), filepath.Join(c.nodeDir(i), "kafka.log"))
 }
 
-// launch starts a server's process. Linux kills the process when the starting thread ends, so that
-// thread lives as long as the process.
+// launch starts a server's process.
 func (c *Cluster) launch(class, properties, log string) *node {
 	c.tb.Helper()
-	n := &node{done: make(chan struct{}), log: log}
-	out, err := os.Create(n.log)
+	out, err := os.Create(log)
 	if err != nil {
 		c.tb.Fatal(err)
 	}
-	n.cmd = exec.Command("java", append(slices.Clone(c.options.Java), "-Xmx512m", "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError",
+	defer out.Close()
+	cmd := exec.Command("java", append(slices.Clone(c.options.Java), "-Xmx512m", "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError",
 		"-Dlog4j2.configurationFile="+filepath.Join(c.jars, "log4j2.properties"),
 		"-cp", filepath.Join(c.jars, "lib", "*"), class, properties)...)
-	n.cmd.Stdout, n.cmd.Stderr = out, out
-	n.cmd.SysProcAttr = system.Child(true)
-	started := make(chan error)
-	go func() {
-		runtime.LockOSThread()
-		err := n.cmd.Start()
-		started <- err
-		if err == nil {
-			_ = n.cmd.Wait()
-			close(n.done)
-		}
-		out.Close()
-	}()
-	if err := <-started; err != nil {
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.SysProcAttr = system.Child(true)
+	process, err := subprocess.Start(cmd)
+	if err != nil {
 		c.tb.Fatal(err)
 	}
-	return n
+	return &node{process, log}
 }
 
 // await waits until a node logs that it serves.
@@ -271,10 +255,8 @@ func (c *Cluster) await(i int) {
 	var text []byte
 	await.That(c.tb, "Kafka to start", func() bool {
 		text, _ = os.ReadFile(n.log)
-		select {
-		case <-n.done:
+		if n.Exited() {
 			c.tb.Fatalf("Kafka ended at its start:\n%s", tail(text))
-		default:
 		}
 		return startedLine.Match(text)
 	}, func() string { return string(tail(text)) })

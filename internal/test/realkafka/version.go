@@ -70,5 +70,5 @@ func (c *Cluster) startZooKeeper() {
 	if err := os.WriteFile(base+".properties", []byte(text), 0o644); err != nil {
 		c.tb.Fatal(err)
 	}
-	c.tb.Cleanup(c.launch("org.apache.zookeeper.server.ZooKeeperServerMain", base+".properties", base+".log").kill)
+	c.tb.Cleanup(c.launch("org.apache.zookeeper.server.ZooKeeperServerMain", base+".properties", base+".log").Kill)
 }

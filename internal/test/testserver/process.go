@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -22,6 +21,7 @@ import (
 	"forebay/internal/base/loopback"
 	"forebay/internal/base/system"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 )
 
 // Require is the environment variable that asks for the tests with real servers.
@@ -53,8 +53,7 @@ type Server struct {
 	command []string
 	env     []string
 	ready   func(ctx context.Context) error
-	pid     int
-	gone    chan struct{}
+	process *subprocess.Process // nil before the first start
 }
 
 // Needed skips the test unless real servers were asked for.
@@ -140,17 +139,7 @@ func (s *Server) Command(ctx context.Context, args ...string) *exec.Cmd {
 
 // run runs a program of the server to its end.
 func (s *Server) run(ctx context.Context, args ...string) error {
-	return Run(s.Command(ctx, args...))
-}
-
-// Run runs a [Server.Command] to its end. An error includes what the program has printed.
-func Run(cmd *exec.Cmd) error {
-	runtime.LockOSThread() // Linux kills a child when the thread that started it ends.
-	defer runtime.UnlockOSThread()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", cmd.Args[0], err, out)
-	}
-	return nil
+	return subprocess.Run(s.Command(ctx, args...))
 }
 
 // Boot starts a server that was killed, and waits until it serves.
@@ -169,14 +158,7 @@ func (s *Server) Boot() {
 	}, func() string { return fmt.Sprintf("%v\n%s", err, s.Log()) })
 }
 
-func (s *Server) running() bool {
-	select {
-	case <-s.gone:
-		return false
-	default:
-		return s.gone != nil
-	}
-}
+func (s *Server) running() bool { return s.process != nil && !s.process.Exited() }
 
 func (s *Server) start() {
 	s.tb.Helper()
@@ -185,18 +167,8 @@ func (s *Server) start() {
 	defer out.Close()
 	cmd := s.Command(context.Background(), s.command...)
 	cmd.Stdout, cmd.Stderr = out, out
-	started, gone := make(chan error), make(chan struct{})
-	go func() {
-		runtime.LockOSThread() // Linux kills a child when the thread that started it ends.
-		defer close(gone)
-		err := cmd.Start()
-		started <- err
-		if err == nil {
-			_ = cmd.Wait()
-		}
-	}()
-	check(s.tb, <-started)
-	s.pid, s.gone = cmd.Process.Pid, gone
+	s.process, err = subprocess.Start(cmd)
+	check(s.tb, err)
 }
 
 // Kill9 ends the server and the processes that it started, at once.
@@ -205,11 +177,11 @@ func (s *Server) Kill9() {
 		return
 	}
 	// PostgreSQL's children have process groups of their own. A stopped parent starts no more.
-	_ = syscall.Kill(s.pid, syscall.SIGSTOP)
-	for _, pid := range append(children(s.pid), -s.pid) {
+	_ = s.process.Signal(syscall.SIGSTOP)
+	for _, pid := range children(s.process.PID()) {
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 	}
-	<-s.gone
+	s.process.Kill()
 }
 
 // Restart kills the server, starts it again and waits until it serves.

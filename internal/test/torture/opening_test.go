@@ -14,16 +14,15 @@ import (
 
 	"forebay/internal/test/await"
 	"forebay/internal/test/faultfs"
+	"forebay/internal/test/subprocess"
 )
 
 // gatewayProcess is `forebay run` with its data on a disk that a test can make hang. There is no
 // Kafka.
 type gatewayProcess struct {
+	*subprocess.Process
 	t    *testing.T
-	cmd  *exec.Cmd
 	said *words
-	done chan struct{}
-	code int // once done
 }
 
 // openingWait bounds each wait.
@@ -37,30 +36,28 @@ func startGateway(t *testing.T, program, dir, stallTimeout string) *gatewayProce
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	g := &gatewayProcess{t: t, cmd: exec.CommandContext(t.Context(), program, "run", "--config", path), said: &words{}, done: make(chan struct{})}
-	g.cmd.Stderr = g.said
-	if err := g.cmd.Start(); err != nil {
+	said := &words{}
+	cmd := exec.CommandContext(t.Context(), program, "run", "--config", path)
+	cmd.Stderr = said
+	// The context kills it. A cleanup that waited for the exit could hang with the disk.
+	process, err := subprocess.Start(cmd)
+	if err != nil {
 		t.Fatal(err)
 	}
-	go func() {
-		defer close(g.done)
-		_ = g.cmd.Wait() // the exit code is checked instead
-		g.code = g.cmd.ProcessState.ExitCode()
-	}()
-	return g
+	return &gatewayProcess{process, t, said}
 }
 
 // ends waits for the process to end, with a code.
 func (g *gatewayProcess) ends(code int) {
 	g.t.Helper()
 	select {
-	case <-g.done:
+	case <-g.Done():
 	case <-time.After(openingWait):
-		_ = g.cmd.Process.Kill()
+		_ = g.Signal(syscall.SIGKILL)
 		g.t.Fatalf("it does not end:\n%s", g.said)
 	}
-	if g.code != code {
-		g.t.Errorf("exit code %d, want %d:\n%s", g.code, code, g.said)
+	if got := g.State().ExitCode(); got != code {
+		g.t.Errorf("exit code %d, want %d:\n%s", got, code, g.said)
 	}
 }
 
@@ -68,7 +65,7 @@ func (g *gatewayProcess) ends(code int) {
 func (g *gatewayProcess) leads() {
 	g.t.Helper()
 	g.await("the lead", func() bool { return strings.Contains(g.said.String(), "msg=leading") })
-	if err := g.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := g.Signal(syscall.SIGTERM); err != nil {
 		g.t.Fatal(err)
 	}
 	g.ends(0)
