@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 
 	"forebay/internal/test/await"
 	"forebay/internal/test/releaselist"
+	"forebay/internal/test/subprocess"
+	"forebay/internal/test/testcache"
 	"forebay/replicate/state"
 	"forebay/wal"
 )
@@ -35,16 +38,11 @@ func listReleases() (all []released) {
 // lastEntries is the newest version that brought entries which every cluster writes.
 const lastEntries state.Version = 0<<16 | 4
 
-// program builds the release from this repository's history. FOREBAY_LAST_RELEASE may name the
-// program of the last one instead.
+// program builds the release from this repository's history, once for each version of Go.
+// FOREBAY_LAST_RELEASE may name the program of the last one instead.
 func (r released) program(t *testing.T) (program string) {
 	t.Helper()
 	if program = os.Getenv("FOREBAY_LAST_RELEASE"); program != "" && r == releases[len(releases)-1] {
-		return program
-	}
-	dir := filepath.Join(shared.dir, "release-"+r.version.String())
-	program = filepath.Join(dir, "forebay")
-	if _, err := os.Stat(program); err == nil {
 		return program
 	}
 	root := filepath.Dir(answer(t, "go", "env", "GOMOD"))
@@ -52,14 +50,16 @@ func (r released) program(t *testing.T) (program string) {
 		r.commit+"^{commit}").Run(); err != nil {
 		t.Skipf("SKIPPED, AND NOTHING ELSE UPGRADES %s: git has no commit %s here", r.version, r.commit)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	sources := filepath.Join(dir, "sources.tar")
-	answer(t, "git", "-C", root, "archive", "-o", sources, r.commit)
-	answer(t, "tar", "-C", dir, "-xf", sources)
-	answer(t, "go", "-C", dir, "build", "-o", program, "./cmd/forebay")
-	return program
+	name := fmt.Sprintf("release-%s-%s-%s-%s", r.commit, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	dir, err := testcache.Dir(name, func(dir string) error {
+		sources := t.TempDir()
+		archive := filepath.Join(sources, "sources.tar")
+		answer(t, "git", "-C", root, "archive", "-o", archive, r.commit)
+		answer(t, "tar", "-C", sources, "-xf", archive)
+		return subprocess.Run(exec.CommandContext(t.Context(), "go", "-C", sources, "build", "-o", dir, "./cmd/forebay"))
+	})
+	must(t, err)
+	return filepath.Join(dir, "forebay")
 }
 
 func TestClusterOfTheLastRelease(t *testing.T) { upgrade(t, releases[len(releases)-1]) }

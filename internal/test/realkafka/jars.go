@@ -4,12 +4,13 @@ import (
 	"crypto/sha256"
 	_ "embed"
 	"encoding/hex"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
 	"testing"
+
+	"forebay/internal/test/subprocess"
+	"forebay/internal/test/testcache"
 )
 
 //go:embed pom.xml
@@ -45,50 +46,18 @@ func jars(tb testing.TB) string {
 // Fetch returns a directory that holds the jars of a pom.xml in lib, and log4j2.properties. Maven
 // copies the jars once into the user's cache. flags are further arguments for it.
 func Fetch(name string, pom, log4j []byte, flags ...string) (string, error) {
-	base := os.Getenv("FOREBAY_TEST_CACHE")
-	if base == "" {
-		cache, err := os.UserCacheDir()
-		if err != nil {
-			return "", err
-		}
-		base = filepath.Join(cache, "forebay-tests")
-	}
 	sum := sha256.Sum256(append(append([]byte{}, pom...), log4j...))
-	dir := filepath.Join(base, name+"-"+hex.EncodeToString(sum[:6]))
-	if err := os.MkdirAll(base, 0o755); err != nil {
-		return "", err
-	}
-	// Several test binaries may run this at once.
-	lock, err := os.OpenFile(dir+".lock", os.O_CREATE|os.O_RDWR, 0o644)
-	if err != nil {
-		return "", err
-	}
-	defer lock.Close()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return "", err
-	}
-	if _, err := os.Stat(filepath.Join(dir, "log4j2.properties")); err == nil {
-		return dir, nil
-	}
-	fresh := dir + ".new"
-	if err := os.RemoveAll(fresh); err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(fresh, 0o755); err != nil {
-		return "", err
-	}
-	pomFile := filepath.Join(fresh, "pom.xml")
-	if err := os.WriteFile(pomFile, pom, 0o644); err != nil {
-		return "", err
-	}
-	mvn := exec.Command("mvn", "-q", "-B", "-Dstyle.color=never", "-f", pomFile,
-		"dependency:copy-dependencies", "-DoutputDirectory="+filepath.Join(fresh, "lib"))
-	mvn.Dir, mvn.Args = fresh, append(mvn.Args, flags...)
-	if out, err := mvn.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%w\n%s", err, out)
-	}
-	if err := os.WriteFile(filepath.Join(fresh, "log4j2.properties"), log4j, 0o644); err != nil {
-		return "", err
-	}
-	return dir, os.Rename(fresh, dir)
+	return testcache.Dir(name+"-"+hex.EncodeToString(sum[:6]), func(dir string) error {
+		pomFile := filepath.Join(dir, "pom.xml")
+		if err := os.WriteFile(pomFile, pom, 0o644); err != nil {
+			return err
+		}
+		mvn := exec.Command("mvn", "-q", "-B", "-Dstyle.color=never", "-f", pomFile,
+			"dependency:copy-dependencies", "-DoutputDirectory="+filepath.Join(dir, "lib"))
+		mvn.Dir, mvn.Args = dir, append(mvn.Args, flags...)
+		if err := subprocess.Run(mvn); err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(dir, "log4j2.properties"), log4j, 0o644)
+	})
 }
