@@ -35,7 +35,7 @@ NFPM     := $(TOOLS)/nfpm
 
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
-TESTING = test check lint race race-rest example cross e2e scenarios sinks lake bulk debezium soak-sinks soak faults soak-cluster \
+TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks lake bulk debezium soak-sinks soak faults soak-cluster \
   torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-runs
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
@@ -80,10 +80,12 @@ SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./receiver ./sinks/fi
 TESTED    = $$($(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
-test:
+RUN_TESTS = $(GO) test -count 1 -ldflags='-s -w' -o '$(TOOLS)/tests/'
+test-program:
 	$(GO) build -ldflags='-s -w' -o '$(TOOLS)/tests/bin/' ./cmd/forebay
-	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) \
-	  $(GO) test -count 1 -p 5 -ldflags='-s -w' -o '$(TOOLS)/tests/' $(SLOWEST) $(TESTED)
+
+test: test-program
+	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) $(RUN_TESTS) -p 5 $(SLOWEST) $(TESTED)
 	@echo "skipped: the program on a real Kafka (make e2e: Java 17, Maven), the sinks on real servers (make sinks) and the figures (make bench)"
 	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), and the packages (make try-packages)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
@@ -91,17 +93,21 @@ test:
 
 check: lint race race-rest example cross
 
+# golangci-lint runs the analyzers of `go vet` too.
 lint: tools
 	@unformatted=$$($(GOFUMPT) -l $$(git ls-files '*.go')); \
 	  if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
 	$(LINT) run ./...
-	$(GO) vet ./...
+
+# With the flags of the tests, this reuses the packages that they have compiled.
+api:
+	.ci/api
 
 RACE     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race,$(warning WITHOUT the race detector, which needs a C compiler))
 PIPELINE = ./receiver/... ./sinks ./sinks/store ./replicate/... ./wal/... ./batcher/... ./internal/record
 # TestBudgets computes on one goroutine, and takes ten times as long here. `make test` runs it.
 race:
-	$(GO) test -count 1 -skip '^TestBudgets$$' $(RACE) $(PIPELINE)
+	GOGC=$${GOGC:-400} $(GO) test -count 1 -skip '^TestBudgets$$' $(RACE) $(PIPELINE)
 
 # The node runs by itself. Beside another package, its clusters can get too little CPU to keep a leader.
 race-rest:
@@ -110,7 +116,7 @@ race-rest:
 
 # The example is a module of its own, which ./... leaves out. After a change of go.mod, run `go mod tidy` there too.
 example: tools
-	cd sinks/example && $(LINT) run ./... && $(GO) vet ./... && $(GO) test -count 1 ./...
+	cd sinks/example && $(LINT) run ./... && $(GO) test -count 1 ./...
 
 PLATFORMS ?= darwin/arm64 darwin/amd64 linux/arm64 linux/amd64
 cross:
@@ -129,15 +135,18 @@ e2e:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 70m -p 1 -skip '^Test($(SKIP))$$' ./gateway/internal/e2e ./internal/test/realkafka
 
 # A name that fits no test is an error, because Go would pass it in silence.
-scenarios:
+scenarios: test-program
 	@for name in $(or $(subst |, ,$(ONLY)),$(error name the tests with ONLY)); do \
 	  grep -q "^func Test$$name(" gateway/internal/e2e/*_test.go || { echo "there is no Test$$name"; exit 1; }; done
-	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 40m -run '^Test($(ONLY))$$' ./gateway/internal/e2e
+	FOREBAY_E2E=1 FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' $(RUN_TESTS) -timeout 40m -run '^Test($(ONLY))$$' ./gateway/internal/e2e
 
-# The rooms whose tests use a real server or a reader of others.
+# The rooms whose tests use a real server or a reader of others. `make test` runs the subtests on
+# the fake Kafka, and all of sinks/format but TestOthersRead….
+# The servers' files can be in memory, because these tests kill processes and never the machine.
 WITH_SERVERS = ./sinks/postgres ./sinks/mysql ./sinks/kafka ./sinks/s3 ./sinks/format
 sinks:
-	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(WITH_SERVERS)
+	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -timeout 30m -p 1 -skip '/^fake$$' $(filter-out ./sinks/format,$(WITH_SERVERS))
+	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -run '^TestOthersRead' ./sinks/format
 
 STORES = ./sinks/internal/kind/hdfs ./sinks/internal/kind/gcs ./sinks/internal/kind/azure
 lake:

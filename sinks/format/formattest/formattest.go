@@ -131,7 +131,8 @@ func parquetRecords(t testing.TB, content []byte) (recs []record.Record) {
 }
 
 // Python runs a script that may import pyarrow and duckdb, and returns what it prints. It skips
-// the test unless real servers were asked for.
+// the test unless real servers were asked for. In sinks/format, `make sinks` runs only the tests
+// whose names begin with TestOthersRead.
 func Python(t testing.TB, script string, args ...string) string {
 	t.Helper()
 	testserver.Needed(t, "pyarrow and DuckDB")
