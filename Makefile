@@ -7,6 +7,7 @@
 # make e2e     whole-program tests against a real Kafka, and the unit file (Java 17, Maven, systemd-analyze)
 # make scenarios ONLY='KillNine|MaxRate'   some of the tests in gateway/internal/e2e
 # make sinks   the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO (.ci/servers installs them)
+# make smoke   one short test each on a real Iceberg catalog, OpenSearch and ClickHouse (`.ci/run smoke` installs them)
 # make debezium   a real Debezium copies a table through three nodes, with kills (Java 17, Maven, PostgreSQL, MySQL)
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
 # make lake    HDFS, Iceberg and the emulators of GCS and Azure, read by Spark and others (`.ci/run lake` installs them)
@@ -35,7 +36,7 @@ NFPM     := $(TOOLS)/nfpm
 
 # Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
 # and linking takes a quarter less. What is built for users keeps the plain flags.
-TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks lake bulk debezium soak-sinks soak faults soak-cluster \
+TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk debezium soak-sinks soak faults soak-cluster \
   torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-runs
 $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
@@ -147,6 +148,14 @@ WITH_SERVERS = ./sinks/postgres ./sinks/mysql ./sinks/kafka ./sinks/s3 ./sinks/f
 sinks:
 	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -timeout 30m -p 1 -skip '/^fake$$' $(filter-out ./sinks/format,$(WITH_SERVERS))
 	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -run '^TestOthersRead' ./sinks/format
+
+# $(call subtest,KIND,TEST) also fails if TEST did not run, which Go would pass in silence.
+subtest = out=$$(FOREBAY_E2E=1 $(RUN_TESTS) -v -run '^$(subst /,$$/^,$2)$$' ./sinks/internal/kind/$1) && \
+  echo "$$out" | grep -F -e '--- PASS: $2 ' || { echo "$$out"; echo 'FAIL: $2 did not pass'; exit 1; }
+smoke:
+	@$(call subtest,iceberg,TestIcebergOnTheRealCatalog/Cases/Rest)
+	@$(call subtest,opensearch,TestOnOpenSearch/Rewind)
+	@$(call subtest,clickhouse,TestOnDebiansServer/Types)
 
 STORES = ./sinks/internal/kind/hdfs ./sinks/internal/kind/gcs ./sinks/internal/kind/azure
 lake:

@@ -20,7 +20,7 @@ func runCases(t *testing.T, url string) {
 		"LanesCollide": lanesCollide, "FalseConflict": falseConflict, "LateCommit": lateCommit, "Quiet": quiet,
 		"CompactedAndExpired": compactedAndExpired, "Rollback": rollback, "UnknownLoss": unknownLoss,
 		"MadeAgain": madeAgain, "NewOwner": newOwner, "Refused": refusedTables, "Rewind": rewind,
-		"FirstColumns": firstColumns, "ColumnsChange": columnsChange,
+		"FirstColumns": firstColumns, "ColumnsChange": columnsChange, "Rest": restColumn,
 		"Merge": merge, "MergeMeetsCompaction": mergeMeetsCompaction, "MergeAfterWidening": mergeAfterWidening,
 		"CherryPick": cherryPick, "RollForward": rollForward, "BesideMain": besideMain,
 	} {

@@ -34,6 +34,17 @@ func firstColumns(t *testing.T, l *lake) {
 	}
 }
 
+// restColumn: after a restart, a value that does not fit its column is stored in mapping.rest.
+func restColumn(_ *testing.T, l *lake) {
+	l.mapping = &mapping.Config{Fields: "json", Rest: "_rest"}
+	l.deliver(l.open(at(0, 1)), 1, `{"k":"a","n":1}`)
+	l.deliver(l.open(at(0, 2)), 2, `{"k":"b","n":"x"}`)
+	l.has("k", "a", "b")
+	l.has("n", "1")
+	l.has("_rest", `{"n":"x"}`)
+	l.hasNoOrphans()
+}
+
 // columnsChange: others alter the table between a batch's data files and its commit.
 func columnsChange(t *testing.T, l *lake) {
 	l.byFields()
