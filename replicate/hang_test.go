@@ -5,6 +5,10 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
+
+	"forebay/internal/test/await"
 )
 
 // TestNoCallOutlivesItsContext: the disk hangs, and Raft's main loop waits for it. Raft answers no
@@ -29,11 +33,16 @@ func TestNoCallOutlivesItsContext(t *testing.T) {
 	} {
 		for i := range 2 * controlSlots {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
-			began := time.Now()
-			err := call(ctx)
+			result := make(chan error, 1)
+			go func() { result <- call(ctx) }()
+			// The disk hangs until all calls have returned.
+			await.That(t, name+" to return", func() bool { return len(result) > 0 })
 			cancel()
-			if took := time.Since(began); err == nil || took > time.Second {
-				t.Fatalf("%s, call %d: %v after %s", name, i, err, took)
+			err := <-result
+			// Raft queues one hand-over, and refuses further ones at once.
+			refused := name == "a hand-over" && errors.Is(err, raft.ErrEnqueueTimeout)
+			if !refused && !errors.Is(err, context.DeadlineExceeded) {
+				t.Fatalf("%s, call %d: %v, want the error of its context", name, i, err)
 			}
 		}
 	}

@@ -122,7 +122,7 @@ func TestASlowReaderHoldsTheHandlerUp(t *testing.T) {
 }
 
 func TestTheDeadlineReachesTheHandler(t *testing.T) {
-	n1, n2 := pairOf(t, nil)
+	n1, n2 := pairOf(t, withoutTimeouts)
 	left := make(chan time.Duration, 1)
 	ended := make(chan error, 1)
 	n2.Handle("wait", func(ctx context.Context, _ Call, _ io.Writer) error {
@@ -130,15 +130,18 @@ func TestTheDeadlineReachesTheHandler(t *testing.T) {
 		left <- time.Until(deadline)
 		<-ctx.Done()
 		ended <- context.Cause(ctx)
+		<-t.Context().Done() // no answer comes, so only the deadline can end the call
 		return ctx.Err()
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	start := time.Now()
-	_, err := n1.Call(ctx, "n2", "wait", nil)
-	if took := time.Since(start); err == nil || took > 3*time.Second {
-		t.Errorf("error %v after %s", err, took)
-	}
+	result := make(chan error, 1)
+	go func() {
+		_, err := n1.Call(ctx, "n2", "wait", nil)
+		result <- err
+	}()
+	await.That(t, "the call to return", func() bool { return len(result) > 0 })
+	mustFail(t, <-result, "calling wait")
 	if got := <-left; got <= 0 || got > time.Second {
 		t.Errorf("the handler has %s, want up to a second", got)
 	}

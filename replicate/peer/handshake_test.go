@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -138,18 +139,19 @@ func TestARefusalThatIsOverIsSaid(t *testing.T) {
 	await.That(t, "n2 is refused again", func() bool { return n2.status("n1").Refusal != nil })
 }
 
+// A refused connection fails the call. No timeout has to expire for that.
 func TestAPeerThatIsAway(t *testing.T) {
-	n1 := openHub(t, "n1", nil)
+	n1 := openHub(t, "n1", withoutTimeouts)
 	gone := refusingAddress(t)
 	n1.SetPeer("n2", gone)
 	await.That(t, "it is noticed and said", func() bool {
 		return n1.status("n2").LastError != "" && n1.log.count("peer is away") > 0
 	})
-	start := time.Now()
-	_, err := n1.Call(awaitCtx(t), "n2", "anything", nil)
+	ctx := awaitCtx(t)
+	_, err := n1.Call(ctx, "n2", "anything", nil)
 	mustFail(t, err, "node n2", gone, "connecting", "refused")
-	if took := time.Since(start); took > time.Second {
-		t.Errorf("it took %s", took)
+	if ctx.Err() != nil {
+		t.Error("the call waited for the end of its context")
 	}
 	_, err = n1.Call(awaitCtx(t), "n7", "anything", nil)
 	if !errors.Is(err, ErrUnknownNode) {
@@ -187,19 +189,23 @@ func TestWhoConnectsAndSaysNothing(t *testing.T) {
 func TestWhoDripsItsHello(t *testing.T) {
 	n1 := openHub(t, "n1", func(c *Config) { c.HandshakeTimeout = 100 * time.Millisecond })
 	c := dialRaw(t, n1)
-	raw := (&hello{oldest: 1, newest: 1, gateway: "g", id: Identity{"n2", [16]byte{1}}}).encode()
+	// Dripping a hello of this length outlasts testTimeout.
+	long := hello{oldest: 1, newest: 1, gateway: strings.Repeat("g", 1000), id: Identity{"n2", [16]byte{1}}}
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	start := time.Now()
-	for _, b := range raw {
+	var err error
+	for _, b := range long.encode() {
 		<-tick.C
-		if _, err := c.Write([]byte{b}); err != nil {
+		if _, err = c.Write([]byte{b}); err != nil {
 			break
 		}
 	}
-	_, _ = io.Copy(io.Discard, c)
-	if took := time.Since(start); took > 3*time.Second {
-		t.Errorf("it was listened to for %s", took)
+	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("the hub did not close the connection during the hello: %v", err)
+	}
+	await.That(t, "the rejection", func() bool { return len(n1.Rejections()) > 0 })
+	if reason := n1.Rejections()[0].Reason; !strings.Contains(reason, "timeout") {
+		t.Errorf("rejected for %q, want a timeout", reason)
 	}
 	if len(n1.Rejections()) > 1 {
 		t.Errorf("rejections %+v", n1.Rejections())

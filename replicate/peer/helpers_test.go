@@ -135,6 +135,14 @@ func openHub(t testing.TB, node string, change func(*Config)) *testHub {
 	return &testHub{Hub: h, log: log, listener: listener, raftTimeout: 400 * time.Millisecond}
 }
 
+// withoutTimeouts puts the timeouts of a call beyond the end of any test.
+func withoutTimeouts(c *Config) {
+	c.DialTimeout = time.Hour
+	c.HandshakeTimeout = time.Hour
+	c.QuickTimeout = time.Hour
+	c.FlowTimeout = time.Hour
+}
+
 // connectAll gives each hub the addresses of all. A hub dials a new peer at once, so no hub
 // accepts until all know each other. Otherwise the first dial could be refused as unknown.
 func connectAll(hubs ...*testHub) {
