@@ -21,11 +21,11 @@ type fieldNote struct {
 
 // comment has no character that ends a string or a comment of SQL.
 func (n fieldNote) comment() string {
-	return "forebay field=" + url.QueryEscape(n.field) + " kind=" + url.QueryEscape(n.kind)
+	return "forebay: field=" + url.QueryEscape(n.field) + " kind=" + url.QueryEscape(n.kind)
 }
 
 // noteInComment also finds a note among the words of a person.
-var noteInComment = regexp.MustCompile(`forebay field=(\S+) kind=(\S*)`)
+var noteInComment = regexp.MustCompile(`forebay: field=(\S+) kind=(\S*)`)
 
 // noteOf reads a column's comment. A column that was renamed has no note, and one that was given
 // another class of type has no kind.
