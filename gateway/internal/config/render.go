@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/pelletier/go-toml/v2"
 )
@@ -12,7 +14,7 @@ import (
 func (f *File) Render() (string, error) {
 	sinks := map[string]any{}
 	for name, sink := range f.shown.Sinks {
-		sinks[name] = withKey(sink, sink.Kind(), sink.Settings())
+		sinks[name] = withKey(sink, sink.Kind(), asReleased(sink.Settings()))
 	}
 	var shown any = f.shown
 	if !f.HasShortForm() {
@@ -22,25 +24,31 @@ func (f *File) Render() (string, error) {
 	return string(text), err
 }
 
-// withKey copies a struct into a new one whose last key holds value. A map would not do, because
-// the encoder sorts the keys of a map.
+// asReleased spells a kind's keys as the release that brought them did, because programs read the
+// result.
+func asReleased(settings any) any {
+	fields := fieldsOf("", reflect.Indirect(reflect.ValueOf(settings)))
+	for i, f := range fields {
+		fields[i].tag = reflect.StructTag(strings.Replace(string(f.tag), `toml:"`+f.key, `toml:"`+f.comparedKey(), 1))
+	}
+	return structOf(fields)
+}
+
+// withKey copies a struct into a new one whose last key holds value.
 func withKey(table any, key string, value any) any {
+	fields := slices.DeleteFunc(fieldsOf("", reflect.ValueOf(table)), func(f field) bool { return f.key == key })
+	return structOf(append(fields, field{tag: reflect.StructTag(fmt.Sprintf("toml:%q", key)), value: reflect.ValueOf(value)}))
+}
+
+// structOf makes a table of some keys. A map would not do, because the encoder sorts its keys.
+func structOf(fields []field) any {
 	var types []reflect.StructField
-	var values []reflect.Value
-	add := func(tag reflect.StructTag, v reflect.Value) {
-		name := fmt.Sprint("F", len(types))
-		types = append(types, reflect.StructField{Name: name, Type: v.Type(), Tag: tag})
-		values = append(values, v)
+	for i, f := range fields {
+		types = append(types, reflect.StructField{Name: fmt.Sprint("F", i), Type: f.value.Type(), Tag: f.tag})
 	}
-	for _, f := range fieldsOf("", reflect.ValueOf(table)) {
-		if f.key != key {
-			add(f.tag, f.value)
-		}
-	}
-	add(reflect.StructTag(fmt.Sprintf("toml:%q", key)), reflect.ValueOf(value))
 	result := reflect.New(reflect.StructOf(types)).Elem()
-	for i, v := range values {
-		result.Field(i).Set(v)
+	for i, f := range fields {
+		result.Field(i).Set(f.value)
 	}
 	return result.Interface()
 }

@@ -50,3 +50,14 @@ func TestAKeyTakesOneSpellingAtATime(t *testing.T) {
 	_, err := config.Parse("a.toml", []byte("[receiver.kafka]\nclientID = 'a'\nclientId = 'a'"))
 	wantWords(t, err, "a.toml:3: receiver.kafka.clientId: is another spelling of clientID")
 }
+
+func TestKeysAreShownAsTheyWereReleased(t *testing.T) {
+	f, err := config.Parse("a.toml", []byte(spelledAs04))
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown, err := f.Render()
+	if err != nil || !strings.Contains(shown, "roleArn = 'arn:b'") || !strings.Contains(shown, "clientId = 'd'") {
+		t.Errorf("%v\n%s", err, shown)
+	}
+}
