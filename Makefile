@@ -1,3 +1,4 @@
+# make demo      builds ./forebay, and runs its demo with DEMO=--crash
 # make install   the program, unit, man pages and completions into PREFIX; `make uninstall` removes them
 # make packages  .deb, .rpm, .tar.gz and a container image for each of ARCHES, with checksums, into dist/
 # make try-packages   installs, upgrades, runs and removes those on THIS machine (root, Debian, Java 17, Maven)
@@ -34,23 +35,33 @@ GOFUMPT  := $(TOOLS)/gofumpt
 LINT     := $(TOOLS)/golangci-lint
 NFPM     := $(TOOLS)/nfpm
 
-# Tests and benchmarks are compiled without the data for debuggers. The machine code is the same,
-# and linking takes a quarter less. What is built for users keeps the plain flags.
+# These targets have the same flags, so they share Go's build cache. They leave out the data for
+# debuggers, which does not change the machine code. Only the race detector needs cgo.
+BUILDING = build demo install uninstall
 TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk debezium soak-sinks soak faults soak-cluster \
   torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-runs
-$(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
+$(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
+$(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
 
-.PHONY: $(TESTING) build install uninstall packages try-packages fmt corpus tools clean
+# The compiler trades memory for time if it collects its garbage less often.
+LESS_GC = GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-1500MiB}
+
+.PHONY: $(BUILDING) $(TESTING) packages try-packages fmt corpus tools clean
 
 build:
-	CGO_ENABLED=0 $(GO) build -o forebay ./cmd/forebay
+	@echo "building ./forebay; the first time takes a few minutes"
+	@$(LESS_GC) $(GO) build -ldflags=-w -o forebay ./cmd/forebay
+
+DEMO ?= --crash
+demo: build
+	./forebay demo $(DEMO)
 
 # The build runs as you. With SUDO=sudo, only the copying runs as root.
 PREFIX  ?= /usr/local
 DESTDIR ?=
 SUDO    ?=
 INSTALLER = set -e; tree=$$(mktemp -d); trap 'rm -rf "$$tree"' EXIT; \
-  $(GO) run ./ops/pack -go '$(GO)' -tree "$$tree"; \
+  $(LESS_GC) $(GO) run ./ops/pack -go '$(GO)' -tree "$$tree"; \
   $(SUDO) env PREFIX='$(PREFIX:~/%=$(HOME)/%)' DESTDIR='$(DESTDIR)' sh "$$tree/install.sh"
 install:
 	@$(INSTALLER)
@@ -83,7 +94,7 @@ IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/sh
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
 RUN_TESTS = $(GO) test -count 1 -ldflags='-s -w' -o '$(TOOLS)/tests/'
 test-program:
-	$(GO) build -ldflags='-s -w' -o '$(TOOLS)/tests/bin/' ./cmd/forebay
+	$(LESS_GC) $(GO) build -ldflags='-s -w' -o '$(TOOLS)/tests/bin/' ./cmd/forebay
 
 test: test-program
 	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) $(RUN_TESTS) -p 5 $(SLOWEST) $(TESTED)
@@ -280,7 +291,7 @@ $(GOFUMPT):
 	GOBIN=$(TOOLS) $(GO) install mvdan.cc/gofumpt@v0.12.0
 
 $(LINT):
-	GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+	$(LESS_GC) GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
 $(NFPM):
 	GOBIN=$(TOOLS) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.0

@@ -42,6 +42,9 @@ type release struct {
 	// goTool and nfpm are the programs to run. work is a temporary directory.
 	goTool, nfpm, work string
 	maintainer         string
+	// reproducible is true for packages. A tree for this machine is compiled as by make build, so that
+	// it shares the build cache.
+	reproducible bool
 	// shared are the files that are the same on all platforms, below the prefix.
 	shared []file
 }
@@ -58,6 +61,7 @@ func run(ctx context.Context) (err error) {
 	if (*tree == "") == (*out == "") {
 		return errors.New("give either -tree or -out")
 	}
+	r.reproducible = *out != ""
 	if r.date, err = sourceDate(ctx); err != nil {
 		return err
 	}
@@ -120,7 +124,11 @@ func (r *release) build(ctx context.Context, p platform) (path string, err error
 		return path, nil
 	}
 	fmt.Printf("building for %s/%s\n", p.os, p.arch)
-	_, err = output(ctx, p.environment(), r.goTool, "build", "-trimpath", "-ldflags", "-s -w", "-o", path, "./cmd/forebay")
+	mode := "-gcflags=all=-dwarf=false"
+	if r.reproducible {
+		mode = "-trimpath"
+	}
+	_, err = output(ctx, p.environment(), r.goTool, "build", mode, "-ldflags", "-s -w", "-o", path, "./cmd/forebay")
 	return path, err
 }
 
