@@ -128,7 +128,7 @@ func (o *ours) open(dir string, lane, lanes uint32, node int, join bool, led cha
 func (o *ours) prepare(count int) {
 	sealer, value := record.NewSealer(record.None), noise(1<<10)
 	perBlock := int64(o.size/(len(value)+8)) - 1
-	var run record.Run
+	var run record.Buffer
 	for lane := range o.ready {
 		for range count {
 			run.Reset(blockTopic, record.TopicID{1}, 0, o.next[lane])
@@ -138,7 +138,7 @@ func (o *ours) prepare(count int) {
 				}
 				o.next[lane]++
 			}
-			o.ready[lane] = append(o.ready[lane], sealer.Seal([]*record.Run{&run}, nil))
+			o.ready[lane] = append(o.ready[lane], sealer.Seal([]*record.Buffer{&run}, nil))
 		}
 	}
 }

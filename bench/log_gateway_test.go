@@ -124,7 +124,7 @@ func newBlockWriter(ctx context.Context, t *testing.T, term *replicate.Term) *bl
 // append appends count blocks, waits for them, and cuts a batch.
 func (w *blockWriter) append(count int) {
 	const perBlock = 255
-	var run record.Run
+	var run record.Buffer
 	results := make(chan error, count)
 	for range count {
 		run.Reset("backlog", w.id, 0, w.next)
@@ -134,7 +134,7 @@ func (w *blockWriter) append(count int) {
 			}
 			w.next++
 		}
-		if err := w.term.Append(w.ctx, w.sealer.Seal([]*record.Run{&run}, nil),
+		if err := w.term.Append(w.ctx, w.sealer.Seal([]*record.Buffer{&run}, nil),
 			func(err error) { results <- err }); err != nil {
 			w.t.Error(err)
 			return

@@ -37,7 +37,7 @@ type claim struct {
 	cutFrom int64            // the first offset at which another excerpt may begin
 
 	mu    sync.Mutex
-	run   *record.Run        // nil while the claim has no unsealed record
+	run   *record.Buffer     // nil while the claim has no unsealed record
 	next  int64              // the offset after the last record in a run: the base of the next run
 	epoch int32              // the leader epoch of the run's records, or recordset.NoEpoch
 	last  record.Fingerprint // of the last record before the run
@@ -346,7 +346,7 @@ func (c *claim) empty() bool {
 }
 
 // takeRun empties a claim that has records. It returns their run and their leader epoch.
-func (c *claim) takeRun() (*record.Run, int32) {
+func (c *claim) takeRun() (*record.Buffer, int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	full := c.run

@@ -414,12 +414,12 @@ func TestMemLogRefusesWhatDoesNotContinue(t *testing.T) {
 		t.Fatal(err)
 	}
 	for base, want := range map[int64]error{4: record.ErrRefused, 6: record.ErrRefused, 5: nil} {
-		var run record.Run
+		var run record.Buffer
 		run.Reset("t", record.TopicID{}, 0, base)
 		if err := run.Append(&record.Record{Offset: 9}); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.apply(record.NewSealer(0).Seal([]*record.Run{&run}, nil)); !errors.Is(err, want) {
+		if err := l.apply(record.NewSealer(0).Seal([]*record.Buffer{&run}, nil)); !errors.Is(err, want) {
 			t.Errorf("base %d: %v, want %v", base, err, want)
 		}
 		l.positions[partKey("t", 0)] = record.Position{Next: 5}

@@ -68,7 +68,7 @@ func (sl *sealer) run(ctx context.Context) {
 // exceed the format's limits. It blocks as long as Append does.
 func (sl *sealer) seal(ctx context.Context) error {
 	claims := sl.s.runs.takeDirty()
-	runs := make([]*record.Run, 0, len(claims))
+	runs := make([]*record.Buffer, 0, len(claims))
 	var epochs []record.Epoch
 	size := 0
 	for _, c := range claims {
@@ -128,7 +128,7 @@ const (
 
 // runsPerBlock returns how many of the first runs fit one block. That is at least one, because
 // Run.Append keeps a single run within the limits.
-func runsPerBlock(runs []*record.Run, body, summary int) int {
+func runsPerBlock(runs []*record.Buffer, body, summary int) int {
 	records := false
 	for i, run := range runs {
 		if run.Empty() {
@@ -145,7 +145,7 @@ func runsPerBlock(runs []*record.Run, body, summary int) int {
 }
 
 // encode makes a block in the newest version that all nodes read.
-func (sl *sealer) encode(runs []*record.Run) []byte {
+func (sl *sealer) encode(runs []*record.Buffer) []byte {
 	if log := sl.s.r.fingerprints; log != nil && log.TakesFingerprints() == nil {
 		return sl.codec.SealWithFingerprints(runs)
 	}
@@ -153,7 +153,7 @@ func (sl *sealer) encode(runs []*record.Run) []byte {
 }
 
 // append makes one block of runs and appends it.
-func (sl *sealer) append(ctx context.Context, runs []*record.Run) error {
+func (sl *sealer) append(ctx context.Context, runs []*record.Buffer) error {
 	f := &appendedBlock{s: sl.s, spans: make([]record.Span, 0, len(runs))}
 	for _, run := range runs {
 		f.spans = append(f.spans, run.Span())

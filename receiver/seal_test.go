@@ -15,8 +15,8 @@ import (
 // TestBlocksThatAReaderTakes: runs are split into blocks, in order, so that no body and no summary
 // exceeds a reader's limits.
 func TestBlocksThatAReaderTakes(t *testing.T) {
-	run := func(topic string, partition int32, size int) *record.Run {
-		var r record.Run
+	run := func(topic string, partition int32, size int) *record.Buffer {
+		var r record.Buffer
 		r.Reset(topic, record.TopicID{}, partition, 0)
 		if size > 0 {
 			if err := r.Append(&record.Record{Value: make([]byte, size)}); err != nil {
@@ -39,7 +39,7 @@ func TestBlocksThatAReaderTakes(t *testing.T) {
 		"summaries":               {[]int{1, 1, 1, 1, 1}, 1000, 2 * (spanBytes + 1), []int{2, 2, 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var runs []*record.Run
+			var runs []*record.Buffer
 			for i, size := range c.sizes {
 				runs = append(runs, run("t", int32(i), size))
 			}
@@ -59,9 +59,9 @@ func TestBlocksThatAReaderTakes(t *testing.T) {
 
 // TestVeryManyPartitionsInOneBlock: the summary of 20,000 partitions is too large for one block.
 func TestVeryManyPartitionsInOneBlock(t *testing.T) {
-	var runs []*record.Run
+	var runs []*record.Buffer
 	for i := range 20_000 {
-		var r record.Run
+		var r record.Buffer
 		r.Reset(fmt.Sprintf("a topic whose name is of some length %08d", i), record.TopicID{}, 1<<30, 1<<60)
 		if err := r.Append(&record.Record{Offset: 1<<60 + 1, Value: []byte("v")}); err != nil {
 			t.Fatal(err)
@@ -102,7 +102,7 @@ func TestBuffersOfRunsAreUsedAgain(t *testing.T) {
 		{1000, minShare / 2, 1000, 1000},
 	} {
 		s := newSession(t.Context(), r, nil, nil, &plan{})
-		runs := make([]*record.Run, c.runs)
+		runs := make([]*record.Buffer, c.runs)
 		for i := range runs {
 			runs[i] = s.spares.get()
 			runs[i].Reset("a", record.TopicID{}, int32(i), 0)

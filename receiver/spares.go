@@ -15,17 +15,17 @@ type spareRuns struct {
 	limit int // bytes
 
 	mu    sync.Mutex
-	runs  []*record.Run
+	runs  []*record.Buffer
 	bytes int
 }
 
 // get returns a run that must be Reset.
-func (s *spareRuns) get() *record.Run {
+func (s *spareRuns) get() *record.Buffer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := len(s.runs)
 	if n == 0 {
-		return new(record.Run)
+		return new(record.Buffer)
 	}
 	run := s.runs[n-1]
 	s.runs[n-1], s.runs, s.bytes = nil, s.runs[:n-1], s.bytes-run.Cap()
@@ -33,7 +33,7 @@ func (s *spareRuns) get() *record.Run {
 }
 
 // put keeps as many runs as the limit allows. The run of a very large record is dropped.
-func (s *spareRuns) put(runs []*record.Run) {
+func (s *spareRuns) put(runs []*record.Buffer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, run := range runs {

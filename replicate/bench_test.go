@@ -43,7 +43,7 @@ func benchLane(b *testing.B) (*Lane, *Term) {
 // benchBlock is a block of 256 records of 1 KiB.
 func benchBlock(b *testing.B, base int64) []byte {
 	b.Helper()
-	var run record.Run
+	var run record.Buffer
 	run.Reset("a", topicA, 0, base)
 	for i := range int64(256) {
 		rec := record.Record{Topic: "a", Offset: base + i, Value: payload(base+i, 1024)}
@@ -51,7 +51,7 @@ func benchBlock(b *testing.B, base int64) []byte {
 			b.Fatal(err)
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil)
 }
 
 // BenchmarkAppend proposes blocks of 256 KiB through Raft into memory.

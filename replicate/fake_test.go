@@ -98,7 +98,7 @@ var topicA = record.TopicID{1}
 // seal makes a block of n records from base on, each with a value of size bytes.
 func seal(t *testing.T, topic string, base int64, n, size int) []byte {
 	t.Helper()
-	var run record.Run
+	var run record.Buffer
 	run.Reset(topic, topicA, 0, base)
 	for i := range n {
 		rec := record.Record{Topic: topic, Offset: base + int64(i), Timestamp: 1, Key: []byte("k"), Value: payload(base+int64(i), size)}
@@ -106,7 +106,7 @@ func seal(t *testing.T, topic string, base int64, n, size int) []byte {
 			t.Fatal(err)
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil)
 }
 
 // payload returns an incompressible value that is derived from the offset.

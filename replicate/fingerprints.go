@@ -22,10 +22,10 @@ func (t *Term) TakesFingerprints() error {
 
 // sampleWithFingerprint makes a block with a fingerprint, to ask whether all nodes can read one.
 var sampleWithFingerprint = sync.OnceValue(func() []byte {
-	var run record.Run
+	var run record.Buffer
 	run.Reset("sample", record.TopicID{}, 0, 0)
 	_ = run.Append(&record.Record{}) // an empty record is within every limit
-	return record.NewSealer(record.None).SealWithFingerprints([]*record.Run{&run})
+	return record.NewSealer(record.None).SealWithFingerprints([]*record.Buffer{&run})
 })
 
 // Fingerprint is [state.State.Fingerprint].

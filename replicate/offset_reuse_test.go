@@ -94,12 +94,12 @@ func TestRewindOfAnEmptyBatchCutsNothing(t *testing.T) {
 // values makes a block of records of topic a from offset 0 on.
 func values(t *testing.T, id record.TopicID, values ...string) []byte {
 	t.Helper()
-	var run record.Run
+	var run record.Buffer
 	run.Reset("a", id, 0, 0)
 	for i, v := range values {
 		if err := run.Append(&record.Record{Topic: "a", Offset: int64(i), Timestamp: 1, Value: []byte(v)}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil)
 }

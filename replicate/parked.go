@@ -69,12 +69,12 @@ func (l *Lane) parkedBlock(ctx context.Context, ref state.ParkedRef) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	var run record.Run
+	var run record.Buffer
 	run.Reset(rec.Topic, span.TopicID, rec.Partition, rec.Offset)
 	if err := run.Append(rec); err != nil {
 		return nil, fmt.Errorf("copying parked record %d: %w", ref.ID, err)
 	}
-	return record.NewSealer(record.Zstd).Seal([]*record.Run{&run}, nil), nil
+	return record.NewSealer(record.Zstd).Seal([]*record.Buffer{&run}, nil), nil
 }
 
 // clone copies a record out of a decoder's buffers. A nil key or value stays nil.

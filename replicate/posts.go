@@ -23,10 +23,10 @@ func (l *Lane) TakesPosts() error {
 
 // samplePosted makes a block of posted records, to ask whether all nodes can read one.
 var samplePosted = sync.OnceValue(func() []byte {
-	var run record.Run
+	var run record.Buffer
 	run.Reset("posted", record.PostedTopicID(), 0, 0)
 	_ = run.Append(&record.Record{}) // an empty record is within every limit
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, &record.Posted{})
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, &record.Posted{})
 })
 
 // KeyClock is the clock by which idempotency keys age, in milliseconds.

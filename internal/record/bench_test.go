@@ -35,7 +35,7 @@ func payloads() map[string][]record.Record {
 	return map[string][]record.Record{"json": compressible, "random": incompressible}
 }
 
-func fill(b *testing.B, run *record.Run, records []record.Record) {
+func fill(b *testing.B, run *record.Buffer, records []record.Record) {
 	run.Reset("t", record.TopicID{}, 0, 0)
 	for i := range records {
 		if err := run.Append(&records[i]); err != nil {
@@ -47,7 +47,7 @@ func fill(b *testing.B, run *record.Run, records []record.Record) {
 func BenchmarkAppend(b *testing.B) {
 	for name, records := range payloads() {
 		b.Run(name, func(b *testing.B) {
-			var run record.Run
+			var run record.Buffer
 			fill(b, &run, records)
 			b.SetBytes(int64(run.Size()))
 			b.ReportAllocs()
@@ -62,14 +62,14 @@ func BenchmarkSeal(b *testing.B) {
 	for name, records := range payloads() {
 		for _, method := range methods {
 			b.Run(name+"/"+method.String(), func(b *testing.B) {
-				var run record.Run
+				var run record.Buffer
 				fill(b, &run, records)
 				sealer := record.NewSealer(method)
 				b.SetBytes(int64(run.Size()))
 				b.ReportAllocs()
 				var block []byte
 				for b.Loop() {
-					block = sealer.Seal([]*record.Run{&run}, nil)
+					block = sealer.Seal([]*record.Buffer{&run}, nil)
 				}
 				b.ReportMetric(float64(len(block))/float64(run.Size()), "ratio")
 			})
@@ -81,9 +81,9 @@ func BenchmarkDecode(b *testing.B) {
 	for name, records := range payloads() {
 		for _, method := range methods {
 			b.Run(name+"/"+method.String(), func(b *testing.B) {
-				var run record.Run
+				var run record.Buffer
 				fill(b, &run, records)
-				block := record.NewSealer(method).Seal([]*record.Run{&run}, nil)
+				block := record.NewSealer(method).Seal([]*record.Buffer{&run}, nil)
 				b.SetBytes(int64(run.Size()))
 				b.ReportAllocs()
 				var d record.Decoder

@@ -52,7 +52,7 @@ type Sealer struct {
 	compressor *compressor
 	body       []byte
 	head       []byte
-	runs       []*Run // only those with records
+	runs       []*Buffer // only those with records
 	numbers    map[topicKey]int
 	topics     []topicKey
 	pieces     [][]byte
@@ -79,14 +79,14 @@ func NewSealer(c Compression) *Sealer {
 //
 // posted is nil for records from Kafka. Records that came over HTTP have it, and their block needs
 // Forebay 0.3.
-func (s *Sealer) Seal(runs []*Run, posted *Posted) []byte {
+func (s *Sealer) Seal(runs []*Buffer, posted *Posted) []byte {
 	if posted != nil {
 		return s.seal(runs, postedVersion, posted)
 	}
 	return s.seal(runs, blockVersion, nil)
 }
 
-func (s *Sealer) seal(runs []*Run, version byte, posted *Posted) []byte {
+func (s *Sealer) seal(runs []*Buffer, version byte, posted *Posted) []byte {
 	length := 0
 	s.runs = s.runs[:0]
 	for _, r := range runs {

@@ -16,7 +16,7 @@ import (
 )
 
 // manyRuns are 40 runs of 8 topics with 10 records of 100 bytes each.
-func manyRuns(t testing.TB) []*record.Run {
+func manyRuns(t testing.TB) []*record.Buffer {
 	t.Helper()
 	var records []record.Record
 	for i := range 400 {
@@ -31,7 +31,7 @@ func manyRuns(t testing.TB) []*record.Run {
 func TestAppendAllocatesNothingWhenWarm(t *testing.T) {
 	records := payloads()["json"]
 	records[3].Headers = []record.Header{{Key: []byte("h"), Value: []byte("v")}}
-	var run record.Run
+	var run record.Buffer
 	fill := func() {
 		run.Reset("t", record.TopicID{}, 0, 0)
 		for i := range records {
@@ -101,12 +101,12 @@ func TestParseSummaryDoesNotLookAtTheBody(t *testing.T) {
 // two cases apart. So the summary must carry the base as well as the first offset.
 func TestLostPredecessorLooksLikeAHole(t *testing.T) {
 	after := func(base int64) record.Span {
-		var run record.Run
+		var run record.Buffer
 		run.Reset("t", idOf("t"), 0, base)
 		if err := run.Append(&record.Record{Offset: 205}); err != nil {
 			t.Fatal(err)
 		}
-		sum, err := record.ParseSummary(record.NewSealer(record.None).Seal([]*record.Run{&run}, nil))
+		sum, err := record.ParseSummary(record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,12 +129,12 @@ func TestBigRecords(t *testing.T) {
 	for at := 0; at < len(value)/2; at += len(noise) {
 		copy(value[at:], noise)
 	}
-	var run record.Run
+	var run record.Buffer
 	run.Reset("t", record.TopicID{}, 0, 7)
 	if err := run.Append(&record.Record{Offset: 7, Value: value}); err != nil {
 		t.Fatal(err)
 	}
-	block := record.NewSealer(record.S2).Seal([]*record.Run{&run}, nil)
+	block := record.NewSealer(record.S2).Seal([]*record.Buffer{&run}, nil)
 	if len(block) > 51<<20 {
 		t.Errorf("the block has %d bytes", len(block))
 	}
@@ -189,12 +189,12 @@ func TestSplitSizes(t *testing.T) {
 
 func seal(t testing.TB, value []byte) []byte {
 	t.Helper()
-	var run record.Run
+	var run record.Buffer
 	run.Reset("t", record.TopicID{}, 0, 0)
 	if err := run.Append(&record.Record{Value: value}); err != nil {
 		t.Fatal(err)
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil)
 }
 
 // Every reader accepts what Append accepts. Append rejects the rest, because in the log it would
@@ -221,7 +221,7 @@ func TestLimits(t *testing.T) {
 		"too large":            {topic: "t", rec: record.Record{Key: large, Value: large}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var run record.Run
+			var run record.Buffer
 			run.Reset(c.topic, record.TopicID{}, c.partition, c.base)
 			before := run.Span()
 			var err error
@@ -242,7 +242,7 @@ func TestLimits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := decode(record.NewSealer(record.S2).Seal([]*record.Run{&run}, nil), nil)
+			got, err := decode(record.NewSealer(record.S2).Seal([]*record.Buffer{&run}, nil), nil)
 			if err != nil || len(got) != 1 || got[0].Offset != c.rec.Offset || len(got[0].Headers) != len(c.rec.Headers) || got[0].Topic != c.topic {
 				t.Errorf("it does not come back: %d records, %v", len(got), err)
 			}
@@ -290,8 +290,8 @@ func TestReusedIsAsNew(t *testing.T) {
 	for _, method := range methods {
 		sealer := record.NewSealer(method)
 		var d record.Decoder
-		for i, runs := range [][]*record.Run{
-			manyRuns(t), runsOf(t, payloads()["json"]), {new(record.Run)}, manyRuns(t)[3:7], manyRuns(t)[:2],
+		for i, runs := range [][]*record.Buffer{
+			manyRuns(t), runsOf(t, payloads()["json"]), {new(record.Buffer)}, manyRuns(t)[3:7], manyRuns(t)[:2],
 		} {
 			block := sealer.Seal(runs, nil)
 			if !bytes.Equal(block, record.NewSealer(method).Seal(runs, nil)) {
@@ -321,10 +321,10 @@ func TestReusedIsAsNew(t *testing.T) {
 // A block cannot be split if its summary leaves too little room in each part. replicate/FORMATS.md
 // says how many partitions that takes.
 func TestASummaryThatFillsParts(t *testing.T) {
-	runs := func(n int) []*record.Run {
-		var runs []*record.Run
+	runs := func(n int) []*record.Buffer {
+		var runs []*record.Buffer
 		for i := range n {
-			run := new(record.Run)
+			run := new(record.Buffer)
 			run.Reset(fmt.Sprintf("%0*d", record.MaxTopic, i), record.TopicID{}, math.MaxInt32, 1<<40)
 			if err := run.Append(&record.Record{Offset: 1 << 41, Value: make([]byte, 500)}); err != nil {
 				t.Fatal(err)

@@ -55,19 +55,19 @@ func TestWhatGainsNothingIsTriedLessOften(t *testing.T) {
 }
 
 // runsOf groups ordered records into runs by partition, in order of appearance.
-func runsOf(t testing.TB, records []record.Record) []*record.Run {
+func runsOf(t testing.TB, records []record.Record) []*record.Buffer {
 	t.Helper()
 	type key struct {
 		topic     string
 		partition int32
 	}
-	byKey := map[key]*record.Run{}
-	var runs []*record.Run
+	byKey := map[key]*record.Buffer{}
+	var runs []*record.Buffer
 	for i := range records {
 		r := &records[i]
 		k := key{r.Topic, r.Partition}
 		if byKey[k] == nil {
-			byKey[k] = &record.Run{}
+			byKey[k] = &record.Buffer{}
 			byKey[k].Reset(r.Topic, idOf(r.Topic), r.Partition, r.Offset)
 			runs = append(runs, byKey[k])
 		}
@@ -232,7 +232,7 @@ func TestPoisonGoesThrough(t *testing.T) {
 }
 
 func TestAppendKeepsOrder(t *testing.T) {
-	var run record.Run
+	var run record.Buffer
 	run.Reset("t", record.TopicID{}, 0, 10)
 	var order *record.OrderError
 	if err := run.Append(&record.Record{Offset: 9}); !errors.As(err, &order) {
@@ -250,7 +250,7 @@ func TestAppendKeepsOrder(t *testing.T) {
 	if diff := cmp.Diff(want, run.Span()); diff != "" {
 		t.Errorf("span (-want +got):\n%s", diff)
 	}
-	if block := record.NewSealer(record.None).Seal([]*record.Run{new(record.Run)}, nil); block != nil {
+	if block := record.NewSealer(record.None).Seal([]*record.Buffer{new(record.Buffer)}, nil); block != nil {
 		t.Errorf("nothing was sealed as %x", block)
 	}
 }

@@ -39,7 +39,7 @@ func FingerprintOf(r *Record) Fingerprint {
 
 // Fingerprint returns that of the last record of a run that is not empty. It hashes a record only
 // once.
-func (r *Run) Fingerprint() Fingerprint {
+func (r *Buffer) Fingerprint() Fingerprint {
 	if !r.hashed.Known() || r.hashed.Offset != r.span.Last {
 		w := wire{data: r.body, at: r.lastKey}
 		key, value := w.nullable("key"), w.nullable("value")
@@ -50,14 +50,14 @@ func (r *Run) Fingerprint() Fingerprint {
 
 // SealWithFingerprints is Seal for records from Kafka. The summary also gets the hash of each
 // run's last record. Such a block needs Forebay 0.4.
-func (s *Sealer) SealWithFingerprints(runs []*Run) []byte {
+func (s *Sealer) SealWithFingerprints(runs []*Buffer) []byte {
 	return s.seal(runs, fingerprintVersion, nil)
 }
 
 // HasFingerprints reports whether an entry is a block or a part with [Summary.Hashes].
 func HasFingerprints(entry []byte) bool { return hasVersion(entry, fingerprintVersion) }
 
-func appendHashes(dst []byte, runs []*Run) []byte {
+func appendHashes(dst []byte, runs []*Buffer) []byte {
 	for _, r := range runs {
 		dst = binary.BigEndian.AppendUint64(dst, r.Fingerprint().Hash)
 	}

@@ -52,7 +52,7 @@ func TestGoldenWithFingerprints(t *testing.T) {
 }
 
 func TestAFingerprintCoversTimeKeyAndValue(t *testing.T) {
-	var run record.Run
+	var run record.Buffer
 	seen := map[record.Fingerprint]bool{}
 	a, b := []byte("a"), []byte("b")
 	for _, rec := range []record.Record{{}, {Timestamp: 1}, {Key: a}, {Key: b}, {Value: a}, {Value: b}} {

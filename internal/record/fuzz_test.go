@@ -118,7 +118,7 @@ func FuzzDecoder(f *testing.F) {
 			if own[0].Offset != s.First || own[len(own)-1].Offset != s.Last {
 				t.Fatalf("offsets %d to %d in %+v", own[0].Offset, own[len(own)-1].Offset, s)
 			}
-			var run record.Run
+			var run record.Buffer
 			run.Reset(s.Topic, s.TopicID, s.Partition, s.Base)
 			for i := range own {
 				if err := run.Append(&own[i]); err != nil {

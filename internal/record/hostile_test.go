@@ -206,14 +206,14 @@ func TestBytesAsDrawn(t *testing.T) {
 	}
 	var id record.TopicID
 	copy(id[:], "0123456789abcdef")
-	var run record.Run
+	var run record.Buffer
 	run.Reset("t", id, 3, 40)
 	for i := range want {
 		if err := run.Append(&want[i]); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if sealed := record.NewSealer(record.S2).Seal([]*record.Run{&run}, nil); !bytes.Equal(sealed, block) {
+	if sealed := record.NewSealer(record.S2).Seal([]*record.Buffer{&run}, nil); !bytes.Equal(sealed, block) {
 		t.Errorf("sealed %x\n want %x", sealed, block)
 	}
 }
@@ -270,15 +270,15 @@ func TestOneBadBitNeverPanics(t *testing.T) {
 
 func TestErrorsSayWhereInTheBody(t *testing.T) {
 	// The fault lies in the second span: its place counts from the start of the body.
-	first, second := new(record.Run), new(record.Run)
+	first, second := new(record.Buffer), new(record.Buffer)
 	first.Reset("a", record.TopicID{}, 0, 0)
 	second.Reset("b", record.TopicID{}, 0, 0)
-	for _, run := range []*record.Run{first, second} {
+	for _, run := range []*record.Buffer{first, second} {
 		if err := run.Append(&record.Record{Value: make([]byte, 100)}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	block := record.NewSealer(record.None).Seal([]*record.Run{first, second}, nil)
+	block := record.NewSealer(record.None).Seal([]*record.Buffer{first, second}, nil)
 	block[len(block)-second.Size()] = 1 // the offset of the first record
 	_, err := decode(block, nil)
 	var format *record.FormatError

@@ -8,7 +8,7 @@ import (
 // The buffers below are never written to, so they use no physical memory.
 
 func TestARunIsNeverLargerThanABody(t *testing.T) {
-	var run Run
+	var run Buffer
 	run.Reset("t", TopicID{}, 0, 0)
 	run.body = make([]byte, MaxBody-9, MaxBody+64)
 	before := run.Span()
@@ -25,7 +25,7 @@ func TestARunIsNeverLargerThanABody(t *testing.T) {
 }
 
 func TestABlockNobodyCouldReadIsNotSealed(t *testing.T) {
-	runs := []*Run{{}, {}}
+	runs := []*Buffer{{}, {}}
 	for i, run := range runs {
 		run.Reset("t", TopicID{}, int32(i), 0)
 		if err := run.Append(&Record{}); err != nil {

@@ -69,14 +69,14 @@ func (w *Writer) posted(receiver string, limits Limits) *record.Posted {
 
 // seal numbers the records, and makes their block. next holds the offsets after the block.
 func (w *Writer) seal(posts []*waiter, posted *record.Posted) (block []byte, next map[string]int64) {
-	runs := map[string]*record.Run{}
+	runs := map[string]*record.Buffer{}
 	rec := record.Record{Timestamp: time.Now().UnixMilli()}
 	for _, q := range posts {
 		topic := record.LogTopic(q.Receiver, q.Topic)
 		run := runs[topic]
 		if run == nil {
 			if len(runs) == len(w.runs) {
-				w.runs = append(w.runs, new(record.Run))
+				w.runs = append(w.runs, new(record.Buffer))
 			}
 			run = w.runs[len(runs)]
 			runs[topic] = run

@@ -61,7 +61,7 @@ type Writer struct {
 
 	// The other fields belong to Run.
 	sealer   *record.Sealer
-	runs     []*record.Run
+	runs     []*record.Buffer
 	inFlight int
 	// next holds the offsets after the blocks in flight, by topic of the log.
 	next      map[string]int64

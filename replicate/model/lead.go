@@ -243,7 +243,7 @@ func (n *node) sendBlock(p *partition, r *reader, records []int32) {
 
 // block seals records of one partition. Each record's value is its serial.
 func (w *World) block(serials []int32, base int64) []byte {
-	var run record.Run
+	var run record.Buffer
 	first := &w.source.records[serials[0]]
 	run.Reset(first.partition.topic.name, first.id, first.partition.number, base)
 	for _, s := range serials {
@@ -256,9 +256,9 @@ func (w *World) block(serials []int32, base int64) []byte {
 		}
 	}
 	if base%4 != 0 { // a log may mix both versions
-		return w.sealer.SealWithFingerprints([]*record.Run{&run})
+		return w.sealer.SealWithFingerprints([]*record.Buffer{&run})
 	}
-	return w.sealer.Seal([]*record.Run{&run}, nil)
+	return w.sealer.Seal([]*record.Buffer{&run}, nil)
 }
 
 // ack commits offsets to Kafka.

@@ -40,7 +40,7 @@ func (n *node) post() {
 		}
 		return
 	}
-	var run record.Run
+	var run record.Buffer
 	var serials []int32
 	run.Reset(p.topic.name, p.id, p.number, pos.Next)
 	for i := range int64(1 + w.rng.IntN(2)) {
@@ -52,7 +52,7 @@ func (n *node) post() {
 			w.fail("post: %v", err)
 		}
 	}
-	n.propose(w.sealer.Seal([]*record.Run{&run}, posted), serials, nil)
+	n.propose(w.sealer.Seal([]*record.Buffer{&run}, posted), serials, nil)
 }
 
 // posted checks that the log takes each key once.

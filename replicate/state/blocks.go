@@ -165,7 +165,7 @@ func (s *State) accept(sum *record.Summary, partitions []*partition) {
 			p.runs[n-1].last = sp.Last
 			continue
 		}
-		p.runs, p.split = append(p.runs, run{sp.First, sp.Last}), false
+		p.runs, p.split = append(p.runs, offsetRange{sp.First, sp.Last}), false
 	}
 }
 

@@ -222,10 +222,10 @@ func BenchmarkUnmarshal(b *testing.B) {
 // after every 100.
 func BenchmarkApplyBlock(b *testing.B) {
 	l := wide(b, 8)
-	runs := make([]*record.Run, 8)
+	runs := make([]*record.Buffer, 8)
 	value := make([]byte, 1000)
 	for i := range runs {
-		runs[i] = &record.Run{}
+		runs[i] = &record.Buffer{}
 	}
 	sealer := record.NewSealer(record.None)
 	next := int64(0)

@@ -17,7 +17,7 @@ type exclusions struct {
 type exclusion struct {
 	topic     string
 	partition int32
-	runs      []run // ascending, never adjacent
+	runs      []offsetRange // ascending, never adjacent
 }
 
 func (x *exclusions) find(topic string, partition int32) (int, bool) {
@@ -34,7 +34,7 @@ func (x *exclusions) add(id record.RecordID) bool {
 	}
 	e := &x.partitions[i]
 	// at is the first run that ends at the offset or after it.
-	at, _ := slices.BinarySearchFunc(e.runs, id.Offset, func(r run, offset int64) int { return cmp.Compare(r.last, offset) })
+	at, _ := slices.BinarySearchFunc(e.runs, id.Offset, func(r offsetRange, offset int64) int { return cmp.Compare(r.last, offset) })
 	if at < len(e.runs) && e.runs[at].first <= id.Offset {
 		return false
 	}
@@ -49,7 +49,7 @@ func (x *exclusions) add(id record.RecordID) bool {
 	case right:
 		e.runs[at].first--
 	default:
-		e.runs = slices.Insert(e.runs, at, run{id.Offset, id.Offset})
+		e.runs = slices.Insert(e.runs, at, offsetRange{id.Offset, id.Offset})
 	}
 	x.records++
 	return true
@@ -61,7 +61,7 @@ func (x *exclusions) locate(id record.RecordID) (partition, at int, found bool) 
 		return 0, 0, false
 	}
 	runs := x.partitions[partition].runs
-	at, _ = slices.BinarySearchFunc(runs, id.Offset, func(r run, offset int64) int { return cmp.Compare(r.last, offset) })
+	at, _ = slices.BinarySearchFunc(runs, id.Offset, func(r offsetRange, offset int64) int { return cmp.Compare(r.last, offset) })
 	return partition, at, at < len(runs) && runs[at].first <= id.Offset && id.Offset <= runs[at].last
 }
 
@@ -77,8 +77,8 @@ func (x *exclusions) remove(id record.RecordID) {
 		return
 	}
 	e := &x.partitions[i]
-	rest := []run{{e.runs[at].first, id.Offset - 1}, {id.Offset + 1, e.runs[at].last}}
-	e.runs = slices.Replace(e.runs, at, at+1, slices.DeleteFunc(rest, func(r run) bool { return r.first > r.last })...)
+	rest := []offsetRange{{e.runs[at].first, id.Offset - 1}, {id.Offset + 1, e.runs[at].last}}
+	e.runs = slices.Replace(e.runs, at, at+1, slices.DeleteFunc(rest, func(r offsetRange) bool { return r.first > r.last })...)
 	if len(e.runs) == 0 {
 		x.partitions = slices.Delete(x.partitions, i, i+1)
 	}

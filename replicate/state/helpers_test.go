@@ -194,15 +194,15 @@ func block(t testing.TB, size int, claims ...claim) []byte {
 	return record.NewSealer(record.None).Seal(runsOf(t, size, claims), nil)
 }
 
-func runsOf(t testing.TB, size int, claims []claim) []*record.Run {
+func runsOf(t testing.TB, size int, claims []claim) []*record.Buffer {
 	t.Helper()
 	value := make([]byte, size)
 	for i := range value {
 		value[i] = byte(i*i>>7) ^ byte(i)
 	}
-	var runs []*record.Run
+	var runs []*record.Buffer
 	for _, c := range claims {
-		r := &record.Run{}
+		r := &record.Buffer{}
 		r.Reset(c.topic, c.id, c.partition, c.base)
 		for _, o := range c.offsets {
 			if err := r.Append(&record.Record{Offset: o, Timestamp: at0, Value: value}); err != nil {

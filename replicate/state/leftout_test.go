@@ -11,7 +11,7 @@ func TestLeftOutIsBounded(t *testing.T) {
 	scattered := func(n int) exclusions {
 		x := exclusions{records: n, partitions: []exclusion{{topic: "t"}}}
 		for i := range int64(n) {
-			x.partitions[0].runs = append(x.partitions[0].runs, run{2 * i, 2 * i})
+			x.partitions[0].runs = append(x.partitions[0].runs, offsetRange{2 * i, 2 * i})
 		}
 		return x
 	}

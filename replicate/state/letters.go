@@ -203,7 +203,7 @@ func (s *State) takeParcels() (taken []Parcel) {
 // openHas reports whether the blocks of the open batch may hold a record of this name.
 func (s *State) openHas(id record.RecordID) bool {
 	p := s.partition(id.Topic, id.Partition)
-	return p != nil && slices.ContainsFunc(p.runs, func(r run) bool { return r.first <= id.Offset && id.Offset <= r.last })
+	return p != nil && slices.ContainsFunc(p.runs, func(r offsetRange) bool { return r.first <= id.Offset && id.Offset <= r.last })
 }
 
 // waitingLetters counts the letters that no batch has taken yet.

@@ -17,7 +17,7 @@ type partition struct {
 	next   int64
 	// runs are the offsets that the open batch holds. The next span extends the last run, unless
 	// split is set.
-	runs  []run
+	runs  []offsetRange
 	split bool
 	// epochs are the newest known leader epochs. Their numbers and their offsets ascend.
 	epochs []epoch
@@ -30,8 +30,8 @@ type partition struct {
 	seen uint64
 }
 
-// run is a run of offsets, both ends included.
-type run struct{ first, last int64 }
+// offsetRange is a run of offsets, both ends included.
+type offsetRange struct{ first, last int64 }
 
 // TopicReplaced is a topic change that was accepted.
 type TopicReplaced struct {

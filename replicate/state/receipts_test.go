@@ -22,7 +22,7 @@ func postedLog(t testing.TB) *log {
 func (l *log) post(receiver string, clock int64, value []byte, keys ...byte) []byte {
 	l.t.Helper()
 	at, _ := l.s.Position(postedTopic, 0)
-	var run record.Run
+	var run record.Buffer
 	run.Reset(postedTopic, at.TopicID, 0, at.Next)
 	posted := &record.Posted{Receiver: receiver, Clock: clock, Window: testWindow}
 	for i, key := range keys {
@@ -31,7 +31,7 @@ func (l *log) post(receiver string, clock int64, value []byte, keys ...byte) []b
 		}
 		posted.Receipts = append(posted.Receipts, record.Receipt{Key: record.PostKey{key}, Digest: 1<<63 + uint64(key), First: at.Next + int64(i)})
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, posted)
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, posted)
 }
 
 func TestAKeyCountsOnceWithinItsWindow(t *testing.T) {

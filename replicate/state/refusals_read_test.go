@@ -19,7 +19,7 @@ func TestRefusalsAreKnownUnlessTheyMayBePruned(t *testing.T) {
 		s := New()
 		s.sinks = []*sink{{name: "a", cursor: 3, dropped: c.ever, delivered: c.delivered}}
 		s.batches, s.lastSeq = []batch{{seq: 1, records: 10}, {seq: 2, records: 2 * c.runs}}, 2
-		s.left.put(2, "a", exclusions{records: int(c.runs), partitions: []exclusion{{runs: make([]run, c.runs)}}})
+		s.left.put(2, "a", exclusions{records: int(c.runs), partitions: []exclusion{{runs: make([]offsetRange, c.runs)}}})
 		s.left.prune(s.isUnderWay)
 		if _, known := s.RefusedIn("a", 1); known != c.want {
 			t.Errorf("%s: known is %v", name, known)

@@ -194,7 +194,7 @@ func (s *State) codeTopics(c *coder) {
 	})
 }
 
-func codeRun(c *coder, r *run) {
+func codeRun(c *coder, r *offsetRange) {
 	c.i64(&r.first)
 	c.i64(&r.last)
 }

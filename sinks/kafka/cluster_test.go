@@ -324,8 +324,8 @@ func deliver(t testing.TB, s *Sink, seq uint64, recs []record.Record) (refused [
 	return refused
 }
 
-// insist delivers as the batcher does: again after each temporary error.
-func insist(t testing.TB, s *Sink, b record.Batch) {
+// deliverWithRetries delivers as the batcher does: again after each temporary error.
+func deliverWithRetries(t testing.TB, s *Sink, b record.Batch) {
 	t.Helper()
 	retried(t, "delivering", func() error { return s.Deliver(t.Context(), b, sinktest.Accept) })
 }

@@ -153,7 +153,7 @@ func TestConnectionCutInMidBatch(t *testing.T) {
 				return testserver.Pass
 			})
 			want = append(want, large(int64(i)*1000, 700))
-			insist(t, s, sinktest.NewBatch(1, uint64(i+1), want[i]))
+			deliverWithRetries(t, s, sinktest.NewBatch(1, uint64(i+1), want[i]))
 			if seen.Load() < nth {
 				t.Fatalf("no %s was cut", key.Name())
 			}
@@ -214,7 +214,7 @@ func TestALateCopyOfACommit(t *testing.T) {
 			}
 			return testserver.Pass
 		})
-		insist(t, s, sinktest.NewBatch(1, 1, one))
+		deliverWithRetries(t, s, sinktest.NewBatch(1, 1, one))
 		temporary(t, s.Deliver(t.Context(), sinktest.NewBatch(1, 2, two), func(ctx context.Context, _ []record.Refusal) error {
 			conn, err := new(net.Dialer).DialContext(ctx, "tcp", c.brokers[0])
 			check(t, err)
@@ -275,7 +275,7 @@ func TestABatchOutlastsItsTransaction(t *testing.T) {
 			t.Fatalf("got %v and a time-out of %v, want a doubled time-out", err, s.timeout)
 		}
 		c.holds(t, topic)
-		insist(t, s, sinktest.NewBatch(1, 1, one))
+		deliverWithRetries(t, s, sinktest.NewBatch(1, 1, one))
 		c.awaitNoTransaction(t, topic)
 		c.holds(t, topic, one)
 	})
@@ -292,7 +292,7 @@ func TestTheBrokerAbortsWhileTheSinkSettles(t *testing.T) {
 		return nil
 	}))
 	c.holds(t, topic)
-	insist(t, s, sinktest.NewBatch(1, 1, one))
+	deliverWithRetries(t, s, sinktest.NewBatch(1, 1, one))
 	c.awaitNoTransaction(t, topic)
 	c.holds(t, topic, one)
 }
@@ -337,7 +337,7 @@ func TestTheBrokerIsKilledAndItsDiskIsFull(t *testing.T) {
 			return nil
 		})
 	}
-	insist(t, s, inTheMiddle(sinktest.NewBatch(1, 2, two), 1500, func(context.Context) { written(); c.real.Restart(0) }))
+	deliverWithRetries(t, s, inTheMiddle(sinktest.NewBatch(1, 2, two), 1500, func(context.Context) { written(); c.real.Restart(0) }))
 	c.awaitNoTransaction(t, topic)
 	c.holds(t, topic, one, two)
 
@@ -360,7 +360,7 @@ func TestTheBrokerIsKilledAndItsDiskIsFull(t *testing.T) {
 	t.Log(err)
 	check(t, os.Remove(filler))
 	c.real.Restart(0) // Kafka ends itself when it cannot write to its only disk
-	insist(t, s, sinktest.NewBatch(1, 3, three))
+	deliverWithRetries(t, s, sinktest.NewBatch(1, 3, three))
 	c.awaitNoTransaction(t, topic)
 	c.holds(t, topic, one, two, three)
 }

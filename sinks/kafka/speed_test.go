@@ -94,7 +94,7 @@ func TestSpeed(t *testing.T) {
 	var ratios []float64
 	for round := range speedRounds + 1 { // round 0 warms the broker up
 		bareWall, bareCPU := measure(t, func() { l.bare(t, client, bareTopic, n) })
-		wall, cpu := measure(t, func() { insist(t, s, l.batch(uint64(round+1), n)) })
+		wall, cpu := measure(t, func() { deliverWithRetries(t, s, l.batch(uint64(round+1), n)) })
 		if round > 0 {
 			ratios = append(ratios, bareWall/wall)
 			t.Logf("round %d, %d records: sink %.0f records/s, %.2f processor s; franz-go %.0f records/s, %.2f processor s; ratio %.2f",
@@ -118,6 +118,6 @@ func TestSpeed(t *testing.T) {
 			return fn(r)
 		})
 	}
-	insist(t, s, huge)
+	deliverWithRetries(t, s, huge)
 	t.Logf("kafka: peak heap %d MiB with a batch of %.0f MiB", peak>>20, 1024*scale)
 }

@@ -16,7 +16,7 @@ import (
 const findName = "_fnd"
 
 // substring implements substring(text, from[, to]). The positions count characters.
-func (r *run) substring(a ...any) (any, error) {
+func (r *evaluation) substring(a ...any) (any, error) {
 	s, err := r.asText("substring", a[0])
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func byteOf(s string, n int) int {
 }
 
 // find implements find(text, part). It returns the first character position of part, or -1.
-func (r *run) find(a ...any) (any, error) {
+func (r *evaluation) find(a ...any) (any, error) {
 	if wanted, ok := a[1].(bool); ok { // find(list, predicate) with a constant predicate
 		list := reflect.ValueOf(a[0])
 		if list.Kind() != reflect.Slice {

@@ -10,14 +10,14 @@ import (
 const nilAdvice = `set mapping.nils = "pass" to keep the nil, or use x ?? … to say what it becomes`
 
 // gotNil is the result of such a function for nil.
-func (r *run) gotNil(name, wants string) (any, error) {
+func (r *evaluation) gotNil(name, wants string) (any, error) {
 	if r.passNils {
 		return nil, nil
 	}
 	return nil, fmt.Errorf("%s(…) wants %s and got nil: %s", name, wants, nilAdvice)
 }
 
-func (r *run) toInt(v any) (any, error) {
+func (r *evaluation) toInt(v any) (any, error) {
 	switch v := v.(type) {
 	case nil:
 		return r.gotNil("int", "a number or text")
@@ -58,7 +58,7 @@ func (r *run) toInt(v any) (any, error) {
 	return nil, fmt.Errorf("int(…) wants a number or text and got %s", typeName(v))
 }
 
-func (r *run) toFloat(v any) (any, error) {
+func (r *evaluation) toFloat(v any) (any, error) {
 	switch v := v.(type) {
 	case nil:
 		return r.gotNil("float", "a number or text")
@@ -87,7 +87,7 @@ func (r *run) toFloat(v any) (any, error) {
 
 // str implements string(…). A number gives its digits, and text and bytes stay as they are. Lists
 // and maps need toJSON.
-func (r *run) str(v any) (any, error) {
+func (r *evaluation) str(v any) (any, error) {
 	switch v := v.(type) {
 	case string:
 		return v, nil

@@ -11,7 +11,7 @@ var errSeparator = errors.New("csv(text, separator) wants a separator that is no
 func validSeparator(s string) bool { return s != "" && !strings.ContainsAny(s, "\"\r\n") }
 
 // csv implements csv(text[, separator]). It reads one line of RFC 4180.
-func (r *run) csv(a ...any) (any, error) {
+func (r *evaluation) csv(a ...any) (any, error) {
 	s, err := r.asText("csv", a[0])
 	if err != nil {
 		return nil, err

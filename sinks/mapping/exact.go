@@ -30,7 +30,7 @@ func (e exact) String() string { return e.digits }
 func isBig(digits string) bool { return len(digits) > 18 && !strings.ContainsAny(digits, ".eE") }
 
 // number converts a JSON number that is no int.
-func (r *run) number(digits string) any {
+func (r *evaluation) number(digits string) any {
 	f, err := strconv.ParseFloat(digits, 64)
 	switch {
 	case err != nil || isBig(digits):
@@ -54,7 +54,7 @@ func floatHolds(digits string, f float64) bool {
 
 // appendNumber appends a JSON number. Without fields, one that a float holds is spelled as that
 // float, as in version 0.3.
-func (r *run) appendNumber(dst []byte, digits string) []byte {
+func (r *evaluation) appendNumber(dst []byte, digits string) []byte {
 	if !r.rules.Strict && !isBig(digits) {
 		if f, err := strconv.ParseFloat(digits, 64); err == nil && floatHolds(digits, f) {
 			return strconv.AppendFloat(dst, f, 'g', -1, 64)
@@ -64,7 +64,7 @@ func (r *run) appendNumber(dst []byte, digits string) []byte {
 }
 
 // floats replaces each exact in v with its float, for an operation of expr.
-func (r *run) floats(v any, depth int) (_ any, err error) {
+func (r *evaluation) floats(v any, depth int) (_ any, err error) {
 	if !r.hasExact || depth > maxDepth {
 		return v, nil
 	}

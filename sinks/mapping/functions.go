@@ -44,7 +44,7 @@ type function struct {
 
 // functions lists the functions that expressions can call besides the allowed builtins. They close
 // over r, so each Program has its own.
-func (r *run) functions() []function {
+func (r *evaluation) functions() []function {
 	fs := []function{
 		fn("json", func(a ...any) (any, error) { return r.json(a[0]) }, new(func(any) any)),
 		fn("toJSON", func(a ...any) (any, error) { return r.toJSON(a[0]) }, new(func(any) string)),
@@ -110,7 +110,7 @@ func (f function) option() expr.Option {
 func sig(s ...any) []any { return s }
 
 // asText returns v as text and pays for reading it. name is the calling function, for the error.
-func (r *run) asText(name string, v any) (string, error) {
+func (r *evaluation) asText(name string, v any) (string, error) {
 	switch v := v.(type) {
 	case string:
 		return v, r.payWork(len(v) / readUnit)
@@ -121,7 +121,7 @@ func (r *run) asText(name string, v any) (string, error) {
 }
 
 // header returns the value of the last header with this key, as Kafka's lastHeader does.
-func (r *run) header(key string) (any, error) {
+func (r *evaluation) header(key string) (any, error) {
 	for _, h := range slices.Backward(r.rec.Headers) {
 		if string(h.Key) == key {
 			return text(h.Value), r.payBytes(len(h.Value))
@@ -130,7 +130,7 @@ func (r *run) header(key string) (any, error) {
 	return nil, nil
 }
 
-func (r *run) bytes(v any) (any, error) {
+func (r *evaluation) bytes(v any) (any, error) {
 	if s, ok := v.(string); ok {
 		if err := r.payBytes(len(s)); err != nil {
 			return nil, err
@@ -145,7 +145,7 @@ func (r *run) bytes(v any) (any, error) {
 
 // metered wraps a function from text to text. Each call pays for times × the bytes of its
 // argument.
-func (r *run) metered(name string, times int, f func(string) string) func(a ...any) (any, error) {
+func (r *evaluation) metered(name string, times int, f func(string) string) func(a ...any) (any, error) {
 	return func(a ...any) (any, error) {
 		s, err := r.asText(name, a[0])
 		if err == nil {
@@ -160,7 +160,7 @@ func (r *run) metered(name string, times int, f func(string) string) func(a ...a
 
 func toBase64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 
-func (r *run) fromBase64(a ...any) (any, error) {
+func (r *evaluation) fromBase64(a ...any) (any, error) {
 	s, err := r.asText("fromBase64", a[0])
 	if err == nil {
 		err = r.payBytes(len(s))
@@ -175,7 +175,7 @@ func (r *run) fromBase64(a ...any) (any, error) {
 	return string(b), nil
 }
 
-func (r *run) split(a ...any) (any, error) {
+func (r *evaluation) split(a ...any) (any, error) {
 	s, err := r.asText("split", a[0])
 	if err != nil {
 		return nil, err
@@ -196,7 +196,7 @@ func (r *run) split(a ...any) (any, error) {
 	return list, nil
 }
 
-func (r *run) fields(a ...any) (any, error) {
+func (r *evaluation) fields(a ...any) (any, error) {
 	s, err := r.asText("fields", a[0])
 	if err == nil {
 		err = r.payBytes(8 * len(s)) // a field takes at least 2 bytes of s, and 16 bytes of memory
@@ -207,7 +207,7 @@ func (r *run) fields(a ...any) (any, error) {
 	return strings.Fields(s), nil
 }
 
-func (r *run) replace(a ...any) (any, error) {
+func (r *evaluation) replace(a ...any) (any, error) {
 	s, err := r.asText("replace", a[0])
 	if err != nil {
 		return nil, err
@@ -223,7 +223,7 @@ func (r *run) replace(a ...any) (any, error) {
 	return strings.ReplaceAll(s, from, to), nil
 }
 
-func (r *run) repeat(a ...any) (any, error) {
+func (r *evaluation) repeat(a ...any) (any, error) {
 	s, err := r.asText("repeat", a[0])
 	if err != nil {
 		return nil, err
@@ -241,7 +241,7 @@ func (r *run) repeat(a ...any) (any, error) {
 	return strings.Repeat(s, n), nil
 }
 
-func (r *run) join(a ...any) (any, error) {
+func (r *evaluation) join(a ...any) (any, error) {
 	sep := ""
 	if len(a) == 2 {
 		sep = a[1].(string)
@@ -289,7 +289,7 @@ func pairs(v any) (ks, vs []any, err error) {
 	return ks, vs, nil
 }
 
-func (r *run) in(needle, list any) (any, error) {
+func (r *evaluation) in(needle, list any) (any, error) {
 	switch l := list.(type) {
 	case map[string]any:
 		k, ok := needle.(string)

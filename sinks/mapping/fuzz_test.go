@@ -89,7 +89,7 @@ func FuzzJSON(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		r := &run{}
+		r := &evaluation{}
 		v, err := r.json(s)
 		valid := json.Valid([]byte(s)) && utf8.ValidString(s)
 		if err == nil && !valid {

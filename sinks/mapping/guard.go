@@ -46,7 +46,7 @@ func refusal(name string) string {
 //   - It notes which names of the record are used.
 //   - It replaces unbounded operations of expr with metered or checked functions.
 type guard struct {
-	run       *run
+	run       *evaluation
 	names     types.Map
 	uses      map[string]bool
 	functions []function

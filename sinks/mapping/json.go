@@ -28,7 +28,7 @@ const maxParsed = 3
 
 // json implements json(…). It reads strict JSON (RFC 8259) in valid UTF-8, with nothing after the
 // value. Numbers keep their digits. If a key is repeated, the last one counts.
-func (r *run) json(v any) (any, error) {
+func (r *evaluation) json(v any) (any, error) {
 	if s, ok := v.(string); ok {
 		for _, p := range r.parsed {
 			// Each row of a record may ask again. The very same text costs nothing to compare.
@@ -62,7 +62,7 @@ type member struct {
 }
 
 // decodeJSON returns maps and lists, whose texts share the memory of doc.
-func (r *run) decodeJSON(doc string) (value any, err error) {
+func (r *evaluation) decodeJSON(doc string) (value any, err error) {
 	copied, err := jsonscan.Walk(typed.OfText(doc).Bytes, (*treeBuilder)(r))
 	if err == nil {
 		value, err = r.members[0].value, r.payBytes(copied)
@@ -73,11 +73,11 @@ func (r *run) decodeJSON(doc string) (value any, err error) {
 }
 
 // treeBuilder is the [jsonscan.Visitor] of a run.
-type treeBuilder run
+type treeBuilder evaluation
 
 // Visit puts a value on the stack, in the place of its members.
 func (b *treeBuilder) Visit(name []byte, v typed.Value, depth int) error {
-	r, first := (*run)(b), len(b.members)
+	r, first := (*evaluation)(b), len(b.members)
 	for first > 0 && b.members[first-1].depth > depth {
 		first--
 	}

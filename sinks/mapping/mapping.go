@@ -86,7 +86,7 @@ type Program struct {
 	uses map[string]bool
 	env  map[string]any
 	vm   vm.VM
-	run  run
+	run  evaluation
 }
 
 var _ sinks.Mapper = (*Program)(nil)

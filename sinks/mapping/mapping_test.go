@@ -227,7 +227,7 @@ func TestEveryBuiltinIsJudged(t *testing.T) {
 	for _, n := range refused {
 		judged[n] = "refused"
 	}
-	var r run
+	var r evaluation
 	for _, f := range r.functions() {
 		if judged[f.name] != "" {
 			t.Errorf("%s is refused and replaced", f.name)

@@ -12,7 +12,7 @@ import (
 )
 
 // numberFunctions replaces the builtins of expr that wrap around or have a wrong result type.
-func (r *run) numberFunctions() []function {
+func (r *evaluation) numberFunctions() []function {
 	return []function{
 		{name: "max", call: r.aggregate("max"), result: extremeType("max")},
 		{name: "min", call: r.aggregate("min"), result: extremeType("min")},
@@ -60,7 +60,7 @@ func averageType(name string) func([]reflect.Type) (reflect.Type, error) {
 }
 
 // aggregate meters the builtin with this name. The result is a number, or nil for no input.
-func (r *run) aggregate(name string) func(...any) (any, error) {
+func (r *evaluation) aggregate(name string) func(...any) (any, error) {
 	f := exprBuiltin(name).Func
 	return func(a ...any) (any, error) {
 		for i, arg := range a {
@@ -91,7 +91,7 @@ func widened(v any) any {
 	return v
 }
 
-func (r *run) negate(a ...any) (any, error) {
+func (r *evaluation) negate(a ...any) (any, error) {
 	if e, ok := a[0].(exact); ok {
 		return exact{strings.TrimPrefix("-"+e.digits, "--"), -e.float}, r.payBytes(len(e.digits))
 	}
@@ -135,7 +135,7 @@ func shiftLeft(a ...any) (any, error) {
 }
 
 // sum implements sum(list).
-func (r *run) sum(a ...any) (any, error) {
+func (r *evaluation) sum(a ...any) (any, error) {
 	list := reflect.ValueOf(a[0])
 	if list.Kind() != reflect.Slice && list.Kind() != reflect.String {
 		return nil, fmt.Errorf("sum(…) wants a list and got %s", typeName(a[0]))
@@ -154,7 +154,7 @@ func (r *run) sum(a ...any) (any, error) {
 }
 
 // ends converts the two ends of a range to integers.
-func (r *run) ends(a, b any) (from, to int, err error) {
+func (r *evaluation) ends(a, b any) (from, to int, err error) {
 	if !isNumber(a) || !isNumber(b) {
 		return 0, 0, fmt.Errorf("cannot do %s..%s", typeName(a), typeName(b))
 	}
@@ -173,7 +173,7 @@ func (r *run) ends(a, b any) (from, to int, err error) {
 func tooWide(from, to int) bool { return from <= to && uint(to)-uint(from) >= MaxElements }
 
 // span implements from..to. In expr, the length of a very wide range wraps around to zero.
-func (r *run) span(a ...any) (any, error) {
+func (r *evaluation) span(a ...any) (any, error) {
 	from, to, err := r.ends(a[0], a[1])
 	switch {
 	case err != nil:
@@ -190,7 +190,7 @@ func (r *run) span(a ...any) (any, error) {
 }
 
 // between implements x in from..to without building the list.
-func (r *run) between(a ...any) (any, error) {
+func (r *evaluation) between(a ...any) (any, error) {
 	from, to, err := r.ends(a[1], a[2])
 	if err != nil {
 		return nil, err
@@ -208,7 +208,7 @@ const maxPlaces = 18
 
 // scaled implements scaled(x, places), which is x × 10^places as an integer. It works on the
 // decimal digits, so no float rounds them.
-func (r *run) scaled(a ...any) (any, error) {
+func (r *evaluation) scaled(a ...any) (any, error) {
 	places, ok := a[1].(int)
 	if !ok || places < 0 || places > maxPlaces {
 		return nil, errPlaces()

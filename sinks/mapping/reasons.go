@@ -49,7 +49,7 @@ var (
 )
 
 // reason turns a runtime error into one line for the operator.
-func (r *run) reason(err error) error {
+func (r *evaluation) reason(err error) error {
 	if exceeded, ok := errors.AsType[limitError](err); ok {
 		return exceeded
 	}
@@ -85,7 +85,7 @@ var (
 
 // reword marks the quotes in a message of expr as private. A message of unknown form is private as
 // a whole.
-func (r *run) reword(msg string) string {
+func (r *evaluation) reword(msg string) string {
 	if m := conversion.FindStringSubmatch(msg); m != nil {
 		return fmt.Sprintf("wants %s and got %s", m[2], m[1])
 	}

@@ -48,7 +48,7 @@ func withPart(a ...any) (any, error) {
 }
 
 // asEncoded is asText for the argument of a function that decodes.
-func (r *run) asEncoded(name string, v any) (encoded, error) {
+func (r *evaluation) asEncoded(name string, v any) (encoded, error) {
 	if e, ok := v.(encoded); ok {
 		return e, r.payWork(len(e.data) / readUnit)
 	}
@@ -65,7 +65,7 @@ type framed struct {
 }
 
 // frame finds the schema id. A header goes first, because bare data can look like a prefix.
-func (r *run) frame(e encoded) (f framed, err error) {
+func (r *evaluation) frame(e encoded) (f framed, err error) {
 	if err := r.payWork(len(r.rec.Headers)); err != nil {
 		return f, err
 	}
@@ -93,7 +93,7 @@ func (r *run) frame(e encoded) (f framed, err error) {
 }
 
 // idHeader returns the last header for a part, as Confluent's deserializer for Java does, or nil.
-func (r *run) idHeader(p part) []byte {
+func (r *evaluation) idHeader(p part) []byte {
 	for _, h := range slices.Backward(r.rec.Headers) {
 		if p != "" && string(h.Key) == string(p) {
 			return h.Value
@@ -110,7 +110,7 @@ func (f *framed) decode(s *registry.Schema, h registry.Host) (registry.Decoded, 
 }
 
 // schemaID implements schemaID(…). It needs no registry.
-func (r *run) schemaID(a ...any) (id any, err error) {
+func (r *evaluation) schemaID(a ...any) (id any, err error) {
 	if a[0] == nil {
 		return nil, nil
 	}

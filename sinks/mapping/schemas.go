@@ -147,7 +147,7 @@ func decoders() map[string]registry.Format {
 	return map[string]registry.Format{"avro": registry.Avro, "protobuf": registry.Protobuf, "jsonSchema": registry.JSON, "decode": ""}
 }
 
-func (r *run) schemaFunctions() []function {
+func (r *evaluation) schemaFunctions() []function {
 	fs := []function{
 		fn("schemaID", r.schemaID, new(func(any) any)),
 		fn("typeName", r.decodedName, new(func(any) any), new(func(any, string) any)),
@@ -166,7 +166,7 @@ func isSchemaFunction(name string) bool {
 	return decodes || name == "schemaID" || name == "typeName"
 }
 
-func (r *run) decodeCall(name string, format registry.Format, a []any) (any, error) {
+func (r *evaluation) decodeCall(name string, format registry.Format, a []any) (any, error) {
 	if a[0] == nil {
 		return nil, nil
 	}
@@ -195,7 +195,7 @@ type decoding struct {
 
 // decode decodes data with a schema from the named registry. If the schema is not cached, it sets
 // r.missing. That takes precedence over any result or error of the expression.
-func (r *run) decode(e encoded, from string, want registry.Format) (none registry.Decoded, err error) {
+func (r *evaluation) decode(e encoded, from string, want registry.Format) (none registry.Decoded, err error) {
 	f, err := r.frame(e)
 	d := decoding{framed: f, from: from}
 	done := slices.IndexFunc(r.decodings, func(d decoding) bool { return d.from == from && d.framed == f })
@@ -230,7 +230,7 @@ func (s *schemas) refuses(id registry.Ref) bool {
 	return slices.ContainsFunc(s.refused, func(ids idRange) bool { return ids.first <= id.ID && id.ID <= ids.last })
 }
 
-func (r *run) schema(from string, id registry.Ref) (*registry.Schema, error) {
+func (r *evaluation) schema(from string, id registry.Ref) (*registry.Schema, error) {
 	if r.schemas.refuses(id) {
 		return nil, fmt.Errorf("schema id %v is in mapping.refuseIDs", id)
 	}
@@ -248,7 +248,7 @@ func (r *run) schema(from string, id registry.Ref) (*registry.Schema, error) {
 }
 
 // host is the [registry.Host] of a run.
-type host struct{ run *run }
+type host struct{ run *evaluation }
 
 func (h host) Pay(bytes int) error           { return h.run.payBytes(bytes) }
 func (h host) JSON(text string) (any, error) { return h.run.json(text) }

@@ -27,7 +27,7 @@ type shortcuts struct {
 	// computed lists the columns that an expression or a schema fills.
 	computed []int
 
-	run     *run
+	run     *evaluation
 	current *item
 	event   *event
 	source  place

@@ -14,7 +14,7 @@ const zoneAdvice = `put its offset in, as in replace(text, "EDT", "-0400"), and 
 
 // parseTime returns the milliseconds since 1970 of a text as columns take it, or in a layout of
 // Go's time package. A time without a zone is in the mapping's, whatever the machine's zone.
-func (r *run) parseTime(a ...any) (any, error) {
+func (r *evaluation) parseTime(a ...any) (any, error) {
 	if a[0] == nil {
 		return r.gotNil("parseTime", "text")
 	}
@@ -40,7 +40,7 @@ func (r *run) parseTime(a ...any) (any, error) {
 	return r.timeIn(&r.layout, s)
 }
 
-func (r *run) usualTime(s string) (ms int, err error) {
+func (r *evaluation) usualTime(s string) (ms int, err error) {
 	if v, ok := typed.ParseTime(typed.OfText(s).Bytes); ok {
 		return r.millisOf(&v, s)
 	}
@@ -51,7 +51,7 @@ func (r *run) usualTime(s string) (ms int, err error) {
 	return 0, fmt.Errorf("parseTime(%s): not a time written as 2006-01-02T15:04:05Z or the like: use parseTime(text, layout)", quoteBrief(s))
 }
 
-func (r *run) timeIn(l *layout, s string) (ms int, err error) {
+func (r *evaluation) timeIn(l *layout, s string) (ms int, err error) {
 	t, err := time.ParseInLocation(l.text, s, time.UTC)
 	if err != nil {
 		shown := l.text
@@ -71,7 +71,7 @@ func (r *run) timeIn(l *layout, s string) (ms int, err error) {
 }
 
 // millisOf places a time in the mapping's zone, as a column would. s is its text.
-func (r *run) millisOf(v *typed.Value, s string) (int, error) {
+func (r *evaluation) millisOf(v *typed.Value, s string) (int, error) {
 	if v.IsInfinite() {
 		return 0, errors.New("parseTime(…): an infinite time has no milliseconds: give the column the text itself")
 	}
@@ -83,7 +83,7 @@ func (r *run) millisOf(v *typed.Value, s string) (int, error) {
 
 // inYearZero tells whether a number is a time that a layout without a year has made. An offset may
 // have moved it by a day.
-func (r *run) inYearZero(ms int64) bool {
+func (r *evaluation) inYearZero(ms int64) bool {
 	const day, start = 86_400_000, -62_167_219_200_000
 	return r.yearless && ms >= start-day && ms < start+367*day
 }
@@ -116,7 +116,7 @@ func spelledZone(layout string) string {
 
 // formatTime formats milliseconds since 1970 in UTC. The default layout is RFC 3339 with
 // milliseconds.
-func (r *run) formatTime(a ...any) (any, error) {
+func (r *evaluation) formatTime(a ...any) (any, error) {
 	if a[0] == nil {
 		return r.gotNil("formatTime", "milliseconds")
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // toJSON implements toJSON(…). The output is compact, has sorted keys and no HTML escapes.
-func (r *run) toJSON(v any) (any, error) {
+func (r *evaluation) toJSON(v any) (any, error) {
 	w := jsonWriter{run: r}
 	if err := w.value(v, 0); err != nil {
 		return nil, err
@@ -21,7 +21,7 @@ func (r *run) toJSON(v any) (any, error) {
 
 type jsonWriter struct {
 	b   []byte
-	run *run
+	run *evaluation
 	// spellsNaN writes NaN and the infinities as strings, which an array of floats takes.
 	spellsNaN bool
 }

@@ -41,7 +41,7 @@ func (h namingHost) Name(record map[string]any, member, name string) error {
 	return h.Pay(nameBytes)
 }
 
-func (r *run) host() registry.Host {
+func (r *evaluation) host() registry.Host {
 	if r.schemas.naming {
 		return namingHost{host{r}}
 	}
@@ -49,7 +49,7 @@ func (r *run) host() registry.Host {
 }
 
 // decodedName implements typeName(…).
-func (r *run) decodedName(a ...any) (any, error) {
+func (r *evaluation) decodedName(a ...any) (any, error) {
 	if a[0] == nil {
 		return nil, nil
 	}

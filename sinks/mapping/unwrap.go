@@ -77,7 +77,7 @@ func (p *Program) newUnwrapper() *unwrapper {
 	u := &unwrapper{reader: envelope.Reader{
 		Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,
 	}}
-	u.variables = p.studyExpressions()
+	u.variables = p.analyzeExpressions()
 	return u
 }
 

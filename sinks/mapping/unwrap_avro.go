@@ -7,7 +7,7 @@ import (
 )
 
 // connectAvro is [envelope.Reader.Avro].
-func (r *run) connectAvro(dst, data []byte, isKey bool) ([]byte, *envelope.Schema, error) {
+func (r *evaluation) connectAvro(dst, data []byte, isKey bool) ([]byte, *envelope.Schema, error) {
 	e := encoded{view(data), valuePart}
 	if isKey {
 		e.part = keyPart

@@ -73,25 +73,25 @@ func rowField(n ast.Node) (name string, ok bool) {
 	return "", false
 }
 
-// studyExpressions also lets a column that is just row.NAME take the field as it is. So a renamed
+// analyzeExpressions also lets a column that is just row.NAME take the field as it is. So a renamed
 // field keeps its type, and stays unchanged if it is.
-func (p *Program) studyExpressions() variables {
+func (p *Program) analyzeExpressions() variables {
 	v := variables{reads: map[*vm.Program]*rowReads{}, all: newRowReads()}
-	study := func(program *vm.Program, syntax ast.Node) {
+	analyze := func(program *vm.Program, syntax ast.Node) {
 		if v.reads[program] = newRowReads(); syntax != nil {
 			ast.Walk(&syntax, v.reads[program])
 			ast.Walk(&syntax, v.all)
 		}
 	}
-	study(p.when, syntaxOf(p.config.When))
+	analyze(p.when, syntaxOf(p.config.When))
 	used := v.all.identifiers
 	v.early = !used["row"] && !used["op"] && !used["source"]
-	study(p.each, syntaxOf(p.config.Each))
-	study(p.value, syntaxOf(p.config.Value))
+	analyze(p.each, syntaxOf(p.config.Each))
+	analyze(p.value, syntaxOf(p.config.Value))
 	for i, column := range p.names {
 		name, renames := rowField(p.declared[column].syntax)
 		if !renames {
-			study(p.cells[i], p.declared[column].syntax)
+			analyze(p.cells[i], p.declared[column].syntax)
 			continue
 		}
 		p.short.cells[i] = func(cell *typed.Value) bool {
@@ -139,7 +139,7 @@ func (p *Program) bindEvent(program *vm.Program) (err error) {
 }
 
 // connectDecimal implements connectDecimal(text, scale).
-func (r *run) connectDecimal(a ...any) (any, error) {
+func (r *evaluation) connectDecimal(a ...any) (any, error) {
 	if a[0] == nil {
 		return nil, nil
 	}

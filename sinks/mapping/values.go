@@ -10,7 +10,7 @@ import (
 )
 
 // cell converts the result of an expression to the value of a column.
-func (r *run) cell(v any) (typed.Value, error) {
+func (r *evaluation) cell(v any) (typed.Value, error) {
 	switch v := v.(type) {
 	case typed.Value:
 		return v, nil
@@ -36,7 +36,7 @@ func ofDigits(digits string) typed.Value {
 }
 
 // variable undoes cell. The result shares no memory with v. Times become text.
-func (r *run) variable(v *typed.Value) (any, error) {
+func (r *evaluation) variable(v *typed.Value) (any, error) {
 	if err := r.payBytes(len(v.Bytes)); err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (r *run) variable(v *typed.Value) (any, error) {
 }
 
 // scalar converts a value for expressions. Its bytes must never change.
-func (r *run) scalar(v *typed.Value) any {
+func (r *evaluation) scalar(v *typed.Value) any {
 	switch v.Class {
 	case typed.Int:
 		return int(v.Int)

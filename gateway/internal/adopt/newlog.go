@@ -63,7 +63,7 @@ func (c *Command) makeLane(dir *datadir.Dir, plan *Plan, lane uint32) error {
 	if err != nil {
 		return err
 	}
-	err = stopped.Found(stopped.RecoverConfig{
+	err = stopped.Bootstrap(stopped.RecoverConfig{
 		Dir: path, Store: log, NodeID: own.ID, Gateway: own.Gateway, Lane: lane, Incarnation: dir.Incarnation(),
 	}, plan.Term, e.encoded)
 	if err := errors.Join(err, log.Close()); err != nil {

@@ -145,7 +145,7 @@ func (s *sorter) merge(ctx context.Context, each func(item) error) error {
 	}
 	all, start := &runs{order: s.order}, int64(0)
 	for _, end := range s.ends {
-		r := &run{in: bufio.NewReaderSize(io.NewSectionReader(s.file, start, end-start), runBuffer)}
+		r := &spillReader{in: bufio.NewReaderSize(io.NewSectionReader(s.file, start, end-start), runBuffer)}
 		if more, err := r.next(); err != nil {
 			return err
 		} else if more {
@@ -169,13 +169,13 @@ func (s *sorter) merge(ctx context.Context, each func(item) error) error {
 	return context.Cause(ctx)
 }
 
-// run reads one sorted run. item is its current item.
-type run struct {
+// spillReader reads one sorted run. item is its current item.
+type spillReader struct {
 	in *bufio.Reader
 	item
 }
 
-func (r *run) next() (more bool, err error) {
+func (r *spillReader) next() (more bool, err error) {
 	b, err := r.in.Peek(maxEncoded)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return false, fmt.Errorf("%w (%w)", errScratch, err)
@@ -200,13 +200,13 @@ func (r *run) next() (more bool, err error) {
 // runs is a heap.
 type runs struct {
 	order func(a, b item) int
-	list  []*run
+	list  []*spillReader
 }
 
 func (h *runs) Len() int           { return len(h.list) }
 func (h *runs) Less(i, j int) bool { return h.order(h.list[i].item, h.list[j].item) < 0 }
 func (h *runs) Swap(i, j int)      { h.list[i], h.list[j] = h.list[j], h.list[i] }
-func (h *runs) Push(r any)         { h.list = append(h.list, r.(*run)) }
+func (h *runs) Push(r any)         { h.list = append(h.list, r.(*spillReader)) }
 
 func (h *runs) Pop() any {
 	last := h.list[len(h.list)-1]

@@ -184,7 +184,7 @@ func (k *smallLog) write(dir string) error {
 	}
 	const at = 1_700_000_000_000
 	id := record.TopicID{15: 7}
-	var block record.Run
+	var block record.Buffer
 	block.Reset("clicks", id, 2, 100)
 	for _, r := range []record.Record{
 		{Offset: 100, Timestamp: at, Key: []byte("k"), Value: []byte(`{"page":"<a&b>"}`), Headers: []record.Header{{Key: []byte("h")}, {Key: []byte{0xff}, Value: []byte{}}}},
@@ -194,12 +194,12 @@ func (k *smallLog) write(dir string) error {
 			return err
 		}
 	}
-	var big record.Run
+	var big record.Buffer
 	big.Reset("clicks", id, 2, 104)
 	if err := big.Append(&record.Record{Offset: 104, Timestamp: at, Value: []byte(strings.Repeat("x", 5000))}); err != nil {
 		return err
 	}
-	seal := func(r *record.Run) []byte { return record.NewSealer(record.None).Seal([]*record.Run{r}, nil) }
+	seal := func(r *record.Buffer) []byte { return record.NewSealer(record.None).Seal([]*record.Buffer{r}, nil) }
 	entries := [][]byte{
 		state.Encode(state.Form{LogID: k.id, Gateway: "forebay", Lanes: 1, Node: "n1", At: at}),
 		state.Encode(state.Begin{Term: 2, Node: "n1", At: at}),

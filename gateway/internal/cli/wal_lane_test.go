@@ -87,14 +87,14 @@ func (l *testLane) must(err error) {
 func (l *testLane) append(partition int32, n, size int) {
 	l.t.Helper()
 	pos, _ := l.lane.Position("t", partition)
-	var run record.Run
+	var run record.Buffer
 	run.Reset("t", laneTopic, partition, pos.Next)
 	for i := range n {
 		value := bytes.Repeat(fmt.Appendf(nil, "%d@%d.", partition, pos.Next+int64(i)), size/4+1)[:size]
 		l.must(run.Append(&record.Record{Offset: pos.Next + int64(i), Timestamp: 1_700_000_000_000, Value: value}))
 	}
 	appended := make(chan error, 1)
-	l.must(l.term.Append(l.t.Context(), record.NewSealer(record.None).Seal([]*record.Run{&run}, nil), func(err error) { appended <- err }))
+	l.must(l.term.Append(l.t.Context(), record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil), func(err error) { appended <- err }))
 	l.must(<-appended)
 }
 

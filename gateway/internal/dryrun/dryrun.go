@@ -65,7 +65,7 @@ func Run(ctx context.Context, c Config) (Counts, error) {
 	for _, warning := range warnings {
 		c.Warn(warning)
 	}
-	r := &run{Config: c, preview: preview}
+	r := &trial{Config: c, preview: preview}
 	if c.Template == nil {
 		err = c.newest(ctx, r.try)
 	} else {
@@ -74,8 +74,8 @@ func Run(ctx context.Context, c Config) (Counts, error) {
 	return r.Counts, err
 }
 
-// run is the state of one call of Run.
-type run struct {
+// trial is the state of one call of Run.
+type trial struct {
 	Config
 	Counts
 
@@ -89,7 +89,7 @@ func errHeld(where string, held error) error {
 
 // try prints the rows of one record, or the reason why there are none. The reason may quote the
 // record, because the caller can read the records anyway.
-func (r *run) try(ctx context.Context, where string, rec *record.Record) error {
+func (r *trial) try(ctx context.Context, where string, rec *record.Record) error {
 	if r.line = r.line[:0]; r.Written == 0 {
 		r.line = append(r.line, r.preview.Header...)
 	}

@@ -21,7 +21,7 @@ type outcome struct {
 }
 
 // printJSON counts and prints what try has found.
-func (r *run) printJSON(where string, keep bool, refusal error) error {
+func (r *trial) printJSON(where string, keep bool, refusal error) error {
 	o := outcome{Record: where}
 	switch {
 	case refusal != nil:

@@ -17,7 +17,7 @@ const maxLine = 64 << 20
 
 // lines tries each line of Stdin as the value of the template. Offsets count from 0. Empty input
 // is an error. It returns soon after ctx ends, even while it waits for a line.
-func (r *run) lines(ctx context.Context) error {
+func (r *trial) lines(ctx context.Context) error {
 	rec, err := r.Template()
 	if err != nil {
 		return err

@@ -126,11 +126,11 @@ func (p *pageTrial) confirm(button, verb string) {
 	p.focus(button)
 	p.press("Enter")
 	p.shows("dialog[open] :focus", "Cancel")
-	p.insist(verb)
+	p.confirmWithRetries(verb)
 }
 
-// insist presses a dialog's button until that works. An election may refuse it for a moment.
-func (p *pageTrial) insist(verb string) {
+// confirmWithRetries presses a dialog's button until that works. An election may refuse it for a moment.
+func (p *pageTrial) confirmWithRetries(verb string) {
 	p.t.Helper()
 	await.That(p.t, verb+" to be done", func() bool {
 		p.focus(verb)
@@ -248,7 +248,7 @@ func (p *pageTrial) pausesAndResumes() {
 	p.inspect("dialog")
 	p.focus("token")
 	p.typeText(pageToken)
-	p.insist("Pause")
+	p.confirmWithRetries("Pause")
 	p.shows("#problems", "Sink files is paused")
 	if !p.isPaused() {
 		p.t.Error("the page shows a pause that the node does not know")
@@ -301,7 +301,7 @@ func (p *pageTrial) aSinkIsDown() {
 	p.focus("Retry sink archive")
 	p.press("Enter")
 	p.remount(p.mount + ".disk")
-	p.insist("Retry")
+	p.confirmWithRetries("Retry")
 	p.allIsWell()
 	p.quiet("status of 503")
 }

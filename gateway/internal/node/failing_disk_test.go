@@ -177,7 +177,7 @@ func (v *reopenedLane) receive(ctx context.Context, term *replicate.Term) {
 
 // block makes a block of a few records. Some blocks are too large for one entry.
 func (v *reopenedLane) block(p int32, base int64) ([]byte, []record.RecordID) {
-	var run record.Run
+	var run record.Buffer
 	run.Reset("a", record.TopicID{1}, p, base)
 	var ids []record.RecordID
 	for i := range int64(1 + v.intn(5)) {
@@ -191,7 +191,7 @@ func (v *reopenedLane) block(p int32, base int64) ([]byte, []record.RecordID) {
 		}
 		ids = append(ids, record.RecordID{Topic: "a", Partition: p, Offset: base + i})
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil), ids
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil), ids
 }
 
 func (v *reopenedLane) cut(ctx context.Context, term *replicate.Term) {

@@ -91,13 +91,13 @@ func (r *floorLane) batch() {
 // ends.
 func (r *floorLane) batchWithin(ctx context.Context) {
 	r.t.Helper()
-	var run record.Run
+	var run record.Buffer
 	run.Reset("a", record.TopicID{1}, 0, r.next)
 	if err := run.Append(&record.Record{Offset: r.next, Value: make([]byte, floorBlock)}); err != nil {
 		r.t.Fatal(err)
 	}
 	acked := make(chan error, 1)
-	err := r.term.Append(ctx, record.NewSealer(record.None).Seal([]*record.Run{&run}, nil), func(err error) { acked <- err })
+	err := r.term.Append(ctx, record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil), func(err error) { acked <- err })
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return
 	}

@@ -110,7 +110,7 @@ func (j *laneOnLog) lead() {
 // append appends n records of about size bytes as one block.
 func (j *laneOnLog) append(n, size int) {
 	j.t.Helper()
-	var run record.Run
+	var run record.Buffer
 	run.Reset("clicks", record.TopicID{}, 0, j.next)
 	for range n {
 		value := strings.Repeat(fmt.Sprintf("%d ", j.next), size/2+1)[:size]
@@ -120,7 +120,7 @@ func (j *laneOnLog) append(n, size int) {
 		j.next++
 	}
 	acked := make(chan error, 1)
-	block := record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
+	block := record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil)
 	if err := j.term.Append(j.t.Context(), block, func(err error) { acked <- err }); err != nil {
 		j.t.Fatal(err)
 	}

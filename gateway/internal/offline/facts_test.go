@@ -19,12 +19,12 @@ func TestFactsOfEntriesThatGoBack(t *testing.T) {
 	s := newFacts(nil, stopped.StableFile{})
 	at := record.Advance{Topic: "t", TopicID: laneTopic}
 	block := func(partition int32, from int64) []byte {
-		var run record.Run
+		var run record.Buffer
 		run.Reset("t", laneTopic, partition, from)
 		if err := run.Append(&record.Record{Offset: from}); err != nil {
 			t.Fatal(err)
 		}
-		return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
+		return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil)
 	}
 	truncated := at
 	truncated.Base, truncated.Next, truncated.Reason = 71, 60, record.AdvanceTruncated

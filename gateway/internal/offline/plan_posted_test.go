@@ -18,14 +18,14 @@ const postedTopic = "web:events"
 // postedState returns the state after the given number of entries of a log with one posted record.
 func postedState(t *testing.T, entries int, offset int64) *state.State {
 	t.Helper()
-	var run record.Run
+	var run record.Buffer
 	run.Reset(postedTopic, record.PostedTopicID(), 0, offset)
 	err := run.Append(&record.Record{Offset: offset})
 	st := state.New()
 	for i, entry := range [][]byte{
 		state.Encode(state.Form{LogID: state.LogID{1}, Gateway: "g", Node: "n", Lanes: 1}),
 		state.Encode(state.Bases{Bases: []record.Base{{Topic: postedTopic, TopicID: record.PostedTopicID(), Next: offset}}}),
-		record.NewSealer(record.None).Seal([]*record.Run{&run}, &record.Posted{Receiver: "web"}),
+		record.NewSealer(record.None).Seal([]*record.Buffer{&run}, &record.Posted{Receiver: "web"}),
 	}[:entries] {
 		err = errors.Join(err, st.Apply(uint64(i+1), entry).Err)
 	}

@@ -65,10 +65,10 @@ func (l *memoryLog) apply(entries ...any) {
 // block seals the next n records of each partition.
 func (l *memoryLog) block(n int64, size int, partitions ...int32) []byte {
 	l.t.Helper()
-	var runs []*record.Run
+	var runs []*record.Buffer
 	for _, p := range partitions {
 		at, _ := l.Position("t", p)
-		run := new(record.Run)
+		run := new(record.Buffer)
 		run.Reset("t", topicID, p, at.Next)
 		for i := range n {
 			if err := run.Append(&record.Record{Offset: at.Next + i, Value: make([]byte, size)}); err != nil {

@@ -90,10 +90,10 @@ func (w *world) must(err error) {
 }
 
 func (w *world) block(n uint64) []byte {
-	var run record.Run
+	var run record.Buffer
 	run.Reset("t", record.TopicID{1}, 0, int64(n))
 	w.must(run.Append(&record.Record{Offset: int64(n), Value: fmt.Append(nil, n)}))
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil)
 }
 
 func (w *world) append(entries ...any) {

@@ -162,10 +162,10 @@ func TestAReplayTakesColumnsFromTheRegistry(t *testing.T) {
 	w, registry := newWorld(t), new(registrytest.Registry)
 	server := httptest.NewServer(registry)
 	defer server.Close()
-	var run record.Run
+	var run record.Buffer
 	run.Reset("t", record.TopicID{1}, 0, 8)
 	w.must(run.Append(&record.Record{Offset: 8, Value: registrytest.NewShop(t, registry.Add).OrderV1}))
-	w.append(state.Cut{Term: 1, Seq: 7, At: hour(7)}, record.NewSealer(record.None).Seal([]*record.Run{&run}, nil))
+	w.append(state.Cut{Term: 1, Seq: 7, At: hour(7)}, record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil))
 	w.run(fmt.Sprintf(`registries.r.urls = [%q]
 sinks.s = { file = { dir = "DIR/out", format = "csv" }, mapping.schema = { subject = "orders", version = 2 } }`, server.URL), Range{"0-8", ToEnd}, "")
 	if got, _ := os.ReadFile(w.path("out/batch-0-00000000000000000008.csv")); !bytes.HasPrefix(got, []byte("id,price,at,note")) {

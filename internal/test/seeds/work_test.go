@@ -161,14 +161,14 @@ func value(offset int64) []byte {
 }
 
 func seal(from, to int64) []byte {
-	var run record.Run
+	var run record.Buffer
 	run.Reset(topic, topicID, 0, from)
 	for o := from; o < to; o++ {
 		if err := run.Append(&record.Record{Offset: o, Timestamp: 1, Value: value(o)}); err != nil {
 			panic(err)
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil)
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil)
 }
 
 // reconcileMembers adds emptied nodes again, as the real node does.

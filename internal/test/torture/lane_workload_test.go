@@ -140,7 +140,7 @@ func sizeOf(offset int64) int {
 
 // block seals records from base to next.
 func block(base, next int64) ([]byte, error) {
-	var run record.Run
+	var run record.Buffer
 	run.Reset(topic, topicID, 0, base)
 	for o := base; o < next; o++ {
 		r := record.Record{Topic: topic, Offset: o, Timestamp: 1, Key: []byte("k"), Value: value(o, sizeOf(o))}
@@ -148,7 +148,7 @@ func block(base, next int64) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return record.NewSealer(record.None).Seal([]*record.Run{&run}, nil), nil
+	return record.NewSealer(record.None).Seal([]*record.Buffer{&run}, nil), nil
 }
 
 // digest adds a record to the sum of a batch.

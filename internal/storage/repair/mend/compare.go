@@ -40,11 +40,11 @@ func (e *DifferentError) Error() string {
 // cluster forms. If two formations race, the copies may name different incarnations, and Raft
 // still takes them for equal.
 func (s *scrubber) compare(ctx context.Context, lane uint32, r *repair.Reader, read []repair.Scrubbed, t *tally) {
-	var runs []run
+	var runs []wireRange
 	var own []uint32
 	for _, got := range read {
 		if first := max(got.First, 2); first <= got.Last {
-			runs, own = append(runs, run{First: first, Last: got.Last}), append(own, got.Chain)
+			runs, own = append(runs, wireRange{First: first, Last: got.Last}), append(own, got.Chain)
 		}
 	}
 	if len(runs) == 0 {
@@ -74,7 +74,7 @@ func (s *scrubber) compare(ctx context.Context, lane uint32, r *repair.Reader, r
 }
 
 // chains asks a node for the chain of each run.
-func (s *scrubber) chains(ctx context.Context, lane uint32, node string, runs []run) ([]chain, bool) {
+func (s *scrubber) chains(ctx context.Context, lane uint32, node string, runs []wireRange) ([]chain, bool) {
 	var answers []chain
 	err := ask(ctx, s.cfg.Hub, node, chainsKind, request{Lane: lane, Runs: runs}, &answers)
 	return answers, err == nil && len(answers) == len(runs)
@@ -84,13 +84,13 @@ func (s *scrubber) chains(ctx context.Context, lane uint32, node string, runs []
 const parts = 64
 
 // locate returns the first entry of a run that differs, or 0 if it finds none.
-func (s *scrubber) locate(ctx context.Context, lane uint32, node string, r *repair.Reader, in run) uint64 {
+func (s *scrubber) locate(ctx context.Context, lane uint32, node string, r *repair.Reader, in wireRange) uint64 {
 	for {
 		size := in.Last + 1 - in.First
 		step := max((size+parts-1)/parts, 1)
-		var runs []run
+		var runs []wireRange
 		for first := in.First; first <= in.Last; first += step {
-			runs = append(runs, run{First: first, Last: min(first+step-1, in.Last)})
+			runs = append(runs, wireRange{First: first, Last: min(first+step-1, in.Last)})
 		}
 		theirs, ok := s.chains(ctx, lane, node, runs)
 		if !ok {
@@ -124,7 +124,7 @@ func (s *scrubber) judge(ctx context.Context, lane uint32, r *repair.Reader, ind
 	}
 	e := &DifferentError{Lane: lane, Index: index, Sums: map[string]uint32{s.cfg.Node: own}}
 	for _, node := range s.cfg.Peers() {
-		if c, ok := s.chains(ctx, lane, node, []run{{First: index, Last: index}}); ok && c[0].Entries == 1 {
+		if c, ok := s.chains(ctx, lane, node, []wireRange{{First: index, Last: index}}); ok && c[0].Entries == 1 {
 			e.Sums[node] = c[0].Chain
 		}
 	}

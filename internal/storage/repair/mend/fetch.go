@@ -32,7 +32,7 @@ func (f *fetcher) fetch(ctx context.Context, n int, lost []repair.Lost, to io.Wr
 	node := f.cfg.Peers[n]
 	q := request{Lane: f.cfg.Lane}
 	for _, l := range lost {
-		q.Runs = append(q.Runs, run{First: l.First, Last: l.Last, Known: l.Known, CRC: l.KnownCRC, Bytes: l.Bytes, Required: l.Sure})
+		q.Runs = append(q.Runs, wireRange{First: l.First, Last: l.Last, Known: l.Known, CRC: l.KnownCRC, Bytes: l.Bytes, Required: l.Sure})
 	}
 	if most := maxRuns; len(q.Runs) > most { // merge the excess into the last run
 		q.Runs[most-1].Last, q.Runs[most-1].Known = lost[len(lost)-1].Last, 0

@@ -55,8 +55,8 @@ const (
 	burst = 256 << 10
 )
 
-// run is a range of entries on the wire. The other fields are for entriesKind: see repair.Lost.
-type run struct {
+// wireRange is a range of entries on the wire. The other fields are for entriesKind: see repair.Lost.
+type wireRange struct {
 	First    uint64 `json:"first"`
 	Last     uint64 `json:"last"`
 	Known    uint64 `json:"known,omitempty"`
@@ -67,8 +67,8 @@ type run struct {
 
 // request is the body of every kind of call.
 type request struct {
-	Lane uint32 `json:"lane"`
-	Runs []run  `json:"runs,omitempty"`
+	Lane uint32      `json:"lane"`
+	Runs []wireRange `json:"runs,omitempty"`
 }
 
 // chain answers for one run: the running CRC over the checksums of Entries entries. It is void if
@@ -159,7 +159,7 @@ func (s *server) entries(ctx context.Context, q *request, c Copy, out io.Writer)
 
 // allowed returns the last entry of a run that may be sent. An entry may be sent if it is
 // committed, or if the asker has the same later entry as this log.
-func allowed(r *repair.Reader, c Copy, want run) (uint64, error) {
+func allowed(r *repair.Reader, c Copy, want wireRange) (uint64, error) {
 	if want.Last <= c.Committed || want.Known < want.Last {
 		return min(want.Last, c.Committed), nil
 	}

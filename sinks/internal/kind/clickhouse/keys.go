@@ -10,7 +10,7 @@ import (
 
 // keyColumns lists the columns that decide where a row goes and whether it stays: those in the
 // engine's arguments, keys and TTL, and those from which they are computed.
-func (s server) keyColumns(ctx context.Context, columns []fact) ([]string, error) {
+func (s server) keyColumns(ctx context.Context, columns []resultRow) ([]string, error) {
 	_, where := s.table()
 	tables, err := s.ask(ctx, "SELECT name, engine_full AS value FROM system.tables WHERE "+where)
 	if err != nil {
@@ -21,7 +21,7 @@ func (s server) keyColumns(ctx context.Context, columns []fact) ([]string, error
 		pending = identifiers(table.Value)
 	}
 	for ; len(pending) > 0; pending = pending[1:] {
-		at := slices.IndexFunc(columns, func(c fact) bool { return c.Name == pending[0] })
+		at := slices.IndexFunc(columns, func(c resultRow) bool { return c.Name == pending[0] })
 		if at >= 0 && !slices.Contains(keys, pending[0]) {
 			keys = append(keys, pending[0])
 			pending = append(pending, identifiers(columns[at].Expression)...)

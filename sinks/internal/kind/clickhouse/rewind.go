@@ -25,7 +25,7 @@ func (k *sink) Removal(ctx context.Context, again sinks.Redelivery) sinks.Remova
 	defer k.server.client.Close()
 	name, where := k.server.table()
 	columns, err := k.server.describe(ctx)
-	var engines []fact
+	var engines []resultRow
 	if err == nil {
 		engines, err = k.server.ask(ctx, "SELECT engine AS name FROM (SELECT engine FROM system.tables WHERE "+where+")")
 	}
@@ -42,7 +42,7 @@ func (k *sink) Removal(ctx context.Context, again sinks.Redelivery) sinks.Remova
 	return r
 }
 
-func findColumn(columns []fact, name string) deletion.Column {
+func findColumn(columns []resultRow, name string) deletion.Column {
 	for _, c := range columns {
 		if c.Name == name {
 			return deletion.Column{Identifier: quote(name, "`"), IsText: strings.Contains(c.Type, "String")}

@@ -36,28 +36,28 @@ func (s server) table() (name, where string) {
 	return quote(database, "`") + "." + quote(table, "`"), "database = " + quote(database, "'") + " AND name = " + quote(table, "'")
 }
 
-// fact is a row of any of our queries.
-type fact struct {
+// resultRow is a row of any of our queries.
+type resultRow struct {
 	Name, Value, Type string
 	Default           string `json:"default_type"`
 	Expression        string `json:"default_expression"`
 }
 
-func (s server) ask(ctx context.Context, query string) ([]fact, error) {
+func (s server) ask(ctx context.Context, query string) ([]resultRow, error) {
 	return s.askWith(ctx, query, url.Values{})
 }
 
-func (s server) askWith(ctx context.Context, query string, parameters url.Values) (facts []fact, err error) {
+func (s server) askWith(ctx context.Context, query string, parameters url.Values) (rows []resultRow, err error) {
 	parameters.Set("query", query+" FORMAT JSONEachRow")
 	answer, err := s.client.Do(ctx, bulk.Request{Method: http.MethodGet, Path: "/?" + parameters.Encode()})
 	for line := range bytes.Lines(answer) {
-		var f fact
+		var f resultRow
 		if json.Unmarshal(line, &f) != nil || f.Name == "" {
 			return nil, fmt.Errorf("the answer is not ClickHouse's: give the url of its HTTP interface, usually on port 8123 or 8443: %s", bulk.Quote(string(line)))
 		}
-		facts = append(facts, f)
+		rows = append(rows, f)
 	}
-	return facts, err
+	return rows, err
 }
 
 // The codes of ClickHouse's errors that need a treatment of their own.
@@ -67,7 +67,7 @@ const (
 	tooManyParts    = 252
 )
 
-func (s server) describe(ctx context.Context) ([]fact, error) {
+func (s server) describe(ctx context.Context) ([]resultRow, error) {
 	name, _ := s.table()
 	columns, err := s.ask(ctx, "DESCRIBE TABLE "+name)
 	if code, _ := exceptionOf(err); code == unknownTable || code == unknownDatabase {
@@ -79,14 +79,14 @@ func (s server) describe(ctx context.Context) ([]fact, error) {
 	return columns, err
 }
 
-// abilities are what a server's version and profile mean for an INSERT.
-type abilities struct {
+// capabilities are what a server's version and profile mean for an INSERT.
+type capabilities struct {
 	parameters url.Values
 	// tokens is true if the server knows them, and defaults if it fills in omitted columns.
 	tokens, defaults bool
 }
 
-func (s server) abilities(ctx context.Context) (a abilities, err error) {
+func (s server) capabilities(ctx context.Context) (a capabilities, err error) {
 	wanted, names := insertSettings(), quote(tokenSetting, "'")
 	for name := range wanted {
 		names += "," + quote(name, "'")
@@ -127,9 +127,9 @@ func (s server) whyRepeats(ctx context.Context) (string, error) {
 	if strings.HasPrefix(engine, "Replicated") || strings.HasPrefix(engine, "Shared") {
 		window = "replicated_deduplication_window"
 	}
-	var size []fact
+	var size []resultRow
 	if own := regexp.MustCompile(`\b` + window + ` = '?(\d+)`).FindStringSubmatch(tables[0].Value); own != nil {
-		size = []fact{{Value: own[1]}}
+		size = []resultRow{{Value: own[1]}}
 	} else if size, err = s.ask(ctx, "SELECT name, value FROM system.merge_tree_settings WHERE name = '"+window+"'"); err != nil {
 		return "", err
 	}

@@ -17,17 +17,17 @@ import (
 	"forebay/sinks/mapping"
 )
 
-// studyEvery is how long the server's settings and the table's engine count as unchanged.
-const studyEvery = 30 * time.Second
+// introspectEvery is how long the server's settings and the table's engine count as unchanged.
+const introspectEvery = 30 * time.Second
 
 type sink struct {
 	*bulk.Sink
 	server server
 	mapper sinks.Mapper
 
-	abilities abilities
-	studied   time.Time
-	notices   atomic.Pointer[[]string]
+	capabilities capabilities
+	introspected time.Time
+	notices      atomic.Pointer[[]string]
 	// table is nil between attempts.
 	table *table
 }
@@ -48,24 +48,24 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 
 // Open implements [sinks.Sink]. It asks the server, so that its warnings come before any record.
 func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
-	k.studied = time.Time{}
-	if _, err := k.study(ctx); err != nil {
+	k.introspected = time.Time{}
+	if _, err := k.introspect(ctx); err != nil {
 		return err
 	}
 	return k.Sink.Open(ctx, id)
 }
 
-// study returns the table's columns, and brings the notices up to date.
-func (k *sink) study(ctx context.Context) ([]fact, error) {
+// introspect returns the table's columns, and brings the notices up to date.
+func (k *sink) introspect(ctx context.Context) ([]resultRow, error) {
 	columns, err := k.server.describe(ctx)
-	if err != nil || time.Since(k.studied) < studyEvery {
+	if err != nil || time.Since(k.introspected) < introspectEvery {
 		return columns, err
 	}
-	if k.abilities, err = k.server.abilities(ctx); err != nil {
+	if k.capabilities, err = k.server.capabilities(ctx); err != nil {
 		return nil, err
 	}
 	repeats := "the server is too old for tokens. Upgrade it"
-	if k.abilities.tokens {
+	if k.capabilities.tokens {
 		if repeats, err = k.server.whyRepeats(ctx); err != nil {
 			repeats = "whether it heeds tokens is unknown. Let the user read system.tables and system.merge_tree_settings"
 		}
@@ -78,14 +78,14 @@ func (k *sink) study(ctx context.Context) ([]fact, error) {
 		notices = append(notices, fmt.Sprintf("in the table %s, a delete looks like any other row: add a column %s String", k.server.settings.Table, sinks.OpColumn))
 	}
 	k.notices.Store(&notices)
-	k.studied = time.Now()
+	k.introspected = time.Now()
 	return columns, nil
 }
 
 // hidesDeletes tells whether the rows are change events, and no column gets their operation.
-func hidesDeletes(m sinks.Mapper, columns []fact) bool {
+func hidesDeletes(m sinks.Mapper, columns []resultRow) bool {
 	described := mapped.Describe(m)
-	if !described.Changes || slices.ContainsFunc(columns, func(c fact) bool { return c.Name == sinks.OpColumn }) {
+	if !described.Changes || slices.ContainsFunc(columns, func(c resultRow) bool { return c.Name == sinks.OpColumn }) {
 		return false
 	}
 	config := sinks.Mapping{Unwrap: "debezium"}
@@ -105,9 +105,9 @@ func (k *sink) Notices() []string {
 
 // prepare reads the columns for each attempt, so that a new one is filled at once.
 func (k *sink) prepare(ctx context.Context) error {
-	columns, err := k.study(ctx)
+	columns, err := k.introspect(ctx)
 	if err == nil {
-		k.table, err = newTable(columns, k.mapper, k.server.settings.Nulls, k.abilities.defaults)
+		k.table, err = newTable(columns, k.mapper, k.server.settings.Nulls, k.capabilities.defaults)
 	}
 	if column := rest.Of(k.mapper); err != nil || column == nil || !column.TakesMisfits {
 		return err
@@ -140,9 +140,9 @@ func (k *sink) Encode(dst []byte, row *sinks.Row, _ sinks.Slot) ([]byte, bulk.Ta
 // Send implements [bulk.Protocol].
 func (k *sink) Send(ctx context.Context, p *bulk.Piece) error {
 	name, _ := k.server.table()
-	parameters := maps.Clone(k.abilities.parameters)
+	parameters := maps.Clone(k.capabilities.parameters)
 	parameters.Set("query", "INSERT INTO "+name+k.table.list+" FORMAT JSONEachRow")
-	if k.abilities.tokens {
+	if k.capabilities.tokens {
 		parameters.Set(tokenSetting, p.Key())
 	}
 	answer, err := k.server.client.Do(ctx, bulk.Request{Method: http.MethodPost, Path: "/?" + parameters.Encode(), Body: p.Body()})

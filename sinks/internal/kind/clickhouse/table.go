@@ -46,7 +46,7 @@ type column struct {
 	usesRest bool
 }
 
-func newTable(described []fact, m sinks.Mapper, n nulls, fillsDefaults bool) (*table, error) {
+func newTable(described []resultRow, m sinks.Mapper, n nulls, fillsDefaults bool) (*table, error) {
 	t := &table{needsField: sinks.HasFields(m), writer: writer{nulls: n}}
 	var names, quoted []string
 	for _, d := range described {
@@ -59,7 +59,7 @@ func newTable(described []fact, m sinks.Mapper, n nulls, fillsDefaults bool) (*t
 			rules: sinks.RulesOf(m, -1), cell: -1, origin: sinks.OriginKind(d.Name) != "", required: d.Default != "" && !fillsDefaults,
 		})
 	}
-	if slices.ContainsFunc(described, func(d fact) bool { return d.Default == "EPHEMERAL" }) {
+	if slices.ContainsFunc(described, func(d resultRow) bool { return d.Default == "EPHEMERAL" }) {
 		t.list = " (" + strings.Join(quoted, ",") + ")"
 	}
 	if err := t.bindRest(m, names); err != nil {

@@ -13,10 +13,10 @@ import (
 	"forebay/sinks/registry"
 )
 
-// run is the state of the functions for the current record. It holds the record and the budget
+// evaluation is the state of the functions for the current record. It holds the record and the budget
 // spent so far. It also caches the last results of json, csv and split, because several columns
 // usually parse the same text.
-type run struct {
+type evaluation struct {
 	recordState
 
 	rules typed.Rules
@@ -33,7 +33,7 @@ type run struct {
 	members []member
 }
 
-// recordState is the part of a run that each record begins without.
+// recordState is the part of an evaluation that each record begins without.
 type recordState struct {
 	rec  *record.Record
 	work int
@@ -56,7 +56,7 @@ type recordState struct {
 	missing *missing
 }
 
-func (r *run) reset(rec *record.Record) {
+func (r *evaluation) reset(rec *record.Record) {
 	clear(r.parsed)
 	r.recordState, r.parsed = recordState{rec: rec}, r.parsed[:0]
 }
@@ -66,16 +66,16 @@ func (r *run) reset(rec *record.Record) {
 const readUnit = 64
 
 // step pays for one turn of a loop.
-func (r *run) step() error { return r.payWork(1) }
+func (r *evaluation) step() error { return r.payWork(1) }
 
 // scan pays for matching a text against a pattern.
-func (r *run) scan(a ...any) (any, error) {
+func (r *evaluation) scan(a ...any) (any, error) {
 	s, _ := a[0].(string)
 	return a[0], r.payWork(len(s))
 }
 
 // read pays for reading a whole text or list.
-func (r *run) read(a ...any) (any, error) {
+func (r *evaluation) read(a ...any) (any, error) {
 	switch v := a[0].(type) {
 	case string:
 		return v, r.payWork(len(v) / readUnit)
@@ -90,7 +90,7 @@ func (r *run) read(a ...any) (any, error) {
 	}
 }
 
-func (r *run) payWork(units int) error {
+func (r *evaluation) payWork(units int) error {
 	if r.work += units; r.work > MaxWork {
 		return errWork
 	}
@@ -98,7 +98,7 @@ func (r *run) payWork(units int) error {
 }
 
 // payBytes pays for n bytes before they are allocated.
-func (r *run) payBytes(n int) error {
+func (r *evaluation) payBytes(n int) error {
 	if n > MaxGrowth || r.grew+n > MaxGrowth {
 		return errGrowth
 	}
@@ -206,7 +206,7 @@ func fits(p *vm.Program, kinds ...reflect.Kind) bool {
 
 // arithmetic does +, - and *. Integers may not wrap around, and joined text pays for its bytes.
 // expr does the other cases.
-func (r *run) arithmetic(op byte, a, b any) (any, error) {
+func (r *evaluation) arithmetic(op byte, a, b any) (any, error) {
 	a, b = widened(a), widened(b)
 	x, xInt := a.(int)
 	y, yInt := b.(int)

@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// Run holds encoded records of one partition. A claim fills it, and a Sealer turns it into a
-// block. Reset keeps the buffer, so a warm Run allocates nothing per record. Not safe for
+// Buffer holds encoded records of one partition. A claim fills it, and a Sealer turns it into a
+// block. Reset keeps the buffer, so a warm Buffer allocates nothing per record. Not safe for
 // concurrent use.
-type Run struct {
+type Buffer struct {
 	span          Span
 	body          []byte
 	lastTimestamp int64
@@ -38,7 +38,7 @@ func (e *LimitError) Error() string {
 }
 
 // Reset empties the run. base is the partition's next offset.
-func (r *Run) Reset(topic string, id TopicID, partition int32, base int64) {
+func (r *Buffer) Reset(topic string, id TopicID, partition int32, base int64) {
 	r.span = Span{Topic: topic, TopicID: id, Partition: partition, Base: base, Last: base - 1}
 	r.body, r.lastTimestamp, r.hashed = r.body[:0], 0, Fingerprint{}
 }
@@ -48,7 +48,7 @@ func (r *Run) Reset(topic string, id TopicID, partition int32, base int64) {
 //
 // An offset below the next one is an *OrderError. A record beyond MaxBody, MaxHeaders, MaxOffset
 // or MaxTopic is a *LimitError. Both leave the run unchanged.
-func (r *Run) Append(rec *Record) error {
+func (r *Buffer) Append(rec *Record) error {
 	s := &r.span
 	if rec.Offset <= s.Last {
 		return &OrderError{RecordID{s.Topic, s.Partition, rec.Offset}, s.Last}
@@ -88,16 +88,16 @@ func (r *Run) Append(rec *Record) error {
 }
 
 // Span describes the records appended so far.
-func (r *Run) Span() Span { return r.span }
+func (r *Buffer) Span() Span { return r.span }
 
 // Size is the encoded size so far, in bytes.
-func (r *Run) Size() int { return len(r.body) }
+func (r *Buffer) Size() int { return len(r.body) }
 
 // Cap is the size of the buffer that Reset keeps, in bytes.
-func (r *Run) Cap() int { return cap(r.body) }
+func (r *Buffer) Cap() int { return cap(r.body) }
 
 // Empty reports whether no record was appended since Reset.
-func (r *Run) Empty() bool { return r.span.Records == 0 }
+func (r *Buffer) Empty() bool { return r.span.Records == 0 }
 
 // exceededLimit names the limit that appending rec would break, or returns "".
 func (s *Span) exceededLimit(rec *Record) string {

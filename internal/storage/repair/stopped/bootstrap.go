@@ -8,10 +8,10 @@ import (
 	"forebay/replicate/state"
 )
 
-// Found writes the first entries of an empty lane, with this node as its only voter. All entries
+// Bootstrap writes the first entries of an empty lane, with this node as its only voter. All entries
 // get the given term. It refuses entries that the state machine would refuse. c.At and c.Has are
 // not used. After an error or a crash, the lane's directory must be emptied.
-func Found(c RecoverConfig, term uint64, entries [][]byte) error {
+func Bootstrap(c RecoverConfig, term uint64, entries [][]byte) error {
 	voters := peer.ConfigurationOf([]peer.Identity{{Node: c.NodeID, Incarnation: c.Incarnation}})
 	logs := []*raft.Log{{Index: 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(voters)}}
 	st := state.New()
