@@ -307,7 +307,8 @@ func TestFailedCutIsTriedAgain(t *testing.T) {
 		epoch := time.Now()
 		l, n := newFakeLog(), 0
 		l.onCut = func() error {
-			if n++; n <= 3 {
+			n++
+			if n <= 3 {
 				return record.ErrRefused
 			}
 			return nil

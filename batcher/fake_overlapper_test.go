@@ -118,7 +118,8 @@ func (s *overlapper) config(concurrency int) SinkConfig {
 		if s.busy > 0 {
 			s.t.Errorf("opened or closed beside %d deliveries", s.busy)
 		}
-		if s.open = open; open {
+		s.open = open
+		if open {
 			s.opens++
 		}
 		return nil

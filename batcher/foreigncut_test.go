@@ -46,7 +46,8 @@ func TestACutThatCameFirst(t *testing.T) {
 		l, sink := newFakeLog("a"), newFakeSink()
 		cuts := 0
 		l.onCut = func() error {
-			if cuts++; cuts == 1 {
+			cuts++
+			if cuts == 1 {
 				l.batch("t", 2)
 				l.accept("t", 1, 2)
 			}

@@ -190,7 +190,8 @@ func (g *gatherer) overdue(cursor uint64) bool {
 		if !ok {
 			return false
 		}
-		if bytes += info.Bytes; bytes >= maxBytes || g.w.sinceCut(info) >= g.w.cfg.Gather.Time {
+		bytes += info.Bytes
+		if bytes >= maxBytes || g.w.sinceCut(info) >= g.w.cfg.Gather.Time {
 			return true
 		}
 	}

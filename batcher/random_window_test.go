@@ -63,7 +63,8 @@ func randomWindow(t *testing.T, seed uint64) {
 	l := strictLog{backlog(batches, perBatch), t, slow, &sync.Map{}}
 	l.onVerify = func(context.Context) error { slow(); return nil }
 	l.onDone = func() error {
-		if slow(); !healed.Load() && luck.roll(10) == 0 {
+		slow()
+		if !healed.Load() && luck.roll(10) == 0 {
 			return errDown
 		}
 		return nil

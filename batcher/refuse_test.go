@@ -263,7 +263,8 @@ func TestExcludedIsNotRecordedAgain(t *testing.T) {
 		l.batch("t", 1, 2)
 		cfg := custom(func(ctx context.Context, _ record.Batch, settle func(context.Context, []record.Refusal) error) error {
 			err := settle(ctx, []record.Refusal{refusal(1)}) // the second attempt lacks the record
-			if n++; err == nil && n == 1 {
+			n++
+			if err == nil && n == 1 {
 				err = errDown
 			}
 			return err

@@ -74,7 +74,8 @@ func (b Backoff) delay(n int, chance float64) time.Duration {
 // retryWait returns the sink's state after an error, and the wait until its next attempt.
 func (w *worker) retryWait(err error) (State, time.Duration) {
 	var blocked *BlockedError
-	switch chance := w.b.cfg.Rand(); {
+	chance := w.b.cfg.Rand()
+	switch {
 	case errors.As(err, &blocked):
 		slow := w.cfg.Backoff
 		slow.Initial, slow.Max = w.cfg.BlockedRetry, w.cfg.BlockedRetry

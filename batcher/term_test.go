@@ -92,7 +92,8 @@ func TestDoneIsTriedAgainWithoutDeliveringAgain(t *testing.T) {
 		l, sink := newFakeLog("a"), newFakeSink()
 		n := 0
 		l.onDone = func() error {
-			if n++; n <= 3 {
+			n++
+			if n <= 3 {
 				return errors.New("enqueue timeout")
 			}
 			return nil

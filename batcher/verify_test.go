@@ -21,7 +21,8 @@ func TestALeaderThatIsCutOffBeginsNothing(t *testing.T) {
 				l, sink := newFakeLog("a"), newFakeSink()
 				n := 0
 				l.onVerify = func(context.Context) error {
-					if n++; n < asked {
+					n++
+					if n < asked {
 						return nil
 					}
 					time.Sleep(lease) // nobody answers

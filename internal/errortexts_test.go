@@ -49,7 +49,8 @@ func TestErrorTextsAreNotTakenApart(t *testing.T) {
 		}
 		for _, function := range errorTextReaders(file) {
 			place := strings.TrimPrefix(filepath.ToSlash(path), "../") + ": " + function
-			if seen[place] = true; readsErrorText[place] == "" {
+			seen[place] = true
+			if readsErrorText[place] == "" {
 				t.Errorf("%s searches or cuts the text of an error: give the error a field", place)
 			}
 		}

@@ -71,7 +71,8 @@ func TestAnotherModuleCanNameEveryTypeOfTheSinkContract(t *testing.T) {
 	hidden := 0
 	for named, way := range reached {
 		if o := named.Obj(); !o.Exported() || strings.Contains(o.Pkg().Path()+"/", "/internal/") {
-			if hidden++; !aliased[named] {
+			hidden++
+			if !aliased[named] {
 				t.Errorf("%s leads to %s: give it an alias in sinks/names.go", way, named)
 			}
 		}

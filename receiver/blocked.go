@@ -126,7 +126,8 @@ func (c *claim) handleError(ctx context.Context, err error) error {
 			id: c.id, next: c.next, offset: beyond.Offset, last: beyond.Offset, why: beyond.Error(),
 		}, 0)
 	case errors.As(err, &bad):
-		if c.tries++; c.tries < maxBatchTries && errors.Is(err, recordset.ErrCorrupt) {
+		c.tries++
+		if c.tries < maxBatchTries && errors.Is(err, recordset.ErrCorrupt) {
 			// The next transfer, or another replica, may give the batch intact.
 			if retry.Sleep(ctx, backoff(3*c.tries)) == nil {
 				c.refetch(false)

@@ -260,7 +260,8 @@ func (r *Receiver) inherited(ctx context.Context, k *kafkaconn.Client, keys []ke
 		}
 	}
 	const cause = "the group's earlier gateway had committed %d offsets that some of its sinks may have lacked. "
-	switch setting := r.cfg.fullKey("inherit"); {
+	setting := r.cfg.fullKey("inherit")
+	switch {
 	case undelivered == 0:
 	case r.cfg.InheritCommitted:
 		r.logger.Warn("this new log skips records that the earlier gateway may not have delivered", "offsets", undelivered, "setting", setting)

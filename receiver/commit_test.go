@@ -157,7 +157,8 @@ func TestCommitsGoOnWhileTheSafeOffsetsAreSlow(t *testing.T) {
 			t.Parallel()
 			b, l := newBroker(t, 1, "a"), newMemLog(t)
 			b.produce(numbered("a", 1, 0, 10)...)
-			if l.hasRead(b, 0, 8, nil); c.text != "" {
+			l.hasRead(b, 0, 8, nil)
+			if c.text != "" {
 				b.commitText(6, c.text)
 			}
 			cfg := b.config("a")

@@ -82,10 +82,12 @@ func TestASecondOutOfRangeInAComparisonEndsTheSession(t *testing.T) {
 	t.Parallel()
 	for _, from := range []int64{9, 10} {
 		c, gone := newComparer(t), fetched{ErrorCode: kerr.OffsetOutOfRange.Code}
-		if _ = c.answer(9, gone); from == 9 {
+		_ = c.answer(9, gone)
+		if from == 9 {
 			_ = c.answer(10, newRecord(-1))
 		}
-		if _ = c.answer(from, gone); c.s.ctx.Err() == nil {
+		_ = c.answer(from, gone)
+		if c.s.ctx.Err() == nil {
 			t.Errorf("the session outlasts the error at offset %d", from)
 		}
 	}

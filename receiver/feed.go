@@ -167,7 +167,8 @@ func (f *feed) done(c chunk) {
 func (f *feed) restart(next int64, stop bool) (dropped int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.follower.doubted = true; f.follower.active {
+	f.follower.doubted = true
+	if f.follower.active {
 		f.follower.leave(time.Now())
 	}
 	return f.drop(next, stop)

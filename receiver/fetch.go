@@ -93,7 +93,8 @@ func (in *intake) fetchLoop(ctx context.Context, b *fetcher) {
 			failed++
 			in.requestFailed(l, t.feeds, err)
 		}
-		if in.clearRequested(b, t.feeds); failed > 0 {
+		in.clearRequested(b, t.feeds)
+		if failed > 0 {
 			_ = retry.Sleep(ctx, backoff(failed))
 		}
 	}
@@ -163,7 +164,8 @@ func (in *intake) request(broker int32, feeds []*feed, most int64) (req *kmsg.Fe
 		f.mu.Lock()
 		f.askedLeader, f.askedBytes = f.leader, min(limit, max(usual, f.batchBytes))
 		part.Partition, part.FetchOffset, part.CurrentLeaderEpoch, part.PartitionMaxBytes = f.Partition, f.fetchOffset(), f.leader.Epoch, int32(f.askedBytes)
-		if f.follower.asked = broker != f.leader.Broker; f.needsLeader(now) {
+		f.follower.asked = broker != f.leader.Broker
+		if f.needsLeader(now) {
 			req.Rack = ""
 		}
 		f.mu.Unlock()
@@ -324,7 +326,8 @@ func (in *intake) dropLeader(f *feed) {
 // adapt tunes the next request. On a slow link it asks for one second's worth of data.
 func (l *link) adapt(total int, took time.Duration) {
 	l.last = int64(total)
-	if l.maxBytes = 0; took > 2*time.Second && total > smallestFetch {
+	l.maxBytes = 0
+	if took > 2*time.Second && total > smallestFetch {
 		l.maxBytes = max(smallestFetch, int64(float64(total)/took.Seconds()))
 	}
 }

@@ -28,7 +28,8 @@ func TestManyQuietBrokersArePolledAtOnce(t *testing.T) {
 	allPoll := sync.OnceFunc(func() { close(all) })
 	cluster.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
-		if polling[cluster.CurrentNode()] = true; len(polling) == brokers {
+		polling[cluster.CurrentNode()] = true
+		if len(polling) == brokers {
 			allPoll()
 		}
 		cluster.SleepControl(func() { <-over })

@@ -43,7 +43,8 @@ func (in *intake) awaitTurn(ctx context.Context, l *link) turn {
 		if t.reserved > 0 {
 			return t
 		}
-		if in.clearRequested(l.fetcher, t.feeds); overdraft {
+		in.clearRequested(l.fetcher, t.feeds)
+		if overdraft {
 			overdraft = false
 			continue
 		}

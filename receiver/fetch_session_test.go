@@ -28,7 +28,8 @@ func TestIdlePartitionsAreNotNamedButStayAnswered(t *testing.T) {
 			b, l := newBroker(t, 20, "a"), newMemLog(t)
 			var bare atomic.Int64
 			b.onFetch(func(req *kmsg.FetchRequest) error {
-				if req.MaxWaitMillis = 10; len(req.Topics) == 0 {
+				req.MaxWaitMillis = 10
+				if len(req.Topics) == 0 {
 					bare.Add(1)
 				}
 				return nil
@@ -70,7 +71,8 @@ func TestReadingOutlastsItsFetchSession(t *testing.T) {
 			b, l := newBroker(t, 4, "a"), newMemLog(t)
 			var hits atomic.Int64
 			b.onFetch(func(req *kmsg.FetchRequest) error {
-				if req.MaxWaitMillis = 10; req.SessionEpoch != c.epoch {
+				req.MaxWaitMillis = 10
+				if req.SessionEpoch != c.epoch {
 					return nil
 				}
 				hits.Add(1)

@@ -68,7 +68,8 @@ func (x *racks) spoil(fill func(int64, *fetched)) (heal func()) {
 		if healed.Load() || x.k.CurrentNode() != 1 {
 			return nil, nil, false
 		}
-		if asked.Store(true); fill == nil {
+		asked.Store(true)
+		if fill == nil {
 			return nil, io.EOF, true
 		}
 		time.Sleep(2 * time.Millisecond) // the broker's latency
@@ -127,7 +128,8 @@ func TestOnlyTheLeaderIsCompared(t *testing.T) {
 	heal, end := x.spoil(nil), int64(x.sent)
 	heal()
 	x.spoil(func(at int64, part *fetched) {
-		if part.HighWatermark = end; at < end {
+		part.HighWatermark = end
+		if at < end {
 			t.Errorf("the follower is asked for offset %d, which was read", at)
 		}
 	})

@@ -51,7 +51,8 @@ func (r *Receiver) epochsBefore(ctx context.Context, k *kafkaconn.Client, offset
 		if !led {
 			return nil, fmt.Errorf("%s has no leader", p)
 		}
-		if epochs[p] = recordset.NoEpoch; l.Epoch >= 0 {
+		epochs[p] = recordset.NoEpoch
+		if l.Epoch >= 0 {
 			pos, _ := r.offsetLog.Position(p.Topic, p.Partition)
 			read, _ := r.newestEpoch(p, pos.Next)
 			searches[p], leaders[p] = &epochBisection{next: next, low: max(0, read), high: l.Epoch}, l
@@ -60,7 +61,8 @@ func (r *Receiver) epochsBefore(ctx context.Context, k *kafkaconn.Client, offset
 	for {
 		var asks []kafkaconn.EpochQuery
 		for p, b := range searches {
-			if epochs[p] = b.low; b.low < b.high {
+			epochs[p] = b.low
+			if b.low < b.high {
 				asks = append(asks, kafkaconn.EpochQuery{Key: p, Epoch: b.middle(), Leader: leaders[p]})
 			}
 		}
@@ -217,7 +219,8 @@ func (r *Receiver) compareHistories(
 				unchecked[p] = true
 				continue
 			}
-			if s.answer(end); s.done {
+			s.answer(end)
+			if s.done {
 				delete(searches, p)
 				if s.end < s.next {
 					diverged[p] = s

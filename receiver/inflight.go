@@ -26,7 +26,8 @@ func (f *inFlight) begin() {
 func (f *inFlight) end() (last bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.n--; f.n == 0 {
+	f.n--
+	if f.n == 0 {
 		close(f.empty)
 	}
 	return f.n == 0

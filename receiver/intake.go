@@ -63,7 +63,8 @@ func (in *intake) run(ctx context.Context) {
 		case <-in.newBroker:
 			continue
 		case <-in.leaderLost:
-			if lost++; retry.Sleep(ctx, min(maxLeaderWait, backoff(lost))) != nil {
+			lost++
+			if retry.Sleep(ctx, min(maxLeaderWait, backoff(lost))) != nil {
 				return
 			}
 			_, _ = in.s.r.checkedTopics(ctx, in.s.kafka) // the watcher reports any error

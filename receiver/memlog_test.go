@@ -131,7 +131,8 @@ func (l *memLog) apply(block []byte) error {
 	}
 	l.spans = append(l.spans, sum.Spans...)
 	for i, s := range sum.Spans {
-		if delete(l.last, partKey(s.Topic, s.Partition)); sum.Hashes != nil {
+		delete(l.last, partKey(s.Topic, s.Partition))
+		if sum.Hashes != nil {
 			l.last[partKey(s.Topic, s.Partition)] = record.Fingerprint{Offset: s.Last, Hash: sum.Hashes[i]}
 		}
 		l.positions[partKey(s.Topic, s.Partition)] = record.Position{TopicID: s.TopicID, Next: s.Last + 1}
@@ -347,7 +348,8 @@ func (l *memLog) Set(_ context.Context, key, value string) error {
 		return fmt.Errorf("%w: a value of %d bytes", record.ErrRefused, len(value))
 	}
 	defer l.touch()
-	if l.values[key] = value; value == "" {
+	l.values[key] = value
+	if value == "" {
 		delete(l.values, key)
 	}
 	return nil

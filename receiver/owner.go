@@ -136,7 +136,8 @@ func (o *ownership) judgeMembers(e evidence) *groupTakenError {
 	var own []groupMember
 	others := make(map[string][]groupMember)
 	for _, m := range e.view.members {
-		switch name := m.owner(); {
+		name := m.owner()
+		switch {
 		case m.data.Lanes == 0: // no gateway: it is assigned nothing
 		case m.data.Log == o.self.Log, m.data.Log == "" && o.isOwnLegacy(m, e):
 			own = append(own, m)
@@ -212,7 +213,8 @@ func (o *ownership) judgeRival(r *rival, members, own []groupMember, e evidence)
 	timeout := cmp.Or(time.Duration(other.SessionMs)*time.Millisecond, o.cfg.SessionTimeout)
 	r.alive = r.alive || e.now.Sub(r.seen) > timeout+o.silence // Kafka would have dropped it
 	if !r.alive && other.Log != "" {
-		if r.update(e.pulses()[other.Log], e.now); !r.alive && r.stopped(e.now, o.silence) {
+		r.update(e.pulses()[other.Log], e.now)
+		if !r.alive && r.stopped(e.now, o.silence) {
 			return nil
 		}
 	}

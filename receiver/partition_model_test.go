@@ -58,7 +58,8 @@ func newModelPartition(random *rand.Rand) *modelPartition {
 	}
 	producers := []*modelProducer{{id: 0}, {id: 1}, {id: 1 << 40}}[:1+random.IntN(3)]
 	for range 5 + random.IntN(60) {
-		switch p := producers[random.IntN(len(producers))]; random.IntN(12) {
+		p := producers[random.IntN(len(producers))]
+		switch random.IntN(12) {
 		case 0:
 			m.write(&modelProducer{id: -1}, 0)
 		case 1:

@@ -98,7 +98,8 @@ func (r *Rereader) fetch(ctx context.Context, p key, from int64) (*kmsg.FetchRes
 	req, part := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.Partition, from, rereadBytes
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
-	if req.MaxBytes = rereadBytes; r.committed {
+	req.MaxBytes = rereadBytes
+	if r.committed {
 		req.IsolationLevel = 1
 	}
 	resp, err := r.client.Fetch(ctx, leader.Broker, req, false)

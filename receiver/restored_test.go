@@ -220,7 +220,8 @@ func TestOnlyARecordOrAMarkerDiffers(t *testing.T) {
 		}
 		var set []byte
 		for _, b := range m.batches {
-			if set = append(set, b.wire...); b.Attributes&attrControl != 0 {
+			set = append(set, b.wire...)
+			if b.Attributes&attrControl != 0 {
 				want[b.FirstOffset] = recordOther
 			}
 		}

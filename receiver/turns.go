@@ -59,7 +59,8 @@ func (in *intake) chooseFeeds(b *fetcher, overdraft bool) turn {
 		}
 		f.mu.Unlock()
 	}
-	if t.feeds = slices.Concat(partial, near, far); all {
+	t.feeds = slices.Concat(partial, near, far)
+	if all {
 		t.wait = longPoll
 	}
 	return t

@@ -61,7 +61,8 @@ func newBacklogs(t *testing.T, partitions, perBatch int, codec kgo.CompressionCo
 			}
 			topic.Partitions = append(topic.Partitions, part)
 		}
-		if b.sent += total; total == 0 && int64(req.MaxWaitMillis) < longPoll.Milliseconds() {
+		b.sent += total
+		if total == 0 && int64(req.MaxWaitMillis) < longPoll.Milliseconds() {
 			b.shortAndEmpty.Add(1)
 		}
 		resp := req.ResponseKind().(*kmsg.FetchResponse)

@@ -90,7 +90,8 @@ func TestALargeBatchNeitherBlocksSmallOnesNorStarves(t *testing.T) {
 			t.Fatalf("ended %+v, large %+v, small %+v", ended, large, small)
 		}
 		slow.release()
-		if synctest.Wait(); !large.done || large.err != nil {
+		synctest.Wait()
+		if !large.done || large.err != nil {
 			t.Fatalf("large %+v", large)
 		}
 		small.release()

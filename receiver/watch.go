@@ -73,7 +73,8 @@ func (r *Receiver) checkEnds(ctx context.Context, k *kafkaconn.Client, session *
 	if ctx.Err() != nil {
 		return
 	}
-	if r.updateEnds(k, lane, ends, err); err != nil && len(ends) == 0 {
+	r.updateEnds(k, lane, ends, err)
+	if err != nil && len(ends) == 0 {
 		return
 	}
 	r.mu.Lock()

@@ -57,7 +57,8 @@ func TestRebuild(t *testing.T) {
 		t.Fatalf("%+v, %v", files, err)
 	}
 	var noted StableFile
-	if noted.NoteSnapshot(&files[0]); len(noted.Voters()) != 1 {
+	noted.NoteSnapshot(&files[0])
+	if len(noted.Voters()) != 1 {
 		t.Errorf("the snapshot's voters are %v", noted.Voters())
 	}
 	same := func(what string, want []byte, last uint64) {

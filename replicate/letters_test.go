@@ -94,7 +94,8 @@ func TestLettersThroughARestartAtEachStep(t *testing.T) {
 		l.mustAppend(seal(t, "a", 10, 1, 1<<20+1))
 		l.cut()
 		for i, step := range steps {
-			if step(l); i == crash {
+			step(l)
+			if i == crash {
 				l.stop()
 				l = start(t, cfg)
 				step(l)

@@ -34,7 +34,8 @@ func TestARoomThatHasToBeMadeFirstIsNotCountedOn(t *testing.T) {
 	for i := range int64(4) {
 		l.mustAppend(seal(t, "a", 2+i, 1, 10))
 		// The last cut makes the first batch due, and nothing is stored after it.
-		if n := l.cut(); i < 3 {
+		n := l.cut()
+		if i < 3 {
 			l.done("files", n)
 		}
 	}

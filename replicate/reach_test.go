@@ -33,7 +33,8 @@ func TestAQuietLaneReachesBackToItsLastRelease(t *testing.T) {
 			}
 			cut(1)
 			l.done("files", 1)
-			if ahead.Store(int64(c.pause)); !c.releaseBefore {
+			ahead.Store(int64(c.pause))
+			if !c.releaseBefore {
 				cut(2)
 			}
 			if moved, err := l.term.release(1, false); !moved || err != nil {

@@ -243,7 +243,8 @@ func TestReleaseWhileReading(t *testing.T) {
 	l.cut()
 	var got int
 	err := l.term.Read(t.Context(), 1, record.ReadSoFar{}, nil, func(*record.Record) error {
-		if got++; got > 1 {
+		got++
+		if got > 1 {
 			return nil
 		}
 		l.done("files", 1)

@@ -85,7 +85,8 @@ func (l *Lane) answerStale(rpc raft.RPC, req *raft.InstallSnapshotRequest) bool 
 		return false
 	}
 	// The data must leave the stream before the next request can be read from it.
-	if _, drainErr := io.Copy(io.Discard, rpc.Reader); err == nil {
+	_, drainErr := io.Copy(io.Discard, rpc.Reader)
+	if err == nil {
 		err = drainErr
 	}
 	rpc.Respond(&raft.InstallSnapshotResponse{Term: req.Term, Success: err == nil}, err)

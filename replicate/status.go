@@ -31,7 +31,8 @@ func (l *Lane) Status() Status {
 	}
 	// A candidate has no leader. Raft may still name the node that handed the lead over, if that
 	// node's last heartbeat came after the hand-over.
-	if _, leader := l.raft.LeaderWithID(); s.Role != "candidate" {
+	_, leader := l.raft.LeaderWithID()
+	if s.Role != "candidate" {
 		s.Leader = string(leader)
 	}
 	s.Held, _ = l.space.heldReason()

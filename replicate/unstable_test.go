@@ -16,14 +16,16 @@ type brokenStable struct {
 }
 
 func (s *brokenStable) Set(key, val []byte) error {
-	if s.left--; s.left < 0 {
+	s.left--
+	if s.left < 0 {
 		return errDisk
 	}
 	return s.InmemStore.Set(key, val)
 }
 
 func (s *brokenStable) SetUint64(key []byte, val uint64) error {
-	if s.left--; s.left < 0 {
+	s.left--
+	if s.left < 0 {
 		return errDisk
 	}
 	return s.InmemStore.SetUint64(key, val)

@@ -58,7 +58,8 @@ func (b *buffer) opened(lib *wal.Log, size int) {
 
 // lend gives the buffer to the library's last segment. It is called before each write of n bytes.
 func (b *buffer) lend(n int64) {
-	if b.written += n; b.lib == nil || b.written < lendAfter {
+	b.written += n
+	if b.lib == nil || b.written < lendAfter {
 		return
 	}
 	segments := *(*[]unsafe.Pointer)(unsafe.Add(unsafe.Pointer(b.lib), b.segmentsAt))

@@ -38,7 +38,8 @@ func TestSurveyOfAGrowingLog(t *testing.T) {
 			next, listings := uint64(101), 0
 			var want []string
 			files := listedFiles{list: func(dir string) ([]fs.DirEntry, error) {
-				if listings++; listings > 2 {
+				listings++
+				if listings > 2 {
 					t.Fatal("the survey lists more than twice")
 				}
 				old := len(logtest.SegmentFiles(t, cfg.Dir))

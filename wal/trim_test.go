@@ -249,7 +249,8 @@ func TestWhatWasReadLeavesThePageCache(t *testing.T) {
 		t.Errorf("forgotten: %q, want %q", files.told, want)
 	}
 	l.uncached, files.told = 1, nil
-	if l.uncache(3 * smallSegments); len(files.told) == 0 || len(files.told) > len(l.segs)-3 {
+	l.uncache(3 * smallSegments)
+	if len(files.told) == 0 || len(files.told) > len(l.segs)-3 {
 		t.Errorf("%d of %d segments are forgotten, and three are to stay", len(files.told), len(l.segs))
 	}
 }

@@ -170,7 +170,8 @@ func (l *Log) cutFiles(last uint64, at int, end *segmentPlan) error {
 			err = l.files.SyncDir(l.p.Segments)
 		}
 	}
-	if closing := tailFile.release(); err == nil {
+	closing := tailFile.release()
+	if err == nil {
 		err = closing
 	}
 	if err != nil {
@@ -205,7 +206,8 @@ func (l *Log) reset(before entryID) error {
 	l.mu.Lock()
 	file := l.active.file
 	l.active.file = nil
-	if l.staleEnd = 0; l.last > before.index {
+	l.staleEnd = 0
+	if l.last > before.index {
 		l.staleEnd = l.last
 	}
 	l.first, l.last = before.index+1, before.index

@@ -151,7 +151,8 @@ print(duckdb.__version__)`
 func (c contender) run(t *testing.T, input, out string) (spent cost) {
 	t.Helper()
 	var printed string
-	if cores := strconv.Itoa(c.cores); c.way == duckDB {
+	cores := strconv.Itoa(c.cores)
+	if c.way == duckDB {
 		var columns []string
 		for _, f := range orders.New() {
 			columns = append(columns, fmt.Sprintf("'%s': '%s'", f.Name, f.SQL))
@@ -166,7 +167,8 @@ func (c contender) run(t *testing.T, input, out string) (spent cost) {
 		}
 		cmd.Env = append(os.Environ(), "GOMAXPROCS="+cores, "TYPED_WAY="+c.way, "TYPED_INPUT="+input, "TYPED_OUT="+out)
 		output, err := cmd.CombinedOutput()
-		if printed = string(output); err != nil {
+		printed = string(output)
+		if err != nil {
 			t.Fatalf("%v: %v\n%s", c, err, output)
 		}
 	}

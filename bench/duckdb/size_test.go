@@ -118,7 +118,8 @@ func (s dataShape) measure(t *testing.T, rows int) {
 			ours, theirs := float64(sizeOf(t, name)), 0.0
 			_, err := fmt.Sscan(formattest.Python(t, rewriteWithPyarrow, name, codec), &theirs)
 			must(t, err)
-			if fmt.Printf("%-18s %7d rows %-6s %6.0f KiB, %.2f × pyarrow\n", s.name, rows, codec, ours/1024, ours/theirs); ours > target*theirs {
+			fmt.Printf("%-18s %7d rows %-6s %6.0f KiB, %.2f × pyarrow\n", s.name, rows, codec, ours/1024, ours/theirs)
+			if ours > target*theirs {
 				t.Errorf("want at most %v", target)
 			}
 		})
@@ -145,7 +146,8 @@ func (s dataShape) write(t *testing.T, name string, codec format.Compression, va
 	f, err := format.New(cfg)
 	must(t, err)
 	refused, err := f.Write(t.Context(), &b, func(format.File) (io.WriteCloser, error) { return os.Create(name) })
-	if must(t, err); len(refused) > 0 {
+	must(t, err)
+	if len(refused) > 0 {
 		t.Fatal(refused[0])
 	}
 }

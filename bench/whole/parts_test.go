@@ -101,7 +101,8 @@ func TestARunWaitsForTheNextBatch(t *testing.T) {
 	if w.finished() {
 		t.Error("it is over before the last batch is due")
 	}
-	if w.grown = now.Add(-time.Minute - standstill); !w.finished() {
+	w.grown = now.Add(-time.Minute - standstill)
+	if !w.finished() {
 		t.Error("it waits for ever for what is lost")
 	}
 }

@@ -30,7 +30,8 @@ func ShowColumns(f record.Findings) *SinkColumns {
 	shown, rows := &SinkColumns{Units: map[string]string{}, Rest: f.Rest}, false
 	for _, name := range slices.Sorted(maps.Keys(f.Columns)) {
 		use := f.Columns[name]
-		if rows = rows || use.Rows > 0; use.Rows > 0 && !use.Filled {
+		rows = rows || use.Rows > 0
+		if use.Rows > 0 && !use.Filled {
 			shown.AlwaysNil = append(shown.AlwaysNil, name)
 		}
 		shown.addRestValues(name, use.Misfits)

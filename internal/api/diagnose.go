@@ -303,7 +303,8 @@ func (d *diagnosis) configs() {
 	}
 	var others []string
 	for _, m := range d.cluster.Members {
-		switch fingerprint, differs := c.Differing[m.Node]; {
+		fingerprint, differs := c.Differing[m.Node]
+		switch {
 		case !slices.Contains(c.Away, m.Node):
 			if differs {
 				others = append(others, m.Node+" has "+fingerprint)

@@ -68,7 +68,8 @@ func (d *diagnosis) causesOf(f Finding) (causes []cause) {
 		stalled := f.Kind == "laneWithoutLeader" || f.Kind == "lane" || f.Kind == "sinkBehind"
 		add(stalled && d.leaderless(l), "leader", "")
 		add(stalled && slices.Contains(d.away(), l.Leader), "node", l.Leader)
-		if limit := hold.Parse(l.Intake.HeldBy).Limit; f.Kind == "logFull" {
+		limit := hold.Parse(l.Intake.HeldBy).Limit
+		if f.Kind == "logFull" {
 			add(limit == hold.MaxBytes || limit == hold.MaxBatches, "sink", d.furthestBehind(f.Lanes))
 		}
 	}

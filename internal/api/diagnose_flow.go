@@ -145,7 +145,8 @@ func (d *diagnosis) partitions() {
 			}
 			t := cmp.Or(byState[p.State][p.Topic], &partitionProblem{})
 			byState[p.State][p.Topic] = t
-			if t.partitions = append(t.partitions, p); !slices.Contains(t.lanes, l.Lane) {
+			t.partitions = append(t.partitions, p)
+			if !slices.Contains(t.lanes, l.Lane) {
 				t.lanes = append(t.lanes, l.Lane)
 			}
 		}

@@ -45,7 +45,8 @@ func (d *diagnosis) refusing(runs []RefusedPosts) Finding {
 	for i, r := range runs {
 		posts, nodes[i] = posts+int(r.Posts), r.Node
 	}
-	if slices.Sort(nodes); d.cluster != nil {
+	slices.Sort(nodes)
+	if d.cluster != nil {
 		where = " on " + strings.Join(nodes, ", ")
 	}
 	f := Finding{Kind: "receiverRefusing", Subject: last.Receiver, Help: "Correct the sender or the receiver, and have those records sent again."}

@@ -48,7 +48,8 @@ func AppendConnectDecimal(dst, text []byte, scale int) ([]byte, error) {
 		if i == whole {
 			dst = append(dst, '.')
 		}
-		if dst = append(dst, '0'); i >= 0 && i < len(digits) {
+		dst = append(dst, '0')
+		if i >= 0 && i < len(digits) {
 			dst[len(dst)-1] = digits[i]
 		}
 	}

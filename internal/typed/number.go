@@ -47,7 +47,8 @@ func parseNumber(text []byte) (n number, ok bool) {
 		if digits, text = cutDigits(digits); len(digits) == 0 || len(bytes.TrimLeft(digits, "0")) > maxExponentDigits {
 			return n, false
 		}
-		if n.exponent, _ = strconv.Atoi(view(digits)); negative {
+		n.exponent, _ = strconv.Atoi(view(digits))
+		if negative {
 			n.exponent = -n.exponent
 		}
 	}
@@ -60,7 +61,8 @@ func (n *number) digit(i int) uint64 {
 	if i < len(n.whole) {
 		return uint64(n.whole[i] - '0')
 	}
-	if i -= len(n.whole); i < len(n.fraction) {
+	i -= len(n.whole)
+	if i < len(n.fraction) {
 		return uint64(n.fraction[i] - '0')
 	}
 	return 0

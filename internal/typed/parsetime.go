@@ -92,12 +92,14 @@ func parseDate(text []byte) (days int64, ok bool) {
 	y += 100 * century
 	length := 30 + (m+m>>3)&1
 	if m == 2 {
-		if length = 28; y%4 == 0 && (y%100 != 0 || y%400 == 0) {
+		length = 28
+		if y%4 == 0 && (y%100 != 0 || y%400 == 0) {
 			length = 29
 		}
 	}
 	// Years begin in March here, so a leap day comes last. 400 more of them keep y positive.
-	if y += 400; m <= 2 {
+	y += 400
+	if m <= 2 {
 		y, m = y-1, m+12
 	}
 	const before1970 = 719_469 + 146_097
@@ -114,20 +116,23 @@ func cutClock(text []byte, hourDigits int) (micros int64, rest []byte, ok bool) 
 	for _, c := range hours {
 		micros = 10*micros + int64(c-'0')
 	}
-	if micros, text = micros*hour+minutes*minute, text[3:]; len(text) == 0 || text[0] != ':' {
+	micros, text = micros*hour+minutes*minute, text[3:]
+	if len(text) == 0 || text[0] != ':' {
 		return micros, text, true
 	}
 	seconds := two(text, 1)
 	if seconds > 59 {
 		return 0, nil, false
 	}
-	if micros, text = micros+seconds*second, text[3:]; len(text) == 0 || text[0] != '.' && text[0] != ',' {
+	micros, text = micros+seconds*second, text[3:]
+	if len(text) == 0 || text[0] != '.' && text[0] != ',' {
 		return micros, text, true
 	}
 	digits, text := cutDigits(text[1:])
 	var fraction int64
 	for i := range 6 {
-		if fraction *= 10; i < len(digits) {
+		fraction *= 10
+		if i < len(digits) {
 			fraction += int64(digits[i] - '0')
 		}
 	}

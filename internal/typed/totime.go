@@ -41,13 +41,15 @@ func (v *Value) toTime(t *Type, r *Rules) error {
 	}
 	was, unit := *v, r.Unit
 	if unit == "" {
-		if unit = Millis; r.Strict || v.isString() || v.toInt(&Type{}, r) != nil {
+		unit = Millis
+		if r.Strict || v.isString() || v.toInt(&Type{}, r) != nil {
 			return errors.New("a number for a time needs its unit" + was.proposeUnit(""))
 		}
 	}
 	err := errYears
 	if micros, ok := v.micros(unit); ok {
-		if *v = (Value{Class: Time, Int: micros}); unit == Days {
+		*v = (Value{Class: Time, Int: micros})
+		if unit == Days {
 			v.Class = Local // days are those of the calendar, in any zone
 		}
 		if err = v.place(t, r.Zone); err == nil {
@@ -82,7 +84,8 @@ func (v *Value) micros(unit Unit) (micros int64, ok bool) {
 	case Millis:
 		places, factor = 3, 1000
 	case Nanos:
-		if places = -3; v.Class == Int {
+		places = -3
+		if v.Class == Int {
 			return floorDiv(v.Int, 1000), true
 		}
 	}
@@ -140,7 +143,8 @@ func floorScaled(text []byte, places int) (scaled int64, exact, ok bool) {
 		return 0, false, false
 	}
 	_, after := n.size()
-	if scaled = int64(lo); n.negative {
+	scaled = int64(lo)
+	if n.negative {
 		scaled = -scaled - int64(min(after, 1))
 	}
 	return scaled, after == 0, true
@@ -157,7 +161,8 @@ func floorDiv(n, by int64) int64 { return n/by + (n%by)>>63 }
 // place turns a Time, a Local or a Date into the one that the type has.
 func (v *Value) place(t *Type, zone *time.Location) error {
 	if v.IsInfinite() {
-		if v.Class = t.Class; !t.NonFinite {
+		v.Class = t.Class
+		if !t.NonFinite {
 			return errors.New("the time is infinite, which the column does not hold")
 		}
 		return nil
@@ -180,10 +185,12 @@ func (v *Value) place(t *Type, zone *time.Location) error {
 	if !ok || !t.AnyYear && (micros < firstMicro || micros > lastMicro) {
 		return errYears
 	}
-	if v.Class, v.Int = t.Class, micros; t.Class != Date {
+	v.Class, v.Int = t.Class, micros
+	if t.Class != Date {
 		return t.checkPlaces(micros)
 	}
-	if v.Int = floorDiv(micros, day); t.Exact && micros%day != 0 {
+	v.Int = floorDiv(micros, day)
+	if t.Exact && micros%day != 0 {
 		return errors.New("the value has a time of day, which a date would lose")
 	}
 	return nil

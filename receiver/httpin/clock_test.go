@@ -25,7 +25,8 @@ func TestKeysAgeThroughShortTerms(t *testing.T) {
 		var before, after uint64
 		r.log.with(func() { before = r.log.st.AppliedIndex() })
 		term()
-		if r.log.with(func() { after = r.log.st.AppliedIndex() }); after != before {
+		r.log.with(func() { after = r.log.st.AppliedIndex() })
+		if after != before {
 			t.Errorf("a lane without valid keys wrote %d entries", after-before)
 		}
 		r.want(r.send("leader", post("2", "b")), Stored, 1)

@@ -220,7 +220,8 @@ func TestAClientThatHasFinishedSendingIsServed(t *testing.T) {
 	for range 30 {
 		r, w := httptest.NewRequestWithContext(ctx, http.MethodPost, "/", strings.NewReader(body)), httptest.NewRecorder()
 		r.Header.Set("Content-Encoding", "gzip")
-		if h.ServeHTTP(w, r); w.Code != http.StatusOK {
+		h.ServeHTTP(w, r)
+		if w.Code != http.StatusOK {
 			t.Fatalf("%d %s", w.Code, w.Body)
 		}
 	}
@@ -242,7 +243,8 @@ func FuzzHandler(f *testing.F) {
 		}
 		r, w := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body)), httptest.NewRecorder()
 		r.URL.RawQuery, r.Header = query, http.Header{"Content-Type": {contentType}, "Content-Encoding": {encoding}}
-		if h.ServeHTTP(w, r); w.Code != http.StatusOK && (w.Code/100 != 4 || got != nil) || !json.Valid(w.Body.Bytes()) {
+		h.ServeHTTP(w, r)
+		if w.Code != http.StatusOK && (w.Code/100 != 4 || got != nil) || !json.Valid(w.Body.Bytes()) {
 			t.Fatalf("%d %s", w.Code, w.Body)
 		}
 		var want []json.RawMessage

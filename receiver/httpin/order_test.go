@@ -11,7 +11,8 @@ import (
 
 func postOf(recordKey, key, value string) *Post {
 	p := post("", value)
-	if p.RecordKey = []byte(recordKey); key != "" {
+	p.RecordKey = []byte(recordKey)
+	if key != "" {
 		p.SetKey(key)
 	}
 	return p
@@ -72,7 +73,8 @@ func TestTheLogDecidesTheOrder(t *testing.T) {
 		s.version.Store(version04)
 		s.want(s.send(1, moving("lane 0 has another file", 1, 2)), Stored, 1)
 		began := time.Now()
-		if s.want(s.send(1, moving("only the first waits", 1, 2)), Stored, 1); time.Since(began) > time.Second {
+		s.want(s.send(1, moving("only the first waits", 1, 2)), Stored, 1)
+		if time.Since(began) > time.Second {
 			t.Errorf("the second post took %s", time.Since(began))
 		}
 
@@ -153,7 +155,8 @@ func changeTheOrder(s *sim) {
 	}
 	time.AfterFunc(s.upTo(during/4), func() { s.version.Store(version04) })
 	for began := time.Now(); time.Since(began) < during; time.Sleep(s.upTo(time.Second)) {
-		switch node, lane, on := s.intN(simLanes), s.intN(simLanes), s.intN(2) == 0; s.intN(5) {
+		node, lane, on := s.intN(simLanes), s.intN(simLanes), s.intN(2) == 0
+		switch s.intN(5) {
 		case 0:
 			s.nodes[node].ordered.Store(on)
 		case 1:

@@ -21,7 +21,8 @@ func TestARepeatThatTimesOutIsLetGo(t *testing.T) {
 		body := weak.Make(repeat)
 		r.want(r.send("leader", repeat), Unknown, 0)
 		synctest.Wait()
-		if runtime.GC(); body.Value() != nil {
+		runtime.GC()
+		if body.Value() != nil {
 			t.Error("the writer keeps a repeat that has its answer")
 		}
 		r.log.hurry()

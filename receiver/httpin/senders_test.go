@@ -30,7 +30,8 @@ func TestDeflateIsTakenWholeOrRefused(t *testing.T) {
 				var b bytes.Buffer
 				w, _ := zlib.NewWriterLevel(&b, level)
 				_, _ = io.WriteString(w, text)
-				if _ = w.Close(); bare {
+				_ = w.Close()
+				if bare {
 					return b.String()[2 : b.Len()-4]
 				}
 				return b.String()

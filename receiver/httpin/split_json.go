@@ -40,7 +40,8 @@ func jsonValues(body []byte, space string, take taker) *refusal {
 		if end > 0 && !bytes.ContainsAny(body[end:start], "\r\n"+recordSeparator) && (body[previous] != '{' || body[start] != '{') {
 			return invalidJSON(body, previous)
 		}
-		if previous, end = start, valueEnd(body, start); !json.Valid(body[start:end]) {
+		previous, end = start, valueEnd(body, start)
+		if !json.Valid(body[start:end]) {
 			return invalidJSON(body, start)
 		}
 		// In a sequence, only white space shows that a number is whole (RFC 7464, section 2.4).

@@ -43,7 +43,8 @@ func (e *lineEnds) pass(body []byte, end int) (int, *refusal) {
 	for ; next < len(body) && (body[next] == '\r' || body[next] == '\n'); next++ {
 		lf = lf || body[next] == '\n'
 	}
-	if e.lf = e.lf || lf; !lf && next < len(body) {
+	e.lf = e.lf || lf
+	if !lf && next < len(body) {
 		e.cr = end
 	}
 	if e.lf && e.cr > 0 {
@@ -145,7 +146,8 @@ func closingQuote(body []byte, open int) int {
 		if n < 0 {
 			return len(body)
 		}
-		if i += n; !begins(body[i:], `""`) {
+		i += n
+		if !begins(body[i:], `""`) {
 			return i
 		}
 	}

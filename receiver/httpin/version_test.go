@@ -18,7 +18,8 @@ func TestTheStatusAsksOnlyAnOldClusterToUpgrade(t *testing.T) {
 		if got := problem(); got != unrecorded {
 			t.Errorf("a cluster that stays without a version has the problem %q", got)
 		}
-		if s.version.Store(version02); !strings.Contains(problem(), "upgrade") {
+		s.version.Store(version02)
+		if !strings.Contains(problem(), "upgrade") {
 			t.Errorf("a cluster of 0.2 has the problem %q", problem())
 		}
 	})
@@ -29,7 +30,8 @@ func TestALeaderOf04GetsPostsWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSim(t, 0, version03, false)
 		s.nodes[2].release.Store(version04)
-		if s.want(s.send(1, withHeaders(moving("a", 2, 2))), Stored, 2); len(s.lanes[2].records[0].Headers) == 0 {
+		s.want(s.send(1, withHeaders(moving("a", 2, 2))), Stored, 2)
+		if len(s.lanes[2].records[0].Headers) == 0 {
 			t.Error("the record has no headers")
 		}
 		s.elect(1, 0)

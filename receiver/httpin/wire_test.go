@@ -63,14 +63,16 @@ func TestTheDigestCoversKeysAndNullsButNoHeaders(t *testing.T) {
 		for _, value := range texts {
 			p := post("")
 			p.RecordKeys, p.Values = [][]byte{key}, [][]byte{value}
-			if p.SetKey("k"); seen[p.Digest] {
+			p.SetKey("k")
+			if seen[p.Digest] {
 				t.Errorf("%#v with %#v has the digest of another post", key, value)
 			}
 			seen[p.Digest] = true
 		}
 	}
 	p := withHeaders(post("", "a"))
-	if p.SetKey("k"); p.Digest != post("k", "a").Digest {
+	p.SetKey("k")
+	if p.Digest != post("k", "a").Digest {
 		t.Error("headers change the digest")
 	}
 }
@@ -107,7 +109,8 @@ func TestHeadersAndKeysWhileANodeRuns03(t *testing.T) {
 			t.Errorf("the node's own lane has lost headers: %s", &s.logged)
 		}
 		event := withHeaders(moving("a", 2, 2))
-		if s.want(s.send(1, event), Stored, 2); !strings.Contains(s.logged.String(), "lose their headers") {
+		s.want(s.send(1, event), Stored, 2)
+		if !strings.Contains(s.logged.String(), "lose their headers") {
 			t.Error("headers were dropped in silence")
 		}
 		s.elect(1, 0)

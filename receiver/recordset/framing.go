@@ -95,7 +95,8 @@ func lz4Frame(src []byte) (header, size int) {
 		f.skip(int(block &^ (1 << 31))) // that bit marks a block as not compressed
 		optional(lz4BlockSums, 4)
 	}
-	if optional(lz4ContentSum, 4); f.bad {
+	optional(lz4ContentSum, 4)
+	if f.bad {
 		return 0, 0
 	}
 	return header, len(src) - len(f.b)

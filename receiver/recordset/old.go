@@ -52,7 +52,8 @@ func (f *fields) take(n int) []byte {
 	if n < 0 {
 		return nil
 	}
-	if f.skip(n); f.bad {
+	f.skip(n)
+	if f.bad {
 		return nil
 	}
 	return from[:n:n]

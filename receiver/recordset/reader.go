@@ -115,7 +115,8 @@ func (r *Reader) Next(rec *record.Record) (bool, error) {
 	f.skip(1) // attributes: unused
 	time := f.number()
 	rec.Offset = r.h.First + f.number()
-	if rec.Timestamp = r.h.first + time; r.h.attributes&appendTimeBit != 0 {
+	rec.Timestamp = r.h.first + time
+	if r.h.attributes&appendTimeBit != 0 {
 		rec.Timestamp = r.h.most
 	}
 	rec.Key = f.bytes()

@@ -175,7 +175,8 @@ func TestWhatUnpacksToTooMuchIsRefused(t *testing.T) {
 			if err := r.Open(set, h, size+100); err != nil {
 				t.Errorf("with room for it: %v", err)
 			}
-			if r.Drop(1 << 20); r.Unpacked() > 1<<20 {
+			r.Drop(1 << 20)
+			if r.Unpacked() > 1<<20 {
 				t.Errorf("after Drop it holds %d bytes", r.Unpacked())
 			}
 		})

@@ -72,7 +72,8 @@ func DueByOthers(v View, bytes int64, others map[string]Disk) uint64 {
 			continue
 		}
 		release = max(release, DueByRoom(v, Limits{MinFree: d.MinFree}, Usage{Free: d.Free}))
-		if ease := EaseBytes(d.MaxLog); d.MaxLog > 0 && d.Log >= resumeBytes(d.MaxLog) {
+		ease := EaseBytes(d.MaxLog)
+		if d.MaxLog > 0 && d.Log >= resumeBytes(d.MaxLog) {
 			share := float64(d.Log-ease) * min(1, float64(bytes)/float64(d.Log))
 			release = max(release, DueByRoom(v, Limits{MaxBytes: d.MaxLog}, Usage{Bytes: ease + int64(math.Ceil(share))}))
 		}

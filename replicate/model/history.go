@@ -65,7 +65,8 @@ func (p *partition) epochAt(offset int64) int32 {
 func (n *node) follow(p *partition, pos record.Position, epochs []record.Epoch) {
 	l := n.lead
 	r := &l.readers[p.at]
-	if r.valid = false; l.inFlight > 0 || l.cutting {
+	r.valid = false
+	if l.inFlight > 0 || l.cutting {
 		return
 	}
 	next := divergence(p, epochs, pos.Next)
@@ -100,7 +101,8 @@ func (n *node) recordEpoch(p *partition, epochs []record.Epoch, from int64, epoc
 		return true
 	}
 	l := n.lead
-	if l.readers[p.at].valid = false; l.inFlight == 0 {
+	l.readers[p.at].valid = false
+	if l.inFlight == 0 {
 		begins := record.Epoch{Topic: p.topic.name, TopicID: p.id, Partition: p.number, Epoch: epoch, From: from}
 		n.move(state.Encode(state.Epochs{Epochs: []record.Epoch{begins}, At: n.clock()}))
 	}

@@ -111,7 +111,8 @@ func (n *node) open() {
 	}
 	then := func(next func()) func(state.Outcome) {
 		return func(out state.Outcome) {
-			if l.opening = false; ok(out) {
+			l.opening = false
+			if ok(out) {
 				next()
 			}
 		}
@@ -185,7 +186,8 @@ func (n *node) receive() {
 		}
 		return
 	}
-	if r.valid = false; l.inFlight == 0 && advance.Next > advance.Base &&
+	r.valid = false
+	if l.inFlight == 0 && advance.Next > advance.Base &&
 		(n.w.mistake == OtherHistory || n.recordEpoch(p, epochs, pos.Next, p.epochAt(advance.Next-1))) {
 		data := state.Encode(state.Advance{Advance: advance, At: n.clock()})
 		n.w.passed[string(data)] = slices.Clone(p.records)
@@ -265,7 +267,8 @@ func (w *World) block(serials []int32, base int64) []byte {
 func (w *World) ack(p *partition, records []int32) {
 	for _, s := range records {
 		r := &w.source.records[s]
-		if r.acked = true; r.id == p.id {
+		r.acked = true
+		if r.id == p.id {
 			p.acked = max(p.acked, r.offset+1)
 		}
 	}
@@ -279,7 +282,8 @@ func (n *node) cutBatch() {
 	l.cutting = true
 	cut := state.Cut{Term: l.term, Seq: o.Seq, At: max(n.clock(), o.LastCutAt+1)}
 	n.propose(state.Encode(cut), nil, func(out state.Outcome) {
-		if l.cutting = false; out.Err != nil && !errors.Is(out.Err, record.ErrRefused) &&
+		l.cutting = false
+		if out.Err != nil && !errors.Is(out.Err, record.ErrRefused) &&
 			!errors.Is(out.Err, record.ErrNothingToCut) {
 			n.w.fail("cut %d: %v", cut.Seq, out.Err)
 		}

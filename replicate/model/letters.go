@@ -185,7 +185,8 @@ func (n *node) refusalEntry(e state.Refuse, items []item) any {
 		letters = append(letters, state.RefusedLetter{Letter: l, Reason: "no"})
 	}
 	later := w.sinks[slices.Index(w.sinks, w.sinkNamed(e.Sink))+1:]
-	if to := later[w.rng.IntN(len(later))].name; w.chance(2) {
+	to := later[w.rng.IntN(len(later))].name
+	if w.chance(2) {
 		if _, known := n.st.Sink(to); known {
 			return state.Send{Sink: e.Sink, To: to, Term: e.Term, Seq: e.Seq, Letters: letters, At: e.At}
 		}

@@ -82,7 +82,8 @@ func (w *World) loseAllButOne() {
 	}
 	for _, m := range w.nodes {
 		m.crash()
-		if m.wanted = true; m != n {
+		m.wanted = true
+		if m != n {
 			m.empty()
 		}
 	}
@@ -94,7 +95,8 @@ func (w *World) loseAllButOne() {
 	n.voted = nobody
 	w.oracle.rewind(w, n)
 	n.append(entry{term: n.term, conf: &conf})
-	if st := w.oracle.ref; w.mistake != NoSkip {
+	st := w.oracle.ref
+	if w.mistake != NoSkip {
 		const jump = 1_000_000
 		n.append(entry{term: n.term, data: state.Encode(state.Skip{
 			Term: st.Term(), Seq: st.LastSeq() + jump,

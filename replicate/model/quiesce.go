@@ -59,7 +59,8 @@ func (w *World) elect() {
 	})
 	for _, n := range order {
 		for range 3 { // the first attempt may only teach it a later term
-			if n.campaign(); n.lead != nil {
+			n.campaign()
+			if n.lead != nil {
 				return
 			}
 		}

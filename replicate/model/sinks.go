@@ -213,7 +213,8 @@ func (n *node) settle(d *delivery, seq uint64, batches [][]item) {
 	}
 	d.stage = settlingStage
 	n.propose(state.Encode(n.refusalEntry(refuse, items)), nil, func(out state.Outcome) {
-		if d.stage = idleStage; ok(out) && n.verify() {
+		d.stage = idleStage
+		if ok(out) && n.verify() {
 			n.settle(d, seq+1, batches[1:])
 		}
 	})

@@ -233,7 +233,8 @@ func (w *World) act() {
 	}
 	pick := w.rng.IntN(total)
 	for _, e := range all {
-		if pick -= e.weight; pick < 0 {
+		pick -= e.weight
+		if pick < 0 {
 			e.do(w)
 			return
 		}

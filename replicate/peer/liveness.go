@@ -104,7 +104,8 @@ func (h *Hub) answerDown(ctx context.Context, call Call, out io.Writer) error {
 		return nil
 	}
 	for h.hasInbound(node) { // its streams may be about to close
-		if _ = retry.Sleep(ctx, inboundPoll); ctx.Err() != nil {
+		_ = retry.Sleep(ctx, inboundPoll)
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 	}

@@ -115,7 +115,8 @@ func (h *Hub) acquireCall(node string) bool {
 func (h *Hub) releaseCall(node string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.calls[node]--; h.calls[node] == 0 {
+	h.calls[node]--
+	if h.calls[node] == 0 {
 		delete(h.calls, node)
 	}
 }

@@ -194,7 +194,8 @@ func (s *streams) remove(st *stream) (last bool) {
 		delete(s.open, g)
 	}
 	for other := range s.open {
-		if other.lane = g.lane; other == g {
+		other.lane = g.lane
+		if other == g {
 			return false
 		}
 	}

@@ -280,7 +280,8 @@ func TestAGoodCertificateStays(t *testing.T) {
 			if n := log.count("the new certificates cannot be used, the old ones stay", tc.words); n != 1 {
 				t.Errorf("said %d times:\n%s", n, log)
 			}
-			if clock = now.Add(2 * time.Minute); name == "not yet in effect" && k.get() == good {
+			clock = now.Add(2 * time.Minute)
+			if name == "not yet in effect" && k.get() == good {
 				t.Error("it is in effect now, and not used")
 			}
 			ca.issue(t, dir, named("n1"))

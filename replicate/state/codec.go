@@ -60,14 +60,16 @@ func (c *coder) u64(v *uint64) {
 
 func (c *coder) i64(v *int64) {
 	u := uint64(*v)<<1 ^ uint64(*v>>63)
-	if c.u64(&u); c.reading {
+	c.u64(&u)
+	if c.reading {
 		*v = int64(u>>1) ^ -int64(u&1)
 	}
 }
 
 func (c *coder) u32(v *uint32) {
 	u := uint64(*v)
-	if c.u64(&u); !c.reading {
+	c.u64(&u)
+	if !c.reading {
 		return
 	}
 	if u > 1<<32-1 {
@@ -78,7 +80,8 @@ func (c *coder) u32(v *uint32) {
 
 func (c *coder) i32(v *int32) {
 	i := int64(*v)
-	if c.i64(&i); !c.reading {
+	c.i64(&i)
+	if !c.reading {
 		return
 	}
 	if int64(int32(i)) != i {
@@ -92,7 +95,8 @@ func (c *coder) bool(v *bool) {
 	if *v {
 		u = 1
 	}
-	if c.u64(&u); !c.reading {
+	c.u64(&u)
+	if !c.reading {
 		return
 	}
 	if u > 1 {
@@ -198,7 +202,8 @@ func list[T any](c *coder, s *[]T, item func(*coder, *T)) {
 	out := make([]T, 0, min(n, 64))
 	for range n {
 		var v T
-		if item(c, &v); c.err != nil {
+		item(c, &v)
+		if c.err != nil {
 			return
 		}
 		out = append(out, v)
@@ -213,7 +218,8 @@ func (c *coder) ascending(s *[]uint64) {
 	last := uint64(0)
 	list(c, s, func(c *coder, v *uint64) {
 		d := *v - last
-		if c.u64(&d); c.reading {
+		c.u64(&d)
+		if c.reading {
 			*v = last + d
 		}
 		last = *v

@@ -43,7 +43,8 @@ func (e *Advance) fields(c *coder) {
 
 func codeReason(c *coder, r *record.AdvanceReason) {
 	u := uint64(*r)
-	if c.u64(&u); !c.reading {
+	c.u64(&u)
+	if !c.reading {
 		return
 	}
 	if u > 255 {

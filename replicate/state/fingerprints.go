@@ -36,10 +36,12 @@ func (s *State) codeFingerprints(c *coder) {
 		partitions := s.topics[name].partitions
 		for _, n := range slices.Sorted(maps.Keys(partitions)) {
 			p := partitions[n]
-			if c.u64(&p.last.Hash); !p.last.Known() {
+			c.u64(&p.last.Hash)
+			if !p.last.Known() {
 				continue
 			}
-			if c.i64(&p.last.Offset); p.last.Offset < 0 || p.last.Offset >= p.next {
+			c.i64(&p.last.Offset)
+			if p.last.Offset < 0 || p.last.Offset >= p.next {
 				c.fail("snapshot contradicts itself: offset of a fingerprint")
 			}
 		}

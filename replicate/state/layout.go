@@ -194,7 +194,8 @@ func (l *Letter) block(fetch Fetch, copied bool) ([]byte, error) {
 			if !ok || c.ID != l.CopyOf || int(c.Part) != n || int(c.Parts) != len(l.Indexes) {
 				return nil, fmt.Errorf("%w: entry %d is not part %d of %d of a copy of parked record %d", ErrLayout, i, n, len(l.Indexes), l.CopyOf)
 			}
-			if copies = append(copies, c.Data...); !last {
+			copies = append(copies, c.Data...)
+			if !last {
 				continue
 			}
 			if castagnoli(copies) != c.Checksum {

@@ -36,7 +36,8 @@ func TestLeftOutIsBounded(t *testing.T) {
 		t.Errorf("%d batches with %d runs are left", len(l.batches), l.runs)
 	}
 	l.put(5, "a", scattered(maxLeftOut+1))
-	if l.prune(New().isUnderWay); l.runs != 0 {
+	l.prune(New().isUnderWay)
+	if l.runs != 0 {
 		t.Errorf("%d runs are kept", l.runs)
 	}
 }

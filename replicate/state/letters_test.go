@@ -317,7 +317,8 @@ func TestPackedLettersFitIntoEntries(t *testing.T) {
 	}
 	packed := 0
 	for _, some := range Pack(letters) {
-		if packed += len(some); len(Encode(Send{Letters: some})) > record.MaxEntry || len(some[0].Reason) > maxReason {
+		packed += len(some)
+		if len(Encode(Send{Letters: some})) > record.MaxEntry || len(some[0].Reason) > maxReason {
 			t.Fatalf("%d letters do not fit", len(some))
 		}
 	}
@@ -433,7 +434,8 @@ func (p *letterPlay) deliver(sink string, faults bool) {
 		} else {
 			p.ok(Park{Sink: sink, Term: 1, Seq: k.Cursor, Letters: all[:n]})
 		}
-		if all = all[n:]; p.rng.IntN(2) == 0 {
+		all = all[n:]
+		if p.rng.IntN(2) == 0 {
 			return
 		}
 	}

@@ -170,7 +170,8 @@ func (x *machine) block(rt *rapid.T) {
 }
 
 func (x *machine) largeBlock(rt *rapid.T) {
-	if x.large++; x.large > 4 {
+	x.large++
+	if x.large > 4 {
 		rt.Skip("enough of them")
 	}
 	c := x.claim(rt)
@@ -203,7 +204,8 @@ func (x *machine) begin(rt *rapid.T) {
 
 func (x *machine) bases(rt *rapid.T) {
 	b := record.Base{Topic: rapid.SampledFrom([]string{"t", "v"}).Draw(rt, "topic"), Partition: rapid.Int32Range(0, 3).Draw(rt, "partition"), Next: rapid.Int64Range(0, 50).Draw(rt, "next")}
-	if b.TopicID = idA; rapid.Bool().Draw(rt, "right id") {
+	b.TopicID = idA
+	if rapid.Bool().Draw(rt, "right id") {
 		if id, ok := x.m.topicID(b.Topic); ok {
 			b.TopicID = id
 		}
@@ -215,7 +217,8 @@ func (x *machine) advance(rt *rapid.T) {
 	c := x.claim(rt)
 	a := record.Advance{Topic: c.topic, TopicID: c.id, Partition: c.partition, Base: c.base, Reason: record.AdvanceReason(rapid.IntRange(1, 4).Draw(rt, "reason"))}
 	by := rapid.Int64Range(1, 5).Draw(rt, "by")
-	if a.Next = a.Base + by; a.Reason == record.AdvanceTruncated {
+	a.Next = a.Base + by
+	if a.Reason == record.AdvanceTruncated {
 		if a.Next = a.Base - by; a.Next < 0 {
 			rt.Skip("nothing to take back")
 		}

@@ -198,7 +198,8 @@ func (m *model) block(index uint64, p *proposal) bool {
 	if p.parts > 0 && p.part > 0 {
 		for _, b := range m.unfinished {
 			if b.parts == p.parts && len(b.have) == p.part && fmt.Sprint(b.claims) == fmt.Sprint(p.claims) {
-				if b.have = append(b.have, index); len(b.have) == b.parts {
+				b.have = append(b.have, index)
+				if len(b.have) == b.parts {
 					m.accept(b.claims, b.size, b.have)
 				}
 				return true
@@ -342,7 +343,8 @@ func (m *model) copy(e Copy) bool {
 	if last, ok := m.copying[e.ID]; e.Part > 0 && (!ok || last.Part+1 != e.Part || last.Parts != e.Parts || last.Checksum != e.Checksum) {
 		return false
 	}
-	if m.copying[e.ID] = e; e.Part+1 == e.Parts {
+	m.copying[e.ID] = e
+	if e.Part+1 == e.Parts {
 		delete(m.copying, e.ID)
 		ref.seq = 0
 	}

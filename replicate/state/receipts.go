@@ -211,7 +211,8 @@ func (s *State) hasReceipts() bool {
 // codeReceipts codes the fields that version 5 of a snapshot adds.
 func (s *State) codeReceipts(c *coder) {
 	r := &s.receipts
-	if c.i64(&r.clock); r.clock < 0 || r.clock > record.MaxKeyClock {
+	c.i64(&r.clock)
+	if r.clock < 0 || r.clock > record.MaxKeyClock {
 		c.fail("snapshot contradicts itself: key clock")
 	}
 	for _, b := range s.large {

@@ -214,7 +214,8 @@ func (s *State) codeOpen(c *coder) {
 		}
 		list(c, &(*b).spans, codeSpan)
 		parts := uint32((*b).parts)
-		if c.u32(&parts); c.reading {
+		c.u32(&parts)
+		if c.reading {
 			(*b).parts = int(parts)
 		}
 		c.ascending(&(*b).indexes)

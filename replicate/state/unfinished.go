@@ -19,7 +19,8 @@ func (s *State) Uncut() (positions []PartitionPosition, last uint64) {
 func (s *State) ParkedOf(sink string, limit int) (count int64, first []record.RecordID) {
 	for i := range s.parked.refs {
 		if r := &s.parked.refs[i]; r.Sink == sink {
-			if count++; len(first) < limit {
+			count++
+			if len(first) < limit {
 				first = append(first, r.Record)
 			}
 		}

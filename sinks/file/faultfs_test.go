@@ -197,7 +197,8 @@ func (l *faultLane) TryLock() (bool, error) {
 // Unlock always releases the lock, as the kernel does for a process that dies.
 func (l *faultLane) Unlock() error {
 	err := l.step(stepUnlock)
-	if unlockErr := l.laneFile.Unlock(); err == nil {
+	unlockErr := l.laneFile.Unlock()
+	if err == nil {
 		err = unlockErr
 	}
 	return err

@@ -132,7 +132,8 @@ func (s *Sink) writeIdentity(ctx context.Context, id *identityFile, rename func(
 	if err != nil {
 		return fmt.Errorf("encoding the identity: %w", err)
 	}
-	if own := s.ownDir(); s.nested {
+	own := s.ownDir()
+	if s.nested {
 		if err := s.stubborn.Do(ctx, func() error { return s.fs.MakeDir(own) }); err != nil {
 			return err
 		}

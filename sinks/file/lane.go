@@ -52,7 +52,8 @@ func (s *Sink) locked(ctx context.Context, op func() error) error {
 				return err
 			}
 			err = op()
-			if unlockErr := lane.Unlock(); err == nil {
+			unlockErr := lane.Unlock()
+			if err == nil {
 				err = unlockErr
 			}
 			return err

@@ -33,7 +33,8 @@ type lateLane struct {
 }
 
 func (l *lateLane) TryLock() (bool, error) {
-	if l.looks++; l.looks == 4 {
+	l.looks++
+	if l.looks == 4 {
 		close(l.fs.asked)
 		<-l.fs.release
 	}
@@ -77,7 +78,8 @@ func TestALatePublicationTakesNoUnfinishedFile(t *testing.T) {
 	batch.Read = func(ctx context.Context, fn func(*record.Record) error) error {
 		left := 3
 		return whole(ctx, func(r *record.Record) error {
-			if left--; left > 0 {
+			left--
+			if left > 0 {
 				return fn(r)
 			}
 			close(late.release)

@@ -59,7 +59,8 @@ func readSlot(r io.ReaderAt, i int) (slot, error) {
 		content = append(content, buf[:n]...)
 		s, size := parseSlotHead(content)
 		if end := slotHeadBytes + size; len(content) >= end+slotSumBytes {
-			if s.text = string(content[slotHeadBytes:end]); bytes.HasPrefix(content, s.encode()) {
+			s.text = string(content[slotHeadBytes:end])
+			if bytes.HasPrefix(content, s.encode()) {
 				return s, nil
 			}
 			return slot{}, nil

@@ -232,7 +232,8 @@ func TestErrorWithinDelivery(t *testing.T) {
 			b := sinktest.NewBatch(1, w.done, recordsOf(w.done))
 			err := s.Deliver(t.Context(), b, func(context.Context, []record.Refusal) error { return nil })
 			if err != nil {
-				if failures++; failures > 1 {
+				failures++
+				if failures > 1 {
 					t.Fatalf("step %d: the retry failed too: %v", k, err)
 				}
 				continue

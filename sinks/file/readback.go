@@ -42,7 +42,8 @@ func (d auditedDir) walk(ctx context.Context, folder string, each func(name stri
 			return nil
 		}
 		for i := 0; i < len(entries) && err == nil; i++ {
-			if name := path.Join(folder, entries[i].Name()); !entries[i].IsDir() {
+			name := path.Join(folder, entries[i].Name())
+			if !entries[i].IsDir() {
 				err = each(name)
 			} else if name != identityName && name != "lost+found" && name != ".snapshot" {
 				err = d.walk(ctx, name, each)

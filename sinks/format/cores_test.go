@@ -95,7 +95,8 @@ func deliver(t *testing.T, f *format.Format, recs []record.Record, memory int64)
 		var content bytes.Buffer
 		return closing{&content, func() { o.Files[file.Folder] = textOf(t, f.Name(b.ID, 0, file), content.Bytes()) }}, nil
 	})
-	if must(t, err); !shared.Take(memory) {
+	must(t, err)
+	if !shared.Take(memory) {
 		t.Error("the budget was not given back")
 	}
 	o.Refused, o.LeftOut, o.Findings = refused, tally.LeftOut(), tally.Findings()

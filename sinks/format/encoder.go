@@ -44,7 +44,8 @@ func (c *chunk) size() int {
 
 // take moves the rows of other behind those of c. Neither has folders.
 func (c *chunk) take(other *chunk) {
-	if c.bytes = append(c.bytes, other.bytes...); c.columns == nil {
+	c.bytes = append(c.bytes, other.bytes...)
+	if c.columns == nil {
 		c.columns = other.columns
 	} else if other.columns != nil {
 		c.columns.Take(other.columns)
@@ -110,7 +111,8 @@ func (f *Format) newEncoder() *encoder {
 
 // begin prepares for some records of one reading.
 func (e *encoder) begin(wanted func(folder []byte) bool) {
-	if e.wanted, e.watch = wanted, nil; wanted == nil && e.watched != nil {
+	e.wanted, e.watch = wanted, nil
+	if wanted == nil && e.watched != nil {
 		e.watch = typed.NewWatch(e.watched)
 	}
 	if e.filler != nil {

@@ -102,7 +102,8 @@ func (s *files) sort(c *chunk) error {
 		}
 		start = end
 	}
-	if c.reset(); len(s.parts) > MaxTablePartitions {
+	c.reset()
+	if len(s.parts) > MaxTablePartitions {
 		return ErrPartitions
 	}
 	return nil
@@ -131,10 +132,12 @@ func (s *files) count(folder []byte) *part {
 func (s *files) addRow(p *part, row []byte) error {
 	rows := &p.rows
 	before := cap(rows.bytes)
-	if p.got++; p.got == 1 {
+	p.got++
+	if p.got == 1 {
 		rows.bytes, _ = pop(&s.buffers)
 	}
-	if rows.bytes = append(rows.bytes, row...); p.out != nil {
+	rows.bytes = append(rows.bytes, row...)
+	if p.out != nil {
 		return s.grown(p)
 	}
 	s.waiting += cap(rows.bytes) - before
@@ -172,7 +175,8 @@ func (s *files) grown(p *part) error {
 	if j == nil {
 		return s.flush(p)
 	}
-	if j.part = p; len(s.open) > maxOpen { // so many parts must not each get a job's large buffer
+	j.part = p
+	if len(s.open) > maxOpen { // so many parts must not each get a job's large buffer
 		j.rows.take(&p.rows)
 	} else {
 		j.rows, p.rows = p.rows, j.rows

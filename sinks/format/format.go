@@ -365,7 +365,8 @@ func (f *Format) Preview() sinks.Preview {
 	if filler := f.newFileRest(); filler != nil {
 		filler.addTo(&p)
 	}
-	if line := p.Line; f.path != nil {
+	line := p.Line
+	if f.path != nil {
 		p.Line = func(dst []byte, row *sinks.Row) ([]byte, error) {
 			out, err := f.path.Append(dst, row)
 			if err == nil {

@@ -86,7 +86,8 @@ func TestManyPartitions(t *testing.T) {
 		f, recs := newFormat(t, cfg), sinktest.Records(0, 2000)
 		f.SetWaitingBytes(30 << 10)
 		for i := range recs {
-			if recs[i].Timestamp = int64(i%50) * 60_000; i%7 == 0 {
+			recs[i].Timestamp = int64(i%50) * 60_000
+			if i%7 == 0 {
 				recs[i].Headers = []record.Header{{Key: []byte{0xff}}}
 			}
 		}

@@ -102,7 +102,8 @@ func (q *queue) start(j *job, work func() error) {
 func (q *queue) finishOldest() error {
 	j := q.running[0]
 	q.running = slices.Delete(q.running, 0, 1)
-	if <-j.done; j.panicked != nil {
+	<-j.done
+	if j.panicked != nil {
 		panic(j.panicked)
 	}
 	if j.err != nil {

@@ -55,7 +55,8 @@ type hanging struct {
 func (*hanging) Close() error { return nil }
 
 func (h *hanging) Write(p []byte) (int, error) {
-	if h.writes++; h.writes < 2 {
+	h.writes++
+	if h.writes < 2 {
 		return len(p), nil
 	}
 	h.held, h.was = p, bytes.Clone(p)

@@ -30,7 +30,8 @@ func shown(t *testing.T, m sinks.Mapper, layout format.Layout, value []byte) str
 	}
 	p := f.Preview()
 	line, _, refused, err := p.Append(t.Context(), nil, &record.Record{Value: value})
-	if must(t, err); refused != nil {
+	must(t, err)
+	if refused != nil {
 		return record.Reveal(refused.Error())
 	}
 	return strings.TrimSpace(string(line))

@@ -108,10 +108,12 @@ func (f *Format) newOutput(file io.WriteCloser, t *tools) (o *output, err error)
 		o.parquet = f.schema.NewWriter(&o.chunks, f.codec)
 		return o, nil
 	}
-	switch header := f.lines.Header(nil); f.cfg.Compression {
+	header := f.lines.Header(nil)
+	switch f.cfg.Compression {
 	case Gzip:
 		o.gzip, o.chunks.buffer = &gzipSum{}, append(o.chunks.buffer, gzipHeader...)
-		if o.gzip.add(header); len(header) > 0 {
+		o.gzip.add(header)
+		if len(header) > 0 {
 			o.chunks.buffer, err = f.deflate(o.chunks.buffer, header)
 		}
 	case Zstd:

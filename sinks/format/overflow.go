@@ -38,7 +38,8 @@ func (s *files) excludes(c *chunk) bool {
 	missing, start := map[string]bool{}, 0
 	for _, end := range c.ends {
 		folder := c.folders[start:end.folder]
-		if start = end.folder; s.byFolder[string(folder)] == nil {
+		start = end.folder
+		if s.byFolder[string(folder)] == nil {
 			missing[string(folder)] = true
 		}
 	}

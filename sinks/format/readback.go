@@ -195,7 +195,8 @@ func (r *fileReader) readCompressed(in io.Reader, name string, each func(readbac
 func (r *fileReader) splitLine(data []byte, atEOF bool) (int, []byte, error) {
 	end, quotes := 0, 0
 	for line := range bytes.Lines(data) {
-		if end += len(line); r.cfg.Format == lines.CSV {
+		end += len(line)
+		if r.cfg.Format == lines.CSV {
 			quotes += bytes.Count(line, []byte{'"'})
 		}
 		if data[end-1] == '\n' && quotes%2 == 0 || atEOF && end == len(data) {

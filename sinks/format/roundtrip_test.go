@@ -93,7 +93,8 @@ func newRoundTrip(t *testing.T, seed uint64) (c roundTrip) {
 	c.want = []string{`{"x":null,"n":null}`}
 	values := []string{"{}"}
 	for i := range r.IntN(200) {
-		if c.want = append(c.want, fmt.Sprintf(`{"x":%s,"n":%d}`, value(), i)); r.IntN(9) == 0 {
+		c.want = append(c.want, fmt.Sprintf(`{"x":%s,"n":%d}`, value(), i))
+		if r.IntN(9) == 0 {
 			values = append(values, fmt.Sprintf(`{"x":%s,"n":"refused after x"}`, value()))
 		}
 		values = append(values, c.want[i+1])
@@ -141,7 +142,8 @@ func (a assembler) json(c *pq.Column) string {
 		return "null"
 	case c.Leaf():
 		v := a[c.Index()][0]
-		if a[c.Index()] = a[c.Index()][1:]; v.Kind() == pq.ByteArray {
+		a[c.Index()] = a[c.Index()][1:]
+		if v.Kind() == pq.ByteArray {
 			return strconv.Quote(v.String())
 		}
 		return v.String()
@@ -180,7 +182,8 @@ func TestNestedValuesComeBack(t *testing.T) {
 				t.Fatalf("seed %d, %v:\n got %s\nwant %s", seed, c.cfg.Layout.Types, got, want)
 			}
 		}
-		if must(t, reader.Close()); !c.passesAudit(t) {
+		must(t, reader.Close())
+		if !c.passesAudit(t) {
 			t.Errorf("seed %d, %v: an audit finds other rows", seed, c.cfg.Layout.Types)
 		}
 	}

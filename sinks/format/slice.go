@@ -197,7 +197,8 @@ func (s *slicer) mapAgain(ctx context.Context, j *job) error {
 	done, watch := &j.slice, s.encoder.watch
 	s.encoder.watch = nil // the job has reported what it noticed
 	err := s.takeAll(ctx, done.records[:done.mapped])
-	if s.encoder.watch = watch; err != nil {
+	s.encoder.watch = watch
+	if err != nil {
 		return err
 	}
 	return s.takeAll(ctx, done.records[done.mapped:])

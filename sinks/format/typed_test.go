@@ -57,12 +57,14 @@ func TestTheRowsOfARecordStayTogether(t *testing.T) {
 			for _, text := range o.Files {
 				got = append(got, strings.Fields(strings.NewReplacer("p,n", "", "[", "", "]", "", " ", ",").Replace(text))...)
 			}
-			if slices.Sort(got); !slices.Equal(got, want) || len(o.Refused) != 12 || o.Readings != readings {
+			slices.Sort(got)
+			if !slices.Equal(got, want) || len(o.Refused) != 12 || o.Readings != readings {
 				t.Errorf("%s in %q: %d readings gave %v, and refused %v", form, path, o.Readings, got, o.Refused)
 			}
 			for i, rec := range recordsOf(values[:2]...) {
 				var e readback.Expected
-				if must(t, f.ReadBack(nil).Expect(t.Context(), &rec, &e)); len(e.Digests) != 3*i || e.Refused != (i == 0) {
+				must(t, f.ReadBack(nil).Expect(t.Context(), &rec, &e))
+				if len(e.Digests) != 3*i || e.Refused != (i == 0) {
 					t.Errorf("%s in %q: an audit expects %+v of record %d", form, path, e, i)
 				}
 			}
@@ -94,7 +96,8 @@ func TestTextOfCSVAndFolders(t *testing.T) {
 		}
 		p := newFormat(t, format.Config{Format: lines.CSV, Mapper: compile(t, m), Layout: format.Layout{Path: "{column.x}"}}).Preview()
 		line, _, refused, err := p.Append(t.Context(), nil, &recordsOf(`{"x":` + c.value + `}`)[0])
-		if must(t, err); strings.TrimSpace(string(line)) != c.want || (refused != nil) != (c.want == "") {
+		must(t, err)
+		if strings.TrimSpace(string(line)) != c.want || (refused != nil) != (c.want == "") {
 			t.Errorf("%s in %+v: got %q and %v, want %q", c.value, c.column, line, refused, c.want)
 		}
 	}

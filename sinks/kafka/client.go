@@ -114,14 +114,16 @@ func (c *client) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Co
 
 // OnBrokerWrite implements [kgo.HookBrokerWrite].
 func (c *client) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
-	if c.note(err); transactional(key) {
+	c.note(err)
+	if transactional(key) {
 		c.unanswered.Add(1)
 	}
 }
 
 // OnBrokerRead implements [kgo.HookBrokerRead].
 func (c *client) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
-	if c.note(err); err == nil && transactional(key) {
+	c.note(err)
+	if err == nil && transactional(key) {
 		c.unanswered.Add(-1)
 	}
 	if err == nil && (key == kmsg.Metadata.Int16() || key == kmsg.FindCoordinator.Int16()) {

@@ -186,7 +186,8 @@ func (c *cluster) offset(t testing.TB, topic string) (o kadm.Offset, there bool)
 	retried(t, "reading the mark", func() error {
 		all, err := c.admin.FetchOffsets(t.Context(), "forebay-"+topic+":0")
 		found, ok := all.Lookup(topic, 0)
-		if o, there = found.Offset, ok && found.At >= 0; errors.Is(err, kerr.GroupIDNotFound) {
+		o, there = found.Offset, ok && found.At >= 0
+		if errors.Is(err, kerr.GroupIDNotFound) {
 			return nil
 		}
 		return err
@@ -226,7 +227,8 @@ func (c *cluster) committed(t testing.TB, topic string) (all []*kgo.Record) {
 	for partition := range int32(c.partitions(t, topic)) {
 		for from := int64(0); ; {
 			got, next := c.fetch(t, topic, partition, from)
-			if all, from = append(all, got.Records...), next; next >= got.LastStableOffset {
+			all, from = append(all, got.Records...), next
+			if next >= got.LastStableOffset {
 				break
 			}
 		}
@@ -316,7 +318,8 @@ func deliver(t testing.TB, s *Sink, seq uint64, recs []record.Record) (refused [
 	calls := 0
 	check(t, s.Deliver(t.Context(), sinktest.NewBatch(s.id.Term, seq, recs), func(_ context.Context, list []record.Refusal) error {
 		refused = slices.Clone(list)
-		if calls++; calls > 1 {
+		calls++
+		if calls > 1 {
 			t.Error("settle was called twice")
 		}
 		return nil

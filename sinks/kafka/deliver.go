@@ -161,7 +161,8 @@ func (a *attempt) scan(ctx context.Context, take func(place int, m *message) err
 	place := -1
 	takeOne := func(m *message) error {
 		if m.size > a.s.packing.limit(m.limit) {
-			if a.s.packing = packToLimit; m.size > m.limit {
+			a.s.packing = packToLimit
+			if m.size > m.limit {
 				a.s.packing = packByHand
 			}
 			return fmt.Errorf("%w: it has a large record", errStartOver)

@@ -66,7 +66,8 @@ func inTheMiddle(b record.Batch, after int, do func(ctx context.Context)) record
 	whole, n := b.Read, 0
 	b.Read = func(ctx context.Context, fn func(*record.Record) error) error {
 		return whole(ctx, func(r *record.Record) error {
-			if n++; n == after {
+			n++
+			if n == after {
 				do(ctx)
 			}
 			return fn(r)
@@ -271,7 +272,8 @@ func TestABatchOutlastsItsTransaction(t *testing.T) {
 		s.timeout = short
 		slow := inTheMiddle(sinktest.NewBatch(1, 1, one), 20, func(ctx context.Context) { <-ctx.Done() })
 		err := s.Deliver(t.Context(), slow, sinktest.Accept)
-		if temporary(t, err); !errors.Is(err, errOverrun) || s.timeout != 2*short {
+		temporary(t, err)
+		if !errors.Is(err, errOverrun) || s.timeout != 2*short {
 			t.Fatalf("got %v and a time-out of %v, want a doubled time-out", err, s.timeout)
 		}
 		c.holds(t, topic)
@@ -303,12 +305,14 @@ func TestTheTimeOutStaysBelowTheBrokersLimit(t *testing.T) {
 		cfg := c.settings(c.makeTopic(t, newName(), 1))
 		s := made(t, cfg)
 		s.granted, s.timeout = 8*time.Minute, 16*time.Minute
-		if opened(t, s); s.timeout != 12*time.Minute {
+		opened(t, s)
+		if s.timeout != 12*time.Minute {
 			t.Errorf("the time-out is %v, want 12m", s.timeout)
 		}
 		s.disconnect()
 		s.granted, s.timeout = 15*time.Minute, 30*time.Minute
-		if deliver(t, s, 1, nil); s.timeout != 15*time.Minute {
+		deliver(t, s, 1, nil)
+		if s.timeout != 15*time.Minute {
 			t.Errorf("the time-out is %v, want 15m", s.timeout)
 		}
 		cfg.TransactionTimeout = setting.Duration(time.Hour)
@@ -354,7 +358,8 @@ func TestTheBrokerIsKilledAndItsDiskIsFull(t *testing.T) {
 		filled = true
 		time.AfterFunc(3*time.Second, cancel) // stands for the sink's timeout
 	}), sinktest.Accept)
-	if temporary(t, err); !filled {
+	temporary(t, err)
+	if !filled {
 		t.Fatalf("the attempt failed before the disk was full: %v", err)
 	}
 	t.Log(err)

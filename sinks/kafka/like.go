@@ -63,7 +63,8 @@ func configLike(origins []sinks.Origin, partitions int32) (configs, error) {
 	compacts, deletes, most := true, true, map[string]int64{}
 	for _, o := range origins {
 		c := configs(o.Config)
-		if compacts = compacts && c.compacts(); o.Posted {
+		compacts = compacts && c.compacts()
+		if o.Posted {
 			continue
 		}
 		if _, told := c[cleanupPolicy]; !told || c.deletes() && c[retentionMs] == "" {

@@ -114,7 +114,8 @@ func TestANewCopyOfACompactedTopicSuggestsLike(t *testing.T) {
 	var log bytes.Buffer
 	s := fedBy(made(t, cfg), sinks.Origin{Topic: "table", Partitions: 1, Config: keeping("compact", "1", "-1")})
 	s.env.Logger = slog.New(slog.NewTextHandler(&log, nil))
-	if opened(t, s); !strings.Contains(log.String(), "source is compacted") {
+	opened(t, s)
+	if !strings.Contains(log.String(), "source is compacted") {
 		t.Errorf("the log says %q", log.String())
 	}
 }
@@ -164,7 +165,8 @@ func TestRecordsOlderThanTheRetention(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, safe := range [][]string{{cleanupPolicy, "compact"}, {retentionMs, "-1"}, {timestampType, "LogAppendTime"}} {
 		s := opened(t, made(t, c.settings(c.makeTopic(t, newName(), 1, safe...))))
-		if deliver(t, s, 1, recordOf("in", 0, 30*day)); len(s.Notices()) > 0 {
+		deliver(t, s, 1, recordOf("in", 0, 30*day))
+		if len(s.Notices()) > 0 {
 			t.Errorf("with %v: %q", safe, s.Notices())
 		}
 	}

@@ -56,11 +56,13 @@ func TestAnOldMarkIsRenewed(t *testing.T) {
 		return nil
 	}
 	s.renewed = time.Now().Add(time.Hour)
-	if check(t, s.Watch(t.Context())); commits != 0 {
+	check(t, s.Watch(t.Context()))
+	if commits != 0 {
 		t.Error("an idle sink wrote a fresh mark again")
 	}
 	s.renewed = time.Now().Add(-renewInterval)
-	if check(t, s.Watch(t.Context())); commits != 1 {
+	check(t, s.Watch(t.Context()))
+	if commits != 1 {
 		t.Error("an idle sink did not renew its mark")
 	}
 	for range 2 {

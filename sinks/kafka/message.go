@@ -84,7 +84,8 @@ func newBuilder(cfg *Settings, mapper sinks.Mapper) (*builder, error) {
 				b.timeRules, want = &rules, ""
 			}
 		case "headers":
-			if b.headers = i; kind != "json" {
+			b.headers = i
+			if kind != "json" {
 				want = "string"
 			}
 		default:
@@ -166,7 +167,8 @@ func wrongCell(column string, value any, want string) error {
 
 func (b *builder) setTopic(row *sinks.Row) error {
 	v := cell(row, b.topic)
-	if b.message.Topic = b.cfg.Topic; v == nil {
+	b.message.Topic = b.cfg.Topic
+	if v == nil {
 		return nil
 	}
 	name, _ := v.(string)

@@ -59,7 +59,8 @@ func (l *lookout) noteFlow(from string, to *topic) {
 	if _, known := l.flows[flow{from, to.name}]; known || len(l.flows) == maxWatched {
 		return
 	}
-	if l.flows[flow{strings.Clone(from), to.name}] = ""; !l.failed {
+	l.flows[flow{strings.Clone(from), to.name}] = ""
+	if !l.failed {
 		l.due = time.Time{}
 	}
 }

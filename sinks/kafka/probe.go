@@ -37,7 +37,8 @@ func (a *attempt) probe(ctx context.Context) error {
 				return s.writing(m.Topic, err)
 			}
 			piece = append(piece, candidate{place, *copies.add(m)})
-			if bytes += m.size; bytes < slabBytes && len(piece) < slabRecords {
+			bytes += m.size
+			if bytes < slabBytes && len(piece) < slabRecords {
 				return nil
 			}
 			err := a.sift(ctx, piece)

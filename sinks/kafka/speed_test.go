@@ -110,7 +110,8 @@ func TestSpeed(t *testing.T) {
 	whole := huge.Read
 	huge.Read = func(ctx context.Context, fn func(*record.Record) error) error {
 		return whole(ctx, func(r *record.Record) error {
-			if count++; count%4096 == 0 {
+			count++
+			if count%4096 == 0 {
 				var m runtime.MemStats
 				runtime.ReadMemStats(&m)
 				peak = max(peak, m.HeapAlloc)

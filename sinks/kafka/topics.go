@@ -160,7 +160,8 @@ func (p *producer) describe(ctx context.Context, name string, justMade bool) (*t
 		if len(resp.Topics) != 1 {
 			return errors.New("the answer does not name the topic")
 		}
-		if answer = resp.Topics[0]; resp.ClusterID != nil {
+		answer = resp.Topics[0]
+		if resp.ClusterID != nil {
 			t.cluster = *resp.ClusterID
 		}
 		if answer.ErrorCode == kerr.UnknownTopicOrPartition.Code && !justMade {

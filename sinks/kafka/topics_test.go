@@ -273,7 +273,8 @@ func TestAMissingPermissionRefusesNoRecord(t *testing.T) {
 	s := opened(t, made(t, cfg))
 	c.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.TopicAuthorizationFailed})
 	err := s.Deliver(t.Context(), sinktest.NewBatch(1, 1, recs), sinktest.Accept)
-	if temporary(t, err); !strings.Contains(err.Error(), "the sink needs Write") || !strings.Contains(err.Error(), "Create") {
+	temporary(t, err)
+	if !strings.Contains(err.Error(), "the sink needs Write") || !strings.Contains(err.Error(), "Create") {
 		t.Errorf("got %v, want the permissions to be named", err)
 	}
 	refusedAre(t, deliver(t, s, 1, recs), nil)

@@ -15,7 +15,8 @@ import (
 func TestAnOldBrokerIsNamed(t *testing.T) {
 	c := fakeCluster(t, kfake.MaxVersions(kversion.V2_4_0()))
 	err := made(t, c.settings(newName())).Open(t.Context(), sinktest.Identity(1, 1))
-	if temporary(t, err); !strings.Contains(err.Error(), "Kafka 2.5 or later") {
+	temporary(t, err)
+	if !strings.Contains(err.Error(), "Kafka 2.5 or later") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -31,7 +32,8 @@ func TestTooFewBrokersAreNamed(t *testing.T) {
 
 	c.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.CoordinatorNotAvailable, Count: -1})
 	err = s.Open(t.Context(), sinktest.Identity(1, 1))
-	if temporary(t, err); !strings.Contains(err.Error(), transactionReplicas+"=3, "+transactionMinISR+"=2") {
+	temporary(t, err)
+	if !strings.Contains(err.Error(), transactionReplicas+"=3, "+transactionMinISR+"=2") {
 		t.Errorf("got %v", err)
 	}
 	if _, err := s.Marks(t.Context()); err == nil || !strings.Contains(err.Error(), transactionReplicas) {

@@ -153,7 +153,8 @@ type pointerCount struct {
 func (c *pointerCount) Visit(node *ast.Node) {
 	switch n := (*node).(type) {
 	case *ast.PointerNode:
-		if c.free[n] = true; c.bound {
+		c.free[n] = true
+		if c.bound {
 			delete(c.free, n)
 		}
 	case *ast.PredicateNode:

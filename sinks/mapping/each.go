@@ -36,7 +36,8 @@ func (p *Program) addItems(rows *sinks.Rows) error {
 	}
 	size := 0
 	for i := range n {
-		if p.item = (item{there: true, index: i}); at != nil {
+		p.item = (item{there: true, index: i})
+		if at != nil {
 			p.item.value = at(i)
 		} else {
 			p.item.raw = &p.short.items[i]
@@ -46,7 +47,8 @@ func (p *Program) addItems(rows *sinks.Rows) error {
 		if err != nil {
 			return sinks.InRow(err, i, n)
 		}
-		if size += added; rows.Room > 0 && size > rows.Room {
+		size += added
+		if rows.Room > 0 && size > rows.Room {
 			return sinks.ErrNoRoom
 		}
 	}

@@ -91,7 +91,8 @@ func (r *evaluation) read(a ...any) (any, error) {
 }
 
 func (r *evaluation) payWork(units int) error {
-	if r.work += units; r.work > MaxWork {
+	r.work += units
+	if r.work > MaxWork {
 		return errWork
 	}
 	return nil

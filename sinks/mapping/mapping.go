@@ -192,7 +192,8 @@ func (p *Program) Columns() []string { return p.names }
 func (p *Program) Kinds() []string {
 	kinds := make([]string, len(p.cells))
 	for i, c := range p.cells {
-		if kinds[i] = kind(c); c == nil && i < len(p.fields) {
+		kinds[i] = kind(c)
+		if c == nil && i < len(p.fields) {
 			kinds[i] = p.fields[i].Kind
 		} else if kinds[i] == "list" || kinds[i] == "map" {
 			kinds[i] = "json"

@@ -54,7 +54,8 @@ func (p *place) open(scanner *jsonscan.Scanner) bool {
 }
 
 func (p *place) scan(scanner *jsonscan.Scanner) {
-	if p.tried, p.isObject = true, false; p.value == nil || p.value.Class != typed.JSON {
+	p.tried, p.isObject = true, false
+	if p.value == nil || p.value.Class != typed.JSON {
 		return
 	}
 	var err error

@@ -164,7 +164,8 @@ func ofText(b []byte) typed.Value {
 
 func (s *shortcuts) variable(name string) shortcut {
 	return func(v *typed.Value) bool {
-		switch rec := s.run.rec; {
+		rec := s.run.rec
+		switch {
 		case name == "topic":
 			*v = typed.OfText(rec.SourceTopic())
 		case name == "receiver":

@@ -80,7 +80,8 @@ func TestShortcutsAgreeWithTheInterpreter(t *testing.T) {
 		clear(slow.short.cells)
 		for range 50 {
 			rec := valued(randomDocument(rng, 0))
-			if rec.Key = []byte(randomDocument(rng, 0)); rng.IntN(10) == 0 {
+			rec.Key = []byte(randomDocument(rng, 0))
+			if rng.IntN(10) == 0 {
 				rec.Key = nil
 			}
 			if c.Each != "" {
@@ -109,7 +110,8 @@ func TestSimpleMappingsAllocateNothing(t *testing.T) {
 	} {
 		p, rows := mustCompile(t, c), new(sinks.Rows)
 		if n := testing.AllocsPerRun(50, func() {
-			if refused, err := sinks.ApplyAll(t.Context(), p, rec, rows); len(rows.List) == 0 {
+			refused, err := sinks.ApplyAll(t.Context(), p, rec, rows)
+			if len(rows.List) == 0 {
 				t.Fatal(refused, err)
 			}
 		}); n > 0 {

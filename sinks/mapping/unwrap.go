@@ -226,7 +226,8 @@ func (p *Program) finishEvent(row *sinks.Row, rows *sinks.Rows) error {
 			flat[i] = ' '
 		}
 	}
-	if row.Value = append(flat, '}'); cap(row.Value) <= keepFlatBytes {
+	row.Value = append(flat, '}')
+	if cap(row.Value) <= keepFlatBytes {
 		p.unwrapper.flat = row.Value
 	}
 	return nil
@@ -253,7 +254,8 @@ func (p *Program) decodeList(column int, cell *typed.Value) error {
 		if i > 0 {
 			list = append(list, ',')
 		}
-		if items[i].Connect = true; !items[i].IsNil() {
+		items[i].Connect = true
+		if !items[i].IsNil() {
 			err = typed.Convert(&element, &rules, &items[i])
 		}
 		list = envelope.AppendJSON(list, &items[i])

@@ -39,7 +39,8 @@ func unwrapped(t *testing.T, c Config, rows sinks.Rows, rec record.Record) (text
 		text = " delete"
 	}
 	for _, cell := range row.Cells {
-		if text += " " + string(cell.AppendText(nil)); cell.Class == typed.Unchanged {
+		text += " " + string(cell.AppendText(nil))
+		if cell.Class == typed.Unchanged {
 			text += "unchanged"
 		}
 	}

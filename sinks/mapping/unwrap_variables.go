@@ -78,7 +78,8 @@ func rowField(n ast.Node) (name string, ok bool) {
 func (p *Program) analyzeExpressions() variables {
 	v := variables{reads: map[*vm.Program]*rowReads{}, all: newRowReads()}
 	analyze := func(program *vm.Program, syntax ast.Node) {
-		if v.reads[program] = newRowReads(); syntax != nil {
+		v.reads[program] = newRowReads()
+		if syntax != nil {
 			ast.Walk(&syntax, v.reads[program])
 			ast.Walk(&syntax, v.all)
 		}

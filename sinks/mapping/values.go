@@ -41,7 +41,8 @@ func (r *evaluation) variable(v *typed.Value) (any, error) {
 		return nil, err
 	}
 	own := *v
-	if own.Bytes = bytes.Clone(v.Bytes); v.Class == typed.JSON {
+	own.Bytes = bytes.Clone(v.Bytes)
+	if v.Class == typed.JSON {
 		return r.decodeJSON(view(own.Bytes))
 	}
 	return r.scalar(&own), nil

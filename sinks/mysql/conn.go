@@ -96,7 +96,8 @@ func readTexts(ctx context.Context, rows driver.Rows, null string) (all [][]stri
 		}
 		all = append(all, texts)
 	}
-	if closing := rows.Close(); errors.Is(err, io.EOF) {
+	closing := rows.Close()
+	if errors.Is(err, io.EOF) {
 		err = closing
 	}
 	return all, classify(ctx, err, false)

@@ -145,7 +145,8 @@ func (c *conn) setUp(ctx context.Context, mark sqlsink.Mark) error {
 	}
 	c.version = rows[0][0]
 	// Both collations compare bytes, and count trailing spaces.
-	if c.collation = "utf8mb4_0900_bin"; strings.Contains(c.version, "MariaDB") {
+	c.collation = "utf8mb4_0900_bin"
+	if strings.Contains(c.version, "MariaDB") {
 		c.collation = "utf8mb4_nopad_bin"
 	}
 	if c.maxPacket, err = strconv.Atoi(rows[0][1]); err != nil {

@@ -73,7 +73,8 @@ func password(t *testing.T, d *sqltest.DB) {
 	s := account(t, d, "IDENTIFIED BY 'new:@/(hush'")
 	s.Password = "old hush"
 	err := connect(t, s, sinks.Env{})
-	if sqltest.Temporary(t, err); strings.Contains(err.Error(), "hush") {
+	sqltest.Temporary(t, err)
+	if strings.Contains(err.Error(), "hush") {
 		t.Errorf("the password shows: %v", err)
 	}
 	sqltest.Must(t, connect(t, s, sinks.Env{Reread: func(key string) (setting.Secret, bool) { return "new:@/(hush", key == "password" }}))

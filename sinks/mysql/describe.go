@@ -28,7 +28,8 @@ const maxFileBytes = 250
 // writes - as @002d.
 func fileBytes(name string) (n int) {
 	for _, r := range sqlsink.LowerASCII(name) {
-		if n++; r != '_' && (r < 'a' || r > 'z') && (r < '0' || r > '9') {
+		n++
+		if r != '_' && (r < 'a' || r > 'z') && (r < '0' || r > '9') {
 			n += 4
 		}
 	}

@@ -95,7 +95,8 @@ func typeOf(sql string) sqlsink.Type {
 		t.Class, t.Unsigned = sqlsink.Int, t.Base == "bit" || strings.Contains(name, " unsigned")
 		t.Bits = map[string]int{"bool": 8, "boolean": 8, "tinyint": 8, "smallint": 16, "mediumint": 24, "int": 32, "integer": 32}[t.Base]
 	case "float", "double", "real":
-		if t.Class = sqlsink.Float; t.Base == "float" && first <= 24 {
+		t.Class = sqlsink.Float
+		if t.Base == "float" && first <= 24 {
 			t.Bits = 32
 		}
 	case "decimal", "numeric":

@@ -47,7 +47,8 @@ func overTheLimit(t *testing.T, d *sqltest.DB, l limit, value string) {
 		t.Errorf("got %q, %v, want a warning of %s", warnings, err, l.name)
 	}
 	sink.KeepInspecting(func() sqlsink.BatchSize { return size })
-	if sqltest.Open(t, sink, 1, 1); !slices.Equal(sink.Notices(), warnings) {
+	sqltest.Open(t, sink, 1, 1)
+	if !slices.Equal(sink.Notices(), warnings) {
 		t.Errorf("the open sink says %q, want %q", sink.Notices(), warnings)
 	}
 	size = sqlsink.BatchSize{MaxBytes: 1 << 20, MaxRecords: 100}

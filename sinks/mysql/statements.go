@@ -87,7 +87,8 @@ func (s *statements) onConflict(first *sqlsink.Row, guards ...string) string {
 	var same, sets []string
 	for _, i := range s.order {
 		c := &s.Columns[i]
-		if name := quote(c.Name); c.Key {
+		name := quote(c.Name)
+		if c.Key {
 			key, same = name, append(same, name+" <=> VALUES("+name+")")
 		} else if value := s.assignment(i); value != "" && !s.generates(first, i) {
 			sets = append(sets, name+" = "+value)

@@ -57,7 +57,8 @@ func (s *Settings) secure(config *mysql.Config, asked security) error {
 		return sqlsink.Bad("tls", "%w", err)
 	}
 	loaded.MinVersion, loaded.MaxVersion = max(loaded.MinVersion, asked.version), asked.version
-	if loaded.InsecureSkipVerify = mode < dburl.VerifyFull; mode == dburl.VerifyCA {
+	loaded.InsecureSkipVerify = mode < dburl.VerifyFull
+	if mode == dburl.VerifyCA {
 		loaded.VerifyConnection = verifyChain(loaded.RootCAs)
 	}
 	host, _, _ := net.SplitHostPort(config.Addr)

@@ -53,7 +53,8 @@ func upserts(t *testing.T, d *sqltest.DB) {
 			sqltest.Must(t, tx.Begin(t.Context()))
 			defer func() { sqltest.Must(t, tx.Rollback(t.Context())) }()
 			calls := sqltest.Upserts{Rows: c.rows, Refused: c.refused, IgnoreDuplicates: name == "duplicates"}.Write(t, tx)
-			if d.Expect(t, "SELECT "+c.read+" FROM t ORDER BY k", c.want); name == "defaults" && calls != 1 {
+			d.Expect(t, "SELECT "+c.read+" FROM t ORDER BY k", c.want)
+			if name == "defaults" && calls != 1 {
 				t.Errorf("the rows took %d statements, want 1", calls)
 			}
 		})

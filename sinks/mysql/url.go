@@ -86,7 +86,8 @@ func parseURL(dsn string) (*mysql.Config, security, error) {
 	}
 	// Beside sslMode, MySQL's JDBC driver ignores the switches, and MariaDB's reads them.
 	mayBePlain := r.tls.mode < dburl.Require && r.scheme != "jdbc:mysql"
-	if r.tls.isURL = true; r.tls.mode == dburl.Unset || mayBePlain || r.scheme == "jdbc:mariadb" {
+	r.tls.isURL = true
+	if r.tls.mode == dburl.Unset || mayBePlain || r.scheme == "jdbc:mariadb" {
 		r.tls.mode = max(r.tls.mode, r.modeOfSwitches())
 	}
 	return r.config, r.tls, errors.Join(errs...)
@@ -99,14 +100,16 @@ func (r *urlReader) read(p dburl.Param) (err error) {
 		r.scheme = "jdbc:mariadb"
 	case is("ssl") && strings.HasPrefix(p.Value, "{"):
 		mode, known := modesOfNode[strings.ReplaceAll(p.Value, " ", "")]
-		if r.tls.mode = max(r.tls.mode, mode); !known {
+		r.tls.mode = max(r.tls.mode, mode)
+		if !known {
 			return p.Refuse("wants only rejectUnauthorized in its braces: use the keys sslmode and tls")
 		}
 	case is(tlsSwitches):
 		r.switches[p.Key], err = p.Bool()
 	case is("sslMode tls sslaccept"):
 		mode, known := modesOfURLs[dburl.Fold(p.Value)]
-		if r.tls.mode = max(r.tls.mode, mode); !known {
+		r.tls.mode = max(r.tls.mode, mode)
+		if !known {
 			return p.Refuse("wants DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
 		}
 	case is("ssl-ca sslrootcert serverSslCert"):
@@ -123,7 +126,8 @@ func (r *urlReader) read(p dburl.Param) (err error) {
 		return err
 	case is("connectTimeout"):
 		n, err := p.Count()
-		if r.config.Timeout = time.Duration(n) * time.Second; strings.HasPrefix(r.scheme, "jdbc:") || n >= 1000 {
+		r.config.Timeout = time.Duration(n) * time.Second
+		if strings.HasPrefix(r.scheme, "jdbc:") || n >= 1000 {
 			r.config.Timeout = time.Duration(n) * time.Millisecond // other clients use both units
 		}
 		return err

@@ -70,7 +70,8 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 			break
 		}
 	}
-	if b = append(b, tail...); cap(b) <= 2*statementBytes {
+	b = append(b, tail...)
+	if cap(b) <= 2*statementBytes {
 		c.buffer = b
 	}
 	_, err = c.send(ctx, b)

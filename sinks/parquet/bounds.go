@@ -146,13 +146,15 @@ func (s *stats) boundStrings(c *column, values []byte) {
 		plain, values = c.cutPlain(values)
 		v := c.content(plain)
 		toLeast, toGreatest := compare(v, least), compare(v, greatest)
-		if s.count(toLeast, toGreatest); toLeast < 0 {
+		s.count(toLeast, toGreatest)
+		if toLeast < 0 {
 			least = v
 		} else if toGreatest > 0 {
 			greatest = v
 		}
 	}
-	if s.least, s.greatest = c.prefix(least), c.prefix(greatest); len(greatest) > boundBytes {
+	s.least, s.greatest = c.prefix(least), c.prefix(greatest)
+	if len(greatest) > boundBytes {
 		s.greatest = c.successor(s.greatest)
 		s.unbounded = s.greatest == nil
 		s.greatests-- // different values can have the same cut bound
@@ -173,13 +175,15 @@ func (c *column) successor(prefix []byte) []byte {
 	for len(prefix) > 0 {
 		if c.Type == String {
 			last, size := utf8.DecodeLastRune(prefix)
-			if prefix = prefix[:len(prefix)-size]; utf8.ValidRune(last + 1) {
+			prefix = prefix[:len(prefix)-size]
+			if utf8.ValidRune(last + 1) {
 				return utf8.AppendRune(prefix, last+1)
 			}
 			continue
 		}
 		last := prefix[len(prefix)-1]
-		if prefix = prefix[:len(prefix)-1]; last < math.MaxUint8 {
+		prefix = prefix[:len(prefix)-1]
+		if last < math.MaxUint8 {
 			return append(prefix, last+1)
 		}
 	}

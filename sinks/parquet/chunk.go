@@ -84,7 +84,8 @@ func (b *chunkBuilder) survey() (plainBytes int, repeats bool) {
 	for i := range b.group {
 		x, _ := b.piece(i)
 		all.add(b.leaf, &x.stats)
-		if plainBytes += x.plainBytes; x.numbered {
+		plainBytes += x.plainBytes
+		if x.numbered {
 			numbered += x.plainBytes
 		}
 	}

@@ -28,7 +28,8 @@ func (b *leafBuffer) reset() {
 func (b *leafBuffer) memory() int { return cap(b.values) + cap(b.definitions) + cap(b.repetitions) }
 
 func (b *leafBuffer) addLevels(leaf *column, definition, repetition byte) {
-	if b.definitions = append(b.definitions, definition); leaf.repeated > 0 {
+	b.definitions = append(b.definitions, definition)
+	if leaf.repeated > 0 {
 		b.repetitions = append(b.repetitions, repetition)
 	}
 }
@@ -83,7 +84,8 @@ func (c *Columns) addRow(row *sinks.Row) (err error) {
 	columns := s.columns[:len(cells)]
 	for i := range cells {
 		v, column := &cells[i], &columns[i]
-		switch b := &c.leaves[column.firstLeaf]; {
+		b := &c.leaves[column.firstLeaf]
+		switch {
 		case column.nested():
 			if c.packed, err = s.appendNested(c.packed[:0], column, v); err == nil {
 				c.take(c.packed, column, 0)
@@ -149,7 +151,8 @@ func (c *Columns) release() {
 		c.leaves[i].reset()
 		memory += c.leaves[i].memory()
 	}
-	if c.rows, c.size = 0, 0; memory+cap(c.packed) <= keepBytes {
+	c.rows, c.size = 0, 0
+	if memory+cap(c.packed) <= keepBytes {
 		c.schema.idleColumns.Put(c)
 	}
 }

@@ -79,7 +79,8 @@ func (d *dictionary) appendNumbers(dst []int32, c *column, values []byte, entrie
 			}
 			d.values, d.hashes = append(d.values, plain...), append(d.hashes, hash)
 			d.offsets, n = append(d.offsets, uint32(len(d.values))), uint32(d.entries())
-			if d.slots[at] = n; 2*d.entries() > len(d.slots) {
+			d.slots[at] = n
+			if 2*d.entries() > len(d.slots) {
 				d.resize(4 * len(d.slots))
 			}
 		}

@@ -46,7 +46,8 @@ func (x *pageIndex) add(chunk *format.ColumnChunk, bounds *format.ColumnIndex, p
 	if x.full() {
 		return nil
 	}
-	if start := x.bounds.Len(); bounds != nil {
+	if bounds != nil {
+		start := x.bounds.Len()
 		err = newThrift(&x.bounds).Encode(bounds)
 		chunk.ColumnIndexOffset, chunk.ColumnIndexLength = int64(start), int32(x.bounds.Len()-start)
 	}
@@ -62,7 +63,8 @@ func (x *pageIndex) place(chunk *format.ColumnChunk, offset int64) {
 		*chunk = format.ColumnChunk{MetaData: chunk.MetaData}
 		return
 	}
-	if chunk.OffsetIndexOffset += offset + int64(x.bounds.Len()); chunk.ColumnIndexLength > 0 {
+	chunk.OffsetIndexOffset += offset + int64(x.bounds.Len())
+	if chunk.ColumnIndexLength > 0 {
 		chunk.ColumnIndexOffset += offset
 	}
 }

@@ -48,15 +48,19 @@ func OfMapping(m sinks.Mapper, o Options) (*Schema, error) {
 			}
 		} else if nested, ok := o.nestedType(m, i); ok {
 			f = nested
-		} else if spelled = isSpelled(strings.TrimRight(mapped.Kind, "[]")); f.Type == "" {
-			f.Type, s.guessed = String, append(s.guessed, name)
+		} else {
+			spelled = isSpelled(strings.TrimRight(mapped.Kind, "[]"))
+			if f.Type == "" {
+				f.Type, s.guessed = String, append(s.guessed, name)
+			}
 		}
 		f.Name, f.Rules = name, mapped.Rules
 		if err := f.check(0); err != nil {
 			errs = append(errs, fmt.Errorf("column %q: %w", name, err))
 			continue
 		}
-		if s.columns = append(s.columns, newColumn(f)); spelled {
+		s.columns = append(s.columns, newColumn(f))
+		if spelled {
 			s.columns[len(s.columns)-1].keepSpelling(&mapped)
 		}
 	}
@@ -151,7 +155,8 @@ func (c *column) keepSpelling(mapped *textform.Column) {
 	for c.Type == List {
 		c = &c.parts[0]
 	}
-	if c.Rules.Strict = true; mapped.Stated {
+	c.Rules.Strict = true
+	if mapped.Stated {
 		c.takes = sinks.TypeOf(strings.TrimRight(mapped.Kind, "[]"))
 	}
 }

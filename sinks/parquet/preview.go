@@ -54,7 +54,8 @@ func (s *Schema) showEntries(dst, packed []byte, c *column) (line, rest []byte) 
 		if i > 0 && !s.ofRecord { // version 0.3 has shown headers without commas
 			dst = append(dst, ',')
 		}
-		if dst, rest = s.showCell(dst, rest, &c.parts[0]); c.Type == Map {
+		dst, rest = s.showCell(dst, rest, &c.parts[0])
+		if c.Type == Map {
 			dst, rest = s.showCell(append(dst, ':'), rest, &c.parts[1])
 		}
 	}
@@ -92,7 +93,8 @@ func (c *column) showValue(dst, v []byte) []byte {
 func (s *Schema) Types() map[string]string {
 	types := map[string]string{}
 	walk(s.columns, "", func(c *column, name string) {
-		if types[name] = c.typeName(); c.nested() {
+		types[name] = c.typeName()
+		if c.nested() {
 			types[name] = string(c.Type)
 		}
 	})

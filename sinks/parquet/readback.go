@@ -64,7 +64,8 @@ func (d *Digester) repeat(level int) {
 
 func (d *Digester) add(values []pq.Value) {
 	for _, v := range values {
-		if d.repeat(v.RepetitionLevel()); v.IsNull() {
+		d.repeat(v.RepetitionLevel())
+		if v.IsNull() {
 			d.digest.Number(tagNull, uint64(v.DefinitionLevel()))
 			continue
 		}

@@ -128,7 +128,8 @@ func (c *column) appendZeros(dst []byte) []byte {
 
 // appendCount begins the cell of a List or a Map.
 func (c *column) appendCount(dst []byte, n int) []byte {
-	if dst = binary.LittleEndian.AppendUint32(append(dst, cellValue), uint32(n)); n == 0 {
+	dst = binary.LittleEndian.AppendUint32(append(dst, cellValue), uint32(n))
+	if n == 0 {
 		return c.appendZeros(dst)
 	}
 	return dst
@@ -136,7 +137,8 @@ func (c *column) appendCount(dst []byte, n int) []byte {
 
 // cutCount undoes appendCount.
 func (c *column) cutCount(packed []byte) (n int, rest []byte) {
-	if n, rest = int(binary.LittleEndian.Uint32(packed[1:])), packed[1+lengthBytes:]; n == 0 {
+	n, rest = int(binary.LittleEndian.Uint32(packed[1:])), packed[1+lengthBytes:]
+	if n == 0 {
 		return 0, rest[c.leafCount:]
 	}
 	return n, rest

@@ -167,7 +167,8 @@ func (s *Schema) complete(name string) {
 func (s *Schema) place(columns []column, defined, repeated byte) {
 	for i := range columns {
 		c := &columns[i]
-		if c.firstLeaf, c.defined, c.repeated = len(s.leaves), defined, repeated; !c.Required {
+		c.firstLeaf, c.defined, c.repeated = len(s.leaves), defined, repeated
+		if !c.Required {
 			c.defined++
 		}
 		switch c.Type {
@@ -178,14 +179,16 @@ func (s *Schema) place(columns []column, defined, repeated byte) {
 		default:
 			s.leaves = append(s.leaves, c)
 		}
-		if c.leafCount = len(s.leaves) - c.firstLeaf; c.nested() {
+		c.leafCount = len(s.leaves) - c.firstLeaf
+		if c.nested() {
 			c.takes.Class = typed.JSON
 		}
 	}
 }
 
 func (c *column) chooseConversion(inDocument bool) {
-	switch c.takes = sinks.TypeOf(kinds()[c.Type]); c.Type {
+	c.takes = sinks.TypeOf(kinds()[c.Type])
+	switch c.Type {
 	case Decimal:
 		c.takes = sinks.TypeOf(sinks.DecimalKind(c.Digits, c.Places))
 	case Float:

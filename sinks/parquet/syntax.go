@@ -116,7 +116,8 @@ func (p *typeParser) field(depth int) Field {
 		p.tokens, p.err = nil, errTooDeep
 	}
 	f := Field{Type: typeNamed(p.peek())}
-	switch p.take(f.Type != "", wantedTypes); f.Type {
+	p.take(f.Type != "", wantedTypes)
+	switch f.Type {
 	case Timestamp:
 		if p.skip("WITH", "TIME", "ZONE") {
 			f.Type = TimestampMicros
@@ -172,7 +173,8 @@ func (p *typeParser) parts(typ Type, depth int) Field {
 
 func (p *typeParser) name() string {
 	name := p.peek()
-	if p.take(nameToken.MatchString(name), "the name of a member"); p.err != nil {
+	p.take(nameToken.MatchString(name), "the name of a member")
+	if p.err != nil {
 		return ""
 	}
 	if quote := name[:1]; quote == `"` || quote == "`" {

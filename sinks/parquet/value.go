@@ -86,7 +86,8 @@ func (c *column) appendConverted(dst []byte, v *typed.Value) ([]byte, error) {
 		if !ok {
 			return dst, errors.New("the number is out of its range")
 		}
-		if n = low; c.physical == pq.FixedLenByteArray {
+		n = low
+		if c.physical == pq.FixedLenByteArray {
 			var wide [wideBytes]byte
 			binary.BigEndian.PutUint64(wide[:], uint64(high))
 			binary.BigEndian.PutUint64(wide[8:], low)

@@ -36,7 +36,8 @@ func (w *Writer) Write(packed []byte) (int, error) {
 		w.unsealed = w.schema.NewColumns()
 	}
 	w.held += len(packed)
-	if w.unsealed.AddPacked(packed); w.unsealed.Size() < PagesBytes {
+	w.unsealed.AddPacked(packed)
+	if w.unsealed.Size() < PagesBytes {
 		return len(packed), nil
 	}
 	return len(packed), w.seal()
@@ -87,7 +88,8 @@ func (w *Writer) Flush() error {
 	}
 	group.TotalCompressedSize = w.offset - group.FileOffset
 	for _, p := range w.group {
-		if group.NumRows += int64(p.rows); cap(p.data) <= keepBytes {
+		group.NumRows += int64(p.rows)
+		if cap(p.data) <= keepBytes {
 			w.schema.idlePages.Put(p)
 		}
 	}
@@ -125,7 +127,8 @@ func (w *Writer) writeChunk(leaf int, from *chunk, described *format.ColumnChunk
 		}
 		all.add(c, &p.stats)
 	}
-	if meta.NumValues, meta.Statistics.NullCount = int64(all.values), int64(all.nulls); all.trusted() {
+	meta.NumValues, meta.Statistics.NullCount = int64(all.values), int64(all.nulls)
+	if all.trusted() {
 		meta.Statistics.MinValue, meta.Statistics.MaxValue = all.least, all.greatest
 	}
 	w.totals[leaf].add(c, &all)

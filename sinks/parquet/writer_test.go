@@ -51,7 +51,8 @@ func write(t *testing.T, s *parquet.Schema, values []string, sealed, grouped int
 		for some := range slices.Chunk(group, sealed) {
 			columns, rows := s.NewColumns(), []sinks.Row{{Cells: make([]typed.Value, 1)}}
 			for _, v := range some {
-				if rows[0].Cells[0] = typed.OfText(v); v == null {
+				rows[0].Cells[0] = typed.OfText(v)
+				if v == null {
 					rows[0].Cells[0] = typed.Value{}
 				}
 				if err := columns.Add(rows); err != nil {
@@ -88,7 +89,8 @@ func TestADictionaryIsKeptWhereItPays(t *testing.T) {
 	} {
 		values := make([]string, 15*piece)
 		for i := range values {
-			if values[i] = fmt.Sprintf("%0*x", c.width, uint32(c.value(i))*0x9E3779B9); i%3001 == 0 {
+			values[i] = fmt.Sprintf("%0*x", c.width, uint32(c.value(i))*0x9E3779B9)
+			if i%3001 == 0 {
 				values[i] = null
 			}
 		}

@@ -35,7 +35,8 @@ func TestAttemptsOfADSN(t *testing.T) {
 		for _, attempt := range slices.Concat(hostsOf(config)...) {
 			got += fmt.Sprintf(" %s:%d", attempt.Host, attempt.Port)
 			if c := attempt.TLSConfig; c != nil {
-				if got += " tls"; !c.InsecureSkipVerify {
+				got += " tls"
+				if !c.InsecureSkipVerify {
 					got += " " + c.ServerName
 				}
 				if c.MinVersion == tls.VersionTLS13 {
@@ -99,7 +100,8 @@ func addresses(t *testing.T, d *sqltest.DB) {
 	} {
 		sink, err := (&Settings{DSN: setting.Secret(dsn), User: "postgres", Schema: schema, Target: sqltest.Raw()}).New(sinks.Env{})
 		sqltest.Must(t, err)
-		if term++; sink.Destination() != "postgres:"+d.Space+".raw" {
+		term++
+		if sink.Destination() != "postgres:"+d.Space+".raw" {
 			t.Errorf("%s leads to %s", dsn, sink.Destination())
 		}
 		sqltest.Deliver(t, sqltest.Open(t, sink, term, 1), term, 1, sqltest.Lines("a"))

@@ -72,7 +72,8 @@ func (c *conn) send(ctx context.Context, of *shape, rows []*sqlsink.Row, careful
 	if err = classify(ctx, err, true); err != nil && !sqlsink.BadRow.Is(err) {
 		return err
 	}
-	if c.staged[s.stage] += from.sent; cap(from.buffer) <= 4*pieceBytes {
+	c.staged[s.stage] += from.sent
+	if cap(from.buffer) <= 4*pieceBytes {
 		c.buffer = from.buffer
 	}
 	return err
@@ -119,7 +120,8 @@ func (e *encoder) appendRow(b []byte, row *sqlsink.Row) []byte {
 		if e.shape.direct && e.shape.uses[i].omitted {
 			continue
 		}
-		if fields++; v.IsNil() || v.Class == typed.Unchanged {
+		fields++
+		if v.IsNil() || v.Class == typed.Unchanged {
 			marks = marks || v.Class != sqlsink.Null
 			b = append(b, 0xff, 0xff, 0xff, 0xff)
 			continue

@@ -39,7 +39,8 @@ func shapeOf(t *sqlsink.Table, rows []*sqlsink.Row) (s *shape, n int) {
 	s = &shape{t: t, uses: make([]use, len(t.Columns)), direct: t.Mode == sqlsink.Insert && !d.noCopy}
 	var hidden []int
 	for i := range s.uses {
-		if s.uses[i].columnDetail = d.columns[t.Columns[i].Name]; s.uses[i].hidden {
+		s.uses[i].columnDetail = d.columns[t.Columns[i].Name]
+		if s.uses[i].hidden {
 			hidden = append(hidden, i)
 		}
 	}
@@ -171,7 +172,8 @@ func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
 	kept, last := slices.Clone(rows), map[string]previous{}
 	var key []byte
 	for at, row := range rows {
-		if key = s.appendKey(key[:0], row); row.Delete {
+		key = s.appendKey(key[:0], row)
+		if row.Delete {
 			delete(last, string(key))
 			continue
 		}
@@ -235,7 +237,8 @@ func (s *shape) completed(row, before *sqlsink.Row) *sqlsink.Row {
 
 func (s *shape) appendKey(b []byte, row *sqlsink.Row) []byte {
 	for i := range row.Values {
-		if v := &row.Values[i]; s.t.Columns[i].Key {
+		v := &row.Values[i]
+		if s.t.Columns[i].Key {
 			b = binary.AppendUvarint(binary.AppendVarint(b, v.Int), math.Float64bits(v.Float))
 			b = append(binary.AppendUvarint(b, uint64(len(v.Bytes))), v.Bytes...)
 		}

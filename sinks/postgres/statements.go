@@ -140,7 +140,8 @@ func (m merge) insert(rows string) string {
 // The subquery makes it mean the old row.
 func (m merge) updated(c *sqlsink.Column, old string) string {
 	value := "(" + c.Update + ")"
-	if name := quote(c.Name); c.MayBeUnset {
+	name := quote(c.Name)
+	if c.MayBeUnset {
 		value = "CASE WHEN " + name + " IS NULL THEN excluded." + name + " ELSE " + value + " END"
 	}
 	return "(SELECT " + value + " FROM (SELECT " + old + ".*) AS " + quote(m.t.Name) + ")"

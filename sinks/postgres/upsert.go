@@ -13,7 +13,8 @@ import (
 // upsert applies the deletes, and then the one row of each key that would remain.
 func (m merge) upsert() string {
 	key, winner := keys(m.t, staged), "n DESC"
-	if v := m.version(); m.t.IgnoreDuplicates {
+	v := m.version()
+	if m.t.IgnoreDuplicates {
 		winner = "n"
 	} else if v >= 0 {
 		winner = fmt.Sprintf("c%d DESC NULLS LAST, n DESC", v)

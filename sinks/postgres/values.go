@@ -55,7 +55,8 @@ func fitSpan(t *typed.Type, r *typed.Rules, v *typed.Value) error {
 	asOf03 := !r.Strict && r.Unit == ""
 	text := v.Class == typed.Text || v.Class == typed.Bytes
 	if t.Base == "time" {
-		if span.Class = typed.Clock; text && asOf03 {
+		span.Class = typed.Clock
+		if text && asOf03 {
 			return nil
 		}
 	} else if asOf03 || text && !typed.IsNumeral(v.Bytes) {
@@ -147,7 +148,8 @@ func appendNumeric(b, text []byte) []byte {
 	for group := range groups {
 		var digit uint16
 		for i := 4*group - pad; i < 4*group-pad+4; i++ {
-			switch digit *= 10; {
+			digit *= 10
+			switch {
 			case i < 0:
 			case i < len(whole):
 				digit += uint16(whole[i] - '0')

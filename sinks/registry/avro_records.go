@@ -55,7 +55,8 @@ func (c *avroCodec) shape(message string) (*shape, error) {
 		if t.shape == nil {
 			continue
 		}
-		if names = append(names, t.name); message == "" || message == t.name || message == t.shape.name {
+		names = append(names, t.name)
+		if message == "" || message == t.name || message == t.shape.name {
 			found = append(found, t.shape)
 		}
 	}

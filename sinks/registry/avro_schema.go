@@ -76,7 +76,8 @@ func parseAvro(sources []source, prepare func(string) string) (schema *avro.Sche
 func withoutDefaults(text string, onlyNull bool) string {
 	var tree any
 	d := json.NewDecoder(strings.NewReader(text))
-	if d.UseNumber(); d.Decode(&tree) != nil {
+	d.UseNumber()
+	if d.Decode(&tree) != nil {
 		return text
 	}
 	var strip func(node any)
@@ -125,7 +126,8 @@ type defaultsHost struct {
 }
 
 func (h *defaultsHost) Pay(bytes int) error {
-	if h.paid += bytes; h.paid > maxText {
+	h.paid += bytes
+	if h.paid > maxText {
 		return errors.New("the default is too large")
 	}
 	return nil

@@ -115,7 +115,8 @@ func (c *Client) FetchRef(ctx context.Context, r Ref) error {
 		if err != nil {
 			return err
 		}
-		if s.ID = r.ID; r.ByGUID {
+		s.ID = r.ID
+		if r.ByGUID {
 			s.guid = r
 		}
 		c.keep(s)
@@ -185,7 +186,8 @@ func (c *Client) load(ctx context.Context, main lookup) (*Schema, error) {
 		if err != nil {
 			return err
 		}
-		if text += len(s.Schema); text > maxText || len(seen) > maxReferences {
+		text += len(s.Schema)
+		if text > maxText || len(seen) > maxReferences {
 			return fmt.Errorf("has %s, which is too large: the limits are %d MiB and %d references", what, maxText>>20, maxReferences)
 		}
 		for _, r := range s.References {

@@ -98,7 +98,8 @@ func TestSeveralServers(t *testing.T) {
 			}
 		}
 		err := c.Fetch(t.Context(), 9)
-		if wantError(t, err, "http://hung: no answer within 10s"); errors.Is(err, ErrUnknown) {
+		wantError(t, err, "http://hung: no answer within 10s")
+		if errors.Is(err, ErrUnknown) {
 			t.Error("an id counts as unknown, although a server did not answer")
 		}
 		wantError(t, clientOf(mux, "http://full").Fetch(t.Context(), 1), "check the URL and its path")
@@ -157,7 +158,8 @@ func TestTLSAndCredentials(t *testing.T) {
 	}
 	wantError(t, fetch(sinks.Registry{Token: "rotated"}), "certificate")
 	err := fetch(sinks.Registry{TLS: trust, Token: "expired"})
-	if wantError(t, err, "401 Unauthorized: check user and password, or token"); strings.Contains(err.Error(), "expired") {
+	wantError(t, err, "401 Unauthorized: check user and password, or token")
+	if strings.Contains(err.Error(), "expired") {
 		t.Errorf("the error shows the token: %v", err)
 	}
 }

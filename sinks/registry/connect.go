@@ -68,7 +68,8 @@ var (
 )
 
 func (t *avroType) toConnect(s *envelope.Schema, depth int, left *int) error {
-	if *left--; *left < 0 || depth > envelope.MaxDepth {
+	*left--
+	if *left < 0 || depth > envelope.MaxDepth {
 		return errors.New("the schema is recursive, or too large")
 	}
 	if t, _ = t.withoutNull(); t.kind == "union" || t.logical != "" && connectNames[t.logical] == "" {

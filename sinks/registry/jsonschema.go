@@ -128,7 +128,8 @@ func (w *jsonWalk) follow(from *jsonDocument, ref string) jsonPart {
 // flatten returns all schemas that hold for a value: the target of the part's $ref, the part, its
 // only choice beside null, and its allOf.
 func (w *jsonWalk) flatten(part jsonPart, hops int) (nodes []*jsonNode, err error) {
-	if w.walked += mapBytes + len(part.raw); hops > maxHops || w.walked > maxWalked {
+	w.walked += mapBytes + len(part.raw)
+	if hops > maxHops || w.walked > maxWalked {
 		return nil, errors.New("its $ref and allOf go in a circle, or are too many")
 	}
 	n := &jsonNode{document: part.document}
@@ -160,7 +161,8 @@ func (n *jsonNode) settleChoices() (only []json.RawMessage) {
 	var constants []any
 	for _, raw := range slices.Concat(n.OneOf, n.AnyOf) {
 		var choice jsonNode
-		if _ = json.Unmarshal(raw, &choice); choice.Type != "null" {
+		_ = json.Unmarshal(raw, &choice)
+		if choice.Type != "null" {
 			only, constants = append(only, raw), append(constants, choice.Const)
 		}
 	}

@@ -38,7 +38,8 @@ func flatPart(kind string) part { return part{open: func() level { return level{
 func (c *Column) Shape() typed.Shape {
 	if c.field.kind == kindJSON {
 		room := maxShapeParts
-		if s := (part{open: c.field.open}).shape(nil, &room); room >= 0 {
+		s := (part{open: c.field.open}).shape(nil, &room)
+		if room >= 0 {
 			return s
 		}
 	}
@@ -48,7 +49,8 @@ func (c *Column) Shape() typed.Shape {
 // shape takes one from room for each part. around has the ids of the levels above.
 func (p part) shape(around []string, room *int) typed.Shape {
 	s := typed.Shape{Name: p.name, Kind: kindJSON}
-	if *room--; *room < 0 || len(around) == maxShapeDepth {
+	*room--
+	if *room < 0 || len(around) == maxShapeDepth {
 		return s
 	}
 	l := p.open()

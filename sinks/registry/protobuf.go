@@ -86,7 +86,8 @@ func (c *protobufCodec) nested(parents []protoreflect.MessageDescriptor, i int) 
 			if m.IsMapEntry() && !c.spellsOutEntries {
 				continue
 			}
-			if declared++; k >= i {
+			declared++
+			if k >= i {
 				found = append(found, m)
 			}
 		}

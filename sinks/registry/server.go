@@ -155,7 +155,8 @@ func parseAnswer(status int, body []byte) (source, error) {
 	}
 	valid := json.Unmarshal(body, &answer) == nil
 	const checkPath = "check the URL and its path, which is /apis/ccompat/v7 for Apicurio"
-	switch words := fmt.Sprint("answers ", status, " ", http.StatusText(status)); {
+	words := fmt.Sprint("answers ", status, " ", http.StatusText(status))
+	switch {
 	case status == http.StatusOK && valid && answer.Schema != "":
 		return answer.source, nil
 	case status == http.StatusOK:

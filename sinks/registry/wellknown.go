@@ -47,7 +47,8 @@ func wellKnown(m protoreflect.MessageDescriptor) known {
 // may define such a name in its own way, so no field's type is taken for granted.
 func plain(m protoreflect.Message, fields map[string]any, host Host) (any, error) {
 	number := func(name string) int { n, _ := fields[name].(int); return n }
-	switch all := m.Descriptor().Fields(); wellKnown(m.Descriptor()) {
+	all := m.Descriptor().Fields()
+	switch wellKnown(m.Descriptor()) {
 	case knownWrapper:
 		return fields[string(all.Get(0).Name())], nil
 	case knownValue:

@@ -127,7 +127,8 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 // Check implements [sinks.Settings].
 func (s *Settings) Check(_ context.Context, env sinks.Env) (destination string, err error) {
 	err = s.files().CheckFiles(env)
-	if _, bad := s.access().Address(); s.Endpoint == "" { // Validate does not see the environment
+	if s.Endpoint == "" { // Validate does not see the environment
+		_, bad := s.access().Address()
 		err = errors.Join(err, bad)
 	}
 	if _, bad := s.TLS.Load(); bad != nil {

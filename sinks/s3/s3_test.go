@@ -131,7 +131,8 @@ func TestMinIO(t *testing.T) {
 	t.Run("conformance", func(t *testing.T) {
 		sinktest.Run(t, func(t testing.TB) *sinktest.Harness {
 			h := storetest.Harness(Kind(), bucketOf(t, settingsAt(server.Addr)), format.Config{}, storetest.Split())
-			if all := h.Points; os.Getenv("FOREBAY_SOAK") == "" {
+			all := h.Points
+			if os.Getenv("FOREBAY_SOAK") == "" {
 				h.Points = []sinktest.Point{all[4], all[5], all[7]}
 			}
 			return h
@@ -285,7 +286,8 @@ func exampleOfThePage(t *testing.T, server *testserver.Server) {
 	s := defaults()
 	must(t, toml.NewDecoder(strings.NewReader(text)).DisallowUnknownFields().Decode(s))
 	s.Region = ""
-	if t.Setenv("AWS_ENDPOINT_URL", "http://"+server.Addr); !strings.Contains(s.destination(), server.Addr) {
+	t.Setenv("AWS_ENDPOINT_URL", "http://"+server.Addr)
+	if !strings.Contains(s.destination(), server.Addr) {
 		t.Fatalf("the example writes to %s", s.destination())
 	}
 	s.Validate(sinks.Setup{}, func(key, text string, args ...any) { t.Errorf(key+": "+text, args...) })
@@ -307,7 +309,8 @@ print(ds.dataset(sys.argv[1], partitioning="hive").count_rows())`, dir)
 }
 
 func TestAFullDisk(t *testing.T) {
-	if testserver.Needed(t, "MinIO"); os.Geteuid() != 0 {
+	testserver.Needed(t, "MinIO")
+	if os.Geteuid() != 0 {
 		t.Skip("a small disk needs root")
 	}
 	server := startServer(t, testserver.Options{DiskBytes: 128 << 20})
@@ -336,7 +339,8 @@ func TestBadSettings(t *testing.T) {
 	} {
 		s, got := settingsAt("127.0.0.1:1"), ""
 		change(s)
-		if s.Validate(sinks.Setup{}, func(key, _ string, _ ...any) { got += key }); got != key {
+		s.Validate(sinks.Setup{}, func(key, _ string, _ ...any) { got += key })
+		if got != key {
 			t.Errorf("got problems of %q, want one of %q", got, key)
 		}
 	}

@@ -77,7 +77,8 @@ func versionedBucket(t *testing.T, server *testserver.Server) {
 		must(t, sink.Close())
 		markers, passed := 0, 0
 		for v := range client.ListObjectsIter(t.Context(), s.Bucket, minio.ListObjectsOptions{Prefix: s.StatePrefix, Recursive: true, WithVersions: true}) {
-			if must(t, v.Err); !v.IsDeleteMarker {
+			must(t, v.Err)
+			if !v.IsDeleteMarker {
 				continue
 			}
 			markers++

@@ -130,7 +130,8 @@ func readFails(t *testing.T, s *suite) {
 	b.Read = func(ctx context.Context, fn func(*record.Record) error) error {
 		n := 0
 		return whole(ctx, func(r *record.Record) error {
-			if n++; n == 4 {
+			n++
+			if n == 4 {
 				return record.ErrLeadLost
 			}
 			return fn(r)
@@ -199,7 +200,8 @@ func contextEnds(t *testing.T, s *suite) {
 	b.Read = func(ctx context.Context, fn func(*record.Record) error) error {
 		n := 0
 		return whole(ctx, func(r *record.Record) error {
-			if n++; n == 20 {
+			n++
+			if n == 20 {
 				cancel()
 			}
 			return fn(r)

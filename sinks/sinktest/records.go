@@ -133,7 +133,8 @@ func boundedMemory(t *testing.T, s *suite) {
 	before := liveHeap()
 	b.Read = func(ctx context.Context, fn func(*record.Record) error) error {
 		return whole(ctx, func(r *record.Record) error {
-			if n++; n%400 == 0 {
+			n++
+			if n%400 == 0 {
 				peak = max(peak, liveHeap())
 			}
 			return fn(r)

@@ -178,7 +178,8 @@ func (s *suite) exactlyOnce(t testing.TB) {
 // atomic skips the case unless the destination takes each batch whole, and once.
 func (s *suite) atomic(t testing.TB) {
 	t.Helper()
-	if s.exactlyOnce(t); s.Kind.WritesFirst {
+	s.exactlyOnce(t)
+	if s.Kind.WritesFirst {
 		t.Skip("the destination knows records, not batches")
 	}
 }

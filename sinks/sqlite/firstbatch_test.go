@@ -24,7 +24,8 @@ func firstBatchStoppedAt(t *testing.T, cfg Config, n int) bool {
 	t.Helper()
 	s, id, recs := newSink(t, cfg), identity(1, 1), lines(0, `{"id":1}`)
 	s.point = func(context.Context, string) error {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			return sinktest.ErrCrashed
 		}
 		return nil

@@ -177,7 +177,8 @@ func (ses *session) tryWiden(t *table, refused error, args []driver.NamedValue) 
 		ses.tried = map[[2]string]bool{}
 	}
 	done, err := ses.widen(t.name, t.cols[i])
-	if ses.tried[key] = !done; done { // a savepoint may undo it
+	ses.tried[key] = !done
+	if done { // a savepoint may undo it
 		t.widened = append(t.widened, t.cols[i])
 	}
 	return done, err

@@ -15,7 +15,8 @@ func TestAJDBCURLIsItsPath(t *testing.T) {
 	for rest, want := range map[string]bool{"a.db": false, "": true, ":memory:": true, "a.db?synchronous=OFF": true} {
 		refused := false
 		s.Path = jdbcPrefix + rest
-		if s.Validate(sinks.Setup{}, func(string, string, ...any) { refused = true }); refused != want {
+		s.Validate(sinks.Setup{}, func(string, string, ...any) { refused = true })
+		if refused != want {
 			t.Errorf("%s: refused is %v", s.Path, refused)
 		}
 	}

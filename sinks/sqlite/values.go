@@ -115,7 +115,8 @@ func (dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) (err error) {
 	case v.Class == typed.Text && t.Class == typed.Bytes:
 		v.Class = typed.Bytes
 	case v.Class == typed.Text && !v.Checked, v.Class == typed.Bytes && t.Base == toText:
-		if v.Class = typed.Text; !utf8.Valid(v.Bytes) {
+		v.Class = typed.Text
+		if !utf8.Valid(v.Bytes) {
 			return fmt.Errorf("column %q takes text and this is not valid UTF-8: declare it BLOB in types", c.Name)
 		}
 	}
@@ -158,7 +159,8 @@ func store(t *typed.Type, affinity string, strict bool, v *typed.Value) error {
 		}
 		v.Class = typed.Text
 	case typed.Text, typed.JSON:
-		if v.Class = typed.Text; affinity == toText || affinity == asGiven || t.Class == typed.Bytes || !looksNumeric(v.Bytes) {
+		v.Class = typed.Text
+		if affinity == toText || affinity == asGiven || t.Class == typed.Bytes || !looksNumeric(v.Bytes) {
 			return nil
 		}
 		number := typed.Value{Class: typed.Decimal, Bytes: bytes.TrimSpace(v.Bytes)}

@@ -197,7 +197,8 @@ func (c *chunk) keep(b []byte) []byte {
 	if len(b) == 0 {
 		return nil
 	}
-	if c.size += len(b); len(b) > blockBytes/2 {
+	c.size += len(b)
+	if len(b) > blockBytes/2 {
 		return append([]byte(nil), b...)
 	}
 	if c.current < len(c.blocks) && len(c.blocks[c.current])+len(b) > blockBytes {

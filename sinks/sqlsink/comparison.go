@@ -76,7 +76,8 @@ func digestValues(d *readback.Digest, comparisons []Comparison, values []Value) 
 }
 
 func (c *Comparison) add(d *readback.Digest, v *Value) {
-	switch tag := byte(v.Class); {
+	tag := byte(v.Class)
+	switch {
 	case v.Class == Null:
 		d.Number(tag, 0)
 	case c.opaque:

@@ -46,7 +46,8 @@ func (f *filledCells) add(s readback.Stream, offset int64, column int, filled bo
 		s.Receiver, s.Topic = strings.Clone(s.Receiver), strings.Clone(s.Topic)
 		f.streams[s] = map[cellBlock]cellBits{}
 	}
-	if bits.seen |= bit; filled {
+	bits.seen |= bit
+	if filled {
 		bits.filled |= bit
 	}
 	f.streams[s][block] = bits

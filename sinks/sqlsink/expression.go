@@ -28,7 +28,8 @@ func CheckExpression(e, quotes, parameters string) error {
 		case c == '(':
 			depth++
 		case c == ')':
-			if depth--; depth < 0 {
+			depth--
+			if depth < 0 {
 				return errors.New("a ) too many")
 			}
 		case c == ';' || c == 0:

@@ -94,7 +94,8 @@ func (l *layout) applyNamed(t *Table) {
 	for _, n := range l.named {
 		if i := t.lookUp(n.Name); i >= 0 {
 			c := &t.Columns[i]
-			if c.Key, c.Version, c.Update = c.Key || n.Key, n.Version, n.Update; n.declared {
+			c.Key, c.Version, c.Update = c.Key || n.Key, n.Version, n.Update
+			if n.declared {
 				c.Type, c.declared = n.Type, true
 			}
 		}

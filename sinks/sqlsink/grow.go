@@ -99,7 +99,8 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 	if err != nil {
 		return err
 	}
-	if a.grown = a.grown && !changed; s.unwrap != "" {
+	a.grown = a.grown && !changed
+	if s.unwrap != "" {
 		l.logger.Warn("sink has made columns of what looks like an envelope: the mapping may need unwrap", "table", t.Name, "setting", s.unwrap)
 	}
 	return nil

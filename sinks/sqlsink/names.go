@@ -75,7 +75,8 @@ func parseNames(table string, mapper sinks.Mapper) (*names, error) {
 	var source mapping.Config
 	for {
 		text, rest, found := strings.Cut(table, "{")
-		if n.texts = append(n.texts, text); !found {
+		n.texts = append(n.texts, text)
+		if !found {
 			break
 		}
 		end := closingBrace(rest)

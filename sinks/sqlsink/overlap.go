@@ -86,7 +86,8 @@ func (s *Sink) takeTurn(f *call, waited bool) <-chan struct{} {
 			other.cancel(errPreempted)
 		}
 	}
-	if f.hasTurn = ready; ready {
+	f.hasTurn = ready
+	if ready {
 		return nil
 	}
 	return s.callEnded

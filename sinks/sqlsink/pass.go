@@ -50,7 +50,8 @@ func (p *pass) run(ctx context.Context) error {
 	p.writing.reset()
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
-		if cancel(); p.written != nil {
+		cancel()
+		if p.written != nil {
 			_ = <-p.written // run is already returning an earlier error
 		}
 	}()

@@ -155,7 +155,8 @@ func (r *rowReader) compareColumns(db TableReader, t *readTable) error {
 			t.comparisons[i].Select = "NULL"
 			continue
 		}
-		if c.Name, c.stored = is.Name, is; r.traits.Server {
+		c.Name, c.stored = is.Name, is
+		if r.traits.Server {
 			c.Type = is.Type
 		}
 		if t.comparisons[i] = db.Comparison(is); t.comparisons[i].Caveat != "" {
@@ -203,7 +204,8 @@ func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readba
 		return err
 	}
 	into.Stream = t.at.streamOf(rec)
-	if into.Stream.Table = t.Name; !keep {
+	into.Stream.Table = t.Name
+	if !keep {
 		return nil
 	}
 	if r.fields && t.Stored == nil { // the rows are absent, whatever their values are

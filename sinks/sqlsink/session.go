@@ -59,7 +59,8 @@ func (s *Sink) start(ctx context.Context, first func(*session) error) (*session,
 			return n, nil
 		}
 		s.abandon(n)
-		if n = nil; fresh || !Lost.Is(err) || ctx.Err() != nil {
+		n = nil
+		if fresh || !Lost.Is(err) || ctx.Err() != nil {
 			return nil, err
 		}
 	}

@@ -132,7 +132,8 @@ func Indent(create string) string {
 	var quote byte
 	for depth := 0; create != ""; {
 		c := create[0]
-		switch create = create[1:]; {
+		create = create[1:]
+		switch {
 		case c == quote:
 			quote = 0
 		case quote != 0:
@@ -141,11 +142,13 @@ func Indent(create string) string {
 		case c == '(' || c == '[':
 			depth++
 		case c == ')' || c == ']':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				b.WriteByte('\n')
 			}
 		}
-		if b.WriteByte(c); quote == 0 && depth == 1 && (c == '(' || c == ',') {
+		b.WriteByte(c)
+		if quote == 0 && depth == 1 && (c == '(' || c == ',') {
 			b.WriteString("\n  ")
 			create = strings.TrimLeft(create, " \t\n")
 		}

@@ -95,7 +95,8 @@ func (c *claim) takeKey(ctx context.Context, tx Querier) (owner, error) {
 		return owner{}, err
 	}
 	if key != c.key {
-		if c.key = key; c.traits.Server {
+		c.key = key
+		if c.traits.Server {
 			return owner{}, errOtherKey
 		}
 	}

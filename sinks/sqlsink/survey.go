@@ -77,7 +77,8 @@ func (s *survey) add(row *sinks.Row) {
 	for i := range row.Cells {
 		c, kind := &s.table.Columns[i], ""
 		if i < len(row.Taken) {
-			if c.Key = c.Key || row.Taken[i].Key && s.layout.takesEventKey(s.table); c.expression == "" {
+			c.Key = c.Key || row.Taken[i].Key && s.layout.takesEventKey(s.table)
+			if c.expression == "" {
 				kind = row.Taken[i].Kind
 			}
 		}
@@ -132,7 +133,8 @@ func (l *layout) widened(c Column) Column {
 // setKind gives a column the type for a kind that values have shown. For "" that is a type which
 // takes every value. A file has no type for decimals: as text they would not compare as numbers.
 func (l *layout) setKind(c *Column, kind string) {
-	if c.Kind = kind; kind == "" || kind == sinks.KindDecimal && !l.traits.Server {
+	c.Kind = kind
+	if kind == "" || kind == sinks.KindDecimal && !l.traits.Server {
 		c.Kind = "any"
 	} else if kind == sinks.KindMicros && !l.traits.Server {
 		c.Kind = "string" // a file stores only that, and a preview must agree

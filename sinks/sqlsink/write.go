@@ -39,7 +39,8 @@ func (p *pass) wait() error {
 		return nil
 	}
 	err := <-p.written
-	if p.written = nil; Misfit.Is(err) {
+	p.written = nil
+	if Misfit.Is(err) {
 		return errNoLongerFits(err)
 	} else if err != nil {
 		return err
@@ -82,7 +83,8 @@ func (c *chunk) groups(server bool) [][]*Row {
 			continue
 		}
 		if t := row.table; t != last {
-			if last = t; !server || linked && t.Stored.Triggers {
+			last = t
+			if !server || linked && t.Stored.Triggers {
 				t = nil
 			}
 			var known bool

@@ -103,7 +103,8 @@ func (s *Sink) claim(ctx context.Context) error {
 			}
 			probed = true
 		}
-		if s.owner = want; want == got && v.owner > 0 {
+		s.owner = want
+		if want == got && v.owner > 0 {
 			return nil
 		}
 		if err := s.put(ctx, entry{kind: ownerKind, number: v.owner + 1}); err != nil {
@@ -162,7 +163,8 @@ func (s *Sink) checkNoBatches(ctx context.Context) error {
 			return sinks.Permanent(fmt.Errorf("it holds a file of batch %v, but nothing under _forebay/ says whose it is: %w: move its objects away, or %s",
 				id, sinks.ErrForeign, sinks.Elsewhere(s.cfg.FolderKey)))
 		}
-		if seen++; seen == maxStrangers {
+		seen++
+		if seen == maxStrangers {
 			break
 		}
 	}

@@ -69,7 +69,8 @@ func TestRequestsOfAnHour(t *testing.T) {
 				for seq := uint64(2); seq <= 720; seq += 2 {
 					time.Sleep(10 * time.Second)
 					must(t, sink.Watch(t.Context()))
-					if b := sinktest.NewBatch(1, seq, recs); seq%60 == 0 {
+					b := sinktest.NewBatch(1, seq, recs)
+					if seq%60 == 0 {
 						b.ID.Lane = lane
 						must(t, sink.Deliver(t.Context(), b, sinktest.Accept))
 						must(t, sink.Advanced(t.Context(), record.BatchID{Lane: lane, Seq: seq + 1}, b.ID))
@@ -91,7 +92,8 @@ type laneLog struct{ term, next, unmarked uint64 }
 func (l *laneLog) open(t testing.TB, s store.Store) (*store.Sink, error) {
 	l.term++
 	sink, id := storetest.NewSink(t, s, format.Config{}), identity(l.term, l.next)
-	if id.Unmarked = l.unmarked; l.next == 1 {
+	id.Unmarked = l.unmarked
+	if l.next == 1 {
 		id.Positions = textAt(1)
 	}
 	err := sink.Open(t.Context(), id)
@@ -106,7 +108,8 @@ func (l *laneLog) run(t testing.TB, sink *store.Sink, last uint64, records int) 
 	b, asked := sinktest.NewBatch(l.term, last, sinktest.Records(int64(last)*100, records)), false
 	b.Positions = func() string { return textAt(last + 1) }
 	b.Unmarked = func(context.Context) error {
-		if asked = true; l.unmarked == 0 {
+		asked = true
+		if l.unmarked == 0 {
 			l.unmarked = l.next
 		}
 		return nil
@@ -114,7 +117,8 @@ func (l *laneLog) run(t testing.TB, sink *store.Sink, last uint64, records int) 
 	if err := sink.Deliver(t.Context(), b, sinktest.Accept); err != nil {
 		return err
 	}
-	if l.next = last + 1; !asked {
+	l.next = last + 1
+	if !asked {
 		l.unmarked = 0
 	}
 	return advance(t.Context(), sink, l.next)
@@ -169,7 +173,8 @@ func TestRunsAndEmptyBatchesDieAtEveryCall(t *testing.T) {
 			left.Store(k)
 			_ = finish(l, sink) // it dies
 			sink, err := l.open(t, s)
-			if must(t, err); !adopt {
+			must(t, err)
+			if !adopt {
 				must(t, finish(l, sink))
 				tidy(t, s)
 			}
@@ -234,7 +239,8 @@ func TestAnIdleCursorOutlivesALifecycleRule(t *testing.T) {
 		for range 100 {
 			time.Sleep(time.Hour)
 			for _, name := range storetest.Names(t, s, "") {
-				if hours[name]++; hours[name]%24 == 0 {
+				hours[name]++
+				if hours[name]%24 == 0 {
 					must(t, s.Delete(t.Context(), name))
 				}
 			}

@@ -105,7 +105,8 @@ func (s *Sink) completeFile(ctx context.Context, u Upload) error {
 	err := s.store.Complete(ctx, u)
 	if errors.Is(err, ErrExists) {
 		// The upload may still be there, if the object came from a backup.
-		if id, _ := format.BatchOf(u.Name); s.store.Abort(ctx, u) != nil {
+		id, _ := format.BatchOf(u.Name)
+		if s.store.Abort(ctx, u) != nil {
 			s.noteLitter(id.Seq)
 		}
 		return nil

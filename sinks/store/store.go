@@ -161,7 +161,8 @@ func (s *Sink) openLane(ctx context.Context) error {
 	}
 	positions := s.id.Positions
 	if s.id.Unmarked > 0 && s.id.Unmarked <= has && has < s.id.Next.Seq { // the rest was empty
-		if has = s.id.Next.Seq; positions == "" {
+		has = s.id.Next.Seq
+		if positions == "" {
 			positions, err = s.positionsBelow(ctx, v, has)
 		}
 	}

@@ -147,7 +147,8 @@ func TestEveryCall(t *testing.T) {
 			if steps.Add(1) >= k {
 				return sinktest.ErrCrashed
 			}
-			if err := do(ctx); steps.Add(1) < k {
+			err := do(ctx)
+			if steps.Add(1) < k {
 				return err
 			}
 			return sinktest.ErrCrashed
@@ -237,7 +238,8 @@ func TestALateManifestIsReportedWithItsRefusals(t *testing.T) {
 			return opened(t, s, parquet, term, 1).Deliver(t.Context(), b, settle)
 		}
 		err := again(2, func(ctx context.Context, _ []record.Refusal) error {
-			if must(t, land(ctx)); crash {
+			must(t, land(ctx))
+			if crash {
 				return sinktest.ErrCrashed
 			}
 			return nil
@@ -246,7 +248,8 @@ func TestALateManifestIsReportedWithItsRefusals(t *testing.T) {
 			t.Fatalf("got %v after the reports %v, want the error of Found after one with 4", err, reported)
 		}
 		reported = nil
-		if must(t, again(3, nil, nil)); !slices.Equal(reported, []uint64{4}) {
+		must(t, again(3, nil, nil))
+		if !slices.Equal(reported, []uint64{4}) {
 			t.Fatalf("reported %v, want 4", reported)
 		}
 		holds(t, s, 1, 1)

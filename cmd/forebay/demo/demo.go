@@ -111,7 +111,8 @@ func (c Config) play(ctx context.Context, v *view, p *producer, f *fleet) error 
 	go func() { produced <- p.run(producing, c.Rate) }()
 	err := c.watch(producing, v, p, f)
 	stop()
-	if failed := <-produced; err == nil {
+	failed := <-produced
+	if err == nil {
 		err = failed
 	}
 	if err != nil {

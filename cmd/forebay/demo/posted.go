@@ -89,7 +89,8 @@ func (v *view) postedIn(name string) {
 		if !bytes.Contains(lines.Bytes(), []byte(postedTopic)) || json.Unmarshal(lines.Bytes(), &r) != nil || !isPosted(r.Topic) {
 			continue
 		}
-		if count++; count <= shownPosts {
+		count++
+		if count <= shownPosts {
 			v.say("posted, and now in %s: %.60q", filepath.Base(name), r.Value)
 		}
 	}

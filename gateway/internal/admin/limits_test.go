@@ -85,7 +85,8 @@ func TestSlowAndHugeRequestsEnd(t *testing.T) {
 					if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 						break
 					}
-					if sent += n; sent > 2<<20 || time.Since(began) > 5*time.Minute {
+					sent += n
+					if sent > 2<<20 || time.Since(began) > 5*time.Minute {
 						t.Fatalf("the server still listens after %d bytes and %s", sent, time.Since(began))
 					}
 					time.Sleep(c.pause)

@@ -95,7 +95,8 @@ func TestAListIsStreamedAndOneThatBreaksOffIsAnError(t *testing.T) {
 	defer server.Close()
 	got := 0
 	listed, err := apiclient.New(server.URL, "").EachParked(t.Context(), apiclient.Page{}, func(api.Parked) error {
-		if got++; got == 100 {
+		got++
+		if got == 100 {
 			close(node.fail)
 		}
 		return nil

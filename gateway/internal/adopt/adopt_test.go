@@ -67,7 +67,8 @@ func TestTheDiskIsLostAgainBeforeTheSinksAreLevel(t *testing.T) {
 func (s *site) runUntil(n int) (crashed bool) {
 	c := s.command()
 	c.Step = func(string) {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			crashed = true
 			runtime.Goexit()
 		}
@@ -245,7 +246,8 @@ func TestPostsThatOnlyThePresentLogHas(t *testing.T) {
 		body := strings.NewReader(fmt.Sprint(s.produced))
 		answer, err := http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+listen+"/topics/p", body))(t))
 		check(t, err)
-		if check(t, answer.Body.Close()); answer.StatusCode != http.StatusOK {
+		check(t, answer.Body.Close())
+		if answer.StatusCode != http.StatusOK {
 			t.Fatal(answer.Status)
 		}
 		s.produced++

@@ -94,7 +94,8 @@ func (a *audit) counter(phase string) func() {
 	const every = 1024
 	var n int64
 	return func() {
-		if n++; n%every == 0 {
+		n++
+		if n%every == 0 {
 			a.Progress("%s: %d", phase, n)
 		}
 	}
@@ -137,7 +138,8 @@ func (p *pass) readLane(ctx context.Context, v *offline.View, first uint64) (rea
 		case err != nil:
 			return read, fmt.Errorf("reading batch %v: %w", b.ID, err)
 		default:
-			if read.Last, read.To = b.ID.String(), time.UnixMilli(b.CutAt).UTC(); read.First == "" {
+			read.Last, read.To = b.ID.String(), time.UnixMilli(b.CutAt).UTC()
+			if read.First == "" {
 				read.Lane, read.First, read.From = b.ID.Lane, read.Last, read.To
 			}
 		}

@@ -158,7 +158,8 @@ func (k *kafkaCheck) compare(ctx context.Context) ([]*Check, error) {
 	checks := []*Check{}
 	for _, name := range slices.Sorted(maps.Keys(k.topics)) {
 		t := k.topics[name]
-		if checks = append(checks, t.Check); !t.pending() {
+		checks = append(checks, t.Check)
+		if !t.pending() {
 			continue
 		}
 		t.noteCount("Records only in the log, as after Kafka's retention or compaction", t.onlyLogged)
@@ -178,7 +179,8 @@ func (k *kafkaCheck) compare(ctx context.Context) ([]*Check, error) {
 func (k *kafkaCheck) readReceiver(ctx context.Context, name string, cfg receiver.Config) error {
 	topics := map[string]*topicCheck{} // by Kafka's name
 	for _, p := range k.streams {
-		if _, topic := record.SplitTopic(p.Topic); len(p.spans) > 0 && record.ReceiverOf(p.Topic) == name {
+		_, topic := record.SplitTopic(p.Topic)
+		if len(p.spans) > 0 && record.ReceiverOf(p.Topic) == name {
 			topics[topic] = p.topic
 		}
 	}

@@ -106,7 +106,8 @@ func locate(ctx context.Context, s *sorter, add func(item) error, unknown func(r
 				return err
 			}
 		}
-		if last = it; it.role == found { // rows sort before records
+		last = it
+		if it.role == found { // rows sort before records
 			rows++
 			return nil
 		}

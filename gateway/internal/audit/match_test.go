@@ -34,7 +34,8 @@ func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 		t.Errorf("files %v, and %d items in memory", names, cap(s.items))
 	}
 	must(t, s.drain(t.Context(), func(it item) error { got = append(got, it); return nil }))
-	if slices.SortFunc(want, byOffset); !slices.Equal(got, want) {
+	slices.SortFunc(want, byOffset)
+	if !slices.Equal(got, want) {
 		t.Error("the merged items are not the sorted ones")
 	}
 

@@ -167,7 +167,8 @@ func (t *tally) differs(kind Kind, p partition, offset int64) {
 
 func (t *tally) unknown(batch record.BatchID, rows int64) {
 	d := t.difference(Unknown)
-	if d.Count += rows; d.More || slices.Contains(d.Batches, batch.String()) {
+	d.Count += rows
+	if d.More || slices.Contains(d.Batches, batch.String()) {
 		return
 	}
 	if d.More = len(d.Batches) == maxPlaces; !d.More {

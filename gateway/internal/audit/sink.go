@@ -208,7 +208,8 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 	})
 	s.Notes = slices.Clone(s.reader.Traits().Notes)
 	s.exempt.addTo(s.Check)
-	if s.conclude("it has no rows of these batches that can be compared"); s.Verdict == Differs {
+	s.conclude("it has no rows of these batches that can be compared")
+	if s.Verdict == Differs {
 		s.advise()
 	} else if s.rewinding() {
 		s.giveUp("its rewind is not finished: `forebay status` shows how far it is")

@@ -74,7 +74,8 @@ type sorter struct {
 func newSorter(order func(a, b item) int) *sorter { return &sorter{order: order, limit: runItems} }
 
 func (s *sorter) add(it item) error {
-	if s.items = append(s.items, it); len(s.items) < s.limit {
+	s.items = append(s.items, it)
+	if len(s.items) < s.limit {
 		return nil
 	}
 	return s.spill()

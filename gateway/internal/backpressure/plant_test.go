@@ -121,7 +121,8 @@ func (p *plant) deliver(name string, sink *destination) (delay time.Duration) {
 			q.setup -= tick.Seconds()
 			continue
 		}
-		if q.left -= sink.speed / float64(len(busy)) * tick.Seconds(); q.left > 0 {
+		q.left -= sink.speed / float64(len(busy)) * tick.Seconds()
+		if q.left > 0 {
 			continue
 		}
 		kept := math.Exp2(-float64(p.now-q.last) / float64(p.Interval))

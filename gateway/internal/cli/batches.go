@@ -79,7 +79,8 @@ func batchTable(t *terminal.Table, batches []api.Batch) {
 			g.Row(cells...)
 		}
 		for _, s := range b.Sinks {
-			if cells = append(cells, s.Name); letters {
+			cells = append(cells, s.Name)
+			if letters {
 				cells = append(cells, lettersFor(b, s.Name))
 			}
 			g.Row(append(cells, s.State, s.Attempts, timeCell(t.Screen, s.StartedAt), timeCell(t.Screen, s.DoneAt), s.Error)...)

@@ -58,7 +58,8 @@ server that refuses the login or does not answer within 3 seconds.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			warnings, err := validate.All(c.Context(), path, p.extra...)
-			if err = configError(path, err); output.json {
+			err = configError(path, err)
+			if output.json {
 				return p.printValidation(path, warnings, err)
 			}
 			if err != nil {

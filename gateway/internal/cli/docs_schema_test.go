@@ -119,7 +119,8 @@ func TestDocsSchemaRefusesMistakes(t *testing.T) {
 	for _, name := range names {
 		name = strings.TrimPrefix(name, projectRoot+"/")
 		if mistake.MatchString(projectFile(t, name)) {
-			if tried++; part.Validate(parseTOML(t, projectFile(t, strings.TrimSuffix(name, "txt")+"toml"))) == nil {
+			tried++
+			if part.Validate(parseTOML(t, projectFile(t, strings.TrimSuffix(name, "txt")+"toml"))) == nil {
 				t.Errorf("it takes the file of %s", name)
 			}
 		}

@@ -92,7 +92,8 @@ func (p markdownPage) anchors() []string {
 	seen := map[string]int{}
 	for _, heading := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(p.prose, -1) {
 		name := strings.ReplaceAll(dropped.ReplaceAllString(strings.ToLower(heading[1]), ""), " ", "-")
-		if seen[name]++; seen[name] > 1 {
+		seen[name]++
+		if seen[name] > 1 {
 			name = fmt.Sprintf("%s-%d", name, seen[name]-1)
 		}
 		names = append(names, name)
@@ -259,7 +260,8 @@ func TestDocsMakeTargetsExist(t *testing.T) {
 				if strings.Contains(target, "=") || strings.HasPrefix(target, "-") {
 					continue
 				}
-				if found++; !strings.Contains(makefile, "\n"+target+":") {
+				found++
+				if !strings.Contains(makefile, "\n"+target+":") {
 					t.Errorf("%s: the Makefile has no target %s", page.path, target)
 				}
 			}

@@ -151,7 +151,8 @@ func TestPostsOfAThousandClientsThroughKills(t *testing.T) {
 	c.nodes[1].stop() // and a hand-over
 	c.enough.Store(true)
 	defer time.AfterFunc(postPatience, cancel).Stop()
-	if clients.Wait(); ctx.Err() != nil {
+	clients.Wait()
+	if ctx.Err() != nil {
 		t.Fatal("not every POST got its 200")
 	}
 	// Records of later POSTs show that all earlier ones of the lane are delivered.

@@ -67,7 +67,8 @@ func newPostGateway(t *testing.T, nodes int, more string) *postGateway {
 		g.nodes = append(g.nodes, &postNode{postGateway: g, name: fmt.Sprint("n", i+1), admin: addresses[3*i], listen: addresses[3*i+1]})
 		cluster += fmt.Sprintf("n%d = %q\n", i+1, addresses[3*i+2])
 	}
-	if cluster = "[cluster.peers]\n" + cluster; nodes == 1 {
+	cluster = "[cluster.peers]\n" + cluster
+	if nodes == 1 {
 		cluster = ""
 	}
 	for _, n := range g.nodes {
@@ -78,7 +79,8 @@ func newPostGateway(t *testing.T, nodes int, more string) *postGateway {
 		}
 		t.Cleanup(func() {
 			n.kill()
-			if log := n.log(); t.Failed() {
+			log := n.log()
+			if t.Failed() {
 				t.Logf("%s said:\n%s", n.name, log[max(0, len(log)-6000):])
 			}
 		})

@@ -91,7 +91,8 @@ func TestPostsWithASecretThatIsReplaced(t *testing.T) {
 		said += n.command("config", command, "--addr", n.admin)
 	}
 	n.await("the new secret counts", func() bool { return post() == http.StatusOK })
-	if said += n.log(); strings.Contains(said, "hunter2") || strings.Contains(said, "Everybody") {
+	said += n.log()
+	if strings.Contains(said, "hunter2") || strings.Contains(said, "Everybody") {
 		t.Errorf("a secret shows:\n%s", said)
 	}
 	n.command("drain", "--addr", n.admin)

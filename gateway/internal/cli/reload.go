@@ -72,7 +72,8 @@ func reloadedLines(t *terminal.Table, r api.Reloaded) {
 	for _, n := range r.Nodes {
 		nodes = append(nodes, n.Node)
 	}
-	switch on := strings.Join(nodes, ", "); {
+	on := strings.Join(nodes, ", ")
+	switch {
 	case r.Recorded:
 		t.Line("reloaded on %s: revision %d, fingerprint %s", on, r.Revision, r.Fingerprint)
 	case len(r.Changes) > 0:

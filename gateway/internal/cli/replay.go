@@ -83,7 +83,8 @@ first run.`,
 func (p *program) replay(ctx context.Context, cfg replay.Config, output textOutput) error {
 	prints := cfg.File.Sinks[cfg.Sink].Place() == sinks.Place{} && !cfg.DryRun
 	onTerminal := terminal.IsTerminal(p.rawOut)
-	if cfg.Stdout = p.rawOut; onTerminal {
+	cfg.Stdout = p.rawOut
+	if onTerminal {
 		cfg.Stdout = p.out
 	}
 	progress := terminal.NewProgress(p.rawErr)

@@ -151,7 +151,8 @@ func TestAReplayBesideItsGateway(t *testing.T) {
 
 	postTo(t.Context(), http.DefaultClient, "http://"+posts, strings.NewReader("posted"))
 	got := d.replayed("copy", 5, func(r *kgo.Record) []byte { return r.Value })
-	if slices.Sort(got); strings.Join(got, " ") != "one one posted zero zero" {
+	slices.Sort(got)
+	if strings.Join(got, " ") != "one one posted zero zero" {
 		t.Errorf("the topic has %q", got)
 	}
 	stop()

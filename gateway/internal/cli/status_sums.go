@@ -32,7 +32,8 @@ func leftOutLines(t *terminal.Table, lanes []api.Lane) {
 			if s.Counts == nil {
 				continue
 			}
-			if written[s.Name] += s.Counts.Written; s.Counts.LeftOut > 0 {
+			written[s.Name] += s.Counts.Written
+			if s.Counts.LeftOut > 0 {
 				leftOut[s.Name] += s.Counts.LeftOut
 			}
 		}

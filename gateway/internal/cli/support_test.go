@@ -53,7 +53,8 @@ func bundleFiles(t *testing.T, packed io.Reader, summary string) map[string]stri
 			t.Fatal(err, failed)
 		}
 		_, name, _ := strings.Cut(header.Name, "/")
-		if files[name] = string(text); strings.HasSuffix(name, ".json") && !json.Valid(text) {
+		files[name] = string(text)
+		if strings.HasSuffix(name, ".json") && !json.Valid(text) {
 			t.Errorf("%s is no JSON: %s", name, text)
 		}
 	}

@@ -152,7 +152,8 @@ func contentsText(rec api.SeenRecord) string {
 	for _, h := range rec.Headers {
 		text = fmt.Appendf(text, "[%s=%s]  ", readableText(h[0]), readableText(h[1]))
 	}
-	if text = append(text, readableText(rec.Value)...); rec.Clipped {
+	text = append(text, readableText(rec.Value)...)
+	if rec.Clipped {
 		text = fmt.Appendf(text, " … (%s in all)", bytesText(rec.Bytes))
 	}
 	return string(text)

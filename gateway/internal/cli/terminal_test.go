@@ -49,7 +49,8 @@ func TestNoCommandPrintsAControlCharacter(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		(&program{out: &out, err: &out}).run(t.Context(), strings.Split(line, " "))
-		if wantSafe(t, line, out.String()); !strings.Contains(out.String(), "[2J") {
+		wantSafe(t, line, out.String())
+		if !strings.Contains(out.String(), "[2J") {
 			t.Errorf("%q leaves the text out: %q", line, &out)
 		}
 		var parked []api.Parked

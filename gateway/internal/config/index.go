@@ -57,7 +57,8 @@ func (x *indexer) line(raw unstable.Range) int {
 // admit counts a key or an element, and tells whether the text is still within the bounds.
 func (x *indexer) admit(key string, depth int) bool {
 	words := ""
-	switch x.values++; {
+	x.values++
+	switch {
 	case len(x.problems) > 0:
 		return false
 	case x.values > maxValues:

@@ -67,7 +67,8 @@ const maxPostedTopic = 200
 
 // validate reports keys relative to the table.
 func (h *HTTPReceiver) validate(report Report) {
-	if _, port, err := net.SplitHostPort(h.Listen); h.Listen == "" {
+	_, port, err := net.SplitHostPort(h.Listen)
+	if h.Listen == "" {
 		report("listen", `%v, such as "127.0.0.1:8080"`, setting.ErrRequired)
 	} else if err != nil || !isPort(port) {
 		report("listen", `wants an address with its port, such as "127.0.0.1:8080"`)

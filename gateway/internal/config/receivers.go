@@ -38,7 +38,8 @@ func (s Source) Key(relative string) string { return join(s.Table, relative) }
 // Sources lists all receivers: the short form first, then the others by name.
 func (c *Config) Sources() []Source {
 	var list []Source
-	if r := &c.Receiver; c.HasShortForm() {
+	r := &c.Receiver
+	if c.HasShortForm() {
 		list = append(list, Source{record.DefaultReceiver, "receiver", NamedReceiver{MaxRate: r.MaxRate, MaxBytesRate: r.MaxBytesRate, Kafka: &r.Kafka}})
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Receivers)) {

@@ -31,7 +31,8 @@ func (d *decoder) expandAlways(key, text string) string {
 			return ""
 		}
 		value := d.resolve(key, match)
-		if d.expandedBytes += Size(len(value)); d.expandedBytes > maxExpanded {
+		d.expandedBytes += Size(len(value))
+		if d.expandedBytes > maxExpanded {
 			d.add(key, "all ${env:…} and ${file:…} together give more than the limit of %s", maxExpanded)
 		}
 		return value

@@ -38,7 +38,8 @@ func TestRulesOfARegistry(t *testing.T) {
 		"delivery = 'at-most-once'\n[registries.r]\nurls = ['http://a/api']": "could lose a batch",
 	} {
 		_, err := config.Parse("a.toml", []byte(withRegistry+text))
-		if wantWords(t, err, want); err != nil && strings.Contains(err.Error(), "sesame") {
+		wantWords(t, err, want)
+		if err != nil && strings.Contains(err.Error(), "sesame") {
 			t.Errorf("the error shows a secret: %v", err)
 		}
 	}

@@ -122,7 +122,8 @@ func (c *Config) validateRoutes(s Sink, report Report) {
 		}
 	}
 	for i, receiver := range s.Receivers {
-		if check("receivers", receiver); slices.Contains(s.Receivers[:i], receiver) {
+		check("receivers", receiver)
+		if slices.Contains(s.Receivers[:i], receiver) {
 			report("receivers", "%q is there twice", receiver)
 		}
 	}

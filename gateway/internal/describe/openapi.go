@@ -101,7 +101,8 @@ func (s *schemas) operation(route admin.Route, method, address string) object {
 	}
 	if route.Body != nil {
 		schema := s.fields(reflect.TypeOf(route.Body))
-		if delete(schema, "required"); route.Needs != nil {
+		delete(schema, "required")
+		if route.Needs != nil {
 			schema["required"] = route.Needs
 		}
 		op["requestBody"] = object{

@@ -240,7 +240,8 @@ func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Ident
 		Claimed: claimed, Held: held, Generation: known.Generation, Was: was,
 	}
 	id.New = cl.neverOpened(name)
-	if h, _ := cl.holders(name); claimed {
+	h, _ := cl.holders(name)
+	if claimed {
 		id.Unmarked = h.Unmarked
 	}
 	if cl.term != nil {

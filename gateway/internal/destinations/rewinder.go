@@ -184,7 +184,8 @@ func (w *Rewinder) lowerCursor(ctx context.Context, to logpoint.Point) error {
 // openIfThere leaves a dropped table to the resume, which makes it with the corrected mapping.
 func (w *Rewinder) openIfThere(ctx context.Context) error {
 	err := w.open(ctx)
-	if w.Missing = nil; errors.Is(err, sinks.ErrAbsent) || errors.Is(err, sinks.ErrLacks) {
+	w.Missing = nil
+	if errors.Is(err, sinks.ErrAbsent) || errors.Is(err, sinks.ErrLacks) {
 		w.Missing, err = err, nil
 	}
 	return err

@@ -109,7 +109,8 @@ func explain(d *api.Drain, lanes []Progress) {
 		}
 	}
 	for _, f := range api.Diagnose(status, nil) {
-		switch text := strings.TrimSpace(f.Text + " " + f.Help); f.Kind {
+		text := strings.TrimSpace(f.Text + " " + f.Help)
+		switch f.Kind {
 		case "sinkFailed", "sinkBlocked", "sinkPaused", "sinkNotConfigured":
 			d.Obstacles = append(d.Obstacles, text)
 		case "sinkFailing":

@@ -90,7 +90,8 @@ func errHeld(where string, held error) error {
 // try prints the rows of one record, or the reason why there are none. The reason may quote the
 // record, because the caller can read the records anyway.
 func (r *trial) try(ctx context.Context, where string, rec *record.Record) error {
-	if r.line = r.line[:0]; r.Written == 0 {
+	r.line = r.line[:0]
+	if r.Written == 0 {
 		r.line = append(r.line, r.preview.Header...)
 	}
 	lines, rows, err, held := r.preview.Append(ctx, r.line, rec)

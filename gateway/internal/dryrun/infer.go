@@ -72,7 +72,8 @@ func Infer(ctx context.Context, c Config, o InferOptions) (*Inference, error) {
 	if err != nil {
 		return nil, err
 	}
-	if found.Records = len(s.records); sink.Mapping.Schema == nil {
+	found.Records = len(s.records)
+	if sink.Mapping.Schema == nil {
 		if err := s.checkUsable(ctx, mapper, sink.Mapping); err != nil {
 			return nil, err
 		}
@@ -84,7 +85,8 @@ func Infer(ctx context.Context, c Config, o InferOptions) (*Inference, error) {
 		}
 		sink.Mapping.Columns = found.MappingColumns()
 	}
-	if err = found.try(ctx, c, sink, s); ctx.Err() != nil {
+	err = found.try(ctx, c, sink, s)
+	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	if lacksRest(sink) {
@@ -112,7 +114,8 @@ func (o InferOptions) apply(sink config.Sink, p *propose.Proposal) (config.Sink,
 	if !m.HasFields() && m.Schema == nil && len(m.Columns) == 0 {
 		m.Fields, p.Fields = "json", "json"
 	}
-	if sink.Mapping = &m; o.Dialect == "" && sink.Kind() != "" {
+	sink.Mapping = &m
+	if o.Dialect == "" && sink.Kind() != "" {
 		return sink, nil
 	}
 	name, keys := o.Dialect, map[string]string{"table": o.Table, "path": "unused"}
@@ -193,7 +196,8 @@ func (found *Inference) try(ctx context.Context, c Config, finished config.Sink,
 		case held != nil:
 			return errHeld(s.places[i], held)
 		case refused != nil:
-			if found.Refused++; found.Refused <= maxReasons {
+			found.Refused++
+			if found.Refused <= maxReasons {
 				fmt.Fprintf(c.Notes, "%s: refused: %s\n", s.places[i], record.Reveal(refused.Error()))
 			}
 		}

@@ -37,7 +37,8 @@ func (r *trial) printJSON(where string, keep bool, refusal error) error {
 			row = bytes.TrimPrefix(row, r.preview.Header)
 		}
 		r.Written++
-		if o.Outcome = "written"; utf8.Valid(row) {
+		o.Outcome = "written"
+		if utf8.Valid(row) {
 			o.Row = new(string(row))
 		} else {
 			o.RowBase64 = row

@@ -125,7 +125,8 @@ func (s *logSearch) lastOf(read func(each func(block []byte) error) error, want 
 			for i, h := range r.Headers {
 				r.Headers[i] = record.Header{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)}
 			}
-			if last = append(last, logged{r, cutAt}); len(last) > want {
+			last = append(last, logged{r, cutAt})
+			if len(last) > want {
 				last[0], last = logged{}, last[1:]
 			}
 		}

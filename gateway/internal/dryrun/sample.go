@@ -54,7 +54,8 @@ func (c Config) readSample(ctx context.Context, mapper sinks.Mapper) (*sample, e
 				return nil, fmt.Errorf("%s of stdin is not base64: %w", place, err)
 			}
 		}
-		if rec.Offset = int64(len(s.records)); isListOfRecords(ctx, mapper, &rec) {
+		rec.Offset = int64(len(s.records))
+		if isListOfRecords(ctx, mapper, &rec) {
 			split, err = true, s.addElements(place, rec)
 		} else {
 			s.add(place, rec)

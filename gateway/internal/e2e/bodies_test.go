@@ -76,7 +76,8 @@ func TestAMappingReadsPostedTables(t *testing.T) {
 		post.Header = http.Header{"Content-Type": {contentType + "; header=present; charset=windows-1252"}, "X-File": {"a"}}
 		answer, err := http.DefaultClient.Do(post)
 		must(t, err)
-		if must(t, answer.Body.Close()); answer.StatusCode != http.StatusOK {
+		must(t, answer.Body.Close())
+		if answer.StatusCode != http.StatusOK {
 			t.Fatal(answer.Status)
 		}
 		g.awaitCSV("file,id,note", "a,1,\"5 €,\n\nnet\"", "a,2,plain")

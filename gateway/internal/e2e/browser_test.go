@@ -227,7 +227,8 @@ func (b *browser) unnamed() (roles []string) {
 	seen := 0
 	for _, n := range tree.Nodes {
 		if !n.Ignored && slices.Contains(needs, n.Role.Value) {
-			if seen++; strings.TrimSpace(n.Name.Value) == "" {
+			seen++
+			if strings.TrimSpace(n.Name.Value) == "" {
 				roles = append(roles, n.Role.Value)
 			}
 		}

@@ -129,7 +129,8 @@ func TestClusterTornAndMissing(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, entry := range held {
-				if path := filepath.Join(lane, entry.Name()); entry.Name() != "stable.db" {
+				path := filepath.Join(lane, entry.Name())
+				if entry.Name() != "stable.db" {
 					if err := os.RemoveAll(path); err != nil {
 						t.Fatal(err)
 					}

@@ -93,7 +93,8 @@ func newControl(t *testing.T) *control {
 func (c *control) saw(late span) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.looked = late.to; late.took() > controlLate {
+	c.looked = late.to
+	if late.took() > controlLate {
 		c.stalls = append(c.stalls, late)
 	}
 }

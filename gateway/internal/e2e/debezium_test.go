@@ -64,7 +64,8 @@ postgres = { dsn = %[1]q, table = "history" }`, dsn)
 	run(debezium.SQL(t, "things", debezium.Changes))
 	for round := range size(4, 30) {
 		run(fmt.Sprintf(churn, 1000*(round+1)))
-		if c.nodes[round%nodes].killSoon(random); round%4 == 3 { // all at once
+		c.nodes[round%nodes].killSoon(random)
+		if round%4 == 3 { // all at once
 			for _, n := range c.nodes {
 				n.kill9()
 			}

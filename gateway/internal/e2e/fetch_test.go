@@ -79,7 +79,8 @@ func (b *broker) trafficSoFar(owner string) (sum traffic) {
 	counters := regexp.MustCompile(` (bytes_sent|bytes_received|data_segs_out):(\d+)`)
 	for line := range strings.Lines(string(out)) {
 		for _, m := range counters.FindAllStringSubmatch(line, -1) {
-			switch n, _ := strconv.ParseFloat(m[2], 64); {
+			n, _ := strconv.ParseFloat(m[2], 64)
+			switch {
 			case !strings.Contains(line, owner):
 			case m[1] == "data_segs_out":
 				sum.packets += n

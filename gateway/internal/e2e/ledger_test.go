@@ -115,7 +115,8 @@ func partitionDifferences(p partitionID, want, got []entry) []string {
 	out := []string{fmt.Sprintf("%v: %d records, want %d", p, len(got), len(want))}
 	said := map[string]int{}
 	say := func(kind string, offset int64) {
-		if said[kind]++; said[kind] <= 5 {
+		said[kind]++
+		if said[kind] <= 5 {
 			out = append(out, fmt.Sprintf("%v: offset %d %s", p, offset, kind))
 		}
 	}

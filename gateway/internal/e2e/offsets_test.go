@@ -74,7 +74,8 @@ func TestACompactedTopic(t *testing.T) {
 	after.update()
 	have := map[entry]int{}
 	for _, e := range o.output.got[partitionID{topic, 0}] {
-		if have[e]++; have[e] > 1 {
+		have[e]++
+		if have[e] > 1 {
 			t.Errorf("offset %d is there twice", e.offset)
 		}
 	}

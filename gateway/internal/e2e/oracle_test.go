@@ -116,7 +116,8 @@ func (o *oracle) numberedLane(lane uint32) {
 	seq, last := uint64(0), o.output.last[lane]
 	var cut time.Time
 	for i, b := range o.batches(lane) {
-		if seq++; b.Seq != seq && (!o.pruned || i > 0) {
+		seq++
+		if b.Seq != seq && (!o.pruned || i > 0) {
 			o.t.Errorf("batch %d of lane %d is missing: after %d comes %d", seq, lane, seq-1, b.Seq)
 		}
 		if !b.CutAt.After(cut) {

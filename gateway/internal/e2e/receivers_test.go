@@ -182,7 +182,8 @@ func TestLagAndOffsetsSet(t *testing.T) {
 	g.up()
 	awaitOrigins(t, g.files(), want)
 	await.That(t, "the group's offsets to follow", func() bool { return b.committed(s.group)[partitionID{topic, 1}] == records })
-	if g.ask(&lag, "lag"); lag.Partitions[0].Lag != 0 || lag.Partitions[0].Oldest != nil {
+	g.ask(&lag, "lag")
+	if lag.Partitions[0].Lag != 0 || lag.Partitions[0].Oldest != nil {
 		t.Errorf("after the skip the lag is %+v", lag)
 	}
 

@@ -135,7 +135,8 @@ func (k *kitchen) types(commands string, toml ...string) {
 		case line == "systemctl start forebay":
 			k.g.up()
 		case line == "systemctl stop forebay":
-			if k.g.signal(syscall.SIGTERM); k.g.run != nil {
+			k.g.signal(syscall.SIGTERM)
+			if k.g.run != nil {
 				k.g.exit(time.Minute)
 			}
 		case line == "# run the DELETE that it prints":

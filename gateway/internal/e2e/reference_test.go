@@ -69,7 +69,8 @@ func TestReadingEqualsAnotherConsumers(t *testing.T) {
 	for _, o := range oracles {
 		o.delivered(time.Minute)
 		var gaps []api.Gap
-		if o.g.ask(&gaps, "gaps", "list"); len(gaps) > 0 {
+		o.g.ask(&gaps, "gaps", "list")
+		if len(gaps) > 0 {
 			t.Errorf("gaps: %+v", gaps)
 		}
 		o.g.stop()

@@ -81,7 +81,8 @@ func (o *oracle) logDelays(lane uint32, from, to time.Time) {
 		}
 	}
 	for i, delays := range [][]time.Duration{before, during} {
-		if slices.Sort(delays); len(delays) > 0 {
+		slices.Sort(delays)
+		if len(delays) > 0 {
 			o.t.Logf("lane %d, %s the reloads: %d batches, from cut to done: median %s, longest %s",
 				lane, []string{"before", "during"}[i], len(delays), delays[len(delays)/2], delays[len(delays)-1])
 		}
@@ -142,7 +143,8 @@ func TestFiftyReloads(t *testing.T) {
 	o.acknowledged(p)
 	o.checkExtra(g.path("extra"))
 	var history []api.ConfigEvent
-	if g.ask(&history, "config", "history"); len(history) != reloads {
+	g.ask(&history, "config", "history")
+	if len(history) != reloads {
 		t.Errorf("the history has %d entries", len(history))
 	}
 	g.stop()

@@ -42,7 +42,8 @@ func logsAgree(t *testing.T, all ...*gateway) {
 		for index := from; index <= to; index++ {
 			for i, r := range copies[1:] {
 				if r.sums[index] == 0 || r.sums[index] != copies[0].sums[index] {
-					if different++; different <= 5 {
+					different++
+					if different <= 5 {
 						t.Errorf("lane %d: entry %d is not the same in %s and %s", lane, index,
 							all[0].dataDir(), all[i+1].dataDir())
 					}

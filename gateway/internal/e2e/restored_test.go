@@ -58,7 +58,8 @@ func TestKafkaIsPutBackFromACopy(t *testing.T) {
 		{"offsets", "set", topic, "--partition", "1", "--to", "150"},
 	} {
 		out, problem, code := g.command(args...)
-		if t.Logf("%v\n%s", args, out); code != 0 {
+		t.Logf("%v\n%s", args, out)
+		if code != 0 {
 			t.Fatalf("exit code %d: %s", code, problem)
 		}
 	}

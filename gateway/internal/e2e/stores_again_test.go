@@ -176,7 +176,8 @@ func (g *gateway) replayThroughAKill(sink, sinks string, begun func() bool) {
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
 	var rest replay.Result
-	if g.ask(&rest, g.replayArgs(sink, sinks)...); !rest.Continued || rest.Written == 0 {
+	g.ask(&rest, g.replayArgs(sink, sinks)...)
+	if !rest.Continued || rest.Written == 0 {
 		g.t.Errorf("the replay into %s was not killed midway: %+v", sink, rest)
 	}
 }

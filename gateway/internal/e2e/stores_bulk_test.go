@@ -147,7 +147,8 @@ func documents(t *testing.T, server *testserver.Server, index string) (rows []pa
 				}
 			}
 		}
-		if must(t, json.Unmarshal(server.Call(t, http.MethodGet, path, ""), &page)); len(page.Hits.Hits) == 0 {
+		must(t, json.Unmarshal(server.Call(t, http.MethodGet, path, ""), &page))
+		if len(page.Hits.Hits) == 0 {
 			return rows
 		}
 		for _, hit := range page.Hits.Hits {

@@ -118,7 +118,8 @@ func TestTheLakeIsAdopted(t *testing.T) {
 	feed()
 	feed()
 	out, said, code := g.command("audit", "-c", g.path("forebay.toml"), "--sink", "hdfs")
-	if t.Log(out, said); code != 0 {
+	t.Log(out, said)
+	if code != 0 {
 		t.Errorf("the audit exits with %d", code)
 	}
 	g.ask(&struct{}{}, g.replayArgs("hdfs", strings.Replace(files.sinks, "/views", "/again", 1))...)

@@ -33,7 +33,8 @@ func TestStoresOfTheLastRelease(t *testing.T) {
 			if turn > 0 {
 				n.kill9()
 			}
-			if n.prepare = older; i < upgraded {
+			n.prepare = older
+			if i < upgraded {
 				n.prepare = nil
 			}
 		}

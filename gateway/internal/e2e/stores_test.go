@@ -32,7 +32,8 @@ type store struct {
 func (st store) holds(t *testing.T, want ledger) {
 	t.Helper()
 	got := st.read()
-	if got.sort(); !maps.EqualFunc(want, got, slices.Equal) {
+	got.sort()
+	if !maps.EqualFunc(want, got, slices.Equal) {
 		t.Errorf("%s holds %d records, want %d:\n%s", st.name, got.count(), want.count(), lines(differences(want, got)))
 	}
 	t.Logf("%s holds %d of %d records", st.name, got.count(), want.count())
@@ -84,10 +85,12 @@ func throughKills(t *testing.T, rate int, stores ...store) {
 		}
 		for _, st := range stores {
 			c.awaitDelivery(st.name, random)
-			if st.kill(); st.heavy {
+			st.kill()
+			if st.heavy {
 				c.stopLoad()
 			}
-			if st.boot(); st.heavy {
+			st.boot()
+			if st.heavy {
 				c.loadOf(rate, pageView)
 			}
 			c.sinksGoOn()

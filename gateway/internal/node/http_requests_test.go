@@ -74,7 +74,8 @@ func (m requestMaker) request(route admin.Route) (method, target, body string) {
 		text, _ := json.Marshal(route.Body)
 		_ = json.Unmarshal(text, &example)
 		text, _ = json.Marshal(m.spoil(example))
-		if body = string(text); m.IntN(8) == 0 {
+		body = string(text)
+		if m.IntN(8) == 0 {
 			body = body[:m.IntN(len(body))]
 		}
 	}
@@ -109,7 +110,8 @@ func TestBadRequestsGetNoServerErrorAndLeaveNothing(t *testing.T) {
 				t.Fatalf("%s %s %s: %v", method, target, body, err)
 			}
 			said, err := io.ReadAll(answer.Body)
-			if _ = answer.Body.Close(); err != nil || answer.StatusCode >= 500 {
+			_ = answer.Body.Close()
+			if err != nil || answer.StatusCode >= 500 {
 				t.Errorf("%s %s %s: %d %s, %v", method, target, body, answer.StatusCode, said, err)
 			}
 		}

@@ -100,7 +100,8 @@ func (in *intake) Run(ctx context.Context) error {
 	<-running.Done()
 	var first error
 	for range in.sources {
-		if err := <-ended; first == nil {
+		err := <-ended
+		if first == nil {
 			first = err
 		}
 	}

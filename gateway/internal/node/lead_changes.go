@@ -135,7 +135,8 @@ func (local *localLane) followReloads(ctx context.Context, current *lead) (stop 
 				local.logger.Error("a part of the reload is not in force, and is tried again", "lane", local.number, "error", err)
 			}
 			c.showWait(s)
-			if again = nil; err != nil {
+			again = nil
+			if err != nil {
 				again = time.After(local.machine.retryLead)
 			}
 		}
@@ -253,7 +254,8 @@ func (c *leadChanges) showWait(s *setup) {
 		reasons = sortedTexts(slices.DeleteFunc(slices.Clone(c.failures), func(err error) bool { return errors.Is(err, errTopicsWait) }))
 	}
 	c.mu.Unlock()
-	if in := c.intake.Load(); len(reasons) > 0 && c.topicsWait(s) {
+	in := c.intake.Load()
+	if len(reasons) > 0 && c.topicsWait(s) {
 		in.showWait(reasons)
 	} else {
 		in.waits.Store(nil)

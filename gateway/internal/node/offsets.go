@@ -124,7 +124,8 @@ func (ops *operations) SetOffsets(ctx context.Context, order api.OffsetsOrder) (
 			if err == nil && moved.Error != "" {
 				err = forward.Refuse(api.ErrConflict, "%s", moved.Error)
 			}
-			if moves = moved.Moves; err != nil {
+			moves = moved.Moves
+			if err != nil {
 				return done, partlySet(append(done.Moves, moves...), err)
 			}
 		}

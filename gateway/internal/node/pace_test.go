@@ -57,7 +57,8 @@ func (s *overlappingSink) Deliver(ctx context.Context, b record.Batch, settle si
 	var offsets []int64
 	var refused []record.Refusal
 	err := b.Read(ctx, func(r *record.Record) error {
-		if id := (record.RecordID{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}); r.Offset%10 == 0 {
+		id := (record.RecordID{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset})
+		if r.Offset%10 == 0 {
 			refused = append(refused, record.Refusal{RecordID: id, Reason: "a tenth"})
 		} else {
 			offsets = append(offsets, r.Offset)

@@ -147,7 +147,8 @@ func TestAListFetchesAPageAtATime(t *testing.T) {
 	first, _ := more(t.Context(), 0)
 	taken := 0
 	for item, err := range itemsOf(t.Context(), []laneList[int]{{}, {first, more}}) {
-		if taken++; err != nil || item.Place.At != uint64(taken) || fetched-taken >= pageItems {
+		taken++
+		if err != nil || item.Place.At != uint64(taken) || fetched-taken >= pageItems {
 			t.Fatalf("item %d is %+v, %v, with %d fetched", taken, item, err, fetched)
 		}
 		if taken == 5*pageItems {

@@ -62,7 +62,8 @@ func (n *Node) newSetup(snapshot *reload.Snapshot, before *setup, kept map[strin
 		case before.addedTo[name] != nil:
 			s.addedTo[name] = before.addedTo[name]
 		}
-		if s.versions[name] = kept[name]; kept[name] == nil {
+		s.versions[name] = kept[name]
+		if kept[name] == nil {
 			s.versions[name] = &sinkVersion{first: &c}
 			s.versions[name].remap.Store(&remap{settings: &c})
 		}

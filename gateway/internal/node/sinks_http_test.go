@@ -18,7 +18,8 @@ func TestAnHTTPSinkGoesOnUnderANewURLAndName(t *testing.T) {
 	t.Parallel()
 	var lines atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if body, _ := io.ReadAll(r.Body); r.URL.Path == "/right" {
+		body, _ := io.ReadAll(r.Body)
+		if r.URL.Path == "/right" {
 			lines.Add(int64(strings.Count(string(body), "\n")))
 		} else {
 			w.WriteHeader(http.StatusNotFound)

@@ -139,7 +139,8 @@ func TestACrashBetweenTheStepsOfARewind(t *testing.T) {
 				} else {
 					r.stopAfter(func(w *destinations.Rewinder) steps { return w.Undo()[:taken-1] })
 				}
-				if r = p.up(); wayOn == "undo" && taken <= 3 {
+				r = p.up()
+				if wayOn == "undo" && taken <= 3 {
 					r.resumeRewound("rows", "--undo")
 					r.rewindRows(api.RewindOrder{Undo: true})
 				}

@@ -191,7 +191,8 @@ func addList[T any](ctx context.Context, r *support.Report, name string, open fu
 		}
 		items = append(items, item.Item)
 	}
-	if r.JSON(name, items, nil); lacks != nil {
+	r.JSON(name, items, nil)
+	if lacks != nil {
 		r.Lacks(name, lacks)
 	}
 }

@@ -109,7 +109,8 @@ func (local *localLane) oneBatch(_ context.Context, seq uint64) (api.Batch, erro
 		return api.Batch{}, err
 	}
 	found := l.Batches(seq, 1)
-	switch id := api.ShortBatch(record.BatchID{Lane: local.number, Seq: seq}.String()); {
+	id := api.ShortBatch(record.BatchID{Lane: local.number, Seq: seq}.String())
+	switch {
 	case seq > l.LastSeq():
 		return api.Batch{}, forward.Refuse(api.ErrNotFound, "batch %s has not been cut yet", id)
 	case len(found) == 0 || found[0].ID.Seq != seq:

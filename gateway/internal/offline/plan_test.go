@@ -42,7 +42,8 @@ func TestWhereTheEndIsKnown(t *testing.T) {
 		"a mark that is not a whole one": {logfile.CorruptError{Segment: "mark"}, true},
 	} {
 		p := &repairPlan{lane: lane, report: &repair.Report{First: 1, Last: 20, Damage: []*logfile.CorruptError{&c.damage}}}
-		if p.findEnd(); p.end != 20 || p.endUnknown != c.unknown {
+		p.findEnd()
+		if p.end != 20 || p.endUnknown != c.unknown {
 			t.Errorf("%s: the log ends with %d, perhaps later: %t", name, p.end, p.endUnknown)
 		}
 	}

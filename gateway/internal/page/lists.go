@@ -108,7 +108,8 @@ func (p *Page) Partitions(ctx context.Context, words string, skip int) (api.Part
 		if slices.ContainsFunc(wanted, func(word string) bool { return !matches(row.Partition, word) }) {
 			continue
 		}
-		if found.Matching++; found.Matching > skip && len(found.Rows) < partitionRows {
+		found.Matching++
+		if found.Matching > skip && len(found.Rows) < partitionRows {
 			found.Rows = append(found.Rows, row)
 		}
 	}
@@ -161,7 +162,8 @@ func (p *Page) Batches(active bool, from []uint64) api.BatchRows {
 	for _, b := range infos[:min(len(infos), batchRows)] {
 		k := b.ID.Lane
 		rows.Batches = append(rows.Batches, rowOf(b, logs[k].Dones(b.ID.Seq), sinks[k]))
-		if places[k] = b.ID.Seq; active {
+		places[k] = b.ID.Seq
+		if active {
 			places[k]++
 		}
 	}

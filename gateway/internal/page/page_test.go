@@ -171,7 +171,8 @@ func TestPagesOfBatchesHaveEachOnce(t *testing.T) {
 			var all []api.Batch
 			for from := []uint64(nil); ; {
 				rows := p.Batches(active, from)
-				if all, from = append(all, rows.Batches...), nil; rows.Next == "" {
+				all, from = append(all, rows.Batches...), nil
+				if rows.Next == "" {
 					break
 				}
 				for word := range strings.SplitSeq(rows.Next, ".") {

@@ -46,7 +46,8 @@ func (j *judge) add(ctx context.Context, at sighting, rec *record.Record) {
 		shown.CutAt = new(time.UnixMilli(at.cutAt).UTC())
 	}
 	if at.parcel != nil {
-		if shown.As = api.FateDeadLetter; at.parcel.From == "" {
+		shown.As = api.FateDeadLetter
+		if at.parcel.From == "" {
 			shown.As = api.FateRedriven
 		}
 	}

@@ -50,7 +50,8 @@ func (l *lane) cutFrom(seq uint64) iter.Seq[record.BatchInfo] {
 	return func(yield func(record.BatchInfo) bool) {
 		for page := l.Batches(seq, batchesAtOnce); len(page) > 0; page = l.Batches(seq, batchesAtOnce) {
 			for _, info := range page {
-				if seq = info.ID.Seq + 1; !yield(info) {
+				seq = info.ID.Seq + 1
+				if !yield(info) {
 					return
 				}
 			}

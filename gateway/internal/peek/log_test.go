@@ -40,7 +40,8 @@ func (l *memoryLog) Configured() Sinks    { return l.sinks }
 
 func (l *memoryLog) EntryReader(context.Context) state.Fetch {
 	return func(index uint64) ([]byte, error) {
-		if l.reads++; index < l.Floor() {
+		l.reads++
+		if index < l.Floor() {
 			return nil, record.ErrReleased
 		}
 		return l.entries[index-1], nil

@@ -53,7 +53,8 @@ func (r *Reader) FirstRecords(ctx context.Context, id record.BatchID) (api.Batch
 	}
 	l := newLane(ctx, id.Lane, logs[id.Lane])
 	take := func(rec *record.Record) error {
-		if first.Records = append(first.Records, see(rec, id, glimpseBytes)); len(first.Records) == firstRecords {
+		first.Records = append(first.Records, see(rec, id, glimpseBytes))
+		if len(first.Records) == firstRecords {
 			return errEnough
 		}
 		return nil
@@ -86,7 +87,8 @@ func see(rec *record.Record, in record.BatchID, room int) api.SeenRecord {
 	part.Key = clip(rec.Key, max(room/2, room-len(rec.Value)))
 	part.Value, part.Headers = clip(rec.Value, room), nil
 	for _, h := range rec.Headers {
-		if room -= headerCost; room < 0 {
+		room -= headerCost
+		if room < 0 {
 			seen.Clipped = true
 			break
 		}

@@ -48,7 +48,8 @@ func (s *search) inBlocks() error {
 	var ranged sides
 	var forgotten uint64 // the newest batch without ranges
 	for info := range s.cutFrom(0) {
-		if open = max(open, info.ID.Seq+1); len(info.Ranges) == 0 && info.Records > 0 {
+		open = max(open, info.ID.Seq+1)
+		if len(info.Ranges) == 0 && info.Records > 0 {
 			forgotten = info.ID.Seq
 		}
 		if slices.ContainsFunc(info.Ranges, func(r record.Range) bool { return s.compare(r, &ranged) }) {
@@ -164,7 +165,8 @@ func (s *search) inParcel(at sighting) error {
 	if i < 0 {
 		return err
 	}
-	if notes := letters[i].Notes; at.parcel.From != "" {
+	notes := letters[i].Notes
+	if at.parcel.From != "" {
 		at.note = notes[len(notes)-1]
 	}
 	return s.letters(*at.parcel, s.picker(at))

@@ -106,7 +106,8 @@ func (f *follower) follow(ctx context.Context) error {
 			return nil
 		default: // a recovery has skipped this number
 			next := f.Batches(f.at.seq, 1)
-			if f.at.seq = last + 1; len(next) > 0 {
+			f.at.seq = last + 1
+			if len(next) > 0 {
 				f.at.seq = next[0].ID.Seq
 			}
 		}
@@ -155,7 +156,8 @@ func (f *follower) filter() (func(*record.Record) bool, error) {
 func (f *follower) taker(ctx context.Context, wanted func(*record.Record) bool) func(*record.Record) error {
 	var n uint64
 	return func(rec *record.Record) error {
-		if n++; n <= f.at.passed || !wanted(rec) {
+		n++
+		if n <= f.at.passed || !wanted(rec) {
 			return nil
 		}
 		seen := see(rec, f.id(f.at.seq), tailRecordBytes)

@@ -99,7 +99,8 @@ func TestTraceFindsBatchesWhoseRangesAreForgotten(t *testing.T) {
 	}
 	for n := range int64(100) {
 		l.reads = 0
-		if l.traces(10+n, fmt.Sprintf("inLog [0-%d]", 3*n+1)); l.reads > 30 {
+		l.traces(10+n, fmt.Sprintf("inLog [0-%d]", 3*n+1))
+		if l.reads > 30 {
 			t.Errorf("offset %d took %d reads", 10+n, l.reads)
 		}
 	}

@@ -70,7 +70,8 @@ func TestOmittingEndsWhereOffsetsGoBack(t *testing.T) {
 		}
 	}
 	offsets := Offsets{{"t", 0}: {Next: 7}, {"t", 1}: {Next: 7}}
-	if a.Raise(offsets); !maps.Equal(offsets, Offsets{{"t", 0}: {Next: 7}, {"t", 1}: {Next: 50}}) {
+	a.Raise(offsets)
+	if !maps.Equal(offsets, Offsets{{"t", 0}: {Next: 7}, {"t", 1}: {Next: 50}}) {
 		t.Errorf("the positions to store are %v", offsets)
 	}
 }

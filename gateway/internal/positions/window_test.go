@@ -31,7 +31,8 @@ func (l *fakeLog) Batches(from uint64, _ int) []record.BatchInfo {
 }
 
 func (l *fakeLog) RangesOf(_ context.Context, info record.BatchInfo) ([]record.Range, error) {
-	if l.reads++; l.fail {
+	l.reads++
+	if l.fail {
 		l.fail = false
 		return nil, errRead
 	}

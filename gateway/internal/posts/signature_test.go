@@ -55,7 +55,8 @@ func TestSignedWebhooks(t *testing.T) {
 					name, value, _ := strings.Cut(header, ": ")
 					r.Header.Set(name, value)
 				}
-				if h.ServeHTTP(w, r); taken != (stored == body) || taken == (w.Code == http.StatusUnauthorized) {
+				h.ServeHTTP(w, r)
+				if taken != (stored == body) || taken == (w.Code == http.StatusUnauthorized) {
 					t.Errorf("%s, %s: %d %s", scheme, what, w.Code, w.Body)
 				}
 			}

@@ -68,7 +68,8 @@ func newWorld(t *testing.T) *world {
 		state.SinkAdd{Name: "live", Destination: "file:" + w.path("live"), At: hour(0)},
 	}
 	for seq := uint64(1); seq <= 6; seq++ {
-		if entries = append(entries, w.block(seq), state.Cut{Term: 1, Seq: seq, At: hour(seq)}); seq <= 5 {
+		entries = append(entries, w.block(seq), state.Cut{Term: 1, Seq: seq, At: hour(seq)})
+		if seq <= 5 {
 			entries = append(entries, done(seq))
 		}
 	}

@@ -62,7 +62,8 @@ func (l *lane) close() error {
 
 // begin opens the sink where the destination stands. Open tells that by its errors.
 func (l *lane) begin(ctx context.Context) error {
-	if l.next, l.held = l.span.first, 0; l.span.moved {
+	l.next, l.held = l.span.first, 0
+	if l.span.moved {
 		l.held = l.next
 	}
 	for {

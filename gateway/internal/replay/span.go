@@ -126,7 +126,8 @@ func (s *Span) findEnd(v *offline.View, to logpoint.Point) (err error) {
 		}
 	}
 	if last, named := to.Batches[s.Lane]; named {
-		if s.end = last + 1; last > v.Committed() {
+		s.end = last + 1
+		if last > v.Committed() {
 			return fmt.Errorf("batch %v is not known to be committed: name an earlier one, or write end for a stopped node",
 				record.BatchID{Lane: s.Lane, Seq: last})
 		}

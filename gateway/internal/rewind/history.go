@@ -93,7 +93,8 @@ func joinLanes(used [][]destinations.Mapped, cursors []uint64) (all []remapping)
 			if len(list) == 0 {
 				continue
 			}
-			if c.from[k] = list[0].From; list[0].Checksum == next.Checksum {
+			c.from[k] = list[0].From
+			if list[0].Checksum == next.Checksum {
 				used[k] = list[1:]
 			}
 		}

@@ -68,7 +68,8 @@ func (l Leader) survey(ctx context.Context, w *destinations.Rewinder, q Request)
 		if asked, _ := q.To.First(l.Lane); first < asked && first < s.Cursor {
 			s.warn("That point lies within batches that the sink got as one. The rewind goes back to the first of them.")
 		}
-		if s.From = min(first, s.Cursor); first > s.Cursor && s.Rewind.Repeats(s.Cursor) {
+		s.From = min(first, s.Cursor)
+		if first > s.Cursor && s.Rewind.Repeats(s.Cursor) {
 			s.warn("The sink already stands before that point, and a rewind never moves it forward.")
 		}
 	}

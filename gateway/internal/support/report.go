@@ -152,7 +152,8 @@ func (r *Report) Listing(dir string) {
 		} else {
 			fmt.Fprintf(&text, "%s %12d %s %s\n", info.Mode(), info.Size(), info.ModTime().UTC().Format(time.RFC3339), path)
 		}
-		if listed++; listed == maxListed {
+		listed++
+		if listed == maxListed {
 			r.Lacks("files.txt", fmt.Errorf("only the first %d files are listed", maxListed))
 			return fs.SkipAll
 		}

@@ -79,7 +79,8 @@ func MergeBatches(pages []api.BatchPage, limit int) MergedBatches {
 	for _, page := range pages {
 		all.Batches = append(all.Batches, page.Batches...)
 		for i, b := range page.Batches {
-			if latest[b.ID] = b.CutAt; i > 0 && b.CutAt.After(latest[page.Batches[i-1].ID]) {
+			latest[b.ID] = b.CutAt
+			if i > 0 && b.CutAt.After(latest[page.Batches[i-1].ID]) {
 				latest[b.ID] = latest[page.Batches[i-1].ID]
 			}
 		}

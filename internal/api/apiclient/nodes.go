@@ -156,7 +156,8 @@ func choose(ctx context.Context, nodes []*Client) (*Client, []error) {
 		}
 		select {
 		case r := <-results:
-			if ended, failures[r.at] = ended+1, r.err; r.ready {
+			ended, failures[r.at] = ended+1, r.err
+			if r.ready {
 				return nodes[r.at], nil
 			} else if r.err == nil {
 				unready = min(unready, r.at)

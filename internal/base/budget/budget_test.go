@@ -21,10 +21,12 @@ func TestNoMoreIsTakenThanThereIs(t *testing.T) {
 			}
 		})
 	}
-	if takers.Wait(); taken.Load() != 98 {
+	takers.Wait()
+	if taken.Load() != 98 {
 		t.Errorf("%d bytes were taken, want 98", taken.Load())
 	}
-	if b.Give(98); !b.Take(100) || b.Take(1) {
+	b.Give(98)
+	if !b.Take(100) || b.Take(1) {
 		t.Error("the budget is not 100 after all was given back")
 	}
 }

@@ -92,11 +92,13 @@ func TestAServersCertificateFollowsItsFiles(t *testing.T) {
 	if after := []*x509.Certificate{served(), served()}; !after[1].Equal(second) || strings.Count(log.String(), "the old one stays") != 1 {
 		t.Errorf("with a bad key: %s", log.String())
 	}
-	if renew(-time.Minute); !served().Equal(second) {
+	renew(-time.Minute)
+	if !served().Equal(second) {
 		t.Error("an expired certificate replaced a good one")
 	}
 	renew(time.Hour)
-	if node = "n2"; served().Subject.CommonName != "n2" {
+	node = "n2"
+	if served().Subject.CommonName != "n2" {
 		t.Error("other paths are not followed")
 	}
 }

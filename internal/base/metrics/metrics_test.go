@@ -31,7 +31,8 @@ func TestShareReturnsWhatIsThere(t *testing.T) {
 	if second := Share(s, counter("a", "a")); second != first || s.Err() != nil {
 		t.Errorf("the second owner has a counter of its own; error %v", s.Err())
 	}
-	if Share(s, counter("a", "another help")); s.Err() == nil {
+	Share(s, counter("a", "another help"))
+	if s.Err() == nil {
 		t.Error("a conflict was not reported")
 	}
 }

@@ -21,7 +21,8 @@ func TestAChildOutlivesTheThreadOfItsCaller(t *testing.T) {
 			runtime.LockOSThread() // the thread ends with the goroutine
 			err = Start(cmd)
 		})
-		if caller.Wait(); err != nil {
+		caller.Wait()
+		if err != nil {
 			t.Fatal(err)
 		}
 		ends = append(ends, input.Close, cmd.Wait)

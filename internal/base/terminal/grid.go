@@ -113,7 +113,8 @@ func (g *Grid) fit(width int) layout {
 			l.dropped++
 		}
 	}
-	if dropColumns(); tooWide() {
+	dropColumns()
+	if tooWide() {
 		l.longest, l.dropped = 8, 0
 		dropColumns()
 	}

@@ -84,7 +84,8 @@ func (s Screen) Redraw(frame string, first bool) string {
 	footer, free := s.Now.UTC().Format("15:04:05Z")+", Ctrl-C ends", s.Height-2
 	for i, line := range lines {
 		line = Plain(line)
-		if free -= max(1, (Width(line)+s.Width-1)/s.Width); free < 0 && s.Height > 0 {
+		free -= max(1, (Width(line)+s.Width-1)/s.Width)
+		if free < 0 && s.Height > 0 {
 			footer += fmt.Sprintf("; %d more lines", len(lines)-i)
 			break
 		}

@@ -81,7 +81,8 @@ func TestEscaperEscapesHoweverTheTextIsSplit(t *testing.T) {
 			}
 			text = text[n:]
 		}
-		if w.Flush(); got.String() != want {
+		w.Flush()
+		if got.String() != want {
 			t.Fatalf("got %q, want %q", &got, want)
 		}
 	})

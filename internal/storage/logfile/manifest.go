@@ -148,7 +148,8 @@ func (m *ManifestFile) AppendSeal(s Seal) error {
 	}
 	m.records++
 	m.seals = append(m.seals, s)
-	if m.unsynced++; m.unsynced < sealSyncEvery {
+	m.unsynced++
+	if m.unsynced < sealSyncEvery {
 		return nil
 	}
 	m.unsynced = 0

@@ -79,7 +79,8 @@ func (s *Scanner) window(off int64, n int) ([]byte, error) {
 	copy(s.Buf[:want], old)
 	s.Buf, s.bufStart = s.Buf[:want], off
 	got, err := s.r.ReadAt(s.Buf[kept:], off+int64(kept))
-	if got += kept; got < want {
+	got += kept
+	if got < want {
 		s.Buf = s.Buf[:got]
 		// The bytes before a bad sector are good. Fail only if the caller needs more.
 		if got < n && err != nil && !errors.Is(err, io.EOF) {

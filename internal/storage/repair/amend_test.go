@@ -325,7 +325,8 @@ func crashPoints(t *testing.T, hurt func(*testing.T, string), change func(*repai
 				break
 			}
 			begun = true
-			if points++; crashing(t, cfg.Dir, again, func(h *repair.Held) error { _, err := h.Finish(); return err }) {
+			points++
+			if crashing(t, cfg.Dir, again, func(h *repair.Held) error { _, err := h.Finish(); return err }) {
 				break
 			}
 		}
@@ -362,7 +363,8 @@ func crashing(t *testing.T, dir string, stop int, change func(*repair.Held) erro
 	t.Helper()
 	ops := 0
 	h, err := repair.HoldWith(&logtest.HookedFiles{Files: logtest.QuickFiles{}, Before: func(string, string) error {
-		if ops++; ops >= stop {
+		ops++
+		if ops >= stop {
 			return errCrash
 		}
 		return nil

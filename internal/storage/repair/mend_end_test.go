@@ -299,7 +299,8 @@ func TestMendWhateverIsDamaged(t *testing.T) {
 		logtest.WantEntries(t, l, 1, 125, 1, 300)
 		logtest.MustClose(t, l)
 	}
-	if t.Logf("%d of %d were mended", mended, rounds); mended < rounds/2 {
+	t.Logf("%d of %d were mended", mended, rounds)
+	if mended < rounds/2 {
 		t.Errorf("only %d of %d damages were any", mended, rounds)
 	}
 }

@@ -22,7 +22,8 @@ func (m *segmentMender) ask(d *draft, frames []frameRef, n int) error {
 	for _, run := range lost {
 		first := run.First
 		if first < d.first || !frames[first-d.first].missing() { // the log has the first entry
-			if first++; !m.previousAgrees(d, frames, x, first) {
+			first++
+			if !m.previousAgrees(d, frames, x, first) {
 				continue
 			}
 		}

@@ -273,7 +273,8 @@ func TestMendAtEachCrashPoint(t *testing.T) {
 		mustRemove(t, logtest.SegmentFiles(t, dir)[4])
 		mustRemove(t, filepath.Join(dir, logfile.MarkName))
 	}, mend, func(t *testing.T, cfg wal.Config) { wantWhole(t, cfg, 1, 120) })
-	if t.Logf("%d crash points", n); n < 50 {
+	t.Logf("%d crash points", n)
+	if n < 50 {
 		t.Errorf("only %d crash points", n)
 	}
 }

@@ -158,7 +158,8 @@ func (r *Reader) Scrub(first uint64, pace func(bytes int) error) (Scrubbed, erro
 		if bad != nil {
 			return Scrubbed{}, r.classify(sc, bad, i)
 		}
-		if out.Last = h.Index; h.Index > 1 {
+		out.Last = h.Index
+		if h.Index > 1 {
 			out.Chain = logfile.Chain(out.Chain, h.CRC)
 		}
 	}
@@ -187,7 +188,8 @@ func (p *paced) ReadAt(b []byte, off int64) (int, error) {
 			break
 		}
 		got, err := p.r.ReadAt(part, off+int64(n))
-		if n += got; err != nil {
+		n += got
+		if err != nil {
 			return n, err
 		}
 	}

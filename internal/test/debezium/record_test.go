@@ -100,14 +100,16 @@ func TestAvroRecording(t *testing.T) {
 		parts = slices.DeleteFunc(parts, func(part []byte) bool { return part == nil })
 		java.Stdin, java.Stderr = bytes.NewReader(bytes.Join(parts, []byte("\n"))), t.Output()
 		text, err := java.Output()
-		if check(t, err); *update {
+		check(t, err)
+		if *update {
 			save(t, avroRecording(table), text)
 			continue
 		}
 		recorded := open(t, avroRecording(table))
 		for line := range bytes.Lines(text) {
 			var want json.RawMessage
-			if check(t, recorded.Decode(&want)); !bytes.Equal(bytes.TrimSpace(line), want) {
+			check(t, recorded.Decode(&want))
+			if !bytes.Equal(bytes.TrimSpace(line), want) {
 				t.Fatalf("%s differs from the recording: run with -update", table)
 			}
 		}

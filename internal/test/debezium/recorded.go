@@ -71,7 +71,8 @@ func Recorded(tb testing.TB, connector, table string) (records []record.Record) 
 	tb.Helper()
 	for lines := open(tb, recording); lines.More(); {
 		var e event
-		if check(tb, lines.Decode(&e)); e.Topic == connector+".public."+table {
+		check(tb, lines.Decode(&e))
+		if e.Topic == connector+".public."+table {
 			records = append(records, record.Record{Topic: e.Topic, Offset: int64(len(records)), Key: e.Key, Value: e.Value})
 		}
 	}

@@ -10,7 +10,8 @@ import (
 // another. fill completes the answer for each partition.
 func AnswerFetch(req *kmsg.FetchRequest, fill func(offset int64, part *kmsg.FetchResponseTopicPartition)) *kmsg.FetchResponse {
 	resp := kmsg.NewPtrFetchResponse()
-	if resp.Version = req.Version; req.SessionEpoch > 0 {
+	resp.Version = req.Version
+	if req.SessionEpoch > 0 {
 		resp.ErrorCode = kerr.FetchSessionIDNotFound.Code
 		return resp
 	}

@@ -24,7 +24,8 @@ func TestWhatAPowerCutLeaves(t *testing.T) {
 			all[k] = v
 		}
 		for k, v := range changes {
-			if all[k] = v; v == "-" {
+			all[k] = v
+			if v == "-" {
 				delete(all, k)
 			}
 		}

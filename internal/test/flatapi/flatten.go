@@ -175,7 +175,8 @@ func (f *flat) fields(t types.Type) (own, promoted string) {
 			if visible, _, _ := types.LookupFieldOrMethod(t, true, nil, field.Name()); visible != field {
 				continue
 			}
-			if text := field.Name() + " " + f.spell(field.Type()) + ";"; i == 0 {
+			text := field.Name() + " " + f.spell(field.Type()) + ";"
+			if i == 0 {
 				own += text
 			} else {
 				promoted += text

@@ -117,7 +117,8 @@ func (t *Table) yieldFile(tb testing.TB, f iceberg.DataFile, yield func(Row) boo
 			for _, v := range values {
 				row[names[v.Column()]] = append(row[names[v.Column()]], v.Clone())
 			}
-			if delete(row, ""); !yield(row) {
+			delete(row, "")
+			if !yield(row) {
 				return false
 			}
 		}

@@ -256,10 +256,12 @@ func (c *cluster) allVote() bool {
 // a leader's timer may fire at the same instant.
 func (c *cluster) await(what string, ok func() bool) {
 	for begun := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-		if synctest.Wait(); ok() {
+		synctest.Wait()
+		if ok() {
 			return
 		}
-		if c.reap(); time.Since(begun) > waitLimit {
+		c.reap()
+		if time.Since(begun) > waitLimit {
 			for _, n := range c.nodes {
 				c.note("%s %+v", n.id, n.lane.Status())
 			}

@@ -82,7 +82,8 @@ func (n *network) fate(from *transport, node string, command any) fate {
 	if now := time.Now(); now != n.moment {
 		n.moment, n.busy = now, 0
 	}
-	if n.busy++; n.busy > mostBusy {
+	n.busy++
+	if n.busy > mostBusy {
 		n.loop = fmt.Errorf("%s sends %s %T without end", from.who.Node, node, command)
 		return fate{lost: true}
 	}

@@ -212,7 +212,8 @@ func (h *HDFS) Files(dir string) (paths []string) {
 	}
 	check(h.tb, json.Unmarshal(h.Call(http.MethodGet, dir, "op=LISTSTATUS"), &listing))
 	for _, entry := range listing.FileStatuses.FileStatus {
-		if path := dir + "/" + entry.PathSuffix; entry.Type == "FILE" {
+		path := dir + "/" + entry.PathSuffix
+		if entry.Type == "FILE" {
 			paths = append(paths, path)
 		} else {
 			paths = append(paths, h.Files(path)...)

@@ -83,7 +83,8 @@ func (p *Proxy) Judge(rule Rule) { p.rule.Store(&rule) }
 
 // Refuse cuts all connections and closes new ones at once, until it is called with false.
 func (p *Proxy) Refuse(refuse bool) {
-	if p.refusing.Store(refuse); refuse {
+	p.refusing.Store(refuse)
+	if refuse {
 		p.CutAll()
 	}
 }

@@ -66,7 +66,8 @@ func checkParquet(t *testing.T, b *Batch, m sinks.Mapper) {
 		var rows sinks.Rows
 		var packed []byte
 		refused, err := sinks.ApplyAll(t.Context(), m, &b.Records[i], &rows)
-		if must(t, err); refused == nil {
+		must(t, err)
+		if refused == nil {
 			packed, refused = schema.Append(nil, &rows.List[0])
 		}
 		if refused != nil {

@@ -59,7 +59,8 @@ func (b *Batch) CheckSQL(t testing.TB, sink sinks.Sink, db *sql.Conn, asText str
 				column = fmt.Sprintf(asText, column)
 			}
 			must(t, db.QueryRowContext(t.Context(), fmt.Sprintf("SELECT %s FROM %s WHERE o = %d", column, b.Name, i)).Scan(&stored))
-			if kept = append(kept, b.Records[i]); !stored.Valid {
+			kept = append(kept, b.Records[i])
+			if !stored.Valid {
 				stored.String = Null
 			}
 		}

@@ -43,13 +43,15 @@ func For(sink ...string) (all []*Batch) {
 	var b *Batch
 	var c Case
 	for i, line := range strings.Split(table, "\n") {
-		switch cells := strings.Split(strings.TrimSpace(line), " | "); {
+		cells := strings.Split(strings.TrimSpace(line), " | ")
+		switch {
 		case line == "" || line[0] == '#':
 		case line[0] == '\t' && b != nil:
 			b.add(c, sink, cells)
 		case line[0] != '\t':
 			only, own, isOwn := strings.Cut(cells[0], ":")
-			if b = nil; isOwn && only != sink[0] {
+			b = nil
+			if isOwn && only != sink[0] {
 				continue
 			}
 			column, m := parseHeading(fmt.Sprint("line", i+1), cells)
@@ -57,7 +59,8 @@ func For(sink ...string) (all []*Batch) {
 			if at < 0 {
 				at, all = len(all), append(all, &Batch{Name: fmt.Sprint("types", len(all)), Mapping: m, Own: map[string]string{}})
 			}
-			if b = all[at]; isOwn {
+			b = all[at]
+			if isOwn {
 				b.Own[column.Name], column.Type = own, ""
 			}
 			b.Mapping.Columns, c = append(b.Mapping.Columns, column), Case{Column: column, heading: line}

@@ -32,7 +32,8 @@ func (s *Scanner) number(doc []byte, start int, v *typed.Value) int {
 		at = s.digits(doc, at+1)
 	}
 	if is(doc, at, 'e') || is(doc, at, 'E') {
-		if at++; is(doc, at, '+') || is(doc, at, '-') {
+		at++
+		if is(doc, at, '+') || is(doc, at, '-') {
 			at++
 		}
 		at = s.digits(doc, at)
@@ -100,7 +101,8 @@ func (s *Scanner) escaped(doc []byte, start, at int) ([]byte, int) {
 			b = utf8.AppendRune(b, r)
 		default:
 			i := strings.IndexByte(`"\/bfnrt`, doc[at+1])
-			if at += 2; i < 0 {
+			at += 2
+			if i < 0 {
 				return nil, s.wrong("an unknown escape", at)
 			}
 			b = append(b, "\"\\/\b\f\n\r\t"[i])

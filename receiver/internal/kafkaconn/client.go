@@ -134,7 +134,8 @@ func askAnyBroker[R kmsg.Response](
 	for {
 		select {
 		case a := <-answers:
-			if failed++; a.err == nil || failed == asked {
+			failed++
+			if a.err == nil || failed == asked {
 				return a.resp, a.err
 			}
 		case <-again.C:

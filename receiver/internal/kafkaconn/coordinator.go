@@ -83,7 +83,8 @@ func askCoordinator[R kmsg.Response](
 		if err == nil {
 			var resp kmsg.Response
 			resp, err = k.client.Broker(int(found.NodeID)).Request(ctx, req)
-			if typed, _ = resp.(R); err == nil {
+			typed, _ = resp.(R)
+			if err == nil {
 				err = kerr.ErrorForCode(code(typed))
 			}
 			again = MayPass(err)

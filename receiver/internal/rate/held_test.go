@@ -94,7 +94,8 @@ func TestHeldByACapAlthoughTimersAreLate(t *testing.T) {
 				t.Fatal(err)
 			}
 			time.Sleep(2 * time.Second)
-			if l.tryAll(&part, 1, 100); l.HeldBy() != "" {
+			l.tryAll(&part, 1, 100)
+			if l.HeldBy() != "" {
 				t.Errorf("the time without records counts as a wait for %s", want)
 			}
 		})

@@ -24,7 +24,8 @@ func stalls(one int, by time.Duration) late {
 func once(nth int, by time.Duration) late {
 	n := 0
 	return func(*rand.Rand) float64 {
-		if n++; n == nth {
+		n++
+		if n == nth {
 			return float64(by)
 		}
 		return 0

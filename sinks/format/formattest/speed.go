@@ -57,7 +57,8 @@ func PeakHeap(b record.Batch, deliver func(record.Batch)) uint64 {
 	peak := before
 	b.Read = func(ctx context.Context, fn func(*record.Record) error) error {
 		return read(ctx, func(rec *record.Record) error {
-			if n++; n%8192 == 0 {
+			n++
+			if n%8192 == 0 {
 				peak = max(peak, live())
 			}
 			return fn(rec)

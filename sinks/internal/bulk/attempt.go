@@ -69,7 +69,8 @@ func (a *attempt) add(ctx context.Context, rec *sinks.Record, flush func(*chunk)
 		}
 	}
 	slot := sinks.Slot{Seq: a.batch.ID.Seq, CutAt: a.batch.CutAt, Index: a.read}
-	if a.read++; a.batch.Slot != nil {
+	a.read++
+	if a.batch.Slot != nil {
 		slot = a.batch.Slot()
 	}
 	if a.topic != rec.Topic {
@@ -89,7 +90,8 @@ func (a *attempt) add(ctx context.Context, rec *sinks.Record, flush func(*chunk)
 		return a.refuse(&it, refused)
 	}
 	apart := target != c.target && !config.Single
-	if it.from = len(c.body); len(c.items) > 0 && (apart || len(c.items) >= o.MaxRecords || len(body) > int(o.MaxBytes)) {
+	it.from = len(c.body)
+	if len(c.items) > 0 && (apart || len(c.items) >= o.MaxRecords || len(body) > int(o.MaxBytes)) {
 		a.filling = a.newChunk()
 		c.body, body, it.from = body[:it.from], append(a.filling.body, body[it.from:]...), 0
 		flush(c)

@@ -66,7 +66,8 @@ type packed struct {
 func (p *packer) pack(how Compression, body []byte) *packed {
 	out, _ := p.idle.Get().(*packed)
 	if out == nil {
-		if out = new(packed); how == Zstd {
+		out = new(packed)
+		if how == Zstd {
 			out.writer, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
 		} else {
 			out.writer, _ = gzip.NewWriterLevel(nil, gzip.BestSpeed)

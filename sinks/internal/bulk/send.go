@@ -59,7 +59,8 @@ func (a *attempt) send(ctx context.Context, p *Piece) error {
 		}
 		if p.Len() == 1 {
 			p.Reject(0, err)
-			if a.halt(); verdict == Suspected && !a.batch.Blocks && a.sink.trust.suspect(err, p.Target()) {
+			a.halt()
+			if verdict == Suspected && !a.batch.Blocks && a.sink.trust.suspect(err, p.Target()) {
 				return a.checkTrust(ctx)
 			}
 			return nil

@@ -66,7 +66,8 @@ func Split(text string) (t Template, err error) {
 		if opens != closes || strings.Contains(before, "}") {
 			return nil, errors.New("has a brace without its partner")
 		}
-		if t, text = append(t, Part{Text: before, Name: name}), after; !opens {
+		t, text = append(t, Part{Text: before, Name: name}), after
+		if !opens {
 			return t, nil
 		}
 	}

@@ -116,7 +116,8 @@ func (r *Reader) readKey(e *Event, key []byte) error {
 }
 
 func (r *Reader) readPlainKey(v *typed.Value, p payload, key []byte) error {
-	if *v = p.plain; p.schema != nil {
+	*v = p.plain
+	if p.schema != nil {
 		return r.value(p.schema, v)
 	}
 	if !p.wrapped && bytes.IndexByte(key, 0) < 0 {
@@ -209,7 +210,8 @@ type payload struct {
 func (r *Reader) open(dst *[]typed.Field, data []byte, isKey bool) (p payload, err error) {
 	if r.Avro != nil {
 		made, schema, err := r.Avro(r.made, data, isKey)
-		if p.avro = schema != nil || err != nil; err != nil {
+		p.avro = schema != nil || err != nil
+		if err != nil {
 			return p, err
 		} else if p.avro {
 			p.schema, p.wrapped = schema, true
@@ -240,7 +242,8 @@ func (r *Reader) open(dst *[]typed.Field, data []byte, isKey bool) (p payload, e
 			return p, err
 		}
 	}
-	if p.wrapped, p.null = true, inner.IsNil(); p.null {
+	p.wrapped, p.null = true, inner.IsNil()
+	if p.null {
 		return p, nil
 	}
 	if p.plain = inner.Value; !isObject(&p.plain) {

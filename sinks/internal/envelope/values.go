@@ -191,7 +191,8 @@ func appendBits(dst, raw []byte, count int) []byte {
 	}
 	dst = append(dst, 'b')
 	for i := count - 1; i >= 0; i-- {
-		if dst = append(dst, '0'); i/8 < len(raw) {
+		dst = append(dst, '0')
+		if i/8 < len(raw) {
 			dst[len(dst)-1] += raw[i/8] >> (i % 8) & 1
 		}
 	}

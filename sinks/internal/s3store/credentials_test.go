@@ -21,7 +21,8 @@ import (
 func mock(w http.ResponseWriter, r *http.Request) {
 	until := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 	asJSON := `{"Code":"Success","AccessKeyId":%q,"SecretAccessKey":"s","Token":"t","Expiration":%q}`
-	switch action := r.FormValue("Action"); {
+	action := r.FormValue("Action")
+	switch {
 	case r.FormValue("WebIdentityToken") == "token", r.FormValue("ExternalId") == "external":
 		fmt.Fprintf(w, `<%[1]sResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><%[1]sResult><Credentials>
 <AccessKeyId>%[1]s</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>

@@ -65,7 +65,8 @@ func upsertAndDelete(t *testing.T, d *DB) {
 		recs := Lines(pairs...)
 		for i, pair := range pairs {
 			key, value, sets := strings.Cut(pair, "=")
-			if recs[i].Key, recs[i].Value = []byte(key), nil; sets {
+			recs[i].Key, recs[i].Value = []byte(key), nil
+			if sets {
 				recs[i].Value = []byte(value)
 			}
 		}

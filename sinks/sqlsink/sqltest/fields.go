@@ -223,7 +223,8 @@ func (c FieldCases) each(t *testing.T) {
 	Deliver(t, sink, 1, 1, recs[:1])
 	Deliver(t, sink, 1, 2, recs[1:], 2)
 	preview, err := sink.(sinks.Previewer).Preview(t.Context())
-	if Must(t, err); preview.Close != nil {
+	Must(t, err)
+	if preview.Close != nil {
 		defer preview.Close()
 	}
 	const origin = `,"_topic":"t","_partition":0,"_offset":0}` + "\n"

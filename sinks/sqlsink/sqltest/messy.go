@@ -32,7 +32,8 @@ func (c FieldCases) advice(t *testing.T) {
 func (c FieldCases) unseen(t *testing.T) {
 	target := sqlsink.Target{Table: "unseen", Mode: sqlsink.Upsert, DeleteOnNil: true, AddColumns: true}
 	preview, err := c.sink(t, target, ofJSON()).(sinks.Previewer).Preview(t.Context())
-	if Must(t, err); preview.Close != nil {
+	Must(t, err)
+	if preview.Close != nil {
 		defer preview.Close()
 	}
 	for want, rec := range map[string]sinks.Record{

@@ -137,7 +137,8 @@ func newWorld(seed int) *world {
 		random: rand.New(rand.NewPCG(uint64(seed), 0)), target: ByID(ScriptTable), rows: map[modelKey]modelRow{},
 		parent: []string{"", "p", "p", "c"}[seed%4], cascades: seed%4 > 1, unique: (seed+seed/4)%2 == 1,
 	}
-	if w.target.IgnoreDuplicates = seed%3 == 2; seed%3 == 1 {
+	w.target.IgnoreDuplicates = seed%3 == 2
+	if seed%3 == 1 {
 		w.target.Version = "v"
 	}
 	return w
@@ -149,7 +150,8 @@ func (w *world) createSQL(table string) string {
 		sql += ", UNIQUE (u)"
 	}
 	if table == "c" && w.parent != "" {
-		if sql += ", FOREIGN KEY (up) REFERENCES " + w.parent + " (id)"; w.cascades {
+		sql += ", FOREIGN KEY (up) REFERENCES " + w.parent + " (id)"
+		if w.cascades {
 			sql += " ON DELETE CASCADE"
 		}
 	}
@@ -173,8 +175,10 @@ func (w *world) records(n int, rough bool) (records []string) {
 		if !keeps {
 			record = strings.ReplaceAll(record, "=", "?")
 		}
-		if before := maps.Clone(w.rows); w.apply(record) != good {
-			if w.rows = before; !rough {
+		before := maps.Clone(w.rows)
+		if w.apply(record) != good {
+			w.rows = before
+			if !rough {
 				continue
 			}
 		}

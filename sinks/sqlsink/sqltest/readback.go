@@ -54,7 +54,8 @@ func readBackTypes(t *testing.T, d *DB) {
 		if got := readbacktest.Unmatched(t, sink.(readback.Source), recs); got != nil {
 			t.Errorf("%s: offsets %v differ", typ, got)
 		}
-		if recs[0].Value = recs[1].Value; readbacktest.Unmatched(t, sink.(readback.Source), recs[:1]) == nil {
+		recs[0].Value = recs[1].Value
+		if readbacktest.Unmatched(t, sink.(readback.Source), recs[:1]) == nil {
 			t.Errorf("%s: another value passes as equal", typ)
 		}
 	}

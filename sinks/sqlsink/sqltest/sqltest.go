@@ -225,7 +225,8 @@ func (c *faultyConn) Step(ctx context.Context, name string, op func(context.Cont
 	c.db.fault = nil
 	c.db.mu.Unlock()
 	close(fault.Reached)
-	if c.crashed.Store(fault.Kind == sinktest.Crash); fault.Kind == sinktest.Hang {
+	c.crashed.Store(fault.Kind == sinktest.Crash)
+	if fault.Kind == sinktest.Hang {
 		<-ctx.Done()
 	}
 	return sinktest.ErrInjected

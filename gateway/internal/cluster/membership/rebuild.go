@@ -23,7 +23,8 @@ func (m *Manager) Leave(ctx context.Context) error {
 		if err := retry.Sleep(ctx, 2*Interval); err != nil {
 			return err
 		}
-		if out++; !m.outOfAllLanes(ctx) {
+		out++
+		if !m.outOfAllLanes(ctx) {
 			out = 0
 		}
 	}

@@ -61,7 +61,8 @@ func (f *fleet) edit(rate string) *Snapshot {
 func (f *fleet) runWith(file *Snapshot) string {
 	var ids []string
 	for id, n := range f.nodes {
-		if n.sync(); n.running == file {
+		n.sync()
+		if n.running == file {
 			ids = append(ids, id)
 		}
 	}

@@ -71,7 +71,8 @@ func (p *Proposal) Text(sink, sql string) string {
 	} else {
 		b.WriteString("columns = [\n")
 		for _, c := range p.Columns {
-			if b.WriteString("  { " + c.keys() + " },"); c.Note != "" {
+			b.WriteString("  { " + c.keys() + " },")
+			if c.Note != "" {
 				b.WriteString("  # " + c.Note)
 			}
 			b.WriteString("\n")

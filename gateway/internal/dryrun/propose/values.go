@@ -33,10 +33,12 @@ type values struct {
 var beyondMicros = regexp.MustCompile(`[.,]\d{6}0*[1-9]`)
 
 func (s *values) add(v *typed.Value, kind string) {
-	if s.Add(v, kind); v.IsNil() || v.Class == typed.Unchanged {
+	s.Add(v, kind)
+	if v.IsNil() || v.Class == typed.Unchanged {
 		return
 	}
-	if s.count++; s.count == 1 {
+	s.count++
+	if s.count == 1 {
 		s.times, s.units = map[string]int{}, map[typed.Unit]int{}
 	}
 	s.stated, s.binary = s.stated || kind != "", s.binary || v.Class == typed.Float

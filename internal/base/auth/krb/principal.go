@@ -65,7 +65,8 @@ func (p *Principal) loadKeytab() error {
 	for _, entry := range p.keys.Entries {
 		held = append(held, strings.Join(entry.Principal.Components, "/")+"@"+entry.Principal.Realm)
 	}
-	if slices.Sort(held); !slices.Contains(held, p.String()) {
+	slices.Sort(held)
+	if !slices.Contains(held, p.String()) {
 		return fmt.Errorf("the keytab %s has no key of %s, only of %v: correct the user", p.Keytab, p, slices.Compact(held))
 	}
 	return nil

@@ -26,7 +26,8 @@ type FailingReads struct {
 }
 
 func (b *FailingReads) read(name string) error {
-	if b.Reads++; b.Reads != b.Nth && !b.Paths[name] {
+	b.Reads++
+	if b.Reads != b.Nth && !b.Paths[name] {
 		return nil
 	}
 	b.Failed = name

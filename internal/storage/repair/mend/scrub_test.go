@@ -109,7 +109,8 @@ func TestScrubOfWhatCannotBeReadAgain(t *testing.T) {
 	how.Whole = func(uint32) { t.Error("it is called whole"); cancel() }
 	how.Copies = func(lane uint32) (Copy, bool) {
 		c, ok := nodes[0].copies(lane)
-		if asked++; asked > 3 { // twice to list its segments, and once to read them
+		asked++
+		if asked > 3 { // twice to list its segments, and once to read them
 			c.Open = false
 		}
 		if asked > 4 {

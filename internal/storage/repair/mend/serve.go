@@ -230,7 +230,8 @@ func (l *limited) Write(b []byte) (int, error) {
 			return n, err
 		}
 		sent, err := l.out.Write(part)
-		if n += sent; err != nil {
+		n += sent
+		if err != nil {
 			return n, err
 		}
 	}

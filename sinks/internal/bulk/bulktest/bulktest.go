@@ -103,7 +103,8 @@ func Deliver(tb testing.TB, sink sinks.Sink, b sinks.Batch, want Refused) {
 	Check(tb, sink.Deliver(tb.Context(), b, func(_ context.Context, refused []sinks.Refusal) error {
 		for _, r := range refused {
 			i := r.Offset % 1000
-			if got[i] = r.Reason; want[i] != "" && strings.Contains(r.Reason, want[i]) {
+			got[i] = r.Reason
+			if want[i] != "" && strings.Contains(r.Reason, want[i]) {
 				got[i] = want[i]
 			}
 		}

@@ -95,7 +95,8 @@ func (f *front) due(r *http.Request) (fault *sinktest.Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if r.Method == http.MethodPost && f.fault != nil {
-		if f.posts++; f.fault.Point[len(f.fault.Point)-1] == '0'+f.posts {
+		f.posts++
+		if f.fault.Point[len(f.fault.Point)-1] == '0'+f.posts {
 			fault, f.fault = f.fault, nil
 		}
 	}
@@ -112,7 +113,8 @@ func (f *front) serve(w http.ResponseWriter, r *http.Request) {
 		f.server.ServeHTTP(httptest.NewRecorder(), r)
 	}
 	_, _ = io.Copy(io.Discard, r.Body)
-	if close(fault.Reached); fault.Kind == sinktest.Hang {
+	close(fault.Reached)
+	if fault.Kind == sinktest.Hang {
 		<-fault.Release
 	}
 	w.WriteHeader(http.StatusForbidden) // no attempt repeats this by itself

@@ -65,7 +65,8 @@ func parseKind(sql string) *kind {
 		k.form = tuple
 		for _, member := range arguments {
 			name, sql := cutName(member)
-			if k.parts = append(k.parts, parseKind(sql)); name != "" {
+			k.parts = append(k.parts, parseKind(sql))
+			if name != "" {
 				k.names = append(k.names, name)
 			}
 		}
@@ -92,9 +93,11 @@ func (k *kind) setPlain(base string, arguments []string) {
 	case "Bool":
 		k.form, k.Class = scalar, typed.Bool
 	case "Int", "UInt":
-		if k.form, k.Class, k.Bits, k.Unsigned = scalar, typed.Int, bits, family == "UInt"; bits == 128 || bits == 256 {
+		k.form, k.Class, k.Bits, k.Unsigned = scalar, typed.Int, bits, family == "UInt"
+		if bits == 128 || bits == 256 {
 			k.form, k.Class, k.Digits, k.Exact = wide, typed.Decimal, 78, true
-			if k.least, k.most = new(big.Int), new(big.Int).Lsh(big.NewInt(1), uint(bits)); !k.Unsigned {
+			k.least, k.most = new(big.Int), new(big.Int).Lsh(big.NewInt(1), uint(bits))
+			if !k.Unsigned {
 				k.least.Neg(k.most.Rsh(k.most, 1))
 			}
 			k.most.Sub(k.most, big.NewInt(1))
@@ -111,11 +114,13 @@ func (k *kind) setPlain(base string, arguments []string) {
 	case "IPv":
 		k.form, k.Class = address, typed.Text
 	case "Date":
-		if k.form, k.Class, k.last = date, typed.Date, math.MaxUint16; bits == 32 {
+		k.form, k.Class, k.last = date, typed.Date, math.MaxUint16
+		if bits == 32 {
 			k.first, k.last = year(1900)/day, year(2300)/day-1
 		}
 	case "DateTime":
-		if k.form, k.Class, k.Places, k.last = moment, typed.Time, 6, math.MaxUint32; bits == 64 {
+		k.form, k.Class, k.Places, k.last = moment, typed.Time, 6, math.MaxUint32
+		if bits == 64 {
 			k.size, k.first, k.last = max(0, min(first, 9)), year(1900), year(2300)-1
 		}
 		if k.size == 9 {

@@ -142,7 +142,8 @@ func appendMoment(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, 
 		return append(at.AppendFormat(append(dst, '"'), time.RFC3339Nano), '"'), nil
 	}
 	dst = strconv.AppendInt(append(dst, '"'), seconds, 10)
-	if point := len(dst); k.size > 0 {
+	point := len(dst)
+	if k.size > 0 {
 		dst = strconv.AppendInt(dst, 1e9+int64(at.Nanosecond()), 10)[:point+1+k.size]
 		dst[point] = '.'
 	}

@@ -148,7 +148,8 @@ func TestASmallFileTakesTwoBilledRequests(t *testing.T) {
 		}
 		forward.ServeHTTP(w, r)
 	})))
-	if must(t, b.Complete(t.Context(), cloudtest.Upload(t, b, "file", "a"))); billed.Load() != 2 {
+	must(t, b.Complete(t.Context(), cloudtest.Upload(t, b, "file", "a")))
+	if billed.Load() != 2 {
 		t.Errorf("it took %d", billed.Load())
 	}
 }
@@ -156,7 +157,8 @@ func TestASmallFileTakesTwoBilledRequests(t *testing.T) {
 func TestStatePrefixClassAndKey(t *testing.T) {
 	forward := cloudtest.Forward(testserver.FakeGCS(t).Addr)
 	s := settingsAt(cloudtest.Serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if body := cloudtest.Body(r); r.Method == http.MethodPost {
+		body := cloudtest.Body(r)
+		if r.Method == http.MethodPost {
 			ofBatch := !strings.Contains(body, `_forebay/_`)
 			if r.URL.Query().Get("kmsKeyName") != "k" || strings.Contains(body, "COLDLINE") != ofBatch || strings.Contains(body, "data/_forebay/parts") {
 				t.Errorf("%s: %.300s", r.URL, body)

@@ -199,7 +199,8 @@ func (c *client) transfer(ctx context.Context, o operation, content *payload) (*
 func (c *client) askForDataNode(ctx context.Context, o operation) (*http.Response, error) {
 	if token := c.delegation.get(); token != "" {
 		answer, err := c.ask(ctx, o.with("delegation", token))
-		if o.query.Del("delegation"); err == nil {
+		o.query.Del("delegation")
+		if err == nil {
 			return answer, nil
 		}
 	}

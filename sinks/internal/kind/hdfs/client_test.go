@@ -75,7 +75,8 @@ func TestADeadDataNodeIsLeftOut(t *testing.T) {
 		t.Errorf("the other DataNode got %q: %v", got.Load(), err)
 	}
 	_, err = f.Get(t.Context(), "x")
-	if says(t, err, "reaching the DataNode"); strings.Contains(fmt.Sprint(err), "the-token") {
+	says(t, err, "reaching the DataNode")
+	if strings.Contains(fmt.Sprint(err), "the-token") {
 		t.Error("the error shows the token")
 	}
 }

@@ -191,7 +191,8 @@ func (fs *fileSystem) readDir(ctx context.Context, dir, prefix string) (entries 
 	for err == nil && listing.More() {
 		var entry status
 		// The listing of a file has one entry without a name.
-		if err = listing.Decode(&entry); entry.Name != "" && strings.HasPrefix(entry.Name, prefix) {
+		err = listing.Decode(&entry)
+		if entry.Name != "" && strings.HasPrefix(entry.Name, prefix) {
 			entries = append(entries, entry)
 		}
 	}

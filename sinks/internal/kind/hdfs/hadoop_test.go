@@ -129,7 +129,8 @@ func TestHadoop(t *testing.T) {
 func conformance(t *testing.T, server *testserver.HDFS) {
 	sinktest.Run(t, func(t testing.TB) *sinktest.Harness {
 		h := storetest.Harness(Kind(), folderOf(t, settingsAt(server.URL)), format.Config{}, storetest.Split())
-		if all := h.Points; os.Getenv("FOREBAY_SOAK") == "" {
+		all := h.Points
+		if os.Getenv("FOREBAY_SOAK") == "" {
 			h.Points = []sinktest.Point{all[4], all[5], all[7]}
 		}
 		return h

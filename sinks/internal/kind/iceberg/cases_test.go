@@ -102,7 +102,8 @@ func lateCommit(t *testing.T, l *lake) {
 	second.Found = func(_ context.Context, last uint64) error { found = last; return nil }
 	once(s, "commit", l.delay(s, first))
 	check(t, s.Deliver(t.Context(), second, sinktest.Accept))
-	if l.has("value", "first"); found != 7 {
+	l.has("value", "first")
+	if found != 7 {
 		t.Errorf("the log learns of refusal %d, want 7", found)
 	}
 }
@@ -128,7 +129,8 @@ func compactedAndExpired(t *testing.T, l *lake) {
 	l.deliver(s, 2, "b")
 	l.compact()
 	for _, want := range []int{1, 0} {
-		if check(t, s.Watch(t.Context())); len(s.Notices()) != want {
+		check(t, s.Watch(t.Context()))
+		if len(s.Notices()) != want {
 			t.Errorf("the notices are %q, want %d", s.Notices(), want)
 		}
 		l.expire()
@@ -239,7 +241,8 @@ func refusedTables(t *testing.T, l *lake) {
 		l.settings.Table, l.settings.Properties = l.settings.Table+"x", properties
 		for range 2 {
 			err := l.sink().Open(t.Context(), at(0, 1))
-			if says(t, err, want); !sinks.IsPermanent(err) {
+			says(t, err, want)
+			if !sinks.IsPermanent(err) {
 				t.Errorf("%v is not permanent", err)
 			}
 		}

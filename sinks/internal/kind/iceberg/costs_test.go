@@ -35,7 +35,8 @@ func TestRefusedCommitLeavesNoFiles(t *testing.T) {
 		l.hasNoOrphans()
 	}
 	l.fake.SetHook(func(r *http.Request, apply func()) int {
-		if apply(); catalogtest.IsCommit(r) {
+		apply()
+		if catalogtest.IsCommit(r) {
 			return http.StatusForbidden // to a proxy's second request
 		}
 		return catalogtest.Pass
@@ -87,12 +88,14 @@ func TestUnusedFilesOfManyPartitionsAreDeleted(t *testing.T) {
 			d.unused[fmt.Sprint(i)] = true
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		if d.close(ctx); files.deleted != 100 {
+		d.close(ctx)
+		if files.deleted != 100 {
 			t.Errorf("%d of 100 files are deleted", files.deleted)
 		}
 		cancel()
 		start := time.Now()
-		if d.close(ctx); time.Since(start) > 2*undoTimeout {
+		d.close(ctx)
+		if time.Since(start) > 2*undoTimeout {
 			t.Errorf("a stop waits for %v", time.Since(start))
 		}
 	})
@@ -118,7 +121,8 @@ func TestCrowdedTableIsRarelyLoadedWhole(t *testing.T) {
 	}
 	l.expire()
 	idle.table.counted.Store(new(time.Now().Add(-recountEvery)))
-	if check(t, idle.Watch(t.Context())); len(idle.Notices()) > 0 {
+	check(t, idle.Watch(t.Context()))
+	if len(idle.Notices()) > 0 {
 		t.Errorf("the notices %q outlive the expiry", idle.Notices())
 	}
 }
@@ -131,7 +135,8 @@ type lavish struct {
 
 func (c *lavish) LoadHeads(ctx context.Context) (*catalog.Metadata, error) {
 	m, err := c.LoadTable(ctx)
-	if c.loads++; err == nil {
+	c.loads++
+	if err == nil {
 		m.Snapshots = append(make([]catalog.Snapshot, 10_000), m.Snapshots...)
 	}
 	return m, err

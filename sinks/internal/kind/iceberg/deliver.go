@@ -86,7 +86,8 @@ func (a *attempt) append(ctx context.Context, v *view, settle sinks.Settle) erro
 	if err := settle(ctx, refusals); err != nil {
 		return err
 	}
-	if d.data = data; len(data) > 0 { // other lanes have probably committed meanwhile
+	d.data = data
+	if len(data) > 0 { // other lanes have probably committed meanwhile
 		if v, err = a.table.load(ctx); err != nil {
 			return err
 		}
@@ -104,7 +105,8 @@ func (a *attempt) append(ctx context.Context, v *view, settle sinks.Settle) erro
 		return change{owner: v.owner, lane: b.ID.Lane, mark: next}, err
 	})
 	if err != nil && len(data) > 0 && len(d.offered) > 0 {
-		if a.lane.stranded++; a.lane.stranded == 1 {
+		a.lane.stranded++
+		if a.lane.stranded == 1 {
 			a.lane.strandedAt = a.seen.Sequence
 		}
 	}

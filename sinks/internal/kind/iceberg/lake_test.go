@@ -119,7 +119,8 @@ func (l *lake) has(column string, want ...string) {
 			got = append(got, v.String())
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		l.t.Fatalf("column %s has %q, want %q", column, got, want)
 	}
 }

@@ -92,7 +92,8 @@ func readView(m *catalog.Metadata) (*view, error) {
 		if source := s.Summary["source-snapshot-id"]; source != "" {
 			picked[source] = true
 		}
-		if oldest = s; s.SequenceNumber < v.owner.Since {
+		oldest = s
+		if s.SequenceNumber < v.owner.Since {
 			break
 		}
 	}

@@ -52,7 +52,8 @@ func mergeable(list []iceberg.ManifestFile, specID int) []iceberg.ManifestFile {
 		for n := liveFiles(m); n >= mergeCount; n /= mergeCount {
 			tier++
 		}
-		if tiers[tier] = append(tiers[tier], m); len(tiers[tier]) == mergeCount {
+		tiers[tier] = append(tiers[tier], m)
+		if len(tiers[tier]) == mergeCount {
 			return tiers[tier]
 		}
 	}

@@ -103,7 +103,8 @@ func indexIn(lines []byte) []byte {
 func (e *encoder) indexOf(row *sinks.Row) (_ string, err error) {
 	e.text = e.text[:0]
 	for _, part := range e.index {
-		if e.text = append(e.text, part.Text...); part.Source == nil {
+		e.text = append(e.text, part.Text...)
+		if part.Source == nil {
 			break
 		}
 		from := len(e.text)
@@ -149,7 +150,8 @@ func (e *encoder) keyID(row *sinks.Row) (id []byte, err error) {
 		}
 		e.text = append(typed.AppendQuoted(e.text, e.part), ',')
 	}
-	if id = e.part; len(e.key) > 1 {
+	id = e.part
+	if len(e.key) > 1 {
 		id = append(e.text[:len(e.text)-1], ']')
 	}
 	if len(id) == 0 || len(id) > maxID || !utf8.Valid(id) {

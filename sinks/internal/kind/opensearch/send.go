@@ -107,7 +107,8 @@ func (k *sink) judge(p *bulk.Piece, i int, o *outcome) error {
 	index := indexIn(p.Record(i))
 	switch f := o.Error; {
 	case f == nil && (o.Status/100 == 2 || o.Status == http.StatusNotFound): // nothing to delete
-		if p.Take(i); o.Index != string(index) {
+		p.Take(i)
+		if o.Index != string(index) {
 			k.names.indirect.Store(true)
 		}
 	case f == nil:

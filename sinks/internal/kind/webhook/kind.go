@@ -84,7 +84,8 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	const sample = `"https://api.example.com/events"`
 	setting.Required(report, "url", s.URL, sample)
 	server, path := s.split()
-	switch t, _ := bulk.Split(string(s.URL)); { // Check reports the braces
+	t, _ := bulk.Split(string(s.URL))
+	switch { // Check reports the braces
 	case strings.ContainsAny(server, "{}"):
 		report("url", "takes placeholders only after the host, so that no record chooses who gets the login")
 	case strings.ContainsAny(path, "# "):

@@ -119,7 +119,8 @@ func (k *sink) Send(ctx context.Context, p *bulk.Piece) error {
 // post sends records, each of which ends in a separator.
 func (k *sink) post(ctx context.Context, target bulk.Target, body []byte, key string) error {
 	header := http.Header{"Content-Type": {k.settings.contentType()}}
-	if setHeaders(header, target); key != "" {
+	setHeaders(header, target)
+	if key != "" {
 		header.Set("Idempotency-Key", key)
 	}
 	if k.settings.Format != jsonl {

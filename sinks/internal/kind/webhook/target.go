@@ -90,7 +90,8 @@ func (r *router) targetOf(row *sinks.Row) (bulk.Target, error) {
 
 func (r *router) addPath(row *sinks.Row) (err error) {
 	for _, part := range r.path {
-		if r.text = append(r.text, part.Text...); part.Source == nil {
+		r.text = append(r.text, part.Text...)
+		if part.Source == nil {
 			break
 		}
 		if r.part, err = part.Source(r.part[:0], row); err != nil {

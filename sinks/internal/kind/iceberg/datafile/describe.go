@@ -46,7 +46,8 @@ func metricsOf(t *Table) map[int]metric {
 				continue
 			}
 			mode := strings.ToLower(cmp.Or(t.Properties[prefix+"column."+path+f.Name], t.Properties[prefix+"default"]))
-			if most--; mode != "none" && (mode != "" || most >= 0) {
+			most--
+			if mode != "none" && (mode != "" || most >= 0) {
 				all[f.ID] = metric{f.Type, lengthOf(mode)}
 			}
 		}
@@ -86,14 +87,16 @@ func (m metric) bounds(leaf *parquet.LeafSummary) (lower, upper []byte) {
 // successor returns a value above all that begin with cut, or nil. It overwrites cut.
 func successor(cut []byte, text bool) []byte {
 	for !text && len(cut) > 0 {
-		if cut[len(cut)-1]++; cut[len(cut)-1] != 0 {
+		cut[len(cut)-1]++
+		if cut[len(cut)-1] != 0 {
 			return cut
 		}
 		cut = cut[:len(cut)-1]
 	}
 	for len(cut) > 0 {
 		last, size := utf8.DecodeLastRune(cut)
-		if cut = cut[:len(cut)-size]; utf8.ValidRune(last + 1) {
+		cut = cut[:len(cut)-size]
+		if utf8.ValidRune(last + 1) {
 			return utf8.AppendRune(cut, last+1)
 		}
 	}

@@ -126,7 +126,8 @@ func (l *layout) addTerm(text string) error {
 	if t.ofTime() && !c.fixed && !l.bare && (c.typ == nil || c.Kind == "int" || c.Kind == "string") {
 		c.typ = iceberg.TimestampTzType{}
 	}
-	if c.partitions = true; c.typ != nil {
+	c.partitions = true
+	if c.typ != nil {
 		_, err = t.source([]iceberg.NestedField{{Name: c.Name, Type: c.typ}})
 	}
 	return err

@@ -165,7 +165,8 @@ func (b *binding) partitionOf(key []byte) (values map[int]any, folder string, er
 	var folders []string
 	for _, f := range b.partitions {
 		size, text := int(binary.LittleEndian.Uint16(key))-1, "null"
-		if key, values[f.FieldID] = key[2:], nil; size >= 0 {
+		key, values[f.FieldID] = key[2:], nil
+		if size >= 0 {
 			t := f.Transform.ResultType(f.from)
 			literal, err := iceberg.LiteralFromBytes(t, bytes.Clone(key[:size]))
 			if err != nil {

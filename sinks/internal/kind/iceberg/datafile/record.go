@@ -71,7 +71,8 @@ func appendHeaders(dst []byte, headers []record.Header, binary bool) (_ []byte, 
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		switch dst = append(typed.AppendQuoted(append(dst, `{"key":`...), h.Key), `,"value":`...); {
+		dst = append(typed.AppendQuoted(append(dst, `{"key":`...), h.Key), `,"value":`...)
+		switch {
 		case h.Value == nil:
 			dst = append(dst, "null"...)
 		case binary:

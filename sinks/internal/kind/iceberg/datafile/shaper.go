@@ -82,7 +82,8 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 	values := slices.Grow(s.values[:0], len(s.columns))[:len(s.columns)]
 	s.values, s.matched = values, !s.fields
 	for i, c := range s.columns {
-		switch v := &values[i]; {
+		v := &values[i]
+		switch {
 		case c.cell >= 0:
 			*v = row.Cells[c.cell]
 			s.matched = s.matched || c.from.fromValue && (!v.IsNil() || v.Class == typed.Null && !c.from.computed)

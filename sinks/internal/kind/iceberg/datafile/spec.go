@@ -153,7 +153,8 @@ func (t *Table) follows(terms []term) bool {
 		if p.Transform.Equals(iceberg.VoidTransform{}) {
 			continue
 		}
-		if active++; !slices.ContainsFunc(terms, func(t term) bool {
+		active++
+		if !slices.ContainsFunc(terms, func(t term) bool {
 			f, _ := findField(fields, t.column)
 			return f.ID == p.SourceID() && t.transform.Equals(p.Transform)
 		}) {

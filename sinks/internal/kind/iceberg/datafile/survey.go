@@ -46,7 +46,8 @@ func (l *layout) newSurvey(b *binding) *survey {
 
 func (s *survey) add(row *sinks.Row) {
 	if k := s.known; k != nil {
-		if k.text = k.text[:0]; k.place(row) != nil {
+		k.text = k.text[:0]
+		if k.place(row) != nil {
 			return // the record will be refused
 		}
 		for i, c := range k.columns {

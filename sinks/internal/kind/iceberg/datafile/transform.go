@@ -120,7 +120,8 @@ func (x *transformer) truncateDecimal(t iceberg.DecimalType, value []byte, width
 		n.Sub(n, power(len(value)))
 	}
 	n.DivMod(n, x.width.SetInt64(int64(width)), &x.rest)
-	if n.Mul(n, &x.width); negative {
+	n.Mul(n, &x.width)
+	if negative {
 		if n.CmpAbs(x.rest.Exp(big.NewInt(10), big.NewInt(int64(t.Precision())), nil)) >= 0 {
 			return nil, errNoPartition
 		}
