@@ -68,6 +68,8 @@ func (p *Program) valueFields(value []byte) (fields []typed.Field, err error) {
 		return nil, fmt.Errorf("%s is no JSON, and begins as a schema registry's records do: use mapping.schema in place of fields", what)
 	case !errors.Is(err, jsonscan.ErrNoObject):
 		return nil, fmt.Errorf("%s is no JSON: %w", what, err)
+	case p.each == nil && string(value) == "null":
+		return nil, errors.New(`the value is no JSON object but null: if it is a delete of Debezium, use unwrap = "debezium-flat"`)
 	case p.each == nil && bytes.TrimSpace(value)[0] == '[':
 		return nil, errors.New("the value is a list: each = 'json(value)' makes a row of each element")
 	case p.each == nil && bytes.HasPrefix(value, []byte(`"{`)):

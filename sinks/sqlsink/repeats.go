@@ -65,6 +65,12 @@ func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Remova
 		return r
 	case s.target.Mode == Upsert:
 		r.Note = "New rows replace the old ones by their key. Delete only rows whose key was wrong, or that the mapping now filters out."
+		if s.target.Absent == Keep {
+			r.Note += ` With absent = "keep", a column that the mapping no longer fills keeps its value.`
+		}
+		if len(s.target.Preserve) > 0 {
+			r.Note += " The columns of preserve are not corrected."
+		}
 		return r
 	}
 	r = s.deletionOf(columns).Removal(again)

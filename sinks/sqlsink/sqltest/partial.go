@@ -7,8 +7,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
+	"forebay/sinks"
 	"forebay/sinks/mapping"
 	"forebay/sinks/sqlsink"
 )
@@ -24,6 +26,11 @@ func (c FieldCases) partial(t *testing.T) {
 	Deliver(t, sink, 1, 3, Lines(`{"id":1,"name":"Z","state":"paid"}`))
 	c.DB.Expect(t, "SELECT * FROM people ORDER BY 1", "1|Z|called|paid|1 2|B|NULL|new|NULL")
 	noticesHave(t, sink)
+
+	again := sinks.Redelivery{Spans: []sinks.Span{{Topic: "t"}}}
+	if note := sink.(sinks.RepeatFinder).Removal(t.Context(), again).Note; !strings.Contains(note, "preserve are not corrected") {
+		t.Errorf("a rewind says %q", note)
+	}
 
 	each := mapping.Config{Fields: "json", Each: "json(value)"}
 	Deliver(t, Open(t, c.sink(t, target, each), 2, 4), 2, 4, Lines(`[{"id":1,"name":"Y","state":"sent"},{"id":2,"name":"C","state":"new"}]`))
