@@ -7,20 +7,25 @@ import (
 	"go/types"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
+
+const sinkbuild = "forebay/gateway/internal/sinkbuild"
 
 // Callers find an optional interface by a type assertion, which does not see through a wrapper.
 // So no Sink, Mapper or Settings may hold another of unknown type. If the inner type is known,
 // the outer must have its optional interfaces. The adapter for the batcher is no sinks.Sink, and
 // must have each interface that the batcher shares with package sinks.
+//
+// sinkbuild.Sink lists those interfaces instead. So the rest of the gateway may assert none.
 func TestNoWrapperHidesAnOptionalInterface(t *testing.T) {
 	packages, from := compilePackages(t, "forebay/gateway")
 	contract, batcher := interfacesOf(t, from, "forebay/sinks"), interfacesOf(t, from, "forebay/batcher")
 	adapters := 0
 	for _, outer := range declaredTypes(t, packages, from) {
 		for _, role := range []string{"Sink", "Mapper", "Settings"} {
-			if !implements(outer, contract[role]) {
+			if !implements(outer, contract[role]) || outer.String() == sinkbuild+".Sink" {
 				continue
 			}
 			for _, inner := range heldBy(outer.Underlying(), contract[role], map[types.Type]bool{}) {
@@ -107,6 +112,9 @@ func declaredTypes(t *testing.T, packages map[string]compiledPackage, from types
 		if _, err := (&types.Config{Importer: from}).Check(path, positions, files, info); err != nil {
 			t.Fatal(err)
 		}
+		if strings.HasPrefix(path, "forebay/gateway") && path != sinkbuild {
+			refuseAssertions(t, positions, files, info)
+		}
 	}
 	for _, o := range info.Defs {
 		if _, isType := o.(*types.TypeName); isType && !types.IsInterface(o.Type()) {
@@ -120,4 +128,15 @@ func declaredTypes(t *testing.T, packages map[string]compiledPackage, from types
 		}
 	}
 	return all
+}
+
+func refuseAssertions(t *testing.T, positions *token.FileSet, files []*ast.File, info *types.Info) {
+	t.Helper()
+	for _, file := range files {
+		for node := range ast.Preorder(file) {
+			if a, ok := node.(*ast.TypeAssertExpr); ok && info.TypeOf(a.X).String() == "forebay/sinks.Sink" {
+				t.Errorf("%s asserts the type of a sink: read sinkbuild.Capabilities", positions.Position(a.Pos()))
+			}
+		}
+	}
 }
