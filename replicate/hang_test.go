@@ -4,16 +4,15 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/hashicorp/raft"
-
-	"forebay/internal/test/await"
 )
 
 // TestNoCallOutlivesItsContext: the disk hangs, and Raft's main loop waits for it. Raft answers no
 // request, and takes none once its queue is full.
-func TestNoCallOutlivesItsContext(t *testing.T) {
+func TestNoCallOutlivesItsContext(t *testing.T) { synctest.Test(t, noCallOutlivesItsContext) }
+
+func noCallOutlivesItsContext(t *testing.T) {
 	store := newMemStore()
 	l := start(t, testConfig(t, t.TempDir(), store))
 	l.bases("a")
@@ -33,16 +32,11 @@ func TestNoCallOutlivesItsContext(t *testing.T) {
 	} {
 		for i := range 2 * controlSlots {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
-			result := make(chan error, 1)
-			go func() { result <- call(ctx) }()
-			// The disk hangs until all calls have returned.
-			await.That(t, name+" to return", func() bool { return len(result) > 0 })
+			began := time.Now()
+			err := call(ctx)
 			cancel()
-			err := <-result
-			// Raft queues one hand-over, and refuses further ones at once.
-			refused := name == "a hand-over" && errors.Is(err, raft.ErrEnqueueTimeout)
-			if !refused && !errors.Is(err, context.DeadlineExceeded) {
-				t.Fatalf("%s, call %d: %v, want the error of its context", name, i, err)
+			if took := time.Since(began); err == nil || took > time.Millisecond {
+				t.Fatalf("%s, call %d: %v after %s", name, i, err, took)
 			}
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// Dir returns the cached directory of a name. If there is none, fill fills an empty one, which then
-// gets the name. Several test programs may call Dir at once.
+// Dir returns the cached directory of a name. If there is none, fill fills an empty one, which
+// then gets the name. Several test programs may call Dir at once.
 func Dir(name string, fill func(dir string) error) (string, error) {
 	base := os.Getenv("FOREBAY_TEST_CACHE")
 	if base == "" {
