@@ -38,7 +38,7 @@ func TestRecording(t *testing.T) {
 	run(SQL(t, "whole", Table, First) + SQL(t, "usual", Table, First, "rare") + Publication +
 		"ALTER TABLE whole REPLICA IDENTITY FULL; CREATE TABLE last (id int PRIMARY KEY); INSERT INTO last VALUES (1)")
 	const all = "skipped.operations=none\ntable.exclude.list=public.copied"
-	brokers := realkafka.Start(t, realkafka.Options{Java: []string{"-XX:TieredStopAtLevel=1"}}).Brokers()
+	brokers := realkafka.Start(t, realkafka.Options{}).Brokers()
 	w := Start(t, Options{Brokers: brokers, Connectors: []Connector{
 		Source("schemas", server.Addr, all),
 		Source("bare", server.Addr, all, WithoutSchemas),

@@ -32,7 +32,7 @@ func LiveShop(tb testing.TB) Shop {
 	_, err = db.ExecContext(tb.Context(), "CREATE DATABASE shop; USE shop;\n"+SQL(tb, "", "shop"))
 	check(tb, err)
 
-	brokers := realkafka.Start(tb, realkafka.Options{Java: []string{"-XX:TieredStopAtLevel=1"}}).Brokers()
+	brokers := realkafka.Start(tb, realkafka.Options{}).Brokers()
 	connectors := shopConnectors(server.Addr)
 	w := Start(tb, Options{Brokers: brokers, Connectors: connectors})
 	defer w.Kill9()

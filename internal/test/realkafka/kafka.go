@@ -236,7 +236,7 @@ func (c *Cluster) launch(class, properties, log string) *node {
 		c.tb.Fatal(err)
 	}
 	defer out.Close()
-	cmd := exec.Command("java", append(slices.Clone(c.options.Java), "-Xmx512m", "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError",
+	cmd := exec.Command("java", append(slices.Concat(compilerOptions(), c.options.Java), "-Xmx512m", "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError",
 		"-Dlog4j2.configurationFile="+filepath.Join(c.jars, "log4j2.properties"),
 		"-cp", filepath.Join(c.jars, "lib", "*"), class, properties)...)
 	cmd.Stdout, cmd.Stderr = out, out
@@ -246,6 +246,17 @@ func (c *Cluster) launch(class, properties, log string) *node {
 		c.tb.Fatal(err)
 	}
 	return &node{process, log}
+}
+
+// compilerOptions turns off Java's optimizing compiler, which costs a short-lived broker more CPU
+// time than it saves. Long runs and those that measure keep it.
+func compilerOptions() []string {
+	for _, long := range []string{"FOREBAY_BENCH", "FOREBAY_SOAK", "FOREBAY_FAULTS"} {
+		if os.Getenv(long) != "" {
+			return nil
+		}
+	}
+	return []string{"-XX:TieredStopAtLevel=1"}
 }
 
 // await waits until a node logs that it serves.
