@@ -11,6 +11,7 @@ import (
 	"forebay/gateway/internal/replay"
 	"forebay/internal/api"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 	"forebay/internal/test/testserver"
 )
 
@@ -171,10 +172,9 @@ func (g *gateway) replayThroughAKill(sink, sinks string, begun func() bool) {
 	slow := strings.Replace(sinks, table, table+"maxRate = 1\n", 1)
 	cmd := exec.CommandContext(g.t.Context(), program(g.t), g.replayArgs(sink, slow)...)
 	cmd.Stderr = os.Stderr
-	must(g.t, cmd.Start())
+	slowReplay := subprocess.ForTest(g.t, cmd)
 	await.That(g.t, "the replay into "+sink, begun)
-	_ = cmd.Process.Kill()
-	_ = cmd.Wait()
+	slowReplay.Kill()
 	var rest replay.Result
 	g.ask(&rest, g.replayArgs(sink, sinks)...)
 	if !rest.Continued || rest.Written == 0 {

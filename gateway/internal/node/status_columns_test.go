@@ -13,8 +13,14 @@ import (
 // awaitColumns waits for a sink's unused fields, nil columns and doubtful units.
 func (r *running) awaitColumns(sink, want string) {
 	r.t.Helper()
-	got := func() string { return record.Reveal(fmt.Sprint(r.sink(sink).Columns)) }
-	await.That(r.t, sink+" to show "+want, func() bool { return got() == "&{"+want+"}" }, got)
+	got := func() string {
+		c := r.sink(sink).Columns
+		if c == nil {
+			return "nothing"
+		}
+		return record.Reveal(fmt.Sprint(c.UnusedFields, c.AlwaysNil, c.Units))
+	}
+	await.That(r.t, sink+" to show "+want, func() bool { return got() == want }, got)
 }
 
 func TestStatusNamesFieldsAndColumnsUntilTheyAreMended(t *testing.T) {

@@ -57,7 +57,7 @@ var (
 	errNoConnect = errors.New(`the value has no "schema" and "payload": use fields = "json" for plain JSON, ` +
 		`unwrap = "debezium" for change events, or "debezium-flat" for flattened ones`)
 	errNoChange = errors.New(`the value is no change event, with "op" and "after" or "before": ` +
-		`use unwrap = "debezium-flat", "connect" or fields = "json" for flat records, and leave out Debezium's topics of heartbeats and schemas`)
+		`use unwrap = "connect", "debezium-flat" or fields = "json" for flat records, and leave out Debezium's topics of heartbeats and schemas`)
 	errChange = errors.New(`the value is a change event: use unwrap = "debezium"`)
 )
 
