@@ -26,6 +26,7 @@ type Matcher struct {
 	// fields of the one before, and need no lookup.
 	names    []byte
 	ends, to []int
+	inexact  bool
 	// from has the field of each column, or -1.
 	from   []int
 	folded []byte
@@ -83,6 +84,7 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 		m.to, size = append(m.to, column), size+len(fields[i].Name)
 	}
 	var ambiguous []string
+	m.inexact = false
 	for i := range fields {
 		if m.to[i] >= 0 {
 			continue
@@ -106,6 +108,9 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 	}
 	return m.to, nil
 }
+
+// Inexact tells whether the last Match may have given a field to a column of another spelling.
+func (m *Matcher) Inexact() bool { return m.inexact }
 
 // unmatch takes back the inexact matches of some folded names.
 func (m *Matcher) unmatch(fields []Field, folded []string) {
@@ -145,6 +150,7 @@ func (m *Matcher) matchLoosely(fields []Field, i int) error {
 				quoteName(name), m.columns[m.to[i]], m.columns[column])
 		default:
 			m.to[i], m.from[column] = column, i
+			m.inexact = true
 		}
 	}
 	return nil

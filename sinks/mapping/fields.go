@@ -186,10 +186,11 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field) error {
 	if doubt {
 		to, err = f.open.Match(fields)
 	}
+	keepsNames := f.rest >= 0 && (doubt || f.all.Inexact()) // for the values that go into the rest
 	for i, column := range to {
 		if column >= 0 {
 			row.Cells[column] = fields[i].Value
-			if fields[i].Key || fields[i].Kind != "" || f.rest >= 0 && string(fields[i].Name) != f.names[column] {
+			if fields[i].Key || fields[i].Kind != "" || keepsNames && string(fields[i].Name) != f.names[column] {
 				for len(row.Taken) <= column {
 					row.Taken = append(row.Taken, typed.Field{})
 				}
