@@ -121,15 +121,23 @@ func (c *conn) LockDefinitions(ctx context.Context, change func() error) error {
 // Widen implements [sqlsink.Widener]. MODIFY forgets all that it does not repeat, so it gets the
 // server's own definition of the column.
 func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Column) error {
-	made, err := c.Query(ctx, "SHOW CREATE TABLE "+quote(t.Stored.Name))
+	stored, err := c.Describe(ctx, t.Name)
 	if err != nil {
 		return err
 	}
-	for _, is := range t.Stored.Columns {
+	if stored == nil {
+		return sqlsink.Misfit.Mark(errors.New("the table is gone"))
+	}
+	made, err := c.Query(ctx, "SHOW CREATE TABLE "+quote(stored.Name))
+	if err != nil {
+		return err
+	}
+	current := &sqlsink.Table{Columns: t.Columns, Stored: stored}
+	for _, is := range stored.Columns {
 		_, rest, found := strings.Cut(made[0][1], "\n  "+quote(is.Name)+" "+is.SQL)
 		if found && is.Name == column.Name {
 			rest, _, _ = strings.Cut(rest, "\n")
-			return c.Define(ctx, modifySQL(t, column.Name, column.SQL)+strings.TrimSuffix(rest, ","))
+			return c.Define(ctx, modifySQL(current, column.Name, column.SQL)+strings.TrimSuffix(rest, ","))
 		}
 	}
 	return sqlsink.Misfit.Mark(errors.New("SHOW CREATE TABLE does not give its definition"))
@@ -137,10 +145,13 @@ func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Colu
 
 // modifySQL begins the statement that gives a column another type.
 func modifySQL(t *sqlsink.Table, column, typ string) string {
-	changed := &sqlsink.Table{Columns: slices.Clone(t.Columns)}
-	c := &changed.Columns[slices.IndexFunc(t.Columns, func(c sqlsink.Column) bool { return c.Name == column })]
-	c.Type = typeOf(typ)
-	return "ALTER TABLE " + quote(t.Stored.Name) + " MODIFY " + quote(column) + " " + typeSQL(changed, c)
+	at := slices.IndexFunc(t.Columns, func(c sqlsink.Column) bool { return c.Name == column })
+	if at >= 0 {
+		changed := &sqlsink.Table{Columns: slices.Clone(t.Columns)}
+		changed.Columns[at].Type = typeOf(typ)
+		typ = typeSQL(changed, &changed.Columns[at])
+	}
+	return "ALTER TABLE " + quote(t.Stored.Name) + " MODIFY " + quote(column) + " " + typ
 }
 
 // AlterTypeSQL implements [sqlsink.Alterer].
