@@ -40,6 +40,9 @@ type Traits struct {
 	Confuses func(a, b string) bool
 	// Notes are sentences for the operator, such as what is not compared.
 	Notes []string
+	// Unproved names what keeps equal digests from being a proof, each in a few words such as
+	// "fields are not stored". Notes has the details. It is complete after Scan.
+	Unproved []string
 }
 
 // Stream is a partition as the destination names it. Parts that it does not store are "".

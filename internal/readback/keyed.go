@@ -1,0 +1,97 @@
+package readback
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+
+	"forebay/internal/record"
+)
+
+// KeyedReader is a Reader of a destination that has one row for each key. The audit calls its own
+// two methods in place of Expect and Scan.
+type KeyedReader interface {
+	Reader
+	// ExpectKeyed says what the sink would do for a record today. It may reuse the memory of into.
+	// It is also called after ScanKeyed, for the records that came in the meantime.
+	ExpectKeyed(ctx context.Context, rec *record.Record, at Place, into *Changes) error
+	// ScanKeyed reads all rows that the sink may have written, in any order and in bounded memory.
+	// It is called once. A row is valid only during the call of each.
+	ScanKeyed(ctx context.Context, each func(*KeyedRow) error) error
+}
+
+// KeyedOnly is embedded by a KeyedReader, for the methods of Reader that the audit does not call.
+type KeyedOnly struct{}
+
+// Expect implements [Reader].
+func (KeyedOnly) Expect(context.Context, *record.Record, *Expected) error {
+	return errors.ErrUnsupported
+}
+
+// Scan implements [Reader].
+func (KeyedOnly) Scan(context.Context, Scope, func(Row) error) error {
+	return errors.ErrUnsupported
+}
+
+// Place is where a record lies in the log, as its delivery told the sink.
+type Place struct {
+	LogID string
+	Lane  uint32
+	record.Slot
+}
+
+// Changes is what a sink would do for one record.
+type Changes struct {
+	// List is empty if the record is filtered out or refused.
+	List    []Change
+	Refused bool
+}
+
+// Key names a row.
+type Key struct {
+	// Digest covers the table or index, and the key. It is equal for keys that the destination may
+	// take for equal.
+	Digest uint64
+	// Spelling tells such keys apart, if a collation may or may not. Otherwise it is 0.
+	Spelling uint64
+}
+
+// Change writes or deletes the row of a key.
+type Change struct {
+	Key    Key
+	Delete bool
+	// Version makes a change void if the row has a greater one. A change without one always applies.
+	Version Version
+	// Cells is empty for a delete. One cell serves a row that is always replaced whole.
+	Cells []Cell
+}
+
+// Cell is a part of a row that changes as one.
+type Cell struct {
+	Digest uint64
+	// Keeps is true if a stored row keeps its value. Digest is then only for a new row.
+	Keeps bool
+	// Open is true if the destination chooses the value, as by a default. Digest is then unused.
+	Open bool
+}
+
+// KeyedRow is a row that was read back by its key.
+type KeyedRow struct {
+	Key     Key
+	Version Version
+	// Cells has the digests, in the order of [Change.Cells].
+	Cells []uint64
+	// Batch is set if the row names a batch of this log, as an id made of a [Place] does. A row that
+	// no record explains is then a difference if that batch is audited, and is ignored otherwise.
+	Batch record.BatchID
+	// Name shows the key to an operator who has to delete the row. It may be nil.
+	Name func() string
+}
+
+// Version orders the changes of a key, byte by byte. "" is none.
+type Version string
+
+// VersionOf returns the version for a number.
+func VersionOf(n int64) Version {
+	return Version(binary.BigEndian.AppendUint64(nil, uint64(n)^1<<63))
+}
