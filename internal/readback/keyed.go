@@ -45,6 +45,8 @@ type Changes struct {
 	// List is empty if the record is filtered out or refused.
 	List    []Change
 	Refused bool
+	// Stream is needed only if rows have an Origin.
+	Stream Stream
 }
 
 // Key names a row.
@@ -62,8 +64,22 @@ type Change struct {
 	Delete bool
 	// Version makes a change void if the row has a greater one. A change without one always applies.
 	Version Version
+	// Unordered is true if the destination may order this version in another way.
+	Unordered bool
 	// Cells is empty for a delete. One cell serves a row that is always replaced whole.
 	Cells []Cell
+	// Members are applied in order. The row keeps the members that they do not name.
+	Members []Member
+}
+
+// Member is a member of an object into which changes are merged. Name is a digest too. A member
+// with the Digest 0 is removed.
+type Member struct{ Name, Digest uint64 }
+
+// Origin is the record that a row names.
+type Origin struct {
+	Stream Stream
+	Offset int64
 }
 
 // Cell is a part of a row that changes as one.
@@ -71,6 +87,8 @@ type Cell struct {
 	Digest uint64
 	// Keeps is true if a stored row keeps its value. Digest is then only for a new row.
 	Keeps bool
+	// Unset goes with Keeps, if the record has no value. Another writer may own the cell.
+	Unset bool
 	// Open is true if the destination chooses the value, as by a default. Digest is then unused.
 	Open bool
 }
@@ -80,7 +98,10 @@ type KeyedRow struct {
 	Key     Key
 	Version Version
 	// Cells has the digests, in the order of [Change.Cells].
-	Cells []uint64
+	Cells   []uint64
+	Members []Member
+	// Origin is nil if the row does not name its last record.
+	Origin *Origin
 	// Batch is set if the row names a batch of this log, as an id made of a [Place] does. A row that
 	// no record explains is then a difference if that batch is audited, and is ignored otherwise.
 	Batch record.BatchID

@@ -36,6 +36,8 @@ type Reader interface {
 type Traits struct {
 	// Files is true if each row has its batch. Anonymous is true if it has no stream and offset.
 	Files, Anonymous bool
+	// Untraceable says why no statement can select rows by their offsets, or is "".
+	Untraceable string
 	// Confuses tells whether rows of two topics of the log look alike. It may be nil.
 	Confuses func(a, b string) bool
 	// Notes are sentences for the operator, such as what is not compared.

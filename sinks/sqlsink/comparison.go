@@ -65,14 +65,19 @@ func (t *StoredColumn) TimeUnit(digits int) int64 {
 func digestValues(d *readback.Digest, comparisons []Comparison, values []Value) (uint64, error) {
 	for i := range values {
 		c, v := &comparisons[i], &values[i]
-		if c.Reduce != nil && v.Class != Null {
-			if err := c.Reduce(v); err != nil {
-				return 0, err
-			}
+		if err := c.reduce(v); err != nil {
+			return 0, err
 		}
 		c.add(d, v)
 	}
 	return d.Take(), nil
+}
+
+func (c *Comparison) reduce(v *Value) error {
+	if c.Reduce == nil || v.IsNil() || v.Class == typed.Unchanged {
+		return nil
+	}
+	return c.Reduce(v)
 }
 
 func (c *Comparison) add(d *readback.Digest, v *Value) {

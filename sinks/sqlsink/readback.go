@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -45,15 +44,14 @@ func (s ServerSink) ReadBack(ctx context.Context) (readback.Reader, error) {
 
 // ReadBackBy returns a reader of the sink's tables. Closing the reader calls release.
 func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func()) (readback.Reader, error) {
-	r := &rowReader{
+	r := &tableSet{
 		layout: s.layout, at: s.originIn(s.Table().Columns), rows: s.newRows(nil),
 		access: access, release: release, tables: map[string]*readTable{},
-		filled: filledCells{streams: map[readback.Stream]map[cellBlock]cellBits{}},
 	}
 	switch {
-	case s.target.Mode != Insert:
+	case s.target.Mode == Accumulate:
 		return nil, fmt.Errorf("with mode = %q a row does not stand for one record", s.target.Mode)
-	case !r.at.hasOffsets():
+	case s.target.Mode == Insert && !r.at.hasOffsets():
 		return nil, errors.New("its rows do not name their records: add columns with the values topic, partition and offset to the mapping")
 	case s.names == nil:
 		t, err := r.table(ctx, s.target.Table)
@@ -61,19 +59,23 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 			return nil, err
 		}
 		r.at = t.at
+		r.rows = s.newRows(t.Table)
 	}
-	return r, nil
+	if s.target.Mode == Upsert {
+		return &keyReader{tableSet: r}, nil
+	}
+	return &rowReader{tableSet: r, filled: filledCells{streams: map[readback.Stream]map[cellBlock]cellBits{}}}, nil
 }
 
-// rowReader is the readback.Reader of all SQL sinks.
-type rowReader struct {
+// tableSet describes and reads the tables of an audit, in any mode.
+type tableSet struct {
 	*layout
-	at      origin
-	access  TableAccess
-	release func()
-	tables  map[string]*readTable
-	notes   []string
-	filled  filledCells
+	at       origin
+	access   TableAccess
+	release  func()
+	tables   map[string]*readTable
+	notes    []string
+	unproved []string
 
 	rows   *sinks.Rows
 	chunk  chunk
@@ -91,15 +93,19 @@ type readTable struct {
 	lacked    map[int]bool
 }
 
-func (r *rowReader) Close() { r.release() }
+func (r *tableSet) Close() { r.release() }
 
-func (r *rowReader) Traits() readback.Traits {
-	return readback.Traits{Notes: r.notes, Confuses: func(a, b string) bool {
-		return r.names == nil && r.at.streamOf(&record.Record{Topic: a}) == r.at.streamOf(&record.Record{Topic: b})
-	}}
+func (r *tableSet) Traits() readback.Traits {
+	return readback.Traits{Notes: r.notes, Unproved: r.unproved}
 }
 
-func (r *rowReader) note(format string, args ...any) {
+func (r *tableSet) leaveUnproved(what string) {
+	if !slices.Contains(r.unproved, what) {
+		r.unproved = append(r.unproved, what)
+	}
+}
+
+func (r *tableSet) note(format string, args ...any) {
 	const maxNotes = 50
 	if text := fmt.Sprintf(format, args...); len(r.notes) < maxNotes && !slices.Contains(r.notes, text) {
 		r.notes = append(r.notes, text)
@@ -107,7 +113,7 @@ func (r *rowReader) note(format string, args ...any) {
 }
 
 // table describes a table at its first use.
-func (r *rowReader) table(ctx context.Context, name string) (*readTable, error) {
+func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 	if t := r.tables[name]; t != nil {
 		return t, nil
 	}
@@ -132,14 +138,19 @@ func (r *rowReader) table(ctx context.Context, name string) (*readTable, error) 
 	return t, nil
 }
 
-func (r *rowReader) compareColumns(db TableReader, t *readTable) error {
+func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 	if r.fields {
 		t.Table = r.fieldTable(t.Name, t.Stored)
 		t.at, t.comparisons = r.originIn(t.Columns), make([]Comparison, len(t.Columns))
-		if !t.at.hasOffsets() {
+		if t.Mode == Insert && !t.at.hasOffsets() {
 			return errors.New("its rows do not name their records: add the columns _topic, _partition and _offset to the table")
 		}
 	}
+	if err := r.findKeyColumns(t.Table); err != nil {
+		t.Stored = nil
+		return Misfit.Mark(err)
+	}
+	r.markKept(t.Table)
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		is := t.Stored.column(c.Name)
@@ -148,7 +159,7 @@ func (r *rowReader) compareColumns(db TableReader, t *readTable) error {
 			t.defaulted = append(t.defaulted, i)
 		}
 		if is == nil {
-			if isPart {
+			if isPart && t.Mode == Insert {
 				return fmt.Errorf("it has no column %q", c.Name)
 			}
 			r.note("The table has no column %q, so that counts as NULL.", c.Name)
@@ -162,6 +173,19 @@ func (r *rowReader) compareColumns(db TableReader, t *readTable) error {
 		if t.comparisons[i] = db.Comparison(is); t.comparisons[i].Caveat != "" {
 			r.note("Column %q is %s: %s.", c.Name, is.SQL, t.comparisons[i].Caveat)
 		}
+	}
+	return nil
+}
+
+// findKeyColumns marks the key of an upsert, if the settings leave it to the table.
+func (r *tableSet) findKeyColumns(t *Table) error {
+	switch {
+	case t.Mode != Upsert:
+		return nil
+	case len(r.target.Key) == 0:
+		return r.takePrimaryKey(t)
+	case len(t.keyNames()) < len(r.target.Key):
+		return errors.New("it lacks a column of the key")
 	}
 	return nil
 }
@@ -181,7 +205,7 @@ func (o origin) streamOf(rec *record.Record) readback.Stream {
 }
 
 // tableFor returns nil if no table can take the record.
-func (r *rowReader) tableFor(ctx context.Context, rec *record.Record) (*readTable, error) {
+func (r *tableSet) tableFor(ctx context.Context, rec *record.Record) (*readTable, error) {
 	if r.names == nil {
 		return r.table(ctx, r.target.Table)
 	}
@@ -191,148 +215,78 @@ func (r *rowReader) tableFor(ctx context.Context, rec *record.Record) (*readTabl
 	return nil, nil
 }
 
-func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
-	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, r.rows)
-	if err != nil {
-		return err
-	}
-	keep := len(r.rows.List) > 0
-	t, err := r.tableFor(ctx, rec)
-	*into = readback.Expected{Stream: r.at.streamOf(rec), Digests: into.Digests[:0], Refused: refused != nil || keep && t == nil}
-	if t == nil {
-		into.Stream.Topic = rec.Topic // without a table, nothing else keeps topics apart
-		return err
-	}
-	into.Stream = t.at.streamOf(rec)
-	into.Stream.Table = t.Name
-	if !keep {
-		return nil
-	}
-	if r.fields && t.Stored == nil { // the rows are absent, whatever their values are
-		into.Digests = append(into.Digests, make([]uint64, len(r.rows.List))...)
-		return nil
-	}
+// convertRows fills the chunk with the mapped rows, and tells whether the table takes them.
+func (r *tableSet) convertRows(t *readTable) bool {
 	r.chunk.reset()
 	r.chunk.addAll(r.layout, t.Table, r.rows.List)
-	if into.Refused = r.chunk.rows[0].Refused != nil; into.Refused {
-		return nil
-	}
-	if err := r.noteFilled(t, into.Stream, rec.Offset); err != nil {
-		return err
+	if r.chunk.rows[0].Refused != nil {
+		return false
 	}
 	for _, row := range r.chunk.rows {
-		r.filled.blank(into.Stream, rec.Offset, t.defaulted, row.Values)
-		sum, err := digestValues(&r.digest, t.comparisons, row.Values)
-		if err != nil {
-			return err
+		for i := range row.Values {
+			if t.comparisons[i].opaque && !t.Columns[i].Key && !row.Values[i].IsNil() {
+				r.leaveUnproved("columns whose type cannot be compared")
+			}
 		}
-		into.Digests = append(into.Digests, sum)
+	}
+	return true
+}
+
+// noteDefault says that a record has left a column to its default.
+func (r *tableSet) noteDefault(t *readTable, column int) {
+	if !t.lacked[column] {
+		t.lacked[column] = true
+		r.note("Column %q has a default, so it was not compared where a record has no value for it.", t.Columns[column].Name)
+	}
+}
+
+func (r *tableSet) noteUnstored(t *readTable) {
+	if t.filler == nil || len(t.filler.unstored.Unused) == 0 {
+		return
+	}
+	fields := record.Reveal(quoteFields(slices.Collect(maps.Keys(t.filler.unstored.Unused))))
+	r.note("Table %q has no column for %s. Those values are not stored, and were not compared.", t.Name, fields)
+	if intended := r.target.AddColumnsStated && !r.target.AddColumns; !intended {
+		r.leaveUnproved("fields that are not stored")
+	}
+}
+
+// scanTable sends one query. where is a WHERE clause, or "".
+func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, each func([]Value) error) error {
+	r.noteUnstored(t)
+	selected := List(t.Columns, func(i int, _ *Column) string { return t.comparisons[i].Select })
+	query := "SELECT " + selected + " FROM " + r.dialect.Qualify(t.Name) + where
+	err := r.access(ctx, func(db TableReader) error { return db.Stream(ctx, query, each) })
+	if err != nil {
+		return fmt.Errorf("reading table %q of %s: %w", t.Name, r.traits.Where, err)
 	}
 	return nil
 }
 
-// noteFilled notes the defaulted columns that all rows in the chunk fill. NULL fills none, because
-// a database may put a counter or the time in its place.
-func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) error {
-	for _, i := range t.defaulted {
-		lacks := slices.ContainsFunc(r.chunk.rows, func(row Row) bool { return row.Values[i].IsNil() })
-		if lacks && !t.lacked[i] {
-			t.lacked[i] = true
-			r.note("Column %q has a default, so it was not compared where a record has no value for it.", t.Columns[i].Name)
-		}
-		if err := r.filled.add(s, offset, i, !lacks); err != nil {
-			return err
+// parse converts a server's texts. One that the sink cannot have written stays, and so it differs.
+func (r *tableSet) parse(t *readTable, values []Value) {
+	for i, v := range values {
+		if r.traits.Server && v.Class != Null && typed.Convert(&t.Columns[i].Type, &typed.Rules{}, &v) == nil {
+			values[i] = v
 		}
 	}
-	return nil
 }
 
-// Scan sends one query for each table.
-func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
-	if r.filled.full() {
-		r.note("Columns with a default were compared only in the first records. An audit with --since covers later ones.")
+// read returns the record that a row names.
+func (o origin) read(values []Value) (_ readback.Origin, named bool) {
+	if !o.hasOffsets() {
+		return readback.Origin{}, false
 	}
-	byTable := map[string]map[readback.Stream]readback.Span{}
-	for s, span := range scope.Spans {
-		if byTable[s.Table] == nil {
-			byTable[s.Table] = map[readback.Stream]readback.Span{}
-		}
-		byTable[s.Table][s] = span
-	}
-	for _, name := range slices.Sorted(maps.Keys(byTable)) {
-		t := r.tables[name]
-		if t == nil || t.Stored == nil {
-			continue
-		}
-		if t.filler != nil && len(t.filler.unstored.Unused) > 0 {
-			r.note("Table %q has no column for %s. Those values are not stored, and were not compared.",
-				name, record.Reveal(quoteFields(slices.Collect(maps.Keys(t.filler.unstored.Unused)))))
-		}
-		query := "SELECT " + List(t.Columns, func(i int, _ *Column) string { return t.comparisons[i].Select }) +
-			" FROM " + r.dialect.Qualify(name) + r.within(t, byTable[name])
-		err := r.access(ctx, func(db TableReader) error {
-			return db.Stream(ctx, query, func(values []Value) error { return r.found(t, values, each) })
-		})
-		if err != nil {
-			return fmt.Errorf("reading table %q of %s: %w", name, r.traits.Where, err)
-		}
-	}
-	return nil
-}
-
-// plainTopic matches a name that needs no escapes in any dialect.
-var plainTopic = regexp.MustCompile(`^[\w.:-]+$`)
-
-// within returns a WHERE clause that keeps at least the rows of the spans, or "".
-func (r *rowReader) within(t *readTable, spans map[readback.Stream]readback.Span) string {
-	const maxTerms = 256
-	is := func(i int, class Class) bool { return i >= 0 && t.Stored.column(t.Columns[i].Name).Class == class }
-	name := func(i int) string { return r.dialect.Quote(t.Columns[i].Name) }
-	if !is(t.at.partition, Int) || !is(t.at.offset, Int) {
-		return ""
-	}
-	var terms []string
-	var firsts []int64
-	for s, span := range spans {
-		term := fmt.Sprintf("%s = %d AND %s BETWEEN %d AND %d", name(t.at.partition), s.Partition, name(t.at.offset), span.First, span.Last)
-		if is(t.at.topic, Text) && plainTopic.MatchString(s.Topic) {
-			term += " AND " + name(t.at.topic) + " = '" + s.Topic + "'"
-		}
-		terms, firsts = append(terms, term), append(firsts, span.First)
-	}
-	if len(terms) > maxTerms {
-		return fmt.Sprintf(" WHERE %s >= %d", name(t.at.offset), slices.Min(firsts))
-	}
-	return " WHERE " + strings.Join(terms, " OR ")
-}
-
-// found passes a row on, if it names a record.
-func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) error) (err error) {
-	partition, hasPartition := wholeNumber(values[t.at.partition])
-	offset, hasOffset := wholeNumber(values[t.at.offset])
-	if !hasPartition || !hasOffset {
-		return nil
-	}
+	partition, hasPartition := wholeNumber(values[o.partition])
+	offset, hasOffset := wholeNumber(values[o.offset])
 	text := func(i int) string {
 		if i < 0 {
 			return ""
 		}
 		return strings.TrimRight(string(values[i].Bytes), " \x00")
 	}
-	row := readback.Row{Offset: offset, Stream: readback.Stream{
-		Table: t.Name, Receiver: text(t.at.receiver), Topic: text(t.at.topic), Partition: int32(partition),
-	}}
-	r.filled.blank(row.Stream, offset, t.defaulted, values)
-	for i, v := range values {
-		// A value that the sink cannot have written stays text, and so it differs.
-		if r.traits.Server && v.Class != Null && typed.Convert(&t.Columns[i].Type, &typed.Rules{}, &v) == nil {
-			values[i] = v
-		}
-	}
-	if row.Digest, err = digestValues(&r.digest, t.comparisons, values); err != nil {
-		return err
-	}
-	return each(row)
+	stream := readback.Stream{Receiver: text(o.receiver), Topic: text(o.topic), Partition: int32(partition)}
+	return readback.Origin{Stream: stream, Offset: offset}, hasPartition && hasOffset
 }
 
 // wholeNumber reads a partition or an offset from a column of any type.

@@ -1,0 +1,269 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"forebay/internal/readback"
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
+	"forebay/sinks"
+	"forebay/sinks/internal/envelope"
+)
+
+// keyReader reads back the tables of an upsert. Each column outside the key is a cell.
+type keyReader struct {
+	*tableSet
+	readback.KeyedOnly
+	spelling readback.Digest
+	scanner  jsonscan.Scanner
+	members  []typed.Field
+}
+
+func (r *keyReader) ExpectKeyed(ctx context.Context, rec *record.Record, _ readback.Place, into *readback.Changes) error {
+	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, r.rows)
+	if err != nil {
+		return err
+	}
+	t, err := r.tableFor(ctx, rec)
+	if err != nil {
+		return err
+	}
+	*into = readback.Changes{List: into.List[:0], Refused: refused != nil}
+	if t != nil {
+		into.Stream = t.at.streamOf(rec)
+	}
+	switch {
+	case into.Refused || len(r.rows.List) == 0:
+	case t == nil:
+		_, reason := r.names.of(rec)
+		into.Refused = !errors.Is(reason, errTombstone)
+	case r.fields && t.Stored == nil:
+		r.expectWithoutTable(rec, into)
+	case !r.convertRows(t):
+		into.Refused = true
+	default:
+		return r.expectRows(t, into)
+	}
+	return nil
+}
+
+// expectWithoutTable gives a record a key of its own, because only the table would tell the real
+// one. Its row is absent in any case.
+func (r *keyReader) expectWithoutTable(rec *record.Record, into *readback.Changes) {
+	if r.rows.List[0].Delete {
+		return
+	}
+	r.digest.Bytes(0, []byte(rec.Topic))
+	r.digest.Number(0, uint64(rec.Partition))
+	r.digest.Number(0, uint64(rec.Offset))
+	into.List = append(into.List, readback.Change{Key: readback.Key{Digest: r.digest.Take()}})
+}
+
+func (r *keyReader) expectRows(t *readTable, into *readback.Changes) error {
+	for _, row := range r.chunk.rows {
+		if err := t.reduce(row.Values); err != nil {
+			return err
+		}
+		change := readback.Change{Key: r.keyOf(t, row.Values), Delete: row.Delete}
+		if i := t.versionColumn(); i >= 0 && (!row.Delete || !row.Values[i].IsNil()) {
+			change.Version, change.Unordered = t.comparisons[i].version(row.Values[i], r.traits.Server)
+		}
+		if !row.Delete {
+			change.Cells = r.cellsOf(t, row.Values)
+			change.Members = r.membersOf(t, row.restPatch)
+		}
+		into.List = append(into.List, change)
+	}
+	return nil
+}
+
+func (t *readTable) reduce(values []Value) error {
+	for i := range values {
+		if err := t.comparisons[i].reduce(&values[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *readTable) versionColumn() int {
+	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Version })
+}
+
+func (t *readTable) isCell(column int) bool {
+	return !t.Columns[column].Key && (t.merger == nil || t.merger.column != column)
+}
+
+func (r *keyReader) cellsOf(t *readTable, values []Value) []readback.Cell {
+	cells := make([]readback.Cell, 0, len(values))
+	for i, v := range values {
+		if t.isCell(i) {
+			cells = append(cells, r.cellOf(t, i, v))
+		}
+	}
+	return cells
+}
+
+func (r *keyReader) cellOf(t *readTable, column int, v Value) readback.Cell {
+	if v.Class == typed.Unchanged {
+		return readback.Cell{Keeps: true, Open: true}
+	}
+	c := &t.Columns[column]
+	absent := v.Class == typed.Absent
+	cell := readback.Cell{Unset: absent && c.KeepsAbsent}
+	cell.Keeps = cell.Unset || c.Preserved || t.IgnoreDuplicates
+	if v.IsNil() {
+		v = Value{}
+		// A database may also put a counter or the time in the place of NULL.
+		cell.Open = c.stored != nil && c.stored.HasDefault && (absent || !c.stored.Nullable || t.Stored.GeneratesID(c.Name))
+	}
+	if cell.Open {
+		r.noteDefault(t, column)
+	}
+	cell.Digest = r.digestOf(t, column, v)
+	return cell
+}
+
+func (r *keyReader) digestOf(t *readTable, column int, v Value) uint64 {
+	t.comparisons[column].add(&r.digest, &v)
+	return r.digest.Take()
+}
+
+// membersOf splits a merged rest column, or a patch for it. Nulls come first, because a patch also
+// has one for each member that it sets.
+func (r *keyReader) membersOf(t *readTable, object []byte) []readback.Member {
+	if len(object) == 0 {
+		return nil
+	}
+	r.scanner.Reset()
+	var err error
+	if r.members, err = r.scanner.Object(r.members[:0], object); err != nil {
+		return nil
+	}
+	var nulls, others []readback.Member
+	for i := range r.members {
+		field := &r.members[i]
+		r.digest.Bytes(0, field.Name)
+		member := readback.Member{Name: r.digest.Take()}
+		if field.IsNil() {
+			nulls = append(nulls, member)
+			continue
+		}
+		member.Digest = r.digestOf(t, t.merger.column, Value{Class: JSON, Bytes: envelope.AppendJSON(nil, &field.Value)})
+		others = append(others, member)
+	}
+	return append(nulls, others...)
+}
+
+// keyOf does not know the collation. Texts that a usual one takes for equal differ only in their
+// spelling, and so do all values of a type that the server may rewrite.
+func (r *keyReader) keyOf(t *readTable, values []Value) readback.Key {
+	r.digest.Bytes(0, []byte(t.Name))
+	for i, v := range values {
+		switch how := &t.comparisons[i]; {
+		case !t.Columns[i].Key:
+		case how.opaque:
+			r.spelling.Bytes(0, v.AppendText(nil))
+		case v.Class == Text && !how.uuid:
+			r.digest.Bytes(0, []byte(foldWidely(v.Bytes)))
+			how.add(&r.spelling, &v)
+		default:
+			how.add(&r.digest, &v)
+		}
+	}
+	return readback.Key{Digest: r.digest.Take(), Spelling: r.spelling.Take()}
+}
+
+var ligatures = strings.NewReplacer("ß", "s", "ss", "s", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "ð", "d", "ı", "i", "ς", "σ")
+
+// foldWidely is foldKey with the further rules of MySQL's default collations.
+func foldWidely(key []byte) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r > 0xFFFF, unicode.In(r, unicode.Cc, unicode.Cf):
+			return -1
+		case 'ァ' <= r && r <= 'ヶ':
+			return r - 'ァ' + 'ぁ'
+		}
+		return r
+	}, ligatures.Replace(foldKey(norm.NFKD.String(string(key)))))
+}
+
+// ScanKeyed reads the whole of each table that a record has named.
+func (r *keyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow) error) error {
+	for _, name := range slices.Sorted(maps.Keys(r.tables)) {
+		t := r.tables[name]
+		if t.Stored == nil || t.Name != name { // a table is listed under each of its spellings
+			continue
+		}
+		if err := r.scanTable(ctx, t, "", func(values []Value) error { return r.found(t, values, each) }); err != nil {
+			return err
+		}
+		if err := r.checkUnaltered(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkUnaltered fails if newer records may have met other columns than the audit knows.
+func (r *keyReader) checkUnaltered(ctx context.Context, t *readTable) error {
+	return r.access(ctx, func(db TableReader) error {
+		now, err := db.Describe(ctx, t.Name)
+		if err == nil && !t.Stored.sameAs(now) {
+			return fmt.Errorf("table %q was altered during the audit: run it again", t.Name)
+		}
+		return err
+	})
+}
+
+func (r *keyReader) found(t *readTable, values []Value, each func(*readback.KeyedRow) error) error {
+	name := r.nameOf(t, values)
+	row := readback.KeyedRow{Name: func() string { return name }}
+	if from, named := t.at.read(values); named {
+		row.Origin = &from
+	}
+	r.parse(t, values)
+	if err := t.reduce(values); err != nil {
+		return err
+	}
+	row.Key = r.keyOf(t, values)
+	if i := t.versionColumn(); i >= 0 {
+		row.Version, _ = t.comparisons[i].version(values[i], r.traits.Server)
+	}
+	for i, v := range values {
+		if t.isCell(i) {
+			row.Cells = append(row.Cells, r.digestOf(t, i, v))
+		}
+	}
+	if t.merger != nil {
+		row.Members = r.membersOf(t, values[t.merger.column].Bytes)
+	}
+	return each(&row)
+}
+
+// nameOf gives a text such as orders(id=7).
+func (r *keyReader) nameOf(t *readTable, values []Value) string {
+	var parts []string
+	for i, v := range values {
+		switch c := &t.Columns[i]; {
+		case !c.Key:
+		case v.Class == Null:
+			parts = append(parts, c.Name+"=NULL")
+		case v.Class == Int || c.Class == Int:
+			parts = append(parts, c.Name+"="+string(v.AppendText(nil)))
+		default:
+			parts = append(parts, fmt.Sprintf("%s=%q", c.Name, v.AppendText(nil)))
+		}
+	}
+	return t.Name + "(" + strings.Join(parts, ", ") + ")"
+}

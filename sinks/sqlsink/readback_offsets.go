@@ -1,0 +1,155 @@
+package sqlsink
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"forebay/internal/readback"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// rowReader reads back the tables of an insert, by the offsets in their rows.
+type rowReader struct {
+	*tableSet
+	filled filledCells
+}
+
+func (r *rowReader) Traits() readback.Traits {
+	traits := r.tableSet.Traits()
+	traits.Confuses = func(a, b string) bool {
+		return r.names == nil && r.at.streamOf(&record.Record{Topic: a}) == r.at.streamOf(&record.Record{Topic: b})
+	}
+	for _, t := range r.tables {
+		if t.Stored != nil && comparesAsText(&Column{Type: t.Columns[t.at.offset].stored.Type}) {
+			traits.Untraceable = "the table stores offsets as text"
+		}
+	}
+	return traits
+}
+
+func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
+	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, r.rows)
+	if err != nil {
+		return err
+	}
+	keep := len(r.rows.List) > 0
+	t, err := r.tableFor(ctx, rec)
+	*into = readback.Expected{Stream: r.at.streamOf(rec), Digests: into.Digests[:0], Refused: refused != nil || keep && t == nil}
+	if t == nil {
+		into.Stream.Topic = rec.Topic // without a table, nothing else keeps topics apart
+		return err
+	}
+	into.Stream = t.at.streamOf(rec)
+	into.Stream.Table = t.Name
+	if !keep {
+		return nil
+	}
+	if r.fields && t.Stored == nil { // the rows are absent, whatever their values are
+		into.Digests = append(into.Digests, make([]uint64, len(r.rows.List))...)
+		return nil
+	}
+	if !r.convertRows(t) {
+		into.Refused = true
+		return nil
+	}
+	if err := r.noteFilled(t, into.Stream, rec.Offset); err != nil {
+		return err
+	}
+	for _, row := range r.chunk.rows {
+		r.filled.blank(into.Stream, rec.Offset, t.defaulted, row.Values)
+		sum, err := digestValues(&r.digest, t.comparisons, row.Values)
+		if err != nil {
+			return err
+		}
+		into.Digests = append(into.Digests, sum)
+	}
+	return nil
+}
+
+// noteFilled notes the defaulted columns that all rows in the chunk fill. NULL fills none, because
+// a database may put a counter or the time in its place.
+func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) error {
+	for _, i := range t.defaulted {
+		lacks := slices.ContainsFunc(r.chunk.rows, func(row Row) bool { return row.Values[i].IsNil() })
+		if lacks {
+			r.noteDefault(t, i)
+		}
+		if err := r.filled.add(s, offset, i, !lacks); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Scan sends one query for each table.
+func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
+	if r.filled.full() {
+		r.note("Columns with a default were compared only in the first records. An audit with --since covers later ones.")
+		r.leaveUnproved("columns with a default")
+	}
+	byTable := map[string]map[readback.Stream]readback.Span{}
+	for s, span := range scope.Spans {
+		if byTable[s.Table] == nil {
+			byTable[s.Table] = map[readback.Stream]readback.Span{}
+		}
+		byTable[s.Table][s] = span
+	}
+	for _, name := range slices.Sorted(maps.Keys(byTable)) {
+		t := r.tables[name]
+		if t == nil || t.Stored == nil {
+			continue
+		}
+		err := r.scanTable(ctx, t, r.within(t, byTable[name]), func(values []Value) error { return r.found(t, values, each) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// plainTopic matches a name that needs no escapes in any dialect.
+var plainTopic = regexp.MustCompile(`^[\w.:-]+$`)
+
+// within returns a WHERE clause that keeps at least the rows of the spans, or "".
+func (r *rowReader) within(t *readTable, spans map[readback.Stream]readback.Span) string {
+	const maxTerms = 256
+	is := func(i int, class Class) bool { return i >= 0 && t.Stored.column(t.Columns[i].Name).Class == class }
+	name := func(i int) string { return r.dialect.Quote(t.Columns[i].Name) }
+	if !is(t.at.partition, Int) || !is(t.at.offset, Int) {
+		return ""
+	}
+	var terms []string
+	var firsts []int64
+	for s, span := range spans {
+		term := fmt.Sprintf("%s = %d AND %s BETWEEN %d AND %d", name(t.at.partition), s.Partition, name(t.at.offset), span.First, span.Last)
+		if is(t.at.topic, Text) && plainTopic.MatchString(s.Topic) {
+			term += " AND " + name(t.at.topic) + " = '" + s.Topic + "'"
+		}
+		terms, firsts = append(terms, term), append(firsts, span.First)
+	}
+	if len(terms) > maxTerms {
+		return fmt.Sprintf(" WHERE %s >= %d", name(t.at.offset), slices.Min(firsts))
+	}
+	return " WHERE " + strings.Join(terms, " OR ")
+}
+
+// found passes a row on, if it names a record.
+func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) error) (err error) {
+	from, named := t.at.read(values)
+	if !named {
+		return nil
+	}
+	row := readback.Row{Stream: from.Stream, Offset: from.Offset}
+	row.Stream.Table = t.Name
+	r.filled.blank(row.Stream, row.Offset, t.defaulted, values)
+	r.parse(t, values)
+	if row.Digest, err = digestValues(&r.digest, t.comparisons, values); err != nil {
+		return err
+	}
+	return each(row)
+}
