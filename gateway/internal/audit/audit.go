@@ -16,6 +16,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/logpoint"
 	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/positions"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -25,6 +26,10 @@ type Config struct {
 	File *config.File
 	// Since is where the audit begins. It ends at the log's last batch, and at each sink's cursor.
 	Since logpoint.Point
+	// SinceStated is true if the operator has chosen Since, and so wants no proof of what is older.
+	SinceStated bool
+	// Wait is how long the sinks get to deliver what the log has at the start.
+	Wait time.Duration
 	// Sink narrows the audit to one sink and its topics. "" is all.
 	Sink string
 	// Kafka gives the settings with which a receiver reads.
@@ -33,11 +38,22 @@ type Config struct {
 	Progress func(format string, args ...any)
 }
 
+func (c *Config) sinkNames() []string {
+	if c.Sink != "" {
+		return []string{c.Sink}
+	}
+	return slices.Sorted(maps.Keys(c.File.Sinks))
+}
+
 // audit is what all checks of one run share.
 type audit struct {
 	Config
 	views   []*offline.View
 	history *history
+	// firsts has each lane's first audited batch, and owed the last that a proof must cover.
+	firsts, owed []uint64
+	past         Past
+	adopted      bool
 }
 
 // Run audits a node's data directory. It fails if the log cannot be read. A topic or a destination
@@ -47,21 +63,26 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	owed := owedBatches(views)
+	if views, err = cfg.awaitSinks(ctx, views, owed); err != nil {
+		return nil, err
+	}
 	firsts := make([]uint64, len(views))
 	for k, v := range views {
 		if firsts[k], err = firstBatch(cfg.Since, v); err != nil {
 			return nil, err
 		}
 	}
-	a := &audit{Config: cfg, views: views, history: historyOf(views)}
+	a := &audit{
+		Config: cfg, views: views, history: historyOf(views), firsts: firsts, owed: owed,
+		past: pastOf(views, firsts), adopted: positions.Adoption(views[0]) > 0,
+	}
 	p := &pass{audit: a, kafka: newKafkaCheck(a)}
 	defer p.close()
-	for _, name := range slices.Sorted(maps.Keys(cfg.File.Sinks)) {
-		if cfg.Sink == "" || cfg.Sink == name {
-			p.sinks = append(p.sinks, newSinkCheck(ctx, a, name))
-		}
+	for _, name := range cfg.sinkNames() {
+		p.sinks = append(p.sinks, newSinkCheck(ctx, a, name))
 	}
-	report := &Report{Lanes: []Batches{}, NotCompared: pastOf(views, firsts)}
+	report := &Report{Lanes: []Batches{}}
 	for k, v := range views {
 		read, err := p.readLane(ctx, v, firsts[k])
 		if err != nil {
@@ -71,9 +92,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 			report.Lanes = append(report.Lanes, read)
 		}
 	}
-	if p.overtaken {
-		report.NotCompared = BeforeLog
-	}
+	report.NotCompared = a.past
 	if report.Checks, err = p.kafka.compare(ctx); err != nil {
 		return nil, err
 	}
@@ -86,6 +105,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if report.Differs() {
 		err = p.dropOutdated(report)
 	}
+	report.conclude(cfg.SinceStated)
 	return report, errors.Join(err, context.Cause(ctx))
 }
 
@@ -111,8 +131,6 @@ type pass struct {
 	*audit
 	kafka *kafkaCheck
 	sinks []*sinkCheck
-	// overtaken says that retention has released a batch before it was read.
-	overtaken bool
 }
 
 func (p *pass) close() {
@@ -134,7 +152,8 @@ func (p *pass) readLane(ctx context.Context, v *offline.View, first uint64) (rea
 			for _, s := range p.sinks {
 				s.forget(b.ID)
 			}
-			read, p.overtaken = Batches{}, true
+			read = Batches{}
+			p.past = BeforeLog
 		case err != nil:
 			return read, fmt.Errorf("reading batch %v: %w", b.ID, err)
 		default:
@@ -184,6 +203,8 @@ func (p *pass) dropOutdated(report *Report) error {
 			c.giveUp("offsets went back during the audit: run it again")
 		case c.Sink != "" && wentBack(c.Sink, p.views, now):
 			c.giveUp("it was rewound or removed during the audit: run it again")
+		case c.Sink != "" && wasRemapped(c.Sink, p.views, now):
+			c.giveUp("its mapping changed during the audit: run it again")
 		}
 	}
 	return nil

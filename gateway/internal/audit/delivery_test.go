@@ -55,7 +55,7 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 		}
 	}
 	var got []int64
-	must(t, s.items.drain(t.Context(), func(it item) error { got = append(got, it.offset); return nil }))
+	must(t, s.comparison.(*offsetCheck).items.drain(t.Context(), func(it item) error { got = append(got, it.offset); return nil }))
 	if !slices.Equal(got, []int64{21, 32}) || s.exempt != (exempt{early: 1, late: 1, adopted: 1}) {
 		t.Errorf("it expects offsets %v, and leaves out %+v", got, s.exempt)
 	}

@@ -67,6 +67,7 @@ func (k *kafkaCheck) topic(name string, id record.TopicID) *topicCheck {
 	switch source, _ := k.audit.File.Source(record.ReceiverOf(name)); {
 	case id == record.PostedTopicID():
 		t.giveUp("its records were posted over HTTP, so Kafka does not have them")
+		t.Unproved = nil // the log is their only source
 	case source.Kafka == nil:
 		t.giveUp("the configuration has no Kafka receiver %q", record.ReceiverOf(name))
 	case id != t.id:
@@ -164,6 +165,7 @@ func (k *kafkaCheck) compare(ctx context.Context) ([]*Check, error) {
 		}
 		t.noteCount("Records only in the log, as after Kafka's retention or compaction", t.onlyLogged)
 		t.noteCount("Recorded gaps, which `forebay gaps list` shows", t.gaps)
+		t.countUnproved("recorded gaps", k.gapsOf(t))
 		if len(t.Mend) > 0 {
 			t.Mend = append(t.Mend, "Every sink of the topic then gets the later records again. --dry-run shows how many.")
 		}
@@ -174,6 +176,19 @@ func (k *kafkaCheck) compare(ctx context.Context) ([]*Check, error) {
 		}
 	}
 	return checks, err
+}
+
+// gapsOf counts a topic's gaps that were recorded within the audited range.
+func (k *kafkaCheck) gapsOf(t *topicCheck) (n int64) {
+	for _, p := range t.partitions {
+		began := k.audit.began(p.lane)
+		for _, gap := range k.audit.history.gaps[p.partition] {
+			if gap.at >= began {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 func (k *kafkaCheck) readReceiver(ctx context.Context, name string, cfg receiver.Config) error {

@@ -14,6 +14,8 @@ type group struct {
 	count  [roles]int64
 	// matched counts the pairs of a wanted and a found item with equal digests.
 	matched int64
+	// strange counts the found items whose digest no wanted one has.
+	strange int64
 	// first and last bound the batches of the items that have one.
 	first, last record.BatchID
 }
@@ -66,7 +68,9 @@ func groups(ctx context.Context, s *sorter, keep func(item) bool, each func(*gro
 			digest, same = it.digest, [roles]int64{}
 		}
 		before := min(same[found], same[wanted])
+		g.strange -= strangeIn(same)
 		same[it.role]++
+		g.strange += strangeIn(same)
 		g.count[it.role]++
 		g.stream, g.offset, g.matched = it.stream, it.offset, g.matched+min(same[found], same[wanted])-before
 		if it.seq > 0 {
@@ -79,6 +83,14 @@ func groups(ctx context.Context, s *sorter, keep func(item) bool, each func(*gro
 		each(&g)
 	}
 	return err
+}
+
+// strangeIn takes the counts of one digest.
+func strangeIn(same [roles]int64) int64 {
+	if same[wanted] > 0 {
+		return 0
+	}
+	return same[found]
 }
 
 // locate gives offsets to rows that have none. It drains a sorter that sorts by content, and pairs

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -27,6 +28,9 @@ func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 	var want, got []item
 	for i := range 20_000 {
 		it := item{offset: random.Int64(), digest: random.Uint64(), seq: random.Uint64(), lane: random.Uint32(), stream: random.Uint32N(5), role: role(i % 4)}
+		if i%100 == 0 {
+			it.rest = strings.Repeat("r", i)
+		}
 		want = append(want, it)
 		must(t, s.add(it))
 	}

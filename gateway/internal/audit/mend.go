@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/offline"
-	"forebay/gateway/internal/positions"
 	"forebay/internal/base/hint"
 	"forebay/internal/record"
 )
@@ -65,49 +64,145 @@ func (s *sinkCheck) damagedFromOldest() bool {
 	})
 }
 
-// advise says how to mend a sink that differs.
+// advise says how to mend a sink that differs, or that lacks records which it would take today.
 func (s *sinkCheck) advise() {
-	has := func(kinds ...Kind) bool {
-		return slices.ContainsFunc(s.Differences, func(d *Difference) bool { return slices.Contains(kinds, d.Kind) })
+	if s.Verdict == Differs {
+		s.noteEarlierMapping()
+		if !s.audit.Since.Oldest {
+			s.Notes = append(s.Notes, "Earlier batches may differ too. An audit without --since covers them.")
+		}
 	}
-	if !s.audit.Since.Oldest {
-		s.Notes = append(s.Notes, "Earlier batches may differ too. An audit without --since covers them.")
+	if !s.traits.Files {
+		for k, lane := range s.refusals.passing {
+			s.damage.add(record.BatchID{Lane: k, Seq: lane.first})
+			s.damage.add(record.BatchID{Lane: k, Seq: lane.last})
+		}
 	}
 	for k, lane := range s.damage { // a run is mended whole
 		v := s.audit.views[k]
 		first, _ := v.RunOf(s.Sink, lane.first)
 		s.damage.add(record.BatchID{Lane: k, Seq: max(first, v.FirstSeq())})
 	}
+	if s.Verdict == Differs || len(s.damage) > 0 {
+		s.Mend = s.comparison.mend()
+	}
+}
+
+const correctMapping = "Today's mapping refuses records that were delivered, and a rewind would lose them. " +
+	"Correct the mapping, and audit again. `forebay mapping test` shows the reasons."
+
+// rewindSteps delivers the batches again. byHand is what to do before the resume, for a kind
+// without --apply.
+func (s *sinkCheck) rewindSteps(from, byHand string) []string {
+	if isSQL := s.built.Proposer != nil; isSQL {
+		return []string{s.rewindCommand("--to", from, "--apply")}
+	}
+	return s.rewindByHand(from, byHand)
+}
+
+func (s *sinkCheck) rewindByHand(from, step string) []string {
+	return []string{s.rewindCommand("--to", from), step, hint.Command("sinks resume", []string{s.Sink})}
+}
+
+func (s *sinkCheck) rewindCommand(flags ...string) string {
+	if len(s.refusals.passing) > 0 {
+		flags = append(flags, "--with-refused")
+	}
+	return hint.Command("sinks rewind", []string{s.Sink}, flags...)
+}
+
+func (k *keyCheck) mend() (steps []string) {
+	from, _ := k.bounds()
+	switch {
+	case k.exempt.unmappable > 0:
+		return []string{correctMapping}
+	case len(k.damage) == 0:
+	case k.has(Ahead):
+		return []string{"No record replaces a row with a greater version. Lower the version of those rows, or set it to NULL. Then audit again."}
+	case k.has(Kept):
+		steps = k.rewindByHand(from, "Delete the rows whose values no later record replaces.")
+	default:
+		steps = k.rewindSteps(from, "Delete what the rewind says, if anything.")
+	}
+	if k.has(Unknown, Repeated) {
+		steps = append(steps, "Delete the rows that match no record, or are there too often. A rewind leaves them.")
+	}
+	return steps
+}
+
+func (s *offsetCheck) mend() []string {
 	from, to := s.bounds()
-	if s.traits.Files {
-		if has(Absent) && has(Unknown) && s.traits.Anonymous {
+	switch {
+	case s.traits.Files:
+		if s.has(Absent) && s.has(Unknown) && s.traits.Anonymous {
 			s.Notes = append(s.Notes, "In this format a row with other values matches no record, and its record counts as absent.")
-		} else if has(Absent) {
+		} else if s.has(Absent) {
 			s.Notes = append(s.Notes, "The records of a file that a consumer has taken count as absent, too.")
 		}
-		s.Mend = s.replaySteps(from, to)
-		return
+		return s.replaySteps(from, to)
+	case s.has(Refused) || s.exempt.unmappable > 0:
+		return []string{correctMapping}
+	case s.has(Repeated):
+		return []string{"Delete the extra rows, and audit again. A rewind is refused while there are more rows than records."}
 	}
-	if has(Repeated) && positions.Adoption(s.audit.views[0]) > 0 {
-		s.Notes = append(s.Notes, "If the topic was made anew before the adoption, the extra rows may be the old topic's. Do not delete those.")
+	if why := s.untraceable(); why != "" {
+		if !s.audit.logIsWhole() {
+			return s.copySteps(why + ", and the log no longer has all records")
+		}
+		from = "oldest"
 	}
-	if !has(Absent, Changed) {
-		s.Mend = []string{"Delete the extra rows. Or deliver again, as follows."}
+	for k, surplus := range s.surplus {
+		if damaged, has := s.damage[k]; from == "oldest" || has && damaged.first <= surplus.last {
+			return s.copySteps("these offsets have more rows than records")
+		}
 	}
-	s.Mend = append(s.Mend,
-		hint.Command("sinks rewind", []string{s.Sink}, "--to", from),
-		"Delete the rows that come again, as the rewind says.",
-		hint.Command("sinks resume", []string{s.Sink}),
-	)
+	return s.rewindSteps(from, "Delete the rows that come again, as the rewind says.")
+}
+
+// untraceable says why a rewind cannot tell the rows of its batches from older ones, or returns "".
+func (s *offsetCheck) untraceable() string {
+	for _, st := range s.streams {
+		if len(s.audit.history.recreated[st.batch.Lane][st.Topic]) > 0 {
+			return "topic " + st.Topic + " was made anew"
+		}
+		if slices.ContainsFunc(s.audit.history.backs[st.partition], func(m move) bool { return st.First <= m.last }) {
+			return fmt.Sprintf("the offsets of %v have gone back", st.partition)
+		}
+	}
+	for id := range s.unlike {
+		b, _ := s.audit.views[id.Lane].Batch(id.Seq)
+		if slices.ContainsFunc(b.Letters, func(c record.LetterCount) bool { return c.Sink == s.Sink && c.DeadLetters > 0 }) {
+			return "a dead letter can share its offset with other rows"
+		}
+	}
+	return s.traits.Untraceable
+}
+
+// copySteps mends a table that a rewind would harm.
+func (s *offsetCheck) copySteps(why string) []string {
+	refusal := "A rewind could delete rows that do not come again: " + why + "."
+	if s.audit.File.LettersOnly(s.Sink) {
+		return []string{refusal, "Read the letters with `forebay wal cat --batch BATCH`, and correct their rows by hand."}
+	}
+	return []string{
+		refusal,
+		"Copy the configuration to replay.toml, and give the sink a new table there.",
+		s.replayCommand(s.bounds()),
+		"Take the rows that are absent or differ from the new table.",
+	}
+}
+
+func (s *sinkCheck) replayCommand(from, to string) string {
+	flags := []string{"-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to}
+	if s.exempt.refused+s.exempt.unmappable > 0 || s.has(Refused) {
+		flags = append(flags, "--refused refused.jsonl") // or the replay stops at the first
+	}
+	return hint.Command("replay", nil, flags...)
 }
 
 func (s *sinkCheck) replaySteps(from, to string) []string {
 	if s.audit.File.LettersOnly(s.Sink) {
 		return []string{"A replay has no dead letters. Restore the files, or read the letters with `forebay wal cat --batch BATCH`."}
-	}
-	flags := []string{"-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to}
-	if s.exempt.refused+s.exempt.unmappable > 0 || slices.ContainsFunc(s.Differences, func(d *Difference) bool { return d.Kind == Refused }) {
-		flags = append(flags, "--refused refused.jsonl") // or the replay stops at the first
 	}
 	use := "Use the new files in place of the old ones, for these batches only: " + s.damage.String() + "."
 	for id := range s.unlike {
@@ -118,7 +213,7 @@ func (s *sinkCheck) replaySteps(from, to string) []string {
 	}
 	return []string{
 		"Copy the configuration to replay.toml, and give the sink an empty directory or prefix there.",
-		hint.Command("replay", nil, flags...),
+		s.replayCommand(from, to),
 		use,
 	}
 }

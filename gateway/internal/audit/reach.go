@@ -54,3 +54,30 @@ func firstBatch(since logpoint.Point, v *offline.View) (uint64, error) {
 	}
 	return first, err
 }
+
+// began is the time in Unix milliseconds from which a lane's entries belong to audited batches.
+func (a *audit) began(lane uint32) int64 {
+	v := a.views[lane]
+	for _, b := range v.BatchesBefore(a.firsts[lane], 1) {
+		return b.CutAt
+	}
+	since, _ := v.Reach()
+	return since
+}
+
+// logIsWhole tells whether the log has every batch that the gateway has ever cut.
+func (a *audit) logIsWhole() bool {
+	for _, v := range a.views {
+		if _, whole := v.Reach(); !whole || a.adopted {
+			return false
+		}
+	}
+	return true
+}
+
+// mayShareOffsets tells whether an earlier log may have had other records at a topic's offsets.
+// Each log numbers its posts anew, and an adoption forgets that a topic was made anew.
+func (a *audit) mayShareOffsets(lane uint32, topic string) bool {
+	id, _ := a.views[lane].TopicID(topic)
+	return id == record.PostedTopicID() || a.adopted
+}

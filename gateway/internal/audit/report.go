@@ -21,7 +21,8 @@ const (
 // Kind is a way in which a record differs.
 type Kind string
 
-// The kinds. Lost is only for topics, and Changed for topics and sinks.
+// The kinds. Lost is only for topics, and Changed for topics and sinks. The last three are only
+// for destinations with keys.
 const (
 	Lost     Kind = "lost"
 	Absent   Kind = "absent"
@@ -30,6 +31,9 @@ const (
 	Filtered Kind = "filtered"
 	Refused  Kind = "refused"
 	Unknown  Kind = "unknown"
+	Deleted  Kind = "deleted"
+	Ahead    Kind = "ahead"
+	Kept     Kind = "kept"
 )
 
 // Meaning explains a kind after a count.
@@ -42,6 +46,9 @@ func (k Kind) Meaning() string {
 		Filtered: "there, but left out by today's filter",
 		Refused:  "there, but refused by today's mapping",
 		Unknown:  "matching no record",
+		Deleted:  "deleted, but still there",
+		Ahead:    "with a greater version stored than any record has",
+		Kept:     "with other values, which no later record replaces",
 	}[k]
 }
 
@@ -52,6 +59,10 @@ type Report struct {
 	Checks []*Check  `json:"checks"`
 	// NotCompared is "" if there has never been an earlier batch. No verdict covers those.
 	NotCompared Past `json:"notCompared,omitempty"`
+	// Proved is true if nothing differs, and nothing in the range is unproved.
+	Proved bool `json:"proved"`
+	// Unproved has what concerns no single check.
+	Unproved []string `json:"unproved,omitempty"`
 }
 
 // Batches is a range of one lane's batches, with the times of their cuts. Both ends are included.
@@ -81,6 +92,58 @@ type Check struct {
 	// Mend has the steps that remove the differences. Commands stand in backquotes.
 	Mend  []string `json:"mend,omitempty"`
 	Notes []string `json:"notes,omitempty"`
+	// Unproved lists what may be wrong, though it was not found to differ.
+	Unproved []*Unproved `json:"unproved,omitempty"`
+	// Older is true if rows or batches were left out because they precede the sink's range.
+	Older bool `json:"older,omitempty"`
+	// Since is the --since that leaves out the batches of earlier mappings, if some of those differ.
+	Since string `json:"since,omitempty"`
+}
+
+// Unproved is one thing that a check has not proved.
+type Unproved struct {
+	What string `json:"what"`
+	// Count is 0 for what is not counted.
+	Count int64 `json:"count,omitempty"`
+	Keys  Keys  `json:"keys,omitempty"`
+}
+
+// Keys names the first rows of some kind, in a destination with keys.
+type Keys []string
+
+func (k *Keys) add(name string) {
+	if name != "" && len(*k) < maxPlaces {
+		*k = append(*k, name)
+	}
+}
+
+// Name says what is checked.
+func (c *Check) Name() string {
+	if c.Topic != "" {
+		return "topic " + c.Topic
+	}
+	return "sink " + c.Sink
+}
+
+func (c *Check) unproved(what string) *Unproved {
+	for _, u := range c.Unproved {
+		if u.What == what {
+			return u
+		}
+	}
+	u := &Unproved{What: what}
+	c.Unproved = append(c.Unproved, u)
+	return u
+}
+
+func (c *Check) countUnproved(what string, n int64) {
+	if n > 0 {
+		c.unproved(what).Count += n
+	}
+}
+
+func (c *Check) has(kinds ...Kind) bool {
+	return slices.ContainsFunc(c.Differences, func(d *Difference) bool { return slices.Contains(kinds, d.Kind) })
 }
 
 // maxPlaces bounds the ranges and the batches of one Difference. Beyond it, each partition still
@@ -95,6 +158,7 @@ type Difference struct {
 	// Ranges may span offsets that have no row on either side. Unknown has Batches instead.
 	Ranges  []record.Range `json:"ranges,omitempty"`
 	Batches []string       `json:"batches,omitempty"`
+	Keys    Keys           `json:"keys,omitempty"`
 	// More is true if the list is incomplete.
 	More bool `json:"more,omitempty"`
 }
@@ -102,6 +166,7 @@ type Difference struct {
 // giveUp makes a check not checkable.
 func (c *Check) giveUp(format string, args ...any) {
 	*c = Check{Topic: c.Topic, Sink: c.Sink, Verdict: NotCheckable, Reason: fmt.Sprintf(format, args...)}
+	c.unproved(string(NotCheckable))
 }
 
 // pending is true until the check has its verdict.

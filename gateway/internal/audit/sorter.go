@@ -27,6 +27,17 @@ const (
 	roles
 )
 
+// roleOf takes what today's mapping makes of a record.
+func roleOf(rows int, isRefused bool) role {
+	switch {
+	case isRefused:
+		return refused
+	case rows == 0:
+		return filtered
+	}
+	return wanted
+}
+
 // item is a record or a row, without its values.
 type item struct {
 	offset int64
@@ -36,6 +47,8 @@ type item struct {
 	// stream is an index into its check's list of partitions.
 	stream uint32
 	role   role
+	// rest has the further parts of an item with a key.
+	rest string
 }
 
 func (it item) batch() record.BatchID { return record.BatchID{Lane: it.lane, Seq: it.seq} }
@@ -52,10 +65,12 @@ func byContent(a, b item) int {
 }
 
 const (
-	// runItems bounds the items in memory, to 10 MiB. runBuffer is what each run takes in a merge.
+	// runItems bounds the items in memory, to 14 MiB. runBuffer is what each run takes in a merge.
 	runItems, runBuffer = 1 << 18, 8 << 10
-	// maxEncoded bounds an item in a run, in bytes.
-	maxEncoded = 9 + 4*binary.MaxVarintLen64
+	// runRestBytes bounds their rests.
+	runRestBytes = 16 << 20
+	// maxEncoded bounds an item in a run, in bytes, without its rest.
+	maxEncoded = 9 + 5*binary.MaxVarintLen64
 )
 
 // errScratch marks a failure of the temporary file. It ends the audit.
@@ -63,9 +78,10 @@ var errScratch = errors.New("the temporary file cannot be used: set TMPDIR to a 
 
 // sorter sorts any number of items. It writes sorted runs into one file, and merges them.
 type sorter struct {
-	order func(a, b item) int
-	limit int
-	items []item
+	order     func(a, b item) int
+	limit     int
+	items     []item
+	restBytes int
 	// file is nil before the first run. ends holds the end of each run in it.
 	file *os.File
 	ends []int64
@@ -75,7 +91,8 @@ func newSorter(order func(a, b item) int) *sorter { return &sorter{order: order,
 
 func (s *sorter) add(it item) error {
 	s.items = append(s.items, it)
-	if len(s.items) < s.limit {
+	s.restBytes += len(it.rest)
+	if len(s.items) < s.limit && s.restBytes < runRestBytes {
 		return nil
 	}
 	return s.spill()
@@ -93,7 +110,9 @@ func (s *sorter) spill() error {
 	if err := s.writeRun(); err != nil {
 		return fmt.Errorf("%w (%w)", errScratch, err)
 	}
+	clear(s.items)
 	s.items = s.items[:0]
+	s.restBytes = 0
 	return nil
 }
 
@@ -111,10 +130,11 @@ func (s *sorter) writeRun() (err error) {
 	var last item
 	for _, it := range s.items {
 		b := binary.LittleEndian.AppendUint64(append(out.AvailableBuffer(), byte(it.role)), it.digest)
-		for _, n := range [...]int64{it.offset - last.offset, int64(it.seq - last.seq), int64(it.lane), int64(it.stream)} {
+		for _, n := range [...]int64{it.offset - last.offset, int64(it.seq - last.seq), int64(it.lane), int64(it.stream), int64(len(it.rest))} {
 			b = binary.AppendVarint(b, n)
 		}
 		_, _ = out.Write(b) // Flush has the error
+		_, _ = out.WriteString(it.rest)
 		last = it
 	}
 	if err := out.Flush(); err != nil {
@@ -194,8 +214,13 @@ func (r *spillReader) next() (more bool, err error) {
 	r.offset += number()
 	r.seq += uint64(number())
 	r.lane, r.stream = uint32(number()), uint32(number())
-	_, err = r.in.Discard(at)
-	return true, err
+	rest := make([]byte, number())
+	_, _ = r.in.Discard(at) // Peek has buffered them
+	if _, err := io.ReadFull(r.in, rest); err != nil {
+		return false, fmt.Errorf("%w (%w)", errScratch, err)
+	}
+	r.rest = string(rest)
+	return true, nil
 }
 
 // runs is a heap.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,6 +24,8 @@ import (
 type auditFlags struct {
 	path, since, sink string
 	output            output
+	strict            bool
+	wait              time.Duration
 }
 
 func (p *program) auditCommand() *cobra.Command {
@@ -36,8 +39,9 @@ nothing. Run it on a node's machine. The node may be running or stopped.
 
 Each topic and each sink is equal, differs, or is not checkable. A difference
 comes with its offsets, and with the command that mends it.
-The exit code is 1 if anything differs.`,
-		Example: "  forebay audit -c forebay.toml\n  forebay audit -c forebay.toml --since 1h --sink orders",
+The last line says what was proved, and what was not. The exit code is 1 if
+anything differs. With --strict it is 6 if anything is not proved.`,
+		Example: "  forebay audit -c forebay.toml --strict\n  forebay audit -c forebay.toml --since 1h --sink orders",
 		Args:    exactly(),
 		RunE:    func(c *cobra.Command, _ []string) error { return p.audit(c, &f) },
 	}
@@ -45,6 +49,8 @@ The exit code is 1 if anything differs.`,
 	f.output.register(c)
 	c.Flags().StringVar(&f.since, "since", "oldest", "`WHERE` to begin: oldest, a time, a duration ago, or batches")
 	c.Flags().StringVar(&f.sink, "sink", "", "only the sink of this `NAME`, and its topics")
+	c.Flags().BoolVar(&f.strict, "strict", false, "exit with 6 if anything is not proved")
+	c.Flags().DurationVar(&f.wait, "wait", 15*time.Second, "how long --strict waits for the sinks to deliver what the log has")
 	return c
 }
 
@@ -52,6 +58,9 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	since, err := logpoint.Parse(f.since, time.Now())
 	if err != nil {
 		return usageError{fmt.Errorf("--since: %w", err)}
+	}
+	if f.wait < 0 || c.Flags().Changed("wait") && !f.strict {
+		return usageError{errors.New("--wait goes with --strict, and wants a duration such as 5m")}
 	}
 	file, err := p.loadConfig(f.path)
 	if err != nil {
@@ -61,16 +70,28 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 		return usageError{fmt.Errorf("--sink wants a sink of %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
 	}
 	progress := terminal.NewProgress(p.rawErr)
-	report, err := audit.Run(c.Context(), audit.Config{File: file, Since: since, Sink: f.sink, Kafka: node.KafkaReader, Progress: progress.Showf})
+	cfg := audit.Config{
+		File: file, Since: since, SinceStated: c.Flags().Changed("since"), Sink: f.sink,
+		Kafka: node.KafkaReader, Progress: progress.Showf,
+	}
+	if f.strict {
+		cfg.Wait = f.wait
+	}
+	report, err := audit.Run(c.Context(), cfg)
 	progress.Clear()
 	if err != nil {
 		return err
 	}
 	err = f.output.writeOn(p.out, p.screenOf(c), report, func(t *terminal.Table) { auditTable(t, report) })
-	if err == nil && report.Differs() {
+	switch {
+	case err != nil:
+		return err
+	case report.Differs():
 		return &exitError{code: exitFailure}
+	case f.strict && !report.Proved:
+		return &exitError{code: exitUnproved}
 	}
-	return err
+	return nil
 }
 
 func auditTable(t *terminal.Table, report *audit.Report) {
@@ -84,10 +105,7 @@ func auditTable(t *terminal.Table, report *audit.Report) {
 	verdicts := map[audit.Verdict]int{}
 	for _, check := range report.Checks {
 		verdicts[check.Verdict]++
-		label := "sink " + check.Sink + ": "
-		if check.Topic != "" {
-			label = "topic " + check.Topic + ": "
-		}
+		label := check.Name() + ": "
 		switch check.Verdict {
 		case audit.Equal:
 			t.Wrapped(label, "equal, "+auditCount(check.Equal, "record"))
@@ -98,6 +116,14 @@ func auditTable(t *terminal.Table, report *audit.Report) {
 		}
 		for _, d := range check.Differences {
 			t.Wrapped("  ", auditDifference(d))
+			if len(d.Keys) > 0 {
+				t.Wrapped("    keys: ", auditKeys(d.Keys, d.Count))
+			}
+		}
+		for _, u := range check.Unproved {
+			if len(u.Keys) > 0 {
+				t.Wrapped("  not proved: ", fmt.Sprintf("%s (%d): %s", u.What, u.Count, auditKeys(u.Keys, u.Count)))
+			}
 		}
 		for _, note := range check.Notes {
 			t.Wrapped("  note: ", note)
@@ -108,9 +134,17 @@ func auditTable(t *terminal.Table, report *audit.Report) {
 	}
 	t.Line("\n%d equal, %d different, %d not checkable. Rows were compared through today's mapping.",
 		verdicts[audit.Equal], verdicts[audit.Differs], verdicts[audit.NotCheckable])
-	if report.NotCompared != "" {
-		t.Wrapped("", "Records from "+report.NotCompared.Meaning()+" were not compared. This audit proves nothing about their rows and files.")
+	t.Wrapped("", report.Summary())
+}
+
+// auditKeys names the first of so many keys.
+func auditKeys(keys audit.Keys, count int64) string {
+	const shown = 4
+	text := strings.Join(keys[:min(len(keys), shown)], ", ")
+	if count > shown {
+		text += ", … (--output json has more)"
 	}
+	return text
 }
 
 func auditCount(n int64, noun string) string {
@@ -125,9 +159,12 @@ const auditBatchesShown, auditRangesShown = 12, 4
 
 func auditDifference(d *audit.Difference) string {
 	noun, more := "record", d.More || len(d.Batches) > auditBatchesShown
+	if d.Kind == audit.Unknown {
+		noun = "row"
+	}
 	var places []string
 	for _, batch := range d.Batches[:min(len(d.Batches), auditBatchesShown)] {
-		noun, places = "row", append(places, "batch "+api.ShortBatch(batch))
+		places = append(places, "batch "+api.ShortBatch(batch))
 	}
 	byPartition := func(a, b record.Range) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
@@ -139,7 +176,10 @@ func auditDifference(d *audit.Difference) string {
 		}
 		places, rest, more = append(places, auditPartition(rest[:n], d.More)), rest[n:], more || n > auditRangesShown
 	}
-	text := fmt.Sprintf("%s %s: %s", auditCount(d.Count, noun), d.Kind.Meaning(), strings.Join(places, "; "))
+	text := auditCount(d.Count, noun) + " " + d.Kind.Meaning()
+	if len(places) > 0 {
+		text += ": " + strings.Join(places, "; ")
+	}
 	if more {
 		text += " (--output json has more)"
 	}

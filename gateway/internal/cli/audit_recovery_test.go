@@ -28,7 +28,7 @@ func TestAuditProvesNoMoreThanItCompared(t *testing.T) {
 	d := auditHarness{newHarness(t)}
 	d.produce(0, "1")
 	stop := d.run(d.inDir(auditedRows))
-	d.says(0, "", "rows: equal, 1 ", `mapping\.\n$`)
+	d.says(0, "", "rows: equal, 1 ", `Proved for these batches: topic clicks, sink rows\.\n$`)
 	d.produce(0, "2")
 	d.says(0, "", "rows: equal, 2 ")
 	d.order("sinks rewind rows --to 0-2")
@@ -48,10 +48,17 @@ func TestAuditProvesNoMoreThanItCompared(t *testing.T) {
 	d.run(d.inDir(auditedRows))
 	d.says(0, "", "rows: equal, 1 ", "before the adoption were not compared")
 	d.says(0, "-o json", `"notCompared": "beforeAdoption"`)
+	d.says(exitUnproved, "--strict", "Not proved: what was delivered before the adoption")
+	d.says(0, "--strict --since oldest")
 	d.says(1, "--since 1h", "before the adoption at .*without --since")
 	if said, _, _ := d.command("trace clicks 0 0"); !strings.Contains(said, "adoption") {
 		t.Errorf("the trace says: %s", said)
 	}
+
+	d.exec("INSERT INTO t VALUES (0, 2, 77)") // as of an earlier topic of that name
+	d.says(exitUnproved, "--strict --since oldest", "rows: equal", "offsets that also have other rows: 1")
+	d.exec("UPDATE t SET n = 78 WHERE n = 3")
+	d.says(1, "", "could delete rows that do not come again: these offsets have more rows", "forebay replay")
 	d.exec("DELETE FROM t")
 	d.says(1, "", "rewind rows --to oldest ")
 }

@@ -83,7 +83,8 @@ func TestAuditNamesWrongRows(t *testing.T) {
 [sinks.raw]
 sqlite = { path = "DIR/out.db", table = "raw_{topic}" }
 [sinks.last]
-sqlite = { path = "DIR/out.db", table = "last", mode = "upsert", key = ["key"] }
+sqlite = { path = "DIR/out.db", table = "last", mode = "accumulate", key = ["k"], update = { n = "n + excluded.n" } }
+mapping.columns = [{ name = "k", value = "key" }, { name = "n", value = "1" }]
 [sinks.own]
 sqlite = { path = "DIR/out.db", table = "own" }
 mapping.columns = [{ name = "p", value = "partition" }, { name = "o", value = "offset" }, { name = "a", value = "float(value) / 3" },
@@ -91,16 +92,17 @@ mapping.columns = [{ name = "p", value = "partition" }, { name = "o", value = "o
 `) + fmt.Sprintf("[cluster]\nlanes = 2\npeers = { n1 = %q }\n", freeAddress(t))
 	d.exec("CREATE TABLE own (p TEXT, o REAL, a TEXT, b NUMERIC, c DATETIME, d BLOB)")
 	stop := d.run(sinks)
-	d.says(0, "", "clicks: equal, 8 ", "rows: equal, 7 ", "raw: equal, 8 ", "own: equal, 8 ", "last: not checkable: .*upsert")
+	d.says(0, "", "clicks: equal, 8 ", "rows: equal, 7 ", "raw: equal, 8 ", "own: equal, 8 ", "last: not checkable: .*accumulate")
 	stop()
 
 	d.exec("DELETE FROM t WHERE n = 2; INSERT INTO t SELECT * FROM t WHERE n = 3; UPDATE t SET n = 9 WHERE n = 4; DELETE FROM raw_clicks; DROP TABLE own")
 	d.configure(strings.Replace(sinks, `value != "0"`, `value > "1"`, 1))
 	d.says(1, "--since 1h", "1 record absent: clicks/0 offset 2\n", "too often: clicks/0 offset 3\n", "other values: clicks/0 offset 4\n",
-		"filter: clicks/0 offset 1\n", `forebay sinks rewind rows --to 0-\d+,1-\d+ --addr`,
+		"filter: clicks/0 offset 1\n", `mend: Delete the extra rows.*\n\n`, `rewind raw --to 0-\d+,1-\d+ --apply --addr`,
 		"raw: differs.*\n  8 records absent: .*clicks/0 offsets 0 to 5", `no table "own"`)
 	d.says(1, "--sink rows -o json", `"verdict": "differs"`, `"kind": "repeated"`)
 	d.says(0, "--sink last")
+	d.says(exitUnproved, "--sink last --strict", `Not proved: sink last \(not checkable\)\.\n$`)
 	d.says(2, "--sink none", "last, own, raw, rows")
 
 	d.configure(fmt.Sprintf("[sinks.rows.postgres]\ndsn = \"postgres://u@%s/d\"\ntable = \"t\"\n", freeAddress(t)))

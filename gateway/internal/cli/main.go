@@ -30,6 +30,7 @@ const (
 	exitTorn        = 3 // wal verify: a torn tail and nothing else
 	exitWarnings    = 4 // status --check
 	exitErrors      = 5 // status --check
+	exitUnproved    = 6 // audit --strict
 	exitUnavailable = 69
 	exitTryAgain    = 75
 	exitBadConfig   = 78

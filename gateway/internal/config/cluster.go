@@ -72,9 +72,9 @@ func (c *Config) fillCluster(id string) {
 	}
 }
 
-// severalNodes tells whether another node may deliver a batch. A node that is not among the peers
+// SeveralNodes tells whether another node may deliver a batch. A node that is not among the peers
 // will join them, so even one peer makes two nodes then.
-func (c *Config) severalNodes() bool {
+func (c *Config) SeveralNodes() bool {
 	return c.Cluster != nil && (len(c.Cluster.Peers) > 1 || c.Cluster.Peers[c.Node.ID] == "")
 }
 

@@ -179,7 +179,7 @@ func (c *Config) validateTable(table Table, setup sinks.Setup, report Report) {
 
 // setupOf collects what the rules of a sink's kind may depend on.
 func (c *Config) setupOf(sink Sink) sinks.Setup {
-	setup := sinks.Setup{Cluster: c.severalNodes()}
+	setup := sinks.Setup{Cluster: c.SeveralNodes()}
 	setup.Delivery, _ = sinks.ParseGuarantee(sink.Delivery) // validateKind reports a wrong one
 	if sink.Mapping != nil {
 		setup.Mapping = *sink.Mapping

@@ -30,6 +30,9 @@ func MappingsOf(l positions.Values, sink string) []Mapped {
 	return h.Mappings
 }
 
+// Is tells whether a sink's settings have this mapping.
+func (m Mapped) Is(c *config.Sink) bool { return m.Checksum == checksumOf(c) }
+
 // checksumOf covers the settings that decide a sink's values. It names each, so that a key of a
 // later version does not look like a change.
 func checksumOf(c *config.Sink) uint32 {

@@ -55,7 +55,9 @@ func TestRecoveryRecipes(t *testing.T) {
 
 	k.sql("DELETE FROM orders WHERE part = 1 AND pos = 7; INSERT INTO orders SELECT * FROM orders WHERE part = 2 AND pos = 9")
 	k.differs(`1 record absent: \S+/1 offset 7\n`, `1 record there too often: \S+/2 offset 9\n`)
-	k.types(k.find("`(forebay sinks rewind [^`]+)`") + "\n# run the DELETE that it prints\nforebay sinks resume orders\nforebay audit")
+	k.sql("DELETE FROM orders WHERE ctid = (SELECT ctid FROM orders WHERE part = 2 AND pos = 9 LIMIT 1)")
+	k.differs("absent")
+	k.types(k.find("`(forebay sinks rewind [^`]+) --apply") + "\n# run the DELETE that it prints\nforebay sinks resume orders\nforebay audit --strict")
 
 	k.sql("TRUNCATE orders")
 	k.order()

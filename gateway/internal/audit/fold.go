@@ -1,0 +1,258 @@
+package audit
+
+import (
+	"slices"
+
+	"forebay/internal/readback"
+)
+
+// outcome says how the row of a key compares with its records. A greater one is worse.
+type outcome uint8
+
+const (
+	same        outcome = iota
+	unwritten           // it has a value in a cell that no record sets
+	olderRow            // it is right if the key had a row before the audited batches
+	overwritten         // it is as delivered, but an older record came after a newer one
+	raced               // it has values of its records, whose order is not known
+	respelled           // it differs, unless the destination takes another key for the same
+	rowChanged
+	rowKept
+	rowDeleted
+	rowAhead
+	rowAbsent
+	rowRepeated
+)
+
+// kind returns "" for an outcome that is no difference.
+func (o outcome) kind() Kind {
+	return [...]Kind{rowChanged: Changed, rowKept: Kept, rowDeleted: Deleted, rowAhead: Ahead, rowAbsent: Absent, rowRepeated: Repeated}[o]
+}
+
+// fold applies the changes of one key in order, and follows how the result compares with the row
+// that was found. Its memory does not grow with the changes.
+type fold struct {
+	key readback.Key
+	// row is nil if none was found. It is set before the first change.
+	row  *storedRow
+	rows int64
+	// firsts has each lane's first delivered change. last is the last one that had an effect.
+	firsts []*change
+	last   *change
+
+	expected expectedRow
+	// best is the best outcome since the last delivered change.
+	best outcome
+	// reached is true once a change would have replaced the row, whatever its version is.
+	reached bool
+	// ours is true if the row names an audited record, and so is not older.
+	ours bool
+	// racy is true if the destination may have got the changes in another order, or only some.
+	// deletes and offered tell what it could then have: no row, and the row's value in each cell.
+	racy, deletes bool
+	offered       []bool
+}
+
+// expectedRow is what the changes so far make of a key without a row.
+type expectedRow struct {
+	exists  bool
+	version readback.Version
+	// cleared is true once a delete has removed any older row.
+	cleared bool
+	// cells and members say how each part compares with the row that was found.
+	cells   []outcome
+	members map[uint64]outcome
+	// newest is the applied change with the newest record. stale is true if another came after it.
+	newest *change
+	stale  bool
+}
+
+func (f *fold) add(c *change) {
+	f.observe(c)
+	if f.expected.apply(c, f.row) && !c.later {
+		f.last = c
+	}
+	if now := f.compare(); !c.later || now < f.best {
+		f.best = now
+	}
+}
+
+// observe notes what holds in any order of the changes.
+func (f *fold) observe(c *change) {
+	if !c.later && !slices.ContainsFunc(f.firsts, func(first *change) bool { return first.batch.Lane == c.batch.Lane }) {
+		f.firsts = append(f.firsts, c)
+	}
+	f.racy = f.racy || c.later || c.Unordered || len(f.firsts) > 1
+	f.deletes = f.deletes || c.Delete
+	if f.row == nil {
+		return
+	}
+	f.reached = f.reached || c.Version == "" || c.Version == f.row.version || c.Version > f.row.version && !c.Unordered
+	f.ours = f.ours || f.row.inRange && f.row.stream == c.stream && f.row.offset == c.offset
+	if c.Delete {
+		return
+	}
+	if f.offered == nil {
+		f.offered = make([]bool, len(f.row.cells))
+	}
+	for i, cell := range c.Cells[:min(len(c.Cells), len(f.offered))] {
+		f.offered[i] = f.offered[i] || cell.Keeps || f.row.matches(i, cell)
+	}
+}
+
+func (s *storedRow) matches(i int, cell readback.Cell) bool {
+	return cell.Open || i < len(s.cells) && s.cells[i] == cell.Digest
+}
+
+func (f *fold) compare() outcome {
+	e := &f.expected
+	worst := same
+	switch {
+	case f.row == nil && e.exists:
+		return rowAbsent
+	case f.row != nil && !e.exists:
+		return rowDeleted
+	case e.stale:
+		worst = overwritten
+	}
+	for _, o := range e.cells {
+		worst = max(worst, o)
+	}
+	for _, o := range e.members {
+		worst = max(worst, o)
+	}
+	return worst
+}
+
+// outcome needs a delivered change.
+func (f *fold) outcome() outcome {
+	o := f.best
+	switch {
+	case f.rows > 1:
+		return rowRepeated
+	case o == olderRow && f.ours && keepsAll(f.last):
+		o = rowKept // no older row was there, or it would still name its own record
+	case o.kind() == "":
+		return o
+	}
+	switch {
+	case f.racy && f.possible():
+		return raced
+	case f.row == nil || f.reached:
+		return o
+	case !f.ours:
+		return olderRow
+	case f.row.version > f.last.Version:
+		return rowAhead
+	}
+	return o
+}
+
+// possible tells whether some choice of the changes may give what was found.
+func (f *fold) possible() bool {
+	if f.row == nil {
+		return f.deletes
+	}
+	return f.offered != nil && !slices.Contains(f.offered, false)
+}
+
+func keepsAll(c *change) bool {
+	replaces := func(cell readback.Cell) bool { return !cell.Keeps }
+	return len(c.Cells) > 0 && len(c.Members) == 0 && !slices.ContainsFunc(c.Cells, replaces)
+}
+
+// apply tells whether a change has an effect. row may be nil.
+func (e *expectedRow) apply(c *change, row *storedRow) bool {
+	if e.exists && (c.Version != "" && c.Version < e.version || keepsAll(c)) {
+		return false
+	}
+	if e.newest != nil && c.precedes(e.newest) {
+		e.stale = true
+	} else {
+		e.newest = c
+		e.stale = e.stale && slices.ContainsFunc(c.Cells, func(cell readback.Cell) bool { return cell.Keeps })
+	}
+	if c.Delete {
+		*e = expectedRow{cleared: e.cleared || c.Version == "", newest: e.newest, stale: e.stale}
+		return true
+	}
+	if row != nil {
+		e.write(c, row)
+	}
+	e.exists = true
+	if c.Version != "" {
+		e.version = c.Version
+	}
+	return true
+}
+
+// precedes tells whether a change has an older record than one that was applied before it.
+func (c *change) precedes(applied *change) bool {
+	switch {
+	case c.Version != "" && applied.Version != "" && c.Version > applied.Version:
+		return false
+	case c.stream == applied.stream:
+		return c.letter && c.offset < applied.offset
+	}
+	return c.timestamp < applied.timestamp
+}
+
+func (e *expectedRow) write(c *change, row *storedRow) {
+	if !e.exists {
+		e.create(c, row)
+	} else if c.Version != "" && !e.cleared {
+		// An older row with a greater version may have held the earlier changes back.
+		for i := range e.cells {
+			e.cells[i] = min(e.cells[i], olderRow)
+		}
+		for name, o := range e.members {
+			e.members[name] = min(o, olderRow)
+		}
+	}
+	for i, cell := range c.Cells[:min(len(c.Cells), len(e.cells))] {
+		switch {
+		case cell.Keeps:
+		case row.matches(i, cell):
+			e.cells[i] = same
+		default:
+			e.cells[i] = rowChanged
+		}
+	}
+	for _, m := range c.Members {
+		if row.member(m.Name) == m.Digest {
+			delete(e.members, m.Name)
+		} else {
+			e.members[m.Name] = rowChanged
+		}
+	}
+}
+
+// create compares the parts that only a new row takes.
+func (e *expectedRow) create(c *change, row *storedRow) {
+	e.cells = make([]outcome, len(c.Cells))
+	for i, cell := range c.Cells {
+		switch {
+		case row.matches(i, cell):
+		case cell.Unset:
+			e.cells[i] = unwritten
+		case e.cleared:
+			e.cells[i] = rowKept
+		default:
+			e.cells[i] = olderRow
+		}
+	}
+	e.members = map[uint64]outcome{}
+	for _, m := range row.members {
+		e.members[m.Name] = unwritten
+	}
+}
+
+// member returns 0 if the row has none of that name.
+func (s *storedRow) member(name uint64) uint64 {
+	for _, m := range s.members {
+		if m.Name == name {
+			return m.Digest
+		}
+	}
+	return 0
+}

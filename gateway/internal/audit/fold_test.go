@@ -1,0 +1,87 @@
+package audit
+
+import (
+	"strings"
+	"testing"
+
+	"forebay/internal/readback"
+)
+
+// changeOf reads a text such as "ab@2,later". Each letter is a cell, and a capital one keeps the
+// stored value. "?" is an unset cell, and "-" a delete. The version follows the @.
+func changeOf(text string, offset int64) *change {
+	text, option, _ := strings.Cut(text, ",")
+	cells, version, _ := strings.Cut(text, "@")
+	c := &change{offset: offset, later: option == "later"}
+	c.Version = readback.Version(version)
+	c.Delete = cells == "-"
+	for _, letter := range strings.TrimPrefix(cells, "-") {
+		c.Cells = append(c.Cells, readback.Cell{Digest: uint64(letter | ' '), Keeps: letter < 'a', Unset: letter == '?'})
+	}
+	switch option {
+	case "lane":
+		c.batch.Lane = 1
+		c.stream = 1
+	case "early":
+		c.stream = 1
+		c.timestamp = -1
+	case "redriven":
+		c.letter = true
+		c.offset = -1
+	}
+	return c
+}
+
+func TestAKeyIsJudgedByAllItsChanges(t *testing.T) {
+	for _, c := range []struct {
+		changes, row string
+		want         outcome
+	}{
+		{"a b", "b", same},
+		{"a b", "a", rowChanged},
+		{"a b", "", rowAbsent},
+		{"a -", "", same},
+		{"a -", "a", rowDeleted},
+		{"a@2 b@1 -@1", "a@2", same},
+		{"a@2 b@2", "a@2", rowChanged},
+		{"a@2 -@3 b@1", "b@1", same},
+		{"a@2 -@3", "x@4", olderRow},
+		{"- a@2", "x@4", rowChanged},
+		{"ab@1 c?@5", "cx@5", olderRow},
+		{"ab c?", "cb", same},
+		{"ab c?", "cx", rowChanged},
+		{"ab - c?", "cb", unwritten},
+		{"A B", "a", same},
+		{"A B", "x", olderRow},
+		{"- A B", "b", rowKept},
+		{"a b,later -,later", "a", same},
+		{"a b,later -,later", "b", same},
+		{"a b,later -,later", "", same},
+		{"a b,later", "", rowAbsent},
+		{"a b,later", "x", rowChanged},
+		{"a@1 b@3,later c@2,later", "c@2", raced},
+		{"a b,lane", "b", same},
+		{"a b,lane", "a", raced},
+		{"a b,lane", "x", rowChanged},
+		{"a b,early", "b", overwritten},
+		{"a@1 b@2,early", "b@2", same},
+		{"- b,redriven", "b", overwritten},
+		{"a b,redriven c", "c", same},
+	} {
+		var f fold
+		var w restWriter
+		if cells, version, _ := strings.Cut(c.row, "@"); cells != "" {
+			row := storedRow{version: readback.Version(version)}
+			for _, letter := range cells {
+				row.cells = append(row.cells, uint64(letter))
+			}
+			f.row = row.item(&w, f.key).storedRow()
+		}
+		for i, text := range strings.Fields(c.changes) {
+			f.add(changeOf(text, int64(i)).item(&w, 0, 0).change())
+		}
+		if got := f.outcome(); got != c.want {
+			t.Errorf("%q with the row %q has the outcome %d, want %d", c.changes, c.row, got, c.want)
+		}
+	}
+}

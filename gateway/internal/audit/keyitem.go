@@ -1,0 +1,199 @@
+package audit
+
+import (
+	"cmp"
+	"encoding/binary"
+	"strings"
+
+	"forebay/internal/readback"
+	"forebay/internal/record"
+)
+
+// byKey brings the items of a key together: its rows, its delivered changes, and its later ones.
+// The rest of each item begins with the key's spelling, a rank and the place in the log.
+func byKey(a, b item) int {
+	if a.digest != b.digest {
+		return cmp.Compare(a.digest, b.digest)
+	}
+	return strings.Compare(a.rest, b.rest)
+}
+
+const (
+	rankRow = iota
+	rankDelivered
+	rankLater
+)
+
+func (it item) key() readback.Key {
+	r := restReader{it.rest}
+	return readback.Key{Digest: it.digest, Spelling: r.word()}
+}
+
+// change is a write or a delete, with its record.
+type change struct {
+	readback.Change
+	batch     record.BatchID
+	stream    uint32
+	offset    int64
+	timestamp int64
+	letter    bool
+	// later is true if the batch was not delivered when the audit began.
+	later bool
+}
+
+// item sorts by cutAt, and then by nth, which grows in the order of each lane.
+func (c *change) item(w *restWriter, cutAt int64, nth uint64) item {
+	w.word(c.Key.Spelling)
+	if c.later {
+		w.number(rankLater)
+	} else {
+		w.number(rankDelivered)
+	}
+	w.word(uint64(cutAt))
+	w.word(nth)
+	w.word(uint64(c.timestamp))
+	w.flags(c.Delete, c.Unordered, c.letter)
+	w.text(string(c.Version))
+	w.number(len(c.Cells))
+	for _, cell := range c.Cells {
+		w.word(cell.Digest)
+		w.flags(cell.Keeps, cell.Unset, cell.Open)
+	}
+	w.members(c.Members)
+	return item{role: wanted, digest: c.Key.Digest, lane: c.batch.Lane, seq: c.batch.Seq, stream: c.stream, offset: c.offset, rest: w.take()}
+}
+
+func (it item) change() *change {
+	c := &change{batch: it.batch(), stream: it.stream, offset: it.offset}
+	r := restReader{it.rest}
+	c.Key = readback.Key{Digest: it.digest, Spelling: r.word()}
+	c.later = r.number() == rankLater
+	r.word() // cutAt
+	r.word() // nth
+	c.timestamp = int64(r.word())
+	r.flags(&c.Delete, &c.Unordered, &c.letter)
+	c.Version = readback.Version(r.text())
+	c.Cells = make([]readback.Cell, r.number())
+	for i := range c.Cells {
+		cell := &c.Cells[i]
+		cell.Digest = r.word()
+		r.flags(&cell.Keeps, &cell.Unset, &cell.Open)
+	}
+	c.Members = r.members()
+	return c
+}
+
+// storedRow is a row that was read back by its key.
+type storedRow struct {
+	name    string
+	version readback.Version
+	cells   []uint64
+	members []readback.Member
+	batch   record.BatchID
+	// named is true if the row names a record. inRange is true if that lies among the audited ones.
+	// Only then do stream and offset count.
+	named, inRange bool
+	stream         uint32
+	offset         int64
+}
+
+func (s *storedRow) item(w *restWriter, key readback.Key) item {
+	w.word(key.Spelling)
+	w.number(rankRow)
+	w.flags(s.named, s.inRange)
+	w.text(s.name)
+	w.text(string(s.version))
+	w.number(len(s.cells))
+	for _, digest := range s.cells {
+		w.word(digest)
+	}
+	w.members(s.members)
+	return item{role: found, digest: key.Digest, lane: s.batch.Lane, seq: s.batch.Seq, stream: s.stream, offset: s.offset, rest: w.take()}
+}
+
+func (it item) storedRow() *storedRow {
+	s := &storedRow{batch: it.batch(), stream: it.stream, offset: it.offset}
+	r := restReader{it.rest}
+	r.word()   // spelling
+	r.number() // rank
+	r.flags(&s.named, &s.inRange)
+	s.name = r.text()
+	s.version = readback.Version(r.text())
+	s.cells = make([]uint64, r.number())
+	for i := range s.cells {
+		s.cells[i] = r.word()
+	}
+	s.members = r.members()
+	return s
+}
+
+// restWriter builds the rest of an item.
+type restWriter struct{ b []byte }
+
+func (w *restWriter) word(n uint64) { w.b = binary.BigEndian.AppendUint64(w.b, n) }
+
+func (w *restWriter) number(n int) { w.b = binary.AppendUvarint(w.b, uint64(n)) }
+
+func (w *restWriter) text(s string) {
+	w.number(len(s))
+	w.b = append(w.b, s...)
+}
+
+func (w *restWriter) flags(all ...bool) {
+	var bits int
+	for i, set := range all {
+		if set {
+			bits |= 1 << i
+		}
+	}
+	w.number(bits)
+}
+
+func (w *restWriter) members(all []readback.Member) {
+	w.number(len(all))
+	for _, m := range all {
+		w.word(m.Name)
+		w.word(m.Digest)
+	}
+}
+
+func (w *restWriter) take() string {
+	rest := string(w.b)
+	w.b = w.b[:0]
+	return rest
+}
+
+// restReader reads what a restWriter has written.
+type restReader struct{ s string }
+
+func (r *restReader) next(n int) string {
+	part := r.s[:n]
+	r.s = r.s[n:]
+	return part
+}
+
+func (r *restReader) word() uint64 { return binary.BigEndian.Uint64([]byte(r.next(8))) }
+
+func (r *restReader) number() int {
+	n, size := binary.Uvarint([]byte(r.s[:min(len(r.s), binary.MaxVarintLen64)]))
+	r.next(size)
+	return int(n)
+}
+
+func (r *restReader) text() string { return r.next(r.number()) }
+
+func (r *restReader) flags(all ...*bool) {
+	bits := r.number()
+	for i, flag := range all {
+		*flag = bits&(1<<i) != 0
+	}
+}
+
+func (r *restReader) members() []readback.Member {
+	all := make([]readback.Member, r.number())
+	for i := range all {
+		all[i].Name = r.word()
+		all[i].Digest = r.word()
+	}
+	return all
+}
