@@ -112,22 +112,22 @@ func (s *sinkCheck) rewindCommand(flags ...string) string {
 }
 
 func (k *keyCheck) mend() (steps []string) {
-	from, _ := k.bounds()
-	switch {
-	case k.exempt.unmappable > 0:
+	if k.exempt.unmappable > 0 {
 		return []string{correctMapping}
-	case len(k.damage) == 0:
-	case k.has(Ahead):
-		return []string{"No record replaces a row with a greater version. Lower the version of those rows, or set it to NULL. Then audit again."}
-	case k.has(Kept):
-		steps = k.rewindByHand(from, "Delete the rows whose values no later record replaces.")
-	default:
-		steps = k.rewindSteps(from, "Delete what the rewind says, if anything.")
 	}
 	if k.has(Unknown, Repeated) {
-		steps = append(steps, "Delete the rows that match no record, or are there too often. A rewind leaves them.")
+		steps = append(steps, "Delete the rows that match no record, or are there too often. No record replaces them.")
 	}
-	return steps
+	from, _ := k.bounds()
+	switch {
+	case len(k.damage) == 0:
+		return steps
+	case k.has(Ahead):
+		return append(steps, "No record replaces a row with a greater version. Lower the version of those rows, or set it to NULL. Then audit again.")
+	case k.has(Kept):
+		return append(steps, k.rewindByHand(from, "Delete the rows whose values no later record replaces.")...)
+	}
+	return append(steps, k.rewindSteps(from, "Delete what the rewind says, if anything.")...)
 }
 
 func (s *offsetCheck) mend() []string {
@@ -144,6 +144,10 @@ func (s *offsetCheck) mend() []string {
 		return []string{correctMapping}
 	case s.has(Repeated):
 		return []string{"Delete the extra rows, and audit again. A rewind is refused while there are more rows than records."}
+	case s.has(Filtered):
+		return []string{"If today's filter is right, delete the rows that it leaves out, and audit again. A rewind is refused while fewer rows would come again."}
+	case s.exempt.shared > 0:
+		return s.copySteps("some offsets also have other rows")
 	}
 	if why := s.untraceable(); why != "" {
 		if !s.audit.logIsWhole() {

@@ -124,9 +124,9 @@ func TestAuditNamesRowsOfAnEarlierMapping(t *testing.T) {
 	d.says(0, "--since 0-2", "t: equal, 1 ")
 	d.proves("--since 0-2")
 	d.says(1, "", "earlier mapping.*--since 0-2", "1 record absent")
-	d.followRewind("t")
-	d.says(1, "--strict --wait 2m", `2 records as expected\n  1 row matching no record\n +keys: t\(id=101\)\n  mend: Delete`)
+	d.says(1, "--strict", `1 row matching no record\n +keys: t\(id=101\)\n`, "mend: Delete the rows that match no record")
 	d.exec("DELETE FROM t WHERE id = 101")
+	d.followRewind("t")
 	d.proves("")
 }
 

@@ -82,3 +82,22 @@ picky.mapping.value = "string(int(value))"
 	d.says(1, "--sink plain", "in place of the old ones, for these batches only: 0-1")
 	d.says(1, "--sink picky", "--refused refused.jsonl`\n.*Keep the old files")
 }
+
+func TestAuditAdvisesNoRewindThatWouldBeRefused(t *testing.T) {
+	t.Parallel()
+	d := auditHarness{newHarness(t)}
+	d.produce(0, "1")
+	sinks := d.inDir(auditedRows)
+	stop := d.run(sinks)
+	d.says(0, "", "rows: equal, 1 ")
+	d.order("offsets set clicks --partition 0 --to 0")
+	d.produce(0, "2")
+	d.says(0, "", "rows: equal, 2 ")
+	stop()
+	d.exec("DELETE FROM t WHERE n = 2")
+	d.says(1, "", "rewind rows --to oldest --apply")
+	d.configure(strings.Replace(sinks, `!= "0"`, `!= "1"`, 1))
+	d.says(1, "", "earlier mapping", "mend: If today's filter is right.*\n\n")
+	d.configure(strings.Replace(sinks, "int(value)", "int(key)", 1))
+	d.says(1, "", "mend: Today's mapping refuses.*\n\n")
+}
