@@ -1,0 +1,121 @@
+package readbacktest
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"forebay/internal/readback"
+	"forebay/internal/record"
+)
+
+// Finds compares a destination with batches of one partition. want is "equal", a list such as
+// "100 absent, 101 changed, 102 extra", or "!" and words of the reason why it is not checkable.
+func Finds(t testing.TB, sink readback.Source, want string, batches ...record.Batch) (traits readback.Traits) {
+	t.Helper()
+	var got string
+	r, err := sink.ReadBack(t.Context())
+	if err == nil {
+		defer r.Close()
+		got, err = compare(t, r, batches)
+		traits = r.Traits()
+	}
+	if words, fails := strings.CutPrefix(want, "!"); fails && err != nil && strings.Contains(err.Error(), words) {
+		return traits
+	}
+	if err != nil || got != want {
+		t.Errorf("the audit gives %q and the error %v, want %q", got, err, want)
+	}
+	return traits
+}
+
+// digests has those of each offset's rows.
+type digests map[int64][]uint64
+
+func compare(t testing.TB, r readback.Reader, batches []record.Batch) (string, error) {
+	read := readByOffset
+	if _, keyed := r.(readback.KeyedReader); keyed {
+		read = readByKey
+	}
+	wanted, found, err := read(t, r, batches)
+	var differences []string
+	for _, offset := range slices.Sorted(maps.Keys(wanted)) {
+		slices.Sort(wanted[offset])
+		slices.Sort(found[offset])
+		switch {
+		case len(found[offset]) < len(wanted[offset]):
+			differences = append(differences, fmt.Sprint(offset, " absent"))
+		case len(found[offset]) > len(wanted[offset]):
+			differences = append(differences, fmt.Sprint(offset, " extra"))
+		case !slices.Equal(found[offset], wanted[offset]):
+			differences = append(differences, fmt.Sprint(offset, " changed"))
+		}
+	}
+	return cmp.Or(strings.Join(differences, ", "), "equal"), err
+}
+
+func readByOffset(t testing.TB, r readback.Reader, batches []record.Batch) (wanted, found digests, err error) {
+	wanted, found = digests{}, digests{}
+	var e readback.Expected
+	for _, b := range batches {
+		err := b.Read(t.Context(), func(rec *record.Record) error {
+			err := r.Expect(t.Context(), rec, &e)
+			wanted[rec.Offset] = slices.Clone(e.Digests)
+			return err
+		})
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	offsets := slices.Collect(maps.Keys(wanted))
+	spans := map[readback.Stream]readback.Span{e.Stream: {First: slices.Min(offsets), Last: slices.Max(offsets)}}
+	err = r.Scan(t.Context(), readback.Scope{Spans: spans}, func(row readback.Row) error {
+		if row.Stream == e.Stream {
+			found[row.Offset] = append(found[row.Offset], row.Digest)
+		}
+		return nil
+	})
+	return wanted, found, err
+}
+
+// readByKey serves rows of one cell. A key has the offset of its last record. A row that has a batch
+// and no record has the offset -1.
+func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wanted, found digests, err error) {
+	r := reader.(readback.KeyedReader)
+	wanted, found = digests{-1: nil}, digests{}
+	offsets := map[readback.Key]int64{}
+	for _, b := range batches {
+		at := readback.Place{LogID: b.LogID, Lane: b.ID.Lane, Slot: record.Slot{Seq: b.ID.Seq, CutAt: b.CutAt}}
+		err := b.Read(t.Context(), func(rec *record.Record) error {
+			var changes readback.Changes
+			err := r.ExpectKeyed(t.Context(), rec, at, &changes)
+			at.Index++
+			for _, c := range changes.List {
+				if earlier, ok := offsets[c.Key]; ok {
+					delete(wanted, earlier)
+				}
+				offsets[c.Key] = rec.Offset
+				wanted[rec.Offset] = nil
+				if !c.Delete {
+					wanted[rec.Offset] = []uint64{c.Cells[0].Digest}
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	err = r.ScanKeyed(t.Context(), func(row *readback.KeyedRow) error {
+		if offset, ok := offsets[row.Key]; ok {
+			found[offset] = append(found[offset], row.Cells[0])
+		} else if slices.ContainsFunc(batches, func(b record.Batch) bool { return b.ID == row.Batch }) {
+			found[-1] = append(found[-1], row.Cells[0])
+		}
+		return nil
+	})
+	return wanted, found, err
+}
