@@ -102,20 +102,30 @@ func (c *Client) call(ctx context.Context, server string, r *Request) ([]byte, e
 		return nil, err
 	}
 	defer lend(request, r.Body)()
-	answer, err := c.transport.RoundTrip(request)
+	answer, err := c.roundTrip(server, request)
 	if err != nil {
-		return nil, explain(server, err)
+		return nil, err
 	}
 	defer answer.Body.Close()
-	if answer.StatusCode/100 != 2 {
-		text, _ := httpclient.ReadBody(answer, maxFailure) // the status alone will do
-		return nil, &StatusError{Server: server, Code: answer.StatusCode, Header: answer.Header, Body: text}
-	}
 	text, err := httpclient.ReadBody(answer, maxAnswer)
 	if err != nil && !errors.Is(err, httpclient.ErrTooLarge) {
 		return nil, explain(server, err)
 	}
 	return text, nil
+}
+
+// roundTrip returns a successful answer, whose body the caller closes.
+func (c *Client) roundTrip(server string, request *http.Request) (*http.Response, error) {
+	answer, err := c.transport.RoundTrip(request)
+	if err != nil {
+		return nil, explain(server, err)
+	}
+	if answer.StatusCode/100 != 2 {
+		defer answer.Body.Close()
+		text, _ := httpclient.ReadBody(answer, maxFailure) // the status alone will do
+		return nil, &StatusError{Server: server, Code: answer.StatusCode, Header: answer.Header, Body: text}
+	}
+	return answer, nil
 }
 
 func (c *Client) build(ctx context.Context, server string, r *Request) (*http.Request, error) {

@@ -41,6 +41,7 @@ type resultRow struct {
 	Name, Value, Type string
 	Default           string `json:"default_type"`
 	Expression        string `json:"default_expression"`
+	TTL               string `json:"ttl_expression"`
 }
 
 func (s server) ask(ctx context.Context, query string) ([]resultRow, error) {

@@ -56,6 +56,7 @@ func TestOnChDB(t *testing.T) {
 	d := &database{Server: testserver.ChDB(t)}
 	t.Run("Contract", d.contract)
 	t.Run("Types", d.types)
+	t.Run("Audit", d.audit)
 	t.Run("Floats", d.floats)
 	t.Run("Tokens", d.tokens)
 	t.Run("Columns", d.columns)
@@ -70,6 +71,7 @@ func TestOnDebiansServer(t *testing.T) {
 	d := &database{Server: testserver.ClickHouse(t), old: true}
 	t.Run("Contract", d.contract)
 	t.Run("Types", d.types)
+	t.Run("Audit", d.audit)
 	s := d.create(t, "n UInt8, s String DEFAULT '7', m UInt8 MATERIALIZED toUInt8(s)", plain)
 	s.Compression, s.User = bulk.Gzip, "default"
 	sink := bulktest.Open(t, s, fields())

@@ -107,17 +107,23 @@ func (k *sink) Notices() []string {
 func (k *sink) prepare(ctx context.Context) error {
 	columns, err := k.introspect(ctx)
 	if err == nil {
-		k.table, err = newTable(columns, k.mapper, k.server.settings.Nulls, k.capabilities.defaults)
+		k.table, err = k.bind(ctx, columns)
 	}
+	return err
+}
+
+// bind joins the mapping with the table's columns.
+func (k *sink) bind(ctx context.Context, columns []resultRow) (*table, error) {
+	t, err := newTable(columns, k.mapper, k.server.settings.Nulls, k.capabilities.defaults)
 	if column := rest.Of(k.mapper); err != nil || column == nil || !column.TakesMisfits {
-		return err
+		return t, err
 	}
 	keys, err := k.server.keyColumns(ctx, columns)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	k.table.allowMisfits(keys)
-	return nil
+	t.allowMisfits(keys)
+	return t, nil
 }
 
 // Deliver implements [sinks.Sink].

@@ -1,0 +1,300 @@
+package clickhouse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"forebay/internal/readback"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/audited"
+	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/mapped"
+)
+
+// reader compares the lines that the sink would insert with those that a SELECT gives.
+type reader struct {
+	selector selector
+	mapper   sinks.Mapper
+	table    *table
+	engine   engine
+	// described is the table as it was at the start.
+	described []resultRow
+	// columns are those that are compared. places and origin have indexes into them.
+	columns []comparedColumn
+	places  map[string]int
+	origin  audited.Origin
+
+	notes  audited.Notes
+	filled audited.Filled
+	firsts audited.Firsts
+	tally  audited.Tally[audited.Position]
+
+	rows     sinks.Rows
+	line     []byte
+	values   []typed.Value
+	digester digester
+	digest   readback.Digest
+}
+
+type comparedColumn struct {
+	*column
+	expression string
+	// defaulted is true if the server computes a value that a row leaves out.
+	defaulted bool
+	// partly is true if the column is compared only in some rows.
+	partly bool
+}
+
+// ReadBack implements [sinks.Auditable].
+func (k *sink) ReadBack(ctx context.Context) (_ readback.Reader, err error) {
+	defer k.server.client.Close()
+	r := &reader{mapper: k.mapper, places: map[string]int{}, rows: sinks.Rows{ColumnsOnly: true, FillsRest: true}}
+	if r.described, err = k.introspect(ctx); err != nil {
+		return nil, err
+	}
+	if r.engine, err = k.server.engine(ctx); err != nil {
+		return nil, err
+	}
+	if r.table, err = k.bind(ctx, r.described); err != nil {
+		return nil, err
+	}
+	if r.selector, err = k.server.newSelector(ctx); err != nil {
+		return nil, err
+	}
+	r.digester.roundsFloats = !k.server.readsFloatsExactly(ctx, k.capabilities)
+	for i := range r.table.columns {
+		r.addColumn(&r.table.columns[i])
+	}
+	r.values = make([]typed.Value, len(r.columns))
+	if r.origin, err = audited.OriginOf(mapped.Describe(k.mapper), r.findOrigin); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// addColumn compares a column as far as possible, and notes the rest.
+func (r *reader) addColumn(c *column) {
+	d := r.described[slices.IndexFunc(r.described, func(d resultRow) bool { return d.Name == c.name })]
+	switch {
+	case d.Default == "EPHEMERAL":
+		r.notes.Uncompared("Column %q is EPHEMERAL, so it was not compared.", c.name)
+		return
+	case d.TTL != "":
+		r.notes.Uncompared("Column %q has a TTL, so it was not compared.", c.name)
+		return
+	case c.kind.isOpaque():
+		r.notes.Uncompared("Column %q is %s, which only the server reads, so it was not compared.", c.name, d.Type)
+		return
+	case c.kind.has((*kind).isOpaque):
+		r.notes.Uncompared("Column %q is %s. The parts that only the server reads were not compared.", c.name, d.Type)
+	}
+	rounded := r.digester.roundsFloats && c.kind.has((*kind).isFloat)
+	if rounded {
+		r.notes.Uncompared("This server parses floats inexactly, so column %q was compared without its last digits, and not in all rows.", c.name)
+	}
+	nested := c.kind.form == list && strings.Contains(c.name, ".") // it gets its siblings' length
+	defaulted := d.Default != "" || nested
+	if defaulted {
+		r.notes.Add("Column %q has a default, so it was not compared where a record has no value for it.", c.name)
+	}
+	r.places[c.name] = len(r.columns)
+	r.columns = append(r.columns, comparedColumn{
+		column: c, expression: r.selector.expression(c.name, d.Type),
+		defaulted: defaulted, partly: defaulted || rounded || c.kind.has((*kind).hasUnsureZero),
+	})
+}
+
+// findOrigin takes only a column whose type prints a name or an offset as it was given.
+func (r *reader) findOrigin(name string) int {
+	cell := slices.Index(sinks.Columns(r.mapper), name)
+	return slices.IndexFunc(r.columns, func(c comparedColumn) bool {
+		exact := c.kind.isInteger() || c.kind.form == text || c.kind.form == enum
+		return exact && c.cell == cell && (cell >= 0 || c.name == name)
+	})
+}
+
+func (r *reader) Close() { r.selector.client.Close() }
+
+func (r *reader) Traits() readback.Traits {
+	traits := r.notes.Traits()
+	traits.Confuses = r.origin.Confuses
+	return traits
+}
+
+func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.Expected) error {
+	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, &r.rows)
+	if err != nil {
+		return err
+	}
+	if refused == nil && len(r.rows.List) > 0 {
+		r.line, refused = r.table.appendRow(r.line[:0], &r.rows.List[0])
+	}
+	*into = readback.Expected{Stream: r.origin.StreamOf(rec), Digests: into.Digests[:0], Refused: refused != nil}
+	if into.Refused || len(r.rows.List) == 0 {
+		return nil
+	}
+	for _, f := range r.table.unused {
+		if r.table.rest == nil && !f.IsNil() && !r.table.watch.Reads(f.Name) {
+			r.notes.Unstored(f.Name)
+		}
+	}
+	if err := r.placeValues(r.line); err != nil {
+		return err
+	}
+	at := audited.Position{Stream: into.Stream, Offset: rec.Offset}
+	if err := r.noteFilled(at); err != nil {
+		return err
+	}
+	r.tally.Expect(at)
+	for i, c := range r.columns {
+		if !r.firsts.Knows(i) && !r.digester.isZero(c.kind, &r.values[i]) {
+			r.firsts.Add(i, at)
+		}
+	}
+	sum, err := r.digestValues(at)
+	into.Digests = append(into.Digests, sum)
+	return err
+}
+
+// placeValues fills values from a line of an INSERT.
+func (r *reader) placeValues(line []byte) error {
+	for i := range r.values {
+		r.values[i] = typed.Value{Class: typed.Absent}
+	}
+	fields, err := r.digester.split(line)
+	for i := range fields {
+		if at, compared := r.places[string(r.digester.nameOf(&fields[i]))]; compared {
+			r.values[at] = fields[i].Value
+		}
+	}
+	return err
+}
+
+// noteFilled notes the columns in which the stored value follows from the record.
+func (r *reader) noteFilled(at audited.Position) error {
+	for i, c := range r.columns {
+		if !c.partly {
+			continue
+		}
+		if _, err := r.digester.of(c.kind, &r.values[i]); err != nil {
+			return fmt.Errorf("column %q: %w", c.name, err)
+		}
+		if r.digester.unsure && !r.values[i].IsNil() && !r.digester.roundsFloats {
+			r.notes.Uncompared("Column %q was not compared where the server has filled in a part of the value.", c.name)
+		}
+		unknown := r.digester.unsure || c.defaulted && r.values[i].Class == typed.Absent
+		if err := r.filled.Add(at.Stream, at.Offset, i, !unknown); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reader) digestValues(at audited.Position) (uint64, error) {
+	for i, c := range r.columns {
+		if c.partly && !r.filled.Has(at.Stream, at.Offset, i) {
+			continue
+		}
+		sum, err := r.digester.of(c.kind, &r.values[i])
+		if err != nil {
+			return 0, fmt.Errorf("column %q: %w", c.name, err)
+		}
+		r.digest.Number(tagValue, sum)
+	}
+	return r.digest.Take(), nil
+}
+
+// Scan sends one SELECT, which sees the table's parts as of its start.
+func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
+	if len(scope.Spans) == 0 {
+		return nil
+	}
+	if r.filled.Full() {
+		r.notes.Uncompared("Columns that the server may fill in or round were compared only in the first records. An audit with --since covers later ones.")
+	}
+	described, err := r.selector.describe(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.Equal(described, r.described) {
+		return errors.New("the table's columns have changed during the audit: run it again")
+	}
+	err = r.selector.stream(ctx, r.query(scope), func(line []byte) error { return r.found(line, scope, each) })
+	if err != nil {
+		return fmt.Errorf("reading the table %s: %w", r.selector.settings.Table, err)
+	}
+	return r.checkTally(ctx)
+}
+
+func (r *reader) query(scope readback.Scope) string {
+	var list []string
+	for _, c := range r.columns {
+		list = append(list, c.expression)
+	}
+	from, _ := r.selector.table()
+	if r.engine.final {
+		from += " FINAL"
+	}
+	where := within(r.columns[r.origin.Partition].column, r.columns[r.origin.Offset].column, scope.Spans)
+	return "SELECT " + strings.Join(list, ",") + " FROM " + from + where
+}
+
+func (r *reader) found(line []byte, scope readback.Scope, each func(readback.Row) error) error {
+	fields, err := r.digester.split(line)
+	if err != nil || len(fields) != len(r.columns) { // an error after the 200
+		return fmt.Errorf("the answer breaks off: %s", bulk.Quote(string(line)))
+	}
+	for i := range fields {
+		r.values[i] = fields[i].Value
+	}
+	row, named := r.origin.RowOf(func(i int) string { return string(r.digester.textOf(&r.values[i])) })
+	if !named || !audited.Within(scope, row) {
+		return nil
+	}
+	at := audited.Position{Stream: row.Stream, Offset: row.Offset}
+	r.tally.Find(at)
+	for _, i := range r.firsts.At(at) {
+		if c := r.columns[i]; r.digester.isZero(c.kind, &r.values[i]) {
+			r.notes.AddedLater(c.name)
+		}
+	}
+	if row.Digest, err = r.digestValues(at); err != nil {
+		return err
+	}
+	return each(row)
+}
+
+// checkTally fails if rows are missing or extra, and that need not be a fault.
+func (r *reader) checkTally(ctx context.Context) error {
+	switch {
+	case r.tally.Agrees():
+		return nil
+	case r.engine.mayLack != "":
+		return r.tally.Inconclusive(r.engine.mayLack)
+	case r.origin.Topic < 0 && r.tally.HasMore():
+		return r.tally.Inconclusive("no column holds the topic, and other sinks may fill the table too")
+	}
+	unnamed, err := r.selector.ask(ctx, r.unnamedQuery())
+	if err == nil && len(unnamed) > 0 {
+		return r.tally.Inconclusive(audited.UnnamedRows)
+	}
+	return err
+}
+
+// unnamedQuery has a result if rows are older than a column of the origin. It is then NULL or
+// empty. An offset may also be 0, and counts if that is in more rows than the next one.
+func (r *reader) unnamedQuery() string {
+	textOf := func(i int) string { return "ifNull(toString(" + quote(r.columns[i].name, "`") + "), '')" }
+	terms := []string{fmt.Sprintf("countIf(%s = '0') > countIf(%[1]s = '1') + uniqExact(%s)", textOf(r.origin.Offset), textOf(r.origin.Partition))}
+	for _, i := range []int{r.origin.Receiver, r.origin.Topic, r.origin.Partition, r.origin.Offset} {
+		if i >= 0 {
+			terms = append(terms, "countIf("+textOf(i)+" = '') > 0")
+		}
+	}
+	name, _ := r.selector.table()
+	return "SELECT 'yes' AS name FROM (SELECT " + strings.Join(terms, " OR ") + " AS unnamed FROM " + name + ") WHERE unnamed"
+}
