@@ -75,7 +75,21 @@ func (d *Digester) add(values []pq.Value) {
 }
 
 // Read passes each row of a file on. Only rows of whole records have a stream and an offset.
-func (d *Digester) Read(from io.ReaderAt, size int64, each func(readback.Row) error) (err error) {
+func (d *Digester) Read(from io.ReaderAt, size int64, each func(readback.Row) error) error {
+	return eachGroup(from, size, func(group pq.RowGroup) error {
+		names := namesDigest(group.Schema())
+		return eachRow(group, func(values pq.Row) error {
+			d.add(values)
+			row := readback.Row{Digest: d.digest.Take() ^ names}
+			if d.schema.ofRecord && names == d.names {
+				row.Stream, row.Offset = readback.Stream{Topic: values[0].String(), Partition: values[1].Int32()}, values[2].Int64()
+			}
+			return each(row)
+		})
+	})
+}
+
+func eachGroup(from io.ReaderAt, size int64, each func(pq.RowGroup) error) (err error) {
 	defer func() { // the library trusts the metadata of a file
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("the file is damaged: %v", cause)
@@ -86,25 +100,20 @@ func (d *Digester) Read(from io.ReaderAt, size int64, each func(readback.Row) er
 		return err
 	}
 	for _, group := range file.RowGroups() {
-		if err := d.readGroup(group, each); err != nil {
+		if err := each(group); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (d *Digester) readGroup(group pq.RowGroup, each func(readback.Row) error) error {
-	rows, buffer, names := group.Rows(), make([]pq.Row, readRows), namesDigest(group.Schema())
+func eachRow(group pq.RowGroup, each func(pq.Row) error) error {
+	rows, buffer := group.Rows(), make([]pq.Row, readRows)
 	defer func() { _ = rows.Close() }()
 	for {
 		n, err := rows.ReadRows(buffer)
 		for _, values := range buffer[:n] {
-			d.add(values)
-			row := readback.Row{Digest: d.digest.Take() ^ names}
-			if d.schema.ofRecord && names == d.names {
-				row.Stream, row.Offset = readback.Stream{Topic: values[0].String(), Partition: values[1].Int32()}, values[2].Int64()
-			}
-			if err := each(row); err != nil {
+			if err := each(values); err != nil {
 				return err
 			}
 		}

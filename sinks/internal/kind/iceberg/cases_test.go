@@ -23,6 +23,8 @@ func runCases(t *testing.T, url string) {
 		"FirstColumns": firstColumns, "ColumnsChange": columnsChange, "Rest": restColumn,
 		"Merge": merge, "MergeMeetsCompaction": mergeMeetsCompaction, "MergeAfterWidening": mergeAfterWidening,
 		"CherryPick": cherryPick, "RollForward": rollForward, "BesideMain": besideMain,
+		"Audit": auditDifferences, "AuditColumns": auditColumns, "AuditNested": auditNested,
+		"AuditReplaced": auditReplaced, "AuditOrigin": auditOrigin,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, newLake(t, url)) })
 	}

@@ -34,6 +34,7 @@ var (
 	_ sinks.Watcher      = (*Sink)(nil)
 	_ sinks.Notifier     = (*Sink)(nil)
 	_ sinks.Adoptable    = (*Sink)(nil)
+	_ sinks.Auditable    = (*Sink)(nil)
 	_ sinks.Forgetter    = (*Sink)(nil)
 	_ sinks.RepeatFinder = (*Sink)(nil)
 	_ sinks.Previewer    = (*Sink)(nil)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"forebay/internal/readback"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
@@ -34,6 +35,7 @@ type storage interface {
 	Create(ctx context.Context, location string) (warehouse.File, error)
 	Put(ctx context.Context, location string, content []byte) error
 	Get(ctx context.Context, location string) ([]byte, error)
+	Open(ctx context.Context, location string) (content readback.Content, size int64, err error)
 	Delete(ctx context.Context, location string) error
 	Close()
 }

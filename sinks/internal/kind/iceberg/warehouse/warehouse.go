@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"forebay/internal/readback"
 	"forebay/sinks"
 	"forebay/sinks/internal/storekind"
 	"forebay/sinks/store"
@@ -38,6 +39,7 @@ type folder interface {
 	create(ctx context.Context, name string) (File, error)
 	put(ctx context.Context, name string, content []byte) error
 	get(ctx context.Context, name string) ([]byte, error)
+	open(ctx context.Context, name string) (readback.Content, int64, error)
 	remove(ctx context.Context, name string) error
 }
 

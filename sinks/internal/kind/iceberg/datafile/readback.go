@@ -1,0 +1,237 @@
+package datafile
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"math"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/readback"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/audited"
+	"forebay/sinks/internal/mapped"
+	"forebay/sinks/parquet"
+)
+
+// Comparer digests records and the rows of data files for an audit. One goroutine uses it.
+type Comparer struct {
+	// shaper is the sink's. fixed serves the records for which that would change the table.
+	shaper, fixed *shaper
+	digester      *parquet.IDDigester
+	// origin has field ids.
+	origin audited.Origin
+	watch  *typed.Watch
+	firsts audited.Firsts
+	notes  audited.Notes
+
+	rows   sinks.Rows
+	packed []byte
+}
+
+// NewComparer says why, if the table's rows cannot be compared.
+func (w *Writer) NewComparer(table *Table) (*Comparer, error) {
+	b, err := w.layout.bind(table)
+	if err != nil {
+		return nil, err
+	}
+	if b.incomplete() || b.schema == nil {
+		return nil, errors.New("it lacks columns of today's mapping, which the next delivery adds")
+	}
+	fixedLayout := *w.layout
+	fixedLayout.AddColumns = false
+	fixed, err := fixedLayout.bind(table)
+	if err != nil {
+		return nil, err
+	}
+	c := &Comparer{
+		shaper: b.newShaper(), fixed: fixed.newShaper(), watch: typed.NewWatch(b.watched()),
+		rows: sinks.Rows{ColumnsOnly: !b.bare, FillsRest: true},
+	}
+	if c.origin, err = audited.OriginOf(mapped.Describe(b.mapper), b.originID); err != nil {
+		return nil, err
+	}
+	c.digester = b.schema.NewIDDigester(c.replacedColumns(), c.widenedFloats())
+	return c, nil
+}
+
+// originID returns the id of the column for a name of the mapping, or -1. Its type must store a
+// name or an offset as it is.
+func (b *binding) originID(name string) int {
+	for _, c := range b.columns {
+		named := c.cell >= 0 && c.from.Name == name || c.cell < 0 && c.origin == name
+		if t := c.field.Type; named && (isWhole(t) || t == iceberg.StringType{} || t == iceberg.BinaryType{}) {
+			return c.field.ID
+		}
+	}
+	return -1
+}
+
+// replacedColumns lists those whose earlier name now belongs to another column, as
+// [column.replacement] advises. Older rows have values there, which today go to the other.
+func (c *Comparer) replacedColumns() (ids []int) {
+	table := c.shaper.table
+	for _, column := range c.shaper.columns {
+		f := column.field
+		replaced := slices.ContainsFunc(table.Schemas, func(earlier *iceberg.Schema) bool {
+			name, _ := earlier.FindColumnName(f.ID)
+			today, ok := table.Schema.FindFieldByName(name)
+			return ok && today.ID != f.ID
+		})
+		if replaced && column.cell < 0 {
+			c.notes.Uncompared("Column %q was not compared, because another has taken its earlier name.", f.Name)
+			ids = append(ids, f.ID)
+		}
+	}
+	return ids
+}
+
+// widenedFloats lists the doubles that have been floats. Older rows have the rounded values, even
+// once their files are rewritten.
+func (c *Comparer) widenedFloats() (ids []int) {
+	table := c.shaper.table
+	for id := 1; id <= table.LastColumnID; id++ {
+		if t, _ := table.Schema.FindTypeByID(id); t != (iceberg.Float64Type{}) {
+			continue
+		}
+		widened := slices.ContainsFunc(table.Schemas, func(earlier *iceberg.Schema) bool {
+			t, _ := earlier.FindTypeByID(id)
+			return t == iceberg.Float32Type{}
+		})
+		if widened {
+			name, _ := table.Schema.FindColumnName(id)
+			c.notes.Uncompared("Column %q has been widened from float, so it was compared to 7 digits.", name)
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// Traits is that of [readback.Reader].
+func (c *Comparer) Traits() readback.Traits {
+	traits := c.notes.Traits()
+	traits.Confuses = c.origin.Confuses
+	return traits
+}
+
+// Expect is that of [readback.Reader].
+func (c *Comparer) Expect(ctx context.Context, rec *sinks.Record, into *readback.Expected) error {
+	refused, err := c.shape(ctx, c.shaper, rec)
+	if errors.Is(err, ErrOutgrown) { // as after a column was dropped
+		refused, err = c.shape(ctx, c.fixed, rec)
+	}
+	if err != nil {
+		return err
+	}
+	digests := into.Digests[:0]
+	for i := 0; i < len(c.rows.List) && refused == nil; i++ {
+		row := &c.rows.List[i]
+		if refused = c.pack(row); refused == nil {
+			digests = append(digests, c.digester.Packed(c.packed))
+			c.noteUnstored(row)
+		}
+	}
+	if refused != nil {
+		digests = digests[:0]
+	}
+	*into = readback.Expected{Stream: c.origin.StreamOf(rec), Digests: digests, Refused: refused != nil}
+	if len(digests) > 0 {
+		c.noteFirsts(audited.Position{Stream: into.Stream, Offset: rec.Offset})
+	}
+	return nil
+}
+
+// noteFirsts counts a column as filled if all rows of the record fill it.
+func (c *Comparer) noteFirsts(at audited.Position) {
+	for i, column := range c.shaper.columns {
+		lacks := func(row sinks.Row) bool { return row.Cells[i].IsNil() }
+		if !c.firsts.Knows(i) && !slices.ContainsFunc(c.rows.List, lacks) && c.digester.Fills(column.field.ID) {
+			c.firsts.Add(i, at)
+		}
+	}
+}
+
+func (c *Comparer) shape(ctx context.Context, s *shaper, rec *sinks.Record) (refused, err error) {
+	refused, err = sinks.ApplyAll(ctx, s.mapper, rec, &c.rows)
+	if len(c.rows.List) == 0 {
+		return refused, err
+	}
+	return s.Shape(c.rows.List)
+}
+
+// pack also refuses a row that has no partition.
+func (c *Comparer) pack(row *sinks.Row) (refused error) {
+	if c.packed, refused = c.shaper.Append(c.packed[:0], row); refused != nil {
+		return refused
+	}
+	c.packed, refused = c.shaper.schema.Append(c.packed[:0], row)
+	return refused
+}
+
+func (c *Comparer) noteUnstored(row *sinks.Row) {
+	for _, f := range row.Fields {
+		if c.shaper.rest == nil && !f.IsNil() && !c.watch.Reads(f.Name) {
+			c.notes.Unstored(f.Name)
+		}
+	}
+}
+
+// Read passes on the rows of a data file, but for the deleted ones. named is false if a row names
+// no record.
+func (c *Comparer) Read(from io.ReaderAt, size int64, deleted func(position int64) bool, each func(row readback.Row, named bool) error) error {
+	position := int64(-1)
+	return c.digester.Read(from, size, func() error {
+		position++
+		if deleted(position) {
+			return nil
+		}
+		row, named := c.origin.RowOf(c.digester.Text)
+		row.Digest = c.digester.Digest()
+		for _, i := range c.firsts.At(audited.Position{Stream: row.Stream, Offset: row.Offset}) {
+			if f := c.shaper.columns[i].field; named && !c.digester.Fills(f.ID) {
+				c.notes.AddedLater(f.Name)
+			}
+		}
+		return each(row, named)
+	})
+}
+
+// MayHold tells whether a file's statistics admit a row of the spans, or one that names no record.
+func (c *Comparer) MayHold(f iceberg.DataFile, spans map[readback.Stream]readback.Span) bool {
+	partitions, offsets := c.boundsOf(f, c.origin.Partition), c.boundsOf(f, c.origin.Offset)
+	for s, span := range spans {
+		partition := readback.Span{First: int64(s.Partition), Last: int64(s.Partition)}
+		if overlap(partitions, partition) && overlap(offsets, span) {
+			return true
+		}
+	}
+	return false
+}
+
+func overlap(a, b readback.Span) bool { return a.First <= b.Last && b.First <= a.Last }
+
+// boundsOf returns the range of a column's numbers. It is the widest if some are NULL.
+func (c *Comparer) boundsOf(f iceberg.DataFile, id int) readback.Span {
+	t, _ := c.shaper.table.Schema.FindTypeByID(id)
+	first, hasFirst := wholeBound(f.LowerBoundValues()[id])
+	last, hasLast := wholeBound(f.UpperBoundValues()[id])
+	if !isWhole(t) || !hasFirst || !hasLast || f.NullValueCounts()[id] > 0 {
+		return readback.Span{First: math.MinInt64, Last: math.MaxInt64}
+	}
+	return readback.Span{First: first, Last: last}
+}
+
+// wholeBound goes by the length, because the column may have been widened since.
+func wholeBound(bound []byte) (n int64, ok bool) {
+	switch len(bound) {
+	case 4:
+		return int64(int32(binary.LittleEndian.Uint32(bound))), true
+	case 8:
+		return int64(binary.LittleEndian.Uint64(bound)), true
+	}
+	return 0, false
+}

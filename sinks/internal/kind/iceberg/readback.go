@@ -1,0 +1,98 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/readback"
+	"forebay/sinks"
+	"forebay/sinks/internal/audited"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+)
+
+// reader reads the rows of main for an audit.
+type reader struct {
+	table *table
+	// bound is the view whose columns rows compares.
+	bound *view
+	rows  *datafile.Comparer
+	tally audited.Tally[audited.Position]
+	// unnamed is true once a row has named no record.
+	unnamed bool
+}
+
+// ReadBack implements [sinks.Auditable].
+func (s *Sink) ReadBack(ctx context.Context) (readback.Reader, error) {
+	defer s.table.close()
+	v, err := s.table.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if v.shape() == nil {
+		return nil, s.table.about(errors.New("it has no columns yet"))
+	}
+	rows, err := s.rows.NewComparer(v.shape())
+	if err != nil {
+		return nil, s.table.about(err)
+	}
+	return &reader{table: s.table, bound: v, rows: rows}, nil
+}
+
+func (r *reader) Close() { r.table.close() }
+
+func (r *reader) Traits() readback.Traits { return r.rows.Traits() }
+
+func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.Expected) error {
+	if err := r.rows.Expect(ctx, rec, into); err != nil {
+		return err
+	}
+	for range into.Digests {
+		r.tally.Expect(audited.Position{Stream: into.Stream, Offset: rec.Offset})
+	}
+	return nil
+}
+
+// Scan loads the table again, because the first snapshot may have expired while the log was read.
+func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
+	v, err := r.table.load(ctx)
+	if err != nil {
+		return err
+	}
+	if v.UUID != r.bound.UUID || !v.takesFilesOf(r.bound) {
+		return r.table.about(errors.New("it was altered during the audit: run that again"))
+	}
+	wanted := func(f iceberg.DataFile) bool { return r.rows.MayHold(f, scope.Spans) }
+	err = r.table.scan(ctx, v, wanted, func(f *liveFile) error {
+		return r.readRows(ctx, f, func(row readback.Row) error {
+			if !audited.Within(scope, row) {
+				return nil
+			}
+			r.tally.Find(audited.Position{Stream: row.Stream, Offset: row.Offset})
+			return each(row)
+		})
+	})
+	if err == nil && r.unnamed && !r.tally.Agrees() {
+		err = r.tally.Inconclusive(audited.UnnamedRows)
+	}
+	return r.table.about(err)
+}
+
+// readRows passes on the rows that name a record, and are not deleted.
+func (r *reader) readRows(ctx context.Context, f *liveFile, each func(readback.Row) error) error {
+	take := func(row readback.Row, named bool) error {
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case !named:
+			r.unnamed = true
+			return nil
+		}
+		return each(row)
+	}
+	return r.table.readParquet(ctx, f.location, f.format, func(from io.ReaderAt, size int64) error {
+		return r.rows.Read(from, size, f.isDeleted, take)
+	})
+}
