@@ -55,16 +55,32 @@ func newEncoder(s *Settings, m sinks.Mapper) (e *encoder, err error) {
 	return e, nil
 }
 
+// newRows returns the options for the mapper.
+func (e *encoder) newRows(m sinks.Mapper) sinks.Rows {
+	s := e.settings
+	// A delete needs its index as well as its id.
+	rows := sinks.Rows{Keyed: s.keyed(), DeleteOnNil: s.DeleteOnNil, KeyNames: s.NamedColumns(), ColumnsOnly: e.documents.FromColumns()}
+	for _, name := range sinks.Columns(m) {
+		rows.Key = append(rows.Key, slices.Contains(rows.KeyNames, name))
+	}
+	return rows
+}
+
 // Encode implements [bulk.Protocol].
 func (e *encoder) Encode(dst []byte, row *sinks.Row, slot sinks.Slot) (_ []byte, none bulk.Target, err error) {
 	if dst, err = e.appendAction(dst, row, slot); err != nil || row.Delete {
 		return dst, none, err
 	}
+	out, err := e.appendDocument(dst, row)
+	return append(out, '\n'), none, err
+}
+
+func (e *encoder) appendDocument(dst []byte, row *sinks.Row) ([]byte, error) {
 	out, err := e.documents.Append(dst, row)
 	if err == nil && out[len(dst)] != '{' {
 		err = errors.New(`the value is no JSON object: a mapping can make one, as with columns = [{ name = "message", value = "value" }]`)
 	}
-	return append(out, '\n'), none, err
+	return out, err
 }
 
 func (e *encoder) appendAction(dst []byte, row *sinks.Row, slot sinks.Slot) ([]byte, error) {
@@ -86,12 +102,16 @@ func (e *encoder) appendAction(dst []byte, row *sinks.Row, slot sinks.Slot) ([]b
 	if err != nil {
 		return nil, fmt.Errorf("key: %w", err)
 	}
-	version := row.Record.Offset
-	if e.settings.Order == byLog {
-		version = min(slot.CutAt, lastCut)*versionsPerCut + min(slot.Index, versionsPerCut-1)
-	}
+	version := e.versionOf(row.Record, slot)
 	dst = append(typed.AppendQuoted(dst, id), `,"version_type":"external_gte","version":`...)
 	return append(strconv.AppendInt(dst, version, 10), "}}\n"...), nil
+}
+
+func (e *encoder) versionOf(rec *sinks.Record, slot sinks.Slot) int64 {
+	if e.settings.Order == byLog {
+		return min(slot.CutAt, lastCut)*versionsPerCut + min(slot.Index, versionsPerCut-1)
+	}
+	return rec.Offset
 }
 
 // indexIn returns the index that a record's lines name.

@@ -62,6 +62,7 @@ func TestOnOpenSearch(t *testing.T) {
 	t.Run("AliasesAndStreams", c.aliasesAndStreams)
 	t.Run("Keys", c.keys)
 	t.Run("Changes", c.changes)
+	t.Run("Audit", c.audit)
 }
 
 func (c cluster) contract(t *testing.T) {

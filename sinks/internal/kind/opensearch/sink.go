@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"forebay/sinks"
@@ -19,6 +18,7 @@ type sink struct {
 	*bulk.Sink
 	*encoder
 	client   *bulk.Client
+	mapper   sinks.Mapper
 	delivery sinks.Guarantee
 }
 
@@ -29,15 +29,10 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	if err := errors.Join(errClient, errEncoder); err != nil {
 		return nil, err
 	}
-	// A delete needs its index as well as its id.
-	rows := sinks.Rows{Keyed: s.keyed(), DeleteOnNil: s.DeleteOnNil, KeyNames: s.NamedColumns(), ColumnsOnly: encoder.documents.FromColumns()}
-	for _, name := range sinks.Columns(env.Mapper) {
-		rows.Key = append(rows.Key, slices.Contains(rows.KeyNames, name))
-	}
-	k := &sink{encoder: encoder, client: client, delivery: env.Delivery}
+	k := &sink{encoder: encoder, client: client, mapper: env.Mapper, delivery: env.Delivery}
 	k.Sink = bulk.New(bulk.Config{
 		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper,
-		Rows: rows, Replaces: true,
+		Rows: encoder.newRows(env.Mapper), Replaces: true,
 	})
 	encoder.id = k.Identity()
 	return k, nil
@@ -94,8 +89,13 @@ func (k *sink) ForgetsBatches() {}
 
 // Removal implements [sinks.RepeatFinder].
 func (k *sink) Removal(context.Context, sinks.Redelivery) sinks.Removal {
-	return sinks.Removal{Note: "Each record replaces its document. Delete the documents whose index or key was wrong, or that are now filtered out. " +
-		"In a data stream, or behind an alias that has rolled over, delete all documents of these records."}
+	note := "Each record replaces its document. Delete the documents whose index or key was wrong, or that are now filtered out. " +
+		"In a data stream, or behind an alias that has rolled over, delete all documents of these records."
+	if k.settings.keyed() {
+		note += " A document that another program has changed or deleted has a greater version than its record. " +
+			"Delete it, and wait for index.gc_deletes, by default a minute."
+	}
+	return sinks.Removal{Note: note}
 }
 
 // FindRepeats implements [sinks.RepeatFinder].

@@ -1,0 +1,98 @@
+package opensearch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"forebay/sinks/internal/bulk"
+)
+
+// target is what the name in a record's action leads to: an index, an alias or a data stream.
+type target struct {
+	// indexes has the concrete ones by name. It is empty if the name is unknown.
+	indexes map[string]indexInfo
+	// opaque says why _source is not the document that was sent, or is "".
+	opaque string
+	// mayLack says why a document that the server has taken may not be there, or is "".
+	mayLack string
+}
+
+// indexInfo is the part of an index's description that an audit needs.
+type indexInfo struct {
+	Aliases map[string]struct {
+		Writes *bool `json:"is_write_index"`
+	}
+	Mappings struct {
+		Source struct {
+			Enabled            *bool
+			Mode               string
+			Includes, Excludes []string
+		} `json:"_source"`
+	}
+	Settings struct {
+		DefaultPipeline string `json:"index.default_pipeline"`
+		FinalPipeline   string `json:"index.final_pipeline"`
+		Replication     string `json:"index.replication.type"`
+		Derived         string `json:"index.derived_source.enabled"`
+		DerivedVectors  string `json:"index.knn.derived_source.enabled"`
+		// These two are Elasticsearch's.
+		Mode       string `json:"index.mode"`
+		SourceMode string `json:"index.mapping.source.mode"`
+	}
+}
+
+// keepsSource tells whether the index returns each document as it has got it.
+func (i *indexInfo) keepsSource() bool {
+	source, s := i.Mappings.Source, i.Settings
+	switch {
+	case source.Enabled != nil && !*source.Enabled, len(source.Includes)+len(source.Excludes) > 0:
+		return false
+	case s.Derived == "true", s.DerivedVectors == "true", s.Mode == "logsdb", s.Mode == "time_series":
+		return false
+	}
+	return strings.EqualFold(cmp.Or(source.Mode, s.SourceMode, "stored"), "stored")
+}
+
+func isPipeline(name string) bool { return name != "" && name != "_none" }
+
+// resolve fails if the documents under a name cannot be compared.
+func (s searcher) resolve(ctx context.Context, name string, settings *Settings) (target, error) {
+	var t target
+	err := s.call(ctx, http.MethodGet, "/"+url.PathEscape(name)+"?flat_settings=true", "", &t.indexes)
+	if err != nil && !isNoIndex(err) {
+		return t, fmt.Errorf("describing the index %s: %w", name, err)
+	}
+	piped := isPipeline(settings.Pipeline)
+	moves := false
+	for _, index := range t.indexes {
+		piped = piped || isPipeline(cmp.Or(settings.Pipeline, index.Settings.DefaultPipeline)) || isPipeline(index.Settings.FinalPipeline)
+		if alias, ok := index.Aliases[name]; ok && alias.Writes == nil && len(t.indexes) == 1 {
+			moves = true
+		}
+		if !index.keepsSource() {
+			t.opaque = "the index does not keep their whole _source"
+		}
+	}
+	switch {
+	case settings.keyed() && piped:
+		return t, errors.New("an ingest pipeline may change, drop or move the document of a key")
+	case settings.keyed() && len(t.indexes) > 1:
+		return t, fmt.Errorf("the alias %s has several indexes, so a key may have a document in each", name)
+	case piped:
+		t.opaque = "an ingest pipeline may have changed them"
+		t.mayLack = "an ingest pipeline may drop or move documents"
+	case moves && !settings.keyed():
+		t.mayLack = "the alias " + name + " has no is_write_index, so a rollover takes it off the older index: audit later batches with --since"
+	}
+	return t, nil
+}
+
+func isNoIndex(err error) bool {
+	status, ok := errors.AsType[*bulk.StatusError](err)
+	return ok && status.Code == http.StatusNotFound && strings.Contains(string(status.Body), "index_not_found_exception")
+}
