@@ -3,7 +3,6 @@ package e2e_test
 import (
 	"bufio"
 	"cmp"
-	"context"
 	_ "embed"
 	"fmt"
 	"io"
@@ -11,9 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -49,6 +46,7 @@ func TestLakeIcebergBesideSparkAndPyiceberg(t *testing.T) {
 	e.eachOnce("at first")
 	e.send(300)
 	e.eachOnce("after a second commit")
+	e.g.audits("lake", "equal")
 
 	const day = "at >= '2026-03-02T00:00:00+00:00' and at < '2026-03-03T00:00:00+00:00'"
 	files := e.sql("SELECT count(*) FROM db.events.files WHERE partition.at_day = '2026-03-02'")
@@ -67,7 +65,10 @@ func TestLakeIcebergBesideSparkAndPyiceberg(t *testing.T) {
 
 	// On a slow machine, Spark loses many races against a commit each second.
 	e.sql("ALTER TABLE db.events SET TBLPROPERTIES ('commit.retry.num-retries' = '100', 'commit.retry.max-wait-ms' = '500')")
-	e.whileSending(e.maintain)
+	whileSending(t, func() { e.send(5) }, func() {
+		e.maintain()
+		e.g.audits("lake", "equal")
+	})
 	e.eachOnce("after maintenance beside commits")
 
 	e.maintain() // leaves only Spark's snapshot, which has no mark
@@ -83,6 +84,16 @@ func TestLakeIcebergBesideSparkAndPyiceberg(t *testing.T) {
 	e.send(30)
 	e.g.awaitLog("what it lacks is delivered again", await.Patience)
 	e.eachOnce("after the rollback")
+	e.g.audits("lake", "equal")
+	e.auditChanges()
+
+	e.g.kill9()
+	must(t, os.RemoveAll(e.g.dataDir()))
+	e.g.ask(&struct{}{}, "operator", "adopt", "-c", e.g.path("forebay.toml"))
+	e.g.up()
+	e.send(30)
+	e.g.awaitDeliveryOf(b.ends(topic))
+	e.g.audits("lake", "equal")
 	e.g.stop()
 }
 
@@ -103,17 +114,19 @@ func (e *icebergEvents) send(n int) {
 	})
 }
 
-func (e *icebergEvents) whileSending(work func()) {
-	ctx, cancel := context.WithCancel(e.t.Context())
-	var sending sync.WaitGroup
-	defer sending.Wait()
-	defer cancel()
-	sending.Go(func() {
-		for pace := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-pace {
-			e.send(5)
-		}
-	})
-	work()
+// auditChanges lets Spark change two rows: first by delete files, and then in rewritten data files.
+func (e *icebergEvents) auditChanges() {
+	e.sql("ALTER TABLE db.events SET TBLPROPERTIES ('write.delete.mode' = 'merge-on-read', 'write.update.mode' = 'merge-on-read')")
+	e.sql("DELETE FROM db.events WHERE id = 100")
+	e.sql("UPDATE db.events SET tags = array('101', 'a') WHERE id = 101")
+	if e.sql("SELECT count(*) FROM db.events.delete_files") == 0 {
+		e.t.Error("Spark has written no delete files")
+	}
+	e.g.audits("lake", "1 absent, 1 changed")
+	e.sql("ALTER TABLE db.events ADD COLUMN added string FIRST")
+	e.sql("ALTER TABLE db.events ALTER COLUMN price TYPE decimal(30,2)")
+	e.maintain()
+	e.g.audits("lake", "1 absent, 1 changed")
 }
 
 func (e *icebergEvents) maintain() {
