@@ -63,7 +63,9 @@ func isPipeline(name string) bool { return name != "" && name != "_none" }
 // resolve fails if the documents under a name cannot be compared.
 func (s searcher) resolve(ctx context.Context, name string, settings *Settings) (target, error) {
 	var t target
-	err := s.call(ctx, http.MethodGet, "/"+url.PathEscape(name)+"?flat_settings=true", "", &t.indexes)
+	// One name alone may be the path of another API, such as /views.
+	list := url.PathEscape(name) + "," + url.PathEscape(name)
+	err := s.call(ctx, http.MethodGet, "/"+list+"?flat_settings=true", "", &t.indexes)
 	if err != nil && !isNoIndex(err) {
 		return t, fmt.Errorf("describing the index %s: %w", name, err)
 	}
