@@ -13,6 +13,9 @@ import (
 	"forebay/sinks/internal/mapped"
 )
 
+// TextOffsets is a reason for [readback.Traits.Untraceable].
+const TextOffsets = "the table stores offsets as text"
+
 // Origin has the indexes of the columns that name a row's record. Receiver and Topic may be -1.
 type Origin struct {
 	Receiver, Topic, Partition, Offset int

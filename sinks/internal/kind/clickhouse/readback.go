@@ -122,6 +122,9 @@ func (r *reader) Close() { r.selector.client.Close() }
 func (r *reader) Traits() readback.Traits {
 	traits := r.notes.Traits()
 	traits.Confuses = r.origin.Confuses
+	if !r.columns[r.origin.Offset].kind.isInteger() {
+		traits.Untraceable = audited.TextOffsets
+	}
 	return traits
 }
 

@@ -115,6 +115,9 @@ func (c *Comparer) widenedFloats() (ids []int) {
 func (c *Comparer) Traits() readback.Traits {
 	traits := c.notes.Traits()
 	traits.Confuses = c.origin.Confuses
+	if t, _ := c.shaper.table.Schema.FindTypeByID(c.origin.Offset); !isWhole(t) {
+		traits.Untraceable = audited.TextOffsets
+	}
 	return traits
 }
 

@@ -59,6 +59,16 @@ func exercise(t *testing.T, files *warehouse.Files, table string, size int) {
 	is(t, whole.Close(), nil)
 	whole.Abort()
 	holds(table+dataFile, content, nil)
+	opened, length, err := files.Open(t.Context(), table+dataFile)
+	is(t, err, nil)
+	end := make([]byte, 3)
+	_, err = opened.ReadAt(end, length-3)
+	is(t, errors.Join(err, opened.Close()), nil)
+	if string(end) != "567" {
+		t.Errorf("the file ends with %q", end)
+	}
+	_, _, err = files.Open(t.Context(), list)
+	is(t, err, fs.ErrNotExist)
 
 	ctx, cancel := context.WithCancel(t.Context())
 	half := write(ctx, table+"/data/half")
