@@ -123,7 +123,8 @@ func (c *Command) mark(ctx context.Context, s *SinkPlan, plan *Plan) error {
 		if c.File.Sinks[s.Name].Delivery == sinks.ExactlyOnce.String() {
 			offsets := plan.ofLane(plan.Offsets, lane)
 			maps.Copy(offsets, plan.ofLane(s.Offsets, lane))
-			id.Positions = positions.Stored{Lanes: plan.Lanes, Adoption: plan.FirstBatch, Clusters: plan.Clusters, Offsets: offsets}.Text()
+			stored := positions.Stored{Lanes: plan.Lanes, Adoption: plan.FirstBatch, Clusters: plan.Clusters, Offsets: offsets, Reused: plan.Reused}
+			id.Positions = stored.Text()
 		}
 		if err := c.within(ctx, s.Name, func(ctx context.Context) error { return c.openOnce(ctx, s, id) }); err != nil {
 			return err

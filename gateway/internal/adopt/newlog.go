@@ -95,7 +95,7 @@ const skipAtOnce = 1_000_000_000
 // addNumbers gives up the terms, batch numbers and posted offsets of the old log.
 func (e *firstEntries) addNumbers(now time.Time) {
 	e.add(state.EncodeAll(state.Begin{Term: e.plan.Term, Node: e.config.Node.ID, At: e.at}))
-	floor, _ := state.New().RaisePostedFloor(now, 0)
+	floor, _ := state.New().RaisePostedFloor(now, e.plan.PostedEnd)
 	e.set(floor, membership.AdoptedAt(e.plan.Term))
 	for last := uint64(0); last < e.plan.FirstBatch-1; {
 		last = min(last+skipAtOnce, e.plan.FirstBatch-1)
@@ -108,6 +108,7 @@ func (e *firstEntries) addOffsets() {
 	for _, name := range slices.Sorted(maps.Keys(e.plan.Clusters)) {
 		e.set(state.Set{Key: receiver.ValueKey(record.PrefixOf(name), receiver.ClusterKey), Value: e.plan.Clusters[name]})
 	}
+	e.set(e.plan.Reused.Values()...)
 	offsets := e.plan.ofLane(e.plan.Offsets, e.lane)
 	var bases []record.Base
 	for _, p := range offsets.Partitions() {

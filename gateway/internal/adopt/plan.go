@@ -32,6 +32,10 @@ type Plan struct {
 	// Gaps are offsets that a sink lacks and Kafka no longer has.
 	Gaps  []record.Range `json:"gaps,omitempty"`
 	Sinks []SinkPlan     `json:"sinks"`
+	// Reused lists the topics of which a destination may have older records at the log's offsets.
+	Reused positions.Reuse `json:"reused,omitempty"`
+	// PostedEnd is above all posted offsets of the present log.
+	PostedEnd int64 `json:"postedEnd,omitempty"`
 	// Aside is the folder in the data directory that takes the present log, or "".
 	Aside string `json:"aside,omitempty"`
 	// Missing and Repeats need the operator's consent. Notes do not.
@@ -101,10 +105,11 @@ func (f *findings) plan() (*Plan, error) {
 	p := &planner{findings: f, stored: map[string]*storedLanes{}, Plan: &Plan{
 		Format: planFormat, LogID: id, Lanes: lanesOf(f.file),
 		Term: cmp.Or(f.term, unknown) + jump, FirstBatch: cmp.Or(f.batch, unknown) + jump,
-		Clusters: map[string]string{}, Offsets: positions.Offsets{},
+		Clusters: map[string]string{}, Offsets: positions.Offsets{}, Reused: positions.Reuse{},
 	}}
 	for _, st := range f.present.lanes {
 		p.Term, p.FirstBatch = max(p.Term, st.Term()+jump), max(p.FirstBatch, st.LastSeq()+1+jump)
+		p.PostedEnd = max(p.PostedEnd, st.PostedEnd())
 	}
 	if f.present.exists {
 		p.Aside = "before-adoption-" + f.now.UTC().Format("20060102T150405.000Z")
@@ -122,6 +127,7 @@ func (f *findings) plan() (*Plan, error) {
 		p.reportOnlyInLog(d)
 	}
 	p.beginLog()
+	p.findReuse()
 	p.reportUnusedFrom()
 	p.reportPosts()
 	return p.Plan, nil

@@ -26,6 +26,8 @@ type Stored struct {
 	// Offsets leaves out posted topics.
 	Offsets Offsets   `json:"offsets"`
 	Pending []Pending `json:"pending,omitempty"`
+	// Reused lists the topics in which older records may lie at or above Offsets.
+	Reused Reuse `json:"reused,omitempty"`
 }
 
 // Pending counts refused records that lie below the offsets, and that only the log holds.

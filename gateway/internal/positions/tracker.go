@@ -113,7 +113,7 @@ func (t *Tracker) text(ctx context.Context, sink string, offsets Offsets) string
 	form, _ := t.lane.Identity()
 	s := Stored{
 		Lanes: form.Lanes, Adoption: Adoption(t.lane), Clusters: map[string]string{},
-		Offsets: offsets, Pending: t.pending(ctx, sink),
+		Offsets: offsets, Pending: t.pending(ctx, sink), Reused: ReuseIn(t.lane, offsets),
 	}
 	for p := range offsets {
 		name := record.ReceiverOf(p.Topic)
