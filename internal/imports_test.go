@@ -54,7 +54,7 @@ var allowed = map[string][]string{
 	},
 	gateway + "adopt": {
 		cluster + "membership", gateway + "config", gateway + "destinations", gateway + "offline", gateway + "positions",
-		gateway + "sinkbuild", storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks",
+		gateway + "sinkbuild", "internal/api", storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks",
 	},
 	gateway + "replay": {
 		gateway + "config", gateway + "logpoint", gateway + "offline", gateway + "origins", gateway + "sinkbuild", "internal/api",
@@ -110,7 +110,7 @@ var free = []string{
 var allowedInTests = map[string][]string{
 	"receiver":              {"replicate"},
 	gateway + "admin":       {gateway + "page"},
-	gateway + "adopt":       {"gateway", gateway + "node", "internal/api", "wal"},
+	gateway + "adopt":       {"gateway", gateway + "node", "wal"},
 	gateway + "audit":       {"replicate"},
 	gateway + "offline":     {"wal"},
 	gateway + "replay":      {"replicate", "wal"},

@@ -188,10 +188,18 @@ func (s *Sink) restoreOwnFiles(ctx context.Context, identity, cursor, lane bool)
 	return nil
 }
 
-// Watch checks the directory while nothing is delivered, and while an open batch is read.
+// Watch checks the directory and the term while nothing is delivered, and while an open batch is
+// read.
 func (s *Sink) Watch(ctx context.Context) error {
 	if !s.open {
 		return sinks.ErrNotOpen
 	}
-	return s.verifyDir(ctx)
+	if err := s.verifyDir(ctx); err != nil {
+		return err
+	}
+	lane, term := s.lane, s.id.Term
+	if err := s.locked(ctx, func() error { return checkTerm(lane, term) }); errors.Is(err, sinks.ErrFenced) {
+		return err
+	}
+	return nil // the next delivery reports other faults of the lock
 }

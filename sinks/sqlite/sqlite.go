@@ -209,7 +209,7 @@ func (s *Sink) Notices() []string { return s.shared.Notices() }
 // UnstoredFields implements [sinks.UnstoredCounter].
 func (s *Sink) UnstoredFields() int { return s.shared.UnstoredFields() }
 
-// Watch checks that the path still leads to the database that was opened.
+// Watch checks that the path still leads to the database that was opened, and the term.
 func (s *Sink) Watch(ctx context.Context) error {
 	if !s.open {
 		return sinks.ErrNotOpen
@@ -220,6 +220,9 @@ func (s *Sink) Watch(ctx context.Context) error {
 	ses := s.session
 	return explain(s.do(ctx, "", func() error {
 		if err := ses.CheckFile(); err != nil {
+			return err
+		}
+		if err := s.shared.CheckTerm(uncancelled(), ses); err != nil {
 			return err
 		}
 		return s.shared.RefreshNotices(uncancelled(), ses)

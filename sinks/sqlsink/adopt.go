@@ -122,3 +122,12 @@ func (c *claim) fence(ctx context.Context, tx Tx) error {
 	}
 	return commitFlushed(ctx, tx)
 }
+
+// CheckTerm returns sinks.ErrFenced if a higher term holds the lane of the open sink. It leaves
+// other faults to the next delivery.
+func (s *Sink) CheckTerm(ctx context.Context, tx Querier) error {
+	if _, err := s.ledger.checkLane(ctx, tx, s.known(), unlocked); errors.Is(err, sinks.ErrFenced) {
+		return err
+	}
+	return nil
+}

@@ -77,8 +77,12 @@ func (c *Command) Run(ctx context.Context) (*Plan, error) {
 	}
 	defer dir.Close()
 	plan, err := c.savedPlan()
-	if plan == nil && err == nil {
+	switch {
+	case err != nil:
+	case plan == nil:
 		plan, err = c.decide(ctx, dir)
+	default:
+		err = c.checkNoNodeAnswers(ctx, presentLog{})
 	}
 	if err != nil {
 		return plan, err
@@ -96,7 +100,10 @@ func (c *Command) decide(ctx context.Context, dir *datadir.Dir) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.checkStopped(ctx, f.kafka); err != nil {
+	if err := c.checkNoNodeAnswers(ctx, f.present); err != nil {
+		return nil, err
+	}
+	if err := c.checkNoCommits(ctx, f.kafka); err != nil {
 		return nil, err
 	}
 	plan, err := c.agreedPlan(f)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"database/sql"
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -107,8 +106,7 @@ func TestLanesChangeThroughACrashBeforeEachStep(t *testing.T) {
 func TestTheOldGatewayIsRefusedAndThenFenced(t *testing.T) {
 	s := newSite(t, 0)
 	s.apart()
-	elsewhere := s.command()
-	elsewhere.File.Node.DataDir = s.path("new")
+	elsewhere := s.outOfReach()
 	await.That(t, "a commit", func() bool {
 		return must(elsewhere.Survey(t.Context(), elsewhere.File.KafkaSources()[0], time.Time{}))(t).LogID != ""
 	})
@@ -172,11 +170,11 @@ func TestADestinationRestoredToBeforeTheAdoptionWaits(t *testing.T) {
 	s := newSite(t, 0)
 	s.goesOn()
 	s.stop()
-	check(t, os.CopyFS(s.path("backup"), os.DirFS(s.path("files"))))
+	restore := s.backUp("files")
 	s.goesOn()
 	s.loseDisk()
 	s.adopt()
-	check(t, errors.Join(os.RemoveAll(s.path("files")), os.Rename(s.path("backup"), s.path("files"))))
+	restore()
 	s.start()
 	s.awaitError("files", "lacks batches")
 	s.stop()
@@ -239,15 +237,10 @@ func TestDeadLettersThroughAnAdoption(t *testing.T) {
 
 func TestPostsThatOnlyThePresentLogHas(t *testing.T) {
 	s := newSite(t, 0)
-	listen := must(loopback.Free(s.http))(t)
-	s.sinks += fmt.Sprintf("[receivers.web.http]\nlisten = %q\ntopics = ['p']\n", listen)
+	send := s.takePosts()
 	post := func() {
-		body := strings.NewReader(fmt.Sprint(s.produced))
-		answer, err := http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+listen+"/topics/p", body))(t))
-		check(t, err)
-		check(t, answer.Body.Close())
-		if answer.StatusCode != http.StatusOK {
-			t.Fatal(answer.Status)
+		if code := send(); code != http.StatusOK {
+			t.Fatal(code)
 		}
 		s.produced++
 		s.produce("files")

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
-	"forebay/internal/base/retry"
 	"forebay/receiver"
 )
 
@@ -66,28 +65,6 @@ func (c *Command) surveys(ctx context.Context) (map[string]receiver.Survey, erro
 		all[from.Name] = survey
 	}
 	return all, nil
-}
-
-// checkStopped refuses while a gateway commits. It compares two answers, because the gateway's
-// clock may differ from this one.
-func (c *Command) checkStopped(ctx context.Context, before map[string]receiver.Survey) error {
-	mayRun := func(s receiver.Survey) bool { return s.LogID != "" && !s.Stopped }
-	if !slices.ContainsFunc(slices.Collect(maps.Values(before)), mayRun) {
-		return nil
-	}
-	c.Step("making sure that the old gateway has stopped")
-	if err := retry.Sleep(ctx, receiver.CommitSilence); err != nil {
-		return err
-	}
-	now, err := c.surveys(ctx)
-	for name, s := range now {
-		if !maps.Equal(s.LastCommits, before[name].LastCommits) {
-			from, _ := c.File.Source(name)
-			return fmt.Errorf("a gateway still commits in group %q: stop all its nodes first. "+
-				"If only this node has lost its disk, just start it: it gets the log from the others", from.Kafka.Group)
-		}
-	}
-	return err
 }
 
 // logID finds the id that the new log must keep.

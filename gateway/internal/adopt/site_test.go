@@ -101,8 +101,10 @@ func (s *site) configure() string {
 	text := fmt.Sprintf(`node = { id = %q, dataDir = "DIR/data", http = %q }
 wal = { minFree = "64MiB", retention = "1h" }
 batch = { interval = "100ms" }
-%s.kafka = { brokers = [%q], topics = ["t"], sessionTimeout = "6s" }
-`, s.id, s.http, s.receiver, s.brokers[0])
+`, s.id, s.http)
+	if s.brokers != nil {
+		text += fmt.Sprintf("%s.kafka = { brokers = [%q], topics = ['t'], sessionTimeout = '6s' }\n", s.receiver, s.brokers[0])
+	}
 	if s.peers != "" {
 		text += fmt.Sprintf("cluster = { lanes = %d, peers = %s }\n", s.lanes, s.peers)
 	} else if s.lanes > 0 {
@@ -143,6 +145,15 @@ func (s *site) start() {
 func (s *site) loseDisk() {
 	s.stop()
 	check(s.t, os.RemoveAll(s.path("data")))
+}
+
+// backUp copies a directory. restore puts the copy in its place.
+func (s *site) backUp(name string) (restore func()) {
+	check(s.t, os.CopyFS(s.path("backup"), os.DirFS(s.path(name))))
+	return func() {
+		check(s.t, os.RemoveAll(s.path(name)))
+		check(s.t, os.Rename(s.path("backup"), s.path(name)))
+	}
 }
 
 func (s *site) command() *adopt.Command {

@@ -40,10 +40,13 @@ func (cl *claimer) opener(name string, settings *config.Sink, first *sinkbuild.S
 			return err
 		}
 		if err := cl.open(ctx, name, sink, place, next); err != nil {
-			return err
+			return cl.noteFence(ctx, name, err)
 		}
 		cl.opened.Store(name, true)
 		err = cl.noteHolder(ctx, name, place, settings)
+		if err == nil {
+			err = cl.clearFence(ctx, name)
+		}
 		if err == nil {
 			err = unset(ctx, cl.lane, cl.term, unseenKey(name), formerKey(name))
 		}

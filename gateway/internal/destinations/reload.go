@@ -100,13 +100,13 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 		// This changes a copy, which the status shows.
 		blocked.First.Reason += "; " + rejected.Error()
 	}
-	return err
+	return r.cl.noteFence(ctx, r.name, err)
 }
 
 // Advanced implements batcher.Advancer.
 func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) error {
 	if sink := r.now.Load().sink.Advancer; sink != nil {
-		return sink.Advanced(ctx, next, oldest)
+		return r.cl.noteFence(ctx, r.name, sink.Advanced(ctx, next, oldest))
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) 
 // Watch implements batcher.Watcher.
 func (r *reloadable) Watch(ctx context.Context) error {
 	if sink := r.now.Load().sink.Watcher; sink != nil {
-		return sink.Watch(ctx)
+		return r.cl.noteFence(ctx, r.name, sink.Watch(ctx))
 	}
 	return nil
 }

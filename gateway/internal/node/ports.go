@@ -137,6 +137,7 @@ type postPorts struct{ n *Node }
 
 func (p postPorts) Lanes() uint32  { return uint32(len(p.n.localLanes())) }
 func (p postPorts) Stopping() bool { return p.n.isStopping() }
+func (p postPorts) Fenced() bool   { return p.n.fencedSink() != "" }
 
 func (p postPorts) Dial(ctx context.Context, node string) (net.Conn, error) {
 	return p.n.hub().Tunnel(ctx, node, httpin.LinkKind)

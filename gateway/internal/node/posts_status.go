@@ -9,6 +9,7 @@ import (
 
 	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/posts"
 	"forebay/internal/api"
 	"forebay/replicate/peer"
 )
@@ -25,6 +26,8 @@ func (p postPorts) notReady() string {
 		return "the node is stopping"
 	case len(lanes) == 0:
 		return "the node is starting"
+	case p.Fenced():
+		return posts.ReasonFenced
 	}
 	var led, room, tooNew bool
 	for _, local := range lanes {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/batcher"
+	"forebay/gateway/internal/destinations"
 	"forebay/gateway/internal/page"
 	"forebay/gateway/internal/peek"
 	"forebay/gateway/internal/rewind"
@@ -44,6 +45,10 @@ func (v *views) Ready() []string {
 		return []string{"the log is being opened"}
 	}
 	var reasons []string
+	if sink := v.n.fencedSink(); sink != "" {
+		reasons = append(reasons, "a newer log has taken over the destination of sink "+sink+
+			", as after an adoption: this gateway takes no posts. Stop all its nodes")
+	}
 	if missing := v.n.members.MissingSink(); missing != "" {
 		reasons = append(reasons, missing)
 	}
@@ -61,6 +66,20 @@ func (v *views) Ready() []string {
 		}
 	}
 	return reasons
+}
+
+// fencedSink names a sink whose destination a newer log holds in any lane, or returns "".
+func (n *Node) fencedSink() string {
+	for _, local := range n.localLanes() {
+		l, _ := local.view()
+		if l == nil {
+			continue
+		}
+		if sink := destinations.FencedSink(l); sink != "" {
+			return sink
+		}
+	}
+	return ""
 }
 
 // ready lists what keeps the lane from being ready: to receive if this node leads it, otherwise to

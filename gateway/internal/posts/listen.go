@@ -53,7 +53,7 @@ func (s *Service) Serve(ctx context.Context, notReady func() string) (stop func(
 		}
 		handler := &httpin.Handler{
 			Receiver: from.Name, Settings: func() httpin.Settings { return s.settings(from) },
-			Send: s.router.Send, Memory: memory, Metrics: s.metrics, NotReady: notReady, Logger: s.cfg.Logger,
+			Send: s.send, Memory: memory, Metrics: s.metrics, NotReady: notReady, Logger: s.cfg.Logger,
 		}
 		stopOne, err := s.serveOne(ctx, from, handler.Server(), min(most, from.HTTP.MaxConnections))
 		if err != nil {

@@ -35,6 +35,8 @@ type Cluster interface {
 type Copies interface {
 	// Copy returns nil while the lane is closed.
 	Copy(lane uint32) *replicate.Lane
+	// Fenced tells whether a lane has recorded that a newer log holds a destination.
+	Fenced() bool
 	// Version is the newest that all nodes know, or 0 while lane 0 is closed.
 	Version() state.Version
 	// VersionOf is the version that another node runs, or 0 until that has been heard from.
@@ -89,6 +91,27 @@ func New(c Config) *Service {
 
 // Router takes posts to the leaders of their lanes.
 func (s *Service) Router() *httpin.Router { return s.router }
+
+// ReasonFenced tells a client why a gateway that an adoption has replaced takes no posts.
+const ReasonFenced = "a newer gateway has taken over the destinations, so this one takes no records"
+
+// fencedRetry is how long such a client should wait. Its next attempt may reach the new gateway.
+const fencedRetry = 5 * time.Second
+
+// send is [httpin.Router.Send], unless the post would never be delivered. A post that waited for
+// its lane's leader may be in the log by then, and is not acknowledged either.
+func (s *Service) send(ctx context.Context, p *httpin.Post) httpin.Answer {
+	refusal := httpin.Answer{Outcome: httpin.Unavailable, RetryAfter: fencedRetry, Reason: ReasonFenced}
+	if s.cfg.Copies.Fenced() {
+		return refusal
+	}
+	answer := s.router.Send(ctx, p)
+	if s.cfg.Copies.Fenced() {
+		refusal.Outcome = httpin.Unknown
+		return refusal
+	}
+	return answer
+}
 
 // Take lets a term take posts until ctx ends. wait returns when each has its answer.
 func (s *Service) Take(ctx context.Context, t *replicate.Term, admit func(records int) (retryAfter time.Duration)) (wait func()) {

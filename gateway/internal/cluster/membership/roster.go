@@ -93,8 +93,23 @@ func (r roster) replacing(old, node, address string) roster {
 	return change
 }
 
+// Values is the part of a lane that holds its administrative values.
+type Values interface {
+	Value(key string) (string, bool)
+}
+
+// RecordedAddresses returns the members' addresses by node id, if the lane has a readable roster.
+func RecordedAddresses(l Values) map[string]string {
+	members, _ := readRoster(l)
+	addresses := map[string]string{}
+	for node, e := range members {
+		addresses[node] = e.Address
+	}
+	return addresses
+}
+
 // readRoster reads the roster from a copy of lane 0. It returns nil if none is recorded yet.
-func readRoster(l *replicate.Lane) (roster, error) {
+func readRoster(l Values) (roster, error) {
 	text, ok := l.Value(rosterKey)
 	if !ok {
 		return nil, nil

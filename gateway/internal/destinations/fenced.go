@@ -1,0 +1,44 @@
+package destinations
+
+import (
+	"context"
+	"errors"
+
+	"forebay/replicate"
+	"forebay/sinks"
+)
+
+// fencedKey names the value with a sink whose destination a newer log holds.
+const fencedKey = "fenced"
+
+// FencedSink names a sink whose destination a newer log has taken over, or returns "". Records
+// that the gateway still takes in would never reach it.
+func FencedSink(l *replicate.Lane) string { return fencedSink(l) }
+
+func fencedSink(l logState) string {
+	name, _ := l.Value(fencedKey)
+	if _, known := l.Sink(name); !known {
+		return ""
+	}
+	return name
+}
+
+// noteFence records it if err is a fence, and returns err. A deposed leader is fenced too, but
+// cannot commit. So the entry proves that the higher term is of another log.
+func (cl *claimer) noteFence(ctx context.Context, name string, err error) error {
+	if !errors.Is(err, sinks.ErrFenced) || fencedSink(cl.lane) != "" {
+		return err
+	}
+	if cl.term.Set(ctx, fencedKey, name) == nil {
+		cl.logger.Error("a newer log has taken over a destination: this gateway takes no more posts", "sink", name, "lane", cl.number)
+	}
+	return err
+}
+
+// clearFence runs after a sink was opened.
+func (cl *claimer) clearFence(ctx context.Context, name string) error {
+	if fenced, _ := cl.lane.Value(fencedKey); fenced != name {
+		return nil
+	}
+	return cl.term.Set(ctx, fencedKey, "")
+}
