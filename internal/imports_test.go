@@ -31,7 +31,7 @@ var allowed = map[string][]string{
 	gateway + "logpoint":     {gateway + "positions", "replicate"},
 	gateway + "origins":      {gateway + "config", "receiver", "sinks"},
 	gateway + "page":         {"internal/api"},
-	gateway + "positions":    {"receiver", "replicate"},
+	gateway + "positions":    {"internal/api", "receiver", "replicate"},
 	gateway + "posts":        {gateway + "admin", gateway + "config", gateway + "listen", gateway + "resources", "receiver", "replicate"},
 	gateway + "resources":    {gateway + "config", storage + "datadir", "replicate", "sinks"},
 	gateway + "rewind":       {cluster + "forward", gateway + "destinations", gateway + "logpoint", gateway + "positions", "internal/api", "replicate", "sinks"},

@@ -40,7 +40,28 @@ type Status struct {
 	Config *ConfigStatus `json:"config,omitempty"`
 	// RefusedPosts lists what the HTTP receivers of all nodes have refused lately.
 	RefusedPosts []RefusedPosts `json:"refusedPosts,omitempty"`
+	// GivenUp lists what adoptions have given up, oldest first.
+	GivenUp []GivenUp `json:"givenUp,omitempty"`
 }
+
+// GivenUp is a loss or a repeat that an operator has accepted at an adoption.
+type GivenUp struct {
+	// At is the time of the adoption.
+	At time.Time `json:"at"`
+	// Kind is missing or repeats.
+	Kind GivenUpKind `json:"kind"`
+	// Text is what the adoption has printed.
+	Text string `json:"text"`
+}
+
+// GivenUpKind says whether records may be missing, or may have come twice.
+type GivenUpKind string
+
+// The kinds of GivenUp.
+const (
+	GivenUpMissing GivenUpKind = "missing"
+	GivenUpRepeats GivenUpKind = "repeats"
+)
 
 // Lane is the status of one lane. Role and Closed describe the node that answers. All other fields
 // come from the node From. In a cluster that is the lane's leader, if it can be asked.

@@ -11,10 +11,10 @@ func TestWhoAnswersAProbe(t *testing.T) {
 		name, address, gateway, self string
 		want                         bool
 	}{
-		{"a peer", plain.cfg.Listener.Addr().String(), gateway, "n3", true},
-		{"a node of the same id", plain.cfg.Listener.Addr().String(), gateway, "n1", true},
-		{"a node with TLS", secure.cfg.Listener.Addr().String(), gateway, "n3", true},
-		{"another gateway", plain.cfg.Listener.Addr().String(), "other", "n3", false},
+		{"a peer", plain.Addr().String(), gateway, "n3", true},
+		{"a node of the same id", plain.Addr().String(), gateway, "n1", true},
+		{"a node with TLS", secure.Addr().String(), gateway, "n3", true},
+		{"another gateway", plain.Addr().String(), "other", "n3", false},
 		{"nobody", refusingAddress(t), gateway, "n3", false},
 	} {
 		if got := Answers(awaitCtx(t), c.address, c.gateway, c.self); got != c.want {

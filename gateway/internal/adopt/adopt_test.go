@@ -276,11 +276,7 @@ func TestTheDiskIsLostBetweenARewindAndItsResume(t *testing.T) {
 	s.loseDisk()
 	s.adopt()
 	s.goesOn()
-	await.That(t, "the log to record the delivery", func() bool { // the table has the rows earlier
-		_, err := s.client.RewindSink(t.Context(), "rows", api.RewindOrder{To: "oldest", DryRun: true})
-		return err == nil
-	})
-	must(s.client.RewindSink(t.Context(), "rows", api.RewindOrder{To: "oldest"}))(t)
+	s.rewind()
 	c := s.command()
 	for _, p := range must(c.Survey(t.Context(), c.File.KafkaSources()[0], time.Time{}))(t).Partitions {
 		if p.Safe > 10 || p.Committed != 15 {
@@ -291,7 +287,9 @@ func TestTheDiskIsLostBetweenARewindAndItsResume(t *testing.T) {
 	db := must(sql.Open("sqlite", s.path("rows.db")))(t)
 	must(db.ExecContext(t.Context(), "DELETE FROM numbers WHERE n >= 40"))(t)
 	check(t, db.Close())
-	s.adopt()
+	s.wantCost("", "Sink rows is rewound")
+	c.AcceptRepeats = true
+	must(c.Run(t.Context()))(t)
 	s.goesOn()
 }
 

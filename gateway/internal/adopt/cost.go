@@ -2,15 +2,13 @@ package adopt
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"forebay/gateway/internal/positions"
-	"forebay/internal/record"
 	"forebay/receiver"
-	"forebay/sinks"
 )
 
 // This file tells the operator what an adoption loses or repeats.
@@ -64,69 +62,50 @@ func (p *planner) reportCost(d *destination, s *SinkPlan, c *sinkCost) {
 	}
 }
 
-// reportOnlyInLog reports the records below a sink's positions that only the old log has held.
-func (p *planner) reportOnlyInLog(d *destination) {
-	for _, mark := range d.marks {
-		for _, pending := range p.stored[d.name].byLane[mark.Lane].Pending {
-			switch {
-			case pending.To != "" && !p.hasArrived(pending, mark.Lane):
-				p.missing("Sink %s may lack %d records that sink %s had refused: %s.", pending.To, pending.Records, d.name, namesOf(pending))
-			case pending.To == "" && !p.discarded(d, mark):
-				p.missing("Sink %s had %d parked records at its last delivery: %s.", d.name, pending.Records, namesOf(pending))
-			}
-		}
+// reportRewind reports a rewind that waits for its resume. Only the resume looks for the rows that
+// come again.
+func (p *planner) reportRewind(d *destination) {
+	waits := p.present.rewindWaits(d.name) || p.stored[d.name].rewound
+	if !waits || d.absent {
+		return
 	}
-	policy := p.file.Sinks[d.name].Refused
-	if _, sends := record.DeadLetterSink(policy); p.stored[d.name].lanes == 0 && (sends || policy == "park") {
-		p.Notes = append(p.Notes, fmt.Sprintf("Sink %s has no positions, so it is not known whether the old log held records that it had refused.", d.name))
+	if len(p.read) > 0 {
+		p.Repeats = append(p.Repeats, fmt.Sprintf("Sink %s is rewound and not resumed. It gets those records again, without a check that their rows were deleted.", d.name))
 	}
+	if !p.presentIsNewest() && len(p.file.HTTPSources()) > 0 {
+		p.missing("Sink %s is rewound and not resumed. Posted records whose rows were deleted for that do not come again.", d.name)
+	}
+}
+
+func (p *planner) reportUndeliveredPosts(d *destination) {
 	if first := p.present.undeliveredPosts(d); first != nil {
 		p.missing("The present log has posted records that sink %s lacks, in the batches from %s on. If that log is the newest, start the gateway and type `forebay drain`. "+
 			"Otherwise `forebay replay` writes them into a new destination, also after the adoption.", d.name, strings.Join(first, ","))
 	}
 }
 
-// hasArrived tells whether the recipient's mark has passed the batch that carried the records.
-func (p *planner) hasArrived(pending positions.Pending, lane uint32) bool {
-	for _, st := range p.present.lanes {
-		form, _ := st.Identity()
-		if to, _ := st.Sink(pending.To); p.present.id == p.LogID && form.Lane == lane && pending.Batch > 0 && to.Cursor > pending.Batch {
-			return true
+// checkFrom stops an operator who expects --from to fill an emptied destination. The present log
+// may be the only way left to do that.
+func (p *planner) checkFrom() error {
+	if !p.timed {
+		return nil
+	}
+	var unmoved []string
+	for _, s := range p.Sinks {
+		if len(s.Offsets) == 0 || s.Basis != ByTime && s.Basis != NewDestination {
+			unmoved = append(unmoved, s.Name)
 		}
 	}
-	return pending.Batch > 0 && slices.ContainsFunc(p.destinations, func(d *destination) bool {
-		mark, _ := d.markOf(lane)
-		return d.name == pending.To && mark.Next > pending.Batch
-	})
-}
-
-// discarded tells whether the present log shows that an operator has discarded all parked records
-// since a sink's last delivery.
-func (p *planner) discarded(d *destination, mark sinks.Mark) bool {
-	st := p.present.current(d, mark)
-	return st != nil && st.ParkedBySink()[d.name] == 0 && len(st.OpenParcels()) == 0
-}
-
-func namesOf(pending positions.Pending) string {
-	var parts []string
-	unnamed := pending.Records
-	for _, partition := range slices.Sorted(maps.Keys(pending.First)) {
-		offsets := pending.First[partition]
-		parts = append(parts, partition+" at "+strings.Trim(fmt.Sprint(offsets), "[]"))
-		unnamed -= int64(len(offsets))
+	const advice = "An emptied destination keeps its positions: to fill it from Kafka, first drop the table or move the directory away"
+	switch {
+	case len(p.read) == 0:
+		return errors.New("--from applies to no sink, because no topic is read from Kafka: leave it out")
+	case len(unmoved) == len(p.Sinks):
+		return errors.New("--from applies to no sink. " + advice + ". To keep a table, start the gateway and rewind its sink")
+	case len(unmoved) > 0:
+		p.Notes = append(p.Notes, fmt.Sprintf("--from does not apply to these sinks: %s. %s.", strings.Join(unmoved, ", "), advice))
 	}
-	if unnamed > 0 {
-		parts = append(parts, fmt.Sprintf("%d more", unnamed))
-	}
-	return strings.Join(parts, ", ")
-}
-
-// reportUnusedFrom warns an operator who expects --from to fill an emptied destination.
-func (p *planner) reportUnusedFrom() {
-	if p.timed && !slices.ContainsFunc(p.Sinks, func(s SinkPlan) bool { return s.Basis == ByTime || s.Basis == NewDestination }) {
-		p.Notes = append(p.Notes, "--from applies to no sink. An emptied destination keeps its positions: "+
-			"to fill it from Kafka, drop the table or move the directory away, and adopt again.")
-	}
+	return nil
 }
 
 func (p *planner) reportPosts() {

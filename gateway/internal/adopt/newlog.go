@@ -51,6 +51,9 @@ func (c *Command) makeLane(dir *datadir.Dir, plan *Plan, lane uint32) error {
 	e.addNumbers(now)
 	e.addOffsets()
 	e.addSinks()
+	if lane == 0 {
+		e.set(positions.GivenUpValues(plan.givenUp(now))...)
+	}
 	if lane == 0 && c.File.Cluster != nil {
 		// A leader of an earlier version would not leave out what the sinks have.
 		e.set(membership.FirstRoster(e.config), state.Set{Key: state.VersionKey, Value: state.Newest.String()})

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/positions"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -36,6 +37,8 @@ type Plan struct {
 	Reused positions.Reuse `json:"reused,omitempty"`
 	// PostedEnd is above all posted offsets of the present log.
 	PostedEnd int64 `json:"postedEnd,omitempty"`
+	// Earlier is what the present log lists as given up. The new log adds Missing and Repeats.
+	Earlier []api.GivenUp `json:"earlier,omitempty"`
 	// Aside is the folder in the data directory that takes the present log, or "".
 	Aside string `json:"aside,omitempty"`
 	// Missing and Repeats need the operator's consent. Notes do not.
@@ -124,11 +127,16 @@ func (f *findings) plan() (*Plan, error) {
 		if err := p.addSink(d); err != nil {
 			return nil, fmt.Errorf("sink %s: %w", d.name, err)
 		}
-		p.reportOnlyInLog(d)
+		p.reportRewind(d)
+		p.reportUndeliveredPosts(d)
+	}
+	if err := p.checkFrom(); err != nil {
+		return nil, err
 	}
 	p.beginLog()
 	p.findReuse()
-	p.reportUnusedFrom()
+	p.Earlier = f.present.givenUp(f.now)
+	p.reportRefused()
 	p.reportPosts()
 	return p.Plan, nil
 }

@@ -68,7 +68,7 @@ func TestWhereASinkGoesOn(t *testing.T) {
 		missing, repeats string
 	}{
 		"positions":                  {change: func(remains) {}, at: 40},
-		"positions and --from":       {change: func(r remains) { r.timed = true }, at: 40},
+		"positions and --from":       {change: func(r remains) { r.timed, r.destinations[1].absent, r.in.AtStart = true, true, 70 }, at: 40, missing: "sink b"},
 		"a restored destination":     {change: func(r remains) { r.in.Safe = 70 }, at: 40},
 		"an unlisted partition":      {change: func(r remains) { clear(r.stored.Offsets) }, at: 30},
 		"unlisted and uncommitted":   {change: func(r remains) { clear(r.stored.Offsets); r.in.Safe = -1 }, at: 20},
@@ -146,10 +146,16 @@ func TestATopicThatIsNotReadKeepsItsPosition(t *testing.T) {
 	}
 }
 
-func TestAFromThatMovesNoSinkIsReported(t *testing.T) {
-	plan, err := planOf(t, func(r remains) { r.timed = true })
-	if err != nil {
-		t.Fatal(err)
+func TestWhichOffsetsComeTwice(t *testing.T) {
+	for want, change := range map[positions.Cause]func(remains){
+		"":                     remains.of03,
+		positions.Recreated:    func(r remains) { r.in.TopicID[0] = 2 },
+		positions.WentBack:     func(r remains) { r.in.End, r.timed = 60, true },
+		positions.OtherCluster: func(r remains) { r.survey.Cluster, r.timed = "c2", true },
+		positions.ReadAgain:    func(r remains) { r.of03(); r.timed = true },
+	} {
+		if plan, err := planOf(t, change); err != nil || plan.Reused["t"] != want {
+			t.Errorf("got %+v, %v, want %q", plan, err, want)
+		}
 	}
-	says(t, plan.Notes, "--from applies to no sink")
 }

@@ -5,7 +5,9 @@ import (
 	"math"
 	"slices"
 
+	"forebay/gateway/internal/destinations"
 	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/positions"
 	"forebay/internal/record"
 	"forebay/internal/storage/datadir"
 	"forebay/replicate/state"
@@ -97,4 +99,30 @@ func (p *presentLog) current(d *destination, mark sinks.Mark) *state.State {
 		}
 	}
 	return nil
+}
+
+func (p *presentLog) rewindWaits(sink string) bool {
+	return slices.ContainsFunc(p.lanes, func(st *state.State) bool { return destinations.RewindOf(st, sink).Holds() })
+}
+
+// presentIsNewest tells whether the present log is whole, and neither a destination nor the
+// consumer group has gone beyond it.
+func (p *planner) presentIsNewest() bool {
+	return p.present.id == p.LogID && !p.present.damaged && !slices.ContainsFunc(p.present.lanes, p.isBehind)
+}
+
+func (p *planner) isBehind(st *state.State) bool {
+	form, _ := st.Identity()
+	if len(p.present.lanes) < int(form.Lanes) {
+		return true
+	}
+	for _, d := range p.destinations {
+		mark, _ := d.markOf(form.Lane)
+		if sink, _ := st.Sink(d.name); mark.Next > sink.Cursor {
+			return true
+		}
+	}
+	return slices.ContainsFunc(st.Positions(), func(at state.PartitionPosition) bool {
+		return p.read[positions.Partition{Topic: at.Topic, Number: at.Partition}].Committed > at.Next
+	})
 }

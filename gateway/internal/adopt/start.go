@@ -16,6 +16,18 @@ type storedLanes struct {
 	lanes uint32
 	// whyNone explains a lane that is not in byLane.
 	whyNone string
+	// rewound says that a rewind waits for its resume in some lane.
+	rewound bool
+}
+
+// complete tells whether every lane has positions.
+func (s *storedLanes) complete() bool {
+	for lane := range s.lanes {
+		if _, there := s.byLane[lane]; !there {
+			return false
+		}
+	}
+	return s.lanes > 0
 }
 
 func parseMarks(d *destination) (*storedLanes, error) {
@@ -41,6 +53,7 @@ func parseMarks(d *destination) (*storedLanes, error) {
 			return &storedLanes{whyNone: "an interrupted adoption has rewritten only some of its marks (finish that one if its data directory is left)"}, nil
 		}
 		s.byLane[mark.Lane], s.lanes, adoption = stored, stored.Lanes, stored.Adoption
+		s.rewound = s.rewound || stored.Rewound
 	}
 	return s, nil
 }

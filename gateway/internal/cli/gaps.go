@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -28,10 +29,27 @@ func (p *program) gapsListCommand() *cobra.Command {
 		Use:   "list",
 		Short: "All gaps, recorded or waiting, and records that Kafka lost after they were read",
 		Args:  exactly(),
-		RunE:  func(c *cobra.Command, _ []string) error { return list.print(c.Context(), p.out, &f) },
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := list.print(c.Context(), p.out, &f); err != nil || f.output == outputJSON {
+				return err
+			}
+			p.printGivenUp(c.Context(), f.client())
+			return nil
+		},
 	}
 	f.register(p, c)
 	return c
+}
+
+// printGivenUp writes to stderr, because scripts take each line of the table for a gap.
+func (p *program) printGivenUp(ctx context.Context, client *apiclient.Client) {
+	status, err := client.Status(ctx)
+	if err != nil {
+		fmt.Fprintf(p.err, "what adoptions have given up is not listed: %v\n", err)
+	}
+	for _, g := range status.GivenUp {
+		fmt.Fprintf(p.err, "%s at the adoption of %s: %s\n", g.Kind, timeText(&g.At), g.Text)
+	}
 }
 
 func gapRows(gaps []api.Gap) (rows [][]any) {

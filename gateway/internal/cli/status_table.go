@@ -37,6 +37,9 @@ func statusTable(t *terminal.Table, s api.Status) {
 		lanesTable(t, s.Node, s.Lanes, repeatProblems)
 	}
 	reachLine(t, s.Lanes)
+	if len(s.GivenUp) > 0 {
+		t.Wrapped("", "an adoption has given up or repeated records: `forebay gaps list` names them")
+	}
 	receiversTable(t, s.Lanes)
 	t.Line("")
 	sinksTable(t, s.Lanes, repeatProblems)

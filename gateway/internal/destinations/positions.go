@@ -50,8 +50,12 @@ func (cl *claimer) positionsBefore(ctx context.Context, name string, sink *sinkb
 	if sinks.IsProbe(ctx) || !cl.storesPositions(name, sink) {
 		return "", nil
 	}
-	text, err := cl.positions.Before(ctx, name, next)
-	return text, cl.withoutPositions(ctx, name, err)
+	stored, err := cl.positions.Before(ctx, name, next)
+	if err != nil {
+		return "", cl.withoutPositions(ctx, name, err)
+	}
+	stored.Rewound = RewindOf(cl.lane, name).Holds()
+	return stored.Text(), nil
 }
 
 // withPositions gives a batch its positions, which are worked out once it is settled.

@@ -74,7 +74,7 @@ func TestStoresAreRewoundAndReplayedInto(t *testing.T) {
 	servers[1].rewindAndDelete(g, "mysql-rows", middle)
 	g.kill9()
 	must(t, os.RemoveAll(g.dataDir()))
-	g.ask(&struct{}{}, "operator", "adopt", "-c", g.path("forebay.toml"))
+	g.ask(&struct{}{}, "operator", "adopt", "--accept-repeats", "-c", g.path("forebay.toml"))
 	g.up()
 	feed(1)
 	for _, server := range servers {

@@ -12,6 +12,7 @@ import (
 	"forebay/gateway/internal/destinations"
 	"forebay/gateway/internal/page"
 	"forebay/gateway/internal/peek"
+	"forebay/gateway/internal/positions"
 	"forebay/gateway/internal/rewind"
 	"forebay/internal/api"
 	"forebay/internal/base/release"
@@ -158,6 +159,7 @@ func (v *views) Status() api.Status {
 			if identity, formed := lane.Identity(); formed {
 				s.LogID = identity.LogID.String()
 			}
+			s.GivenUp = append(s.GivenUp, positions.GivenUp(lane)...)
 		}
 		s.Lanes = append(s.Lanes, local.status())
 	}

@@ -26,6 +26,8 @@ type Stored struct {
 	// Offsets leaves out posted topics.
 	Offsets Offsets   `json:"offsets"`
 	Pending []Pending `json:"pending,omitempty"`
+	// Rewound says that a rewind has lowered Offsets, and waits for its resume.
+	Rewound bool `json:"rewound,omitempty"`
 	// Reused lists the topics in which older records may lie at or above Offsets.
 	Reused Reuse `json:"reused,omitempty"`
 }
@@ -40,6 +42,15 @@ type Pending struct {
 	Records int64  `json:"records"`
 	// First names the first of them: the offsets, by "topic/partition".
 	First map[string][]int64 `json:"first,omitempty"`
+}
+
+// Parked describes that many parked records, of which the first are named.
+func Parked(count int64, first []record.RecordID) Pending {
+	p := Pending{Records: count}
+	for _, id := range first {
+		p.name(id)
+	}
+	return p
 }
 
 func (p *Pending) name(id record.RecordID) {

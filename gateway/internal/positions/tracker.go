@@ -62,13 +62,13 @@ func (t *Tracker) offsets(ctx context.Context, sink string, ask func(*window) (O
 	return offsets, err
 }
 
-// Before returns the text for a destination that has all batches below the sink's cursor.
-func (t *Tracker) Before(ctx context.Context, sink string, cursor uint64) (string, error) {
+// Before returns the positions of a destination that has all batches below the sink's cursor.
+func (t *Tracker) Before(ctx context.Context, sink string, cursor uint64) (Stored, error) {
 	offsets, err := t.offsets(ctx, sink, func(w *window) (Offsets, error) { return w.before(ctx, t.lane, cursor) })
 	if err != nil {
-		return "", err
+		return Stored{}, err
 	}
-	return t.text(ctx, sink, offsets), nil
+	return t.stored(ctx, sink, offsets), nil
 }
 
 // After returns the text to store with the batch at the sink's cursor, once it is settled. For a
@@ -82,7 +82,7 @@ func (t *Tracker) After(ctx context.Context, sink string, seq uint64) (string, e
 	if err != nil {
 		return "", err
 	}
-	return t.text(ctx, sink, offsets), nil
+	return t.stored(ctx, sink, offsets).Text(), nil
 }
 
 // Safe returns each partition's first offset that some sink still lacks. gets returns the filter
@@ -109,7 +109,7 @@ func (t *Tracker) Safe(ctx context.Context, gets func(record.SinkState) func(top
 	return safe, nil
 }
 
-func (t *Tracker) text(ctx context.Context, sink string, offsets Offsets) string {
+func (t *Tracker) stored(ctx context.Context, sink string, offsets Offsets) Stored {
 	form, _ := t.lane.Identity()
 	s := Stored{
 		Lanes: form.Lanes, Adoption: Adoption(t.lane), Clusters: map[string]string{},
@@ -121,7 +121,7 @@ func (t *Tracker) text(ctx context.Context, sink string, offsets Offsets) string
 			s.Clusters[name], _ = t.lane.Value(receiver.ValueKey(record.PrefixOf(name), receiver.ClusterKey))
 		}
 	}
-	return s.Text()
+	return s
 }
 
 // pending lists the records that a sink has refused, and that have not arrived anywhere yet.
@@ -130,10 +130,7 @@ func (t *Tracker) pending(ctx context.Context, sink string) []Pending {
 	var list []Pending
 	count, first := t.lane.ParkedOf(sink, MaxNamed)
 	if count > 0 {
-		list = append(list, Pending{Records: count})
-		for _, id := range first {
-			list[0].name(id)
-		}
+		list = append(list, Parked(count, first))
 	}
 	if known.Sent+known.Redriven == 0 {
 		return list
