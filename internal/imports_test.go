@@ -57,8 +57,8 @@ var allowed = map[string][]string{
 		gateway + "sinkbuild", "internal/api", storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks",
 	},
 	gateway + "replay": {
-		gateway + "config", gateway + "logpoint", gateway + "offline", gateway + "origins", gateway + "sinkbuild", "internal/api",
-		storage + "datadir", "receiver", "sinks",
+		gateway + "config", gateway + "destinations", gateway + "logpoint", gateway + "offline", gateway + "origins",
+		gateway + "positions", gateway + "sinkbuild", "internal/api", storage + "datadir", "receiver", "sinks",
 	},
 	gateway + "validate": {
 		gateway + "config", gateway + "destinations", gateway + "sinkbuild", storage + "datadir",

@@ -42,6 +42,10 @@ cut of a batch. Named batches are included. --from also takes oldest. --to also
 takes newest, the last batch that is surely committed, and end, which is all
 that a stopped node has.
 
+To replace the files or objects of a sink, keep its name, give it a new directory
+or prefix, and add --as-delivered. The new files then have the names and the
+records of the old ones, through today's mapping.
+
 After a failure or a kill, type the same command again. An exactly-once sink
 goes on where it was, and any other begins again. Durations count back from the
 first run.`,
@@ -76,6 +80,7 @@ first run.`,
 	c.Flags().StringVar(&cfg.Range.To, "to", replay.ToNewest, "the end: `newest|end|TIME|BATCHES`")
 	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "read the log in this `DIR`, and not in node.dataDir")
 	c.Flags().StringVar(&cfg.Refused, "refused", "", "write the records that the sink refuses to this `FILE`, and go on")
+	c.Flags().BoolVar(&cfg.AsDelivered, "as-delivered", false, "write what the gateway's sink of this name took, gathered as it was")
 	c.Flags().BoolVar(&cfg.DryRun, "dry-run", false, "say what would be written, and write nothing")
 	return c
 }

@@ -38,6 +38,9 @@ func (l *lane) passDelivered(ctx context.Context) error {
 
 // gatherFrom returns the last of the batches that the sink gets together with first.
 func (l *lane) gatherFrom(ctx context.Context, first uint64) uint64 {
+	if l.delivered != nil {
+		return l.delivered.lastOf(first)
+	}
 	settings := l.job.settings()
 	plan := record.RunPlan{MaxBytes: int64(settings.Gathering().Bytes)}
 	if _, ok := l.adoptable(); plan.MaxBytes == 0 || !ok && settings.Delivery == sinks.ExactlyOnce.String() {
@@ -79,7 +82,8 @@ func (l *lane) rangesOf(ctx context.Context, info *record.BatchInfo) (ranges []r
 func (l *lane) deliverUpTo(ctx context.Context, first uint64, last *uint64) (Counts, error) {
 	for {
 		got, err := l.deliver(ctx, first, *last)
-		if *last == first || l.settled == *last || !errors.Is(err, sinks.ErrTooManyRefusals) {
+		fixed := l.delivered != nil || l.settled == *last
+		if *last == first || fixed || !errors.Is(err, sinks.ErrTooManyRefusals) {
 			return got, err
 		}
 		*last = first + (*last-first)/2

@@ -45,9 +45,10 @@ type world struct {
 	now    time.Time
 	stdout bytes.Buffer
 	// The next runs get these. after is called with the batches that a run has written.
-	refused string
-	dry     bool
-	after   func(written uint64, interrupt func())
+	refused     string
+	dry         bool
+	asDelivered bool
+	after       func(written uint64, interrupt func())
 }
 
 func newWorld(t *testing.T) *world {
@@ -126,7 +127,8 @@ func (w *world) run(sink string, r Range, fails string) *Result {
 	w.now, w.after = now.Add(24*time.Hour), nil
 	w.stdout.Reset()
 	res, err := Run(ctx, Config{
-		File: file, Sink: "s", DataDir: w.path("data"), Range: r, Refused: w.refused, DryRun: w.dry, Now: now, Stdout: &w.stdout,
+		File: file, Sink: "s", DataDir: w.path("data"), Range: r, Refused: w.refused, DryRun: w.dry,
+		AsDelivered: w.asDelivered, Now: now, Stdout: &w.stdout,
 		Say: func(line string) { w.t.Log(line) },
 		Progress: func(c Counts) {
 			if after != nil {

@@ -46,8 +46,12 @@ func identify(ctx context.Context, j *job) (id identity, err error) {
 		ends = append(ends, fmt.Sprint(v.Term(), v.AppliedIndex()))
 	}
 	end := digest(ends...)
-	topics := slices.Sorted(slices.Values(j.settings().Selectors()))
-	id.logID = idPrefix + digest(append(topics, j.views[0].Form.LogID.String(), j.Sink, j.Range.From)...)
+	what := slices.Sorted(slices.Values(j.settings().Selectors()))
+	what = append(what, j.views[0].Form.LogID.String(), j.Sink, j.Range.From)
+	if j.AsDelivered {
+		what = append(what, "as delivered")
+	}
+	id.logID = idPrefix + digest(what...)
 	if j.Range.To == ToEnd {
 		id.term += endTerms
 	}
@@ -73,7 +77,7 @@ func identify(ctx context.Context, j *job) (id identity, err error) {
 	var began int64
 	var firstEnd string
 	if _, err := fmt.Sscanf(owner.LogID, id.logID+"-%d-%s", &began, &firstEnd); err != nil {
-		return id, fmt.Errorf("%s holds another replay, of sink %s. To continue it, use the same log, sink name, topics and --from. Otherwise %s",
+		return id, fmt.Errorf("%s holds another replay, of sink %s. To continue it, use the same log, sink name, topics, --from and --as-delivered. Otherwise %s",
 			j.target.place, owner.Sink, j.target.elsewhere)
 	}
 	if id.logChanged = firstEnd != end; id.logChanged && j.Range.To == ToEnd {

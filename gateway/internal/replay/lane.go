@@ -21,9 +21,8 @@ const nodeName = "replay"
 
 // lane delivers one lane's span to one sink value.
 type lane struct {
+	source
 	job    *job
-	view   *offline.View
-	span   Span
 	sink   *sinkbuild.Sink
 	reader *offline.BatchReader
 
@@ -200,7 +199,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	for seq := a.first; seq <= a.batch.Seq && err == nil; seq++ {
 		info, _ := a.view.Batch(seq)
 		a.slot = record.Slot{Seq: seq, CutAt: info.CutAt, Index: -1}
-		err = a.reader.Read(ctx, seq, a.job.want, each)
+		err = a.records(ctx, a.reader, seq, each)
 	}
 	switch {
 	case err == nil:
@@ -234,7 +233,7 @@ func (a *attempt) settle(ctx context.Context, refused []record.Refusal) error {
 	// The timeout must not cut the list short, because a failed append ends the run.
 	for seq := a.first; seq <= a.batch.Seq && a.failure == nil; seq++ {
 		a.failure = a.job.refusals.add(a.id(seq), reasons, func(fn func(*record.Record) error) error {
-			return a.reader.Read(context.WithoutCancel(ctx), seq, a.job.want, fn)
+			return a.records(context.WithoutCancel(ctx), a.reader, seq, fn)
 		})
 	}
 	return a.failure

@@ -31,6 +31,9 @@ type Config struct {
 	Range         Range
 	// Refused is the path of the file for refused records. With "", a refusal ends the replay.
 	Refused string
+	// AsDelivered repeats the deliveries of the gateway's sink of that name: the same runs, with
+	// the records that it took.
+	AsDelivered bool
 	// DryRun only counts. It asks the destination for its owner, and writes nothing.
 	DryRun bool
 	// Now is the start of this run. A later run fences an earlier one.
@@ -82,6 +85,7 @@ const maxDeliveries = 4
 type job struct {
 	Config
 	views    []*offline.View
+	sources  []source // by lane
 	running  bool
 	want     func(topic string) bool
 	target   *target
@@ -112,17 +116,21 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	res := &Result{Sink: j.Sink, Destination: j.target.place, DryRun: j.DryRun, Continued: j.id.continued}
 	res.TakesEnd = !j.running && !j.id.logChanged
 	for _, v := range j.views {
-		span, err := j.Range.spanOf(v, &j.id)
+		s, err := newSource(j, v)
 		if err != nil {
 			return nil, err
 		}
-		res.Lanes = append(res.Lanes, span)
-		res.Unconfirmed += span.unconfirmed
-		j.counts.Batches += span.Batches
+		j.sources = append(j.sources, s)
+		res.Lanes = append(res.Lanes, s.span)
+		res.Unconfirmed += s.span.unconfirmed
+		j.counts.Batches += s.span.Batches
+	}
+	if !j.AsDelivered && slices.ContainsFunc(j.sources, func(s source) bool { return s.hasRunsOf(j.Sink) }) {
+		j.Say(fmt.Sprintf("sink %s of the gateway has gathered these batches its own way: to replace its files, replay with --as-delivered", j.Sink))
 	}
 	switch {
 	case j.DryRun:
-		err = j.count(ctx, res.Lanes)
+		err = j.count(ctx)
 	case j.counts.Batches > 0 || j.id.continued:
 		err = j.write(ctx, res.Lanes)
 	}
@@ -149,25 +157,27 @@ func (j *job) check() error {
 	switch {
 	case j.running && j.Range.To == ToEnd:
 		return fmt.Errorf("a node runs on %s, so its log has no end: leave --to out, or stop the node", j.DataDir)
+	case j.AsDelivered: // the log says what the sink gets
 	case j.File.LettersOnly(j.Sink):
-		return fmt.Errorf("sink %s gets only dead letters, and a replay has none: list its topics, or name another sink", j.Sink)
+		return fmt.Errorf("sink %s gets only dead letters, and a replay has none: list its topics, name another sink, or add --as-delivered", j.Sink)
 	case j.want != nil && !slices.ContainsFunc(topics, j.want):
 		return fmt.Errorf("the log has nothing of %q: correct the topics or receivers of sink %s", j.settings().Selectors(), j.Sink)
 	}
 	return nil
 }
 
-// count adds up the sink's records in the range. It reads them only if the sink selects topics.
-func (j *job) count(ctx context.Context, spans []Span) error {
-	for k, v := range j.views {
+// count adds up the sink's records in the range. It reads them only if some may be left out.
+func (j *job) count(ctx context.Context) error {
+	for k, s := range j.sources {
+		v := s.view
 		reader := v.NewBatchReader()
 		var err error
-		for seq := spans[k].first; seq < spans[k].end && err == nil; seq = v.After(seq) {
+		for seq := s.span.first; seq < s.span.end && err == nil; seq = v.After(seq) {
 			info, _ := v.Batch(seq)
 			got := Counts{Written: 1, Records: info.Records, Bytes: info.Bytes}
-			if j.want != nil {
+			if j.want != nil || j.AsDelivered {
 				got.Records, got.Bytes = 0, 0
-				err = reader.Read(ctx, seq, j.want, func(r *record.Record) error {
+				err = s.records(ctx, reader, seq, func(r *record.Record) error {
 					got.Records, got.Bytes = got.Records+1, got.Bytes+r.Size()
 					return nil
 				})
@@ -205,7 +215,7 @@ func (j *job) write(ctx context.Context, spans []Span) (err error) {
 		if err != nil {
 			return err
 		}
-		lanes = append(lanes, &lane{job: j, view: v, span: spans[k], sink: sink, reader: v.NewBatchReader()})
+		lanes = append(lanes, &lane{source: j.sources[k], job: j, sink: sink, reader: v.NewBatchReader()})
 		if err := j.retry(ctx, firstTries, lanes[k].begin); err != nil {
 			return err
 		}

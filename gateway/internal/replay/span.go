@@ -95,13 +95,17 @@ func (r Range) spanOf(v *offline.View, id *identity) (Span, error) {
 	if s.end < s.first && !id.continued && s.unconfirmed == 0 {
 		return s, r.errBackwards()
 	}
+	return s, nil
+}
+
+// describe fills in the exported fields.
+func (s *Span) describe(v *offline.View) {
 	if s.first < s.end {
 		s.Batches = v.Kept(s.end-1) - v.Kept(s.first-1)
 		first, last := v.Batches(s.first, 1)[0], v.BatchesBefore(s.end, 1)[0]
 		s.First, s.FirstCut = first.ID.String(), time.UnixMilli(first.CutAt).UTC()
 		s.Last, s.LastCut = last.ID.String(), time.UnixMilli(last.CutAt).UTC()
 	}
-	return s, nil
 }
 
 func (s *Span) findFirst(v *offline.View, from logpoint.Point, id *identity) (err error) {

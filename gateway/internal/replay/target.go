@@ -48,6 +48,9 @@ func newTarget(ctx context.Context, j *job) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
+	if j.AsDelivered && sink.Adoptable == nil {
+		return nil, fmt.Errorf("--as-delivered needs a destination that stores which batches it has, and the kind %s does not: leave it out", t.settings.Kind())
+	}
 	t.place = sink.Destination()
 	t.claimant = sink.Claimant
 	t.elsewhere = fmt.Sprintf("give sink %s a new destination", j.Sink)
