@@ -205,19 +205,12 @@ func (s *sinkCheck) replayCommand(from, to string) string {
 }
 
 func (s *sinkCheck) replaySteps(from, to string) []string {
-	if s.audit.File.LettersOnly(s.Sink) {
-		return []string{"A replay has no dead letters. Restore the files, or read the letters with `forebay wal cat --batch BATCH`."}
-	}
-	use := "Use the new files in place of the old ones, for these batches only: " + s.damage.String() + "."
-	for id := range s.unlike {
-		if lane := s.damage[id.Lane]; lane.first <= id.Seq && id.Seq <= lane.last {
-			use = "Keep the old files, and take only the records that differ from the new ones. A replay takes today's topics, " +
-				"has no dead letters or redrives, and repeats what the sink refused or had before an adoption."
-		}
-	}
+	// Without --refused, a mapping that refuses a delivered record stops the replay.
+	flags := []string{"-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to, "--as-delivered"}
 	return []string{
 		"Copy the configuration to replay.toml, and give the sink an empty directory or prefix there.",
-		s.replayCommand(from, to),
-		use,
+		hint.Command("replay", nil, flags...),
+		"Use the new files in place of the old ones, for these batches only: " + s.damage.String() + ". " +
+			"Delete their old files in every folder, except those that the replay says to keep.",
 	}
 }

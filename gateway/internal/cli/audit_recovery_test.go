@@ -63,24 +63,40 @@ func TestAuditProvesNoMoreThanItCompared(t *testing.T) {
 	d.says(1, "", "rewind rows --to oldest ")
 }
 
-func TestAuditDoesNotAdviseReplacingFilesByOtherRecords(t *testing.T) {
+func TestTheAdvisedReplayRestoresFilesWithRefusalsAndLetters(t *testing.T) {
 	t.Parallel()
 	d := auditHarness{newHarness(t)}
 	d.produce(0, "1", "bad", "2") // wherever the cuts fall, the damage spans the bad one
 	d.run(d.inDir(`[sinks]
-plain.file.dir = "DIR/plain"
+dead.file.dir = "DIR/dead"
 picky.file.dir = "DIR/picky"
-picky.refused = "drop"
+picky.refused = "sink:dead"
 picky.mapping.value = "string(int(value))"
 `))
-	d.says(0, "", "plain: equal, 3 ", "picky: equal, 2 ")
-	files, err := filepath.Glob(d.path("picky/batch-*"))
+	d.says(0, "", "dead: equal, 1 ", "picky: equal, 2 ")
+	settings, err := os.ReadFile(d.path("forebay.toml"))
 	d.must(err)
-	for _, file := range append(files, d.path("plain/batch-0-00000000000000000001.jsonl")) {
-		d.must(os.Remove(file))
+	for _, sink := range []string{"dead", "picky"} {
+		d.moveBatches(d.path(sink), t.TempDir())
+		d.says(1, "--sink "+sink, "--as-delivered`\n.*in place of the old ones")
+		elsewhere := strings.ReplaceAll(string(settings), d.path(sink), d.path("new-"+sink))
+		d.must(os.WriteFile(d.path("replay.toml"), []byte(elsewhere), 0o600))
+		var out bytes.Buffer
+		args := []string{"replay", "-c", d.path("replay.toml"), "--sink", sink, "--from", "oldest", "--as-delivered"}
+		if (&program{out: &out, err: &out}).run(t.Context(), args) != exitOK {
+			t.Fatal(&out)
+		}
+		d.moveBatches(d.path("new-"+sink), d.path(sink))
 	}
-	d.says(1, "--sink plain", "in place of the old ones, for these batches only: 0-1")
-	d.says(1, "--sink picky", "--refused refused.jsonl`\n.*Keep the old files")
+	d.says(0, "", "dead: equal, 1 ", "picky: equal, 2 ")
+}
+
+func (d auditHarness) moveBatches(from, to string) {
+	files, err := filepath.Glob(filepath.Join(from, "batch-*"))
+	d.must(err)
+	for _, file := range files {
+		d.must(os.Rename(file, filepath.Join(to, filepath.Base(file))))
+	}
 }
 
 func TestAuditAdvisesNoRewindThatWouldBeRefused(t *testing.T) {

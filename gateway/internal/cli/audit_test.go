@@ -140,7 +140,7 @@ typed.mapping.columns = [{ name = "z", value = "offset > 1" }, { name = "d", val
 	d.must(os.Remove(first("split/*")))
 	d.must(os.Truncate(first("whole"), 100))
 	d.configure(strings.NewReplacer("offset * 2", "offset * 7", `format = "csv"`, `format = "parquet"`).Replace(sinks))
-	d.says(1, "", "plain: differs.*\n.*other values: clicks/0 offset 0\n", "forebay replay -c replay.toml --sink plain --from 0-1 --to 0-1`",
+	d.says(1, "", "plain: differs.*\n.*other values: clicks/0 offset 0\n", "forebay replay -c replay.toml --sink plain --from 0-1 --to 0-1 --as-delivered`",
 		"raw: differs.*\n.*too often", "split: differs.*\n.*absent", "parquet cannot be decoded",
 		"3 rows matching no record", "absent: clicks/0 offsets 1 to 3", "csv: not checkable.*\n.*another format")
 }
