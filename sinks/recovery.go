@@ -1,6 +1,9 @@
 package sinks
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
 
 // Forgetter is an optional part of a Sink that keeps marks and can be rewound. With
 // [Identity.Forget], Open lowers the lane's mark to Identity.Next, in the same step that fences
@@ -39,3 +42,17 @@ type Adoptable interface {
 	// Fence can be repeated, also with the same term. The sink is not open, before or after.
 	Fence(ctx context.Context, id Identity) (Mark, error)
 }
+
+// FencedError is ErrFenced with the two terms. Their distance tells an adoption from an election.
+type FencedError struct {
+	// Held is the destination's term, and Term is the sink's.
+	Held, Term uint64
+}
+
+// Error implements error.
+func (e *FencedError) Error() string {
+	return fmt.Sprintf("%v: term %d, and this is term %d", ErrFenced, e.Held, e.Term)
+}
+
+// Unwrap returns ErrFenced.
+func (e *FencedError) Unwrap() error { return ErrFenced }

@@ -110,7 +110,7 @@ func checkTerm(lane laneState, term uint64) error {
 }
 
 func fenced(held, term uint64) error {
-	return sinks.Permanent(fmt.Errorf("%w: term %d, and this is term %d", sinks.ErrFenced, held, term))
+	return sinks.Permanent(&sinks.FencedError{Held: held, Term: term})
 }
 
 // heldTerm reads the term that holds the lane. A power cut can leave the file empty or full of

@@ -107,7 +107,7 @@ func (s *Sink) readOwnMark(ctx context.Context, stable bool) (*mark, error) {
 		return nil, err
 	}
 	if found.Term > s.id.Term {
-		return nil, sinks.Permanent(fmt.Errorf("%w: term %d, and this is term %d", sinks.ErrFenced, found.Term, s.id.Term))
+		return nil, sinks.Permanent(&sinks.FencedError{Held: found.Term, Term: s.id.Term})
 	}
 	return found, nil
 }

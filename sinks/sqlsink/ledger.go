@@ -145,7 +145,7 @@ func (lg *ledger) checkLane(ctx context.Context, tx Querier, known progress, loc
 }
 
 func fenced(held, term uint64) error {
-	return sinks.Permanent(fmt.Errorf("%w: term %d, and this is term %d", sinks.ErrFenced, held, term))
+	return sinks.Permanent(&sinks.FencedError{Held: held, Term: term})
 }
 
 func (lg *ledger) errPruned(seq, below uint64) error {

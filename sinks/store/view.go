@@ -207,5 +207,5 @@ func (s *Sink) verify(ctx context.Context, need uint64) (*view, error) {
 }
 
 func (s *Sink) fenced(v *view) error {
-	return sinks.Permanent(fmt.Errorf("%w: term %d, and this is term %d", sinks.ErrFenced, v.term, s.id.Term))
+	return sinks.Permanent(&sinks.FencedError{Held: v.term, Term: s.id.Term})
 }

@@ -24,7 +24,8 @@ func (s *site) takePosts() (post func() int) {
 		body := strings.NewReader(fmt.Sprint(s.produced))
 		request := must(http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://"+listen+"/topics/p", body))(s.t)
 		request.Close = true // the node may restart
-		answer := must(http.DefaultClient.Do(request))(s.t)
+		answer, err := http.DefaultClient.Do(request)
+		check(s.t, err)
 		check(s.t, answer.Body.Close())
 		return answer.StatusCode
 	}

@@ -23,10 +23,22 @@ func fencedSink(l logState) string {
 	return name
 }
 
-// noteFence records it if err is a fence, and returns err. A deposed leader is fenced too, but
-// cannot commit. So the entry proves that the higher term is of another log.
+// adoptionTerms is more terms than elections use, and fewer than an adoption or a recovery skips.
+const adoptionTerms = 500_000
+
+// mayBeAdopted tells whether err is a fence that elections do not explain. A sink of another
+// module may not name the terms.
+func mayBeAdopted(err error) bool {
+	if fence, ok := errors.AsType[*sinks.FencedError](err); ok {
+		return fence.Held > fence.Term+adoptionTerms
+	}
+	return errors.Is(err, sinks.ErrFenced)
+}
+
+// noteFence records it if err is an adoption's fence, and returns err. A deposed leader cannot
+// commit, so the entry proves that the higher term is of another log.
 func (cl *claimer) noteFence(ctx context.Context, name string, err error) error {
-	if !errors.Is(err, sinks.ErrFenced) || fencedSink(cl.lane) != "" {
+	if !mayBeAdopted(err) || fencedSink(cl.lane) != "" {
 		return err
 	}
 	if cl.term.Set(ctx, fencedKey, name) == nil {

@@ -108,5 +108,5 @@ func (l *lane) checkTerm(m mark) error {
 	if m.Term <= l.id.Term {
 		return nil
 	}
-	return sinks.Permanent(fmt.Errorf("%w: term %d, and this is term %d", sinks.ErrFenced, m.Term, l.id.Term))
+	return sinks.Permanent(&sinks.FencedError{Held: m.Term, Term: l.id.Term})
 }
