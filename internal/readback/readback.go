@@ -32,6 +32,16 @@ type Reader interface {
 	Close()
 }
 
+// Explainer is a Reader of a destination that may lack or add rows without a fault, as by a TTL.
+type Explainer interface {
+	// Explain follows a scan that has shown a mismatch. It returns the possible cause, or "". With a
+	// cause, the sink is not checkable.
+	Explain(ctx context.Context, m Mismatch) (cause string, err error)
+}
+
+// Mismatch counts the records that have too few rows, and those that have too many.
+type Mismatch struct{ Absent, Extra int64 }
+
 // Traits say what a destination's rows tell.
 type Traits struct {
 	// Files is true if each row has its batch. Anonymous is true if it has no stream and offset.

@@ -139,6 +139,9 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := s.failed(ctx, s.checkMismatch(ctx)); err != nil || !s.pending() {
+		return err
+	}
 	if err := s.refusals.settle(ctx, s.batches); err != nil {
 		return err
 	}

@@ -93,6 +93,11 @@ func TestBulkIsAudited(t *testing.T) {
 		g.awaitDeliveryOf(b.ends(topic))
 	}
 	auditAll("equal")
+
+	house.Call(t, http.MethodPost, "/", "ALTER TABLE views MODIFY TTL toDate('2100-01-01') + p")
+	g.audits("clickhouse", "equal")
+	house.Call(t, http.MethodPost, "/", "DELETE FROM views WHERE o = 1")
+	g.audits("clickhouse", "not checkable")
 	g.stop()
 }
 

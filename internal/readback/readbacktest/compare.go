@@ -2,6 +2,7 @@ package readbacktest
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -41,6 +42,7 @@ func compare(t testing.TB, r readback.Reader, batches []record.Batch) (string, e
 		read = readByKey
 	}
 	wanted, found, err := read(t, r, batches)
+	var m readback.Mismatch
 	var differences []string
 	for _, offset := range slices.Sorted(maps.Keys(wanted)) {
 		slices.Sort(wanted[offset])
@@ -48,10 +50,17 @@ func compare(t testing.TB, r readback.Reader, batches []record.Batch) (string, e
 		switch {
 		case len(found[offset]) < len(wanted[offset]):
 			differences = append(differences, fmt.Sprint(offset, " absent"))
+			m.Absent++
 		case len(found[offset]) > len(wanted[offset]):
 			differences = append(differences, fmt.Sprint(offset, " extra"))
+			m.Extra++
 		case !slices.Equal(found[offset], wanted[offset]):
 			differences = append(differences, fmt.Sprint(offset, " changed"))
+		}
+	}
+	if explainer, ok := r.(readback.Explainer); ok && err == nil && m != (readback.Mismatch{}) {
+		if cause, err := explainer.Explain(t.Context(), m); cause != "" || err != nil {
+			return "", cmp.Or(err, errors.New(cause))
 		}
 	}
 	return cmp.Or(strings.Join(differences, ", "), "equal"), err

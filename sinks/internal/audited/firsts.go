@@ -1,22 +1,26 @@
 package audited
 
-import "strings"
+import (
+	"strings"
+
+	"forebay/internal/readback"
+)
 
 // Firsts has the first record that gives each column a value. If its row has none, the column was
 // probably added after the delivery. The zero value is ready to use.
 type Firsts struct {
 	known   map[int]bool
-	columns map[Position][]int
+	columns map[readback.Origin][]int
 }
 
 // Knows tells whether a column has its record.
 func (f *Firsts) Knows(column int) bool { return f.known[column] }
 
 // Add sets the record of a column that has none.
-func (f *Firsts) Add(column int, at Position) {
+func (f *Firsts) Add(column int, at readback.Origin) {
 	if f.known == nil {
 		f.known = map[int]bool{}
-		f.columns = map[Position][]int{}
+		f.columns = map[readback.Origin][]int{}
 	}
 	at.Stream.Receiver = strings.Clone(at.Stream.Receiver)
 	at.Stream.Topic = strings.Clone(at.Stream.Topic)
@@ -25,4 +29,4 @@ func (f *Firsts) Add(column int, at Position) {
 }
 
 // At lists the columns that a record is the first to fill.
-func (f *Firsts) At(at Position) []int { return f.columns[at] }
+func (f *Firsts) At(at readback.Origin) []int { return f.columns[at] }

@@ -16,6 +16,9 @@ import (
 // TextOffsets is a reason for [readback.Traits.Untraceable].
 const TextOffsets = "the table stores offsets as text"
 
+// UnnamedRows is a cause for [readback.Explainer].
+const UnnamedRows = "some rows name no record, and may be older than the columns for that: audit later batches with --since"
+
 // Origin has the indexes of the columns that name a row's record. Receiver and Topic may be -1.
 type Origin struct {
 	Receiver, Topic, Partition, Offset int

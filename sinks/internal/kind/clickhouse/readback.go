@@ -31,7 +31,6 @@ type reader struct {
 	notes  audited.Notes
 	filled audited.Filled
 	firsts audited.Firsts
-	tally  audited.Tally[audited.Position]
 
 	rows     sinks.Rows
 	line     []byte
@@ -148,11 +147,10 @@ func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.E
 	if err := r.placeValues(r.line); err != nil {
 		return err
 	}
-	at := audited.Position{Stream: into.Stream, Offset: rec.Offset}
+	at := readback.Origin{Stream: into.Stream, Offset: rec.Offset}
 	if err := r.noteFilled(at); err != nil {
 		return err
 	}
-	r.tally.Expect(at)
 	for i, c := range r.columns {
 		if !r.firsts.Knows(i) && !r.digester.isZero(c.kind, &r.values[i]) {
 			r.firsts.Add(i, at)
@@ -178,7 +176,7 @@ func (r *reader) placeValues(line []byte) error {
 }
 
 // noteFilled notes the columns in which the stored value follows from the record.
-func (r *reader) noteFilled(at audited.Position) error {
+func (r *reader) noteFilled(at readback.Origin) error {
 	for i, c := range r.columns {
 		if !c.partly {
 			continue
@@ -197,7 +195,7 @@ func (r *reader) noteFilled(at audited.Position) error {
 	return nil
 }
 
-func (r *reader) digestValues(at audited.Position) (uint64, error) {
+func (r *reader) digestValues(at readback.Origin) (uint64, error) {
 	for i, c := range r.columns {
 		if c.partly && !r.filled.Has(at.Stream, at.Offset, i) {
 			continue
@@ -230,7 +228,7 @@ func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readb
 	if err != nil {
 		return fmt.Errorf("reading the table %s: %w", r.selector.settings.Table, err)
 	}
-	return r.checkTally(ctx)
+	return nil
 }
 
 func (r *reader) query(scope readback.Scope) string {
@@ -258,8 +256,7 @@ func (r *reader) found(line []byte, scope readback.Scope, each func(readback.Row
 	if !named || !audited.Within(scope, row) {
 		return nil
 	}
-	at := audited.Position{Stream: row.Stream, Offset: row.Offset}
-	r.tally.Find(at)
+	at := readback.Origin{Stream: row.Stream, Offset: row.Offset}
 	for _, i := range r.firsts.At(at) {
 		if c := r.columns[i]; r.digester.isZero(c.kind, &r.values[i]) {
 			r.notes.AddedLater(c.name)
@@ -271,21 +268,21 @@ func (r *reader) found(line []byte, scope readback.Scope, each func(readback.Row
 	return each(row)
 }
 
-// checkTally fails if rows are missing or extra, and that need not be a fault.
-func (r *reader) checkTally(ctx context.Context) error {
+// Explain implements [readback.Explainer].
+func (r *reader) Explain(ctx context.Context, m readback.Mismatch) (string, error) {
 	switch {
-	case r.tally.Agrees():
-		return nil
+	case m.Extra > 0 && r.origin.Topic < 0:
+		return "no column holds the topic, and other sinks may fill the table too", nil
+	case m.Absent == 0:
+		return "", nil
 	case r.engine.mayLack != "":
-		return r.tally.Inconclusive(r.engine.mayLack)
-	case r.origin.Topic < 0 && r.tally.HasMore():
-		return r.tally.Inconclusive("no column holds the topic, and other sinks may fill the table too")
+		return r.engine.mayLack, nil
 	}
 	unnamed, err := r.selector.ask(ctx, r.unnamedQuery())
-	if err == nil && len(unnamed) > 0 {
-		return r.tally.Inconclusive(audited.UnnamedRows)
+	if len(unnamed) == 0 {
+		return "", err
 	}
-	return err
+	return audited.UnnamedRows, nil
 }
 
 // unnamedQuery has a result if rows are older than a column of the origin. It is then NULL or

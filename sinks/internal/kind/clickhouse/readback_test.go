@@ -177,7 +177,7 @@ func (d *database) auditEngines(t *testing.T) {
 	for engine, want := range map[string]string{
 		"Log":                                 "equal",
 		"ReplacingMergeTree ORDER BY _offset": "equal",
-		"ReplacingMergeTree ORDER BY n":       "!(2 expected, 1 found), but the engine",
+		"ReplacingMergeTree ORDER BY n":       "!same sorting key",
 		"SummingMergeTree ORDER BY n":         "!combines rows",
 		"Null":                                "!engine Null",
 

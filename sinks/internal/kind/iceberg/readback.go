@@ -19,7 +19,6 @@ type reader struct {
 	// bound is the view whose columns rows compares.
 	bound *view
 	rows  *datafile.Comparer
-	tally audited.Tally[audited.Position]
 	// unnamed is true once a row has named no record.
 	unnamed bool
 }
@@ -46,13 +45,15 @@ func (r *reader) Close() { r.table.close() }
 func (r *reader) Traits() readback.Traits { return r.rows.Traits() }
 
 func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.Expected) error {
-	if err := r.rows.Expect(ctx, rec, into); err != nil {
-		return err
+	return r.rows.Expect(ctx, rec, into)
+}
+
+// Explain implements [readback.Explainer].
+func (r *reader) Explain(_ context.Context, m readback.Mismatch) (string, error) {
+	if m.Absent > 0 && r.unnamed {
+		return audited.UnnamedRows, nil
 	}
-	for range into.Digests {
-		r.tally.Expect(audited.Position{Stream: into.Stream, Offset: rec.Offset})
-	}
-	return nil
+	return "", nil
 }
 
 // Scan loads the table again, because the first snapshot may have expired while the log was read.
@@ -65,18 +66,7 @@ func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readb
 		return r.table.about(errors.New("it was altered during the audit: run that again"))
 	}
 	wanted := func(f iceberg.DataFile) bool { return r.rows.MayHold(f, scope.Spans) }
-	err = r.table.scan(ctx, v, wanted, func(f *liveFile) error {
-		return r.readRows(ctx, f, func(row readback.Row) error {
-			if !audited.Within(scope, row) {
-				return nil
-			}
-			r.tally.Find(audited.Position{Stream: row.Stream, Offset: row.Offset})
-			return each(row)
-		})
-	})
-	if err == nil && r.unnamed && !r.tally.Agrees() {
-		err = r.tally.Inconclusive(audited.UnnamedRows)
-	}
+	err = r.table.scan(ctx, v, wanted, func(f *liveFile) error { return r.readRows(ctx, f, each) })
 	return r.table.about(err)
 }
 

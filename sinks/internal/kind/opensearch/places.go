@@ -7,21 +7,19 @@ import (
 	"forebay/internal/record"
 )
 
-// places holds the batches and topics of the audited records, to tell their documents from others.
+// places holds the cuts and topics of the audited records, to tell their documents from others.
 type places struct {
-	logID   string
-	topics  map[string]bool
-	batches map[record.BatchID]bool
-	cuts    map[int64]bool
+	logID  string
+	topics map[string]bool
+	cuts   map[int64]bool
 }
 
 func newPlaces() places {
-	return places{topics: map[string]bool{}, batches: map[record.BatchID]bool{}, cuts: map[int64]bool{}}
+	return places{topics: map[string]bool{}, cuts: map[int64]bool{}}
 }
 
 func (p *places) add(topic string, at readback.Place) {
 	p.logID = at.LogID
-	p.batches[record.BatchID{Lane: at.Lane, Seq: at.Seq}] = true
 	p.cuts[at.CutAt] = true
 	if !p.topics[topic] {
 		p.topics[strings.Clone(topic)] = true

@@ -26,7 +26,7 @@ type reader struct {
 	searcher searcher
 	mapper   sinks.Mapper
 	// targets has the names that records go to, and nameOf that of each concrete index.
-	targets map[string]*auditedTarget
+	targets map[string]*target
 	nameOf  map[string]string
 	places  places
 	largest int
@@ -36,12 +36,6 @@ type reader struct {
 	source   []byte
 	digester digester
 	digest   readback.Digest
-}
-
-type auditedTarget struct {
-	target
-	name  string
-	tally audited.Tally[readback.Key]
 }
 
 // ReadBack implements [sinks.Auditable].
@@ -54,7 +48,7 @@ func (k *sink) ReadBack(ctx context.Context) (readback.Reader, error) {
 	encoder.id = new(sinks.Identity)
 	r := &reader{
 		encoder: encoder, searcher: searcher{k.client}, mapper: k.mapper, rows: encoder.newRows(k.mapper),
-		targets: map[string]*auditedTarget{}, nameOf: map[string]string{}, places: newPlaces(),
+		targets: map[string]*target{}, nameOf: map[string]string{}, places: newPlaces(),
 	}
 	if len(k.index) > 1 {
 		r.notes.Add("Only the indexes that these records name today were read.")
@@ -69,7 +63,7 @@ func (r *reader) Close() { r.searcher.client.Close() }
 func (r *reader) Traits() readback.Traits { return r.notes.Traits() }
 
 // targetOf asks the server at the first use of a name.
-func (r *reader) targetOf(ctx context.Context, name string) (*auditedTarget, error) {
+func (r *reader) targetOf(ctx context.Context, name string) (*target, error) {
 	if t := r.targets[name]; t != nil {
 		return t, nil
 	}
@@ -86,11 +80,11 @@ func (r *reader) targetOf(ctx context.Context, name string) (*auditedTarget, err
 		}
 		r.nameOf[index] = name
 	}
-	r.targets[name] = &auditedTarget{target: t, name: name}
-	return r.targets[name], nil
+	r.targets[name] = &t
+	return &t, nil
 }
 
-func (r *reader) keyOf(t *auditedTarget, id []byte) readback.Key {
+func (r *reader) keyOf(t *target, id []byte) readback.Key {
 	r.digest.Bytes(0, []byte(t.name))
 	r.digest.Bytes(0, id)
 	return readback.Key{Digest: r.digest.Take()}
@@ -118,7 +112,6 @@ func (r *reader) ExpectKeyed(ctx context.Context, rec *sinks.Record, at readback
 	}
 	if !row.Delete {
 		r.largest = max(r.largest, len(r.source))
-		t.tally.Expect(change.Key)
 		change.Cells = []readback.Cell{{Digest: r.digestOf(t, r.source)}}
 	}
 	into.List = append(into.List, change)
@@ -144,7 +137,7 @@ func (r *reader) encode(row *sinks.Row, at readback.Place) (index string, id []b
 }
 
 // digestOf is the same for all documents whose values cannot be compared.
-func (r *reader) digestOf(t *auditedTarget, source []byte) uint64 {
+func (r *reader) digestOf(t *target, source []byte) uint64 {
 	if t.opaque != "" {
 		return 0
 	}
@@ -161,7 +154,7 @@ func (r *reader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow) er
 	return nil
 }
 
-func (r *reader) scan(ctx context.Context, t *auditedTarget, each func(*readback.KeyedRow) error) error {
+func (r *reader) scan(ctx context.Context, t *target, each func(*readback.KeyedRow) error) error {
 	if len(t.indexes) == 0 {
 		r.notes.Add("There is no index %s. If it was deleted on purpose, audit later batches with --since.", t.name)
 	}
@@ -177,14 +170,21 @@ func (r *reader) scan(ctx context.Context, t *auditedTarget, each func(*readback
 			return fmt.Errorf("reading the index %s: %w", index, err)
 		}
 	}
-	if t.mayLack != "" && !t.tally.Agrees() {
-		return t.tally.Inconclusive(t.mayLack)
-	}
 	return nil
 }
 
+// Explain implements [readback.Explainer].
+func (r *reader) Explain(_ context.Context, m readback.Mismatch) (string, error) {
+	for _, t := range r.targets {
+		if m.Absent > 0 && t.mayLack != "" {
+			return t.mayLack, nil
+		}
+	}
+	return "", nil
+}
+
 // found passes a document on, unless its id shows that it is another's.
-func (r *reader) found(t *auditedTarget, d *document, each func(*readback.KeyedRow) error) error {
+func (r *reader) found(t *target, d *document, each func(*readback.KeyedRow) error) error {
 	row := readback.KeyedRow{Name: func() string { return t.name + "/" + d.ID }}
 	if r.settings.keyed() {
 		row.Key = r.keyOf(t, []byte(d.ID))
@@ -196,9 +196,6 @@ func (r *reader) found(t *auditedTarget, d *document, each func(*readback.KeyedR
 		}
 		row.Key = r.keyOf(t, []byte(id))
 		row.Batch = batch
-		if r.places.batches[batch] {
-			t.tally.Find(row.Key)
-		}
 	}
 	row.Cells = []uint64{r.digestOf(t, d.Source)}
 	return each(&row)

@@ -100,7 +100,7 @@ func (c cluster) auditPipelines(t *testing.T) {
 	for _, s := range []*Settings{named, c.into("by-default"), c.into("by-final")} {
 		kept, dropped := deliver(t, s, 1, `{"n":1}`), deliver(t, s, 2, `{"n":0}`, `{"n":2}`)
 		bulktest.Equal(t, "unproved", len(finds(t, s, "equal", kept)), 1)
-		finds(t, s, "!(3 expected, 2 found), but an ingest pipeline", kept, dropped)
+		finds(t, s, "!may drop or move", kept, dropped)
 		s.Key = []string{"n"}
 		finds(t, s, "!the document of a key", kept)
 	}

@@ -14,6 +14,7 @@ import (
 
 // target is what the name in a record's action leads to: an index, an alias or a data stream.
 type target struct {
+	name string
 	// indexes has the concrete ones by name. It is empty if the name is unknown.
 	indexes map[string]indexInfo
 	// opaque says why _source is not the document that was sent, or is "".
@@ -62,7 +63,7 @@ func isPipeline(name string) bool { return name != "" && name != "_none" }
 
 // resolve fails if the documents under a name cannot be compared.
 func (s searcher) resolve(ctx context.Context, name string, settings *Settings) (target, error) {
-	var t target
+	t := target{name: name}
 	// One name alone may be the path of another API, such as /views.
 	list := url.PathEscape(name) + "," + url.PathEscape(name)
 	err := s.call(ctx, http.MethodGet, "/"+list+"?flat_settings=true", "", &t.indexes)

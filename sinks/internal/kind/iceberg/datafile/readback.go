@@ -143,13 +143,13 @@ func (c *Comparer) Expect(ctx context.Context, rec *sinks.Record, into *readback
 	}
 	*into = readback.Expected{Stream: c.origin.StreamOf(rec), Digests: digests, Refused: refused != nil}
 	if len(digests) > 0 {
-		c.noteFirsts(audited.Position{Stream: into.Stream, Offset: rec.Offset})
+		c.noteFirsts(readback.Origin{Stream: into.Stream, Offset: rec.Offset})
 	}
 	return nil
 }
 
 // noteFirsts counts a column as filled if all rows of the record fill it.
-func (c *Comparer) noteFirsts(at audited.Position) {
+func (c *Comparer) noteFirsts(at readback.Origin) {
 	for i, column := range c.shaper.columns {
 		lacks := func(row sinks.Row) bool { return row.Cells[i].IsNil() }
 		if !c.firsts.Knows(i) && !slices.ContainsFunc(c.rows.List, lacks) && c.digester.Fills(column.field.ID) {
@@ -194,7 +194,7 @@ func (c *Comparer) Read(from io.ReaderAt, size int64, deleted func(position int6
 		}
 		row, named := c.origin.RowOf(c.digester.Text)
 		row.Digest = c.digester.Digest()
-		for _, i := range c.firsts.At(audited.Position{Stream: row.Stream, Offset: row.Offset}) {
+		for _, i := range c.firsts.At(readback.Origin{Stream: row.Stream, Offset: row.Offset}) {
 			if f := c.shaper.columns[i].field; named && !c.digester.Fills(f.ID) {
 				c.notes.AddedLater(f.Name)
 			}
