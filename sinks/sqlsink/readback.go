@@ -64,7 +64,7 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 	if s.target.Mode == Upsert {
 		return &keyReader{tableSet: r}, nil
 	}
-	return &rowReader{tableSet: r, filled: filledCells{streams: map[readback.Stream]map[cellBlock]cellBits{}}}, nil
+	return &rowReader{tableSet: r}, nil
 }
 
 // tableSet describes and reads the tables of an audit, in any mode.

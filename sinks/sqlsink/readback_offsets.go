@@ -11,12 +11,13 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/audited"
 )
 
 // rowReader reads back the tables of an insert, by the offsets in their rows.
 type rowReader struct {
 	*tableSet
-	filled filledCells
+	filled audited.Filled
 }
 
 func (r *rowReader) Traits() readback.Traits {
@@ -61,7 +62,7 @@ func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readba
 		return err
 	}
 	for _, row := range r.chunk.rows {
-		r.filled.blank(into.Stream, rec.Offset, t.defaulted, row.Values)
+		r.blank(into.Stream, rec.Offset, t.defaulted, row.Values)
 		sum, err := digestValues(&r.digest, t.comparisons, row.Values)
 		if err != nil {
 			return err
@@ -69,6 +70,15 @@ func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readba
 		into.Digests = append(into.Digests, sum)
 	}
 	return nil
+}
+
+// blank clears those of the columns that are not compared in a row.
+func (r *rowReader) blank(s readback.Stream, offset int64, columns []int, values []Value) {
+	for _, column := range columns {
+		if !r.filled.Has(s, offset, column) {
+			values[column] = Value{}
+		}
+	}
 }
 
 // noteFilled notes the defaulted columns that all rows in the chunk fill. NULL fills none, because
@@ -79,7 +89,7 @@ func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) er
 		if lacks {
 			r.noteDefault(t, i)
 		}
-		if err := r.filled.add(s, offset, i, !lacks); err != nil {
+		if err := r.filled.Add(s, offset, i, !lacks); err != nil {
 			return err
 		}
 	}
@@ -88,7 +98,7 @@ func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) er
 
 // Scan sends one query for each table.
 func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
-	if r.filled.full() {
+	if r.filled.Full() {
 		r.note("Columns with a default were compared only in the first records. An audit with --since covers later ones.")
 		r.leaveUnproved("columns with a default")
 	}
@@ -146,7 +156,7 @@ func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) 
 	}
 	row := readback.Row{Stream: from.Stream, Offset: from.Offset}
 	row.Stream.Table = t.Name
-	r.filled.blank(row.Stream, row.Offset, t.defaulted, values)
+	r.blank(row.Stream, row.Offset, t.defaulted, values)
 	r.parse(t, values)
 	if row.Digest, err = digestValues(&r.digest, t.comparisons, values); err != nil {
 		return err
