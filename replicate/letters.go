@@ -18,12 +18,20 @@ import (
 // ReadLetters streams the letters that a cut batch carries for a sink. It is otherwise like
 // [Term.Read].
 func (t *Term) ReadLetters(ctx context.Context, seq uint64, sink string, fn func(*record.Record) error) error {
-	l := t.lane
+	return t.lane.readLetters(t.lane.fetcher(ctx, t.ctx), seq, sink, fn)
+}
+
+// ReadLetters is [Term.ReadLetters] on any node.
+func (l *Lane) ReadLetters(ctx context.Context, seq uint64, sink string, fn func(*record.Record) error) error {
+	return l.readLetters(l.EntryReader(ctx), seq, sink, fn)
+}
+
+func (l *Lane) readLetters(fetch state.Fetch, seq uint64, sink string, fn func(*record.Record) error) error {
 	return l.parcels(seq, sink, func(p state.Parcel) error {
 		dec := l.decoders.Get().(*record.Decoder)
 		defer l.decoders.Put(dec)
 		form, _ := l.Identity()
-		return p.Read(l.fetcher(ctx, t.ctx), dec, form.Lane, fn)
+		return p.Read(fetch, dec, form.Lane, fn)
 	})
 }
 

@@ -104,6 +104,8 @@ func describeLetters(e any) (kind, detail string) {
 		return "redrive", fmt.Sprintf("%s gets %d parked records again at %s", e.Sink, len(e.Letters), formatTime(e.At))
 	case Unpark:
 		return "unpark", fmt.Sprintf("%s has %d parked records of batch %d at %s (term %d)", e.Sink, len(e.IDs), e.Seq, formatTime(e.At), e.Term)
+	case Readmit:
+		return "readmit", fmt.Sprintf("%s takes %d refused records of batch %d at %s (term %d)", e.Sink, len(e.Records), e.Seq, formatTime(e.At), e.Term)
 	case Readdress:
 		return "readdress", fmt.Sprintf("%s takes the place of %s at %s", e.To, e.From, formatTime(e.At))
 	}

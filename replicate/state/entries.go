@@ -39,6 +39,7 @@ const (
 	tagUnpark
 	tagReaddress
 	tagRun
+	tagReadmit
 )
 
 // kinds lists every kind of entry except blocks and parts. A row gives the first byte of the
@@ -72,6 +73,7 @@ var kinds = []kind{
 	kindOf(tagUnpark, v03, (*State).applyUnpark),
 	kindOf(tagReaddress, v03, (*State).applyReaddress),
 	kindOf(tagRun, v04, (*State).applyRun),
+	kindOf(tagReadmit, v05, (*State).applyReadmit),
 }
 
 // Form is the first entry of a lane. A second one is refused.
@@ -313,6 +315,15 @@ type Unpark struct {
 	Sink      string
 	Term, Seq uint64
 	IDs       []uint64
+	At        int64
+}
+
+// Readmit takes back refusals of any policy, because the sink is about to write the records. It
+// expects Term to be the state's, and batch Seq to be part of the sink's next delivery.
+type Readmit struct {
+	Sink      string
+	Term, Seq uint64
+	Records   []record.RecordID
 	At        int64
 }
 

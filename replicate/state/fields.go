@@ -256,6 +256,14 @@ func (e *Unpark) fields(c *coder) {
 	c.i64(&e.At)
 }
 
+func (e *Readmit) fields(c *coder) {
+	c.str(&e.Sink)
+	c.u64(&e.Term)
+	c.u64(&e.Seq)
+	list(c, &e.Records, codeRecordID)
+	c.i64(&e.At)
+}
+
 func (e *Readdress) fields(c *coder) {
 	c.str(&e.From)
 	c.str(&e.To)

@@ -83,6 +83,7 @@ func entriesFor(s *State) [][]byte {
 		add(Refuse{Sink: k.Name, Term: term, Seq: k.Cursor, Drop: true, Refusals: []RefusedRecord{refusal(5)}})
 		add(Done{Term: term, Done: record.Done{Sink: k.Name, Seq: k.Cursor}, Keeps: true})
 		add(SinkBack{Name: k.Name, Term: term, Cursor: s.After(k.Cursor), To: k.Cursor})
+		add(Readmit{Sink: k.Name, Term: term, Seq: k.Cursor, Records: []record.RecordID{refusal(5).RecordID}})
 		add(Done{Term: term, Done: record.Done{Sink: k.Name, Seq: k.Cursor}})
 		add(Run{Sink: k.Name, Term: term, First: k.Cursor + 1, Last: k.Cursor + 2})
 		add(SinkPlace{Name: k.Name, From: k.Destination, To: "there", Generation: k.Generation + 1})

@@ -62,7 +62,9 @@ func TestEntriesWaitForTheirVersion(t *testing.T) {
 		switch {
 		case tag == tagSkip:
 			since = 2
-		case tag >= tagRun:
+		case tag >= tagReadmit:
+			since = 5
+		case tag == tagRun:
 			since = 4
 		case tag > tagSkip:
 			since = 3
