@@ -77,6 +77,9 @@ func (a *attempt) noteCut() error {
 		p.letters, p.cutAt, a.info.CutAt = len(info.Letters) > 0, info.CutAt, info.CutAt
 		a.info.Records += info.Records
 		a.info.Bytes += info.Bytes
+		if err := a.includeRetried(p); err != nil {
+			return err
+		}
 	}
 	a.began = time.Now()
 	a.job = a.w.beginAttempt(first)
@@ -89,7 +92,7 @@ func (a *attempt) deliver(ctx context.Context) error {
 	return a.sink.Deliver(a.filtered.Attach(ctx), record.Batch{
 		ID: a.w.b.id(a.last()), Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term,
 		CutAt: a.info.CutAt, Read: a.read, LastRefusal: a.lastRefusal, Found: a.found,
-		DropsRefused: a.w.cfg.Refused == Drop, Blocks: a.w.cfg.Refused == Block,
+		DropsRefused: a.w.cfg.Refused == Drop, Blocks: a.w.cfg.Refused == Block && !a.retries(),
 		Slot: func() record.Slot { return a.slot },
 	}, a.settle)
 }
@@ -149,6 +152,9 @@ func (a *attempt) permit(ctx context.Context, refused []record.Refusal) error {
 	if a.job == nil {
 		a.w.awaitCut = a.info.ID.Seq
 		return a.giveUp()
+	}
+	if err := a.settleRetried(refused); err != nil {
+		return err
 	}
 	if fresh := a.newRefusals(refused); len(fresh) > 0 {
 		lists, err := a.byPart(fresh)

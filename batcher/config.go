@@ -85,6 +85,8 @@ type SinkConfig struct {
 	// log. They are left out, and are no refusals. Dead letters are not tested. Optional, and the
 	// result may be nil.
 	Omits func(seq uint64) func(*record.Record) bool
+	// Rewind is optional.
+	Rewind Rewind
 	// Guarantee is required.
 	Guarantee Guarantee
 	// Refused is the policy for records that the sink refuses; default Block.

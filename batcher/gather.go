@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"forebay/internal/record"
@@ -19,6 +20,9 @@ type Gather struct {
 	// Reached returns the highest cursor from which the sink was set back, or 0. No new run begins
 	// at or below it, because the destination may still have some of those batches. Optional.
 	Reached func() uint64
+	// Start returns the first batch that a rewound sink had got, or 0. No destination has an earlier
+	// one, so runs of those may begin in spite of Reached. Optional.
+	Start func() uint64
 }
 
 // RunLog is an optional part of a Log. The done entry of a run names its last batch. Until then,
@@ -98,8 +102,19 @@ func (g *gatherer) mayBegin(cursor uint64) bool {
 		return false
 	}
 	first, last := g.runOf(cursor)
-	reached := g.w.cfg.Gather.Reached
-	return first == last && (reached == nil || cursor > reached())
+	return first == last && g.limit(cursor) > cursor
+}
+
+// limit returns the first batch that a new run from the cursor cannot have.
+func (g *gatherer) limit(cursor uint64) uint64 {
+	switch cfg := &g.w.cfg.Gather; {
+	case cfg.Reached == nil || cursor > cfg.Reached():
+		return math.MaxUint64
+	case cfg.Start == nil:
+		return 0
+	default:
+		return cfg.Start()
+	}
 }
 
 // reset drops the plan. The next delivery is a fixed run, or a single batch.
@@ -145,6 +160,7 @@ func (g *gatherer) extend(ctx context.Context, cursor uint64) error {
 		g.first, g.plan = cursor, record.RunPlan{MaxBytes: g.maxBytes()}
 		g.due = time.Now().Add(w.cfg.Gather.Time - w.sinceCut(info))
 	}
+	limit := g.limit(cursor)
 	for seq := max(cursor, g.plan.Last+1); !g.plan.Full && seq <= w.log.LastSeq(); seq++ {
 		info, ok := w.reader.Batch(seq)
 		if first, last := g.runOf(seq); !ok || first < last {
@@ -164,6 +180,7 @@ func (g *gatherer) extend(ctx context.Context, cursor uint64) error {
 			break
 		}
 		g.plan.Add(part)
+		g.plan.Full = g.plan.Full || seq+1 == limit
 	}
 	return context.Cause(ctx)
 }

@@ -16,6 +16,7 @@ type part struct {
 	letters bool                      // known after the cut
 	cutAt   int64                     // known after the cut
 	refused int                       // records that the attempt leaves out
+	retried []record.RecordID         // refused records that it reads all the same
 }
 
 // partsAt returns the batches that the sink gets as one, from seq on.
@@ -100,7 +101,7 @@ var errShed = errors.New("the refusals so far are recorded")
 // can list. If no single batch has that many, shed records the list and returns errShed.
 func (a *attempt) shed(failure error) error {
 	full, ok := errors.AsType[*record.RefusalsFullError](failure)
-	if !ok || len(a.parts) == 1 || a.done {
+	if !ok || len(a.parts) == 1 || a.done || a.retries() {
 		return failure
 	}
 	fresh := a.newRefusals(full.List)

@@ -68,7 +68,8 @@ func (a *attempt) newRefusals(refused []record.Refusal) []record.Refusal {
 func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 	cfg, batch := &a.w.cfg, a.w.b.id(p.seq)
 	blocked := &BlockedError{Batch: batch, First: fresh[0], Count: len(fresh)}
-	if cfg.Refused == Block {
+	blocked.Cause = a.checkProtected(p.seq)
+	if cfg.Refused == Block || blocked.Cause != nil {
 		a.blocked = blocked
 		return blocked
 	}

@@ -103,6 +103,8 @@ func (w *worker) run(ctx context.Context) error {
 			err = w.deliverOpen(ctx, state.Cursor)
 		case state.Cursor > w.log.LastSeq():
 			err = w.idle(ctx, changed)
+		case w.needsPreparation(state.Cursor):
+			err = w.prepare(ctx, state.Cursor)
 		case w.gather.mayBegin(state.Cursor):
 			err = w.gather.step(ctx, state.Cursor, changed)
 		case w.window != nil:

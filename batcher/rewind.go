@@ -1,0 +1,130 @@
+package batcher
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"forebay/internal/record"
+)
+
+// Rewind says how a sink gets the batches for which an operator has set it back. It must be safe
+// for concurrent use.
+type Rewind interface {
+	// Preparation returns the work that must succeed before the batch at the cursor is delivered, or
+	// nil. That work may read the whole log, so the sink's timeout does not apply to it.
+	Preparation(cursor uint64) func(context.Context) error
+	// Retried lists those refused records of a batch that the sink is given once more.
+	Retried(ctx context.Context, seq uint64) ([]record.RecordID, error)
+	// Readmit takes their refusals back, and returns when that is durable.
+	Readmit(ctx context.Context, seq uint64, ids []record.RecordID) error
+	// Protects tells whether a batch's records must not be dropped, because the sink once took them.
+	Protects(seq uint64) bool
+}
+
+// errRetriedChanged ends an attempt that holds a record which would now arrive twice.
+var errRetriedChanged = errors.New("a refused record of the batch was redriven during the attempt")
+
+func (w *worker) needsPreparation(cursor uint64) bool {
+	return w.cfg.Rewind != nil && w.cfg.Rewind.Preparation(cursor) != nil
+}
+
+// prepare runs the preparation of a rewind, unless the worker is told to stop.
+func (w *worker) prepare(ctx context.Context, cursor uint64) error {
+	work := w.cfg.Rewind.Preparation(cursor)
+	if work == nil {
+		return nil
+	}
+	w.showState(StateDelivering)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	result := make(chan error, 1)
+	run := func() (err error) {
+		defer catchPanic(&err, nil)
+		return work(ctx)
+	}
+	go func() { result <- run() }()
+	select {
+	case err := <-result:
+		return err
+	case <-w.stop:
+		cancel()
+		_ = <-result // nobody needs the plan any more
+		return nil
+	}
+}
+
+// includeRetried lets the attempt read the refused records that a rewind tries again.
+func (a *attempt) includeRetried(p *part) (err error) {
+	if a.w.cfg.Rewind == nil || p.refused == 0 {
+		return nil
+	}
+	p.retried, err = a.w.cfg.Rewind.Retried(a.term, p.seq)
+	for _, id := range p.retried {
+		delete(a.excluded, id)
+	}
+	return err
+}
+
+// retries tells whether the attempt gives the sink records that it has refused before.
+func (a *attempt) retries() bool {
+	return slices.ContainsFunc(a.parts, func(p part) bool { return len(p.retried) > 0 })
+}
+
+// settleRetried readmits the retried records that the sink has taken. The others keep their first
+// refusal, so that none is parked or sent twice.
+func (a *attempt) settleRetried(refused []record.Refusal) error {
+	if !a.retries() {
+		return nil
+	}
+	again := make(map[record.RecordID]bool, len(refused))
+	for _, r := range refused {
+		again[r.RecordID] = true
+	}
+	for i := range a.parts {
+		if err := a.readmit(&a.parts[i], again); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *attempt) readmit(p *part, again map[record.RecordID]bool) error {
+	if len(p.retried) == 0 {
+		return nil
+	}
+	rewind := a.w.cfg.Rewind
+	// The batch is at the cursor by now, where the log accepts no redrive.
+	now, err := rewind.Retried(a.term, p.seq)
+	if err != nil {
+		return err
+	}
+	if !slices.Equal(now, p.retried) {
+		return errRetriedChanged
+	}
+	var taken []record.RecordID
+	for _, id := range p.retried {
+		if again[id] {
+			a.leftOut[id] = struct{}{}
+		} else {
+			taken = append(taken, id)
+		}
+	}
+	if err := rewind.Readmit(a.term, p.seq, taken); err != nil {
+		return err
+	}
+	p.refused -= len(taken)
+	p.retried = nil
+	return nil
+}
+
+// checkProtected fails if the policy would drop records whose rows a rewind has had deleted.
+func (a *attempt) checkProtected(seq uint64) error {
+	cfg := &a.w.cfg
+	if cfg.Refused != Drop || cfg.Rewind == nil || !cfg.Rewind.Protects(seq) {
+		return nil
+	}
+	return fmt.Errorf("a rewind drops no record that was delivered before: correct the mapping and resume, "+
+		"or drop such records with `forebay sinks resume %s --accept-refusals`", cfg.Name)
+}
