@@ -20,6 +20,8 @@ type (
 	BatchID = record.BatchID
 	// Slot is the place of a record in a lane.
 	Slot = record.Slot
+	// Superseded says how much of a row the later records of its key replace.
+	Superseded = record.Superseded
 	// Refusal names a record that a sink cannot take, with the reason.
 	Refusal = record.Refusal
 )

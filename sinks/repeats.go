@@ -19,6 +19,8 @@ type Redelivery struct {
 	Topics []string `json:"topics"`
 	// Unsure says why offsets do not tell those records from earlier ones, or is "".
 	Unsure string `json:"unsure,omitempty"`
+	// Complete is true if the spans have all those records, in spite of Unsure.
+	Complete bool `json:"complete,omitempty"`
 	// Whole is true if everything that the sink was ever given comes again.
 	Whole bool `json:"whole,omitempty"`
 }

@@ -50,6 +50,17 @@ type Batch struct {
 	Blocks bool
 	// Slot returns the place of the record that Read is passing to fn. It may be nil.
 	Slot func() Slot
+	// Superseded tells what later records do to a row of the record that Read is passing to fn. It
+	// is nil unless a rewind delivers the batch to a sink that applies changes by key.
+	Superseded func(row int) Superseded
+}
+
+// Superseded says how much of a row the later records of its key replace.
+type Superseded struct {
+	// Whole is true if nothing of the row remains.
+	Whole bool
+	// Columns has a bit for each of the table's first 64 columns that is set again.
+	Columns uint64
 }
 
 // Slot is the place of a record in a lane. It is the same in every attempt, whatever the mapping,

@@ -13,20 +13,37 @@ import (
 	"forebay/sinks/sqlsink"
 )
 
-// ReadBack lets an audit read the tables, through a connection that cannot write.
+// ReadBack lets an audit read the tables.
 func (s *Sink) ReadBack(ctx context.Context) (readback.Reader, error) {
+	tables, err := s.newTableReader()
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.shared.ReadBackBy(ctx, tables.access, tables.close)
+	if err != nil {
+		tables.close()
+	}
+	return r, err
+}
+
+// Trial lets a rewind try the mapping on the stored tables.
+func (s *Sink) Trial(context.Context) (readback.Trial, error) {
+	tables, err := s.newTableReader()
+	if err != nil {
+		return nil, err
+	}
+	return s.shared.TrialBy(tables.access, tables.close), nil
+}
+
+// newTableReader returns a reader whose connections cannot write.
+func (s *Sink) newTableReader() (*tableReader, error) {
 	u := url.URL{Scheme: "file", Path: s.cfg.Path, RawQuery: fmt.Sprintf("mode=ro&_pragma=busy_timeout(%d)", lockWait.Milliseconds())}
 	db, err := openDB(u.String())
 	if err != nil {
 		return nil, err
 	}
 	db.SetMaxOpenConns(2) // a cast may run during a scan
-	tables, release := &tableReader{path: s.cfg.Path, db: db}, func() { _ = db.Close() }
-	r, err := s.shared.ReadBackBy(ctx, func(_ context.Context, use func(sqlsink.TableReader) error) error { return use(tables) }, release)
-	if err != nil {
-		release()
-	}
-	return r, err
+	return &tableReader{path: s.cfg.Path, db: db}, nil
 }
 
 // tableReader is a [sqlsink.TableReader].
@@ -34,6 +51,12 @@ type tableReader struct {
 	path string
 	db   *sql.DB
 }
+
+func (r *tableReader) access(_ context.Context, use func(sqlsink.TableReader) error) error {
+	return use(r)
+}
+
+func (r *tableReader) close() { _ = r.db.Close() }
 
 // Describe implements [sqlsink.TableReader].
 func (r *tableReader) Describe(ctx context.Context, table string) (stored *sqlsink.Stored, err error) {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"forebay/internal/readback"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink"
 )
 
 // Removal implements a part of [sinks.RepeatFinder].
@@ -34,3 +36,19 @@ func (s *Sink) FindRepeats(ctx context.Context, again sinks.Redelivery) (sinks.R
 	}
 	return found, nil
 }
+
+// Deleter returns the part that counts and deletes rows for a rewind.
+func (s *Sink) Deleter() sinks.RowDeleter {
+	return s.shared.DeleterBy(func(ctx context.Context, op func(context.Context, sqlsink.Tx) error) error {
+		return s.readOnly(ctx, func(ses *session) error {
+			ses.cfg = &s.cfg
+			return op(uncancelled(), ses)
+		})
+	})
+}
+
+// Keeps says which stored values a rewind does not correct, or returns "".
+func (s *Sink) Keeps() string { return s.shared.Keeps() }
+
+// Mode tells a rewind what a record does to the table.
+func (s *Sink) Mode() readback.Mode { return s.shared.Mode() }

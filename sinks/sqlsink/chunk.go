@@ -31,6 +31,8 @@ type Row struct {
 	restPatch []byte
 	// more is true if the next row belongs to the same record.
 	more bool
+	// staleness is set in the last row of a record.
+	staleness staleness
 }
 
 // blockBytes is the unit in which a chunk takes memory. A larger value has memory of its own.
@@ -78,7 +80,10 @@ func (c *chunk) note(rec *record.Record, row Row) {
 }
 
 // addAll adds the rows of one record. If one is refused, only that one stays.
-func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) {
+func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) { c.addKeeping(l, t, rows, nil) }
+
+// addKeeping is addAll. kept is nil, or has for each row the columns that keep their stored values.
+func (c *chunk) addKeeping(l *layout, t *Table, rows []sinks.Row, kept []uint64) {
 	if err := byname.CheckSize(len(rows), len(t.Columns)); err != nil {
 		c.note(rows[0].Record, Row{Refused: err})
 		return
@@ -87,7 +92,11 @@ func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) {
 	c.values = slices.Grow(c.values, len(rows)*len(t.Columns))
 	first := len(c.rows)
 	for i := range rows {
-		c.add(l, t, &rows[i])
+		var columns uint64
+		if kept != nil {
+			columns = kept[i]
+		}
+		c.add(l, t, &rows[i], columns)
 		last := &c.rows[len(c.rows)-1]
 		if last.Refused != nil {
 			last.Refused = sinks.InRow(last.Refused, i, len(rows))
@@ -101,10 +110,14 @@ func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) {
 	}
 }
 
+func (l *layout) deletes(row *sinks.Row) bool {
+	return row.Delete || !l.fields && l.target.DeleteOnNil && row.Value == nil
+}
+
 // add copies a row into the chunk. It notes a refusal if it can already see one. The database
 // finds the others.
-func (c *chunk) add(l *layout, t *Table, from *sinks.Row) {
-	at, deletes := len(c.values), from.Delete || !l.fields && l.target.DeleteOnNil && from.Value == nil
+func (c *chunk) add(l *layout, t *Table, from *sinks.Row, kept uint64) {
+	at, deletes := len(c.values), l.deletes(from)
 	var err error
 	if l.mapped {
 		c.values, err = l.fillerOf(t).appendRow(c.values, from, deletes)
@@ -112,6 +125,9 @@ func (c *chunk) add(l *layout, t *Table, from *sinks.Row) {
 		err = c.addRecord(from, deletes)
 	}
 	values := c.values[at:len(c.values):len(c.values)]
+	if kept != 0 && err == nil {
+		t.keepStored(values, kept)
+	}
 	for i := 0; i < len(values) && err == nil; i++ {
 		if !t.Columns[i].isRest {
 			err = c.fit(l, t, i, &values[i], deletes)

@@ -66,6 +66,8 @@ type attempt struct {
 	unmade map[string]error
 	// unfit holds the reason for each table that refuses all its records until an operator acts.
 	unfit map[string]error
+	// trimmed holds the records that are written without the values which later ones replace.
+	trimmed map[record.RecordID]bool
 	// grown is true if the tables have all that the fields of the batch can give them.
 	grown     bool
 	settleErr error
@@ -182,6 +184,8 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 		case ofTable && a.isolatesTables() && a.unfit[misfit.table] == nil:
 			a.unfit[misfit.table] = misfit.error
 			restarts-- // each table gets here once
+		case errors.Is(err, errSuperseded):
+			restarts-- // each record gets here once
 		case errors.Is(err, errCareful):
 			a.careful = true
 		case Deadlock.Is(err):

@@ -11,6 +11,8 @@ import (
 const (
 	// seqFound, in lane 0, says that the table was there before the sink.
 	seqFound = 1
+	// In this lane, seqFound says that a sink of totals has found rows in it.
+	laneFilled = 1
 	// From seqUnstored on, a note names a field that its lane has not stored.
 	seqUnstored = 2
 )
@@ -99,4 +101,14 @@ func (s *Sink) restoreNotices(ctx context.Context, conn Conn, noted []unstoredFi
 	err := conn.Step(ctx, "", func(ctx context.Context, tx Tx) error { return s.RefreshNotices(ctx, tx) })
 	s.logUnstored()
 	return err
+}
+
+// noteFilled remembers that a table has totals which no batch of this log explains. A count of its
+// rows would not show that.
+func (c *claim) noteFilled(ctx context.Context, tx Querier) error {
+	rows, err := tx.Query(ctx, `SELECT 1 FROM `+c.dialect.Qualify(c.target.Table)+` LIMIT 1`)
+	if len(rows) == 0 {
+		return err
+	}
+	return c.notesOf(laneFilled).replaceRow(ctx, tx, seqFound)
 }

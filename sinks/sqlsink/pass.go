@@ -26,6 +26,8 @@ type pass struct {
 	unstored []unstoredField
 	// badRows is true if the database has failed a statement because of a row.
 	badRows bool
+	// mustRepeat is true if the pass has added to attempt.trimmed.
+	mustRepeat bool
 
 	filling, writing *chunk
 	// written receives the result of writing the chunk p.writing. It is nil if no write is under
@@ -75,7 +77,11 @@ func (p *pass) run(ctx context.Context) error {
 		case to.table == nil: // it has changed since the survey
 			return cmp.Or(p.wait(), errUndefined)
 		default:
-			p.filling.addAll(p.layout, to.table, rows)
+			if p.batch.Superseded == nil {
+				p.filling.addAll(p.layout, to.table, rows)
+			} else {
+				p.addRewound(to.table, rows)
+			}
 			if p.needsSurvey(to) {
 				// Cancelling the write would end the connection.
 				return cmp.Or(p.wait(), errUndefined)
@@ -94,6 +100,9 @@ func (p *pass) run(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
+	}
+	if p.mustRepeat {
+		return errSuperseded
 	}
 	return p.review(ctx)
 }

@@ -30,7 +30,7 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 			}
 		}
 		c.reset()
-		c.add(s.layout, t, from)
+		c.add(s.layout, t, from, 0)
 		row := &c.rows[0]
 		if row.Refused == nil && try != nil && !s.fields {
 			if err := try(row); err != nil {

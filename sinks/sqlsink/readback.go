@@ -32,14 +32,16 @@ type TableAccess func(ctx context.Context, use func(TableReader) error) error
 // ReadBack lets an audit read the tables. Each step has its own connection, because a server may
 // close one that is idle while the log is read.
 func (s ServerSink) ReadBack(ctx context.Context) (readback.Reader, error) {
-	return s.ReadBackBy(ctx, func(ctx context.Context, use func(TableReader) error) error {
-		return s.ask(ctx, func(_ context.Context, tx Tx) error {
-			if db, ok := tx.(TableReader); ok {
-				return use(db)
-			}
-			return fmt.Errorf("%s cannot be read back", s.traits.Where)
-		})
-	}, func() {})
+	return s.ReadBackBy(ctx, s.accessTables, func() {})
+}
+
+func (s ServerSink) accessTables(ctx context.Context, use func(TableReader) error) error {
+	return s.ask(ctx, func(_ context.Context, tx Tx) error {
+		if db, ok := tx.(TableReader); ok {
+			return use(db)
+		}
+		return fmt.Errorf("%s cannot be read back", s.traits.Where)
+	})
 }
 
 // ReadBackBy returns a reader of the sink's tables. Closing the reader calls release.

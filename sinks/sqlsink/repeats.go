@@ -61,16 +61,10 @@ func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Remova
 	case len(again.Spans) == 0:
 		return r
 	case s.target.IgnoreDuplicates:
-		r.Note = "With ignoreDuplicates, the stored rows stay as they are. Delete those that you want written again."
+		r.Note = s.Keeps()
 		return r
 	case s.target.Mode == Upsert:
-		r.Note = "New rows replace the old ones by their key. Delete only rows whose key was wrong, or that the mapping now filters out."
-		if s.target.Absent == Keep {
-			r.Note += ` With absent = "keep", a column that the mapping no longer fills keeps its value.`
-		}
-		if len(s.target.Preserve) > 0 {
-			r.Note += " The columns of preserve are not corrected."
-		}
+		r.Note = strings.TrimSpace("New rows replace the old ones by their key. Delete only rows whose key was wrong, or that the mapping now filters out. " + s.Keeps())
 		return r
 	}
 	r = s.deletionOf(columns).Removal(again)
@@ -78,6 +72,21 @@ func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Remova
 		r.Note = strings.TrimSpace(r.Note + " Run the statement for each table that the sink fills. The resume cannot check them, so it needs --accept-repeats.")
 	}
 	return r
+}
+
+// Keeps says which stored values a rewind does not correct, or returns "".
+func (s *Sink) Keeps() string {
+	if s.target.IgnoreDuplicates {
+		return "With ignoreDuplicates, the stored rows stay as they are. Delete those that you want written again."
+	}
+	var notes []string
+	if s.target.Absent == Keep {
+		notes = append(notes, `With absent = "keep", a column that the mapping no longer fills keeps its value.`)
+	}
+	if len(s.target.Preserve) > 0 {
+		notes = append(notes, "The columns of preserve are not corrected.")
+	}
+	return strings.Join(notes, " ")
 }
 
 // deletionOf describes the sink's table with some columns.
@@ -126,6 +135,11 @@ func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 	case err != nil:
 		return "", err
 	}
+	if s.traits.Server { // this waits for a DeleteRows that is under way
+		if _, err := tx.Query(ctx, `SELECT 1 FROM `+s.own("lanes")+` WHERE target = ? AND lane = 0 FOR UPDATE`, s.target.Table); err != nil {
+			return "", err
+		}
+	}
 	anyRow := sinks.RepeatsPossible
 	if s.target.Mode == Upsert {
 		anyRow = sinks.RepeatsReplace
@@ -143,7 +157,7 @@ func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 		return sinks.RepeatsNone, nil
 	}
 	columns, unset, ok := s.storedOrigin(stored)
-	if !ok || s.deletionOf(columns).Untraceable(again) != "" {
+	if !ok || s.deletionOf(columns).Unselectable(again) != "" {
 		return s.ifAnyRow(ctx, tx, anyRow, "1 = 1")
 	}
 	found, err := s.ifAnyRow(ctx, tx, sinks.RepeatsFound, s.deletionOf(columns).Conditions(again.Spans)...)

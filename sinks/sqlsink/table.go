@@ -26,6 +26,8 @@ type Table struct {
 	Prepared any
 
 	filler *filler
+	// bits is nil until columnBits is called.
+	bits []uint64
 	// merger is nil unless rows change the stored rest column in part.
 	merger *restMerger
 }

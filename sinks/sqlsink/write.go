@@ -54,6 +54,9 @@ func (p *pass) wait() error {
 		if row.more { // the record's last row stands for it
 			continue
 		}
+		if p.excuse(row) {
+			continue
+		}
 		if err := p.blameTable(row); err != nil {
 			return err
 		}

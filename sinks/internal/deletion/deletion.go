@@ -95,6 +95,14 @@ func (t Table) Untraceable(again sinks.Redelivery) string {
 	return again.Unsure
 }
 
+// Unselectable is Untraceable for a caller who accepts that the conditions select further rows.
+func (t Table) Unselectable(again sinks.Redelivery) string {
+	if again.Complete {
+		again.Unsure = ""
+	}
+	return t.Untraceable(again)
+}
+
 // Removal returns the statements, and what to know before running them.
 func (t Table) Removal(again sinks.Redelivery) (r sinks.Removal) {
 	deletion := "DELETE FROM " + t.Identifier

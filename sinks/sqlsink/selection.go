@@ -1,0 +1,121 @@
+package sqlsink
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"forebay/sinks"
+)
+
+// selection is the rows that a deletion takes from one table.
+type selection struct {
+	// table is an identifier. Each of the clauses begins with FROM.
+	table   string
+	clauses []string
+	// empties is sinks.RowCount.Empties. Otherwise unnamed is the condition for rows without offsets.
+	empties, unnamed string
+	linked           bool
+}
+
+// selectRows leaves out the tables that do not exist.
+func (l *layout) selectRows(ctx context.Context, tx Tx, what sinks.Deletion) (all []selection, err error) {
+	tables, err := l.tablesOf(ctx, tx, what)
+	if err != nil {
+		return nil, err
+	}
+	definitions, topics := map[string]*Stored{}, map[string][]string{}
+	for name, ofName := range tables {
+		stored, err := tx.Describe(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if stored != nil { // two spellings may name one table
+			definitions[stored.Name] = stored
+			topics[stored.Name] = append(topics[stored.Name], ofName...)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(definitions)) {
+		again := what.Redelivery
+		if l.names != nil && strings.Contains(l.target.Table, "{topic}") {
+			again.Topics = slices.Compact(slices.Sorted(slices.Values(topics[name])))
+			again.Spans = slices.DeleteFunc(slices.Clone(again.Spans), func(s sinks.Span) bool { return !slices.Contains(again.Topics, s.Topic) })
+		}
+		if len(again.Spans) > 0 {
+			all = append(all, l.selectIn(definitions[name], again))
+		}
+	}
+	return all, nil
+}
+
+func (l *layout) tablesOf(ctx context.Context, tx Tx, what sinks.Deletion) (map[string][]string, error) {
+	only := map[string][]string{l.target.Table: what.Topics}
+	if l.names == nil {
+		return only, nil
+	}
+	if !l.traits.Server { // version 0.2 may have made a table with braces in its name
+		if stored, err := tx.Describe(ctx, l.target.Table); stored != nil || err != nil {
+			return only, err
+		}
+	}
+	if what.Tables == nil {
+		return nil, sinks.ErrTablesUnknown
+	}
+	return what.Tables, nil
+}
+
+func (l *layout) selectIn(stored *Stored, again sinks.Redelivery) selection {
+	name := l.target.Table
+	if l.names != nil {
+		name = stored.Name
+	}
+	s := selection{table: l.dialect.Qualify(name), linked: stored.hasDependents(), empties: "the table has no columns for partition and offset"}
+	if columns, unnamed, ok := l.storedOrigin(stored); ok {
+		table := l.deletionOf(columns)
+		table.Combines = l.target.Mode == Accumulate
+		if s.empties = table.Unselectable(again); s.empties == "" {
+			s.unnamed = unnamed
+			for _, condition := range table.Conditions(again.Spans) {
+				s.clauses = append(s.clauses, "FROM "+s.table+" WHERE\n     "+condition)
+			}
+			return s
+		}
+	}
+	s.clauses = []string{"FROM " + s.table}
+	return s
+}
+
+func countSelected(ctx context.Context, tx Querier, selections []selection) (sum int64, err error) {
+	for _, s := range selections {
+		for _, from := range s.clauses {
+			n, err := queryNumber(ctx, tx, "SELECT COUNT(*) "+from)
+			if err != nil {
+				return 0, err
+			}
+			sum += n
+		}
+	}
+	return sum, nil
+}
+
+func describeSelections(ctx context.Context, tx Querier, selections []selection) (count sinks.RowCount, err error) {
+	for _, s := range selections {
+		for _, from := range s.clauses {
+			count.Statements = append(count.Statements, "DELETE "+from+";")
+		}
+		count.Empties = cmp.Or(count.Empties, s.empties)
+		count.Linked = count.Linked || s.linked
+		if s.unnamed == "" || count.Unnamed {
+			continue
+		}
+		rows, err := tx.Query(ctx, "SELECT 1 FROM "+s.table+" WHERE "+s.unnamed+" LIMIT 1")
+		if err != nil {
+			return count, err
+		}
+		count.Unnamed = len(rows) > 0
+	}
+	count.Matches, err = countSelected(ctx, tx, selections)
+	return count, err
+}

@@ -1,0 +1,214 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+
+	"forebay/internal/readback"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// Mode tells a rewind what a record does to the table.
+func (s *Sink) Mode() readback.Mode {
+	switch s.target.Mode {
+	case Upsert:
+		return readback.Replaces
+	case Accumulate:
+		return readback.Combines
+	}
+	return readback.Appends
+}
+
+// Trial lets a rewind try the mapping on the stored tables.
+func (s ServerSink) Trial(context.Context) (readback.Trial, error) {
+	return s.TrialBy(s.accessTables, func() {}), nil
+}
+
+// TrialBy returns a trial on the sink's tables. Closing the trial calls release.
+func (s *Sink) TrialBy(access TableAccess, release func()) readback.Trial {
+	own := *s.layout
+	own.mapper = s.ownMapper()
+	own.names = s.names.clone()
+	tables := &tableSet{layout: &own, rows: s.newRows(nil), access: access, release: release, tables: map[string]*readTable{}}
+	return &trial{keyReader: &keyReader{tableSet: tables}, unfit: map[string]error{}}
+}
+
+// trial is the readback.Trial of all SQL sinks.
+type trial struct {
+	*keyReader
+	// unfit holds the reason for each table that refuses all its records.
+	unfit map[string]error
+	exact maphash.Hash
+}
+
+func (r *trial) Try(ctx context.Context, rec *record.Record, into *readback.Outcome) error {
+	*into = readback.Outcome{Writes: into.Writes[:0]}
+	var t *readTable
+	name, noTable := r.tableNameOf(rec)
+	if noTable == nil {
+		if err := r.bindOnce(ctx, name); err != nil {
+			return fmt.Errorf("reading table %q of %s: %w", name, r.traits.Where, err)
+		}
+		t = r.tables[name]
+		into.Table = name
+		noTable = r.unfit[name]
+	}
+	if t != nil {
+		into.Stream = t.at.streamOf(rec)
+	}
+	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, r.rows)
+	switch {
+	case len(r.rows.List) == 0:
+		into.Refused = refused
+		return err
+	case errors.Is(noTable, errTombstone):
+		return nil
+	case noTable != nil:
+		into.Refused = noTable
+		return nil
+	}
+	return r.tryRows(t, into)
+}
+
+func (r *trial) tableNameOf(rec *record.Record) (string, error) {
+	if r.names == nil {
+		return r.target.Table, nil
+	}
+	name, err := r.names.of(rec)
+	if err != nil {
+		return "", err
+	}
+	return string(name), r.checkTableName(string(name))
+}
+
+// bindOnce puts a table into r.tables or r.unfit.
+func (r *trial) bindOnce(ctx context.Context, name string) error {
+	if r.tables[name] != nil || r.unfit[name] != nil {
+		return nil
+	}
+	err := r.access(ctx, func(db TableReader) error {
+		stored, err := db.Describe(ctx, name)
+		if err != nil {
+			return err
+		}
+		t, err := r.planned(name, stored)
+		if err != nil {
+			return err
+		}
+		r.tables[name] = r.readable(t, db)
+		if r.names == nil {
+			r.rows = r.newRows(t)
+		}
+		return nil
+	})
+	if Misfit.Is(err) && r.names != nil {
+		r.unfit[name] = errTable(name, err)
+		return nil
+	}
+	return err
+}
+
+// noStatements is the Definer of a plan that nobody carries out.
+type noStatements struct{ Definer }
+
+func (noStatements) CreateSQL(*Table) string       { return "" }
+func (noStatements) AddSQL(*Table, *Column) string { return "" }
+
+// planned returns the table as the sink would use it, with the columns that it would first add.
+func (r *trial) planned(name string, stored *Stored) (*Table, error) {
+	t, _, err := r.plan(noStatements{}, name, stored)
+	switch {
+	case errors.Is(err, errNotYet):
+		return r.newTable(name), nil
+	case err != nil && !errors.Is(err, errUndefined):
+		return nil, err
+	}
+	for i := range t.Columns {
+		if c := &t.Columns[i]; stored != nil && c.stored == nil && !r.target.AddColumns {
+			return nil, errNoColumn(c)
+		}
+	}
+	r.markKept(t)
+	return t, nil
+}
+
+// readable uses db only for stored columns.
+func (r *trial) readable(t *Table, db TableReader) *readTable {
+	read := &readTable{Table: t, at: r.originIn(t.Columns)}
+	for _, c := range t.Columns {
+		how := Comparison{Select: "NULL"}
+		if c.stored != nil {
+			how = db.Comparison(c.stored)
+		}
+		read.comparisons = append(read.comparisons, how)
+	}
+	return read
+}
+
+func (r *trial) tryRows(t *readTable, into *readback.Outcome) error {
+	rows := r.rows.List
+	if r.fields && t.Stored == nil {
+		into.Rows = len(rows) // the records will choose the types
+		r.guessKey(t, &rows[0])
+		return r.addKeys(t, into)
+	}
+	f := r.fillerOf(t.Table)
+	f.outgrown = false
+	f.narrow = ""
+	r.chunk.reset()
+	r.chunk.addAll(r.layout, t.Table, rows)
+	refused := r.firstRefusal(t.Table)
+	if mayBeMended := f.outgrown || f.narrow != ""; refused == nil || mayBeMended {
+		into.Rows = len(rows)
+	} else {
+		into.Refused = refused
+	}
+	if refused != nil {
+		return r.addKeys(t, into)
+	}
+	for i := 0; i < len(rows) && t.Mode != Insert; i++ {
+		row := &r.chunk.rows[i]
+		w, err := r.writeOf(t, row, r.deletes(&rows[i]))
+		if err != nil {
+			return err
+		}
+		r.describeValues(&w, row, &rows[i])
+		if t.Mode == Upsert && !w.Is(readback.Yields) {
+			w.Unique = r.uniqueValues(t, row.Values)
+		}
+		into.Writes = append(into.Writes, w)
+	}
+	return nil
+}
+
+// guessKey gives a missing table the columns that its first row would make.
+func (r *trial) guessKey(t *readTable, first *sinks.Row) {
+	if t.Mode == Insert || first.Delete || len(t.keyNames()) >= max(1, len(r.target.Key)) {
+		return
+	}
+	if guessed, err := r.previewTable(first); err == nil {
+		guessed.Name = t.Name
+		*t = *r.readable(guessed, nil)
+	}
+}
+
+// firstRefusal also foresees the database's refusal of a NULL, unless a trigger may fill it.
+func (r *trial) firstRefusal(t *Table) error {
+	for _, row := range r.chunk.rows {
+		if row.Refused != nil {
+			return row.Refused
+		}
+		if row.Delete || t.Stored == nil || t.Stored.hasDependents() {
+			continue
+		}
+		for i, v := range row.Values {
+			if c := &t.Columns[i]; v.Class == Null && c.stored != nil && c.stored.required() {
+				return fmt.Errorf("column %q is NOT NULL, and the mapping gives nil", c.Name)
+			}
+		}
+	}
+	return nil
+}

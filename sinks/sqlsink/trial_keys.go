@@ -1,0 +1,134 @@
+package sqlsink
+
+import (
+	"context"
+	"hash/maphash"
+	"slices"
+
+	"forebay/internal/readback"
+	"forebay/internal/typed"
+	"forebay/sinks"
+)
+
+// addKeys adds writes of which only keys and versions are known. A delete converts just those.
+func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
+	if len(t.keyNames()) == 0 {
+		return nil
+	}
+	for _, from := range r.rows.List {
+		deletes := r.deletes(&from)
+		from.Delete = true
+		r.chunk.reset()
+		r.chunk.add(r.layout, t.Table, &from, 0)
+		if known := r.chunk.rows[0].Refused == nil; !known {
+			into.Writes = into.Writes[:0]
+			return nil
+		}
+		w, err := r.writeOf(t, &r.chunk.rows[0], deletes)
+		if err != nil {
+			return err
+		}
+		into.Writes = append(into.Writes, w)
+	}
+	return nil
+}
+
+func (r *trial) writeOf(t *readTable, row *Row, deletes bool) (w readback.Write, err error) {
+	if err := t.reduce(row.Values); err != nil {
+		return w, err
+	}
+	w.Key = r.keyOf(t, row.Values)
+	r.exact.Reset()
+	for i := range row.Values {
+		if t.Columns[i].Key {
+			text := row.Values[i].AppendText(nil)
+			maphash.WriteComparable(&r.exact, string(text))
+		}
+	}
+	w.Exact = r.exact.Sum64()
+	if deletes {
+		w.Flags |= readback.Deletes
+	} else if t.IgnoreDuplicates {
+		w.Flags |= readback.Yields
+	}
+	if i := t.versionColumn(); i >= 0 && (!deletes || !row.Values[i].IsNil()) {
+		var unordered bool
+		w.Version, unordered = t.comparisons[i].version(row.Values[i], r.traits.Server)
+		if unordered || w.Version == "" {
+			w.Flags |= readback.Unordered
+		}
+	}
+	return w, nil
+}
+
+// describeValues notes how much of the stored row a converted row replaces.
+func (r *trial) describeValues(w *readback.Write, row *Row, from *sinks.Row) {
+	unchanged := func(v Value) bool { return v.Class == typed.Unchanged }
+	switch {
+	case row.Delete:
+		w.Flags |= readback.Whole
+		return
+	case w.Is(readback.Yields):
+		return
+	case slices.ContainsFunc(row.Values, unchanged):
+		w.Flags |= readback.NeedsRow
+	case slices.ContainsFunc(from.Fields, func(f typed.Field) bool { return unchanged(f.Value) }): // it may yet get a column
+	case r.target.Absent != Keep && len(r.target.Preserve) == 0:
+		w.Flags |= readback.Whole
+	}
+	for i, bit := range row.table.columnBits() {
+		v, c := row.Values[i], &row.table.Columns[i]
+		if !unchanged(v) && !c.Preserved && (v.Class != typed.Absent || !c.KeepsAbsent) {
+			w.Columns |= bit
+		}
+	}
+}
+
+// uniqueValues takes values that are reduced.
+func (r *trial) uniqueValues(t *readTable, values []Value) (all []readback.UniqueValue) {
+	if t.Stored == nil {
+		return nil
+	}
+	for i := range t.Stored.Unique {
+		if x := &t.Stored.Unique[i]; x.Whole && !x.Covers(t.Table) {
+			all = append(all, r.uniqueValue(t, x, values))
+		}
+	}
+	return all
+}
+
+func (r *trial) uniqueValue(t *readTable, x *Index, values []Value) readback.UniqueValue {
+	var digest readback.Digest
+	digest.Bytes(0, []byte(t.Name))
+	for _, name := range x.Columns {
+		i := slices.IndexFunc(t.Columns, func(c Column) bool { return SameName(c.Name, name) })
+		if i < 0 || t.comparisons[i].opaque || t.Columns[i].Preserved {
+			return readback.UniqueKept
+		}
+		switch v := values[i]; v.Class {
+		case Null:
+			return readback.UniqueNull
+		case typed.Absent, typed.Unchanged:
+			return readback.UniqueKept
+		default:
+			digest.Bytes(0, []byte(name))
+			t.comparisons[i].add(&digest, &v)
+		}
+	}
+	return readback.UniqueValue(digest.Take())
+}
+
+func (r *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []readback.UniqueValue) error) error {
+	for _, t := range r.tables {
+		if t.Stored == nil {
+			continue
+		}
+		err := r.scanTable(ctx, t, "", func(values []Value) error {
+			return r.found(t, values, func(row *readback.KeyedRow) error { return each(row, r.uniqueValues(t, values)) })
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
