@@ -1,0 +1,133 @@
+package upserts
+
+import (
+	"cmp"
+	"context"
+
+	"forebay/internal/base/extsort"
+	"forebay/internal/readback"
+	"forebay/internal/record"
+)
+
+// maxNote bounds an example, in bytes.
+const maxNote = 300
+
+// Cases counts one kind of finding.
+type Cases struct {
+	Count   int64
+	Example string
+}
+
+// Add counts further cases.
+func (c *Cases) Add(n int64, example string) {
+	if c.Count == 0 && n > 0 {
+		c.Example = example
+	}
+	c.Count += n
+}
+
+// Findings is what a rewind of a table with keys would get wrong.
+type Findings struct {
+	// Refused has the Failing writes whose key has no later one.
+	Refused Cases
+	// Split counts the keys whose records would race in several lanes. SplitUntil has for each lane
+	// the batch after the last one with an older record of such a key.
+	Split      int64
+	SplitUntil map[uint32]uint64
+	// Stale has the rows that the range has written, and that it would not replace.
+	Stale Cases
+	// Overwritten has the rows that the range has written over an earlier record which should win.
+	Overwritten Cases
+	// Ahead has other rows whose version is greater than that of any record of their key.
+	Ahead Cases
+	// Unexplained has other rows whose key no record of the log gives.
+	Unexplained Cases
+	// Blocking has the rows of the range that hold a unique value when another key needs it.
+	// BlockingOlder has all other such rows.
+	Blocking, BlockingOlder Cases
+	// Partial counts the keys of which every write needs the stored row. Rowless counts those of
+	// them that have none.
+	Partial, Rowless int64
+	// HeldBack counts the stored keys whose newest version sets only some columns.
+	HeldBack int64
+}
+
+// Check compares the writes of all lanes with the stored rows.
+type Check struct{ items *extsort.Sorter[item] }
+
+// NewCheck returns a check whose temporary file lies in dir.
+func NewCheck(dir string) *Check { return &Check{newSorter(dir, writesThenRows)} }
+
+func writesThenRows(a, b item) int {
+	switch {
+	case a.Key.Digest != b.Key.Digest:
+		return cmp.Compare(a.Key.Digest, b.Key.Digest)
+	case a.isStored() || b.isStored():
+		return cmp.Compare(a.role, b.role)
+	}
+	return cmp.Or(cmp.Compare(a.Exact, b.Exact), a.compare(b.Place))
+}
+
+// Close frees the check's file.
+func (c *Check) Close() { c.items.Close() }
+
+// Add takes the writes of one record. reason is for the role Failing.
+func (c *Check) Add(writes []readback.Write, at Place, role Role, reason string) error {
+	for i, w := range writes {
+		at.Row = uint32(i)
+		if err := c.items.Add(item{Write: w, Place: at, role: role, note: record.Shorten(reason, maxNote)}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// AddStored takes a row of the table. byRange says that it names a record of the range.
+func (c *Check) AddStored(row *readback.KeyedRow, unique []readback.UniqueValue, byRange bool) error {
+	it := item{Write: readback.Write{Key: row.Key, Version: row.Version, Unique: unique}, role: stored}
+	it.note = record.Shorten(record.Private(row.Name()), maxNote)
+	if byRange {
+		it.role = storedByRange
+	}
+	return c.items.Add(it)
+}
+
+// Findings ends the check.
+func (c *Check) Findings(ctx context.Context) (Findings, error) {
+	found := Findings{SplitUntil: map[uint32]uint64{}}
+	var previous item
+	var key keyHistory
+	var row rowHistory
+	unique := newUniqueCheck(c.items.Dir)
+	defer unique.items.Close()
+	endRow := func() error {
+		key.end(&found)
+		row.end(&found)
+		return unique.endKey()
+	}
+	err := c.items.Drain(ctx, func(it item) error {
+		if it.Key.Digest != previous.Key.Digest {
+			if err := endRow(); err != nil {
+				return err
+			}
+		} else if it.Exact != previous.Exact {
+			key.end(&found)
+		}
+		previous = it
+		if it.isStored() {
+			row.judge(it, &found)
+			return unique.addStored(it)
+		}
+		key.add(it)
+		row.add(it)
+		unique.addWrite(it)
+		return nil
+	})
+	if err == nil {
+		err = endRow()
+	}
+	if err == nil {
+		err = unique.conclude(ctx, &found)
+	}
+	return found, err
+}

@@ -1,0 +1,103 @@
+package upserts
+
+import (
+	"cmp"
+	"context"
+
+	"forebay/internal/base/extsort"
+	"forebay/internal/readback"
+	"forebay/internal/record"
+)
+
+// Planner collects the writes that come again in one lane.
+type Planner struct {
+	dir    string
+	writes *extsort.Sorter[item]
+}
+
+// NewPlanner returns a planner whose temporary files lie in dir.
+func NewPlanner(dir string) *Planner {
+	newestFirst := func(a, b item) int {
+		if a.Key.Digest != b.Key.Digest {
+			return cmp.Compare(a.Key.Digest, b.Key.Digest)
+		}
+		return cmp.Or(cmp.Compare(a.Exact, b.Exact), b.compare(a.Place))
+	}
+	return &Planner{dir: dir, writes: newSorter(dir, newestFirst)}
+}
+
+// Add takes the writes of one record.
+func (p *Planner) Add(writes []readback.Write, at Place, role Role) error {
+	for i, w := range writes {
+		at.Row = uint32(i)
+		if err := p.writes.Add(item{Write: w, Place: at, role: role}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close frees the planner's files. A plan has its own.
+func (p *Planner) Close() { p.writes.Close() }
+
+// Plan ends the collection.
+func (p *Planner) Plan(ctx context.Context) (*Plan, error) {
+	superseded := newSorter(p.dir, func(a, b item) int { return a.compare(b.Place) })
+	defer superseded.Close()
+	var previous item
+	var later successors
+	err := p.writes.Drain(ctx, func(it item) error {
+		if it.Key.Digest != previous.Key.Digest || it.Exact != previous.Exact {
+			later = successors{}
+		}
+		previous = it
+		verdict := later.precede(it)
+		if verdict == (record.Superseded{}) {
+			return nil
+		}
+		found := item{Place: it.Place, Write: readback.Write{Columns: verdict.Columns}}
+		if verdict.Whole {
+			found.Flags = readback.Whole
+		}
+		return superseded.Add(found)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return writePlan(ctx, p.dir, superseded)
+}
+
+// successors sums up the later writes of a key.
+type successors struct {
+	// replaced is true if they leave nothing of a row whose version is at most upTo. "" is any.
+	replaced bool
+	upTo     readback.Version
+	// columns are set by writes with at least the version lowest.
+	columns uint64
+	lowest  readback.Version
+}
+
+// precede takes the next older write, and says what remains of it.
+func (s *successors) precede(it item) (verdict record.Superseded) {
+	ordered := !it.Is(readback.Unordered)
+	if s.replaced && (s.upTo == "" || ordered && it.Version != "" && it.Version <= s.upTo) {
+		return record.Superseded{Whole: true}
+	}
+	if ordered && it.Version > s.lowest { // it holds later writes back
+		s.columns = 0
+	}
+	if !it.Is(readback.Deletes) {
+		verdict.Columns = s.columns
+	}
+	// Only a write that the database has accepted before may stand in for others.
+	reliable := it.role == Repeated
+	s.replaced = reliable && ordered && it.Is(readback.Whole)
+	s.upTo = it.Version
+	if reliable && it.Columns&^s.columns != 0 {
+		if s.columns == 0 || it.Version < s.lowest {
+			s.lowest = it.Version
+		}
+		s.columns |= it.Columns
+	}
+	return verdict
+}
