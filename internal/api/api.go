@@ -313,6 +313,8 @@ type SinkResumption struct {
 	AcceptMissing bool `json:"acceptMissing,omitempty"`
 	// AcceptRepeats lets a rewound sink go on although its destination has what comes again.
 	AcceptRepeats bool `json:"acceptRepeats,omitempty"`
+	// AcceptRefusals lets a rewound sink drop records that it had taken before.
+	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
 }
 
 // Discard is the body of parked/discard.

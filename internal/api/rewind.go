@@ -3,6 +3,8 @@ package api
 import (
 	"fmt"
 	"time"
+
+	"forebay/internal/base/hint"
 )
 
 // RewindOrder is the body of sinks/NAME/rewind. It has either To or Undo.
@@ -12,6 +14,41 @@ type RewindOrder struct {
 	// Undo takes back a rewind that was not resumed yet.
 	Undo   bool `json:"undo,omitempty"`
 	DryRun bool `json:"dryRun,omitempty"`
+	// WithRefused also delivers the records that were dropped, parked or sent as dead letters.
+	WithRefused bool `json:"withRefused,omitempty"`
+	// AcceptMissing allows a deletion of rows that may not come again, and rows that stay outdated.
+	AcceptMissing bool `json:"acceptMissing,omitempty"`
+	// AcceptRefusals allows a mapping that refuses records which were delivered before.
+	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
+}
+
+// Command returns the order as an operator types it, without --dry-run.
+func (o RewindOrder) Command(sink string) string {
+	text := "forebay sinks rewind " + sink + " --to " + hint.Word(o.To)
+	if o.WithRefused {
+		text += " --with-refused"
+	}
+	if o.AcceptRefusals {
+		text += " --accept-refusals"
+	}
+	if o.AcceptMissing {
+		text += " --accept-missing"
+	}
+	return text
+}
+
+// RepairEvent is one event of sinks/NAME/repair. The last has Result or Error.
+type RepairEvent struct {
+	// Progress says in words what the node is doing.
+	Progress string        `json:"progress,omitempty"`
+	Result   *SinkRepaired `json:"result,omitempty"`
+	Error    string        `json:"error,omitempty"`
+}
+
+// SinkRepaired says what a repair has done, or in a dry run would do.
+type SinkRepaired struct {
+	SinkRewound
+	Deleted int64 `json:"deleted"`
 }
 
 // SinkRewound is the answer of sinks/NAME/rewind. It describes what comes again. For an undo, it
@@ -29,11 +66,16 @@ type SinkRewound struct {
 	Records    int64              `json:"records"`
 	Refused    int64              `json:"refused"`
 	Partitions []RewoundPartition `json:"partitions"`
+	// Retried counts the refused records that come too, and Retriable those that WithRefused would add.
+	Retried   int64 `json:"retried,omitempty"`
+	Retriable int64 `json:"retriable,omitempty"`
 	// RoomBytes is how much the log can at least grow before the intake is held.
 	RoomBytes int64 `json:"roomBytes"`
-	// Statements delete the rows that come again. Forebay never runs them.
+	// Statements delete the rows that come again. Only a repair runs them.
 	Statements []string `json:"statements"`
 	Warnings   []string `json:"warnings"`
+	// Matches counts the rows that they would delete. It is left out if it is unknown.
+	Matches *int64 `json:"matches,omitempty"`
 	// Next is the command that lets the sink go on.
 	Next string `json:"next"`
 }

@@ -39,6 +39,12 @@ func (*wholeNode) ConfigHistory(context.Context) ([]api.ConfigEvent, error) {
 	return []api.ConfigEvent{{Kind: api.EventReload}}, nil
 }
 
+func (n *wholeNode) RepairSink(_ context.Context, name string, _ api.RewindOrder, progress func(string)) (api.SinkRepaired, error) {
+	n.changes = append(n.changes, "repair "+name)
+	progress("deleting")
+	return api.SinkRepaired{}, nil
+}
+
 func (n *wholeNode) RewindSink(_ context.Context, name string, _ api.RewindOrder) (api.SinkRewound, error) {
 	n.changes = append(n.changes, "rewind "+name)
 	return api.SinkRewound{Sink: name}, nil

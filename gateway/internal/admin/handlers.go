@@ -93,7 +93,7 @@ func serveResume(sinks SinkControl) endpoint {
 		switch {
 		case err != nil:
 			return nil, invalid("the body of the request: " + err.Error())
-		case body.AcceptRepeats && rewinds:
+		case (body.AcceptRepeats || body.AcceptRefusals) && rewinds:
 			return struct{}{}, rewinder.ResumeSink(r.Context(), r.PathValue("name"), body)
 		case body.AcceptMissing:
 			return struct{}{}, sinks.AcceptMissing(r.Context(), r.PathValue("name"))

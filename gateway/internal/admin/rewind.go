@@ -2,7 +2,10 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"net/http"
+	"time"
 
 	"forebay/internal/api"
 )
@@ -12,6 +15,9 @@ import (
 type Rewinder interface {
 	// RewindSink pauses a sink and sets it back, in all lanes.
 	RewindSink(ctx context.Context, name string, order api.RewindOrder) (api.SinkRewound, error)
+	// RepairSink also deletes the rows, resumes the sink and waits for it. It calls progress on
+	// the caller's goroutine.
+	RepairSink(ctx context.Context, name string, order api.RewindOrder, progress func(string)) (api.SinkRepaired, error)
 	// ResumeSink lets a sink go on, in all lanes.
 	ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) error
 }
@@ -30,5 +36,59 @@ func rewindRoutes(node Node) []Route {
 			}
 			return rewinder.RewindSink(r.Context(), r.PathValue("name"), body)
 		}),
+	}, {
+		Pattern: "POST /api/v1/sinks/{name}/repair",
+		Summary: "Rewinds an SQL sink, deletes the rows that come again and resumes it, with server-sent events of progress, result or error.",
+		Body:    api.RewindOrder{To: "oldest", DryRun: true}, Needs: []string{"to"}, Answer: Media(eventType),
+		Serve: serveRepair(rewinder),
 	}}
+}
+
+// serveRepair ends the repair if its client goes away. rewinder may be nil.
+func serveRepair(rewinder Rewinder) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		events := repairEvents{w: w}
+		var result api.SinkRepaired
+		_, err := withBody(func(r *http.Request, order api.RewindOrder) (_ any, err error) {
+			switch {
+			case order.Undo || order.To == "":
+				return nil, invalid("say where to rewind to")
+			case rewinder == nil:
+				return nil, api.ErrNotFound
+			}
+			progress := func(text string) { events.send(api.RepairEvent{Progress: text}) }
+			result, err = rewinder.RepairSink(r.Context(), r.PathValue("name"), order, progress)
+			return nil, err
+		})(r)
+		switch {
+		case err == nil:
+			events.send(api.RepairEvent{Result: &result})
+		case events.begun:
+			events.send(api.RepairEvent{Error: err.Error()})
+		default:
+			fail(w, err)
+		}
+	}
+}
+
+// repairEvents is a response that may last for hours.
+type repairEvents struct {
+	w     http.ResponseWriter
+	begun bool
+}
+
+// send ignores errors, because a broken connection also ends the request's context.
+func (e *repairEvents) send(event api.RepairEvent) {
+	out := http.NewResponseController(e.w)
+	if !e.begun {
+		e.begun = true
+		e.w.Header().Set("Content-Type", eventType)
+		e.w.Header().Set("X-Accel-Buffering", "no")
+		_ = out.SetReadDeadline(time.Time{})
+	}
+	data, _ := json.Marshal(event) // cannot fail for this type
+	_ = out.SetWriteDeadline(time.Now().Add(eventWait))
+	_, _ = fmt.Fprintf(e.w, "data: %s\n\n", data)
+	_ = out.Flush()
+	_ = out.SetWriteDeadline(time.Time{})
 }

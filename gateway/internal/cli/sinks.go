@@ -106,6 +106,7 @@ again. With --accept-repeats it goes on anyway, and gets them twice.`,
 	}
 	r.register(p, c)
 	c.Flags().BoolVar(&accepts.AcceptRepeats, "accept-repeats", false, "go on after a rewind although the destination may have the records that come again")
+	c.Flags().BoolVar(&accepts.AcceptRefusals, "accept-refusals", false, "let a rewound sink drop records that it had taken before")
 	c.Flags().BoolVar(&accepts.AcceptMissing, "accept-missing", false, "go on although the destination lacks batches that were delivered: they stay missing there")
 	return c
 }

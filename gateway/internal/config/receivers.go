@@ -159,3 +159,9 @@ func setTableDefaults(table any) {
 		*t = defaultHTTPReceiver()
 	}
 }
+
+// ReadsFromKafka tells whether a topic of the log is that of a Kafka receiver. The offsets of any
+// other may begin at 0 in each log.
+func (c *Config) ReadsFromKafka(topic string) bool {
+	return slices.ContainsFunc(c.KafkaSources(), func(s Source) bool { return s.Name == record.ReceiverOf(topic) })
+}

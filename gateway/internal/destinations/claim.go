@@ -37,6 +37,7 @@ type claimer struct {
 	*Registry
 	*LaneState
 	lane       logState
+	led        *replicate.Lane    // nil if the claimer only reads
 	term       *replicate.Term    // nil if the claimer only reads
 	positions  *positions.Tracker // nil if the claimer only reads
 	number     uint32
@@ -90,7 +91,7 @@ func (r *Registry) ClaimSink(ctx context.Context, lead Lead, name string) (batch
 func (r *Registry) claimer(lead Lead) *claimer {
 	identity, _ := lead.Lane.Identity()
 	return &claimer{
-		Registry: r, LaneState: lead.State, lane: lead.Lane, term: lead.Term, positions: lead.State.tracker(lead.Lane),
+		Registry: r, LaneState: lead.State, lane: lead.Lane, led: lead.Lane, term: lead.Term, positions: lead.State.tracker(lead.Lane),
 		number: identity.Lane, logID: identity.LogID.String(), lastResort: lead.LastResort,
 	}
 }
@@ -134,6 +135,7 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 			Timeout: time.Duration(c.Timeout), Backoff: batcher.Backoff{Initial: time.Duration(c.Backoff.Initial), Max: time.Duration(c.Backoff.Max)},
 			Concurrency: c.Concurrency, Speculation: speculationOf(c.Speculation), MaxRate: float64(c.MaxRate),
 			Gather: cl.gatherOf(name), OpenBatches: sink.TakesOpenBatches, Sink: live, Open: live.open, Close: live.close,
+			Rewind: live.again,
 		})
 	}
 	errs := cl.probeAll(ctx, configured)

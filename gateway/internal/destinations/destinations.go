@@ -12,6 +12,7 @@
 package destinations
 
 import (
+	"context"
 	"iter"
 	"log/slog"
 	"sync"
@@ -83,6 +84,17 @@ func New(c Config) *Registry {
 	return &Registry{config: c.File, node: c.Node, sinks: c.Sinks, logger: c.Logger, quickOpen: c.QuickOpenTimeout, added: c.Added}
 }
 
+// Build makes a sink from any settings, with the columns of its schema. It is not for deliveries.
+func (r *Registry) Build(ctx context.Context, name string, settings *config.Sink) (*sinkbuild.Sink, error) {
+	build := func(c config.Sink) (*sinkbuild.Sink, error) { return r.sinks.Build(name, c) }
+	if !sinkbuild.LacksColumns(*settings) {
+		return build(*settings)
+	}
+	ctx, cancel := context.WithTimeout(ctx, OpenTimeout)
+	defer cancel()
+	return (&sinkbuild.Completer{Settings: *settings, Build: build}).Complete(ctx)
+}
+
 // LaneState is what this process has learned about one lane's destinations. It outlasts terms, and
 // is never stored. The zero value is ready, and safe for concurrent use.
 type LaneState struct {
@@ -116,6 +128,7 @@ func sharedByAll(c *config.Sink) bool {
 const (
 	version03 state.Version = 0<<16 | 3
 	version04 state.Version = 0<<16 | 4
+	version05 state.Version = 0<<16 | 5
 )
 
 // allRun tells whether every node knows the entries and values of a version.

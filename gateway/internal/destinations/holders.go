@@ -36,6 +36,8 @@ type holders struct {
 	// Lacked lists the holders for which the cursor was set back. Each holder lacked batches below
 	// the number stored for it.
 	Lacked map[string]uint64 `json:"lacked,omitempty"`
+	// Renamed says that the done entries of earlier batches went away with a former name.
+	Renamed bool `json:"renamed,omitempty"`
 	// Mappings lists the mappings that the sink has used, oldest first.
 	Mappings []Mapped `json:"mappings,omitempty"`
 }

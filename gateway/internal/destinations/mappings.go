@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"time"
 
 	"forebay/gateway/internal/config"
@@ -58,6 +59,14 @@ func checksumOf(c *config.Sink) uint32 {
 	}
 	return crc32.ChecksumIEEE(text)
 }
+
+// UsedOtherMapping tells whether the log knows of a mapping of the sink besides that of settings.
+func UsedOtherMapping(l positions.Values, sink string, settings *config.Sink) bool {
+	return slices.ContainsFunc(MappingsOf(l, sink), func(m Mapped) bool { return !m.Is(settings) })
+}
+
+// MappingChecksum is equal on nodes whose settings give a sink the same values.
+func MappingChecksum(settings *config.Sink) uint32 { return checksumOf(settings) }
 
 // noteMapping notes that a mapping applies from the cursor on.
 func (h *holders) noteMapping(checksum uint32, cursor uint64, now time.Time) {

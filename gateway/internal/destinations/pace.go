@@ -29,8 +29,12 @@ var _ batcher.RunLog = (*replicate.Term)(nil)
 
 func (cl *claimer) gatherOf(name string) batcher.Gather {
 	g := cl.config.Sinks[name].Gathering()
-	return batcher.Gather{Time: time.Duration(g.Time), Bytes: int64(g.Bytes), Reached: func() uint64 {
-		h, _ := cl.holders(name)
-		return h.Reached
-	}}
+	return batcher.Gather{
+		Time: time.Duration(g.Time), Bytes: int64(g.Bytes),
+		Reached: func() uint64 {
+			h, _ := cl.holders(name)
+			return h.Reached
+		},
+		Start: func() uint64 { return RewindOf(cl.lane, name).Got.From },
+	}
 }

@@ -22,6 +22,7 @@ type reloadable struct {
 	now  atomic.Pointer[builtSink]
 
 	unmarked unmarked
+	again    *redelivery
 }
 
 // builtSink is a sink with the settings that it was built from.
@@ -36,6 +37,7 @@ type builtSink struct {
 // reloadable builds a sink from the settings in force.
 func (cl *claimer) reloadable(name string) (*reloadable, error) {
 	r := &reloadable{cl: cl, name: name, unmarked: unmarked{name: name, lane: cl.lane, set: cl.term.Set}}
+	r.again = &redelivery{live: r, feed: NewFeed(cl.led, name)}
 	return r, r.build()
 }
 
@@ -81,7 +83,10 @@ func (r *reloadable) open(ctx context.Context, next record.BatchID) error {
 	return r.now.Load().open(ctx, next)
 }
 
-func (r *reloadable) close() error { return r.now.Load().sink.Close() }
+func (r *reloadable) close() error {
+	r.again.close()
+	return r.now.Load().sink.Close()
+}
 
 // Deliver implements batcher.Sink.
 func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
@@ -92,6 +97,7 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	if r.cl.storesPositions(r.name, sink) {
 		settle = r.cl.withPositions(r.name, &b, settle)
 	}
+	r.again.annotate(&b)
 	// A leader of 0.3 would take the missing marks for a restore.
 	mayOmitMarks := r.cl.exactlyOnce(r.name) && r.cl.allRun(version04)
 	err := r.unmarked.deliver(ctx, sink, b, r.unlessStale(settle), mayOmitMarks)
@@ -105,6 +111,7 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 
 // Advanced implements batcher.Advancer.
 func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) error {
+	r.again.advanced(next.Seq)
 	if sink := r.now.Load().sink.Advancer; sink != nil {
 		return r.cl.noteFence(ctx, r.name, sink.Advanced(ctx, next, oldest))
 	}

@@ -104,6 +104,7 @@ func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkSta
 		h.Below = max(h.Below, old.Delivered+1)
 	}
 	h.By, h.Unused = cl.holder(name, place), false
+	h.Renamed = true
 	err := errors.Join(cl.setHolders(ctx, name, h), cl.inheritAdopted(ctx, name, old.Name))
 	for _, key := range []func(string) string{routesKey, rewindKey} {
 		if value, there := cl.lane.Value(key(old.Name)); there {

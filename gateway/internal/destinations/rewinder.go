@@ -1,9 +1,11 @@
 package destinations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"forebay/gateway/internal/logpoint"
@@ -29,6 +31,14 @@ type Step func(context.Context) error
 func (r *Registry) CanRewind() error {
 	if !r.allRun(version04) {
 		return fmt.Errorf("a sink can be rewound once all nodes run version %v: upgrade the others", version04)
+	}
+	return nil
+}
+
+// CanRepair is CanRewind for a rewind with any of the [Options].
+func (r *Registry) CanRepair() error {
+	if !r.allRun(version05) {
+		return fmt.Errorf("--apply and --with-refused work once all nodes run version %v: upgrade the others", version05)
 	}
 	return nil
 }
@@ -86,11 +96,12 @@ func (w *Rewinder) First(to logpoint.Point) (uint64, error) {
 }
 
 // Back returns the steps of a rewind. They never move the cursor forward.
-func (w *Rewinder) Back(id string, to logpoint.Point) []Step {
+func (w *Rewinder) Back(id string, to logpoint.Point, options Options) []Step {
 	return []Step{
-		func(ctx context.Context) error { return w.begin(ctx, id) },
+		func(ctx context.Context) error { return w.begin(ctx, id, options) },
 		func(ctx context.Context) error { return w.lowerHolders(ctx, to) },
 		func(ctx context.Context) error { return w.lowerCursor(ctx, to) },
+		w.noteRows,
 		w.openIfThere,
 		w.change(func(r *Rewind) { r.Phase, r.To = Waiting, w.cursor() }),
 	}
@@ -101,7 +112,11 @@ func (w *Rewinder) Undo() []Step {
 	return []Step{
 		w.change(func(r *Rewind) { r.ID, r.Phase, r.To = "", Undoing, min(r.To, w.cursor()) }),
 		func(ctx context.Context) error { return w.cl.passOver(ctx, w.name, RewindOf(w.cl.lane, w.name).Had) },
-		w.change(func(r *Rewind) { r.Phase = Undone }),
+		w.change(func(r *Rewind) {
+			r.Phase = Undone
+			r.Until = max(r.Had, r.Got.Until)
+			r.Options = Options{}
+		}),
 		w.open,
 	}
 }
@@ -115,23 +130,86 @@ func (w *Rewinder) change(edit func(*Rewind)) Step {
 	return func(ctx context.Context) error {
 		r := RewindOf(w.cl.lane, w.name)
 		edit(&r)
-		return w.cl.setRewind(ctx, w.name, r)
+		return setRewind(ctx, w.cl.term, w.name, r)
 	}
 }
 
 // begin records what the destination has, unless a rewind that still holds the sink has done so.
-func (w *Rewinder) begin(ctx context.Context, id string) error {
-	r := RewindOf(w.cl.lane, w.name)
+func (w *Rewinder) begin(ctx context.Context, id string, options Options) (err error) {
+	r := w.Planned()
 	if !r.Holds() {
-		before := w.cursor()
-		had, err := w.readMark(ctx)
-		if err != nil {
+		if r.Had, err = w.readMark(ctx); err != nil {
 			return err
 		}
-		r = Rewind{To: w.cursor(), Until: max(r.Until, before, had), Had: had, Count: r.Count}
+		r.To = w.cursor()
+		r.Until = max(r.Until, r.Had)
+		r.Got.Until = max(r.Got.Until, r.Had)
 	}
-	r.ID, r.Phase = id, Lowering
-	return w.cl.setRewind(ctx, w.name, r)
+	options.WithRefused = options.WithRefused || r.WithRefused
+	r.ID, r.Phase, r.Options = id, Lowering, options
+	return setRewind(ctx, w.cl.term, w.name, r)
+}
+
+// Planned returns the rewind that holds the sink, or else what the log knows for a new one.
+func (w *Rewinder) Planned() Rewind {
+	last := RewindOf(w.cl.lane, w.name)
+	if last.Got == (Batches{}) && last.Phase != "" { // a leader of 0.4 has written it
+		last.Got.Until = last.Until
+		last.Uncounted = last.Until
+	}
+	if last.Holds() {
+		return last
+	}
+	r := Rewind{Until: max(last.Until, w.firstUnsent()), Count: last.Count, Uncounted: last.Uncounted}
+	r.Got = Batches{From: w.firstDone(), Until: max(last.Got.Until, w.cursor())}
+	if last.ID == "" { // an undo leaves the rows, and does not restore the ledger
+		r.Uncounted = max(r.Uncounted, last.Until)
+	}
+	return r
+}
+
+// firstUnsent returns the first batch of which the destination has nothing. One without a mark may
+// have a part of the delivery at the cursor.
+func (w *Rewinder) firstUnsent() uint64 {
+	cursor := w.cursor()
+	if cursor > w.cl.lane.LastSeq() || w.sink().Repairable != nil || w.sink().Forgets && w.cl.exactlyOnce(w.name) {
+		return cursor
+	}
+	_, last := w.cl.lane.RunOf(w.name, cursor)
+	return last + 1
+}
+
+// firstDone returns the first kept batch that the sink has finished, or its cursor, or 0 if the log
+// cannot tell.
+func (w *Rewinder) firstDone() uint64 {
+	if h, _ := w.cl.holders(w.name); h.Renamed {
+		return 0
+	}
+	for b := range BatchesBetween(w.cl.led, 1, w.cursor()) {
+		if slices.ContainsFunc(w.cl.led.Dones(b.ID.Seq), func(d record.Done) bool { return d.Sink == w.name }) {
+			return b.ID.Seq
+		}
+	}
+	return w.cursor()
+}
+
+// noteRows saves what the ledger says of the batches that it is about to forget.
+func (w *Rewinder) noteRows(ctx context.Context) error {
+	table := w.sink().Repairable
+	if table == nil {
+		return nil
+	}
+	r := RewindOf(w.cl.lane, w.name)
+	limited, cancel := w.limited(ctx)
+	defer cancel()
+	unsaved := sinks.BatchRange{Lane: w.cl.number, From: w.cursor(), Until: cmp.Or(r.RowsFrom, r.Until)}
+	rows, err := table.Deleter().WrittenRows(limited, w.cl.logID, []sinks.BatchRange{unsaved})
+	if err != nil && !errors.Is(err, sinks.ErrAbsent) {
+		return err
+	}
+	r.Rows += rows
+	r.RowsFrom = unsaved.From
+	return setRewind(ctx, w.cl.term, w.name, r)
 }
 
 // readMark returns the first batch that the destination lacks, or 0 if it is missing. That is

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"forebay/gateway/internal/positions"
+	"forebay/replicate"
 	"forebay/sinks"
 )
 
@@ -43,6 +44,43 @@ type Rewind struct {
 	Anew bool `json:"anew,omitempty"`
 	// Count counts the sink's rewinds that were resumed.
 	Count uint64 `json:"count,omitempty"`
+	Options
+	// Got has the batches that the sink had finished before the rewind.
+	Got Batches `json:"got,omitzero"`
+	// Rows sums up what a table's ledger said of the batches from RowsFrom on, before it forgot them.
+	Rows     int64  `json:"rows,omitempty"`
+	RowsFrom uint64 `json:"rowsFrom,omitempty"`
+	// Uncounted says that batches below it may have rows of which neither Rows nor the ledger knows.
+	Uncounted uint64 `json:"uncounted,omitempty"`
+}
+
+// Options are what an operator has chosen for a rewind.
+type Options struct {
+	// WithRefused gives the sink its refused records once more.
+	WithRefused bool `json:"withRefused,omitempty"`
+	// AcceptRefusals lets the policy drop records that were delivered before.
+	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
+	// Repair is the digest of a command with --apply, by which a repetition finds its own rewind.
+	Repair string `json:"repair,omitempty"`
+}
+
+// Batches is the batches from From on and below Until.
+type Batches struct {
+	From  uint64 `json:"from"`
+	Until uint64 `json:"until"`
+}
+
+// Has tells whether a batch is one of them.
+func (b Batches) Has(seq uint64) bool { return b.From <= seq && seq < b.Until }
+
+// AcceptRefusals sets that option for the rest of a sink's rewind, if one is under way.
+func AcceptRefusals(ctx context.Context, lead Lead, sink string) error {
+	r := RewindOf(lead.Lane, sink)
+	if known, _ := lead.Lane.Sink(sink); !r.Repeats(known.Cursor) {
+		return nil
+	}
+	r.AcceptRefusals = true
+	return setRewind(ctx, lead.Term, sink, r)
 }
 
 func rewindKey(sink string) string { return "rewind/" + sink }
@@ -61,9 +99,9 @@ func (r Rewind) Holds() bool { return r.Phase == Lowering || r.Phase == Waiting 
 // Repeats tells whether a sink with this cursor has yet to reach its old cursor.
 func (r Rewind) Repeats(cursor uint64) bool { return r.To <= cursor && cursor < r.Until }
 
-func (cl *claimer) setRewind(ctx context.Context, name string, r Rewind) error {
+func setRewind(ctx context.Context, term *replicate.Term, name string, r Rewind) error {
 	text, _ := json.Marshal(r) // cannot fail for this type
-	return cl.term.Set(ctx, rewindKey(name), string(text))
+	return term.Set(ctx, rewindKey(name), string(text))
 }
 
 // followRewind makes an opening move the destination's mark to the cursor, if a rewind needs that.
@@ -88,5 +126,8 @@ func (cl *claimer) endRewind(ctx context.Context, name string) error {
 	if r.Phase != Released && r.Phase != Undone {
 		return nil
 	}
-	return cl.setRewind(ctx, name, Rewind{ID: r.ID, Phase: Running, To: r.To, Until: r.Until, Count: r.Count})
+	r.Phase = Running
+	r.Had = 0
+	r.Anew = false
+	return setRewind(ctx, cl.term, name, r)
 }

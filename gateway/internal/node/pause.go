@@ -19,6 +19,8 @@ type sinkPause struct {
 	Paused bool   `json:"paused"`
 	// AcceptMissing gives up the delivered batches that the destination lacks.
 	AcceptMissing bool `json:"acceptMissing,omitempty"`
+	// AcceptRefusals lets a rewound sink drop records that it had taken before.
+	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
 }
 
 type sinkPaused struct {
@@ -50,7 +52,7 @@ func (ops *operations) ResumeSink(ctx context.Context, name string, accepts api.
 	ops.rereadEverywhere(ctx, name)
 	needless := accepts.AcceptMissing
 	for k := 0; k < len(ops.n.localLanes()); {
-		done, err := pauseSink.Retry(ctx, ports{ops.n}, uint32(k), sinkPause{Name: name, AcceptMissing: accepts.AcceptMissing})
+		done, err := pauseSink.Retry(ctx, ports{ops.n}, uint32(k), sinkPause{Name: name, AcceptMissing: accepts.AcceptMissing, AcceptRefusals: accepts.AcceptRefusals})
 		if done.Rewound {
 			err = ops.inAllLanes(name).Release(ctx, accepts) // then this lane is asked again
 		} else {
@@ -77,6 +79,11 @@ func (local *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPa
 	}
 	if !p.Paused && destinations.RewindOf(lane, p.Name).Holds() {
 		return sinkPaused{Rewound: true}, nil
+	}
+	if p.AcceptRefusals {
+		if err := destinations.AcceptRefusals(ctx, lead.changes.claim, p.Name); err != nil {
+			return done, err
+		}
 	}
 	if err := lead.term.PauseSink(ctx, p.Name, p.Paused); err != nil {
 		return done, err

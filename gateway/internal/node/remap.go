@@ -39,6 +39,9 @@ func (ops *operations) serveReread(hub *peer.Hub) {
 		ops.rereadMapping(ctx, string(call.Request))
 		return nil
 	})
+	hub.Handle(checksumKind, func(ctx context.Context, call peer.Call, out io.Writer) error {
+		return repairedSink{ops, string(call.Request)}.writeChecksum(ctx, out)
+	})
 }
 
 // rereadEverywhere makes all reachable nodes reread the mapping. That includes followers, so a
@@ -75,21 +78,9 @@ func (ops *operations) rereadMapping(ctx context.Context, name string) {
 		return
 	}
 	path := ops.n.config.Path()
-	var file *config.File
-	var reading sinks.Stubborn // so that a hung disk does not block the resume
-	ctx, cancel := context.WithTimeout(ctx, destinations.OpenTimeout)
-	defer cancel()
-	err := reading.Do(ctx, func() (err error) {
-		if info, missing := os.Stat(path); missing == nil && info.Mode().IsRegular() {
-			file, err = s.File.Reload()
-		}
-		return err
-	})
-	if err == nil && file == nil { // it came through a pipe, or is gone
+	file, err := ops.rereadFile(ctx, s)
+	if err == nil && file == nil {
 		return
-	}
-	if problems, ok := errors.AsType[config.Problems](err); ok {
-		err = problems[:1]
 	}
 	for {
 		was := version.remap.Load()
@@ -110,6 +101,28 @@ func (ops *operations) rereadMapping(ctx context.Context, name string) {
 		}
 		return
 	}
+}
+
+// rereadFile returns nil and no error if the file came through a pipe, or is gone.
+func (ops *operations) rereadFile(ctx context.Context, s *setup) (*config.File, error) {
+	path := ops.n.config.Path()
+	var file *config.File
+	var reading sinks.Stubborn // so that a hung disk does not block the resume
+	ctx, cancel := context.WithTimeout(ctx, destinations.OpenTimeout)
+	defer cancel()
+	err := reading.Do(ctx, func() (err error) {
+		if info, missing := os.Stat(path); missing == nil && info.Mode().IsRegular() {
+			file, err = s.File.Reload()
+		}
+		return err
+	})
+	if problems, ok := errors.AsType[config.Problems](err); ok {
+		err = problems[:1]
+	}
+	if err != nil {
+		return nil, err
+	}
+	return file, nil
 }
 
 // remapped returns the given settings with the mapping of file. It returns the same pointer if

@@ -20,22 +20,35 @@ var rewindSink = forward.New("rewindSink", (*localLane).serveRewind)
 
 // RewindSink pauses a sink and sets it back, in all lanes.
 func (ops *operations) RewindSink(ctx context.Context, name string, order api.RewindOrder) (api.SinkRewound, error) {
+	check := (*destinations.Registry).CanRewind
+	if order.WithRefused {
+		check = (*destinations.Registry).CanRepair
+	}
+	if err := ops.awaitAble(ctx, check); err != nil {
+		return api.SinkRewound{}, err
+	}
+	return ops.inAllLanes(name).Rewind(ctx, order)
+}
+
+// awaitAble fails unless the cluster's version passes a check.
+func (ops *operations) awaitAble(ctx context.Context, check func(*destinations.Registry) error) error {
 	local, err := ops.n.laneAt(0)
 	if err == nil {
 		_, _, err = local.opened()
 	}
 	if err != nil {
-		return api.SinkRewound{}, err
+		return err
 	}
-	if err := forward.AwaitVersion(ctx, ports{ops.n}.ElectionWait(), ops.n.currentSetup().destinations.CanRewind); err != nil {
-		return api.SinkRewound{}, forward.Refuse(api.ErrConflict, "%w", err)
+	able := func() error { return check(ops.n.currentSetup().destinations) }
+	if err := forward.AwaitVersion(ctx, ports{ops.n}.ElectionWait(), able); err != nil {
+		return forward.Refuse(api.ErrConflict, "%w", err)
 	}
-	return ops.inAllLanes(name).Rewind(ctx, order)
+	return nil
 }
 
 func (ops *operations) inAllLanes(sink string) rewind.Sink {
 	return rewind.Sink{
-		Name: sink, Lanes: len(ops.n.localLanes()),
+		Name: sink, Lanes: len(ops.n.localLanes()), Local: repairedSink{ops, sink}.local,
 		Ask: func(ctx context.Context, lane uint32, q rewind.Request) (rewind.Answer, error) {
 			return rewindSink.Retry(ctx, ports{ops.n}, lane, q)
 		},
@@ -59,8 +72,10 @@ func (local *localLane) serveRewind(ctx context.Context, q rewind.Request) (none
 	if disk.MaxLog > 0 {
 		room = min(room, disk.MaxLog-disk.Log)
 	}
+	status, _ := lead.sinkStatus(q.Sink)
 	return rewind.Leader{
-		Lead: lead.changes.claim, Registry: s.destinations, Logger: local.logger, RoomBytes: max(room, 0), Commit: lead.receiver.Commit,
+		Health: rewind.Health{Stopped: status.State == batcher.StateBlocked || status.State == batcher.StateFailed, Problem: status.LastError},
+		Lead:   lead.changes.claim, Registry: s.destinations, Logger: local.logger, RoomBytes: max(room, 0), Commit: lead.receiver.Commit,
 		WhileClosed: func(ctx context.Context, sink string, do destinations.Step) error {
 			return lead.whileClosed(ctx, s, sink, do)
 		},

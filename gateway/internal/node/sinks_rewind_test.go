@@ -121,7 +121,7 @@ func TestACrashBetweenTheStepsOfARewind(t *testing.T) {
 			t.Parallel()
 			p, b := tracedPlace(t)
 			r, records := p.up(), 0
-			for taken := 1; taken <= 5; taken++ {
+			for taken := 1; taken <= 6; taken++ {
 				to := r.sink("rows").Cursor
 				point, _ := logpoint.Parse(to, time.Now())
 				p.take(r, b, records, 1)
@@ -129,7 +129,9 @@ func TestACrashBetweenTheStepsOfARewind(t *testing.T) {
 				records += 2
 				l, lead := r.view()
 				loseDone := func(ctx context.Context) error { return lead.term.SetSinkBack(ctx, "rows", l.LastSeq()+1, l.LastSeq()) }
-				r.stopAfter(func(w *destinations.Rewinder) steps { return append(steps{loseDone}, w.Back("id", point)[:taken]...) })
+				r.stopAfter(func(w *destinations.Rewinder) steps {
+					return append(steps{loseDone}, w.Back("id", point, destinations.Options{})[:taken]...)
+				})
 				r = p.up()
 				r.resumeRewound("rows", "--undo")
 				if wayOn == "repeat" {
@@ -137,7 +139,7 @@ func TestACrashBetweenTheStepsOfARewind(t *testing.T) {
 					r.refusesRewind("rows", api.RewindOrder{Undo: true}, "would leave them missing")
 					r.stopAfter(func(w *destinations.Rewinder) steps { return steps{w.Release(false)} })
 				} else {
-					r.stopAfter(func(w *destinations.Rewinder) steps { return w.Undo()[:taken-1] })
+					r.stopAfter(func(w *destinations.Rewinder) steps { return w.Undo()[:min(taken-1, 4)] })
 				}
 				r = p.up()
 				if wayOn == "undo" && taken <= 3 {

@@ -25,6 +25,7 @@ const (
 	find    Verb = "find"
 	release Verb = "release"
 	undo    Verb = "undo"
+	watch   Verb = "watch"
 )
 
 const (
@@ -41,6 +42,7 @@ type Request struct {
 	// ID and Anew are as in destinations.Rewind.
 	ID   string `json:"id,omitempty"`
 	Anew bool   `json:"anew,omitempty"`
+	destinations.Options
 	// To is nil for a look at the rewind that waits.
 	To    *logpoint.Point  `json:"to,omitempty"`
 	Again sinks.Redelivery `json:"again,omitzero"`
@@ -48,13 +50,22 @@ type Request struct {
 
 // Answer is the result of a Request.
 type Answer struct {
-	// Survey answers look and back.
+	// Survey answers look and back. For watch it has only Rewind, Cursor and Refused.
 	Survey `json:"survey,omitzero"`
 	// Removal answers advise. Repeats and Absent answer find. All are zero unless the sink is a
 	// sinks.RepeatFinder.
 	Removal *sinks.Removal `json:"removal,omitempty"`
 	Repeats sinks.Repeats  `json:"repeats,omitempty"`
 	Absent  bool           `json:"absent,omitempty"`
+	// Health answers watch.
+	Health Health `json:"health,omitzero"`
+}
+
+// Health says how a sink fares in one lane.
+type Health struct {
+	// Stopped is true if the sink waits for an operator.
+	Stopped bool   `json:"stopped"`
+	Problem string `json:"problem"`
 }
 
 // Leader is a term of one lane. All fields are required.
@@ -69,10 +80,15 @@ type Leader struct {
 	WhileClosed func(ctx context.Context, sink string, do destinations.Step) error
 	// Commit returns when Kafka has the lane's safe offsets.
 	Commit func(context.Context) error
+	// Health is that of the request's sink.
+	Health Health
 }
 
 // Serve carries out a request for a sink that is configured and has a cursor.
 func (l Leader) Serve(ctx context.Context, q Request) (a Answer, err error) {
+	if q.Verb == watch {
+		return l.watch(q.Sink), nil
+	}
 	w, err := l.Registry.Rewinder(l.Lead, q.Sink)
 	if err != nil {
 		return a, conflict("%w", err)
@@ -100,13 +116,23 @@ func (l Leader) Serve(ctx context.Context, q Request) (a Answer, err error) {
 	return a, err
 }
 
+func (l Leader) watch(sink string) Answer {
+	known, _ := l.Lane.Sink(sink)
+	r := destinations.RewindOf(l.Lane, sink)
+	a := Answer{Health: l.Health, Survey: Survey{Rewind: r, Cursor: known.Cursor, Refused: l.Lane.RefusedBetween(sink, r.To, r.Until)}}
+	if known.Paused {
+		a.Health = Health{Stopped: true, Problem: "an operator has paused it"}
+	}
+	return a
+}
+
 // change takes the steps of a request, while the sink is closed.
 func (l Leader) change(ctx context.Context, w *destinations.Rewinder, q Request) error {
 	var steps []destinations.Step
 	switch r := destinations.RewindOf(l.Lane, q.Sink); {
 	case q.Verb == back && q.To != nil && r.Phase != destinations.Undoing:
 		pause := func(ctx context.Context) error { return l.Term.PauseSink(ctx, q.Sink, true) }
-		steps = append([]destinations.Step{pause}, w.Back(q.ID, *q.To)...)
+		steps = append([]destinations.Step{pause}, w.Back(q.ID, *q.To, q.Options)...)
 	case q.Verb == undo && r.Had > 0 && (r.Holds() || r.Phase == destinations.Undone):
 		steps = w.Undo()
 	case q.Verb == release && r.ID == q.ID && r.Phase == destinations.Waiting:
@@ -140,7 +166,7 @@ func askTable(ctx context.Context, w *destinations.Rewinder, q Request) (a Answe
 	if err != nil || finder == nil {
 		return a, err
 	}
-	if q.Verb == advise {
+	if q.Verb == advise { // only a node of 0.4 asks this
 		ctx, cancel := context.WithTimeout(ctx, destinations.OpenTimeout)
 		defer cancel()
 		return Answer{Removal: new(finder.Removal(ctx, q.Again))}, nil

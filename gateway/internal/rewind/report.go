@@ -29,12 +29,14 @@ func bySpan(a, b sinks.Span) int {
 
 // redelivery joins what comes again in the lanes.
 func redelivery(lanes []Answer) sinks.Redelivery {
-	all := sinks.Redelivery{Whole: true}
+	all := sinks.Redelivery{Whole: true, Complete: true}
 	for _, l := range lanes {
 		all.Spans, all.Topics = slices.Concat(all.Spans, l.Again.Spans, l.Letters), append(all.Topics, l.Again.Topics...)
 		all.Unsure, all.Whole = cmp.Or(all.Unsure, l.Again.Unsure), all.Whole && l.Again.Whole
+		all.Complete = all.Complete && l.Again.Complete
 	}
 	slices.SortFunc(all.Spans, bySpan)
+	all.Spans = slices.Compact(all.Spans)
 	slices.Sort(all.Topics)
 	all.Topics = slices.Compact(all.Topics)
 	return all
@@ -51,6 +53,12 @@ func (s Sink) report(lanes []Answer, dryRun bool) api.SinkRewound {
 	for _, l := range lanes {
 		r.Batches, r.Records, r.Refused = r.Batches+l.Batches, r.Records+l.Records, r.Refused+l.Refused
 		r.RoomBytes, spans = min(r.RoomBytes, l.RoomBytes), append(spans, l.Again.Spans...)
+		if l.Planned.WithRefused {
+			r.Retried += l.Retriable
+			r.Refused -= l.Retriable
+		} else {
+			r.Retriable += l.Retriable
+		}
 		if since := time.UnixMilli(l.Since).UTC(); l.Batches > 0 && (r.Since == nil || since.Before(*r.Since)) {
 			r.Since = &since
 		}

@@ -1,8 +1,8 @@
 // Package rewind has a sink get batches again, in all lanes.
 //
 // [Sink] runs on the node that an operator asks, and [Leader] on each lane's leader. Neither keeps
-// state, and every command can be repeated after an error. ../destinations/DESIGN.md has the
-// stored value and the crash points.
+// state, and every command can be repeated after an error. DESIGN.md has the checks of a repair,
+// and ../destinations/DESIGN.md the stored value and its crash points.
 package rewind
 
 import (
@@ -27,6 +27,8 @@ type Sink struct {
 	Lanes int
 	// Ask has a lane's leader run [Leader.Serve]. It may send a request twice.
 	Ask func(ctx context.Context, lane uint32, q Request) (Answer, error)
+	// Local returns what this node has of the sink. It reads the configuration file.
+	Local func(context.Context) (*Local, error)
 }
 
 func conflict(format string, args ...any) error {
@@ -49,39 +51,66 @@ func (s Sink) all(ctx context.Context, q Request) (lanes []Answer, err error) {
 
 // Rewind carries out an order. It changes nothing unless all lanes can follow.
 func (s Sink) Rewind(ctx context.Context, order api.RewindOrder) (none api.SinkRewound, err error) {
-	q := Request{Verb: look}
-	if !order.Undo {
-		to, err := logpoint.Parse(order.To, time.Now())
-		if err != nil {
-			return none, forward.Refuse(api.ErrInvalid, "%w", err)
-		}
-		q.To = &to
-	}
-	lanes, err := s.all(ctx, q)
-	switch {
-	case err != nil:
+	q, lanes, err := s.look(ctx, order)
+	if err != nil {
 		return none, err
-	case partlyResumed(lanes):
-		return none, conflict("the last resume of sink %s has not reached all lanes: first `forebay sinks resume %[1]s`", s.Name)
-	case order.Undo:
+	}
+	if order.Undo {
 		return s.undo(ctx, lanes, order.DryRun)
-	case slices.ContainsFunc(lanes, undoing):
-		return none, s.errUndoing()
-	case !slices.ContainsFunc(lanes, func(l Answer) bool { return l.From < l.Cursor || holds(l) }):
-		return none, conflict("there is nothing to rewind: from %s on, the log has no batch that sink %s has got", order.To, s.Name)
+	}
+	a := s.newAdviser(ctx, order)
+	if err := a.checkKeys(ctx, lanes); err != nil {
+		return none, err
 	}
 	var uncommitted []string
 	if !order.DryRun {
-		q.Verb, q.ID = back, rand.Text()
-		if lanes, err = s.all(ctx, q); err != nil {
-			return none, fmt.Errorf("%w. The rewind is incomplete, and sink %s may be paused: delete no rows, remove the cause, and repeat the command", err, s.Name)
+		if lanes, err = s.back(ctx, q); err != nil {
+			return none, err
 		}
 		uncommitted = s.commit(ctx)
 	}
 	r := s.report(lanes, order.DryRun)
 	r.Warnings = append(warningsOf(lanes), uncommitted...)
-	s.advise(ctx, &r, redelivery(lanes))
+	a.advise(ctx, lanes, &r)
 	return r, nil
+}
+
+// look surveys the lanes, and refuses an order that they cannot follow.
+func (s Sink) look(ctx context.Context, order api.RewindOrder) (q Request, lanes []Answer, err error) {
+	q = Request{Verb: look, Options: destinations.Options{WithRefused: order.WithRefused, AcceptRefusals: order.AcceptRefusals}}
+	if !order.Undo {
+		to, err := logpoint.Parse(order.To, time.Now())
+		if err != nil {
+			return q, nil, forward.Refuse(api.ErrInvalid, "%w", err)
+		}
+		q.To = &to
+	}
+	lanes, err = s.all(ctx, q)
+	switch {
+	case err != nil:
+	case partlyResumed(lanes):
+		err = conflict("the last resume of sink %s has not reached all lanes: first `forebay sinks resume %[1]s`", s.Name)
+	case order.Undo:
+	case slices.ContainsFunc(lanes, undoing):
+		err = s.errUndoing()
+	case !slices.ContainsFunc(lanes, func(l Answer) bool { return l.From < l.Cursor || l.HalfSent || holds(l) }):
+		err = conflict("there is nothing to rewind: from %s on, the log has no batch that sink %s has got", order.To, s.Name)
+	}
+	return q, lanes, err
+}
+
+// back sets all lanes back to the point of a look.
+func (s Sink) back(ctx context.Context, q Request) ([]Answer, error) {
+	q.Verb, q.ID = back, rand.Text()
+	lanes, err := s.all(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("%w. The rewind is incomplete, and sink %s may be paused: delete no rows, remove the cause, and repeat the command", err, s.Name)
+	}
+	return lanes, nil
+}
+
+func fromOldest(lanes []Answer) bool {
+	return !slices.ContainsFunc(lanes, func(l Answer) bool { return !l.Oldest })
 }
 
 func holds(l Answer) bool   { return l.Rewind.Holds() }
@@ -112,25 +141,6 @@ func (s Sink) commit(ctx context.Context) []string {
 			"It gets them with the next commit. This matters only if the data directory is lost before that."}
 	}
 	return nil
-}
-
-// advise adds how to avoid repeats.
-func (s Sink) advise(ctx context.Context, r *api.SinkRewound, again sinks.Redelivery) {
-	switch a, err := s.Ask(ctx, 0, Request{Sink: s.Name, Verb: advise, Again: again}); {
-	case err != nil:
-		r.Warnings = append(r.Warnings, "The rows to delete are not known ("+api.OneLine(err)+"). Repeat the command to see them.")
-	case a.Removal == nil:
-		r.Warnings = append(r.Warnings, "The destination keeps what it has got, so its readers see these records twice.")
-		r.Next += " --accept-repeats"
-	default:
-		r.Statements = append(r.Statements, a.Removal.Statements...)
-		if a.Removal.Unchecked {
-			r.Next += " --accept-repeats"
-		}
-		if a.Removal.Note != "" {
-			r.Warnings = append(r.Warnings, a.Removal.Note)
-		}
-	}
 }
 
 // undo moves the cursors forward again, unless the rows are known to be deleted.
@@ -205,17 +215,18 @@ func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumpt
 	}
 	a, err := s.Ask(ctx, 0, q)
 	resume, rewind := "forebay sinks resume "+s.Name, "forebay sinks rewind "+s.Name
-	fromOldest := !slices.ContainsFunc(lanes, func(l Answer) bool { return !l.Oldest })
 	why := "its destination may still have the records that come again."
 	switch dropped := a.Repeats == sinks.RepeatsNoTable; {
 	case err != nil && !accepts.AcceptRepeats:
 		return false, fmt.Errorf("looking for rows that would come twice: %w. Try again, or skip the check: `%s --accept-repeats`", err, resume)
-	case dropped && fromOldest, (dropped || a.Absent) && accepts.AcceptMissing:
+	case dropped && fromOldest(lanes), (dropped || a.Absent) && accepts.AcceptMissing:
 		return true, nil
 	case dropped:
 		return false, conflict("the table of sink %s is gone, and the log has more for it: `%s --to oldest`. Or go on without the earlier rows: `%s --accept-missing`", s.Name, rewind, resume)
 	case a.Absent:
 		return false, conflict("the database of sink %s is missing or empty: is its disk mounted? If it is gone for good, `%s --accept-missing` fills a new one", s.Name, resume)
+	case a.Repeats == sinks.RepeatsReplace && !accepts.AcceptRepeats && !accepts.AcceptMissing:
+		return false, s.newAdviser(ctx, api.RewindOrder{To: s.report(lanes, true).To}).checkResume(ctx, lanes)
 	case len(q.Again.Spans) == 0, a.Repeats == sinks.RepeatsNone, a.Repeats == sinks.RepeatsReplace:
 		return false, nil
 	case a.Repeats == sinks.RepeatsFound:

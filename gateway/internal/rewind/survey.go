@@ -17,17 +17,17 @@ import (
 	"forebay/sinks"
 )
 
-const (
-	// batchPage bounds the batches that are described at once.
-	batchPage = 256
-	// maxLetters bounds the redriven records that a lane names one by one.
-	maxLetters = 1000
-)
+// maxLetters bounds the redriven records that a lane names one by one.
+const maxLetters = 1000
 
 // Survey says what comes again in one lane.
 type Survey struct {
 	Rewind destinations.Rewind `json:"rewind"`
 	Cursor uint64              `json:"cursor"`
+	// Planned is the rewind as it is or would be stored. Applied is the leader's place in its log.
+	// Both are zero from a leader of 0.4.
+	Planned destinations.Rewind `json:"planned"`
+	Applied uint64              `json:"applied"`
 	// From is the first batch that comes again, and Since its cut in Unix milliseconds, or 0.
 	From  uint64 `json:"from"`
 	Since int64  `json:"since"`
@@ -37,6 +37,10 @@ type Survey struct {
 	Records   int64 `json:"records"`
 	Refused   int64 `json:"refused"`
 	RoomBytes int64 `json:"roomBytes"`
+	// Retriable counts the refused records that were not redriven.
+	Retriable int64 `json:"retriable"`
+	// HalfSent is true if the point lies before the end of a delivery that may have begun.
+	HalfSent bool `json:"halfSent"`
 	// Again has one span for each partition. Letters has the records that lie outside those.
 	Again   sinks.Redelivery `json:"again"`
 	Letters []sinks.Span     `json:"letters"`
@@ -45,12 +49,21 @@ type Survey struct {
 	Warnings []string `json:"warnings"`
 }
 
+// until is the first batch that does not come again.
+func (s *Survey) until() uint64 { return max(s.Cursor, s.Rewind.Until, s.Planned.Until) }
+
+// batches returns those that come again.
+func (s *Survey) batches() destinations.Batches {
+	return destinations.Batches{From: s.From, Until: s.until()}
+}
+
 // surveyor walks over the batches that come again.
 type surveyor struct {
 	Survey
 	lead    destinations.Lead
 	sink    string
 	adopted positions.Adopted
+	feed    *destinations.Feed
 	spans   map[positions.Partition]sinks.Span
 }
 
@@ -60,6 +73,11 @@ func (l Leader) survey(ctx context.Context, w *destinations.Rewinder, q Request)
 		Survey: Survey{Rewind: destinations.RewindOf(l.Lane, q.Sink), Cursor: known.Cursor, From: known.Cursor, RoomBytes: l.RoomBytes},
 		lead:   l.Lead, sink: q.Sink, spans: map[positions.Partition]sinks.Span{},
 	}
+	s.Planned = w.Planned()
+	s.Planned.WithRefused = s.Planned.WithRefused || q.WithRefused
+	s.Applied = l.Lane.AppliedIndex()
+	s.Again.Complete = true
+	s.feed = destinations.NewFeed(l.Lane, q.Sink)
 	if q.To != nil {
 		first, err := w.First(*q.To)
 		if err != nil {
@@ -69,6 +87,7 @@ func (l Leader) survey(ctx context.Context, w *destinations.Rewinder, q Request)
 			s.warn("That point lies within batches that the sink got as one. The rewind goes back to the first of them.")
 		}
 		s.From = min(first, s.Cursor)
+		s.HalfSent = first <= s.Cursor && s.Cursor < s.until()
 		if first > s.Cursor && s.Rewind.Repeats(s.Cursor) {
 			s.warn("The sink already stands before that point, and a rewind never moves it forward.")
 		}
@@ -76,7 +95,7 @@ func (l Leader) survey(ctx context.Context, w *destinations.Rewinder, q Request)
 	if s.adopted, err = positions.AdoptedBy(l.Lane, q.Sink); err != nil {
 		return Survey{}, err
 	}
-	if err := s.walk(ctx, max(s.Cursor, s.Rewind.Until)); err != nil {
+	if err := s.walk(ctx, s.until()); err != nil {
 		return Survey{}, err
 	}
 	s.conclude()
@@ -97,20 +116,13 @@ func (s *surveyor) warn(text string) {
 
 func (s *surveyor) walk(ctx context.Context, until uint64) error {
 	s.Refused = s.lead.Lane.RefusedBetween(s.sink, s.From, until)
-	for next := s.From; ctx.Err() == nil; {
-		page := s.lead.Lane.Batches(next, batchPage)
-		if len(page) == 0 {
-			return nil
+	for b := range destinations.BatchesBetween(s.lead.Lane, s.From, until) {
+		if ctx.Err() != nil {
+			break
 		}
-		for _, b := range page {
-			if b.ID.Seq >= until {
-				return nil
-			}
-			// Only the rewind itself holds the log, so a preview can see batches vanish.
-			if err := s.addBatch(ctx, b); err != nil && !errors.Is(err, record.ErrReleased) {
-				return err
-			}
-			next = b.ID.Seq + 1
+		// Only the rewind itself holds the log, so a preview can see batches vanish.
+		if err := s.addBatch(ctx, b); err != nil && !errors.Is(err, record.ErrReleased) {
+			return err
 		}
 	}
 	return context.Cause(ctx)
@@ -142,6 +154,11 @@ func (s *surveyor) addBatch(ctx context.Context, b record.BatchInfo) error {
 		s.spans[p] = span
 	}
 	s.Batches, s.Records, s.Since = s.Batches+1, s.Records+min(offsets, b.Records), cmp.Or(s.Since, b.CutAt)
+	retriable, err := s.feed.Retriable(ctx, b.ID.Seq)
+	if err != nil {
+		return err
+	}
+	s.Retriable += int64(len(retriable))
 	return s.addLetters(ctx, b)
 }
 
@@ -156,7 +173,7 @@ func (s *surveyor) addLetters(ctx context.Context, b record.BatchInfo) error {
 	if b.Letters[i].DeadLetters > 0 {
 		s.Again.Unsure = "a dead letter can share its offset with other rows"
 	}
-	if s.Again.Unsure != "" && len(s.Letters) > 0 {
+	if !s.Again.Complete {
 		return nil
 	}
 	return s.lead.Term.ReadLetters(ctx, b.ID.Seq, s.sink, func(r *record.Record) error {
@@ -166,6 +183,7 @@ func (s *surveyor) addLetters(ctx context.Context, b record.BatchInfo) error {
 			s.Letters = append(s.Letters, sinks.Span{Topic: strings.Clone(r.Topic), Partition: r.Partition, First: r.Offset, Last: r.Offset})
 		default:
 			s.Again.Unsure = cmp.Or(s.Again.Unsure, "too many earlier records were redriven")
+			s.Again.Complete = false
 		}
 		return nil
 	})
@@ -185,6 +203,9 @@ func (s *surveyor) conclude() {
 	topics := map[string]bool{}
 	for p := range s.spans {
 		topics[p.Topic] = true
+	}
+	for topic := range topics {
+		s.Again.Unsure = cmp.Or(s.Again.Unsure, positions.Reused(lane, topic))
 	}
 	for _, c := range lane.TopicChanges() {
 		if topics[c.Topic] {

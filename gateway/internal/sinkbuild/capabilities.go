@@ -2,6 +2,7 @@ package sinkbuild
 
 import (
 	"forebay/gateway/internal/config"
+	"forebay/internal/readback"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
@@ -31,6 +32,7 @@ type Capabilities struct {
 	Adoptable    sinks.Adoptable
 	Forgets      bool
 	RepeatFinder sinks.RepeatFinder
+	Repairable   Repairable
 	Auditable    sinks.Auditable
 
 	// These inform the operator.
@@ -43,6 +45,15 @@ type Capabilities struct {
 	Proposer        sqlsink.Proposer
 	ServerInspector sqlsink.Inspector
 	Server          *sqlsink.ServerSink
+}
+
+// Repairable is the part of each SQL sink that serves `forebay sinks rewind --apply`. The sink need
+// not be open.
+type Repairable interface {
+	readback.TrialSource
+	Deleter() sinks.RowDeleter
+	// Keeps says in whole sentences which stored values a rewind does not correct, or returns "".
+	Keeps() string
 }
 
 // Describe finds the optional parts of a kind's value.
@@ -60,6 +71,7 @@ func Describe(sink sinks.Sink) *Sink {
 	c.Adoptable, _ = sink.(sinks.Adoptable)
 	_, c.Forgets = sink.(sinks.Forgetter)
 	c.RepeatFinder, _ = sink.(sinks.RepeatFinder)
+	c.Repairable, _ = sink.(Repairable)
 	c.Auditable, _ = sink.(sinks.Auditable)
 	c.Previewer, _ = sink.(sinks.Previewer)
 	c.Warner, _ = sink.(sinks.Warner)

@@ -1,7 +1,12 @@
 package apiclient
 
 import (
+	"bufio"
+	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 
@@ -17,4 +22,31 @@ func (c *Client) RewindSink(ctx context.Context, name string, order api.RewindOr
 func (c *Client) ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) error {
 	_, err := call[struct{}](ctx, c, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/resume", accepts)
 	return err
+}
+
+// RepairSink rewinds a sink, deletes its rows and resumes it. It returns when they are back.
+func (c *Client) RepairSink(ctx context.Context, name string, order api.RewindOrder, progress func(string)) (none api.SinkRepaired, _ error) {
+	answer, err := c.send(ctx, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/repair", order, 0)
+	if err != nil {
+		return none, err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return none, c.refusal(answer)
+	}
+	lines := bufio.NewScanner(answer.Body)
+	lines.Buffer(nil, maxAnswer)
+	for lines.Scan() {
+		var event api.RepairEvent
+		switch data, isData := bytes.CutPrefix(lines.Bytes(), []byte("data: ")); {
+		case !isData || json.Unmarshal(data, &event) != nil:
+		case event.Error != "":
+			return none, errors.New(event.Error)
+		case event.Result != nil:
+			return *event.Result, nil
+		default:
+			progress(event.Progress)
+		}
+	}
+	return none, fmt.Errorf("the repair was interrupted, and sink %s may be paused: repeat the command to finish it", name)
 }

@@ -12,7 +12,7 @@ const summary = (r) => [
     ['First batches', r.to],
     ['Comes again', `${plural(r.records, 'record')} in ${plural(r.batches, 'batch', 'batches')}`],
     r.since && ['Cut since', time(r.since)],
-    r.refused > 0 && ['Refused, and stays out', plural(r.refused, 'record')],
+    r.refused > 0 && ['Refused, and stays out', plural(r.refused, 'record') + (r.retriable ? '. The command delivers them with --with-refused.' : '')],
     ['Room in the log', bytes(r.roomBytes)],
   ]),
   table('Offsets that come again', [
@@ -31,7 +31,7 @@ const carryOut = (name, to, preview) => confirm({
     const r = await request(sinkPath(name, 'rewind'), { to });
     return [
       h('p', {}, `Sink ${name} is paused and rewound to ${r.to}.`), warnings(r),
-      r.statements.length > 0 && [h('p', {}, 'Delete the rows that come again. Forebay deletes nothing:'), h('pre', {}, r.statements.join('\n'))],
+      r.statements.length > 0 && [h('p', {}, 'Delete the rows that come again:'), h('pre', {}, r.statements.join('\n'))],
       h('p', {}, 'Correct the mapping in the file if it was wrong. Then resume the sink.'),
     ];
   },

@@ -1,0 +1,66 @@
+package rewind
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"forebay/gateway/internal/destinations"
+	"forebay/internal/readback"
+)
+
+// countByReading counts the deletion of a table without a ledger, through the reader of the audit.
+// Each record is taken to have written what today's mapping gives, and at least one row.
+func (l *Local) countByReading(ctx context.Context, lanes []Answer) (*deletion, error) {
+	d := new(deletion)
+	if d.Redelivery = redelivery(lanes); !d.Complete {
+		return nil, errors.New("the offsets do not name all of them")
+	}
+	reader, err := l.Built.Auditable.ReadBack(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer reader.Close()
+	spans := streamSpans{}
+	var expected readback.Expected
+	for k := range lanes {
+		err := l.read(ctx, k, &lanes[k].Survey, lanes[k].batches(), func(_ uint64, rec destinations.Fed) error {
+			if err := reader.Expect(ctx, rec.Record, &expected); err != nil {
+				return err
+			}
+			if !rec.Retried {
+				d.written += int64(max(1, len(expected.Digests)))
+			}
+			spans.add(expected.Stream, rec.Offset)
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	err = reader.Scan(ctx, readback.Scope{Spans: spans}, func(row readback.Row) error {
+		if spans.has(row.Stream, row.Offset) {
+			d.Matches++
+		}
+		return nil
+	})
+	return d, err
+}
+
+// streamSpans holds the offsets of a range, by the names that a table has for its partitions.
+type streamSpans map[readback.Stream]readback.Span
+
+func (s streamSpans) add(stream readback.Stream, offset int64) {
+	span, known := s[stream]
+	if !known {
+		span.First = offset
+	}
+	stream.Receiver = strings.Clone(stream.Receiver)
+	stream.Topic = strings.Clone(stream.Topic)
+	s[stream] = readback.Span{First: min(span.First, offset), Last: max(span.Last, offset)}
+}
+
+func (s streamSpans) has(stream readback.Stream, offset int64) bool {
+	span, known := s[stream]
+	return known && span.First <= offset && offset <= span.Last
+}

@@ -1,0 +1,140 @@
+package rewind
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"forebay/gateway/internal/destinations"
+	"forebay/internal/api"
+)
+
+// Cluster is what a repair does to its sink on all nodes. Each method can be repeated.
+type Cluster interface {
+	// CheckFiles fails unless each reachable node has a valid mapping with this checksum in its file.
+	CheckFiles(ctx context.Context, checksum uint32) error
+	// Remap pauses the sink, and has the nodes take those mappings.
+	Remap(ctx context.Context) error
+	// Resume is `forebay sinks resume`.
+	Resume(ctx context.Context, accepts api.SinkResumption) error
+}
+
+// repair is one run of `forebay sinks rewind --apply`.
+type repair struct {
+	Sink
+	cluster  Cluster
+	local    *Local
+	command  command
+	progress *progress
+	// digest is destinations.Options.Repair.
+	digest string
+}
+
+// Repair rewinds an SQL sink, deletes the rows that come again, resumes it, and waits until they are
+// back. All checks come before the first change.
+func (s Sink) Repair(ctx context.Context, cluster Cluster, order api.RewindOrder, report func(string)) (none api.SinkRepaired, err error) {
+	r := &repair{Sink: s, cluster: cluster, command: command{RewindOrder: order, sink: s.Name, apply: true}, progress: &progress{report: report}}
+	lanes, err := s.all(ctx, Request{Verb: look})
+	if err != nil {
+		return none, err
+	}
+	if err := r.readFiles(ctx); err != nil {
+		return none, err
+	}
+	if !order.DryRun && r.wasResumed(lanes) {
+		r.progress.say("an earlier run of this command has deleted the rows")
+		if err := cluster.Resume(ctx, api.SinkResumption{}); err != nil {
+			return none, err
+		}
+		return r.finish(ctx, lanes, api.SinkRepaired{SinkRewound: s.report(lanes, false)}, nil)
+	}
+	return r.run(ctx)
+}
+
+func (r *repair) readFiles(ctx context.Context) (err error) {
+	r.local, err = r.Local(ctx)
+	switch {
+	case err != nil:
+		return err
+	case r.local.Built.Repairable == nil:
+		return conflict("--apply repairs only SQL tables. For sink %s, follow the steps that `%s` prints", r.Name, r.command.Command(r.Name))
+	case r.local.Rejected != nil:
+		return errUnchanged("The mapping in the file cannot be used: " + api.OneLine(r.local.Rejected))
+	}
+	checksum := destinations.MappingChecksum(r.local.Settings)
+	if err := r.cluster.CheckFiles(ctx, checksum); err != nil {
+		return errUnchanged(err.Error())
+	}
+	r.digest = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, r.command, checksum)))
+	return nil
+}
+
+// wasResumed tells whether the same command was interrupted after its deletion.
+func (r *repair) wasResumed(lanes []Answer) bool {
+	if !sameRewind(lanes) || lanes[0].Rewind.Repair != r.digest || holds(lanes[0]) {
+		return false
+	}
+	return slices.ContainsFunc(lanes, func(l Answer) bool { return l.Rewind.Phase != destinations.Running || l.Rewind.Repeats(l.Cursor) })
+}
+
+func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
+	q, lanes, err := r.look(ctx, r.command.RewindOrder)
+	if err != nil {
+		return none, err
+	}
+	v := &vetting{repair: r, lanes: lanes}
+	if err := v.run(ctx); err != nil {
+		return none, errUnchanged(err.Error())
+	}
+	if r.command.DryRun {
+		return v.result(), nil
+	}
+	r.progress.say("rewinding sink %s", r.Name)
+	if err := r.cluster.Remap(ctx); err != nil {
+		return none, fmt.Errorf("%w. Sink %s may be paused: repeat the command", err, r.Name)
+	}
+	q.Repair = r.digest
+	if lanes, err = r.back(ctx, q); err != nil {
+		return none, err
+	}
+	v.warnings = append(v.warnings, r.commit(ctx)...)
+	if err := r.deleteRows(ctx, v, lanes); err != nil {
+		return none, fmt.Errorf("%w\nSink %s is paused and rewound. Repeat the command, or take the rewind back: `forebay sinks rewind %[2]s --undo`", err, r.Name)
+	}
+	if err := r.cluster.Resume(ctx, api.SinkResumption{AcceptRepeats: true, AcceptMissing: r.command.AcceptMissing}); err != nil {
+		return none, fmt.Errorf("%w. Repeat the command to finish the repair", err)
+	}
+	return r.finish(ctx, lanes, v.result(), v.found)
+}
+
+func (r *repair) deleteRows(ctx context.Context, v *vetting, lanes []Answer) error {
+	if err := v.extend(ctx, lanes); err != nil || v.deletion == nil || v.deletion.Matches == 0 {
+		return err
+	}
+	r.progress.say("deleting %d rows", v.deletion.Matches)
+	return r.local.Built.Repairable.Deleter().DeleteRows(ctx, v.deletion.Deletion, v.deletion.Matches)
+}
+
+// finish waits for the sink, and counts what stays out. found is nil if no trial has run.
+func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRepaired, found *forecast) (api.SinkRepaired, error) {
+	after, err := r.follow(ctx, before[0].Rewind.ID)
+	if err != nil {
+		return result, err
+	}
+	result.Next = "forebay audit --sink " + r.Name + " --strict"
+	result.Warnings = append([]string{}, result.Warnings...)
+	var added int64
+	result.Refused = 0
+	for k := range after {
+		result.Refused += after[k].Refused
+		added += after[k].Refused - before[k].Refused
+	}
+	if found == nil || r.command.AcceptRefusals || added <= found.firstRefused.Count {
+		return result, nil
+	}
+	again := r.command
+	again.WithRefused = true
+	return result, conflict("the database has refused %d records that it took before, so their rows are missing or outdated. "+
+		"`forebay parked list` or their dead letters say why. Correct the mapping or the table, and then: %s", added, again)
+}

@@ -1,0 +1,175 @@
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"forebay/internal/api"
+	"forebay/internal/readback"
+	"forebay/sinks"
+)
+
+// vetting holds the checks of a repair. It changes nothing.
+type vetting struct {
+	*repair
+	lanes []Answer
+	found *forecast
+	// deletion is nil if nothing is to be deleted.
+	deletion *deletion
+	warnings []string
+}
+
+// objection is a reason against a repair, in whole sentences.
+type objection string
+
+func (o objection) Error() string { return string(o) }
+
+func object(format string, args ...any) error { return objection(fmt.Sprintf(format, args...)) }
+
+func (v *vetting) run(ctx context.Context) (err error) {
+	if err := v.checkPresent(ctx); err != nil {
+		return err
+	}
+	v.progress.say("trying the mapping on %d records", v.report(v.lanes, true).Records)
+	mode := v.local.mode()
+	if v.found, err = v.local.try(ctx, v.lanes, mode != readback.Appends, v.progress.counter()); err != nil {
+		return object("The mapping could not be tried: %v", err)
+	}
+	if err := v.checkRefusals(); err != nil {
+		return err
+	}
+	if mode == readback.Replaces {
+		if deletes, err := v.checkKeys(); !deletes {
+			return err
+		}
+	}
+	if err := v.checkDeletion(ctx); err != nil || v.deletion == nil || v.deletion.Matches == 0 {
+		return err
+	}
+	return v.checkPrivilege(ctx)
+}
+
+// checkPresent refuses now what the resume would refuse later.
+func (v *vetting) checkPresent(ctx context.Context) error {
+	switch found, err := v.local.Built.RepeatFinder.FindRepeats(ctx, sinks.Redelivery{}); {
+	case err != nil && !errors.Is(err, sinks.ErrAbsent):
+		return object("The destination does not answer: %v", err)
+	case v.command.AcceptMissing:
+	case err != nil:
+		return object("The database is missing or empty: is its disk mounted? If it is gone for good, %s fills a new one.", v.command.acceptingMissing())
+	case found == sinks.RepeatsNoTable && !fromOldest(v.lanes):
+		return object("The table is gone, and the log has more for it. Rewind further: %s.", v.command.to("oldest"))
+	}
+	return nil
+}
+
+func (v *vetting) checkRefusals() error {
+	lost, all := v.found.refused, v.found.refused
+	all.Add(v.found.firstRefused.Count, v.found.firstRefused.Example)
+	switch {
+	case lost.Count > 0 && !v.command.AcceptRefusals:
+		return object("The file's mapping refuses %d records that were delivered before, such as %s\n"+
+			"Correct it, and repeat the command. If those records are to stay out, add --accept-refusals.", lost.Count, lost.Example)
+	case all.Count > 0 && v.local.Settings.Refused == "block":
+		return object("The sink would stop half-way at one of %d refused records, such as %s\n"+
+			`Filter them out, or first set refused = "park" and reload.`, all.Count, all.Example)
+	}
+	return nil
+}
+
+// checkKeys tells whether an upsert needs a deletion.
+func (v *vetting) checkKeys() (deletes bool, _ error) {
+	keys := keyVerdict{Findings: v.found.keys, command: v.command, lanes: v.lanes, remapped: v.local.remapped()}
+	if why := cmp.Or(keys.split(), keys.outdated()); why != "" && !v.command.AcceptMissing {
+		return false, objection(why)
+	}
+	v.warnings = append(v.warnings, keys.warnings()...)
+	if kept := v.local.Built.Repairable.Keeps(); kept != "" && keys.remapped {
+		v.warnings = append(v.warnings, kept)
+	}
+	return keys.mayDelete(), nil
+}
+
+func (v *vetting) checkDeletion(ctx context.Context) error {
+	d, err := v.local.countDeletion(ctx, v.lanes, v.found)
+	switch {
+	case errors.Is(err, sinks.ErrAbsent):
+		return nil
+	case err != nil:
+		return objection(uncounted(err))
+	case d.Empties != "" && v.local.mode() == readback.Replaces:
+		return object("No statement deletes just the rows of the range, because %s. Delete the wrong rows, and repeat the command.", d.Empties)
+	case d.tooShort():
+		return object("No statement deletes just the rows that come again, because %s. Rewind further: %s.", d.Empties, v.command.to("oldest"))
+	case d.Unnamed && d.Matches < d.written && v.local.mode() == readback.Appends && !v.passedBefore():
+		return object("The batches have written %d rows, and only %d have their offsets. The table has rows without offsets, which may be the others. "+
+			"Delete those that come again by hand, after `%s`.", d.written, d.Matches, v.command.Command(v.Name))
+	}
+	v.deletion = d
+	why := cmp.Or(d.danger(), d.shortfall(v.local.mode(), v.found))
+	if d.Linked && d.Matches > 0 {
+		why = cmp.Or(why, noteLinked)
+	}
+	if why != "" && !v.command.AcceptMissing {
+		return object("%s To give those rows up: %s.", why, v.command.acceptingMissing())
+	}
+	return nil
+}
+
+// passedBefore tells whether the same command holds the sink, and may have deleted the rows.
+func (v *vetting) passedBefore() bool {
+	return holds(v.lanes[0]) && v.lanes[0].Rewind.Repair == v.digest
+}
+
+func (v *vetting) checkPrivilege(ctx context.Context) error {
+	err := v.local.Built.Repairable.Deleter().CheckDelete(ctx, v.deletion.Deletion)
+	if err == nil {
+		return nil
+	}
+	statement, resume := "the DELETE that it prints", "forebay sinks resume "+v.Name
+	if v.local.mode() == readback.Replaces {
+		statement = strings.Join(v.deletion.Statements, "\n")
+	}
+	return object("The sink cannot delete from %v\nGrant DELETE and repeat the command, or take these steps:\n"+
+		"  1. `%s`\n  2. As a user who may, run %s\n  3. `%s`", err, v.command.Command(v.Name), statement, resume)
+}
+
+// extend adds the batches that the sink has got since the checks, and counts again.
+func (v *vetting) extend(ctx context.Context, lanes []Answer) error {
+	added := slices.Clone(lanes)
+	for k := range added {
+		added[k].From = v.lanes[k].until()
+	}
+	v.lanes = lanes
+	if v.deletion == nil {
+		return nil
+	}
+	more, err := v.local.try(ctx, added, false, func() {})
+	if err != nil {
+		return err
+	}
+	v.found.rows += more.rows
+	v.found.refused.Add(more.refused.Count, more.refused.Example)
+	for name, topics := range more.tables {
+		v.found.tables[name] = append(v.found.tables[name], topics...)
+	}
+	if err := v.checkRefusals(); err != nil {
+		return err
+	}
+	return v.checkDeletion(ctx)
+}
+
+func (v *vetting) result() api.SinkRepaired {
+	r := api.SinkRepaired{SinkRewound: v.report(v.lanes, v.command.DryRun)}
+	r.Warnings = append(warningsOf(v.lanes), v.warnings...)
+	r.Next = strings.Trim(v.command.String(), "`")
+	if d := v.deletion; d != nil {
+		r.Statements = append(r.Statements, d.Statements...)
+		r.Deleted = d.Matches
+	}
+	return r
+}
