@@ -17,6 +17,7 @@ import (
 	"forebay/gateway/internal/logpoint"
 	"forebay/gateway/internal/offline"
 	"forebay/gateway/internal/positions"
+	"forebay/internal/base/extsort"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -123,7 +124,7 @@ func (a *audit) counter(phase string) func() {
 
 // endsAudit tells whether an error concerns all checks.
 func endsAudit(ctx context.Context, err error) bool {
-	return err != nil && (ctx.Err() != nil || errors.Is(err, errScratch))
+	return err != nil && (ctx.Err() != nil || errors.Is(err, extsort.ErrTempFile))
 }
 
 // pass reads the log once, for all checks.
@@ -134,7 +135,7 @@ type pass struct {
 }
 
 func (p *pass) close() {
-	p.kafka.items.close()
+	p.kafka.items.Close()
 	for _, s := range p.sinks {
 		s.close()
 	}

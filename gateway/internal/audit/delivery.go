@@ -2,6 +2,7 @@ package audit
 
 import (
 	"context"
+	"slices"
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/destinations"
@@ -10,13 +11,11 @@ import (
 	"forebay/internal/record"
 )
 
-// delivery picks the records that a sink was given with one batch. today tests the topics that a
-// replay would take. The other tests may be nil.
+// delivery picks the records that a sink was given with one batch. Its tests may be nil.
 type delivery struct {
 	to      *sinkCheck
 	batch   record.BatchID
 	gets    func(topic string) bool
-	today   func(topic string) bool
 	omitted func(*record.Record) bool
 	refused func(record.RecordID) bool
 	// next is the place of the next record. redrives is true if the batch has redriven ones.
@@ -90,11 +89,11 @@ func (s *sinkCheck) deliveryOf(id record.BatchID) *delivery {
 }
 
 func (s *sinkCheck) newDelivery(v *offline.View, id record.BatchID) *delivery {
-	d := &delivery{to: s, batch: id, today: s.audit.File.SinkGets(s.Sink), omitted: s.adopted[id.Lane].Omits(id.Seq)}
+	d := &delivery{to: s, batch: id, omitted: s.adopted[id.Lane].Omits(id.Seq)}
 	d.refused, _ = v.RefusedIn(s.Sink, id.Seq)
 	var recorded bool
 	if d.gets, recorded = destinations.TopicsAt(v, s.Sink, id.Seq); !recorded {
-		d.gets = d.today
+		d.gets = s.audit.File.SinkGets(s.Sink)
 	}
 	b, _ := v.Batch(id.Seq)
 	d.next = readback.Place{LogID: v.Form.LogID.String(), Lane: id.Lane, Slot: record.Slot{Seq: id.Seq, CutAt: b.CutAt}}
@@ -137,9 +136,6 @@ func (d *delivery) record(ctx context.Context, rec *record.Record) error {
 		d.to.exempt.adopted++
 		got = false
 	}
-	if got != d.today(rec.Topic) {
-		d.to.unlike[d.batch] = true
-	}
 	if !got {
 		return nil
 	}
@@ -147,7 +143,6 @@ func (d *delivery) record(ctx context.Context, rec *record.Record) error {
 }
 
 func (d *delivery) letter(ctx context.Context, rec *record.Record) error {
-	d.to.unlike[d.batch] = true
 	g := d.take(rec, true)
 	if d.redrives {
 		if err := d.to.refusals.add(g, found); err != nil {
@@ -166,10 +161,24 @@ func (d *delivery) give(ctx context.Context, g given) error {
 		return s.failed(ctx, s.comparison.expect(ctx, g))
 	}
 	s.exempt.refused++
-	s.unlike[d.batch] = true
 	today, err := s.comparison.try(ctx, g)
 	if err != nil {
 		return s.failed(ctx, err)
 	}
 	return s.refusals.add(g, today)
+}
+
+// topicsInLog lists the topics that the sink gets, or got at the start of the log.
+func (s *sinkCheck) topicsInLog() (topics []string) {
+	gets := s.audit.File.SinkGets(s.Sink)
+	for _, v := range s.audit.views {
+		got, recorded := destinations.TopicsAt(v, s.Sink, v.FirstSeq())
+		for _, topic := range v.Topics() {
+			former := recorded && (got == nil || got(topic))
+			if (gets(topic) || former) && !slices.Contains(topics, topic) {
+				topics = append(topics, topic)
+			}
+		}
+	}
+	return topics
 }

@@ -55,12 +55,9 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 		}
 	}
 	var got []int64
-	must(t, s.comparison.(*offsetCheck).items.drain(t.Context(), func(it item) error { got = append(got, it.offset); return nil }))
+	must(t, s.comparison.(*offsetCheck).items.Drain(t.Context(), func(it item) error { got = append(got, it.offset); return nil }))
 	if !slices.Equal(got, []int64{21, 32}) || s.exempt != (exempt{early: 1, late: 1, adopted: 1}) {
 		t.Errorf("it expects offsets %v, and leaves out %+v", got, s.exempt)
-	}
-	if !s.unlike[record.BatchID{Seq: 3}] {
-		t.Error("a replay with today's topics passes for the batch that the sink got")
 	}
 	if before := viewOf(t, log[:len(log)-1]...); !wentBack("s", before, views) || wentBack("s", views, before) {
 		t.Error("a rewind during an audit is not told from a delivery")

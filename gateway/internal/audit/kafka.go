@@ -90,7 +90,7 @@ func (k *kafkaCheck) record(b *record.BatchInfo, rec *record.Record) error {
 	}
 	p.cutAt = b.CutAt
 	p.extend(rec.Offset, history)
-	return k.items.add(item{role: wanted, stream: p.stream, offset: rec.Offset, digest: k.digestOf(rec)})
+	return k.items.Add(item{role: wanted, stream: p.stream, offset: rec.Offset, digest: k.digestOf(rec)})
 }
 
 // forget leaves out a batch that could not be read, and all before it.
@@ -238,7 +238,7 @@ func (k *kafkaCheck) readTopic(ctx context.Context, brokers *receiver.Rereader, 
 		for _, span := range p.spans {
 			err := brokers.Read(ctx, record.Range{Topic: name, Partition: p.Number, First: span.First, Last: span.Last}, func(rec *record.Record) error {
 				step()
-				return k.items.add(item{role: found, stream: p.stream, offset: rec.Offset, digest: k.digestOf(rec)})
+				return k.items.Add(item{role: found, stream: p.stream, offset: rec.Offset, digest: k.digestOf(rec)})
 			})
 			if err != nil {
 				return err

@@ -45,8 +45,8 @@ func newKeyCheck(s *sinkCheck, keyed readback.KeyedReader) *keyCheck {
 }
 
 func (k *keyCheck) close() {
-	k.items.close()
-	k.outcomes.close()
+	k.items.Close()
+	k.outcomes.Close()
 }
 
 func (k *keyCheck) try(ctx context.Context, g given) (role, error) {
@@ -95,7 +95,7 @@ func (k *keyCheck) noteOrigin(g given) {
 		name.Receiver = strings.Clone(name.Receiver)
 		name.Topic = strings.Clone(name.Topic)
 		k.origins[name] = number
-		st.shared = st.shared || name.Topic == "" && len(k.audit.views[g.batch.Lane].Topics()) > 1
+		st.shared = st.shared || name.Topic == "" && len(k.topicsInLog()) > 1
 	} else if other != number {
 		k.streams[other].shared = true
 	}
@@ -108,7 +108,7 @@ func (k *keyCheck) addChanges(g given, later bool) error {
 	c := change{batch: g.batch, stream: k.streamOf(g), offset: g.Offset, timestamp: g.Timestamp, letter: g.letter, later: later}
 	for _, c.Change = range k.changes.List {
 		k.nth++
-		if err := k.items.add(c.item(&k.writer, *cutAt, k.nth)); err != nil {
+		if err := k.items.Add(c.item(&k.writer, *cutAt, k.nth)); err != nil {
 			return err
 		}
 	}
@@ -147,7 +147,7 @@ func (k *keyCheck) scan(ctx context.Context) error {
 		if row.Origin != nil {
 			k.placeRow(&stored, row.Origin)
 		}
-		return k.items.add(stored.item(&k.writer, row.Key))
+		return k.items.Add(stored.item(&k.writer, row.Key))
 	})
 }
 

@@ -42,7 +42,7 @@ func (k *keyCheck) judgeAll(ctx context.Context) error {
 	k.noteCount("Rows that are older than these batches or keep older values, not compared", k.older)
 	k.noteCount("Rows that also have values which no record of these batches sets", k.unwritten)
 	k.Older = k.older > 0
-	return k.outcomes.drain(ctx, func(it item) error {
+	return k.outcomes.Drain(ctx, func(it item) error {
 		if kind := outcome(it.digest).kind(); kind != "" {
 			k.differs(kind, k.streams[it.stream].partition, it.offset)
 		} else {
@@ -56,7 +56,7 @@ func (k *keyCheck) foldAll(ctx context.Context) error {
 	step := k.audit.counter("comparing the rows of sink " + k.Sink)
 	var f fold
 	var followsAlike bool // the key before has the same digest
-	err := k.items.drain(ctx, func(it item) error {
+	err := k.items.Drain(ctx, func(it item) error {
 		step()
 		if key := it.key(); key != f.key {
 			alike := key.Digest == f.key.Digest
@@ -109,7 +109,7 @@ func (k *keyCheck) judge(f *fold, hasAlike bool) error {
 			k.damage.add(c.batch)
 		}
 	}
-	return k.outcomes.add(item{stream: f.last.stream, offset: f.last.offset, digest: uint64(o)})
+	return k.outcomes.Add(item{stream: f.last.stream, offset: f.last.offset, digest: uint64(o)})
 }
 
 // judgeStray counts a row whose key no audited record has.

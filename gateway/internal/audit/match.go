@@ -56,7 +56,7 @@ func groups(ctx context.Context, s *sorter, keep func(item) bool, each func(*gro
 		digest uint64
 		same   [roles]int64 // the items with this digest
 	)
-	err := s.drain(ctx, func(it item) error {
+	err := s.Drain(ctx, func(it item) error {
 		if !keep(it) {
 			return nil
 		}
@@ -112,7 +112,7 @@ func locate(ctx context.Context, s *sorter, add func(item) error, unknown func(r
 		}
 		return pair(rows)
 	}
-	err := s.drain(ctx, func(it item) error {
+	err := s.Drain(ctx, func(it item) error {
 		if it.batch() != last.batch() || it.digest != last.digest {
 			if err := flush(); err != nil {
 				return err

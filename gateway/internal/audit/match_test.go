@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"forebay/internal/base/extsort"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 )
@@ -24,7 +25,8 @@ func must(t *testing.T, err error) {
 func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
-	s, random := &sorter{order: byOffset, limit: 1000}, rand.New(rand.NewPCG(1, 2))
+	s, random := newSorter(byOffset), rand.New(rand.NewPCG(1, 2))
+	s.RunItems = 1000
 	var want, got []item
 	for i := range 20_000 {
 		it := item{offset: random.Int64(), digest: random.Uint64(), seq: random.Uint64(), lane: random.Uint32(), stream: random.Uint32N(5), role: role(i % 4)}
@@ -32,19 +34,21 @@ func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 			it.rest = strings.Repeat("r", i)
 		}
 		want = append(want, it)
-		must(t, s.add(it))
+		must(t, s.Add(it))
 	}
-	if names, _ := os.ReadDir(dir); len(names) > 0 || cap(s.items) > 2*s.limit {
-		t.Errorf("files %v, and %d items in memory", names, cap(s.items))
+	if names, _ := os.ReadDir(dir); len(names) > 0 {
+		t.Errorf("the directory has %v", names)
 	}
-	must(t, s.drain(t.Context(), func(it item) error { got = append(got, it); return nil }))
+	must(t, s.Drain(t.Context(), func(it item) error { got = append(got, it); return nil }))
 	slices.SortFunc(want, byOffset)
 	if !slices.Equal(got, want) {
 		t.Error("the merged items are not the sorted ones")
 	}
 
 	t.Setenv("TMPDIR", dir+"/missing")
-	if err := (&sorter{order: byOffset, limit: 1}).add(item{}); !errors.Is(err, errScratch) {
+	s = newSorter(byOffset)
+	s.RunItems = 1
+	if err := s.Add(item{}); !errors.Is(err, extsort.ErrTempFile) {
 		t.Errorf("without a directory: %v", err)
 	}
 }
@@ -52,14 +56,14 @@ func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 func TestRowsWithoutOffsetsArePairedByContent(t *testing.T) {
 	anonymous, located := newSorter(byContent), newSorter(byOffset)
 	for offset, digest := range []uint64{7, 7, 8, 9} {
-		must(t, anonymous.add(item{role: wanted, seq: 1, offset: int64(offset), digest: digest}))
+		must(t, anonymous.Add(item{role: wanted, seq: 1, offset: int64(offset), digest: digest}))
 	}
 	for _, digest := range []uint64{9, 7, 8, 8, 5, 10} {
-		must(t, anonymous.add(item{role: found, seq: 1, digest: digest}))
+		must(t, anonymous.Add(item{role: found, seq: 1, digest: digest}))
 	}
 	var unknown int64
 	var got []Kind
-	must(t, locate(t.Context(), anonymous, located.add, func(_ record.BatchID, n int64) { unknown += n }))
+	must(t, locate(t.Context(), anonymous, located.Add, func(_ record.BatchID, n int64) { unknown += n }))
 	must(t, groups(t.Context(), located, func(item) bool { return true }, func(g *group) { got = append(got, g.atSink(0)) }))
 	if want := []Kind{"", Absent, Repeated, ""}; !slices.Equal(got, want) || unknown != 2 {
 		t.Errorf("got %q and %d unknown rows, want %q and 2", got, unknown, want)

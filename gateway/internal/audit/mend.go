@@ -2,14 +2,17 @@ package audit
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/positions"
 	"forebay/internal/base/hint"
 	"forebay/internal/record"
+	"forebay/sinks"
 )
 
 // damage holds each lane's first and last batch with a difference.
@@ -86,6 +89,11 @@ func (s *sinkCheck) advise() {
 	if s.Verdict == Differs || len(s.damage) > 0 {
 		s.Mend = s.comparison.mend()
 	}
+	if s.traits.Files && len(s.refusals.passing) > 0 {
+		s.Mend = append(s.Mend, "Today's mapping takes refused records of the batches "+s.refusals.passing.String()+". "+
+			hint.Command("parked redrive", nil, "--all --sink", hint.Word(s.Sink))+" delivers the parked ones. "+
+			"For the others, replay those batches into a new directory without --as-delivered.")
+	}
 }
 
 const correctMapping = "Today's mapping refuses records that were delivered, and a rewind would lose them. " +
@@ -94,14 +102,14 @@ const correctMapping = "Today's mapping refuses records that were delivered, and
 // rewindSteps delivers the batches again. byHand is what to do before the resume, for a kind
 // without --apply.
 func (s *sinkCheck) rewindSteps(from, byHand string) []string {
-	if isSQL := s.built.Proposer != nil; isSQL {
+	if s.built.Repairable != nil {
 		return []string{s.rewindCommand("--to", from, "--apply")}
 	}
 	return s.rewindByHand(from, byHand)
 }
 
 func (s *sinkCheck) rewindByHand(from, step string) []string {
-	return []string{s.rewindCommand("--to", from), step, hint.Command("sinks resume", []string{s.Sink})}
+	return []string{s.rewindCommand("--to", from), step, hint.Command("sinks resume", []string{s.Sink}) + ", with the flags that the rewind names."}
 }
 
 func (s *sinkCheck) rewindCommand(flags ...string) string {
@@ -148,6 +156,8 @@ func (s *offsetCheck) mend() []string {
 		return []string{"If today's filter is right, delete the rows that it leaves out, and audit again. A rewind is refused while fewer rows would come again."}
 	case s.exempt.shared > 0:
 		return s.copySteps("some offsets also have other rows")
+	case s.deletion.Inherited && s.deletion.Matches > 0 && (s.has(Absent) || s.getsPosts() || s.untraceable() != ""):
+		return s.copySteps("the table has rows of another log")
 	}
 	if why := s.untraceable(); why != "" {
 		if !s.audit.logIsWhole() {
@@ -160,12 +170,41 @@ func (s *offsetCheck) mend() []string {
 			return s.copySteps("these offsets have more rows than records")
 		}
 	}
-	return s.rewindSteps(from, "Delete the rows that come again, as the rewind says.")
+	const deleteRows = "Delete the rows that come again, as the rewind says."
+	if s.deletion.Linked {
+		return s.rewindByHand(from, deleteRows+" Mind the table's triggers and foreign keys.")
+	}
+	return s.rewindSteps(from, deleteRows)
+}
+
+// countDeletion asks an SQL sink what a rewind would find, if one may be advised.
+func (s *offsetCheck) countDeletion(ctx context.Context) (err error) {
+	if s.built.Repairable == nil || len(s.damage) == 0 && s.exempt.refused == 0 {
+		return nil
+	}
+	d := sinks.Deletion{LogID: s.audit.views[0].Form.LogID.String(), Tables: map[string][]string{}}
+	for name, number := range s.numbers {
+		if st := s.streams[number]; name.Table != "" {
+			d.Spans = append(d.Spans, sinks.Span{Topic: st.Topic, Partition: st.Number, First: st.First, Last: st.Last})
+			d.Tables[name.Table] = append(d.Tables[name.Table], st.Topic)
+		}
+	}
+	if s.deletion, err = s.built.Repairable.Deleter().CountRows(ctx, d); err != nil {
+		return context.Cause(ctx) // the verdict stands, and the rewind counts again
+	}
+	return nil
+}
+
+func (s *offsetCheck) getsPosts() bool {
+	return slices.ContainsFunc(s.streams, func(st stream) bool { return !s.audit.File.ReadsFromKafka(st.Topic) })
 }
 
 // untraceable says why a rewind cannot tell the rows of its batches from older ones, or returns "".
 func (s *offsetCheck) untraceable() string {
 	for _, st := range s.streams {
+		if why := positions.Reused(s.audit.views[st.batch.Lane], st.Topic); why != "" {
+			return why
+		}
 		if len(s.audit.history.recreated[st.batch.Lane][st.Topic]) > 0 {
 			return "topic " + st.Topic + " was made anew"
 		}
@@ -173,7 +212,7 @@ func (s *offsetCheck) untraceable() string {
 			return fmt.Sprintf("the offsets of %v have gone back", st.partition)
 		}
 	}
-	for id := range s.unlike {
+	for id := range s.batches {
 		b, _ := s.audit.views[id.Lane].Batch(id.Seq)
 		if slices.ContainsFunc(b.Letters, func(c record.LetterCount) bool { return c.Sink == s.Sink && c.DeadLetters > 0 }) {
 			return "a dead letter can share its offset with other rows"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/gateway/internal/destinations"
 	"forebay/internal/readback"
 	"forebay/internal/record"
+	"forebay/sinks"
 )
 
 // offsetCheck is the comparison for a destination in which each record has rows of its own.
@@ -21,7 +21,8 @@ type offsetCheck struct {
 	items, anonymous *sorter
 	expected         readback.Expected
 	// surplus holds the batches whose offsets have rows that a rewind would not bring again.
-	surplus damage
+	surplus  damage
+	deletion sinks.RowCount
 }
 
 // stream is a partition of the log, with the offsets that the sink was given.
@@ -42,8 +43,8 @@ func newOffsetCheck(s *sinkCheck) *offsetCheck {
 }
 
 func (s *offsetCheck) close() {
-	s.items.close()
-	s.anonymous.close()
+	s.items.Close()
+	s.anonymous.Close()
 }
 
 // checkTopics fails if rows do not tell the sink's topics apart. Topics without a record in the
@@ -52,19 +53,10 @@ func (s *offsetCheck) checkTopics() error {
 	if s.traits.Confuses == nil {
 		return nil
 	}
-	gets := s.audit.File.SinkGets(s.Sink)
-	var topics []string
-	for _, v := range s.audit.views {
-		got, recorded := destinations.TopicsAt(v, s.Sink, v.FirstSeq())
-		for _, topic := range v.Topics() {
-			former := recorded && (got == nil || got(topic))
-			if !gets(topic) && !former || slices.Contains(topics, topic) {
-				continue
-			}
-			if i := slices.IndexFunc(topics, func(other string) bool { return s.traits.Confuses(topic, other) }); i >= 0 {
-				return errConfused(topics[i], topic)
-			}
-			topics = append(topics, topic)
+	topics := s.topicsInLog()
+	for n, topic := range topics {
+		if i := slices.IndexFunc(topics[:n], func(other string) bool { return s.traits.Confuses(topic, other) }); i >= 0 {
+			return errConfused(topics[i], topic)
 		}
 	}
 	return nil
@@ -91,7 +83,7 @@ func (s *offsetCheck) expect(ctx context.Context, g given) error {
 	}
 	it := item{role: fate, stream: number, offset: g.Offset, lane: g.batch.Lane, seq: g.batch.Seq}
 	if len(e.Digests) == 0 {
-		return s.items.add(it)
+		return s.items.Add(it)
 	}
 	into := s.items
 	if s.traits.Anonymous {
@@ -99,9 +91,9 @@ func (s *offsetCheck) expect(ctx context.Context, g given) error {
 	}
 	for i := 0; i < len(e.Digests) && err == nil; i++ {
 		it.role, it.digest = wanted, e.Digests[i]
-		if err = into.add(it); err == nil && i > 0 {
+		if err = into.Add(it); err == nil && i > 0 {
 			it.role = further
-			err = s.items.add(it)
+			err = s.items.Add(it)
 		}
 	}
 	return err
@@ -137,15 +129,19 @@ func (s *offsetCheck) compare(ctx context.Context) error {
 	step, routes := s.audit.counter("comparing the rows of sink "+s.Sink), routesTo(s.audit.File, s.Sink)
 	add := func(it item) error {
 		step()
-		return s.items.add(it)
+		return s.items.Add(it)
 	}
 	if err := locate(ctx, s.anonymous, add, s.stray); err != nil {
 		return err
 	}
-	return groups(ctx, s.items, func(it item) bool { return it.seq == 0 || s.batches[it.batch()] }, func(g *group) {
+	err := groups(ctx, s.items, func(it item) bool { return it.seq == 0 || s.batches[it.batch()] }, func(g *group) {
 		step()
 		s.judge(g, routes)
 	})
+	if err != nil {
+		return err
+	}
+	return s.countDeletion(ctx)
 }
 
 func (s *offsetCheck) scan(ctx context.Context) error {
@@ -169,9 +165,9 @@ func (s *offsetCheck) scan(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case s.traits.Anonymous && !row.Garbled:
-			return s.anonymous.add(it)
+			return s.anonymous.Add(it)
 		case known && s.streams[number].First <= row.Offset && row.Offset <= s.streams[number].Last:
-			return s.items.add(it)
+			return s.items.Add(it)
 		}
 		s.stray(row.Batch, 1)
 		return nil

@@ -33,13 +33,13 @@ func (r *refusals) add(g given, as role) error {
 		number = uint32(len(r.numbers))
 		r.numbers[p] = number
 	}
-	return r.items.add(item{role: as, stream: number, offset: g.Offset, lane: g.batch.Lane, seq: g.batch.Seq})
+	return r.items.Add(item{role: as, stream: number, offset: g.Offset, lane: g.batch.Lane, seq: g.batch.Seq})
 }
 
 // settle lets each redrive cancel one earlier refusal of its offset.
 func (r *refusals) settle(ctx context.Context, batches map[record.BatchID]bool) error {
 	var standing []item // of one offset
-	err := r.items.drain(ctx, func(it item) error {
+	err := r.items.Drain(ctx, func(it item) error {
 		if len(standing) > 0 && byOffset(standing[0], it) != 0 {
 			r.count(standing)
 			standing = nil

@@ -30,8 +30,6 @@ type sinkCheck struct {
 	undelivered []uint64
 	// batches holds the batches that are compared.
 	batches map[record.BatchID]bool
-	// unlike holds those of which a replay would bring other records than the sink got.
-	unlike map[record.BatchID]bool
 	// comparison is nil if the destination cannot be read.
 	comparison comparison
 	refusals   refusals
@@ -57,7 +55,7 @@ type comparison interface {
 func newSinkCheck(ctx context.Context, a *audit, name string) *sinkCheck {
 	s := &sinkCheck{
 		tally: tally{Check: &Check{Sink: name}}, audit: a, batches: map[record.BatchID]bool{},
-		damage: damage{}, unlike: map[record.BatchID]bool{}, refusals: newRefusals(),
+		damage: damage{}, refusals: newRefusals(),
 	}
 	for _, v := range a.views {
 		s.undelivered = append(s.undelivered, a.firstUndelivered(v, name))
@@ -107,7 +105,7 @@ func (s *sinkCheck) connect(ctx context.Context) error {
 }
 
 func (s *sinkCheck) close() {
-	s.refusals.items.close()
+	s.refusals.items.Close()
 	if s.comparison != nil {
 		s.comparison.close()
 		s.reader.Close()

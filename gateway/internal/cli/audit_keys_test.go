@@ -33,12 +33,11 @@ func (d auditHarness) keyed(pairs ...string) {
 func (d auditHarness) followRewind(sink string) {
 	d.t.Helper()
 	out, _, _ := d.command("audit --sink " + sink + " -c " + d.path("forebay.toml"))
-	advice := regexp.MustCompile("`forebay (sinks rewind .*) --apply").FindStringSubmatch(out)
+	advice := regexp.MustCompile("`forebay (sinks rewind .* --apply[^`]*?)(?: --addr|`)").FindStringSubmatch(out)
 	if advice == nil {
 		d.t.Fatalf("no rewind is advised:\n%s", out)
 	}
 	d.order(advice[1])
-	d.order("sinks resume " + sink)
 }
 
 func upsertOf(name, mapping, settings string) string {
