@@ -40,10 +40,7 @@ const (
 
 func (f *fleet) visits() string { return filepath.Join(f.dir, "visits.db") }
 
-var (
-	firstBatches = regexp.MustCompile(`sink visits with this mapping: ([\d,-]+)`)
-	deletion     = regexp.MustCompile(`(?s)DELETE FROM .*?;`)
-)
+var firstBatches = regexp.MustCompile(`sink visits with this mapping: ([\d,-]+)`)
 
 // story breaks a mapping and mends the table, with the commands that an operator types.
 type story struct {
@@ -54,7 +51,7 @@ type story struct {
 }
 
 func tellStory(ctx context.Context, v *view, p *producer, f *fleet) error {
-	db, err := sql.Open("sqlite", "file:"+f.visits()+"?mode=rw&_pragma=busy_timeout(10000)")
+	db, err := sql.Open("sqlite", "file:"+f.visits()+"?mode=ro&_pragma=busy_timeout(10000)")
 	if err != nil {
 		return err
 	}
@@ -107,21 +104,7 @@ func (s *story) mend(ctx context.Context) error {
 	if len(changes) == 0 {
 		return errors.New("the history names no batches")
 	}
-	rewound, err := s.types(ctx, 0, "sinks", "rewind", "visits", "--to", changes[len(changes)-1][1])
-	if err != nil {
-		return err
-	}
-	statement := deletion.FindString(rewound)
-	if statement == "" {
-		return errors.New("the rewind names no rows to delete")
-	}
-	result, err := s.db.ExecContext(ctx, statement)
-	if err != nil {
-		return fmt.Errorf("deleting the wrong rows: %w", err)
-	}
-	deleted, _ := result.RowsAffected() // SQLite always knows
-	s.v.say("that statement has deleted %d rows", deleted)
-	_, err = s.types(ctx, 0, "sinks", "resume", "visits")
+	_, err = s.types(ctx, 0, "sinks", "rewind", "visits", "--to", changes[len(changes)-1][1], "--apply")
 	return err
 }
 

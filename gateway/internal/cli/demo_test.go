@@ -76,7 +76,7 @@ func TestDemoReplay(t *testing.T) {
 	}
 	t.Parallel()
 	text := playDemo(t, "forebay", "--replay", "--rate", "300", "--listen", freeAddresses(t, 1)[0])
-	story := `(?s)config reload.*differs.*sinks rewind visits --to 0-.*has deleted [1-9].*equal.*proved: the table visits`
+	story := `(?s)config reload.*differs.*sinks rewind visits --to 0-.* --apply.*deleting [1-9].*equal.*proved: the table visits`
 	if !regexp.MustCompile(story).MatchString(text) {
 		t.Errorf("the demo said:\n%s", text)
 	}
