@@ -23,6 +23,7 @@
 # make soak-cluster   100 times kill -9 of one of three nodes under load, and a table of how long the intake takes
 # make torture crash states, damages and fuzzing of the log, 10 minutes (Linux, root, /dev/fuse)
 # make seeds   10,000 runs of a modelled cluster, and 500 of the real Raft on real storage
+# make seeds-recovery   300 drawn stories of mishaps and repairs, and 20 on real servers (Java 17, Maven, .ci/servers)
 # make bench   what the gateway costs with more of everything, how it comes back, how long records take, what it spends its time on (root, Java 17, Maven, 70 GB of disk)
 # make bench-replay   a replay of GB=5 gigabytes beside a recovery, and a sink's delay during a rewind (Java 17, Maven, 20 GB of disk)
 # make peers   Forebay beside Kafka Connect, Flume and Spark on the same topics, more than an hour (Java 17, Maven, 20 GB of disk)
@@ -39,7 +40,7 @@ NFPM     := $(TOOLS)/nfpm
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
 TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk debezium soak-sinks soak faults soak-cluster \
-  torture torture-quick seeds fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-runs
+  torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-runs
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
 
@@ -88,7 +89,7 @@ try-packages: $(NFPM)
 # named after its folder, so two folders with tests cannot have the same name.
 # The program itself is built once, for all tests that start it.
 # The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. `make check` uses the disk.
-SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./receiver ./sinks/file ./replicate/peer ./replicate ./sinks/mapping ./wal
+SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./gateway/internal/recoverytest ./receiver ./sinks/file ./replicate/peer ./replicate ./sinks/mapping ./wal
 TESTED    = $$($(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
@@ -144,7 +145,7 @@ e2e:
 	FOREBAY_E2E=1 $(GO) test -count 1 ./gateway/internal/opstest
 	FOREBAY_E2E=1 FOREBAY_MYSQL_GROUPS=1 $(GO) test -count 1 -run '^TestLimitsOfGroups' ./sinks/mysql
 	FOREBAY_E2E=1 $(GO) test -count 1 -run '^Test(Posts|TheRunbookGrows)' ./gateway/internal/cli
-	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 70m -p 1 -skip '^Test($(SKIP))$$' ./gateway/internal/e2e ./internal/test/realkafka
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 70m -p 1 -skip '^Test($(SKIP))$$' ./gateway/internal/e2e ./gateway/internal/recoverytest ./internal/test/realkafka
 
 # A name that fits no test is an error, because Go would pass it in silence.
 scenarios: test-program
@@ -223,6 +224,14 @@ seeds:
 	@out=$$(mktemp); trap 'rm -f $$out' EXIT; [ ! -d /dev/shm ] || export TMPDIR=/dev/shm; \
 	  FOREBAY_RUNS=$(RUNS) $(GO) test -count 1 -timeout 60m -v -run TestRuns ./internal/test/seeds >$$out 2>&1; code=$$?; \
 	  grep -vE '^ *(=== |--- PASS)' $$out; exit $$code
+
+# REAL is the number of seeds on three nodes, with Kafka, PostgreSQL and MySQL.
+STORIES ?= 300
+REAL    ?= 20
+RECOVERY = FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' $(IN_MEMORY) $(RUN_TESTS) -timeout 60m ./gateway/internal/recoverytest
+seeds-recovery: test-program
+	FOREBAY_SEEDS=$(STORIES) $(RECOVERY) -parallel 10 -run '^TestRecovery$$'
+	FOREBAY_SEEDS=$(REAL) FOREBAY_E2E=1 $(RECOVERY) -parallel 3 -run '^TestRecoveryOnRealServers$$'
 
 # A part, or a small run: make bench ONLY=Latency SCALE=0.05; make peers SCALE=0.1 ROUNDS=1 ONLY='1 KiB/Kafka'. OUT gets the tables, peers.json and peers.svg.
 SCALE  ?= 1

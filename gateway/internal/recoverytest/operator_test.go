@@ -1,0 +1,212 @@
+package recoverytest
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"forebay/internal/api"
+	"forebay/internal/test/subprocess"
+)
+
+// operator repairs one sink, by the advice that the program prints.
+type operator struct {
+	*story
+	sink *sink
+}
+
+// repair may also meet a healthy sink, which must stay so.
+func (s *story) repair(k *sink) {
+	s.t.Log("event: a repair of", k.kind)
+	o, before := operator{s, k}, s.rows(k)
+	k.skipsPoison = s.poisoned && k.policy == "block"
+	if k.kind != files && s.rand.IntN(3) == 0 {
+		o.correctWithTypo()
+	}
+	k.mistake = none
+	s.save()
+	s.judge(k)
+	var done bool
+	switch k.kind {
+	case files:
+		done = o.replay()
+	case requests:
+		done = o.rewindByHand()
+	default:
+		done = o.apply()
+	}
+	if !done || k.beyondLog {
+		o.goOn()
+	}
+	k.damaged = false
+	s.t.Logf("outcome: %s done=%t right=%t", k.kind, done, s.isRight(k))
+	s.judge(k)
+	o.checkUnharmed(before)
+}
+
+// goOn lets a sink that cannot be repaired take new records.
+func (o operator) goOn() {
+	o.reload(o.sink)
+	o.sink.givenUp = o.sink.damaged && (!o.isRight(o.sink) || o.blocked[o.sink.name()])
+	if o.sink.givenUp && o.sink.policy == "block" {
+		o.sink.policy = "drop"
+		o.reload(o.sink)
+	}
+}
+
+func (o operator) checkUnharmed(before []row) {
+	now := o.rows(o.sink)
+	for _, r := range o.sink.kind.model(o.source.history) {
+		if slices.Contains(before, r) && !slices.Contains(now, r) {
+			o.t.Fatalf("the repair has cost %s the row %v", o.sink.kind, r)
+		}
+	}
+	if len(slices.Compact(slices.Clone(now))) < len(now) {
+		o.t.Fatalf("the repair has repeated rows of %s: %v", o.sink.kind, now)
+	}
+}
+
+func (o operator) fromOldest() string {
+	return "forebay sinks rewind " + o.sink.name() + " --to oldest"
+}
+
+func (o operator) correctWithTypo() {
+	o.sink.mistake = typo
+	o.save()
+	if o.sink.kind == requests {
+		o.sink.damaged = true
+		o.rewindByHand()
+	} else if o.attempt(o.fromOldest()+" --apply").code == 0 { // no row was delivered
+		o.sink.damaged = true
+	}
+}
+
+// attempt runs a repair. If that fails, it must have changed nothing.
+func (o operator) attempt(line string) said {
+	before, stopped := o.rows(o.sink), o.blocked[o.sink.name()]
+	s := o.gateway.types(line)
+	o.settle()
+	refused := strings.Contains(s.errs, "nothing was changed") || strings.Contains(s.errs, "nothing to rewind")
+	if s.code != 0 && (!refused || !slices.Equal(before, o.rows(o.sink)) || stopped != o.blocked[o.sink.name()]) {
+		o.t.Fatalf("a command that fails has changed %s from\n%v to\n%v", o.sink.kind, before, o.rows(o.sink))
+	}
+	return s
+}
+
+// interrupt kills a node at some step of a repair.
+func (o operator) interrupt(line string) {
+	step := pick(o.rand, []string{"rewinding", "deleting", "delivering"})
+	victim := pick(o.rand, o.gateway.nodes)
+	cmd := o.gateway.command(line)
+	process, progress := subprocess.ForTestPiped(o.t, cmd, &cmd.Stderr)
+	for lines := bufio.NewScanner(progress); lines.Scan(); {
+		if strings.HasPrefix(lines.Text(), step) {
+			o.t.Log("event: a kill while", step, "in", line)
+			victim.process.Kill()
+			break
+		}
+	}
+	process.Kill()
+	o.gateway.start()
+	o.settle()
+}
+
+func find(pattern, text string) string {
+	if match := regexp.MustCompile(pattern).FindStringSubmatch(text); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
+// advice returns the steps of the audit.
+func (o operator) advice() string {
+	var report struct{ Checks []struct{ Mend []string } }
+	must(o.t, json.Unmarshal([]byte(o.gateway.run("forebay audit -c forebay.toml -o json --sink "+o.sink.name()).out), &report))
+	var steps []string
+	for _, check := range report.Checks {
+		steps = append(steps, check.Mend...)
+	}
+	o.t.Logf("the audit advises %q", steps)
+	return strings.Join(steps, "\n")
+}
+
+// apply tells whether the repair of a table has succeeded.
+func (o operator) apply() bool {
+	advised := find("^`(forebay sinks rewind [^`]*--apply[^`]*)`$", o.advice())
+	line := cmp.Or(advised, o.fromOldest()+" --apply")
+	if o.rand.IntN(4) == 0 {
+		o.interrupt(line)
+	}
+	for range 2 * users {
+		s := o.attempt(line)
+		next := find("Rewind further: `([^`]+)`", s.errs)
+		if !o.adopted { // the table has no rows but those of this log
+			next = cmp.Or(next, find("(?:written anew|no record the key).*`([^`]+)`", s.errs))
+		}
+		switch {
+		case s.code == 0 && !strings.Contains(s.out, "--with-refused"):
+			return true
+		case s.code == 0:
+			line += " --with-refused"
+		case line == advised && strings.Contains(s.errs, "The DELETE matches"):
+			o.t.Fatal("the audit has advised a repair that is refused")
+		case strings.Contains(s.errs, "Change that value"):
+			id := find(`\(id=(\d+)\)`, s.errs)
+			o.database.exec("UPDATE uniques SET note = 'was " + id + "' WHERE id = " + id)
+		case next != "":
+			line = next
+		case o.adopted, o.moved && strings.Contains(s.errs, "several lanes"):
+			return false
+		default:
+			o.t.Fatal("the repair is refused, although the log has all that it needs")
+		}
+	}
+	o.t.Fatal("the advice goes round in circles")
+	return false
+}
+
+func (o operator) rewindByHand() bool {
+	var r api.SinkRewound
+	must(o.t, json.Unmarshal([]byte(o.gateway.insists(o.fromOldest()+" --with-refused -o json").out), &r))
+	o.t.Logf("%+v", r)
+	if strings.Contains(strings.Join(r.Warnings, " "), "Delete nothing") {
+		o.gateway.insists("forebay sinks rewind " + o.sink.name() + " --undo")
+		return false
+	}
+	o.service.delete(r.Partitions)
+	o.gateway.insists(r.Next)
+	o.settle()
+	return true
+}
+
+// replay tells whether the files could be mended by commands alone.
+func (o operator) replay() bool {
+	o.reload(o.sink)
+	advice := o.advice()
+	if line := find("`(forebay replay [^`]+)`", advice); line != "" {
+		o.replaceFiles(line)
+	}
+	redrive := find("`(forebay parked redrive [^`]+)`", advice)
+	if redrive == "" || o.sink.policy != "park" {
+		return redrive == ""
+	}
+	o.gateway.insists(redrive)
+	o.work() // the next batch carries them
+	return true
+}
+
+func (o operator) replaceFiles(replay string) {
+	folder := filepath.Join(o.t.TempDir(), "new")
+	o.gateway.configure("replay.toml", o.settings(folder))
+	if o.gateway.types(replay).code != 0 {
+		o.t.Fatal("the advised replay has failed")
+	}
+	for _, name := range batchFiles(o.t, folder) {
+		must(o.t, os.Rename(name, filepath.Join(o.folder(), filepath.Base(name))))
+	}
+}

@@ -1,0 +1,149 @@
+package recoverytest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// kind is also the name of the sink and its table.
+type kind string
+
+const (
+	inserts   kind = "inserts"
+	versioned kind = "versioned"
+	uniques   kind = "uniques"
+	debezium  kind = "debezium"
+	totals    kind = "totals"
+	files     kind = "files"
+	requests  kind = "requests"
+)
+
+func (k kind) isTable() bool  { return k != files && k != requests }
+func (k kind) isUpsert() bool { return k == versioned || k == uniques || k == debezium }
+
+// mistake is a fault of a mapping.
+type mistake string
+
+const (
+	none         mistake = ""
+	wrongValue   mistake = "value"
+	typo         mistake = "typo"
+	wrongFilter  mistake = "filter"
+	wrongKey     mistake = "key"
+	wrongVersion mistake = "version"
+)
+
+func (k kind) mistakes() []mistake {
+	all := []mistake{wrongValue, typo, wrongFilter}
+	switch k {
+	case versioned:
+		return append(all, wrongKey, wrongVersion, wrongVersion)
+	case uniques, totals:
+		return append(all, wrongKey)
+	}
+	return all
+}
+
+// row is what every destination holds, apart from offsets.
+type row struct {
+	ID, Seq, Total int
+	Note           string
+}
+
+// sink is the configuration of one sink, and what has happened to it.
+type sink struct {
+	kind    kind
+	policy  string
+	mistake mistake
+	// skipsPoison is true once the operator has filtered the poison records out.
+	skipsPoison bool
+
+	// damaged is true from a mishap until its repair.
+	damaged bool
+	// beyondLog is true if the log lacks records that the repair would need.
+	beyondLog bool
+	// givenUp is true if the advice has not led to the right data, for a good reason.
+	givenUp bool
+}
+
+func (s *sink) name() string { return string(s.kind) }
+
+func (s *sink) mapping() string {
+	id, seq, total, when := "int(R.id)", "int(R.seq)", "int(R.total)", "true"
+	switch s.mistake {
+	case wrongValue:
+		total += " * 100"
+	case typo:
+		total = "int(R.totl + 0)"
+	case wrongFilter:
+		when = "int(R.seq) % 2 == 0"
+	case wrongKey:
+		id += " + 100"
+	case wrongVersion:
+		seq += " * 1000"
+	}
+	if s.skipsPoison {
+		when += " && int(R.id) != 99"
+	}
+	column := func(name, value string) string { return fmt.Sprintf("{ name = %q, value = %q }, ", name, value) }
+	columns := column("total", total) + column("part", "partition") + column("pos", "offset")
+	if s.kind == debezium {
+		return strings.ReplaceAll(fmt.Sprintf(`{ unwrap = "debezium", when = %q, columns = [%s] }`, when, columns), "R.", "row.")
+	}
+	columns += column("id", id) + column("seq", seq) + column("note", "string(R.note)")
+	return strings.ReplaceAll(fmt.Sprintf("{ when = %q, columns = [%s] }", when, columns), "R.", "json(value).")
+}
+
+// tableKeys returns the settings of an SQL sink, besides its database.
+func (k kind) tableKeys() string {
+	keys := fmt.Sprintf("table = %q", k)
+	switch k {
+	case versioned:
+		return keys + `, mode = "upsert", key = ["id"], version = "seq"`
+	case uniques, debezium:
+		return keys + `, mode = "upsert", key = ["id"]`
+	case totals:
+		return keys + `, mode = "accumulate", key = ["id"], update = { total = "total + excluded.total", seq = "seq + excluded.seq" }`
+	}
+	return keys
+}
+
+func (k kind) createTable() string {
+	columns := "id bigint, seq bigint NOT NULL, total bigint NOT NULL, note varchar(40), part bigint, pos bigint"
+	if k != inserts {
+		columns += ", PRIMARY KEY (id)"
+	}
+	if k == uniques {
+		columns += ", UNIQUE (note)"
+	}
+	return fmt.Sprintf("CREATE TABLE %s (%s)", k, columns)
+}
+
+// model returns the rows that a history should give.
+func (k kind) model(history []change) []row {
+	rows := map[int]row{}
+	for _, c := range history {
+		r := row{ID: c.id, Seq: c.seq, Total: c.total, Note: c.email}
+		switch {
+		case k == debezium && c.op == "d":
+			delete(rows, c.id)
+		case k == debezium:
+			r.Note = c.body
+			rows[c.id] = r
+		case k.isUpsert():
+			rows[c.id] = r
+		case k == totals:
+			rows[c.id] = row{ID: c.id, Seq: rows[c.id].Seq + c.seq, Total: rows[c.id].Total + c.total}
+		default:
+			rows[c.seq] = r
+		}
+	}
+	return sorted(slices.Collect(maps.Values(rows)))
+}
+
+func sorted(rows []row) []row {
+	slices.SortFunc(rows, func(a, b row) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
+	return rows
+}

@@ -1,0 +1,261 @@
+package recoverytest
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"forebay/internal/test/await"
+)
+
+// events is how many are drawn for a seed.
+const events = 7
+
+// story is the run of one seed.
+type story struct {
+	t        *testing.T
+	rand     *rand.Rand
+	source   *source
+	gateway  *gateway
+	database database
+	service  *service
+	url, dir string
+	sinks    []*sink
+	blocked  map[string]bool
+	// These say what has happened so far.
+	poisoned, moved, anew, adopted bool
+}
+
+func newStory(t *testing.T, seed int, on servers) *story {
+	s := &story{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 0)), database: on.database, service: &service{}, dir: t.TempDir()}
+	server := httptest.NewServer(s.service)
+	t.Cleanup(server.Close)
+	s.url = server.URL
+	s.source = newSource(t, s.rand, on.brokers, fmt.Sprint("seed", seed))
+	s.gateway = newGateway(t, on, max(on.nodes, 1+s.rand.IntN(2)))
+	kinds := []kind{inserts, versioned, uniques, debezium, totals, files, requests}
+	for _, i := range s.rand.Perm(len(kinds))[:3] {
+		k := &sink{kind: kinds[i], policy: pick(s.rand, []string{"block", "park", "drop", "sink:dead"})}
+		if k.kind.isTable() {
+			s.database.exec(k.kind.createTable())
+		}
+		t.Logf("sink %s with the policy %s, in %d lanes", k.kind, k.policy, s.gateway.lanes)
+		s.sinks = append(s.sinks, k)
+	}
+	return s
+}
+
+func pick[T any](r *rand.Rand, from []T) T { return from[r.IntN(len(from))] }
+
+func (s *story) folder() string { return filepath.Join(s.dir, "files") }
+
+// settings returns the receiver and the sinks, with the files in a folder.
+func (s *story) settings(folder string) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "receiver.kafka = { brokers = %q, topics = [%q, %q, %q], group = %[2]q, sessionTimeout = '6s', metadataRefresh = '200ms' }\n",
+		s.source.brokers, s.source.plain, s.source.changes, s.source.quiet)
+	for _, name := range []string{"dead", "witness"} {
+		fmt.Fprintf(&text, "sinks.%s.file = { dir = %q, shared = true }\n", name, filepath.Join(s.dir, name))
+	}
+	for _, k := range s.sinks {
+		topic := s.source.plain
+		if k.kind == debezium {
+			topic = s.source.changes
+		}
+		fmt.Fprintf(&text, "[sinks.%s]\ntopics = [%q]\nrefused = %q\nmapping = %s\n", k.kind, topic, k.policy, k.mapping())
+		switch k.kind {
+		case files:
+			fmt.Fprintf(&text, "gather.time = '1s'\nfile = { dir = %q, format = 'csv', formulas = 'keep', shared = true }\n", folder)
+		case requests:
+			fmt.Fprintf(&text, "http.url = %q\n", s.url)
+		default:
+			fmt.Fprintf(&text, "%s = { %s, %s }\n", s.database.kind, s.database.keys, k.kind.tableKeys())
+		}
+	}
+	return text.String()
+}
+
+func (s *story) save() { s.gateway.configure("forebay.toml", s.settings(s.folder())) }
+
+// reload puts the file in force, and has a blocked sink try again.
+func (s *story) reload(k *sink) {
+	s.save()
+	s.gateway.insists("forebay config reload")
+	s.gateway.insists("forebay sinks resume " + k.name())
+	s.settle()
+}
+
+func (s *story) settle() {
+	s.t.Helper()
+	s.awaitCut()
+	s.blocked = s.gateway.settle()
+}
+
+// awaitCut waits until the sink witness, which meets no mishap, has each record once.
+func (s *story) awaitCut() {
+	s.t.Helper()
+	await.Success(s.t, "all records to be cut", func() error {
+		lines := 0
+		for _, name := range batchFiles(s.t, filepath.Join(s.dir, "witness")) {
+			text, err := os.ReadFile(name)
+			must(s.t, err)
+			lines += bytes.Count(text, []byte("\n"))
+		}
+		if lines != s.source.sent {
+			return fmt.Errorf("the witness has %d records of %d", lines, s.source.sent)
+		}
+		return nil
+	})
+}
+
+// work writes records into at least two batches, so that files are gathered.
+func (s *story) work() {
+	s.source.work()
+	s.awaitCut()
+	s.source.work()
+	s.settle()
+}
+
+func (s *story) rows(k *sink) []row {
+	switch k.kind {
+	case files:
+		return rowsOfFiles(s.t, s.folder())
+	case requests:
+		return s.service.rows()
+	}
+	return s.database.rows(k.kind)
+}
+
+func (s *story) run() {
+	s.save()
+	s.gateway.start()
+	s.work()
+	all := []func(*sink){
+		s.breakMapping, s.breakMapping, s.breakMapping, s.truncate, s.repair, s.repair, s.repair,
+		s.poison, s.addPartition, s.makeTopicsAnew, s.kill, s.loseDisks,
+	}
+	for range events {
+		if k := pick(s.rand, s.sinks); !k.givenUp {
+			pick(s.rand, all)(k)
+			s.work()
+		}
+	}
+	for _, k := range s.sinks {
+		if k.damaged {
+			s.repair(k)
+		}
+	}
+	s.work()
+	for _, k := range s.sinks {
+		s.judge(k)
+	}
+}
+
+func (s *story) breakMapping(k *sink) {
+	k.mistake = pick(s.rand, k.kind.mistakes())
+	k.damaged = true
+	s.t.Logf("event: the mapping of %s gets a wrong %s", k.kind, k.mistake)
+	s.reload(k)
+}
+
+func (s *story) truncate(k *sink) {
+	if k.kind.isTable() {
+		s.t.Log("event: TRUNCATE", k.kind)
+		s.database.truncate(k.kind)
+		k.damaged = true
+		k.beyondLog = s.adopted
+	}
+}
+
+func (s *story) poison(*sink) {
+	s.t.Log("event: a poison record")
+	s.poisoned = true
+	s.source.poison()
+	for _, k := range s.sinks {
+		k.damaged = k.damaged || k.policy == "block" && !k.givenUp
+	}
+}
+
+// unblock comes before an event that would reorder or lose the backlog of a blocked sink.
+func (s *story) unblock() {
+	for _, k := range s.sinks {
+		if s.blocked[k.name()] {
+			s.repair(k)
+		}
+	}
+}
+
+func (s *story) addPartition(*sink) {
+	s.unblock()
+	s.t.Log("event: one more partition")
+	s.source.addPartition()
+	s.moved = true
+}
+
+func (s *story) makeTopicsAnew(*sink) {
+	s.unblock()
+	s.t.Log("event: the topics are made anew")
+	s.source.makeAnew()
+	s.anew = true
+	s.settle()
+}
+
+func (s *story) kill(*sink) {
+	s.t.Log("event: a kill")
+	s.source.work()
+	pick(s.rand, s.gateway.nodes).process.Kill()
+	s.gateway.start()
+}
+
+// loseDisks gives each consent that the adoption asks for.
+func (s *story) loseDisks(*sink) {
+	s.t.Log("event: all disks are lost")
+	s.gateway.loseDisks()
+	s.source.work()
+	line := "forebay operator adopt -c forebay.toml"
+	var last said
+	await.That(s.t, "the adoption", func() bool {
+		last = s.gateway.run(line)
+		for _, flag := range []string{"--accept-missing", "--accept-repeats", "--from oldest"} {
+			if name := strings.Fields(flag)[0]; strings.Contains(last.errs, name) && !strings.Contains(line, name) {
+				line += " " + flag
+			}
+		}
+		return last.code == 0
+	}, func() string { return line + "\n" + last.out + last.errs })
+	s.t.Logf("$ %s\n%s", line, last.out)
+	s.adopted = true
+	for _, k := range s.sinks {
+		k.beyondLog = k.damaged
+	}
+	s.gateway.start()
+}
+
+func (s *story) isRight(k *sink) bool { return slices.Equal(s.rows(k), k.kind.model(s.source.history)) }
+
+// judge compares a destination with the model, and the audit with both.
+func (s *story) judge(k *sink) {
+	s.t.Helper()
+	right := s.isRight(k)
+	if !right && !k.givenUp && !k.damaged {
+		s.t.Fatalf("%s has\n%v, want\n%v", k.kind, s.rows(k), k.kind.model(s.source.history))
+	}
+	line := "forebay audit -c forebay.toml --strict --sink " + k.name()
+	if s.adopted && !k.beyondLog && !k.givenUp {
+		line += " --since oldest"
+	}
+	provable := k.kind != totals && k.kind != requests && !s.poisoned && !s.moved && !s.anew && !s.adopted
+	if !right {
+		if audit := s.gateway.run(line + " --wait 0s"); audit.code == 0 {
+			s.t.Fatalf("the audit passes %s with\n%v, want\n%v\n%s", k.kind, s.rows(k), k.kind.model(s.source.history), audit.out)
+		}
+	} else if provable && !k.givenUp && !k.damaged {
+		s.gateway.insists(line) // the first node may lag
+	}
+}
