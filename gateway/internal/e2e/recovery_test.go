@@ -57,7 +57,7 @@ func TestRecoveryRecipes(t *testing.T) {
 	k.differs(`1 record absent: \S+/1 offset 7\n`, `1 record there too often: \S+/2 offset 9\n`)
 	k.sql("DELETE FROM orders WHERE ctid = (SELECT ctid FROM orders WHERE part = 2 AND pos = 9 LIMIT 1)")
 	k.differs("absent")
-	k.types(k.find("`(forebay sinks rewind [^`]+) --apply") + "\n# run the DELETE that it prints\nforebay sinks resume orders\nforebay audit --strict")
+	k.repairWithoutThePrivilege(k.find("`(forebay sinks rewind [^`]+)`"))
 
 	k.sql("TRUNCATE orders")
 	k.order()
@@ -94,6 +94,16 @@ func TestRecoveryRecipes(t *testing.T) {
 	}
 }
 
+// repairWithoutThePrivilege takes the steps that a refused --apply prints.
+func (k *kitchen) repairWithoutThePrivilege(apply string) {
+	k.sql("REVOKE DELETE ON orders FROM forebay")
+	if k.exitOf(apply) != 1 || k.g.status().Lanes[0].Sinks[0].State == "paused" {
+		k.t.Fatal("the command has changed something")
+	}
+	k.types(k.find("1\\. `([^`]+)`") + "\n# run the DELETE that it prints\n" + k.find("3\\. `([^`]+)`") + "\nforebay audit --strict")
+	k.sql("GRANT DELETE ON orders TO forebay")
+}
+
 func newKitchen(t *testing.T) *kitchen {
 	t.Helper()
 	b := newBroker(t, sharedKafka(t))
@@ -101,8 +111,9 @@ func newKitchen(t *testing.T) *kitchen {
 	db, err := sql.Open("pgx", dsn)
 	must(t, err)
 	t.Cleanup(func() { _ = db.Close() })
-	here := strings.NewReplacer("postgres://forebay@db/shop", dsn, ":8421", fmt.Sprint(":", realkafka.FreePort(t)))
+	here := strings.NewReplacer("postgres://forebay@db/shop", strings.Replace(dsn, "postgres@", "forebay@", 1), ":8421", fmt.Sprint(":", realkafka.FreePort(t)))
 	k := &kitchen{t: t, p: b.producer(topic, 1), db: db, page: here.Replace(read(t, "../../../docs/recovery.md")), tables: []string{"orders"}}
+	k.sql("CREATE ROLE forebay LOGIN; GRANT ALL ON SCHEMA public TO forebay")
 	s := b.settings(topic)
 	s.sinks = fenced(k.page, "toml")[0]
 	k.g = newNode(t, s)
