@@ -238,6 +238,20 @@ func TestInflatedVersionsStopARepairAndAResume(t *testing.T) {
 	p.wantRowsOnce([]string{"4"})
 }
 
+func TestAnUpsertIsNotDeletedIfThatReachesOtherTables(t *testing.T) {
+	t.Parallel()
+	p, b := tracedPlace(t)
+	p.sinks = tracedSink(p.path("rows.db"), "offset * 1000") + "mode = 'upsert'\nkey = ['t']\nversion = 'v'\n"
+	r := p.up()
+	p.take(r, b, 0, 5)
+	p.execute("CREATE TABLE notes (t)", "CREATE TRIGGER gone AFTER DELETE ON rows BEGIN DELETE FROM notes; END")
+	p.save("* 1000", "+ 0")
+	r.repairRows(oldest(), "--accept-missing leaves them")
+	if done := r.repairRows(api.RewindOrder{To: "oldest", AcceptMissing: true}, ""); done.Deleted > 0 || len(done.Warnings) == 0 {
+		t.Errorf("the repair says %+v", done)
+	}
+}
+
 func TestARepairOfACluster(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")

@@ -145,7 +145,9 @@ func (o operator) apply() bool {
 	for range 2 * users {
 		s := o.attempt(line)
 		next := find("Rewind further: `([^`]+)`", s.errs)
-		if !o.adopted { // the table has no rows but those of this log
+		split := strings.Contains(s.errs, "several lanes")
+		// The operator knows that the table has no rows but those of this log.
+		if !o.adopted && !split {
 			next = cmp.Or(next, find("(?:written anew|no record the key).*`([^`]+)`", s.errs))
 		}
 		switch {
@@ -158,9 +160,11 @@ func (o operator) apply() bool {
 		case strings.Contains(s.errs, "Change that value"):
 			id := find(`\(id=(\d+)\)`, s.errs)
 			o.database.exec("UPDATE uniques SET note = 'was " + id + "' WHERE id = " + id)
+		case strings.Contains(s.errs, "Offsets may name earlier rows") && !strings.Contains(line, "oldest"):
+			line = o.fromOldest() + " --apply"
 		case next != "":
 			line = next
-		case o.adopted, o.moved && strings.Contains(s.errs, "several lanes"):
+		case o.adopted, o.moved && split:
 			return false
 		default:
 			o.t.Fatal("the repair is refused, although the log has all that it needs")

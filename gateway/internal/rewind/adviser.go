@@ -49,9 +49,7 @@ func (a *adviser) judgeKeys(ctx context.Context, lanes []Answer) keyVerdict {
 		a.warn("The keys and versions were not checked (%s). %s checks them.", api.OneLine(err), a.command.applied())
 		return v
 	}
-	v.Findings = found.keys
-	v.remapped = a.local.remapped()
-	return v
+	return a.local.judgeKeys(ctx, a.command, lanes, found)
 }
 
 // checkKeys refuses what no edit and no deletion can mend before the resume.

@@ -1,7 +1,10 @@
 package rewind
 
 import (
+	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"forebay/gateway/internal/upserts"
 )
@@ -12,6 +15,32 @@ type keyVerdict struct {
 	command  command
 	lanes    []Answer
 	remapped bool
+	// undeletable says why the rows of the range must not be deleted as a whole, or is "".
+	undeletable string
+}
+
+func (l *Local) judgeKeys(ctx context.Context, c command, lanes []Answer, found *forecast) keyVerdict {
+	v := keyVerdict{Findings: found.keys, command: c, lanes: lanes, remapped: l.remapped()}
+	if v.ofRange() == "" {
+		return v
+	}
+	switch d, err := l.countDeletion(ctx, lanes, found); {
+	case err != nil:
+		v.undeletable = uncounted(err)
+	case d.Inherited || d.Empties != "" || d.Unsure != "" && !d.Whole:
+		v.undeletable = "Offsets may name earlier rows too, so some of these may be right."
+	case d.Linked:
+		v.undeletable = "Mind the table's triggers and foreign keys."
+	case v.Partial > 0:
+		v.undeletable = "Mind that some events need the stored row for an unchanged value."
+	}
+	return v
+}
+
+// sentences joins the texts that are not empty. One flag accepts them all, so the operator must see
+// them all.
+func sentences(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), " ")
 }
 
 // split says why older records may overtake newer ones, or returns "".
@@ -27,26 +56,34 @@ func (v keyVerdict) split() string {
 
 // outdated says why stored rows would stay wrong, or returns "".
 func (v keyVerdict) outdated() string {
-	const byHand = " Delete those rows, and repeat the command."
-	switch {
-	case v.remapped && v.Overwritten.Count > 0:
-		return fmt.Sprintf("%d rows, such as %s, need records from before the range. Rewind further: %s.",
-			v.Overwritten.Count, v.Overwritten.Example, v.command.to("oldest"))
-	case v.remapped && v.Ahead.Count > 0:
-		return v.ahead() + " Delete them or lower their versions, and repeat the command. If they are right, --accept-missing leaves them."
-	case v.BlockingOlder.Count > 0:
-		return blocking(v.BlockingOlder) + " Change that value in those rows, and repeat the command."
-	case v.mayDelete():
-		return fmt.Sprintf("%s Or have all rows of the range deleted and written anew, without the values that it lacks: %s.",
-			v.ofRange()+byHand, v.command.applied().acceptingMissing())
-	case v.ofRange() != "":
-		return v.ofRange() + byHand + " --accept-missing leaves them."
+	if v.remapped && v.Overwritten.Count > 0 {
+		return v.overwritten() + " Rewind further: " + v.command.to("oldest").String() + "."
 	}
-	return ""
+	if v.BlockingOlder.Count > 0 {
+		return blocking(v.BlockingOlder) + " Change that value in those rows, and repeat the command."
+	}
+	var all []string
+	if v.remapped && v.Ahead.Count > 0 {
+		all = append(all, v.ahead(), "Delete them or lower their versions, and repeat the command. If they are right, --accept-missing leaves them.")
+	}
+	if v.mayDelete() {
+		all = append(all, v.ofRange(), "Delete those rows, and repeat the command. Or have all rows of the range deleted and written anew, "+
+			"without the values that it lacks: "+v.command.applied().acceptingMissing().String()+".")
+	} else if v.ofRange() != "" {
+		all = append(all, v.ofRange(), v.undeletable, "Correct or delete the wrong ones, and repeat the command. --accept-missing leaves them.")
+	}
+	return sentences(all...)
 }
 
-// mayDelete tells whether deleting the rows of the range is needed, and lets all its records in.
-func (v keyVerdict) mayDelete() bool { return v.ofRange() != "" && v.Partial == 0 }
+func (v keyVerdict) overwritten() string {
+	return fmt.Sprintf("%d rows, such as %s, need records from before the range.", v.Overwritten.Count, v.Overwritten.Example)
+}
+
+// mayDelete tells whether deleting the rows of the range is needed, and is enough.
+func (v keyVerdict) mayDelete() bool {
+	needsMore := v.remapped && v.Overwritten.Count > 0 || v.BlockingOlder.Count > 0
+	return v.ofRange() != "" && v.undeletable == "" && !needsMore
+}
 
 // ofRange says why rows that the range has written must go, or returns "".
 func (v keyVerdict) ofRange() string {
@@ -69,8 +106,14 @@ func (v keyVerdict) ahead() string {
 		v.Ahead.Count, v.Ahead.Example)
 }
 
-// warnings lists what may be wrong, and may as well be right.
+// warnings lists what may be wrong, and what the operator has accepted.
 func (v keyVerdict) warnings() (all []string) {
+	if v.command.AcceptMissing && v.ofRange() != "" && !v.mayDelete() {
+		all = append(all, v.ofRange())
+	}
+	if v.command.AcceptMissing && v.remapped && v.Overwritten.Count > 0 {
+		all = append(all, v.overwritten())
+	}
 	if v.Ahead.Count > 0 && (!v.remapped || v.command.AcceptMissing) {
 		all = append(all, v.ahead())
 	}

@@ -1,7 +1,6 @@
 package rewind
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,7 +42,7 @@ func (v *vetting) run(ctx context.Context) (err error) {
 		return err
 	}
 	if mode == readback.Replaces {
-		if deletes, err := v.checkKeys(); !deletes {
+		if deletes, err := v.checkKeys(ctx); !deletes {
 			return err
 		}
 	}
@@ -82,9 +81,9 @@ func (v *vetting) checkRefusals() error {
 }
 
 // checkKeys tells whether an upsert needs a deletion.
-func (v *vetting) checkKeys() (deletes bool, _ error) {
-	keys := keyVerdict{Findings: v.found.keys, command: v.command, lanes: v.lanes, remapped: v.local.remapped()}
-	if why := cmp.Or(keys.split(), keys.outdated()); why != "" && !v.command.AcceptMissing {
+func (v *vetting) checkKeys(ctx context.Context) (deletes bool, _ error) {
+	keys := v.local.judgeKeys(ctx, v.command, v.lanes, v.found)
+	if why := sentences(keys.split(), keys.outdated()); why != "" && !v.command.AcceptMissing {
 		return false, objection(why)
 	}
 	v.warnings = append(v.warnings, keys.warnings()...)
@@ -101,8 +100,6 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 		return nil
 	case err != nil:
 		return objection(uncounted(err))
-	case d.Empties != "" && v.local.mode() == readback.Replaces:
-		return object("No statement deletes just the rows of the range, because %s. Delete the wrong rows, and repeat the command.", d.Empties)
 	case d.tooShort():
 		return object("No statement deletes just the rows that come again, because %s. Rewind further: %s.", d.Empties, v.command.to("oldest"))
 	case d.Unnamed && d.Matches < d.written && v.local.mode() == readback.Appends && !v.passedBefore():
@@ -110,9 +107,9 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 			"Delete those that come again by hand, after `%s`.", d.written, d.Matches, v.command.Command(v.Name))
 	}
 	v.deletion = d
-	why := cmp.Or(d.danger(), d.shortfall(v.local.mode(), v.found))
+	why := sentences(d.danger(), d.shortfall(v.local.mode(), v.found))
 	if d.Linked && d.Matches > 0 {
-		why = cmp.Or(why, noteLinked)
+		why = sentences(why, noteLinked)
 	}
 	if why != "" && !v.command.AcceptMissing {
 		return object("%s To give those rows up: %s.", why, v.command.acceptingMissing())
