@@ -47,6 +47,9 @@ func TestLakeIcebergBesideSparkAndPyiceberg(t *testing.T) {
 	e.send(300)
 	e.eachOnce("after a second commit")
 	e.g.audits("lake", "equal")
+	if r := e.g.previewRewind("lake"); len(r.Statements) != 1 || r.Matches == nil || *r.Matches != r.Records {
+		t.Errorf("the rewind says %+v", r)
+	}
 
 	const day = "at >= '2026-03-02T00:00:00+00:00' and at < '2026-03-03T00:00:00+00:00'"
 	files := e.sql("SELECT count(*) FROM db.events.files WHERE partition.at_day = '2026-03-02'")

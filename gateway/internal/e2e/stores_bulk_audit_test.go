@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/api"
+	"forebay/internal/api/apiclient"
 	"forebay/internal/test/testserver"
 )
 
@@ -43,6 +45,13 @@ func (g *gateway) audits(sink, want string) {
 	if strings.Join(got, ", ") != want {
 		g.t.Errorf("the audit of %s gives %q, want %q:\n%s", sink, got, want, out)
 	}
+}
+
+func (g *gateway) previewRewind(sink string) api.SinkRewound {
+	g.t.Helper()
+	r, err := apiclient.New(g.http, "").RewindSink(g.t.Context(), sink, api.RewindOrder{To: "oldest", DryRun: true})
+	must(g.t, err)
+	return r
 }
 
 // All three sinks gather, and both servers reject the offset 7.
@@ -86,7 +95,12 @@ func TestBulkIsAudited(t *testing.T) {
 	auditAll("1 absent, 1 changed")
 
 	byQuery("_delete_by_query", changed, "")
-	house.Call(t, http.MethodPost, "/", "TRUNCATE TABLE views")
+	statements := g.previewRewind("clickhouse").Statements
+	house.Call(t, http.MethodPost, "/", "INSERT INTO views SELECT * FROM views WHERE o < 5")
+	if more := g.previewRewind("clickhouse"); len(statements) != 1 || len(more.Statements) > 0 {
+		t.Fatalf("the rewind gives %q, and beside further rows %+v", statements, more)
+	}
+	house.Call(t, http.MethodPost, "/", statements[0])
 	for _, resume := range [][]string{{"clickhouse", "--accept-repeats"}, {"opensearch"}, {"opensearch-last"}} {
 		g.sinks("rewind", resume[0], "--to", "oldest")
 		g.sinks(append([]string{"resume"}, resume...)...)
