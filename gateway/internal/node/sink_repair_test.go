@@ -219,6 +219,8 @@ func TestAnUpsertEndsWithEachKeysLastRecord(t *testing.T) {
 			}
 			p.execute("UPDATE users SET n = 0", c.after)
 			r.repairRows(oldest(), "")
+			p.save("mapping.fields", "mapping.columns = [{ name = 'email', value = 'topic' }]\nmapping.fields")
+			r.repairRows(oldest(), "another key's last has too")
 			p.wantRowsOnce([]string{"1b7", "2a8"})
 		})
 	}

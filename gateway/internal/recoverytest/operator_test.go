@@ -153,7 +153,7 @@ func (o operator) apply() bool {
 		switch {
 		case s.code == 0 && !strings.Contains(s.out, "--with-refused"):
 			return true
-		case s.code == 0:
+		case s.code == 0, strings.Contains(s.errs, "add --with-refused"):
 			line += " --with-refused"
 		case line == advised && strings.Contains(s.errs, "The DELETE matches"):
 			o.t.Fatal("the audit has advised a repair that is refused")

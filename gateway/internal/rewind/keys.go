@@ -59,6 +59,9 @@ func (v keyVerdict) outdated() string {
 	if v.remapped && v.Overwritten.Count > 0 {
 		return v.overwritten() + " Rewind further: " + v.command.to("oldest").String() + "."
 	}
+	if v.Duplicates > 0 {
+		return v.duplicates()
+	}
 	if v.BlockingOlder.Count > 0 {
 		return blocking(v.BlockingOlder) + " Change that value in those rows, and repeat the command."
 	}
@@ -75,13 +78,22 @@ func (v keyVerdict) outdated() string {
 	return sentences(all...)
 }
 
+func (v keyVerdict) duplicates() string {
+	text := fmt.Sprintf("The last records of %d keys have a unique value that another key's last has too, so they would be refused. "+
+		"Correct the mapping or the index.", v.Duplicates)
+	if slices.ContainsFunc(v.lanes, func(l Answer) bool { return l.Retriable > 0 && !l.Planned.WithRefused }) {
+		text += " Or add --with-refused, since a refused record may free the value."
+	}
+	return text
+}
+
 func (v keyVerdict) overwritten() string {
 	return fmt.Sprintf("%d rows, such as %s, need records from before the range.", v.Overwritten.Count, v.Overwritten.Example)
 }
 
 // mayDelete tells whether deleting the rows of the range is needed, and is enough.
 func (v keyVerdict) mayDelete() bool {
-	needsMore := v.remapped && v.Overwritten.Count > 0 || v.BlockingOlder.Count > 0
+	needsMore := v.remapped && v.Overwritten.Count > 0 || v.BlockingOlder.Count > 0 || v.Duplicates > 0
 	return v.ofRange() != "" && v.undeletable == "" && !needsMore
 }
 

@@ -45,6 +45,8 @@ type Findings struct {
 	// Blocking has the rows of the range that hold a unique value when another key needs it.
 	// BlockingOlder has all other such rows.
 	Blocking, BlockingOlder Cases
+	// Duplicates counts the keys whose last record has the unique value of another key's last.
+	Duplicates int64
 	// Partial counts the keys of which every write needs the stored row. Rowless counts those of
 	// them that have none.
 	Partial, Rowless int64

@@ -10,7 +10,7 @@ import (
 )
 
 // uniqueCheck finds the stored rows that still hold a unique value when another key's last record
-// needs it. In its items, Key.Digest is the value and Exact the key.
+// needs it. In its items, Key.Digest is the value and Exact the key. Whole marks a key's last write.
 type uniqueCheck struct {
 	items *extsort.Sorter[item]
 	// indexes follows the current key. overtaken is true if that has records after the range.
@@ -75,7 +75,7 @@ func (u *uniqueCheck) addStored(row item) error {
 		if h.last.Version != "" && h.last.Version < row.Version { // the write will be held back
 			*h = uniqueHistory{}
 		}
-		if err := u.add(row, value); err != nil {
+		if err := u.add(row, value, 0); err != nil {
 			return err
 		}
 	}
@@ -85,11 +85,11 @@ func (u *uniqueCheck) addStored(row item) error {
 func (u *uniqueCheck) endKey() error {
 	for _, h := range u.indexes {
 		if h.first.role == Repeated && h.first.Place != h.last.Place {
-			if err := u.add(h.first, h.firstValue); err != nil {
+			if err := u.add(h.first, h.firstValue, 0); err != nil {
 				return err
 			}
 		}
-		if err := u.add(h.last, h.value); err != nil {
+		if err := u.add(h.last, h.value, readback.Whole); err != nil {
 			return err
 		}
 	}
@@ -98,17 +98,24 @@ func (u *uniqueCheck) endKey() error {
 	return nil
 }
 
-func (u *uniqueCheck) add(it item, value readback.UniqueValue) error {
+func (u *uniqueCheck) add(it item, value readback.UniqueValue, flags readback.WriteFlags) error {
 	if value <= readback.UniqueNull || u.overtaken {
 		return nil
 	}
-	it.Write = readback.Write{Key: readback.Key{Digest: uint64(value)}, Exact: it.Key.Digest}
+	it.Write = readback.Write{Key: readback.Key{Digest: uint64(value)}, Exact: it.Key.Digest, Flags: flags}
 	return u.items.Add(it)
 }
 
 func (u *uniqueCheck) conclude(ctx context.Context, found *Findings) error {
 	var holder item
+	var taken readback.Key
 	return u.items.Drain(ctx, func(it item) error {
+		if it.role == Repeated && it.Is(readback.Whole) {
+			if it.Key == taken {
+				found.Duplicates++
+			}
+			taken = it.Key
+		}
 		switch {
 		case it.isStored():
 			holder = it
