@@ -8,7 +8,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 )
@@ -16,6 +15,8 @@ import (
 const (
 	// runBuffer is the memory that each run takes in a merge.
 	runBuffer = 8 << 10
+	// mergeBytes bounds the memory of the runs that are read at a time, if there are more than two.
+	mergeBytes = 16 << 20
 	// runTextBytes bounds the sum of Config.TextBytes in memory.
 	runTextBytes = 16 << 20
 )
@@ -45,9 +46,18 @@ type Sorter[T any] struct {
 	Config[T]
 	items     []T
 	textBytes int
-	// file is nil before the first run. ends holds the end of each run in it.
+	// file is nil before the first run. It has size bytes.
 	file *os.File
-	ends []int64
+	size int64
+	// stored lists the runs in the file that are not merged yet.
+	stored []extent
+}
+
+// extent is the place of a run in the file.
+type extent struct {
+	start, size int64
+	// memory is what its reader needs: a buffer, and the largest item both encoded and parsed.
+	memory int
 }
 
 // New makes no file yet.
@@ -84,9 +94,8 @@ func (s *Sorter[T]) Close() {
 }
 
 func (s *Sorter[T]) spill() error {
-	slices.SortFunc(s.items, s.Order)
-	if err := s.writeRun(); err != nil {
-		return fmt.Errorf("%w: %s", fileError(err), s.Advice)
+	if err := s.writeRun(s.drainItems); err != nil {
+		return err
 	}
 	clear(s.items)
 	s.items = s.items[:0]
@@ -94,28 +103,40 @@ func (s *Sorter[T]) spill() error {
 	return nil
 }
 
-func (s *Sorter[T]) writeRun() (err error) {
+// writeRun appends the items that a source passes on, which must be in order.
+func (s *Sorter[T]) writeRun(source func(each func(T) error) error) (err error) {
 	if s.file == nil {
 		if s.file, err = TempFile(s.Dir); err != nil {
-			return err
+			return s.writeError(err)
 		}
 	}
 	out := bufio.NewWriterSize(s.file, 8*runBuffer)
+	written := extent{start: s.size}
 	var previous T
 	var encoded []byte
-	for _, item := range s.items {
+	err = source(func(item T) error {
 		encoded = s.Append(encoded[:0], item, previous)
 		size := binary.AppendUvarint(out.AvailableBuffer(), uint64(len(encoded)))
 		_, _ = out.Write(size) // Flush has the error
 		_, _ = out.Write(encoded)
+		written.size += int64(len(size) + len(encoded))
+		written.memory = max(written.memory, runBuffer+len(encoded)+s.TextBytes(item))
 		previous = item
-	}
-	if err := out.Flush(); err != nil {
+		return nil
+	})
+	if err != nil {
 		return err
 	}
-	end, err := s.file.Seek(0, io.SeekCurrent)
-	s.ends = append(s.ends, end)
-	return err
+	if err := out.Flush(); err != nil {
+		return s.writeError(err)
+	}
+	s.size += written.size
+	s.stored = append(s.stored, written)
+	return nil
+}
+
+func (s *Sorter[T]) writeError(err error) error {
+	return fmt.Errorf("%w: %s", fileError(err), s.Advice)
 }
 
 // Drain passes on all items in order, and empties the sorter.
@@ -124,6 +145,11 @@ func (s *Sorter[T]) Drain(ctx context.Context, each func(T) error) error {
 	if s.file != nil {
 		return s.merge(ctx, each)
 	}
+	return s.drainItems(each)
+}
+
+// drainItems passes on the items in memory, in order.
+func (s *Sorter[T]) drainItems(each func(T) error) error {
 	slices.SortFunc(s.items, s.Order)
 	for _, item := range s.items {
 		if err := each(item); err != nil {

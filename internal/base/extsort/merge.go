@@ -10,20 +10,46 @@ import (
 	"slices"
 )
 
+// merge joins runs into longer ones, until all can be read at a time.
 func (s *Sorter[T]) merge(ctx context.Context, each func(T) error) error {
 	if err := s.spill(); err != nil {
 		return err
 	}
 	s.items = nil
-	all, start := &runs[T]{order: s.Order}, int64(0)
-	for _, end := range s.ends {
-		r := &run[T]{in: bufio.NewReaderSize(io.NewSectionReader(s.file, start, end-start), runBuffer), parse: s.Parse}
+	for {
+		some := s.takeRuns()
+		if len(s.stored) == 0 {
+			return s.mergeRuns(ctx, some, each)
+		}
+		if err := s.writeRun(func(write func(T) error) error { return s.mergeRuns(ctx, some, write) }); err != nil {
+			return err
+		}
+	}
+}
+
+// takeRuns removes the oldest runs from the list, as many as mergeBytes allows.
+func (s *Sorter[T]) takeRuns() []extent {
+	n, memory := 0, 0
+	for ; n < len(s.stored); n++ {
+		memory += s.stored[n].memory
+		if n >= 2 && memory > mergeBytes {
+			break
+		}
+	}
+	taken := s.stored[:n]
+	s.stored = s.stored[n:]
+	return taken
+}
+
+func (s *Sorter[T]) mergeRuns(ctx context.Context, some []extent, each func(T) error) error {
+	all := &runs[T]{order: s.Order}
+	for _, e := range some {
+		r := &run[T]{in: bufio.NewReaderSize(io.NewSectionReader(s.file, e.start, e.size), runBuffer), parse: s.Parse}
 		if more, err := r.next(); err != nil {
 			return err
 		} else if more {
 			heap.Push(all, r)
 		}
-		start = end
 	}
 	for all.Len() > 0 && ctx.Err() == nil {
 		if err := each(all.list[0].item); err != nil {
