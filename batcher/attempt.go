@@ -25,6 +25,7 @@ type attempt struct {
 	created time.Time     // when the attempt was made, which may be before the cut
 	waited  time.Duration // for more records of the open batch
 
+	cut     bool        // the parts are looked up
 	job     *job        // nil until the attempt has seen the cut
 	began   time.Time   // when it saw the cut
 	limit   *time.Timer // the timeout of an attempt that started before the cut
@@ -33,7 +34,7 @@ type attempt struct {
 	// excluded are the records that the log had as refused before this attempt. leftOut are
 	// those that this attempt's settle added. Reads skip only excluded, so all reads agree.
 	excluded, leftOut map[record.RecordID]struct{}
-	blocked           *BlockedError
+	blocked           *obstacleError
 	settleErr         error // of the last settle
 	settled           bool  // settle has let the sink write
 	done              bool  // settle has moved the cursor
@@ -45,8 +46,14 @@ type attempt struct {
 	filtered  record.Tally // what the mapping has left out
 }
 
-// newAttempt rereads the batch's exclusions, because the previous attempt may have added some.
+// newAttempt begins an attempt. Only the worker's goroutine may call it.
 func newAttempt(ctx context.Context, w *worker, seq uint64) *attempt {
+	w.gather.reset()
+	return blankAttempt(ctx, w, seq)
+}
+
+// blankAttempt rereads the batch's exclusions, because the previous attempt may have added some.
+func blankAttempt(ctx context.Context, w *worker, seq uint64) *attempt {
 	a := &attempt{
 		w: w, sink: w.cfg.Sink, reader: w.reader, refusals: w.refusals, term: ctx, created: time.Now(),
 		parts: w.partsAt(seq), excluded: map[record.RecordID]struct{}{}, leftOut: map[record.RecordID]struct{}{},
@@ -58,18 +65,27 @@ func newAttempt(ctx context.Context, w *worker, seq uint64) *attempt {
 			a.parts[i].refused++
 		}
 	}
-	w.gather.reset()
 	return a
 }
 
 // noteCut looks up the batch, which has been cut, and attaches the attempt to the batch's job.
 func (a *attempt) noteCut() error {
-	var first record.BatchInfo
+	first, err := a.lookUp()
+	if err != nil {
+		return err
+	}
+	a.began = time.Now()
+	a.job = a.w.beginAttempt(first)
+	return nil
+}
+
+// lookUp completes the parts after the cut, and describes the first.
+func (a *attempt) lookUp() (first record.BatchInfo, _ error) {
 	for i := range a.parts {
 		p := &a.parts[i]
 		info, ok := a.reader.Batch(p.seq)
 		if !ok {
-			return fmt.Errorf("batch %s: %w", a.w.b.id(p.seq), record.ErrReleased)
+			return first, fmt.Errorf("batch %s: %w", a.w.b.id(p.seq), record.ErrReleased)
 		}
 		if i == 0 {
 			first = info
@@ -78,40 +94,65 @@ func (a *attempt) noteCut() error {
 		a.info.Records += info.Records
 		a.info.Bytes += info.Bytes
 		if err := a.includeRetried(p); err != nil {
-			return err
+			return first, err
 		}
 	}
-	a.began = time.Now()
-	a.job = a.w.beginAttempt(first)
-	return nil
+	a.cut = true
+	return first, nil
 }
 
-// deliver builds the batch and hands it to the sink.
+// reading returns an attempt that no sink gets, to read a cut batch or to refuse its records.
+func (w *worker) reading(ctx context.Context, seq uint64) (*attempt, error) {
+	a := blankAttempt(ctx, w, seq)
+	_, err := a.lookUp()
+	return a, err
+}
+
+// deliver hands the batch to the sink.
 func (a *attempt) deliver(ctx context.Context) error {
+	return a.sink.Deliver(a.filtered.Attach(ctx), a.batch(), a.settle)
+}
+
+func (a *attempt) batch() record.Batch {
 	cfg := &a.w.b.cfg
-	return a.sink.Deliver(a.filtered.Attach(ctx), record.Batch{
-		ID: a.w.b.id(a.last()), Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term,
+	b := record.Batch{
+		ID: a.w.b.id(a.last()), Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term, Verify: a.w.log.Verify,
 		CutAt: a.info.CutAt, Read: a.read, LastRefusal: a.lastRefusal, Found: a.found,
 		DropsRefused: a.w.cfg.Refused == Drop, Blocks: a.w.cfg.Refused == Block && !a.retries(),
 		Slot: func() record.Slot { return a.slot },
-	}, a.settle)
+	}
+	if len(a.excluded) > 0 {
+		b.ReadAll = a.readAll
+	}
+	return b
 }
 
 // read is the batch's Read. It streams the sink's topics, without the excluded records.
 func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error {
+	return a.stream(ctx, fn, func(*record.Record) error { return nil })
+}
+
+// readAll is the batch's ReadAll.
+func (a *attempt) readAll(ctx context.Context, fn func(*record.Record, record.Presence) error) error {
+	included := func(rec *record.Record) error { return fn(rec, record.Included) }
+	excluded := func(rec *record.Record) error { return fn(rec, record.Excluded) }
+	return a.stream(ctx, included, excluded)
+}
+
+// stream passes each record of the sink's topics to one of two functions.
+func (a *attempt) stream(ctx context.Context, included, excluded func(*record.Record) error) error {
 	var records, bytes int64
 	inSink, returned := false, false
 	defer func() { a.logPanicked = a.logPanicked || !returned && !inSink }()
 	a.filtered.BeginReading()
 	each := func(rec *record.Record) error {
 		a.slot.Index++
-		if len(a.excluded) > 0 {
-			if _, out := a.excluded[idOf(rec)]; out {
-				return nil
-			}
+		fn := excluded
+		if !a.excludes(rec) {
+			fn = included
+			records++
+			bytes += rec.Size()
 		}
-		records++
-		bytes += rec.Size()
 		inSink = true
 		err := fn(rec)
 		inSink = false
@@ -127,6 +168,14 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 		a.records, a.bytes, a.readWhole = records, bytes, true
 	}
 	return err
+}
+
+func (a *attempt) excludes(rec *record.Record) bool {
+	if len(a.excluded) == 0 {
+		return false
+	}
+	_, out := a.excluded[record.IDOf(rec)]
+	return out
 }
 
 // settle is the callback that the sink calls before anything of the batch is durable.
@@ -200,8 +249,4 @@ func (a *attempt) delivered() (records, bytes int64) {
 		return a.info.Records, a.info.Bytes
 	}
 	return max(0, a.records-int64(len(a.leftOut))), a.bytes
-}
-
-func idOf(rec *record.Record) record.RecordID {
-	return record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}
 }

@@ -136,13 +136,20 @@ func (b *Batcher) Busy() []string {
 // Resume makes a retrying, blocked or failed sink try again at once. A failed sink is reopened.
 // Resume does nothing in any other state. A paused sink is resumed in the log, not here.
 func (b *Batcher) Resume(sink string) error {
+	w, err := b.workerOf(sink)
+	if err == nil {
+		w.resume()
+	}
+	return err
+}
+
+func (b *Batcher) workerOf(sink string) (*worker, error) {
 	for _, w := range b.sinks() {
 		if w.cfg.Name == sink {
-			w.resume()
-			return nil
+			return w, nil
 		}
 	}
-	return fmt.Errorf("sink %q: %w", sink, ErrUnknownSink)
+	return nil, fmt.Errorf("sink %q: %w", sink, ErrUnknownSink)
 }
 
 func (b *Batcher) id(seq uint64) record.BatchID {

@@ -91,6 +91,9 @@ type SinkConfig struct {
 	Guarantee Guarantee
 	// Refused is the policy for records that the sink refuses; default Block.
 	Refused Policy
+	// RefuseAfter is how long a record may fail with a record.UnexplainedError, while others pass,
+	// before it counts as refused. With 0 it waits for Batcher.Skip.
+	RefuseAfter time.Duration
 	// Timeout bounds one call into the sink; default DefaultTimeout. Time spent waiting for the
 	// records of an open batch, for earlier batches or for MaxRate does not count.
 	Timeout time.Duration

@@ -49,7 +49,10 @@ func (w *worker) beginAttempt(info record.BatchInfo) *job {
 	defer w.mu.Unlock()
 	if atCursor {
 		w.job = j
-		w.setStateLocked(StateDelivering)
+		// The frequent retries of a poison record must not reset an alert.
+		if w.shown.State != StateBlocked || !w.shown.Obstacle.isPoison() {
+			w.setStateLocked(StateDelivering)
+		}
 		w.shown.StartedAt, w.shown.NextRetry = j.wall, time.Time{}
 		if j.attempts == 1 {
 			w.shown.Retries = 0 // failures before the cut do not lengthen the backoff

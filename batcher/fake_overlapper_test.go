@@ -162,7 +162,7 @@ func (s *overlapper) Deliver(ctx context.Context, b record.Batch, settle func(co
 		took, refused = nil, nil
 		err := b.Read(ctx, func(rec *record.Record) error {
 			if s.refuse != nil && s.refuse(rec, n) {
-				refused = append(refused, record.Refusal{RecordID: idOf(rec), Reason: "no"})
+				refused = append(refused, record.Refusal{RecordID: record.IDOf(rec), Reason: "no"})
 			} else {
 				took = append(took, rec.Offset)
 			}

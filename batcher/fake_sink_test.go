@@ -106,7 +106,7 @@ func (s *fakeSink) Deliver(ctx context.Context, b record.Batch, settle func(cont
 		s.mu.Unlock()
 		if refuse != nil {
 			if reason := refuse(rec); reason != "" {
-				refused = append(refused, record.Refusal{RecordID: idOf(rec), Reason: reason})
+				refused = append(refused, record.Refusal{RecordID: record.IDOf(rec), Reason: reason})
 				return nil
 			}
 		}

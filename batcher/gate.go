@@ -90,7 +90,7 @@ func (g *gatedAttempt) Deliver(
 	ctx context.Context, b record.Batch, settle func(context.Context, []record.Refusal) error,
 ) error {
 	if g.w.cfg.MaxRate > 0 {
-		b.Read = g.counted(b.Read)
+		g.countReads(&b)
 	}
 	if found := b.Found; found != nil {
 		b.Found = func(ctx context.Context, lastRefusal uint64) error {

@@ -54,7 +54,7 @@ func (a *attempt) readPart(ctx context.Context, p *part, fn func(*record.Record)
 		}
 	}
 	var soFar record.ReadSoFar
-	if a.job == nil {
+	if !a.cut {
 		soFar, err = a.readUntilCut(ctx, each)
 	}
 	if err == nil {
@@ -79,7 +79,7 @@ func (a *attempt) byPart(refusals []record.Refusal) ([][]record.Refusal, error) 
 	}
 	for i := range a.parts {
 		err := a.readPart(a.term, &a.parts[i], func(rec *record.Record) error {
-			if n, refused := index[idOf(rec)]; refused {
+			if n, refused := index[record.IDOf(rec)]; refused {
 				lists[i], placed[n] = append(lists[i], refusals[n]), true
 			}
 			return nil
@@ -101,7 +101,7 @@ var errShed = errors.New("the refusals so far are recorded")
 // can list. If no single batch has that many, shed records the list and returns errShed.
 func (a *attempt) shed(failure error) error {
 	full, ok := errors.AsType[*record.RefusalsFullError](failure)
-	if !ok || len(a.parts) == 1 || a.done || a.retries() {
+	if !ok || len(a.parts) == 1 || a.done {
 		return failure
 	}
 	fresh := a.newRefusals(full.List)
@@ -113,9 +113,13 @@ func (a *attempt) shed(failure error) error {
 		return err
 	}
 	for i, list := range lists {
-		if a.parts[i].refused+len(list) >= len(full.List) {
+		if a.parts[i].refused-len(a.parts[i].retried)+len(list) >= len(full.List) {
 			return failure
 		}
+	}
+	a.stopRetrying(fresh)
+	for i := range lists {
+		lists[i] = a.newRefusals(lists[i])
 	}
 	if err := a.refuseParts(lists); err != nil {
 		return err

@@ -137,21 +137,22 @@ func (win *window) charge(g *gatedAttempt) {
 	}
 }
 
-// readFunc is the type of record.Batch.Read.
-type readFunc = func(ctx context.Context, fn func(*record.Record) error) error
-
-// counted notes the longest read of the attempt. So a sink that reads a batch twice pays once.
-func (g *gatedAttempt) counted(read readFunc) readFunc {
-	return func(ctx context.Context, fn func(*record.Record) error) error {
+// countReads notes the longest read of the attempt. So a sink that reads a batch twice pays once.
+func (g *gatedAttempt) countReads(b *record.Batch) {
+	inner := *b
+	readAll := func(ctx context.Context, fn func(*record.Record, record.Presence) error) error {
 		if g.readAt.IsZero() {
 			g.readAt = time.Now()
 		}
 		var records int64
-		err := read(ctx, func(rec *record.Record) error {
-			records++
-			return fn(rec)
+		err := inner.Each(ctx, func(rec *record.Record, presence record.Presence) error {
+			if presence == record.Included {
+				records++
+			}
+			return fn(rec, presence)
 		})
 		g.given = max(g.given, records)
 		return err
 	}
+	b.SetReader(readAll)
 }

@@ -70,14 +70,9 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 	blocked := &BlockedError{Batch: batch, First: fresh[0], Count: len(fresh)}
 	blocked.Cause = a.checkProtected(p.seq)
 	if cfg.Refused == Block || blocked.Cause != nil {
-		a.blocked = blocked
-		return blocked
+		return a.block(blocked, fresh)
 	}
-	stored := slices.Clone(fresh)
-	for i := range stored {
-		stored[i].Reason = record.StoredReason(stored[i].Reason)
-	}
-	applied, err := a.recordRefusals(batch, stored)
+	applied, err := a.recordRefusals(batch, forStorage(fresh))
 	switch {
 	case err == nil:
 	case a.term.Err() != nil:
@@ -86,8 +81,7 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 		return err
 	default: // for example, no room for parked records
 		blocked.Cause = err
-		a.blocked = blocked
-		return blocked
+		return a.block(blocked, fresh)
 	}
 	for _, r := range fresh {
 		a.leftOut[r.RecordID] = struct{}{}
@@ -98,6 +92,21 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 		"policy", string(applied), "records", len(fresh), "topic", fresh[0].Topic,
 		"partition", fresh[0].Partition, "offset", fresh[0].Offset, "reason", fresh[0].Reason)
 	return nil
+}
+
+// block stops the sink at records that it has refused.
+func (a *attempt) block(cause *BlockedError, refused []record.Refusal) error {
+	a.blocked = &obstacleError{cause, Obstacle{Cursor: a.info.ID, Records: refused, Evidence: EvidenceRefused}}
+	return a.blocked
+}
+
+// forStorage returns the refusals with their reasons as the log keeps them.
+func forStorage(refused []record.Refusal) []record.Refusal {
+	stored := slices.Clone(refused)
+	for i := range stored {
+		stored[i].Reason = record.StoredReason(stored[i].Reason)
+	}
+	return stored
 }
 
 // recordRefusals puts refusals into the log, and returns the policy that it has applied. The

@@ -72,6 +72,7 @@ func (w *worker) showFailure(state State, wait time.Duration, err error) {
 	}
 	w.setStateLocked(state)
 	w.shown.LastError, w.shown.Blocked = err.Error(), blocked
+	w.shown.Obstacle = obstacleIn(err)
 	w.shown.Retries++
 	if wait != never {
 		w.shown.NextRetry = w.now().Add(wait)
@@ -117,6 +118,7 @@ func (w *worker) clearFailure() {
 	defer w.mu.Unlock()
 	s := &w.shown
 	s.Retries, s.LastError, s.Blocked, s.NextRetry = 0, "", nil, time.Time{}
+	s.Obstacle = nil
 }
 
 // showCursor updates the gauges of cursor and lag. The cutter calls it too, so the lag of a
@@ -141,6 +143,9 @@ func (w *worker) status() SinkStatus {
 	s := w.shown
 	if known {
 		s.Cursor, s.Lag = w.b.id(state.Cursor), state.Behind
+	}
+	if s.Obstacle != nil && s.Obstacle.Cursor != s.Cursor {
+		s.Obstacle = nil
 	}
 	if s.State == StateIdle && s.Lag > 0 {
 		// The attempt started before the cut, and has not noticed the cut. It may be hanging.

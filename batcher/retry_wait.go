@@ -80,6 +80,8 @@ func (w *worker) retryWait(err error) (State, time.Duration) {
 		slow := w.cfg.Backoff
 		slow.Initial, slow.Max = w.cfg.BlockedRetry, w.cfg.BlockedRetry
 		return StateBlocked, slow.delay(1, chance)
+	case obstacleIn(err).isPoison():
+		return StateBlocked, w.suspicion.limit(w.cfg.Backoff.delay(w.status().Retries+1, chance))
 	case record.IsPermanent(err):
 		return StateFailed, never
 	case isReopening(err):
@@ -102,7 +104,7 @@ func (w *worker) handleFailure(ctx context.Context, err error) {
 }
 
 // awaitRetry returns when the wait is over, or earlier when:
-//   - an operator resumes, pauses or removes the sink;
+//   - an operator resumes, pauses or removes the sink, or skips a record;
 //   - the sink's cursor moves;
 //   - the sink had every cut batch, and the next one is cut (unless wait is never);
 //   - the batcher stops.
@@ -128,6 +130,12 @@ func (w *worker) awaitRetry(ctx context.Context, wait time.Duration) {
 			return
 		case <-w.resumed:
 			return
+		case request := <-w.skips:
+			err := w.skip(ctx, request)
+			request.result <- err
+			if err == nil {
+				return
+			}
 		case <-w.stop:
 			return
 		case <-ctx.Done():

@@ -60,11 +60,56 @@ func (a *attempt) includeRetried(p *part) (err error) {
 	if a.w.cfg.Rewind == nil || p.refused == 0 {
 		return nil
 	}
-	p.retried, err = a.w.cfg.Rewind.Retried(a.term, p.seq)
+	p.retried, err = a.retriedIn(p.seq)
 	for _, id := range p.retried {
 		delete(a.excluded, id)
 	}
 	return err
+}
+
+// retriedIn lists the refused records of a batch that are tried again, and have not failed yet.
+func (a *attempt) retriedIn(seq uint64) ([]record.RecordID, error) {
+	ids, err := a.w.cfg.Rewind.Retried(a.term, seq)
+	a.w.mu.Lock()
+	defer a.w.mu.Unlock()
+	if failed := a.w.failedAgain; failed.cursor == a.info.ID.Seq {
+		ids = slices.DeleteFunc(slices.Clone(ids), func(id record.RecordID) bool { return failed.ids[id] })
+	}
+	return ids, err
+}
+
+// failedRecords are those of the delivery at a cursor that a rewind need not try once more.
+type failedRecords struct {
+	cursor uint64
+	ids    map[record.RecordID]bool
+}
+
+// stopRetrying keeps records out of all further attempts at this delivery, once the log has their
+// refusals. It is for refusals outside settle. Those that the log has already are left out at once.
+func (a *attempt) stopRetrying(failed []record.Refusal) {
+	w := a.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.failedAgain.cursor != a.info.ID.Seq {
+		w.failedAgain = failedRecords{a.info.ID.Seq, map[record.RecordID]bool{}}
+	}
+	for _, r := range failed {
+		w.failedAgain.ids[r.RecordID] = true
+	}
+	for _, p := range a.parts {
+		for _, id := range p.retried {
+			if w.failedAgain.ids[id] {
+				a.leftOut[id] = struct{}{}
+			}
+		}
+	}
+}
+
+// forgetFailedRecords is called at each opening, which may bring another mapping or rewind.
+func (w *worker) forgetFailedRecords() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.failedAgain = failedRecords{}
 }
 
 // retries tells whether the attempt gives the sink records that it has refused before.
@@ -96,7 +141,7 @@ func (a *attempt) readmit(p *part, again map[record.RecordID]bool) error {
 	}
 	rewind := a.w.cfg.Rewind
 	// The batch is at the cursor by now, where the log accepts no redrive.
-	now, err := rewind.Retried(a.term, p.seq)
+	now, err := a.retriedIn(p.seq)
 	if err != nil {
 		return err
 	}

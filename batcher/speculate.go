@@ -79,7 +79,7 @@ func (win *window) speculate(ctx context.Context) {
 		if len(sl.attempts) > 1 || !clock.running() || !win.w.cfg.Speculation.isSlow(clock.elapsed(), win.durations) {
 			continue
 		}
-		if win.failure != nil || win.mustStop(ctx) {
+		if win.failure != nil || win.w.mustStop(ctx) {
 			return
 		}
 		if err := win.startSecond(ctx, sl); err != nil {

@@ -50,6 +50,8 @@ type SinkStatus struct {
 	LastError string
 	// Blocked names the record that blocks the sink.
 	Blocked *BlockedError
+	// Obstacle names the records at which the last attempt has failed. It must not be changed.
+	Obstacle *Obstacle
 	// NextRetry is when the sink tries again by itself.
 	NextRetry time.Time
 	// StartedAt is the start of the first attempt at the current batch. If the attempt started

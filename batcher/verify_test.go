@@ -64,3 +64,17 @@ func TestAMajorityThatIsSlowIsNoFailure(t *testing.T) {
 		r.end()
 	})
 }
+
+func TestASinkCanVerifyTheLead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, sink := newFakeLog("a"), newFakeSink()
+		l.batch("t", 1)
+		r := run(t, testConfig(sink.config("a")), l)
+		pass(time.Minute)
+		r.end()
+		l.onVerify = func(context.Context) error { return record.ErrLeadLost }
+		if err := sink.batch.Verify(t.Context()); !errors.Is(err, record.ErrLeadLost) {
+			t.Errorf("Verify returned %v", err)
+		}
+	})
+}

@@ -68,7 +68,7 @@ func (win *window) run(ctx context.Context, cursor uint64) error {
 	for {
 		changed := win.w.log.Changed()
 		win.concludeFirst(ctx)
-		if win.mustStop(ctx) {
+		if win.w.mustStop(ctx) {
 			win.withdraw(1) // the batch at the cursor finishes
 		}
 		held := win.fill(ctx)
@@ -81,12 +81,6 @@ func (win *window) run(ctx context.Context, cursor uint64) error {
 			win.wait(ctx, changed, check, held)
 		}
 	}
-}
-
-// mustStop reports whether no further batch may begin or settle.
-func (win *window) mustStop(ctx context.Context) bool {
-	state, known := win.w.log.Sink(win.w.cfg.Name)
-	return !known || state.Paused || closed(win.w.stop) || ctx.Err() != nil
 }
 
 // isFirst reports whether no batch of the window comes before seq.
@@ -120,7 +114,7 @@ func (win *window) wait(ctx context.Context, changed <-chan struct{}, check <-ch
 // fill starts batches while there is room. It returns how long the next one must wait for the
 // rate, or 0.
 func (win *window) fill(ctx context.Context) (held time.Duration) {
-	for !win.closing && len(win.slots) < win.width() && win.next <= win.w.log.LastSeq() && !win.mustStop(ctx) {
+	for !win.closing && len(win.slots) < win.width() && win.next <= win.w.log.LastSeq() && !win.w.mustStop(ctx) {
 		if !win.isNext(win.next) {
 			win.closing = true
 			break
@@ -283,7 +277,7 @@ func (win *window) concludeFirst(ctx context.Context) {
 
 // passTurn lets the next batch settle, if the sink may go on and the cursor stands at that batch.
 func (win *window) passTurn(ctx context.Context) {
-	if win.failure != nil || win.mustStop(ctx) || !win.atCursor(win.first()) {
+	if win.failure != nil || win.w.mustStop(ctx) || !win.atCursor(win.first()) {
 		win.withdraw(0)
 		return
 	}
@@ -299,7 +293,7 @@ func (win *window) first() uint64 { return win.next - uint64(len(win.slots)) }
 // beginAgain replaces the first slot, which was prepared without the batch's exclusions. That is
 // no failure of the sink, and the later batches go on waiting.
 func (win *window) beginAgain(ctx context.Context) {
-	if win.failure != nil || win.mustStop(ctx) {
+	if win.failure != nil || win.w.mustStop(ctx) {
 		win.withdraw(0)
 		return
 	}

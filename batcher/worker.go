@@ -22,7 +22,7 @@ type workerLog interface {
 }
 
 // worker delivers batches to one sink. Only its own goroutine and those of its window call the
-// sink. Other goroutines may use calling, resumed, and the fields that mu guards.
+// sink. Other goroutines may use calling, resumed, skips, and the fields that mu guards.
 type worker struct {
 	b       *Batcher
 	cfg     SinkConfig
@@ -39,6 +39,8 @@ type worker struct {
 	// window is nil unless the sink has Concurrency, Speculation or MaxRate.
 	window *window
 	gather gatherer
+	// suspicion is nil unless the last attempt has ended in a record.UnexplainedError.
+	suspicion *suspicion
 	// awaitCut is a batch that must not be started again before its cut.
 	awaitCut uint64
 	// watchAt is when the destination is checked next. Changes of the log do not postpone it.
@@ -46,16 +48,18 @@ type worker struct {
 	// loggedFailure and loggedAdvance are the errors that were logged last, or "".
 	loggedFailure, loggedAdvance string
 
-	calling atomic.Int32  // counts the running calls into the sink
-	resumed chan struct{} // an operator has resumed the sink; capacity 1
+	calling atomic.Int32     // counts the running calls into the sink
+	resumed chan struct{}    // an operator has resumed the sink; capacity 1
+	skips   chan skipRequest // is read only between two attempts
 	lifecycle
 
-	mu       sync.Mutex
-	shown    SinkStatus // without Cursor and Lag, which come from the log
-	history  history
-	speed    speedometer
-	counts   Counts
-	findings record.Findings
+	mu          sync.Mutex
+	shown       SinkStatus // without Cursor and Lag, which come from the log
+	history     history
+	speed       speedometer
+	counts      Counts
+	findings    record.Findings
+	failedAgain failedRecords
 }
 
 func newWorker(b *Batcher, cfg SinkConfig) *worker {
@@ -65,6 +69,7 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 		metrics:   b.metrics.forSink(b.lane, cfg.Name),
 		routes:    newRoutes(&cfg),
 		resumed:   make(chan struct{}, 1),
+		skips:     make(chan skipRequest),
 		lifecycle: lifecycle{stop: make(chan struct{})},
 		shown:     SinkStatus{Name: cfg.Name, State: StateIdle},
 		history:   history{ring: make([]Delivery, b.cfg.History)},
@@ -112,6 +117,7 @@ func (w *worker) run(ctx context.Context) error {
 		default:
 			err = w.deliver(ctx, state.Cursor)
 		}
+		err = w.examine(ctx, err)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -124,9 +130,16 @@ func (w *worker) run(ctx context.Context) error {
 	return nil
 }
 
+// mustStop reports whether no further batch or trial may begin or settle.
+func (w *worker) mustStop(ctx context.Context) bool {
+	state, known := w.log.Sink(w.cfg.Name)
+	return !known || state.Paused || closed(w.stop) || ctx.Err() != nil
+}
+
 // open claims the destination. Its failures are handled like those of a delivery.
 func (w *worker) open(ctx context.Context, next uint64) error {
 	w.forgetFindings()
+	w.forgetFailedRecords()
 	w.gather.reset()
 	if err := w.log.Verify(ctx); err != nil {
 		return err

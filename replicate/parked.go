@@ -1,10 +1,10 @@
 package replicate
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -50,7 +50,7 @@ func (l *Lane) parkedRecord(ctx context.Context, ref state.ParkedRef) (*record.R
 	}
 	err = l.decode(block, sum.Spans, func(topic string) bool { return topic == ref.Record.Topic }, func(rec *record.Record) error {
 		if rec.Partition == ref.Record.Partition && rec.Offset == ref.Record.Offset {
-			got = clone(rec)
+			got = record.Clone(rec)
 		}
 		return nil
 	})
@@ -75,17 +75,6 @@ func (l *Lane) parkedBlock(ctx context.Context, ref state.ParkedRef) ([]byte, er
 		return nil, fmt.Errorf("copying parked record %d: %w", ref.ID, err)
 	}
 	return record.NewSealer(record.Zstd).Seal([]*record.Buffer{&run}, nil), nil
-}
-
-// clone copies a record out of a decoder's buffers. A nil key or value stays nil.
-func clone(rec *record.Record) *record.Record {
-	c := *rec
-	c.Key, c.Value = bytes.Clone(rec.Key), bytes.Clone(rec.Value)
-	c.Headers = nil
-	for _, h := range rec.Headers {
-		c.Headers = append(c.Headers, record.Header{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
-	}
-	return &c
 }
 
 const (
@@ -174,4 +163,25 @@ func (t *Term) copyOne(ref state.ParkedRef) error {
 	}
 	t.lane.metrics.copied.Add(float64(len(block)))
 	return nil
+}
+
+// DiscardRemaining forgets those of any number of records that are still parked. It returns their
+// number, even with an error. After record.ErrLeadLost the true number may be higher.
+func (t *Term) DiscardRemaining(ctx context.Context, ids []uint64) (discarded int, err error) {
+	gone := func(id uint64) bool {
+		_, parked := t.ParkedRecord(id)
+		return !parked
+	}
+	for some := range slices.Chunk(slices.Clone(ids), state.MaxLetters) {
+		err := t.Discard(ctx, some)
+		for errors.Is(err, record.ErrRefused) && slices.ContainsFunc(some, gone) {
+			some = slices.DeleteFunc(some, gone)
+			err = t.Discard(ctx, some)
+		}
+		if err != nil {
+			return discarded, err
+		}
+		discarded += len(some)
+	}
+	return discarded, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/internal/record"
+	"forebay/replicate/state"
 )
 
 func refusal(offset int64) record.Refusal {
@@ -50,6 +51,30 @@ func TestRefusedRecordsAreParked(t *testing.T) {
 	}
 	if _, _, err := l.ReadParked(t.Context(), refs[0].ID); !errors.Is(err, record.ErrReleased) {
 		t.Errorf("a discarded record gave %v", err)
+	}
+}
+
+func TestMoreRecordsAreDiscardedThanAnEntryHolds(t *testing.T) {
+	const records = 2*state.MaxLetters + 1
+	cfg := testConfig(t, t.TempDir(), newMemStore())
+	cfg.ParkedMaxBytes = 16 << 20
+	l := start(t, cfg)
+	l.bases("a")
+	l.addSink("files")
+	l.mustAppend(seal(t, "a", 0, records, 10))
+	var refusals []record.Refusal
+	for offset := range int64(records) {
+		refusals = append(refusals, refusal(offset))
+	}
+	if err := l.term.Refuse(t.Context(), "files", l.cut(), false, refusals); err != nil {
+		t.Fatal(err)
+	}
+	ids := l.ParkedIDs("")
+	if err := l.term.Discard(t.Context(), []uint64{ids[7], ids[records-1]}); err != nil { // somebody is faster
+		t.Fatal(err)
+	}
+	if n, err := l.term.DiscardRemaining(t.Context(), ids); n != records-2 || err != nil || len(l.Parked()) > 0 {
+		t.Errorf("got %d and %v, and %d stay parked", n, err, len(l.Parked()))
 	}
 }
 

@@ -24,6 +24,19 @@ type (
 	Superseded = record.Superseded
 	// Refusal names a record that a sink cannot take, with the reason.
 	Refusal = record.Refusal
+	// UnexplainedError is an error of a server that a record may cause, or an outage.
+	UnexplainedError = record.UnexplainedError
+	// Trial marks an attempt that searches for the cause of an [UnexplainedError].
+	Trial = record.Trial
+	// Presence says whether an attempt delivers a record.
+	Presence = record.Presence
+)
+
+// The values of [Presence].
+const (
+	Included = record.Included
+	Excluded = record.Excluded
+	Withheld = record.Withheld
 )
 
 // The types of a row from [ApplyAll].

@@ -70,6 +70,8 @@
 //   - A record that the destination cannot take is no error of Deliver. The sink refuses it
 //     through settle, and the operator's policy decides: block, park, drop, or send it to
 //     another sink. With block, settle returns an error.
+//   - An [UnexplainedError] is a temporary error that a record may cause. If it repeats, the batcher
+//     delivers parts of the batch as a [Trial], whose settle fails, until it can name the record.
 //
 // A message says what happened, where, and what the operator can do.
 //

@@ -22,6 +22,11 @@ type Batch struct {
 	// Read may be called any number of times, one call at a time. Each call gives the same
 	// records.
 	Read func(ctx context.Context, fn func(*Record) error) error
+	// ReadAll is Read with the records that must not be delivered. A sink that names its requests
+	// after their records needs them to keep those names. It may be nil: use Each.
+	ReadAll func(ctx context.Context, fn func(*Record, Presence) error) error
+	// Trial is nil unless the sink has returned an [UnexplainedError] for this batch.
+	Trial *Trial
 
 	// LastRefusal and Found serve a destination without a lock, where a deposed leader's write may
 	// land late. That write can hold a record which this leader has refused. Both may be nil.
@@ -53,6 +58,9 @@ type Batch struct {
 	// Superseded tells what later records do to a row of the record that Read is passing to fn. It
 	// is nil unless a rewind delivers the batch to a sink that applies changes by key.
 	Superseded func(row int) Superseded
+	// Verify returns nil if no later leader had begun when it was called. Between a read and a
+	// conditional write, it fences a deposed leader. Any goroutine may call it. It may be nil.
+	Verify func(ctx context.Context) error
 }
 
 // Superseded says how much of a row the later records of its key replace.
@@ -71,6 +79,27 @@ type Slot struct {
 	CutAt int64
 	// Index counts the sink's earlier records of that batch, refused or not.
 	Index int64
+}
+
+// Each calls ReadAll if the batch has it, and otherwise Read.
+func (b *Batch) Each(ctx context.Context, fn func(*Record, Presence) error) error {
+	if b.ReadAll != nil {
+		return b.ReadAll(ctx, fn)
+	}
+	return b.Read(ctx, func(rec *Record) error { return fn(rec, Included) })
+}
+
+// SetReader sets ReadAll, and the Read that agrees with it.
+func (b *Batch) SetReader(readAll func(ctx context.Context, fn func(*Record, Presence) error) error) {
+	b.ReadAll = readAll
+	b.Read = func(ctx context.Context, fn func(*Record) error) error {
+		return readAll(ctx, func(rec *Record, presence Presence) error {
+			if presence != Included {
+				return nil
+			}
+			return fn(rec)
+		})
+	}
 }
 
 // StoredPositions calls Positions, if the batch has it.

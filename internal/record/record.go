@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strconv"
@@ -275,4 +276,20 @@ var (
 func IsPermanent(err error) bool {
 	var p interface{ Permanent() bool }
 	return errors.As(err, &p) && p.Permanent()
+}
+
+// Clone copies a record out of a decoder's buffers. A nil key or value stays nil.
+func Clone(rec *Record) *Record {
+	c := *rec
+	c.Key, c.Value = bytes.Clone(rec.Key), bytes.Clone(rec.Value)
+	c.Headers = nil
+	for _, h := range rec.Headers {
+		c.Headers = append(c.Headers, Header{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
+	}
+	return &c
+}
+
+// IDOf names a record.
+func IDOf(rec *Record) RecordID {
+	return RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}
 }

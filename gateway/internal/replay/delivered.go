@@ -71,7 +71,7 @@ func (d *deliveries) read(ctx context.Context, reader *offline.BatchReader, seq 
 	omits := d.adopted.Omits(seq)
 	refused, _ := d.view.RefusedIn(d.sink, seq)
 	unlessRefused := func(r *record.Record) error {
-		if refused != nil && refused(idOf(r)) {
+		if refused != nil && refused(record.IDOf(r)) {
 			return nil
 		}
 		return fn(r)

@@ -177,10 +177,6 @@ type attempt struct {
 	failure error
 }
 
-func idOf(r *record.Record) record.RecordID {
-	return record.RecordID{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
-}
-
 func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error {
 	// A destination without an owner gets everything again, perhaps through a corrected mapping.
 	leavesOut := len(a.listed) > 0 && a.job.target.claimant != nil
@@ -188,7 +184,7 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 	var ofSink error
 	each := func(r *record.Record) error {
 		a.slot.Index++
-		if leavesOut && a.listed[idOf(r)] {
+		if leavesOut && a.listed[record.IDOf(r)] {
 			return nil
 		}
 		got.Records, got.Bytes = got.Records+1, got.Bytes+r.Size()

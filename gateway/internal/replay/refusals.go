@@ -126,7 +126,7 @@ func (f *refusalFile) add(batch record.BatchID, reasons map[record.RecordID]stri
 	}
 	out, name := bufio.NewWriter(f.file), batch.String()
 	err := read(func(r *record.Record) error {
-		reason, refused := reasons[idOf(r)]
+		reason, refused := reasons[record.IDOf(r)]
 		if !refused {
 			return nil
 		}
