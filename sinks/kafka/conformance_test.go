@@ -6,7 +6,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -27,7 +30,7 @@ func (c *cluster) harness(_ testing.TB, topic string) *sinktest.Harness {
 		memory = 96 << 20 // the broker's requests and its log lie in the same heap
 	}
 	return &sinktest.Harness{
-		Kind: Kind(), Variants: 2, Fences: true, MemoryBytes: memory,
+		Kind: Kind(), Variants: 2, Fences: true, MemoryBytes: memory, Poison: c.poison(),
 		Make: func(t testing.TB, variant int) sinks.Sink {
 			cfg := c.settings(topic)
 			cfg.Create, cfg.Partitions, cfg.OriginHeaders = true, 1, true
@@ -68,6 +71,24 @@ func (c *cluster) harness(_ testing.TB, topic string) *sinktest.Harness {
 				restore(t)
 			}
 		},
+	}
+}
+
+// poison marks a record by its timestamp, which compression does not hide. Only the broker in this
+// process can be made to fail on it.
+func (c *cluster) poison() func(testing.TB, *record.Record) {
+	if c.fake == nil {
+		return nil
+	}
+	const poisoned = 1_700_000_777_777
+	carriesIt := func(req kmsg.Request) bool {
+		var batch kmsg.RecordBatch
+		err := batch.ReadFrom(req.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records)
+		return err == nil && batch.MaxTimestamp == poisoned
+	}
+	return func(_ testing.TB, r *record.Record) {
+		r.Timestamp = poisoned
+		c.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.UnknownServerError, Count: -1, When: carriesIt})
 	}
 }
 

@@ -78,7 +78,7 @@ func (a *attempt) write(ctx context.Context) error {
 	if seq <= s.mark.seq {
 		return nil
 	}
-	if s.blocked == seq {
+	if s.blocked == seq && a.batch.Trial == nil {
 		if err := a.settleFirst(ctx); err != nil {
 			return err
 		}
@@ -127,7 +127,7 @@ func (a *attempt) settleFirst(ctx context.Context) error {
 func (a *attempt) settleRefusals(ctx context.Context) error {
 	a.settled, a.s.blocked = true, 0
 	err := a.settle(ctx, a.refusals.List())
-	if err != nil && len(a.places) > 0 {
+	if err != nil && len(a.places) > 0 && a.batch.Trial == nil {
 		a.s.blocked = a.batch.ID.Seq
 	}
 	return err
@@ -257,5 +257,8 @@ func (a *attempt) prepare(ctx context.Context, row *sinks.Row) (m *message, reas
 
 // writing adds the topic and the brokers to the error of a record.
 func (s *Sink) writing(topic string, err error) error {
+	if isUnexplained(err) {
+		err = &sinks.UnexplainedError{Err: err}
+	}
 	return fmt.Errorf("writing to topic %s at %s: %w", s.quoted(topic), s.brokers(), err)
 }

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +14,17 @@ import (
 // blamesRecord tells whether the brokers have rejected records because of their content or size.
 func blamesRecord(err error) bool {
 	return isAny(err, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.MessageTooLarge, kerr.RecordListTooLarge)
+}
+
+// isUnexplained tells whether the brokers have failed records for good, and blame neither the
+// records, nor the transaction, nor a permission.
+func isUnexplained(err error) bool {
+	code, ok := errors.AsType[*kerr.Error](err)
+	if !ok || code.Retriable && !errors.Is(err, kerr.CorruptMessage) || blamesRecord(err) || isFenced(err) {
+		return false
+	}
+	return !isAny(err, kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
+		kerr.SaslAuthenticationFailed, kerr.InvalidTxnState, kerr.InvalidProducerIDMapping, kerr.UnknownProducerID, kerr.OutOfOrderSequenceNumber)
 }
 
 // candidate is a record that the brokers may reject.

@@ -114,6 +114,8 @@ func classify(ctx context.Context, err error, writing bool) error {
 		return sqlsink.BadRow.Mark(with("a unique index has the row's key already", true))
 	case writing && blamesRow(e.Number, state):
 		return sqlsink.BadRow.Mark(with("the table refuses the row", true))
+	case writing && state != "HY001": // that is a lack of memory
+		return &record.UnexplainedError{Err: with("the server failed", true)}
 	}
 	return with("the server failed", true)
 }

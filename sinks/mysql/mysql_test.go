@@ -19,6 +19,7 @@ import (
 func flavor(server *testserver.Server) *sqltest.Flavor {
 	return &sqltest.Flavor{
 		Kind: Kind(), Server: server, Millis: `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', "timestamp") DIV 1000`, MaxRecord: 16 << 20,
+		Poison: `CREATE TRIGGER forgetful BEFORE INSERT ON raw FOR EACH ROW CASE WHEN NEW."key" <> 'poison' THEN SET @seen = 1; END CASE`,
 		Connect: func(t testing.TB, space string) *sql.DB {
 			admin, err := sql.Open("mysql", "root@tcp("+server.Addr+")/")
 			sqltest.Must(t, err)

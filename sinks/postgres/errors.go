@@ -84,6 +84,8 @@ func classify(ctx context.Context, err error, writing bool) error {
 		return sqlsink.NoTable.Mark(with("a table is missing"))
 	case writing && (strings.HasPrefix(e.Code, "42") || e.Code == "0A000"):
 		return sqlsink.Misfit.Mark(with("the server does not take the sink's statement: check update and types"))
+	case writing && !blamesServer(e):
+		return &record.UnexplainedError{Err: with("the server failed")}
 	}
 	return with("the server failed")
 }
@@ -94,11 +96,12 @@ func mayQuote(e *pgconn.PgError) bool {
 	if blamesRow(e) || strings.Contains(strings.ReplaceAll(e.Where, "function inline_code_block", ""), "function") {
 		return true
 	}
-	switch e.Code[:min(2, len(e.Code))] {
-	case "08", "25", "28", "40", "53", "55", "57", "58":
-		return false
-	}
-	return e.Position == 0 && e.Code != stateNoPrivilege
+	return !blamesServer(e) && e.Position == 0 && e.Code != stateNoPrivilege
+}
+
+// blamesServer tells whether an error is about the connection, the transaction or resources.
+func blamesServer(e *pgconn.PgError) bool {
+	return slices.Contains([]string{"08", "25", "28", "40", "53", "55", "57", "58"}, e.Code[:min(2, len(e.Code))])
 }
 
 // valueParsers are the server's source files that report a bad value as a bad statement, or as an

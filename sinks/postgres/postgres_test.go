@@ -33,6 +33,8 @@ func settingsFor(addr, space string, target sqlsink.Target) *Settings {
 func flavor(server *testserver.Server) *sqltest.Flavor {
 	return &sqltest.Flavor{
 		Kind: Kind(), Server: server, Millis: `(extract(epoch FROM "timestamp") * 1000)::bigint`,
+		Poison: `CREATE FUNCTION forgetful() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN IF NEW.key <> 'poison' THEN RETURN NEW; END IF; END $$;
+			CREATE TRIGGER forgetful BEFORE INSERT ON raw FOR EACH ROW EXECUTE FUNCTION forgetful()`,
 		Connect: func(t testing.TB, space string) *sql.DB {
 			db, err := sql.Open("pgx", dsn(server.Addr)+"&search_path="+space)
 			sqltest.Must(t, err)

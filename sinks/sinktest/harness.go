@@ -40,6 +40,9 @@ type Harness struct {
 	// Refused changes a record so that every variant refuses it. It is nil if the sink takes
 	// everything.
 	Refused func(r *sinks.Record)
+	// Poison changes a record, and perhaps the server, so that the record fails with a
+	// sinks.UnexplainedError. The sink is open by then. It is nil if no server judges records.
+	Poison func(t testing.TB, r *sinks.Record)
 	// Takes tells whether variant 0 takes a record unchanged. The sink must refuse any other
 	// record. Nil takes everything.
 	Takes func(r *sinks.Record) bool

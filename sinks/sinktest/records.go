@@ -15,13 +15,13 @@ import (
 
 func recordCases() []testCase {
 	return []testCase{
-		{"Poison", poison},
+		{"Poison", deliverOddRecords},
 		{"BoundedMemory", boundedMemory},
 	}
 }
 
-// poisonRecords returns records that are as awkward as Kafka allows.
-func poisonRecords() map[string]record.Record {
+// oddRecords returns records that are as awkward as Kafka allows.
+func oddRecords() map[string]record.Record {
 	many := make([]record.Header, 1000)
 	for i := range many {
 		many[i] = record.Header{Key: fmt.Appendf(nil, "h%d", i%10), Value: fmt.Appendf(nil, "v%d", i)}
@@ -64,8 +64,8 @@ func everyByte() []byte {
 }
 
 // poison: each record arrives byte for byte or is refused. None holds up the others.
-func poison(t *testing.T, s *suite) {
-	recs := poisonRecords()
+func deliverOddRecords(t *testing.T, s *suite) {
+	recs := oddRecords()
 	names := make([]string, 0, len(recs))
 	for name := range recs {
 		names = append(names, name)

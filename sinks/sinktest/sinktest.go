@@ -18,7 +18,7 @@ import (
 func Run(t *testing.T, fresh func(t testing.TB) *Harness) {
 	t.Helper()
 	cases := slices.Concat(deliveryCases(), faultCases(), claimCases(), changeCases(), recordCases(), overlapCases(),
-		positionCases(), recoveryCases(), jumpCases())
+		positionCases(), recoveryCases(), jumpCases(), poisonCases())
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			s := &suite{Harness: fresh(t), fresh: fresh}

@@ -7,8 +7,14 @@ import (
 	"sync"
 )
 
-// maxTableNotices bounds a tableNotices. Records may choose their tables.
-const maxTableNotices = 64
+const (
+	// maxTableNotices bounds a tableNotices. Records may choose their tables.
+	maxTableNotices = 1024
+	// maxShownNotices bounds those that the status shows, and whose tables are read for it.
+	maxShownNotices = 64
+)
+
+const overflowNotice = "there are too many warnings about tables, and further ones are neither shown nor logged: mend the others first"
 
 // noticeCause tells the notices of one table apart.
 type noticeCause uint8
@@ -36,34 +42,54 @@ type tableNotice struct {
 type tableNotices struct {
 	mu      sync.Mutex
 	notices []tableNotice
+	// overflowed is true from the first notice that has found no room, until all others have ended.
+	overflowed bool
 }
 
-func (n *tableNotices) list() []tableNotice {
+// shown returns the oldest notices.
+func (n *tableNotices) shown() []tableNotice {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.Clone(n.notices)
+	return slices.Clone(n.notices[:min(len(n.notices), maxShownNotices)])
 }
 
-// put replaces the table's notice of the same cause, and tells whether the text is new.
-func (n *tableNotices) put(notice tableNotice) bool {
+// omissions says what shown leaves out.
+func (n *tableNotices) omissions() (texts []string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if more := len(n.notices) - maxShownNotices; more > 0 {
+		texts = append(texts, fmt.Sprintf("further warnings about tables, which are only in the node's log: %d", more))
+	}
+	if n.overflowed {
+		texts = append(texts, overflowNotice)
+	}
+	return texts
+}
+
+// put replaces the table's notice of the same cause. It returns a text, and whether that is new.
+func (n *tableNotices) put(notice tableNotice) (text string, isNew bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for i, old := range n.notices {
 		if old.table == notice.table && old.cause == notice.cause {
 			n.notices[i] = notice
-			return old.text != notice.text
+			return notice.text, old.text != notice.text
 		}
 	}
 	if len(n.notices) == maxTableNotices {
-		return false
+		isNew = !n.overflowed
+		n.overflowed = true
+		return overflowNotice, isNew
 	}
 	n.notices = append(n.notices, notice)
-	return true
+	return notice.text, true
 }
 
 // find returns the zero notice if there is none.
 func (n *tableNotices) find(table string, cause noticeCause) tableNotice {
-	for _, notice := range n.list() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, notice := range n.notices {
 		if notice.table == table && notice.cause == cause {
 			return notice
 		}
@@ -77,29 +103,30 @@ func (n *tableNotices) removeOutdated(table string, now *Stored) {
 	n.notices = slices.DeleteFunc(n.notices, func(old tableNotice) bool {
 		return old.table == table && old.cause != causeResets && !old.stored.sameAs(now)
 	})
+	n.overflowed = n.overflowed && len(n.notices) > 0
 }
 
 // warn adds a notice, and logs it once.
 func (s *Sink) warn(notice tableNotice) {
-	if s.notices.put(notice) {
-		s.logger.Warn("sink warns of a table", "table", notice.table, "reason", notice.text)
+	if text, isNew := s.notices.put(notice); isNew {
+		s.logger.Warn("sink warns of a table", "table", notice.table, "reason", text)
 	}
 }
 
 // Notices implements [sinks.Notifier].
 func (s *Sink) Notices() []string {
 	texts := s.unstoredNotices()
-	for _, notice := range s.notices.list() {
+	for _, notice := range s.notices.shown() {
 		texts = append(texts, fmt.Sprintf("table %q %s", notice.table, notice.text))
 	}
 	slices.Sort(texts)
-	return texts
+	return append(texts, s.notices.omissions()...)
 }
 
 // RefreshNotices ends the notices that a change of their table has mended. It only reads.
 func (s *Sink) RefreshNotices(ctx context.Context, tx Definer) error {
 	tables := s.unstored.tables()
-	for _, notice := range s.notices.list() {
+	for _, notice := range s.notices.shown() {
 		if notice.cause != causeResets {
 			tables = append(tables, notice.table)
 		}

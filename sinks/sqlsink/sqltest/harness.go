@@ -25,7 +25,7 @@ func (f *Flavor) Conformance(t *testing.T) {
 			}
 		}
 		return &sinktest.Harness{
-			Kind: f.Kind, Variants: 2, Fences: true, Read: d.read, Takes: f.takes,
+			Kind: f.Kind, Variants: 2, Fences: true, Read: d.read, Takes: f.takes, Poison: d.poison(),
 			Make: func(t testing.TB, variant int) sinks.Sink {
 				if variant == 0 {
 					return d.Sink(t, Raw())
@@ -58,6 +58,16 @@ func (f *Flavor) Conformance(t *testing.T) {
 			Refused: func(r *record.Record) { r.Headers = []record.Header{{Key: []byte("k"), Value: []byte{0xff}}} },
 		}
 	})
+}
+
+func (d *DB) poison() func(testing.TB, *record.Record) {
+	if d.Poison == "" {
+		return nil
+	}
+	return func(t testing.TB, r *record.Record) {
+		d.Exec(t, d.Poison)
+		r.Key = []byte("poison")
+	}
 }
 
 func (f *Flavor) takes(r *record.Record) bool {

@@ -32,6 +32,9 @@ type Flavor struct {
 	Millis string
 	// MaxRecord is the size above which the server takes no record, or 0.
 	MaxRecord int64
+	// Poison makes the table raw fail the key "poison", with an error that the dialect does not
+	// know. It may be "".
+	Poison string
 
 	spaces atomic.Int64
 }
