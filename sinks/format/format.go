@@ -95,6 +95,8 @@ type Config struct {
 	// Lines overrides the encoding for single parts of the record.
 	Lines  lines.Options
 	Layout Layout
+	// EscapeTrailingDots is for a destination that drops a dot at the end of a folder's name.
+	EscapeTrailingDots bool
 	// Mapper transforms each record. Without one, records are written as they are.
 	Mapper sinks.Mapper
 	// Logger already carries the sink's name. It may be nil.

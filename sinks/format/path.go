@@ -31,6 +31,9 @@ func (f *Format) preparePath() error {
 		if f.path, err = partition.Parse(l.Path, columns, zone); err != nil {
 			return errors.Join(append(errs, badKey("path", "%w", err))...)
 		}
+		if f.cfg.EscapeTrailingDots {
+			f.path = f.path.EscapingTrailingDots()
+		}
 	}
 	const noTime = `has no effect without a time in path, such as "dt={day}": remove it`
 	switch timed := f.path != nil && f.path.UsesTime(); {

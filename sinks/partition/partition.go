@@ -48,6 +48,8 @@ type Template struct {
 	columns []textform.Column
 	// event is nil if times are those of the record.
 	event *eventTime
+	// escapesDots is set by EscapingTrailingDots.
+	escapesDots bool
 }
 
 var (
@@ -87,6 +89,14 @@ func (t *Template) For(m sinks.Mapper) *Template {
 	if columns := textform.Of(m); len(columns) == len(t.columns) {
 		with.columns = columns
 	}
+	return &with
+}
+
+// EscapingTrailingDots returns a Template that escapes a dot at the end of a folder's name. The
+// limits count that dot as one byte, so both templates refuse the same rows.
+func (t *Template) EscapingTrailingDots() *Template {
+	with := *t
+	with.escapesDots = true
 	return &with
 }
 
@@ -173,7 +183,20 @@ func (t *Template) Append(dst []byte, row *sinks.Row) ([]byte, error) {
 	if n := len(dst) - begin; n > MaxPath {
 		return dst[:begin], fmt.Errorf("the path would have %d bytes, and the limit is %d", n, MaxPath)
 	}
+	if t.escapesDots {
+		dst = escapeTrailingDots(dst, begin)
+	}
 	return dst, nil
+}
+
+// escapeTrailingDots changes the path in dst[begin:].
+func escapeTrailingDots(dst []byte, begin int) []byte {
+	for end := len(dst); end > begin; end = bytes.LastIndexByte(dst[:end], '/') {
+		if dst[end-1] == '.' {
+			dst = slices.Replace(dst, end-1, end, []byte("%2E")...)
+		}
+	}
+	return dst
 }
 
 // reserved tells whether readers would skip a folder, or take it for a file of the sink.

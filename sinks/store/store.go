@@ -100,8 +100,16 @@ func (s *Sink) OverlapsBatches() {}
 // Preview implements [sinks.Previewer].
 func (s *Sink) Preview(context.Context) (sinks.Preview, error) { return s.cfg.Format.Preview(), nil }
 
-// Warnings implements [sinks.Warner].
-func (s *Sink) Warnings() []string { return s.cfg.Format.Warnings() }
+// Warnings implements [sinks.Warner]. It includes those of a store that is one too.
+func (s *Sink) Warnings() []string {
+	warnings := s.cfg.Format.Warnings()
+	for _, store := range []Store{s.cfg.Store, s.cfg.State} {
+		if warner, ok := store.(sinks.Warner); ok {
+			warnings = append(warnings, warner.Warnings()...)
+		}
+	}
+	return warnings
+}
 
 // Notices implements [sinks.Notifier].
 func (s *Sink) Notices() []string {

@@ -42,9 +42,14 @@ func (f *Files) CheckFiles(env sinks.Env) error {
 // NoOverlap implements [sinks.OverlapSettings]. All settings allow several batches at a time.
 func (f *Files) NoOverlap() string { return "" }
 
+// DotDropper marks a store that drops a dot at the end of a folder's name.
+type DotDropper interface{ DropsTrailingDots() }
+
 // NewSink builds a sink. The kind has set the fields of cfg that say where it writes.
 func (f *Files) NewSink(env sinks.Env, cfg store.Config) (sinks.Sink, error) {
-	form, err := format.New(f.config(env))
+	config := f.config(env)
+	_, config.EscapeTrailingDots = cfg.Store.(DotDropper)
+	form, err := format.New(config)
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,21 @@ type container struct {
 	tier string
 }
 
-var _ readback.Folder = (*container)(nil)
+var (
+	_ readback.Folder      = (*container)(nil)
+	_ storekind.DotDropper = (*container)(nil)
+)
+
+// DropsTrailingDots implements [storekind.DotDropper].
+func (c *container) DropsTrailingDots() {}
+
+// Warnings implements sinks.Warner. A prefix is not escaped, because that would move the sink.
+func (c *container) Warnings() []string {
+	if !strings.Contains(c.folder, "./") {
+		return nil
+	}
+	return []string{fmt.Sprintf("a folder of the prefix %q ends in a dot, which Azure drops, so the sink may not find its blobs: leave the dot out", c.folder)}
+}
 
 func (c *container) request(method, name string) cloud.Request {
 	path := strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(c.folder + name))

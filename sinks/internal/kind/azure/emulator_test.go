@@ -55,6 +55,7 @@ func TestAzurite(t *testing.T) {
 	d.Run(t)
 	for name, run := range map[string]func(*testing.T, string){
 		"logins": logins, "vended": vended, "taken names": takenNames, "state and tier": stateAndTier, "purge": purge,
+		"trailing dots": trailingDots,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, d.Addr) })
 	}
