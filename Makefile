@@ -12,7 +12,7 @@
 # make debezium   a real Debezium copies a table through three nodes, with kills (Java 17, Maven, PostgreSQL, MySQL)
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
 # make lake    HDFS, Iceberg and the emulators of GCS and Azure, read by Spark and others (`.ci/run lake` installs them)
-# make bulk    OpenSearch, ClickHouse and a second Forebay as destinations (`.ci/run bulk` installs them)
+# make bulk    OpenSearch, Elasticsearch, ClickHouse and a second Forebay as destinations (`.ci/run bulk` installs them)
 # make bench-sinks   each sink beside its bare client
 # make bench-typed   JSON into typed Parquet beside DuckDB, under a minute (pip); PROFILE=DIR keeps CPU profiles
 # make bench-size    the size of Parquet files beside pyarrow's, two minutes (pip)

@@ -59,3 +59,11 @@ const (
 	// RepeatsFound means that the table has rows of those records.
 	RepeatsFound Repeats = "found"
 )
+
+// Deduplicator is an optional part of a Sink that keeps no positions, and can name what it stores
+// after each record's place in Kafka.
+type Deduplicator interface {
+	// Deduplicates tells whether a record that another log reads again replaces its first copy. It
+	// changes nothing, and the sink is not open.
+	Deduplicates(ctx context.Context) (bool, error)
+}

@@ -90,12 +90,13 @@ func readByOffset(t testing.TB, r readback.Reader, batches []record.Batch) (want
 	return wanted, found, err
 }
 
-// readByKey serves rows of one cell. A key has the offset of its last record. A row that has a batch
-// and no record has the offset -1.
+// readByKey serves rows of one cell and any members. A key has the offset of its last record. A row
+// that has a batch and no record has the offset -1.
 func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wanted, found digests, err error) {
 	r := reader.(readback.KeyedReader)
 	wanted, found = digests{-1: nil}, digests{}
 	offsets := map[readback.Key]int64{}
+	members := map[readback.Key][]readback.Member{}
 	for _, b := range batches {
 		at := readback.Place{LogID: b.LogID, Lane: b.ID.Lane, Slot: record.Slot{Seq: b.ID.Seq, CutAt: b.CutAt}}
 		err := b.Read(t.Context(), func(rec *record.Record) error {
@@ -108,9 +109,12 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 				}
 				offsets[c.Key] = rec.Offset
 				wanted[rec.Offset] = nil
-				if !c.Delete {
-					wanted[rec.Offset] = []uint64{c.Cells[0].Digest}
+				if c.Delete {
+					delete(members, c.Key)
+					continue
 				}
+				members[c.Key] = append(members[c.Key], c.Members...)
+				wanted[rec.Offset] = []uint64{c.Cells[0].Digest + sumOf(members[c.Key])}
 			}
 			return err
 		})
@@ -120,11 +124,23 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 	}
 	err = r.ScanKeyed(t.Context(), func(row *readback.KeyedRow) error {
 		if offset, ok := offsets[row.Key]; ok {
-			found[offset] = append(found[offset], row.Cells[0])
+			found[offset] = append(found[offset], row.Cells[0]+sumOf(row.Members))
 		} else if slices.ContainsFunc(batches, func(b record.Batch) bool { return b.ID == row.Batch }) {
 			found[-1] = append(found[-1], row.Cells[0])
 		}
 		return nil
 	})
 	return wanted, found, err
+}
+
+// sumOf digests the last member of each name.
+func sumOf(members []readback.Member) (sum uint64) {
+	last := map[uint64]uint64{}
+	for _, m := range members {
+		last[m.Name] = m.Digest
+	}
+	for name, digest := range last {
+		sum += (name | 1) * digest
+	}
+	return sum
 }

@@ -2,7 +2,6 @@ package testserver
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"io"
 	"net/http"
@@ -40,16 +39,32 @@ func OpenSearch(tb testing.TB) *Server {
 	return s
 }
 
-//go:embed chdb_front.py
-var chdbFront string
+// runLocal is Python that runs clickhouse-local from chDB's library, which is its first argument.
+const runLocal = `import ctypes, sys
+args = [arg.encode() for arg in sys.argv[1:]]
+ctypes.CDLL(sys.argv[1]).chdb_query_cmdline(len(args), (ctypes.c_char_p * len(args))(*args))`
 
-// ChDB starts a current engine of ClickHouse. Its HTTP interface is an imitation.
+// ChDB starts a current clickhouse-local with ClickHouse's own HTTP handler. It has no replicas. The
+// user "default" needs no password. "writer", with the password "secret", may only read and insert
+// in the database "default", and its profile does not deduplicate in views.
 func ChDB(tb testing.TB) *Server {
 	tb.Helper()
-	library := installedBy(tb, "bulk", "chdb")
+	library := installedBy(tb, "bulk", "libchdb-26.7.so")
 	s := newServer(tb, Options{})
-	s.env = []string{"PYTHONPATH=" + library, "TZ=America/New_York"}
-	s.bootClickHouse(Program(tb, "python3", "/usr/bin"), "-c", chdbFront, s.port())
+	config := s.Dir + "/config.xml"
+	check(tb, os.WriteFile(config, fmt.Appendf(nil, `<clickhouse>
+<users_config>%s</users_config><quotas><default/></quotas>
+<profiles><default/><writer>
+  <deduplicate_blocks_in_dependent_materialized_views>0</deduplicate_blocks_in_dependent_materialized_views>
+</writer></profiles>
+<users><default><password/></default><writer>
+  <password>secret</password><profile>writer</profile><grants><query>GRANT SELECT, INSERT ON default.*</query></grants>
+</writer></users>
+</clickhouse>`, config), 0o644))
+	s.env = []string{"TZ=America/New_York"}
+	const serveForEver = "SYSTEM START LISTEN HTTP; SELECT sleep(1) FROM system.numbers SETTINGS max_block_size = 1 FORMAT Null"
+	s.bootClickHouse(Program(tb, "python3", "/usr/bin"), "-c", runLocal, library, "--config-file="+config,
+		"--path="+s.Dir+"/data", "--listen_host=127.0.0.1", "--http_port="+s.port(), "--query="+serveForEver)
 	return s
 }
 

@@ -11,17 +11,24 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"forebay/internal/record"
 	"forebay/sinks"
 )
 
 // attempt is one call of Deliver. It fills a chunk while earlier ones are on their way.
 type attempt struct {
-	sink     *Sink
-	batch    *sinks.Batch
+	sink  *Sink
+	batch *sinks.Batch
+	// trial is nil in an ordinary attempt.
+	trial    *trial
 	refusals refusals
 	sending  *errgroup.Group
-	// halted is set by a refusal that blocks the sink. doubted is set if the trust has failed.
-	halted, doubted atomic.Bool
+	// halted is set by a refusal that blocks the sink, and lets no further chunk begin. Only the
+	// server's refusal also sets aborted, which ends the running ones. So an earlier record's error
+	// never races with a later record's mapping.
+	halted, aborted atomic.Bool
+	// doubted is set if the trust has failed.
+	doubted atomic.Bool
 
 	// The reading goroutine owns the rest.
 	filling *chunk
@@ -34,14 +41,20 @@ func (a *attempt) run(ctx context.Context) ([]sinks.Refusal, error) {
 	// A failed request ends the reading. The others finish, so that their answers are known.
 	var reading context.Context
 	a.sending, reading = errgroup.WithContext(ctx)
-	if a.sink.config.Single {
+	if a.sink.config.Single || a.trial != nil {
 		a.sending.SetLimit(1)
 	} else {
 		a.sending.SetLimit(a.sink.options.InFlight)
 	}
 	a.filling = a.newChunk()
 	flush := func(c *chunk) { a.dispatch(ctx, reading, c) }
-	err := a.batch.Read(reading, func(rec *sinks.Record) error { return a.add(reading, rec, flush) })
+	uncounted := new(record.Tally).Attach(reading)
+	err := a.batch.Each(reading, func(rec *sinks.Record, presence sinks.Presence) error {
+		if presence != sinks.Included {
+			return a.add(uncounted, rec, presence, flush)
+		}
+		return a.add(reading, rec, presence, flush)
+	})
 	if err == nil {
 		flush(a.filling)
 	}
@@ -61,7 +74,7 @@ func (a *attempt) newChunk() *chunk {
 }
 
 // add encodes a record into the chunk. If it does not belong there, it begins the next chunk.
-func (a *attempt) add(ctx context.Context, rec *sinks.Record, flush func(*chunk)) error {
+func (a *attempt) add(ctx context.Context, rec *sinks.Record, presence sinks.Presence, flush func(*chunk)) error {
 	config, o := &a.sink.config, a.sink.options
 	if a.read == 0 && config.Prepare != nil {
 		if err := config.Prepare(ctx); err != nil {
@@ -77,8 +90,8 @@ func (a *attempt) add(ctx context.Context, rec *sinks.Record, flush func(*chunk)
 		a.topic = strings.Clone(rec.Topic)
 	}
 	c := a.filling
-	it := item{RecordID: sinks.RecordID{Topic: a.topic, Partition: rec.Partition, Offset: rec.Offset}, seq: slot.Seq, nth: a.read}
-	refused, err := sinks.ApplyAll(ctx, config.Mapper, rec, &config.Rows)
+	it := item{RecordID: sinks.RecordID{Topic: a.topic, Partition: rec.Partition, Offset: rec.Offset}, seq: slot.Seq, nth: a.read, presence: presence}
+	refused, err := config.Apply(ctx, config.Mapper, rec, &config.Rows)
 	if refused != nil {
 		return a.refuse(&it, refused)
 	}
@@ -89,9 +102,15 @@ func (a *attempt) add(ctx context.Context, rec *sinks.Record, flush func(*chunk)
 	if refused != nil {
 		return a.refuse(&it, refused)
 	}
-	apart := target != c.target && !config.Single
+	if a.trial != nil {
+		a.trial.count(&it)
+	}
+	// Where records replace others, a repeat of an earlier one may have undone an early record.
+	if !config.Replaces && a.sink.early.has(&a.sink.id, &it) {
+		it.presence = sinks.Excluded
+	}
 	it.from = len(c.body)
-	if len(c.items) > 0 && (apart || len(c.items) >= o.MaxRecords || len(body) > int(o.MaxBytes)) {
+	if len(c.items) > 0 && (a.goesApart(c, &it, target) || len(c.items) >= o.MaxRecords || len(body) > int(o.MaxBytes)) {
 		a.filling = a.newChunk()
 		c.body, body, it.from = body[:it.from], append(a.filling.body, body[it.from:]...), 0
 		flush(c)
@@ -105,13 +124,27 @@ func (a *attempt) add(ctx context.Context, rec *sinks.Record, flush func(*chunk)
 	return nil
 }
 
+// goesApart tells whether an item must not join a chunk that has items, whatever their size.
+func (a *attempt) goesApart(c *chunk, it *item, target Target) bool {
+	if a.trial != nil && a.trial.isAhead(it) != a.trial.isAhead(&c.items[0]) {
+		return true
+	}
+	return !a.sink.config.Single && (target != c.target || target.Delete)
+}
+
 func (a *attempt) refuse(it *item, reason error) error {
-	a.halt()
+	if it.presence != sinks.Included {
+		return nil
+	}
+	a.halted.Store(a.batch.Blocks)
 	return a.refusals.add(it, reason)
 }
 
-// halt ends the sending if a refusal blocks the sink.
-func (a *attempt) halt() { a.halted.Store(a.batch.Blocks) }
+// abort ends the sending if the server's refusal blocks the sink.
+func (a *attempt) abort() {
+	a.halted.Store(a.batch.Blocks)
+	a.aborted.Store(a.batch.Blocks)
+}
 
 // dispatch waits until a request is free, and hands the chunk over.
 func (a *attempt) dispatch(ctx, reading context.Context, c *chunk) {
@@ -120,33 +153,65 @@ func (a *attempt) dispatch(ctx, reading context.Context, c *chunk) {
 		s.chunks.Put(c)
 		return
 	}
-	r := s.progress.of(c.digestOf(&s.id, 0, len(c.items)-1), len(c.items))
+	r := a.resultsOf(c)
 	a.sending.Go(func() error {
 		defer s.chunks.Put(c)
 		if reading.Err() != nil || r.states == nil {
 			return context.Cause(reading)
 		}
-		if err := a.sendChunk(ctx, c, r); err != nil {
+		return a.complete(ctx, c, r)
+	})
+}
+
+// resultsOf returns what the server has said to a chunk so far.
+func (a *attempt) resultsOf(c *chunk) *results {
+	name := c.digestOf(&a.sink.id, 0, len(c.items)-1)
+	if a.storesNothing() || a.trial != nil && a.trial.isAhead(&c.items[0]) {
+		return newResults(name, len(c.items))
+	}
+	return a.sink.progress.of(name, len(c.items))
+}
+
+// storesNothing tells whether the attempt's requests are those of [Config.Trial].
+func (a *attempt) storesNothing() bool { return a.trial != nil && a.sink.config.Trial != nil }
+
+// complete sends what is left of a chunk, and collects its refusals.
+func (a *attempt) complete(ctx context.Context, c *chunk, r *results) error {
+	if a.trial != nil {
+		a.trial.beforeSend(c, r)
+	}
+	r.failures = nil
+	err := a.sendChunk(ctx, c, r)
+	if VerdictOf(err) == Unexplained {
+		return r.unexplained(c, err)
+	}
+	if err != nil {
+		return err
+	}
+	if a.trial != nil {
+		a.trial.afterSend(c, r)
+	}
+	if len(r.reasons) == 0 && !slices.Contains(r.states, unanswered) {
+		r.states = nil
+	}
+	for at, reason := range r.reasons {
+		if c.items[at].presence == sinks.Included {
+			a.abort()
+		}
+		if err := a.refuse(&c.items[at], reason); err != nil {
 			return err
 		}
-		if len(r.reasons) == 0 && !slices.Contains(r.states, unanswered) {
-			r.states = nil
-		}
-		for at, reason := range r.reasons {
-			if err := a.refuse(&c.items[at], reason); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	}
+	return nil
 }
 
 func (a *attempt) checkTrust(ctx context.Context) error {
 	err := a.sink.trust.check(ctx, a.sink.config.Probe)
 	if err != nil {
 		a.doubted.Store(true)
+		return &sinks.UnexplainedError{Err: err}
 	}
-	return err
+	return nil
 }
 
 // refusals collects those of the mapping and those of the server, which come later.

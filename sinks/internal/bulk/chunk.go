@@ -35,6 +35,9 @@ type item struct {
 	nth int64
 	// Its bytes are body[from:to].
 	from, to int
+	// Only an included item is sent. The others hold their places, so that the chunks and the keys
+	// of their halves stay as they were.
+	presence sinks.Presence
 }
 
 // digest names records together with their bytes.
@@ -62,7 +65,7 @@ type Piece struct {
 	chunk   *chunk
 	id      *sinks.Identity
 	results *results
-	// at lists its items. They are consecutive, unless the protocol has called Take.
+	// at lists its items. They ascend, and may have holes.
 	at []int
 }
 
@@ -104,14 +107,24 @@ func (p *Piece) Take(i int) { p.results.states[p.at[i]] = taken }
 // Reject marks a record as one that the server will never take.
 func (p *Piece) Reject(i int, reason error) { p.results.reject(p.at[i], reason) }
 
+// Fail notes that the server has answered one record with an [Unexplained] error. The record stays
+// unanswered, and Send must return an error with that verdict, unless it has another.
+func (p *Piece) Fail(i int, reason error) { p.results.fail(p.at[i], reason) }
+
 // part returns the records from one index up to another.
 func (p *Piece) part(from, to int) *Piece { return &Piece{p.chunk, p.id, p.results, p.at[from:to]} }
 
-// unanswered returns the records without a mark.
+// unanswered returns the records that are still to be sent.
 func (p *Piece) unanswered() *Piece {
-	marked := func(at int) bool { return p.results.states[at] != unanswered }
-	if !slices.ContainsFunc(p.at, marked) {
+	return p.without(func(at int) bool {
+		return p.results.states[at] != unanswered || p.chunk.items[at].presence != sinks.Included
+	})
+}
+
+// without leaves out items by their index in the chunk.
+func (p *Piece) without(drop func(at int) bool) *Piece {
+	if !slices.ContainsFunc(p.at, drop) {
 		return p
 	}
-	return &Piece{p.chunk, p.id, p.results, slices.DeleteFunc(slices.Clone(p.at), marked)}
+	return &Piece{p.chunk, p.id, p.results, slices.DeleteFunc(slices.Clone(p.at), drop)}
 }

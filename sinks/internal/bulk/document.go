@@ -28,6 +28,12 @@ type Documents struct {
 	Hide func(name []byte) bool
 	// WithOp adds the operation of a change event.
 	WithOp bool
+	// Schemaless reads a value that Kafka Connect has written without its schema, unless its column
+	// states a type. If it is nil, such a value is written as it came.
+	Schemaless func(name []byte, v typed.Value) (typed.Value, error)
+	// Unchanged is told of each value that a change event leaves out. If it is nil, such a value
+	// refuses the record.
+	Unchanged func(name []byte)
 
 	columns []textform.Column
 	// written lists the columns that go into a document.
@@ -116,8 +122,19 @@ func (d *Documents) appendMember(dst, name []byte, v *typed.Value) ([]byte, erro
 	switch {
 	case v.Class == typed.Absent || d.Hide != nil && d.Hide(name):
 		return dst, nil
+	case v.Class == typed.Unchanged && d.Unchanged != nil:
+		d.Unchanged(name)
+		return dst, nil
 	case v.Class == typed.Unchanged:
 		return nil, ErrUnchanged
+	case v.Connect && d.Schemaless != nil:
+		read, err := d.Schemaless(name, *v)
+		if err != nil {
+			return nil, err
+		}
+		v = &read
+	}
+	switch {
 	case v.Class == typed.Text && !v.Checked && !utf8.Valid(v.Bytes):
 		return nil, errors.New("the text is not valid UTF-8: bytes(…) writes it as base64")
 	case v.Class == typed.Decimal:

@@ -2,6 +2,8 @@ package bulk
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 
 	"forebay/internal/record"
@@ -26,7 +28,7 @@ func (p *progress) turnTo(batch sinks.BatchID) bool {
 
 func (p *progress) of(chunk digest, records int) *results {
 	if p.chunks[chunk] == nil {
-		p.chunks[chunk] = &results{chunk: chunk, states: make([]state, records)}
+		p.chunks[chunk] = newResults(chunk, records)
 	}
 	return p.chunks[chunk]
 }
@@ -60,6 +62,44 @@ type results struct {
 
 	mu      sync.Mutex
 	reasons map[int]error
+	// failures holds what [Piece.Fail] has noted in this attempt. othersPassed is true once a
+	// response has both failed and taken records.
+	failures     map[int]error
+	othersPassed bool
+}
+
+func newResults(chunk digest, records int) *results {
+	return &results{chunk: chunk, states: make([]state, records)}
+}
+
+// unexplained describes a chunk's failure for the batcher's search. No request may be running.
+func (r *results) unexplained(c *chunk, err error) error {
+	failure := &sinks.UnexplainedError{Err: err, OthersPassed: r.othersPassed}
+	for _, at := range slices.Sorted(maps.Keys(r.failures)) {
+		if r.states[at] == unanswered {
+			reason := record.Shorten(r.failures[at].Error(), maxQuote)
+			failure.Records = append(failure.Records, sinks.Refusal{RecordID: c.items[at].RecordID, Reason: reason})
+		}
+	}
+	return failure
+}
+
+// noteMixed is called after an [Unexplained] response to these items.
+func (r *results) noteMixed(items []int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if slices.ContainsFunc(items, func(at int) bool { return r.states[at] == taken }) {
+		r.othersPassed = true
+	}
+}
+
+func (r *results) fail(at int, reason error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.failures == nil {
+		r.failures = map[int]error{}
+	}
+	r.failures[at] = reason
 }
 
 // reject keeps only the reason's text, because an error may hold a whole answer.

@@ -22,7 +22,12 @@ type Protocol interface {
 }
 
 // Target is where a record goes, in a form of the protocol's choice.
-type Target struct{ Path, Headers string }
+type Target struct {
+	Path, Headers string
+	// Delete marks a request for one record, without a body. So its success does not show that the
+	// server takes the sink's format.
+	Delete bool
+}
 
 // Config describes a sink to [New].
 type Config struct {
@@ -33,6 +38,8 @@ type Config struct {
 	Destination string
 	// Rows has the options for the mapper.
 	Rows sinks.Rows
+	// Apply maps a record during a delivery. The default is [sinks.ApplyAll].
+	Apply func(context.Context, sinks.Mapper, *sinks.Record, *sinks.Rows) (refused, err error)
 	// Single gives each record a request of its own.
 	Single bool
 	// Replaces is true if a record that comes again does no harm, and one out of order does.
@@ -41,6 +48,12 @@ type Config struct {
 	Prepare func(context.Context) error
 	// Probe makes a request without records, to clear a [Suspected] verdict. It may be nil.
 	Probe func(context.Context, Target) error
+	// Trial is Send without effect: the server checks the records, and stores none. It marks no
+	// record. A kind sets it if sending parts of an [Unexplained] request could store records twice.
+	Trial func(context.Context, *Piece) error
+	// KeyOf names what an encoded record changes at the server, such as a document. A trial keeps
+	// the order of equal names, besides that of Kafka's keys. It may be nil.
+	KeyOf func(encoded []byte, target Target) string
 }
 
 // Sink implements [sinks.Sink]. A kind embeds it.
@@ -51,12 +64,18 @@ type Sink struct {
 	open    bool
 
 	progress progress
+	early    earlyRecords
 	trust    trust
 	chunks   sync.Pool
 }
 
 // New returns a sink that is not open.
-func New(c Config) *Sink { return &Sink{config: c, options: c.Client.options} }
+func New(c Config) *Sink {
+	if c.Apply == nil {
+		c.Apply = sinks.ApplyAll
+	}
+	return &Sink{config: c, options: c.Client.options}
+}
 
 // Open implements [sinks.Sink]. It contacts nobody.
 func (s *Sink) Open(_ context.Context, id sinks.Identity) error {
@@ -88,7 +107,7 @@ func (s *Sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 	if s.progress.turnTo(b.ID) && b.DropsRefused {
 		s.trust.lose()
 	}
-	a := &attempt{sink: s, batch: &b}
+	a := &attempt{sink: s, batch: &b, trial: newTrial(s, &b)}
 	refused, err := a.run(ctx)
 	if a.doubted.Load() || a.refusals.tooMany {
 		s.progress.forgetRejections(s.config.Replaces)
@@ -97,14 +116,16 @@ func (s *Sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 		return err
 	}
 	if err := settle(ctx, refused); err != nil {
-		// The operator may cure the cause at the server.
-		s.progress.forgetRejections(s.config.Replaces)
+		if b.Trial == nil { // the operator may cure the cause at the server
+			s.progress.forgetRejections(s.config.Replaces)
+		}
 		return err
 	}
 	if a.halted.Load() {
 		return errors.New("settle has passed a refusal of a batch that blocks, so the batch is incomplete")
 	}
 	s.progress = progress{}
+	s.early.forgetThrough(b.ID.Seq)
 	return nil
 }
 

@@ -61,6 +61,8 @@ const (
 	Rejected
 	// Suspected is Rejected by an answer that a wrong address or login may also give.
 	Suspected
+	// Unexplained is an error of the server that a record may cause, or an outage.
+	Unexplained
 )
 
 // Judged gives an error another verdict than its status has.

@@ -2,6 +2,7 @@ package bulktest
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"forebay/sinks"
@@ -59,7 +61,7 @@ func Harness(tb testing.TB, d Destination) *sinktest.Harness {
 		{Name: "value", Value: "value == nil ? nil : toBase64(value)"},
 	}}
 	return &sinktest.Harness{
-		Kind: d.Kind, Variants: 1, Unclaimed: true, Inject: f.inject,
+		Kind: d.Kind, Variants: 1, Unclaimed: true, Inject: f.inject, Poison: f.poison,
 		Points:  []sinktest.Point{{Name: "request 1"}, {Name: "answer 1"}, {Name: "request 2"}, {Name: "answer 2"}},
 		Make:    func(tb testing.TB, _ int) sinks.Sink { return Make(tb, d.Settings(address), m) },
 		Keeps:   func(r *sinks.Record) { r.Headers = nil },
@@ -76,9 +78,10 @@ func Harness(tb testing.TB, d Destination) *sinktest.Harness {
 	}
 }
 
-// front loses one POST, or its answer.
+// front loses one POST, or its answer. It also fails each request with a poison record.
 type front struct {
-	server http.Handler
+	server   http.Handler
+	poisoned atomic.Bool
 
 	mu    sync.Mutex
 	fault *sinktest.Fault
@@ -103,7 +106,24 @@ func (f *front) due(r *http.Request) (fault *sinktest.Fault) {
 	return fault
 }
 
+const poisonKey = "poison"
+
+func (f *front) poison(_ testing.TB, r *sinks.Record) {
+	r.Key = []byte(poisonKey)
+	f.poisoned.Store(true)
+}
+
+func carriesPoison(r *http.Request) bool {
+	body, _ := io.ReadAll(r.Body) // a short one fails at the server
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return bytes.Contains(body, base64.StdEncoding.AppendEncode(nil, []byte(poisonKey)))
+}
+
 func (f *front) serve(w http.ResponseWriter, r *http.Request) {
+	if f.poisoned.Load() && carriesPoison(r) {
+		http.Error(w, "Code: 9999. DB::Exception: nobody has seen this before", http.StatusInternalServerError)
+		return
+	}
 	fault := f.due(r)
 	if fault == nil {
 		f.server.ServeHTTP(w, r)

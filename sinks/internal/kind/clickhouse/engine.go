@@ -1,11 +1,9 @@
 package clickhouse
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // engine is what a table's engine means for an audit.
@@ -16,26 +14,14 @@ type engine struct {
 	mayLack string
 }
 
-func (s server) engine(ctx context.Context) (engine, error) {
-	_, where := s.table()
-	tables, err := s.ask(ctx, "SELECT name, engine AS type, engine_full AS value FROM system.tables WHERE "+where)
-	if err != nil {
-		return engine{}, fmt.Errorf("reading the table's engine from system.tables: %w", err)
-	}
-	if len(tables) != 1 {
-		return engine{}, errors.New("system.tables does not show the table's engine")
-	}
-	return parseEngine(tables[0].Type, tables[0].Value)
-}
-
 // parseEngine fails for an engine whose rows cannot be compared. An unknown one is never read: a
 // SELECT from a queue would consume it.
-func parseEngine(name, definition string) (e engine, err error) {
-	family := strings.TrimPrefix(strings.TrimPrefix(name, "Replicated"), "Shared")
-	if family != name {
+func parseEngine(d *definition) (e engine, err error) {
+	name, family := d.Engine, d.family()
+	if d.isReplicated() {
 		e.mayLack = "this replica may be behind: run SYSTEM SYNC REPLICA. If the numbers stay, the table differs"
 	}
-	words := token.FindAllString(definition, -1)
+	words := token.FindAllString(d.EngineFull, -1)
 	if ttl := slices.Index(words, "TTL"); ttl >= 0 {
 		if slices.Contains(words[ttl:], "GROUP") {
 			return e, errors.New("the table's TTL combines rows, so a row does not stand for one record")

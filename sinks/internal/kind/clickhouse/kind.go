@@ -45,27 +45,19 @@ type Settings struct {
 	// Table may begin with its database and a dot.
 	Table string `toml:"table" since:"0.4"`
 	Nulls nulls  `toml:"nulls" since:"0.4"`
+	// AddColumns adds the columns that the table lacks, and widens those that it has added.
+	AddColumns bool `toml:"addColumns,omitempty" since:"0.5"`
+	// IgnoreEventKey ends the warning of a sorting key that is not the key of the change events.
+	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
+	// CheckViews tries each request on the materialized views before it is inserted.
+	CheckViews bool `toml:"checkViews" since:"0.5"`
 	// Settings are ClickHouse's own, for each INSERT.
 	Settings map[string]string `toml:"settings,omitempty" since:"0.4"`
 	bulk.Options
 }
 
 func defaults() *Settings {
-	return &Settings{Nulls: refuseNulls, Options: bulk.Defaults(8<<20, 100_000)}
-}
-
-const tokenSetting = "insert_deduplication_token"
-
-// insertSettings are those on which the guarantee or the values depend. A server gets the ones
-// that it knows, and has set otherwise.
-func insertSettings() map[string]string {
-	return map[string]string{
-		"async_insert": "0", "insert_distributed_sync": "1", "insert_deduplicate": "1",
-		"input_format_allow_errors_num": "0", "input_format_allow_errors_ratio": "0",
-		"input_format_skip_unknown_fields": "0", "input_format_defaults_for_omitted_fields": "1",
-		"input_format_null_as_default": "1", "input_format_json_named_tuples_as_objects": "1",
-		"date_time_input_format": "best_effort", "precise_float_parsing": "1",
-	}
+	return &Settings{Nulls: refuseNulls, CheckViews: true, Options: bulk.Defaults(8<<20, 100_000)}
 }
 
 // Validate implements [sinks.Settings].
@@ -86,6 +78,18 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 		}
 	}
 	s.ValidateOptions(report, s.URL)
+}
+
+// NamedColumns implements a part of [sinks.ColumnSettings].
+func (*Settings) NamedColumns() []string { return nil }
+
+// WithColumnsOf implements a part of [sinks.ColumnSettings].
+func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
+	changed := *s
+	if other, ok := other.(*Settings); ok {
+		changed.AddColumns, changed.IgnoreEventKey = other.AddColumns, other.IgnoreEventKey
+	}
+	return &changed
 }
 
 // Place implements [sinks.Settings].

@@ -52,21 +52,28 @@ type comparedColumn struct {
 func (k *sink) ReadBack(ctx context.Context) (_ readback.Reader, err error) {
 	defer k.server.client.Close()
 	r := &reader{mapper: k.mapper, places: map[string]int{}, rows: sinks.Rows{ColumnsOnly: true, FillsRest: true}}
-	if r.described, err = k.introspect(ctx); err != nil {
+	s, err := k.schemas.read(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if r.engine, err = k.server.engine(ctx); err != nil {
+	if s.hidden != nil {
+		return nil, fmt.Errorf("reading the table's engine: %w", s.hidden)
+	}
+	r.described = s.columns
+	if r.engine, err = parseEngine(s.definition); err != nil {
 		return nil, err
 	}
-	if r.table, err = k.bind(ctx, r.described); err != nil {
+	if r.table, err = newTable(s, k.mapper, k.server.settings); err != nil {
 		return nil, err
 	}
 	if r.selector, err = k.server.newSelector(ctx); err != nil {
 		return nil, err
 	}
-	r.digester.roundsFloats = !k.server.readsFloatsExactly(ctx, k.capabilities)
+	r.digester.roundsFloats = !k.server.readsFloatsExactly(ctx, s.capabilities)
 	for i := range r.table.columns {
-		r.addColumn(&r.table.columns[i])
+		if c := &r.table.columns[i]; c.members == nil {
+			r.addColumn(c)
+		}
 	}
 	r.values = make([]typed.Value, len(r.columns))
 	if r.origin, err = audited.OriginOf(mapped.Describe(k.mapper), r.findOrigin); err != nil {
@@ -236,7 +243,7 @@ func (r *reader) query(scope readback.Scope) string {
 	for _, c := range r.columns {
 		list = append(list, c.expression)
 	}
-	from, _ := r.selector.table()
+	from := r.selector.table().String()
 	if r.engine.final {
 		from += " FINAL"
 	}
@@ -295,6 +302,6 @@ func (r *reader) unnamedQuery() string {
 			terms = append(terms, "countIf("+textOf(i)+" = '') > 0")
 		}
 	}
-	name, _ := r.selector.table()
+	name := r.selector.table().String()
 	return "SELECT 'yes' AS name FROM (SELECT " + strings.Join(terms, " OR ") + " AS unnamed FROM " + name + ") WHERE unnamed"
 }

@@ -197,7 +197,7 @@ func (d *database) auditEngines(t *testing.T) {
 }
 
 func TestAReplicaMayLackRows(t *testing.T) {
-	e, err := parseEngine("ReplicatedMergeTree", "ReplicatedMergeTree('/a TTL b', 'r1') ORDER BY `TTL`")
+	e, err := parseEngine(&definition{Engine: "ReplicatedMergeTree", EngineFull: "ReplicatedMergeTree('/a TTL b', 'r1') ORDER BY `TTL`"})
 	if err != nil || !strings.Contains(e.mayLack, "replica") {
 		t.Errorf("got %+v and %v", e, err)
 	}

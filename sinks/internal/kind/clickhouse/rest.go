@@ -46,6 +46,9 @@ func (t *table) allowMisfits(keys []string) {
 		c := &t.columns[i]
 		optional := c.kind.nullable || t.writer.nulls == defaultNulls && !c.required
 		c.usesRest = optional && !c.origin && !slices.Contains(keys, c.name)
+		if c.members != nil {
+			c.usesRest = !slices.ContainsFunc(c.members, func(at int) bool { return slices.Contains(keys, t.columns[at].name) })
+		}
 	}
 }
 
@@ -87,6 +90,9 @@ func (t *table) appendRest(dst []byte) ([]byte, error) {
 		return nil, err
 	}
 	for _, column := range t.rest.Misfits {
+		if members := t.columns[column].members; members != nil {
+			column = members[0]
+		}
 		t.watch.Misfit(column)
 	}
 	c := &t.columns[t.rest.column]

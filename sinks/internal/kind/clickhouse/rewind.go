@@ -2,16 +2,13 @@ package clickhouse
 
 import (
 	"context"
-	"regexp"
+	"fmt"
 	"strings"
 
 	"forebay/sinks"
 	"forebay/sinks/internal/deletion"
 	"forebay/sinks/internal/mapped"
 )
-
-// keepsRows matches the engines in which each row stays that of one record.
-var keepsRows = regexp.MustCompile(`^(Replicated|Shared)?MergeTree$`)
 
 // FindRepeats implements a part of [sinks.RepeatFinder]. It does not look, because a view keeps what
 // it has made of rows that are deleted.
@@ -23,18 +20,23 @@ func (*sink) FindRepeats(context.Context, sinks.Redelivery) (sinks.Repeats, erro
 func (k *sink) Removal(ctx context.Context, again sinks.Redelivery) sinks.Removal {
 	const byHand = "Delete the rows of the listed records yourself, or they are there twice."
 	defer k.server.client.Close()
-	name, where := k.server.table()
-	columns, err := k.server.describe(ctx)
-	var engines []resultRow
+	schemas := schemaReader{server: k.server}
+	s, err := schemas.read(ctx)
 	if err == nil {
-		engines, err = k.server.ask(ctx, "SELECT engine AS name FROM (SELECT engine FROM system.tables WHERE "+where+")")
+		err = s.hidden
 	}
-	if err != nil || len(engines) != 1 || !keepsRows.MatchString(engines[0].Name) {
-		return sinks.Removal{Note: "The table could not be read, or is no plain MergeTree. " + byHand, Unchecked: true}
+	switch {
+	case err != nil:
+		return sinks.Removal{Note: fmt.Sprintf("The table could not be read: %v. %s", err, byHand), Unchecked: true}
+	case s.isReplacing():
+		return sinks.Removal{Note: "Under FINAL, a row that comes again replaces the one with its sorting key, unless that has a higher version. " +
+			"Materialized views get it twice.", Unchecked: true}
+	case s.definition.family() != "MergeTree":
+		return sinks.Removal{Note: fmt.Sprintf("The table's engine is %s, and no plain MergeTree. %s", s.definition.Engine, byHand), Unchecked: true}
 	}
-	origin := deletion.OriginOf(mapped.Describe(k.mapper), func(name string) deletion.Column { return findColumn(columns, name) })
+	origin := deletion.OriginOf(mapped.Describe(k.mapper), func(name string) deletion.Column { return findColumn(s.columns, name) })
 	again.Whole = false // the table has no owner, so others may fill it too
-	r := deletion.Table{Identifier: name, Origin: origin, Instead: byHand}.Removal(again)
+	r := deletion.Table{Identifier: k.server.table().String(), Origin: origin, Instead: byHand}.Removal(again)
 	r.Unchecked = true
 	if len(r.Statements) > 0 {
 		r.Note = strings.TrimSpace(r.Note + " Materialized views keep what they have made of those rows.")

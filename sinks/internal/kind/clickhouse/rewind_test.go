@@ -1,6 +1,8 @@
 package clickhouse
 
 import (
+	"net/http"
+	"strings"
 	"testing"
 
 	"forebay/sinks"
@@ -23,5 +25,15 @@ func (d *database) removal(t *testing.T) {
 		if got := statements(unfit); got != nil {
 			t.Errorf("%q could delete other rows", got)
 		}
+	}
+}
+
+func TestARemovalSaysWhyTheTableWasNotRead(t *testing.T) {
+	s := defaults()
+	s.Table = "t"
+	s.URL = bulktest.Serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+	removal := bulktest.Make(t, s, fields()).(sinks.RepeatFinder).Removal(t.Context(), sinks.Redelivery{})
+	if !strings.Contains(removal.Note, "check the login") {
+		t.Errorf("the note is %q", removal.Note)
 	}
 }

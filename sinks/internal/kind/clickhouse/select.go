@@ -109,7 +109,7 @@ func within(partition, offset *column, spans map[readback.Stream]readback.Span) 
 
 // readsFloatsExactly tries how an INSERT's floats are parsed. No setting tells that: some versions
 // heed precise_float_parsing only in casts. A server that cannot run the query counts as inexact.
-func (s server) readsFloatsExactly(ctx context.Context, insert capabilities) bool {
+func (s server) readsFloatsExactly(ctx context.Context, insert *capabilities) bool {
 	const samples = 100
 	var rows []byte
 	var sum uint64

@@ -61,6 +61,14 @@ func TestOnChDB(t *testing.T) {
 	t.Run("Tokens", d.tokens)
 	t.Run("Columns", d.columns)
 	t.Run("Rejections", d.rejections)
+	t.Run("Views", d.views)
+	t.Run("Trial", d.trial)
+	t.Run("Expiry", d.expiry)
+	t.Run("Nested", d.nested)
+	t.Run("Timestamps", d.timestamps)
+	t.Run("Zones", d.zones)
+	t.Run("Changes", d.changes)
+	t.Run("AddColumns", d.addColumns)
 	t.Run("Removal", d.removal)
 	t.Run("RestValues", d.restValues)
 	t.Run("RestColumns", d.restColumns)
@@ -72,6 +80,7 @@ func TestOnDebiansServer(t *testing.T) {
 	t.Run("Contract", d.contract)
 	t.Run("Types", d.types)
 	t.Run("Audit", d.audit)
+	t.Run("UncheckedView", d.uncheckedView)
 	s := d.create(t, "n UInt8, s String DEFAULT '7', m UInt8 MATERIALIZED toUInt8(s)", plain)
 	s.Compression, s.User = bulk.Gzip, "default"
 	sink := bulktest.Open(t, s, fields())
@@ -85,7 +94,7 @@ func TestOnDebiansServer(t *testing.T) {
 func (d *database) contract(t *testing.T) {
 	sinktest.Run(t, func(t testing.TB) *sinktest.Harness {
 		s := d.create(t, "topic String, partition Int32, `offset` Int64, timestamp Int64, key Nullable(String), value Nullable(String)", plain)
-		return bulktest.Harness(t, bulktest.Destination{
+		h := bulktest.Harness(t, bulktest.Destination{
 			Kind: Kind(), Server: bulktest.Proxy(d.Addr),
 			Settings: func(url string) sinks.Settings {
 				s.URL, s.MaxRecords = url, 4
@@ -95,6 +104,10 @@ func (d *database) contract(t *testing.T) {
 				return d.Call(t, http.MethodPost, "/?output_format_json_quote_64bit_integers=0&query=SELECT+*+FROM+"+s.Table+"+FORMAT+JSONEachRow", "")
 			},
 		})
+		if d.old { // it cannot check rows without storing them
+			h.Poison = nil
+		}
+		return h
 	})
 }
 
@@ -147,13 +160,10 @@ func (d *database) rejections(t *testing.T) {
 	}
 	bulktest.Equal(t, "rows", d.sql(t, "SELECT count(), uniqExact(n) FROM %s", s.Table), "249\t249")
 
-	s = d.create(t, "n String", heeding)
-	d.sql(t, "CREATE MATERIALIZED VIEW numbers ENGINE = Memory AS SELECT toUInt8(n) AS m FROM %s", s.Table)
-	sink, b := bulktest.Open(t, s, fields()), bulktest.Batch(1, `{"n":"1"}`, `{"n":"x"}`)
-	bulktest.Waits(t, sink, b, "materialized view fails")
-	d.sql(t, "DROP VIEW numbers")
-	bulktest.Deliver(t, sink, b, nil)
-	d.holds(t, s, "1 x")
+	s = d.create(t, "n String, unit String, m UInt16 MATERIALIZED toUInt16(n), d Float64 MATERIALIZED parseTimeDelta(unit)", plain)
+	b := bulktest.Batch(1, `{"n":"1","unit":"1s"}`, `{"n":"","unit":"1s"}`, `{"n":"2","unit":"x"}`)
+	bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, bulktest.Refused{1: "error 32", 2: "error 36"})
+	d.holds(t, s, "1 1s")
 }
 
 func TestAnotherKindOfServerGetsNoRows(t *testing.T) {
@@ -173,5 +183,12 @@ func TestSpeed(t *testing.T) {
 		Name: "clickhouse", Sink: bulktest.Open(t, s, fields()), Options: s.Options, Records: 500_000,
 		URL: s.URL + "/?async_insert=0&query=INSERT+INTO+" + bare.Table + "+FORMAT+JSONEachRow",
 	}
-	race.Run(t)
+	t.Run("plain", race.Run)
+
+	for _, table := range []string{s.Table, bare.Table} {
+		d.sql(t, "CREATE MATERIALIZED VIEW %s_sums ENGINE = SummingMergeTree ORDER BY user SETTINGS non_replicated_deduplication_window = 100 "+
+			"AS SELECT user, sum(price) AS total FROM %[1]s GROUP BY user", table)
+	}
+	race.Name = "clickhouse, with a view"
+	t.Run("view", race.Run)
 }

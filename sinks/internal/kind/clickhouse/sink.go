@@ -1,35 +1,33 @@
 package clickhouse
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"net/http"
-	"slices"
-	"strings"
-	"sync/atomic"
+	"log/slog"
 	"time"
 
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
 	"forebay/sinks/internal/mapped"
-	"forebay/sinks/internal/rest"
 	"forebay/sinks/mapping"
 )
 
-// introspectEvery is how long the server's settings and the table's engine count as unchanged.
-const introspectEvery = 30 * time.Second
-
 type sink struct {
 	*bulk.Sink
-	server server
-	mapper sinks.Mapper
+	server   server
+	mapper   sinks.Mapper
+	schemas  schemaReader
+	inserter inserter
+	adder    columnAdder
+	notices  notices
+	versions versionHistory
 
-	capabilities capabilities
-	introspected time.Time
-	notices      atomic.Pointer[[]string]
-	// table is nil between attempts.
-	table *table
+	// term is that of the last delivery.
+	term uint64
+	// table is nil between attempts. So is fitted, which is the table as addColumns has left it.
+	fitted *schema
+	table  *table
 }
 
 // New implements [sinks.Settings].
@@ -39,54 +37,55 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 		return nil, err
 	}
 	k := &sink{server: server{client, s}, mapper: env.Mapper}
+	k.schemas.server, k.inserter.server = k.server, k.server
+	k.adder = columnAdder{
+		server: k.server, mapper: k.mapper, schemas: &k.schemas, notices: &k.notices,
+		logger: cmp.Or(env.Logger, slog.New(slog.DiscardHandler)),
+	}
 	k.Sink = bulk.New(bulk.Config{
-		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper,
-		Rows: sinks.Rows{ColumnsOnly: true, FillsRest: true}, Prepare: k.prepare,
+		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper, Apply: k.apply,
+		Rows: sinks.Rows{ColumnsOnly: true, FillsRest: true}, Prepare: k.prepare, Trial: k.try,
 	})
 	return k, nil
 }
 
 // Open implements [sinks.Sink]. It asks the server, so that its warnings come before any record.
 func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
-	k.introspected = time.Time{}
+	k.schemas.expires = time.Time{}
 	if _, err := k.introspect(ctx); err != nil {
 		return err
 	}
 	return k.Sink.Open(ctx, id)
 }
 
-// introspect returns the table's columns, and brings the notices up to date.
-func (k *sink) introspect(ctx context.Context) ([]resultRow, error) {
-	columns, err := k.server.describe(ctx)
-	if err != nil || time.Since(k.introspected) < introspectEvery {
-		return columns, err
-	}
-	if k.capabilities, err = k.server.capabilities(ctx); err != nil {
-		return nil, err
-	}
-	repeats := "the server is too old for tokens. Upgrade it"
-	if k.capabilities.tokens {
-		if repeats, err = k.server.whyRepeats(ctx); err != nil {
-			repeats = "whether it heeds tokens is unknown. Let the user read system.tables and system.merge_tree_settings"
+// introspect reads the table and its views, and brings the notices up to date.
+func (k *sink) introspect(ctx context.Context) (s *schema, err error) {
+	if s = k.fitted; s == nil {
+		if s, err = k.schemas.read(ctx); err != nil {
+			return nil, err
 		}
 	}
-	var notices []string
-	if repeats != "" {
-		notices = append(notices, fmt.Sprintf("after a crash or a timeout, the table %s can get rows twice: %s", k.server.settings.Table, repeats))
+	if err := k.inserter.refresh(ctx, s); err != nil {
+		return nil, err
 	}
-	if hidesDeletes(k.mapper, columns) {
+	notices := k.inserter.notices()
+	if hidesDeletes(k.mapper, s) {
 		notices = append(notices, fmt.Sprintf("in the table %s, a delete looks like any other row: add a column %s String", k.server.settings.Table, sinks.OpColumn))
 	}
-	k.notices.Store(&notices)
-	k.introspected = time.Now()
-	return columns, nil
+	k.notices.setStanding(notices)
+	return s, nil
 }
 
 // hidesDeletes tells whether the rows are change events, and no column gets their operation.
-func hidesDeletes(m sinks.Mapper, columns []resultRow) bool {
+func hidesDeletes(m sinks.Mapper, s *schema) bool {
 	described := mapped.Describe(m)
-	if !described.Changes || slices.ContainsFunc(columns, func(c resultRow) bool { return c.Name == sinks.OpColumn }) {
+	if !described.Changes || s.column(sinks.OpColumn) != nil {
 		return false
+	}
+	if s.isReplacing() {
+		if _, deleted := s.replacingColumns(); deleted != "" {
+			return false
+		}
 	}
 	config := sinks.Mapping{Unwrap: "debezium"}
 	for _, c := range described.Columns {
@@ -96,45 +95,56 @@ func hidesDeletes(m sinks.Mapper, columns []resultRow) bool {
 }
 
 // Notices implements [sinks.Notifier].
-func (k *sink) Notices() []string {
-	if notices := k.notices.Load(); notices != nil {
-		return *notices
+func (k *sink) Notices() []string { return k.notices.list() }
+
+// prepare reads the columns for each attempt, so that a new one is filled at once.
+func (k *sink) prepare(ctx context.Context) error {
+	s, err := k.introspect(ctx)
+	if err != nil {
+		return err
+	}
+	if k.table, err = newTable(s, k.mapper, k.server.settings); err != nil {
+		return err
+	}
+	if k.table.replacing != nil {
+		k.table.replacing.history = &k.versions
 	}
 	return nil
 }
 
-// prepare reads the columns for each attempt, so that a new one is filled at once.
-func (k *sink) prepare(ctx context.Context) error {
-	columns, err := k.introspect(ctx)
-	if err == nil {
-		k.table, err = k.bind(ctx, columns)
-	}
-	return err
-}
-
-// bind joins the mapping with the table's columns.
-func (k *sink) bind(ctx context.Context, columns []resultRow) (*table, error) {
-	t, err := newTable(columns, k.mapper, k.server.settings.Nulls, k.capabilities.defaults)
-	if column := rest.Of(k.mapper); err != nil || column == nil || !column.TakesMisfits {
-		return t, err
-	}
-	keys, err := k.server.keyColumns(ctx, columns)
-	if err != nil {
-		return nil, err
-	}
-	t.allowMisfits(keys)
-	return t, nil
-}
-
 // Deliver implements [sinks.Sink].
-func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) error {
-	defer func() { k.table = nil }()
-	return k.Sink.Deliver(ctx, b, func(settling context.Context, refused []sinks.Refusal) error {
+func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) (err error) {
+	defer k.endAttempt()
+	if k.server.settings.AddColumns && k.Identity().CheckBatch(&b) == nil {
+		if k.fitted, err = k.adder.fit(ctx, &b); err != nil {
+			return err
+		}
+	}
+	if k.term != b.Term && b.CutAt != 0 { // an earlier leader may have sent this batch
+		k.inserter.repeats.doubtSince(time.UnixMilli(b.CutAt))
+	}
+	k.term = b.Term
+	err = k.Sink.Deliver(ctx, b, func(settling context.Context, refused []sinks.Refusal) error {
 		if k.table != nil {
 			k.table.watch.Report(ctx)
 		}
 		return settle(settling, refused)
 	})
+	if err != nil {
+		return err
+	}
+	if k.table != nil {
+		k.notices.raise(k.inserter.deduplication.expired(k.inserter.repeats.age())...)
+	}
+	k.inserter.repeats.finish()
+	return nil
+}
+
+func (k *sink) endAttempt() {
+	if k.table != nil {
+		k.notices.raise(k.table.notices()...)
+	}
+	k.table, k.fitted = nil, nil
 }
 
 // Encode implements [bulk.Protocol].
@@ -145,17 +155,12 @@ func (k *sink) Encode(dst []byte, row *sinks.Row, _ sinks.Slot) ([]byte, bulk.Ta
 
 // Send implements [bulk.Protocol].
 func (k *sink) Send(ctx context.Context, p *bulk.Piece) error {
-	name, _ := k.server.table()
-	parameters := maps.Clone(k.capabilities.parameters)
-	parameters.Set("query", "INSERT INTO "+name+k.table.list+" FORMAT JSONEachRow")
-	if k.capabilities.tokens {
-		parameters.Set(tokenSetting, p.Key())
-	}
-	answer, err := k.server.client.Do(ctx, bulk.Request{Method: http.MethodPost, Path: "/?" + parameters.Encode(), Body: p.Body()})
-	if text := strings.TrimSpace(string(answer)); text != "" { // an error after the 200
-		return fmt.Errorf("the server answers an INSERT with %s", bulk.Quote(text))
-	}
-	return judge(err)
+	return k.inserter.send(ctx, p, k.table.list)
+}
+
+// try is [bulk.Config.Trial].
+func (k *sink) try(ctx context.Context, p *bulk.Piece) error {
+	return k.inserter.trial.checkAll(ctx, p)
 }
 
 // Preview implements [sinks.Previewer].

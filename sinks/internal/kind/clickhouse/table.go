@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/internal/mapped"
 )
+
+// timestampColumn gets the record's time, unless a field, the mapping or a DEFAULT fills it.
+const timestampColumn = "_timestamp"
 
 // table writes rows as JSONEachRow, for one attempt.
 type table struct {
@@ -23,11 +24,19 @@ type table struct {
 	watch      *typed.Watch
 	writer     writer
 	values     []typed.Value
+	// watched is room for watchedValues. It is nil unless the table has a Nested.
+	watched []typed.Value
 	// places has the column of each field of the current row. unused lists the fields without one.
 	places []int
 	unused []typed.Field
 	// rest is nil without mapping.rest.
 	rest *tableRest
+	// replacing is nil unless change events go into a ReplacingMergeTree.
+	replacing *replacing
+	// timestamp is the index of timestampColumn, or -1.
+	timestamp int
+	// lacking lists the mapping's columns that addColumns has yet to add.
+	lacking []int
 }
 
 type column struct {
@@ -44,59 +53,20 @@ type column struct {
 	required bool
 	// usesRest is true if a value that the column cannot hold goes into the rest column.
 	usesRest bool
+	// defaulted is true if the column has a DEFAULT.
+	defaulted bool
+	// field is the one for which addColumns has made the column, or "".
+	field string
+	// stated is the type in the mapping, or nil.
+	stated *typed.Type
+	// members is set for a column that only the sink has. It stands for those of a Nested.
+	members []int
+	// otherZone is the column's zone, once a time without one was read as UTC.
+	otherZone string
 }
 
-func newTable(described []resultRow, m sinks.Mapper, n nulls, fillsDefaults bool) (*table, error) {
-	t := &table{needsField: sinks.HasFields(m), writer: writer{nulls: n}}
-	var names, quoted []string
-	for _, d := range described {
-		if d.Default == "MATERIALIZED" || d.Default == "ALIAS" {
-			continue
-		}
-		names, quoted = append(names, d.Name), append(quoted, quote(d.Name, "`"))
-		t.columns = append(t.columns, column{
-			name: d.Name, label: append(typed.AppendQuoted(nil, []byte(d.Name)), ':'), kind: parseKind(d.Type),
-			rules: sinks.RulesOf(m, -1), cell: -1, origin: sinks.OriginKind(d.Name) != "", required: d.Default != "" && !fillsDefaults,
-		})
-	}
-	if slices.ContainsFunc(described, func(d resultRow) bool { return d.Default == "EPHEMERAL" }) {
-		t.list = " (" + strings.Join(quoted, ",") + ")"
-	}
-	if err := t.bindRest(m, names); err != nil {
-		return nil, err
-	}
-	watched := make([]typed.Watched, len(names))
-	for i, c := range mapped.Describe(m).Columns {
-		if t.rest != nil && i == t.rest.cell {
-			watched[t.rest.column].Rest = true
-			continue
-		}
-		at := byname.LookUp(names, c.Name)
-		if at < 0 || t.columns[at].cell >= 0 {
-			return nil, fmt.Errorf("the table has no column %q that takes values: add it, or correct the mapping", c.Name)
-		}
-		t.columns[at].cell, t.columns[at].rules = i, c.Rules
-		watched[at].Reads = c.Reads
-		if c.Expression == "" {
-			t.columns[at].byField = !t.columns[at].origin
-		} else if byname.FromValue(c.Name, c.Expression) {
-			t.needsField = false
-		}
-	}
-	for i, c := range t.columns {
-		watched[i].Name, watched[i].Class, watched[i].Rules = c.name, c.kind.Class, c.rules
-		if c.cell >= 0 || c.origin {
-			names[i] = ""
-		}
-	}
-	t.matcher, t.watch, t.values = typed.NewMatcher(names), typed.NewWatch(watched), make([]typed.Value, len(names))
-	t.matcher.SkipAmbiguous = t.rest != nil
-	return t, nil
-}
-
-// gather finds the value of each column.
-func (t *table) gather(row *sinks.Row) error {
-	matched := !t.needsField
+// place finds the value of each column. matched is false if no field has filled one.
+func (t *table) place(row *sinks.Row) (matched bool, err error) {
 	for i := range t.columns {
 		switch c := &t.columns[i]; {
 		case c.cell >= 0:
@@ -110,21 +80,50 @@ func (t *table) gather(row *sinks.Row) error {
 	}
 	columns, err := t.matcher.Match(row.Fields)
 	if err != nil {
-		return err
+		return false, err
 	}
 	t.places, t.unused = columns, t.unused[:0]
 	for i, at := range columns {
 		if at < 0 {
-			t.watch.Unused(row.Fields[i].Name)
 			t.unused = append(t.unused, row.Fields[i])
 		} else {
 			t.values[at], matched = row.Fields[i].Value, true
 		}
 	}
-	if !matched {
+	if at := t.timestamp; at >= 0 && t.values[at].Class == typed.Absent {
+		t.values[at] = timeOf(row.Record, t.columns[at].kind)
+	}
+	return matched, nil
+}
+
+// timeOf returns a record's time for a type, or nothing if the type cannot hold times.
+func timeOf(rec *sinks.Record, k *kind) typed.Value {
+	switch {
+	case rec.Timestamp < 0 || rec.Timestamp > lastMilli:
+	case k.isInteger() && k.Bits >= 64:
+		return typed.Value{Class: typed.Int, Int: rec.Timestamp}
+	case k.form == moment, k.form == date, k.form == text && k.size == 0:
+		return typed.Value{Class: typed.Time, Int: rec.Timestamp * 1000}
+	}
+	return typed.Value{Class: typed.Absent}
+}
+
+// gather is place for a row that will be written.
+func (t *table) gather(row *sinks.Row) error {
+	matched, err := t.place(row)
+	if err != nil {
+		return err
+	}
+	for i := range t.unused {
+		t.watch.Unused(t.unused[i].Name)
+	}
+	if t.needsField && !matched {
 		return byname.NoMatch(row.Fields)
 	}
-	t.watch.Row(t.values)
+	if t.replacing != nil {
+		t.replacing.fill(row)
+	}
+	t.watch.Row(t.watchedValues())
 	return nil
 }
 
@@ -134,6 +133,7 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 		return nil, err
 	}
 	t.writer.scanner.Reset()
+	t.writer.otherZone = ""
 	if t.rest != nil {
 		t.rest.Reset()
 	}
@@ -143,11 +143,20 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 		case t.rest != nil && i == t.rest.column:
 		case c.usesRest && !v.IsNil():
 			dst, err = t.appendOrKeep(dst, row, i)
+		case row.Op == sinks.OpDelete && t.replacing.hides(i):
+			// Debezium may have made the value up, so it must not hold the delete back.
+			if out, misfit := t.appendColumn(dst, c, v); misfit == nil {
+				dst = out
+			}
 		default:
 			dst, err = t.appendColumn(dst, c, v)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("column %q is %s: %w", t.columns[i].name, t.columns[i].kind.SQL, err)
+		}
+		if t.writer.otherZone != "" {
+			t.columns[i].otherZone = t.writer.otherZone
+			t.writer.otherZone = ""
 		}
 	}
 	if t.rest != nil {
@@ -160,13 +169,42 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 
 // appendColumn appends a name and its value, or nothing for the column's default. It may change v.
 func (t *table) appendColumn(dst []byte, c *column, v *typed.Value) ([]byte, error) {
+	if err := c.decodeStated(v); err != nil {
+		return nil, err
+	}
 	switch {
+	case c.members != nil:
+		return t.appendNested(dst, c, v)
+	case v.Class == typed.Null && c.field != "" && c.kind.nullable && !c.defaulted:
+		// The row and its token stay as they were before another lane added the column.
 	case v.Class != typed.Absent && (v.Class != typed.Null || c.kind.nullable || t.writer.nulls == refuseNulls):
 		return t.writer.append(append(separate(dst), c.label...), c.kind, &c.rules, v)
 	case c.required:
 		return nil, errors.New("the record has no value, and this old server would not fill in the DEFAULT")
 	}
 	return dst, nil
+}
+
+// decodeStated reads a value without a schema by the mapping's type, since a String tells none.
+func (c *column) decodeStated(v *typed.Value) error {
+	if c.stated == nil || !v.Connect || c.kind.form != text || v.IsNil() || v.Class == typed.Unchanged {
+		return nil
+	}
+	return typed.Convert(c.stated, &c.rules, v)
+}
+
+// notices lists what the rows so far have given reason to warn of.
+func (t *table) notices() (notices []string) {
+	if t.replacing != nil {
+		notices = slices.Clone(t.replacing.notices)
+	}
+	for _, c := range t.columns {
+		if c.otherZone != "" {
+			notices = append(notices, fmt.Sprintf("column %q gets times without a zone. They count as UTC, where ClickHouse "+
+				`would read them in %s: set the mapping's timeZone to %[2]q or "UTC"`, c.name, c.otherZone))
+		}
+	}
+	return notices
 }
 
 // separate appends a comma, unless a list or an object has just begun.

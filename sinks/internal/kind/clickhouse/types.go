@@ -44,6 +44,8 @@ type kind struct {
 	least, most *big.Int
 	// size is that of a FixedString, or counts a moment's digits after the second.
 	size int
+	// zone is that of a moment, or "" for the server's.
+	zone string
 }
 
 // parseKind reads a type as DESCRIBE prints it.
@@ -120,57 +122,16 @@ func (k *kind) setPlain(base string, arguments []string) {
 		}
 	case "DateTime":
 		k.form, k.Class, k.Places, k.last = moment, typed.Time, 6, math.MaxUint32
+		k.zone, _ = cutName(arguments[len(arguments)-1])
 		if bits == 64 {
 			k.size, k.first, k.last = max(0, min(first, 9)), year(1900), year(2300)-1
 		}
 		if k.size == 9 {
 			k.last = math.MaxInt64/1_000_000_000 - 1
 		}
+	case "Time":
+		k.Class, k.Places = typed.Clock, first
 	case "Variant", "Dynamic":
 		k.nullable = true
 	}
-}
-
-// splitArguments cuts at the commas outside brackets and quotes. It returns at least one.
-func splitArguments(sql string) (arguments []string) {
-	depth, from := 0, 0
-	for i := 0; i < len(sql); i++ {
-		switch sql[i] {
-		case '\'', '`':
-			_, rest := cutName(sql[i:])
-			i = len(sql) - len(rest) - 1
-		case '(':
-			depth++
-		case ')':
-			depth--
-		case ',':
-			if depth == 0 {
-				arguments, from = append(arguments, strings.TrimSpace(sql[from:i])), i+1
-			}
-		}
-	}
-	return append(arguments, strings.TrimSpace(sql[from:]))
-}
-
-// cutName takes a quoted text, or the name before a member's type, off the front.
-func cutName(sql string) (name, rest string) {
-	if sql == "" || sql[0] != '\'' && sql[0] != '`' {
-		if at := strings.IndexAny(sql, " ("); at > 0 && sql[at] == ' ' {
-			return sql[:at], sql[at:]
-		}
-		return "", sql
-	}
-	var plain []byte
-	i := 1
-	for ; i < len(sql) && sql[i] != sql[0]; i++ {
-		c := sql[i]
-		if c == '\\' && i+1 < len(sql) {
-			i++
-			if c = sql[i]; strings.IndexByte("0bfnrt", c) >= 0 {
-				c = "\x00\b\f\n\r\t"[strings.IndexByte("0bfnrt", c)]
-			}
-		}
-		plain = append(plain, c)
-	}
-	return string(plain), sql[min(i+1, len(sql)):]
 }

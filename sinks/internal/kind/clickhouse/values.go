@@ -7,10 +7,8 @@ import (
 	"math"
 	"math/big"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
@@ -30,6 +28,8 @@ type writer struct {
 	scanner jsonscan.Scanner
 	// lenient leaves out the members that a tuple lacks. lost then notes that, and dropped digits.
 	lenient, lost bool
+	// zone is the server's. otherZone notes that of a column for which a time was taken as UTC.
+	zone, otherZone string
 }
 
 // append may change v. An error refuses the record.
@@ -40,13 +40,18 @@ func (w *writer) append(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]
 	switch {
 	case v.Class == typed.Unchanged:
 		return nil, bulk.ErrUnchanged
+	case v.IsNil() && k.form == list && w.nulls == refuseNulls: // it cannot be Nullable
+		return append(dst, "[]"...), nil
+	case v.IsNil() && k.form == dictionary && w.nulls == refuseNulls:
+		return append(dst, "{}"...), nil
 	case v.IsNil() && !k.nullable && w.nulls == refuseNulls:
 		return nil, errNull
 	case v.IsNil():
 		return append(dst, "null"...), nil
 	case k.form == asIs:
-		return envelope.AppendJSON(dst, v), nil
+		return appendOpaque(dst, k, r, v)
 	case k.form == moment:
+		w.noteZone(k, r, v)
 		return appendMoment(dst, k, r, v)
 	case k.form == text && (v.Class == typed.Text || v.Class == typed.Bytes): // any bytes will do
 	default:
@@ -68,6 +73,16 @@ func (w *writer) append(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]
 		return envelope.AppendJSON(dst, v), nil
 	}
 	return appendText(dst, k, v.Bytes)
+}
+
+// appendOpaque appends a value that the server converts.
+func appendOpaque(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
+	if v.Connect && (k.isJSON() || k.Class == typed.Clock && v.Class == typed.Int) {
+		if err := typed.Convert(&k.Type, r, v); err != nil {
+			return nil, err
+		}
+	}
+	return envelope.AppendJSON(dst, v), nil
 }
 
 func appendNumber(dst []byte, k *kind, v *typed.Value) ([]byte, error) {
@@ -120,53 +135,4 @@ func appendText(dst []byte, k *kind, value []byte) ([]byte, error) {
 		}
 	}
 	return typed.AppendQuoted(dst, value), nil
-}
-
-// appendMoment writes a time that no zone of the server or the column can shift.
-func appendMoment(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
-	var nanos int64
-	if k.size > 6 {
-		nanos = nanosOf(v, r.Unit)
-	}
-	if err := typed.Convert(&k.Type, r, v); err != nil {
-		return nil, err
-	}
-	at := v.Time().Add(time.Duration(nanos)).Truncate(time.Duration(math.Pow10(9 - k.size)))
-	seconds := at.Unix()
-	switch {
-	case seconds < k.first || seconds > k.last:
-		return nil, errRange
-	case k.first == 0: // DateTime
-		return strconv.AppendInt(dst, seconds, 10), nil
-	case seconds < 1e9 || seconds >= 1e10: // only ten digits surely count as seconds
-		return append(at.AppendFormat(append(dst, '"'), time.RFC3339Nano), '"'), nil
-	}
-	dst = strconv.AppendInt(append(dst, '"'), seconds, 10)
-	point := len(dst)
-	if k.size > 0 {
-		dst = strconv.AppendInt(dst, 1e9+int64(at.Nanosecond()), 10)[:point+1+k.size]
-		dst[point] = '.'
-	}
-	return append(dst, '"'), nil
-}
-
-// nanosOf returns the nanoseconds beyond the microsecond, which [typed.Convert] drops.
-func nanosOf(v *typed.Value, unit typed.Unit) (nanos int64) {
-	spelled := v.AppendText(make([]byte, 0, 40))
-	if typed.IsNumeral(spelled) {
-		places := 3 * slices.Index([]typed.Unit{typed.Nanos, typed.Micros, typed.Millis, typed.Seconds}, unit)
-		if high, low, ok := typed.Unscaled(spelled, max(0, places)); ok && high == 0 && places >= 0 {
-			return int64(low % 1000)
-		}
-		return 0
-	}
-	if point := bytes.IndexAny(spelled, ".,"); point >= 0 {
-		for i, c := range spelled[point+1:] {
-			if c < '0' || c > '9' || i == 9 {
-				break
-			}
-			nanos += int64(c-'0') * int64(math.Pow10(8-i))
-		}
-	}
-	return nanos % 1000
 }

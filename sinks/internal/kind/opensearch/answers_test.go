@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/bulk"
 	"forebay/sinks/internal/bulk/bulktest"
 	"forebay/sinks/sinktest"
 )
@@ -31,6 +32,7 @@ const (
 	written = `{"index":{"_index":"i","status":201}}`
 	deleted = `{"delete":{"_index":"i","status":200}}`
 	busy    = `{"index":{"_index":"i","status":429,"error":{"type":"es_rejected_execution_exception"}}}`
+	unknown = `{"index":{"_index":"i","status":500,"error":{"type":"new_exception"}}}`
 	unfit   = `{"index":{"_index":"i","status":400,"error":{"type":"document_parsing_exception","reason":"no long"}}}`
 )
 
@@ -41,6 +43,27 @@ func TestOnlyBusyRecordsAndLaterDeletesComeAgain(t *testing.T) {
 	b := bulktest.Batch(1, "nil 1", `{"id":2}`, `{"id":3}`, `{"id":4}`, "nil 2")
 	bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, bulktest.Refused{3: "no long"})
 	bulktest.Equal(t, "requests", []string{<-asked, <-asked}, []string{"delete index index index delete", "index delete"})
+}
+
+func TestLaterRecordsOfAKeyComeAgainAfterAnUnknownError(t *testing.T) {
+	s, asked := scripted(t, strings.Join([]string{unknown, deleted, written}, ","), written+","+written)
+	s.Key, s.DeleteOnNil = []string{"id"}, true
+	sink := bulktest.Open(t, s, fields())
+	b := bulktest.Batch(1, `{"id":1}`, "nil 2", `{"id":1}`)
+	fails(t, sink, b, bulk.Unexplained, "new_exception")
+	bulktest.Deliver(t, sink, b, nil)
+	bulktest.Equal(t, "requests", []string{<-asked, <-asked}, []string{"index delete index", "index index"})
+}
+
+func TestAnOutageBesideAnUnknownErrorBlamesNoRecord(t *testing.T) {
+	s, _ := scripted(t, unknown+`,{"index":{"status":500,"error":{"type":"node_closed_exception"}}}`)
+	fails(t, bulktest.Open(t, s, nil), bulktest.Batch(1, "{}", "{}"), bulk.Failed, "node_closed")
+}
+
+func TestADocumentBeyondTheServersMemoryIsNoOverload(t *testing.T) {
+	s, _ := scripted(t, `{"index":{"status":429,"error":{"type":"es_rejected_execution_exception","reason":
+		"rejected execution of primary operation [all_bytes=27962393, primary_operation_bytes=111848548, max_primary_bytes=107374182]"}}}`)
+	bulktest.Equal(t, "suspects", suspects(t, bulktest.Open(t, s, nil), bulktest.Batch(1, "{}")), []int64{1000})
 }
 
 func TestAtLeastOnceEndsTheWarningOfAnAlias(t *testing.T) {
@@ -75,6 +98,12 @@ func TestBadSettings(t *testing.T) {
 		"url: wants a URL":    func(s *Settings) { s.URL = "localhost:9200" },
 		"is in lower case":    func(s *Settings) { s.Index = "Logs" },
 		"write {day}":         func(s *Settings) { s.Index = "logs-%m" },
+		"document to update":  func(s *Settings) { s.Absent = keep },
+		"order of the log":    func(s *Settings) { s.Absent, s.Key, s.Order = keep, []string{"id"}, byOffset },
+		"would run again":     func(s *Settings) { s.Absent, s.Key, s.Pipeline = keep, []string{"id"}, "p" },
+		"ids: ":               func(s *Settings) { s.IDs = "kafka" },
+		"without its partner": func(s *Settings) { s.Routing = "{topic" },
+		"between the braces":  func(s *Settings) { s.Immutable = []string{"day"} },
 		"needs key":           func(s *Settings) { s.DeleteOnNil = true },
 		`set fields = "json"`: func(s *Settings) { s.Key = []string{"id"} },
 		"must be 1 with key":  func(s *Settings) { s.Key, s.InFlight = []string{"id"}, 2 },

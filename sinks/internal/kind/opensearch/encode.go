@@ -24,16 +24,21 @@ const (
 
 // encoder writes rows as the lines of a bulk request.
 type encoder struct {
-	settings  *Settings
-	id        *sinks.Identity
-	documents *bulk.Documents
-	index     bulk.Template
-	key       []bulk.Source
-	names     names
+	settings   *Settings
+	id         *sinks.Identity
+	documents  *bulk.Documents
+	index      bulk.Template
+	routing    bulk.Template
+	key        []bulk.Source
+	names      names
+	conflicts  conflicts
+	schemaless schemaless
 
 	// lastIndex is a valid name, or "".
 	lastIndex  string
 	text, part []byte
+	// unchanged lists the quoted names of the values that the last document leaves out.
+	unchanged []byte
 }
 
 func newEncoder(s *Settings, m sinks.Mapper) (e *encoder, err error) {
@@ -41,6 +46,14 @@ func newEncoder(s *Settings, m sinks.Mapper) (e *encoder, err error) {
 	e.documents.WithOp = !s.keyed()
 	if slices.Contains(s.Key, "_id") { // no document may have this field
 		e.documents.Hide = func(name []byte) bool { return string(name) == "_id" }
+	}
+	e.schemaless.key = s.Key
+	e.documents.Schemaless = e.schemaless.read
+	if s.Absent == keep {
+		e.documents.Unchanged = e.noteUnchanged
+	}
+	if e.routing, err = bulk.Parse(s.Routing, m); err != nil {
+		return nil, &sinks.SettingError{Key: "routing", Err: err}
 	}
 	if e.index, err = bulk.Parse(s.Index, m); err != nil {
 		return nil, &sinks.SettingError{Key: "index", Err: err}
@@ -58,7 +71,7 @@ func newEncoder(s *Settings, m sinks.Mapper) (e *encoder, err error) {
 // newRows returns the options for the mapper.
 func (e *encoder) newRows(m sinks.Mapper) sinks.Rows {
 	s := e.settings
-	// A delete needs its index as well as its id.
+	// A delete needs its index and routing as well as its id.
 	rows := sinks.Rows{Keyed: s.keyed(), DeleteOnNil: s.DeleteOnNil, KeyNames: s.NamedColumns(), ColumnsOnly: e.documents.FromColumns()}
 	for _, name := range sinks.Columns(m) {
 		rows.Key = append(rows.Key, slices.Contains(rows.KeyNames, name))
@@ -71,40 +84,85 @@ func (e *encoder) Encode(dst []byte, row *sinks.Row, slot sinks.Slot) (_ []byte,
 	if dst, err = e.appendAction(dst, row, slot); err != nil || row.Delete {
 		return dst, none, err
 	}
-	out, err := e.appendDocument(dst, row)
-	return append(out, '\n'), none, err
+	if e.settings.Absent == keep {
+		dst, err = e.appendPatch(dst, row)
+	} else {
+		dst, err = e.appendDocument(dst, row)
+	}
+	return append(dst, '\n'), none, err
 }
 
+// appendDocument must follow the row's indexOf.
 func (e *encoder) appendDocument(dst []byte, row *sinks.Row) ([]byte, error) {
+	e.unchanged = e.unchanged[:0]
+	e.schemaless.index = e.lastIndex
 	out, err := e.documents.Append(dst, row)
 	if err == nil && out[len(dst)] != '{' {
 		err = errors.New(`the value is no JSON object: a mapping can make one, as with columns = [{ name = "message", value = "value" }]`)
 	}
+	if errors.Is(err, bulk.ErrUnchanged) && e.settings.keyed() {
+		err = fmt.Errorf(`%w, or set absent = "keep"`, err)
+	}
 	return out, err
+}
+
+// appendPatch appends the JSON of a [patch].
+func (e *encoder) appendPatch(dst []byte, row *sinks.Row) ([]byte, error) {
+	dst, err := e.appendDocument(append(dst, `{"doc":`...), row)
+	if err != nil {
+		return nil, err
+	}
+	if len(e.unchanged) > 0 {
+		dst = fmt.Appendf(dst, `,"unchanged":[%s]`, e.unchanged)
+	}
+	return append(dst, '}'), nil
+}
+
+func (e *encoder) noteUnchanged(name []byte) {
+	if len(e.unchanged) > 0 {
+		e.unchanged = append(e.unchanged, ',')
+	}
+	e.unchanged = typed.AppendQuoted(e.unchanged, name)
 }
 
 func (e *encoder) appendAction(dst []byte, row *sinks.Row, slot sinks.Slot) ([]byte, error) {
 	index, err := e.indexOf(row)
 	if err != nil {
-		return nil, fmt.Errorf("index: %w", err)
+		return nil, inSetting("index", row, err)
 	}
-	verb, stream := `{"index":{"_index":"`, e.names.isStream(index)
-	if row.Delete {
-		verb = `{"delete":{"_index":"`
-	} else if stream {
-		verb = `{"create":{"_index":"`
-	}
-	dst = append(append(append(dst, verb...), index...), `","_id":`...)
-	if !e.settings.keyed() {
-		return append(typed.AppendQuoted(dst, e.placeID(row.Record, slot, stream)), "}}\n"...), nil
-	}
-	id, err := e.keyID(row)
+	stream := e.names.isStream(index)
+	id, err := e.idOf(row, slot, stream)
 	if err != nil {
 		return nil, fmt.Errorf("key: %w", err)
 	}
-	version := e.versionOf(row.Record, slot)
-	dst = append(typed.AppendQuoted(dst, id), `,"version_type":"external_gte","version":`...)
-	return append(strconv.AppendInt(dst, version, 10), "}}\n"...), nil
+	dst = append(dst, e.verbOf(row, stream)...)
+	address := len(dst)
+	dst = append(append(dst, indexMember...), index...)
+	dst = typed.AppendQuoted(append(dst, `","_id":`...), id)
+	if e.settings.Routing != "" {
+		routing, err := e.routingOf(row)
+		if err != nil {
+			return nil, inSetting("routing", row, err)
+		}
+		dst = typed.AppendQuoted(append(dst, `,"routing":`...), routing)
+	}
+	if e.settings.keyed() && e.settings.Absent != keep {
+		version := e.conflicts.raise(dst[address:], e.versionOf(row.Record, slot))
+		dst = strconv.AppendInt(append(dst, versionMembers...), version, 10)
+	}
+	return append(dst, actionEnd...), nil
+}
+
+func (e *encoder) verbOf(row *sinks.Row, stream bool) string {
+	switch {
+	case row.Delete:
+		return deleteVerb
+	case stream:
+		return createVerb
+	case e.settings.Absent == keep:
+		return updateVerb
+	}
+	return indexVerb
 }
 
 func (e *encoder) versionOf(rec *sinks.Record, slot sinks.Slot) int64 {
@@ -112,12 +170,6 @@ func (e *encoder) versionOf(rec *sinks.Record, slot sinks.Slot) int64 {
 		return min(slot.CutAt, lastCut)*versionsPerCut + min(slot.Index, versionsPerCut-1)
 	}
 	return rec.Offset
-}
-
-// indexIn returns the index that a record's lines name.
-func indexIn(lines []byte) []byte {
-	_, rest, _ := bytes.Cut(lines, []byte(`"_index":"`))
-	return rest[:bytes.IndexByte(rest, '"')]
 }
 
 func (e *encoder) indexOf(row *sinks.Row) (_ string, err error) {
@@ -145,37 +197,27 @@ func (e *encoder) indexOf(row *sinks.Row) (_ string, err error) {
 	return e.lastIndex, nil
 }
 
-// placeID names a record by its place in the log. A data stream replaces no document, so there a
-// rewind gives new ids.
-func (e *encoder) placeID(rec *sinks.Record, slot sinks.Slot, stream bool) []byte {
-	id := append(e.text[:0], e.id.LogID...)
-	id = strconv.AppendUint(append(id, '~'), uint64(e.id.Lane), 10)
-	id = strconv.AppendUint(append(id, '-'), slot.Seq, 10)
-	id = append(append(id, '~'), rec.Topic...)
-	id = strconv.AppendInt(append(id, '~'), int64(rec.Partition), 10)
-	id = strconv.AppendInt(append(id, '~'), rec.Offset, 10)
-	if stream && e.id.Rewinds > 0 {
-		id = strconv.AppendUint(append(id, '~'), e.id.Rewinds, 10)
-	}
-	e.text = id
-	return id
-}
-
-// keyID is the text of the key's only column, or a JSON list of the texts of several.
-func (e *encoder) keyID(row *sinks.Row) (id []byte, err error) {
-	e.text = append(e.text[:0], '[')
-	for _, source := range e.key {
-		if e.part, err = source(e.part[:0], row); err != nil {
+func (e *encoder) routingOf(row *sinks.Row) (_ []byte, err error) {
+	e.part = e.part[:0]
+	for _, part := range e.routing {
+		e.part = append(e.part, part.Text...)
+		if part.Source == nil {
+			break
+		}
+		if e.part, err = part.Source(e.part, row); err != nil {
 			return nil, err
 		}
-		e.text = append(typed.AppendQuoted(e.text, e.part), ',')
 	}
-	id = e.part
-	if len(e.key) > 1 {
-		id = append(e.text[:len(e.text)-1], ']')
+	if len(e.part) == 0 || len(e.part) > maxID || !utf8.Valid(e.part) {
+		return nil, fmt.Errorf("it must be valid UTF-8 of 1 to %d bytes, and has %d", maxID, len(e.part))
 	}
-	if len(id) == 0 || len(id) > maxID || !utf8.Valid(id) {
-		return nil, fmt.Errorf("an id is valid UTF-8 of 1 to %d bytes, and this one has %d: toBase64(…) carries bytes", maxID, len(id))
+	return e.part, nil
+}
+
+// inSetting words an error of the placeholders of index or routing.
+func inSetting(key string, row *sinks.Row, err error) error {
+	if row.Delete && errors.Is(err, bulk.ErrNil) {
+		return fmt.Errorf("%s: %w: a delete has only the record's key, so put the field there, as with Debezium's message.key.columns", key, err)
 	}
-	return id, nil
+	return fmt.Errorf("%s: %w", key, err)
 }

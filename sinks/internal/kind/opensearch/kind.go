@@ -26,6 +26,7 @@ func Kind() sinks.Kind {
 const example = `[sinks.search.opensearch]
 url   = "http://localhost:9200"
 index = "{topic}-{day}"
+ids   = "origin"
 # user     = "forebay"
 # password = "${env:OPENSEARCH_PASSWORD}"
 `
@@ -36,6 +37,22 @@ type order string
 const (
 	byLog    order = "log"
 	byOffset order = "offset"
+)
+
+// naming says what the id of a document without key is made of.
+type naming string
+
+const (
+	afterLog    naming = "log"
+	afterOrigin naming = "origin"
+)
+
+// absence says what happens to a stored field that a record lacks.
+type absence string
+
+const (
+	reset absence = "reset"
+	keep  absence = "keep"
 )
 
 // Settings is the table [sinks.NAME.opensearch].
@@ -49,12 +66,33 @@ type Settings struct {
 	Order       order    `toml:"order" since:"0.4"`
 	// Pipeline names an ingest pipeline.
 	Pipeline string `toml:"pipeline,omitempty" since:"0.4"`
+	IDs      naming `toml:"ids" since:"0.5"`
+	// Routing chooses a document's shard. It may have placeholders.
+	Routing string `toml:"routing,omitempty" since:"0.5"`
+	// Immutable names the placeholders of Index and Routing that never change for a key.
+	Immutable []string `toml:"immutable,omitempty" since:"0.5"`
+	Absent    absence  `toml:"absent" since:"0.5"`
 	bulk.Options
 }
 
-func defaults() *Settings { return &Settings{Order: byLog, Options: bulk.Defaults(4<<20, 10_000)} }
+func defaults() *Settings {
+	return &Settings{Order: byLog, IDs: afterLog, Absent: reset, Options: bulk.Defaults(4<<20, 10_000)}
+}
 
 func (s *Settings) keyed() bool { return len(s.Key) > 0 }
+
+func (s *Settings) namesOrigins() bool { return s.IDs == afterOrigin && !s.keyed() }
+
+// placeholders lists those that choose a document's index and shard.
+func (s *Settings) placeholders() (names []string) {
+	parts, _ := bulk.Split(s.Index + s.Routing) // Check reports the braces
+	for _, part := range parts {
+		if part.Name != "" && !slices.Contains(names, part.Name) {
+			names = append(names, part.Name)
+		}
+	}
+	return names
+}
 
 // Validate implements [sinks.Settings].
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
@@ -75,23 +113,63 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	case !s.keyed() && s.Order == byOffset:
 		report("order", "has an effect only with key: leave it out")
 	}
+	setting.OneOf(report, "ids", s.IDs, afterLog, afterOrigin)
+	s.validateAbsent(report)
+	for _, name := range s.Immutable {
+		if !slices.Contains(s.placeholders(), name) {
+			report("immutable", "neither index nor routing has {%s}: write what stands between the braces", name)
+		}
+	}
 	if s.Compression == bulk.Zstd {
 		report("compression", `not every server reads zstd: use "gzip"`)
 	}
 	s.ValidateOptions(report, s.URL)
 }
 
+func (s *Settings) validateAbsent(report setting.Report) {
+	setting.OneOf(report, "absent", s.Absent, reset, keep)
+	switch {
+	case s.Absent != keep:
+	case !s.keyed():
+		report("absent", "needs key, which names the document to update")
+	case s.Order == byOffset:
+		report("order", `absent = "keep" applies records in the order of the log: leave it out`)
+	case isPipeline(s.Pipeline):
+		report("pipeline", `would run again on the fields that absent = "keep" keeps: change the values in the mapping`)
+	}
+}
+
 // Place implements [sinks.Settings].
 func (s *Settings) Place() sinks.Place { return sinks.Place{Key: "index", Shared: true} }
 
-// destination leaves the scheme out, so that a cluster can move to TLS.
+// destination leaves the scheme out, so that a cluster can move to TLS. It has the ids and the
+// routing, because after a change of those a record would miss its document.
 func (s *Settings) destination() string {
 	_, server, _ := strings.Cut(s.Servers()[0], "://")
-	return "opensearch:" + server + "/" + s.Index
+	place := "opensearch:" + server + "/" + s.Index
+	var options []string
+	if s.namesOrigins() {
+		options = append(options, "ids=origin")
+	}
+	if s.Routing != "" {
+		options = append(options, "routing="+s.Routing)
+	}
+	if len(options) == 0 {
+		return place
+	}
+	return place + "?" + strings.Join(options, "&")
 }
 
 // NamedColumns implements [sinks.ColumnSettings].
-func (s *Settings) NamedColumns() []string { return slices.Concat(s.Key, bulk.NamedColumns(s.Index)) }
+func (s *Settings) NamedColumns() []string {
+	names := slices.Clone(s.Key)
+	for _, name := range bulk.NamedColumns(s.Index + s.Routing) {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
 
 // WithColumnsOf implements [sinks.ColumnSettings].
 func (s *Settings) WithColumnsOf(sinks.Settings) sinks.Settings { return s }

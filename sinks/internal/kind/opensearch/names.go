@@ -1,9 +1,9 @@
 package opensearch
 
 import (
+	"maps"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"unicode/utf8"
 )
 
@@ -16,13 +16,33 @@ func isIndexName(name string) bool {
 		!strings.ContainsFunc(name, func(c rune) bool { return c <= ' ' })
 }
 
+// maxIndirect bounds the aliases that are watched for a rollover.
+const maxIndirect = 256
+
 // names is what the server's answers have told about the names of indexes.
 type names struct {
-	// indirect is true once a document has gone to an index of another name.
-	indirect atomic.Bool
-
 	mu      sync.RWMutex
 	streams map[string]bool
+	// indirect has the index of another name to which a name's last document has gone.
+	indirect map[string]string
+}
+
+func (n *names) addIndirect(name []byte, index string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.indirect[string(name)] == index {
+		return
+	}
+	if n.indirect == nil || len(n.indirect) == maxIndirect {
+		n.indirect = map[string]string{}
+	}
+	n.indirect[string(name)] = index
+}
+
+func (n *names) allIndirect() map[string]string {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return maps.Clone(n.indirect)
 }
 
 func (n *names) addStream(name string) {

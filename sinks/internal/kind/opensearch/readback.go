@@ -2,9 +2,12 @@ package opensearch
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"forebay/internal/readback"
 	"forebay/sinks"
@@ -30,7 +33,9 @@ type reader struct {
 	nameOf  map[string]string
 	places  places
 	largest int
-	notes   audited.Notes
+	// otherIDs is true once a document was found that has the ids of the other setting.
+	otherIDs bool
+	notes    audited.Notes
 
 	rows     sinks.Rows
 	source   []byte
@@ -50,6 +55,7 @@ func (k *sink) ReadBack(ctx context.Context) (readback.Reader, error) {
 		encoder: encoder, searcher: searcher{k.client}, mapper: k.mapper, rows: encoder.newRows(k.mapper),
 		targets: map[string]*target{}, nameOf: map[string]string{}, places: newPlaces(),
 	}
+	encoder.schemaless.use(func(index string) *indexMapping { return r.targets[index].mapping })
 	if len(k.index) > 1 {
 		r.notes.Add("Only the indexes that these records name today were read.")
 	} else if _, err := r.targetOf(ctx, k.settings.Index); err != nil {
@@ -94,11 +100,17 @@ func (r *reader) ExpectKeyed(ctx context.Context, rec *sinks.Record, at readback
 	r.places.add(rec.Topic, at)
 	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, &r.rows)
 	*into = readback.Changes{List: into.List[:0], Refused: refused != nil}
-	if len(r.rows.List) == 0 {
-		return err
+	if len(r.rows.List) > 0 {
+		err = r.expectRow(ctx, &r.rows.List[0], at, into)
 	}
-	row := &r.rows.List[0]
-	index, id, refused := r.encode(row, at)
+	if len(into.List) == 0 && r.settings.namesOrigins() && !r.places.addUnwritten(rec, at) {
+		r.notes.Uncompared("Documents were looked for only for the first %d filtered records.", maxUnwritten)
+	}
+	return err
+}
+
+func (r *reader) expectRow(ctx context.Context, row *sinks.Row, at readback.Place, into *readback.Changes) error {
+	index, refused := r.indexOf(row)
 	if into.Refused = refused != nil; into.Refused {
 		return nil
 	}
@@ -106,39 +118,57 @@ func (r *reader) ExpectKeyed(ctx context.Context, rec *sinks.Record, at readback
 	if err != nil {
 		return err
 	}
+	id, refused := r.encode(row, at)
+	if into.Refused = refused != nil; into.Refused {
+		return nil
+	}
 	change := readback.Change{Key: r.keyOf(t, id), Delete: row.Delete}
-	if r.settings.keyed() {
-		change.Version = readback.VersionOf(r.versionOf(rec, at.Slot))
+	if r.settings.keyed() && r.settings.Absent != keep {
+		change.Version = readback.VersionOf(r.versionOf(row.Record, at.Slot))
 	}
 	if !row.Delete {
 		r.largest = max(r.largest, len(r.source))
 		change.Cells = []readback.Cell{{Digest: r.digestOf(t, r.source)}}
+		change.Members, err = r.membersOf(t, r.source)
 	}
 	into.List = append(into.List, change)
-	return nil
+	return err
 }
 
 // encode leaves the document in source.
-func (r *reader) encode(row *sinks.Row, at readback.Place) (index string, id []byte, refused error) {
+func (r *reader) encode(row *sinks.Row, at readback.Place) (id []byte, refused error) {
 	if !row.Delete {
 		if r.source, refused = r.appendDocument(r.source[:0], row); refused != nil {
-			return "", nil, refused
+			return nil, refused
 		}
 	}
-	if index, refused = r.indexOf(row); refused != nil {
-		return "", nil, refused
-	}
-	if r.settings.keyed() {
-		id, refused = r.keyID(row)
-		return index, id, refused
+	if r.settings.Routing != "" {
+		if _, refused = r.routingOf(row); refused != nil {
+			return nil, refused
+		}
 	}
 	*r.id = sinks.Identity{LogID: at.LogID, Lane: at.Lane}
-	return index, r.placeID(row.Record, at.Slot, false), nil
+	return r.idOf(row, at.Slot, false)
 }
 
-// digestOf is the same for all documents whose values cannot be compared.
+// membersOf serves partial updates, which are compared field by field.
+func (r *reader) membersOf(t *target, source []byte) (all []readback.Member, err error) {
+	if r.settings.Absent != keep || t.opaque != "" {
+		return nil, nil
+	}
+	var doc members
+	if err := json.Unmarshal(source, &doc); err != nil {
+		return nil, fmt.Errorf("decoding a document: %w", err)
+	}
+	for name, value := range doc {
+		all = append(all, readback.Member{Name: xxhash.Sum64String(name), Digest: r.digester.of(value)})
+	}
+	return all, nil
+}
+
+// digestOf is the same for all documents whose values are not compared as a whole.
 func (r *reader) digestOf(t *target, source []byte) uint64 {
-	if t.opaque != "" {
+	if t.opaque != "" || r.settings.Absent == keep {
 		return 0
 	}
 	return r.digester.of(source)
@@ -175,6 +205,9 @@ func (r *reader) scan(ctx context.Context, t *target, each func(*readback.KeyedR
 
 // Explain implements [readback.Explainer].
 func (r *reader) Explain(_ context.Context, m readback.Mismatch) (string, error) {
+	if m.Absent > 0 && r.otherIDs {
+		return "some documents were written under another setting of ids: audit later batches with --since", nil
+	}
 	for _, t := range r.targets {
 		if m.Absent > 0 && t.mayLack != "" {
 			return t.mayLack, nil
@@ -184,27 +217,35 @@ func (r *reader) Explain(_ context.Context, m readback.Mismatch) (string, error)
 }
 
 // found passes a document on, unless its id shows that it is another's.
-func (r *reader) found(t *target, d *document, each func(*readback.KeyedRow) error) error {
+func (r *reader) found(t *target, d *document, each func(*readback.KeyedRow) error) (err error) {
 	row := readback.KeyedRow{Name: func() string { return t.name + "/" + d.ID }}
 	if r.settings.keyed() {
 		row.Key = r.keyOf(t, []byte(d.ID))
 		row.Version = r.storedVersion(d)
 	} else {
-		id, batch, ours := r.places.parse(d.ID)
-		if !ours {
+		id := parseID(d.ID)
+		if !r.places.has(id) {
 			return nil
 		}
-		row.Key = r.keyOf(t, []byte(id))
-		row.Batch = batch
+		if id.naming != r.settings.IDs {
+			r.otherIDs = true
+			return nil
+		}
+		row.Key = r.keyOf(t, []byte(id.plain))
+		row.Batch = r.places.batchOf(id)
 	}
 	row.Cells = []uint64{r.digestOf(t, d.Source)}
+	if row.Members, err = r.membersOf(t, d.Source); err != nil {
+		return err
+	}
 	return each(&row)
 }
 
 // storedVersion is none for a document that an audited batch has written. Another program's edit
-// adds 1 to the version, which must not pass for a record from outside the audit.
+// adds 1 to the version, which must not pass for a record from outside the audit. The
+// versions of partial updates only count the writes.
 func (r *reader) storedVersion(d *document) readback.Version {
-	if r.settings.Order == byLog && r.places.cuts[d.Version/versionsPerCut] {
+	if r.settings.Absent == keep || r.settings.Order == byLog && r.places.cuts[d.Version/versionsPerCut] {
 		return ""
 	}
 	return readback.VersionOf(d.Version)

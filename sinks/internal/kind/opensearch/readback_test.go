@@ -34,7 +34,6 @@ func (c cluster) audit(t *testing.T) {
 	t.Run("Records", c.auditRecords)
 	t.Run("Keys", c.auditKeys)
 	t.Run("Sources", c.auditSources)
-	t.Run("Pipelines", c.auditPipelines)
 	t.Run("Rollover", c.auditRollover)
 	stats := c.Call(t, http.MethodGet, "/_stats/search?filter_path=_all.total.search.scroll_current", "")
 	if !strings.Contains(string(stats), `"scroll_current":0`) {
@@ -44,7 +43,11 @@ func (c cluster) audit(t *testing.T) {
 
 func (c cluster) auditRecords(t *testing.T) {
 	const index = "audited-2023-11-14"
-	c.Call(t, http.MethodPut, "/"+index, `{"settings":{"refresh_interval":-1,"number_of_shards":2,"replication.type":"SEGMENT"}}`)
+	settings := `"refresh_interval":-1,"number_of_shards":2`
+	if !c.elastic {
+		settings += `,"replication.type":"SEGMENT"`
+	}
+	c.Call(t, http.MethodPut, "/"+index, `{"settings":{`+settings+`}}`)
 	c.Call(t, http.MethodPut, "/"+index+"/_doc/foreign", `{}`)
 	s := c.into("audited-{day}")
 	first := deliver(t, s, 1, `{"n":1}`, `{"n":2}`, `{"n":3,"p":1.50,"s":"\u00e9"}`, `refused`)
@@ -82,6 +85,9 @@ func (c cluster) auditSources(t *testing.T) {
 		"excluded": `{"mappings":{"_source":{"excludes":["n"]}}}`,
 		"derived":  `{"settings":{"index.derived_source.enabled":true},"mappings":{"properties":{"n":{"type":"long"}}}}`,
 	} {
+		if c.elastic {
+			definition = strings.Replace(definition, `derived_source.enabled":true`, `mapping.source.mode":"synthetic"`, 1)
+		}
 		c.Call(t, http.MethodPut, "/"+index, definition)
 		s := c.into(index)
 		b := deliver(t, s, 1, `{"n":[2,1]}`)

@@ -15,7 +15,10 @@ import (
 	"forebay/sinks/sinktest"
 )
 
-type cluster struct{ *testserver.Server }
+type cluster struct {
+	*testserver.Server
+	elastic bool
+}
 
 func (c cluster) into(index string, key ...string) *Settings {
 	s := defaults()
@@ -50,10 +53,40 @@ func repeats(t *testing.T, sink sinks.Sink, want sinks.Repeats) {
 	bulktest.Equal(t, "repeats", got, want)
 }
 
+// warns expects a notice with each of these words, and no other.
+func warns(t *testing.T, sink sinks.Sink, words ...string) {
+	t.Helper()
+	if got := sink.(sinks.Notifier).Notices(); !slices.EqualFunc(got, words, strings.Contains) {
+		t.Errorf("the notices are %q, want %q", got, words)
+	}
+}
+
+func fails(t *testing.T, sink sinks.Sink, b sinks.Batch, want bulk.Verdict, words string) {
+	t.Helper()
+	err := sink.Deliver(t.Context(), b, sinktest.Accept)
+	bulktest.Says(t, err, words)
+	bulktest.Equal(t, fmt.Sprint("verdict on ", err), bulk.VerdictOf(err), want)
+}
+
 func fields() *sinks.Mapping { return &sinks.Mapping{Fields: "json"} }
 
 func TestOnOpenSearch(t *testing.T) {
-	c := cluster{testserver.OpenSearch(t)}
+	c := cluster{Server: testserver.OpenSearch(t)}
+	c.common(t)
+	// The tests' Elasticsearch lacks the modules for these.
+	t.Run("Pipelines", c.pipelines)
+	t.Run("AuditOfPipelines", c.auditPipelines)
+	t.Run("ScaledFloats", c.scaledFloats)
+}
+
+func TestOnElasticsearch(t *testing.T) {
+	c := cluster{Server: testserver.Elasticsearch(t), elastic: true}
+	c.common(t)
+	t.Run("FailureStore", c.failureStore)
+	t.Run("LoginThatOnlyWrites", c.loginThatOnlyWrites)
+}
+
+func (c cluster) common(t *testing.T) {
 	t.Run("Contract", c.contract)
 	t.Run("Refusals", c.refusals)
 	t.Run("FaultsOfTheIndex", c.faultsOfTheIndex)
@@ -62,6 +95,19 @@ func TestOnOpenSearch(t *testing.T) {
 	t.Run("AliasesAndStreams", c.aliasesAndStreams)
 	t.Run("Keys", c.keys)
 	t.Run("Changes", c.changes)
+	t.Run("OldIndexes", c.oldIndexes)
+	t.Run("Origins", c.origins)
+	t.Run("OriginsInAStream", c.originsInAStream)
+	t.Run("Routing", c.routing)
+	t.Run("Rollover", c.rollover)
+	t.Run("Edits", c.edits)
+	t.Run("EditsByOffset", c.editsByOffset)
+	t.Run("Schemaless", c.schemaless)
+	t.Run("Recorded", c.recorded)
+	t.Run("PartialUpdates", c.partialUpdates)
+	t.Run("UnchangedValues", c.unchangedValues)
+	t.Run("OtherWriters", c.otherWriters)
+	t.Run("DeposedLeader", c.deposedLeader)
 	t.Run("Audit", c.audit)
 }
 
@@ -94,9 +140,13 @@ func (c cluster) refusals(t *testing.T) {
 	s := c.into("typed")
 	s.Compression = bulk.Gzip
 	sink := bulktest.Open(t, s, nil)
+	tooLong := "immense"
+	if c.elastic {
+		tooLong = "field [k]"
+	}
 	long := func(n int) string { return `{"k":"` + strings.Repeat("x", n) + `"}` }
 	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"n":"x"}`, `{"n":1}`, `[1]`, `{"_id":1}`, `{"a":1,"a":2}`, long(40_000), `{"":1}`, `{"m":[1,"x"]}`, `{"n":{"a":1}}`, `{"n":2}`),
-		bulktest.Refused{0: "field [n] of type [long]", 2: "no JSON object", 3: "metadata", 4: "Duplicate", 5: "immense", 6: "empty", 7: "[m]", 8: "[n]"})
+		bulktest.Refused{0: "field [n] of type [long]", 2: "no JSON object", 3: "metadata", 4: "Duplicate", 5: tooLong, 6: "empty", 7: "[m]", 8: "[n]"})
 	again := sinktest.Records(1009, 1) // now the first of its batch
 	again[0].Value = []byte(`{"n":2}`)
 	bulktest.Deliver(t, sink, sinktest.NewBatch(1, 1, again), nil)
@@ -109,23 +159,19 @@ func (c cluster) faultsOfTheIndex(t *testing.T) {
 	c.Call(t, http.MethodPut, "/frozen", `{"settings":{"index.blocks.write":true},"aliases":{"both":{}}}`)
 	c.Call(t, http.MethodPut, "/routed", `{"mappings":{"_routing":{"required":true}},"aliases":{"both":{}}}`)
 	c.Call(t, http.MethodPut, "/piped", `{"settings":{"index.default_pipeline":"gone"}}`)
-	c.Call(t, http.MethodPut, "/appends", `{"settings":{"index.append_only.enabled":true}}`)
 	c.Call(t, http.MethodPut, "/shut", "")
 	c.Call(t, http.MethodPost, "/shut/_close", "")
-	for index, words := range map[string]string{
-		"frozen": "cluster_block", "routed": "routing", "piped": "gone", "shut": "closed", "both": "no write index", "appends": "append_only",
-	} {
-		bulktest.Waits(t, bulktest.Open(t, c.into(index), nil), bulktest.Batch(1, `{}`), words)
+	faults := map[string]string{"frozen": "cluster_block", "routed": "routing", "piped": "gone", "shut": "closed", "both": "no write index"}
+	if !c.elastic {
+		c.Call(t, http.MethodPut, "/appends", `{"settings":{"index.append_only.enabled":true}}`)
+		faults["appends"] = "append_only"
+	}
+	for index, words := range faults {
+		fails(t, bulktest.Open(t, c.into(index), nil), bulktest.Batch(1, `{}`), bulk.Failed, words)
 	}
 	s := c.into("frozen")
 	s.URL += "/frozen"
 	bulktest.Says(t, bulktest.Make(t, s, nil).Open(t.Context(), sinktest.Identity(1, 1)), "without an index")
-
-	c.Call(t, http.MethodPut, "/_ingest/pipeline/clean", `{"processors":[{"drop":{"if":"ctx.n == '0'"}},{"convert":{"field":"n","type":"long"}}]}`)
-	s = c.into("cleaned")
-	s.Pipeline = "clean"
-	bulktest.Deliver(t, bulktest.Open(t, s, nil), bulktest.Batch(1, `{"n":"0"}`, `{"n":"x"}`, `{"n":"2"}`), bulktest.Refused{1: "unable to convert"})
-	c.holds(t, "cleaned", `{"n":2}`)
 }
 
 func (c cluster) indexByExpression(t *testing.T) {
@@ -222,10 +268,15 @@ func (c cluster) changes(t *testing.T) {
 
 func TestSpeed(t *testing.T) {
 	bulktest.Measures(t)
-	s := cluster{testserver.OpenSearch(t)}.into("sink")
-	race := bulktest.Race{
-		Name: "opensearch", Sink: bulktest.Open(t, s, nil), Options: s.Options, Records: 100_000, URL: s.URL + "/bare/_bulk?filter_path=errors",
-		Before: func(dst []byte, n int64) []byte { return fmt.Appendf(dst, `{"index":{"_id":"%d"}}`+"\n", n) },
+	c := cluster{Server: testserver.OpenSearch(t)}
+	for _, ids := range []naming{afterLog, afterOrigin} {
+		s := c.into(string(ids))
+		s.IDs = ids
+		race := bulktest.Race{
+			Name: "opensearch, ids by " + string(ids), Sink: bulktest.Open(t, s, nil), Options: s.Options, Records: 100_000,
+			URL:    s.URL + "/bare-" + string(ids) + "/_bulk?filter_path=errors",
+			Before: func(dst []byte, n int64) []byte { return fmt.Appendf(dst, `{"index":{"_id":"%d"}}`+"\n", n) },
+		}
+		t.Run(string(ids), race.Run)
 	}
-	race.Run(t)
 }

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
-	"strings"
 
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
-	"forebay/sinks/internal/placeholder"
 )
+
+// errAnotherPass fails a settle, so that all records are sent again.
+var errAnotherPass = errors.New("another program keeps changing the documents of this batch")
 
 type sink struct {
 	*bulk.Sink
@@ -20,6 +20,14 @@ type sink struct {
 	client   *bulk.Client
 	mapper   sinks.Mapper
 	delivery sinks.Guarantee
+
+	writer    writer
+	catalog   catalog
+	merger    merger
+	rollovers rollovers
+	notices   notices
+	// batch is the one that is not yet delivered.
+	batch sinks.BatchID
 }
 
 // New implements [sinks.Settings].
@@ -33,7 +41,13 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	k.Sink = bulk.New(bulk.Config{
 		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper,
 		Rows: encoder.newRows(env.Mapper), Replaces: true,
+		KeyOf: func(lines []byte, _ bulk.Target) string { return parseAction(lines).address },
 	})
+	k.writer = writer{client: client, settings: s, names: &encoder.names}
+	k.catalog = catalog{searcher: searcher{client}, writer: &k.writer, notices: &k.notices}
+	k.merger = merger{writer: &k.writer, catalog: &k.catalog}
+	k.rollovers = rollovers{searcher: searcher{client}, notices: &k.notices, checked: map[string]aliasCheck{}}
+	encoder.schemaless.notices = &k.notices
 	encoder.id = k.Identity()
 	return k, nil
 }
@@ -42,9 +56,8 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
 	answer, err := k.client.Do(ctx, bulk.Request{Method: http.MethodGet, Path: "/"})
 	var about struct{ Version struct{ Number string } }
-	status, _ := errors.AsType[*bulk.StatusError](err)
 	switch {
-	case status != nil && status.Code == http.StatusForbidden: // a login that may only write
+	case hasStatus(err, http.StatusForbidden): // a login that may only write
 	case err != nil:
 		return err
 	case json.Unmarshal(answer, &about) != nil || about.Version.Number == "":
@@ -53,8 +66,54 @@ func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
 	return k.Sink.Open(ctx, id)
 }
 
-// Deliver implements [sinks.Sink].
+// Deliver implements [sinks.Sink]. It goes through the batch again if the answers have shown that
+// records must be sent in another way.
 func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) error {
+	k.begin(ctx, &b)
+	settleIfComplete := func(ctx context.Context, refused []sinks.Refusal) error {
+		if err := k.catalog.failure(); err != nil {
+			return err
+		}
+		halted := b.Blocks && len(refused) > 0
+		if b.Trial == nil && !halted && k.planPass() {
+			return errAnotherPass
+		}
+		return settle(ctx, refused)
+	}
+	err := k.pass(ctx, b, settleIfComplete)
+	if errors.Is(err, errAnotherPass) {
+		err = k.pass(ctx, b, settleIfComplete)
+	}
+	if err == nil {
+		k.turnTo(sinks.BatchID{})
+	}
+	if k.settings.keyed() {
+		k.rollovers.check(ctx, k.names.allIndirect())
+	}
+	return err
+}
+
+func (k *sink) begin(ctx context.Context, b *sinks.Batch) {
+	k.turnTo(b.ID)
+	k.catalog.forget()
+	k.schemaless.use(func(index string) *indexMapping { return k.catalog.mappingOf(ctx, index) })
+	k.merger.verify = b.Verify
+}
+
+// turnTo drops what was found out about another batch.
+func (k *sink) turnTo(batch sinks.BatchID) {
+	if k.batch == batch {
+		return
+	}
+	k.batch = batch
+	k.merger.incomplete = incomplete{}
+	if k.settings.Order == byLog { // a later offset may come in any batch
+		k.conflicts.forget()
+	}
+}
+
+// pass goes through a batch, and begins again when it meets an unknown data stream.
+func (k *sink) pass(ctx context.Context, b sinks.Batch, settle sinks.Settle) error {
 	for {
 		known := k.names.streamCount()
 		err := k.Sink.Deliver(ctx, b, settle)
@@ -64,63 +123,11 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 	}
 }
 
-// Notices implements [sinks.Notifier].
-func (k *sink) Notices() []string {
-	if !k.names.indirect.Load() || k.delivery == sinks.AtLeastOnce {
-		return nil
+// planPass prepares another pass for the records that were passed over, and that no later record
+// has made up for. It tells if there are any.
+func (k *sink) planPass() bool {
+	if k.settings.Absent == keep {
+		return k.merger.incomplete.refuseOpen()
 	}
-	return []string{fmt.Sprintf("%s leads to an alias or a data stream, so delivery is at least once: "+
-		"a record that is repeated after a rollover makes a second document. "+
-		`Use concrete indexes, such as events-{day}, or accept that with delivery = "at-least-once"`, k.settings.Index)}
-}
-
-// Warnings implements [sinks.Warner].
-func (k *sink) Warnings() []string {
-	for _, part := range k.index {
-		if field, _, _ := placeholder.Parse(part.Name); k.settings.keyed() && field.IsTime() {
-			return []string{"index has {" + part.Name + "}, so a later record of a key may go to another index, and replace nothing"}
-		}
-	}
-	return nil
-}
-
-// ForgetsBatches implements [sinks.Forgetter]. There is no mark to lower.
-func (k *sink) ForgetsBatches() {}
-
-// Removal implements [sinks.RepeatFinder].
-func (k *sink) Removal(context.Context, sinks.Redelivery) sinks.Removal {
-	note := "Each record replaces its document. Delete the documents whose index or key was wrong, or that are now filtered out. " +
-		"In a data stream, or behind an alias that has rolled over, delete all documents of these records."
-	if k.settings.keyed() {
-		note += " A document that another program has changed or deleted has a greater version than its record. " +
-			"Delete it, and wait for index.gc_deletes, by default a minute."
-	}
-	return sinks.Removal{Note: note}
-}
-
-// FindRepeats implements [sinks.RepeatFinder].
-func (k *sink) FindRepeats(ctx context.Context, _ sinks.Redelivery) (sinks.Repeats, error) {
-	defer k.client.Close()
-	pattern := strings.ReplaceAll(url.PathEscape(k.index.With("*")), "%2A", "*")
-	answer, err := k.client.Do(ctx, bulk.Request{Method: http.MethodGet, Path: "/_resolve/index/" + pattern})
-	if status, ok := errors.AsType[*bulk.StatusError](err); ok && status.Code == http.StatusNotFound {
-		return sinks.RepeatsNone, nil
-	}
-	var found struct {
-		Indices []struct{}
-		Aliases []struct{}
-		Streams []struct{} `json:"data_streams"`
-	}
-	if err == nil {
-		err = json.Unmarshal(answer, &found)
-	}
-	switch {
-	case err != nil:
-		return "", err
-	case len(found.Streams) > 0 || len(found.Aliases) > 0:
-		return sinks.RepeatsPossible, nil
-	case len(found.Indices) == 0:
-		return sinks.RepeatsNone, nil
-	}
-	return sinks.RepeatsReplace, nil
+	return k.settings.Order == byLog && k.conflicts.raiseOpen()
 }

@@ -1,12 +1,16 @@
 package opensearch
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"forebay/sinks/internal/bulk"
@@ -17,24 +21,20 @@ type target struct {
 	name string
 	// indexes has the concrete ones by name. It is empty if the name is unknown.
 	indexes map[string]indexInfo
+	// mapping is that of the write index, or nil.
+	mapping *indexMapping
 	// opaque says why _source is not the document that was sent, or is "".
 	opaque string
 	// mayLack says why a document that the server has taken may not be there, or is "".
 	mayLack string
 }
 
-// indexInfo is the part of an index's description that an audit needs.
+// indexInfo is the part of an index's description that the sink needs.
 type indexInfo struct {
 	Aliases map[string]struct {
 		Writes *bool `json:"is_write_index"`
 	}
-	Mappings struct {
-		Source struct {
-			Enabled            *bool
-			Mode               string
-			Includes, Excludes []string
-		} `json:"_source"`
-	}
+	Mappings indexMapping
 	Settings struct {
 		DefaultPipeline string `json:"index.default_pipeline"`
 		FinalPipeline   string `json:"index.final_pipeline"`
@@ -47,11 +47,39 @@ type indexInfo struct {
 	}
 }
 
+type indexMapping struct {
+	// Dynamic is a boolean or a word.
+	Dynamic    json.RawMessage
+	Properties map[string]property
+	Source     struct {
+		Enabled            *bool
+		Mode               string
+		Includes, Excludes []string
+	} `json:"_source"`
+}
+
+// declared tells whether the server guesses no field's type.
+func (m *indexMapping) declared() bool {
+	dynamic := bytes.Trim(m.Dynamic, `"`)
+	return string(dynamic) == "strict" || string(dynamic) == "false"
+}
+
+// dropsFields tells whether _source may lack fields of a document.
+func (m *indexMapping) dropsFields() bool {
+	source := m.Source
+	return source.Enabled != nil && !*source.Enabled || len(source.Includes)+len(source.Excludes) > 0
+}
+
+// runsPipeline takes the pipeline that the sink names.
+func (i *indexInfo) runsPipeline(named string) bool {
+	return isPipeline(cmp.Or(named, i.Settings.DefaultPipeline)) || isPipeline(i.Settings.FinalPipeline)
+}
+
 // keepsSource tells whether the index returns each document as it has got it.
 func (i *indexInfo) keepsSource() bool {
 	source, s := i.Mappings.Source, i.Settings
 	switch {
-	case source.Enabled != nil && !*source.Enabled, len(source.Includes)+len(source.Excludes) > 0:
+	case i.Mappings.dropsFields():
 		return false
 	case s.Derived == "true", s.DerivedVectors == "true", s.Mode == "logsdb", s.Mode == "time_series":
 		return false
@@ -61,19 +89,43 @@ func (i *indexInfo) keepsSource() bool {
 
 func isPipeline(name string) bool { return name != "" && name != "_none" }
 
-// resolve fails if the documents under a name cannot be compared.
-func (s searcher) resolve(ctx context.Context, name string, settings *Settings) (target, error) {
-	t := target{name: name}
+// describe returns the concrete indexes of a name. An unknown name has none.
+func (s searcher) describe(ctx context.Context, name string) (indexes map[string]indexInfo, err error) {
 	// One name alone may be the path of another API, such as /views.
 	list := url.PathEscape(name) + "," + url.PathEscape(name)
-	err := s.call(ctx, http.MethodGet, "/"+list+"?flat_settings=true", "", &t.indexes)
+	err = s.call(ctx, http.MethodGet, "/"+list+"?flat_settings=true", "", &indexes)
 	if err != nil && !isNoIndex(err) {
-		return t, fmt.Errorf("describing the index %s: %w", name, err)
+		return nil, fmt.Errorf("describing the index %s: %w", name, err)
+	}
+	return indexes, nil
+}
+
+// writeIndexOf picks the index that takes a name's documents, or nil. A data stream's is its last.
+func writeIndexOf(name string, indexes map[string]indexInfo) (last *indexInfo) {
+	for _, concrete := range slices.Sorted(maps.Keys(indexes)) {
+		index := indexes[concrete]
+		if writes := index.Aliases[name].Writes; writes != nil && *writes {
+			return &index
+		}
+		last = &index
+	}
+	return last
+}
+
+// resolve fails if the documents under a name cannot be compared.
+func (s searcher) resolve(ctx context.Context, name string, settings *Settings) (target, error) {
+	indexes, err := s.describe(ctx, name)
+	if err != nil {
+		return target{}, err
+	}
+	t := target{name: name, indexes: indexes}
+	if index := writeIndexOf(name, indexes); index != nil {
+		t.mapping = &index.Mappings
 	}
 	piped := isPipeline(settings.Pipeline)
 	moves := false
 	for _, index := range t.indexes {
-		piped = piped || isPipeline(cmp.Or(settings.Pipeline, index.Settings.DefaultPipeline)) || isPipeline(index.Settings.FinalPipeline)
+		piped = piped || index.runsPipeline(settings.Pipeline)
 		if alias, ok := index.Aliases[name]; ok && alias.Writes == nil && len(t.indexes) == 1 {
 			moves = true
 		}
@@ -98,4 +150,9 @@ func (s searcher) resolve(ctx context.Context, name string, settings *Settings) 
 func isNoIndex(err error) bool {
 	status, ok := errors.AsType[*bulk.StatusError](err)
 	return ok && status.Code == http.StatusNotFound && strings.Contains(string(status.Body), "index_not_found_exception")
+}
+
+func hasStatus(err error, code int) bool {
+	status, ok := errors.AsType[*bulk.StatusError](err)
+	return ok && status.Code == code
 }

@@ -62,6 +62,13 @@ type Settings struct {
 	Encoding lines.Encoding `toml:"encoding" since:"0.4"`
 	// RefuseOn lists the statuses that always blame a record.
 	RefuseOn []int `toml:"refuseOn,omitempty" since:"0.4"`
+	// Envelope is JSON around {records}. It is a secret, because some servers want their key there.
+	Envelope setting.Secret `toml:"envelope,omitempty" since:"0.5"`
+	// DeleteURL gets a DELETE for each delete of a change event, and with DeleteOnNil for a nil value.
+	DeleteURL   setting.Secret `toml:"deleteURL,omitempty" since:"0.5"`
+	DeleteOnNil bool           `toml:"deleteOnNil,omitempty" since:"0.5"`
+	// AcceptUndecoded ends the warning about change events without schemas.
+	AcceptUndecoded bool `toml:"acceptUndecoded,omitempty" since:"0.5"`
 	bulk.Options
 }
 
@@ -69,9 +76,9 @@ func defaults() *Settings {
 	return &Settings{Method: http.MethodPost, Format: jsonl, Content: document, Encoding: lines.UTF8, Options: bulk.Defaults(1<<20, 10_000)}
 }
 
-// split cuts the URL before its path or query.
-func (s *Settings) split() (server, path string) {
-	scheme, host, _ := strings.Cut(string(s.URL), "://")
+// splitURL cuts a URL before its path or query.
+func splitURL(url setting.Secret) (server, path string) {
+	scheme, host, _ := strings.Cut(string(url), "://")
 	if at := strings.IndexAny(host, "/?#"); at >= 0 {
 		host, path = host[:at], host[at:]
 	}
@@ -81,18 +88,8 @@ func (s *Settings) split() (server, path string) {
 // Validate implements [sinks.Settings].
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	rest.Forbid(setup, report)
-	const sample = `"https://api.example.com/events"`
-	setting.Required(report, "url", s.URL, sample)
-	server, path := s.split()
-	t, _ := bulk.Split(string(s.URL))
-	switch { // Check reports the braces
-	case strings.ContainsAny(server, "{}"):
-		report("url", "takes placeholders only after the host, so that no record chooses who gets the login")
-	case strings.ContainsAny(path, "# "):
-		report("url", "has a space or #: write %%20 or %%23")
-	default:
-		httplogin.ValidateURL(report, "url", t.With("x"), sample)
-	}
+	setting.Required(report, "url", s.URL, sampleURL)
+	validateURL(report, "url", s.URL)
 	setting.OneOf(report, "method", strings.ToUpper(s.Method), http.MethodPost, http.MethodPut, http.MethodPatch)
 	setting.OneOf(report, "format", s.Format, jsonl, array, single)
 	setting.OneOf(report, "content", s.Content, document, wholeRecord, raw)
@@ -109,7 +106,25 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 			report("refuseOn", "%d says nothing about a record: want a status from 400 to 499, other than %v", code, never)
 		}
 	}
+	s.validateEnvelope(report)
+	s.validateDeletes(report)
+	server, _ := splitURL(s.URL)
 	s.ValidateOptions(report, server)
+}
+
+const sampleURL = `"https://api.example.com/events"`
+
+func validateURL(report setting.Report, key string, url setting.Secret) {
+	server, path := splitURL(url)
+	t, _ := bulk.Split(string(url))
+	switch { // Check reports the braces
+	case strings.ContainsAny(server, "{}"):
+		report(key, "takes placeholders only after the host, so that no record chooses who gets the login")
+	case strings.ContainsAny(path, "# "):
+		report(key, "has a space or #: write %%20 or %%23")
+	default:
+		httplogin.ValidateURL(report, key, t.With("x"), sampleURL)
+	}
 }
 
 // Place implements [sinks.Settings].
@@ -117,7 +132,7 @@ func (s *Settings) Place() sinks.Place { return sinks.Place{Key: "url", Shared: 
 
 // destination has a digest in place of the path.
 func (s *Settings) destination() string {
-	server, path := s.split()
+	server, path := splitURL(s.URL)
 	if !strings.HasPrefix(server, "http") || strings.Contains(server, "@") {
 		return "" // Validate reports that
 	}
@@ -125,7 +140,9 @@ func (s *Settings) destination() string {
 }
 
 // NamedColumns implements [sinks.ColumnSettings].
-func (s *Settings) NamedColumns() []string { return bulk.NamedColumns(string(s.URL)) }
+func (s *Settings) NamedColumns() []string {
+	return append(bulk.NamedColumns(string(s.URL)), bulk.NamedColumns(string(s.DeleteURL))...)
+}
 
 // WithColumnsOf implements [sinks.ColumnSettings].
 func (s *Settings) WithColumnsOf(sinks.Settings) sinks.Settings { return s }

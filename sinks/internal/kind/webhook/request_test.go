@@ -174,6 +174,17 @@ func TestBadSettings(t *testing.T) {
 		"exclude each other":            func(s *Settings) { s.User, s.Token = "u", "s3cret" },
 		"sets Idempotency-Key itself":   func(s *Settings) { s.Headers = map[string]sinks.Secret{"idempotency-key": "1"} },
 		"429 says nothing":              func(s *Settings) { s.RefuseOn = []int{429} },
+		"in place of one value":         func(s *Settings) { s.Envelope = `{"key":"s3cret"}` },
+		"without quotes":                func(s *Settings) { s.Envelope = `{"s3cret":"{records}"}` },
+		"envelope: wants JSON":          func(s *Settings) { s.Envelope = `[{records},"{records}"]` },
+		"cannot hold lines":             func(s *Settings) { s.Envelope = events },
+		"cannot hold raw":               func(s *Settings) { s.Envelope, s.Format, s.Content = events, single, raw },
+		"half of maxBytes":              func(s *Settings) { s.Envelope, s.Format, s.MaxBytes = events, array, 20 },
+		"needs deleteURL":               func(s *Settings) { s.DeleteOnNil = true },
+		"deleteURL: has no effect":      func(s *Settings) { s.DeleteURL = s.URL + "/{key}" },
+		"names no single row":           func(s *Settings) { s.DeleteURL = s.URL + "/{topic}" },
+		"host and port of url":          func(s *Settings) { s.DeleteURL = "https://example.org/s3cret/{key}" },
+		"must be 1 with deleteURL":      func(s *Settings) { s.DeleteURL, s.InFlight = s.URL+"/{key}", 2 },
 		"make no JSON array":            func(s *Settings) { s.Content, s.Format = raw, array },
 	} {
 		s := at("https://example.com/s3cret")

@@ -21,26 +21,40 @@ type sink struct {
 	router   *router
 	// content appends what is sent of a row, without a separator.
 	content bulk.Source
+	frame   frame
+	// deleter is nil without deleteURL, and chain is then unused.
+	deleter *deleter
+	chain   keyChain
+	// undecoded may be nil.
+	undecoded *undecodedFields
 }
 
 // New implements [sinks.Settings].
 func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
-	server, _ := s.split()
+	server, _ := splitURL(s.URL)
 	documents := bulk.NewDocuments(env.Mapper, headerPrefix)
 	documents.WithOp = true
-	client, errClient := bulk.NewClient(&s.Options, []string{server}, env)
-	router, errRouter := newRouter(s, env.Mapper)
+	client, errClient := bulk.NewClient(s.bulkOptions(), []string{server}, env)
+	router, errRouter := newRouter(s, "url", s.URL, env.Mapper)
+	deleter, errDeleter := newDeleter(s, env.Mapper, client)
 	content, errContent := s.contentOf(documents)
-	if err := errors.Join(errClient, errRouter, errContent); err != nil {
+	if err := errors.Join(errClient, errRouter, errDeleter, errContent); err != nil {
 		return nil, err
 	}
-	k := &sink{settings: s, client: client, router: router, content: content}
+	k := &sink{
+		settings: s, client: client, router: router, content: content, frame: s.frame(),
+		deleter: deleter, undecoded: newUndecodedFields(s, env.Mapper),
+	}
 	config := bulk.Config{
 		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper, Single: s.Format == single,
-		Rows: sinks.Rows{ColumnsOnly: documents.FromColumns()},
+		Rows: s.rowOptions(env.Mapper), Replaces: s.deletes(),
 	}
+	config.Rows.ColumnsOnly = documents.FromColumns()
 	if !config.Single && strings.EqualFold(s.Method, http.MethodPost) { // an empty PUT could erase
-		config.Probe = func(ctx context.Context, target bulk.Target) error { return k.post(ctx, target, nil, "") }
+		config.Probe = k.probe
+	}
+	if slices.ContainsFunc(router.path, namesRow) {
+		config.KeyOf = func(_ []byte, target bulk.Target) string { return target.Path }
 	}
 	k.Sink = bulk.New(config)
 	return k, nil
@@ -76,32 +90,67 @@ func (s *Settings) appendRaw(dst []byte, row *sinks.Row) ([]byte, error) {
 	return append(dst, row.Value...), nil
 }
 
+// Deliver implements [sinks.Sink].
+func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) error {
+	k.chain.turnTo(b.ID)
+	return k.Sink.Deliver(ctx, b, settle)
+}
+
+// Notices implements [sinks.Notifier].
+func (k *sink) Notices() []string { return append(k.undecoded.notices(), k.deleter.notices()...) }
+
 // Encode implements [bulk.Protocol].
 func (k *sink) Encode(dst []byte, row *sinks.Row, _ sinks.Slot) ([]byte, bulk.Target, error) {
+	dst, target, err := k.encode(dst, row)
+	if err != nil || row.Delete {
+		return dst, target, err
+	}
+	if k.undecoded != nil {
+		k.undecoded.note(row)
+	}
+	if k.settings.Format == array {
+		return append(dst, ','), target, nil
+	}
+	return append(dst, '\n'), target, nil
+}
+
+// encode appends a row without a separator, and nothing for a delete.
+func (k *sink) encode(dst []byte, row *sinks.Row) ([]byte, bulk.Target, error) {
+	if row.Delete {
+		target, err := k.deleter.router.targetOf(row)
+		return dst, target, err
+	}
 	target, err := k.router.targetOf(row)
 	if err == nil {
 		dst, err = k.content(dst, row)
 	}
-	if k.settings.Format == array {
-		return append(dst, ','), target, err
-	}
-	return append(dst, '\n'), target, err
+	return dst, target, err
 }
 
 // Preview implements [sinks.Previewer]. It shows a line for each record, whatever the format.
 func (k *sink) Preview(ctx context.Context) (sinks.Preview, error) {
 	preview, err := k.Sink.Preview(ctx)
-	preview.Line = func(dst []byte, row *sinks.Row) ([]byte, error) {
-		out, _, err := k.Encode(dst, row, sinks.Slot{})
-		out[len(out)-1] = '\n'
-		return out, err
-	}
+	preview.Line = k.appendPreview
 	return preview, err
+}
+
+func (k *sink) appendPreview(dst []byte, row *sinks.Row) ([]byte, error) {
+	line, _, err := k.encode(nil, row)
+	switch {
+	case err != nil:
+		return nil, err
+	case row.Delete:
+		return k.deleter.appendPreview(dst, row)
+	case k.settings.Envelope != "":
+		line = k.frame.wrap(line)
+	}
+	dst = append(dst, line...)
+	return append(dst, '\n'), nil
 }
 
 // Send implements [bulk.Protocol].
 func (k *sink) Send(ctx context.Context, p *bulk.Piece) error {
-	err := k.post(ctx, p.Target(), p.Body(), p.Key())
+	err := k.request(ctx, p)
 	status, answered := errors.AsType[*bulk.StatusError](err)
 	if !answered {
 		return err
@@ -111,9 +160,54 @@ func (k *sink) Send(ctx context.Context, p *bulk.Piece) error {
 	}
 	switch status.Code {
 	case http.StatusBadRequest, http.StatusUnprocessableEntity, http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
+		if p.Target().Delete { // writes that pass do not show that deleteURL is right
+			return bulk.Judged(bulk.Unexplained, fmt.Errorf("%w. If the record is at fault, add the status to refuseOn", err))
+		}
 		return bulk.Judged(bulk.Suspected, err)
 	}
+	if k.settings.isUnexplained(status.Code) {
+		return bulk.Judged(bulk.Unexplained, err)
+	}
 	return err
+}
+
+// isUnexplained tells whether a status starts the search for a record.
+func (s *Settings) isUnexplained(status int) bool {
+	switch status {
+	case http.StatusUnauthorized, http.StatusProxyAuthRequired, http.StatusMethodNotAllowed, http.StatusRequestTimeout,
+		http.StatusRequestEntityTooLarge, http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		return false
+	case http.StatusConflict, http.StatusBadGateway, http.StatusGatewayTimeout:
+		// The server may have taken the request, and its parts would have other idempotency keys.
+		return s.Format == single
+	}
+	return status >= http.StatusBadRequest
+}
+
+// request sends a piece under its idempotency key.
+func (k *sink) request(ctx context.Context, p *bulk.Piece) (err error) {
+	key := deriveKey(p.Key(), string(k.settings.Envelope))
+	if k.deleter == nil {
+		return k.post(ctx, p.Target(), p.Body(), key)
+	}
+	key = k.chain.next(key)
+	if p.Target().Delete {
+		err = k.deleter.send(ctx, p.Target(), key)
+	} else {
+		err = k.post(ctx, p.Target(), p.Body(), key)
+	}
+	if err == nil {
+		k.chain.advance(key)
+	}
+	return err
+}
+
+// probe is bulk.Config.Probe.
+func (k *sink) probe(ctx context.Context, target bulk.Target) error {
+	if target.Delete {
+		return errors.New("a DELETE cannot be tried without a record")
+	}
+	return k.post(ctx, target, nil, "")
 }
 
 // post sends records, each of which ends in a separator.
@@ -126,9 +220,7 @@ func (k *sink) post(ctx context.Context, target bulk.Target, body []byte, key st
 	if k.settings.Format != jsonl {
 		body = body[:max(0, len(body)-1)]
 	}
-	if k.settings.Format == array {
-		body = slices.Concat([]byte("["), body, []byte("]"))
-	}
+	body = k.frame.wrap(body)
 	_, err := k.client.Do(ctx, bulk.Request{Method: strings.ToUpper(k.settings.Method), Path: target.Path, Header: header, Body: body})
 	return err
 }

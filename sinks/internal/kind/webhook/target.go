@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 
+	"forebay/internal/base/setting"
+	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
 	"forebay/sinks/internal/httplogin"
@@ -22,24 +24,32 @@ const (
 
 // router finds the path and the headers of a row.
 type router struct {
-	path bulk.Template
-	// headers has each name in Text.
-	headers []bulk.Part
+	// key is the setting that has the URL.
+	key     string
+	path    bulk.Template
+	headers []headerColumn
 
 	last       bulk.Target
 	text, part []byte
 }
 
-func newRouter(s *Settings, m sinks.Mapper) (r *router, err error) {
-	r = new(router)
-	_, path := s.split()
+// headerColumn is a column of the mapping that sets a header.
+type headerColumn struct {
+	header string
+	index  int
+	source bulk.Source
+}
+
+func newRouter(s *Settings, key string, address setting.Secret, m sinks.Mapper) (r *router, err error) {
+	r = &router{key: key}
+	_, path := splitURL(address)
 	if r.path, err = bulk.Parse(path, m); err != nil {
-		return nil, &sinks.SettingError{Key: "url", Err: err}
+		return nil, &sinks.SettingError{Key: key, Err: err}
 	}
 	for i := range r.path { // net/url would otherwise escape the whole path anew
 		r.path[i].Text = escapeOdd(r.path[i].Text)
 	}
-	for _, column := range sinks.Columns(m) {
+	for i, column := range sinks.Columns(m) {
 		name, isHeader := strings.CutPrefix(column, headerPrefix)
 		if !isHeader {
 			continue
@@ -51,7 +61,7 @@ func newRouter(s *Settings, m sinks.Mapper) (r *router, err error) {
 		if err != nil {
 			return nil, err
 		}
-		r.headers = append(r.headers, bulk.Part{Text: name, Name: column, Source: source})
+		r.headers = append(r.headers, headerColumn{header: name, index: i, source: source})
 	}
 	return r, nil
 }
@@ -73,7 +83,7 @@ func escapeOdd(text string) string {
 func (r *router) targetOf(row *sinks.Row) (bulk.Target, error) {
 	r.text = r.text[:0]
 	if err := r.addPath(row); err != nil {
-		return r.last, fmt.Errorf("url: %w", err)
+		return r.last, fmt.Errorf("%s: %w", r.key, err)
 	}
 	end := len(r.text)
 	if err := r.addHeaders(row); err != nil {
@@ -83,7 +93,7 @@ func (r *router) targetOf(row *sinks.Row) (bulk.Target, error) {
 		return r.last, fmt.Errorf("the URL and the headers have more than %d bytes", maxTarget)
 	}
 	if path, headers := r.text[:end], r.text[end:]; string(path) != r.last.Path || string(headers) != r.last.Headers {
-		r.last = bulk.Target{Path: string(path), Headers: string(headers)}
+		r.last = bulk.Target{Path: string(path), Headers: string(headers), Delete: row.Delete}
 	}
 	return r.last, nil
 }
@@ -100,6 +110,9 @@ func (r *router) addPath(row *sinks.Row) (err error) {
 		if inPath := bytes.IndexByte(r.text, '?') < 0; inPath && len(r.part) <= 2 && len(bytes.Trim(r.part, ".")) == 0 {
 			return fmt.Errorf("{%s} is empty or only dots, which would name another path", part.Name)
 		}
+		if row.Delete && len(r.part) == 0 {
+			return fmt.Errorf("{%s} is empty, so the DELETE could remove other rows", part.Name)
+		}
 		r.text = append(r.text, strings.ReplaceAll(url.QueryEscape(string(r.part)), "+", "%20")...)
 	}
 	return nil
@@ -108,14 +121,16 @@ func (r *router) addPath(row *sinks.Row) (err error) {
 // addHeaders adds a line for each header that has a value.
 func (r *router) addHeaders(row *sinks.Row) (err error) {
 	for _, h := range r.headers {
-		switch r.part, err = h.Source(r.part[:0], row); {
+		switch r.part, err = h.source(r.part[:0], row); {
+		case row.Delete && row.Cells[h.index].Class == typed.Absent:
+			return fmt.Errorf("column %q reads a field, and a delete has only its key: take the header from the key or from header(…)", headerPrefix+h.header)
 		case errors.Is(err, bulk.ErrNil):
 		case err != nil:
 			return err
 		case bytes.ContainsFunc(r.part, func(c rune) bool { return c < ' ' || c == 0x7f }) || len(bytes.Trim(r.part, " ")) < len(r.part):
-			return fmt.Errorf("column %q has a control character or a space at an end, which no header carries: use trim or toBase64", h.Name)
+			return fmt.Errorf("column %q has a control character or a space at an end, which no header carries: use trim or toBase64", headerPrefix+h.header)
 		default:
-			r.text = fmt.Appendf(r.text, "%s: %s\n", h.Text, r.part)
+			r.text = fmt.Appendf(r.text, "%s: %s\n", h.header, r.part)
 		}
 	}
 	return nil

@@ -1,0 +1,157 @@
+package clickhouse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"forebay/internal/typed/infer"
+	"forebay/sinks"
+	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/rest"
+)
+
+// maxSurveys bounds the readings of a batch. A column that another lane has just added may be too
+// narrow, so one reading adds, one widens, and one finds nothing.
+const maxSurveys = 3
+
+// columnAdder alters the table before a batch's first request. So a repeat has the same tokens.
+type columnAdder struct {
+	server  server
+	mapper  sinks.Mapper
+	schemas *schemaReader
+	notices *notices
+	logger  *slog.Logger
+}
+
+// fit returns the table once it has the columns for a batch, or nil if the batch is empty.
+func (a *columnAdder) fit(ctx context.Context, b *sinks.Batch) (*schema, error) {
+	for range maxSurveys {
+		found, err := a.survey(ctx, b)
+		if found == nil || err != nil {
+			return nil, err
+		}
+		if altered, err := a.apply(ctx, found); !altered || err != nil {
+			return found.schema, err
+		}
+	}
+	return nil, errors.New("the table does not yet show the columns that were added")
+}
+
+func (a *columnAdder) survey(ctx context.Context, b *sinks.Batch) (found *survey, err error) {
+	rows := sinks.Rows{ColumnsOnly: true, FillsRest: true}
+	err = b.Read(ctx, func(rec *sinks.Record) (err error) {
+		if found == nil {
+			if found, err = a.beginSurvey(ctx); err != nil {
+				return err
+			}
+		}
+		_, err = sinks.ApplyAll(ctx, a.mapper, rec, &rows)
+		if len(rows.List) > 0 {
+			found.add(&rows.List[0])
+		}
+		return err
+	})
+	return found, err
+}
+
+func (a *columnAdder) beginSurvey(ctx context.Context) (*survey, error) {
+	s, err := a.readWithRest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t, err := newTable(s, a.mapper, a.server.settings)
+	if err != nil {
+		return nil, err
+	}
+	return newSurvey(s, t, a.mapper), nil
+}
+
+// readWithRest returns the table, after it has added the rest column if that is missing.
+func (a *columnAdder) readWithRest(ctx context.Context) (*schema, error) {
+	s, err := a.schemas.read(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case s.hidden != nil:
+		return nil, fmt.Errorf("reading the table's engine, for addColumns: %w", s.hidden)
+	case !s.definition.isMergeTree(): // the tables behind it would not get the columns
+		return nil, fmt.Errorf("addColumns needs a table of the MergeTree family, and this one is %s", s.definition.Engine)
+	}
+	column := rest.Of(a.mapper)
+	if column == nil || s.column(column.Name) != nil {
+		return s, nil
+	}
+	if err := a.add(ctx, newColumn{name: column.Name}); err != nil {
+		return nil, err
+	}
+	s.columns, err = a.server.describe(ctx)
+	return s, err
+}
+
+func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, err error) {
+	columns, unstored := found.newColumns()
+	for _, c := range columns {
+		if c.values.Connect {
+			return false, byname.MustExist(c.name, true)
+		}
+		switch err := a.add(ctx, c); {
+		case err == nil:
+			altered = true
+		case errors.Is(err, errIllegalColumn) && !slices.Contains(a.mapper.Columns(), c.name):
+			unstored = append(unstored, c.field)
+		default:
+			return false, err
+		}
+	}
+	for i, c := range found.table.columns {
+		if !found.narrow[i] {
+			continue
+		}
+		switch err := a.alter(ctx, "MODIFY COLUMN "+quote(c.name, "`")+" "+nullable(found.wider[i].SQL)); {
+		case err == nil:
+			altered = true
+		case errors.Is(err, errIllegalColumn):
+			a.notices.raise(fmt.Sprintf("column %q is too narrow for some values: %v", c.name, err))
+		default:
+			return false, err
+		}
+	}
+	if found.table.rest == nil {
+		a.warnOf(unstored, found.fields.Skipped)
+	}
+	return altered, nil
+}
+
+func (a *columnAdder) warnOf(unstored []string, skipped bool) {
+	if len(unstored) > 0 {
+		a.notices.raise(fmt.Sprintf("fields such as %s are not stored, since the table does not take their names, or has %d columns: set mapping.rest",
+			bulk.Quote(unstored[0]), byname.MaxColumns))
+	} else if skipped {
+		a.notices.raise(fmt.Sprintf("fields whose names have more than %d bytes are not stored: set mapping.rest", infer.MaxName))
+	}
+}
+
+var errIllegalColumn = errors.New("the table does not allow it")
+
+func (a *columnAdder) add(ctx context.Context, c newColumn) error {
+	return a.alter(ctx, "ADD COLUMN IF NOT EXISTS "+c.String())
+}
+
+func (a *columnAdder) alter(ctx context.Context, change string) error {
+	statement := "ALTER TABLE " + a.server.table().String() + " " + change
+	err := a.server.execute(ctx, nil, []byte(statement))
+	if err == nil {
+		a.logger.Info("changed the table", "statement", statement)
+		return nil
+	}
+	cause := bulk.Judged(bulk.Failed, judge(err))
+	switch code, _ := exceptionOf(err); code {
+	case duplicateColumn, badArguments, illegalColumn, alterForbidden:
+		return fmt.Errorf("running %s: %w: %w", statement, errIllegalColumn, cause)
+	}
+	return fmt.Errorf("running %s, for addColumns: %w", statement, cause)
+}

@@ -1,0 +1,112 @@
+package clickhouse
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+	"time"
+)
+
+// expirySetting is an hour by default since ClickHouse 25.10, and a week before.
+const expirySetting = "replicated_deduplication_window_seconds"
+
+// deduplication says what a repeated INSERT does to a table and its views.
+type deduplication struct {
+	// notices names each of them that can get rows twice.
+	notices []string
+	// expiries lists the tables that forget a token after some time.
+	expiries []expiry
+}
+
+type expiry struct {
+	table tableName
+	after time.Duration
+}
+
+func (s server) deduplication(ctx context.Context, table *schema, views []*view) (deduplication, error) {
+	rows, err := s.ask(ctx, "SELECT name, value FROM system.merge_tree_settings WHERE name LIKE '%deduplication_window%'")
+	if isOutage(err) {
+		return deduplication{}, err
+	}
+	usual := tableDefaults{expirySetting: "3600"} // the shorter default, if the user may not read it
+	for _, row := range rows {
+		usual[row.Name] = row.Value
+	}
+	var d deduplication
+	add := func(subject, why string, target *definition) {
+		if why != "" {
+			d.notices = append(d.notices, fmt.Sprintf("after a crash or a timeout, %s can get rows twice: %s", subject, why))
+		}
+		if target != nil && target.isReplicated() {
+			seconds, _ := strconv.ParseInt(usual.valueIn(target, expirySetting), 10, 32) // a larger one gives the bound
+			d.expiries = append(d.expiries, expiry{target.name(), time.Duration(seconds) * time.Second})
+		}
+	}
+	c := table.capabilities
+	add("the table "+s.settings.Table, usual.whyRepeats(table.definition, c), table.definition)
+	for _, v := range views {
+		add("the target of the materialized view "+v.name.String(), usual.whyViewRepeats(v, c), v.target)
+	}
+	return d, nil
+}
+
+// tableDefaults has the server's values for the settings of a MergeTree.
+type tableDefaults map[string]string
+
+// valueIn returns a table's value for a setting, or "" if that is unknown.
+func (d tableDefaults) valueIn(table *definition, setting string) string {
+	if own := regexp.MustCompile(`\b` + setting + ` = '?(\d+)`).FindStringSubmatch(table.EngineFull); own != nil {
+		return own[1]
+	}
+	return d[setting]
+}
+
+// whyRepeats says why a table ignores tokens, and what helps. It is "" if the table heeds them.
+func (d tableDefaults) whyRepeats(table *definition, c *capabilities) string {
+	const unknown = "whether it heeds tokens is unknown. Let the user "
+	switch {
+	case !c.tokens:
+		return "the server is too old for tokens. Upgrade it"
+	case c.value(deduplicateSetting) == "disable":
+		return "tokens are turned off. Set settings." + deduplicateSetting + ` = "enable"`
+	case table == nil:
+		return unknown + "see it in system.tables"
+	case !table.isMergeTree():
+		return "its engine " + table.Engine + " keeps no tokens. Use a table of the MergeTree family"
+	}
+	window := "non_replicated_deduplication_window"
+	if table.isReplicated() {
+		window = "replicated_deduplication_window"
+	}
+	switch d.valueIn(table, window) {
+	case "":
+		return unknown + "read system.merge_tree_settings"
+	case "0":
+		return fmt.Sprintf("it ignores tokens. Run ALTER TABLE %s MODIFY SETTING %s = 1000", table.name(), window)
+	}
+	return ""
+}
+
+func (d tableDefaults) whyViewRepeats(v *view, c *capabilities) string {
+	switch {
+	case v.target != nil && v.target.Engine == "Null":
+		return ""
+	case c.isOn(viewTokensSetting):
+		return d.whyRepeats(v.target, c)
+	case c.repeatsReachViews:
+		return "views get no tokens. Let " + viewTokensSetting + " be 1"
+	}
+	return "" // the view gets only what the table takes
+}
+
+// expired warns of each table that may have forgotten a request of this age.
+func (d *deduplication) expired(age time.Duration) (notices []string) {
+	for _, e := range d.expiries {
+		if age > e.after {
+			notices = append(notices, fmt.Sprintf("the table %s may have got rows twice: it forgets tokens after %s, and a batch "+
+				"that it may have had already was sent later than that. Look for repeats with forebay audit, and raise %s", e.table, e.after, expirySetting))
+		}
+	}
+	return notices
+}

@@ -1,0 +1,95 @@
+package clickhouse
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"forebay/sinks/internal/bulk"
+)
+
+// inserter sends requests so that neither the table nor a view gets a part of a rejected one.
+// Several calls of send may run at once, but not beside refresh.
+type inserter struct {
+	server  server
+	repeats repeats
+
+	capabilities  *capabilities
+	fingerprint   string
+	deduplication deduplication
+	trial         *trial
+}
+
+// refresh reads the views for each attempt. A check of a view that is gone would refuse good rows.
+func (in *inserter) refresh(ctx context.Context, table *schema) error {
+	views, err := in.server.views(ctx, table)
+	if err != nil {
+		return err
+	}
+	present := fingerprint(table, views)
+	if present == in.fingerprint && table.capabilities == in.capabilities {
+		return nil
+	}
+	deduplication, err := in.server.deduplication(ctx, table, views)
+	if err != nil {
+		return err
+	}
+	trial, err := in.server.newTrial(ctx, table, views)
+	if err != nil {
+		return err
+	}
+	if present != in.fingerprint {
+		in.repeats.release()
+	}
+	in.capabilities, in.fingerprint = table.capabilities, present
+	in.deduplication, in.trial = deduplication, trial
+	return nil
+}
+
+func (in *inserter) notices() []string {
+	return slices.Concat(in.deduplication.notices, in.trial.notices)
+}
+
+// send inserts a piece. list names the columns, or is "".
+func (in *inserter) send(ctx context.Context, p *bulk.Piece, list string) error {
+	if err := in.trial.checkViews(ctx, p); err != nil {
+		return err
+	}
+	if err := in.repeats.permit(p.Key()); err != nil {
+		return err
+	}
+	began := time.Now()
+	err := in.insert(ctx, p, list)
+	if view := failedView(err); view != "" {
+		err = in.viewFailure(p.Key(), view, err)
+	} else {
+		err = judge(err)
+	}
+	if mayHaveStored(err) {
+		in.repeats.doubtSince(began)
+	}
+	return err
+}
+
+func (in *inserter) insert(ctx context.Context, p *bulk.Piece, list string) error {
+	parameters := maps.Clone(in.capabilities.parameters)
+	parameters.Set("query", "INSERT INTO "+in.server.table().String()+list+" FORMAT JSONEachRow")
+	if in.capabilities.tokens {
+		parameters.Set(tokenSetting, p.Key())
+	}
+	return in.server.execute(ctx, parameters, p.Body())
+}
+
+// viewFailure never rejects. The table may have the rows, and halves have other tokens.
+func (in *inserter) viewFailure(token, view string, answer error) error {
+	cause := judge(answer)
+	err := bulk.Judged(bulk.Failed, fmt.Errorf("the materialized view %s fails: %w", bulk.Quote(view), cause))
+	if len(in.deduplication.notices) == 0 && len(in.deduplication.expired(in.repeats.age())) == 0 {
+		return err // a repeat is dropped
+	}
+	in.repeats.hold(token, err, bulk.VerdictOf(cause) != bulk.Rejected)
+	return cmp.Or(in.repeats.permit(token), err)
+}

@@ -1,0 +1,75 @@
+package clickhouse
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+)
+
+// The columns that a proposed ReplacingMergeTree has for the sink.
+const (
+	versionColumn = "_version"
+	deletedColumn = "_is_deleted"
+)
+
+// TableOf implements a part of sqlsink.Proposer.
+func (k *sink) TableOf() func(*sinks.Record) (string, error) {
+	return func(*sinks.Record) (string, error) { return k.server.settings.Table, nil }
+}
+
+// ColumnOf implements a part of sqlsink.Proposer.
+func (*sink) ColumnOf(field string) (string, error) {
+	if isReserved(field) || field == versionColumn || field == deletedColumn {
+		return field + "_", nil
+	}
+	return field, byname.CheckName(field)
+}
+
+// ProposeTable implements a part of sqlsink.Proposer. The table has the mapping's columns. It is a
+// ReplacingMergeTree for change events that have a key.
+func (k *sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, error) {
+	s := newCellSurvey(k.mapper)
+	for row := range rows {
+		for i := range s.cells {
+			s.addCell(row, i)
+		}
+	}
+	var lines, key []string
+	for i, cell := range s.cells {
+		c := s.columnOf(i)
+		if c.values.Connect {
+			return "", fmt.Errorf("column %q needs a type, because %s", c.name, byname.WhyUntyped)
+		}
+		isKey := cell.Key && s.mapping.Changes
+		if isKey {
+			key = append(key, quote(c.name, "`"))
+		}
+		c.notNull = isKey || sinks.OriginKind(c.name) != "" || c.name == versionColumn || c.name == deletedColumn
+		lines = append(lines, c.String())
+	}
+	addOwn := func(name, sql string) {
+		if !slices.Contains(k.mapper.Columns(), name) {
+			lines = append(lines, quote(name, "`")+" "+sql)
+		}
+	}
+	addOwn(sinks.TopicColumn, "LowCardinality(String)")
+	addOwn(sinks.PartitionColumn, "Int32")
+	addOwn(sinks.OffsetColumn, "Int64")
+
+	engine, order := "MergeTree", "(_topic, _partition, _offset)  -- put first what your queries filter by"
+	if s.mapping.Changes {
+		order = "(_topic, _partition, _offset)  -- the events have no key, so this table keeps each change"
+	}
+	if key != nil {
+		addOwn(versionColumn, "UInt64")
+		addOwn(deletedColumn, "UInt8")
+		engine = "ReplacingMergeTree(" + versionColumn + ", " + deletedColumn + ")"
+		order = "(" + strings.Join(key, ", ") + ")"
+	}
+	return fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (\n  %s\n)\nENGINE = %s\nORDER BY %s\nSETTINGS non_replicated_deduplication_window = 1000",
+		parseTableName(name), strings.Join(lines, ",\n  "), engine, order), nil
+}

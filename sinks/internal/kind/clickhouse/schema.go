@@ -1,0 +1,78 @@
+package clickhouse
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+)
+
+// introspectEvery is how long the server's settings and the user's privileges count as unchanged.
+const introspectEvery = 30 * time.Second
+
+// schema is what the server says about the table at one moment.
+type schema struct {
+	columns      []resultRow
+	capabilities *capabilities
+	// definition is nil if the user may not read it. hidden then says why.
+	definition *definition
+	hidden     error
+}
+
+// column returns the column of exactly this name, or nil.
+func (s *schema) column(name string) *resultRow {
+	for i := range s.columns {
+		if s.columns[i].Name == name {
+			return &s.columns[i]
+		}
+	}
+	return nil
+}
+
+func (s *schema) isReplacing() bool {
+	return s.definition != nil && s.definition.family() == "ReplacingMergeTree"
+}
+
+// keyColumns lists the columns that decide where a row goes and whether it stays: those behind the
+// engine's arguments, keys and TTL. It needs the definition.
+func (s *schema) keyColumns() []string { return s.sourceColumns(s.definition.EngineFull) }
+
+// sourceColumns lists the columns that some SQL names, and those from which they are computed.
+func (s *schema) sourceColumns(sql string) (names []string) {
+	for pending := identifiers(sql); len(pending) > 0; pending = pending[1:] {
+		if c := s.column(pending[0]); c != nil && !slices.Contains(names, c.Name) {
+			names = append(names, c.Name)
+			pending = append(pending, identifiers(c.Expression)...)
+		}
+	}
+	return names
+}
+
+// schemaReader serves one goroutine at a time, and changes nothing on the server.
+type schemaReader struct {
+	server       server
+	capabilities *capabilities
+	expires      time.Time
+}
+
+func (r *schemaReader) read(ctx context.Context) (*schema, error) {
+	columns, err := r.server.describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if time.Now().After(r.expires) {
+		fresh, err := r.server.capabilities(ctx)
+		if err != nil {
+			return nil, err
+		}
+		r.capabilities = &fresh
+		r.expires = time.Now().Add(introspectEvery)
+	}
+	s := &schema{columns: columns, capabilities: r.capabilities}
+	s.definition, err = r.server.define(ctx, r.server.table(), s.capabilities)
+	if errors.Is(err, errHidden) {
+		s.hidden = err
+		return s, nil
+	}
+	return s, err
+}

@@ -1,0 +1,127 @@
+package clickhouse
+
+import (
+	"regexp"
+	"strings"
+)
+
+// These patterns read SQL as the server prints it, which has no comments.
+const (
+	textPattern = `'(?:\\.|[^'\\])*'`
+	namePattern = "(?:`(?:\\\\.|[^`\\\\])*`|\\w+)"
+)
+
+// token matches a text, a name, or a word with the bracket that makes it a function.
+var token = regexp.MustCompile(textPattern + `|\w+\(|` + namePattern)
+
+// unquote returns a name without its backticks, if it has any.
+func unquote(name string) string {
+	if strings.HasPrefix(name, "`") {
+		name, _ = cutName(name)
+	}
+	return name
+}
+
+// identifiers lists the words of some SQL that may name columns.
+func identifiers(sql string) (names []string) {
+	for _, word := range token.FindAllString(sql, -1) {
+		switch {
+		case word == "SETTINGS":
+			return names
+		case word[0] != '\'' && !strings.HasSuffix(word, "("):
+			names = append(names, unquote(word))
+		}
+	}
+	return names
+}
+
+var bracketOrQuoted = regexp.MustCompile(`[()]|` + textPattern + `|` + namePattern)
+
+// firstList returns the items between the first bracket and its counterpart.
+func firstList(sql string) []string {
+	var open []int
+	for _, at := range bracketOrQuoted.FindAllStringIndex(sql, -1) {
+		switch c := sql[at[0]]; {
+		case c == '(':
+			open = append(open, at[1])
+		case c == ')' && len(open) == 1:
+			return splitArguments(sql[open[0]:at[0]])
+		case c == ')' && len(open) > 1:
+			open = open[:len(open)-1]
+		}
+	}
+	return nil
+}
+
+// qualifiedName matches a name of several parts, with the words that tell its role. It also
+// matches texts and single names, so that nothing is found inside them.
+var qualifiedName = regexp.MustCompile(textPattern + `|(FROM )?(` + namePattern + `)\.(` + namePattern + `)(\.| AS | FINAL\b)?|` + namePattern)
+
+// replaceTable puts a subquery in the place of a table. ok is false unless the query names the table
+// exactly once, after a FROM.
+func replaceTable(query string, table tableName, subquery string) (replaced string, ok bool) {
+	sources, others := 0, 0
+	replaced = qualifiedName.ReplaceAllStringFunc(query, func(match string) string {
+		parts := qualifiedName.FindStringSubmatch(match)
+		before, database, name, after := parts[1], parts[2], parts[3], parts[4]
+		switch {
+		case table != tableName{unquote(database), unquote(name)}:
+			return match
+		case after == ".": // a column follows
+			return before + name + after
+		case before == "":
+			others++
+			return match
+		}
+		sources++
+		if after == " AS " {
+			name = "" // it has an alias
+		}
+		return "FROM (" + subquery + ") AS " + name
+	})
+	return replaced, sources == 1 && others == 0
+}
+
+// splitArguments cuts at the commas outside brackets and quotes. It returns at least one.
+func splitArguments(sql string) (arguments []string) {
+	depth, from := 0, 0
+	for i := 0; i < len(sql); i++ {
+		switch sql[i] {
+		case '\'', '`':
+			_, rest := cutName(sql[i:])
+			i = len(sql) - len(rest) - 1
+		case '(', '[':
+			depth++
+		case ')', ']':
+			depth--
+		case ',':
+			if depth == 0 {
+				arguments, from = append(arguments, strings.TrimSpace(sql[from:i])), i+1
+			}
+		}
+	}
+	return append(arguments, strings.TrimSpace(sql[from:]))
+}
+
+// cutName takes a quoted text, or the name before a member's type, off the front.
+func cutName(sql string) (name, rest string) {
+	if sql == "" || sql[0] != '\'' && sql[0] != '`' {
+		if at := strings.IndexAny(sql, " ("); at > 0 && sql[at] == ' ' {
+			return sql[:at], sql[at:]
+		}
+		return "", sql
+	}
+	var plain []byte
+	i := 1
+	for ; i < len(sql) && sql[i] != sql[0]; i++ {
+		c := sql[i]
+		if c == '\\' && i+1 < len(sql) {
+			i++
+			if c = sql[i]; strings.IndexByte("0bfnrt", c) >= 0 {
+				c = "\x00\b\f\n\r\t"[strings.IndexByte("0bfnrt", c)]
+			}
+		}
+		plain = append(plain, c)
+	}
+	return string(plain), sql[min(i+1, len(sql)):]
+}

@@ -1,0 +1,139 @@
+package clickhouse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"forebay/sinks/internal/bulk"
+)
+
+// trial has the server compute what an INSERT would, without storing anything. It is safe for
+// concurrent use.
+type trial struct {
+	server server
+	table  *schema
+	views  []viewCheck
+	// notices names the views that cannot be checked.
+	notices []string
+}
+
+// viewCheck covers one view and its target.
+type viewCheck struct {
+	view *view
+	// rows is a query for what the target gets.
+	rows      string
+	statement string
+}
+
+func (s server) newTrial(ctx context.Context, table *schema, views []*view) (*trial, error) {
+	t := &trial{server: s, table: table}
+	if !s.settings.CheckViews || table.capabilities.isOn(viewErrorsSetting) {
+		return t, nil
+	}
+	for _, v := range views {
+		query, why := t.queryOf(v)
+		if why == nil {
+			err := t.addView(ctx, v, query)
+			if isOutage(err) {
+				return nil, fmt.Errorf("preparing the check of the materialized view %s: %w", v.name, judge(err))
+			}
+			why = whyNoTrial(err)
+		}
+		if why != nil {
+			t.notices = append(t.notices, fmt.Sprintf("a row on which the materialized view %s fails will stop the sink, "+
+				"since rows cannot be checked against it: %v. To accept that, set checkViews = false", v.name, why))
+		}
+	}
+	return t, nil
+}
+
+// whyNoTrial words the error of a trial without rows.
+func whyNoTrial(err error) error {
+	if code, _ := exceptionOf(err); code == accessDenied {
+		return errors.New("the user needs CREATE TEMPORARY TABLE ON *.*, SELECT on what the views read, and SHOW COLUMNS on their targets")
+	}
+	return judge(err)
+}
+
+// queryOf returns a view's SELECT over the rows of a request, or says why there is none.
+func (t *trial) queryOf(v *view) (string, error) {
+	if v.unknown != nil {
+		return "", v.unknown
+	}
+	if v.query == "" {
+		return "", errors.New("the server is too old")
+	}
+	rows := selectInput(t.table.columns)
+	if v.parent != nil {
+		at := slices.IndexFunc(t.views, func(c viewCheck) bool { return c.view == v.parent })
+		if at < 0 {
+			return "", fmt.Errorf("it follows %s", v.parent.name)
+		}
+		rows = t.views[at].rows
+	}
+	query, ok := replaceTable(v.query, v.source, rows)
+	if !ok {
+		return "", fmt.Errorf("it does not read %s exactly once", v.source)
+	}
+	return query, nil
+}
+
+// addView keeps a check only if it passes without rows. So its later errors come from rows.
+func (t *trial) addView(ctx context.Context, v *view, query string) error {
+	results, err := t.server.ask(ctx, "DESCRIBE ("+v.query+")")
+	if err != nil {
+		return err
+	}
+	columns, err := t.server.ask(ctx, "DESCRIBE TABLE "+v.target.name().String())
+	if err != nil {
+		return err
+	}
+	check := viewCheck{view: v, rows: selectConverted(query, results, columns)}
+	check.statement = trialStatement(check.rows, columns, v.target)
+	if err := t.execute(ctx, check.statement, nil); err != nil {
+		return err
+	}
+	t.views = append(t.views, check)
+	return nil
+}
+
+// execute puts the statement into the body, since it may be too long for a URL.
+func (t *trial) execute(ctx context.Context, statement string, rows []byte) error {
+	return t.server.execute(ctx, t.table.capabilities.parameters, slices.Concat([]byte(statement), rows))
+}
+
+// checkAll tries the table and its views. Its error is a failure if the server can make no trial.
+func (t *trial) checkAll(ctx context.Context, p *bulk.Piece) error {
+	columns := t.table.columns
+	statement := trialStatement(selectInput(columns), columns, t.table.definition)
+	if err := t.execute(ctx, statement, nil); err != nil {
+		return bulk.Judged(bulk.Failed, fmt.Errorf("rows cannot be tried without storing them: %w", whyNoTrial(err)))
+	}
+	rows, err := markGiven(p, columns)
+	if err != nil {
+		return err
+	}
+	if err := t.execute(ctx, statement, rows); err != nil {
+		return judge(err)
+	}
+	return t.checkViews(ctx, p)
+}
+
+// checkViews makes a request for each view, since a statement can read its input only once.
+func (t *trial) checkViews(ctx context.Context, p *bulk.Piece) error {
+	if len(t.views) == 0 {
+		return nil
+	}
+	rows, err := markGiven(p, t.table.columns)
+	if err != nil {
+		return err
+	}
+	for _, check := range t.views {
+		if err := t.execute(ctx, check.statement, rows); err != nil {
+			return fmt.Errorf("checking against the materialized view %s: %w", check.view.name, judge(err))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,83 @@
+package clickhouse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// maxViews bounds the views that are followed from one table. Views can form a circle.
+const maxViews = 200
+
+// view is a materialized view that an INSERT into the table reaches.
+type view struct {
+	name tableName
+	// parent fills the table from which this view reads. It is nil for a view on the sink's table.
+	parent *view
+	source tableName
+	query  string
+	// target is nil if unknown says why.
+	target  *definition
+	unknown error
+}
+
+// views lists each view after its parent. It leaves out a view that reads from the name of another
+// view, since not every version runs that.
+func (s server) views(ctx context.Context, table *schema) ([]*view, error) {
+	views := viewsOn(table.definition, nil)
+	for i := 0; i < len(views); i++ {
+		v := views[i]
+		if i >= maxViews {
+			v.unknown = fmt.Errorf("the table has more than %d views", maxViews)
+			continue
+		}
+		if err := s.readView(ctx, v, table.capabilities); errors.Is(err, errHidden) {
+			v.unknown = err
+		} else if err != nil {
+			return nil, err
+		}
+		views = append(views, viewsOn(v.target, v)...)
+	}
+	return views, nil
+}
+
+func viewsOn(table *definition, parent *view) (views []*view) {
+	if table == nil {
+		return nil
+	}
+	for i := range min(len(table.ViewDatabases), len(table.ViewNames)) {
+		views = append(views, &view{name: tableName{table.ViewDatabases[i], table.ViewNames[i]}, parent: parent, source: table.name()})
+	}
+	return views
+}
+
+func (s server) readView(ctx context.Context, v *view, c *capabilities) error {
+	own, err := s.define(ctx, v.name, c)
+	if err != nil {
+		return err
+	}
+	if own.Engine != "MaterializedView" {
+		v.unknown = fmt.Errorf("it is a %s", own.Engine)
+		return nil
+	}
+	v.query = own.Select
+	v.target, err = s.define(ctx, own.target(), c)
+	return err
+}
+
+// fingerprint changes when the table, a view or a target is altered, made or dropped.
+func fingerprint(table *schema, views []*view) string {
+	var text strings.Builder
+	fmt.Fprintln(&text, table.columns)
+	if table.definition != nil {
+		fmt.Fprintln(&text, table.definition.Create)
+	}
+	for _, v := range views {
+		fmt.Fprintln(&text, v.name, v.query)
+		if v.target != nil {
+			fmt.Fprintln(&text, v.target.Create)
+		}
+	}
+	return text.String()
+}

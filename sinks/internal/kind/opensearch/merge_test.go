@@ -1,0 +1,104 @@
+package opensearch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"forebay/sinks"
+	"forebay/sinks/internal/bulk/bulktest"
+)
+
+func (c cluster) keeping(index string) *Settings {
+	s := c.into(index, "id")
+	s.Absent, s.DeleteOnNil = keep, true
+	return s
+}
+
+func (c cluster) partialUpdates(t *testing.T) {
+	c.Call(t, http.MethodPut, "/parts", `{"mappings":{"properties":{"n":{"type":"long"}}}}`)
+	s := c.keeping("parts")
+	first := deliver(t, s, 1, `{"id":1,"a":1,"o":{"x":1},"p":0.12345678901234567890}`, `{"id":2,"a":1}`, `{"id":3,"a":1}`)
+	second := bulktest.Batch(2, `{"id":1,"a":null}`, "nil 2", `{"id":1,"o":{"y":2}}`, `{"id":2,"b":2}`, "nil 3")
+	for _, most := range []int{100, 1} { // the second is a repeat
+		s.MaxRecords = most
+		bulktest.Deliver(t, bulktest.Open(t, s, fields()), second, nil)
+		c.holds(t, "parts", `{"a":null,"id":1,"o":{"y":2},"p":0.12345678901234567890}`, `{"b":2,"id":2}`)
+	}
+	finds(t, s, "equal", first, second)
+	c.Call(t, http.MethodPut, "/parts/_doc/2", "{\"id\":2,\"b\":[\n3]}")
+	finds(t, s, "2003 changed", first, second)
+
+	third := bulktest.Batch(3, "nil 1", `{"id":2,"c":1}`, `{"id":2,"n":"x"}`, `{"id":2,"d":1}`)
+	bulktest.Deliver(t, bulktest.Open(t, c.keeping("parts"), fields()), third, bulktest.Refused{2: "[n]"})
+	c.holds(t, "parts", `{"b":[3],"c":1,"d":1,"id":2}`)
+
+	c.Call(t, http.MethodPut, "/lossy", `{"mappings":{"_source":{"excludes":["a"]}}}`)
+	bulktest.Waits(t, bulktest.Open(t, c.keeping("lossy"), fields()), first, "whole _source")
+
+	// Together, the stored documents are more than one answer can hold.
+	c.Call(t, http.MethodPut, "/large", `{"mappings":{"enabled":false}}`)
+	var small []string
+	for id := range 7 {
+		c.Call(t, http.MethodPut, fmt.Sprint("/large/_doc/", id), `{"a":"`+strings.Repeat("x", 10<<20)+`"}`)
+		small = append(small, fmt.Sprintf(`{"id":%d}`, id))
+	}
+	bulktest.Deliver(t, bulktest.Open(t, c.keeping("large"), fields()), bulktest.Batch(1, small...), nil)
+	bulktest.Equal(t, "size", len(c.Call(t, http.MethodGet, "/large/_source/6", "")), 10<<20+len(`{"a":"","id":6}`))
+}
+
+func (c cluster) unchangedValues(t *testing.T) {
+	without := func(id int) string {
+		return event(fmt.Sprintf(`{"id":%d,"n":2,"v":"__debezium_unavailable_value"}`, id))
+	}
+	s := c.keeping("toast")
+	s.MaxRecords = 1
+	deliver(t, s, 1, `{"id":1,"v":"large"}`, `{"id":2,"v":"large"}`)
+	b := bulktest.Batch(2, without(1), without(2), `nil {"id":2}`, without(3))
+	for range 2 { // the repeat finds no document 2
+		bulktest.Deliver(t, bulktest.Open(t, s, unwrapped()), b, bulktest.Refused{3: "not stored"})
+		c.holds(t, "toast", `{"id":1,"n":2,"v":"large"}`)
+	}
+}
+
+// overtake lets something happen between a batch's first read and its write. Verify then gives
+// the error.
+func overtake(b *sinks.Batch, meanwhile func(), later error) {
+	happened := false
+	b.Verify = func(context.Context) error {
+		if happened {
+			return later
+		}
+		happened = true
+		meanwhile()
+		return nil
+	}
+}
+
+func (c cluster) otherWriters(t *testing.T) {
+	s := c.keeping("shared")
+	deliver(t, s, 1, `{"id":1}`)
+	b := bulktest.Batch(2, `{"id":1,"a":1}`, `{"id":2,"a":1}`)
+	overtake(&b, func() {
+		c.Call(t, http.MethodPost, "/shared/_update/1", `{"doc":{"b":2}}`)
+		deliver(t, s, 9, `{"id":2,"b":2}`)
+	}, nil)
+	bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, nil)
+	c.holds(t, "shared", `{"a":1,"b":2,"id":1}`, `{"a":1,"b":2,"id":2}`)
+}
+
+func (c cluster) deposedLeader(t *testing.T) {
+	s := c.keeping("fenced")
+	deliver(t, s, 1, `{"id":1}`, `{"id":3}`)
+	values := []string{`{"id":1,"v":1}`, `{"id":2,"v":1}`, "nil 3"}
+	late := bulktest.Batch(2, values...)
+	overtake(&late, func() {
+		deliver(t, s, 2, values...)
+		deliver(t, s, 3, `{"id":1,"v":2}`, "nil 2", `{"id":3,"v":2}`)
+	}, errors.New("deposed"))
+	bulktest.Waits(t, bulktest.Open(t, s, fields()), late, "deposed")
+	c.holds(t, "fenced", `{"id":1,"v":2}`, `{"id":3,"v":2}`)
+}

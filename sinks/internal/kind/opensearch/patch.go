@@ -1,0 +1,113 @@
+package opensearch
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/envelope"
+)
+
+// members has the top level of a document, with each value as it was spelled. Nil is no document.
+type members map[string]json.RawMessage
+
+// appendLine appends the document as a line of a bulk request.
+func (m members) appendLine(dst []byte) []byte {
+	dst = append(dst, '{')
+	for _, name := range slices.Sorted(maps.Keys(m)) {
+		dst = envelope.AppendName(dst, typed.OfText(name).Bytes)
+		for line := range bytes.SplitSeq(m[name], []byte("\n")) { // another writer may have indented it
+			dst = append(dst, line...)
+		}
+	}
+	return append(dst, "}\n"...)
+}
+
+// patch is what a record does to its document under absent = "keep".
+type patch struct {
+	// Doc is nil for a delete.
+	Doc members `json:"doc"`
+	// Unchanged names the values that a change event leaves out.
+	Unchanged []string `json:"unchanged"`
+	// record is its index in the piece.
+	record int
+}
+
+// check fails if a document lacks a value that the patch relies on.
+func (p *patch) check(doc members) error {
+	for _, name := range p.Unchanged {
+		if doc[name] == nil {
+			return fmt.Errorf("field %s is not stored, and %w", bulk.Quote(name), bulk.ErrUnchanged)
+		}
+	}
+	return nil
+}
+
+// apply may change doc.
+func (p *patch) apply(doc members) members {
+	if doc == nil || p.Doc == nil {
+		return maps.Clone(p.Doc)
+	}
+	maps.Copy(doc, p.Doc)
+	return doc
+}
+
+// update holds the unanswered records of one document, in order.
+type update struct {
+	index, address string
+	patches        []patch
+	// together bounds the patches of one write. It falls while a bad one is searched.
+	together int
+	// version is the last that was seen. A read does not show that of a deleted document, so that
+	// comes from a conflict.
+	version int64
+	// conflicts counts the writes in a row that another has overtaken.
+	conflicts int
+}
+
+func updatesOf(p *bulk.Piece) (all []*update, err error) {
+	byAddress := map[string]*update{}
+	for i := range p.Len() {
+		a := parseAction(p.Record(i))
+		next := patch{record: i}
+		if !a.deletes {
+			if err := json.Unmarshal(a.body, &next); err != nil {
+				return nil, bulk.Judged(bulk.Rejected, err)
+			}
+		}
+		u := byAddress[a.address]
+		if u == nil {
+			u = &update{index: string(indexIn(p.Record(i))), address: a.address}
+			byAddress[a.address] = u
+			all = append(all, u)
+		}
+		u.patches = append(u.patches, next)
+		u.together++
+	}
+	return all, nil
+}
+
+// advance drops patches that are answered.
+func (u *update) advance(n int) {
+	u.patches = u.patches[n:]
+	u.together = len(u.patches)
+	u.conflicts = 0
+}
+
+// appendWrite applies patches to the stored document, and sets together to their number.
+func (u *update) appendWrite(dst []byte, doc members) []byte {
+	applied := 0
+	for applied < u.together && u.patches[applied].check(doc) == nil {
+		doc = u.patches[applied].apply(doc)
+		applied++
+	}
+	u.together = applied
+	if doc == nil {
+		return appendConditional(dst, deleteVerb, u.address, u.version+1)
+	}
+	return doc.appendLine(appendConditional(dst, indexVerb, u.address, u.version+1))
+}

@@ -1,0 +1,124 @@
+package webhook
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/mapped"
+	"forebay/sinks/internal/placeholder"
+)
+
+func (s *Settings) deletes() bool { return s.DeleteURL != "" }
+
+func (s *Settings) validateDeletes(report setting.Report) {
+	if !s.deletes() {
+		if s.DeleteOnNil {
+			report("deleteOnNil", "needs deleteURL, which names what to delete")
+		}
+		return
+	}
+	validateURL(report, "deleteURL", s.DeleteURL)
+	server, _ := splitURL(s.URL)
+	deleteServer, path := splitURL(s.DeleteURL)
+	if deleteServer != server {
+		report("deleteURL", "must have the scheme, host and port of url, because it gets the same login")
+	}
+	if t, err := bulk.Split(path); err == nil && !slices.ContainsFunc(t, namesRow) {
+		report("deleteURL", "names no single row, so a DELETE could remove all: add {key}, {column.NAME} or {meta.NAME}")
+	}
+	if s.InFlight > 1 {
+		report("inFlight", "must be 1 with deleteURL, or a row could come back after its delete")
+	}
+}
+
+func namesRow(part bulk.Part) bool {
+	field, _, _ := placeholder.Parse(part.Name)
+	return field == placeholder.Key || field == placeholder.Column
+}
+
+// rowOptions has the mapper give rows that delete, with the columns of their URL and headers.
+func (s *Settings) rowOptions(m sinks.Mapper) sinks.Rows {
+	if !s.deletes() {
+		return sinks.Rows{}
+	}
+	names := bulk.NamedColumns(string(s.DeleteURL))
+	slices.Sort(names)
+	rows := sinks.Rows{Keyed: true, DeleteOnNil: s.DeleteOnNil, KeyNames: slices.Compact(names)}
+	if len(names) == 0 {
+		// {key} names the row. Without any name, the mapper would refuse a key that is no struct.
+		rows.KeyNames = []string{sinks.TopicColumn}
+	}
+	for _, name := range sinks.Columns(m) {
+		rows.Key = append(rows.Key, slices.Contains(rows.KeyNames, name) || strings.HasPrefix(name, headerPrefix))
+	}
+	return rows
+}
+
+// deleter sends the rows that delete.
+type deleter struct {
+	client *bulk.Client
+	router *router
+	// found is set once the server has known a row, and missed once it has answered 404.
+	found, missed atomic.Bool
+}
+
+// newDeleter returns nil for a sink without deleteURL.
+func newDeleter(s *Settings, m sinks.Mapper, client *bulk.Client) (d *deleter, err error) {
+	if !s.deletes() {
+		return d, nil
+	}
+	if !s.DeleteOnNil && !mapped.Describe(m).Changes {
+		return nil, &sinks.SettingError{Key: "deleteURL", Err: errors.New(`has no effect: set deleteOnNil = true, or unwrap = "debezium" in the mapping`)}
+	}
+	d = &deleter{client: client}
+	d.router, err = newRouter(s, "deleteURL", s.DeleteURL, m)
+	return d, err
+}
+
+// send succeeds if the row is gone, whoever has removed it.
+func (d *deleter) send(ctx context.Context, target bulk.Target, key string) error {
+	header := http.Header{"Idempotency-Key": {key}}
+	setHeaders(header, target)
+	_, err := d.client.Do(ctx, bulk.Request{Method: http.MethodDelete, Path: target.Path, Header: header})
+	switch status, answered := errors.AsType[*bulk.StatusError](err); {
+	case err == nil, answered && status.Code == http.StatusGone:
+		d.found.Store(true)
+	case answered && status.Code == http.StatusNotFound:
+		d.missed.Store(true)
+	default:
+		return fmt.Errorf("sending DELETE to deleteURL: %w", err)
+	}
+	return nil
+}
+
+func (d *deleter) notices() []string {
+	if d == nil || d.found.Load() || !d.missed.Load() {
+		return nil
+	}
+	return []string{"the server has answered 404 to each DELETE so far, which counts as done. " +
+		"If the rows are still there, correct deleteURL and rewind the sink"}
+}
+
+// appendPreview names the placeholders' values, because the URL is a secret.
+func (d *deleter) appendPreview(dst []byte, row *sinks.Row) ([]byte, error) {
+	dst = append(dst, http.MethodDelete...)
+	for _, part := range d.router.path {
+		if part.Source == nil {
+			break
+		}
+		value, err := part.Source(nil, row)
+		if err != nil {
+			return nil, err
+		}
+		dst = fmt.Appendf(dst, " {%s}=%q", part.Name, value)
+	}
+	return append(dst, '\n'), nil
+}
