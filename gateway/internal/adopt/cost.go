@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/positions"
+	"forebay/internal/record"
 	"forebay/receiver"
 )
 
@@ -57,8 +58,21 @@ func (p *planner) reportCost(d *destination, s *SinkPlan, c *sinkCost) {
 		p.missing("Sink %s may lack the last records of topics that were deleted and made again: %s.", d.name, strings.Join(c.recreated, ", "))
 	}
 	if c.whyRepeats != "" {
-		p.Repeats = append(p.Repeats, fmt.Sprintf("Sink %s goes on at %s, because %s. It may have the %d offsets from there to the group's last commit, and some after it.",
-			d.name, s.Basis, c.whyRepeats, c.repeats))
+		p.reportRepeats(d, s, c)
+	}
+}
+
+func (p *planner) reportRepeats(d *destination, s *SinkPlan, c *sinkCost) {
+	// With --from, the records may come from another cluster, at other offsets.
+	if d.deduplicates && s.Basis == BySafeOffsets {
+		p.Notes = append(p.Notes, fmt.Sprintf("Sink %s goes on at %s, and gets about %d offsets again. "+
+			"Each record replaces its first copy, if the receivers have kept their names.", d.name, s.Basis, c.repeats))
+		return
+	}
+	p.Repeats = append(p.Repeats, fmt.Sprintf("Sink %s goes on at %s, because %s. It may have the %d offsets from there to the group's last commit, and some after it.",
+		d.name, s.Basis, c.whyRepeats, c.repeats))
+	if d.unasked != nil {
+		p.Notes = append(p.Notes, fmt.Sprintf("Sink %s could not find out whether repeats replace their first copies: %s.", d.name, record.Reveal(d.unasked.Error())))
 	}
 }
 

@@ -31,6 +31,10 @@ type destination struct {
 	// exact says that the sink is exactly-once.
 	exact bool
 	marks []sinks.Mark
+	// deduplicates says that a record which is read again replaces its first copy. unasked is the
+	// reason why that is not known, or nil.
+	deduplicates bool
+	unasked      error
 }
 
 func (d *destination) markOf(lane uint32) (sinks.Mark, bool) {
@@ -63,6 +67,9 @@ func (c *Command) readDestination(ctx context.Context, name string) (*destinatio
 		return nil, err
 	}
 	d.sink = sink.Adoptable
+	if sink.Deduplicator != nil {
+		d.deduplicates, d.unasked = sink.Deduplicator.Deduplicates(ctx)
+	}
 	if sink.Claimant == nil {
 		return d, nil
 	}

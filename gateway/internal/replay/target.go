@@ -105,7 +105,7 @@ func (t *target) checkNotLive(views []*offline.View) error {
 	for _, v := range views {
 		for _, live := range v.Sinks() {
 			sameGroup := sinkbuild.WritesTopics(&t.settings) && strings.HasPrefix(live.Destination, scheme) && path.Base(live.Destination) == path.Base(t.place)
-			switch samePlace := live.Destination == t.place; {
+			switch samePlace := withoutOptions(live.Destination) == withoutOptions(t.place); {
 			case sameGroup, samePlace && !onServer:
 				return t.errLive(v.Form.Gateway, live.Name)
 			case samePlace && live.Name == t.name:
@@ -114,6 +114,14 @@ func (t *target) checkNotLive(views []*offline.View) error {
 		}
 	}
 	return nil
+}
+
+// withoutOptions cuts the ids and the routing off an index, which stays the same place with others.
+func withoutOptions(destination string) string {
+	if strings.HasPrefix(destination, "opensearch:") {
+		destination, _, _ = strings.Cut(destination, "?")
+	}
+	return destination
 }
 
 func (t *target) errLive(gateway, sink string) error {

@@ -30,6 +30,7 @@ type Capabilities struct {
 
 	// These serve an adoption, a rewind and an audit.
 	Adoptable    sinks.Adoptable
+	Deduplicator sinks.Deduplicator
 	Forgets      bool
 	RepeatFinder sinks.RepeatFinder
 	Repairable   Repairable
@@ -69,6 +70,7 @@ func Describe(sink sinks.Sink) *Sink {
 	c.Inspector, _ = sink.(sinks.Inspector)
 	c.Sharer, _ = sink.(sinks.Sharer)
 	c.Adoptable, _ = sink.(sinks.Adoptable)
+	c.Deduplicator, _ = sink.(sinks.Deduplicator)
 	_, c.Forgets = sink.(sinks.Forgetter)
 	c.RepeatFinder, _ = sink.(sinks.RepeatFinder)
 	c.Repairable, _ = sink.(Repairable)
