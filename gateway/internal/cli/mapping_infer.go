@@ -41,7 +41,7 @@ The exit code is 1 if the sink would refuse a record even with these columns.`,
 		RunE: func(c *cobra.Command, _ []string) error { return p.inferMapping(c, &f) },
 	}
 	f.register(c)
-	c.Flags().StringVar(&f.options.Dialect, "dialect", "", "propose for this `KIND`: postgres, mysql or sqlite")
+	c.Flags().StringVar(&f.options.Dialect, "dialect", "", "propose for this `KIND`: postgres, mysql, sqlite or clickhouse")
 	c.Flags().StringVar(&f.options.Table, "table", "records", "the `TABLE` for --dialect")
 	c.Flags().StringVar(&f.options.Each, "each", "", "the mapping's each, an `EXPRESSION`")
 	c.Flags().StringVar(&f.options.Unwrap, "unwrap", "", "the mapping's unwrap: the `ENVELOPE` connect, debezium or debezium-flat")
@@ -53,8 +53,11 @@ func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
 	if err := f.check(c); err != nil {
 		return err
 	}
-	if !slices.Contains([]string{"", "postgres", "mysql", "sqlite"}, f.options.Dialect) {
-		return usageError{fmt.Errorf("--dialect %q: want postgres, mysql or sqlite", f.options.Dialect)}
+	if !slices.Contains([]string{"", "postgres", "mysql", "sqlite", "clickhouse"}, f.options.Dialect) {
+		return usageError{fmt.Errorf("--dialect %q: want postgres, mysql, sqlite or clickhouse", f.options.Dialect)}
+	}
+	if f.options.Dialect == "clickhouse" && f.options.Each != "" {
+		return usageError{errors.New("--each does not go with --dialect clickhouse: that sink takes one row for each record")}
 	}
 	if c.Flags().Changed("table") && f.options.Dialect == "" {
 		return usageError{errors.New("--table goes with --dialect")}

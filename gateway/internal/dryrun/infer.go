@@ -8,6 +8,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/pelletier/go-toml/v2"
 
@@ -25,7 +26,7 @@ const maxReasons = 10
 
 // InferOptions replace parts of the sink, or stand for one.
 type InferOptions struct {
-	// Dialect is a kind of SQL sink, or "". It replaces the destination by a new Table.
+	// Dialect is a kind of SQL sink, "clickhouse" or "". It replaces the destination by a new Table.
 	Dialect, Table string
 	// Each and Unwrap replace those of the mapping, unless they are "".
 	Each, Unwrap string
@@ -143,7 +144,7 @@ func targetOf(ctx context.Context, c config.Sink) (target propose.Target) {
 		preview.Close()
 	}
 	if sql := sink.Proposer; sql != nil {
-		target.HasDecimals = sink.Server != nil
+		target.HasDecimals = c.Kind() != "sqlite"
 		target.ColumnOf, target.Keyed = sql.ColumnOf, preview.Rows.Keyed
 	}
 	return target
@@ -227,7 +228,10 @@ func (s *sample) tables(ctx context.Context, sql sqlsink.Proposer, preview sinks
 			if err != nil {
 				return "", fmt.Errorf("the sink could not make table %q of these records: %s", name, record.Reveal(err.Error()))
 			}
-			script = append(script, sqlsink.Statement{SQL: sqlsink.Indent(create)})
+			if !strings.Contains(create, "(\n") { // unless the sink has laid it out
+				create = sqlsink.Indent(create)
+			}
+			script = append(script, sqlsink.Statement{SQL: create})
 			break
 		}
 	}

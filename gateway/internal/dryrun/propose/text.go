@@ -80,7 +80,7 @@ func (p *Proposal) Text(sink, sql string) string {
 		b.WriteString("]\n")
 	}
 	if sql != "" {
-		b.WriteString("\n# With these columns, the sink makes a missing table like this. --sql prints it alone.\n")
+		b.WriteString("\n# With these columns, a new table looks like this. --sql prints it alone.\n")
 	}
 	for line := range strings.Lines(sql) {
 		b.WriteString("# " + printable(strings.TrimSuffix(line, "\n")) + "\n")
