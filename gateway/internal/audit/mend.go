@@ -201,15 +201,15 @@ func (s *offsetCheck) getsPosts() bool {
 
 // untraceable says why a rewind cannot tell the rows of its batches from older ones, or returns "".
 func (s *offsetCheck) untraceable() string {
-	for _, st := range s.streams {
-		if why := positions.Reused(s.audit.views[st.batch.Lane], st.Topic); why != "" {
+	for lane, view := range s.audit.views {
+		from := positions.Offsets{}
+		for _, st := range s.streams {
+			if int(st.batch.Lane) == lane {
+				from.Include(st.partition, st.First)
+			}
+		}
+		if why := positions.WhyReused(view, from); why != "" {
 			return why
-		}
-		if len(s.audit.history.recreated[st.batch.Lane][st.Topic]) > 0 {
-			return "topic " + st.Topic + " was made anew"
-		}
-		if slices.ContainsFunc(s.audit.history.backs[st.partition], func(m move) bool { return st.First <= m.last }) {
-			return fmt.Sprintf("the offsets of %v have gone back", st.partition)
 		}
 	}
 	for id := range s.batches {
