@@ -193,6 +193,8 @@ type Sink struct {
 	Notices []string `json:"notices,omitempty"`
 	// Rewind is there from a rewind until the sink has reached its old cursor.
 	Rewind *SinkRewind `json:"rewind,omitempty"`
+	// Obstacle is the record at which the sink stands. It is left out if other records fail too.
+	Obstacle *Obstacle `json:"obstacle,omitempty"`
 }
 
 // SinkCounts splits a sink's delivered records by what its mapping did with them.
@@ -317,10 +319,23 @@ type SinkResumption struct {
 	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
 }
 
-// Discard is the body of parked/discard.
+// SinkResumed is the answer of a sink's resume.
+type SinkResumed struct {
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// Discard is the body of parked/discard. It has either IDs, or All.
 type Discard struct {
 	Lane uint32   `json:"lane"`
-	IDs  []uint64 `json:"ids"`
+	IDs  []uint64 `json:"ids,omitempty"`
+	// All selects the lane's parked records, or with Sink those of one sink.
+	All  bool   `json:"all,omitempty"`
+	Sink string `json:"sink,omitempty"`
+}
+
+// Discarded is the answer of parked/discard.
+type Discarded struct {
+	Count int `json:"count"`
 }
 
 // Skip is the body of gaps/skip. Topic and Partition are required: there is no default of 0.

@@ -28,6 +28,7 @@ type sinkProblem struct {
 	held       bool // by its maxRate, in some lane
 	cursors    []string
 	rewind     SinkRewind
+	evidence   Evidence // "" unless a record is named
 }
 
 // sinkKind returns the kind of a sink's problem in one lane, or "" if it has none.
@@ -66,6 +67,9 @@ func (d *diagnosis) sinks() {
 			t.batches, t.seconds = t.batches+s.Behind, max(t.seconds, s.BehindSeconds)
 			t.lastError, t.held = cmp.Or(t.lastError, s.LastError), t.held || s.HeldBy != ""
 			t.rewind.add(s.Rewind)
+			if s.Obstacle != nil && t.lastError == s.LastError {
+				t.evidence = s.Obstacle.Evidence
+			}
 			d.quote(s.LastError) // one lane's error stands for those of the others
 		}
 	}
@@ -100,6 +104,7 @@ func (d *diagnosis) sink(t *sinkProblem) {
 			why, f.Help = ": its maxRate holds it.", "Wait, or raise sinks."+t.name+".maxRate and reload the configuration."
 		}
 	}
+	f.Help = t.withSkip(f.Help)
 	is, f.Help = t.rewound(is, f.Help)
 	f.Text = "Sink " + t.name + " " + is + d.in(t.lanes)
 	if t.batches > 0 {
@@ -107,6 +112,21 @@ func (d *diagnosis) sink(t *sinkProblem) {
 	}
 	f.Text += cmp.Or(why, ".")
 	d.add(f)
+}
+
+// withSkip adds the way past the record at which a sink stands.
+func (t *sinkProblem) withSkip(help string) string {
+	skip := "`forebay sinks skip " + t.name + "` parks the record."
+	switch t.evidence {
+	case EvidenceRefused:
+		return help + " " + skip
+	case EvidenceOthersPass:
+		return "It tries again by itself. " + skip + " With sinks." + t.name + ".refuseAfter, such records are refused in time."
+	case EvidenceUntested:
+		return help + " If the server works, " + skip
+	default:
+		return help
+	}
 }
 
 // furthestBehind names the sink that has waited longest in these lanes, "" when none is behind.

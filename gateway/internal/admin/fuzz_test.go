@@ -39,6 +39,11 @@ func (*wholeNode) ConfigHistory(context.Context) ([]api.ConfigEvent, error) {
 	return []api.ConfigEvent{{Kind: api.EventReload}}, nil
 }
 
+func (n *wholeNode) SkipRecord(_ context.Context, name string, _ api.SinkSkip) (api.SinkSkipped, error) {
+	n.changes = append(n.changes, "skip "+name)
+	return api.SinkSkipped{}, nil
+}
+
 func (n *wholeNode) RepairSink(_ context.Context, name string, _ api.RewindOrder, progress func(string)) (api.SinkRepaired, error) {
 	n.changes = append(n.changes, "repair "+name)
 	progress("deleting")
@@ -50,8 +55,8 @@ func (n *wholeNode) RewindSink(_ context.Context, name string, _ api.RewindOrder
 	return api.SinkRewound{Sink: name}, nil
 }
 
-func (n *wholeNode) ResumeSink(ctx context.Context, name string, _ api.SinkResumption) error {
-	return n.PauseSink(ctx, name, false)
+func (n *wholeNode) ResumeSink(ctx context.Context, name string, _ api.SinkResumption) (api.SinkResumed, error) {
+	return api.SinkResumed{}, n.PauseSink(ctx, name, false)
 }
 
 func (n *wholeNode) Drain(_ context.Context, order api.DrainOrder) (api.Drain, error) {
@@ -149,6 +154,8 @@ var branchSeeds = []seed{
 	{"POST", limitPath, asOperator, `{"receiver":"r","clear":true,"by":"ann"}`, 200, "ann from"},
 	{"POST", limitPath, asOperator, `{"maxRate":-1}`, 400, "maxRate takes"},
 	{"POST", limitPath, asOperator, `{"maxRate":1,"forSeconds":1e19}`, 400, "a limit holds"},
+	{"POST", "/api/v1/parked/discard", asOperator, `{"lane":0,"all":true,"ids":[1]}`, 400, ""},
+	{"POST", "/api/v1/parked/discard", asOperator, `{"lane":0,"sink":"a","ids":[1]}`, 400, ""},
 	{"POST", "/api/v1/parked/discard", asOperator, strings.Repeat("[", 20_000), 400, ""},
 }
 

@@ -93,8 +93,8 @@ func serveResume(sinks SinkControl) endpoint {
 		switch {
 		case err != nil:
 			return nil, invalid("the body of the request: " + err.Error())
-		case (body.AcceptRepeats || body.AcceptRefusals) && rewinds:
-			return struct{}{}, rewinder.ResumeSink(r.Context(), r.PathValue("name"), body)
+		case rewinds:
+			return rewinder.ResumeSink(r.Context(), r.PathValue("name"), body)
 		case body.AcceptMissing:
 			return struct{}{}, sinks.AcceptMissing(r.Context(), r.PathValue("name"))
 		}
@@ -122,12 +122,6 @@ func serveParkedRecord(parked ParkedStore) endpoint {
 		found, err := parked.ParkedRecord(r.Context(), uint32(lane), id)
 		return api.ShowRecord(found), err
 	}
-}
-
-func serveDiscard(parked ParkedStore) endpoint {
-	return withBody(func(r *http.Request, body api.Discard) (any, error) {
-		return struct{}{}, parked.DiscardParked(r.Context(), body.Lane, body.IDs)
-	})
 }
 
 func serveSkip(intake IntakeControl) endpoint {

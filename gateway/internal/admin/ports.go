@@ -86,6 +86,8 @@ type ParkedStore interface {
 	ParkedRecord(ctx context.Context, lane uint32, id uint64) (record.Record, error)
 	// DiscardParked forgets records of one lane.
 	DiscardParked(ctx context.Context, lane uint32, ids []uint64) error
+	// DiscardAllParked forgets a sink's records in one lane, or for "" those of all sinks.
+	DiscardAllParked(ctx context.Context, lane uint32, sink string) (api.Discarded, error)
 	// RedriveParked unparks records of one lane. A later batch carries each record to its sink.
 	RedriveParked(ctx context.Context, r api.Redrive) (api.Redriven, error)
 }

@@ -19,7 +19,7 @@ type Rewinder interface {
 	// the caller's goroutine.
 	RepairSink(ctx context.Context, name string, order api.RewindOrder, progress func(string)) (api.SinkRepaired, error)
 	// ResumeSink lets a sink go on, in all lanes.
-	ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) error
+	ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) (api.SinkResumed, error)
 }
 
 func rewindRoutes(node Node) []Route {

@@ -65,6 +65,7 @@ func routes(o Options, g *guard) []Route {
 		readingRoutes(o, g),
 		sinkRoutes(o.Node),
 		rewindRoutes(o.Node),
+		skipRoutes(o.Node),
 		parkedRoutes(o.Node),
 		intakeRoutes(o.Node),
 		offsetRoutes(o.Node),
@@ -123,7 +124,7 @@ func sinkRoutes(sinks SinkControl) []Route {
 		Answer: struct{}{}, Serve: servePause(sinks),
 	}, {
 		Pattern: "POST /api/v1/sinks/{name}/resume", Summary: "Lets a sink go on, or retries it at once.",
-		Body: api.SinkResumption{}, Answer: struct{}{}, Serve: serveResume(sinks),
+		Body: api.SinkResumption{}, Answer: api.SinkResumed{}, Serve: serveResume(sinks),
 	}, {
 		Pattern: "POST /api/v1/sinks/{name}/remove", Summary: "Forgets a sink that is no longer configured, in one lane.",
 		Body: api.SinkRemoval{GivesUpFrom: "0-42"}, Needs: []string{"givesUpFrom"},
@@ -141,7 +142,7 @@ func parkedRoutes(parked ParkedStore) []Route {
 		Answer: api.Record{}, Serve: serveParkedRecord(parked),
 	}, {
 		Pattern: "POST /api/v1/parked/discard", Summary: "Forgets parked records of one lane for good.",
-		Body: api.Discard{IDs: []uint64{1}}, Answer: struct{}{}, Serve: serveDiscard(parked),
+		Body: api.Discard{IDs: []uint64{1}}, Answer: api.Discarded{}, Serve: serveDiscard(parked),
 	}, {
 		Pattern: "POST /api/v1/parked/redrive", Summary: "Gives parked records of one lane to their sinks again.",
 		Body: api.Redrive{IDs: []uint64{1}}, Answer: api.Redriven{}, Serve: serveRedrive(parked),

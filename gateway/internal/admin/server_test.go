@@ -62,6 +62,11 @@ func (n *fakeNode) DiscardParked(_ context.Context, _ uint32, ids []uint64) erro
 	return n.err
 }
 
+func (n *fakeNode) DiscardAllParked(context.Context, uint32, string) (api.Discarded, error) {
+	n.changes = append(n.changes, "all discarded")
+	return api.Discarded{}, n.err
+}
+
 func (n *fakeNode) RedriveParked(_ context.Context, r api.Redrive) (api.Redriven, error) {
 	n.changes = append(n.changes, "redriven")
 	return api.Redriven{Redriven: len(r.IDs)}, n.err

@@ -253,6 +253,7 @@ var examplesRefused = map[string]int{
 	"POST /api/v1/sinks/{name}/remove":     409, // the sink is configured
 	"POST /api/v1/sinks/{name}/rewind":     409, // files are never written twice
 	"POST /api/v1/sinks/{name}/repair":     409, // files are never written twice
+	"POST /api/v1/sinks/{name}/skip":       409, // the sink stands at no record
 	"POST /api/v1/receiver/accept-cluster": 409, // Kafka has another id
 }
 

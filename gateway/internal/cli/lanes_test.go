@@ -51,6 +51,16 @@ func (f *fakeCluster) DiscardParked(_ context.Context, lane uint32, _ []uint64) 
 	return nil
 }
 
+func (f *fakeCluster) DiscardAllParked(ctx context.Context, lane uint32, sink string) (api.Discarded, error) {
+	switch {
+	case sink == "", sink == "gone" && lane == 1:
+		return api.Discarded{Count: 10}, nil
+	case sink == "pages":
+		return api.Discarded{Count: 1}, f.DiscardParked(ctx, lane, nil)
+	}
+	return api.Discarded{}, fmt.Errorf("%w: there is no sink %q", api.ErrNotFound, sink)
+}
+
 func (f *fakeCluster) RedriveParked(ctx context.Context, r api.Redrive) (api.Redriven, error) {
 	switch {
 	case r.Sink == "gone":

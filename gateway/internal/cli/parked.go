@@ -100,22 +100,47 @@ func recordTable(t *terminal.Table, r api.Record) {
 	t.Row("value", quoted(r.Value))
 }
 
+// parkedFlags select the records of a command that takes IDs or --all.
+type parkedFlags struct {
+	lane laneFlag
+	all  bool
+	sink string
+}
+
+func (f *parkedFlags) register(c *cobra.Command) {
+	c.Flags().Var(&f.lane, "lane", "the `LANE` of an ID that names none; with --all, only this lane")
+	c.Flags().BoolVar(&f.all, "all", false, "all records that are parked now")
+	c.Flags().StringVar(&f.sink, "sink", "", "with --all, only the records of the sink `NAME`")
+}
+
+func (f *parkedFlags) checkArgs(c *cobra.Command, args []string) error {
+	if f.all == (len(args) > 0) || f.sink != "" && !f.all {
+		return wrongArguments(c, "either the IDs of parked records, or --all with an optional --sink")
+	}
+	return nil
+}
+
 func (p *program) parkedDiscardCommand() *cobra.Command {
 	var (
-		r    remote
-		lane laneFlag
+		r remote
+		f parkedFlags
 	)
 	c := &cobra.Command{
-		Use:   "discard ID...",
+		Use:   "discard ID... | --all",
 		Short: "Forget parked records for good",
-		Args: func(c *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return wrongArguments(c, "the IDs of parked records, as parked list shows them")
-			}
-			return nil
-		},
+		Args:  f.checkArgs,
 		RunE: func(c *cobra.Command, args []string) error {
-			ids, err := parkedIDs(args, &lane)
+			if f.sink == "" && c.Flags().Changed("sink") { // an unset variable must not select all sinks
+				return usageError{wrongArguments(c, "the name of a sink after --sink")}
+			}
+			if f.all {
+				done, err := r.client().DiscardAllParked(c.Context(), f.lane.selected(), f.sink)
+				if err != nil {
+					return err
+				}
+				return r.done(p.out, done, "parked records discarded: %d in all", done.Count)
+			}
+			ids, err := parkedIDs(args, &f.lane)
 			if err != nil {
 				return err
 			}
@@ -127,7 +152,7 @@ func (p *program) parkedDiscardCommand() *cobra.Command {
 		},
 	}
 	r.register(p, c)
-	c.Flags().Var(&lane, "lane", "the `LANE` of an ID that names none")
+	f.register(c)
 	return c
 }
 

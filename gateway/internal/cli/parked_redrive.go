@@ -10,10 +10,8 @@ import (
 
 func (p *program) parkedRedriveCommand() *cobra.Command {
 	var (
-		r    remote
-		lane laneFlag
-		all  bool
-		sink string
+		r remote
+		f parkedFlags
 	)
 	c := &cobra.Command{
 		Use:   "redrive ID... | --all",
@@ -22,18 +20,13 @@ func (p *program) parkedRedriveCommand() *cobra.Command {
 exactly once. A record that the sink refuses again is parked again, under a new ID.
 
 After a change of the mapping in the file, run "forebay sinks resume NAME" first.`,
-		Args: func(c *cobra.Command, args []string) error {
-			if all == (len(args) > 0) || sink != "" && !all {
-				return wrongArguments(c, "either the IDs of parked records, or --all with an optional --sink")
-			}
-			return nil
-		},
+		Args: f.checkArgs,
 		RunE: func(c *cobra.Command, args []string) error {
-			ids, err := parkedIDs(args, &lane)
+			ids, err := parkedIDs(args, &f.lane)
 			if err != nil {
 				return err
 			}
-			selected := apiclient.ParkedSelection{IDs: ids, All: all, Lane: lane.selected(), Sink: sink}
+			selected := apiclient.ParkedSelection{IDs: ids, All: f.all, Lane: f.lane.selected(), Sink: f.sink}
 			done, err := r.client().RedriveParkedInLanes(c.Context(), selected)
 			if err != nil {
 				return err
@@ -45,8 +38,6 @@ After a change of the mapping in the file, run "forebay sinks resume NAME" first
 		},
 	}
 	r.register(p, c)
-	c.Flags().Var(&lane, "lane", "the `LANE` of an ID that names none; with --all, only this lane")
-	c.Flags().BoolVar(&all, "all", false, "all records that are parked now")
-	c.Flags().StringVar(&sink, "sink", "", "with --all, only the records of the sink `NAME`")
+	f.register(c)
 	return c
 }

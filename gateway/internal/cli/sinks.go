@@ -17,6 +17,7 @@ func (p *program) sinksCommand() *cobra.Command {
 		p.sinksListCommand(),
 		p.sinkPauseCommand(),
 		p.sinkResumeCommand(),
+		p.sinkSkipCommand(),
 		p.sinkRewindCommand(),
 		p.sinkRemoveCommand(),
 		p.sinkDDLCommand())
@@ -98,8 +99,12 @@ again. With --accept-repeats it goes on anyway, and gets them twice.`,
 			if accepts.AcceptRepeats {
 				result["acceptedRepeats"] = true
 			}
-			if err := r.client().ResumeSink(c.Context(), args[0], accepts); err != nil {
+			resumed, err := r.client().ResumeSink(c.Context(), args[0], accepts)
+			if err != nil {
 				return err
+			}
+			for _, text := range resumed.Warnings {
+				fmt.Fprintln(p.err, "warning: "+text)
 			}
 			return r.done(p.out, result, words, args[0])
 		},

@@ -27,6 +27,12 @@ func (c *Config) LettersOnly(name string) bool {
 
 // validateRefused checks a sink's policy. Dead letters must end at a sink that sends none.
 func (c *Config) validateRefused(name string, report Report) {
+	switch s := c.Sinks[name]; {
+	case s.RefuseAfter < 0:
+		report("refuseAfter", "must not be negative")
+	case s.RefuseAfter > 0 && s.Refused == "block":
+		report("refuseAfter", `has no effect while a refused record blocks the sink: set refused = "park"`)
+	}
 	target, sends := c.Sinks[name].target()
 	if !sends {
 		// setting.OneOf would declare a fixed list of values, and "sink:NAME" is a pattern.

@@ -22,6 +22,9 @@ type Sink struct {
 	Delivery string `toml:"delivery"`
 	// Refused says what happens to a record that the sink cannot take.
 	Refused string `toml:"refused"`
+	// RefuseAfter is how long a record may fail with an unknown error, while others pass, before it
+	// is refused. With 0 it waits for `forebay sinks skip`.
+	RefuseAfter Duration `toml:"refuseAfter,omitempty" since:"0.5"`
 	// StartFrom is where a sink begins that is new to the log: oldest, newest or a time.
 	StartFrom string `toml:"startFrom" words:"oldest newest"`
 	// Timeout bounds one attempt. Waiting for records, earlier batches or MaxRate does not count.

@@ -135,7 +135,7 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 			Timeout: time.Duration(c.Timeout), Backoff: batcher.Backoff{Initial: time.Duration(c.Backoff.Initial), Max: time.Duration(c.Backoff.Max)},
 			Concurrency: c.Concurrency, Speculation: speculationOf(c.Speculation), MaxRate: float64(c.MaxRate),
 			Gather: cl.gatherOf(name), OpenBatches: sink.TakesOpenBatches, Sink: live, Open: live.open, Close: live.close,
-			Rewind: live.again,
+			Rewind: live.again, RefuseAfter: time.Duration(c.RefuseAfter),
 		})
 	}
 	errs := cl.probeAll(ctx, configured)

@@ -103,7 +103,10 @@ func (w *Rewinder) Back(id string, to logpoint.Point, options Options) []Step {
 		func(ctx context.Context) error { return w.lowerCursor(ctx, to) },
 		w.noteRows,
 		w.openIfThere,
-		w.change(func(r *Rewind) { r.Phase, r.To = Waiting, w.cursor() }),
+		w.change(func(r *Rewind) {
+			r.Phase, r.To = Waiting, w.cursor()
+			r.Refused = w.cl.led.RefusedBetween(w.name, r.To, r.Until)
+		}),
 	}
 }
 

@@ -52,6 +52,8 @@ type Rewind struct {
 	RowsFrom uint64 `json:"rowsFrom,omitempty"`
 	// Uncounted says that batches below it may have rows of which neither Rows nor the ledger knows.
 	Uncounted uint64 `json:"uncounted,omitempty"`
+	// Refused counts the records of the range that the sink had refused before the rewind.
+	Refused int64 `json:"refused,omitempty"`
 }
 
 // Options are what an operator has chosen for a rewind.
@@ -62,6 +64,8 @@ type Options struct {
 	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
 	// Repair is the digest of a command with --apply, by which a repetition finds its own rewind.
 	Repair string `json:"repair,omitempty"`
+	// Foreseen counts the records that the sink never got and that command's trial refuses, in all lanes.
+	Foreseen int64 `json:"foreseen,omitempty"`
 }
 
 // Batches is the batches from From on and below Until.

@@ -120,6 +120,6 @@ func explain(d *api.Drain, lanes []Progress) {
 	// The deliveries end first if they can, because they may park more records.
 	if parked > 0 && (delivered || d.DryRun || len(d.Obstacles) > 0) {
 		d.Obstacles = append(d.Obstacles, fmt.Sprintf("Parked records would be lost with the log: %d. `forebay parked list` shows them. "+
-			"Remove the cause and run `forebay parked redrive --all`, or give each up with `forebay parked discard ID`.", parked))
+			"Remove the cause and run `forebay parked redrive --all`, or give them up with `forebay parked discard --all`.", parked))
 	}
 }

@@ -47,6 +47,8 @@ func newPageTrial(t *testing.T) *pageTrial {
 		settings: func(s *settings) {
 			s.batch = `interval = "2s"`
 			s.sinks += strings.Replace(fileSink("archive", archive, `refused = "park"`), "shared = false", "shared = true", 1) + "encoding = \"utf8\"\n"
+			strict := fileSink("strict", mount+".strict", `mapping.when = 'key == "poison" ? int(key) > 0 : true'`)
+			s.sinks += strings.Replace(strict, "shared = false", "shared = true", 1)
 		},
 	})
 	for _, n := range c.nodes {
@@ -74,6 +76,7 @@ func TestThePageInChromium(t *testing.T) {
 	p.aGoodDay()
 	p.pausesAndResumes()
 	p.handlesParkedRecords()
+	p.skipsARecord()
 	p.aSinkIsDown()
 	p.transfersALane()
 	p.aNodeIsDead()
@@ -258,11 +261,13 @@ func (p *pageTrial) pausesAndResumes() {
 	p.quiet("status of 403", "status of 503")
 }
 
+// shownID gives the ID of the first parked record.
+const shownID = `document.querySelector('table[aria-label="Parked records"] tbody th').innerText`
+
 func (p *pageTrial) handlesParkedRecords() {
 	p.c.b.producer(p.topic, 1).send(p.t.Context(), 1, func(*rand.Rand) *kgo.Record {
 		return &kgo.Record{Key: []byte(markup), Value: []byte{0xff, 0xfe}}
 	})
-	const shownID = `document.querySelector('table[aria-label="Parked records"] tbody th').innerText`
 	p.visit("Parked")
 	p.until(shownID)
 	p.shows(`table[aria-label="Sinks with parked records"]`, `archive\s+1\s`)
@@ -276,6 +281,27 @@ func (p *pageTrial) handlesParkedRecords() {
 	p.confirm(fmt.Sprint("Discard parked record ", p.eval(shownID)), "Discard")
 	p.shows("#view", "No record is parked")
 	p.until("!document.body.innerText.includes('Sinks with parked records')")
+	p.quiet("status of 503")
+}
+
+func (p *pageTrial) skipsARecord() {
+	p.c.b.producer(p.topic, 1).send(p.t.Context(), 1, func(*rand.Rand) *kgo.Record {
+		return &kgo.Record{Key: []byte("poison"), Value: []byte(markup)}
+	})
+	p.visit("Sinks")
+	p.shows(`table[aria-label="Sinks"]`, `strict\s+blocked`)
+	p.focus("Skip the record of sink strict")
+	p.press("Enter")
+	p.focus("Show")
+	p.press("Enter")
+	p.shows("dialog[open]", `poison[^]*`+markup+`[^]*Reason`)
+	p.inspect("skip")
+	p.confirmWithRetries("Park")
+	p.visit("Parked")
+	p.shows(`table[aria-label="Sinks with parked records"]`, `strict\s+1\s`)
+	p.until(shownID)
+	p.confirm(fmt.Sprint("Discard parked record ", p.eval(shownID)), "Discard")
+	p.allIsWell()
 	p.quiet("status of 503")
 }
 

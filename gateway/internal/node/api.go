@@ -25,6 +25,7 @@ var _ interface {
 	admin.PageNode
 	admin.Reloader
 	admin.Rewinder
+	admin.Skipper
 	admin.Supporter
 } = API{}
 

@@ -33,7 +33,8 @@ type sinkPaused struct {
 // PauseSink pauses or resumes a sink, in all lanes.
 func (ops *operations) PauseSink(ctx context.Context, name string, paused bool) error {
 	if !paused {
-		return ops.ResumeSink(ctx, name, api.SinkResumption{})
+		_, err := ops.ResumeSink(ctx, name, api.SinkResumption{})
+		return err
 	}
 	_, err := onAllLanes(ctx, ops.n, pauseSink, sinkPause{Name: name, Paused: paused})
 	return err
@@ -41,32 +42,33 @@ func (ops *operations) PauseSink(ctx context.Context, name string, paused bool) 
 
 // AcceptMissing resumes a sink, in all lanes, and gives up what its destination lacks.
 func (ops *operations) AcceptMissing(ctx context.Context, name string) error {
-	return ops.ResumeSink(ctx, name, api.SinkResumption{AcceptMissing: true})
+	_, err := ops.ResumeSink(ctx, name, api.SinkResumption{AcceptMissing: true})
+	return err
 }
 
 // ResumeSink resumes a sink, in all lanes. A rewound sink must first pass its checks.
-func (ops *operations) ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) error {
+func (ops *operations) ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) (report api.SinkResumed, _ error) {
 	if _, err := ops.n.laneAt(0); err != nil {
-		return err
+		return report, err
 	}
 	ops.rereadEverywhere(ctx, name)
 	needless := accepts.AcceptMissing
 	for k := 0; k < len(ops.n.localLanes()); {
 		done, err := pauseSink.Retry(ctx, ports{ops.n}, uint32(k), sinkPause{Name: name, AcceptMissing: accepts.AcceptMissing, AcceptRefusals: accepts.AcceptRefusals})
 		if done.Rewound {
-			err = ops.inAllLanes(name).Release(ctx, accepts) // then this lane is asked again
+			report, err = ops.inAllLanes(name).Release(ctx, accepts) // then this lane is asked again
 		} else {
 			k++
 		}
 		if err != nil {
-			return err
+			return report, err
 		}
 		needless = needless && !done.Lacked && !done.Rewound
 	}
 	if needless {
-		return forward.Refuse(api.ErrConflict, "the destination of sink %q lacks nothing that was delivered, as far as is known: nothing was given up", name)
+		return report, forward.Refuse(api.ErrConflict, "the destination of sink %q lacks nothing that was delivered, as far as is known: nothing was given up", name)
 	}
-	return nil
+	return report, nil
 }
 
 func (local *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPaused, err error) {

@@ -77,11 +77,7 @@ func (local *localLane) selectParked(l *replicate.Lane, r api.Redrive) ([]uint64
 		return nil, forward.Refuse(api.ErrInvalid, `say which parked records to redrive: either "ids", or "all" with an optional "sink"`)
 	}
 	if r.All {
-		ids := l.ParkedIDs(r.Sink)
-		if _, known := l.Sink(r.Sink); len(ids) == 0 && r.Sink != "" && !known {
-			return nil, unknownSink(l, r.Sink)
-		}
-		return ids, nil
+		return allParked(l, r.Sink)
 	}
 	for _, id := range r.IDs {
 		if _, ok := l.ParkedRecord(id); !ok {
@@ -89,6 +85,15 @@ func (local *localLane) selectParked(l *replicate.Lane, r api.Redrive) ([]uint64
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(r.IDs))), nil
+}
+
+// allParked returns the ids of a sink's parked records, or for "" those of all sinks.
+func allParked(l *replicate.Lane, sink string) ([]uint64, error) {
+	ids := l.ParkedIDs(sink)
+	if _, known := l.Sink(sink); len(ids) == 0 && sink != "" && !known {
+		return nil, unknownSink(l, sink)
+	}
+	return ids, nil
 }
 
 // awaitRedrivable waits a little for batches that are under way. It then says why one of the

@@ -105,5 +105,6 @@ func (r repairedSink) Remap(ctx context.Context) error {
 
 // Resume implements rewind.Cluster.
 func (r repairedSink) Resume(ctx context.Context, accepts api.SinkResumption) error {
-	return r.ops.ResumeSink(ctx, r.name, accepts)
+	_, err := r.ops.ResumeSink(ctx, r.name, accepts)
+	return err
 }

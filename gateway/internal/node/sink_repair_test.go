@@ -126,7 +126,9 @@ func TestARewindDropsNoDeliveredRecord(t *testing.T) {
 	if s := r.awaitSink("rows", "blocked"); s.Dropped > 0 || !strings.Contains(s.LastError, "--accept-refusals") {
 		t.Errorf("the status says %+v", s)
 	}
-	r.untilLed(func() error { return r.ResumeSink(t.Context(), "rows", api.SinkResumption{AcceptRefusals: true}) }, "")
+	r.untilLed(func() error {
+		return resumeError(r.ResumeSink(t.Context(), "rows", api.SinkResumption{AcceptRefusals: true}))
+	}, "")
 	r.awaitCaughtUp()
 	p.save()
 	if done := r.repairRows(oldest(), ""); done.Retriable != 5 {

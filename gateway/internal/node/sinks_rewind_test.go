@@ -102,7 +102,8 @@ func TestARewindRefillsTotals(t *testing.T) {
 				r.resumeRewound("rows", "--accept-repeats")
 			}
 			r.untilLed(func() error {
-				return r.ResumeSink(t.Context(), "rows", api.SinkResumption{AcceptRepeats: name == "kept"})
+				_, err := r.ResumeSink(t.Context(), "rows", api.SinkResumption{AcceptRepeats: name == "kept"})
+				return err
 			}, "")
 			p.take(r, b, 10, 5)
 			r.stop()
@@ -187,7 +188,7 @@ func TestARewindOfThreeLanesWithAFailOver(t *testing.T) {
 	r.resumeRewound("rows", "only partly rewound")
 	r.rewindRows(api.RewindOrder{To: "oldest"})
 	c.nodes[0].stop()
-	r.untilLed(func() error { return withoutLane2.Release(t.Context(), api.SinkResumption{}) }, "cut off")
+	r.untilLed(func() error { return resumeError(withoutLane2.Release(t.Context(), api.SinkResumption{})) }, "cut off")
 	r.refusesRewind("rows", api.RewindOrder{Undo: true}, "has not reached all lanes")
 	r.resumeRewound("rows", "")
 	deliver(5)

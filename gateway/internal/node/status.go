@@ -252,6 +252,9 @@ func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []api.Sink 
 		if at, ok := doing[s.Name]; ok {
 			shown.State, shown.Retries, shown.LastError = string(at.State), at.Retries, at.LastError
 			shown.LastSuccess, shown.HeldBy, shown.GathersUntil = instant(at.LastSuccess), at.HeldBy, instant(at.GathersUntil)
+			if o := at.Obstacle; o != nil && o.Evidence != batcher.EvidenceOthersFail && !s.Paused {
+				shown.Obstacle = new(showObstacle(o))
+			}
 		}
 		if c, ok := counts[s.Name]; ok {
 			shown.Counts = &api.SinkCounts{Written: c.Written, LeftOut: c.LeftOut, Since: c.Since.UTC()}

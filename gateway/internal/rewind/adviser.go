@@ -36,25 +36,34 @@ func (a *adviser) warn(format string, args ...any) {
 	}
 }
 
-// judgeKeys finds nothing unless the sink is an upsert.
-func (a *adviser) judgeKeys(ctx context.Context, lanes []Answer) keyVerdict {
+// judgeKeys finds nothing unless the sink is an upsert, and nothing after an error.
+func (a *adviser) judgeKeys(ctx context.Context, lanes []Answer) (keyVerdict, error) {
 	v := keyVerdict{command: a.command, lanes: lanes}
 	if a.local == nil || a.local.mode() != readback.Replaces {
-		return v
+		return v, a.failure
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, trialWait, fmt.Errorf("it takes more than %v", trialWait))
 	defer cancel()
 	found, err := a.local.try(ctx, lanes, true, func() {})
 	if err != nil {
-		a.warn("The keys and versions were not checked (%s). %s checks them.", api.OneLine(err), a.command.applied())
-		return v
+		return v, err
 	}
-	return a.local.judgeKeys(ctx, a.command, lanes, found)
+	return a.local.judgeKeys(ctx, a.command, lanes, found), nil
+}
+
+func (a *adviser) unchecked(err error) string {
+	if a.local == nil {
+		return fmt.Sprintf("The keys and versions were not checked (%s). Repeat the command.", api.OneLine(err))
+	}
+	return fmt.Sprintf("The keys and versions were not checked (%s). %s checks them.", api.OneLine(err), a.command.applied())
 }
 
 // checkKeys refuses what no edit and no deletion can mend before the resume.
 func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
-	v := a.judgeKeys(ctx, lanes)
+	v, err := a.judgeKeys(ctx, lanes)
+	if err != nil && a.local != nil { // advise reports the other case
+		a.warn("%s", a.unchecked(err))
+	}
 	if why := v.split(); why != "" && !a.command.AcceptMissing {
 		return errUnchanged(why)
 	}
@@ -63,9 +72,14 @@ func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 	return nil
 }
 
-// checkResume refuses the resume of an upsert that would leave rows wrong.
+// checkResume refuses the resume of an upsert that would leave rows wrong. It only warns if it
+// cannot tell, because version 0.4 resumed tables of any size.
 func (a *adviser) checkResume(ctx context.Context, lanes []Answer) error {
-	if why := a.judgeKeys(ctx, lanes).outdated(); why != "" {
+	v, err := a.judgeKeys(ctx, lanes)
+	if err != nil {
+		a.warn("The keys and versions were not checked (%s). When the sink has caught up, run `forebay audit --sink %s`.", api.OneLine(err), a.command.sink)
+	}
+	if why := v.outdated(); why != "" {
 		return conflict("sink %s stays paused: %s To go on all the same: `forebay sinks resume %[1]s --accept-missing`", a.command.sink, why)
 	}
 	return nil

@@ -47,7 +47,7 @@ func (s Sink) Repair(ctx context.Context, cluster Cluster, order api.RewindOrder
 		if err := cluster.Resume(ctx, api.SinkResumption{}); err != nil {
 			return none, err
 		}
-		return r.finish(ctx, lanes, api.SinkRepaired{SinkRewound: s.report(lanes, false)}, nil)
+		return r.finish(ctx, lanes, api.SinkRepaired{SinkRewound: s.report(lanes, false)})
 	}
 	return r.run(ctx)
 }
@@ -70,9 +70,14 @@ func (r *repair) readFiles(ctx context.Context) (err error) {
 	return nil
 }
 
+// hasReleased tells whether the last rewind is of the same command, and has come to its resume.
+func (r *repair) hasReleased(lanes []Answer) bool {
+	return sameRewind(lanes) && lanes[0].Rewind.Repair == r.digest && !holds(lanes[0])
+}
+
 // wasResumed tells whether the same command was interrupted after its deletion.
 func (r *repair) wasResumed(lanes []Answer) bool {
-	if !sameRewind(lanes) || lanes[0].Rewind.Repair != r.digest || holds(lanes[0]) {
+	if !r.hasReleased(lanes) {
 		return false
 	}
 	return slices.ContainsFunc(lanes, func(l Answer) bool { return l.Rewind.Phase != destinations.Running || l.Rewind.Repeats(l.Cursor) })
@@ -81,6 +86,9 @@ func (r *repair) wasResumed(lanes []Answer) bool {
 func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
 	q, lanes, err := r.look(ctx, r.command.RewindOrder)
 	if err != nil {
+		return none, err
+	}
+	if err := r.checkEarlierRun(ctx, lanes); err != nil {
 		return none, err
 	}
 	v := &vetting{repair: r, lanes: lanes}
@@ -95,6 +103,7 @@ func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
 		return none, fmt.Errorf("%w. Sink %s may be paused: repeat the command", err, r.Name)
 	}
 	q.Repair = r.digest
+	q.Foreseen = v.found.firstRefused.Count
 	if lanes, err = r.back(ctx, q); err != nil {
 		return none, err
 	}
@@ -105,7 +114,21 @@ func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
 	if err := r.cluster.Resume(ctx, api.SinkResumption{AcceptRepeats: true, AcceptMissing: r.command.AcceptMissing}); err != nil {
 		return none, fmt.Errorf("%w. Repeat the command to finish the repair", err)
 	}
-	return r.finish(ctx, lanes, v.result(), v.found)
+	return r.finish(ctx, lanes, v.result())
+}
+
+// checkEarlierRun reports the refusals of the same command, whose end the operator may have missed.
+// Another run would leave those records out, and succeed.
+func (r *repair) checkEarlierRun(ctx context.Context, lanes []Answer) error {
+	leavesOut := !r.command.WithRefused && slices.ContainsFunc(lanes, func(l Answer) bool { return l.Retriable > 0 })
+	if !leavesOut || !r.hasReleased(lanes) {
+		return nil
+	}
+	watched, err := r.all(ctx, Request{Verb: watch})
+	if err != nil {
+		return err
+	}
+	return r.checkAllTaken(watched)
 }
 
 func (r *repair) deleteRows(ctx context.Context, v *vetting, lanes []Answer) error {
@@ -116,25 +139,32 @@ func (r *repair) deleteRows(ctx context.Context, v *vetting, lanes []Answer) err
 	return r.local.Built.Repairable.Deleter().DeleteRows(ctx, v.deletion.Deletion, v.deletion.Matches)
 }
 
-// finish waits for the sink, and counts what stays out. found is nil if no trial has run.
-func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRepaired, found *forecast) (api.SinkRepaired, error) {
+// finish waits for the sink, and counts what stays out.
+func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRepaired) (api.SinkRepaired, error) {
 	after, err := r.follow(ctx, before[0].Rewind.ID)
 	if err != nil {
 		return result, err
 	}
 	result.Next = "forebay audit --sink " + r.Name + " --strict"
 	result.Warnings = append([]string{}, result.Warnings...)
-	var added int64
 	result.Refused = 0
-	for k := range after {
-		result.Refused += after[k].Refused
-		added += after[k].Refused - before[k].Refused
+	for _, l := range after {
+		result.Refused += l.Refused
 	}
-	if found == nil || r.command.AcceptRefusals || added <= found.firstRefused.Count {
-		return result, nil
+	return result, r.checkAllTaken(after)
+}
+
+// checkAllTaken fails if the rewind has led to refusals that its trial did not foresee.
+func (r *repair) checkAllTaken(watched []Answer) error {
+	added := -watched[0].Rewind.Foreseen
+	for _, l := range watched {
+		added += l.Refused - l.Rewind.Refused
+	}
+	if r.command.AcceptRefusals || added <= 0 {
+		return nil
 	}
 	again := r.command
 	again.WithRefused = true
-	return result, conflict("the database has refused %d records that it took before, so their rows are missing or outdated. "+
+	return conflict("the database has refused %d records that it took before, so their rows are missing or outdated. "+
 		"`forebay parked list` or their dead letters say why. Correct the mapping or the table, and then: %s", added, again)
 }

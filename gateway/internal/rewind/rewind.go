@@ -181,34 +181,34 @@ func sameRewind(lanes []Answer) bool {
 
 // Release checks that a rewound sink may go on, and records that in all lanes. The caller then
 // ends the pause.
-func (s Sink) Release(ctx context.Context, accepts api.SinkResumption) error {
+func (s Sink) Release(ctx context.Context, accepts api.SinkResumption) (report api.SinkResumed, _ error) {
 	lanes, err := s.all(ctx, Request{Verb: look})
 	switch {
 	case err != nil:
-		return err
+		return report, err
 	case slices.ContainsFunc(lanes, undoing):
-		return s.errUndoing()
+		return report, s.errUndoing()
 	case !sameRewind(lanes):
-		return conflict("sink %s is only partly rewound: repeat the command that was interrupted, or `forebay sinks rewind %[1]s --undo`", s.Name)
+		return report, conflict("sink %s is only partly rewound: repeat the command that was interrupted, or `forebay sinks rewind %[1]s --undo`", s.Name)
 	}
 	for _, l := range lanes {
 		if l.Rejected != "" {
-			return conflict("sink %s stays paused, because it would write with its former mapping: %s", s.Name, l.Rejected)
+			return report, conflict("sink %s stays paused, because it would write with its former mapping: %s", s.Name, l.Rejected)
 		}
 	}
 	q := Request{Verb: release, ID: lanes[0].Rewind.ID, Anew: lanes[0].Rewind.Anew}
 	if !partlyResumed(lanes) { // otherwise the check has passed, and new rows may be there
-		if q.Anew, err = s.check(ctx, lanes, accepts); err != nil {
-			return err
+		if q.Anew, err = s.check(ctx, lanes, accepts, &report); err != nil {
+			return report, err
 		}
 	}
 	_, err = s.all(ctx, q)
-	return err
+	return report, err
 }
 
 // check refuses repeats and holes that the operator has not accepted. anew is true if the table
 // must be made again.
-func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumption) (anew bool, err error) {
+func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumption, report *api.SinkResumed) (anew bool, err error) {
 	q := Request{Sink: s.Name, Verb: find}
 	if !accepts.AcceptRepeats {
 		q.Again = redelivery(lanes)
@@ -226,7 +226,10 @@ func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumpt
 	case a.Absent:
 		return false, conflict("the database of sink %s is missing or empty: is its disk mounted? If it is gone for good, `%s --accept-missing` fills a new one", s.Name, resume)
 	case a.Repeats == sinks.RepeatsReplace && !accepts.AcceptRepeats && !accepts.AcceptMissing:
-		return false, s.newAdviser(ctx, api.RewindOrder{To: s.report(lanes, true).To}).checkResume(ctx, lanes)
+		adviser := s.newAdviser(ctx, api.RewindOrder{To: s.report(lanes, true).To})
+		err := adviser.checkResume(ctx, lanes)
+		report.Warnings = adviser.warnings
+		return false, err
 	case len(q.Again.Spans) == 0, a.Repeats == sinks.RepeatsNone, a.Repeats == sinks.RepeatsReplace:
 		return false, nil
 	case a.Repeats == sinks.RepeatsFound:

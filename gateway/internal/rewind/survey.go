@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -204,20 +203,7 @@ func (s *surveyor) conclude() {
 	for p := range s.spans {
 		topics[p.Topic] = true
 	}
-	for topic := range topics {
-		s.Again.Unsure = cmp.Or(s.Again.Unsure, positions.Reused(lane, topic))
-	}
-	for _, c := range lane.TopicChanges() {
-		if topics[c.Topic] {
-			s.Again.Unsure = "topic " + c.Topic + " was made anew, and uses its offsets again"
-		}
-	}
-	for _, r := range lane.RewoundAfter(0, math.MaxInt) {
-		p := positions.Partition{Topic: r.Topic, Number: r.Partition}
-		if span, has := s.spans[p]; has && span.First <= r.Last {
-			s.Again.Unsure = fmt.Sprintf("the offsets of %v have gone back", p)
-		}
-	}
+	s.Again.Unsure = cmp.Or(s.whyReused(), s.Again.Unsure)
 	for _, seq := range []uint64{lane.FirstSeq(), s.From} {
 		gets, _ := destinations.TopicsAt(lane, s.sink, seq)
 		for _, topic := range lane.Topics() {
@@ -227,4 +213,12 @@ func (s *surveyor) conclude() {
 		}
 	}
 	s.Again.Topics = slices.Collect(maps.Keys(topics))
+}
+
+func (s *surveyor) whyReused() string {
+	from := positions.Offsets{}
+	for _, span := range slices.Concat(s.Again.Spans, s.Letters) {
+		from.Include(positions.Partition{Topic: span.Topic, Number: span.Partition}, span.First)
+	}
+	return positions.WhyReused(s.lead.Lane, from)
 }

@@ -19,6 +19,8 @@ type vetting struct {
 	found *forecast
 	// deletion is nil if nothing is to be deleted.
 	deletion *deletion
+	// unlisted is true if a resume cannot look for repeats, because records choose their tables.
+	unlisted bool
 	warnings []string
 }
 
@@ -54,7 +56,9 @@ func (v *vetting) run(ctx context.Context) (err error) {
 
 // checkPresent refuses now what the resume would refuse later.
 func (v *vetting) checkPresent(ctx context.Context) error {
-	switch found, err := v.local.Built.RepeatFinder.FindRepeats(ctx, sinks.Redelivery{}); {
+	found, err := v.local.Built.RepeatFinder.FindRepeats(ctx, sinks.Redelivery{})
+	v.unlisted = found == sinks.RepeatsPossible
+	switch {
 	case err != nil && !errors.Is(err, sinks.ErrAbsent):
 		return object("The destination does not answer: %v", err)
 	case v.command.AcceptMissing:
@@ -130,6 +134,9 @@ func (v *vetting) checkPrivilege(ctx context.Context) error {
 	statement, resume := "the DELETE that it prints", "forebay sinks resume "+v.Name
 	if v.local.mode() == readback.Replaces {
 		statement = strings.Join(v.deletion.Statements, "\n")
+	}
+	if v.unlisted {
+		resume += " --accept-repeats"
 	}
 	return object("The sink cannot delete from %v\nGrant DELETE and repeat the command, or take these steps:\n"+
 		"  1. `%s`\n  2. As a user who may, run %s\n  3. `%s`", err, v.command.Command(v.Name), statement, resume)

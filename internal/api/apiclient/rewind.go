@@ -19,9 +19,8 @@ func (c *Client) RewindSink(ctx context.Context, name string, order api.RewindOr
 }
 
 // ResumeSink lets a sink go on, and says what the operator accepts.
-func (c *Client) ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) error {
-	_, err := call[struct{}](ctx, c, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/resume", accepts)
-	return err
+func (c *Client) ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) (api.SinkResumed, error) {
+	return call[api.SinkResumed](ctx, c, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/resume", accepts)
 }
 
 // RepairSink rewinds a sink, deletes its rows and resumes it. It returns when they are back.

@@ -117,7 +117,7 @@ export const skipGap = (gap) => confirm({
   },
 });
 
-const recordName = (p) => `offset ${count(p.offset)} of partition ${p.partition} of ${p.topic}`;
+export const recordName = (p) => `offset ${count(p.offset)} of partition ${p.partition} of ${p.topic}`;
 
 // One request for each lane. After a failure, the lanes before it are done.
 async function redriveAll(request, bodies) {
@@ -153,13 +153,14 @@ export const discard = (p) => confirm({
   run: (request) => request('parked/discard', { lane: p.lane, ids: [p.id] }).then(() => `Parked record ${p.lane}-${p.id} is discarded.`),
 });
 
+export const recordFacts = (r) => [
+  ['Key', contents(r.key)], ['Value', contents(r.value)], ...r.headers.map(([name, value]) => ['Header', [contents(name), contents(value)]]),
+];
+
 export const showParked = (p) => confirm({
   title: `Parked record ${p.lane}-${p.id}`, verb: 'Show',
   text: `This reads ${recordName(p)} from the log, and shows its key, value and headers.`,
-  run: async (request) => {
-    const r = await request(`parked/${p.lane}/${p.id}`);
-    return facts([['Key', contents(r.key)], ['Value', contents(r.value)], ...r.headers.map(([name, value]) => ['Header', [contents(name), contents(value)]])]);
-  },
+  run: async (request) => facts(recordFacts(await request(`parked/${p.lane}/${p.id}`))),
 });
 
 export const transfer = (lane, candidates) => confirm({

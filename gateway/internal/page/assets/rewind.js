@@ -55,7 +55,11 @@ const resume = (name) => confirm({
   text: 'It reads its mapping from the file, and gets the batches again.',
   fields: h('label.field', {}, 'If the destination may still have those records', h('select', { name: 'repeats' },
     h('option', { value: 'refuse' }, 'Stay paused'), h('option', { value: 'accept' }, 'Accept repeats'))),
-  run: (request, form) => request(sinkPath(name, 'resume'), { acceptRepeats: form.get('repeats') === 'accept' }).then(() => `Sink ${name} goes on.`),
+  run: async (request, form) => {
+    const r = await request(sinkPath(name, 'resume'), { acceptRepeats: form.get('repeats') === 'accept' });
+    const text = `Sink ${name} goes on.`;
+    return r.warnings ? [h('p', {}, text), warnings(r)] : text;
+  },
 });
 
 const undo = (name) => confirm({

@@ -6,6 +6,7 @@ import { h } from './dom.js';
 import { count, plural, rate, seconds, sum, time } from './format.js';
 import { badge, batchLink, button, card, empty, facts, link, sinkLink, table } from './parts.js';
 import { rewindButton, rewindNote, rewoundActions } from './rewind.js';
+import { skipButton } from './skip.js';
 
 const WORST_FIRST = ['failed', 'blocked', 'retrying', 'notConfigured', 'removed', 'paused', 'delivering', 'gathering', 'idle'];
 
@@ -46,6 +47,7 @@ function actions(s) {
   const stuck = ['failed', 'blocked', 'retrying'].includes(s.state);
   return rewoundActions(s) || [
     stuck && button('Retry', subject, () => resumeSink(s.name, 'Retry')),
+    skipButton(s),
     s.state === 'paused' ? button('Resume', subject, () => resumeSink(s.name, 'Resume')) : button('Pause', subject, () => pauseSink(s.name)),
   ];
 }

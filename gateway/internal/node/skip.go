@@ -1,0 +1,107 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"forebay/batcher"
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/internal/api"
+	"forebay/internal/record"
+	"forebay/replicate/peer"
+)
+
+var skipRecord = forward.New("skipRecord", (*localLane).skipRecord)
+
+// skipWait bounds the wait for the end of a sink's attempt.
+const skipWait = 20 * time.Second
+
+var errStillTrying = errors.New("the sink's attempt has not ended")
+
+// SkipRecord parks the record at which a sink stands in one lane.
+func (ops *operations) SkipRecord(ctx context.Context, name string, order api.SinkSkip) (api.SinkSkipped, error) {
+	if _, err := ops.n.laneAt(order.Lane); err != nil {
+		return api.SinkSkipped{}, err
+	}
+	done, err := skipRecord.Call(ctx, ports{ops.n}, order.Lane, sinkSkip{name, order})
+	if errors.Is(err, peer.ErrUnknownKind) {
+		return done, forward.Refuse(api.ErrConflict, "the leader of lane %d cannot skip a record: upgrade it to 0.5", order.Lane)
+	}
+	return done, err
+}
+
+type sinkSkip struct {
+	Name string `json:"name"`
+	api.SinkSkip
+}
+
+func (local *localLane) skipRecord(ctx context.Context, order sinkSkip) (none api.SinkSkipped, _ error) {
+	lane, lead, err := local.leading()
+	if err != nil {
+		return none, err
+	}
+	state, known := lane.Sink(order.Name)
+	if !known {
+		return none, unknownSink(lane, order.Name)
+	}
+	if state.Paused {
+		return none, forward.Refuse(api.ErrConflict, "sink %q is paused: `forebay sinks resume %[1]s` shows whether a record still fails", order.Name)
+	}
+	status, _ := lead.sinkStatus(order.Name)
+	if err := order.check(&status); err != nil {
+		return none, err
+	}
+	done, err := order.carryOut(ctx, lead.batcher, *status.Obstacle)
+	switch {
+	case errors.Is(err, batcher.ErrMovedOn), errors.Is(err, errStillTrying):
+		return none, forward.Refuse(api.ErrConflict, "%w, so nothing was skipped: ask again", err)
+	case err != nil && !order.DryRun && !errors.Is(err, record.ErrLeadLost):
+		return none, forward.Refuse(api.ErrConflict, "%w", err)
+	}
+	return done, err
+}
+
+// check refuses unless the sink stands at a record that the order covers.
+func (order *sinkSkip) check(status *batcher.SinkStatus) error {
+	switch o := status.Obstacle; {
+	case o == nil && status.LastError == "":
+		return forward.Refuse(api.ErrConflict, "sink %q stands at no record: there is nothing to skip", order.Name)
+	case o == nil:
+		return forward.Refuse(api.ErrConflict, "no record is known to cause the failure of sink %q: `forebay status` shows the error", order.Name)
+	case o.Evidence == batcher.EvidenceOthersFail && !order.Force:
+		return forward.Refuse(api.ErrConflict, "each record that sink %q has tried fails, as in an outage: repair the destination, or add --force", order.Name)
+	case order.Expect != nil && !order.expects(showObstacle(o)):
+		return forward.Refuse(api.ErrConflict, "sink %q stands at other records by now, so nothing was skipped: ask again", order.Name)
+	}
+	return nil
+}
+
+func (order *sinkSkip) expects(o api.Obstacle) bool {
+	return o.Cursor == order.Expect.Cursor && o.Name() == order.Expect.Name() && (!order.All || o.Count == order.Expect.Count)
+}
+
+func (order *sinkSkip) carryOut(ctx context.Context, b *batcher.Batcher, o batcher.Obstacle) (api.SinkSkipped, error) {
+	done := api.SinkSkipped{Obstacle: showObstacle(&o), Reason: o.Records[0].Reason}
+	if order.DryRun {
+		err := b.ReadObstacle(ctx, order.Name, o, func(rec *record.Record) {
+			done.Record = new(api.ShowRecord(*record.Clone(rec)))
+		})
+		return done, err
+	}
+	if !order.All {
+		o.Records = o.Records[:1]
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, skipWait, errStillTrying)
+	defer cancel()
+	done.Parked = len(o.Records)
+	return done, b.Skip(ctx, order.Name, o)
+}
+
+func showObstacle(o *batcher.Obstacle) api.Obstacle {
+	first := o.Records[0]
+	return api.Obstacle{
+		Lane: o.Cursor.Lane, Cursor: o.Cursor.String(), Count: len(o.Records), Evidence: api.Evidence(o.Evidence),
+		Topic: first.Topic, Partition: first.Partition, Offset: first.Offset,
+	}
+}
