@@ -47,6 +47,16 @@ func TestDocsReferenceIsComplete(t *testing.T) {
 	}
 }
 
+func TestDocsHaveEveryCommandOnOnePage(t *testing.T) {
+	const page = "docs/commands.md"
+	entries := referenceEntries(markdownPages(t), "command")
+	for _, name := range commandPaths(docCommandTree()) {
+		if !slices.Contains(entries[name], page) {
+			t.Errorf("%s has no row for %s", page, name)
+		}
+	}
+}
+
 // referenceEntries returns, for each name, the page of each of its entries.
 func referenceEntries(pages []markdownPage, kind string) map[string][]string {
 	table := regexp.MustCompile(`(?m)^\| *` + kind + ` *\|.*\n\|[-:| ]+\n((?:\|.*\n?)*)`)
