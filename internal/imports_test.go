@@ -31,6 +31,7 @@ var allowed = map[string][]string{
 	gateway + "dryrun":       {gateway + "config", gateway + "offline", gateway + "sinkbuild", "internal/typed", storage + "datadir", "sinks"},
 	gateway + "listen":       {storage + "datadir"},
 	gateway + "logpoint":     {gateway + "positions", "replicate"},
+	gateway + "newest":       {gateway + "config", gateway + "origins", "receiver"},
 	gateway + "origins":      {gateway + "config", "receiver", "sinks"},
 	gateway + "page":         {"internal/api"},
 	gateway + "positions":    {"internal/api", "receiver", "replicate"},
@@ -116,7 +117,7 @@ var free = []string{
 var allowedInTests = map[string][]string{
 	"receiver":              {"replicate"},
 	gateway + "admin":       {gateway + "page"},
-	gateway + "adopt":       {"gateway", gateway + "node", "wal"},
+	gateway + "adopt":       {"gateway", gateway + "node", gateway + "origins", "wal"},
 	gateway + "audit":       {"replicate"},
 	gateway + "offline":     {"wal"},
 	gateway + "replay":      {"replicate", "wal"},

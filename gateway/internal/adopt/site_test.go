@@ -25,6 +25,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/node"
 	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/origins"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/base/loopback"
 	"forebay/internal/test/await"
@@ -161,7 +162,7 @@ func (s *site) command() *adopt.Command {
 		File: must(config.Load(s.configure()))(s.t), Step: func(string) {}, Logger: slog.New(slog.DiscardHandler),
 		OpenLog: func(dir string, wait time.Duration) (offline.Log, error) { return node.OpenStoppedLog(dir, wait) },
 		Survey: func(ctx context.Context, from config.Source, _ time.Time) (receiver.Survey, error) {
-			return receiver.TakeSurvey(ctx, node.KafkaReader(from))
+			return receiver.TakeSurvey(ctx, origins.KafkaReader(from))
 		},
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 	"forebay/gateway/internal/audit"
 	"forebay/gateway/internal/logpoint"
-	"forebay/gateway/internal/node"
+	"forebay/gateway/internal/origins"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
@@ -72,7 +72,7 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	progress := terminal.NewProgress(p.rawErr)
 	cfg := audit.Config{
 		File: file, Since: since, SinceStated: c.Flags().Changed("since"), Sink: f.sink,
-		Kafka: node.KafkaReader, Progress: progress.Showf,
+		Kafka: origins.KafkaReader, Progress: progress.Showf,
 	}
 	if f.strict {
 		cfg.Wait = f.wait

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/node"
+	"forebay/gateway/internal/origins"
 	"forebay/gateway/internal/replay"
 	"forebay/internal/api"
 	"forebay/internal/base/hint"
@@ -107,7 +107,7 @@ func (p *program) replay(ctx context.Context, cfg replay.Config, output textOutp
 			progress.Showf("%d of %d batches, %d records, %s", c.Written+c.Found, c.Batches, c.Records, bytesText(c.Bytes))
 		}
 	}
-	cfg.Kafka = node.KafkaReader
+	cfg.Kafka = origins.KafkaReader
 	res, err := replay.Run(ctx, cfg)
 	progress.Clear()
 	switch {

@@ -97,9 +97,9 @@ func (p ports) tellSource(name string, sink *sinkbuild.Sink) {
 	}
 }
 
-// kafkaReader is KafkaReader with the present values of the secrets.
+// kafkaReader is origins.KafkaReader with the present values of the secrets.
 func (n *Node) kafkaReader(from config.Source) receiver.Config {
-	settings := KafkaReader(from)
+	settings := origins.KafkaReader(from)
 	settings.Login = kafkaauth.NewLogin(func() *config.SASL {
 		return from.Kafka.SASL.Renewed(func(key string, loaded config.Secret) string {
 			return n.current().CurrentSecret(from.Key("kafka.sasl."+key), loaded)
