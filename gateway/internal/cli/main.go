@@ -182,59 +182,9 @@ Data goes to stdout, logs and errors to stderr. Exit codes: 0 done, 1 failed,
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return fmt.Errorf("%w (see %s --help)", err, c.CommandPath())
 	})
-	root.SetHelpCommand(helpCommand(root))
-	root.AddCommand(
-		p.runCommand(), p.validateCommand(), p.demoCommand(), p.statusCommand(), p.batchesCommand(),
-		p.sinksCommand(), p.parkedCommand(), p.gapsCommand(), p.receiverCommand(), p.operatorCommand(),
-		p.lagCommand(), p.offsetsCommand(), p.auditCommand(), p.drainCommand(), p.tailCommand(), p.traceCommand(),
-		p.configCommand(), p.walCommand(), p.versionCommand(), p.mappingCommand(),
-	)
-	root.AddCommand(p.replayCommand())
-	root.AddCommand(p.supportCommand(), p.healthCommand(), manCommand())
+	stopAtFirstArgument(root)
+	p.addCommands(root)
 	return root
-}
-
-// helpCommand replaces cobra's help command, so that an unknown command is an error.
-func helpCommand(root *cobra.Command) *cobra.Command {
-	return &cobra.Command{
-		Use:   "help [COMMAND]",
-		Short: "What a command does, and its flags",
-		Args: func(_ *cobra.Command, args []string) error {
-			c, rest, err := root.Find(args)
-			if err == nil && len(rest) > 0 {
-				err = noSuchCommand(c, rest)
-			}
-			return err
-		},
-		RunE: func(_ *cobra.Command, args []string) error {
-			c, _, err := root.Find(args)
-			if err != nil {
-				return err
-			}
-			c.InitDefaultHelpFlag()
-			return c.Help()
-		},
-	}
-}
-
-// group makes a command that only holds others.
-func group(use, short string, children ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, Args: noSuchCommand, RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
-	c.AddCommand(children...)
-	return c
-}
-
-// noSuchCommand refuses any argument where only a subcommand may follow.
-func noSuchCommand(c *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	hint := ""
-	c.SuggestionsMinimumDistance = 2
-	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
-		hint = fmt.Sprintf(", did you mean %q?", near[0])
-	}
-	return fmt.Errorf("unknown command %q for %q%s (see %s --help)", args[0], c.CommandPath(), hint, c.CommandPath())
 }
 
 // exactly asks for as many arguments as are named.

@@ -1,0 +1,61 @@
+package cli
+
+import "github.com/spf13/cobra"
+
+// addCommands adds the commands of the top level, each under the task that it serves.
+func (p *program) addCommands(root *cobra.Command) {
+	const getHelp = "Get help"
+	addTask(root, "Set up", p.demoCommand(), p.validateCommand(), p.configCommand(), p.mappingCommand())
+	addTask(root, "Run", p.runCommand(), p.healthCommand(), p.drainCommand(), p.receiverCommand(), p.operatorCommand())
+	addTask(root, "Monitor", p.statusCommand(), p.lagCommand(), p.batchesCommand(), p.tailCommand(), p.traceCommand(), p.auditCommand())
+	addTask(root, "Repair and reprocess",
+		p.sinksCommand(), p.parkedCommand(), p.gapsCommand(), p.offsetsCommand(), p.replayCommand(), p.walCommand())
+	addTask(root, getHelp, p.supportCommand(), p.versionCommand(), manCommand())
+	root.SetHelpCommand(helpCommand(root))
+	root.SetHelpCommandGroupID(getHelp)
+	root.SetCompletionCommandGroupID(getHelp)
+}
+
+// addTask adds commands that --help lists under one heading.
+func addTask(root *cobra.Command, task string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: task, Title: task + ":"})
+	for _, c := range commands {
+		c.GroupID = task
+	}
+	root.AddCommand(commands...)
+}
+
+// helpCommand replaces cobra's help command, so that an unknown command is an error.
+func helpCommand(root *cobra.Command) *cobra.Command {
+	return &cobra.Command{
+		Use:   "help [COMMAND]",
+		Short: "What a command does, and its flags",
+		Args: func(_ *cobra.Command, args []string) error {
+			c, rest, err := root.Find(args)
+			if err == nil && len(rest) > 0 {
+				err = noSuchCommand(c, rest)
+			}
+			return err
+		},
+		RunE: func(_ *cobra.Command, args []string) error {
+			c, _, err := root.Find(args)
+			if err != nil {
+				return err
+			}
+			c.InitDefaultHelpFlag()
+			return c.Help()
+		},
+	}
+}
+
+// group makes a command that only holds others.
+func group(use, short string, children ...*cobra.Command) *cobra.Command {
+	c := &cobra.Command{Use: use, Short: short, Args: noSuchCommand, RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
+	stopAtFirstArgument(c)
+	c.AddCommand(children...)
+	return c
+}
+
+// stopAtFirstArgument is for a command that only holds others. Its argument is an unknown command,
+// and the error must be about that, not about the flags after it.
+func stopAtFirstArgument(c *cobra.Command) { c.Flags().SetInterspersed(false) }
