@@ -20,7 +20,6 @@ var readsErrorText = map[string]string{
 	"sinks/internal/cloud/login.go: LoginFailed":     "the clouds' libraries print an answer over many lines",
 	"sinks/mapping/reasons.go: oneLine":              "expr prints the source below its message",
 	"sinks/postgres/connect.go: connConfig":          "pgx quotes the connection string before the reason",
-	"sinks/postgres/connect.go: Dial":                "pgx gives each address that it tried a line",
 	"sinks/sqlite/check.go: compile":                 "SQLite has one code for all errors of a statement",
 	"sinks/sqlite/errors.go: bare":                   "the driver puts its own words around SQLite's message",
 	"sinks/sqlite/tx.go: Define":                     "SQLite has one code for all errors of a statement",
@@ -28,6 +27,7 @@ var readsErrorText = map[string]string{
 	"internal/base/setting/report.go: Failure":       "it gives each line a position, and reads and drops nothing",
 
 	"sinks/internal/s3store/credentials.go: isAbsent": "ini and os have no type for a missing section or home",
+	"sinks/postgres/connect_errors.go: splitAttempt":  "pgx has no field for an attempt's address",
 }
 
 // TestErrorTextsAreNotTakenApart: a caller learns about our errors from fields and sentinels.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/dbdial"
 	"forebay/sinks/internal/dburl"
 	"forebay/sinks/sqlsink"
 )
@@ -113,11 +113,8 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 	limited, cancel := context.WithTimeout(ctx, config.Timeout)
 	defer cancel()
 	raw, err := connector.Connect(limited)
-	if errors.Is(err, &mysql.MySQLError{Number: errNoAccess}) {
-		return nil, classify(ctx, err, false)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("there is no connection to %s: %s: %w", config.Addr, adviseConnect(err), err)
+		return nil, &dbdial.Error{Failures: []dbdial.Failure{describeConnect(config.Addr, err)}, Err: err}
 	}
 	// Named locks belong to the whole server, so their names include the database.
 	c := &conn{dialect: d, raw: raw.(driverConn), database: config.DBName, lane: "forebay " + sqlsink.Digest(config.DBName, mark.Lane) + " "}

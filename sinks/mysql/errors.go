@@ -16,6 +16,8 @@ import (
 const (
 	errNoFile         = 1017
 	errNoAccess       = 1044
+	errNoLogin        = 1045
+	errNoDatabase     = 1049
 	errTableExists    = 1050
 	errNameTooLong    = 1059
 	errColumnExists   = 1060
@@ -91,7 +93,7 @@ func classify(ctx context.Context, err error, writing bool) error {
 	case 3, 1021, 1114:
 		return with("the server's disk is full, and the batch is tried again until there is room", false)
 	case errNoAccess, 1142, 1143, 1227, 1370:
-		return with(sqlsink.LacksPrivilege, false)
+		return &serverError{e.Number, fmt.Sprintf("%s (error %d): %s", e.Message, e.Number, sqlsink.LacksPrivilege)}
 	case 1290, 1792, 1836:
 		return with("the server is read-only, and the batch is tried again: the address must lead to the primary", false)
 	case 167, 1467:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"net"
 
 	"github.com/go-sql-driver/mysql"
@@ -101,23 +100,4 @@ func verifyChain(roots *x509.CertPool) func(tls.ConnectionState) error {
 		}
 		return nil
 	}
-}
-
-// adviseConnect says what may help after a connection has failed.
-func adviseConnect(err error) string {
-	var name x509.HostnameError
-	switch {
-	case errors.As(err, &name) && len(name.Certificate.DNSNames)+len(name.Certificate.IPAddresses) == 0:
-		return `the server's certificate names no host, like the one that MySQL makes for itself: ` +
-			`set sslmode = "verify-ca", and tls.ca to a copy of ca.pem from the server's data directory`
-	case name.Certificate != nil:
-		return "the server's certificate names another host: set tls.serverName"
-	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return "set tls.ca to the authority that signed the server's certificate"
-	case errors.Is(err, mysql.ErrNoTLS):
-		return "the settings ask for TLS: give the server a certificate"
-	case errors.Is(err, &mysql.MySQLError{Number: errNeedsTLS}):
-		return `the server requires TLS: set sslmode = "verify-ca" with tls.ca, or sslmode = "require"`
-	}
-	return "check the address, the user, the password and the TLS settings"
 }

@@ -134,13 +134,8 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 		return nil, err
 	}
 	pg, err := pgconn.ConnectConfig(ctx, config)
-	var denied *pgconn.PgError
-	if errors.As(err, &denied) && denied.Code == stateNoPrivilege {
-		return nil, fmt.Errorf("%s (SQLSTATE %s): %s", sqlsink.LacksPrivilege, denied.Code, denied.Message)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("there is no connection: check the address, the user, the password and the TLS settings: %s",
-			strings.Join(strings.Fields(err.Error()), " "))
+		return nil, explainConnect(err)
 	}
 	lane := "forebay " + sqlsink.Digest(d.settings.Schema, mark.Lane) + " "
 	return &conn{dialect: d, pg: pg, lane: lane, session: mark.Session, staged: map[string]int{}}, nil

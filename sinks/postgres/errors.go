@@ -79,7 +79,7 @@ func classify(ctx context.Context, err error, writing bool) error {
 	case e.Code == "2200H":
 		return with("a sequence is at its end, and the batch is tried again: widen it and its column")
 	case e.Code == stateNoPrivilege:
-		return with(sqlsink.LacksPrivilege)
+		return &serverError{e.Code, e.ConstraintName, fmt.Sprintf("%s (SQLSTATE %s): %s", said, e.Code, sqlsink.LacksPrivilege)}
 	case e.Code == "42P01" && !writing:
 		return sqlsink.NoTable.Mark(with("a table is missing"))
 	case writing && (strings.HasPrefix(e.Code, "42") || e.Code == "0A000"):

@@ -1,0 +1,81 @@
+package postgres
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/sqltest"
+)
+
+// refusingServer offers no TLS, and answers each login with an error. With nil it hangs up.
+func refusingServer(t *testing.T, answer *pgproto3.ErrorResponse) (address string) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	sqltest.Must(t, err)
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	t.Cleanup(func() { _ = listener.Close() })
+	serving.Go(func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			backend := pgproto3.NewBackend(conn, conn)
+			message, _ := backend.ReceiveStartupMessage()
+			if _, asksTLS := message.(*pgproto3.SSLRequest); asksTLS {
+				_, _ = conn.Write([]byte("N"))
+			} else if answer != nil {
+				backend.Send(answer)
+				_ = backend.Flush()
+			}
+			_ = conn.Close()
+		}
+	})
+	return listener.Addr().String()
+}
+
+func TestAFailedConnectionGivesItsCauseFirst(t *testing.T) {
+	fatal := func(code, routine, message string) string {
+		return refusingServer(t, &pgproto3.ErrorResponse{Severity: "FATAL", Code: code, Routine: routine, Message: message})
+	}
+	noDatabase := fatal("3D000", "InitPostgres", `database "shop" does not exist`)
+	wrongPassword := fatal("28P01", "auth_failed", `password authentication failed for user "u"`)
+	noRule := fatal("28000", "ClientAuthentication", "no pg_hba.conf entry for host")
+	hangsUp := refusingServer(t, nil)
+	gone, err := net.Listen("tcp", "127.0.0.1:0")
+	sqltest.Must(t, err)
+	sqltest.Must(t, gone.Close())
+	down := gone.Addr().String()
+	byName := strings.Replace(noDatabase, "127.0.0.1", "localhost", 1)
+
+	const missing, create = `: database "shop" does not exist (SQLSTATE 3D000)`, ". Create the database, or correct its name"
+	for _, c := range []struct{ hosts, mode, want string }{
+		{noDatabase, "prefer", noDatabase + missing + create},
+		{noDatabase, "allow", noDatabase + missing + create},
+		{byName, "prefer", byName + missing + create},
+		{down + "," + noDatabase, "prefer", noDatabase + missing + "; nor to " + down + ": connection refused" + create},
+		{noDatabase, "require", noDatabase + ": the server offers no TLS. Give it a certificate, or lower sslmode"},
+		{wrongPassword, "prefer", wrongPassword + `: password authentication failed for user "u" (SQLSTATE 28P01). Check the user and the password`},
+		{noRule, "allow", noRule + ": no pg_hba.conf entry for host (SQLSTATE 28000). Allow the user in pg_hba.conf, or set the sslmode that it asks for"},
+		{down, "prefer", down + ": connection refused. Check the host and the port, and that the server runs"},
+		{hangsUp, "prefer", hangsUp + ": the server closed the connection. Check that the port is the database's, and see the server's log"},
+		// No resolver is asked for a name with an empty label.
+		{"db..shop", "prefer", "db..shop: no such host. Correct the host's name"},
+	} {
+		s := &Settings{DSN: setting.Secret("postgres://u:hush@" + c.hosts + "/shop"), SSLMode: c.mode, Schema: defaultSchema, Target: sqltest.Raw()}
+		sink, err := s.New(sinks.Env{})
+		sqltest.Must(t, err)
+		_, err = sink.(sinks.Claimant).Claim(t.Context())
+		sqltest.Temporary(t, err)
+		if want := "no connection to " + c.want; !strings.HasSuffix(fmt.Sprint(err), want) {
+			t.Errorf("sslmode %s:\n got %v\nwant %s", c.mode, err, want)
+		}
+	}
+}
