@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/config/editors"
 )
 
 // TestDocsReferenceIsComplete compares the reference entries with the code, in both directions.
@@ -23,7 +24,7 @@ import (
 func TestDocsReferenceIsComplete(t *testing.T) {
 	pages := markdownPages(t)
 	for kind, names := range map[string][]string{
-		"key":     slices.DeleteFunc(configurationKeys(), hasShortForm),
+		"key":     keyRowNames(),
 		"command": commandPaths(docCommandTree()),
 		"metric":  declaredMetrics(t),
 		"route":   declaredRoutes(t),
@@ -88,10 +89,20 @@ func configurationKeys() []string {
 	return keys
 }
 
-// hasShortForm reports whether the key also exists in [receiver.kafka], or in another kind of sink
-// with the same meaning. One reference entry then covers both.
-func hasShortForm(key string) bool {
-	return regexp.MustCompile(`^(receivers\.NAME\.kafka|sinks\.NAME\.iceberg\.(s3|hdfs|gcs|azure))\.` +
+// keyRowNames returns the rows that the tables of keys must have.
+func keyRowNames() []string {
+	var names []string
+	for _, key := range slices.DeleteFunc(configurationKeys(), describedInProse) {
+		names = append(names, editors.RowName(key))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// describedInProse reports whether the key has no row, because its page refers to that of another
+// kind of sink, and says what differs.
+func describedInProse(key string) bool {
+	return regexp.MustCompile(`^sinks\.NAME\.iceberg\.(s3|hdfs|gcs|azure)\.` +
 		`|\.(http|opensearch|clickhouse)\.(oauth|sigv4)\.|^sinks\.NAME\.(http|opensearch|clickhouse)\.tls\.` +
 		`|\.(opensearch|clickhouse)\.(max\w+|inFlight|requestTimeout|compression|headers|user|password|token)$`).MatchString(key)
 }

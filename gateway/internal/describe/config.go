@@ -46,12 +46,6 @@ func keyRows(project fs.FS) (map[string]keyRow, error) {
 	return rows, err
 }
 
-// rowName returns the name under which the documents list a key. The keys of a named Kafka
-// receiver share the rows of [receiver.kafka].
-func rowName(key config.Key) string {
-	return strings.NewReplacer("[]", "", "receivers.NAME.kafka.", "receiver.kafka.").Replace(key.Name)
-}
-
 // configSchema describes every key of the configuration.
 func configSchema(project fs.FS) (object, error) {
 	rows, err := keyRows(project)
@@ -66,7 +60,8 @@ func configSchema(project fs.FS) (object, error) {
 		"size":      object{"anyOf": []object{{"type": "string", "pattern": sizePattern + "|" + editors.ReferencePattern}, {"const": 0}}},
 	}
 	for _, key := range config.Keys() {
-		row := rows[rowName(key)] // TestDocsReferenceIsComplete finds a missing one
+		name := strings.ReplaceAll(key.Name, "[]", "")
+		row := rows[editors.RowName(name)] // TestDocsReferenceIsComplete finds a missing one
 		editors.Add(root, editors.Key{Key: key, Meaning: row.meaning, Required: row.required})
 	}
 	return root, nil
