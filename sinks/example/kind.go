@@ -14,7 +14,7 @@ func kind() sinks.Kind {
 		Guarantee: sinks.AtLeastOnce,
 		Defaults:  func() sinks.Settings { return &settings{Encoding: lines.Base64} },
 		Example: `[sinks.hook.httppost]
-url      = "http://127.0.0.1:8421/topics/copies"
+url      = "http://127.0.0.1:8422/topics/copies"
 encoding = "utf8"  # of key, value and header values: base64, utf8 or json
 # token  = "${env:HOOK_TOKEN}"`,
 	}

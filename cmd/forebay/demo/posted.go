@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// DefaultListen is the address of the HTTP receiver in the examples of the documentation.
+	// DefaultListen is the address of the HTTP receiver, unless it is taken or the user names another.
 	DefaultListen = "127.0.0.1:8421"
 	postedTopic   = "events"
 	// maxLine bounds a line of the files. A posted record of 8 MiB may grow sixfold in JSON.

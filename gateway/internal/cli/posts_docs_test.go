@@ -11,15 +11,17 @@ import (
 	"syscall"
 	"testing"
 
-	"forebay/cmd/forebay/demo"
 	"forebay/internal/test/subprocess"
 )
+
+// documentedReceiver is the address of the HTTP receiver in the manual.
+const documentedReceiver = "127.0.0.1:8422"
 
 // curlExamples returns the commands of a page that post to the demo.
 func curlExamples(page markdownPage) (commands []string) {
 	for _, block := range page.blocks {
 		for line := range strings.Lines(strings.ReplaceAll(block.text, "\\\n", "")) {
-			if strings.Contains(line, "curl ") && strings.Contains(line, demo.DefaultListen) {
+			if strings.Contains(line, "curl ") && strings.Contains(line, documentedReceiver) {
 				commands = append(commands, strings.TrimPrefix(strings.TrimSpace(line), "$ "))
 			}
 		}
@@ -27,7 +29,7 @@ func curlExamples(page markdownPage) (commands []string) {
 	return commands
 }
 
-// TestPostsOfTheCurlExamples runs the examples of all pages, README too, against `forebay demo`.
+// TestPostsOfTheCurlExamples runs the examples of all pages against `forebay demo`.
 // Only the port differs from what a reader types.
 func TestPostsOfTheCurlExamples(t *testing.T) {
 	needsE2E(t, "it needs curl and gzip")
@@ -57,7 +59,7 @@ func TestPostsOfTheCurlExamples(t *testing.T) {
 	want := 0
 	for _, command := range commands {
 		for repeat := range 2 {
-			shell := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(command, demo.DefaultListen, listen))
+			shell := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(command, documentedReceiver, listen))
 			shell.Env = append(os.Environ(), "no_proxy=*")
 			text, err := shell.Output()
 			var a struct {

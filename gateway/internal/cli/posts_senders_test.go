@@ -42,7 +42,7 @@ func senderConfig(t *testing.T, mark string, changes ...string) string {
 func haproxyBefore(t *testing.T, n1, n2, n3 string) *testserver.Server {
 	t.Helper()
 	return testserver.HAProxy(t, func(s *testserver.Server) string {
-		return senderConfig(t, "option httpchk", ":8080", s.Addr, "10.0.0.1:8421", n1, "10.0.0.2:8421", n2, "10.0.0.3:8421", n3)
+		return senderConfig(t, "option httpchk", ":8080", s.Addr, "10.0.0.1:8422", n1, "10.0.0.2:8422", n2, "10.0.0.3:8422", n3)
 	})
 }
 
@@ -191,7 +191,7 @@ func TestPostsOfSyslogNG(t *testing.T) {
 	shipper := testserver.SyslogNG(t, func(s *testserver.Server) string {
 		host, port, _ := net.SplitHostPort(s.Addr)
 		return fmt.Sprintf("@version: 3.38\nsource s_src { network(ip(%q) port(%s) use-dns(no)); };\n", host, port) +
-			senderConfig(t, "response-action", "127.0.0.1:8421", n.listen, "TOKEN", "hunter2", "/var/lib/syslog-ng", s.Dir)
+			senderConfig(t, "response-action", "127.0.0.1:8422", n.listen, "TOKEN", "hunter2", "/var/lib/syslog-ng", s.Dir)
 	})
 	source, err := net.Dial("tcp", shipper.Addr)
 	if err != nil {
