@@ -38,19 +38,10 @@ func below(dir string, files []file) []file {
 	return files
 }
 
-// copied says which files of the checkout go to which directory below the prefix. The documents
-// keep their places relative to one another, so that their links work.
+// copied says which files of the checkout go to which directory below the prefix.
 var copied = map[string][]string{
-	"lib/systemd/system":           {"ops/forebay.service"},
-	"share/forebay":                {"ops/*.toml"},
-	"share/doc/forebay":            {"LICENSE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md"},
-	"share/doc/forebay/docs":       {"docs/*.*"},
-	"share/doc/forebay/docs/sinks": {"docs/sinks/*.md"},
-	"share/doc/forebay/ops":        {"ops/*.md", "ops/*.toml", "ops/forebay.service"},
-
-	"share/doc/forebay/ops/kubernetes": {"ops/kubernetes/*.yaml", "ops/kubernetes/*.example"},
-	"share/doc/forebay/ops/prometheus": {"ops/prometheus/*.yml"},
-	"share/doc/forebay/ops/grafana":    {"ops/grafana/*.json"},
+	"lib/systemd/system": {"ops/forebay.service"},
+	"share/forebay":      {"ops/*.toml"},
 }
 
 // completions says where each shell looks for its script.
@@ -76,6 +67,11 @@ func (r *release) describe(ctx context.Context, program string) error {
 		}
 		r.shared = append(r.shared, below(dir, files)...)
 	}
+	documents, err := manual()
+	if err != nil {
+		return err
+	}
+	r.shared = append(r.shared, below("share/doc/forebay", documents)...)
 	for shell, name := range completions {
 		script, err := output(ctx, nil, program, "completion", shell)
 		if err != nil {
@@ -106,7 +102,16 @@ func withoutSettings() (environment []string) {
 }
 
 // read reads the files that match the patterns, and names them without their directories.
-func read(patterns ...string) (files []file, err error) {
+func read(patterns ...string) ([]file, error) {
+	files, err := readWithPaths(patterns...)
+	for i := range files {
+		files[i].name = path.Base(files[i].name)
+	}
+	return files, err
+}
+
+// readWithPaths reads the files that match the patterns, and names them by their paths.
+func readWithPaths(patterns ...string) (files []file, err error) {
 	for _, pattern := range patterns {
 		names, err := filepath.Glob(pattern)
 		if err != nil || len(names) == 0 {
@@ -120,7 +125,7 @@ func read(patterns ...string) (files []file, err error) {
 			if err != nil {
 				return nil, err
 			}
-			files = append(files, plain(filepath.Base(name), data))
+			files = append(files, plain(filepath.ToSlash(name), data))
 		}
 	}
 	return files, nil
