@@ -10,6 +10,7 @@ var sharedRows = []struct {
 	{regexp.MustCompile(`^receivers\.NAME\.kafka\.(.+)$`), "receiver.kafka.$1"},
 	{regexp.MustCompile(`^sinks\.NAME\.kafka\.((?:tls|sasl)\..+)$`), "receiver.kafka.$1"},
 	{regexp.MustCompile(`^sinks\.NAME\.(?:gcs|azure)\.(prefix|statePrefix|partBytes|tls\..+)$`), "sinks.NAME.s3.$1"},
+	{regexp.MustCompile(`^sinks\.NAME\.stdout\.((?:value|key|header)Encoding|newlines)$`), "sinks.NAME.file.$1"},
 	{
 		regexp.MustCompile(`^sinks\.NAME\.(?:s3|gcs|azure|hdfs)\.(format|compression|encoding|(?:value|key|header)Encoding|` +
 			`formulas|newlines|path|timeZone|timeColumn|maxPartitions|overflow|types|nested|fieldIDs|rowGroupBytes)$`),
