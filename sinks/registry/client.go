@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -135,6 +136,17 @@ func (c *Client) Version(ctx context.Context, subject string, version int) (s *S
 	return s, err
 }
 
+// LatestVersion returns the number of a subject's newest version.
+func (c *Client) LatestVersion(ctx context.Context, subject string) (version int, err error) {
+	subject = qualify(subject, c.context)
+	err = c.lookUp(ctx, func() error {
+		s, err := c.server.get(ctx, "/subjects/"+url.PathEscape(subject)+"/versions/latest", fmt.Sprintf("subject %q", subject))
+		version = s.Version
+		return err
+	})
+	return version, err
+}
+
 // lookUp waits until no other lookup is running, and then runs look.
 func (c *Client) lookUp(ctx context.Context, look func() error) (err error) {
 	select {
@@ -159,6 +171,7 @@ func (c *Client) lookUp(ctx context.Context, look func() error) (err error) {
 type source struct {
 	ID         int         `json:"id"`
 	Subject    string      `json:"subject"`
+	Version    int         `json:"version"`
 	Schema     string      `json:"schema"`
 	Type       Format      `json:"schemaType"`
 	References []reference `json:"references"`

@@ -44,6 +44,11 @@ type Registry struct {
 	byPath   sync.Map
 }
 
+type versioned struct {
+	Schema
+	Version int `json:"version"`
+}
+
 // Add registers the next version of a subject, and returns its id.
 func (r *Registry) Add(subject string, s Schema) int {
 	r.mu.Lock()
@@ -55,6 +60,7 @@ func (r *Registry) Add(subject string, s Schema) int {
 	r.versions[subject]++
 	r.byPath.Store(fmt.Sprint("/schemas/ids/", r.ids), s)
 	r.byPath.Store(fmt.Sprintf("/subjects/%s/versions/%d", subject, r.versions[subject]), s)
+	r.byPath.Store("/subjects/"+subject+"/versions/latest", versioned{s, r.versions[subject]})
 	return r.ids
 }
 
