@@ -1,8 +1,8 @@
 // Package dryrun runs records through a sink's mapping without delivering them. It does the work
 // of `forebay mapping test` and `forebay mapping infer`.
 //
-// Records come from lines of text or from the log on disk. The package changes nothing on disk,
-// so the node may be running.
+// Records come from lines of text, from the log on disk, or from the caller. The package changes
+// nothing on disk, so the node may be running.
 package dryrun
 
 import (
@@ -31,6 +31,8 @@ type Config struct {
 	// Base64 says that each line of Stdin is a value in base64.
 	Base64 bool
 
+	// Records, if there are any, take the place of those of the log.
+	Records []record.Record
 	// Last is how many of the log's newest records are tried. They are held in memory.
 	Last int
 	// Topic narrows the log's records to one selector. "" means all that the sink gets.
@@ -47,7 +49,11 @@ type Config struct {
 }
 
 // Counts holds the number of records with each outcome.
-type Counts struct{ Written, LeftOut, Refused int }
+type Counts struct {
+	Written, LeftOut, Refused int
+	// FirstRefusal is the place and the reason of the first refused record. It may quote the record.
+	FirstRefusal string
+}
 
 // Run tries the records on the sink. It is an error if there are none. A refused record is only
 // counted.
@@ -99,6 +105,9 @@ func (r *trial) try(ctx context.Context, where string, rec *record.Record) error
 		return errHeld(where, held)
 	}
 	r.line = lines
+	if err != nil && r.FirstRefusal == "" {
+		r.FirstRefusal = where + ": " + record.Reveal(err.Error())
+	}
 	switch {
 	case r.JSON:
 		return r.printJSON(where, rows > 0, err)

@@ -33,13 +33,29 @@ type logged struct {
 	cutAt int64
 }
 
-// newest tries the newest records of all lanes, oldest first. It is an error if there are none.
-func (c Config) newest(ctx context.Context, try func(context.Context, string, *record.Record) error) error {
+// newest tries c.Records, or else the newest records of the log.
+func (c Config) newest(ctx context.Context, try func(context.Context, string, *record.Record) error) (err error) {
+	records := c.Records
+	if len(records) == 0 {
+		if records, err = c.readLog(ctx); err != nil {
+			return err
+		}
+	}
+	for _, rec := range records {
+		if err := try(ctx, fmt.Sprintf("%s/%d@%d", rec.Topic, rec.Partition, rec.Offset), &rec); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readLog returns the newest records of all lanes, oldest first. It is an error if there are none.
+func (c Config) readLog(ctx context.Context) (newest []record.Record, _ error) {
 	search := logSearch{last: c.Last, wants: c.selector()}
 	dir := datadir.LanesPath(c.File.Node.DataDir)
 	lanes, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("reading the log: %w", err)
+		return nil, fmt.Errorf("reading the log: %w", err)
 	}
 	var all []logged
 	for _, lane := range lanes {
@@ -48,20 +64,18 @@ func (c Config) newest(ctx context.Context, try func(context.Context, string, *r
 		}
 		records, err := search.ofLane(ctx, filepath.Join(dir, lane.Name()))
 		if err != nil {
-			return fmt.Errorf("reading lane %s: %w", lane.Name(), err)
+			return nil, fmt.Errorf("reading lane %s: %w", lane.Name(), err)
 		}
 		all = append(all, records...)
 	}
 	if len(all) == 0 {
-		return fmt.Errorf("the log in %s has no records for sink %s: give lines on stdin instead", c.File.Node.DataDir, c.Sink)
+		return nil, fmt.Errorf("the log in %s has no records for sink %s: give lines on stdin instead", c.File.Node.DataDir, c.Sink)
 	}
 	slices.SortStableFunc(all, func(a, b logged) int { return cmp.Compare(a.cutAt, b.cutAt) })
 	for _, rec := range all[max(0, len(all)-c.Last):] {
-		if err := try(ctx, fmt.Sprintf("%s/%d@%d", rec.Topic, rec.Partition, rec.Offset), &rec.Record); err != nil {
-			return err
-		}
+		newest = append(newest, rec.Record)
 	}
-	return nil
+	return newest, nil
 }
 
 // logSearch finds the last records of the topics that it wants.

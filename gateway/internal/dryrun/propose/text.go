@@ -69,15 +69,7 @@ func (p *Proposal) Text(sink, sql string) string {
 	if len(p.Columns) == 0 {
 		b.WriteString("# The schema gives the columns.\n")
 	} else {
-		b.WriteString("columns = [\n")
-		for _, c := range p.Columns {
-			b.WriteString("  { " + c.keys() + " },")
-			if c.Note != "" {
-				b.WriteString("  # " + c.Note)
-			}
-			b.WriteString("\n")
-		}
-		b.WriteString("]\n")
+		b.WriteString("columns = " + p.ColumnList() + "\n")
 	}
 	if sql != "" {
 		b.WriteString("\n# With these columns, a new table looks like this. --sql prints it alone.\n")
@@ -88,6 +80,20 @@ func (p *Proposal) Text(sink, sql string) string {
 	return b.String()
 }
 
+// ColumnList returns the value of the key columns, with the notes as comments.
+func (p *Proposal) ColumnList() string {
+	var b strings.Builder
+	b.WriteString("[\n")
+	for _, c := range p.Columns {
+		b.WriteString("  { " + c.keys() + " },")
+		if c.Note != "" {
+			b.WriteString("  # " + c.Note)
+		}
+		b.WriteString("\n")
+	}
+	return b.String() + "]"
+}
+
 func (c Column) keys() string {
 	return strings.Join(pairs("name", c.Name, "value", c.Value, "type", c.Type, "unit", string(c.Unit)), ", ")
 }
@@ -96,14 +102,14 @@ func (c Column) keys() string {
 func pairs(list ...string) (all []string) {
 	for ; len(list) > 0; list = list[2:] {
 		if list[1] != "" {
-			all = append(all, list[0]+" = "+quote(list[1]))
+			all = append(all, list[0]+" = "+Quote(list[1]))
 		}
 	}
 	return all
 }
 
-// quote returns a string of TOML. An expression gets single quotes, as in the manual.
-func quote(text string) string {
+// Quote returns a string of TOML. An expression gets single quotes, as in the manual.
+func Quote(text string) string {
 	if strings.ContainsAny(text, `"\(`) && !strings.HasPrefix(text, "decimal(") && !strings.Contains(text, "'") && printable(text) == text {
 		return "'" + text + "'"
 	}
