@@ -41,6 +41,7 @@ var allowed = map[string][]string{
 		cluster + "forward", gateway + "config", gateway + "destinations", gateway + "logpoint", gateway + "positions",
 		gateway + "sinkbuild", gateway + "upserts", "internal/api", "internal/readback", "replicate", "sinks",
 	},
+	gateway + "scaffold":  {gateway + "config", gateway + "dryrun", gateway + "newest", gateway + "validate", "sinks"},
 	gateway + "sinkbuild": {gateway + "config", "internal/readback", "internal/api", "sinks"},
 	gateway + "support":   {gateway + "resources", "internal/api"},
 	gateway + "support/gather": {

@@ -47,7 +47,7 @@ Keep ca.key off the nodes: whoever has it can join the cluster.`,
 				"made in %s for %s; give each node its .crt and .key, and ca.crt\n", dir, strings.Join(nodes, ", "))
 		},
 	}
-	c.Flags().IntVar(&days, "days", 825, "how long the nodes' certificates are valid")
+	c.Flags().IntVar(&days, "days", certs.DefaultDays, "how long the nodes' certificates are valid")
 	output.register(c)
 	return c
 }

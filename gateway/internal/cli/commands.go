@@ -5,7 +5,7 @@ import "github.com/spf13/cobra"
 // addCommands adds the commands of the top level, each under the task that it serves.
 func (p *program) addCommands(root *cobra.Command) {
 	const getHelp = "Get help"
-	addTask(root, "Set up", p.demoCommand(), p.validateCommand(), p.configCommand(), p.mappingCommand())
+	addTask(root, "Set up", p.demoCommand(), p.initCommand(), p.validateCommand(), p.configCommand(), p.mappingCommand())
 	addTask(root, "Run", p.runCommand(), p.healthCommand(), p.drainCommand(), p.receiverCommand(), p.operatorCommand())
 	addTask(root, "Monitor", p.statusCommand(), p.lagCommand(), p.batchesCommand(), p.tailCommand(), p.traceCommand(), p.auditCommand())
 	addTask(root, "Repair and reprocess",

@@ -33,6 +33,9 @@ const (
 	authorityName = "forebay cluster"
 )
 
+// DefaultDays is how long a node's certificate is valid, unless an operator says otherwise.
+const DefaultDays = 825
+
 // ErrNodeID reports a node id that cannot name the files of a certificate.
 var ErrNodeID = errors.New("no id of a node")
 

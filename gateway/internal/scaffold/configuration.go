@@ -1,0 +1,156 @@
+package scaffold
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+)
+
+// The values of --format.
+const (
+	formatLines   = "jsonl"
+	formatParquet = "parquet"
+)
+
+// configuration returns the file of one node.
+func (p *plan) configuration(n node) document {
+	d := append(document{nodeTable(n)}, p.clusterTables(n)...)
+	d = append(d, p.kafkaTable())
+	if p.content.framed {
+		d = append(d, p.registry.table())
+	}
+	return append(d, p.sinkTable(), p.mappingTable(), p.kindTable())
+}
+
+func (p *plan) kafkaTable() table {
+	t := table{name: "receiver.kafka"}
+	t.add(list("brokers", p.Brokers...), list("topics", p.Topic))
+	t.add(text("group", p.group).because("for this gateway alone; keep it once the gateway has run"))
+	if p.KafkaCA != "" {
+		t.add(inline("tls", text("ca", p.KafkaCA)))
+	} else if p.KafkaTLS {
+		t.add(inline("tls"))
+	}
+	if p.KafkaUser != "" {
+		mechanism := text("mechanism", cmp.Or(p.KafkaMechanism, "SCRAM-SHA-512"))
+		t.add(inline("sasl", mechanism, text("user", p.KafkaUser), text("password", "${env:"+KafkaPassword+"}")))
+	}
+	return t
+}
+
+func (p *plan) sinkTable() table {
+	t := table{name: "sinks." + p.name}
+	if p.upserts() {
+		t.add(text("refused", "block").because("a parked change would come after newer ones"))
+	} else {
+		t.add(text("refused", "park").because("a bad record stops nothing; `forebay parked list` shows it"))
+	}
+	t.add(recommended(p.to.kind, "gather")...)
+	return t
+}
+
+// format is that of a directory or a bucket.
+func (p *plan) format() string {
+	if p.to.kind == "file" {
+		return cmp.Or(p.Format, formatLines)
+	}
+	return cmp.Or(p.Format, formatParquet)
+}
+
+// upserts tells whether the sink keeps a copy of a source table.
+func (p *plan) upserts() bool { return p.to.isDatabase() && p.content.isChanges() && p.content.keyed }
+
+// hasColumns tells whether the records' fields become columns. Files keep whole records where
+// nothing says what the types are.
+func (p *plan) hasColumns() bool {
+	switch {
+	case p.content.form == Raw:
+		return false
+	case p.to.isDatabase():
+		return true
+	case p.format() != formatParquet || p.content.schemaless:
+		return false
+	default:
+		return p.content.form == Registry || p.content.hasValues
+	}
+}
+
+// needsColumns tells whether the configuration must list the columns.
+func (p *plan) needsColumns() bool {
+	return p.hasColumns() && !p.to.isDatabase() && p.content.form != Registry
+}
+
+func (p *plan) mappingTable() table {
+	t := table{name: "sinks." + p.name + ".mapping"}
+	switch c := p.content; {
+	case c.form == Registry && p.hasColumns():
+		schema := inline("schema", text("subject", p.subject()), literal("version", strconv.Itoa(c.version)))
+		t.add(schema.because("gives the columns; raise the version for new fields"))
+	case c.form == Registry:
+		t.add(text("value", "toJSON(decode(value))"))
+	case c.form == JSON && p.hasColumns():
+		t.add(recommended("postgres", "fields", "rest")...)
+	case c.isEnvelope() && (p.hasColumns() || c.framed):
+		t.add(text("unwrap", string(c.form)))
+		if p.needsColumns() {
+			t.add(recommended("postgres", "rest")...)
+		}
+	}
+	if p.columns != "" {
+		t.add(literal("columns", p.columns))
+	}
+	return t
+}
+
+func (p *plan) kindTable() table {
+	t := table{name: "sinks." + p.name + "." + p.to.kind}
+	t.add(p.to.keys...)
+	if p.to.isDatabase() {
+		t.add(p.tableKeys()...)
+	} else {
+		t.add(p.fileKeys()...)
+	}
+	if p.to.path != "" && len(p.nodes) > 1 {
+		t.add(literal("shared", "true").because("all nodes must see the same files"))
+	}
+	return t
+}
+
+func (p *plan) table() string { return cmp.Or(p.Table, p.name) }
+
+func (p *plan) tableKeys() []entry {
+	keys := []entry{text("table", p.table())}
+	if p.hasColumns() {
+		keys = append(keys, recommended(p.to.kind, "addColumns")...)
+	}
+	if p.upserts() {
+		keys = append(keys, text("mode", "upsert").because("by the events' key"))
+		keys = append(keys, text("absent", "keep").because("an event changes only the columns that it names"))
+	}
+	return keys
+}
+
+func (p *plan) fileKeys() []entry {
+	keys := []entry{text("format", p.format())}
+	if p.to.kind != "file" || p.format() == formatParquet {
+		keys = append(keys, text("compression", "zstd"))
+	}
+	if !p.hasColumns() {
+		keys = append(keys, p.content.encodings()...)
+	}
+	return append(keys, recommended(p.to.kind, "credentials", "path", "hideState")...)
+}
+
+// describe says what the sink makes, and where.
+func (p *plan) describe() string {
+	switch {
+	case p.upserts():
+		return fmt.Sprintf("a copy to table %s in %s", p.table(), p.to.place)
+	case p.to.isDatabase():
+		return fmt.Sprintf("to table %s in %s", p.table(), p.to.place)
+	case p.format() == formatParquet:
+		return "Parquet to " + p.to.place
+	default:
+		return "JSON lines to " + p.to.place
+	}
+}

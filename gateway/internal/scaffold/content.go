@@ -1,0 +1,149 @@
+package scaffold
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"unicode/utf8"
+
+	"forebay/internal/record"
+)
+
+// content is what the sample tells about a topic.
+type content struct {
+	form Form
+	// hasValues is false if the sample is empty, or has only tombstones.
+	hasValues bool
+	// framed is true if a registry decodes the values. version is that of the form Registry.
+	framed  bool
+	version int
+	// schemaless is true for change events that do not state their types.
+	schemaless bool
+	// keyed is false if a record lacks a key.
+	keyed bool
+	// These are true if such a part of some record is not UTF-8.
+	binaryKeys, binaryValues, binaryHeaders bool
+}
+
+func (c content) isChanges() bool { return c.form == Debezium || c.form == DebeziumFlat }
+
+func (c content) isEnvelope() bool { return c.isChanges() || c.form == Connect }
+
+// encodings returns the keys by which files hold whole records.
+func (c content) encodings() []entry {
+	value := "json"
+	if c.form == Raw {
+		// Nothing says that the values of an empty topic will be text.
+		value = encodingOf(c.binaryValues || !c.hasValues)
+	}
+	keys := []entry{text("encoding", value)}
+	if key := encodingOf(c.binaryKeys); key != value {
+		keys = append(keys, text("keyEncoding", key))
+	}
+	if header := encodingOf(c.binaryHeaders); header != value {
+		keys = append(keys, text("headerEncoding", header))
+	}
+	return keys
+}
+
+func encodingOf(binary bool) string {
+	if binary {
+		return "base64"
+	}
+	return "utf8"
+}
+
+// census counts the records of a sample.
+type census struct {
+	forms                           map[Form]int
+	values, withSchemas, tombstones int
+	// lastFramed is the last record whose value names a schema of a registry, or nil.
+	lastFramed *record.Record
+}
+
+func takeCensus(records []record.Record) (census, content) {
+	n, c := census{forms: map[Form]int{}}, content{keyed: true}
+	for i := range records {
+		rec := &records[i]
+		c.keyed = c.keyed && len(rec.Key) > 0
+		c.binaryKeys = c.binaryKeys || isBinary(rec.Key)
+		c.binaryValues = c.binaryValues || isBinary(rec.Value)
+		c.binaryHeaders = c.binaryHeaders || slices.ContainsFunc(rec.Headers, func(h record.Header) bool { return isBinary(h.Value) })
+		if rec.Value == nil {
+			n.tombstones++
+			continue
+		}
+		form, hasSchema := formOf(rec)
+		n.values++
+		n.forms[form]++
+		if hasSchema {
+			n.withSchemas++
+		}
+		if form == Registry {
+			n.lastFramed = rec
+		}
+	}
+	c.hasValues = n.values > 0
+	return n, c
+}
+
+// isBinary counts a zero byte too: small numbers are valid UTF-8, and the next one may not be.
+func isBinary(data []byte) bool { return !utf8.Valid(data) || slices.Contains(data, 0) }
+
+// commonest returns the form of the most values, and whether nine in ten have it.
+func (n census) commonest() (form Form, prevails bool) {
+	form = slices.MaxFunc(Forms, func(a, b Form) int { return cmp.Compare(n.forms[a], n.forms[b]) })
+	return form, n.forms[form]*10 >= n.values*9
+}
+
+// chooseForm takes the stated form, or else that of the sample.
+func (p *plan) chooseForm(ctx context.Context) error {
+	n, c := takeCensus(p.records)
+	found, prevails := n.commonest()
+	switch {
+	case p.Records != "":
+		c.form = p.Records
+	case !c.hasValues:
+		return fmt.Errorf("topic %s has no records to look at: produce some, or say what they will be with --records, one of %v", p.Topic, Forms)
+	case prevails:
+		c.form = found
+	default:
+		c.form = Raw
+		p.warn("only %d of %d values are of one form (%s), so all are stored as they are. --records chooses another way", n.forms[found], n.values, found)
+	}
+	usesRegistry := found == Registry || !c.hasValues && p.Registry != ""
+	c.framed = c.form == Registry || c.isEnvelope() && usesRegistry
+	c.schemaless = c.isChanges() && c.hasValues && n.withSchemas < n.values/2+1
+	p.content = c
+	if c.framed && p.Registry == "" {
+		return errors.New("the records name schemas of a registry: give --registry URL. With --records raw, the sink stores their bytes")
+	}
+	if c.form == Registry {
+		if err := p.askRegistry(ctx, n.lastFramed); err != nil {
+			return err
+		}
+	}
+	p.warnOfContent(n)
+	return nil
+}
+
+func (p *plan) warnOfContent(n census) {
+	c := p.content
+	if p.Registry != "" && !c.framed {
+		p.warn("--registry is not used, because the records are read as %s", c.form)
+	}
+	if c.schemaless && p.to.isDatabase() {
+		p.warn("the events have no schemas, so the sink waits until you make table %s. Its columns need the source's types, scales and precisions", p.table())
+	}
+	if c.schemaless && !p.to.isDatabase() {
+		p.warn("the events have no schemas, so the files hold them as they are: decimals in base64, and times as numbers")
+	}
+	if c.isChanges() && !c.keyed && p.to.isDatabase() {
+		p.warn("the events have no key, so each change adds a row, with its operation in _op")
+	}
+	if n.tombstones > 0 && (c.form == JSON || c.form == Connect) && p.hasColumns() {
+		p.warn("the topic has tombstones. If these are flattened events of Debezium, give --records %s, which decodes their values and deletes rows", DebeziumFlat)
+	}
+}

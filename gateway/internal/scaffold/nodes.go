@@ -1,0 +1,209 @@
+package scaffold
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"forebay/internal/base/certs"
+)
+
+const (
+	// The ports of the nodes of one machine begin at the usual ones, and are portStep apart.
+	httpPort = 8420
+	peerPort = 8421
+	portStep = 10
+	// lanesPerNode leaves room for further nodes.
+	lanesPerNode = 2
+
+	// installedDir and installedDataDir are those of the packages and of the unit.
+	installedDir     = "/etc/forebay"
+	installedDataDir = "/var/lib/forebay"
+	// authorityDir gets the authority's key, which no node needs.
+	authorityDir = "certs"
+)
+
+// node is one process. A single node has only a dataDir.
+type node struct {
+	id, host string
+	port     int
+	// http is node.http, or "" for its default.
+	http    string
+	dataDir string
+	// remote is true if the nodes have machines of their own.
+	remote bool
+}
+
+func (n node) address() string { return net.JoinHostPort(n.host, strconv.Itoa(n.port)) }
+
+func planNodes(o Options) ([]node, error) {
+	dir, err := filepath.Abs(filepath.Dir(o.Path))
+	if err != nil {
+		return nil, err
+	}
+	nodes := []node{{}}
+	if len(o.Nodes) > 0 {
+		if nodes, err = parseNodes(o.Nodes); err != nil {
+			return nil, err
+		}
+	}
+	for i := range nodes {
+		if nodes[i].dataDir, err = filepath.Abs(dataDirOf(nodes[i], dir, o.DataDir)); err != nil {
+			return nil, err
+		}
+	}
+	return nodes, nil
+}
+
+func dataDirOf(n node, dir, stated string) string {
+	if n.remote {
+		return cmp.Or(stated, installedDataDir)
+	}
+	if dir == installedDir {
+		stated = cmp.Or(stated, installedDataDir)
+	}
+	if stated != "" {
+		return filepath.Join(stated, n.id)
+	}
+	return filepath.Join(dir, n.id, "forebay-data")
+}
+
+// parseNodes takes a number for so many nodes on this machine.
+func parseNodes(items []string) (nodes []node, _ error) {
+	count, err := strconv.Atoi(items[0])
+	if err != nil || len(items) > 1 {
+		count = len(items)
+	} else if count == 3 || count == 5 {
+		items = slices.Repeat([]string{"127.0.0.1"}, count)
+	}
+	if count != 3 && count != 5 {
+		return nil, usage("--nodes takes 3 or 5 hosts, such as db1,db2,db3, or that number for a cluster on this machine")
+	}
+	for i, item := range items {
+		n, err := parseNode(strings.TrimSpace(item), i)
+		if err != nil {
+			return nil, err
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes, checkNodes(nodes)
+}
+
+func parseNode(item string, index int) (node, error) {
+	n := node{id: fmt.Sprint("n", index+1), host: item}
+	if id, address, named := strings.Cut(item, "="); named {
+		n.id, n.host = id, address
+	}
+	host, port, err := net.SplitHostPort(n.host)
+	if err == nil {
+		n.host = host
+		n.port, _ = strconv.Atoi(port)
+	}
+	n.host = strings.Trim(n.host, "[]")
+	badPort := err == nil && (n.port < 1 || n.port > 65535)
+	if badPort || n.host == "" || !filepath.IsLocal(n.id) || n.id != filepath.Base(n.id) || n.id == authorityDir {
+		return n, usage("--nodes %q: want HOST, HOST:PORT or ID=HOST:PORT", item)
+	}
+	n.remote = n.host != "localhost" && !net.ParseIP(n.host).IsLoopback()
+	if n.remote {
+		n.port = cmp.Or(n.port, peerPort)
+	} else {
+		n.port = cmp.Or(n.port, peerPort+index*portStep)
+		n.http = fmt.Sprint("127.0.0.1:", httpPort+index*portStep)
+	}
+	return n, nil
+}
+
+func checkNodes(nodes []node) error {
+	for i, n := range nodes {
+		for _, other := range nodes[:i] {
+			switch {
+			case n.id == other.id:
+				return usage("--nodes names %s twice", n.id)
+			case n.remote != other.remote:
+				return usage("--nodes mixes loopback with other addresses, from which it cannot be reached")
+			case n.remote && n.host == other.host:
+				return usage("--nodes has %s twice: give each node a machine of its own", n.host)
+			case n.address() == other.address():
+				return usage("--nodes has %s twice", n.address())
+			}
+		}
+	}
+	return nil
+}
+
+func nodeTable(n node) table {
+	t := table{name: "node"}
+	if n.id != "" {
+		t.add(text("id", n.id))
+	}
+	t.add(text("dataDir", n.dataDir).because("the log"))
+	if n.http != "" {
+		t.add(text("http", n.http))
+	}
+	return t
+}
+
+func (p *plan) clusterTables(own node) []table {
+	if own.id == "" {
+		return nil
+	}
+	var peers []entry
+	for _, n := range p.nodes {
+		peers = append(peers, text(keyOf(n.id), n.address()))
+	}
+	lanes := literal("lanes", strconv.Itoa(lanesPerNode*len(p.nodes))).because("fixed at the first start; enough for further nodes")
+	return []table{
+		{name: "cluster", entries: []entry{inline("peers", peers...), lanes}},
+		{name: "cluster.tls", entries: []entry{text("cert", own.id+".crt"), text("key", own.id+".key"), text("ca", "ca.crt")}},
+	}
+}
+
+// keyOf quotes an id with a dot, which TOML would take for two keys.
+func keyOf(id string) string {
+	if strings.Contains(id, ".") {
+		return strconv.Quote(id)
+	}
+	return id
+}
+
+func (p *plan) makeCertificates(context.Context) error {
+	if len(p.nodes) == 1 {
+		return nil
+	}
+	var ids []string
+	for _, n := range p.nodes {
+		ids = append(ids, n.id)
+	}
+	dir := filepath.Join(p.staging, authorityDir)
+	if err := certs.Make(dir, ids, certs.DefaultDays*24*time.Hour); err != nil {
+		return err
+	}
+	made, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	p.certificates = map[string][]byte{}
+	for _, f := range made {
+		if p.certificates[f.Name()], err = os.ReadFile(filepath.Join(dir, f.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// certificate returns a file of package certs, for a folder.
+func (p *plan) certificate(folder, name string) file {
+	f := file{path: filepath.Join(folder, name), data: p.certificates[name], mode: 0o644}
+	if filepath.Ext(name) == ".key" {
+		f.mode = 0o600
+	}
+	return f
+}

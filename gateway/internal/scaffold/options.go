@@ -1,0 +1,108 @@
+package scaffold
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// KafkaPassword is the variable from which the configuration takes the password of KafkaUser.
+const KafkaPassword = "KAFKA_PASSWORD"
+
+// Options are the flags of `forebay init`. Brokers, Topic, To and Path are required.
+type Options struct {
+	Brokers []string
+	Topic   string
+	// To is the destination: a URL, or the path of a directory.
+	To string
+	// Path is the configuration to write. All other files go beside it.
+	Path string
+	// Nodes lists the nodes of a cluster as [ID=]HOST[:PORT], or has only their number.
+	Nodes []string
+
+	// Records is the form of the records. "" looks at the topic.
+	Records Form
+	// Table, Format, Group and DataDir replace what Write would choose.
+	Table, Format, Group, DataDir string
+	// Registry is the URL of a schema registry. Subject is TOPIC-value by default.
+	Registry, Subject string
+
+	// KafkaTLS turns TLS on, and so does KafkaCA. KafkaUser turns SASL on.
+	KafkaTLS                           bool
+	KafkaCA, KafkaUser, KafkaMechanism string
+}
+
+// ErrUsage marks an error in the options.
+var ErrUsage = errors.New("wrong options")
+
+type usageError struct{ error }
+
+func (usageError) Is(target error) bool { return target == ErrUsage }
+
+func usage(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
+
+// newPlan checks the options, and derives the names.
+func newPlan(o Options) (p *plan, err error) {
+	p = &plan{Options: o, dir: filepath.Dir(o.Path), name: identifier(cmp.Or(o.Table, o.Topic))}
+	// A group that an earlier gateway has used would make this one begin at its offsets.
+	p.group = cmp.Or(o.Group, "forebay-"+p.name+"-"+strings.ToLower(rand.Text()[:4]))
+	if o.Records != "" && !slices.Contains(Forms, o.Records) {
+		return nil, usage("--records %q: want one of %v", o.Records, Forms)
+	}
+	if p.to, err = parseDestination(o.To, p.name); err != nil {
+		return nil, err
+	}
+	if p.registry, err = parseRegistry(o.Registry); err != nil {
+		return nil, err
+	}
+	if p.nodes, err = planNodes(o); err != nil {
+		return nil, err
+	}
+	if o.KafkaCA != "" {
+		if p.KafkaCA, err = filepath.Abs(o.KafkaCA); err != nil {
+			return nil, err
+		}
+	}
+	return p, p.checkCombination()
+}
+
+func (p *plan) checkCombination() error {
+	switch {
+	case p.Table != "" && !p.to.isDatabase():
+		return usage("--table needs a database in --to")
+	case p.Format != "" && p.to.isDatabase():
+		return usage("--format needs a directory or a bucket in --to")
+	case !slices.Contains([]string{"", formatLines, formatParquet}, p.Format):
+		return usage("--format %q: want %s or %s", p.Format, formatLines, formatParquet)
+	case p.Registry == "" && (p.Subject != "" || p.Records == Registry):
+		return usage("records of a schema registry need --registry URL")
+	case p.KafkaMechanism != "" && p.KafkaUser == "":
+		return usage("--kafka-mechanism needs --kafka-user. For other logins, give --records and add receiver.kafka.sasl to the file")
+	case p.to.kind == "sqlite" && p.nodes[0].remote:
+		return usage("nodes on several machines cannot share an SQLite file: give a database server in --to")
+	}
+	return nil
+}
+
+// maxIdentifier leaves room within the 63 bytes of PostgreSQL.
+const maxIdentifier = 48
+
+var (
+	notInIdentifier = regexp.MustCompile(`[^a-z0-9_]+`)
+	badBeginning    = regexp.MustCompile(`^([^a-z]|forebay_|sqlite_|pg_|$)`)
+)
+
+// identifier makes a name that suits a sink and a table. It keeps the whole of a topic's name,
+// because the last part of Debezium's topics is the name of the source table.
+func identifier(topic string) string {
+	name := notInIdentifier.ReplaceAllString(strings.ToLower(topic), "_")
+	if badBeginning.MatchString(name) {
+		name = "kafka_" + name
+	}
+	return name[:min(len(name), maxIdentifier)]
+}
