@@ -1,0 +1,171 @@
+{{/* The name is not "forebay", because ops/kubernetes/forebay.yaml selects every pod of that name. */}}
+{{- define "forebay.labels" -}}
+app.kubernetes.io/name: forebay-node
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
+{{- define "forebay.tokenSecret" -}}
+{{ .Values.secrets.token | default (print .Release.Name "-token") | quote }}
+{{- end }}
+
+{{/* forebay.pod is the template of a node's pod. */}}
+{{- define "forebay.pod" -}}
+metadata:
+  labels:
+    {{- include "forebay.labels" . | nindent 4 }}
+  {{- if .Values.restartOnChange }}
+  annotations:
+    checksum/config: {{ include "forebay.config" . | sha256sum | quote }}
+    checksum/secrets: {{ toJson .Values.secrets.values | sha256sum | quote }}
+  {{- end }}
+spec:
+  # This must be longer than node.stopTimeout.
+  terminationGracePeriodSeconds: {{ include "forebay.gracePeriod" . }}
+  affinity:
+    podAntiAffinity:
+      # Two nodes on one machine would be lost together.
+      requiredDuringSchedulingIgnoredDuringExecution:
+        - topologyKey: kubernetes.io/hostname
+          labelSelector:
+            matchLabels:
+              {{- include "forebay.labels" . | nindent 14 }}
+  # ScheduleAnyway also admits machines without a zone.
+  topologySpreadConstraints:
+    - topologyKey: topology.kubernetes.io/zone
+      maxSkew: 1
+      whenUnsatisfiable: ScheduleAnyway
+      labelSelector:
+        matchLabels:
+          {{- include "forebay.labels" . | nindent 10 }}
+  containers:
+    - args: [run, --config, /etc/forebay/forebay.toml]
+      env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        # The other variables are for the commands of `kubectl exec`.
+        - name: FOREBAY_ADDR
+          value: https://127.0.0.1:8420
+        - name: FOREBAY_CA
+          value: /etc/forebay-tls/ca.crt
+        - name: FOREBAY_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: {{ include "forebay.tokenSecret" . }}
+              key: token
+      ports:
+        - {name: https, containerPort: 8420}
+        - {name: peers, containerPort: 8421}
+        {{- range include "forebay.postPorts" . | splitList " " | compact }}
+        - {name: posts-{{ . }}, containerPort: {{ . }}}
+        {{- end }}
+      # The port answers while a node replays its log or waits for the others.
+      startupProbe:
+        httpGet: {path: /-/healthy, port: https, scheme: HTTPS}
+        periodSeconds: 2
+        timeoutSeconds: 2
+        failureThreshold: 60
+      livenessProbe:
+        httpGet: {path: /-/healthy, port: https, scheme: HTTPS}
+        periodSeconds: 10
+        timeoutSeconds: 5
+        failureThreshold: 6
+      readinessProbe:
+        httpGet: {path: /-/ready, port: https, scheme: HTTPS}
+        periodSeconds: 5
+        timeoutSeconds: 3
+      {{- include "forebay.container" . | nindent 6 }}
+  {{- include "forebay.podSettings" . | nindent 2 }}
+  volumes:
+    {{- include "forebay.volumes" . | nindent 4 }}
+{{- end }}
+
+{{/* forebay.gracePeriod is node.stopTimeout and 25 more, in seconds. */}}
+{{- define "forebay.gracePeriod" -}}
+{{- $timeout := fromToml .Values.config | dig "node" "stopTimeout" "30s" | toString }}
+{{- if not (regexMatch "^([0-9]+[hms])+$" $timeout) }}
+  {{- fail "config: the pods' grace period follows node.stopTimeout: write that in whole units, such as \"90s\"" }}
+{{- end }}
+{{- $start := toDate "2006-01-02" "2000-01-01" }}
+{{- sub (mustDateModify $timeout $start | unixEpoch) (unixEpoch $start) | add 25 }}
+{{- end }}
+
+{{/* The nodes and the offline Job share the rest. */}}
+
+{{- define "forebay.container" -}}
+name: forebay
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+resources: {{ toJson .Values.resources }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+volumeMounts:
+  - {name: data, mountPath: /var/lib/forebay}
+  - {name: tmp, mountPath: /tmp}
+  - {name: config, mountPath: /etc/forebay, readOnly: true}
+  - {name: tls, mountPath: /etc/forebay-tls, readOnly: true}
+  - {name: token, mountPath: /etc/forebay-token, readOnly: true}
+  {{- if include "forebay.outClaim" . }}
+  - {name: out, mountPath: /mnt/forebay-out}
+  {{- end }}
+  {{- if .Values.secrets.values }}
+  - {name: values, mountPath: /etc/forebay-secrets/values, readOnly: true}
+  {{- end }}
+  {{- range $i, $secret := .Values.secrets.existing }}
+  - {name: secret-{{ $i }}, mountPath: /etc/forebay-secrets/{{ $secret }}, readOnly: true}
+  {{- end }}
+{{- end }}
+
+{{- define "forebay.podSettings" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+{{- with .Values.serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{ toJson . }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{ toJson . }}
+{{- end }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "forebay.volumes" -}}
+- name: tmp
+  emptyDir: {}
+- name: config
+  configMap: {name: {{ quote .Release.Name }}}
+- name: tls
+  secret: {secretName: {{ .Values.secrets.tls | default (print .Release.Name "-tls") | quote }}, defaultMode: 0440}
+- name: token
+  secret: {secretName: {{ include "forebay.tokenSecret" . }}, defaultMode: 0440}
+{{- with include "forebay.outClaim" . }}
+- name: out
+  persistentVolumeClaim: {claimName: {{ quote . }}}
+{{- end }}
+{{- if .Values.secrets.values }}
+- name: values
+  secret: {secretName: {{ .Release.Name }}-values, defaultMode: 0440}
+{{- end }}
+{{- range $i, $secret := .Values.secrets.existing }}
+- name: secret-{{ $i }}
+  secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+{{- end }}
+{{- end }}

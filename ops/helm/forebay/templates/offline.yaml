@@ -1,0 +1,27 @@
+{{- with .Values.offline.args -}}
+{{- $node := printf "%s-%d" $.Release.Name (int $.Values.offline.node) -}}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $.Release.Name }}-offline
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels:
+        # The Services and the budget must not select this pod.
+        app.kubernetes.io/name: forebay-offline
+        app.kubernetes.io/instance: {{ quote $.Release.Name }}
+    spec:
+      restartPolicy: Never
+      containers:
+        - args: {{ concat . (list "--config" "/etc/forebay/forebay.toml") | toJson }}
+          env:
+            - {name: POD_NAME, value: {{ $node }}}
+          {{- include "forebay.container" $ | nindent 10 }}
+      {{- include "forebay.podSettings" $ | nindent 6 }}
+      volumes:
+        - name: data
+          persistentVolumeClaim: {claimName: data-{{ $node }}}
+        {{- include "forebay.volumes" $ | nindent 8 }}
+{{- end }}

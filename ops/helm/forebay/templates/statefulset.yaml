@@ -1,0 +1,35 @@
+{{- include "forebay.checkName" . }}
+{{- include "forebay.checkLogVolume" . }}
+{{- if .Values.checkMajority }}
+  {{- include "forebay.checkMajority" . }}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ quote .Release.Name }}
+  labels:
+    {{- include "forebay.labels" . | nindent 4 }}
+  annotations:
+    checksum/pod: {{ include "forebay.pod" . | sha256sum | quote }}
+spec:
+  serviceName: {{ quote .Release.Name }}
+  replicas: {{ .Values.replicas }}
+  # The cluster forms only when all nodes are up, so no pod may wait for another to be ready.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      {{- include "forebay.labels" . | nindent 6 }}
+  template:
+    {{- include "forebay.pod" . | nindent 4 }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.log.class }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.log.size }}
