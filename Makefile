@@ -13,6 +13,7 @@
 # make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
 # make lake    HDFS, Iceberg and the emulators of GCS and Azure, read by Spark and others (`.ci/run lake` installs them)
 # make bulk    OpenSearch, Elasticsearch, ClickHouse and a second Forebay as destinations (`.ci/run bulk` installs them)
+# make kubernetes   the manifests and the Helm chart on a real control plane, where no pod runs (.ci/install-kubernetes)
 # make bench-sinks   each sink beside its bare client
 # make bench-typed   JSON into typed Parquet beside DuckDB, under a minute (pip); PROFILE=DIR keeps CPU profiles
 # make bench-size    the size of Parquet files beside pyarrow's, two minutes (pip)
@@ -39,7 +40,7 @@ NFPM     := $(TOOLS)/nfpm
 # These targets have the same flags, so they share Go's build cache. They leave out the data for
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
-TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk debezium soak-sinks soak faults soak-cluster \
+TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium soak-sinks soak faults soak-cluster \
   torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-runs
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
@@ -178,6 +179,10 @@ BULK = ./sinks/internal/kind/webhook ./sinks/internal/kind/opensearch ./sinks/in
 bulk:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(BULK)
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestBulk' ./gateway/internal/e2e
+
+# `make e2e` skips these tests, for want of FOREBAY_KUBERNETES.
+kubernetes:
+	FOREBAY_E2E=1 FOREBAY_KUBERNETES=1 $(IN_MEMORY) $(RUN_TESTS) -timeout 30m -run '^TestKubernetes' ./gateway/internal/opstest
 
 debezium:
 	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/e2e

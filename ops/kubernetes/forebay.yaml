@@ -1,4 +1,4 @@
-# A cluster of three nodes. docs/installing.md has the steps, and makes the three Secrets.
+# A cluster of three nodes. docs/kubernetes.md has the steps, and makes the Secrets.
 # Set the image, the brokers, the topics and the sink.
 apiVersion: v1
 kind: ConfigMap
@@ -41,13 +41,14 @@ data:
     topics  = ["user-behavior-topic"]
     group   = "forebay-kubernetes"      # used by no other gateway
 
-    [receivers.web.http]
-    listen   = ":8443"
-    topics   = ["events"]
-    bodies   = "declared"
-    tokens   = ["${file:/etc/forebay-posts/posts-token}"]
-    tls.cert = "/etc/forebay-posts/forebay-posts.crt"
-    tls.key  = "/etc/forebay-posts/forebay-posts.key"
+    # To take posts, make the Secret forebay-posts and uncomment this table.
+    # [receivers.web.http]
+    # listen   = ":8443"
+    # topics   = ["events"]
+    # bodies   = "declared"
+    # tokens   = ["${file:/etc/forebay-posts/posts-token}"]
+    # tls.cert = "/etc/forebay-posts/forebay-posts.crt"
+    # tls.key  = "/etc/forebay-posts/forebay-posts.key"
 
     [sinks.files.file]
     dir       = "/mnt/forebay-out/files"
@@ -98,22 +99,11 @@ metadata:
     app.kubernetes.io/name: forebay
 spec:
   maxUnavailable: 1
+  # Otherwise pods that never get ready would block the drain of their machines.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: forebay
----
-# The file sink needs a directory that all nodes see. With another sink, take this claim out.
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: forebay-out
-  labels:
-    app.kubernetes.io/name: forebay
-spec:
-  accessModes: [ReadWriteMany]
-  resources:
-    requests:
-      storage: 100Gi
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -127,6 +117,7 @@ spec:
   replicas: 3
   # The cluster forms only when all three are up, so no pod may wait for another to be ready.
   podManagementPolicy: Parallel
+  # A rollout does not ask the budget. Check the peers before it, as the manual shows.
   updateStrategy:
     type: RollingUpdate
   minReadySeconds: 10
@@ -158,6 +149,14 @@ spec:
               labelSelector:
                 matchLabels:
                   app.kubernetes.io/name: forebay
+      # ScheduleAnyway also admits machines without a zone.
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: forebay
       containers:
         - name: forebay
           image: forebay:0.5.0
@@ -219,6 +218,7 @@ spec:
             - {name: token, mountPath: /etc/forebay-token, readOnly: true}
             - {name: posts, mountPath: /etc/forebay-posts, readOnly: true}
       volumes:
+        # claims/forebay-out.yaml makes this claim. Without a file sink, take the volume and its mount out.
         - name: out
           persistentVolumeClaim:
             claimName: forebay-out
@@ -238,6 +238,7 @@ spec:
         - name: posts
           secret:
             secretName: forebay-posts
+            optional: true
             defaultMode: 0440
   volumeClaimTemplates:
     - metadata:

@@ -23,7 +23,14 @@ import (
 	"forebay/internal/test/testserver"
 )
 
-const manifests = "kubernetes/forebay.yaml"
+const (
+	manifests   = "kubernetes/forebay.yaml"
+	outClaim    = "kubernetes/claims/forebay-out.yaml"
+	offlineJob  = "kubernetes/jobs/offline.yaml"
+	chart       = "helm/forebay"
+	kubeManual  = "../docs/kubernetes.md"
+	postsSecret = "forebay-posts"
+)
 
 const postsToken = "a-token-for-posts"
 
@@ -67,13 +74,23 @@ type deployment struct {
 	config         string
 }
 
+func parseObject(t *testing.T, text string) (o object) {
+	t.Helper()
+	must(t, yaml.Unmarshal([]byte(text), &o.value))
+	return o
+}
+
 func readDeployment(t *testing.T) deployment {
 	t.Helper()
+	return parseDeployment(t, read(t, manifests))
+}
+
+func parseDeployment(t *testing.T, documents string) deployment {
+	t.Helper()
 	d := deployment{kinds: map[string]object{}}
-	for text := range strings.SplitSeq(read(t, manifests), "\n---\n") {
-		var o object
-		must(t, yaml.Unmarshal([]byte(text), &o.value))
-		if o.at("metadata.name").String() == "forebay-posts" {
+	for text := range strings.SplitSeq(documents, "\n---\n") {
+		o := parseObject(t, text)
+		if strings.HasSuffix(o.at("metadata.name").String(), "-posts") {
 			d.posts = o
 			continue
 		}
@@ -83,6 +100,40 @@ func readDeployment(t *testing.T) deployment {
 	d.container = d.pod.at("spec.containers").named("forebay")
 	d.config, _ = d.kinds["ConfigMap"].at("data").value.(map[string]any)["forebay.toml"].(string)
 	return d
+}
+
+// withPosts uncomments the HTTP receiver.
+func (d deployment) withPosts() deployment {
+	table := regexp.MustCompile(`(?m)^# \[receivers\.web\.http\]\n(# .*\n)+`)
+	d.config = table.ReplaceAllStringFunc(d.config, func(lines string) string {
+		return regexp.MustCompile(`(?m)^# `).ReplaceAllString(lines, "")
+	})
+	return d
+}
+
+// running returns the deployment with the pod of a Job in place of the node's.
+func (d deployment) running(job object) deployment {
+	d.pod = job.at("spec.template")
+	d.container = d.pod.at("spec.containers").named("forebay")
+	return d
+}
+
+// args returns the arguments of the container.
+func (d deployment) args() (args []string) {
+	for _, arg := range d.container.at("args").items() {
+		args = append(args, arg.String())
+	}
+	return args
+}
+
+// same compares pairs of what is there and what is wanted, as they print.
+func same(t *testing.T, pairs map[string][2]any) {
+	t.Helper()
+	for what, pair := range pairs {
+		if got, want := fmt.Sprint(pair[0]), fmt.Sprint(pair[1]); got != want {
+			t.Errorf("%s: %s, want %s", what, got, want)
+		}
+	}
 }
 
 // below moves the paths of the volumes below a directory.
@@ -97,7 +148,7 @@ func (d deployment) below(dir, text string) string {
 }
 
 func TestTheManifestsFitTogether(t *testing.T) {
-	d, dir := readDeployment(t), t.TempDir()
+	d, dir := readDeployment(t).withPosts(), t.TempDir()
 	write(t, dir+"/etc/forebay-token/token", "a-token-for-this-test")
 	write(t, dir+"/etc/forebay-posts/posts-token", postsToken)
 	t.Setenv("POD_NAME", "forebay-1")
@@ -110,7 +161,7 @@ func TestTheManifestsFitTogether(t *testing.T) {
 		pod := fmt.Sprintf("%s-%d", set.at("metadata.name"), i)
 		peers[pod] = fmt.Sprintf("%s.%s:%s", pod, service.at("metadata.name"), port("peers"))
 	}
-	for what, pair := range map[string][2]any{
+	same(t, map[string][2]any{
 		"the peers":                    {file.Cluster.Peers, peers},
 		"the node's id":                {file.Node.ID, "forebay-1"},
 		"the source of the id":         {d.container.at("env").named("POD_NAME").at("valueFrom.fieldRef.fieldPath"), "metadata.name"},
@@ -127,14 +178,11 @@ func TestTheManifestsFitTogether(t *testing.T) {
 		"the pods of the set":          {set.at("spec.selector.matchLabels"), labels},
 		"the pods of the budget":       {d.kinds["PodDisruptionBudget"].at("spec.selector.matchLabels"), labels},
 		"a majority stays":             {d.kinds["PodDisruptionBudget"].at("spec.maxUnavailable"), 1},
-		"the image":                    {d.container.at("image"), "forebay:" + release.Version},
 		"not root":                     {d.pod.at("spec.securityContext.runAsNonRoot"), true},
 		"a Secret among the manifests": {d.kinds["Secret"], nil},
-	} {
-		if got, want := fmt.Sprint(pair[0]), fmt.Sprint(pair[1]); got != want {
-			t.Errorf("%s: %s, want %s", what, got, want)
-		}
-	}
+		"a claim among the manifests":  {d.kinds["PersistentVolumeClaim"], nil},
+		"the claim of the files":       {d.pod.at("spec.volumes").named("out").at("persistentVolumeClaim.claimName"), parseObject(t, read(t, outClaim)).at("metadata.name")},
+	})
 	if grace := d.pod.at("spec.terminationGracePeriodSeconds").value.(int); time.Duration(grace)*time.Second <= time.Duration(file.Node.StopTimeout) {
 		t.Errorf("%d s are too few for node.stopTimeout", grace)
 	}
@@ -149,6 +197,49 @@ func TestTheManifestsFitTogether(t *testing.T) {
 	}
 }
 
+func TestTheManifestsAndTheChartHaveThisVersion(t *testing.T) {
+	d, about := readDeployment(t), parseObject(t, read(t, chart+"/Chart.yaml"))
+	job := d.running(parseObject(t, read(t, offlineJob)))
+	same(t, map[string][2]any{
+		"the image of " + manifests:  {d.container.at("image"), "forebay:" + release.Version},
+		"the image of " + offlineJob: {job.container.at("image"), "forebay:" + release.Version},
+		"the chart's version":        {about.at("version"), release.Version},
+		"the chart's appVersion":     {about.at("appVersion"), release.Version},
+	})
+}
+
+func TestWithoutTheSecretForPostsNoReceiverListens(t *testing.T) {
+	d, dir := readDeployment(t), t.TempDir()
+	write(t, dir+"/etc/forebay-token/token", "a-token-for-this-test")
+	t.Setenv("POD_NAME", "forebay-1")
+	file, err := config.Parse("forebay.toml", []byte(d.below(dir, d.config)))
+	must(t, err)
+	same(t, map[string][2]any{
+		"HTTP receivers":     {len(file.HTTPSources()), 0},
+		"an optional Secret": {d.pod.at("spec.volumes").named("posts").at("secret.optional"), true},
+	})
+	_, err = config.Parse("forebay.toml", []byte(d.below(dir, d.withPosts().config)))
+	contains(t, fmt.Sprint(err), "posts-token} cannot be read")
+}
+
+func TestTheJobSeesWhatANodeSees(t *testing.T) {
+	node := readDeployment(t)
+	jobSeesTheNode(t, node, node.running(parseObject(t, read(t, offlineJob))), "forebay-0")
+}
+
+func jobSeesTheNode(t *testing.T, node, job deployment, id string) {
+	t.Helper()
+	volumes := job.pod.at("spec.volumes")
+	same(t, map[string][2]any{
+		"the node":      {job.container.at("env").named("POD_NAME").at("value"), id},
+		"its disk":      {volumes.named("data").at("persistentVolumeClaim.claimName"), "data-" + id},
+		"other volumes": {volumes.items()[1:], node.pod.at("spec.volumes").items()},
+		"the mounts":    {job.container.at("volumeMounts"), node.container.at("volumeMounts")},
+		"the user":      {job.pod.at("spec.securityContext"), node.pod.at("spec.securityContext")},
+		"one attempt":   {job.pod.at("spec.restartPolicy"), "Never"},
+	})
+}
+
 func TestKubeconformPassesTheManifests(t *testing.T) {
 	needE2E(t)
 	home := testserver.Installed("kubernetes")
@@ -160,7 +251,7 @@ func TestKubeconformPassesTheManifests(t *testing.T) {
 	write(t, misspelt, replaced(t, read(t, manifests), "livenessProbe:", "lifenessProbe:"))
 	for _, schemas := range versions {
 		check := []string{home + "/kubeconform", "-summary", "-schema-location", schemas + "/{{.ResourceKind}}{{.KindSuffix}}.json"}
-		contains(t, run(t, append(check, manifests)...), "Valid: 6, Invalid: 0, Errors: 0, Skipped: 0")
+		contains(t, run(t, append(check, manifests, outClaim, offlineJob)...), "Valid: 7, Invalid: 0, Errors: 0, Skipped: 0")
 		out, _ := command(t, append(check, misspelt)...).CombinedOutput()
 		contains(t, string(out), "lifenessProbe", "Invalid: 1")
 	}
@@ -177,7 +268,7 @@ type pod struct {
 // secrets makes the Secrets by the commands of the manual, and returns their files by name.
 func secrets(t *testing.T) map[string]map[string]string {
 	t.Helper()
-	manual, dir := strings.ReplaceAll(read(t, "../docs/installing.md"), "\\\n", ""), t.TempDir()
+	manual, dir := strings.ReplaceAll(read(t, kubeManual), "\\\n", ""), t.TempDir()
 	for _, typed := range regexp.MustCompile(`(?m)^forebay (operator certificates .*)`).FindAllStringSubmatch(manual, -1) {
 		made := command(t, append([]string{program(t)}, strings.Fields(typed[1])...)...)
 		made.Dir = dir
@@ -205,7 +296,12 @@ func (p pod) mount(t *testing.T, config string, secrets map[string]map[string]st
 	for _, mount := range p.container.at("volumeMounts").items() {
 		dir, volume := p.dir+mount.at("mountPath").String(), p.pod.at("spec.volumes").named(mount.at("name").String())
 		must(t, os.MkdirAll(dir, 0o755))
-		for name, text := range secrets[volume.at("secret.secretName").String()] {
+		secret := volume.at("secret")
+		files, there := secrets[secret.at("secretName").String()]
+		if secret.value != nil && !there && secret.at("optional").value != true {
+			t.Fatalf("%s cannot start without the Secret %s", p.name, secret.at("secretName"))
+		}
+		for name, text := range files {
 			write(t, filepath.Join(dir, name), text)
 		}
 		if volume.at("configMap.name") == p.kinds["ConfigMap"].at("metadata.name") {
@@ -249,9 +345,8 @@ func (p pod) probe(t *testing.T, kind string) error {
 }
 
 // newPods lays out three pods. Only paths, addresses and the free space differ from the manifest.
-func newPods(t *testing.T, broker, shared string, secrets map[string]map[string]string) (pods []pod) {
+func newPods(t *testing.T, d deployment, broker, shared string, secrets map[string]map[string]string) (pods []pod) {
 	t.Helper()
-	d := readDeployment(t)
 	var free []string
 	for range 9 {
 		address, err := loopback.Free(free...)
@@ -260,10 +355,10 @@ func newPods(t *testing.T, broker, shared string, secrets map[string]map[string]
 	}
 	for i := range 3 {
 		p := pod{deployment: d, name: fmt.Sprint("forebay-", i), dir: t.TempDir(), http: free[3+i], listen: free[6+i], socket: systemdtest.Listen(t)}
-		p.mount(t, replaced(t, d.config,
+		p.mount(t, replaced(t, strings.ReplaceAll(d.config, ":8443", p.listen),
 			`":8420"`, `"`+p.http+`"`, `":8421"`, `"`+free[i]+`"`, "kafka:9092", broker, "[wal]", "[wal]\nminFree = '1MiB'",
 			"forebay-0.forebay:8421", free[0], "forebay-1.forebay:8421", free[1], "forebay-2.forebay:8421", free[2],
-			"/mnt/forebay-out/", shared+"/", ":8443", p.listen,
+			"/mnt/forebay-out/", shared+"/",
 		), secrets)
 		pods = append(pods, p)
 	}
@@ -273,17 +368,25 @@ func newPods(t *testing.T, broker, shared string, secrets map[string]map[string]
 // TestTheManifestsConfigurationFormsACluster also listens as systemd would. A node that waits for
 // the others has started, is alive, and feeds the watchdog.
 func TestTheManifestsConfigurationFormsACluster(t *testing.T) {
-	secrets, shared := secrets(t), t.TempDir()
+	formsACluster(t, readDeployment(t).withPosts(), secrets(t))
+}
+
+// newClicks starts a Kafka with the topic of the manifests, which has some records.
+func newClicks(t *testing.T) (broker string, clicks *topic) {
+	t.Helper()
 	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(6, "user-behavior-topic"))
 	must(t, err)
 	t.Cleanup(kafka.Close)
-	clicks := newTopic(t, kafka.ListenAddrs(), "user-behavior-topic")
+	clicks = newTopic(t, kafka.ListenAddrs(), "user-behavior-topic")
 	clicks.produce(t, 300)
-	pods := newPods(t, kafka.ListenAddrs()[0], shared, secrets)
-	var args []string
-	for _, arg := range pods[0].container.at("args").items() {
-		args = append(args, arg.String())
-	}
+	return kafka.ListenAddrs()[0], clicks
+}
+
+func formsACluster(t *testing.T, d deployment, secrets map[string]map[string]string) {
+	t.Helper()
+	shared, args := t.TempDir(), d.args()
+	broker, clicks := newClicks(t)
+	pods := newPods(t, d, broker, shared, secrets)
 	var stops []func()
 	for i, p := range pods {
 		stops = append(stops, start(t, p.command(t, secrets, args...)))
@@ -317,7 +420,7 @@ func TestTheManifestsConfigurationFormsACluster(t *testing.T) {
 	start(t, pods[2].command(t, secrets, args...))
 	allReady()
 	clicks.awaitDelivered(t, shared+"/files")
-	pods[0].post(t, secrets["forebay-posts"]["ca.crt"])
+	pods[0].post(t, secrets[postsSecret]["ca.crt"])
 	for _, p := range pods {
 		p.scrape(t, secrets["forebay-tls"]["ca.crt"])
 	}

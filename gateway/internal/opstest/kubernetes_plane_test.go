@@ -1,0 +1,263 @@
+package opstest_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/pelletier/go-toml/v2"
+
+	"forebay/internal/base/release"
+	"forebay/internal/test/releaselist"
+	"forebay/internal/test/subprocess"
+)
+
+const (
+	threePods     = "forebay-0 forebay-1 forebay-2"
+	allClaims     = "data-forebay-0 data-forebay-1 data-forebay-2 forebay-out"
+	editedFile    = "ops/" + manifests
+	applyManifest = "kubectl apply --validate=strict -f " + editedFile
+)
+
+// installers install the gateway "forebay" by the manual, each in its way.
+var installers = map[string]func(namespace){
+	"Manifests": installManifests,
+	"Chart":     installChart,
+}
+
+func installManifests(n namespace) {
+	n.t.Helper()
+	n.typed("secret generic forebay-tls")
+	n.typed("kubectl apply")
+	n.allReady("forebay")
+}
+
+func TestKubernetesRecipes(t *testing.T) {
+	plane := newControlPlane(t)
+	in := func(name string, test func(namespace)) {
+		t.Run(name, func(t *testing.T) { test(newNamespace(t, plane)) })
+	}
+	in("TheLevelIsEnforced", func(n namespace) {
+		n.refuses("kubectl run plain --image=forebay", `violates PodSecurity "restricted`)
+	})
+	for way, install := range installers {
+		in("EvictionsWithThe"+way, func(n namespace) {
+			install(n)
+			evictionsKeepTheMajority(n)
+		})
+	}
+	in("DeletingTheManifestsKeepsTheClaims", deletingTheManifestsKeepsTheClaims)
+	in("ARestartChecksFirst", aRestartChecksFirst)
+	in("TheManifestsVolumesGrow", theManifestsVolumesGrow)
+	in("TheManifestsJob", func(n namespace) {
+		installManifests(n)
+		n.typed("--replicas=0")
+		theJobHasTheDisk(n)
+	})
+	for _, old := range releaselist.All()[1:] { // the first had no manifests
+		in("From"+strings.ReplaceAll(old.Version, ".", "-"), func(n namespace) { appliesOver(n, old) })
+	}
+	in("TwoReleases", twoReleasesSideBySide)
+	in("AnUpgradeKeepsTheMajority", anUpgradeKeepsTheMajority)
+	in("TheChartsVolumesGrow", theChartsVolumesGrow)
+	in("TheChartsJob", theChartsJob)
+	in("TheChartTakesOver", theChartTakesOverFromTheManifests)
+}
+
+func evictionsKeepTheMajority(n namespace) {
+	n.setReady(false, "forebay-0")
+	n.awaitReady("forebay", 2)
+	n.refuses(n.eviction("forebay-1"), "disruption budget")
+
+	n.setReady(false, "forebay-1", "forebay-2")
+	n.awaitReady("forebay", 0)
+	n.run(n.eviction("forebay-1"))
+}
+
+func deletingTheManifestsKeepsTheClaims(n namespace) {
+	installManifests(n)
+	claims := n.uids("pvc")
+	n.run("kubectl delete -f ops/kubernetes")
+	n.awaitNames("pods,statefulset,service,configmap,pdb", "")
+	n.awaitNames("pvc", allClaims)
+	n.typed("kubectl apply")
+	n.allReady("forebay")
+	same(n.t, map[string][2]any{"the claims": {n.uids("pvc"), claims}})
+}
+
+// pending starts a script that must wait, and returns once it has printed a text. The result waits
+// for the script's success.
+func (n namespace) pending(script, text string) (finish func() string) {
+	n.t.Helper()
+	process := subprocess.ForTest(n.t, n.shell("{\n"+script+"} >pending.log 2>&1"))
+	n.await("grep -o -m 1 '"+text+"' pending.log", text)
+	if process.Exited() {
+		n.t.Fatalf("this has not waited:\n%s", script)
+	}
+	return func() string {
+		n.t.Helper()
+		err := process.Wait()
+		log := read(n.t, filepath.Join(n.dir, "pending.log"))
+		if err != nil {
+			n.t.Fatalf("%s: %v\n%s", script, err, log)
+		}
+		return log
+	}
+}
+
+func aRestartChecksFirst(n namespace) {
+	installManifests(n)
+	n.setReady(false, "forebay-0")
+	n.awaitReady("forebay", 2)
+	finish := n.pending(fromManual(n.t, "sh", "rollout restart"), "Waiting for 1 pods")
+	same(n.t, map[string][2]any{"changes of the StatefulSet": {n.get("statefulset forebay").at("metadata.generation"), 1}})
+	n.setReady(true, "forebay-0")
+	contains(n.t, finish(), "operator peers --wait\nstatefulset.apps/forebay restarted")
+	n.roll("forebay")
+
+	// The manual's reason: without the check, a second pod goes.
+	n.setReady(false, "forebay-0")
+	n.run("kubectl set image statefulset forebay forebay=forebay:next")
+	n.awaitReady("forebay", 1)
+}
+
+func TestKubernetesWaitsWithTheFeatureGate(t *testing.T) {
+	n := newNamespace(t, newControlPlane(t, "--feature-gates=MaxUnavailableStatefulSet=true"))
+	installManifests(n)
+	n.setReady(false, "forebay-0")
+	n.awaitReady("forebay", 2)
+	pods := n.uids("pods")
+	n.run("kubectl rollout restart statefulset forebay")
+	n.awaitObserved("forebay")
+	same(t, map[string][2]any{"the pods": {n.uids("pods"), pods}})
+	n.setReady(true, "forebay-0")
+	n.roll("forebay")
+}
+
+// growClaims types the manual's recipe, and stands in for the storage driver. The pods must stay.
+func growClaims(n namespace) {
+	n.t.Helper()
+	n.provision()
+	pods := n.uids("pods")
+	finish := n.pending(fromManual(n.t, "sh", "--cascade=orphan"), "data-forebay-2 patched")
+	n.awaitNames("statefulset", "forebay")
+	n.run(`kubectl patch pvc data-forebay-{0,1,2} --subresource=status -p '{"status":{"capacity":{"storage":"100Gi"}}}'`)
+	finish()
+	same(n.t, map[string][2]any{"the pods": {n.uids("pods"), pods}})
+}
+
+// hasGrown checks the size of new claims and the limit of the log.
+func hasGrown(n namespace, maxBytes string) {
+	n.t.Helper()
+	n.await("kubectl get statefulset forebay -o jsonpath='{..requests.storage}'", "100Gi")
+	contains(n.t, n.get("configmap forebay").at("data").String(), maxBytes)
+}
+
+func theManifestsVolumesGrow(n namespace) {
+	installManifests(n)
+	pods := n.uids("pods")
+	n.edit(editedFile, "storage: 50Gi", "storage: 100Gi", `"40GiB"`, `"80GiB"`)
+	n.refuses(applyManifest+" --dry-run=server", "updates to statefulset spec")
+	growClaims(n)
+	n.run(applyManifest)
+	n.awaitReady("forebay", 3)
+	hasGrown(n, `"80GiB"`)
+	same(n.t, map[string][2]any{"the pods": {n.uids("pods"), pods}})
+}
+
+// theJobHasTheDisk checks the Job's pod, and types the way back to three nodes.
+func theJobHasTheDisk(n namespace) {
+	n.t.Helper()
+	n.await("kubectl get pods -o jsonpath='{..claimName}'", "data-forebay-0 forebay-out")
+	n.awaitNames("pods -l "+n.selector("forebay"), "")
+	kept, emptied := n.uids("pvc data-forebay-0 forebay-out"), n.uids("pvc data-forebay-1")
+	n.typed("--replicas=3")
+	n.allReady("forebay")
+	n.awaitNames("pods", threePods)
+	same(n.t, map[string][2]any{
+		"the claims that stay": {n.uids("pvc data-forebay-0 forebay-out"), kept},
+		"a new disk":           {n.uids("pvc data-forebay-1") != emptied, true},
+	})
+}
+
+// selector returns the selector of a Service, as kubectl takes it.
+func (n namespace) selector(service string) string {
+	n.t.Helper()
+	var terms []string
+	for label, value := range n.get("service " + service).at("spec.selector").value.(map[string]any) {
+		terms = append(terms, fmt.Sprint(label, "=", value))
+	}
+	return strings.Join(terms, ",")
+}
+
+func parseTOML(t *testing.T, text string) (tables map[string]any) {
+	t.Helper()
+	must(t, toml.Unmarshal([]byte(text), &tables))
+	return tables
+}
+
+// appliesOver applies the manifests over those of a release, with only the Secrets of that release.
+func appliesOver(n namespace, old releaselist.Release) {
+	t := n.t
+	before := run(t, "git", "show", old.Commit+":ops/"+manifests)
+	n.typed("secret generic forebay-tls")
+	if parseDeployment(t, before).pod.at("spec.volumes").named("posts").value != nil {
+		n.typed("secret generic " + postsSecret)
+		had, has := parseTOML(t, parseDeployment(t, before).withPosts().config), parseTOML(t, readDeployment(t).withPosts().config)
+		if diff := cmp.Diff(had["receivers"], has["receivers"]); diff != "" {
+			t.Errorf("the uncommented receiver differs from that of %s:\n%s", old.Version, diff)
+		}
+	}
+	write(t, n.dir+"/before.yaml", before)
+	n.run("kubectl apply -f before.yaml")
+	n.allReady("forebay")
+	claims := n.uids("pvc")
+
+	n.typed("kubectl apply")
+	n.roll("forebay")
+	same(t, map[string][2]any{
+		"the claims": {n.uids("pvc"), claims},
+		"the image":  {n.get("pod forebay-0").at("spec.containers").named("forebay").at("image"), "forebay:" + release.Version},
+	})
+	n.validate("forebay-0")
+}
+
+// TestKubernetesSpreadsThePodsOverZones has three large machines in one zone, which the scheduler
+// would prefer. The machines are only objects.
+func TestKubernetesSpreadsThePodsOverZones(t *testing.T) {
+	plane := newControlPlane(t)
+	n := newNamespace(t, plane)
+	for _, m := range []struct {
+		name, label string
+		cores       int
+	}{
+		{"a-1", "topology.kubernetes.io/zone: a", 64},
+		{"a-2", "topology.kubernetes.io/zone: a", 64},
+		{"a-3", "topology.kubernetes.io/zone: a", 64},
+		{"b-1", "topology.kubernetes.io/zone: b", 4},
+		{"c-1", "topology.kubernetes.io/zone: c", 4},
+		{"none-1", "pool: plain", 4},
+		{"none-2", "pool: plain", 4},
+		{"none-3", "pool: plain", 4},
+	} {
+		n.create(fmt.Sprintf(`
+apiVersion: v1
+kind: Node
+metadata: {name: %[1]s, labels: {kubernetes.io/hostname: %[1]s, %[2]s}}
+status: {allocatable: {cpu: %[3]d, memory: %[3]dGi, pods: 100}}
+`, m.name, m.label, m.cores))
+	}
+	installManifests(n)
+	n.writeChartInput()
+	n.run(upgradeRelease("orders"))
+	n.run(upgradeRelease("plain") + " --set nodeSelector.pool=plain")
+	n.allReady("orders")
+	n.allReady("plain")
+	n.provision()
+	plane.StartScheduler()
+	for gateway, zones := range map[string]string{"forebay": "a b c", "orders": "a b c", "plain": "none none none"} {
+		n.await("kubectl get pods -l "+n.selector(gateway)+` -o jsonpath='{range .items[*]}{.spec.nodeName}{"\n"}{end}' | cut -d- -f1 | sort`, zones)
+	}
+}
