@@ -13,7 +13,9 @@ var manualFiles = []string{
 	"LICENSE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md",
 	"docs/*.*", "docs/*/*.md", "bench/*.svg", "gateway/internal/admin/openapi.json",
 	"ops/*.md", "ops/*.toml", "ops/forebay.service",
-	"ops/kubernetes/*.yaml", "ops/kubernetes/*.example", "ops/prometheus/*.yml", "ops/grafana/*.json",
+	"ops/kubernetes/*.yaml", "ops/kubernetes/*/*.yaml", "ops/kubernetes/*.example",
+	"ops/helm/forebay/*.*", "ops/helm/forebay/templates/*",
+	"ops/prometheus/*.yml", "ops/grafana/*.json",
 }
 
 // codeOrLink matches a fenced block, a code span or a link. Only a link has submatches: its text,
