@@ -24,6 +24,8 @@ type evaluation struct {
 	passNils bool
 	// warnsOfYear is true if a literal layout of parseTime has no year.
 	warnsOfYear bool
+	// undecoded has a warning for each field that an expression takes from the key or the value.
+	undecoded []string
 	// literals holds the strings and integers of the source.
 	literals map[string]bool
 	// layout is the last layout that parseTime found valid.

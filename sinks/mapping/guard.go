@@ -55,6 +55,8 @@ type guard struct {
 	uncalled []*ast.IdentifierNode
 	// strayItem is true if the expression uses "item" where that has no meaning.
 	strayItem bool
+	// foreignNil is the word of another language for nil, if the expression has one.
+	foreignNil string
 }
 
 // Visit is called by expr for each node, children first.
@@ -63,6 +65,8 @@ func (g *guard) Visit(node *ast.Node) {
 	switch n := (*node).(type) {
 	case *ast.IdentifierNode:
 		g.identifier(n)
+	case *ast.MemberNode:
+		g.member(n)
 	case *ast.StringNode:
 		g.run.literals[n.Value] = true
 	case *ast.IntegerNode:
@@ -200,6 +204,9 @@ func (g *guard) identifier(n *ast.IdentifierNode) {
 		return
 	}
 	g.strayItem = g.strayItem || n.Value == "item"
+	if isForeignNil(n.Value) {
+		g.foreignNil = n.Value
+	}
 	_, isFunction := builtin.Index[n.Value]
 	isFunction = isFunction || slices.ContainsFunc(g.functions, func(f function) bool { return f.name == n.Value })
 	if isFunction {

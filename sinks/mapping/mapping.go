@@ -177,10 +177,11 @@ func Cloner(m sinks.Mapper) func() sinks.Mapper {
 
 // Warnings lists what compiles, but is probably a mistake.
 func (p *Program) Warnings() []string {
+	warnings := slices.Clone(p.run.undecoded)
 	if p.run.warnsOfYear {
-		return []string{yearAdvice}
+		warnings = append(warnings, yearAdvice)
 	}
-	return nil
+	return warnings
 }
 
 // Columns names the columns, in order.
@@ -256,6 +257,9 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 	}
 	if err != nil && p.each == nil && g.strayItem && !declared["item"] {
 		return nil, fmt.Errorf("%w: only value and columns have an item, under each; filter(list, …) in each leaves items out", oneLine(err))
+	}
+	if err != nil && g.foreignNil != "" && !declared[g.foreignNil] {
+		return nil, fmt.Errorf("%w: write nil in place of %s", oneLine(err), g.foreignNil)
 	}
 	if err != nil {
 		return nil, oneLine(err)

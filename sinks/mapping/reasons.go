@@ -101,6 +101,9 @@ func (r *evaluation) reword(msg string) string {
 		}
 		return fmt.Sprintf("cannot fetch %s from %s", m[1], m[2])
 	}
+	if msg == nameAsIndex {
+		return msg + ": " + decodeAdvice
+	}
 	if typesOnly.MatchString(msg) {
 		return msg
 	}
