@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"forebay/sinks/internal/rights"
 )
 
 // LacksPrivilege is the advice for a statement that the server denies to the sink's user.
@@ -68,12 +70,12 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 	if err != nil {
 		return nil, err
 	}
-	grant := func(rights, table string) Statement {
-		return Statement{SQL: "GRANT " + rights + " ON " + s.dialect.Qualify(table) + " TO " + grantee}
+	grant := func(granted []rights.Right, table string) Statement {
+		return Statement{SQL: "GRANT " + strings.Join(rights.Names(granted), ", ") + " ON " + s.dialect.Qualify(table) + " TO " + grantee}
 	}
 	script = append(script, Statement{Comment: "The sink's own tables."})
 	for _, own := range append(d.OwnTables(), OwnTable{"forebay_positions", s.traits.CreatePositions}) {
-		script = append(script, Statement{SQL: Indent(own.SQL)}, grant("SELECT, INSERT, UPDATE, DELETE", own.Name))
+		script = append(script, Statement{SQL: Indent(own.SQL)}, grant(allRowRights(), own.Name))
 	}
 	for _, name := range s.setupTables(o) {
 		if err := s.checkTableName(name); err != nil {
@@ -89,7 +91,7 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 		default:
 			create.Comment, create.SQL = create.Comment+".", Indent(d.CreateSQL(t))
 		}
-		script = append(append(script, create, grant(t.rights(), name)), d.GrantBeyondRows(name, grantee)...)
+		script = append(append(script, create, grant(t.rowRights(), name)), d.GrantBeyondRows(name, grantee)...)
 	}
 	if s.names != nil {
 		script = append(script, Statement{Comment: fmt.Sprintf("Records name their tables by %q. For each that is not above, run:\n"+
@@ -115,15 +117,19 @@ func (l *layout) setupTables(o SetupOptions) (tables []string) {
 	return tables
 }
 
-// rights always has SELECT, because an audit and a rewind read the table.
-func (t *Table) rights() string {
+// rowRights always has SELECT, because an audit and a rewind read the table.
+func (t *Table) rowRights() []rights.Right {
 	switch {
 	case t.Deletes:
-		return "SELECT, INSERT, UPDATE, DELETE"
+		return allRowRights()
 	case t.Mode != Insert:
-		return "SELECT, INSERT, UPDATE"
+		return []rights.Right{rights.Select, rights.Insert, rights.Update}
 	}
-	return "SELECT, INSERT"
+	return []rights.Right{rights.Select, rights.Insert}
+}
+
+func allRowRights() []rights.Right {
+	return []rights.Right{rights.Select, rights.Insert, rights.Update, rights.Delete}
 }
 
 // Indent gives each column of a CREATE TABLE a line of its own.

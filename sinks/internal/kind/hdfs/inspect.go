@@ -3,7 +3,6 @@ package hdfs
 import (
 	"context"
 	"errors"
-	"net/http"
 	"path"
 
 	"forebay/sinks/store"
@@ -35,10 +34,7 @@ func (f *folder) checkWritable(ctx context.Context) error {
 	if err := f.fs.makeDirs(ctx, f.dir); err != nil {
 		return err
 	}
-	answer, err := f.fs.client.ask(ctx, newOperation(http.MethodGet, "CHECKACCESS", f.dir).with("fsaction", "-wx"))
-	if err == nil {
-		discard(answer)
-	} else if remote, ok := errors.AsType[*remoteError](err); ok && remote.Exception == "AccessControlException" {
+	if err := f.checkAccess(ctx, f.dir); isDenied(err) {
 		return err
 	}
 	return nil

@@ -2,7 +2,6 @@ package opensearch
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -54,14 +53,11 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 
 // Open implements [sinks.Sink]. It fails at a wrong address, so that the address can be corrected.
 func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
-	answer, err := k.client.Do(ctx, bulk.Request{Method: http.MethodGet, Path: "/"})
-	var about struct{ Version struct{ Number string } }
-	switch {
-	case hasStatus(err, http.StatusForbidden): // a login that may only write
+	switch _, err := judgeRoot(k.client.Do(ctx, bulk.Request{Method: http.MethodGet, Path: "/"})); {
+	case errors.Is(err, errNoSearchServer):
+		return fmt.Errorf("%s %w", k.settings.Servers()[0], err)
 	case err != nil:
 		return err
-	case json.Unmarshal(answer, &about) != nil || about.Version.Number == "":
-		return fmt.Errorf("%s is neither OpenSearch nor Elasticsearch: give the url of the REST API, without an index", k.settings.Servers()[0])
 	}
 	return k.Sink.Open(ctx, id)
 }

@@ -1,0 +1,88 @@
+package clickhouse
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"regexp"
+
+	"forebay/internal/base/preflight"
+	"forebay/sinks"
+	"forebay/sinks/internal/bulk"
+)
+
+var _ preflight.Checker = (*sink)(nil)
+
+func query(sql string) bulk.Request {
+	return bulk.Request{Method: http.MethodGet, Path: "/?" + url.Values{"query": {sql}}.Encode()}
+}
+
+// Preflight implements [preflight.Checker].
+func (k *sink) Preflight(ctx context.Context, r preflight.Request, report preflight.Report) {
+	if !k.server.client.TryEach(ctx, query("SELECT version() FORMAT TabSeparated"), report, judgeVersion) {
+		return
+	}
+	about := report.About("table %q", k.server.settings.Table)
+	s, err := k.schemas.read(ctx)
+	if err != nil {
+		about.Fail(judge(err))
+		return
+	}
+	switch _, err := newTable(s, k.mapper, k.server.settings); {
+	case r.NoColumns:
+		about.Uncheckedf("exists, and cannot be compared without the columns from the schema registry")
+	case err != nil:
+		about.Fail(err)
+	default:
+		about.OKf("exists, and fits the sink")
+	}
+	k.checkGrant(ctx, "INSERT", preflight.Failed, about)
+	if k.server.settings.AddColumns {
+		k.checkGrant(ctx, "ALTER ADD COLUMN", preflight.Warning, about)
+	}
+}
+
+var versionNumber = regexp.MustCompile(`^\d+\.\d+\S*$`)
+
+func judgeVersion(answer []byte, err error) (string, error) {
+	answer = bytes.TrimSpace(answer)
+	if err == nil && !versionNumber.Match(answer) {
+		err = errors.New("is not ClickHouse: give the url of its HTTP interface, usually on port 8123 or 8443")
+	}
+	return "ClickHouse " + string(answer) + " takes the login", err
+}
+
+// checkGrant needs ClickHouse 24.11. ifDenied is the status without the right.
+func (k *sink) checkGrant(ctx context.Context, right string, ifDenied preflight.Status, about preflight.Subject) {
+	on := right + " ON " + k.server.table().String()
+	answer, _ := k.server.client.Do(ctx, query("CHECK GRANT "+on))
+	switch string(bytes.TrimSpace(answer)) {
+	case "1":
+		about.OKf("the user has %s", right)
+	case "0":
+		about.Reportf(ifDenied, "the user lacks a right: GRANT %s to the user", on)
+	default:
+		about.Uncheckedf("this server does not tell whether the user has %s", right)
+	}
+}
+
+// PreviewStored is a preview for the columns of the real table. ok is false if there is no such
+// table, or if the sink would change it to fit.
+func (k *sink) PreviewStored(ctx context.Context) (preview sinks.Preview, ok bool) {
+	if k.server.settings.AddColumns {
+		return preview, false
+	}
+	s, err := k.schemas.read(ctx)
+	if err != nil {
+		return preview, false
+	}
+	t, err := newTable(s, k.mapper, k.server.settings)
+	if err != nil || t.replacing != nil { // its tombstones need more than a preview does
+		return preview, false
+	}
+	preview, err = k.Sink.Preview(ctx)
+	preview.Line = t.appendRow
+	return preview, err == nil
+}

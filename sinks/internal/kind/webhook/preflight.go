@@ -1,0 +1,26 @@
+package webhook
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"forebay/internal/base/preflight"
+	"forebay/sinks/internal/bulk"
+)
+
+var _ preflight.Checker = (*sink)(nil)
+
+// Preflight implements [preflight.Checker]. It asks only for the server's root, because any
+// request for the URL of a webhook may set something off.
+func (k *sink) Preflight(ctx context.Context, _ preflight.Request, report preflight.Report) {
+	reached := k.client.TryEach(ctx, bulk.Request{Method: http.MethodHead, Path: "/"}, report, func(_ []byte, err error) (string, error) {
+		if errors.As(err, new(*bulk.StatusError)) {
+			err = nil
+		}
+		return "answers", err
+	})
+	if reached {
+		report.About("url").Uncheckedf("only a request with records shows whether the path and the login are right")
+	}
+}

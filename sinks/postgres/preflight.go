@@ -1,0 +1,111 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+
+	"forebay/internal/base/preflight"
+	"forebay/sinks/internal/rights"
+	"forebay/sinks/sqlsink"
+)
+
+var (
+	_ rights.Server = (*dialect)(nil)
+	_ rights.Asker  = (*conn)(nil)
+)
+
+// Address implements [rights.Server].
+func (d *dialect) Address() string {
+	config, err := d.settings.connConfig(d.env)
+	if err != nil {
+		return "PostgreSQL"
+	}
+	return fmt.Sprintf("database %q at %s", cmp.Or(config.Database, config.User), net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port))))
+}
+
+// databaseSQL gives "" in its last column if the schema is missing.
+const databaseSQL = `SELECT current_user, split_part(current_setting('server_version'), ' ', 1), current_setting('transaction_read_only'),
+	has_database_privilege(current_database(), 'TEMPORARY'), has_database_privilege(current_database(), 'CREATE'),
+	(SELECT has_schema_privilege(oid, 'USAGE') FROM pg_namespace WHERE nspname = ?)`
+
+// CheckDatabase implements [rights.Asker].
+func (c *conn) CheckDatabase(ctx context.Context, about preflight.Subject, setup string) bool {
+	schema := c.settings.Schema
+	rows, err := c.Query(ctx, databaseSQL, schema)
+	if err != nil {
+		about.Fail(err)
+		return false
+	}
+	user, version, readOnly := rows[0][0], rows[0][1], rows[0][2] == "on"
+	temporary, makesSchemas, usage := rows[0][3] == "t", rows[0][4] == "t", rows[0][5]
+	about.OKf("PostgreSQL %s takes the login of %q", version, user)
+	switch {
+	case readOnly:
+		about.Failf("is read-only: give the address of the primary")
+		return false
+	case usage == "" && !(makesSchemas && c.settings.Create):
+		about.Failf("has no schema %q, and the sink may not make it: correct the key schema, or else %s", schema, setup)
+		return false
+	case usage == "f":
+		about.Failf("the user lacks USAGE on the schema %q: %s", schema, setup)
+		return false
+	case !temporary && c.settings.Mode != sqlsink.Insert:
+		about.Failf("the user lacks TEMPORARY, which mode = %q needs: %s", c.settings.Mode, setup)
+	case !temporary:
+		about.Warnf("the user lacks TEMPORARY, which defaults and some types need: %s", setup)
+	}
+	return true
+}
+
+// rightSQL asks for one right on a table that exists. It gives "" if only some columns have it.
+const rightSQL = `SELECT CASE WHEN r = 'ALTER' THEN pg_has_role(relowner, 'USAGE') WHEN has_table_privilege(oid, r) THEN true
+	WHEN r = 'DELETE' THEN false WHEN NOT has_any_column_privilege(oid, r) THEN false END
+FROM pg_class, CAST(? AS text) r WHERE oid = CAST(? AS oid)`
+
+// sequencesSQL lists the sequences behind a table's defaults that the user may not use.
+const sequencesSQL = `SELECT DISTINCT s.relname FROM pg_attrdef a
+	JOIN pg_depend d ON d.classid = 'pg_attrdef'::regclass AND d.objid = a.oid JOIN pg_class s ON s.oid = d.refobjid
+WHERE a.adrelid = CAST(? AS oid) AND CASE s.relkind WHEN 'S' THEN NOT has_sequence_privilege(s.oid, 'USAGE, UPDATE') END`
+
+// AskRights implements [rights.Asker].
+func (c *conn) AskRights(ctx context.Context, table string, wanted []rights.Right) (rights.Answer, error) {
+	found, err := c.Query(ctx, `SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+		WHERE n.nspname = ? AND c.relname = ?`, c.settings.Schema, table)
+	if err != nil {
+		return rights.Answer{}, err
+	}
+	if len(found) == 0 {
+		return c.askToCreate(ctx, wanted)
+	}
+	answer, oid := rights.Answer{Exists: true}, found[0][0]
+	for _, right := range wanted {
+		if right == rights.Create {
+			continue
+		}
+		rows, err := c.Query(ctx, rightSQL, string(right), oid)
+		switch {
+		case err != nil:
+			return answer, err
+		case len(rows) == 0 || rows[0][0] == "":
+			answer.Unknown = append(answer.Unknown, right)
+		case rows[0][0] == "f":
+			answer.Denied = append(answer.Denied, right)
+		}
+	}
+	sequences, err := c.Query(ctx, sequencesSQL, oid)
+	answer.Sequences = slices.Concat(sequences...)
+	return answer, err
+}
+
+// askToCreate needs to ask for nothing else, because whoever makes a table owns it.
+func (c *conn) askToCreate(ctx context.Context, wanted []rights.Right) (answer rights.Answer, _ error) {
+	rows, err := c.Query(ctx, `SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = ?`, c.settings.Schema)
+	if len(rows) > 0 && rows[0][0] == "f" && slices.Contains(wanted, rights.Create) {
+		answer.Denied = []rights.Right{"CREATE on the schema " + rights.Right(quote(c.settings.Schema))}
+	}
+	return answer, err
+}

@@ -1,0 +1,229 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"forebay/internal/base/hint"
+	"forebay/internal/base/preflight"
+	"forebay/sinks/internal/rights"
+)
+
+var _ preflight.Checker = ServerSink{}
+
+// Preflight tries the login, the tables and the rights, for `forebay validate --connect`.
+func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report preflight.Report) {
+	about := report.About("%s", s.traits.Where)
+	if server, ok := s.dialect.(rights.Server); ok {
+		about = report.About("%s", server.Address())
+	}
+	err := s.ask(ctx, func(ctx context.Context, tx Tx) error {
+		asker, ok := tx.(rights.Asker)
+		if !ok {
+			about.Uncheckedf("takes the login, and does not tell the user's rights")
+			return nil
+		}
+		c := &serverCheck{
+			tableCheck: tableCheck{layout: s.layout, tx: tx, request: r, report: report},
+			asker:      asker, setup: "`forebay sinks ddl " + hint.Word(r.Sink) + "` prints the statements for an administrator",
+		}
+		if asker.CheckDatabase(ctx, about, c.setup) {
+			c.checkLedger(ctx)
+			c.eachTable(ctx, c.checkTable)
+		}
+		return nil
+	})
+	if err != nil {
+		about.Fail(err)
+	}
+}
+
+// PreflightTables compares the tables of a database file with the settings. It only reads.
+func (s *Sink) PreflightTables(ctx context.Context, tx Tx, r preflight.Request, report preflight.Report) {
+	c := &tableCheck{layout: s.layout, tx: tx, request: r, report: report}
+	c.eachTable(ctx, func(ctx context.Context, name string, about preflight.Subject) {
+		stored, err := tx.Describe(ctx, name)
+		switch {
+		case err != nil:
+			about.Fail(err)
+		case stored != nil:
+			c.checkFit(ctx, name, stored, about)
+		case c.mayBeMissing(ctx, name, about):
+			about.OKf("does not exist yet, and the sink makes it")
+		}
+	})
+}
+
+// tableCheck compares tables with the settings.
+type tableCheck struct {
+	*layout
+	tx      Tx
+	request preflight.Request
+	report  preflight.Report
+}
+
+// eachTable passes on the tables whose names are known without a record.
+func (c *tableCheck) eachTable(ctx context.Context, check func(context.Context, string, preflight.Subject)) {
+	var o SetupOptions
+	if c.names != nil {
+		o.Topics = c.request.Topics()
+	}
+	tables := c.setupTables(o)
+	if len(tables) == 0 {
+		c.report.About("table %q", c.target.Table).Uncheckedf("only the records tell the names of its tables")
+	}
+	for _, name := range tables {
+		about := c.report.About("table %q", name)
+		if err := c.checkTableName(name); err != nil {
+			about.Failf("%v: change the key table", err)
+			continue
+		}
+		check(ctx, name, about)
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// mayBeMissing returns false, and reports why, if the sink would not make a missing table.
+func (c *tableCheck) mayBeMissing(ctx context.Context, name string, about preflight.Subject) bool {
+	_, unowned := c.readOwner(ctx, c.tx, "0")
+	if unowned != nil {
+		if err := c.refuseNamesake(ctx, c.tx); err != nil {
+			about.Fail(err)
+			return false
+		}
+	}
+	if !c.target.Create {
+		about.Failf("does not exist, and create = false: correct the key table, make the table, or set create = true")
+		return false
+	}
+	if unowned != nil || name != c.target.Table {
+		return true
+	}
+	if awaited, err := c.awaited(ctx, c.tx); awaited || err != nil {
+		return true
+	}
+	about.Failf("is gone, and with it what was delivered into it: put it back; `forebay status` shows the other ways on")
+	return false
+}
+
+// checkFit reports whether a stored table has the columns and the key that the sink needs.
+func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, about preflight.Subject) {
+	if c.request.NoColumns {
+		about.Uncheckedf("exists, and cannot be compared without the columns from the schema registry")
+		return
+	}
+	t, changes, err := c.plan(c.tx, name, stored)
+	if errors.Is(err, errUndefined) || err == nil && len(changes) > 0 {
+		about.OKf("exists, and the sink adds the columns that it lacks")
+		return
+	}
+	if err == nil && !c.traits.Server { // in a file, only the statements tell
+		c.markKept(t)
+		err = c.tx.Prepare(ctx, t)
+	}
+	switch {
+	case err != nil:
+		about.Failf("does not fit the sink: %v", err)
+	case c.traits.Server && c.target.Mode == Accumulate:
+		about.Uncheckedf("has the sink's columns and key. The expressions of update are first tried when the sink starts")
+	default:
+		about.OKf("exists, and fits the sink")
+	}
+}
+
+// serverCheck adds the user's rights to a tableCheck.
+type serverCheck struct {
+	tableCheck
+	asker rights.Asker
+	// setup is the advice for a missing right.
+	setup string
+}
+
+// checkLedger gives one line for the sink's own tables.
+func (c *serverCheck) checkLedger(ctx context.Context) {
+	about := c.report.About("ledger")
+	wanted := append(allRowRights(), rights.Create)
+	var missing bool
+	var unknown []rights.Right
+	for _, own := range append(c.tx.(ServerTx).OwnTables(), OwnTable{Name: "forebay_positions"}) {
+		answer, err := c.asker.AskRights(ctx, own.Name, wanted)
+		switch {
+		case err != nil:
+			about.Fail(err)
+			return
+		case len(answer.Denied) > 0 && own.SQL == "":
+			about.Warnf("the user lacks %s for %s, so records would repeat after a lost log: %s", rights.List(answer.Denied), own.Name, c.setup)
+			return
+		case len(answer.Denied) > 0:
+			about.Failf("the user lacks %s for the sink's own table %s: %s", rights.List(answer.Denied), own.Name, c.setup)
+			return
+		case len(answer.Unknown) > 0:
+			unknown = answer.Unknown
+		}
+		missing = missing || !answer.Exists
+	}
+	switch {
+	case len(unknown) > 0:
+		about.Uncheckedf("only a write shows whether the user has %s on the sink's own tables", rights.List(unknown))
+	case missing:
+		about.OKf("the user may make the sink's own tables")
+	default:
+		about.OKf("the user may read and write the sink's own tables")
+	}
+}
+
+func (c *serverCheck) checkTable(ctx context.Context, name string, about preflight.Subject) {
+	wanted := c.newTable(name).rowRights()
+	if c.target.Create {
+		wanted = append(wanted, rights.Create)
+	}
+	if c.target.AddColumns {
+		wanted = append(wanted, rights.Alter)
+	}
+	answer, err := c.asker.AskRights(ctx, name, wanted)
+	if err != nil {
+		about.Fail(err)
+		return
+	}
+	if !answer.Exists && !answer.Hidden && !c.mayBeMissing(ctx, name, about) {
+		return
+	}
+	if !c.reportRights(name, answer, about) || !answer.Exists {
+		return
+	}
+	if len(answer.Sequences) > 0 {
+		about.Warnf("the user lacks USAGE on the sequence %s, so a row without that id fails: %s", preflight.List(answer.Sequences), c.setup)
+	}
+	stored, err := c.tx.Describe(ctx, name)
+	if err != nil {
+		about.Fail(err)
+	} else if stored != nil {
+		c.checkFit(ctx, name, stored, about)
+	}
+}
+
+// reportRights returns false if the sink could not deliver.
+func (c *serverCheck) reportRights(name string, answer rights.Answer, about preflight.Subject) bool {
+	switch denied := answer.Denied; {
+	case slices.Equal(denied, []rights.Right{rights.Alter}):
+		about.Warnf("the user may not alter it, so addColumns cannot add a column: %s", c.setup)
+	case slices.Equal(denied, []rights.Right{rights.Select}) && c.target.Mode == Insert && !answer.Hidden:
+		about.Warnf("the user lacks SELECT, which an audit and a rewind need: %s", c.setup)
+	case len(denied) > 0 && !answer.Exists && !answer.Hidden:
+		about.Failf("does not exist, and the user lacks %s: correct the key table, or else %s", rights.List(denied), c.setup)
+		return false
+	case len(denied) > 0:
+		about.Failf("the user lacks %s: %s", rights.List(denied), c.setup)
+		return false
+	case len(answer.Unknown) > 0:
+		about.Uncheckedf("only a write shows whether the user has %s", rights.List(answer.Unknown))
+	case !answer.Exists:
+		about.OKf("does not exist yet, and the user may make it")
+	default:
+		about.OKf("the user has %s", rights.List(c.newTable(name).rowRights()))
+	}
+	return true
+}

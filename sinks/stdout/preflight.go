@@ -1,0 +1,14 @@
+package stdout
+
+import (
+	"context"
+
+	"forebay/internal/base/preflight"
+)
+
+var _ preflight.Checker = (*Sink)(nil)
+
+// Preflight gives the sink's line of `forebay validate --connect`.
+func (*Sink) Preflight(_ context.Context, _ preflight.Request, report preflight.Report) {
+	report.About("standard output").OKf("needs no connection")
+}

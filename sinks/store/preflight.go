@@ -1,0 +1,46 @@
+package store
+
+import (
+	"context"
+	"errors"
+
+	"forebay/internal/base/preflight"
+)
+
+var _ preflight.Checker = (*Sink)(nil)
+
+// writeChecker is a [Store] that can ask whether it may write.
+type writeChecker interface {
+	// CheckWrites reports on the right to write, and changes nothing.
+	CheckWrites(ctx context.Context, report preflight.Report)
+}
+
+// Preflight lists the folder, for `forebay validate --connect`. That tries the address, the
+// credentials and the bucket.
+func (s *Sink) Preflight(ctx context.Context, _ preflight.Request, report preflight.Report) {
+	checkFolder(ctx, s.store, report.About("%s", s.cfg.Destination), report)
+	if s.cfg.State != nil {
+		checkFolder(ctx, s.state, report.About("the folder of the sink's own objects"), report)
+	}
+}
+
+func checkFolder(ctx context.Context, folder Store, about preflight.Subject, report preflight.Report) {
+	var err error
+	for _, err = range folder.List(ctx, ownPrefix) {
+		break
+	}
+	if errors.Is(err, ErrNoBucket) {
+		about.Failf("%v: correct its name, or make it", err)
+		return
+	}
+	if err != nil {
+		about.Failf("cannot be listed: %v", err)
+		return
+	}
+	about.OKf("answers, and can be listed")
+	if checker, ok := folder.(writeChecker); ok {
+		checker.CheckWrites(ctx, report)
+	} else {
+		about.Uncheckedf("only a write shows whether the sink may put and delete objects")
+	}
+}
