@@ -68,8 +68,8 @@ var allowed = map[string][]string{
 		gateway + "positions", gateway + "sinkbuild", "internal/api", storage + "datadir", "receiver", "sinks",
 	},
 	gateway + "validate": {
-		gateway + "config", gateway + "destinations", gateway + "sinkbuild", storage + "datadir",
-		storage + "repair/stopped", "replicate", "sinks", "wal",
+		gateway + "config", gateway + "destinations", gateway + "newest", gateway + "origins", gateway + "sinkbuild",
+		storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks", "wal",
 	},
 	cluster + "forward":    {"internal/api", "replicate"},
 	cluster + "membership": {cluster + "forward", gateway + "config", "internal/api", storage + "datadir", "replicate"},

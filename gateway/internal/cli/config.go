@@ -43,46 +43,6 @@ func configFlag(c *cobra.Command, path *string) {
 	c.Flags().StringVarP(path, "config", "c", "forebay.toml", "the configuration `FILE`")
 }
 
-func (p *program) validateCommand() *cobra.Command {
-	var (
-		path   string
-		output textOutput
-	)
-	c := &cobra.Command{
-		Use:   "validate",
-		Short: "Check a configuration, mappings included, and change nothing",
-		Long: `Check a configuration, mappings included, and change nothing.
-
-It logs in to the server of each MySQL sink, to warn of its limits. It skips a
-server that refuses the login or does not answer within 3 seconds.`,
-		Args: exactly(),
-		RunE: func(c *cobra.Command, _ []string) error {
-			warnings, err := validate.All(c.Context(), path, p.extra...)
-			err = configError(path, err)
-			if output.json {
-				return p.printValidation(path, warnings, err)
-			}
-			if err != nil {
-				return err
-			}
-			if _, err = fmt.Fprintf(p.out, "%s is valid\n", path); err != nil {
-				return err
-			}
-			for _, warning := range warnings {
-				label := "warning: "
-				if warning.Notice {
-					label = ""
-				}
-				fmt.Fprintln(p.err, "forebay: "+label+warning.Text)
-			}
-			return nil
-		},
-	}
-	configFlag(c, &path)
-	output.register(c)
-	return c
-}
-
 func (p *program) configCommand() *cobra.Command {
 	return group("config", "Show the configuration, and change it while the gateway runs", p.configReloadCommand(), p.configHistoryCommand(), p.configShowCommand(), p.configExampleCommand(), p.configSchemaCommand())
 }

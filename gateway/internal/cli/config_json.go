@@ -63,8 +63,7 @@ type validationProblem struct {
 	Message string `json:"message"`
 }
 
-// printValidation prints the result of validate as JSON. It returns the exit code as an error.
-func (p *program) printValidation(path string, warnings []validate.Warning, failure error) error {
+func newValidation(path string, warnings []validate.Warning, failure error) validation {
 	v := validation{path, failure == nil, []validationProblem{}, []string{}}
 	for _, warning := range warnings {
 		v.Warnings = append(v.Warnings, warning.Text)
@@ -76,7 +75,12 @@ func (p *program) printValidation(path string, warnings []validate.Warning, fail
 	for _, problem := range problems {
 		v.Problems = append(v.Problems, validationProblem{problem.Line, problem.Key, problem.Message})
 	}
-	if err := outputJSON.write(p.out, v, nil); err != nil || failure == nil {
+	return v
+}
+
+// printValidation prints the result of validate as JSON. It returns the exit code as an error.
+func (p *program) printValidation(path string, warnings []validate.Warning, failure error) error {
+	if err := outputJSON.write(p.out, newValidation(path, warnings, failure), nil); err != nil || failure == nil {
 		return err
 	}
 	return &exitError{code: exitCode(failure)}

@@ -23,6 +23,9 @@ type Review struct {
 	Unused bool
 	// Stopped tells whether no node has used the data directory since it was read.
 	Stopped func() bool
+	// AsksServers has servers asked even without a log. People check a configuration on machines
+	// that are not the gateway's, so that is not the default.
+	AsksServers bool
 }
 
 // reviewed is the Node of a Review.
@@ -68,11 +71,10 @@ func (r *Review) Topics(ctx context.Context, name string) error {
 	return nil
 }
 
-// Destination refuses the destination of a sink if a start would. Without a log it asks no server,
-// because people check a configuration on machines that are not the gateway's.
+// Destination refuses the destination of a sink if a start would.
 func (r *Review) Destination(ctx context.Context, name string, sink *sinkbuild.Sink) error {
 	claimant := sink.Claimant
-	if c := r.File.Sinks[name]; claimant == nil || len(r.Lanes) == 0 && c.Place().Path == "" {
+	if claimant == nil || len(r.Lanes) == 0 && !r.asksWithoutLog(r.File.Sinks[name]) {
 		return nil
 	}
 	place, err := Find(ctx, sink)
@@ -96,6 +98,12 @@ func (r *Review) Destination(ctx context.Context, name string, sink *sinkbuild.S
 		}
 	}
 	return nil
+}
+
+// asksWithoutLog leaves Kafka out. Its owner is a group's offset, and asking for that makes a new
+// cluster create __consumer_offsets.
+func (r *Review) asksWithoutLog(c config.Sink) bool {
+	return c.Place().Path != "" || r.AsksServers && !sinkbuild.WritesTopics(&c)
 }
 
 // withoutLog judges a destination that has an owner, when there is no log to compare it with.

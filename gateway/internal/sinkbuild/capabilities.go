@@ -1,7 +1,10 @@
 package sinkbuild
 
 import (
+	"context"
+
 	"forebay/gateway/internal/config"
+	"forebay/internal/base/preflight"
 	"forebay/internal/readback"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
@@ -42,6 +45,10 @@ type Capabilities struct {
 	Notifier        sinks.Notifier
 	UnstoredCounter sinks.UnstoredCounter
 
+	// These serve `forebay validate --connect`.
+	Checker         preflight.Checker
+	StoredPreviewer StoredPreviewer
+
 	// Only SQL sinks have these.
 	Proposer        sqlsink.Proposer
 	ServerInspector sqlsink.Inspector
@@ -55,6 +62,13 @@ type Repairable interface {
 	Deleter() sinks.RowDeleter
 	// Keeps says in whole sentences which stored values a rewind does not correct, or returns "".
 	Keeps() string
+}
+
+// StoredPreviewer is the part of a sink that can try rows on the columns of its real table. The sink
+// need not be open.
+type StoredPreviewer interface {
+	// PreviewStored changes nothing. ok is false if the table does not decide what the sink takes.
+	PreviewStored(ctx context.Context) (preview sinks.Preview, ok bool)
 }
 
 // Describe finds the optional parts of a kind's value.
@@ -79,6 +93,8 @@ func Describe(sink sinks.Sink) *Sink {
 	c.Warner, _ = sink.(sinks.Warner)
 	c.Notifier, _ = sink.(sinks.Notifier)
 	c.UnstoredCounter, _ = sink.(sinks.UnstoredCounter)
+	c.Checker, _ = sink.(preflight.Checker)
+	c.StoredPreviewer, _ = sink.(StoredPreviewer)
 	c.Proposer, _ = sink.(sqlsink.Proposer)
 	c.ServerInspector, _ = sink.(sqlsink.Inspector)
 	if server, ok := sink.(sqlsink.ServerSink); ok {

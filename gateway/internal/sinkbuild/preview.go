@@ -10,6 +10,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/sinks"
+	"forebay/sinks/mapping"
 )
 
 // Preview shows what a configured sink would write, and lists its warnings. It asks the schema
@@ -29,7 +30,7 @@ var errNoPreview = errors.New("cannot show what it would write")
 
 // PreviewOf is Preview for settings that need not be those of a file.
 func PreviewOf(ctx context.Context, c config.Sink) (*Sink, sinks.Preview, error) {
-	sink, err := whole(ctx, c)
+	sink, err := Whole(ctx, c)
 	if err != nil {
 		return nil, sinks.Preview{}, err
 	}
@@ -40,12 +41,24 @@ func PreviewOf(ctx context.Context, c config.Sink) (*Sink, sinks.Preview, error)
 	return sink, preview, err
 }
 
-// whole builds a quiet sink that is no stand-in.
-func whole(ctx context.Context, c config.Sink) (*Sink, error) {
+// Whole builds a quiet sink that is no stand-in. It may ask the schema registry.
+func Whole(ctx context.Context, c config.Sink) (*Sink, error) {
 	if LacksColumns(c) {
 		return (&Completer{Settings: c, Build: quiet}).Complete(ctx)
 	}
 	return quiet(c)
+}
+
+// WholeMapper is [Mapper] with the columns from the schema registry, if the mapping has those.
+func WholeMapper(ctx context.Context, c config.Sink) (sinks.Mapper, error) {
+	if !LacksColumns(c) {
+		return Mapper(c.Mapping)
+	}
+	program, err := mapping.Compile(*c.Mapping)
+	if err != nil {
+		return nil, err
+	}
+	return program.WithSchema(ctx)
 }
 
 // Warnings lists the warnings of all sinks, and asks no registry. See sinks.Warner.

@@ -21,7 +21,7 @@ func Setup(ctx context.Context, f *config.File, o sqlsink.SetupOptions) (sqlsink
 	if server == nil {
 		return nil, fmt.Errorf("sink %s is a %s sink: only one for a database server needs tables and grants", o.Sink, c.Kind())
 	}
-	if sink, o.NoColumns = whole(ctx, c); o.NoColumns == nil {
+	if sink, o.NoColumns = Whole(ctx, c); o.NoColumns == nil {
 		server = sink.Server
 	}
 	wants := record.SelectTopics(c.Selectors())

@@ -31,10 +31,13 @@ const PlacesTimeout = 10 * time.Second
 // show. It compares the configuration with the data directory, and each sink with the log.
 //
 // Places changes nothing, and may run while the node runs. It skips whatever it cannot read.
-func Places(ctx context.Context, f *config.File) error {
+func Places(ctx context.Context, f *config.File) error { return places(ctx, f, false) }
+
+// places takes [destinations.Review.AsksServers].
+func places(ctx context.Context, f *config.File, asksServers bool) error {
 	ctx, cancel := context.WithTimeout(ctx, PlacesTimeout)
 	defer cancel()
-	review := destinations.Review{File: &f.Config}
+	review := destinations.Review{File: &f.Config, AsksServers: asksServers}
 	var refused error
 	var stubborn sinks.Stubborn // a disk that hangs must not block the command
 	if err := stubborn.Do(ctx, func() error {

@@ -1,0 +1,142 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"forebay/gateway/internal/validate"
+	"forebay/internal/base/preflight"
+	"forebay/internal/base/terminal"
+)
+
+func (p *program) validateCommand() *cobra.Command {
+	var (
+		path    string
+		connect bool
+		output  textOutput
+	)
+	c := &cobra.Command{
+		Use:   "validate",
+		Short: "Check a configuration, and with --connect its servers; change nothing",
+		Long: `Check a configuration, mappings included, and change nothing.
+
+It logs in to the server of each MySQL sink, to warn of its limits. It skips a
+server that refuses the login or does not answer within 3 seconds.
+
+With --connect it also tries each connection, topic, right and directory, and
+runs each mapping on the newest records in Kafka. It prints a line for each
+within 15 seconds, and exits with 1 if one has failed. It joins no group, and
+may run beside the node. Run it as the node's user, on the node's machine.`,
+		Args: exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			if connect {
+				return p.validateConnections(c, path, output)
+			}
+			return p.validateFile(c.Context(), path, output)
+		},
+	}
+	configFlag(c, &path)
+	c.Flags().BoolVar(&connect, "connect", false, "also try brokers, topics, databases, rights and directories, and the mappings on real records")
+	output.register(c)
+	return c
+}
+
+func (p *program) validateFile(ctx context.Context, path string, output textOutput) error {
+	warnings, err := validate.All(ctx, path, p.extra...)
+	err = configError(path, err)
+	if output.json {
+		return p.printValidation(path, warnings, err)
+	}
+	if err != nil {
+		return err
+	}
+	if _, err = fmt.Fprintf(p.out, "%s is valid\n", path); err != nil {
+		return err
+	}
+	p.printWarnings(warnings)
+	if terminal.IsTerminal(p.rawOut) {
+		fmt.Fprintln(p.err, "forebay: add --connect to try its brokers, topics and destinations too")
+	}
+	return nil
+}
+
+func (p *program) printWarnings(warnings []validate.Warning) {
+	for _, warning := range warnings {
+		label := "warning: "
+		if warning.Notice {
+			label = ""
+		}
+		fmt.Fprintln(p.err, "forebay: "+label+warning.Text)
+	}
+}
+
+// validateConnections is `forebay validate --connect`.
+func (p *program) validateConnections(c *cobra.Command, path string, output textOutput) error {
+	file, err := p.loadConfig(path)
+	if err != nil && output.json {
+		return p.printValidation(path, nil, err)
+	}
+	if err != nil {
+		return err
+	}
+	var warnings []validate.Warning
+	var asking sync.WaitGroup
+	asking.Go(func() { warnings = validate.Warnings(c.Context(), file) })
+	findings := validate.Connect(c.Context(), file)
+	asking.Wait()
+	if err := context.Cause(c.Context()); err != nil {
+		return err
+	}
+	failed := slices.ContainsFunc(findings, validate.Finding.Failed)
+	if output.json {
+		result := connectValidation{newValidation(path, warnings, nil), findings}
+		result.Valid = !failed
+		err = outputJSON.write(p.out, result, nil)
+	} else {
+		p.printWarnings(warnings)
+		_, err = fmt.Fprint(p.out, renderFindings(p.screenOf(c), path, findings))
+	}
+	if err == nil && failed {
+		return &exitError{code: exitFailure}
+	}
+	return err
+}
+
+// connectValidation is what `validate --connect -o json` prints.
+type connectValidation struct {
+	validation
+	Checks []validate.Finding `json:"checks"`
+}
+
+// renderFindings gives each finding a line. The worst come last, where the eye is.
+func renderFindings(screen terminal.Screen, path string, findings []validate.Finding) string {
+	order := []preflight.Status{preflight.OK, preflight.Unchecked, preflight.Warning, preflight.Failed}
+	sorted := slices.SortedStableFunc(slices.Values(findings), func(a, b validate.Finding) int {
+		return cmp.Compare(slices.Index(order, a.Status), slices.Index(order, b.Status))
+	})
+	return terminal.Render(screen, func(t *terminal.Table) {
+		for _, f := range sorted {
+			label := string(f.Status)
+			if f.Failed() {
+				label = strings.ToUpper(label)
+			}
+			t.Wrapped(fmt.Sprintf("%-10s", label), f.Key+": "+f.Subject+": "+f.Message)
+		}
+		t.Line("%s: %s", terminal.Plain(path), summarizeFindings(findings))
+	})
+}
+
+func summarizeFindings(findings []validate.Finding) string {
+	count := map[preflight.Status]int{}
+	for _, f := range findings {
+		count[f.Status]++
+	}
+	return fmt.Sprintf("%d failed, %s, %d unchecked, %d ok",
+		count[preflight.Failed], preflight.Count(count[preflight.Warning], "warning"), count[preflight.Unchecked], count[preflight.OK])
+}
