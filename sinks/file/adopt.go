@@ -63,7 +63,7 @@ func (s *Sink) visit(ctx context.Context, id sinks.Identity) (dir *Sink, err err
 func (s *Sink) shutOut(ctx context.Context) error {
 	want := s.wantedIdentity()
 	if err := s.compare(&s.identity, &want); err != nil {
-		return err
+		return fmt.Errorf("%s: %w", s.cfg.Dir, err)
 	}
 	if _, err := s.takeLane(ctx); err != nil {
 		return err

@@ -199,5 +199,5 @@ func (s *Sink) compare(got, want *identityFile) error {
 	if lostLog := got.Gateway == want.Gateway && got.Sink == want.Sink && got.LogID != want.LogID; !lostLog {
 		advice += "; or, if it is certain that nobody else delivers into this one, move its files away, also those whose names begin with a dot"
 	}
-	return sinks.Permanent(fmt.Errorf("%s: %w: it is of %s: %s", s.cfg.Dir, sinks.ErrForeign, of, advice))
+	return sinks.Permanent(fmt.Errorf("%w: it is of %s: %s", sinks.ErrForeign, of, advice))
 }

@@ -156,7 +156,7 @@ func (c *client) explain(err error) error {
 		return fmt.Errorf("%w: the sink needs Write and DescribeConfigs on its topics, Create on those that it makes, Read on the topic of its settings and on its groups, and Write on its transactional ids", err)
 	}
 	if trouble := c.trouble.Load(); trouble != nil && isAny(err, context.DeadlineExceeded, errOverrun) {
-		return fmt.Errorf("%w (the last error of a connection: %s)", err, (*trouble).Error())
+		return fmt.Errorf("a connection has failed (%s), and then the time ran out: %w", (*trouble).Error(), err)
 	}
 	return err
 }

@@ -85,6 +85,8 @@ func describeAttempt(err error) attempt {
 		return attempt{failure("the server is read-only", "The address must lead to the primary"), reached}
 	case reason == "server refused TLS connection":
 		return attempt{failure("the server offers no TLS", "Give it a certificate, or lower sslmode"), deniedTLS}
+	case strings.HasPrefix(reason, "%!w"): // the driver has no reason for an unexpected message
+		return attempt{failure("the server does not answer as PostgreSQL does", "Check the port"), reached}
 	case errors.As(err, &name):
 		return attempt{failure(name.Error(), `Use a host that the certificate names, or sslmode = "verify-ca"`), reached}
 	case errors.As(err, new(x509.UnknownAuthorityError)):

@@ -14,8 +14,8 @@ import (
 	"forebay/sinks/sqlsink/sqltest"
 )
 
-// refusingServer offers no TLS, and answers each login with an error. With nil it hangs up.
-func refusingServer(t *testing.T, answer *pgproto3.ErrorResponse) (address string) {
+// refusingServer offers no TLS, and answers each login with one message. With nil it hangs up.
+func refusingServer(t *testing.T, answer pgproto3.BackendMessage) (address string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	sqltest.Must(t, err)
 	var serving sync.WaitGroup
@@ -48,7 +48,7 @@ func TestAFailedConnectionGivesItsCauseFirst(t *testing.T) {
 	noDatabase := fatal("3D000", "InitPostgres", `database "shop" does not exist`)
 	wrongPassword := fatal("28P01", "auth_failed", `password authentication failed for user "u"`)
 	noRule := fatal("28000", "ClientAuthentication", "no pg_hba.conf entry for host")
-	hangsUp := refusingServer(t, nil)
+	hangsUp, stranger := refusingServer(t, nil), refusingServer(t, &pgproto3.NoData{})
 	gone, err := net.Listen("tcp", "127.0.0.1:0")
 	sqltest.Must(t, err)
 	sqltest.Must(t, gone.Close())
@@ -66,6 +66,7 @@ func TestAFailedConnectionGivesItsCauseFirst(t *testing.T) {
 		{noRule, "allow", noRule + ": no pg_hba.conf entry for host (SQLSTATE 28000). Allow the user in pg_hba.conf, or set the sslmode that it asks for"},
 		{down, "prefer", down + ": connection refused. Check the host and the port, and that the server runs"},
 		{hangsUp, "prefer", hangsUp + ": the server closed the connection. Check that the port is the database's, and see the server's log"},
+		{stranger, "prefer", stranger + ": the server does not answer as PostgreSQL does. Check the port"},
 		// No resolver is asked for a name with an empty label.
 		{"db..shop", "prefer", "db..shop: no such host. Correct the host's name"},
 	} {

@@ -130,7 +130,7 @@ func (c *Client) send(ctx context.Context, r *Request) (answer *http.Response, a
 			return nil, false, context.Cause(ctx)
 		}
 		if httpclient.IsDialError(err) {
-			return nil, false, fmt.Errorf("%s cannot be reached: check the address and the network (%w)", out.URL.Host, err)
+			return nil, false, fmt.Errorf("%s cannot be reached (%w): check the address and the network", out.URL.Host, err)
 		}
 		return nil, !errors.Is(err, httpclient.ErrPaused), fmt.Errorf("calling %s: %w", out.URL.Host, err)
 	}
