@@ -230,7 +230,7 @@ func (r *Receiver) problemAsking(kind, text, cluster string) {
 
 // unreachable records that no broker answers.
 func (r *Receiver) unreachable(err error) {
-	r.problem(problemKafka, fmt.Sprintf("no broker of %v answers: %v", r.cfg.Brokers, err))
+	r.problem(problemKafka, whyUnreachable(r.cfg.Brokers, err))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.unanswered = make(map[key]string, len(r.lane))
