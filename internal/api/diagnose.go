@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,8 +38,11 @@ const (
 	SeverityWarning = "warning" // all goes on, but late or with less to spare
 )
 
-// ReasonNoLeader is the reason that a lane without a leader gives for not being ready.
-const ReasonNoLeader = "there is no leader yet"
+// Reasons that a lane gives for not being ready. A leader that cannot work gives them in turn.
+const (
+	ReasonNoLeader     = "there is no leader yet"
+	ReasonOpeningSinks = "the destinations of the sinks are being looked at"
+)
 
 // Kinds of findings, worst first.
 var kinds = []struct{ kind, severity string }{
@@ -118,6 +122,9 @@ func (d *diagnosis) quote(text string) string {
 		return ""
 	}
 	d.quoted = append(d.quoted, text)
+	if strings.HasSuffix(text, "?") {
+		return text
+	}
 	return strings.TrimRight(text, ". ") + "."
 }
 
@@ -147,6 +154,22 @@ func (d *diagnosis) groupLanes(textOf func(Lane) string, each func(text string, 
 	for _, text := range texts {
 		each(text, lanes[text])
 	}
+}
+
+// troubles is groupLanes for a receiver's problems. Each lane names the broker that it has tried
+// last, so texts that differ only in addresses count as the first of them.
+func (d *diagnosis) troubles(receiver string, each func(text string, lanes []uint32)) {
+	first := map[string]string{}
+	d.groupLanes(func(l Lane) string {
+		if receiver == "" && len(l.Receivers) > 0 {
+			return ""
+		}
+		text := l.problemOf(receiver)
+		d.quote(text)
+		shape := serverAddress.ReplaceAllString(text, "")
+		first[shape] = cmp.Or(first[shape], text)
+		return first[shape]
+	}, each)
 }
 
 // in names some lanes, as in " in lanes 0, 2". It returns "" if they are all the lanes.
@@ -194,6 +217,7 @@ func (d *diagnosis) lanes() {
 		}
 		return l.Problem
 	}, func(text string, lanes []uint32) {
+		d.quoted = append(d.quoted, ReasonNoLeader, ReasonOpeningSinks)
 		d.add(Finding{Kind: "lane", Lanes: lanes, Help: d.lookHelp(), Text: lanesText(lanes) + ": " + d.quote(text)})
 	})
 	d.groupLanes(func(l Lane) string { return l.Closed }, func(text string, lanes []uint32) {
@@ -206,12 +230,7 @@ func (d *diagnosis) lanes() {
 
 func (d *diagnosis) intake() {
 	d.receivers()
-	d.groupLanes(func(l Lane) string {
-		if len(l.Receivers) > 0 {
-			return ""
-		}
-		return l.problemOf("")
-	}, func(text string, lanes []uint32) {
+	d.troubles("", func(text string, lanes []uint32) {
 		d.add(Finding{
 			Kind: "intake", Lanes: lanes, Text: "Trouble with Kafka" + d.in(lanes) + ": " + d.quote(text),
 			Help: "`forebay config show` prints receiver.kafka as it is in force.",
@@ -245,7 +264,7 @@ func (d *diagnosis) receivers() {
 				continue
 			}
 			seen = append(seen, r.Name)
-			d.groupLanes(func(l Lane) string { return l.problemOf(r.Name) }, func(text string, lanes []uint32) {
+			d.troubles(r.Name, func(text string, lanes []uint32) {
 				d.add(Finding{
 					Kind: "intake", Subject: r.Name, Lanes: lanes, Text: "Receiver " + r.Name + " has trouble" + d.in(lanes) + ": " + d.quote(text),
 					Help: "`forebay config show` prints its table as it is in force.",
@@ -334,9 +353,34 @@ func (d *diagnosis) reasons() {
 		}
 	}
 	if len(unreported) > 0 {
-		text := "Not ready: " + d.quote(strings.Join(unreported, "; "))
+		text := "Not ready: " + d.quote(strings.Join(mergeLanes(unreported), "; "))
 		d.add(Finding{Kind: "notReady", Subject: d.status.Node, Text: text, Help: d.lookHelp()})
 	}
+}
+
+// laneReason matches a reason of one lane.
+var laneReason = regexp.MustCompile(`(?s)^lane (\d+): (.*)`)
+
+// mergeLanes gives a reason once, with all lanes that have it.
+func mergeLanes(reasons []string) (merged []string) {
+	lanes := map[string][]string{}
+	for _, reason := range reasons {
+		parts := laneReason.FindStringSubmatch(reason)
+		if parts == nil {
+			merged = append(merged, reason)
+			continue
+		}
+		if lanes[parts[2]] == nil {
+			merged = append(merged, parts[2])
+		}
+		lanes[parts[2]] = append(lanes[parts[2]], parts[1])
+	}
+	for i, reason := range merged {
+		if all := lanes[reason]; all != nil {
+			merged[i] = plural(len(all), "lane ", "lanes ") + strings.Join(all, ", ") + ": " + reason
+		}
+	}
+	return merged
 }
 
 func lanesText(lanes []uint32) string { return plural(len(lanes), "Lane ", "Lanes ") + numbers(lanes) }

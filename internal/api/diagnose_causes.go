@@ -52,12 +52,11 @@ func (d *diagnosis) causesOf(f Finding) (causes []cause) {
 			causes = append(causes, c)
 		}
 	}
-	add(strings.HasPrefix(f.Kind, "sink"), "sink", f.Subject)
+	add(f.OfSink(), "sink", f.Subject)
 	add(f.Kind == "node" || f.Kind == "nodeAway", "node", f.Subject)
 	add(f.Kind == "intake" || f.Kind == "partitionWithoutLeader", f.Kind, receiverOf(f))
-	if _, why, ok := strings.Cut(record.Redact(f.Text), ": "); ok {
-		add(slices.Contains([]string{"sinkFailed", "sinkFailing", "sinkBlocked"}, f.Kind), "error", rootOf(why))
-	}
+	root := f.errorRoot()
+	add(root != "", "error", root)
 	for _, node := range d.away() {
 		add(f.Kind == "laneWithoutLeader" || f.Kind == "cluster" && slices.Contains(strings.Fields(f.Text), node), "node", node)
 	}
@@ -82,6 +81,15 @@ func receiverOf(f Finding) string {
 		return f.Subject
 	}
 	return record.ReceiverOf(f.Subject)
+}
+
+// errorRoot is the root of the error that stops a sink. It is "" for any other finding.
+func (f Finding) errorRoot() string {
+	_, why, ok := strings.Cut(record.Redact(f.Text), ": ")
+	if !ok || !slices.Contains([]string{"sinkFailed", "sinkFailing", "sinkBlocked"}, f.Kind) {
+		return ""
+	}
+	return rootOf(why)
 }
 
 var serverAddress = regexp.MustCompile(`[\w.\[\]-]+:\d{2,5}\b`)

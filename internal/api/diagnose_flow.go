@@ -66,7 +66,7 @@ func (d *diagnosis) sinks() {
 			t.lanes, t.cursors = append(t.lanes, l.Lane), append(t.cursors, ShortBatch(s.Cursor))
 			t.batches, t.seconds = t.batches+s.Behind, max(t.seconds, s.BehindSeconds)
 			t.lastError, t.held = cmp.Or(t.lastError, s.LastError), t.held || s.HeldBy != ""
-			t.rewind.add(s.Rewind)
+			t.rewind.Add(s.Rewind)
 			if s.Obstacle != nil && t.lastError == s.LastError {
 				t.evidence = s.Obstacle.Evidence
 			}

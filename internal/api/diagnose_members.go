@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
+
+	"forebay/internal/base/hint"
 )
 
 // away names the members that do not answer.
@@ -34,7 +37,7 @@ func (d *diagnosis) members() {
 			f.Text += cmp.Or(prefixed(": ", d.quote(m.Problem)), ".")
 			f.Help = d.awayHelp(m.Node)
 		case m.Problem != "":
-			if m.Node == d.status.Node && d.repeatsQuote(m.Problem) {
+			if m.Node == d.status.Node && d.repeatsQuote(m.Problem) || d.stopsALane(m.Problem) {
 				continue
 			}
 			f.Text = fmt.Sprintf("Node %s: %s", m.Node, d.quote(m.Problem))
@@ -52,6 +55,14 @@ func (d *diagnosis) members() {
 	for _, text := range d.cluster.Problems {
 		d.add(Finding{Kind: "cluster", Text: "The cluster: " + d.quote(text), Help: d.lookHelp()})
 	}
+}
+
+// stopsALane tells whether a member's problem is reported already, as that of a lane.
+func (d *diagnosis) stopsALane(problem string) bool {
+	problem = hint.WithoutCommands(problem)
+	return slices.ContainsFunc(d.status.Lanes, func(l Lane) bool {
+		return l.Problem != "" && !d.leaderless(l) && strings.Contains(problem, hint.WithoutCommands(l.Problem))
+	})
 }
 
 // awayHelp says how a node comes back. Only a leader can fill an empty data directory.

@@ -110,8 +110,8 @@ type MappingChange struct {
 	FirstBatches string `json:"firstBatches"`
 }
 
-// add sums up the lanes. The state is that of the lane that has come least far.
-func (r *SinkRewind) add(lane *SinkRewind) {
+// Add sums up the lanes. The state is that of the lane that has come least far.
+func (r *SinkRewind) Add(lane *SinkRewind) {
 	if lane == nil {
 		return
 	}

@@ -40,6 +40,9 @@ var command = regexp.MustCompile("`forebay [^`]+`")
 // NamesCommand tells whether a text names a command.
 func NamesCommand(text string) bool { return strings.Contains(text, "`forebay ") }
 
+// WithoutCommands removes the commands from a text. Two nodes complete one message differently.
+func WithoutCommands(text string) string { return command.ReplaceAllString(text, "") }
+
 // complete adds missing flags to each command that a text names. The callback lacks gets a
 // command's words up to any "--", and returns the missing flags or "". The flags go before the
 // "--". They replace the placeholder "-c FILE", if there is one.
