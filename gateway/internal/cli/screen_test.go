@@ -42,7 +42,7 @@ func TestTablesFitTheScreen(t *testing.T) {
 			fill func(*terminal.Table)
 			must []string
 		}{
-			{func(t *terminal.Table) { statusTable(t, s) }, []string{topic, "retrying", "outOfRange"}},
+			{layOut(scopedStatus{Status: s, whole: s.Lanes}, on).fill, []string{topic, "retrying", "outOfRange"}},
 			{func(t *terminal.Table) { sinksTable(t, s.Lanes, true) }, []string{"retrying"}},
 			{func(t *terminal.Table) { batchTable(t, batches) }, []string{"delivering", "123456789"}},
 		} {

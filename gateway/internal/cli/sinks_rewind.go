@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,6 +17,7 @@ func (p *program) sinkRewindCommand() *cobra.Command {
 		r     remote
 		order api.RewindOrder
 		apply bool
+		all   bool
 	)
 	c := &cobra.Command{
 		Use:   "rewind NAME --to oldest|TIME|BATCHES",
@@ -31,6 +31,8 @@ would be lost. If it is interrupted, repeat it.
 
 Without --apply it prints what comes again, and for a table the statement that
 deletes those rows. Run the statement, correct the mapping, and resume the sink.
+A terminal gets one screen, without a statement that is too long for it. --all
+prints everything, and so does a pipe.
 
 TIME is RFC 3339, a date, or a duration ago such as 90m. BATCHES names one batch
 of each lane, such as 0-42,1-40. See config history for the first batches of a
@@ -47,13 +49,17 @@ mapping. Until the resume, --undo takes a rewind back.`,
 				return usageError{errors.New("--undo goes only with --dry-run")}
 			}
 			if apply {
-				return p.repairSink(c, &r, args[0], order)
+				return p.repairSink(c, &r, args[0], order, all)
 			}
 			done, err := r.client().RewindSink(c.Context(), args[0], order)
 			if err != nil {
 				return err
 			}
-			return r.output.write(p.out, done, func(t *terminal.Table) { rewoundLines(t, done) })
+			on, report := p.rewindScreen(c), &rewindReport{SinkRewound: done, order: order}
+			if !all {
+				report.fit(on, report.rewoundLines)
+			}
+			return r.output.writeOn(p.out, on, done, report.rewoundLines)
 		},
 	}
 	r.register(p, c)
@@ -61,98 +67,32 @@ mapping. Until the resume, --undo takes a rewind back.`,
 	c.Flags().BoolVar(&order.Undo, "undo", false, "take back a rewind that was not resumed yet")
 	c.Flags().BoolVar(&order.DryRun, "dry-run", false, "say what would come again, and change nothing")
 	c.Flags().BoolVar(&apply, "apply", false, "do the whole repair of an SQL table: try the mapping, rewind, delete and resume")
+	c.Flags().BoolVar(&all, "all", false, "print every partition, warning and statement on a terminal too")
 	c.Flags().BoolVar(&order.WithRefused, "with-refused", false, "also deliver the records that were dropped, parked or sent as dead letters")
 	c.Flags().BoolVar(&order.AcceptMissing, "accept-missing", false, "allow a DELETE of rows that may not come again, and rows that stay outdated")
 	c.Flags().BoolVar(&order.AcceptRefusals, "accept-refusals", false, "allow a mapping that refuses records which were delivered before")
 	return c
 }
 
-func (p *program) repairSink(c *cobra.Command, r *remote, name string, order api.RewindOrder) error {
+func (p *program) repairSink(c *cobra.Command, r *remote, name string, order api.RewindOrder, all bool) error {
 	done, err := r.client().RepairSink(c.Context(), name, order, func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) })
 	if err != nil {
 		return err
 	}
-	return r.output.write(p.out, done, func(t *terminal.Table) { repairedLines(t, done) })
+	on, report := p.rewindScreen(c), &rewindReport{SinkRewound: done.SinkRewound, order: order}
+	fill := func(t *terminal.Table) { report.repairedLines(t, done.Deleted) }
+	if !all {
+		report.fit(on, fill)
+	}
+	return r.output.writeOn(p.out, on, done, fill)
 }
 
-func repairedLines(t *terminal.Table, r api.SinkRepaired) {
-	rows, records := count(int(r.Deleted), "row"), count(int(r.Records), "record")
-	if r.DryRun {
-		t.Line("sink %s passes the checks: %s would be deleted, and %s would come again", r.Sink, rows, records)
-	} else {
-		t.Line("sink %s is repaired from %s on: %s deleted, %s delivered again", r.Sink, r.To, rows, records)
+// rewindScreen is the screen that a report must fit. A pipe's lines are never wrapped.
+func (p *program) rewindScreen(c *cobra.Command) terminal.Screen {
+	if on := p.screenOf(c); on.Terminal {
+		return on
 	}
-	refusedLines(t, r.SinkRewound)
-	for _, text := range r.Warnings {
-		t.Wrapped("warning: ", text)
-	}
-	if r.DryRun {
-		t.Line("Nothing was changed. To repair it: `%s`", r.Next)
-	} else {
-		t.Line("To check it: `%s`", r.Next)
-	}
-}
-
-func refusedLines(t *terminal.Table, r api.SinkRewound) {
-	if r.Retried > 0 {
-		t.Line("tried once more: %s that the sink had refused", count(int(r.Retried), "record"))
-	}
-	if r.Retriable > 0 {
-		t.Wrapped("stays out: ", count(int(r.Retriable), "record")+" that the sink has refused. --with-refused delivers them too")
-	} else if r.Refused > 0 {
-		t.Wrapped("stays out: ", count(int(r.Refused), "record")+" that the sink has refused, unless redriven")
-	}
-}
-
-func rewoundLines(t *terminal.Table, r api.SinkRewound) {
-	is := "is"
-	if r.DryRun {
-		is = "would be"
-	}
-	if r.Undo {
-		t.Line("sink %s %s back at %s, and stays paused", r.Sink, is, r.To)
-	} else {
-		t.Line("sink %s %s paused and rewound to %s", r.Sink, is, r.To)
-		comesAgainLines(t, r)
-	}
-	for _, text := range r.Warnings {
-		t.Wrapped("warning: ", text)
-	}
-	t.Line("")
-	if len(r.Statements) > 0 {
-		rows := "rows"
-		if r.Matches != nil {
-			rows = count(int(*r.Matches), "row")
-		}
-		t.Line("After the rewind, delete the %s that this matches:", rows)
-		for line := range strings.SplitSeq(strings.Join(r.Statements, "\n"), "\n") {
-			t.Line("  %s", line)
-		}
-		t.Line("")
-	}
-	switch {
-	case r.DryRun:
-		t.Line("Nothing was changed. Delete nothing yet: first run this without --dry-run.")
-	case r.Undo:
-		t.Line("To let it go on: `%s`", r.Next)
-	default:
-		t.Line("Correct the mapping in the file if it was wrong. Then: `%s`", r.Next)
-	}
-}
-
-func comesAgainLines(t *terminal.Table, r api.SinkRewound) {
-	if r.Batches > 0 {
-		t.Line("comes again: %s, in the batches cut since %s", count(int(r.Records), "record"), timeText(r.Since))
-	}
-	refusedLines(t, r)
-	t.Line("the log keeps these batches, and has room for %s more", bytesText(r.RoomBytes))
-	if len(r.Partitions) > 0 {
-		t.Line("")
-		t.Row("TOPIC", "PARTITION", "FIRST OFFSET", "LAST OFFSET")
-	}
-	for _, p := range r.Partitions {
-		t.Row(p.Topic, p.Partition, p.First, p.Last)
-	}
+	return terminal.Screen{}
 }
 
 // rewoundState is the state of a sink that has yet to reach its old cursor.

@@ -10,9 +10,8 @@ import (
 	"forebay/internal/base/terminal"
 )
 
-// receiversTable shows each receiver, summed over the lanes. A gateway with only [receiver.kafka]
-// has no such table.
-func receiversTable(t *terminal.Table, lanes []api.Lane) {
+// sumReceivers sums each receiver over the lanes. A gateway with only [receiver.kafka] lists none.
+func sumReceivers(lanes []api.Lane) []api.Receiver {
 	var sums []api.Receiver
 	for _, l := range lanes {
 		for _, r := range l.Receivers {
@@ -26,6 +25,11 @@ func receiversTable(t *terminal.Table, lanes []api.Lane) {
 			s.HeldBy, s.Problem = cmp.Or(s.HeldBy, r.HeldBy), cmp.Or(s.Problem, r.Problem)
 		}
 	}
+	return sums
+}
+
+func receiversTable(t *terminal.Table, lanes []api.Lane) {
+	sums := sumReceivers(lanes)
 	if len(sums) == 0 {
 		return
 	}

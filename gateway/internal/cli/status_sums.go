@@ -7,25 +7,20 @@ import (
 	"strings"
 
 	"forebay/internal/api"
-	"forebay/internal/base/terminal"
 )
 
-// reachLine says from when on the log has the batches of all these lanes.
-func reachLine(t *terminal.Table, lanes []api.Lane) {
-	reach := api.ReachOf(lanes)
-	if reach == nil {
-		return
-	}
-	text := fmt.Sprintf("the log goes back %s, to %s", api.Age(reach.Seconds), timeText(&reach.Since))
+// reachText says from when on the log has all batches.
+func reachText(reach *api.Reach) string {
+	text := fmt.Sprintf("goes back %s, to %s", api.Age(reach.Seconds), timeText(&reach.Since))
 	if reach.Whole {
 		text += ", its start"
 	}
-	t.Wrapped("reach    ", text)
+	return text
 }
 
-// leftOutLines names the sinks whose mappings have left records out. A pipe and a narrow screen
+// leftOutNotes names the sinks whose mappings have left records out. A pipe and a narrow screen
 // lack the table's columns for that.
-func leftOutLines(t *terminal.Table, lanes []api.Lane) {
+func leftOutNotes(lanes []api.Lane) (notes []string) {
 	written, leftOut := map[string]int64{}, map[string]int64{}
 	for _, l := range lanes {
 		for _, s := range l.Sinks {
@@ -39,21 +34,18 @@ func leftOutLines(t *terminal.Table, lanes []api.Lane) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(leftOut)) {
-		t.Wrapped("", fmt.Sprintf("sink %s: %d written, %d left out by its mapping, since the sink last started", name, written[name], leftOut[name]))
+		notes = append(notes, fmt.Sprintf("sink %s: %d written, %d left out by its mapping, since the sink last started", name, written[name], leftOut[name]))
 	}
-	if len(leftOut) > 0 {
-		t.Line("")
-	}
+	return notes
 }
 
-// columnLines names the fields without a column, the values in the rest column, and the columns
+// columnNotes names the fields without a column, the values in the rest column, and the columns
 // without a value. All can be meant, so they are not among the problems.
-func columnLines(t *terminal.Table, lanes []api.Lane) {
-	all, said := api.ColumnsOf(lanes), false
+func columnNotes(lanes []api.Lane) (notes []string) {
+	all := api.ColumnsOf(lanes)
 	say := func(sink, what string, names []string) {
 		if len(names) > 0 {
-			t.Wrapped("", fmt.Sprintf("sink %s: %s: %s", sink, what, strings.Join(names, ", ")))
-			said = true
+			notes = append(notes, fmt.Sprintf("sink %s: %s: %s", sink, what, strings.Join(names, ", ")))
 		}
 	}
 	for _, sink := range slices.Sorted(maps.Keys(all)) {
@@ -69,7 +61,5 @@ func columnLines(t *terminal.Table, lanes []api.Lane) {
 		say(sink, "values that their column cannot hold"+kept, counts)
 		say(sink, "columns that are always nil", all[sink].AlwaysNil)
 	}
-	if said {
-		t.Line("")
-	}
+	return notes
 }

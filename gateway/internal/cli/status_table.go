@@ -11,8 +11,8 @@ import (
 	"forebay/internal/base/terminal"
 )
 
-func statusTable(t *terminal.Table, s api.Status) {
-	problemLines(t, s.Problems)
+// statusTables shows every lane, and every sink and partition of the scope.
+func statusTables(t *terminal.Table, s scopedStatus) {
 	t.Wrapped("", fmt.Sprintf("gateway %s, node %s, version %s", s.Gateway, s.Node, s.Version))
 	// The list of problems already holds the reasons. A pipe gets them again, because scripts look
 	// for these lines.
@@ -28,37 +28,56 @@ func statusTable(t *terminal.Table, s api.Status) {
 		t.Line("not ready")
 	}
 	overrideLines(t, s.Config)
+	scopeLines(t, s)
 	switch len(s.Lanes) {
 	case 0:
 		return
 	case 1:
 		laneLines(t, s.Node, s.Lanes[0], repeatProblems)
 	default:
-		lanesTable(t, s.Node, s.Lanes, repeatProblems)
+		lanesTable(t, s.Node, s.whole, repeatProblems)
 	}
-	reachLine(t, s.Lanes)
+	if reach := api.ReachOf(s.Lanes); reach != nil {
+		t.Wrapped("reach    ", "the log "+reachText(reach))
+	}
+	givenUpLine(t, s.Status)
+	receiversTable(t, s.Lanes)
+	if s.scope.showsSinks() {
+		t.Line("")
+		sinksTable(t, s.Lanes, repeatProblems)
+		noteLines(t, leftOutNotes(s.Lanes))
+		noteLines(t, columnNotes(s.Lanes))
+	}
+	if s.scope.showsTopics() {
+		t.Line("")
+		partitionsTable(t, s.Lanes, repeatProblems)
+	}
+}
+
+func givenUpLine(t *terminal.Table, s api.Status) {
 	if len(s.GivenUp) > 0 {
 		t.Wrapped("", "an adoption has given up or repeated records: `forebay gaps list` names them")
 	}
-	receiversTable(t, s.Lanes)
-	t.Line("")
-	sinksTable(t, s.Lanes, repeatProblems)
-	t.Line("")
-	leftOutLines(t, s.Lanes)
-	columnLines(t, s.Lanes)
-	partitionsTable(t, s.Lanes, repeatProblems)
 }
 
-func problemLines(t *terminal.Table, problems []api.Finding) {
-	for _, f := range problems {
-		t.Wrapped(fmt.Sprintf("%-8s ", strings.ToUpper(terminal.Plain(f.Severity))), f.Text)
-		if f.Help != "" {
-			t.Wrapped("         ", f.Help)
-		}
-	}
-	if len(problems) > 0 {
+func noteLines(t *terminal.Table, notes []string) {
+	if len(notes) > 0 {
 		t.Line("")
 	}
+	for _, note := range notes {
+		t.Wrapped("", note)
+	}
+}
+
+func intakeText(in api.Intake) string {
+	limit := "no limit"
+	if in.Limit > 0 {
+		limit = fmt.Sprintf("limit %d/s", in.Limit)
+	}
+	if in.HeldBy != "" {
+		limit += ", held by " + in.HeldBy
+	}
+	return fmt.Sprintf("%.0f records/s, %s/s, %s", in.RecordsPerSecond, bytesText(int64(in.BytesPerSecond)), limit)
 }
 
 func laneLines(t *terminal.Table, node string, lane api.Lane, repeatProblems bool) {
@@ -70,14 +89,7 @@ func laneLines(t *terminal.Table, node string, lane api.Lane, repeatProblems boo
 	if lane.Closed != "" && repeatProblems {
 		t.Wrapped("closed on "+node+": ", lane.Closed)
 	}
-	limit := "no limit"
-	if lane.Intake.Limit > 0 {
-		limit = fmt.Sprintf("limit %d/s", lane.Intake.Limit)
-	}
-	if lane.Intake.HeldBy != "" {
-		limit += ", held by " + lane.Intake.HeldBy
-	}
-	t.Wrapped("intake   ", fmt.Sprintf("%.0f records/s, %s/s, %s", lane.Intake.RecordsPerSecond, bytesText(int64(lane.Intake.BytesPerSecond)), limit))
+	t.Wrapped("intake   ", intakeText(lane.Intake))
 	t.Wrapped("log      ", fmt.Sprintf("%s, entries %d to %d, floor %d", bytesText(lane.Log.Bytes), lane.Log.First, lane.Log.Last, lane.Log.Floor))
 	t.Wrapped("batches  ", fmt.Sprintf("last cut %s, %d active", cmp.Or(lane.Batches.LastCut, "none yet"), lane.Batches.Active))
 }
@@ -136,13 +148,21 @@ func lagText(lanes ...api.Lane) string {
 			return ""
 		}
 		for _, q := range l.Partitions {
-			if q.End < 0 || q.Next < 0 {
+			if partitionLag(q) < 0 {
 				return ""
 			}
-			lag += max(q.End-q.Next, 0)
+			lag += partitionLag(q)
 		}
 	}
 	return fmt.Sprint(lag)
+}
+
+// partitionLag is -1 if the lag is unknown.
+func partitionLag(q api.Partition) int64 {
+	if q.End < 0 || q.Next < 0 {
+		return -1
+	}
+	return max(q.End-q.Next, 0)
 }
 
 // sinksTable shows each sink with its cursor in every lane. Without allErrors it leaves out the
@@ -155,7 +175,7 @@ func sinksTable(t *terminal.Table, lanes []api.Lane, allErrors bool) {
 	var entries []entry
 	for _, l := range lanes {
 		for _, s := range l.Sinks {
-			entries = append(entries, entry{s, behindText(s, l)})
+			entries = append(entries, entry{s, behindText(s, l.Batches.IntervalSeconds > 0)})
 		}
 	}
 	if len(lanes) > 1 {
@@ -210,10 +230,11 @@ func sinksTable(t *terminal.Table, lanes []api.Lane, allErrors bool) {
 	t.Grid(g)
 }
 
-// behindText is how many batches wait for a sink, and the age of the oldest.
-func behindText(s api.Sink, l api.Lane) string {
+// behindText is how many batches wait for a sink, and the age of the oldest. A node of 0.2 does
+// not tell.
+func behindText(s api.Sink, told bool) string {
 	switch {
-	case l.Batches.IntervalSeconds == 0: // a node of 0.2 does not tell
+	case !told:
 		return ""
 	case s.Behind == 0:
 		return "0"
@@ -271,10 +292,7 @@ func partitionsTable(t *terminal.Table, lanes []api.Lane, allDetails bool) {
 		g.Columns = slices.Delete(g.Columns, laneColumn, laneColumn+1)
 	}
 	for _, q := range entries {
-		lag := int64(-1)
-		if q.End >= 0 && q.Next >= 0 {
-			lag = max(q.End-q.Next, 0)
-		}
+		lag := partitionLag(q.Partition)
 		if !allDetails && q.State != "consuming" {
 			q.Detail = ""
 		}

@@ -81,10 +81,10 @@ func (s Screen) Redraw(frame string, first bool) string {
 	}
 	out.WriteString(home)
 	lines := strings.Split(strings.TrimRight(frame, "\n"), "\n")
-	footer, free := s.Now.UTC().Format("15:04:05Z")+", Ctrl-C ends", s.Height-2
+	footer, free := s.Now.UTC().Format("15:04:05Z")+", Ctrl-C ends", s.Height-spareRows
 	for i, line := range lines {
 		line = Plain(line)
-		free -= max(1, (Width(line)+s.Width-1)/s.Width)
+		free -= s.rowsOf(line)
 		if free < 0 && s.Height > 0 {
 			footer += fmt.Sprintf("; %d more lines", len(lines)-i)
 			break

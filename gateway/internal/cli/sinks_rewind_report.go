@@ -1,0 +1,207 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"forebay/internal/api"
+	"forebay/internal/base/terminal"
+)
+
+// rewindReport prints the answer to a rewind. By default it prints all of it.
+type rewindReport struct {
+	api.SinkRewound
+	order api.RewindOrder
+	// brief sums the partitions up by topic, and counts warnings that repeat.
+	brief bool
+	// topics is the number of rows in a brief table.
+	topics int
+	// withoutSQL leaves all statements out. A part of one could be run, and delete other rows.
+	withoutSQL bool
+}
+
+// fit leaves out what the screen has no room for. The statements go last.
+func (r *rewindReport) fit(on terminal.Screen, fill func(*terminal.Table)) {
+	if on.Fits(fill) {
+		return
+	}
+	r.brief = true
+	// A statement that is shorter than its replacement stays.
+	const shortSQL = 4
+	r.withoutSQL = !on.Fits(fill) && len(r.sqlLines()) > shortSQL
+	on.Grow(&r.topics, min(len(sumRewound(r.Partitions)), mostTopics), fill)
+}
+
+func (r *rewindReport) repairedLines(t *terminal.Table, deleted int64) {
+	rows, records := count(int(deleted), "row"), count(int(r.Records), "record")
+	if r.DryRun {
+		t.Wrapped("", fmt.Sprintf("sink %s passes the checks: %s would be deleted, and %s would come again", r.Sink, rows, records))
+	} else {
+		t.Wrapped("", fmt.Sprintf("sink %s is repaired from %s on: %s deleted, %s delivered again", r.Sink, r.To, rows, records))
+	}
+	r.refusedLines(t)
+	if r.DryRun {
+		r.warningLines(t, "--all")
+		t.Wrapped("", fmt.Sprintf("Nothing was changed. To repair it: `%s`", r.Next))
+	} else {
+		r.warningLines(t, "--dry-run --all")
+		t.Wrapped("", fmt.Sprintf("To check it: `%s`", r.Next))
+	}
+}
+
+func (r *rewindReport) rewoundLines(t *terminal.Table) {
+	is := "is"
+	if r.DryRun {
+		is = "would be"
+	}
+	if r.Undo {
+		t.Wrapped("", fmt.Sprintf("sink %s %s back at %s, and stays paused", r.Sink, is, r.To))
+	} else {
+		t.Wrapped("", fmt.Sprintf("sink %s %s paused and rewound to %s", r.Sink, is, r.To))
+		r.comesAgainLines(t)
+	}
+	r.warningLines(t, "--all")
+	t.Line("")
+	if len(r.Statements) > 0 {
+		r.deletionLines(t)
+		t.Line("")
+	}
+	switch {
+	case r.DryRun:
+		t.Line("Nothing was changed. Delete nothing yet: first run this without --dry-run.")
+	case r.Undo:
+		t.Wrapped("", fmt.Sprintf("To let it go on: `%s`", r.Next))
+	default:
+		t.Wrapped("", fmt.Sprintf("Correct the mapping in the file if it was wrong. Then: `%s`", r.Next))
+	}
+}
+
+func (r *rewindReport) refusedLines(t *terminal.Table) {
+	if r.Retried > 0 {
+		t.Line("tried once more: %s that the sink had refused", count(int(r.Retried), "record"))
+	}
+	if r.Retriable > 0 {
+		t.Wrapped("stays out: ", count(int(r.Retriable), "record")+" that the sink has refused. --with-refused delivers them too")
+	} else if r.Refused > 0 {
+		t.Wrapped("stays out: ", count(int(r.Refused), "record")+" that the sink has refused, unless redriven")
+	}
+}
+
+func (r *rewindReport) comesAgainLines(t *terminal.Table) {
+	if r.Batches > 0 {
+		t.Wrapped("", fmt.Sprintf("comes again: %s, in the batches cut since %s", count(int(r.Records), "record"), timeText(r.Since)))
+	}
+	r.refusedLines(t)
+	t.Line("the log keeps these batches, and has room for %s more", bytesText(r.RoomBytes))
+	if len(r.Partitions) == 0 {
+		return
+	}
+	t.Line("")
+	if r.brief {
+		r.topicsTable(t)
+		return
+	}
+	t.Row("TOPIC", "PARTITION", "FIRST OFFSET", "LAST OFFSET")
+	for _, p := range r.Partitions {
+		t.Row(p.Topic, p.Partition, p.First, p.Last)
+	}
+}
+
+// rewoundTopic holds what comes again of one topic.
+type rewoundTopic struct {
+	name       string
+	partitions map[int32]bool
+	offsets    int64
+}
+
+// sumRewound lists the largest topics first. A partition may have several ranges of offsets.
+func sumRewound(ranges []api.RewoundPartition) []rewoundTopic {
+	byName := map[string]rewoundTopic{}
+	for _, p := range ranges {
+		sum, seen := byName[p.Topic]
+		if !seen {
+			sum = rewoundTopic{name: p.Topic, partitions: map[int32]bool{}}
+		}
+		sum.partitions[p.Partition] = true
+		sum.offsets += p.Last - p.First + 1
+		byName[p.Topic] = sum
+	}
+	return slices.SortedFunc(maps.Values(byName), func(a, b rewoundTopic) int {
+		return cmp.Or(cmp.Compare(b.offsets, a.offsets), cmp.Compare(a.name, b.name))
+	})
+}
+
+func (r *rewindReport) topicsTable(t *terminal.Table) {
+	topics, partitions := sumRewound(r.Partitions), 0
+	g := &terminal.Grid{Columns: []terminal.Column{{Title: "TOPIC", Name: true}, {Title: "PARTITIONS"}, {Title: "OFFSETS"}}}
+	for i, topic := range topics {
+		partitions += len(topic.partitions)
+		if i < r.topics {
+			g.Row(topic.name, len(topic.partitions), topic.offsets)
+		}
+	}
+	if r.topics > 0 {
+		t.Grid(g)
+	}
+	t.Wrapped("", fmt.Sprintf("... %s of %s in all (--all)", count(partitions, "partition"), count(len(topics), "topic")))
+}
+
+// numbered matches a word that names a partition, an offset, a lane or a time.
+var numbered = regexp.MustCompile(`\S*\d\S*`)
+
+// warningLines prints the warnings. Of those that differ only in their numbers, a brief report has
+// the first. flags says what shows the others.
+func (r *rewindReport) warningLines(t *terminal.Table, flags string) {
+	shapeOf := func(text string) string { return numbered.ReplaceAllString(text, "") }
+	alike := map[string]int{}
+	for _, text := range r.Warnings {
+		alike[shapeOf(text)]++
+	}
+	for _, text := range r.Warnings {
+		n := alike[shapeOf(text)]
+		switch {
+		case !r.brief || n == 1:
+			t.Wrapped("warning: ", text)
+		case n > 1:
+			t.Wrapped("warning: ", text)
+			t.Wrapped(problemIndent, fmt.Sprintf("... %d more like it (%s)", n-1, flags))
+			delete(alike, shapeOf(text))
+		}
+	}
+}
+
+func (r *rewindReport) sqlLines() []string {
+	return strings.Split(strings.Join(r.Statements, "\n"), "\n")
+}
+
+func (r *rewindReport) deletionLines(t *terminal.Table) {
+	rows := "rows"
+	if r.Matches != nil {
+		rows = count(int(*r.Matches), "row")
+	}
+	if r.withoutSQL {
+		t.Wrapped("", fmt.Sprintf("After the rewind, delete the %s that come again. The SQL has %s in %s. To print it:",
+			rows, count(len(r.Statements), "statement"), count(len(r.sqlLines()), "line")))
+		t.Line("  `%s`", r.commandForAll())
+		return
+	}
+	t.Line("After the rewind, delete the %s that this matches:", rows)
+	for _, line := range r.sqlLines() {
+		t.Line("  %s", line)
+	}
+}
+
+// commandForAll repeats the rewind, which changes nothing more. It names the batches, because a
+// duration would mean a later point by then.
+func (r *rewindReport) commandForAll() string {
+	order := r.order
+	order.To = r.To
+	if r.DryRun {
+		return order.Command(r.Sink) + " --dry-run --all"
+	}
+	return order.Command(r.Sink) + " --all"
+}
