@@ -139,19 +139,22 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 		})
 	}
 	errs := cl.probeAll(ctx, configured)
-	var all error
+	var refused []refusal
 	for i := range configured {
 		err := errs[i]
 		if err == nil {
 			err = cl.enroll(ctx, &configured[i], made[i])
 		}
-		switch {
-		case err == nil:
-		case all == nil:
-			all = errDestination(configured[i].Name, err)
-		default:
-			all = fmt.Errorf("%w; %w", all, errDestination(configured[i].Name, err))
+		if err != nil {
+			refused = append(refused, cl.refuseClaim(ctx, configured[i].Name, made[i], err))
 		}
+	}
+	var all error
+	for _, err := range mergeRefusals(refused) {
+		if all != nil {
+			err = fmt.Errorf("%w; %w", all, err)
+		}
+		all = err
 	}
 	return configured, all
 }

@@ -53,14 +53,16 @@ func eachSink(ctx context.Context, names []string, check func(context.Context, s
 	errs := make([]error, len(names))
 	var checking sync.WaitGroup
 	for i, name := range names {
-		checking.Go(func() {
-			if err := check(ctx, name); err != nil {
-				errs[i] = errDestination(name, err)
-			}
-		})
+		checking.Go(func() { errs[i] = check(ctx, name) })
 	}
 	checking.Wait()
-	return errors.Join(errs...)
+	var refused []refusal
+	for i, err := range errs {
+		if err != nil {
+			refused = append(refused, refuse(names[i], err))
+		}
+	}
+	return errors.Join(mergeRefusals(refused)...)
 }
 
 func (r *Registry) vetSink(ctx context.Context, name string, lanes []*claimer) error {

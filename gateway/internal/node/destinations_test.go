@@ -56,7 +56,7 @@ func TestADestinationOfAnotherStopsTheStart(t *testing.T) {
 			p.node = `gateway = "other"`
 			return os.RemoveAll(p.path("data"))
 		}, `it is of gateway "forebay", and this is gateway "other"`},
-		"another log": {func(p *place) error { return os.RemoveAll(p.path("data")) }, "either another gateway named \"forebay\" delivers into it, perhaps now, or this one's data directory was made anew"},
+		"another log": {func(p *place) error { return os.RemoveAll(p.path("data")) }, "is new, or not the one that has delivered to sink files"},
 		"another sink": {func(p *place) error {
 			others := strings.ReplaceAll(p.sinks, "sinks.files", "sinks.others")
 			p.sinks = others + p.fileSink("moved", "") + strings.ReplaceAll(p.sinks, p.path("files"), p.path("new"))

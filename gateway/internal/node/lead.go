@@ -13,6 +13,7 @@ import (
 	"forebay/batcher"
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/destinations"
+	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
 	"forebay/replicate"
@@ -258,7 +259,7 @@ func (local *localLane) newLead(ctx context.Context, l *replicate.Lane, t *repli
 func (local *localLane) buildLead(ctx context.Context, s *setup, claim destinations.Lead) (*lead, error) {
 	identity, _ := claim.Lane.Identity()
 	t, changes := claim.Term, newLeadChanges(claim, s)
-	local.setStage("the destinations of the sinks are being looked at")
+	local.setStage(api.ReasonOpeningSinks)
 	defer local.setStage("")
 	configured, err := s.destinations.Claim(ctx, claim)
 	if err != nil {

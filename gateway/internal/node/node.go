@@ -171,7 +171,7 @@ func newNode(o Options, m machine) *Node {
 		encoding:  resources.Encoding(int64(o.Config.Node.Memory)),
 	}
 	n.reports = &reports{n: n}
-	n.logger = slog.New(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.reports.recent.Handler()), n, 0})
+	n.logger = slog.New(newRepeatHandler(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.reports.recent.Handler()), n, 0}))
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
 	n.disk = resources.Disk{
 		Config: n.current, Lanes: func() int { return len(n.localLanes()) },
