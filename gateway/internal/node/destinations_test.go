@@ -85,7 +85,7 @@ func TestTwoDestinationsOfOthersAreBothSaid(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		p.with(&fakeSink{name: name, open: func(context.Context, sinks.Identity) error { return sinks.Permanent(sinks.ErrForeign) }})
 	}
-	if err := p.mustFail(); err.Error() != "sink a: "+sinks.ErrForeign.Error()+"; sink b: "+sinks.ErrForeign.Error() {
+	if err := p.mustFail(); err.Error() != "sink a: "+sinks.ErrForeign.Error()+". The same holds for sink b" {
 		t.Errorf("got %q", err)
 	}
 }
