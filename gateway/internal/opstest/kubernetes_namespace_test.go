@@ -14,6 +14,7 @@ import (
 
 	"forebay/internal/base/systemd/systemdtest"
 	"forebay/internal/test/await"
+	"forebay/internal/test/subprocess"
 	"forebay/internal/test/testserver"
 )
 
@@ -93,13 +94,36 @@ func (n namespace) refuses(script string, reasons ...string) {
 	contains(n.t, string(out), reasons...)
 }
 
+// pending starts a script that must wait, and returns once it has printed a text. The result waits
+// for the script's success.
+func (n namespace) pending(script, text string) (finish func() string) {
+	n.t.Helper()
+	process := subprocess.ForTest(n.t, n.shell("{\n"+script+"} >pending.log 2>&1"))
+	n.await("grep -o -m 1 '"+text+"' pending.log", text)
+	if process.Exited() {
+		n.t.Fatalf("this has not waited:\n%s", script)
+	}
+	return func() string {
+		n.t.Helper()
+		err := process.Wait()
+		log := read(n.t, filepath.Join(n.dir, "pending.log"))
+		if err != nil {
+			n.t.Fatalf("%s: %v\n%s", script, err, log)
+		}
+		return log
+	}
+}
+
 // await waits until a script prints certain words.
 func (n namespace) await(script, want string) {
 	n.t.Helper()
 	await.Success(n.t, script, func() error {
 		out, err := n.shell(script).CombinedOutput()
-		if err != nil || !slices.Equal(strings.Fields(string(out)), strings.Fields(want)) {
-			return fmt.Errorf("it prints %q (%w), want %q", out, err, want)
+		if err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		if !slices.Equal(strings.Fields(string(out)), strings.Fields(want)) {
+			return fmt.Errorf("it prints %q, want %q", out, want)
 		}
 		return nil
 	})
@@ -128,6 +152,16 @@ func (n namespace) edit(file string, pairs ...string) {
 func (n namespace) awaitNames(kinds, names string) {
 	n.t.Helper()
 	n.await("kubectl get "+kinds+" -o jsonpath='{.items[*].metadata.name}'", names)
+}
+
+// selector returns the selector of a Service, as kubectl takes it.
+func (n namespace) selector(service string) string {
+	n.t.Helper()
+	var terms []string
+	for label, value := range n.get("service " + service).at("spec.selector").value.(map[string]any) {
+		terms = append(terms, fmt.Sprint(label, "=", value))
+	}
+	return strings.Join(terms, ",")
 }
 
 // uids tells objects from later ones of the same name.
@@ -206,6 +240,18 @@ spec:
 	}
 	n.create(volumes.String())
 	n.run("kubectl wait pvc --all --for=jsonpath='{.status.phase}'=Bound --timeout=3m")
+}
+
+// addMachine registers a machine that has no address and no kubelet.
+func (n namespace) addMachine(name string, cores int, label string) {
+	n.t.Helper()
+	n.create(fmt.Sprintf(`
+apiVersion: v1
+kind: Node
+metadata: {name: %[1]s, labels: {kubernetes.io/hostname: %[1]s}}
+status: {allocatable: {cpu: %[2]d, memory: %[2]dGi, pods: 100}}
+`, name, cores))
+	n.run("kubectl label node " + name + " " + label)
 }
 
 // validate runs `forebay validate` on the files that a kubelet would give a pod.

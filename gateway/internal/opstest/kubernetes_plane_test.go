@@ -2,7 +2,6 @@ package opstest_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,7 +10,6 @@ import (
 
 	"forebay/internal/base/release"
 	"forebay/internal/test/releaselist"
-	"forebay/internal/test/subprocess"
 )
 
 const (
@@ -85,26 +83,6 @@ func deletingTheManifestsKeepsTheClaims(n namespace) {
 	n.typed("kubectl apply")
 	n.allReady("forebay")
 	same(n.t, map[string][2]any{"the claims": {n.uids("pvc"), claims}})
-}
-
-// pending starts a script that must wait, and returns once it has printed a text. The result waits
-// for the script's success.
-func (n namespace) pending(script, text string) (finish func() string) {
-	n.t.Helper()
-	process := subprocess.ForTest(n.t, n.shell("{\n"+script+"} >pending.log 2>&1"))
-	n.await("grep -o -m 1 '"+text+"' pending.log", text)
-	if process.Exited() {
-		n.t.Fatalf("this has not waited:\n%s", script)
-	}
-	return func() string {
-		n.t.Helper()
-		err := process.Wait()
-		log := read(n.t, filepath.Join(n.dir, "pending.log"))
-		if err != nil {
-			n.t.Fatalf("%s: %v\n%s", script, err, log)
-		}
-		return log
-	}
 }
 
 func aRestartChecksFirst(n namespace) {
@@ -182,16 +160,6 @@ func theJobHasTheDisk(n namespace) {
 	})
 }
 
-// selector returns the selector of a Service, as kubectl takes it.
-func (n namespace) selector(service string) string {
-	n.t.Helper()
-	var terms []string
-	for label, value := range n.get("service " + service).at("spec.selector").value.(map[string]any) {
-		terms = append(terms, fmt.Sprint(label, "=", value))
-	}
-	return strings.Join(terms, ",")
-}
-
 func parseTOML(t *testing.T, text string) (tables map[string]any) {
 	t.Helper()
 	must(t, toml.Unmarshal([]byte(text), &tables))
@@ -225,34 +193,21 @@ func appliesOver(n namespace, old releaselist.Release) {
 }
 
 // TestKubernetesSpreadsThePodsOverZones has three large machines in one zone, which the scheduler
-// would prefer. The machines are only objects.
+// would prefer. A third gateway may only use machines without a zone.
 func TestKubernetesSpreadsThePodsOverZones(t *testing.T) {
 	plane := newControlPlane(t)
 	n := newNamespace(t, plane)
-	for _, m := range []struct {
-		name, label string
-		cores       int
-	}{
-		{"a-1", "topology.kubernetes.io/zone: a", 64},
-		{"a-2", "topology.kubernetes.io/zone: a", 64},
-		{"a-3", "topology.kubernetes.io/zone: a", 64},
-		{"b-1", "topology.kubernetes.io/zone: b", 4},
-		{"c-1", "topology.kubernetes.io/zone: c", 4},
-		{"none-1", "pool: plain", 4},
-		{"none-2", "pool: plain", 4},
-		{"none-3", "pool: plain", 4},
-	} {
-		n.create(fmt.Sprintf(`
-apiVersion: v1
-kind: Node
-metadata: {name: %[1]s, labels: {kubernetes.io/hostname: %[1]s, %[2]s}}
-status: {allocatable: {cpu: %[3]d, memory: %[3]dGi, pods: 100}}
-`, m.name, m.label, m.cores))
+	for i := range 3 {
+		n.addMachine(fmt.Sprint("a-", i), 64, "topology.kubernetes.io/zone=a")
+		n.addMachine(fmt.Sprint("none-", i), 4, "pool=plain")
 	}
+	n.addMachine("b-0", 4, "topology.kubernetes.io/zone=b")
+	n.addMachine("c-0", 4, "topology.kubernetes.io/zone=c")
+	n.run("kubectl taint nodes -l pool=plain pool:NoSchedule")
 	installManifests(n)
 	n.writeChartInput()
 	n.run(upgradeRelease("orders"))
-	n.run(upgradeRelease("plain") + " --set nodeSelector.pool=plain")
+	n.run(upgradeRelease("plain") + " --set nodeSelector.pool=plain,tolerations[0].key=pool")
 	n.allReady("orders")
 	n.allReady("plain")
 	n.provision()
