@@ -101,7 +101,7 @@ test-program:
 test: test-program
 	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) $(RUN_TESTS) -p 5 $(SLOWEST) $(TESTED)
 	@echo "skipped: the program on a real Kafka (make e2e: Java 17, Maven), the sinks on real servers (make sinks) and the figures (make bench)"
-	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), and the packages (make try-packages)"
+	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), the packages (make try-packages) and the Helm chart (make kubernetes)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
 	@command -v systemd-analyze >/dev/null || echo "skipped: the checks of ops/forebay.service (they need systemd-analyze)"
 
