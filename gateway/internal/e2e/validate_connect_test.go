@@ -35,7 +35,7 @@ func (g *gateway) connects(m mistake) {
 	if line == "" || code > 1 || (code == 1) != strings.HasPrefix(m.want, "FAILED") {
 		g.t.Errorf("with %q: the exit code is %d, and a line should begin with %s:\n%s%s", m.to, code, m.want, out, said)
 	}
-	if m.from == "" {
+	if m.from == "" && testing.Verbose() {
 		line = out
 	}
 	g.t.Log(line)
@@ -99,7 +99,8 @@ func shopOnPostgres(t *testing.T) (*testserver.Server, *sql.DB) {
 	db := openDatabase(t, "pgx", "postgres://postgres@"+server.Addr+"/shop")
 	execAll(t, db, "GRANT CREATE ON SCHEMA public TO shopper", "CREATE SCHEMA closed", "GRANT USAGE ON SCHEMA closed TO shopper",
 		"CREATE TABLE watched (id bigint, country text)", "GRANT SELECT ON watched TO shopper",
-		"CREATE TABLE narrow (id bigint)", "CREATE TABLE numbers (id bigint, country integer)", "GRANT ALL ON narrow, numbers TO shopper")
+		"CREATE TABLE narrow (id bigint)", "CREATE TABLE numbers (id bigint, country integer)",
+		"CREATE TABLE keyed (id serial PRIMARY KEY, country text)", "GRANT ALL ON narrow, numbers, keyed TO shopper")
 	return server, db
 }
 
@@ -124,6 +125,7 @@ func TestValidateConnectNamesEachMistake(t *testing.T) {
 	g := newNode(t, s)
 	g.configure()
 	group, table := fmt.Sprintf("%q", s.group), `table    = "orders"`
+	fieldsInto := "[sinks.db]\nmapping.fields = 'json'\n[sinks.db.postgres]\ndsn = 'postgres://shopper:db-password@" + server.Addr + "/shop'\n"
 
 	for _, m := range []mistake{
 		{want: `ok +sinks.db: table "orders": does not exist yet, and the user may make it`},
@@ -140,6 +142,11 @@ func TestValidateConnectNamesEachMistake(t *testing.T) {
 		{table, table + "\nschema = 'closed'", `FAILED +sinks.db: table "orders": does not exist, and the user lacks CREATE`},
 		{table, `table = "narrow"`, `FAILED +sinks.db: table "narrow": .*no column named country`},
 		{table, `table = "numbers"`, `FAILED +sinks.db: mapping: refuses 5 of the newest 5 records.*country`},
+		{s.sinks, fieldsInto + "table = 'numbers'", `FAILED +sinks.db: mapping: refuses 5 of the newest 5 records.*country`},
+		{s.sinks, fieldsInto + "table = 'narrow'\nmode = 'upsert'", `FAILED +sinks.db: table "narrow": does not fit.*primary key`},
+		{s.sinks, fieldsInto + "table = 'keyed'\nmode = 'upsert'", `ok +sinks.db: mapping: takes the newest 5 records, with the types`},
+		{s.sinks, fieldsInto + "table = 'keyed'\naddColumns = true", `warning +sinks.db: table "keyed": the user may not alter it`},
+		{s.sinks, fieldsInto + "table = 'keyed'", `warning +sinks.db: table "keyed": the user lacks USAGE on the sequence keyed_id_seq`},
 		{"json(value).country", "value.country", `FAILED +sinks.db: mapping: refuses 5 of the newest 5 records.*json\(value\)`},
 		{`dir = "`, `dir = "` + g.path("forebay.toml"), `FAILED +sinks.files: directory .*is a file, not a directory`},
 	} {
@@ -147,7 +154,7 @@ func TestValidateConnectNamesEachMistake(t *testing.T) {
 	}
 	known, err := b.admin.ListTopicsWithInternal(t.Context())
 	must(t, err)
-	if _, err := os.Stat(g.dataDir()); err == nil || len(known) != 2 || countOf(t, db, "pg_tables WHERE schemaname IN ('public', 'closed')") != 3 {
+	if _, err := os.Stat(g.dataDir()); err == nil || len(known) != 2 || countOf(t, db, "pg_tables WHERE schemaname IN ('public', 'closed')") != 4 {
 		t.Errorf("the checks have made the data directory, a table or one of the topics %v", known.Names())
 	}
 
@@ -228,6 +235,21 @@ func TestLakeIsTriedByValidateConnect(t *testing.T) {
 	connectsAround(t, hdfsStore(t, testserver.Hadoop(t)).sinks+icebergStore(t).sinks,
 		mistake{want: `ok +sinks.hdfs: directory /data/views: does not exist yet`},
 		mistake{`"db.views"`, "'db.views'\ncreate = false", `FAILED +sinks.iceberg: table db.views: does not exist, and create = false`})
+}
+
+func TestLakeEmulatorsAreTriedByValidateConnect(t *testing.T) {
+	sinks := fmt.Sprintf(`
+[sinks.gcs]
+gather.time = "1s"
+gcs = { endpoint = "http://%s", anonymous = true, bucket = "lake", prefix = "views" }
+[sinks.azure]
+gather.time = "1s"
+azure = { endpoint = "http://%s/%s", account = %[3]q, accountKey = %q, container = "lake", prefix = "views" }
+`, testserver.FakeGCS(t).Addr, testserver.Azurite(t).Addr, testserver.AzureAccount, testserver.AzureKey)
+	connectsAround(t, sinks,
+		mistake{`bucket = "lake"`, `bucket = "laek"`, `FAILED +sinks.gcs: .*the bucket does not exist`},
+		mistake{`container = "lake"`, `container = "laek"`, `FAILED +sinks.azure: .*the container does not exist`},
+		mistake{testserver.AzureKey, "d3JvbmcK", `FAILED +sinks.azure: .*cannot be listed`})
 }
 
 func TestBulkIsTriedByValidateConnect(t *testing.T) {

@@ -2,7 +2,9 @@ package validate_test
 
 import (
 	"context"
+	"crypto/tls"
 	"database/sql"
+	"encoding/pem"
 	"fmt"
 	"io/fs"
 	"net"
@@ -264,6 +266,66 @@ func TestConnectWarnsOfAnotherConsumerInTheGroup(t *testing.T) {
 	spark := s.admin(t, kgo.ClientID("spark"), kgo.ConsumerGroup("forebay"), kgo.ConsumeTopics("orders"))
 	must(t, spark.PollFetches(t.Context()).Err())
 	wantLines(t, s.connect(t.Context(), t, good), `warning receiver.kafka: group "forebay": is in use by the client "spark"`)
+}
+
+// advertising is a listener that gives out another address than its own.
+type advertising struct {
+	net.Listener
+	address net.Addr
+}
+
+func (l advertising) Addr() net.Addr { return l.address }
+
+const onlyKafka = `node = { dataDir = "$DIR/data", http = "127.0.0.1:0" }
+sinks.out.stdout = {}
+[receiver.kafka]
+topicsPattern = "t-.*"
+`
+
+func TestConnectNamesAWrongAdvertisedAddress(t *testing.T) {
+	own, gone := silent(t), silent(t)
+	must(t, gone.Close())
+	listen := func(string, string) (net.Listener, error) { return advertising{own, gone.Addr()}, nil }
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(listen), kfake.SeedTopics(1, "t-1"))
+	must(t, err)
+	defer cluster.Close()
+	got := (&site{cluster, t.TempDir()}).connect(t.Context(), t, onlyKafka+"brokers = ['"+own.Addr().String()+"']")
+	wantLines(t, got, `failed receiver.kafka: broker 0 at its advertised address `+gone.Addr().String()+`.*advertised.listeners`)
+}
+
+func TestConnectNamesMistakesOfTLS(t *testing.T) {
+	issuer := httptest.NewTLSServer(nil)
+	issuer.Close()
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.TLS(&tls.Config{Certificates: issuer.TLS.Certificates}), kfake.SeedTopics(1, "t-1"))
+	must(t, err)
+	defer cluster.Close()
+	s := &site{cluster, t.TempDir()}
+	must(t, os.WriteFile(filepath.Join(s.dir, "ca.pem"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw}), 0o600))
+	for keys, want := range map[string]string{
+		"":                       `failed receiver.kafka: broker .*add the table sasl or tls`,
+		"tls = {}":               `failed receiver.kafka: broker .*not trusted.*set tls.ca`,
+		"tls.ca = '$DIR/ca.pem'": `ok receiver.kafka: pattern "t-.\*": selects 1 topic: t-1`,
+	} {
+		wantLines(t, s.connect(t.Context(), t, onlyKafka+"brokers = ['$KAFKA']\n"+keys), want)
+	}
+}
+
+func TestConnectSamplesEachOfManyTopics(t *testing.T) {
+	var topics []string
+	var records []*kgo.Record
+	for i := range 200 {
+		topics = append(topics, fmt.Sprint("t-", i))
+		records = append(records, &kgo.Record{Topic: topics[i], Value: []byte("v")})
+	}
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(3, topics...))
+	must(t, err)
+	defer cluster.Close()
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...))
+	must(t, err)
+	defer client.Close()
+	must(t, client.ProduceSync(t.Context(), records...).FirstErr())
+	got := (&site{cluster, t.TempDir()}).connect(t.Context(), t, onlyKafka+"brokers = ['$KAFKA']")
+	wantLines(t, got, `ok receiver.kafka: pattern .*selects 200 topics: .* and 195 more`, `ok receiver.kafka: group`, `ok sinks.out: format: takes the newest 200 records`)
 }
 
 func TestConnectGivesEachServerThatHangsALine(t *testing.T) {

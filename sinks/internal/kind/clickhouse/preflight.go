@@ -57,7 +57,9 @@ func judgeVersion(answer []byte, err error) (string, error) {
 // checkGrant needs ClickHouse 24.11. ifDenied is the status without the right.
 func (k *sink) checkGrant(ctx context.Context, right string, ifDenied preflight.Status, about preflight.Subject) {
 	on := right + " ON " + k.server.table().String()
-	answer, _ := k.server.client.Do(ctx, query("CHECK GRANT "+on))
+	request := query("CHECK GRANT " + on)
+	request.Method = http.MethodPost // a GET is read-only, and so has no right to write
+	answer, _ := k.server.client.Do(ctx, request)
 	switch string(bytes.TrimSpace(answer)) {
 	case "1":
 		about.OKf("the user has %s", right)
