@@ -3,10 +3,12 @@ package registry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"forebay/internal/base/httpclient"
 	"forebay/internal/base/preflight"
@@ -46,8 +48,13 @@ func (s *server) try(ctx context.Context, address string) error {
 		return err
 	}
 	defer s.http.Close()
-	if _, err := s.ask(ctx, address); !errors.Is(err, errNotThere) {
+	began := time.Now()
+	switch _, err := s.ask(ctx, address); {
+	case err == nil, errors.Is(err, errNotThere):
+		return nil
+	case time.Since(began) >= time.Duration(s.settings.Timeout):
+		return fmt.Errorf("%w: check urls, the firewall, and that the registry runs", err)
+	default:
 		return err
 	}
-	return nil
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"net"
 
 	"forebay/internal/base/preflight"
 )
@@ -29,11 +30,14 @@ func checkFolder(ctx context.Context, folder Store, about preflight.Subject, rep
 	for _, err = range folder.List(ctx, ownPrefix) {
 		break
 	}
-	if errors.Is(err, ErrNoBucket) {
+	switch network, _ := errors.AsType[*net.OpError](err); {
+	case errors.Is(err, ErrNoBucket):
 		about.Failf("%v: correct its name, or make it", err)
 		return
-	}
-	if err != nil {
+	case network != nil && network.Op == "dial":
+		about.Failf("cannot be reached (%v): correct the address, or start the server", network)
+		return
+	case err != nil:
 		about.Failf("cannot be listed: %v", err)
 		return
 	}

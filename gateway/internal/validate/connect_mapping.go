@@ -18,7 +18,7 @@ func (s sinkCheck) checkMapping(ctx context.Context, report preflight.Report) {
 	}
 	sink, err := s.build(ctx)
 	if err != nil {
-		about.Fail(err)
+		about.Failf("%v. Check mapping.schema and its registry", err)
 		return
 	}
 	if s.file.LettersOnly(s.name) {

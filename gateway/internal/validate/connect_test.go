@@ -217,6 +217,7 @@ func TestConnectNamesEachMistakeAndChangesNothing(t *testing.T) {
 		"part of a name":   {`topics = ["orders"]`, `topicsPattern = "ord"`, `failed receiver.kafka: pattern .*only a part of "orders"`},
 		"right in pattern": {`topics = ["orders"]`, `topicsPattern = "orders|secret"`, `failed receiver.kafka: topic "secret": .*allow Read`},
 		"no records":       {`["orders"]`, `["empty"]`, `unchecked sinks.files: mapping: its topics have no records yet`},
+		"store":            {`[sinks.files]`, "[sinks.lake.s3]\nendpoint = 'http://" + dead + "'\nbucket = 'lake'\naccessKey = 'a'\nsecretKey = 'b'\n[sinks.files]", `failed sinks.lake: .*cannot be reached.*correct the address`},
 		"sink's topics":    {`[sinks.files]`, "topicsPattern = 'emp.*'\n[sinks.files]\ntopics = ['empyt']", `warning sinks.files: topics: the receivers find none`},
 		"data directory":   {`$DIR/data`, `$DIR/text/data`, `failed node: directory .*text is a file, not a directory`},
 		"address":          {`127.0.0.1:0`, taken, `failed node: address .*is in use.*node.http`},
