@@ -69,6 +69,12 @@ type Range struct {
 	Last      int64  `json:"last"`
 }
 
+// TopicCount counts the records that a batch has of one topic.
+type TopicCount struct {
+	Topic   string
+	Records int64
+}
+
 // BatchID names a batch within a log by lane and sequence number. Numbers start at 1. The text
 // form is "<lane>-<20 digits>", and "" for the zero value.
 type BatchID struct {

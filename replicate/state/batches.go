@@ -22,6 +22,8 @@ type batch struct {
 	ranges         []record.Range
 	dones          []done // by sink
 	parcels        []Parcel
+	// counts are forgotten with the ranges. Snapshots leave them out.
+	counts []record.TopicCount
 	// firstNeeded is the first index that holds records of this batch or a later one. The parts of
 	// a large block, and the records of letters, may lie far before their batch.
 	firstNeeded uint64
@@ -84,13 +86,14 @@ func (s *State) endOpen(at int64) batch {
 	from, _ := slices.BinarySearch(o.skip, o.first)
 	to, _ := slices.BinarySearch(o.skip, o.last)
 	slices.Sort(o.early)
+	slices.SortFunc(o.touched, byTopicPartition)
 	return batch{
 		seq:     s.lastSeq + 1,
 		cutAt:   max(at, s.lastCutAt+1),
 		records: o.records, bytes: o.bytes,
 		first: o.first, last: o.last,
 		skip: exactCopy(o.skip[from:to]), early: exactCopy(o.early),
-		ranges: o.ranges(),
+		ranges: o.ranges(), counts: o.takeCounts(),
 	}
 }
 
@@ -102,9 +105,8 @@ func exactCopy[T any](list []T) []T {
 	return append(make([]T, 0, len(list)), list...)
 }
 
-// ranges returns the runs of all partitions, sorted by topic and partition, and clears them.
+// ranges returns the runs of all partitions, which must be sorted, and clears them.
 func (o *openBatch) ranges() []record.Range {
-	slices.SortFunc(o.touched, byTopicPartition)
 	n := 0
 	for _, p := range o.touched {
 		n += len(p.runs)
@@ -129,7 +131,7 @@ func (s *State) stripRanges() {
 	for s.ranges > maxRanges {
 		b := &s.batches[s.stripped]
 		s.ranges -= len(b.ranges)
-		b.ranges = nil
+		b.ranges, b.counts = nil, nil
 		s.stripped++
 	}
 }

@@ -156,6 +156,7 @@ func (s *State) accept(sum *record.Summary, partitions []*partition) {
 		if sum.Hashes != nil {
 			p.last = record.Fingerprint{Offset: sp.Last, Hash: sum.Hashes[i]}
 		}
+		p.openRecords += sp.Records
 		o.records += sp.Records
 		o.bytes += sp.Bytes
 		if len(p.runs) == 0 {

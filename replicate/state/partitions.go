@@ -19,6 +19,8 @@ type partition struct {
 	// split is set.
 	runs  []offsetRange
 	split bool
+	// openRecords counts the records in those runs. Snapshots leave it out.
+	openRecords int64
 	// epochs are the newest known leader epochs. Their numbers and their offsets ascend.
 	epochs []epoch
 	// last is the last record that was read, as long as only holes follow it.
