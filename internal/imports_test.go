@@ -122,7 +122,7 @@ var allowedInTests = map[string][]string{
 	gateway + "audit":       {"replicate"},
 	gateway + "offline":     {"wal"},
 	gateway + "replay":      {"replicate", "wal"},
-	gateway + "page":        {gateway + "admin"},
+	gateway + "page":        {gateway + "admin", "replicate"},
 	cluster + "membership":  {"wal"},
 	cluster + "reload":      {"sinks"},
 	storage + "repair":      {"wal"},

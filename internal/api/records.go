@@ -34,6 +34,13 @@ type BatchRecords struct {
 	Records []SeenRecord `json:"records"`
 }
 
+// TopicRecords holds the newest records of a topic, by falling timestamp.
+type TopicRecords struct {
+	Records []SeenRecord `json:"records"`
+	// Warnings say why records may be missing.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
 // TailQuery holds the parameters of /api/v1/tail. Each may be "".
 type TailQuery struct{ Topic, Sink, After string }
 

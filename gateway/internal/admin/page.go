@@ -41,16 +41,31 @@ func pageRoutes(node Node) []Route {
 		Pattern: "GET /api/v1/page/history", Who: Readers, Summary: "Timelines of rates, delays, lag and the log's size.",
 		Query: []Parameter{
 			{"span", "1h", "How far back, from 1m to 24h. The default is 5m."},
-			{"sink", "files", "The delays of this sink alone, and its rate."},
+			{"sink", "files", "The delays of this sink alone, and its rates."},
 		},
 		Answer: api.History{}, Serve: serveHistory(page),
 	}, {
 		Pattern: "GET /api/v1/page/partitions", Who: Readers, Summary: "100 partitions of all lanes, worst first.",
 		Query: []Parameter{
 			{"match", "clicks", "Words that must each match the topic, the number or the state."},
+			{"topic", "clicks", "Only this topic."},
+			{"sort", "-lag", "One of topic, partition, lane, state, next, end and lag. A - before it descends."},
 			{"skip", uint32(100), "How many partitions to leave out at the start."},
 		},
-		Answer: api.PartitionRows{}, Serve: servePartitionRows(page),
+		Answer: api.PartitionRows{}, Serve: serveRows(page, WebPage.Partitions),
+	}, {
+		Pattern: "GET /api/v1/page/topics", Who: Readers, Summary: "50 topics with their rates, lag and sinks, worst first.",
+		Query: []Parameter{
+			{"match", "clicks", "Words that must each match the topic or one of its sinks."},
+			{"topic", "clicks", "Only this topic."},
+			{"sink", "files", "Only the topics of this sink."},
+			{"sort", "-rate", "One of topic, partitions, troubled, lag, rate, lastRecord and sinks. A - before it descends."},
+			{"skip", uint32(50), "How many topics to leave out at the start."},
+		},
+		Answer: api.TopicRows{}, Serve: serveRows(page, WebPage.Topics),
+	}, {
+		Pattern: "GET /api/v1/page/sinks/{name}", Who: Readers, Summary: "A sink's kind, destination, topics, mapping and columns, without secrets.",
+		Answer: api.SinkSetup{}, Serve: endpoint(func(r *http.Request) (any, error) { return page.Sink(r.Context(), r.PathValue("name")) }),
 	}, {
 		Pattern: "GET /api/v1/page/batches", Who: Readers, Summary: "25 batches of all lanes, without their ranges.",
 		Query: []Parameter{
@@ -108,7 +123,7 @@ func serveHistory(page PageUpdates) endpoint {
 	}
 }
 
-func servePartitionRows(page PageLists) endpoint {
+func serveRows[Rows any](page WebPage, list func(WebPage, context.Context, api.RowQuery) (Rows, error)) endpoint {
 	const maxMatch = 300 // bytes: the longest name of a topic, and a few words
 	return func(r *http.Request) (any, error) {
 		query := r.URL.Query()
@@ -121,7 +136,9 @@ func servePartitionRows(page PageLists) endpoint {
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), eventWait)
 		defer cancel()
-		return page.Partitions(ctx, query.Get("match"), int(skip))
+		return list(page, ctx, api.RowQuery{
+			Match: query.Get("match"), Topic: query.Get("topic"), Sink: query.Get("sink"), Sort: query.Get("sort"), Skip: int(skip),
+		})
 	}
 }
 

@@ -16,6 +16,8 @@ type PageNode interface{ Page() WebPage }
 type WebPage interface {
 	PageUpdates
 	PageLists
+	// Sink describes the settings of a sink, without secrets.
+	Sink(ctx context.Context, name string) (api.SinkSetup, error)
 	// Files holds index.html, and the files that it loads.
 	Files() fs.FS
 }
@@ -33,8 +35,10 @@ type PageUpdates interface {
 
 // PageLists gives the page's tables, one page of rows per call. Rows may change between two calls.
 type PageLists interface {
-	// Partitions lists the partitions whose topic, number or state match the words, worst first.
-	Partitions(ctx context.Context, words string, skip int) (api.PartitionRows, error)
+	// Partitions lists the partitions whose topic, number or state match the query's words.
+	Partitions(ctx context.Context, q api.RowQuery) (api.PartitionRows, error)
+	// Topics lists the topics whose name or sinks match the query's words.
+	Topics(ctx context.Context, q api.RowQuery) (api.TopicRows, error)
 	// Batches lists batches of all lanes. from is the Next of the page before, or empty.
 	Batches(active bool, from []uint64) api.BatchRows
 	// Batch describes one batch as its lane's leader knows it, or else as this node does.

@@ -26,6 +26,8 @@ type RecordReader interface {
 	Trace(ctx context.Context, id record.RecordID) (api.Trace, error)
 	// FirstRecords returns the first records of a batch that is cut.
 	FirstRecords(ctx context.Context, id record.BatchID) (api.BatchRecords, error)
+	// Newest returns the last records of a topic.
+	Newest(ctx context.Context, topic string) (api.TopicRecords, error)
 }
 
 const (
@@ -53,6 +55,9 @@ func recordRoutes(node Node) []Route {
 	}, {
 		Pattern: "GET /api/v1/batches/{batch}/records", Who: Operators, Summary: "The first 10 records of a batch.",
 		Answer: api.BatchRecords{}, Serve: readers.inTurn(readers.first),
+	}, {
+		Pattern: "GET /api/v1/topics/{topic}/records", Who: Operators, Summary: "The newest 10 records of a topic.",
+		Answer: api.TopicRecords{}, Serve: readers.inTurn(readers.newest),
 	}}
 }
 
@@ -111,4 +116,8 @@ func (s *recordReaders) first(r *http.Request) (any, error) {
 		return nil, invalid(err.Error())
 	}
 	return s.node.Records().FirstRecords(r.Context(), id)
+}
+
+func (s *recordReaders) newest(r *http.Request) (any, error) {
+	return s.node.Records().Newest(r.Context(), r.PathValue("topic"))
 }

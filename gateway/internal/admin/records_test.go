@@ -31,6 +31,10 @@ func (emptyLog) FirstRecords(context.Context, record.BatchID) (api.BatchRecords,
 	return api.BatchRecords{}, nil
 }
 
+func (emptyLog) Newest(context.Context, string) (api.TopicRecords, error) {
+	return api.TopicRecords{}, nil
+}
+
 func TestReadersOfRecordsAreBoundedAndHoldUpNoStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &wholeNode{page: page.New(pageSource{pagetest.Since(time.Minute)})}

@@ -47,6 +47,25 @@ func TopicsAt(l positions.Values, sink string, seq uint64) (gets func(topic stri
 	return record.SelectTopics(routes[0].Topics), true
 }
 
+// Routes is TopicsAt for many batches. It returns nil if the log does not say.
+func Routes(l positions.Values, sink string) func(seq uint64) (gets func(topic string) bool) {
+	routes := routesOf(l, sink)
+	if len(routes) == 0 {
+		return nil
+	}
+	filters := make([]func(string) bool, len(routes))
+	for i, r := range routes {
+		filters[i] = record.SelectTopics(r.Topics)
+	}
+	return func(seq uint64) func(string) bool {
+		i := 0
+		for i+1 < len(routes) && routes[i+1].From <= seq {
+			i++
+		}
+		return filters[i]
+	}
+}
+
 // union joins two lists of topics. An empty list means all topics.
 func union(a, b []string) []string {
 	if len(a) == 0 || len(b) == 0 {

@@ -26,6 +26,8 @@ import (
 type remap struct {
 	// settings are in force. The pointer changes only when they do.
 	settings *config.Sink
+	// file is where a resume has found them. It is nil while they are those of the setup.
+	file *config.File
 	// rejected says why the file's mapping was not taken. It is nil if it was taken. It names
 	// only the first problem, because the status has room for one line.
 	rejected error
@@ -84,9 +86,12 @@ func (ops *operations) rereadMapping(ctx context.Context, name string) {
 	}
 	for {
 		was := version.remap.Load()
-		now := &remap{settings: was.settings, rejected: err}
+		now := &remap{settings: was.settings, file: was.file, rejected: err}
 		if err == nil {
 			now.settings, now.rejected = remapped(was.settings, file.Sinks[name])
+		}
+		if now.settings != was.settings {
+			now.file = file
 		}
 		if now.rejected != nil {
 			now.rejected = fmt.Errorf("the mapping in %s was not taken at the last resume: %s", path, api.OneLine(now.rejected))

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"forebay/gateway/internal/page"
 	"forebay/internal/api"
 	"forebay/internal/base/metrics"
 )
@@ -64,6 +66,21 @@ func (m statusMetrics) Collect(to chan<- prometheus.Metric) {
 	}
 	for _, local := range m.n.localLanes() {
 		local.collect(g.with("lane", strconv.FormatUint(uint64(local.number), 10)))
+	}
+	for name, traffic := range m.n.views.page.SinkTraffic() {
+		collectTraffic(g.with("sink", name), traffic)
+	}
+}
+
+// collectTraffic leaves out a time that is not known.
+func collectTraffic(g gauges, t page.SinkTraffic) {
+	own := prometheus.NewDesc("forebay_sink_own_records_total", "Records of the sink's topics, and its letters, that it has taken in all lanes.", nil, g.labels)
+	g.to <- prometheus.MustNewConstMetric(own, prometheus.CounterValue, float64(t.Total))
+	if t.LastRecord != nil {
+		g.set("forebay_sink_last_record_timestamp_seconds", "Unix time at which the batch of the sink's last record was cut.", float64(t.LastRecord.UnixMilli())/1e3)
+	}
+	if since := cmp.Or(t.LastRecord, t.NoneSince); since != nil {
+		g.set("forebay_sink_idle_seconds", "The age of the sink's last record. If that is not known, the least that it can be.", max(time.Since(*since).Seconds(), 0))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"forebay/batcher"
 	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/destinations"
 	"forebay/gateway/internal/listen"
 	"forebay/gateway/internal/page"
 	"forebay/internal/api"
@@ -58,10 +59,39 @@ func (p pagePorts) Logs() []page.Log {
 	logs := make([]page.Log, len(lanes))
 	for k, local := range lanes {
 		if l, _ := local.view(); l != nil {
-			logs[k] = l
+			logs[k] = pageLog{l, local}
 		}
 	}
 	return logs
+}
+
+// pageLog is a lane, as the web page sees it.
+type pageLog struct {
+	*replicate.Lane
+	local *localLane
+}
+
+func (l pageLog) Current() bool {
+	if _, lead := l.local.view(); lead != nil {
+		return true
+	}
+	return l.Leader() != "" && l.local.caughtUp.Load()
+}
+
+func (l pageLog) Routes(sink string) func(seq uint64) func(topic string) bool {
+	if recorded := destinations.Routes(l.Lane, sink); recorded != nil {
+		return recorded
+	}
+	gets := record.SelectTopics(l.local.current().Sinks[sink].Selectors())
+	return func(uint64) func(string) bool { return gets }
+}
+
+func (p pagePorts) Configured() map[string]page.Sink {
+	c, all := p.n.current(), map[string]page.Sink{}
+	for name, sink := range c.Sinks {
+		all[name] = page.Sink{Gets: c.SinkGets(name), Gather: time.Duration(sink.Gathering().Time)}
+	}
+	return all
 }
 
 func (p pagePorts) Room() api.Room {

@@ -34,7 +34,12 @@ type history struct {
 }
 
 // sinkSeries are the timelines of a sink. Delays are in seconds.
-type sinkSeries struct{ scheduling, processing, total, behind, records series }
+type sinkSeries struct {
+	scheduling, processing, total, behind series
+	// records counts all that the sink's batches hold, and own those that are for the sink.
+	// uncounted has a weight where own lacks some.
+	records, own, uncounted series
+}
 
 func newHistory() *history { return &history{sinks: map[string]*sinkSeries{}} }
 
@@ -118,6 +123,19 @@ func (h *history) sink(name string) *sinkSeries {
 	return h.sinks[name]
 }
 
+// addOwn adds records to a sink's timeline. Without known, it makes a hole.
+func (h *history) addOwn(now int64, sink string, over period, records int64, known bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch s := h.sinks[sink]; {
+	case s == nil:
+	case known:
+		s.own.spread(now, over.from, over.to, records)
+	default:
+		s.uncounted.spread(now, over.from, over.to, 1)
+	}
+}
+
 // sinkRates returns the records per second of each sink over some whole intervals. It leaves out
 // the newest interval, whose batch is not delivered yet.
 func (h *history) sinkRates(at time.Time) map[string]float64 {
@@ -170,9 +188,14 @@ func (h *history) read(at time.Time, span time.Duration, sink string) api.Histor
 	}
 	if sink != "" {
 		firstIncomplete := (at.UnixMilli() - h.interval) / step
+		known := func(slot int64) bool {
+			return (covered(slot) || h.rate.at(w.tier, slot).weight > 0) && slot < firstIncomplete && h.sinks[sink] != nil
+		}
 		lines["output"] = api.Timeline{Mean: w.line(func(slot int64) (float32, bool) {
-			known := covered(slot) || h.rate.at(w.tier, slot).weight > 0
-			return of.records.at(w.tier, slot).sum / seconds, known && slot < firstIncomplete && h.sinks[sink] != nil
+			return of.records.at(w.tier, slot).sum / seconds, known(slot)
+		})}
+		lines["own"] = api.Timeline{Mean: w.line(func(slot int64) (float32, bool) {
+			return of.own.at(w.tier, slot).sum / seconds, known(slot) && of.uncounted.at(w.tier, slot).weight == 0
 		})}
 	}
 	return api.History{Start: time.UnixMilli(w.first * step).UTC(), StepSeconds: float64(seconds), Timelines: lines}

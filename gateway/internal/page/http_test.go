@@ -89,7 +89,7 @@ func TestAStreamOutlastsTheTimeoutsAndRedacts(t *testing.T) {
 			s.Lanes[0].Sinks[0].State, s.Lanes[0].Sinks[0].LastError = "blocked", "cannot take "+record.Private("card \"4111\"\n")
 		}
 		s := newSite(t, n, admin.Tokens{Change: "change", Read: "read"})
-		for _, path := range []string{events, "/api/v1/page/history", "/api/v1/page/partitions", "/api/v1/page/batches", "/api/v1/page/batches/0-1"} {
+		for _, path := range []string{events, "/api/v1/page/history", "/api/v1/page/partitions", "/api/v1/page/topics", "/api/v1/page/sinks/files", "/api/v1/page/batches", "/api/v1/page/batches/0-1"} {
 			if status, _ := s.get(path, "wrong"); status != http.StatusUnauthorized {
 				t.Errorf("%s without a token: status %d", path, status)
 			}

@@ -90,30 +90,37 @@ func sumTopics(rows []api.PartitionRow) (topics []api.TopicSum, total api.TopicS
 			sum.Lag += max(row.Lag, 0)
 		}
 	}
-	slices.SortFunc(topics, func(a, b api.TopicSum) int {
-		return cmp.Or(b.Troubled-a.Troubled, lagRank(b.Lag)-lagRank(a.Lag), cmp.Compare(a.Topic, b.Topic))
-	})
-	return topics[:min(len(topics), maxTopics)], total
+	slices.SortFunc(topics, worseTopic)
+	return topics, total
+}
+
+var partitionOrders = orders[api.PartitionRow]{
+	"topic": func(a, b api.PartitionRow) int {
+		return cmp.Or(cmp.Compare(a.Partition.Topic, b.Partition.Topic), cmp.Compare(a.Partition.Partition, b.Partition.Partition))
+	},
+	"partition": func(a, b api.PartitionRow) int { return cmp.Compare(a.Partition.Partition, b.Partition.Partition) },
+	"lane":      func(a, b api.PartitionRow) int { return cmp.Compare(a.Lane, b.Lane) },
+	"state":     func(a, b api.PartitionRow) int { return cmp.Compare(a.Partition.State, b.Partition.State) },
+	"next":      func(a, b api.PartitionRow) int { return cmp.Compare(a.Partition.Next, b.Partition.Next) },
+	"end":       func(a, b api.PartitionRow) int { return cmp.Compare(a.Partition.End, b.Partition.End) },
+	"lag":       func(a, b api.PartitionRow) int { return cmp.Compare(a.Lag, b.Lag) },
 }
 
 // Partitions implements [admin.WebPage].
-func (p *Page) Partitions(ctx context.Context, words string, skip int) (api.PartitionRows, error) {
-	found := api.PartitionRows{Rows: []api.PartitionRow{}}
+func (p *Page) Partitions(ctx context.Context, q api.RowQuery) (api.PartitionRows, error) {
 	s, err := p.await(ctx, 0)
 	if err != nil {
-		return found, err
+		return api.PartitionRows{}, err
 	}
-	wanted := strings.Fields(strings.ToLower(words))
-	for _, row := range s.partitions() {
-		if slices.ContainsFunc(wanted, func(word string) bool { return !matches(row.Partition, word) }) {
-			continue
+	words := strings.Fields(strings.ToLower(q.Match))
+	found := matching(s.partitions(), func(row *api.PartitionRow) bool {
+		if q.Topic != "" && q.Topic != row.Partition.Topic {
+			return false
 		}
-		found.Matching++
-		if found.Matching > skip && len(found.Rows) < partitionRows {
-			found.Rows = append(found.Rows, row)
-		}
-	}
-	return found, nil
+		return !slices.ContainsFunc(words, func(word string) bool { return !matches(row.Partition, word) })
+	})
+	rows, err := partitionOrders.page(found, q, partitionRows)
+	return api.PartitionRows{Rows: rows, Matching: len(found)}, err
 }
 
 // matches reports whether a search word selects a partition. A number must equal the partition's

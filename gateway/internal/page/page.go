@@ -35,14 +35,50 @@ type Node interface {
 	Logs() []Log
 	// Batch describes one batch, with the attempts that only its lane's leader knows.
 	Batch(ctx context.Context, lane uint32, seq uint64) (api.Batch, error)
+	// Configured returns the sinks of the configuration in force, by name.
+	Configured() map[string]Sink
+	// Sink describes the settings of a sink, without secrets.
+	Sink(ctx context.Context, name string) (api.SinkSetup, error)
 }
 
-// Log is a copy of one lane. Both lists of batches are oldest first.
+// Sink is what the page needs of a sink's settings.
+type Sink struct {
+	// Gets tells whether the sink gets a topic of the log.
+	Gets func(topic string) bool
+	// Gather is gather.time, or 0.
+	Gather time.Duration
+}
+
+// Log is a copy of one lane.
 type Log interface {
+	batchIndex
+	topicIndex
+	deliveryIndex
+	// Current is false while the copy catches up, or knows no leader.
+	Current() bool
+}
+
+// batchIndex lists batches oldest first.
+type batchIndex interface {
 	Batches(from uint64, limit int) []record.BatchInfo
 	BatchesBefore(before uint64, limit int) []record.BatchInfo
+	FirstSeq() uint64
+	// Reach is the time after which no released batch was cut.
+	Reach() (since int64, whole bool)
+}
+
+type topicIndex interface {
+	Topics() []string
+	// TopicCounts answers from memory, or returns false. ReadTopicCounts reads the batch.
+	TopicCounts(seq uint64) ([]record.TopicCount, bool)
+	ReadTopicCounts(ctx context.Context, seq uint64) ([]record.TopicCount, error)
+}
+
+type deliveryIndex interface {
 	Dones(seq uint64) []record.Done
 	Sinks() []record.SinkState
+	// Routes gives the test for the topics that a sink gets of each batch. A nil test takes all.
+	Routes(sink string) func(seq uint64) (gets func(topic string) bool)
 }
 
 const (
@@ -61,6 +97,7 @@ var errStopped = fmt.Errorf("%w: the node stops", api.ErrNotLeader)
 type Page struct {
 	node    Node
 	history *history
+	traffic *traffic
 	wake    chan struct{} // tells the loop that a viewer has come
 	stopped chan struct{}
 
@@ -77,12 +114,15 @@ type sample struct {
 	update []byte
 	// partitions sorts the partitions at its first call, worst first.
 	partitions func() []api.PartitionRow
+	// topics does the same for the topics.
+	topics func() []api.TopicRow
 }
 
 // New makes a page. It shows nothing before [Page.Run] runs.
 func New(node Node) *Page {
+	h := newHistory()
 	return &Page{
-		node: node, history: newHistory(),
+		node: node, history: h, traffic: newTraffic(h),
 		wake: make(chan struct{}, 1), stopped: make(chan struct{}), changed: make(chan struct{}),
 	}
 }
@@ -127,18 +167,13 @@ func (p *Page) take(ctx context.Context, number uint64) (watched bool) {
 	status, cluster := p.node.Survey(ctx, watched)
 	now := time.Now()
 	p.history.observe(now, status)
-	p.history.follow(ctx, now, p.node.Logs())
+	logs, sinks := p.node.Logs(), p.node.Configured()
+	p.history.follow(ctx, now, logs)
+	p.traffic.follow(ctx, now, logs, sinks)
 	var s *sample
 	if watched {
-		rows := takePartitions(&status)
-		u := api.Update{At: now.UTC(), Status: status, Cluster: cluster, SinkRates: p.history.sinkRates(now), Room: p.node.Room()}
-		u.Reach = api.ReachOf(status.Lanes)
-		u.Topics, u.Total = sumTopics(rows)
-		s = &sample{number: number, at: time.Now(), partitions: sync.OnceValue(func() []api.PartitionRow { return worstFirst(rows) })}
-		var err error
-		if s.update, err = json.Marshal(u); err != nil {
-			s.update, _ = json.Marshal(api.Problem{Error: "encoding the status: " + err.Error()})
-		}
+		s = p.newSample(api.Update{At: now.UTC(), Status: status, Cluster: cluster}, sinks)
+		s.number = number
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -146,6 +181,28 @@ func (p *Page) take(ctx context.Context, number uint64) (watched bool) {
 	close(p.changed)
 	p.changed = make(chan struct{})
 	return watched
+}
+
+// newSample completes and encodes an update that has only its time, status and cluster.
+func (p *Page) newSample(u api.Update, sinks map[string]Sink) *sample {
+	rows, counted := takePartitions(&u.Status), p.traffic.latest.Load()
+	topics, total := sumTopics(rows)
+	u.Topics, u.Total = topics[:min(len(topics), maxTopics)], total
+	u.SinkRates, u.SinkTraffic = p.history.sinkRates(u.At), map[string]api.Traffic{}
+	for name, s := range counted.sinks {
+		u.SinkTraffic[name] = s.Traffic
+	}
+	u.Room, u.Reach = p.node.Room(), api.ReachOf(u.Status.Lanes)
+	s := &sample{
+		at:         time.Now(),
+		partitions: sync.OnceValue(func() []api.PartitionRow { return worstFirst(rows) }),
+		topics:     sync.OnceValue(func() []api.TopicRow { return listTopics(topics, counted.topics, sinks) }),
+	}
+	var err error
+	if s.update, err = json.Marshal(u); err != nil {
+		s.update, _ = json.Marshal(api.Problem{Error: "encoding the status: " + err.Error()})
+	}
+	return s
 }
 
 // await waits for a fresh sample with a number above after.
@@ -201,3 +258,12 @@ func (p *Page) History(span time.Duration, sink string) api.History {
 func (p *Page) Batch(ctx context.Context, lane uint32, seq uint64) (api.Batch, error) {
 	return p.node.Batch(ctx, lane, seq)
 }
+
+// Sink implements [admin.WebPage].
+func (p *Page) Sink(ctx context.Context, name string) (api.SinkSetup, error) {
+	return p.node.Sink(ctx, name)
+}
+
+// SinkTraffic describes each sink's own records as of the last sample. The caller must not change
+// the result.
+func (p *Page) SinkTraffic() map[string]SinkTraffic { return p.traffic.latest.Load().sinks }

@@ -153,7 +153,7 @@ func TestFiveThousandPartitions(t *testing.T) {
 			{"CLICK 42", 0, 42, 1, 1},
 			{"range", 0, 7, 1, 1},
 		} {
-			got, err := p.Partitions(t.Context(), c.words, c.skip)
+			got, err := p.Partitions(t.Context(), api.RowQuery{Match: c.words, Skip: c.skip})
 			if err != nil || len(got.Rows) != c.rows || got.Matching != c.matching || int(got.Rows[0].Partition.Partition) != c.first {
 				t.Errorf("%+v: %d rows of %d, %v: %v", c, len(got.Rows), got.Matching, got.Rows[:min(1, len(got.Rows))], err)
 			}

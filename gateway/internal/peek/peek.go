@@ -1,5 +1,5 @@
 // Package peek shows the records of a running node's log. It does the work of `forebay tail`, of
-// `forebay trace`, and of the first records on a batch's page.
+// `forebay trace`, and of the web page's records of a batch or a topic.
 //
 // It reads this node's copy of each lane, so it needs no leader. It changes nothing, pins nothing
 // in the log, and keeps nothing about a reader. A call holds one block and its answer in memory.

@@ -41,6 +41,7 @@ type batchIndex interface {
 	LastSeq() uint64
 	Reach() (since int64, whole bool)
 	Batches(from uint64, limit int) []record.BatchInfo
+	BatchesBefore(before uint64, limit int) []record.BatchInfo
 	Layout(seq uint64) (state.Layout, bool)
 	Growing(seq, from uint64) (state.Layout, bool)
 }

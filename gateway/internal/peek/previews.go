@@ -79,6 +79,16 @@ func (p *preview) try(ctx context.Context, rec *record.Record, seen *api.SeenRec
 	return err
 }
 
+// Columns names the columns of a sink's mapping, with those of its schema.
+func (r *Reader) Columns(ctx context.Context, sink string) ([]string, error) {
+	p, err := r.previews.take(ctx, r.node.Configured(), sink)
+	if err != nil {
+		return nil, err
+	}
+	defer r.previews.put(p)
+	return sinks.Columns(p.Mapper), nil
+}
+
 // givesRows runs a sink's whole mapping with the sink's options, which decide about tombstones.
 func givesRows(ctx context.Context, sink string, settings *config.Sink, rec *record.Record) (bool, error) {
 	p, err := newPreview(ctx, sink, settings)

@@ -3,9 +3,10 @@
 import { h } from './dom.js';
 import { UNKNOWN, batchName, between, bytes, count, plural, seconds, sum, time } from './format.js';
 import { polled, state as known } from './node.js';
-import { Pager, answered, badge, batchLink, card, dim, facts, link, search, sinkLink, table } from './parts.js';
+import { answered, badge, batchLink, card, dim, facts, link, sinkLink, toneOf, topicLink, worstFirst } from './parts.js';
 import { firstRecords } from './records.js';
 import { stateOf } from './sinks.js';
+import { Listing, Pager, table } from './tables.js';
 
 const pagers = { active: new Pager(), completed: new Pager() };
 
@@ -18,13 +19,17 @@ function delaysOf(batch, delivery) {
 
 const slowest = (batch, delay) => seconds(batch.sinks.length ? Math.max(...batch.sinks.map((s) => delaysOf(batch, s)[delay])) : null);
 
+const WAITING = 4; // sinks that a row names
+
 // This node's log only knows that a sink lacks a batch. The status tells what the sink is doing.
 function waitsFor(update, batch) {
   const sinks = update.status.lanes.find((l) => l.lane === batch.lane)?.sinks ?? [];
-  return batch.sinks.filter((s) => s.state !== 'done').map(({ name }) => {
-    const sink = sinks.find((s) => s.name === name && s.cursor === batch.id && s.state !== 'idle');
-    return h('span.pair', {}, name, ' ', badge(sink ? stateOf(sink) : 'waiting'));
+  const waiting = batch.sinks.filter((s) => s.state !== 'done').map(({ name }) => {
+    const sink = sinks.find((s) => s.name === name && s.state !== 'idle' && (s.cursor === batch.id || s.state === 'paused'));
+    return { name, state: sink ? stateOf(sink) : 'waiting' };
   });
+  const shown = worstFirst(waiting, (s) => toneOf(s.state)).slice(0, WAITING);
+  return [shown.map((s) => h('span.pair', {}, s.name, ' ', badge(s.state))), waiting.length > WAITING && dim(`and ${waiting.length - WAITING} more`)];
 }
 
 const COLUMNS = [
@@ -75,27 +80,38 @@ export function completedBatches(most) {
 }
 
 const RANGES = 100;
-const ranges = { pager: new Pager(), match: '', of: '' };
+const ranges = new Listing();
 
 function rangesCard(batch) {
-  if (ranges.of !== batch.id) {
-    ranges.of = batch.id;
-    ranges.pager.reset();
-  }
-  const filters = batch.ranges.length > RANGES / 5;
-  const wanted = filters ? ranges.match.toLowerCase().split(/\s+/).filter(Boolean) : [];
-  const found = batch.ranges.filter((r) => wanted.every((w) => (/^\d+$/.test(w) ? r.partition === Number(w) : r.topic.toLowerCase().includes(w))));
+  const { words } = ranges.about(batch.id);
+  const found = ranges.sorted(batch.ranges.filter((r) => words.every((w) => (/^\d+$/.test(w) ? r.partition === Number(w) : r.topic.toLowerCase().includes(w)))));
   const skip = Number(ranges.pager.place);
-  const field = filters && search('Topic or partition', ranges.match, (text) => { ranges.match = text; ranges.pager.reset(); });
-  return card('Offset ranges', [plural(found.length, 'partition'), field],
+  return card('Offset ranges', [plural(found.length, 'partition'), ranges.field('Topic or partition', batch.ranges.length)],
     table('Offset ranges', [
-      ['Topic', (r) => r.topic],
-      ['Partition', (r) => r.partition, 'number'],
-      ['First offset', (r) => count(r.first), 'number'],
-      ['Last offset', (r) => count(r.last), 'number'],
-      ['Offsets', (r) => count(r.last - r.first + 1), 'number'],
-    ], found.slice(skip, skip + RANGES), { none: batch.records && !wanted.length ? 'The log no longer keeps the ranges of this batch.' : 'None.' }),
+      ['Topic', (r) => topicLink(r.topic), null, (r) => r.topic],
+      ['Partition', (r) => r.partition, 'number', (r) => r.partition],
+      ['First offset', (r) => count(r.first), 'number', (r) => r.first],
+      ['Last offset', (r) => count(r.last), 'number', (r) => r.last],
+      ['Offsets', (r) => count(r.last - r.first + 1), 'number', (r) => r.last - r.first],
+    ], found.slice(skip, skip + RANGES), { listing: ranges, none: batch.records ? 'The log no longer keeps the ranges of this batch.' : 'None.' }),
     ranges.pager.buttons('ranges', skip + RANGES < found.length && skip + RANGES));
+}
+
+const deliveries = new Listing();
+
+function deliveriesCard(update, b) {
+  const delay = (title, name, cell = (s) => seconds(delaysOf(b, s)[name])) => [title, cell, 'number', (s) => delaysOf(b, s)[name]];
+  const rows = deliveries.about(b.id).filtered(worstFirst(b.sinks, (s) => (s.state === 'waiting' ? 'warning' : toneOf(s.state))), (s) => `${s.name} ${s.state}`);
+  return card('Deliveries', deliveries.field('Sink or state', b.sinks.length), table('Deliveries', [
+    ['Sink', (s) => sinkLink(s.name), null, (s) => s.name],
+    ['State', (s) => badge(s.state), null, (s) => s.state],
+    ['Attempts', (s) => count(s.attempts), 'number', (s) => s.attempts],
+    ['Started', (s) => time(s.startedAt, true), 'number', (s) => Date.parse(s.startedAt) || null],
+    ['Done', (s) => (s.doneAt ? time(s.doneAt, true) : dim(UNKNOWN)), 'number', (s) => Date.parse(s.doneAt) || null],
+    delay('Scheduling delay', 'scheduling'),
+    delay('Processing time', 'processing'),
+    delay('Total delay', 'total', (s) => (s.doneAt || s.state === 'lost' ? seconds(delaysOf(b, s).total) : `${seconds(between(b.cutAt, update.at))} so far`)),
+  ], rows, { listing: deliveries, key: (s) => s.name, note: (s) => s.error && `Last failed attempt: ${s.error}` }));
 }
 
 function batchView(update, id) {
@@ -109,16 +125,7 @@ function batchView(update, id) {
       ['Lane', b.lane], ['Cut at', time(b.cutAt, true)], ['Records', count(b.records)], ['Size', bytes(b.bytes)],
       ...(b.letters ?? []).map((l) => [`Only for ${l.sink}`, `${plural(l.deadLetters, 'dead letter')}, ${count(l.redriven)} redriven`]),
     ]))),
-    card('Deliveries', null, table('Deliveries', [
-      ['Sink', (s) => sinkLink(s.name)],
-      ['State', (s) => badge(s.state)],
-      ['Attempts', (s) => count(s.attempts), 'number'],
-      ['Started', (s) => time(s.startedAt, true), 'number'],
-      ['Done', (s) => (s.doneAt ? time(s.doneAt, true) : dim(UNKNOWN)), 'number'],
-      ['Scheduling delay', (s) => seconds(delaysOf(b, s).scheduling), 'number'],
-      ['Processing time', (s) => seconds(delaysOf(b, s).processing), 'number'],
-      ['Total delay', (s) => (s.doneAt || s.state === 'lost' ? seconds(delaysOf(b, s).total) : `${seconds(between(b.cutAt, update.at))} so far`), 'number'],
-    ], b.sinks, { key: (s) => s.name, note: (s) => s.error && `Last failed attempt: ${s.error}` })),
+    deliveriesCard(update, b),
     firstRecords(b),
     rangesCard(b),
   ];

@@ -2,7 +2,8 @@
 
 import { transfer } from './actions.js';
 import { UNKNOWN, count, plural, rate, seconds, time } from './format.js';
-import { badge, button, card, dim, table } from './parts.js';
+import { badge, button, card, dim } from './parts.js';
+import { table } from './tables.js';
 
 /** The members. A node without a cluster is its only one. */
 export function nodesOf({ cluster, status }) {

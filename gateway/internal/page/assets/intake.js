@@ -3,8 +3,8 @@
 import { INPUT, UNITS, timelines } from './charts.js';
 import { h } from './dom.js';
 import { UNKNOWN, bytes, count, plural, rate, short, sum, time } from './format.js';
-import { polled } from './node.js';
-import { Pager, answered, badge, bar, card, dim, facts, search, sinkLink, table } from './parts.js';
+import { answered, badge, bar, card, dim, facts, sinkLink, toneOf, topicLink, worstFirst } from './parts.js';
+import { Listing, table } from './tables.js';
 
 const holdName = (heldBy) => (heldBy === 'backpressure' ? 'back-pressure' : heldBy);
 const holds = (parts) => [...new Set(parts.map((p) => p.heldBy).filter(Boolean))].map(holdName).join(', ');
@@ -42,17 +42,19 @@ function receiversOf({ status }) {
   });
 }
 
+const receivers = new Listing();
+
 /** The table of receivers. The brief one is for the overview. */
 export function receiverTable(update, brief) {
   return table('Receivers', [
-    ['Receiver', (r) => r.name],
-    ['State', (r) => badge(r.state)],
-    ['Records/s', (r) => rate(r.rate), 'number'],
-    ['Kind', (r) => r.kind, 'number'],
-    !brief && ['Bytes/s', (r) => bytes(r.bytes), 'number'],
+    ['Receiver', (r) => r.name, null, (r) => r.name],
+    ['State', (r) => badge(r.state), null, (r) => r.state],
+    ['Records/s', (r) => rate(r.rate), 'number', (r) => r.rate],
+    ['Kind', (r) => r.kind, 'number', (r) => r.kind],
+    !brief && ['Bytes/s', (r) => bytes(r.bytes), 'number', (r) => r.bytes],
     ['Limit', (r) => (r.limit ? count(r.limit) : dim('none')), 'number'],
     !brief && ['Held by', (r) => r.heldBy || dim('nothing')],
-  ], receiversOf(update), { key: (r) => r.name, note: (r) => r.problem, none: 'The log is not open yet.' });
+  ], worstFirst(receiversOf(update), (r) => toneOf(r.state)), { listing: brief ? null : receivers, key: (r) => r.name, note: (r) => r.problem, none: 'The log is not open yet.' });
 }
 
 function summary(update) {
@@ -71,44 +73,35 @@ function summary(update) {
 }
 
 const ROWS = 100; // of one answer
-const partitions = { pager: new Pager(), match: '' };
+const partitions = new Listing();
 
-function partitionCard() {
-  const skip = Number(partitions.pager.place);
-  const answer = polled('partitions', `page/partitions?match=${encodeURIComponent(partitions.match)}&skip=${skip}`);
-  const { rows = [], matching = 0 } = answer.data ?? {};
+/** The card of all partitions, or of those of one topic. */
+export function partitionCard(topic = '') {
+  const { answer, rows, matching, extent, buttons } = partitions.about(topic).ask('partitions', ROWS, { topic });
   const most = Math.max(1, ...rows.map((r) => r.lag));
   const offset = (n) => (n < 0 ? UNKNOWN : count(n));
-  const field = search('Topic, partition or state', partitions.match, (text) => { partitions.match = text; partitions.pager.reset(); });
-  const shown = matching > ROWS ? `${count(skip + 1)} to ${count(skip + rows.length)} of ${count(matching)}` : count(matching);
-  return card('Partitions', [h('span', {}, `${shown}, worst first`), field], answered(answer, () => [
+  const field = partitions.field(topic ? 'Partition or state' : 'Topic, partition or state', matching);
+  return card('Partitions', [extent, field], answered(answer, () => [
     table('Partitions', [
-      ['Topic', (r) => r.partition.topic],
-      ['Partition', (r) => r.partition.partition, 'number'],
-      ['Lane', (r) => r.lane, 'number'],
-      ['State', (r) => badge(r.partition.state)],
-      ['Next offset', (r) => offset(r.partition.next), 'number'],
-      ['End in Kafka', (r) => offset(r.partition.end), 'number'],
-      ['Lag', (r) => h('span.lag', {}, offset(r.lag), bar(r.lag / Math.max(most, 1000))), 'number'],
-    ], rows, { note: (r) => r.partition.detail, none: partitions.match ? 'No partition matches.' : 'No partition is read.' }),
-    partitions.pager.buttons('partitions', skip + ROWS < matching && skip + ROWS),
+      !topic && ['Topic', (r) => topicLink(r.partition.topic), null, 'topic'],
+      ['Partition', (r) => r.partition.partition, topic ? null : 'number', 'partition'],
+      ['Lane', (r) => r.lane, 'number', 'lane'],
+      ['State', (r) => badge(r.partition.state), null, 'state'],
+      ['Next offset', (r) => offset(r.partition.next), 'number', 'next'],
+      ['End in Kafka', (r) => offset(r.partition.end), 'number', 'end'],
+      ['Lag', (r) => h('span.lag', {}, offset(r.lag), bar(r.lag / Math.max(most, 1000))), 'number', 'lag'],
+    ], rows, { listing: partitions, note: (r) => r.partition.detail, none: 'No partition is read.' }),
+    buttons,
   ]));
 }
 
 const LAG = { title: 'Lag in Kafka', name: 'lag', unit: UNITS.records, about: 'Offsets that Kafka has and the log has not, in all partitions' };
 
 export function intakeView(update) {
-  const { topics, total } = update;
   return [
     summary(update),
     card('Receivers', null, receiverTable(update)),
     timelines('Timelines', [INPUT, LAG]),
-    topics.length > 1 && card('Topics', sum(topics, (t) => t.partitions) < total.partitions && `The worst ${topics.length}`, table('Topics', [
-      ['Topic', (t) => t.topic],
-      ['Partitions', (t) => count(t.partitions), 'number'],
-      ['Not read', (t) => (t.troubled ? badge(count(t.troubled), 'error') : '0'), 'number'],
-      ['Lag', (t) => count(t.lag), 'number'],
-    ], topics)),
     partitionCard(),
   ];
 }

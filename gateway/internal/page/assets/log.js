@@ -5,8 +5,9 @@ import { UNITS, timelines } from './charts.js';
 import { h } from './dom.js';
 import { bytes, count, plural, seconds, time, words } from './format.js';
 import { polled } from './node.js';
-import { Pager, answered, badge, bar, batchLink, button, card, sinkLink, table } from './parts.js';
+import { answered, badge, bar, batchLink, button, card, recordLink, sinkLink, topicLink } from './parts.js';
 import { sinksOf, stateOf } from './sinks.js';
+import { Listing, Pager, table } from './tables.js';
 
 const toneOfShare = (share) => (share >= 0.95 ? 'error' : share >= 0.8 ? 'warning' : '');
 
@@ -63,23 +64,31 @@ export function logView(update) {
   ];
 }
 
-const PAGE = 50;
+const PAGE = 200;
 const pagers = { gaps: new Pager(), parked: new Pager() };
+const listings = { gaps: new Listing(), parked: new Listing(), waiting: new Listing() };
 
+// The node streams these lists, so the order and the filter cover only the page that is shown.
 // A list that lacks a lane comes as an error with the known items.
-function longList(name, path, show) {
-  const { data, error } = polled(name, path, 2000);
-  return answered({ data: error?.known ? { [name.split(' ')[0]]: error.known } : data, error }, show);
+function longList({ name, title, about, filter, subject }, textOf, show) {
+  const [pager, listing] = [pagers[name], listings[name]];
+  const { data, error } = polled(name, `${name}?limit=${PAGE}${pager.place && `&after=${pager.place}`}`, 2000);
+  const page = error?.known ? { [name]: error.known } : data;
+  const rows = page?.[name] ?? [];
+  const partial = (page?.next || pager.place) && (listing.column || listing.match);
+  return card(title, [h('span', {}, partial ? 'The order and the filter cover only this page' : about), listing.field(filter, rows.length)],
+    answered({ data: page, error }, ({ next }) => [show(listing.filtered(rows, textOf), listing), pager.buttons(subject, next)]));
 }
 
-const paged = (name) => `${name}?limit=${PAGE}${pagers[name].place && `&after=${pagers[name].place}`}`;
+const GAPS = { name: 'gaps', title: 'Recorded gaps', about: 'Offsets that Kafka no longer had', filter: 'Topic or reason', subject: 'gaps' };
+const PARKED = { name: 'parked', title: 'Parked records', about: 'Records that a sink refused', filter: 'Sink, topic or reason', subject: 'parked records' };
 
 const gapColumns = [
-  ['Topic', (g) => g.topic],
-  ['Partition', (g) => g.partition, 'number'],
-  ['First offset', (g) => count(g.first), 'number'],
-  ['Last offset', (g) => count(g.last), 'number'],
-  ['Offsets', (g) => count(g.last - g.first + 1), 'number'],
+  ['Topic', (g) => topicLink(g.topic), null, (g) => g.topic],
+  ['Partition', (g) => g.partition, 'number', (g) => g.partition],
+  ['First offset', (g) => count(g.first), 'number', (g) => g.first],
+  ['Last offset', (g) => count(g.last), 'number', (g) => g.last],
+  ['Offsets', (g) => count(g.last - g.first + 1), 'number', (g) => g.last - g.first],
 ];
 const gapKey = (g) => `${g.topic} ${g.partition}`;
 
@@ -95,17 +104,20 @@ function waitingGaps(update) {
       ...gapColumns,
       ['Reason', (g) => badge(g.reason)],
       ['Actions', (g) => button('Skip', `the gap in partition ${g.partition} of ${g.topic}`, () => skipGap(g)), 'actions'],
-    ], gaps, { key: gapKey })));
+    ], gaps, { listing: listings.waiting, key: gapKey })));
 }
 
 export function gapsView(update) {
   return [
     waitingGaps(update),
-    card('Recorded gaps', 'Offsets that Kafka no longer had', longList('gaps', paged('gaps'), ({ gaps, next }) => [
-      table('Recorded gaps', [...gapColumns, ['Reason', (g) => words(g.reason)], ['Recorded at', (g) => time(g.at), 'number']],
-        gaps.filter((g) => !g.pending), { none: 'No gap is recorded.', note: (g) => g.rewound && `The log has these records. ${g.reason === 'setBack' ? 'An operator had them read again.' : 'Kafka lost them later.'}` }),
-      pagers.gaps.buttons('gaps', next),
-    ])),
+    longList(GAPS, (g) => `${g.topic} ${words(g.reason)}`, (gaps, listing) => table('Recorded gaps', [
+      ...gapColumns,
+      ['Reason', (g) => words(g.reason), null, (g) => g.reason],
+      ['Recorded at', (g) => time(g.at), 'number', (g) => Date.parse(g.at)],
+    ], gaps.filter((g) => !g.pending), {
+      listing, none: 'No gap is recorded.',
+      note: (g) => g.rewound && `The log has these records. ${g.reason === 'setBack' ? 'An operator had them read again.' : 'Kafka lost them later.'}`,
+    })),
   ];
 }
 
@@ -120,19 +132,16 @@ export function parkedView(update) {
       ['Parked', (s) => count(s.parked), 'number'],
       ['Actions', (s) => button('Redrive all', `of sink ${s.name}`, () => redriveSink(s.name, s.lanes.filter((l) => l.parked).map((l) => l.lane))), 'actions'],
     ], sinks, { key: (s) => s.name })),
-    card('Parked records', 'Records that a sink refused', longList('parked', paged('parked'), ({ parked, next }) => [
-      table('Parked records', [
-        ['Record', name],
-        ['Sink', (p) => sinkLink(p.sink)],
-        ['Topic', (p) => p.topic],
-        ['Partition', (p) => p.partition, 'number'],
-        ['Offset', (p) => count(p.offset), 'number'],
-        ['Size', (p) => bytes(p.bytes), 'number'],
-        ['Batch', (p) => batchLink(p.batch), 'number'],
-        ['Parked at', (p) => time(p.at), 'number'],
-        ['Actions', rowActions, 'actions'],
-      ], parked, { key: name, note: (p) => p.reason, none: 'No record is parked.' }),
-      pagers.parked.buttons('parked records', next),
-    ])),
+    longList(PARKED, (p) => `${p.sink} ${p.topic} ${p.reason}`, (parked, listing) => table('Parked records', [
+      ['Record', name, null, name],
+      ['Sink', (p) => sinkLink(p.sink), null, (p) => p.sink],
+      ['Topic', (p) => topicLink(p.topic), null, (p) => p.topic],
+      ['Partition', (p) => p.partition, 'number', (p) => p.partition],
+      ['Offset', recordLink, 'number', (p) => p.offset],
+      ['Size', (p) => bytes(p.bytes), 'number', (p) => p.bytes],
+      ['Batch', (p) => batchLink(p.batch), 'number', (p) => p.batch],
+      ['Parked at', (p) => time(p.at), 'number', (p) => Date.parse(p.at)],
+      ['Actions', rowActions, 'actions'],
+    ], parked, { listing, key: name, note: (p) => p.reason, none: 'No record is parked.' })),
   ];
 }

@@ -11,19 +11,20 @@ import { follow, hasToken, setToken, state, stored, sweep } from './node.js';
 import { causesOf, overview, problemList } from './overview.js';
 import { badge, card, empty, link } from './parts.js';
 import { sinksView } from './sinks.js';
+import { topicsView } from './topics.js';
 
 const VIEWS = [
-  ['', 'Overview', overview], ['intake', 'Intake', intakeView], ['batches', 'Batches', batchesView], ['sinks', 'Sinks', sinksView],
-  ['log', 'Log', logView], ['gaps', 'Gaps', gapsView], ['parked', 'Parked', parkedView], ['cluster', 'Cluster', clusterView],
+  ['', 'Overview', overview], ['intake', 'Intake', intakeView], ['topics', 'Topics', topicsView], ['batches', 'Batches', batchesView],
+  ['sinks', 'Sinks', sinksView], ['log', 'Log', logView], ['gaps', 'Gaps', gapsView], ['parked', 'Parked', parkedView], ['cluster', 'Cluster', clusterView],
 ];
 
 const byId = (id) => document.getElementById(id);
 
 function route() {
-  const [, path = '', item = ''] = location.hash.split('/');
+  const [, path = '', item = '', ...place] = location.hash.split('/');
   const [, name, view] = VIEWS.find(([p]) => p === path) ?? [];
   try {
-    return { path, name, view, item: decodeURIComponent(item) };
+    return { path, name, view, item: decodeURIComponent(item), place };
   } catch {
     return { path };
   }
@@ -49,10 +50,10 @@ function lostNotice({ update, lost, heardAt }) {
     others.length > 0 && ` The page of ${others.join(' or ')} shows the same cluster.`);
 }
 
-function content({ path, view, item }) {
+function content({ path, view, item, place }) {
   if (state.locked) return signIn();
   if (!state.update) return !state.lost && empty('Asking the node…');
-  return h('div.stack', { key: `${path}/${item}` }, view ? view(state.update, item) : empty('There is no such view. ', link('', 'Go to the overview.')));
+  return h('div.stack', { key: `${path}/${item}` }, view ? view(state.update, item, place) : empty('There is no such view. ', link('', 'Go to the overview.')));
 }
 
 let announced = '';

@@ -93,6 +93,14 @@ export function sweep() {
   }
 }
 
+/** Drops the answers whose names begin so. The next drawing asks for them again. */
+export function forget(prefix) {
+  for (const name of answers.keys()) {
+    if (name.startsWith(prefix)) answers.delete(name);
+  }
+  redraw();
+}
+
 /** Makes the next drawing ask for everything again. */
 export function refresh() {
   for (const a of answers.values()) a.path = null;

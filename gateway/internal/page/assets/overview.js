@@ -9,7 +9,7 @@ import { intakeOf, receiverTable } from './intake.js';
 import { holder } from './log.js';
 import { redraw } from './node.js';
 import { card, link, prose } from './parts.js';
-import { sinkTable, sinksOf } from './sinks.js';
+import { briefSinkCard, sinksOf } from './sinks.js';
 
 // Where a problem is seen more closely, and acted on.
 function placeOf({ kind, subject }) {
@@ -69,7 +69,7 @@ function tiles(update) {
   const worst = (kinds) => status.problems.find((p) => kinds.test(p.kind))?.severity;
   return h('div.tiles', {},
     tile('intake', 'Intake', rate(intake.rate), 'records/s', intake.brief, worst(/^(intake|logFull|receiver)/)),
-    tile('intake', 'Lag in Kafka', count(total.lag), 'records',
+    tile('topics', 'Lag in Kafka', count(total.lag), 'records',
       total.troubled ? `${count(total.troubled)} of ${plural(total.partitions, 'partition')} not read` : plural(total.partitions, 'partition'), worst(/^partition/)),
     tile('sinks', 'Sinks', `${running} of ${sinks.length}`, 'running', held ? `up to ${seconds(Math.max(...sinks.map((s) => s.behindSeconds)))} behind` : 'up to date', worst(/^sink/)),
     tile('log', 'Log', bytes(room.log), `of ${bytes(room.maxLog)}`,
@@ -85,7 +85,7 @@ export function overview(update) {
     h('div.columns', {},
       timelines('Timelines', [INPUT, ...delays(update)]),
       h('div.side', {},
-        card('Sinks', null, sinkTable(update, true)),
+        briefSinkCard(update),
         card('Receivers', null, receiverTable(update, true)),
         card('Nodes', null, nodeTable(update, true)))),
     completedBatches(5),

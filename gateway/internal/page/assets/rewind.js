@@ -3,7 +3,8 @@
 import { confirm, sinkPath } from './actions.js';
 import { h } from './dom.js';
 import { bytes, count, plural, sum, time } from './format.js';
-import { button, facts, prose, table } from './parts.js';
+import { button, facts, prose } from './parts.js';
+import { table } from './tables.js';
 
 const warnings = (r) => r.warnings.map((text) => h('p', {}, prose(text)));
 
@@ -15,11 +16,11 @@ const summary = (r) => [
     r.refused > 0 && ['Refused, and stays out', plural(r.refused, 'record') + (r.retriable ? '. The command delivers them with --with-refused.' : '')],
     ['Room in the log', bytes(r.roomBytes)],
   ]),
-  table('Offsets that come again', [
+  h('div.offsets', { tabindex: 0, role: 'group', 'aria-label': plural(r.partitions.length, 'partition') }, table('Offsets that come again', [
     ['Partition', (p) => `${p.topic}/${p.partition}`],
     ['First offset', (p) => count(p.first), 'number'],
     ['Last offset', (p) => count(p.last), 'number'],
-  ], r.partitions, { key: (p) => `${p.topic}/${p.partition}` }),
+  ], r.partitions, { key: (p) => `${p.topic}/${p.partition}` })),
   warnings(r),
 ];
 

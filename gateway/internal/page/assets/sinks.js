@@ -3,10 +3,13 @@
 import { pauseSink, resumeSink } from './actions.js';
 import { UNITS, delays, timelines } from './charts.js';
 import { h } from './dom.js';
-import { count, plural, rate, seconds, sum, time } from './format.js';
-import { badge, batchLink, button, card, empty, facts, link, sinkLink, table } from './parts.js';
+import { count, plural, seconds, sum, time, words } from './format.js';
+import { badge, batchLink, button, card, empty, facts, link, sinkLink, toneOf, worstFirst } from './parts.js';
 import { rewindButton, rewindNote, rewoundActions } from './rewind.js';
+import { setupCards } from './setup.js';
 import { skipButton } from './skip.js';
+import { Listing, table } from './tables.js';
+import { isSilent, lastRecord, rateOf, trafficFacts } from './traffic.js';
 
 const WORST_FIRST = ['failed', 'blocked', 'retrying', 'notConfigured', 'removed', 'paused', 'delivering', 'gathering', 'idle'];
 
@@ -14,7 +17,7 @@ const WORST_FIRST = ['failed', 'blocked', 'retrying', 'notConfigured', 'removed'
 export const stateOf = (s) => (s.state === 'delivering' && s.retries > 0 ? 'retrying' : s.state);
 
 /** Sums up each sink over the lanes. */
-export function sinksOf({ status, sinkRates, room }) {
+export function sinksOf({ status, sinkTraffic, room }) {
   const byName = new Map();
   for (const lane of status.lanes) {
     for (const s of lane.sinks) {
@@ -30,13 +33,12 @@ export function sinksOf({ status, sinkRates, room }) {
     const total = (field) => sum(lanes, (l) => l[field]);
     const counted = (field) => (lanes.every((l) => l.counts) ? sum(lanes, (l) => l.counts[field]) : null);
     return {
-      name, lanes, rate: sinkRates[name], state: working ? (late ? 'late' : 'running') : worst.state,
+      name, lanes, traffic: sinkTraffic[name] ?? {}, state: working ? (late ? 'late' : 'running') : worst.state,
       behind: total('behind'), behindSeconds: Math.max(...lanes.map((l) => l.behindSeconds)),
       written: counted('written'), leftOut: counted('leftOut'),
       parked: total('parked'), dropped: total('dropped'), sent: total('sent'), redriven: total('redriven'),
       lastError: worst.lastError || lanes.find((l) => l.lastError)?.lastError, heldBy: lanes.find((l) => l.heldBy)?.heldBy,
       gathersUntil: lanes.map((l) => l.gathersUntil).filter(Boolean).sort().at(-1),
-      lastSuccess: Math.max(0, ...lanes.map((l) => Date.parse(l.lastSuccess) || 0)),
     };
   });
 }
@@ -52,38 +54,65 @@ function actions(s) {
   ];
 }
 
+const writesNothing = (s) => s.written === 0 && s.leftOut > 0;
+
 const noteOf = (s) => s.lastError || rewindNote(s) || (s.heldBy && `Its ${s.heldBy} holds it.`)
-  || (s.written === 0 && s.leftOut > 0 && `It has written nothing: its mapping has left out ${plural(s.leftOut, 'record')}.`)
+  || (writesNothing(s) && `It has written nothing: its mapping has left out ${plural(s.leftOut, 'record')}.`)
   || (s.gathersUntil && `It gathers batches until ${time(s.gathersUntil)}.`);
 
-/** The table of sinks. The brief one is for the overview. */
-export function sinkTable(update, brief) {
-  return table('Sinks', [
-    ['Sink', (s) => sinkLink(s.name)],
-    ['State', (s) => badge(s.state)],
-    ['Records/s', (s) => rate(s.rate), 'number'],
-    [brief ? 'Batches' : 'Batches behind', (s) => count(s.behind), 'number'],
-    [brief ? 'Behind' : 'Time behind', (s) => seconds(s.behindSeconds), 'number'],
-    !brief && ['Last success', (s) => time(s.lastSuccess), 'number'],
-    !brief && ['Written', (s) => count(s.written), 'number'],
-    !brief && ['Left out', (s) => count(s.leftOut), 'number'],
-    !brief && ['Parked', (s) => (s.parked ? link('parked', count(s.parked)) : '0'), 'number'],
-    !brief && ['Dropped', (s) => count(s.dropped), 'number'],
-    !brief && ['Actions', actions, 'actions'],
-  ], sinksOf(update), { key: (s) => s.name, note: noteOf, none: 'The log knows no sink yet.' });
+// A sink that works has trouble too if it writes nothing, or holds parked records.
+const troubleOf = (s) => (s.state === 'running' && (s.parked > 0 || writesNothing(s)) ? 'warning' : toneOf(s.state));
+
+// Of the sinks without trouble, those whose records have stopped come first.
+const ranked = (update) => worstFirst(sinksOf(update).toSorted((a, b) => isSilent(b.traffic) - isSilent(a.traffic)), troubleOf);
+
+const FIRST_COLUMNS = [
+  ['Sink', (s) => sinkLink(s.name), null, (s) => s.name],
+  ['State', (s) => badge(s.state), null, (s) => s.state],
+  ['Records/s', (s) => rateOf(s.traffic), 'number', (s) => s.traffic.recordsPerSecond],
+  ['Last record', (s) => lastRecord(s.traffic), 'number', (s) => Date.parse(s.traffic.lastRecord) || null],
+];
+const NO_SINK = 'The log knows no sink yet.';
+const BRIEF_ROWS = 8;
+
+/** The worst sinks, for the overview. */
+export function briefSinkCard(update) {
+  const sinks = ranked(update);
+  return card('Sinks', sinks.length > BRIEF_ROWS && link('sinks', `All ${count(sinks.length)} sinks`), table('Sinks', [
+    ...FIRST_COLUMNS, ['Behind', (s) => seconds(s.behindSeconds), 'number'],
+  ], sinks.slice(0, BRIEF_ROWS), { key: (s) => s.name, note: noteOf, none: NO_SINK }));
+}
+
+const listing = new Listing();
+
+function sinkCard(update) {
+  const sinks = ranked(update);
+  const rows = listing.filtered(sinks, (s) => `${s.name} ${words(s.state)} ${s.lastError ?? ''}`);
+  const extent = sinks.length > 1 && h('span', {}, count(rows.length), !listing.column && ', worst first');
+  return card('Sinks', [extent, listing.field('Sink, state or error', sinks.length)], table('Sinks', [
+    ...FIRST_COLUMNS,
+    ['Batches behind', (s) => count(s.behind), 'number', (s) => s.behind],
+    ['Time behind', (s) => seconds(s.behindSeconds), 'number', (s) => s.behindSeconds],
+    ['Written', (s) => count(s.written), 'number', (s) => s.written],
+    ['Left out', (s) => count(s.leftOut), 'number', (s) => s.leftOut],
+    ['Parked', (s) => (s.parked ? link('parked', count(s.parked)) : '0'), 'number', (s) => s.parked],
+    ['Dropped', (s) => count(s.dropped), 'number', (s) => s.dropped],
+    ['Actions', actions, 'actions'],
+  ], rows, { listing, key: (s) => s.name, note: noteOf, none: NO_SINK }));
 }
 
 const BEHIND = { title: 'Time behind', name: 'behind', unit: UNITS.seconds, about: 'The age of the oldest batch that waits' };
-const OUTPUT = { title: 'Output rate', name: 'output', unit: UNITS.rate, about: 'Records of the batches that the sink takes each second, before its filters' };
+const OUTPUT = { title: 'Output rate', name: 'own', unit: UNITS.rate, about: 'Records of its topics that the sink takes each second, before its filters' };
 
 export function sinksView(update, name) {
-  if (!name) return [card('Sinks', null, sinkTable(update)), timelines('All sinks', [BEHIND, ...delays(update)])];
+  if (!name) return [sinkCard(update), timelines('All sinks', [BEHIND, ...delays(update)])];
   const s = sinksOf(update).find((one) => one.name === name);
   if (!s) return card(`Sink ${name}`, null, empty('There is no such sink. ', link('sinks', 'See all sinks.')));
+  const [settings, topics] = setupCards(s);
   return [
     card(`Sink ${name}`, h('div.actions', {}, actions(s), rewindButton(s)),
       facts([
-        ['State', badge(s.state)], ['Rate', `${rate(s.rate)} records/s`],
+        ['State', badge(s.state)], ...trafficFacts(s.traffic),
         ['Behind', `${plural(s.behind, 'batch', 'batches')}, ${seconds(s.behindSeconds)}`],
         ['Written', count(s.written)], ['Left out by its mapping', count(s.leftOut)],
         ['Parked', s.parked ? link('parked', count(s.parked)) : '0'], ['Redriven', count(s.redriven)],
@@ -101,6 +130,8 @@ export function sinksView(update, name) {
         ['Failures in a row', (l) => count(l.retries), 'number'],
         ['Last success', (l) => time(l.lastSuccess), 'number'],
       ], s.lanes, { key: (l) => l.lane, note: noteOf })),
+    settings,
     timelines('Timelines', [OUTPUT, BEHIND, ...delays(update)], name),
+    topics,
   ];
 }

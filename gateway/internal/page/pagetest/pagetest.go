@@ -73,6 +73,34 @@ func (l *Log) Sinks() []record.SinkState {
 	return []record.SinkState{{Name: "files", Cursor: l.last() + 1 - l.Behind, Behind: l.Behind}}
 }
 
+// FirstSeq implements [page.Log].
+func (l *Log) FirstSeq() uint64 { return max(l.First, 1) }
+
+// Reach implements [page.Log].
+func (l *Log) Reach() (since int64, whole bool) { return l.cutAt(l.FirstSeq() - 1), l.First <= 1 }
+
+// Current implements [page.Log].
+func (*Log) Current() bool { return true }
+
+// Topics implements [page.Log].
+func (*Log) Topics() []string { return []string{"clicks"} }
+
+// TopicCounts implements [page.Log].
+func (l *Log) TopicCounts(seq uint64) ([]record.TopicCount, bool) {
+	return []record.TopicCount{{Topic: "clicks", Records: l.scale(seq, 500)}}, true
+}
+
+// ReadTopicCounts implements [page.Log].
+func (l *Log) ReadTopicCounts(_ context.Context, seq uint64) ([]record.TopicCount, error) {
+	counts, _ := l.TopicCounts(seq)
+	return counts, nil
+}
+
+// Routes implements [page.Log].
+func (*Log) Routes(string) func(uint64) func(string) bool {
+	return func(uint64) func(string) bool { return nil }
+}
+
 // Node has one Log for each lane. Set its fields before the page runs.
 type Node struct {
 	admin.Node // the routes that the page does not use
@@ -139,6 +167,19 @@ func (n *Node) Logs() (logs []page.Log) {
 // Batch implements [page.Node].
 func (*Node) Batch(context.Context, uint32, uint64) (api.Batch, error) {
 	return api.Batch{}, api.ErrNotFound
+}
+
+// Configured implements [page.Node].
+func (*Node) Configured() map[string]page.Sink {
+	return map[string]page.Sink{"files": {Gets: func(string) bool { return true }}}
+}
+
+// Sink implements [page.Node].
+func (*Node) Sink(_ context.Context, name string) (api.SinkSetup, error) {
+	return api.SinkSetup{
+		Name: name, Kind: "file", Destination: "/var/lib/forebay-out/files", Delivery: "exactly-once", Refused: "block",
+		Topics: []string{}, Settings: []api.Setting{}, Mapping: []api.Setting{}, Columns: []api.Column{},
+	}, nil
 }
 
 // Page implements [admin.PageNode].
