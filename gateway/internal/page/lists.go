@@ -90,7 +90,7 @@ func sumTopics(rows []api.PartitionRow) (topics []api.TopicSum, total api.TopicS
 			sum.Lag += max(row.Lag, 0)
 		}
 	}
-	slices.SortFunc(topics, worseTopic)
+	slices.SortFunc(topics, func(a, b api.TopicSum) int { return cmp.Or(worseTopic(a, b), cmp.Compare(a.Topic, b.Topic)) })
 	return topics, total
 }
 

@@ -196,7 +196,7 @@ func (p *Page) newSample(u api.Update, sinks map[string]Sink) *sample {
 	s := &sample{
 		at:         time.Now(),
 		partitions: sync.OnceValue(func() []api.PartitionRow { return worstFirst(rows) }),
-		topics:     sync.OnceValue(func() []api.TopicRow { return listTopics(topics, counted.topics, sinks) }),
+		topics:     sync.OnceValue(func() []api.TopicRow { return listTopics(u.At, topics, counted.topics, sinks) }),
 	}
 	var err error
 	if s.update, err = json.Marshal(u); err != nil {

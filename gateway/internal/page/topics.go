@@ -11,12 +11,17 @@ import (
 	"forebay/internal/api"
 )
 
-// topicRows bounds the rows of an answer.
-const topicRows = 50
+const (
+	// topicRows bounds the rows of an answer.
+	topicRows = 50
+	// silentAfter is the age of a last record from which its topic counts as silent. traffic.js has
+	// the same.
+	silentAfter = time.Minute
+)
 
 // listTopics joins the partitions with the traffic, worst first. A topic of posted records has no
 // partitions, and neither has one that is no longer read.
-func listTopics(sums []api.TopicSum, traffic map[string]api.Traffic, sinks map[string]Sink) []api.TopicRow {
+func listTopics(now time.Time, sums []api.TopicSum, traffic map[string]api.Traffic, sinks map[string]Sink) []api.TopicRow {
 	byName := make(map[string]api.TopicSum, len(traffic))
 	for name := range traffic {
 		byName[name] = api.TopicSum{Topic: name}
@@ -26,7 +31,7 @@ func listTopics(sums []api.TopicSum, traffic map[string]api.Traffic, sinks map[s
 	}
 	names := slices.Sorted(maps.Keys(sinks))
 	rows := make([]api.TopicRow, 0, len(byName))
-	for _, sum := range slices.SortedFunc(maps.Values(byName), worseTopic) {
+	for _, sum := range byName {
 		row := api.TopicRow{TopicSum: sum, Traffic: traffic[sum.Topic], Sinks: []string{}}
 		for _, name := range names {
 			if sinks[name].Gets(sum.Topic) {
@@ -35,11 +40,22 @@ func listTopics(sums []api.TopicSum, traffic map[string]api.Traffic, sinks map[s
 		}
 		rows = append(rows, row)
 	}
+	slices.SortFunc(rows, func(a, b api.TopicRow) int {
+		return cmp.Or(worseTopic(a.TopicSum, b.TopicSum), silence(now, b.Traffic)-silence(now, a.Traffic), cmp.Compare(a.Topic, b.Topic))
+	})
 	return rows
 }
 
 func worseTopic(a, b api.TopicSum) int {
-	return cmp.Or(b.Troubled-a.Troubled, lagRank(b.Lag)-lagRank(a.Lag), cmp.Compare(a.Topic, b.Topic))
+	return cmp.Or(b.Troubled-a.Troubled, lagRank(b.Lag)-lagRank(a.Lag))
+}
+
+// silence is 1 if records came once and have stopped, and else 0.
+func silence(now time.Time, t api.Traffic) int {
+	if rateOf(t) == 0 && t.LastRecord != nil && now.Sub(*t.LastRecord) >= silentAfter {
+		return 1
+	}
+	return 0
 }
 
 var topicOrders = orders[api.TopicRow]{

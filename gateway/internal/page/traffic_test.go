@@ -213,6 +213,9 @@ func TestADeadProducerShowsAtItsSink(t *testing.T) {
 			t.Errorf("the timeline %s has %v, want %v", name, got, want)
 		}
 	}
+	if rows := listTopics(time.UnixMilli(s.now).Add(silentAfter), nil, s.traffic.latest.Load().topics, nil); rows[0].Topic != "b" {
+		t.Errorf("the silent topic is not the first of %+v", rows)
+	}
 	if reads := s.lanes[0].reads + s.lanes[1].reads; reads > 0 {
 		t.Errorf("%d batches were read to count them", reads)
 	}

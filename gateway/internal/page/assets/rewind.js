@@ -32,7 +32,7 @@ const carryOut = (name, to, preview) => confirm({
     const r = await request(sinkPath(name, 'rewind'), { to });
     return [
       h('p', {}, `Sink ${name} is paused and rewound to ${r.to}.`), warnings(r),
-      r.statements.length > 0 && [h('p', {}, 'Delete the rows that come again:'), h('pre', {}, r.statements.join('\n'))],
+      r.statements.length > 0 && [h('p', {}, 'Delete the rows that come again:'), h('pre.statement', {}, r.statements.join('\n'))],
       h('p', {}, 'Correct the mapping in the file if it was wrong. Then resume the sink.'),
     ];
   },
