@@ -47,7 +47,7 @@ func (c *conn) CheckDatabase(ctx context.Context, about preflight.Subject, setup
 	case readOnly:
 		about.Failf("is read-only: give the address of the primary")
 		return false
-	case usage == "" && !(makesSchemas && c.settings.Create):
+	case usage == "" && (!makesSchemas || !c.settings.Create):
 		about.Failf("has no schema %q, and the sink may not make it: correct the key schema, or else %s", schema, setup)
 		return false
 	case usage == "f":

@@ -40,7 +40,7 @@ func (s sinkCheck) checkDestination(ctx context.Context, report preflight.Report
 		s.checkForeign(ctx, sink, report)
 		return
 	}
-	defer sink.Close()
+	defer func() { _ = sink.Close() }() // it has written nothing
 	if sink.OriginUser != nil {
 		sink.OriginUser.SetOrigins(origins.Finder{File: s.file, Sink: s.name, Lanes: 1, Kafka: origins.KafkaReader}.Find)
 	}

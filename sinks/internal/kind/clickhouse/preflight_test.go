@@ -33,7 +33,7 @@ func TestTheAnswerToCheckGrantDecides(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer k.Close()
+			defer func() { _ = k.Close() }()
 			var got preflight.Result
 			report := preflight.Report(func(r preflight.Result) { got = r })
 			k.(*sink).checkGrant(t.Context(), "INSERT", preflight.Failed, report.About("table"))
