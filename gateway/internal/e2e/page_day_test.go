@@ -62,7 +62,7 @@ func (p *pageTrial) aLongDay() {
 	p.visit("Intake")
 	p.shows("#view", "900 records/s, follows sink files")
 	p.shows("#view", "receiver shop is 20,000 records/s until it is cleared")
-	p.shows(`table[aria-label="Receivers"]`, `hooks\s+running\s+27\s+HTTP[^]*shop\s+held`)
+	p.shows(`table[aria-label="Receivers"]`, `shop\s+held[^]*hooks\s+running\s+27\s+HTTP`)
 	p.shows("#view", "1 to 100 of 5,000")
 	p.inspect("day-intake")
 	p.focus("Topic, partition or state")
