@@ -3,6 +3,7 @@ package node
 import (
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -76,6 +77,12 @@ func TestASinkCountsItsOwnRecordsOnEveryNode(t *testing.T) {
 	b.produce("clicks", 0, "c")
 	c.nodes[0].awaitSinkMetric(own, "files", 16)
 
+	lane, _ := c.nodes[0].view()
+	kept, _ := lane.TopicCounts(1)
+	if read, err := lane.ReadTopicCounts(t.Context(), 1); err != nil || len(read) == 0 || !slices.Equal(read, kept) {
+		t.Errorf("the blocks of a batch have %v, and the state has %v: %v", read, kept, err)
+	}
+
 	c.nodes[0].stop()
 	c.nodes[1].awaitSinkMetric(last, "orders", ordered)
 	c.start(0)
@@ -100,7 +107,10 @@ func (r *running) sinkSetup(name string) api.SinkSetup {
 func TestASinkIsDescribedWithoutSecrets(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, newBroker(t, 1, "clicks"), "clicks")
-	server := httptest.NewServer(http.NotFoundHandler()) // stands for every destination
+	// The server stands for every destination. It hangs up, because a database's client would wait.
+	server := httptest.NewUnstartedServer(nil)
+	server.Config.ConnState = func(c net.Conn, _ http.ConnState) { _ = c.Close() }
+	server.Start()
 	t.Cleanup(server.Close)
 	if err := os.WriteFile(p.path("key"), []byte("s3cret-in-a-file"), 0o600); err != nil {
 		t.Fatal(err)
@@ -125,7 +135,6 @@ endpoint = "http://127.0.0.1:PORT"
 accessKey = "ada"
 secretKey = "a-${file:KEY}"
 `)
-	p.machine.quickOpen = time.Millisecond
 	r := p.start()
 	r.awaitLead()
 	for name, want := range map[string]string{"pg": "postgres clicks", "dsn": "postgres others", "hook": "http " + server.URL, "bucket": "s3 lake"} {
@@ -162,5 +171,21 @@ sqlite = { path = %q, table = "rows" }
 	want := []api.Column{{Name: "v", From: api.ColumnFromMapping, Value: "'new'"}, {Name: "page", From: api.ColumnFromDestination}}
 	b.produce("clicks", 0, `{"page":"/"}`)
 	difference := func() string { return cmp.Diff(want, r.sinkSetup("rows").Columns) }
+	await.That(t, "the columns", func() bool { return difference() == "" }, difference)
+}
+
+func TestASinkIsDescribedWithTheColumnsOfItsSchema(t *testing.T) {
+	t.Parallel()
+	const schema = `{"type":"record","name":"Click","fields":[{"name":"page","type":"string"}]}`
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprintf(w, `{"subject":"clicks-value","version":1,"id":1,"schema":%q}`, schema)
+	}))
+	t.Cleanup(registry.Close)
+	p := newPlace(t, newBroker(t, 1, "clicks"), "clicks")
+	p.sinks = p.fileSink("files", `mapping.schema = { subject = "clicks-value", version = 1 }`)
+	p.sinks = strings.Replace(p.sinks, `encoding = "utf8"`, "", 1) + fmt.Sprintf("format = \"csv\"\n[registries.main]\nurls = [%q]\n", registry.URL)
+	r := p.up()
+	want := []api.Column{{Name: "page", From: api.ColumnFromSchema}}
+	difference := func() string { return cmp.Diff(want, r.sinkSetup("files").Columns) }
 	await.That(t, "the columns", func() bool { return difference() == "" }, difference)
 }
