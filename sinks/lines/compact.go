@@ -3,6 +3,8 @@ package lines
 import (
 	"fmt"
 	"unicode/utf8"
+
+	"forebay/internal/typed/jsonscan"
 )
 
 // maxDepth bounds the nesting of a JSON document, as encoding/json does.
@@ -24,6 +26,9 @@ func appendCompact(dst, src []byte) ([]byte, error) {
 // compact is appendCompact for valid UTF-8. If src is not valid JSON, it returns the offset of the
 // wrong byte. It allocates no error, because keys that are plain text fail here for every record.
 func compact(dst, src []byte) (out []byte, at int, ok bool) {
+	if jsonscan.IsCompact(src) {
+		return append(dst, src...), 0, true
+	}
 	c := compactor{dst: dst, src: src}
 	c.space()
 	ok = c.value(0)

@@ -50,29 +50,38 @@ func (s *Scanner) number(doc []byte, start int, v *typed.Value) int {
 	return at
 }
 
-func (s *Scanner) digits(doc []byte, start int) int {
-	at := start
-	for at < len(doc) && doc[at]-'0' <= 9 {
+func digitsEnd(doc []byte, at int) int {
+	for uint(at) < uint(len(doc)) && doc[at]-'0' <= 9 {
 		at++
 	}
+	return at
+}
+
+func (s *Scanner) digits(doc []byte, start int) int {
+	at := digitsEnd(doc, start)
 	if at == start {
 		return s.wrong("no digit", at)
 	}
 	return at
 }
 
-// text reads a string from after its first quote. It looks at eight bytes at a time.
-func (s *Scanner) text(doc []byte, start int) ([]byte, int) {
+// plainEnd finds the next quote, backslash or control character, eight bytes at a step. It may stop
+// early in the document's last seven bytes. It is small enough to be inlined.
+func plainEnd(doc []byte, at int) int {
 	const ones, highs = 0x0101010101010101, 0x8080808080808080
-	at := start
 	for ; at+8 <= len(doc); at += 8 {
-		// A subtraction sets the high bit of the first quote, backslash or control character.
+		// A subtraction sets the high bit of the first such byte. Flipping one bit puts the quote
+		// right behind the control characters.
 		w := binary.LittleEndian.Uint64(doc[at : at+8])
-		if found := (((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones) | (w - ones*' ')) &^ w & highs; found != 0 {
-			at += bits.TrailingZeros64(found) / 8
-			break
+		if found := (((w ^ ones*2) - ones*0x21) | ((w ^ ones*'\\') - ones)) &^ w & highs; found != 0 {
+			return at + bits.TrailingZeros64(found)>>3
 		}
 	}
+	return at
+}
+
+// text reads a string from after its first quote. It is known to be plain from start up to at.
+func (s *Scanner) text(doc []byte, start, at int) ([]byte, int) {
 	for ; at < len(doc); at++ {
 		if c := doc[at]; c == '"' {
 			return doc[start:at:at], at + 1

@@ -126,7 +126,9 @@ func (s *Scanner) object(doc []byte, at, depth int, dst *[]typed.Field) int {
 		if !is(doc, at, '"') {
 			return s.wrong("no key", at)
 		}
-		if f.Name, at = s.text(doc, at+1); at < 0 {
+		if end := plainEnd(doc, at+1); is(doc, end, '"') {
+			f.Name, at = doc[at+1:end:end], end+1
+		} else if f.Name, at = s.text(doc, at+1, end); at < 0 {
 			return at
 		}
 		if at = space(doc, at); !is(doc, at, ':') {
@@ -192,14 +194,16 @@ func (s *Scanner) value(doc []byte, at, depth int, v *typed.Value) (end int) {
 	switch c, rest := doc[at], doc[at:]; {
 	case c == '"':
 		v.Class, v.Checked = typed.Text, true
-		v.Bytes, end = s.text(doc, at+1)
+		if end = plainEnd(doc, at+1); is(doc, end, '"') {
+			v.Bytes = doc[at+1 : end : end]
+			return end + 1
+		}
+		v.Bytes, end = s.text(doc, at+1, end)
 		return end
 	case c-'0' <= 9 || c == '-':
 		return s.number(doc, at, v)
-	case c == '{':
-		end = s.object(doc, at, depth+1, nil)
-	case c == '[':
-		end = s.list(doc, at, depth+1, nil)
+	case c == '{' || c == '[':
+		end = s.nested(doc, at, depth)
 	case len(rest) >= 4 && string(rest[:4]) == "true":
 		v.Class, v.Int = typed.Bool, 1
 		return at + 4
@@ -215,4 +219,18 @@ func (s *Scanner) value(doc []byte, at, depth int, v *typed.Value) (end int) {
 		v.Class, v.Checked, v.Bytes = typed.JSON, true, doc[at:end:end]
 	}
 	return end
+}
+
+// nested checks a list or an object. Only the outer levels are skimmed, because a failure would
+// repeat at each level.
+func (s *Scanner) nested(doc []byte, at, depth int) int {
+	if depth <= 1 && s.visitor == nil {
+		if end := skim(doc, at, true); end >= 0 {
+			return end
+		}
+	}
+	if doc[at] == '{' {
+		return s.object(doc, at, depth+1, nil)
+	}
+	return s.list(doc, at, depth+1, nil)
 }

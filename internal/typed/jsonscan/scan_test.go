@@ -13,11 +13,16 @@ import (
 	"forebay/internal/typed"
 )
 
+// usual has every form that skim takes.
+const usual = `{"id":-10.25,"ö\"":["a longer text, with \\ and \n",0,[],{},[true,false]],"":{"a":null,"b":"!"}}`
+
 func seeds() []string {
 	return []string{
 		`{"a":1,"a":-0,"b":[true,false,null,{}],"long name with \"quotes\"":"größe \u00e9\ud83d\ude00\n\\"}`,
 		` [ 9223372036854775807, -9223372036854775808, 18446744073709551616, 1.50, -1e+3, 0.1E-2, [[]] ] `,
 		`"0123456789abcdef"`, `10`,
+		usual, strings.NewReplacer(",", ", ", ":", ": ").Replace(usual),
+		strings.Repeat(`{"":[`, 32) + "0" + strings.Repeat("]}", 32),
 	}
 }
 
@@ -50,6 +55,10 @@ func tree(t *testing.T, s *Scanner, v typed.Value) any {
 
 func compare(t *testing.T, doc []byte) {
 	t.Helper()
+	var compact bytes.Buffer
+	if IsCompact(doc) && (json.Compact(&compact, doc) != nil || compact.Len() != len(doc)) {
+		t.Fatalf("%q passes for compact", doc)
+	}
 	var s Scanner
 	v, err := s.Value(doc)
 	if err != nil && (strings.Contains(err.Error(), "half a character") || strings.Contains(err.Error(), "too deep")) {
@@ -97,4 +106,20 @@ func FuzzScanner(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(compare)
+}
+
+func TestAUsualDocumentIsSkimmed(t *testing.T) {
+	if !IsCompact([]byte(usual)) {
+		t.Error("skim gives up")
+	}
+}
+
+func TestEveryByteAtEveryPlace(t *testing.T) {
+	for at := range len(usual) {
+		doc := []byte(usual)
+		for c := range 256 {
+			doc[at] = byte(c)
+			compare(t, doc)
+		}
+	}
 }
