@@ -15,7 +15,14 @@ var shortened = strings.NewReplacer(`\\`, `\\`, `\b`, `\u0008`, `\f`, `\u000c`)
 // checkString compares a string with the output of encoding/json.
 func checkString(t *testing.T, s []byte) {
 	t.Helper()
-	got, err := appendString([]byte("before"), s)
+	for _, room := range []int{0, 280, 2*len(s) + 512} {
+		checkStringWithRoom(t, s, room)
+	}
+}
+
+func checkStringWithRoom(t *testing.T, s []byte, room int) {
+	t.Helper()
+	got, err := appendString(append(make([]byte, 0, room), "before"...), s)
 	if !utf8.Valid(s) {
 		if !errors.Is(err, ErrNotUTF8) {
 			t.Fatalf("%q: got %q, %v, want %v", s, got, err, ErrNotUTF8)
@@ -33,20 +40,44 @@ func checkString(t *testing.T, s []byte) {
 	}
 }
 
-// The test puts each special byte and its neighbours at each position of an eight-byte word.
+// The test puts each special byte and its neighbours at each position of a word and of a vector.
 func TestStrings(t *testing.T) {
 	special := []string{
 		"", "\x00", "\b\f\n\r\t", "\x1f", " ", "!", `"`, "#", "[", `\`, "]", `""`, `\"`, "\x7f", "é", "\u2027", "\u2028", "\u2029", "\u202a", "日本", "😀",
 		"\x80", "\xbf", "\xe2", "\xe2\x80", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xff",
 	}
 	for _, filler := range []string{"a", "\x7f", " ", "é", `"`} {
-		for before := range 18 {
-			for behind := range 10 {
+		for before := range 42 {
+			for _, behind := range []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 16} {
 				for _, s := range special {
 					text := strings.Repeat(filler, before) + s + strings.Repeat(filler, behind)
 					whole := []byte(`"` + text + "\x00\xff")
 					checkString(t, whole[1:1+len(text)])
 				}
+			}
+		}
+	}
+}
+
+func TestEveryMixOfQuotesInAWord(t *testing.T) {
+	const letters = `"\#]`
+	var word [8]byte
+	for mix := range 1 << (2 * len(word)) {
+		for i := range word {
+			word[i] = letters[mix>>(2*i)&3]
+		}
+		checkStringWithRoom(t, bytes.Repeat(word[:], 3), 512) // a vector and a word
+	}
+}
+
+func TestVectorsStayWithinTheirBuffers(t *testing.T) {
+	quotes := bytes.Repeat([]byte(`"`), 128)
+	for room := range 100 {
+		for length := range 50 {
+			buffer := make([]byte, 256)
+			written, read := escapeVectors(buffer[:room], quotes[:length])
+			if touched := len(bytes.TrimRight(buffer, "\x00")); touched > room || read > length || written != 2*read {
+				t.Fatalf("%d bytes into %d: read %d, wrote %d, touched %d", length, room, read, written, touched)
 			}
 		}
 	}
