@@ -49,6 +49,9 @@ type Config struct {
 	// proposed alone. Default 8 MiB: it must cover the blocks that arrive during one sync, and a
 	// sync is slow when a sink writes to the same disk.
 	InFlightBytes int64
+	// ReadCacheBytes bounds the decompressed blocks that a leader shares among several sinks. The
+	// default, 0, has each sink read for itself.
+	ReadCacheBytes int64
 	// A snapshot is taken after SnapshotBytes or SnapshotEntries, whichever comes first. So they
 	// bound how much a start replays. Defaults 256 MiB and 50,000. SnapshotBytes is capped at 1/32
 	// of a lane's share of MaxBytes.

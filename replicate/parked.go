@@ -48,7 +48,7 @@ func (l *Lane) parkedRecord(ctx context.Context, ref state.ParkedRef) (*record.R
 			span = sp
 		}
 	}
-	err = l.decode(block, sum.Spans, func(topic string) bool { return topic == ref.Record.Topic }, func(rec *record.Record) error {
+	err = l.decode(block, func(topic string) bool { return topic == ref.Record.Topic }, func(rec *record.Record) error {
 		if rec.Partition == ref.Record.Partition && rec.Offset == ref.Record.Offset {
 			got = record.Clone(rec)
 		}

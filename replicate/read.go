@@ -25,27 +25,35 @@ var ErrDamaged = errors.New("the log does not agree with the state")
 // ErrDamaged if the log does not match the state. The records that fn got before such an error are
 // correct.
 func (l *Lane) ReadBatch(ctx context.Context, seq uint64, want func(topic string) bool, fn func(*record.Record) error) error {
-	return l.read(ctx, l.ctx, seq, record.ReadSoFar{}, want, fn)
+	return l.read(seq, &blockReader{lane: l, entries: l.fetcher(ctx, l.ctx), want: want, fn: fn})
 }
 
 // Read is [Lane.ReadBatch] for a reader that must stop with the term. It starts at soFar, which is
 // zero or a result of [Term.ReadOpen].
 func (t *Term) Read(ctx context.Context, seq uint64, soFar record.ReadSoFar, want func(topic string) bool, fn func(*record.Record) error) error {
-	return t.lane.read(ctx, t.ctx, seq, soFar, want, fn)
+	return t.lane.read(seq, t.newReader(ctx, soFar, want, fn))
 }
 
-// read streams a batch from soFar on, and checks the totals against the state.
-func (l *Lane) read(ctx, term context.Context, seq uint64, soFar record.ReadSoFar, want func(string) bool, fn func(*record.Record) error) error {
+func (t *Term) newReader(ctx context.Context, soFar record.ReadSoFar, want func(string) bool, fn func(*record.Record) error) *blockReader {
+	r := &blockReader{lane: t.lane, entries: t.lane.fetcher(ctx, t.ctx), soFar: soFar, want: want, fn: fn}
+	if query(t.views, (*state.State).SinkCount) > 1 {
+		r.readCache = t.cache
+	}
+	return r
+}
+
+// read streams the rest of a batch, and checks the totals against the state.
+func (l *Lane) read(seq uint64, r *blockReader) error {
 	info, ok := l.Batch(seq)
-	if !ok {
+	layout, kept := l.Layout(seq)
+	if !ok || !kept {
 		return l.missingBatchError(seq)
 	}
-	err := l.blocks(ctx, term, seq, soFar.Next, func(_ []uint64, block []byte) error {
-		return l.streamBlock(block, &soFar, want, fn)
-	})
+	err := layout.From(r.soFar.Next).Blocks(r.fetch, func(_ []uint64, block []byte) error { return r.stream(block) })
 	if err != nil {
-		return err
+		return l.readError(seq, layout.FirstIndex, err)
 	}
+	soFar := r.soFar
 	if soFar.Records != info.Records || soFar.Bytes != info.Bytes {
 		return fmt.Errorf("reading batch %s: %w: entries %d to %d hold %d records of %d bytes, the state says %d of %d",
 			info.ID, ErrDamaged, info.FirstIndex, info.LastIndex, soFar.Records, soFar.Bytes, info.Records, info.Bytes)
@@ -66,69 +74,20 @@ func (t *Term) ReadOpen(ctx context.Context, seq uint64, soFar record.ReadSoFar,
 		return soFar, nil
 	}
 	layout.LastIndex = min(layout.LastIndex, layout.FirstIndex+openEntries-1)
+	r := t.newReader(ctx, soFar, want, fn)
 	var err error
-	soFar.Next, soFar.Stopped, err = layout.WholeBlocks(l.fetcher(ctx, t.ctx), func(block []byte) error {
-		return l.streamBlock(block, &soFar, want, fn)
-	})
-	return soFar, err
+	r.soFar.Next, r.soFar.Stopped, err = layout.WholeBlocks(r.fetch, r.stream)
+	return r.soFar, err
 }
 
-// streamBlock passes the wanted records of a block to fn. It adds all records to count, wanted or
-// not.
-func (l *Lane) streamBlock(block []byte, count *record.ReadSoFar, want func(string) bool, fn func(*record.Record) error) error {
-	sum, err := record.ParseSummary(block)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
-	count.Records += sum.Records
-	count.Bytes += sum.Bytes
-	return l.decode(block, sum.Spans, want, fn)
-}
-
-// decode passes the wanted records of a block to fn, and checks their number against the spans.
-func (l *Lane) decode(block []byte, spans []record.Span, want func(string) bool, fn func(*record.Record) error) error {
-	var expected, seen int64
-	for i := range spans {
-		if want == nil || want(spans[i].Topic) {
-			expected += spans[i].Records
-		}
-	}
-	if expected == 0 {
-		return nil
-	}
-	dec := l.decoders.Get().(*record.Decoder)
-	defer l.decoders.Put(dec)
-	if err := dec.Open(block, want); err != nil {
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
-	var rec record.Record
-	for {
-		more, err := dec.Next(&rec)
-		if err != nil {
-			return fmt.Errorf("%w: %w", ErrDamaged, err)
-		}
-		if !more {
-			break
-		}
-		seen++
-		if err := fn(&rec); err != nil {
-			return err
-		}
-	}
-	if seen != expected {
-		return fmt.Errorf("%w: a block of %d records holds %d", ErrDamaged, expected, seen)
-	}
-	return nil
-}
-
-// blocks calls fn for each block of a batch, in order, starting at the index from. fn also gets
-// the indexes of the block's entries.
-func (l *Lane) blocks(ctx, term context.Context, seq, from uint64, fn func(indexes []uint64, block []byte) error) error {
+// blocks calls fn for each block of a batch, in order. fn also gets the indexes
+// of the block's entries.
+func (l *Lane) blocks(ctx, term context.Context, seq uint64, fn func(indexes []uint64, block []byte) error) error {
 	layout, ok := l.Layout(seq)
 	if !ok {
 		return l.missingBatchError(seq)
 	}
-	return l.readError(seq, layout.FirstIndex, layout.From(from).Blocks(l.fetcher(ctx, term), fn))
+	return l.readError(seq, layout.FirstIndex, layout.Blocks(l.fetcher(ctx, term), fn))
 }
 
 // readError tells a released batch from a damaged one. first is the first entry that was wanted.

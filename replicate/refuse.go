@@ -109,7 +109,7 @@ func (l *Lane) locate(ctx, term context.Context, seq uint64, refusals []record.R
 	}
 	found := make([]state.RefusedRecord, len(refusals))
 	left := len(wanted)
-	err := l.blocks(ctx, term, seq, 0, func(indexes []uint64, block []byte) error {
+	err := l.blocks(ctx, term, seq, func(indexes []uint64, block []byte) error {
 		sum, err := record.ParseSummary(block)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -118,7 +118,7 @@ func (l *Lane) locate(ctx, term context.Context, seq uint64, refusals []record.R
 			return nil
 		}
 		var kept []uint64
-		err = l.decode(block, sum.Spans, func(topic string) bool { return topics[topic] }, func(rec *record.Record) error {
+		err = l.decode(block, func(topic string) bool { return topics[topic] }, func(rec *record.Record) error {
 			i, ok := wanted[record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}]
 			if !ok {
 				return nil

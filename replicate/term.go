@@ -24,6 +24,7 @@ type Term struct {
 	number uint64
 	ctx    context.Context
 	end    context.CancelCauseFunc
+	cache  readCache
 
 	// appendLock keeps calls of Append in order. queue carries their entries to reportOutcomes.
 	appendLock chan struct{}
@@ -42,7 +43,7 @@ type Term struct {
 
 func newTerm(ctx context.Context, l *Lane, number uint64) *Term {
 	t := &Term{
-		views: l.views, lane: l, number: number,
+		views: l.views, lane: l, number: number, cache: newReadCache(int(l.cfg.ReadCacheBytes)),
 		appendLock: make(chan struct{}, 1),
 		bytes:      semaphore.NewWeighted(l.cfg.InFlightBytes),
 		slots:      newSlots(blockSlots),

@@ -18,7 +18,7 @@ func (v views) TopicCounts(seq uint64) ([]record.TopicCount, bool) {
 // ReadTopicCounts counts a kept batch's records by topic, from the summaries of its blocks.
 func (l *Lane) ReadTopicCounts(ctx context.Context, seq uint64) (counts []record.TopicCount, _ error) {
 	records := map[string]int64{}
-	err := l.blocks(ctx, l.ctx, seq, 0, func(_ []uint64, block []byte) error {
+	err := l.blocks(ctx, l.ctx, seq, func(_ []uint64, block []byte) error {
 		sum, err := record.ParseSummary(block)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrDamaged, err)

@@ -36,7 +36,7 @@ func (l *Lane) RangesOf(ctx context.Context, info record.BatchInfo) ([]record.Ra
 	}
 	var ranges []record.Range
 	at := map[record.RecordID]int{} // by topic and partition
-	err := l.blocks(ctx, l.ctx, info.ID.Seq, 0, func(_ []uint64, block []byte) error {
+	err := l.blocks(ctx, l.ctx, info.ID.Seq, func(_ []uint64, block []byte) error {
 		sum, err := record.ParseSummary(block)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrDamaged, err)

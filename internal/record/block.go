@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 )
 
 const (
@@ -104,7 +105,7 @@ func (s *Sealer) seal(runs []*Buffer, version byte, posted *Posted) []byte {
 	}
 	method, stored := None, []byte(nil)
 	if s.compressor.due() {
-		method, stored = s.compressor.compress(s.joined())
+		method, stored = s.compressor.compress(s.joined(length))
 	}
 	head := append(s.head[:0], TagBlock, version, byte(method))
 	head = s.appendSpans(head)
@@ -130,11 +131,11 @@ func (s *Sealer) seal(runs []*Buffer, version byte, posted *Posted) []byte {
 }
 
 // joined returns the bodies of all runs as one slice.
-func (s *Sealer) joined() []byte {
+func (s *Sealer) joined(length int) []byte {
 	if len(s.runs) == 1 {
 		return s.runs[0].body
 	}
-	s.body = s.body[:0]
+	s.body = slices.Grow(s.body[:0], length)
 	for _, r := range s.runs {
 		s.body = append(s.body, r.body...)
 	}

@@ -99,6 +99,7 @@ func (c *compressor) compress(body []byte) (Compression, []byte) {
 		} else {
 			c.chunk = s2.Encode(c.chunk[:cap(c.chunk)], raw)
 		}
+		out = grow(out, 2*binary.MaxVarintLen32+len(c.chunk), len(body)+chunkBytes)
 		out = binary.AppendUvarint(out, uint64(len(raw)))
 		out = binary.AppendUvarint(out, uint64(len(c.chunk)))
 		out = append(out, c.chunk...)

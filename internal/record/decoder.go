@@ -21,11 +21,16 @@ type Decoder struct {
 // accepts all. If no span is wanted, nothing is decompressed. The block must not change until the
 // next Open. Errors are *FormatError and ErrVersion.
 func (d *Decoder) Open(block []byte, want func(topic string) bool) error {
-	d.current, d.span, d.start, d.body = nil, 0, 0, nil
-	if cap(d.buffer) > keepBuffer {
-		d.buffer = nil
+	stored, wanted := d.readHeader(block, want)
+	if !wanted {
+		return d.err
 	}
-	var stored wire
+	return d.readBody(&stored)
+}
+
+// readHeader returns the stored body, and whether a span of it is wanted.
+func (d *Decoder) readHeader(block []byte, want func(topic string) bool) (stored wire, wanted bool) {
+	d.Close()
 	d.header, stored = parseHeader(block)
 	if d.err = stored.err; d.err == nil && d.header.Parts != 0 {
 		d.err = &FormatError{What: "a part where a whole block is wanted"}
@@ -33,20 +38,35 @@ func (d *Decoder) Open(block []byte, want func(topic string) bool) error {
 	d.want = want
 	if d.err != nil || !d.wantsAny() {
 		d.span = len(d.header.Spans)
-		return d.err
+		return stored, false
 	}
+	return stored, true
+}
+
+func (d *Decoder) readBody(stored *wire) error {
 	if d.header.method == None {
 		d.body = stored.bytes(d.header.length, "body")
 		if stored.left() > 0 {
 			stored.fail("bytes behind the body")
 		}
 	} else {
-		d.body = d.decompressor.decompress(d.buffer[:0], d.header.method, &stored, d.header.length)
+		d.body = d.decompressor.decompress(d.buffer[:0], d.header.method, stored, d.header.length)
 		d.buffer = d.body
 	}
 	d.err = stored.err
 	return d.err
 }
+
+// Close ends the reading, and lets go of a large block. An idle Decoder would keep it in memory.
+func (d *Decoder) Close() {
+	if cap(d.buffer) > keepBuffer {
+		d.buffer = nil
+	}
+	*d = Decoder{decompressor: d.decompressor, buffer: d.buffer}
+}
+
+// Summary describes the open block, until the next Open.
+func (d *Decoder) Summary() *Summary { return &d.header.Summary }
 
 func (d *Decoder) wantsAny() bool {
 	for i := range d.header.Spans {

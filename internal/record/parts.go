@@ -108,9 +108,9 @@ func (j *Joiner) add(part []byte) error {
 		return ErrParts
 	}
 	// The buffer grows with the bytes received, not with the length that a part claims. It grows
-	// sixteenfold, so most blocks need one allocation.
+	// 32-fold, so most blocks need one allocation.
 	if came := len(j.block) + w.left(); came > cap(j.block) {
-		j.block = append(make([]byte, 0, min(int(j.total), 16*came)), j.block...)
+		j.block = append(make([]byte, 0, min(int(j.total), 32*came)), j.block...)
 	}
 	j.block = append(j.block, w.data[w.at:]...)
 	j.next++

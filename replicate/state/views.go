@@ -173,6 +173,9 @@ func (s *State) Sinks() []record.SinkState {
 	return out
 }
 
+// SinkCount returns the number of sinks.
+func (s *State) SinkCount() int { return len(s.sinks) }
+
 // Sink returns the state of one sink.
 func (s *State) Sink(name string) (record.SinkState, bool) {
 	if i, found := s.sinkAt(name); found {

@@ -185,7 +185,8 @@ func (local *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
 	cfg := replicate.Config{
 		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: local.number, Lanes: b.Lanes, Dir: path, Store: log, Incarnation: local.dir.Incarnation(),
 		LogID: b.LogID, Voters: b.Voters, Join: b.Join,
-		InFlightBytes: int64(c.WAL.InFlightBytes), SnapshotBytes: limits.SnapshotBytes,
+		ReadCacheBytes: resources.ReadCache(int64(c.Node.Memory)) / int64(b.Lanes),
+		InFlightBytes:  int64(c.WAL.InFlightBytes), SnapshotBytes: limits.SnapshotBytes,
 		Retention: limits.Retention, MaxBytes: limits.MaxBytes, MinFree: limits.MinFree,
 		HardFree: limits.HardFree, Free: local.disk.LaneFree(path),
 		ParkedMaxBytes: limits.ParkedMaxBytes, Beside: local.otherLanesBytes, Logger: local.partLogger, Registerer: local.metrics, Lost: local.lost,

@@ -15,3 +15,6 @@ func RecentEntries(memory int64, clustered bool) int64 {
 	}
 	return memory / 64
 }
+
+// ReadCache returns how many bytes of decompressed blocks the sinks share, in all lanes together.
+func ReadCache(memory int64) int64 { return memory / 16 }
