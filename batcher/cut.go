@@ -166,6 +166,10 @@ func (c *cutter) cut(ctx context.Context, open record.OpenBatch, why cause) erro
 	c.b.metrics.lastCut.Set(float64(open.Seq))
 	for _, w := range c.b.sinks() {
 		w.showCursor()
+		select {
+		case w.wasCut <- struct{}{}:
+		default:
+		}
 	}
 	return nil
 }

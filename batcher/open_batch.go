@@ -82,6 +82,7 @@ func (a *attempt) readUntilCut(
 		}
 		a.limit.Stop()
 		idle := time.Now()
+		w.linger(ctx)
 		select {
 		case <-changed:
 		case <-w.watchTimer():
@@ -90,6 +91,24 @@ func (a *attempt) readUntilCut(
 			return soFar, context.Cause(ctx)
 		}
 		a.waited += time.Since(idle)
+	}
+}
+
+// Each further sink of a lane adds lingerPerSink to the time between two reads of the open batch.
+// Otherwise every small block would wake all of them.
+const lingerPerSink, maxLinger = 2 * time.Millisecond, 50 * time.Millisecond
+
+// linger lets some blocks collect. A cut ends it, so no delivery is later for it.
+func (w *worker) linger(ctx context.Context) {
+	others := time.Duration(len(w.b.sinks()) - 1)
+	if others <= 0 {
+		return
+	}
+	select {
+	case <-time.After(min(others*lingerPerSink, maxLinger)):
+	case <-w.wasCut:
+	case <-w.stop:
+	case <-ctx.Done():
 	}
 }
 

@@ -22,7 +22,7 @@ type workerLog interface {
 }
 
 // worker delivers batches to one sink. Only its own goroutine and those of its window call the
-// sink. Other goroutines may use calling, resumed, skips, and the fields that mu guards.
+// sink. Other goroutines may use calling, the channels, and the fields that mu guards.
 type worker struct {
 	b       *Batcher
 	cfg     SinkConfig
@@ -52,6 +52,7 @@ type worker struct {
 
 	calling atomic.Int32     // counts the running calls into the sink
 	resumed chan struct{}    // an operator has resumed the sink; capacity 1
+	wasCut  chan struct{}    // the cutter has made a batch; capacity 1
 	skips   chan skipRequest // is read only between two attempts
 	lifecycle
 
@@ -71,6 +72,7 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 		metrics:   b.metrics.forSink(b.lane, cfg.Name),
 		routes:    newRoutes(&cfg),
 		resumed:   make(chan struct{}, 1),
+		wasCut:    make(chan struct{}, 1),
 		skips:     make(chan skipRequest),
 		lifecycle: lifecycle{stop: make(chan struct{})},
 		shown:     SinkStatus{Name: cfg.Name, State: StateIdle},
