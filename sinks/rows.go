@@ -63,7 +63,13 @@ func (r *Rows) Add(rec *Record) *Row {
 	if len(r.List) > 1 && cap(row.Fields) > keepFields {
 		row.Fields = nil
 	}
-	*row = Row{Record: rec, Value: rec.Value, Columns: row.Columns[:0], Cells: row.Cells[:0], Fields: row.Fields[:0], Taken: row.Taken[:0]}
+	// Field by field, because a whole Row would be built aside and then copied.
+	row.Record, row.Value = rec, rec.Value
+	row.Op, row.Delete = "", false
+	row.Columns = row.Columns[:0]
+	row.Cells = row.Cells[:0]
+	row.Fields = row.Fields[:0]
+	row.Taken = row.Taken[:0]
 	return row
 }
 

@@ -27,6 +27,7 @@ type Matcher struct {
 	names    []byte
 	ends, to []int
 	inexact  bool
+	unfilled []int
 	// from has the field of each column, or -1.
 	from   []int
 	folded []byte
@@ -41,6 +42,7 @@ func NewMatcher(columns []string) *Matcher {
 			m.exact[name], m.loose[folded] = i, append(m.loose[folded], i)
 		}
 	}
+	m.listUnfilled()
 	return m
 }
 
@@ -92,6 +94,8 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 		switch err := m.matchLoosely(fields, i); {
 		case err == nil:
 		case !m.SkipAmbiguous:
+			m.to = m.to[:0]
+			m.listUnfilled()
 			return nil, err
 		case !slices.Contains(ambiguous, string(m.folded)):
 			ambiguous = append(ambiguous, string(m.folded))
@@ -100,6 +104,7 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 	if ambiguous != nil {
 		m.unmatch(fields, ambiguous)
 	}
+	m.listUnfilled()
 	if size <= maxShapeBytes {
 		for i := range fields {
 			m.names = append(m.names, fields[i].Name...)
@@ -107,6 +112,18 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 		}
 	}
 	return m.to, nil
+}
+
+// Unfilled lists the columns to which the last Match has given no field.
+func (m *Matcher) Unfilled() []int { return m.unfilled }
+
+func (m *Matcher) listUnfilled() {
+	m.unfilled = m.unfilled[:0]
+	for column, field := range m.from {
+		if field < 0 || field >= len(m.to) || m.to[field] != column {
+			m.unfilled = append(m.unfilled, column)
+		}
+	}
 }
 
 // Inexact tells whether the last Match may have given a field to a column of another spelling.
@@ -122,7 +139,7 @@ func (m *Matcher) unmatch(fields []Field, folded []string) {
 }
 
 func (m *Matcher) sameShape(fields []Field) bool {
-	if len(fields) != len(m.ends) {
+	if len(fields) != len(m.ends) || len(fields) != len(m.to) {
 		return false
 	}
 	start := 0

@@ -178,10 +178,11 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field) error {
 		row.Fields = append(row.Fields, fields...)
 		return nil
 	}
-	for i := range row.Cells {
-		row.Cells[i] = typed.Value{Class: typed.Absent}
-	}
 	to, err := f.all.Match(fields)
+	cells := row.Cells
+	for _, i := range f.all.Unfilled() { // all of them after an error
+		cells[i] = typed.Value{Class: typed.Absent}
+	}
 	doubt := err != nil
 	if doubt {
 		to, err = f.open.Match(fields)
@@ -189,7 +190,7 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field) error {
 	keepsNames := f.rest >= 0 && (doubt || f.all.Inexact()) // for the values that go into the rest
 	for i, column := range to {
 		if column >= 0 {
-			row.Cells[column] = fields[i].Value
+			cells[column] = fields[i].Value
 			if fields[i].Key || fields[i].Kind != "" || keepsNames && string(fields[i].Name) != f.names[column] {
 				for len(row.Taken) <= column {
 					row.Taken = append(row.Taken, typed.Field{})

@@ -3,6 +3,7 @@ package parquet
 import (
 	"encoding/binary"
 
+	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/textform"
 )
@@ -90,6 +91,13 @@ func (c *Columns) addRow(row *sinks.Row) (err error) {
 			if c.packed, err = s.appendNested(c.packed[:0], column, v); err == nil {
 				c.take(c.packed, column, 0)
 			}
+		// These two spare the commonest values a call of appendPlain.
+		case v.Class == typed.Int && column.ready == typed.Int:
+			b.values = binary.LittleEndian.AppendUint64(b.values, uint64(v.Int))
+			b.definitions = append(b.definitions, column.defined)
+		case v.Class == typed.Text && column.ready == typed.Text && v.Checked:
+			b.values = appendSized(b.values, v.Bytes)
+			b.definitions = append(b.definitions, column.defined)
 		case !textform.IsNil(v):
 			b.values, err = column.appendPlain(b.values, v)
 			b.definitions = append(b.definitions, column.defined)

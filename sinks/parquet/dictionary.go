@@ -2,6 +2,7 @@ package parquet
 
 import (
 	"bytes"
+	"encoding/binary"
 	"hash/maphash"
 	"math"
 	"math/bits"
@@ -14,7 +15,8 @@ const (
 	maxDictionaryBytes, maxDictionaryEntries = 2 << 20, 128 << 10
 	// A piece is first judged when it has so many different values, or bytes of them.
 	sampleEntries, sampleBytes = 1 << 10, 64 << 10
-	leastSlots                 = 256
+	// A table this sparse has few collisions during the sample, and still fits the first cache.
+	leastSlots = 8 * sampleEntries
 )
 
 // dictionary numbers the different values of one leaf. It is a hash table with linear probing, so
@@ -57,16 +59,21 @@ func (d *dictionary) resize(slots int) {
 // dictionary beyond some entries or bytes, and returns the values from there on.
 func (d *dictionary) appendNumbers(dst []int32, c *column, values []byte, entries, size int) (numbers []int32, rest []byte) {
 	const odd = 0x9E3779B97F4A7C15
-	word := c.width == 4 || c.width == 8
 	for len(values) > 0 {
 		plain, after := c.cutPlain(values)
 		var hash uint64
-		if word { // each step can be undone, so equal hashes mean equal values
-			hash = (uint64(integerOf(plain)) ^ d.salt) * odd
-			hash = (hash ^ hash>>32) * odd
-		} else {
-			hash = maphash.Bytes(d.seed, plain)
+		word := true
+		switch {
+		case c.width == 4 || c.width == 8:
+			hash = uint64(integerOf(plain))
+		case c.width == 0 && len(plain) < lengthBytes+8:
+			hash = wordOfText(plain)
+		default:
+			hash, word = maphash.Bytes(d.seed, plain)|notAWord, false
 		}
+		// Each step can be undone, so words with equal hashes are equal.
+		hash = (hash ^ d.salt) * odd
+		hash = (hash ^ hash>>32) * odd
 		at := int(hash >> (d.shift & 63))
 		n := d.slots[at]
 		for n != 0 && (d.hashes[n-1] != hash || !word && !bytes.Equal(d.values[d.offsets[n-1]:d.offsets[n]], plain)) {
@@ -80,13 +87,25 @@ func (d *dictionary) appendNumbers(dst []int32, c *column, values []byte, entrie
 			d.values, d.hashes = append(d.values, plain...), append(d.hashes, hash)
 			d.offsets, n = append(d.offsets, uint32(len(d.values))), uint32(d.entries())
 			d.slots[at] = n
-			if 2*d.entries() > len(d.slots) {
+			if 4*d.entries() > len(d.slots) {
 				d.resize(4 * len(d.slots))
 			}
 		}
 		dst, values = append(dst, int32(n-1)), after
 	}
 	return dst, values
+}
+
+// notAWord is a bit that no result of wordOfText has.
+const notAWord = 1 << 7
+
+// wordOfText packs up to seven bytes above their count. plain begins with that count.
+func wordOfText(plain []byte) uint64 {
+	count := uint64(plain[0])
+	if len(plain) < 8 {
+		return uint64(binary.LittleEndian.Uint32(plain[len(plain)-4:]))<<8 | count
+	}
+	return binary.LittleEndian.Uint64(plain[len(plain)-8:])&^0xff | count
 }
 
 // numberPiece starts anew with the values of one piece. It gives up if their numbers exceed 16

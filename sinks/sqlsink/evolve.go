@@ -20,6 +20,9 @@ var errWouldChange = errors.New("would change the value")
 
 // fitUnchanged is fit for a value that the column must hold as it is.
 func (l *layout) fitUnchanged(c *Column, v *Value) error {
+	if l.traits.Server && v.Class == c.Class && (v.Class == Text || v.Class == Int || v.Class == Bool) {
+		return l.fit(c, v) // it is stored as it is, or refused
+	}
 	given := *v
 	if err := l.fit(c, v); err != nil {
 		return err
