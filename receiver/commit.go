@@ -58,6 +58,8 @@ type committer struct {
 	slow           chan struct{}   // the safe offsets take longer than safeWait; capacity 1
 	safe           SafeOffsets     // the last that were found, or nil
 	sent           map[key]progress
+	began          time.Time // of the last commit; zero before the first
+	failing        bool      // the last commit or heartbeat has failed
 
 	mu    sync.Mutex
 	marks map[key]int64
@@ -110,8 +112,31 @@ func (c *committer) refreshSafe(ctx context.Context) error {
 	return nil
 }
 
+// pulseDue tells whether a heartbeat is the one nearest to the end of CommitInterval. The first
+// heartbeat is, because others wait for a pulse.
+func (c *committer) pulseDue() bool {
+	cfg := &c.s.r.cfg
+	return time.Since(c.began) >= cfg.CommitInterval-cfg.Heartbeat/2
+}
+
+// commitTimePerOffset bounds what the commits between two pulses write into Kafka.
+const commitTimePerOffset = 4 * time.Millisecond
+
+func (c *committer) busyInterval() time.Duration {
+	return max(c.s.r.cfg.BusyCommitInterval, time.Duration(c.s.claimCount())*commitTimePerOffset)
+}
+
+// worthSending tells whether Kafka lacks an offset. After a failure, a heartbeat comes first.
+func (c *committer) worthSending() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	same := func(next int64, sent progress) bool { return next == sent.next }
+	return !c.failing && !maps.EqualFunc(c.marks, c.sent, same)
+}
+
 // commit sends the offsets, with the newest safe offsets that it can get in time.
 func (c *committer) commit(ctx context.Context) error {
+	c.began = time.Now()
 	if c.refreshSafe(ctx) != nil && c.safe == nil {
 		if err := c.keepSafe(ctx); err != nil {
 			return err

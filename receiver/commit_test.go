@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -191,4 +192,31 @@ func TestCommitWaitsForAllPartitions(t *testing.T) {
 	if newCommitter(s).commitFresh(t.Context()) == nil {
 		t.Error("the commit has succeeded without its partition")
 	}
+}
+
+func TestMovedOffsetsDoNotWaitForThePulse(t *testing.T) {
+	t.Parallel()
+	b, l := newBroker(t, 1, "a"), newMemLog(t)
+	cfg := b.config("a")
+	cfg.CommitInterval, cfg.BusyCommitInterval = time.Hour, time.Millisecond
+	withSafe(&cfg).Store(3)
+	start(t, cfg, l)
+	b.awaitProgress(0, 0)
+	for first := 0; first < 30; first += 10 {
+		b.produce(numbered("a", 1, first, 10)...)
+		b.awaitProgress(int64(first+10), 3)
+	}
+}
+
+// Ticks come a little early as often as late. Missing one would make 1.5 s of one second.
+func TestThePulseTakesTheNearestHeartbeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCommitter(&session{r: &Receiver{cfg: Config{Heartbeat: time.Second / 2, CommitInterval: time.Second}}})
+		for ago, want := range map[time.Duration]bool{510 * time.Millisecond: false, 990 * time.Millisecond: true} {
+			c.began = time.Now().Add(-ago)
+			if got := c.pulseDue(); got != want {
+				t.Errorf("due %v after a commit: %v", ago, got)
+			}
+		}
+	})
 }

@@ -140,6 +140,9 @@ type Config struct {
 	// CommitInterval is the time between commits to Kafka; default 1 s. Offsets without a record
 	// wait as long for one, before the log passes them.
 	CommitInterval time.Duration
+	// BusyCommitInterval is a shorter time between commits, while the offsets move. It grows with
+	// the number of partitions. The default, 0, means no such commits.
+	BusyCommitInterval time.Duration
 	// StopGrace bounds how long Run takes to return after its context ends; default 5 s.
 	StopGrace time.Duration
 	// FencedWait is the wait before rejoining when the receiver is fenced twice within a minute.

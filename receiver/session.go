@@ -94,9 +94,13 @@ func (s *session) run(assigned map[string][]int32) error {
 	working.Go(func() { s.intake.run(s.ctx) })
 	working.Go(func() { sealer.run(s.ctx) })
 	working.Go(func() { s.watchHold(s.ctx) })
-	working.Go(func() { s.verifyOwner(s.ctx) })
+	owned := make(chan struct{})
+	working.Go(func() {
+		s.verifyOwner(s.ctx)
+		close(owned)
+	})
 	working.Go(func() { s.commits.findSafe(s.ctx) })
-	s.heartbeatLoop(s.ctx)
+	s.heartbeatLoop(s.ctx, owned)
 	working.Wait()
 	s.leave(claims)
 	return context.Cause(s.ctx)
@@ -200,27 +204,41 @@ func (s *session) leave(claims []*claim) {
 
 // heartbeatLoop sends heartbeats and commits until the session ends. Reading goes on while the
 // coordinator does not answer, because the log decides what is read, not the group.
-func (s *session) heartbeatLoop(ctx context.Context) {
+// owned is closed once no other gateway disputes the group.
+func (s *session) heartbeatLoop(ctx context.Context, owned <-chan struct{}) {
 	beat := time.NewTicker(s.r.cfg.Heartbeat)
 	defer beat.Stop()
-	var next time.Time // commit at the first heartbeat, because others wait for a pulse
+	var busy <-chan time.Time
 	for {
+		var err error
 		select {
 		case <-ctx.Done():
 			return
 		case answer := <-s.commits.asked:
 			answer <- s.commits.commitFresh(ctx)
 			continue
-		case <-beat.C:
-		}
-		err := s.group.heartbeat(ctx)
-		if err == nil && time.Now().After(next) {
+		case <-owned:
+			owned = nil
+			if s.r.cfg.BusyCommitInterval > 0 {
+				busy = time.After(0) // the lane's former leader may have logged more than it committed
+			}
+			continue
+		case <-busy:
+			busy = time.After(s.commits.busyInterval())
+			if !s.commits.worthSending() {
+				continue
+			}
 			err = s.commits.commit(ctx)
-			next = time.Now().Add(s.r.cfg.CommitInterval)
+		case <-beat.C:
+			err = s.group.heartbeat(ctx)
+			if err == nil && s.commits.pulseDue() {
+				err = s.commits.commit(ctx)
+			}
 		}
 		if ctx.Err() != nil {
 			return
 		}
+		s.commits.failing = err != nil
 		s.r.noteGroupResult(err)
 		if needsRejoin(err) {
 			s.cancel(err)

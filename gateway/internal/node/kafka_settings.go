@@ -13,6 +13,9 @@ import (
 	"forebay/receiver"
 )
 
+// busyCommitInterval keeps the pause of a lane's commits under a second, with a failover included.
+const busyCommitInterval = 300 * time.Millisecond
+
 // receiverConfig turns the configuration into the settings of a lane's Kafka receiver.
 func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (receiver.Config, error) {
 	file := local.current()
@@ -40,6 +43,7 @@ func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (
 		Logger: local.partLogger, Registerer: local.metrics,
 	}
 	settings.StartAt, settings.InheritCommitted = k.StartTime(), k.Inherit == "committed"
+	settings.BusyCommitInterval = busyCommitInterval
 	settings.Safe, settings.Rack = local.safeOffsets, local.config.Node.Rack
 	settings.Login = kafkaauth.NewLogin(func() *config.SASL {
 		file, now := local.currentSource(file, from)
