@@ -1,6 +1,7 @@
 package scaffold
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -21,8 +22,10 @@ type content struct {
 	version int
 	// schemaless is true for change events that do not state their types.
 	schemaless bool
-	// keyed is false if a record lacks a key.
+	// keyed is true if nine in ten records have a key. A truncate has none.
 	keyed bool
+	// debeziumTypes is true if a schema names a logical type of Debezium.
+	debeziumTypes bool
 	// These are true if such a part of some record is not UTF-8.
 	binaryKeys, binaryValues, binaryHeaders bool
 }
@@ -57,17 +60,19 @@ func encodingOf(binary bool) string {
 
 // census counts the records of a sample.
 type census struct {
-	forms                           map[Form]int
-	values, withSchemas, tombstones int
+	forms                                 map[Form]int
+	keys, values, withSchemas, tombstones int
 	// lastFramed is the last record whose value names a schema of a registry, or nil.
 	lastFramed *record.Record
 }
 
 func takeCensus(records []record.Record) (census, content) {
-	n, c := census{forms: map[Form]int{}}, content{keyed: true}
+	n, c := census{forms: map[Form]int{}}, content{}
 	for i := range records {
 		rec := &records[i]
-		c.keyed = c.keyed && len(rec.Key) > 0
+		if len(rec.Key) > 0 {
+			n.keys++
+		}
 		c.binaryKeys = c.binaryKeys || isBinary(rec.Key)
 		c.binaryValues = c.binaryValues || isBinary(rec.Value)
 		c.binaryHeaders = c.binaryHeaders || slices.ContainsFunc(rec.Headers, func(h record.Header) bool { return isBinary(h.Value) })
@@ -81,11 +86,15 @@ func takeCensus(records []record.Record) (census, content) {
 		if hasSchema {
 			n.withSchemas++
 		}
+		if form == Connect && bytes.Contains(rec.Value, []byte(`"`+debeziumPrefix)) {
+			c.debeziumTypes = true
+		}
 		if form == Registry {
 			n.lastFramed = rec
 		}
 	}
 	c.hasValues = n.values > 0
+	c.keyed = n.keys*10 >= len(records)*9
 	return n, c
 }
 
@@ -141,9 +150,14 @@ func (p *plan) warnOfContent(n census) {
 		p.warn("the events have no schemas, so the files hold them as they are: decimals in base64, and times as numbers")
 	}
 	if c.isChanges() && !c.keyed && p.to.isDatabase() {
-		p.warn("the events have no key, so each change adds a row, with its operation in _op")
+		p.warn("%d of %d events have no key, so each change adds a row, with its operation in _op", len(p.records)-n.keys, len(p.records))
 	}
-	if n.tombstones > 0 && (c.form == JSON || c.form == Connect) && p.hasColumns() {
-		p.warn("the topic has tombstones. If these are flattened events of Debezium, give --records %s, which decodes their values and deletes rows", DebeziumFlat)
+	const advice = "If these are flattened events of Debezium, give --records %s, which decodes their values and deletes rows"
+	switch {
+	case c.isChanges() || c.form == Raw || !p.hasColumns():
+	case n.tombstones > 0:
+		p.warn("the topic has tombstones. "+advice, DebeziumFlat)
+	case c.debeziumTypes: // an outbox has them too, and must not be kept by key
+		p.warn("the schema has types of Debezium. "+advice, DebeziumFlat)
 	}
 }

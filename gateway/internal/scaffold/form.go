@@ -25,6 +25,9 @@ const (
 // Forms lists all forms.
 var Forms = []Form{JSON, Debezium, DebeziumFlat, Connect, Registry, Raw}
 
+// debeziumPrefix begins the names of its logical types.
+const debeziumPrefix = "io.debezium."
+
 // formOf judges a value that is not nil. hasSchema is true if the value states its types.
 func formOf(rec *record.Record) (form Form, hasSchema bool) {
 	if _, framed := schemaOf(rec); framed {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"forebay/internal/record"
 	"forebay/sinks/registry"
@@ -53,6 +54,7 @@ func (p *plan) askRegistry(ctx context.Context, rec *record.Record) (err error) 
 		if p.content.form, err = formOfSchema(ctx, client, rec); err != nil {
 			return err
 		}
+		p.content.debeziumTypes = hasDebeziumTypes(client, rec)
 	}
 	if p.content.form != Registry || !p.hasColumns() {
 		return nil
@@ -79,4 +81,23 @@ func formOfSchema(ctx context.Context, client *registry.Client, rec *record.Reco
 			"With --records registry, the sink stores the envelopes", schema.Format)
 	}
 	return form, nil
+}
+
+// hasDebeziumTypes looks at the fields of a fetched Avro schema.
+func hasDebeziumTypes(client *registry.Client, rec *record.Record) bool {
+	ref, _ := schemaOf(rec)
+	_, payload, err := registry.Split(string(rec.Value))
+	if err != nil { // a header names the schema
+		payload = string(rec.Value)
+	}
+	_, schema, err := client.CachedRef(ref).AppendConnect(nil, payload)
+	if err != nil {
+		return false
+	}
+	for i := range schema.Fields {
+		if strings.HasPrefix(schema.Fields[i].Name, debeziumPrefix) {
+			return true
+		}
+	}
+	return false
 }

@@ -97,6 +97,10 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 	events, bare := debezium.Recorded(t, "schemas", "whole"), debezium.Recorded(t, "bare", "whole")
 	keyless := slices.Clone(events[:1])
 	keyless[0].Key = nil
+	oneKeyless := append(slices.Repeat(events[:1], 10), keyless...)
+	const clock = `{"type":"record","name":"Order","fields":[{"name":"id","type":{"type":"long","connect.name":"io.debezium.time.MicroTime"}}]}`
+	flatAvro := []record.Record{{Value: registrytest.Frame(schemas.Add("clocks", registrytest.Schema{Text: clock}), 2)}}
+	flatConnect := values(`{"schema":{"type":"struct","fields":[{"field":"day","type":"int32","name":"io.debezium.time.Date"}]},"payload":{"day":1}}`)
 	stray := append(slices.Repeat(orders, 5), values("oops")...)
 	connect := values(`{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":1}}`)
 	flat := []record.Record{{Key: []byte(`{"id":1}`), Value: []byte(`{"id":1,"__deleted":"false"}`)}}
@@ -144,6 +148,10 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 		"Debezium into Parquet":        {records: events, to: lake, want: Debezium, has: []string{`unwrap = "debezium"`, `{ name = "_op"`}, warning: "infinite"},
 		"Debezium into a directory":    {records: events, to: "/srv/out", want: Debezium, lacks: []string{"unwrap"}},
 		"Debezium without keys":        {records: keyless, to: postgres, want: Debezium, lacks: []string{"upsert"}, warning: "have no key"},
+		"one event without a key":      {records: oneKeyless, to: postgres, want: Debezium, has: []string{"upsert"}},
+		"Debezium's types in Connect":  {records: flatConnect, to: postgres, want: Connect, warning: "--records debezium-flat"},
+		"Debezium's types in Avro":     {records: flatAvro, to: postgres, want: Registry, warning: "--records debezium-flat"},
+		"Avro with tombstones":         {records: []record.Record{avro[0], {Key: avro[0].Key}}, to: postgres, want: Registry, warning: "--records debezium-flat"},
 		"Debezium without schemas":     {records: bare, to: postgres, want: Debezium, has: []string{"upsert"}, warning: "until you make table orders"},
 		"the same into Parquet":        {records: bare, to: lake, want: Debezium, lacks: []string{"unwrap"}, warning: "decimals in base64"},
 		"flattened events":             {records: flat, to: postgres, want: DebeziumFlat, has: []string{`unwrap = "debezium-flat"`, "upsert"}, warning: "no schemas"},
