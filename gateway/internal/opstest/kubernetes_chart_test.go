@@ -159,6 +159,7 @@ func TestKubernetesChartRefusesMistakes(t *testing.T) {
 		{"forebay", "[receivers.eu.kafka]\ntopics = ['a']", "", "set receivers.eu.kafka.group"},
 		{"forebay", "[receivers.web.http]\nlisten = '127.0.0.1:8080'", "", "no Service can reach receivers.web.http.listen"},
 		{"forebay", "[sinks.files.file]\ndir = '/tmp/out'", "", "the sink files writes to /tmp/out, which is on no lasting volume"},
+		{"forebay", "[sinks.files.file]\ndir = '/var/lib/forebay/out'", "", "on the log's volume, which a recovery deletes"},
 		{"forebay", "[sinks.db.sqlite]\npath = 'out.db'", "", "the sink db writes to out.db"},
 		{"forebay", good, "replicas=2", "replicas"},
 		{"forebay", good, "storage.log.sice=1Gi", "sice"},

@@ -40,7 +40,9 @@
 {{- define "forebay.checkDestinations" -}}
 {{- range $name, $sink := .sinks }}
   {{- with dig "file" "dir" "" $sink | default (dig "sqlite" "path" "" $sink) }}
-    {{- if not (regexMatch "^(/mnt/forebay-out|/var/lib/forebay)(/|$)" (clean .)) }}
+    {{- if regexMatch "^/var/lib/forebay(/|$)" (clean .) }}
+      {{- fail (printf "config: the sink %s writes to %s, on the log's volume, which a recovery deletes: choose a path below /mnt/forebay-out" $name .) }}
+    {{- else if not (regexMatch "^/mnt/forebay-out(/|$)" (clean .)) }}
       {{- fail (printf "config: the sink %s writes to %s, which is on no lasting volume: choose a path below /mnt/forebay-out" $name .) }}
     {{- end }}
   {{- end }}
