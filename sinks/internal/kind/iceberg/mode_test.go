@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,6 +48,9 @@ func TestSwitchOfMode(t *testing.T) {
 	var results []string
 	old.Preflight(t.Context(), preflight.Request{}, func(r preflight.Result) { results = append(results, r.Message) })
 	mentions(t, results, "unset the table's property forebay.key")
+	if slices.Contains(results, "exists, and fits the sink") {
+		t.Errorf("the results contradict each other: %q", results)
+	}
 
 	key := l.metadata().Properties[keyKey]
 	l.update(catalog.SetProperties(map[string]string{keyKey: ""}))

@@ -28,16 +28,16 @@ func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 		return
 	}
 	report.About("catalog").OKf("takes the login")
+	wrongMode := s.checkAppends(v)
 	switch _, err := s.rows.Plan(ctx, v.shape(), nil); {
+	case wrongMode != nil:
+		about.Fail(wrongMode)
 	case r.NoColumns:
 		about.Uncheckedf("exists, and cannot be compared without the columns from the schema registry")
 	case err != nil:
 		about.Failf("does not fit the sink: %v", err)
 	default:
 		about.OKf("exists, and fits the sink")
-	}
-	if err := s.checkAppends(v); err != nil {
-		about.Fail(err)
 	}
 	if s.settings.Upserts() && v.Properties[keyKey] == "" {
 		about.Uncheckedf("only the sink's start shows whether it has one row for each key")
