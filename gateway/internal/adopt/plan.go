@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"forebay/gateway/internal/backfill"
 	"forebay/gateway/internal/positions"
 	"forebay/internal/api"
 	"forebay/internal/record"
@@ -72,17 +73,11 @@ type SinkPlan struct {
 	MarkedLanes uint32 `json:"markedLanes"`
 }
 
-// laneOf is the lane of a partition in a log with that many lanes.
-func laneOf(p positions.Partition, lanes uint32) uint32 {
-	_, topic := record.SplitTopic(p.Topic)
-	return receiver.Lane(topic, p.Number, lanes)
-}
-
 // ofLane returns a copy of the offsets of one of the new lanes.
 func (p *Plan) ofLane(all positions.Offsets, lane uint32) positions.Offsets {
 	own := positions.Offsets{}
 	for partition, at := range all {
-		if laneOf(partition, p.Lanes) == lane {
+		if backfill.LaneOf(partition, p.Lanes) == lane {
 			own[partition] = at
 		}
 	}

@@ -3,6 +3,7 @@ package adopt
 import (
 	"slices"
 
+	"forebay/gateway/internal/backfill"
 	"forebay/gateway/internal/positions"
 	"forebay/internal/record"
 	"forebay/receiver"
@@ -44,7 +45,7 @@ func (p *planner) compareWithKafka(partition positions.Partition, at record.Posi
 	case !read:
 	case cluster != "" && cluster != p.Clusters[record.ReceiverOf(partition.Topic)]:
 		p.Reused.Add(partition.Topic, positions.OtherCluster)
-	case !sameTopic(at.TopicID, in.TopicID):
+	case !backfill.SameTopic(at.TopicID, in.TopicID):
 		p.Reused.Add(partition.Topic, positions.Recreated)
 	case at.Next > in.End:
 		p.Reused.Add(partition.Topic, positions.WentBack)

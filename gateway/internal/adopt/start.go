@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"forebay/gateway/internal/backfill"
 	"forebay/gateway/internal/positions"
 	"forebay/internal/record"
 )
@@ -63,7 +64,7 @@ func (s *storedLanes) of(p positions.Partition) (positions.Stored, bool) {
 	if s.lanes == 0 {
 		return positions.Stored{}, false
 	}
-	stored, ok := s.byLane[laneOf(p, s.lanes)]
+	stored, ok := s.byLane[backfill.LaneOf(p, s.lanes)]
 	return stored, ok
 }
 
@@ -77,11 +78,6 @@ type start struct {
 	recreated bool
 	// skipped counts the offsets below offset that --from passes, and that the sink may lack.
 	skipped int64
-}
-
-// sameTopic compares two ids. Before Kafka 2.8 a topic has none.
-func sameTopic(a, b record.TopicID) bool {
-	return a == b || a == record.TopicID{} || b == record.TopicID{}
 }
 
 func (p *planner) startOf(d *destination, partition positions.Partition) (start, error) {
@@ -102,7 +98,7 @@ func (p *planner) startOf(d *destination, partition positions.Partition) (start,
 	case was != "" && was != p.Clusters[receiver]:
 		why, hasSafe = fmt.Sprintf("its records came from Kafka cluster %s, and the brokers are of cluster %s", was, p.Clusters[receiver]), false
 		lacks = -1
-	case listed && !sameTopic(at.TopicID, in.TopicID):
+	case listed && !backfill.SameTopic(at.TopicID, in.TopicID):
 		return start{offset: in.Oldest, basis: ByPositions, recreated: true}, nil
 	case listed && at.Next > in.End:
 		why, hasSafe = fmt.Sprintf("it stands at offset %d of %v, where Kafka ends at %d", at.Next, partition, in.End), false

@@ -26,8 +26,8 @@ type comparison struct {
 	absent bool
 }
 
-// sameTopic compares two ids. Before Kafka 2.8 a topic has none.
-func sameTopic(a, b record.TopicID) bool {
+// SameTopic compares two ids. Before Kafka 2.8 a topic has none.
+func SameTopic(a, b record.TopicID) bool {
 	return a == b || a == record.TopicID{} || b == record.TopicID{}
 }
 
@@ -38,7 +38,7 @@ func checkSource(log *replicate.Term, has Extents) error {
 		if cluster, _ := log.Value(receiver.ValueKey(prefix, receiver.ClusterKey)); cluster != "" && cluster != has[p].Cluster {
 			return fmt.Errorf("the brokers are of Kafka cluster %s, and the sink's records came from %s: see `forebay status`", has[p].Cluster, cluster)
 		}
-		if id, _ := log.TopicID(p.Topic); !sameTopic(id, has[p].TopicID) {
+		if id, _ := log.TopicID(p.Topic); !SameTopic(id, has[p].TopicID) {
 			return fmt.Errorf("topic %s was made anew, and the intake has not gone on with it yet", p.Topic)
 		}
 	}
@@ -60,7 +60,7 @@ func (c *comparison) findReplaced(moves []Gap) {
 		}
 	}
 	for _, p := range c.at.Partitions() {
-		if id, _ := c.log.TopicID(p.Topic); !sameTopic(id, c.at[p].TopicID) {
+		if id, _ := c.log.TopicID(p.Topic); !SameTopic(id, c.at[p].TopicID) {
 			c.lose(p, 0, max(0, c.at[p].Next-1), Replaced)
 			c.at[p] = record.Position{TopicID: id}
 		}

@@ -1,9 +1,7 @@
 package newest
 
 import (
-	"bytes"
 	"context"
-	"slices"
 
 	"forebay/internal/record"
 	"forebay/receiver"
@@ -100,12 +98,7 @@ func (w *window) add(rec record.Record) {
 
 // cloneInto copies a record out of the reader's buffer, and gives it its partition.
 func cloneInto(p record.Range, rec *record.Record) record.Record {
-	own := *rec
+	own := *record.Clone(rec)
 	own.Topic, own.Partition = p.Topic, p.Partition
-	own.Key, own.Value, own.Headers = bytes.Clone(rec.Key), bytes.Clone(rec.Value), slices.Clone(rec.Headers)
-	for i := range own.Headers {
-		h := &own.Headers[i]
-		h.Key, h.Value = bytes.Clone(h.Key), bytes.Clone(h.Value)
-	}
 	return own
 }
