@@ -2,10 +2,8 @@ package e2e_test
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 
@@ -13,75 +11,36 @@ import (
 
 	"forebay/internal/test/await"
 	"forebay/internal/test/releaselist"
-	"forebay/internal/test/subprocess"
-	"forebay/internal/test/testcache"
 	"forebay/replicate/state"
 	"forebay/wal"
 )
 
-// released is an earlier version of Forebay.
-type released struct {
-	version state.Version
-	commit  string
-}
-
 // releases lists those that upgrades start from, oldest first.
-var releases = listReleases()
-
-func listReleases() (all []released) {
-	for _, r := range releaselist.All() {
-		all = append(all, released{r.Minor, r.Commit})
-	}
-	return all
-}
+var releases = releaselist.All()
 
 // lastEntries is the newest version that brought entries which every cluster writes.
 const lastEntries state.Version = 0<<16 | 4
 
-// program builds the release from this repository's history, once for each version of Go.
-// FOREBAY_LAST_RELEASE may name the program of the last one instead.
-func (r released) program(t *testing.T) (program string) {
-	t.Helper()
-	if program = os.Getenv("FOREBAY_LAST_RELEASE"); program != "" && r == releases[len(releases)-1] {
-		return program
-	}
-	root := filepath.Dir(answer(t, "go", "env", "GOMOD"))
-	if err := exec.CommandContext(t.Context(), "git", "-C", root, "cat-file", "-e",
-		r.commit+"^{commit}").Run(); err != nil {
-		t.Skipf("SKIPPED, AND NOTHING ELSE UPGRADES %s: git has no commit %s here", r.version, r.commit)
-	}
-	name := fmt.Sprintf("release-%s-%s-%s-%s", r.commit, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-	dir, err := testcache.Dir(name, func(dir string) error {
-		sources := t.TempDir()
-		archive := filepath.Join(sources, "sources.tar")
-		answer(t, "git", "-C", root, "archive", "-o", archive, r.commit)
-		answer(t, "tar", "-C", sources, "-xf", archive)
-		return subprocess.Run(exec.CommandContext(t.Context(), "go", "-C", sources, "build", "-o", dir, "./cmd/forebay"))
-	})
-	must(t, err)
-	return filepath.Join(dir, "forebay")
-}
-
-func TestClusterOfTheLastRelease(t *testing.T) { upgrade(t, releases[len(releases)-1]) }
+func TestClusterOfTheLastRelease(t *testing.T) { upgrade(t, releaselist.Last()) }
 
 func TestClusterOfEarlierReleases(t *testing.T) {
 	for _, from := range releases[:len(releases)-1] {
-		t.Run(from.version.String(), func(t *testing.T) { upgrade(t, from) })
+		t.Run(from.Minor.String(), func(t *testing.T) { upgrade(t, from) })
 	}
 }
 
 // upgrade upgrades three nodes of a release one by one, under load. It also downgrades one on the
 // way. Nothing is lost or repeated. Entries that the release cannot read are written only after
 // its last node is gone. A node of it that starts later exits and says why. HARD-CASES 59.
-func upgrade(t *testing.T, from released) {
+func upgrade(t *testing.T, from releaselist.Release) {
 	c := newCluster(t, 182, clusterOptions{}) // without Kafka this skips, before a long build
-	old := from.program(t)
+	old := from.Program(t)
 	older := func(cmd *exec.Cmd) { cmd.Path = old }
 	for _, n := range c.nodes {
 		n.prepare = older
 	}
 	c.form(1000)
-	c.awaitVersion(from.version)
+	c.awaitVersion(from.Minor)
 	c.restartAs(0, nil)
 	c.restartAs(1, nil)
 	c.restartAs(1, older)
@@ -89,11 +48,11 @@ func upgrade(t *testing.T, from released) {
 		c.g.reload() // both releases must find their files equal
 	}
 	c.restartAs(1, nil)
-	c.awaitVersion(from.version)
-	c.writes(from.version)
+	c.awaitVersion(from.Minor)
+	c.writes(from.Minor)
 	c.restartAs(2, nil)
 	c.awaitVersion(state.Newest)
-	if from.version < lastEntries {
+	if from.Minor < lastEntries {
 		await.That(t, "entries that the release cannot read", func() bool { return c.newest() == lastEntries })
 
 		// This downgrade is too late. The node changes nothing, and continues once it is upgraded.

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/test/releaselist"
+	"forebay/internal/test/testserver"
 	"forebay/replicate/state"
 )
 
@@ -15,7 +17,7 @@ import (
 // other has written. At the end each store holds every record once.
 func TestStoresOfTheLastRelease(t *testing.T) {
 	sharedKafka(t)
-	old := releases[len(releases)-1].program(t)
+	old := releaselist.Last().Program(t)
 	older := func(cmd *exec.Cmd) { cmd.Path = old }
 	stores := []store{postgresStore(t), mysqlStore(t), kafkaStore(t), s3Store(t)}
 	c := newCluster(t, 183, clusterOptions{settings: func(s *settings) {
@@ -57,13 +59,23 @@ func TestStoresOfTheLastRelease(t *testing.T) {
 	}
 }
 
-// Three nodes of the last release have every kind of sink that it had, and are upgraded one by one
-// under load.
+// Three nodes of the last release are upgraded one by one under load.
 func TestStoresThroughARollingUpgrade(t *testing.T) {
 	sharedKafka(t)
-	last := releases[len(releases)-1]
-	old := last.program(t)
-	stores := []store{postgresStore(t), mysqlStore(t), sqliteStore(t), kafkaStore(t), s3Store(t)}
+	throughAnUpgrade(t, postgresStore(t), mysqlStore(t), sqliteStore(t), kafkaStore(t), s3Store(t))
+}
+
+// The same with sinks that gather, and with OpenSearch.
+func TestGatheringStoresThroughARollingUpgrade(t *testing.T) {
+	sharedKafka(t)
+	search := openSearchStore(t, testserver.OpenSearch(t), "views")
+	throughAnUpgrade(t, postgresStore(t), kafkaStore(t), s3RunsStore(t), icebergStore(t), search)
+}
+
+// throughAnUpgrade adds the file and stdout sinks. At the end each store holds every record once.
+func throughAnUpgrade(t *testing.T, stores ...store) {
+	last := releaselist.Last()
+	old := last.Program(t)
 	c := newCluster(t, 184, clusterOptions{settings: func(s *settings) {
 		s.batch = `interval = "500ms"`
 		s.sinks += "\n[sinks.out.stdout]\nencoding = \"base64\"\n"
@@ -79,7 +91,7 @@ func TestStoresThroughARollingUpgrade(t *testing.T) {
 	c.loadOf(300, pageView)
 	random := newRandom(t)
 	for i := range c.nodes {
-		c.awaitVersion(last.version)
+		c.awaitVersion(last.Minor)
 		c.awaitDelivery("postgres", random)
 		c.sinksGoOn()
 		c.restartAs(i, nil)
