@@ -15,9 +15,9 @@
 # make bulk    OpenSearch, Elasticsearch, ClickHouse and a second Forebay as destinations (`.ci/run bulk` installs them)
 # make kubernetes   the manifests and the Helm chart on a real control plane, where no pod runs (.ci/install-kubernetes)
 # make bench-sinks   each sink beside its bare client
-# make bench-typed   JSON into typed Parquet beside DuckDB, under a minute (pip); PROFILE=DIR keeps CPU profiles
+# make bench-typed   JSON into typed Parquet beside DuckDB, two minutes (pip); PROFILE=DIR keeps CPU profiles
 # make bench-size    the size of Parquet files beside pyarrow's, two minutes (pip)
-# make bench-jdbc   RECORDS=600000 from Kafka into PostgreSQL beside Debezium's JDBC sink (Java 17, Maven, PostgreSQL); PROFILE=DIR as above
+# make bench-jdbc   RECORDS=600000 from Kafka into PostgreSQL, ONLY=JDBC or JDBCUpserts, beside Debezium's JDBC sink (Java 17, Maven, PostgreSQL); PROFILE=DIR as above
 # make bench-iceberg   RECORDS=3000000 from Kafka into Iceberg beside iceberg-kafka-connect (.ci/install-iceberg, .ci/install-readers); PROFILE=DIR as above
 # make bench-merge   100,000 upserts into an Iceberg table of 10 million rows beside Spark's MERGE (as bench-iceberg); SCALE=0.1 for a tenth; PROFILE=DIR as above
 # make bench-runs   peak memory with runs of 64 MiB and 1 GiB, into Iceberg and S3 (.ci/install-iceberg, .ci/servers)
@@ -241,13 +241,14 @@ seeds-recovery: test-program
 	FOREBAY_SEEDS=$(REAL) FOREBAY_E2E=1 $(RECOVERY) -parallel 3 -run '^TestRecoveryOnRealServers$$'
 
 # A part, or a small run: make bench ONLY=Latency SCALE=0.05; make peers SCALE=0.1 ROUNDS=1 ONLY='1 KiB/Kafka'. OUT gets the tables, peers.json and peers.svg.
+# RELEASES='0.3 0.4' runs those beside this source, in Pairs, CommitPause and Backpressure.
 SCALE  ?= 1
 ROUNDS ?= 3
 ONLY   ?=
 OUT    ?= bench/whole/results
 bench:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
-	  $(GO) test -count 1 -timeout 90m -v -run '^Test($(or $(ONLY),Curves|Recovery|Latency|Profile|Backpressure|Spread))$$' ./bench/whole
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RELEASES='$(RELEASES)' FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
+	  $(GO) test -count 1 -timeout 90m -v -run '^Test($(or $(ONLY),Curves|Recovery|Latency|Profile|Backpressure|Spread|Pairs|CommitPause))$$' ./bench/whole
 
 peers:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_PEERS_ROUNDS=$(ROUNDS) FOREBAY_PEERS_ONLY='$(ONLY)' FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
@@ -271,8 +272,8 @@ bench-sinks:
 $(TOOLS)/python/duckdb $(TOOLS)/python/pyarrow:
 	python3 -m pip install -q --target '$(TOOLS)/python' $(@F)
 
-bench-typed: $(TOOLS)/python/duckdb
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
+bench-typed: $(TOOLS)/python/duckdb test-program
+	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
 	  $(GO) test -count 1 -timeout 10m -v -run TestBesideDuckDB ./bench/duckdb
 
 bench-size: $(TOOLS)/python/pyarrow
@@ -281,7 +282,7 @@ bench-size: $(TOOLS)/python/pyarrow
 
 bench-jdbc:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^TestJDBC$$' ./bench/whole
+	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),JDBC|JDBCUpserts))$$' ./bench/whole
 
 bench-iceberg:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \

@@ -27,6 +27,7 @@ import (
 
 const (
 	duckDB, byFields, withRest, byExpressions = "DuckDB", "fields", "fields+rest", "json(value).x"
+	fromLog                                   = "a node, from its log"
 
 	rounds = 3
 )
@@ -56,10 +57,12 @@ func TestBesideDuckDB(t *testing.T) {
 		{byFields, 1},
 		{withRest, 1},
 		{byExpressions, 1},
+		{fromLog, 1},
 		{duckDB, 2},
 		{byFields, 2},
 		{withRest, 2},
 		{byExpressions, 2},
+		{fromLog, 2},
 	}
 	costs, outputs := map[contender][]cost{}, make([]string, len(all))
 	for range rounds {
@@ -68,11 +71,7 @@ func TestBesideDuckDB(t *testing.T) {
 			must(t, os.RemoveAll(out))
 			must(t, os.Mkdir(out, 0o777))
 			costs[c] = append(costs[c], c.run(t, input, out))
-			files, _ := filepath.Glob(filepath.Join(out, "*.parquet"))
-			if len(files) != 1 {
-				t.Fatalf("%v wrote %v", c, files)
-			}
-			outputs[i] = files[0]
+			outputs[i] = filepath.Join(out, "*.parquet")
 		}
 	}
 	version := formattest.Python(t, compare, append([]string{strconv.Itoa(n)}, outputs...)...)
@@ -104,11 +103,16 @@ func median(costs []cost) cost {
 	return cost{of(func(c cost) float64 { return c.processor }), of(func(c cost) float64 { return c.wall }), of(func(c cost) float64 { return c.rss })}
 }
 
-func sizeOf(t *testing.T, name string) int {
+func sizeOf(t *testing.T, pattern string) (size int) {
 	t.Helper()
-	info, err := os.Stat(name)
+	names, err := filepath.Glob(pattern)
 	must(t, err)
-	return int(info.Size())
+	for _, name := range names {
+		info, err := os.Stat(name)
+		must(t, err)
+		size += int(info.Size())
+	}
+	return size
 }
 
 func writeInput(t *testing.T, name string, n int) {
@@ -152,6 +156,9 @@ func (c contender) run(t *testing.T, input, out string) (spent cost) {
 	t.Helper()
 	var printed string
 	cores := strconv.Itoa(c.cores)
+	if c.way == fromLog {
+		return runNode(t, cores, input, out)
+	}
 	if c.way == duckDB {
 		var columns []string
 		for _, f := range orders.New() {

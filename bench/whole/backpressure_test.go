@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -35,6 +37,7 @@ type stepRun struct {
 	name         string
 	backpressure bool
 	deadSink     bool
+	binary       string // "" for the job's
 
 	*live
 	line    *rate.Limiter
@@ -58,10 +61,14 @@ func TestBackpressure(t *testing.T) {
 	h, database := newHarness(t), testserver.Postgres(t, testserver.Options{})
 	s := scenario{records: 3_000_000, size: 128, partitions: 4, fill: letters}
 	topic := h.fill(t, s)
+	syscall.Sync() // or the kernel would write the topic during the first step, and stall the database
 	runs := []*stepRun{
 		{name: "off"},
 		{name: "on", backpressure: true},
 		{name: "on, a second sink dead", backpressure: true, deadSink: true},
+	}
+	for _, b := range h.builds(t)[1:] {
+		runs = append(runs, &stepRun{name: "on, " + b.name, backpressure: true, binary: b.path})
 	}
 	for _, r := range runs {
 		r.start(t, h.job(t, s, topic), database.Addr)
@@ -82,7 +89,7 @@ func TestBackpressure(t *testing.T) {
 		}
 	}
 	publish(t, "backpressure", stepTable(runs))
-	keep(t, "backpressure.svg", stepPlot(runs))
+	keep(t, "backpressure.svg", stepPlot(runs[:3]))
 	for _, r := range runs {
 		r.line.SetLimit(rate.Inf)
 		r.wantAll(t, database.Addr)
@@ -111,7 +118,7 @@ func (r *stepRun) start(t *testing.T, j job, database string) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r.live = &live{plan: &plan{commands: []*exec.Cmd{exec.Command(j.Forebay, "run", "-c", path)}}, job: j, client: apiclient.New(j.address(1), "")}
+	r.live = &live{plan: &plan{commands: []*exec.Cmd{exec.Command(cmp.Or(r.binary, j.Forebay), "run", "-c", path)}}, job: j, client: apiclient.New(j.address(1), "")}
 	r.begin(t)
 	t.Cleanup(func() { r.stop() })
 	r.until(t, "the gateway to consume", r.has(0))

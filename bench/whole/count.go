@@ -3,8 +3,6 @@ package whole
 import (
 	"bufio"
 	"bytes"
-	"errors"
-	"io"
 	"os"
 	"path/filepath"
 )
@@ -35,26 +33,18 @@ func count(pattern string, records int) (lost, repeated int, err error) {
 	return lost, repeated, nil
 }
 
-// largest is the largest record of any scenario, in bytes.
-const largest = 15_000_000
-
 func eachLine(name string, f func([]byte)) error {
 	file, err := os.Open(name)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	in := bufio.NewReaderSize(file, largest+1<<10)
-	for {
-		line, err := in.ReadSlice('\n')
-		if errors.Is(err, io.EOF) && len(line) == 0 {
-			return nil
-		}
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		f(line)
+	lines := bufio.NewScanner(file)
+	lines.Buffer(make([]byte, 256<<10), 2*giant)
+	for lines.Scan() {
+		f(lines.Bytes())
 	}
+	return lines.Err()
 }
 
 // numberIn returns the number of the record in a line, or -1 if it has none.

@@ -10,6 +10,9 @@ import (
 	"time"
 )
 
+// largest is the largest record of a curve, in bytes.
+const largest = 15_000_000
+
 // A curve is Forebay's cost as one parameter grows.
 type curve struct {
 	what   string

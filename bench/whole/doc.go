@@ -5,6 +5,8 @@
 //
 //   - curves_test.go: its cost with more partitions, sinks, bytes and so on;
 //   - spread_test.go: its cost with more partitions and topics, beside a bare consumer's;
+//   - pairs_test.go: a plain and a demanding setting in turns, beside earlier releases;
+//   - commits_test.go: the pauses of the group's commits through kills;
 //   - recovery_test.go: its restart with gigabytes in the log;
 //   - latency_test.go: the latency of records at a given load;
 //   - profile.go: the CPU time of each stage.
@@ -38,7 +40,8 @@
 // `make bench-jdbc` runs jdbc_test.go. Forebay and Debezium's JDBC sink take turns to append the
 // same records to equal tables with a primary key. Each first copies some records to warm up. The
 // timed ones then wait in an open Kafka transaction. The clock runs from its commit to the last
-// row, so it covers Forebay's intake and log, but no start and no producer.
+// row, so it covers Forebay's intake and log, but no start and no producer. A second test does
+// the same with change events. It has no deletes, so that the peer can fill its batches.
 //
 // # Into Iceberg
 //

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,8 +11,10 @@ import (
 
 // forebay is this program. The zero value is one node with one sink.
 type forebay struct {
-	nodes        int // cluster nodes on this machine
-	sinks        int // each gets all records
+	nodes        int    // cluster nodes on this machine
+	sinks        int    // each gets all records
+	byTopic      bool   // in place of sinks, each topic has a sink of its own
+	binary       string // "" for the job's
 	interval     time.Duration
 	jsonl        bool // write JSON lines with topic, offset and so on, not the values alone
 	uncompressed bool
@@ -27,13 +30,20 @@ func (f forebay) plan(j job) (*plan, error) {
 		interval = f.interval
 	}
 	p := &plan{interval: interval}
-	outs := make([]string, max(1, f.sinks))
+	var topics []string
+	if f.byTopic {
+		topics = j.names(j.Topic)
+	}
+	outs := make([]string, max(1, f.sinks, len(topics)))
 	for i := range outs {
 		name := fmt.Sprintf("out%d", i)
 		outs[i] = filepath.Join(j.Dir, name)
 		p.files = append(p.files, name+"/batch-*")
-		p.bytes += j.lines()
 	}
+	if f.byTopic {
+		p.files = []string{"out*/batch-*"}
+	}
+	p.bytes = int64(len(p.files)) * j.lines()
 	format := "raw"
 	if f.jsonl {
 		format, p.bytes = "jsonl", 0
@@ -52,12 +62,12 @@ func (f forebay) plan(j job) (*plan, error) {
 		settings := struct {
 			job
 			ID, HTTP, Format string
-			Outs             []string
+			Outs, Topics     []string
 			Interval         time.Duration
 			Uncompressed     bool
 			Memory           int
 			Peers            []node
-		}{job: own, ID: n.ID, HTTP: j.address(nodes + i), Format: format, Outs: outs, Interval: interval, Uncompressed: f.uncompressed, Memory: f.memory}
+		}{job: own, ID: n.ID, HTTP: j.address(nodes + i), Format: format, Outs: outs, Topics: topics, Interval: interval, Uncompressed: f.uncompressed, Memory: f.memory}
 		if nodes > 1 {
 			settings.Peers = cluster
 		}
@@ -65,7 +75,7 @@ func (f forebay) plan(j job) (*plan, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.commands = append(p.commands, exec.Command(j.Forebay, "run", "-c", path))
+		p.commands = append(p.commands, exec.Command(cmp.Or(f.binary, j.Forebay), "run", "-c", path))
 	}
 	return p, nil
 }

@@ -44,7 +44,7 @@ func TestIceberg(t *testing.T) {
 		warm: records / 4, timed: records, pace: time.Tick(200 * time.Millisecond),
 	}
 	k.ask(http.MethodPost, "", `{"namespace":["db"]}`)
-	ours, theirs := k.byForebay(), k.byConnect()
+	ours, theirs, verdict := k.inTurns(k, [2]contender{k.byForebay(), k.byConnect()}, k.warm, k.timed)
 	if a, b := k.digest(byForebay), k.digest(byConnect); a != b {
 		t.Fatalf("the rows and their hash are %s by Forebay, and %s by Connect", a, b)
 	}
@@ -58,11 +58,10 @@ func TestIceberg(t *testing.T) {
 	}
 	row("Forebay", ours, k.summary(byForebay))
 	row("iceberg-kafka-connect, with a heap of 1 GiB", theirs, k.summary(byConnect))
-	fmt.Fprintf(&out, "\nForebay has %.2f times the rate, and takes %.2f times the CPU.\n", theirs.seconds/ours.seconds, ours.own/theirs.own)
-	publish(t, "iceberg", out.String())
+	publish(t, "iceberg", out.String()+verdict)
 }
 
-// lake holds the servers that both programs use, one after the other.
+// lake holds the servers that both programs use, in turns.
 type lake struct {
 	*staging
 	catalog     *testserver.Server
@@ -106,19 +105,16 @@ func icebergKeys(catalog *testserver.Server, table string) string {
 	return fmt.Sprintf(`iceberg = { catalog = "http://%s", table = "db.%s" }`, catalog.Addr, table)
 }
 
-func (k *lake) byForebay() copied {
+func (k *lake) byForebay() contender {
 	k.create(byForebay)
 	wait := commitInterval - time.Second // it counts from the end of the first batch
 	l := k.startLake(byForebay, "", fmt.Sprintf("gather = { time = %q }\n%s", wait, icebergKeys(k.catalog, byForebay)))
-	defer l.stop()
+	k.t.Cleanup(l.stop)
 	k.warmUp(byForebay, func(done func() bool) { l.until(k.t, "the warm-up", func(context.Context) bool { return done() }) })
-	keepProfile := k.startProfile(l, "iceberg")
-	cost := k.drain(byForebay, l.processes[0].PID(), func() string { return string(l.processes[0].said()) })
-	keepProfile()
-	return cost
+	return l.contender()
 }
 
-func (k *lake) byConnect() copied {
+func (k *lake) byConnect() contender {
 	k.create(byConnect)
 	k.createTopic("control-iceberg", 1)
 	// An idle task answers its coordinator only when its poll ends, at the next flush of offsets.
@@ -130,27 +126,25 @@ func (k *lake) byConnect() copied {
 		"iceberg.catalog.io-impl=org.apache.iceberg.hadoop.HadoopFileIO",
 		fmt.Sprint("iceberg.control.commit.interval-ms=", commitInterval.Milliseconds()), "iceberg.control.commit.timeout-ms=5000",
 	}}, "offset.flush.interval.ms=200")
-	defer w.Kill9()
+	k.t.Cleanup(w.Kill9)
 	k.awaitBothTasks(w, byConnect)
 	k.warmUp(byConnect, func(done func() bool) { w.Await("the warm-up", done) })
-	return k.drain(byConnect, w.PID(), w.Log)
+	return contender{table: byConnect, pid: w.PID(), log: w.Log}
 }
 
-// warmUp lasts until its records are committed, so Connect's slow first commit is not timed. It
-// then stages the timed records.
+// warmUp lasts until its records are committed, so Connect's slow first commit is not timed.
 func (k *lake) warmUp(table string, wait func(done func() bool)) {
 	k.stage(table, 0, k.warm)
 	k.commit()
 	wait(func() bool { return k.summary(table).Rows >= k.warm })
-	k.stage(table, k.warm, k.timed)
 }
 
 // drain measures from the release of the staged records to the commit of the last.
-func (k *lake) drain(table string, pid int, log func() string) copied {
-	all, broker := k.warm+k.timed, k.cluster.PID(0)
+func (k *lake) drain(by contender, all int) copied {
+	table, pid, broker := by.table, by.pid, k.cluster.PID(0)
 	own, kafka, began := k.used(pid), k.used(broker), time.Now()
 	k.commit()
-	await.Within(k.t, "all rows of "+table, runTimeout, func() bool { return k.summary(table).Rows >= all }, log)
+	await.Within(k.t, "all rows of "+table, runTimeout, func() bool { return k.summary(table).Rows >= all }, by.log)
 	seconds, now := time.Since(began).Seconds(), k.used(pid)
 	if rows := k.summary(table).Rows; rows != all {
 		k.t.Fatalf("%s has %d rows, want %d", table, rows, all)

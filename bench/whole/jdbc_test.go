@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -28,13 +27,26 @@ const (
 // sink. These variables configure it:
 //
 //	FOREBAY_BENCH_RECORDS  the number of timed records; a quarter as many come first, to warm up
+//	FOREBAY_BENCH_ROUNDS   the number of turns of each (default 3)
 //	FOREBAY_BENCH_PROFILE  a directory for Forebay's CPU profile
 func TestJDBC(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
 		t.Skip("skipped: measures Forebay beside Debezium's JDBC sink; run it with `make bench-jdbc`")
 	}
-	c := newCopying(t, max(100, int(setting(t, "FOREBAY_BENCH_RECORDS", 600_000))))
-	ours, theirs := c.byForebay(), c.byJDBC()
+	newCopying(t, orders.New().WithSchema().Append, nil).measure("jdbc")
+}
+
+// TestJDBCUpserts is [TestJDBC] with Debezium's change events, which both apply as upserts.
+func TestJDBCUpserts(t *testing.T) {
+	if os.Getenv("FOREBAY_BENCH") == "" {
+		t.Skip("skipped: measures upserts beside Debezium's JDBC sink; run it with `make bench-jdbc`")
+	}
+	changes := orders.New().Changes(orderPartitions)
+	newCopying(t, changes.Append, changes.Key).measure("jdbc-upserts")
+}
+
+func (c *copying) measure(name string) {
+	ours, theirs, verdict := c.inTurns(c, [2]contender{c.byForebay(), c.byJDBC()}, c.warm, c.timed)
 	c.compare()
 	var out strings.Builder
 	fmt.Fprintf(&out, "%d records of about %d bytes, after %d to warm up. The tables are equal, row by row.\n\n",
@@ -46,11 +58,10 @@ func TestJDBC(t *testing.T) {
 	}
 	row("Forebay", ours)
 	row("Debezium's JDBC sink", theirs)
-	fmt.Fprintf(&out, "\nForebay has %.2f times the rate, and takes %.2f times the CPU.\n", theirs.seconds/ours.seconds, ours.own/theirs.own)
-	publish(t, "jdbc", out.String())
+	publish(c.t, name, out.String()+verdict)
 }
 
-// copying holds the servers that both programs use, one after the other.
+// copying holds the servers that both programs use, in turns.
 type copying struct {
 	*staging
 	address     string // of PostgreSQL
@@ -58,16 +69,13 @@ type copying struct {
 	warm, timed int // records
 }
 
-// copied is what the timed records have cost.
-type copied struct {
-	seconds              float64
-	own, postgres, kafka float64 // CPU seconds
-	peak                 int64   // bytes
-}
-
-func newCopying(t *testing.T, records int) *copying {
+// newCopying takes a key only for upserts.
+func newCopying(t *testing.T, record func([]byte, int) []byte, key func(int) []byte) *copying {
 	t.Helper()
-	c := &copying{staging: newStaging(t, orders.New().WithSchema().Append), warm: records / 4, timed: records}
+	const step = 2 * orderPartitions // so many change events end with an insert in each partition
+	warm := max(100, int(setting(t, "FOREBAY_BENCH_RECORDS", 600_000))) / 4 / step * step
+	c := &copying{staging: newStaging(t, record), warm: warm, timed: 4 * warm}
+	c.key = key
 	// A vacuum of the first table would fall into the second program's time.
 	c.address = testserver.Postgres(t, testserver.Options{Args: []string{"-c", "autovacuum=off"}}).Addr
 	var err error
@@ -88,33 +96,34 @@ func newCopying(t *testing.T, records int) *copying {
 	return c
 }
 
+func (c *copying) upserts() bool { return c.key != nil }
+
 func (c *copying) dsn() string { return "postgres://postgres@" + c.address + "/postgres" }
 
-func (c *copying) byForebay() copied {
+func (c *copying) byForebay() contender {
 	j := c.job(c.t, scenario{}, byForebay)
 	path, err := configure(j.Dir, "forebay/postgres.toml", struct {
 		job
 		HTTP, DSN string
-	}{j, j.address(1), c.dsn()})
+		Upserts   bool
+	}{j, j.address(1), c.dsn(), c.upserts()})
 	c.check(err)
-	l := &live{job: j, plan: &plan{commands: []*exec.Cmd{exec.Command(j.Forebay, "run", "-c", path)}}}
-	l.begin(c.t)
-	defer l.stop()
+	l := startWith(c.t, j, path)
+	c.t.Cleanup(l.stop)
 	l.until(c.t, "the warm-up", func(context.Context) bool { return c.arrived(byForebay, c.warm) })
-	c.stage(byForebay, c.warm, c.timed)
-	keepProfile := c.startProfile(l, "jdbc")
-	cost := c.drain(byForebay, l.processes[0].PID(), func() string { return string(l.processes[0].said()) })
-	keepProfile()
-	return cost
+	return l.contender()
 }
 
-func (c *copying) byJDBC() copied {
-	w := c.worker(debezium.Sink(byJDBC, c.address, byJDBC, "tasks.max=2", "batch.size=5000"))
-	defer w.Kill9()
+func (c *copying) byJDBC() contender {
+	set := []string{"tasks.max=2", "batch.size=5000"}
+	if c.upserts() {
+		set = append(set, "insert.mode=upsert", "primary.key.mode=record_key", "delete.enabled=true", "use.reduction.buffer=true")
+	}
+	w := c.worker(debezium.Sink(byJDBC, c.address, byJDBC, set...))
+	c.t.Cleanup(w.Kill9)
 	w.Await("the warm-up", func() bool { return c.arrived(byJDBC, c.warm) })
 	c.awaitBothTasks(w, byJDBC)
-	c.stage(byJDBC, c.warm, c.timed)
-	return c.drain(byJDBC, w.PID(), w.Log)
+	return contender{table: byJDBC, pid: w.PID(), log: w.Log}
 }
 
 // stage also has PostgreSQL write what the warm-up has left.
@@ -126,16 +135,19 @@ func (c *copying) stage(topic string, first, count int) {
 
 // drain measures from the commit of the staged records to their last row. It does not ask the
 // program anything, because that would cost it time.
-func (c *copying) drain(table string, pid int, log func() string) copied {
-	all, broker := c.warm+c.timed, c.cluster.PID(0)
+func (c *copying) drain(by contender, all int) copied {
+	table, pid, broker := by.table, by.pid, c.cluster.PID(0)
 	own, kafka, postgres := c.used(pid), c.used(broker), c.postgresCPU()
 	began := time.Now()
 	c.commit()
-	await.Within(c.t, "all rows of "+table, runTimeout, func() bool { return c.arrived(table, all) }, log)
+	await.Within(c.t, "all rows of "+table, runTimeout, func() bool { return c.arrived(table, all) }, by.log)
 	seconds, now := time.Since(began).Seconds(), c.used(pid)
 	cost := copied{seconds: seconds, own: now.cpu - own.cpu, kafka: c.used(broker).cpu - kafka.cpu, peak: now.peak}
 	for process, cpu := range c.postgresCPU() {
 		cost.postgres += cpu - postgres[process]
+	}
+	if c.upserts() {
+		all /= 2
 	}
 	if rows := c.count(table); rows != all {
 		c.t.Fatalf("%s has %d rows, want %d", table, rows, all)

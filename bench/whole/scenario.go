@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A scenario describes a topic's records. All values have one size, and fill makes them.
+// A scenario describes a topic's records. fill makes their values.
 type scenario struct {
 	name       string
 	records    int
@@ -23,6 +23,8 @@ type scenario struct {
 	// topics spreads the records over this many topics, which a pattern selects. Each has
 	// the full count of partitions. 0 means one topic, read by its name.
 	topics int
+	// giantEvery gives one in so many records the size giant. 0 means none.
+	giantEvery int
 }
 
 // names returns the scenario's topics.
@@ -38,13 +40,29 @@ func (s scenario) names(topic string) []string {
 }
 
 var scenarios = []scenario{
-	{"1 KiB", 2_000_000, 1024, 4, letters, 0},
-	{"128 B", 10_000_000, 128, 4, letters, 0},
-	{"JSON", 3_000_000, len(event), 4, events, 0},
+	{name: "1 KiB", records: 2_000_000, size: 1024, partitions: 4, fill: letters},
+	{name: "128 B", records: 10_000_000, size: 128, partitions: 4, fill: letters},
+	{name: "JSON", records: 3_000_000, size: len(event), partitions: 4, fill: events},
+}
+
+// giant is the largest record of any scenario, in bytes.
+const giant = 20 << 20
+
+func (s scenario) sizeOf(number int) int {
+	if s.giantEvery > 0 && (number+1)%s.giantEvery == 0 {
+		return giant
+	}
+	return s.size
 }
 
 // bytes returns the size of all values.
-func (s scenario) bytes() int64 { return int64(s.records) * int64(s.size) }
+func (s scenario) bytes() int64 {
+	sum := int64(s.records) * int64(s.size)
+	if s.giantEvery > 0 {
+		sum += int64(s.records/s.giantEvery) * int64(giant-s.size)
+	}
+	return sum
+}
 
 // letters fills a value with random letters. Only entropy coding compresses them.
 func letters(value []byte, random *rand.ChaCha8) {
@@ -84,13 +102,13 @@ func putNumber(value []byte, number int) {
 	}
 }
 
-// produce creates a topic with the scenario's records, uncompressed. A batch has 256 KiB, or one
-// larger record.
+// produce creates a topic with the scenario's records, uncompressed. A batch has at most 256 KiB,
+// or the size of the largest record.
 func (s scenario) produce(ctx context.Context, brokers []string, topic string) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.ProducerBatchMaxBytes(int32(max(256<<10, s.size+4<<10))), kgo.ProducerLinger(50*time.Millisecond),
+		kgo.ProducerBatchMaxBytes(int32(max(256<<10, s.sizeOf(s.giantEvery-1)+4<<10))), kgo.ProducerLinger(50*time.Millisecond),
 		// A broker that is deleting many partitions learns of a new topic late.
 		kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(runTimeout),
 		kgo.MaxBufferedRecords(100_000), kgo.MaxBufferedBytes(64<<20))
@@ -109,7 +127,7 @@ func (s scenario) produce(ctx context.Context, brokers []string, topic string) e
 		random = rand.NewChaCha8([32]byte{1})
 	)
 	for number := range s.records {
-		value := make([]byte, s.size)
+		value := make([]byte, s.sizeOf(number))
 		s.fill(value, random)
 		putNumber(value, number)
 		to := names[number/s.partitions%len(names)]

@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -52,8 +53,10 @@ func (s *staging) createTopic(name string, partitions int32) {
 func (s *staging) stage(topic string, first, count int) {
 	s.check(s.producer.BeginTransaction())
 	sent := kgo.AbortingFirstErrPromise(s.producer)
+	var value []byte
 	for n := first; n < first+count; n++ {
-		r := &kgo.Record{Topic: topic, Partition: int32(n % orderPartitions), Value: s.record(nil, n)}
+		value = s.record(value[:0], n)
+		r := &kgo.Record{Topic: topic, Partition: int32(n % orderPartitions), Value: bytes.Clone(value)}
 		if s.key != nil {
 			r.Key = s.key(n)
 		}

@@ -13,7 +13,7 @@ import (
 
 // WithSchema writes the records as the JsonConverter of Kafka Connect does: {schema, payload}.
 type WithSchema struct {
-	head    string
+	members string // of the schema
 	payload Fields
 }
 
@@ -33,13 +33,13 @@ func (fields Fields) WithSchema() WithSchema {
 		}
 		schemas[i] = fmt.Sprintf(`{"type":%q,"optional":%t,%s"field":%q}`, f.Connect, f.Name == "coupon", logical, f.Name)
 	}
-	schema := `{"type":"struct","fields":[` + strings.Join(schemas, ",") + `],"optional":false,"name":"shop.Order"}`
-	return WithSchema{`{"schema":` + schema + `,"payload":`, payload}
+	return WithSchema{strings.Join(schemas, ","), payload}
 }
 
 // Append appends the record of a number.
 func (w WithSchema) Append(dst []byte, number int) []byte {
-	return append(w.payload.Append(append(dst, w.head...), number), '}')
+	dst = fmt.Appendf(dst, `{"schema":{"type":"struct","fields":[%s],"optional":false,"name":"shop.Order"},"payload":`, w.members)
+	return append(w.payload.Append(dst, number), '}')
 }
 
 func milliseconds(quoted string) string {

@@ -25,10 +25,12 @@ type Fields []Field
 
 // New returns the 20 fields.
 func New() Fields {
-	const pages = "shoes shirts garden kitchen books games tools music"
+	pages := strings.Fields("shoes shirts garden kitchen books games tools music")
+	coupons := strings.Fields(`null null null "SPRING10" "WELCOME"`)
+	vocabulary := strings.Fields("please leave the parcel at my door or with a neighbour call before delivery after noon")
 	hex := func(r *rand.Rand) string { return fmt.Sprintf("%016x%016x", r.Uint64(), r.Uint64()) }
 	coupon := Field{"coupon", "string", "TEXT", "string", func(r *rand.Rand, _ int) string {
-		return pick(r, `null null null "SPRING10" "WELCOME"`)
+		return pick(r, coupons)
 	}}
 	return Fields{
 		{"id", "int", "BIGINT", "int64", func(_ *rand.Rand, n int) string { return strconv.Itoa(n) }},
@@ -50,7 +52,7 @@ func New() Fields {
 		text("note", func(r *rand.Rand) string {
 			words := make([]string, 7+r.IntN(14))
 			for i := range words {
-				words[i] = pick(r, "please leave the parcel at my door or with a neighbour call before delivery after noon")
+				words[i] = pick(r, vocabulary)
 			}
 			return strings.Join(words, " ")
 		}),
@@ -61,22 +63,23 @@ func New() Fields {
 func (fields Fields) Append(dst []byte, number int) []byte {
 	r, before := rand.New(rand.NewPCG(1, uint64(number))), `{"`
 	for _, f := range fields {
-		dst, before = append(dst, before+f.Name+`":`+f.value(r, number)...), `,"`
+		for _, part := range [...]string{before, f.Name, `":`, f.value(r, number)} {
+			dst = append(dst, part...)
+		}
+		before = `,"`
 	}
 	return append(dst, '}')
 }
 
-func pick(r *rand.Rand, words string) string {
-	all := strings.Fields(words)
-	return all[r.IntN(len(all))]
-}
+func pick(r *rand.Rand, words []string) string { return words[r.IntN(len(words))] }
 
 func text(name string, value func(*rand.Rand) string) Field {
 	return Field{name, "string", "TEXT", "string", func(r *rand.Rand, _ int) string { return `"` + value(r) + `"` }}
 }
 
 func word(name, words string) Field {
-	return text(name, func(r *rand.Rand) string { return pick(r, words) })
+	all := strings.Fields(words)
+	return text(name, func(r *rand.Rand) string { return pick(r, all) })
 }
 
 func whole(name string, most int) Field {
@@ -90,5 +93,5 @@ func degrees(name string, most float64) Field {
 }
 
 func flag(name string) Field {
-	return Field{name, "bool", "BOOLEAN", "boolean", func(r *rand.Rand, _ int) string { return pick(r, "true false") }}
+	return Field{name, "bool", "BOOLEAN", "boolean", func(r *rand.Rand, _ int) string { return strconv.FormatBool(r.IntN(2) == 0) }}
 }
