@@ -38,6 +38,7 @@ func (t *Term) newReader(ctx context.Context, soFar record.ReadSoFar, want func(
 	r := &blockReader{lane: t.lane, entries: t.lane.fetcher(ctx, t.ctx), soFar: soFar, want: want, fn: fn}
 	if query(t.views, (*state.State).SinkCount) > 1 {
 		r.readCache = t.cache
+		r.interrupted = func() error { return interrupted(ctx, t.ctx) }
 	}
 	return r
 }

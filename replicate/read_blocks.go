@@ -31,6 +31,8 @@ type blockReader struct {
 	entries state.Fetch
 	want    func(topic string) bool
 	fn      func(*record.Record) error
+	// interrupted is the check that entries makes. Only a reader with a cache has it.
+	interrupted func() error
 	// soFar counts all records, wanted or not.
 	soFar record.ReadSoFar
 
@@ -46,7 +48,7 @@ func (r *blockReader) fetch(index uint64) ([]byte, error) {
 	}
 	known := r.summaries.View(index, func(summary []byte) { r.summary = append(r.summary[:0], summary...) })
 	if known && r.skips(r.summary) {
-		return nil, nil
+		return nil, r.interrupted()
 	}
 	entry, err := r.entries(index)
 	if err == nil && !known {

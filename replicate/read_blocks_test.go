@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -70,5 +71,26 @@ func TestSinksShareTheirBlocks(t *testing.T) {
 		if reads := store.reads.Load() - before; size == 1<<20 && reads != 1 {
 			t.Errorf("one block of its topic took %d reads of the log", reads)
 		}
+	}
+}
+
+func TestACachedReadEndsWithItsTerm(t *testing.T) {
+	cfg := testConfig(t, t.TempDir(), newMemStore())
+	cfg.ReadCacheBytes = 1 << 20
+	l := start(t, cfg)
+	l.bases("a")
+	l.addSink("one")
+	l.addSink("two")
+	l.mustAppend(compressed(t, 0, "a"))
+	seq, term := l.cut(), l.term
+	read := func() error {
+		return term.Read(t.Context(), seq, record.ReadSoFar{}, record.SelectTopics([]string{"b"}), nil)
+	}
+	if err := read(); err != nil {
+		t.Fatal(err)
+	}
+	term.end(record.ErrLeadLost)
+	if err := read(); !errors.Is(err, record.ErrLeadLost) {
+		t.Errorf("the read ends with %v", err)
 	}
 }
