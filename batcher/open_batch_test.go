@@ -327,3 +327,21 @@ func TestAStopThatWaitsForTheLogBlamesNoSink(t *testing.T) {
 		<-r.stopped
 	})
 }
+
+func TestSeveralSinksLingerButNotPastTheCut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, sink := newFakeLog("a", "b"), newFakeSink()
+		r := run(t, testConfig(eager(sink), newFakeSink().config("b")), l)
+		pass(5*time.Second - lingerPerSink/2)
+		for offset := range int64(2) {
+			l.accept("t", offset)
+			synctest.Wait()
+		}
+		expect(t, "records before the cut", len(sink.tried()[0].Offsets), 1)
+		pass(time.Second)
+		if d := cmp.Diff([]try{{Seq: 1, Offsets: []int64{0, 1}, At: 5 * time.Second}}, sink.took()); d != "" {
+			t.Error("after the cut (-want +got)", d)
+		}
+		r.end()
+	})
+}

@@ -34,3 +34,31 @@ func TestMatcherPrefersExactNames(t *testing.T) {
 		}
 	}
 }
+
+// A column that is neither matched nor listed would keep the value of the record before.
+func TestEveryColumnIsMatchedOrUnfilled(t *testing.T) {
+	columns := []string{"a_b", "AB", "c", ""}
+	shapes := []string{"", "c", "c c", "a_b AB c", "ab c", "C c_ AB", "C x", "c " + strings.Repeat("x", 300<<10)}
+	for _, skips := range []bool{false, true} {
+		m := typed.NewMatcher(columns)
+		m.SkipAmbiguous = skips
+		match := func(shape string) {
+			var fields []typed.Field
+			for name := range strings.FieldsSeq(shape) {
+				fields = append(fields, typed.Field{Name: []byte(name)})
+			}
+			to, _ := m.Match(fields) // an error matches nothing
+			for column := range columns {
+				if slices.Contains(to, column) == slices.Contains(m.Unfilled(), column) {
+					t.Fatalf("%.20q fills %v, and leaves %v", shape, to, m.Unfilled())
+				}
+			}
+		}
+		for _, first := range shapes {
+			for _, second := range shapes {
+				match(first)
+				match(second)
+			}
+		}
+	}
+}
