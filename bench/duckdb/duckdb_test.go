@@ -72,6 +72,9 @@ func TestBesideDuckDB(t *testing.T) {
 			must(t, os.Mkdir(out, 0o777))
 			costs[c] = append(costs[c], c.run(t, input, out))
 			outputs[i] = filepath.Join(out, "*.parquet")
+			if files, _ := filepath.Glob(outputs[i]); len(files) != 1 && c.way != fromLog { // a node cuts batches
+				t.Fatalf("%v wrote %v", c, files)
+			}
 		}
 	}
 	version := formattest.Python(t, compare, append([]string{strconv.Itoa(n)}, outputs...)...)

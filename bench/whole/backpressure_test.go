@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -61,7 +60,6 @@ func TestBackpressure(t *testing.T) {
 	h, database := newHarness(t), testserver.Postgres(t, testserver.Options{})
 	s := scenario{records: 3_000_000, size: 128, partitions: 4, fill: letters}
 	topic := h.fill(t, s)
-	syscall.Sync() // or the kernel would write the topic during the first step, and stall the database
 	runs := []*stepRun{
 		{name: "off"},
 		{name: "on", backpressure: true},

@@ -88,9 +88,11 @@ func (h *harness) runPair(t *testing.T, p pair, builds []build) [][2][]figures {
 		defer h.forget(t, side.names(topics[i])...)
 	}
 	all := make([][2][]figures, len(builds))
-	for range int(setting(t, "FOREBAY_BENCH_ROUNDS", 3)) {
+	for round := range int(setting(t, "FOREBAY_BENCH_ROUNDS", 3)) {
 		for i, side := range p.sides {
-			for k, b := range builds {
+			for turn := range builds {
+				k := (turn + round) % len(builds) // the first warms the broker for the others
+				b := builds[k]
 				side.binary = b.path
 				f, err := h.turn(t, side.scenario, side.forebay, topics[i])
 				if err != nil || f.Lost+f.Repeated > 0 {
