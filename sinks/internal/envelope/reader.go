@@ -287,10 +287,7 @@ func skip(doc []byte, tokens ...string) []byte {
 		if len(doc) < len(token) || string(doc[:len(token)]) != token {
 			return nil
 		}
-		doc = doc[len(token):]
-		for len(doc) > 0 && doc[0] == ' ' {
-			doc = doc[1:]
-		}
+		doc = bytes.TrimLeft(doc[len(token):], " ")
 	}
 	return doc
 }
