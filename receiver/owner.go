@@ -27,7 +27,7 @@ func (e *groupTakenError) Error() string {
 
 const (
 	// pulseSilence is how long a gateway may send no pulse before it counts as stopped. Pulses
-	// come every second, and up to 0.4 every 1.5 s.
+	// come every second, or every 1.5 s from a gateway before version 0.5.
 	pulseSilence = 3 * time.Second
 	// ownerPause is the wait between two checks of a group whose owner is not yet known.
 	ownerPause = 200 * time.Millisecond

@@ -204,7 +204,7 @@ func (s *session) leave(claims []*claim) {
 
 // heartbeatLoop sends heartbeats and commits until the session ends. Reading goes on while the
 // coordinator does not answer, because the log decides what is read, not the group.
-// owned is closed once no other gateway disputes the group.
+// owned is closed when verifyOwner has returned.
 func (s *session) heartbeatLoop(ctx context.Context, owned <-chan struct{}) {
 	beat := time.NewTicker(s.r.cfg.Heartbeat)
 	defer beat.Stop()
