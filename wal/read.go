@@ -52,18 +52,22 @@ func (l *Log) GetLog(index uint64, out *raft.Log) error {
 	return l.ReadLog(index, out, nil)
 }
 
-// ReadLog is GetLog with a reusable buffer. An entry from disk is read into *buf, which grows as
-// needed, so out is valid only until *buf is used again. A nil buf allocates. Concurrent calls
-// need separate buffers.
+// ReadLog is GetLog with a reusable buffer, which grows as needed. out.Data lies in *buf, so the
+// caller may change it, and out is valid only until *buf is used again. With a nil buf it is GetLog.
+// Concurrent calls need separate buffers.
 func (l *Log) ReadLog(index uint64, out *raft.Log, buf *[]byte) error {
-	if buf == nil {
-		buf = new([]byte)
-	}
 	// A reader that never blocks would keep its processor for 10 ms, even from a writer that
 	// returns from its sync.
 	runtime.Gosched()
 	if l.ring.get(index, out) {
+		if buf != nil {
+			*buf = append((*buf)[:0], out.Data...)
+			out.Data = *buf
+		}
 		return nil
+	}
+	if buf == nil {
+		buf = new([]byte)
 	}
 	l.metrics.coldReads.Inc()
 	defer l.watch()()
