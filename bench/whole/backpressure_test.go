@@ -46,6 +46,7 @@ type stepRun struct {
 
 // second is what a gateway showed at one moment.
 type second struct {
+	at                time.Time // a busy machine spaces the samples unevenly
 	logged, delivered int64
 	logBytes          int64
 	delay             float64 // the total delay of the last batch, or the age of one that waits
@@ -130,12 +131,12 @@ func (r *stepRun) look(t *testing.T) {
 		t.Error(err)
 		return
 	}
+	now := second{at: time.Now(), logBytes: status.Lanes[0].Log.Bytes}
 	page, err := r.client.Batches(t.Context(), 0, 0, 500)
 	if err != nil {
 		t.Error(err)
 		return
 	}
-	now := second{logBytes: status.Lanes[0].Log.Bytes}
 	for _, p := range status.Lanes[0].Partitions {
 		now.logged += max(0, p.Next)
 	}
@@ -180,9 +181,14 @@ func (r *stepRun) wantAll(t *testing.T, database string) {
 }
 
 // intake is the records per second up to second i.
-func (r *stepRun) intake(i int) float64 {
-	from := max(0, i-smoothed)
-	return float64(r.seconds[i].logged-r.seconds[from].logged) / math.Max(1, float64(i-from))
+func (r *stepRun) intake(i int) float64 { return r.intakeBetween(max(0, i-smoothed), i) }
+
+func (r *stepRun) intakeBetween(first, last int) float64 {
+	if first == last {
+		return 0
+	}
+	from, to := r.seconds[first], r.seconds[last]
+	return float64(to.logged-from.logged) / to.at.Sub(from.at).Seconds()
 }
 
 // sinkSpeeds are the speeds in each step, from a run whose sink never waits.
@@ -196,8 +202,8 @@ func sinkSpeeds(busy *stepRun) (speeds []float64) {
 				ends = append(ends, i)
 			}
 		}
-		first, last := ends[0], ends[len(ends)-1]
-		speeds = append(speeds, float64(busy.seconds[last].delivered-busy.seconds[first].delivered)/float64(last-first))
+		first, last := busy.seconds[ends[0]], busy.seconds[ends[len(ends)-1]]
+		speeds = append(speeds, float64(last.delivered-first.delivered)/last.at.Sub(first.at).Seconds())
 	}
 	return speeds
 }
@@ -220,7 +226,7 @@ func stepTable(runs []*stepRun) string {
 		for step, speed := range sinkSpeeds(runs[0]) {
 			end := r.seconds[(step+1)*n-1]
 			fmt.Fprintf(&out, "| %s | %.0f | %.0f | %s | %s | %.1f s | %d MiB |\n", r.name, speed,
-				float64(end.logged-r.seconds[(step+1)*n-16].logged)/15,
+				r.intakeBetween((step+1)*n-16, (step+1)*n-1),
 				after(step, func(i int) bool { return math.Abs(r.intake(i)-speed) <= speed/10 }),
 				after(step, func(i int) bool { return r.seconds[i].delay < 2 }), end.delay, end.logBytes>>20)
 		}

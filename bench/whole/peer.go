@@ -54,6 +54,7 @@ type plan struct {
 var peers = []peer{
 	{name: "Forebay", durable: "log synced before the offset is committed, then exactly-once files, synced", program: forebay{}},
 	{name: "Forebay, JSON lines", durable: "the same", program: forebay{jsonl: true}},
+	{name: "Forebay, JSON lines, batches of 5 s", durable: "the same", only: "JSON", program: forebay{jsonl: true, interval: 5 * time.Second}},
 	{name: "Forebay, `wal.compression = \"none\"`", durable: "the same", only: "JSON", program: forebay{uncompressed: true}},
 	{name: "Forebay, three nodes on this machine", durable: "log synced on two of three nodes before the offset is committed, then exactly-once files, synced", program: forebay{nodes: 3}},
 	{name: "Kafka Connect, two connectors", durable: "page cache", program: connect{connectors: 2}},
