@@ -170,11 +170,10 @@ func (tr *trial) lastRelease(t *testing.T) (deb string) {
 		install "$1/s/ops/scripts/before-removal.sh" "$1/p/DEBIAN/prerm"
 		install "$1/s/ops/scripts/after-removal.sh" "$1/p/DEBIAN/postrm"
 		cd "$1"
-		[ -n "$FOREBAY_LAST_RELEASE" ] || go -C s build -o ../forebay ./cmd/forebay
-		install -D "${FOREBAY_LAST_RELEASE:-forebay}" p/usr/bin/forebay
+		install -D "$3" p/usr/bin/forebay
 		install -D -m 644 s/ops/forebay.service p/usr/lib/systemd/system/forebay.service
 		install -D -m 644 s/ops/forebay.toml p/usr/share/forebay/forebay.toml
-		dpkg-deb -Znone --build p old.deb`, "sh", dir, last.Commit)
+		dpkg-deb -Znone --build p old.deb`, "sh", dir, last.Commit, last.Program(t))
 	return dir + "/old.deb"
 }
 
