@@ -24,7 +24,7 @@ const (
 	stepTime = 45 * time.Second
 	// fullLine is the line to the database at 100 %, in bytes per second.
 	fullLine = 2 << 20
-	// smoothed is how many seconds the intake is averaged over.
+	// smoothed is the number of seconds whose median counts as the intake.
 	smoothed = 3
 )
 
@@ -180,13 +180,20 @@ func (r *stepRun) wantAll(t *testing.T, database string) {
 	}
 }
 
-// intake is the records per second up to second i.
-func (r *stepRun) intake(i int) float64 { return r.intakeBetween(max(0, i-smoothed), i) }
-
-func (r *stepRun) intakeBetween(first, last int) float64 {
-	if first == last {
+// intake is the records per second up to second i. A slow sync of the log moves records from one
+// sample to the next, also without back-pressure. A mean would count that as a swing.
+func (r *stepRun) intake(i int) float64 {
+	if i == 0 {
 		return 0
 	}
+	var rates []float64
+	for k := max(0, i-smoothed); k < i; k++ {
+		rates = append(rates, r.intakeBetween(k, k+1))
+	}
+	return median(rates)
+}
+
+func (r *stepRun) intakeBetween(first, last int) float64 {
 	from, to := r.seconds[first], r.seconds[last]
 	return float64(to.logged-from.logged) / to.at.Sub(from.at).Seconds()
 }
