@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -61,6 +62,7 @@ func TestBackpressure(t *testing.T) {
 	h, database := newHarness(t), testserver.Postgres(t, testserver.Options{})
 	s := scenario{records: 3_000_000, size: 128, partitions: 4, fill: letters}
 	topic := h.fill(t, s)
+	syscall.Sync() // or the kernel writes the topic during the first step, and slows the sink
 	runs := []*stepRun{
 		{name: "off"},
 		{name: "on", backpressure: true},
