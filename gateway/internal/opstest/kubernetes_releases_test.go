@@ -68,7 +68,9 @@ func twoReleasesSideBySide(n namespace) {
 	n.allReady("orders")
 	same(t, map[string][2]any{"the claims of a new release": {n.uids("pvc"), claims}})
 
-	n.edit("forebay.toml", "/mnt/forebay-out", "/var/lib/forebay")
+	// The delivered files also stay when no sink writes there any more.
+	receiver, _, _ := strings.Cut(fromManual(t, "toml", "[receiver.kafka]"), "[sinks.")
+	write(t, n.dir+"/forebay.toml", receiver+"[sinks.console.stdout]\n")
 	n.run(upgradeRelease("orders"))
 	n.roll("orders")
 	n.run("helm uninstall clicks orders")
