@@ -29,7 +29,9 @@ func sockets(t *testing.T, pid int) int {
 	}
 	n := 0
 	for _, table := range []string{"tcp", "tcp6"} {
-		f, err := os.Open("/proc/net/" + table)
+		// /proc/net is that of this program's main thread, which [newHost] may have left in another
+		// namespace. Go cannot end that thread.
+		f, err := os.Open("/proc/thread-self/net/" + table)
 		if err != nil {
 			t.Fatal(err)
 		}
