@@ -58,6 +58,25 @@ func (b *broker) create(topic string, partitions int32, configs ...string) {
 		_, err = b.admin.CreateTopic(b.t.Context(), partitions, -1, set, topic)
 		return err == nil
 	}, func() string { return fmt.Sprint(err) })
+	b.awaitServed(topic)
+}
+
+// awaitServed waits for a new topic's leaders. The controller answers before a busy broker knows
+// the topic, and producers soon give up. It has its own client, so b caches no metadata.
+func (b *broker) awaitServed(topic string) {
+	b.t.Helper()
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(b.cluster.Internal()...), kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	defer admin.Close()
+	b.retry("the leaders of "+topic, func() error {
+		listed, err := admin.ListEndOffsets(b.t.Context(), topic)
+		if err != nil {
+			return err
+		}
+		return listed.Error()
+	})
 }
 
 // settings returns the settings for this broker and these topics, with the test's own group.
