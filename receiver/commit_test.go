@@ -220,3 +220,49 @@ func TestThePulseTakesTheNearestHeartbeat(t *testing.T) {
 		}
 	})
 }
+
+func TestEarlyCommitsWriteAtMost250OffsetsASecond(t *testing.T) {
+	r := &Receiver{cfg: Config{BusyCommitInterval: 200 * time.Millisecond}}
+	for partitions, want := range map[int32]time.Duration{1: 200 * time.Millisecond, 250: time.Second, 1000: 4 * time.Second} {
+		s := &session{r: r, start: map[key]record.Position{}}
+		for p := range partitions {
+			s.start[key{Topic: "a", Partition: p}] = record.Position{}
+		}
+		if got := newCommitter(s).busyInterval(); got != want {
+			t.Errorf("%d partitions are committed every %v, want %v", partitions, got, want)
+		}
+	}
+}
+
+// Until the check has ended, the group may be another gateway's.
+func TestEarlyCommitsWaitForTheCheckOfTheOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lead := &hangingLead{asked: make(chan struct{})}
+		s := &session{r: &Receiver{lead: lead, cfg: Config{Heartbeat: time.Hour, BusyCommitInterval: time.Second}}}
+		s.commits = newCommitter(s)
+		s.commits.mark(key{Topic: "a"}, 1)
+		owned := make(chan struct{})
+		go s.heartbeatLoop(t.Context(), owned)
+
+		select {
+		case <-lead.asked:
+			t.Fatal("a commit began before the check had ended")
+		case <-time.After(time.Minute):
+		}
+		close(owned)
+		select {
+		case <-lead.asked:
+		case <-time.After(time.Millisecond):
+			t.Error("no commit followed the check at once")
+		}
+	})
+}
+
+// hangingLead holds a commit at its last step before Kafka.
+type hangingLead struct{ asked chan struct{} }
+
+func (l *hangingLead) Verify(ctx context.Context) error {
+	close(l.asked)
+	<-ctx.Done()
+	return ctx.Err()
+}
