@@ -117,7 +117,6 @@ func TestIdlePartitionsCostLittle(t *testing.T) {
 	b := newBroker(t, sharedKafka(t))
 	topic, window, owners := b.topic("t", partitions), 2*time.Second, map[string]string{}
 	t.Cleanup(func() { _, _ = b.admin.DeleteTopic(context.WithoutCancel(t.Context()), topic) })
-	b.ends(topic)
 	settled := func(group string) {
 		await.That(t, "the commits of "+group, func() bool { return len(b.committed(group)) == partitions })
 	}
