@@ -21,7 +21,7 @@
 # make bench-iceberg   RECORDS=3000000 from Kafka into Iceberg beside iceberg-kafka-connect (.ci/install-iceberg, .ci/install-readers); PROFILE=DIR as above
 # make bench-merge   100,000 upserts into an Iceberg table of 10 million rows beside Spark's MERGE (as bench-iceberg); SCALE=0.1 for a tenth; PROFILE=DIR as above
 # make bench-runs   peak memory with runs of 64 MiB and 1 GiB, into Iceberg and S3 (.ci/install-iceberg, .ci/servers)
-# make faults  every fault that three nodes have to survive (root, /dev/fuse, /dev/net/tun), about an hour
+# make faults  every fault that three nodes have to survive (root, /dev/fuse, /dev/net/tun), about half an hour
 # make soak-cluster   100 times kill -9 of one of three nodes under load, and a table of how long the intake takes
 # make torture crash states, damages and fuzzing of the log, 10 minutes (Linux, root, /dev/fuse)
 # make seeds   10,000 runs of a modelled cluster, and 500 of the real Raft on real storage
