@@ -26,8 +26,9 @@ const (
 	v03   Version = 0<<16 | 3
 	v04   Version = 0<<16 | 4
 	v05   Version = 0<<16 | 5
+	v06   Version = 0<<16 | 6
 	// Newest is the version whose entries this program knows.
-	Newest = v05
+	Newest = v06
 )
 
 // String returns a text such as "0.2".

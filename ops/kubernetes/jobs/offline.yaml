@@ -26,7 +26,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: forebay
-          image: forebay:0.5.0
+          image: forebay:0.6.0
           # This only prints what a recovery would do. To agree, add --yes-recover=forebay.
           args: [operator, recover, --config, /etc/forebay/forebay.toml]
           env:
