@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// MaxDepth bounds the nesting of a document.
+	// MaxDepth is how many lists and objects a document may have within each other.
 	MaxDepth = 512
 	// MaxMembers bounds the fields or elements that one call returns.
 	MaxMembers = 500_000
@@ -185,9 +185,6 @@ var tooDeep = fmt.Sprintf("nested too deep, beyond %d levels,", MaxDepth)
 
 // value fills v, which is zero.
 func (s *Scanner) value(doc []byte, at, depth int, v *typed.Value) (end int) {
-	if depth == MaxDepth {
-		return s.wrong(tooDeep, at)
-	}
 	if at == len(doc) {
 		return s.wrong("an end too early", at)
 	}
@@ -224,6 +221,9 @@ func (s *Scanner) value(doc []byte, at, depth int, v *typed.Value) (end int) {
 // nested checks a list or an object. Only the outer levels are skimmed, because a failure would
 // repeat at each level.
 func (s *Scanner) nested(doc []byte, at, depth int) int {
+	if depth == MaxDepth {
+		return s.wrong(tooDeep, at)
+	}
 	if depth <= 1 && s.visitor == nil {
 		if end := skim(doc, at, true); end >= 0 {
 			return end

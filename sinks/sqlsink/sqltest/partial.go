@@ -90,3 +90,14 @@ func (c FieldCases) partialRest(t *testing.T) {
 		}
 	})
 }
+
+// deepest has a record that is nested as deep as the limit allows, and one that exceeds it.
+func (c FieldCases) deepest(t *testing.T) {
+	nested := func(levels int) string { return strings.Repeat("[", levels) + "1" + strings.Repeat("]", levels) }
+	c.DB.Exec(t, "CREATE TABLE deep (id int PRIMARY KEY, _rest text)")
+	target := sqlsink.Target{Table: "deep", Mode: sqlsink.Upsert, Absent: sqlsink.Keep}
+	sink := Open(t, c.sink(t, target, withRest()), 1, 1)
+	Deliver(t, sink, 1, 1, Lines(`{"id":1,"a":`+nested(511)+`}`, `{"id":1,"a":`+nested(512)+`}`), 1)
+	Deliver(t, sink, 1, 2, Lines(`{"id":1,"b":2}`))
+	c.expectRest(t, "deep", "id", `{"a":`+nested(511)+`,"b":2}`)
+}
