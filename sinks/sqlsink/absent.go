@@ -9,6 +9,22 @@ import (
 	"forebay/sinks/internal/byname"
 )
 
+// checkPartialUpdates refuses the settings that a dialect written before they existed would ignore.
+func (l *layout) checkPartialUpdates() (errs []error) {
+	if l.traits.PartialUpdates {
+		return nil
+	}
+	const reason = "is not supported by the dialect for %s, which could overwrite the stored values: " +
+		"remove the setting, or implement partial updates in the dialect and set sqlsink.Traits.PartialUpdates"
+	if l.target.Absent == Keep {
+		errs = append(errs, Bad("absent", `"keep" `+reason, l.traits.Where))
+	}
+	if len(l.target.Preserve) > 0 {
+		errs = append(errs, Bad("preserve", reason, l.traits.Where))
+	}
+	return errs
+}
+
 // markKept marks the columns that an upsert may leave alone.
 func (l *layout) markKept(t *Table) {
 	if t.Mode != Upsert {

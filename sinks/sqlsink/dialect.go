@@ -61,6 +61,9 @@ type Traits struct {
 	// Aborts is true if a failed statement ends the transaction, unless Write was called with
 	// careful set.
 	Aborts bool
+	// PartialUpdates is true if Write obeys [Column.KeepsAbsent] and [Column.Preserved]. Without it,
+	// [New] refuses the settings preserve and absent = "keep".
+	PartialUpdates bool
 	// FloatJSON is true if the type json stores fractions and long numbers as floats.
 	FloatJSON bool
 	// Reserved is a prefix of names that the database keeps for its own tables, or "".

@@ -151,6 +151,7 @@ func newLayout(cfg *Config) (*layout, error) {
 	}
 	errs = append(errs, l.declare()...)
 	errs = append(errs, l.checkRestSettings())
+	errs = append(errs, l.checkPartialUpdates()...)
 	l.doubtExpressions()
 	for _, c := range l.columns {
 		if err := l.dialect.CheckName(c.Name); err != nil {
