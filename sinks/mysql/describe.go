@@ -88,7 +88,7 @@ func (c *conn) describeColumns(ctx context.Context, name string, stored *sqlsink
 	if err != nil {
 		return err
 	}
-	generated := map[string]bool{}
+	generated, collated := map[string]bool{}, map[string]bool{}
 	for _, row := range columns {
 		nullable, fallback, extra := row[3], row[5], row[6]
 		serial := strings.Contains(extra, "auto_increment")
@@ -96,8 +96,10 @@ func (c *conn) describeColumns(ctx context.Context, name string, stored *sqlsink
 			detailOf(stored).serial = row[0]
 		}
 		generated[row[0]] = strings.Contains(extra, " GENERATED")
+		typ := typeOf(row[1])
+		collated[row[0]] = row[2] != none && (row[2] != c.collation || typ.Base == "char") // CHAR drops trailing spaces
 		stored.Columns = append(stored.Columns, sqlsink.StoredColumn{
-			Name: row[0], Type: typeOf(row[1]), Nullable: nullable == "YES", HasDefault: serial || fallback != none,
+			Name: row[0], Type: typ, Nullable: nullable == "YES", HasDefault: serial || fallback != none,
 			Computed: generated[row[0]] || serial && row[0] == "forebay_id", Comment: row[8],
 		})
 	}
@@ -105,13 +107,14 @@ func (c *conn) describeColumns(ctx context.Context, name string, stored *sqlsink
 	for _, row := range parts {
 		index, column, prefix := row[2], row[4], row[7]
 		if n := len(stored.Unique); n == 0 || stored.Unique[n-1].Name != index {
-			stored.Unique = append(stored.Unique, sqlsink.Index{Name: index, Whole: true, Primary: index == "PRIMARY"})
+			stored.Unique = append(stored.Unique, sqlsink.Index{Name: index, Whole: true, Primary: index == "PRIMARY", Bytewise: true})
 		}
 		if generated[column] {
 			column = ""
 		}
 		x := &stored.Unique[len(stored.Unique)-1]
 		x.Columns, x.Whole = append(x.Columns, column), x.Whole && prefix == ""
+		x.Bytewise = x.Bytewise && !collated[column]
 	}
 	return err
 }

@@ -158,12 +158,13 @@ func (s *statements) appendCell(b []byte, row *sqlsink.Row, i int) []byte {
 	return appendValue(b, v)
 }
 
-// appendKey appends `k`=1 AND `l`='a'.
+// appendKey appends `k`=1 AND `l`='a'. It rounds each value as the column does, because the
+// condition must find the row that an INSERT of those values would update.
 func (s *statements) appendKey(b []byte, row *sqlsink.Row) []byte {
 	and := ""
 	for i := range s.Columns {
 		if c := &s.Columns[i]; c.Key {
-			b, and = s.appendCell(append(b, and+quote(c.Name)+"="...), row, i), " AND "
+			b, and = append(b, and+quote(c.Name)+"="+rounded(c, s.appendCell(nil, row, i))...), " AND "
 		}
 	}
 	return b
@@ -187,6 +188,8 @@ func rounded(c *sqlsink.Column, literal []byte) string {
 	switch c.Base {
 	case "datetime", "timestamp":
 		return fmt.Sprintf("CAST(%s AS DATETIME(%d))", literal, c.Places)
+	case "time":
+		return fmt.Sprintf("CAST(%s AS TIME(%d))", literal, c.Places)
 	case "decimal":
 		return fmt.Sprintf("CAST(%s AS DECIMAL(65,%d))", literal, c.Places)
 	}

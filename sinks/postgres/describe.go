@@ -25,7 +25,9 @@ WHERE a.attrelid = $oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnu
 SELECT (SELECT relname FROM pg_class WHERE oid = i.indexrelid),
 	i.indrelid = $oid AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL,
 	(SELECT attname FROM pg_attribute WHERE attrelid = i.indrelid AND attnum = i.indkey[k] AND attgenerated = ''),
-	i.indrelid = $oid AND i.indisprimary, k
+	i.indrelid = $oid AND i.indisprimary, k,
+	(SELECT format('%s.%I', collnamespace::regnamespace, collname) FROM pg_collation WHERE oid = i.indcollation[k] AND NOT collisdeterministic),
+	EXISTS (SELECT FROM pg_opclass WHERE oid = i.indclass[k] AND opcintype IN ('bpchar'::regtype, to_regtype('citext')))
 FROM pg_index i, generate_series(0, i.indnkeyatts - 1) k
 WHERE i.indrelid = ANY ($tree) AND (i.indisunique OR i.indisexclusion) ORDER BY i.indexrelid, k;
 SELECT bool_or(relpersistence <> 'p' OR relkind = 'f'), bool_or(relhastriggers OR relhasrules),
@@ -52,7 +54,11 @@ type detail struct {
 	// indexed names the columns that unique indexes read, also in expressions and conditions. ""
 	// stands for a generated one.
 	indexed []string
+	// collations has the nondeterministic collation by which a unique index compares a column.
+	collations map[indexPart]string
 }
+
+type indexPart struct{ index, column string }
 
 type columnDetail struct {
 	// defaultSQL computes the column's default. hidden is true if only the server can do that: in
@@ -92,20 +98,37 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 	refers, referred := links[1] == "t", links[2] == "t"
 	d := &detail{noCopy: traits[2] == "t", triggers: traits[3] == "t" || links[0] == "t", cyclic: refers && referred, checks: traits[4] == "t"}
 	stored.Detail, stored.Triggers, stored.OnlyRefers = d, traits[1] == "t", !d.triggers && !referred
-	stored.Unique, d.indexed = indexesOf(results[2]), slices.Concat(results[5]...)
+	stored.Unique, d.collations = indexesOf(results[2])
+	d.indexed = slices.Concat(results[5]...)
 	stored.Columns, d.columns = columnsOf(results[1], stored.Unique, found[0][0] == "v")
 	return stored, nil
 }
 
-func indexesOf(rows [][]string) (all []sqlsink.Index) {
+func indexesOf(rows [][]string) (all []sqlsink.Index, collations map[indexPart]string) {
+	collations = map[indexPart]string{}
 	for _, row := range rows {
 		if row[4] == "0" {
-			all = append(all, sqlsink.Index{Name: row[0], Whole: row[1] == "t", Primary: row[3] == "t"})
+			all = append(all, sqlsink.Index{Name: row[0], Whole: row[1] == "t", Primary: row[3] == "t", Bytewise: true})
 		}
-		index := &all[len(all)-1]
-		index.Columns = append(index.Columns, row[2])
+		index, column, collation, looseType := &all[len(all)-1], row[2], row[5], row[6] == "t"
+		index.Columns = append(index.Columns, column)
+		index.Bytewise = index.Bytewise && collation == "" && !looseType
+		if collation != "" {
+			collations[indexPart{index.Name, column}] = collation
+		}
 	}
-	return all
+	return all, collations
+}
+
+// collateKey returns the clause that makes a value of a key column compare as it does in the key's
+// index, or "". The index may have another collation than its column.
+func collateKey(t *sqlsink.Table, c *sqlsink.Column) string {
+	for _, x := range t.Stored.Unique {
+		if collation := detailOf(t).collations[indexPart{x.Name, c.Name}]; c.Key && collation != "" && x.IsKeyOf(t) {
+			return " COLLATE " + collation
+		}
+	}
+	return ""
 }
 
 func columnsOf(rows [][]string, unique []sqlsink.Index, view bool) (all []sqlsink.StoredColumn, details map[string]columnDetail) {

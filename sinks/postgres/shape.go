@@ -162,7 +162,8 @@ func (s *shape) ordered() bool {
 // value that another row could notice, and the next one replaces or takes over all that it sets.
 func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
 	noticed, ok := s.noticed()
-	if !ok {
+	// Rows are grouped by the bytes of their keys, which other spellings of a key would defeat.
+	if !ok || slices.ContainsFunc(s.t.Stored.Unique, func(x sqlsink.Index) bool { return x.IsKeyOf(s.t) && !x.Bytewise }) {
 		return rows
 	}
 	type previous struct {

@@ -44,7 +44,7 @@ func (d *dialect) statementsFor(s *shape) statements {
 			value = "CASE WHEN " + marked("", i, typed.Absent) + " THEN CAST((" + u.defaultSQL + ") AS " + c.SQL + ") ELSE " + value + " END"
 		}
 		fmt.Fprintf(&columns, "c%d %s, ", i, typ)
-		fmt.Fprintf(&values, "%s AS c%d, ", value, i)
+		fmt.Fprintf(&values, "%s%s AS c%d, ", value, collateKey(s.t, c), i)
 	}
 	columns.WriteString("n integer, gone boolean, marks bytea")
 	stage := "pg_temp.forebay_stage_" + sqlsink.Digest(columns.String())

@@ -122,14 +122,19 @@ func raise(state, column string) string {
 
 // KeySQL implements [sqlsink.KeyMatcher].
 func (*conn) KeySQL(t *sqlsink.Table, row *sqlsink.Row) string {
-	values := keys(t, func(i int, c *sqlsink.Column) string {
-		v := &row.Values[i]
-		if v.Class == sqlsink.Bytes {
-			return literal(fmt.Sprintf(`\x%x`, v.Bytes))
-		}
-		return "CAST(" + literal(string(v.AppendText(nil))) + " AS " + c.SQL + ")"
-	})
+	values := keys(t, func(i int, c *sqlsink.Column) string { return valueSQL(c, &row.Values[i]) + collateKey(t, c) })
 	return "(" + keyNames(t) + ") = (" + values + ")"
+}
+
+// valueSQL returns a literal of the column's type.
+func valueSQL(c *sqlsink.Column, v *sqlsink.Value) string {
+	text := "NULL"
+	if v.Class == sqlsink.Bytes {
+		text = literal(fmt.Sprintf(`\x%x`, v.Bytes))
+	} else if !v.IsNil() && v.Class != typed.Unchanged {
+		text = literal(string(v.AppendText(nil)))
+	}
+	return "CAST(" + text + " AS " + c.SQL + ")"
 }
 
 // QueryByKeys implements [sqlsink.KeyMatcher].

@@ -18,6 +18,8 @@ type detail struct {
 	defaults map[string]string
 	// rowID is the column that SQLite numbers by itself, or "".
 	rowID string
+	// collations has the collation by which a unique index compares each of its columns.
+	collations map[string][]string
 }
 
 func (ses *session) Describe(_ context.Context, name string) (*sqlsink.Stored, error) {
@@ -38,7 +40,7 @@ func (ses *session) stored(name string) (*sqlsink.Stored, error) {
 	}
 	d := &detail{strict: tables[0][1] == "1", defaults: map[string]string{}}
 	stored := &sqlsink.Stored{Name: tables[0][0], Triggers: tables[0][2] == "1", Detail: d}
-	if stored.Unique, err = ses.uniqueIndexes(name); err != nil {
+	if stored.Unique, d.collations, err = ses.uniqueIndexes(name); err != nil {
 		return nil, err
 	}
 	// A primary key without an index is the row id.
@@ -60,18 +62,31 @@ func (ses *session) stored(name string) (*sqlsink.Stored, error) {
 	return stored, err
 }
 
-func (ses *session) uniqueIndexes(table string) (all []sqlsink.Index, err error) {
+func (ses *session) uniqueIndexes(table string) (all []sqlsink.Index, collations map[string][]string, err error) {
 	parts, err := ses.Query(uncancelled(), `SELECT x.name, x.partial, x.origin,
-			(SELECT name FROM pragma_table_xinfo(?1) WHERE cid = c.cid AND hidden = 0)
-		FROM pragma_index_list(?1) x, pragma_index_info(x.name) c WHERE x."unique" ORDER BY x.seq, c.seqno`, table)
+			(SELECT name FROM pragma_table_xinfo(?1) WHERE cid = c.cid AND hidden = 0), c.coll
+		FROM pragma_index_list(?1) x, pragma_index_xinfo(x.name) c WHERE x."unique" AND c.key ORDER BY x.seq, c.seqno`, table)
+	collations = map[string][]string{}
 	for _, row := range parts {
 		if len(all) == 0 || all[len(all)-1].Name != row[0] {
-			all = append(all, sqlsink.Index{Name: row[0], Whole: row[1] == "0", Primary: row[2] == "pk"})
+			all = append(all, sqlsink.Index{Name: row[0], Whole: row[1] == "0", Primary: row[2] == "pk", Bytewise: true})
 		}
 		x := &all[len(all)-1]
-		x.Columns = append(x.Columns, row[3])
+		x.Columns, collations[x.Name] = append(x.Columns, row[3]), append(collations[x.Name], row[4])
+		x.Bytewise = x.Bytewise && sqlsink.SameName(row[4], "BINARY")
 	}
-	return all, err
+	return all, collations, err
+}
+
+// collateKey returns the clause that makes a key column compare as it does in the key's index, or
+// "". The index may have another collation than its column.
+func (d *detail) collateKey(t *sqlsink.Table, column string) string {
+	for _, x := range t.Stored.Unique {
+		if at := slices.Index(x.Columns, column); at >= 0 && x.IsKeyOf(t) && len(d.collations[x.Name]) > at {
+			return " COLLATE " + quote(d.collations[x.Name][at])
+		}
+	}
+	return ""
 }
 
 // defaultSQL turns the text after DEFAULT into an expression. There, a name stands for a string.

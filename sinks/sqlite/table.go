@@ -25,6 +25,8 @@ type column struct {
 	comment string
 	// fallback is the SQL for the stored column's default, or "".
 	fallback string
+	// collate follows a key column in a comparison, or is "".
+	collate string
 	// id is true if the table generates the column to identify a row. rowID is true if it does so
 	// even for NULL.
 	id, rowID bool
@@ -66,6 +68,7 @@ func tableOf(from *sqlsink.Table) *table {
 			c := &t.cols[i]
 			c.fallback, c.id = d.defaults[sqlsink.LowerASCII(c.name)], from.Stored.GeneratesID(c.name)
 			c.rowID = sqlsink.SameName(c.name, d.rowID)
+			c.collate = d.collateKey(from, c.name)
 		}
 	}
 	return t

@@ -68,7 +68,7 @@ func (t *table) fromKey() string {
 	var keys []string
 	for i, c := range t.cols {
 		if c.key {
-			keys = append(keys, fmt.Sprintf("%s = ?%d", quote(c.name), i+1))
+			keys = append(keys, fmt.Sprintf("%s%s = ?%d", quote(c.name), c.collate, i+1))
 		}
 	}
 	return " FROM " + quote(t.name) + " WHERE " + strings.Join(keys, " AND ")
@@ -77,9 +77,9 @@ func (t *table) fromKey() string {
 // KeySQL implements [sqlsink.KeyMatcher].
 func (*session) KeySQL(t *sqlsink.Table, row *sqlsink.Row) string {
 	var terms []string
-	for i := range t.Columns {
-		if t.Columns[i].Key {
-			terms = append(terms, quote(t.Columns[i].Name)+" = "+literal(&row.Values[i]))
+	for i, c := range t.Prepared.(*table).cols {
+		if c.key {
+			terms = append(terms, quote(c.name)+c.collate+" = "+literal(&row.Values[i]))
 		}
 	}
 	return strings.Join(terms, " AND ")
@@ -93,6 +93,8 @@ func (ses *session) QueryByKeys(ctx context.Context, query string, _ bool) ([][]
 // literal writes a value that Fit has given.
 func literal(v *sqlsink.Value) string {
 	switch v.Class {
+	case sqlsink.Null, typed.Absent:
+		return "NULL"
 	case sqlsink.Text:
 		return "'" + strings.NewReplacer("'", "''", "\x00", "' || char(0) || '").Replace(string(v.Bytes)) + "'"
 	case sqlsink.Bytes:

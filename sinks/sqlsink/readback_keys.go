@@ -161,6 +161,16 @@ func (r *keyReader) keyOf(t *readTable, values []Value) readback.Key {
 
 var ligatures = strings.NewReplacer("ß", "s", "ss", "s", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "ð", "d", "ı", "i", "ς", "σ")
 
+// foldKey gives the same text for keys that a usual collation takes for equal.
+func foldKey(key string) string {
+	return strings.Map(func(r rune) rune {
+		if r == ' ' || unicode.IsMark(r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, norm.NFD.String(key))
+}
+
 // foldWidely is foldKey with the further rules of MySQL's default collations.
 func foldWidely(key []byte) string {
 	return strings.Map(func(r rune) rune {

@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"iter"
+	"slices"
 	"strconv"
 	"strings"
-	"unicode"
-
-	"golang.org/x/text/unicode/norm"
 
 	"forebay/internal/typed"
 	"forebay/sinks"
@@ -69,19 +68,15 @@ func (m *restMerger) write(ctx context.Context, tx Tx, rows []*Row, careful bool
 	if n == 0 {
 		return 1, BadRow.Mark(err)
 	}
-	n, err = tx.Write(ctx, t, rows[:n], careful)
+	n, err = keyedWrite{m.layout, tx, matcher, careful}.write(ctx, rows[:n], keys[:n])
 	m.window = min(2*n, maxMergedRows)
 	return n, err
 }
 
 // read returns the stored rest for the first row of each key.
 func (m *restMerger) read(ctx context.Context, tx KeyMatcher, t *Table, keys []string, careful bool) ([][]byte, error) {
-	var which strings.Builder
-	for i, key := range keys {
-		fmt.Fprintf(&which, " WHEN %s THEN %d", key, i)
-	}
 	column := m.dialect.Quote(t.Columns[m.column].Name)
-	found, err := tx.QueryByKeys(ctx, "SELECT CASE"+which.String()+" END, "+column+" FROM "+m.dialect.Qualify(t.Name)+
+	found, err := tx.QueryByKeys(ctx, "SELECT "+firstMatchSQL(slices.All(keys))+", "+column+" FROM "+m.dialect.Qualify(t.Name)+
 		" WHERE "+column+" IS NOT NULL AND ("+strings.Join(keys, " OR ")+")", careful)
 	stored := make([][]byte, len(keys))
 	for _, row := range found {
@@ -94,11 +89,19 @@ func (m *restMerger) read(ctx context.Context, tx KeyMatcher, t *Table, keys []s
 	return stored, err
 }
 
+// firstMatchSQL returns an expression for the number of the first condition that a row meets.
+func firstMatchSQL(conditions iter.Seq2[int, string]) string {
+	var cases strings.Builder
+	for i, condition := range conditions {
+		fmt.Fprintf(&cases, " WHEN %s THEN %d", condition, i)
+	}
+	return "CASE" + cases.String() + " END"
+}
+
 // fill gives the first n rows their rest column. It stops before a row that it refuses, and before
 // one that depends on what the database makes of an earlier one.
 func (m *restMerger) fill(rows []*Row, keys []string, stored [][]byte) (n int, refused error) {
 	type state struct {
-		key  string
 		rest []byte
 		// known is true if the key has that rest, whether or not its rows so far are applied.
 		known bool
@@ -108,30 +111,19 @@ func (m *restMerger) fill(rows []*Row, keys []string, stored [][]byte) (n int, r
 	byKey := map[string]state{}
 	m.objects.Reset()
 	for i, key := range keys {
-		alike := foldKey(key)
-		before, repeated := byKey[alike]
+		before, repeated := byKey[key]
 		if !repeated {
 			before.rest = stored[i]
-		} else if before.key != key || !before.known && !allApply {
+		} else if !before.known && !allApply {
 			return i, nil
 		}
 		after, err := m.fillRow(rows[i], before.rest)
 		if err != nil {
 			return i, err
 		}
-		byKey[alike] = state{key, after, bytes.Equal(before.rest, after)}
+		byKey[key] = state{after, bytes.Equal(before.rest, after)}
 	}
 	return len(keys), nil
-}
-
-// foldKey gives the same text for keys that a usual collation takes for equal.
-func foldKey(key string) string {
-	return strings.Map(func(r rune) rune {
-		if r == ' ' || unicode.IsMark(r) {
-			return -1
-		}
-		return unicode.ToLower(r)
-	}, norm.NFD.String(key))
 }
 
 // fillRow applies a row's patch to a stored object, and returns the result.

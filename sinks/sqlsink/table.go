@@ -74,6 +74,9 @@ type Index struct {
 	Whole bool
 	// Primary is true for the primary key.
 	Primary bool
+	// Bytewise is true if the index is known to treat two texts as equal only if their bytes are
+	// equal. It saves a query when rows change parts of the rest column.
+	Bytewise bool
 }
 
 // Covers tells whether the index has all columns of the table's key.
@@ -82,6 +85,9 @@ func (x *Index) Covers(t *Table) bool {
 		return c.Key && !slices.Contains(x.Columns, c.Name)
 	})
 }
+
+// IsKeyOf tells whether the index is on exactly the columns of the table's key.
+func (x *Index) IsKeyOf(t *Table) bool { return x.Covers(t) && len(x.Columns) == len(t.keyNames()) }
 
 // Concerns tells whether the values that the sink writes can cause a conflict in this index. For
 // example, it is false for an index on a serial id.

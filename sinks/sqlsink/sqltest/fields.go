@@ -54,6 +54,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Flattened", c.flattened)
 	t.Run("Partial", c.partial)
 	t.Run("PartialRest", c.partialRest)
+	t.Run("EqualKeys", c.equalKeys)
 	t.Run("Deepest", c.deepest)
 	t.Run("Rest", c.rest)
 	t.Run("WideRows", c.wideRows)
