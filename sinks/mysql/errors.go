@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
 
 	"forebay/internal/record"
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/sqlsink"
 )
 
@@ -23,6 +25,7 @@ const (
 	errColumnExists   = 1060
 	errDuplicate      = 1062
 	errWrongTableName = 1103
+	errTooLarge       = 1264
 	errNoBaseTable    = 1347
 	errOutOfRange     = 1690
 	errPathTooLong    = 1860
@@ -38,6 +41,8 @@ var errOtherKey = errors.New("a row with another key has the same value in a uni
 type serverError struct {
 	number uint16
 	text   string
+	// said is the server's own message. It may quote a record.
+	said string
 }
 
 func (e *serverError) Error() string { return e.text }
@@ -78,7 +83,7 @@ func classify(ctx context.Context, err error, writing bool) error {
 		if writing && mayQuote {
 			said = record.Private(said)
 		}
-		return &serverError{e.Number, fmt.Sprintf("%s (error %d): %s", advice, e.Number, said)}
+		return &serverError{e.Number, fmt.Sprintf("%s (error %d): %s", advice, e.Number, said), e.Message}
 	}
 	if advice := adviseLimit(e); advice != "" {
 		return with(advice, false)
@@ -93,7 +98,7 @@ func classify(ctx context.Context, err error, writing bool) error {
 	case 3, 1021, 1114:
 		return with("the server's disk is full, and the batch is tried again until there is room", false)
 	case errNoAccess, 1142, 1143, 1227, 1370:
-		return &serverError{e.Number, fmt.Sprintf("%s (error %d): %s", e.Message, e.Number, sqlsink.LacksPrivilege)}
+		return &serverError{e.Number, fmt.Sprintf("%s (error %d): %s", e.Message, e.Number, sqlsink.LacksPrivilege), e.Message}
 	case 1290, 1792, 1836:
 		return with("the server is read-only, and the batch is tried again: the address must lead to the primary", false)
 	case 167, 1467:
@@ -120,6 +125,25 @@ func classify(ctx context.Context, err error, writing bool) error {
 		return &record.UnexplainedError{Err: with("the server failed", true)}
 	}
 	return with("the server failed", true)
+}
+
+// nameOverflow adds the column to the report of a numeric overflow. The server's message names the
+// column or quotes its expression, but that message is hidden from callers who may not see records.
+func nameOverflow(t *sqlsink.Table, err error) error {
+	e, fromServer := errors.AsType[*serverError](err)
+	if !fromServer || !sqlsink.BadRow.Is(err) {
+		return err
+	}
+	var columns []string
+	for _, c := range t.Stored.Columns {
+		isTotal := slices.ContainsFunc(t.Columns, func(written sqlsink.Column) bool { return written.Name == c.Name && written.Update != "" })
+		named := e.number == errTooLarge && strings.Contains(e.said, "'"+c.Name+"'")
+		computed := e.number == errOutOfRange && isTotal && strings.Contains(e.said, "."+quote(c.Name))
+		if named || computed {
+			columns = append(columns, c.Name)
+		}
+	}
+	return bykey.Overflow(columns, err)
 }
 
 // blamesRow tells whether a row is at fault. Each of these errors undoes only its statement.

@@ -93,7 +93,7 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 	if n == 1 && (errors.Is(err, errOtherKey) || numberOf(err) == errDuplicate) {
 		err = cmp.Or(c.checkIDs(ctx, s, first), err)
 	}
-	return n, err
+	return n, nameOverflow(t, err)
 }
 
 // unchangedIn returns the first column whose stored value a row keeps, or -1.

@@ -39,7 +39,10 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 		return n, errors.New("a unique index refuses a value that the table itself gives, and the batch is tried again: " +
 			"if a sequence is behind the table's ids, move it on with setval")
 	}
-	return n, c.recoverFrom(ctx, err, careful)
+	if err = c.recoverFrom(ctx, err, careful); stateOf(err) == stateOutOfRange {
+		err = c.nameOverflow(ctx, s, rows, careful, err)
+	}
+	return n, err
 }
 
 // recoverFrom returns to the savepoint of a careful statement that a row has failed.

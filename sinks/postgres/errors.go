@@ -16,6 +16,7 @@ import (
 const (
 	stateNoPrivilege = "42501"
 	stateDuplicate   = "23505"
+	stateOutOfRange  = "22003"
 	// The sink's own statements raise these.
 	stateNothingToKeep = "FB001"
 	stateOtherID       = "FB002"

@@ -12,11 +12,15 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/sqlsink"
 )
 
 // checkFailed begins SQLite's message for a row that a CHECK refused.
 const checkFailed = "CHECK constraint failed: "
+
+// saidOverflow is SQLite's message for an integer that does not fit 64 bits.
+const saidOverflow = "integer overflow"
 
 // statement is a prepared statement of the driver.
 type statement interface {
@@ -92,10 +96,14 @@ func (ses *session) Write(_ context.Context, to *sqlsink.Table, rows []*sqlsink.
 		if err != nil {
 			return len(rows), err
 		}
-		if !again {
-			rows[at].Refused = t.reason(refused, args)
-			at++
+		if again {
+			continue
 		}
+		rows[at].Refused = t.reason(refused, args)
+		if errors.Is(rows[at].Refused, errOverflow) {
+			rows[at].Refused = bykey.Overflow(ses.overflowing(to, rows[at]), errOverflow)
+		}
+		at++
 	}
 }
 
@@ -197,8 +205,8 @@ func (t *table) reason(err error, args []driver.NamedValue) error {
 		}
 	}
 	switch {
-	case said == "integer overflow":
-		return errors.New("integer overflow: a total does not fit 64 bits")
+	case said == saidOverflow:
+		return errOverflow
 	case extendedCode(err) == lib.SQLITE_CONSTRAINT_TRIGGER:
 		return fmt.Errorf("a trigger of the table refuses the row: %s", record.Private(said))
 	case code(err) == lib.SQLITE_ERROR:
@@ -207,13 +215,32 @@ func (t *table) reason(err error, args []driver.NamedValue) error {
 	return bare(err)
 }
 
+var errOverflow = errors.New("integer overflow: a total does not fit 64 bits")
+
+// overflowing computes a row's totals one at a time, and lists those that overflow.
+func (ses *session) overflowing(to *sqlsink.Table, row *sqlsink.Row) (columns []string) {
+	t := to.Prepared.(*table)
+	excluded := sqlsink.List(to.Columns, func(i int, c *sqlsink.Column) string { return literal(&row.Values[i]) + " AS " + quote(c.Name) })
+	for _, c := range t.cols {
+		if c.update == "" {
+			continue
+		}
+		total := "SELECT " + c.assignment() + " FROM " + quote(t.name) + " WHERE " + ses.KeySQL(to, row)
+		_, err := ses.Query(uncancelled(), "SELECT ("+total+") FROM (SELECT "+excluded+") AS excluded")
+		if err != nil && bare(err).Error() == saidOverflow {
+			columns = append(columns, c.name)
+		}
+	}
+	return columns
+}
+
 // assignment returns the SQL for the new value of an accumulated column.
 //
 // SQLite turns an integer that overflows into a float, and a column that takes floats would keep
 // it. So the statement fails the row instead. It takes abs of the lowest integer, which raises
 // SQLite's "integer overflow".
 func (c *column) assignment() string {
-	if c.kind != "INTEGER" && c.kind != "ANY" {
+	if c.kind == "REAL" || c.kind == "TEXT" || c.kind == "BLOB" {
 		return "(" + c.update + ")"
 	}
 	return strings.NewReplacer("$new", "("+c.update+")", "$column", quote(c.name)).Replace(

@@ -55,6 +55,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Partial", c.partial)
 	t.Run("PartialRest", c.partialRest)
 	t.Run("EqualKeys", c.equalKeys)
+	t.Run("Overflows", c.overflows)
 	t.Run("Deepest", c.deepest)
 	t.Run("Rest", c.rest)
 	t.Run("WideRows", c.wideRows)
