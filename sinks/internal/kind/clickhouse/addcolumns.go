@@ -115,7 +115,8 @@ func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, e
 		case err == nil:
 			altered = true
 		case errors.Is(err, errIllegalColumn):
-			a.notices.raise(fmt.Sprintf("column %q is too narrow for some values: %v", c.name, err))
+			text := fmt.Sprintf("column %q is too narrow for some values: %v", c.name, err)
+			a.notices.raise(newFinding(causeNarrow, c.name, found.schema.typeOf(c.name), text))
 		default:
 			return false, err
 		}
@@ -128,10 +129,12 @@ func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, e
 
 func (a *columnAdder) warnOf(unstored []string, skipped bool) {
 	if len(unstored) > 0 {
-		a.notices.raise(fmt.Sprintf("fields such as %s are not stored, since the table does not take their names, or has %d columns: set mapping.rest",
-			bulk.Quote(unstored[0]), byname.MaxColumns))
+		text := fmt.Sprintf("fields such as %s are not stored, since the table does not accept their names, or has %d columns: set mapping.rest",
+			bulk.Quote(unstored[0]), byname.MaxColumns)
+		a.notices.raise(newFinding(causeUnstored, unstored[0], "", text))
 	} else if skipped {
-		a.notices.raise(fmt.Sprintf("fields whose names have more than %d bytes are not stored: set mapping.rest", infer.MaxName))
+		text := fmt.Sprintf("fields whose names have more than %d bytes are not stored: set mapping.rest", infer.MaxName)
+		a.notices.raise(newFinding(causeLongNames, "", "", text))
 	}
 }
 

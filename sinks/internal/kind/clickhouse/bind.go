@@ -55,7 +55,7 @@ func (t *table) readColumns(s *schema, rules typed.Rules) {
 		}
 		quoted = append(quoted, quote(d.Name, "`"))
 		t.columns = append(t.columns, column{
-			name: d.Name, label: append(typed.AppendQuoted(nil, []byte(d.Name)), ':'), kind: parseKind(d.Type),
+			name: d.Name, sql: d.Type, label: append(typed.AppendQuoted(nil, []byte(d.Name)), ':'), kind: parseKind(d.Type),
 			rules: rules, cell: -1, origin: sinks.OriginKind(d.Name) != "", field: d.madeFor(),
 			defaulted: d.hasDefault(), required: d.hasDefault() && !s.capabilities.defaults,
 		})

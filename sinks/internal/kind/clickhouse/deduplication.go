@@ -101,12 +101,13 @@ func (d tableDefaults) whyViewRepeats(v *view, c *capabilities) string {
 }
 
 // expired warns of each table that may have forgotten a request of this age.
-func (d *deduplication) expired(age time.Duration) (notices []string) {
+func (d *deduplication) expired(age time.Duration) (found []finding) {
 	for _, e := range d.expiries {
 		if age > e.after {
-			notices = append(notices, fmt.Sprintf("the table %s may have got rows twice: it forgets tokens after %s, and a batch "+
-				"that it may have had already was sent later than that. Look for repeats with forebay audit, and raise %s", e.table, e.after, expirySetting))
+			text := fmt.Sprintf("the table %s may have got rows twice: it forgets tokens after %s, and a batch "+
+				"that it may have had already was sent later than that. Look for repeats with forebay audit, and raise %s", e.table, e.after, expirySetting)
+			found = append(found, newFinding(causeRepeats, text, "", text))
 		}
 	}
-	return notices
+	return found
 }

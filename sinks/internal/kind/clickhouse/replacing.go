@@ -19,11 +19,12 @@ type replacing struct {
 	keys []int
 	// takesTombstones is true if a row without the source's fields gets a fitting version.
 	takesTombstones bool
-	// sortedBy has the folded names of the fields behind the sorting key. It is nil once they are
-	// compared with the key of an event.
-	sortedBy []string
-	history  *versionHistory
-	notices  []string
+	// sortedBy has the folded names of the fields behind the sorting key. It is nil if they need
+	// not be the key of the events. keyCompared is true once they are compared with that of one.
+	sortedBy    []string
+	keyCompared bool
+	history     *versionHistory
+	findings    []finding
 }
 
 // replacingColumns names the version and the mark of a delete. Each may be "".
@@ -123,7 +124,7 @@ func (r *replacing) fill(row *sinks.Row) {
 	if r.version >= 0 {
 		r.fillVersion(row)
 	}
-	if r.sortedBy != nil {
+	if r.sortedBy != nil && !r.keyCompared {
 		r.compareKeys(row)
 	}
 }
@@ -154,16 +155,28 @@ func (r *replacing) compareKeys(row *sinks.Row) {
 			key = append(key, string(f.Name))
 		}
 	}
-	if key != nil && !slices.Equal(foldedSet(key), r.sortedBy) {
-		r.warn("the table's sorting key is not the events' key (%s). If it is unique, never changes and is in each delete, "+
-			"set ignoreEventKey = true", strings.Join(key, ", "))
+	r.keyCompared = true
+	if key == nil {
+		return
 	}
-	r.sortedBy = nil
+	// Without a text, the finding ends an earlier one for this topic.
+	f := newFinding(causeKey, strings.Clone(row.Record.Topic), keyText(foldedSet(key)), "")
+	if f.Detail != keyText(r.sortedBy) {
+		f.Text = fmt.Sprintf(finalMayDiffer+"the table's sorting key is not the events' key (%s). If it is unique, never changes "+
+			"and is in each delete, set ignoreEventKey = true", strings.Join(key, ", "))
+	}
+	r.findings = append(r.findings, f)
 }
 
+func keyText(fields []string) string { return quoteAll(fields, ",") }
+
+const finalMayDiffer = "FINAL may differ from the source: "
+
+// warn reports a problem with the version column.
 func (r *replacing) warn(format string, args ...any) {
-	text := "FINAL may differ from the source: " + fmt.Sprintf(format, args...)
-	if len(r.notices) < maxEvents && !slices.Contains(r.notices, text) {
-		r.notices = append(r.notices, text)
+	text := finalMayDiffer + fmt.Sprintf(format, args...)
+	f := newFinding(causeVersion, text, r.table.columns[r.version].name, text)
+	if len(r.findings) < maxNotices && !slices.Contains(r.findings, f) {
+		r.findings = append(r.findings, f)
 	}
 }

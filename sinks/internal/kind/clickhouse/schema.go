@@ -20,13 +20,23 @@ type schema struct {
 }
 
 // column returns the column of exactly this name, or nil.
-func (s *schema) column(name string) *resultRow {
-	for i := range s.columns {
-		if s.columns[i].Name == name {
-			return &s.columns[i]
+func (s *schema) column(name string) *resultRow { return columnNamed(s.columns, name) }
+
+func columnNamed(columns []resultRow, name string) *resultRow {
+	for i := range columns {
+		if columns[i].Name == name {
+			return &columns[i]
 		}
 	}
 	return nil
+}
+
+// typeOf returns a column's type, or "" if there is no such column.
+func (s *schema) typeOf(name string) string {
+	if c := s.column(name); c != nil {
+		return c.Type
+	}
+	return ""
 }
 
 func (s *schema) isReplacing() bool {

@@ -69,6 +69,7 @@ func TestOnChDB(t *testing.T) {
 	t.Run("Zones", d.zones)
 	t.Run("Changes", d.changes)
 	t.Run("AddColumns", d.addColumns)
+	t.Run("SavedNotices", d.savedNotices)
 	t.Run("Removal", d.removal)
 	t.Run("RestValues", d.restValues)
 	t.Run("RestColumns", d.restColumns)
@@ -81,6 +82,7 @@ func TestOnDebiansServer(t *testing.T) {
 	t.Run("Types", d.types)
 	t.Run("Audit", d.audit)
 	t.Run("UncheckedView", d.uncheckedView)
+	t.Run("SavedNotice", d.savedZoneNotice)
 	s := d.create(t, "n UInt8, s String DEFAULT '7', m UInt8 MATERIALIZED toUInt8(s)", plain)
 	s.Compression, s.User = bulk.Gzip, "default"
 	sink := bulktest.Open(t, s, fields())

@@ -21,6 +21,7 @@ type sink struct {
 	inserter inserter
 	adder    columnAdder
 	notices  notices
+	saved    noticeTable
 	versions versionHistory
 
 	// term is that of the last delivery.
@@ -38,6 +39,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	}
 	k := &sink{server: server{client, s}, mapper: env.Mapper}
 	k.schemas.server, k.inserter.server = k.server, k.server
+	k.saved = noticeTable{server: k.server, notices: &k.notices}
 	k.adder = columnAdder{
 		server: k.server, mapper: k.mapper, schemas: &k.schemas, notices: &k.notices,
 		logger: cmp.Or(env.Logger, slog.New(slog.DiscardHandler)),
@@ -52,13 +54,43 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 // Open implements [sinks.Sink]. It asks the server, so that its warnings come before any record.
 func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
 	k.schemas.expires = time.Time{}
-	if _, err := k.introspect(ctx); err != nil {
+	k.saved.open(id.Sink)
+	if err := k.review(ctx); err != nil {
 		return err
 	}
 	return k.Sink.Open(ctx, id)
 }
 
-// introspect reads the table and its views, and brings the notices up to date.
+// Watch implements [sinks.Watcher], so that a warning also ends while no records arrive. A sink
+// without warnings leaves an idle server alone, and an outage matters only to the next delivery.
+func (k *sink) Watch(ctx context.Context) error {
+	if len(k.Notices()) > 0 || k.saved.isBehind() {
+		_ = k.review(ctx)
+	}
+	return nil
+}
+
+// review brings the notices up to date outside a delivery.
+func (k *sink) review(ctx context.Context) error {
+	s, err := k.introspect(ctx)
+	if err != nil {
+		return err
+	}
+	// A table that does not fit the mapping is the error of the next delivery.
+	if t, err := newTable(s, k.mapper, k.server.settings); err == nil {
+		k.syncFindings(ctx, t)
+	}
+	return nil
+}
+
+// syncFindings ends the findings whose cause is gone, and exchanges the others with the server.
+func (k *sink) syncFindings(ctx context.Context, t *table) {
+	applies := func(f finding) bool { return t.stillHas(f, k.server.settings) }
+	k.notices.retain(applies)
+	k.saved.sync(ctx, k.inserter.capabilities, applies)
+}
+
+// introspect reads the table and its views, and sets the standing notices.
 func (k *sink) introspect(ctx context.Context) (s *schema, err error) {
 	if s = k.fitted; s == nil {
 		if s, err = k.schemas.read(ctx); err != nil {
@@ -114,7 +146,7 @@ func (k *sink) prepare(ctx context.Context) error {
 
 // Deliver implements [sinks.Sink].
 func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) (err error) {
-	defer k.endAttempt()
+	defer k.endAttempt(ctx)
 	if k.server.settings.AddColumns && k.Identity().CheckBatch(&b) == nil {
 		if k.fitted, err = k.adder.fit(ctx, &b); err != nil {
 			return err
@@ -140,9 +172,11 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 	return nil
 }
 
-func (k *sink) endAttempt() {
+// endAttempt saves the findings before the batch counts as delivered, so a crash cannot lose them.
+func (k *sink) endAttempt(ctx context.Context) {
 	if k.table != nil {
-		k.notices.raise(k.table.notices()...)
+		k.notices.raise(k.table.findings()...)
+		k.syncFindings(ctx, k.table)
 	}
 	k.table, k.fitted = nil, nil
 }

@@ -41,6 +41,8 @@ type table struct {
 
 type column struct {
 	name string
+	// sql is the type as the server prints it. It is "" for a column that only the sink has.
+	sql string
 	// label is the name as JSON, with its colon.
 	label []byte
 	kind  *kind
@@ -193,18 +195,38 @@ func (c *column) decodeStated(v *typed.Value) error {
 	return typed.Convert(c.stated, &c.rules, v)
 }
 
-// notices lists what the rows so far have given reason to warn of.
-func (t *table) notices() (notices []string) {
+// findings lists what the rows so far have revealed.
+func (t *table) findings() (found []finding) {
 	if t.replacing != nil {
-		notices = slices.Clone(t.replacing.notices)
+		found = slices.Clone(t.replacing.findings)
 	}
 	for _, c := range t.columns {
 		if c.otherZone != "" {
-			notices = append(notices, fmt.Sprintf("column %q gets times without a zone. They count as UTC, where ClickHouse "+
-				`would read them in %s: set the mapping's timeZone to %[2]q or "UTC"`, c.name, c.otherZone))
+			text := fmt.Sprintf("column %q gets times without a zone. They count as UTC, where ClickHouse "+
+				`would read them in %s: set the mapping's timeZone to %[2]q or "UTC"`, c.name, c.otherZone)
+			found = append(found, newFinding(causeZone, c.name, c.sql, text))
 		}
 	}
-	return notices
+	return found
+}
+
+// stillHas tells whether the table and the settings still have the cause of an earlier finding.
+func (t *table) stillHas(f finding, settings *Settings) bool {
+	at := t.indexOf(f.Subject)
+	hasSameType := at >= 0 && t.columns[at].sql == f.Detail
+	switch r := t.replacing; f.Cause {
+	case causeNarrow:
+		return settings.AddColumns && hasSameType
+	case causeUnstored, causeLongNames:
+		return settings.AddColumns && t.rest == nil && at < 0 && !t.watch.Reads([]byte(f.Subject))
+	case causeZone:
+		return hasSameType && t.columns[at].rules.Zone == nil
+	case causeKey:
+		return r != nil && r.sortedBy != nil && keyText(r.sortedBy) != f.Detail
+	case causeVersion:
+		return r != nil && r.version >= 0 && t.columns[r.version].name == f.Detail
+	}
+	return f.Cause == causeRepeats // a later release can store other causes
 }
 
 // separate appends a comma, unless a list or an object has just begun.

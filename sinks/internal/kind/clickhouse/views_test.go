@@ -189,20 +189,22 @@ func (d *database) trial(t *testing.T) {
 
 // The server has no Keeper, so a relay calls the table replicated.
 func (d *database) expiry(t *testing.T) {
-	s := d.create(t, "n UInt8", heeding)
-	s.URL = bulktest.Serve(t, func(w http.ResponseWriter, r *http.Request) {
+	relay := bulktest.Serve(t, func(w http.ResponseWriter, r *http.Request) {
 		answer := httptest.NewRecorder()
 		bulktest.Proxy(d.Addr).ServeHTTP(answer, r)
 		w.WriteHeader(answer.Code)
 		fmt.Fprint(w, strings.ReplaceAll(answer.Body.String(), `"MergeTree`, `"ReplicatedMergeTree`))
 	})
 	for age, words := range map[time.Duration]string{time.Minute: "", 2 * time.Hour: "forgets tokens after 1h"} {
+		s := d.create(t, "n UInt8", heeding)
+		s.URL = relay
 		sink := bulktest.Open(t, s, fields())
 		b := bulktest.Batch(1, `{"n":1}`)
 		b.CutAt = time.Now().Add(-age).UnixMilli()
 		bulktest.Deliver(t, sink, b, nil)
 		bulktest.Deliver(t, sink, bulktest.Batch(2, `{"n":1}`), nil) // old, but surely new to the table
 		warns(t, sink, words)
+		warns(t, bulktest.Open(t, s, fields()), words)
 	}
 }
 
