@@ -111,7 +111,7 @@ func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, e
 		if !found.narrow[i] {
 			continue
 		}
-		switch err := a.alter(ctx, "MODIFY COLUMN "+quote(c.name, "`")+" "+nullable(found.wider[i].SQL)); {
+		switch err := a.widen(ctx, found.schema, c.name, nullable(found.wider[i].SQL)); {
 		case err == nil:
 			altered = true
 		case errors.Is(err, errIllegalColumn):
@@ -142,6 +142,19 @@ var errIllegalColumn = errors.New("the table does not allow it")
 
 func (a *columnAdder) add(ctx context.Context, c newColumn) error {
 	return a.alter(ctx, "ADD COLUMN IF NOT EXISTS "+c.String())
+}
+
+// widen alters a column, unless that would break a view. It records the new type in s, against which
+// the next column is checked.
+func (a *columnAdder) widen(ctx context.Context, s *schema, column, sql string) error {
+	if err := a.server.checkWidening(ctx, s, column, sql); err != nil {
+		return err
+	}
+	if err := a.alter(ctx, "MODIFY COLUMN "+quote(column, "`")+" "+sql); err != nil {
+		return err
+	}
+	s.column(column).Type = sql
+	return nil
 }
 
 func (a *columnAdder) alter(ctx context.Context, change string) error {

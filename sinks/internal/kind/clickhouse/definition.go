@@ -72,7 +72,7 @@ func (d *definition) isReplicated() bool { return d.family() != d.Engine }
 func (d *definition) isMergeTree() bool  { return strings.HasSuffix(d.Engine, "MergeTree") }
 
 var viewTarget = regexp.MustCompile(`^CREATE MATERIALIZED VIEW ` + namePattern + `\.` + namePattern +
-	`(?: UUID '[^']*')? TO (` + namePattern + `)\.(` + namePattern + `)`)
+	`(?: UUID '[^']*')?(?: REFRESH [^(]*?)? TO (` + namePattern + `)\.(` + namePattern + `)`)
 
 // target names the table into which a materialized view writes.
 func (d *definition) target() tableName {

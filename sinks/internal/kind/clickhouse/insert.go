@@ -21,6 +21,7 @@ type inserter struct {
 	fingerprint   string
 	deduplication deduplication
 	trial         *trial
+	truncations   []string
 }
 
 // refresh reads the views for each attempt. A check of a view that is gone would refuse good rows.
@@ -41,16 +42,21 @@ func (in *inserter) refresh(ctx context.Context, table *schema) error {
 	if err != nil {
 		return err
 	}
+	truncations, err := in.server.truncations(ctx, table)
+	if err != nil {
+		return err
+	}
 	if present != in.fingerprint {
 		in.repeats.release()
 	}
 	in.capabilities, in.fingerprint = table.capabilities, present
 	in.deduplication, in.trial = deduplication, trial
+	in.truncations = truncations
 	return nil
 }
 
 func (in *inserter) notices() []string {
-	return slices.Concat(in.deduplication.notices, in.trial.notices)
+	return slices.Concat(in.deduplication.notices, in.trial.notices, in.truncations)
 }
 
 // send inserts a piece. list names the columns, or is "".

@@ -83,8 +83,12 @@ func (s server) execute(ctx context.Context, parameters url.Values, body []byte)
 	return err
 }
 
+func (s server) columnsOf(ctx context.Context, table tableName) ([]resultRow, error) {
+	return s.ask(ctx, "DESCRIBE TABLE "+table.String())
+}
+
 func (s server) describe(ctx context.Context) ([]resultRow, error) {
-	columns, err := s.ask(ctx, "DESCRIBE TABLE "+s.table().String())
+	columns, err := s.columnsOf(ctx, s.table())
 	if code, _ := exceptionOf(err); code == unknownTable || code == unknownDatabase {
 		return nil, fmt.Errorf("the table %s does not exist: make it, and the sink goes on", s.settings.Table)
 	}

@@ -2,6 +2,7 @@ package clickhouse
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -56,6 +57,13 @@ func firstList(sql string) []string {
 // qualifiedName matches a name of several parts, with the words that tell its role. It also
 // matches texts and single names, so that nothing is found inside them.
 var qualifiedName = regexp.MustCompile(textPattern + `|(FROM )?(` + namePattern + `)\.(` + namePattern + `)(\.| AS | FINAL\b)?|` + namePattern)
+
+// namesTable tells whether a query names a table with its database, as the server prints each.
+func namesTable(query string, table tableName) bool {
+	return slices.ContainsFunc(qualifiedName.FindAllStringSubmatch(query, -1), func(parts []string) bool {
+		return table == tableName{unquote(parts[2]), unquote(parts[3])}
+	})
+}
 
 // replaceTable puts a subquery in the place of a table. ok is false unless the query names the table
 // exactly once, after a FROM.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -17,6 +18,8 @@ type view struct {
 	parent *view
 	source tableName
 	query  string
+	// create is the view's definition, which also has the types of its own columns.
+	create string
 	// target is nil if unknown says why.
 	target  *definition
 	unknown error
@@ -61,9 +64,29 @@ func (s server) readView(ctx context.Context, v *view, c *capabilities) error {
 		v.unknown = fmt.Errorf("it is a %s", own.Engine)
 		return nil
 	}
-	v.query = own.Select
+	v.query, v.create = own.Select, own.Create
 	v.target, err = s.define(ctx, own.target(), c)
 	return err
+}
+
+// readersOf lists all views that select from a table or a view. The server's own list of
+// dependencies has hidden views, but lacks ordinary and refreshable ones. It fails only for an outage.
+func (s server) readersOf(ctx context.Context, source *definition) (names []tableName, err error) {
+	for _, v := range viewsOn(source, nil) {
+		names = append(names, v.name)
+	}
+	candidates, err := s.ask(ctx, "SELECT name, database AS value, as_select AS default_expression FROM system.tables "+
+		"WHERE engine IN ('View', 'MaterializedView') AND position(as_select, "+quote(source.Name, "'")+") > 0")
+	if isOutage(err) {
+		return nil, err
+	}
+	for _, c := range candidates {
+		name := tableName{c.Value, c.Name}
+		if namesTable(c.Expression, source.name()) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names, nil
 }
 
 // fingerprint changes when the table, a view or a target is altered, made or dropped.
@@ -74,7 +97,7 @@ func fingerprint(table *schema, views []*view) string {
 		fmt.Fprintln(&text, table.definition.Create)
 	}
 	for _, v := range views {
-		fmt.Fprintln(&text, v.name, v.query)
+		fmt.Fprintln(&text, v.name, v.query, v.create)
 		if v.target != nil {
 			fmt.Fprintln(&text, v.target.Create)
 		}

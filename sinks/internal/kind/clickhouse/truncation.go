@@ -1,0 +1,183 @@
+package clickhouse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// truncationCheck follows the widened columns of a table through everything that is computed from
+// them. A view or a computed column keeps the type that it had before the ALTER, and the server
+// converts to that type silently. A conversion that a query spells out is deliberate, and passes.
+type truncationCheck struct {
+	server server
+	table  *schema
+	// followed has each view with the table from which it reads. Views can form a circle.
+	followed map[[2]tableName]bool
+	notices  []string
+}
+
+// relation is a table or a view, with those of its columns that can have widened values.
+type relation struct {
+	*definition
+	columns []resultRow
+	origins origins
+}
+
+// truncations returns a notice for each column that truncates the values of a widened one. It
+// depends only on the server's definitions, so each node and each restart finds the same.
+func (s server) truncations(ctx context.Context, table *schema) ([]string, error) {
+	widened := widenedColumns(table.columns)
+	if len(widened) == 0 || table.definition == nil {
+		return nil, nil
+	}
+	c := &truncationCheck{server: s, table: table, followed: map[[2]tableName]bool{}}
+	if err := c.follow(ctx, relation{table.definition, table.columns, widened}); err != nil {
+		return nil, fmt.Errorf("comparing the views with the table's column types: %w", judge(err))
+	}
+	slices.Sort(c.notices)
+	notices := slices.Compact(c.notices)
+	return notices[:min(len(notices), maxNotices)], nil
+}
+
+// follow checks the computed columns of a relation, and the views that read from it. It fails only
+// for an outage.
+func (c *truncationCheck) follow(ctx context.Context, source relation) error {
+	if len(source.origins) == 0 {
+		return nil
+	}
+	if err := c.checkComputed(ctx, source); err != nil {
+		return err
+	}
+	readers, err := c.server.readersOf(ctx, source.definition)
+	if err != nil {
+		return err
+	}
+	for _, name := range readers {
+		edge := [2]tableName{source.name(), name}
+		if c.followed[edge] {
+			continue
+		}
+		if len(c.followed) == maxViews {
+			c.warnUnverified(name, source, fmt.Sprintf("the table has more than %d views", maxViews))
+			break
+		}
+		c.followed[edge] = true
+		err := c.checkView(ctx, name, source)
+		switch code, _ := exceptionOf(err); {
+		case errors.Is(err, errHidden), code == accessDenied:
+			c.warnUnverified(name, source, "the user needs SHOW COLUMNS on the view and its target, and SELECT on what the view reads")
+		case isOutage(err):
+			return err
+		}
+		// After any other error the view fails whenever it runs, so it gives no wrong result.
+	}
+	return nil
+}
+
+// checkComputed also adds the computed columns to the table's origins. A column comes after those
+// from which it is computed in all but contrived tables, so one pass finds them.
+func (c *truncationCheck) checkComputed(ctx context.Context, table relation) error {
+	for _, column := range table.columns {
+		if table.origins.of(identifiers(column.Expression)) == nil {
+			continue
+		}
+		query := fmt.Sprintf("SELECT %s AS %s FROM %s", column.Expression, quote(column.Name, "`"), table.name())
+		results, err := c.server.ask(ctx, "DESCRIBE ("+query+")")
+		if isOutage(err) {
+			return err
+		}
+		derived := table.origins.through(query, results)
+		maps.Copy(table.origins, c.compare(results, derived, table.columns, "the table "+table.name().String(), modifyColumn(table.name())))
+	}
+	return nil
+}
+
+func (c *truncationCheck) checkView(ctx context.Context, name tableName, source relation) error {
+	view, err := c.server.define(ctx, name, c.table.capabilities)
+	switch {
+	case err != nil:
+		return err
+	case view.Select == "":
+		c.warnUnverified(name, source, "the server does not report the view's query")
+		return nil
+	case source.origins.readBy(view.Select) == nil:
+		return nil
+	}
+	columns, err := c.server.columnsOf(ctx, name)
+	if err != nil || len(columns) == 0 { // a view with parameters has no types of its own
+		return err
+	}
+	results, err := c.server.ask(ctx, "DESCRIBE ("+view.Select+")")
+	if err != nil {
+		return err
+	}
+	derived := source.origins.through(view.Select, results)
+	subject := "the view " + name.String()
+	advice := "Run CREATE OR REPLACE VIEW with its present query, so that it adopts the new type."
+	if view.Engine == "MaterializedView" {
+		subject = "the materialized view " + name.String()
+		target, err := c.checkTarget(ctx, view, subject, results, derived)
+		if err != nil {
+			return err
+		}
+		// A SELECT from the view converts the target's values to the view's own types.
+		results, derived = target.columns, target.origins
+		advice = fmt.Sprintf("Its target has the right type, so run ALTER TABLE %s MODIFY QUERY with its present query.", name)
+	}
+	kept := c.compare(results, derived, columns, subject, func(string, string) string { return advice })
+	return c.follow(ctx, relation{view, columns, kept})
+}
+
+// checkTarget checks and returns the table in which a materialized view stores its results.
+func (c *truncationCheck) checkTarget(ctx context.Context, view *definition, subject string, results []resultRow, derived origins) (target relation, err error) {
+	if target.definition, err = c.server.define(ctx, view.target(), c.table.capabilities); err != nil {
+		return target, err
+	}
+	if target.columns, err = c.server.columnsOf(ctx, target.name()); err != nil {
+		return target, err
+	}
+	target.origins = c.compare(results, derived, target.columns, subject, modifyColumn(target.name()))
+	return target, c.follow(ctx, target)
+}
+
+// repair says how to give a column another type.
+type repair func(column, sql string) string
+
+func modifyColumn(table tableName) repair {
+	return func(column, sql string) string {
+		return fmt.Sprintf("Run ALTER TABLE %s MODIFY COLUMN %s %s. Then recompute the rows that were truncated. "+
+			"If the conversion is deliberate, write it as an explicit CAST.", table, quote(column, "`"), sql)
+	}
+}
+
+// compare warns of each stored column that truncates the result of its name, and returns the
+// origins of the other stored columns.
+func (c *truncationCheck) compare(results []resultRow, derived origins, stored []resultRow, subject string, advise repair) origins {
+	kept := origins{}
+	for _, result := range results {
+		from, column := derived[result.Name], columnNamed(stored, result.Name)
+		switch {
+		case from == nil || column == nil:
+		case parseKind(column.Type).truncates(parseKind(result.Type)):
+			c.notices = append(c.notices, fmt.Sprintf("%s truncates values from %s: its column %q is %s, and receives %s. %s",
+				subject, c.describe(from), column.Name, column.Type, result.Type, advise(column.Name, widenedType(column.Type, result.Type))))
+		case fractionalType.MatchString(column.Type):
+			kept[column.Name] = from
+		}
+	}
+	return kept
+}
+
+func (c *truncationCheck) warnUnverified(view tableName, source relation, why string) {
+	if c.server.settings.CheckViews {
+		c.notices = append(c.notices, fmt.Sprintf("cannot verify that the view %s keeps the full values of %s, because %s. "+
+			"To accept that, set checkViews = false", view, c.describe(source.origins.all()), why))
+	}
+}
+
+func (c *truncationCheck) describe(columns []string) string {
+	return fmt.Sprintf("column %s of %s", quoteAll(columns, ", "), c.server.settings.Table)
+}
