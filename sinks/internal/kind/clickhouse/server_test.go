@@ -70,6 +70,7 @@ func TestOnChDB(t *testing.T) {
 	t.Run("Changes", d.changes)
 	t.Run("AddColumns", d.addColumns)
 	t.Run("Truncation", d.truncation)
+	t.Run("Spellings", d.spellings)
 	t.Run("SavedNotices", d.savedNotices)
 	t.Run("Removal", d.removal)
 	t.Run("RestValues", d.restValues)
