@@ -21,13 +21,14 @@ const (
 	unknownTable    = 60
 	unknownDatabase = 81
 	tooManyParts    = 252
+	decimalOverflow = 407
 	accessDenied    = 497
 	alterForbidden  = 524
 )
 
 // rowCodes are the errors of parsing, of ranges, of expressions over a row, and of constraints.
 func rowCodes() []int {
-	return []int{6, 25, 26, 27, 38, 41, 53, 69, 70, 72, 117, 130, 131, 153, 190, 321, 349, 376, 395, 407, 441, 467, 469, 675, 676, 691}
+	return []int{6, 25, 26, 27, 38, 41, 53, 69, 70, 72, 117, 130, 131, 153, 190, 321, 349, 376, 395, decimalOverflow, 441, 467, 469, 675, 676, 691}
 }
 
 // outageCodes are the errors that may pass without anybody's help.

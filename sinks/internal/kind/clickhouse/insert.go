@@ -22,6 +22,7 @@ type inserter struct {
 	deduplication deduplication
 	trial         *trial
 	truncations   []string
+	formulas      []formula
 }
 
 // refresh reads the views for each attempt. A check of a view that is gone would refuse good rows.
@@ -51,7 +52,7 @@ func (in *inserter) refresh(ctx context.Context, table *schema) error {
 	}
 	in.capabilities, in.fingerprint = table.capabilities, present
 	in.deduplication, in.trial = deduplication, trial
-	in.truncations = truncations
+	in.truncations, in.formulas = truncations, tableFormulas(table.columns)
 	return nil
 }
 
@@ -72,7 +73,7 @@ func (in *inserter) send(ctx context.Context, p *bulk.Piece, list string) error 
 	if view := failedView(err); view != "" {
 		err = in.viewFailure(p.Key(), view, err)
 	} else {
-		err = judge(err)
+		err = judgeRows(err, in.formulas)
 	}
 	if mayHaveStored(err) {
 		in.repeats.doubtSince(began)

@@ -72,6 +72,8 @@ func TestOnChDB(t *testing.T) {
 	t.Run("Truncation", d.truncation)
 	t.Run("Spellings", d.spellings)
 	t.Run("SavedNotices", d.savedNotices)
+	t.Run("CoarserColumns", d.coarserColumns)
+	t.Run("Overflows", d.overflows)
 	t.Run("Removal", d.removal)
 	t.Run("RestValues", d.restValues)
 	t.Run("RestColumns", d.restColumns)

@@ -25,6 +25,7 @@ type viewCheck struct {
 	// rows is a query for what the target gets.
 	rows      string
 	statement string
+	formulas  []formula
 }
 
 func (s server) newTrial(ctx context.Context, table *schema, views []*view) (*trial, error) {
@@ -86,11 +87,12 @@ func (t *trial) addView(ctx context.Context, v *view, query string) error {
 	if err != nil {
 		return err
 	}
-	columns, err := t.server.ask(ctx, "DESCRIBE TABLE "+v.target.name().String())
+	columns, err := t.server.columnsOf(ctx, v.target.name())
 	if err != nil {
 		return err
 	}
 	check := viewCheck{view: v, rows: selectConverted(query, results, columns)}
+	check.formulas = slices.Concat(viewFormulas(v.query, results), tableFormulas(columns))
 	check.statement = trialStatement(check.rows, columns, v.target)
 	if err := t.execute(ctx, check.statement, nil); err != nil {
 		return err
@@ -116,7 +118,7 @@ func (t *trial) checkAll(ctx context.Context, p *bulk.Piece) error {
 		return err
 	}
 	if err := t.execute(ctx, statement, rows); err != nil {
-		return judge(err)
+		return judgeRows(err, tableFormulas(columns))
 	}
 	return t.checkViews(ctx, p)
 }
@@ -132,7 +134,7 @@ func (t *trial) checkViews(ctx context.Context, p *bulk.Piece) error {
 	}
 	for _, check := range t.views {
 		if err := t.execute(ctx, check.statement, rows); err != nil {
-			return fmt.Errorf("checking against the materialized view %s: %w", check.view.name, judge(err))
+			return fmt.Errorf("checking against the materialized view %s: %w", check.view.name, judgeRows(err, check.formulas))
 		}
 	}
 	return nil
