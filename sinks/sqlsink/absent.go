@@ -1,9 +1,6 @@
 package sqlsink
 
 import (
-	"fmt"
-	"slices"
-
 	"forebay/internal/typed"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
@@ -63,9 +60,14 @@ type absences struct {
 	lacking []int
 }
 
-// newAbsences returns nil if the sink resets no column, or if the settings say that it should.
+// warnsOfResets is false if the sink resets no column, or if the settings say that it should.
+func (l *layout) warnsOfResets(t *Table) bool {
+	return l.fields && t.Mode == Upsert && !t.IgnoreDuplicates && l.target.Absent == ""
+}
+
+// newAbsences returns nil unless the sink warns of resets.
 func (l *layout) newAbsences(t *Table) *absences {
-	if !l.fields || t.Mode != Upsert || t.IgnoreDuplicates || l.target.Absent != "" {
+	if !l.warnsOfResets(t) {
 		return nil
 	}
 	return &absences{lacking: make([]int, len(t.Columns))}
@@ -83,36 +85,40 @@ func (a *absences) count(values []Value) {
 	}
 }
 
-// warnOfResets names the columns that upserts have reset since the sink was made.
-func (s *Sink) warnOfResets(f *filler) {
-	if f.absences == nil {
-		return
-	}
-	t := f.table
-	names := slices.Clone(s.notices.find(t.Name, causeResets).columns)
-	for i, n := range f.absences.lacking {
-		c := &t.Columns[i]
-		// Change events lack a column of the source only while the source does.
-		lacked := n > 0 && (!s.changes || n == f.absences.rows && c.note.field == "")
-		spared := c.Key || c.Preserved || c.isRest || byname.IsOrigin(c.Name) || c.stored.required() || t.Stored.GeneratesID(c.Name)
-		if lacked && !spared && !slices.Contains(names, c.Name) {
-			names = append(names, c.Name)
-		}
-	}
-	if len(names) == 0 {
-		return
-	}
-	slices.Sort(names)
-	s.warn(tableNotice{table: t.Name, cause: causeResets, columns: names, text: bykey.ResetsNotice(names)})
+// mayReset tells whether a record without the field would reset the column's stored value.
+func (t *Table) mayReset(c *Column) bool {
+	spared := c.Key || c.Preserved || c.isRest || byname.IsOrigin(c.Name) || c.stored.required() || t.Stored.GeneratesID(c.Name)
+	return !spared
 }
 
-// warnOfPreserve finds a misspelled name. One of several tables may well lack the column.
-func (s *Sink) warnOfPreserve(t *Table) {
-	unknown := slices.DeleteFunc(slices.Clone(s.target.Preserve), func(name string) bool {
-		return t.lookUp(name) >= 0 || t.Stored.column(name) != nil
-	})
-	if len(unknown) > 0 && s.fixed != "" {
-		text := fmt.Sprintf("lacks columns that preserve names: %q. Correct the names, or remove them", unknown)
-		s.warn(tableNotice{table: t.Name, stored: t.Stored, cause: causePreserve, text: text})
+// resetColumns returns a finding for each column that the rows have reset.
+func (f *filler) resetColumns() (findings []finding) {
+	if f.absences == nil {
+		return nil
 	}
+	for i, n := range f.absences.lacking {
+		c := &f.table.Columns[i]
+		// Change events lack a column of the source only while the source does.
+		lacked := n > 0 && (!f.layout.changes || n == f.absences.rows && c.note.field == "")
+		if lacked && f.table.mayReset(c) {
+			findings = append(findings, finding{cause: causeResets, column: c.Name})
+		}
+	}
+	return findings
+}
+
+// unknownPreserved finds the misspelled names in preserve. It ignores a sink with several tables,
+// because one of them may well lack a column.
+func (s *Sink) unknownPreserved(t *Table) (findings []finding) {
+	for _, name := range s.target.Preserve {
+		if s.fixed != "" && !t.hasColumn(name) {
+			findings = append(findings, finding{cause: causePreserve, column: name})
+		}
+	}
+	return findings
+}
+
+// hasColumn tells whether a name in the settings matches a column of an existing table.
+func (t *Table) hasColumn(name string) bool {
+	return t.lookUp(name) >= 0 || t.Stored.column(name) != nil
 }

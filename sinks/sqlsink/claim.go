@@ -21,6 +21,9 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 		if err := c.run(ctx, n.conn); err != nil {
 			return err
 		}
+		if err := s.restoreFindings(ctx, n.conn, c.notes.findings); err != nil {
+			return err
+		}
 		return s.restoreNotices(ctx, n.conn, c.notes.unstored)
 	})
 	if err != nil {

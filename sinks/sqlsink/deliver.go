@@ -155,6 +155,7 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 		return true, err
 	}
 	a.sink.saw(seq)
+	a.sink.notices.setSaved(notes.findings)
 	return true, a.sink.restoreNotices(ctx, a.session.conn, notes.unstored)
 }
 
@@ -225,6 +226,7 @@ func (a *attempt) rollBack(ctx context.Context) error {
 func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredField) error {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
 	positions, text := a.sink.positions, a.batch.StoredPositions()
+	findings := a.sink.notices.unsaved()
 	err := a.step(ctx, "ledger", func(ctx context.Context, tx Tx) error {
 		if err := checkFile(tx); err != nil {
 			return err
@@ -244,6 +246,9 @@ func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredFie
 		if err := lg.noteUnstored(ctx, tx, unstored); err != nil {
 			return err
 		}
+		if err := lg.saveFindings(ctx, tx, findings); err != nil {
+			return err
+		}
 		if err := lg.enter(ctx, tx, seq, rows); err != nil {
 			return err
 		}
@@ -259,6 +264,7 @@ func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredFie
 		return err
 	}
 	a.sink.saw(seq)
+	a.sink.notices.markSaved(findings)
 	if len(unstored) > 0 {
 		a.sink.unstored.add(unstored)
 		a.sink.logUnstored()

@@ -1,7 +1,6 @@
 package sqlsink
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -40,11 +39,13 @@ func (f *filler) checkKey(row *sinks.Row) error {
 	}
 	if otherKey || further == nil {
 		// Both keys may be unique, so only the operator can tell.
-		f.otherKey = f.otherKey || otherKey && hasKey && f.layout.changes
+		if otherKey && hasKey && f.layout.changes {
+			f.note(finding{cause: causeOtherKey, text: bykey.OtherKeyNotice})
+		}
 		return nil
 	}
 	err := bykey.LongerKey(f.layout.keyAdvice(f.table, further))
-	f.mismatch = cmp.Or(f.mismatch, err)
+	f.note(refusal(causeLongerKey, "", err))
 	return err
 }
 

@@ -63,7 +63,9 @@ func (f *filler) fitSchema(column int, field *typed.Field, v *Value) error {
 	if f.kinds[column] != field.Kind {
 		f.kinds[column] = field.Kind
 		if wide, ok := l.widerColumn(c, field.Kind); ok && l.hasNewSchema(c, field.Kind) {
-			f.narrow = fmt.Sprintf("is narrower than its source in column %q: %s", c.Name, l.alterAdvice(f.table, c, wide.SQL))
+			text := fmt.Sprintf("is narrower than its source in column %q: %s", c.Name, l.alterAdvice(f.table, c, wide.SQL))
+			f.note(finding{cause: causeNarrow, column: c.Name, text: text})
+			f.narrow = true
 		}
 	}
 	err := l.fitUnchanged(c, v)
@@ -79,7 +81,7 @@ func (f *filler) fitSchema(column int, field *typed.Field, v *Value) error {
 	}
 	f.outgrown = f.outgrown || ok && l.target.AddColumns
 	err = c.Refuse(fmt.Errorf("cannot hold the source's value: %s", l.alterAdvice(f.table, c, wide.SQL)))
-	f.mismatch = cmp.Or(f.mismatch, err)
+	f.note(refusal(causeOtherType, c.Name, err))
 	return err
 }
 

@@ -52,14 +52,19 @@ type filler struct {
 type schemaCheck struct {
 	// kinds has the kind that was last compared with each column.
 	kinds []string
-	// keys lists the columns of the key, if that is compared. otherKey is true if an event had
-	// another one, and was written.
-	keys     []int
-	otherKey bool
-	// narrow is the notice for a column that addColumns should widen, or "".
-	narrow string
-	// mismatch is the first refusal that a change of the table would mend.
-	mismatch error
+	// keys lists the columns of the key, if that is compared.
+	keys []int
+	// narrow is true if addColumns should widen a column.
+	narrow bool
+	// findings has the first one of each cause and column.
+	findings []finding
+}
+
+func (s *schemaCheck) note(f finding) {
+	isSame := func(known finding) bool { return known.cause == f.cause && known.column == f.column }
+	if !slices.ContainsFunc(s.findings, isSame) {
+		s.findings = append(s.findings, f)
+	}
 }
 
 type originColumn struct {

@@ -15,6 +15,8 @@ const (
 	laneFilled = 1
 	// From seqUnstored on, a note names a field that its lane has not stored.
 	seqUnstored = 2
+	// From seqFindings on, a note is a finding of its lane.
+	seqFindings = seqUnstored + 1<<62
 )
 
 // notesOf returns the ledger whose rows are the notes of a lane.
@@ -61,13 +63,14 @@ func (f unstoredField) seq() uint64 {
 type storedNotes struct {
 	found    bool
 	unstored []unstoredField
+	findings []finding
 }
 
 // readNotes deletes the notes that the settings have mended, and returns the others. The
 // transaction has locked the lane's row.
 func (lg *ledger) readNotes(ctx context.Context, tx Querier) (*storedNotes, error) {
 	notes, own := new(storedNotes), lg.notesOf(lg.id.Lane)
-	if !lg.fields {
+	if !lg.fields && len(lg.target.Preserve) == 0 {
 		return notes, nil
 	}
 	query := `SELECT sink FROM ` + lg.own("ledger") + ofLane
@@ -78,6 +81,10 @@ func (lg *ledger) readNotes(ctx context.Context, tx Querier) (*storedNotes, erro
 	notes.found = len(found) > 0
 	rows, err := tx.Query(ctx, query+` AND seq >= ?`, append(own.withLane(), int64(seqUnstored))...)
 	for _, row := range rows {
+		if saved, ok := parseFinding(row[0]); ok {
+			notes.findings = append(notes.findings, saved)
+			continue
+		}
 		var f unstoredField
 		if _, unreadable := fmt.Sscanf(row[0], "%q %q %d %t", &f.table, &f.field, &f.rivals, &f.unaddable); unreadable != nil {
 			continue // a later version may have other notes

@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 )
@@ -14,46 +15,49 @@ const (
 	maxShownNotices = 64
 )
 
-const overflowNotice = "there are too many warnings about tables, and further ones are neither shown nor logged: mend the others first"
+const overflowNotice = "there are too many warnings about tables, and further ones are neither shown nor logged: fix the others first"
 
-// noticeCause tells the notices of one table apart.
-type noticeCause uint8
-
-const (
-	causeRefusals noticeCause = iota
-	causeOtherKey
-	causeNarrow
-	causeResets
-	causePreserve
-)
-
-// tableNotice is a warning that holds until its table is changed. Only a setting ends causeResets.
+// tableNotice groups the findings that have the same table and cause.
 type tableNotice struct {
 	table string
 	cause noticeCause
-	text  string
-	// columns are those that the text names, for causeResets.
-	columns []string
-	// stored is the definition that it is about. It is nil for a missing table.
-	stored *Stored
+	// findings is sorted by column. It is replaced and never modified, so copies may share it.
+	findings []finding
 }
 
-// tableNotices holds what a lane has seen since its sink was made. It is safe for concurrent use.
+// texts returns the warnings, each of which follows the name of the table.
+func (n *tableNotice) texts() []string {
+	var columns, texts []string
+	for _, f := range n.findings {
+		columns = append(columns, f.column)
+		texts = append(texts, f.text)
+	}
+	if summary := n.cause.summary(columns); summary != "" {
+		return []string{summary}
+	}
+	return texts
+}
+
+// tableNotices holds a lane's current warnings about its tables. It is safe for concurrent use.
 type tableNotices struct {
 	mu      sync.Mutex
 	notices []tableNotice
 	// overflowed is true from the first notice that has found no room, until all others have ended.
 	overflowed bool
+	// saved has the notes that the ledger is known to contain, by their seq.
+	saved map[uint64]string
+	// revision counts the changes of the notices. savedRevision is the one that saved reflects.
+	revision, savedRevision int
 }
 
-// shown returns the oldest notices.
-func (n *tableNotices) shown() []tableNotice {
+// oldest returns up to limit notices.
+func (n *tableNotices) oldest(limit int) []tableNotice {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.Clone(n.notices[:min(len(n.notices), maxShownNotices)])
+	return slices.Clone(n.notices[:min(len(n.notices), limit)])
 }
 
-// omissions says what shown leaves out.
+// omissions describes the notices that the status does not show.
 func (n *tableNotices) omissions() (texts []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -66,70 +70,113 @@ func (n *tableNotices) omissions() (texts []string) {
 	return texts
 }
 
-// put replaces the table's notice of the same cause. It returns a text, and whether that is new.
-func (n *tableNotices) put(notice tableNotice) (text string, isNew bool) {
+// put adds findings that have the same table and cause, in place of earlier ones about the same
+// columns. It returns the warnings that are new.
+func (n *tableNotices) put(findings []finding) (fresh []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for i, old := range n.notices {
-		if old.table == notice.table && old.cause == notice.cause {
-			n.notices[i] = notice
-			return notice.text, old.text != notice.text
+	notice := n.noticeFor(&findings[0])
+	if notice == nil {
+		if !n.overflowed {
+			fresh = []string{overflowNotice}
 		}
-	}
-	if len(n.notices) == maxTableNotices {
-		isNew = !n.overflowed
 		n.overflowed = true
-		return overflowNotice, isNew
+		return fresh
 	}
-	n.notices = append(n.notices, notice)
-	return notice.text, true
+	before := *notice
+	merged := slices.Concat(findings, before.findings)
+	slices.SortStableFunc(merged, byColumn)
+	notice.findings = slices.CompactFunc(merged, func(a, b finding) bool { return a.column == b.column })
+	if slices.Equal(notice.findings, before.findings) {
+		return nil
+	}
+	n.revision++
+	known := before.texts()
+	return slices.DeleteFunc(notice.texts(), func(text string) bool { return slices.Contains(known, text) })
 }
 
-// find returns the zero notice if there is none.
-func (n *tableNotices) find(table string, cause noticeCause) tableNotice {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, notice := range n.notices {
-		if notice.table == table && notice.cause == cause {
+// noticeFor finds or adds the notice to which a finding belongs. It returns nil if there is no room.
+func (n *tableNotices) noticeFor(f *finding) *tableNotice {
+	for i := range n.notices {
+		if notice := &n.notices[i]; notice.table == f.table && notice.cause == f.cause {
 			return notice
 		}
 	}
-	return tableNotice{}
+	if len(n.notices) == maxTableNotices {
+		return nil
+	}
+	n.notices = append(n.notices, tableNotice{table: f.table, cause: f.cause})
+	return &n.notices[len(n.notices)-1]
 }
 
-func (n *tableNotices) removeOutdated(table string, now *Stored) {
+// failedToWiden tells whether a batch has left a table too narrow since the sink was opened. A
+// restored finding does not count, because the obstacle may have been removed in the meantime.
+func (n *tableNotices) failedToWiden(table string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.notices = slices.DeleteFunc(n.notices, func(old tableNotice) bool {
-		return old.table == table && old.cause != causeResets && !old.stored.sameAs(now)
+	return slices.ContainsFunc(n.notices, func(notice tableNotice) bool {
+		return notice.table == table && notice.cause == causeNarrow &&
+			slices.ContainsFunc(notice.findings, func(f finding) bool { return !f.restored })
 	})
+}
+
+// remove ends those findings about a table for which fixed returns true.
+func (n *tableNotices) remove(table string, fixed func(finding) bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for i := range n.notices {
+		notice := &n.notices[i]
+		if notice.table == table && slices.ContainsFunc(notice.findings, fixed) {
+			notice.findings = slices.DeleteFunc(slices.Clone(notice.findings), fixed)
+			n.revision++
+		}
+	}
+	n.notices = slices.DeleteFunc(n.notices, func(notice tableNotice) bool { return len(notice.findings) == 0 })
 	n.overflowed = n.overflowed && len(n.notices) > 0
 }
 
-// warn adds a notice, and logs it once.
-func (s *Sink) warn(notice tableNotice) {
-	if text, isNew := s.notices.put(notice); isNew {
-		s.logger.Warn("sink warns of a table", "table", notice.table, "reason", text)
+// warn records findings about a table, and logs each warning once. stored is nil if the table is
+// missing.
+func (s *Sink) warn(table string, stored *Stored, findings ...finding) {
+	evidence := s.evidenceOf(table, stored)
+	byCause := map[noticeCause][]finding{}
+	for _, f := range findings {
+		f.table, f.basis = table, evidence.basis(f.cause, f.column)
+		byCause[f.cause] = append(byCause[f.cause], f)
+	}
+	for _, cause := range slices.Sorted(maps.Keys(byCause)) {
+		s.logWarnings(table, s.notices.put(byCause[cause]))
+	}
+}
+
+func (s *Sink) logWarnings(table string, texts []string) {
+	for _, text := range texts {
+		s.logger.Warn("sink warns of a table", "table", table, "reason", text)
 	}
 }
 
 // Notices implements [sinks.Notifier].
 func (s *Sink) Notices() []string {
 	texts := s.unstoredNotices()
-	for _, notice := range s.notices.shown() {
-		texts = append(texts, fmt.Sprintf("table %q %s", notice.table, notice.text))
+	for _, notice := range s.notices.oldest(maxShownNotices) {
+		for _, text := range notice.texts() {
+			texts = append(texts, fmt.Sprintf("table %q %s", notice.table, text))
+		}
 	}
 	slices.Sort(texts)
 	return append(texts, s.notices.omissions()...)
 }
 
-// RefreshNotices ends the notices that a change of their table has mended. It only reads.
+// RefreshNotices ends the notices that a change of their table has fixed. It only reads.
 func (s *Sink) RefreshNotices(ctx context.Context, tx Definer) error {
+	return s.refreshOldest(ctx, tx, maxShownNotices)
+}
+
+// refreshOldest reads the tables of the unstored fields, and those of up to limit notices.
+func (s *Sink) refreshOldest(ctx context.Context, tx Definer, limit int) error {
 	tables := s.unstored.tables()
-	for _, notice := range s.notices.shown() {
-		if notice.cause != causeResets {
-			tables = append(tables, notice.table)
-		}
+	for _, notice := range s.notices.oldest(limit) {
+		tables = append(tables, notice.table)
 	}
 	slices.Sort(tables)
 	for _, name := range slices.Compact(tables) {
@@ -144,8 +191,10 @@ func (s *Sink) RefreshNotices(ctx context.Context, tx Definer) error {
 	return nil
 }
 
-// endMended ends the notices that a table's definition has mended. stored may be nil.
+// endMended ends the notices that a table's definition or the settings have fixed. stored may be
+// nil.
 func (s *Sink) endMended(table string, stored *Stored) {
 	s.unstored.remove(func(f unstoredField) bool { return f.table == table && s.hasPlace(stored, f) })
-	s.notices.removeOutdated(table, stored)
+	evidence := s.evidenceOf(table, stored)
+	s.notices.remove(table, func(f finding) bool { return f.basis != evidence.basis(f.cause, f.column) })
 }

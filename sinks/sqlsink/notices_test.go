@@ -19,7 +19,7 @@ func TestNoNoticeIsDroppedInSilence(t *testing.T) {
 		{2000, 1025, "neither shown nor logged"},
 	} {
 		for n := range c.tables {
-			s.warn(tableNotice{table: fmt.Sprint(n), text: "refuses"})
+			s.warn(fmt.Sprint(n), nil, finding{cause: causeMisfit, text: "refuses"})
 		}
 		shown := s.Notices()
 		if last := shown[len(shown)-1]; len(shown) > 66 || !strings.Contains(last, c.last) {

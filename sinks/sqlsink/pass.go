@@ -230,7 +230,7 @@ func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
 		err = Misfit.Mark(reason)
 	}
 	if Misfit.Is(err) && !fixed && p.changes {
-		p.sink.warnOfRefusals(name, stored, err)
+		p.sink.warn(name, stored, refusal(causeMisfit, "", err))
 	}
 	if errors.Is(err, errUndefined) && p.grown {
 		return binding{missing: errors.Is(err, errNotYet), refused: p.unmade[name]}, nil
@@ -241,7 +241,7 @@ func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
 	if t.Entangled() {
 		err = p.sink.awaitTurn(ctx, p.call)
 	}
-	return binding{table: t, staysNarrow: p.sink.notices.find(name, causeNarrow).text != ""}, err
+	return binding{table: t, staysNarrow: p.sink.notices.failedToWiden(name)}, err
 }
 
 // defineTables makes and changes all tables of the batch on a server, outside any transaction.

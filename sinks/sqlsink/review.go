@@ -2,8 +2,7 @@ package sqlsink
 
 import (
 	"context"
-
-	"forebay/sinks/internal/bykey"
+	"slices"
 )
 
 // review judges and reports how the records have met each table.
@@ -20,9 +19,7 @@ func (p *pass) review(ctx context.Context) error {
 			return err
 		}
 		p.unstored = append(p.unstored, p.sink.unstoredBy(f)...)
-		p.sink.warnOfSchemas(f)
-		p.sink.warnOfResets(f)
-		p.sink.warnOfPreserve(b.table)
+		p.sink.warn(b.table.Name, b.table.Stored, slices.Concat(f.findings, f.resetColumns(), p.sink.unknownPreserved(b.table))...)
 	}
 	return nil
 }
@@ -31,22 +28,9 @@ func (p *pass) review(ctx context.Context) error {
 // tables go on. Otherwise the sink waits. It also waits if the records would be dropped.
 func (a *attempt) isolatesTables() bool { return a.fixed == "" && !a.batch.DropsRefused }
 
-func (s *Sink) warnOfSchemas(f *filler) {
-	t := f.table
-	if f.mismatch != nil {
-		s.warnOfRefusals(t.Name, t.Stored, f.mismatch)
-	}
-	if f.otherKey {
-		s.warn(tableNotice{table: t.Name, stored: t.Stored, cause: causeOtherKey, text: bykey.OtherKeyNotice})
-	}
-	if f.narrow != "" {
-		s.warn(tableNotice{table: t.Name, stored: t.Stored, cause: causeNarrow, text: f.narrow})
-	}
-}
-
-// warnOfRefusals names a table that falls behind its source. stored may be nil.
-func (s *Sink) warnOfRefusals(table string, stored *Stored, reason error) {
-	s.warn(tableNotice{table: table, stored: stored, cause: causeRefusals, text: "refuses records: " + reason.Error()})
+// refusal is the finding for a table that falls behind its source.
+func refusal(cause noticeCause, column string, reason error) finding {
+	return finding{cause: cause, column: column, text: "refuses records: " + reason.Error()}
 }
 
 // needsSurvey tells whether a table must change before it takes the rows so far.
@@ -55,5 +39,5 @@ func (p *pass) needsSurvey(b binding) bool {
 		return false
 	}
 	f := p.fillerOf(b.table)
-	return f.outgrown || f.narrow != "" && !b.staysNarrow
+	return f.outgrown || f.narrow && !b.staysNarrow
 }

@@ -157,11 +157,11 @@ func (r *trial) tryRows(t *readTable, into *readback.Outcome) error {
 	}
 	f := r.fillerOf(t.Table)
 	f.outgrown = false
-	f.narrow = ""
+	f.narrow = false
 	r.chunk.reset()
 	r.chunk.addAll(r.layout, t.Table, rows)
 	refused := r.firstRefusal(t.Table)
-	if mayBeMended := f.outgrown || f.narrow != ""; refused == nil || mayBeMended {
+	if mayBeMended := f.outgrown || f.narrow; refused == nil || mayBeMended {
 		into.Rows = len(rows)
 	} else {
 		into.Refused = refused

@@ -51,6 +51,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Database", c.database)
 	t.Run("NarrowColumns", c.narrowColumns)
 	t.Run("EventKeys", c.eventKeys)
+	t.Run("LastingWarnings", c.lastingWarnings)
 	t.Run("Flattened", c.flattened)
 	t.Run("Partial", c.partial)
 	t.Run("PartialRest", c.partialRest)

@@ -1,0 +1,208 @@
+package sqltest
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/mapping"
+	"forebay/sinks/sinktest"
+	"forebay/sinks/sqlsink"
+)
+
+// sourceColumn is a field of a change event. schema has the members of its Connect schema, and
+// value is JSON.
+type sourceColumn struct{ name, schema, value string }
+
+func intColumn(name string, n int) sourceColumn {
+	return sourceColumn{name, `"type":"int32"`, fmt.Sprint(n)}
+}
+
+func textColumn(name, text string) sourceColumn {
+	return sourceColumn{name, `"type":"string"`, `"` + text + `"`}
+}
+
+func connectStruct(columns []sourceColumn) (fields, payload string) {
+	var schemas, values []string
+	for _, c := range columns {
+		schemas = append(schemas, fmt.Sprintf(`{"field":%q,%s}`, c.name, c.schema))
+		values = append(values, fmt.Sprintf(`%q:%s`, c.name, c.value))
+	}
+	return "[" + strings.Join(schemas, ",") + "]", "{" + strings.Join(values, ",") + "}"
+}
+
+// inserted returns Debezium's event for a new row, whose first keyColumns columns are its key.
+func inserted(keyColumns int, row ...sourceColumn) record.Record {
+	fields, payload := connectStruct(row)
+	rec := record.Record{Topic: "t", Value: fmt.Appendf(nil, `{"schema":{"type":"struct","name":"db.t.Envelope","fields":[`+
+		`{"field":"after","type":"struct","fields":%s},{"field":"source","type":"struct","fields":[]},{"field":"op","type":"string"}]},`+
+		`"payload":{"before":null,"after":%s,"source":{},"op":"c"}}`, fields, payload)}
+	if keyColumns > 0 {
+		fields, payload = connectStruct(row[:keyColumns])
+		rec.Key = fmt.Appendf(nil, `{"schema":{"type":"struct","fields":%s},"payload":%s}`, fields, payload)
+	}
+	return rec
+}
+
+// leaders is one lane whose sink is replaced in each new term, as after a restart or a failover.
+type leaders struct {
+	FieldCases
+	t      *testing.T
+	target sqlsink.Target
+	source mapping.Config
+
+	sink      sinks.Sink
+	term, seq uint64
+	offset    int64
+}
+
+func (c FieldCases) leaders(t *testing.T, target sqlsink.Target, source mapping.Config) *leaders {
+	t.Helper()
+	l := &leaders{FieldCases: c, t: t, target: target, source: source}
+	l.restartWarns()
+	return l
+}
+
+// restartWarns opens a new sink with the current settings, and expects a notice for each part.
+func (l *leaders) restartWarns(parts ...string) {
+	l.t.Helper()
+	l.term++
+	l.sink = Open(l.t, l.FieldCases.sink(l.t, l.target, l.source), l.term, l.seq+1)
+	noticesHave(l.t, l.sink, parts...)
+}
+
+// alterWarns changes the database while the sink is idle, and expects a notice for each part.
+func (l *leaders) alterWarns(statements []string, parts ...string) {
+	l.t.Helper()
+	l.DB.Exec(l.t, statements...)
+	Must(l.t, l.sink.(sinks.Watcher).Watch(l.t.Context()))
+	noticesHave(l.t, l.sink, parts...)
+}
+
+// deliver returns the batch and its refusals.
+func (l *leaders) deliver(recs ...record.Record) (b record.Batch, refused []record.Refusal) {
+	l.t.Helper()
+	for i := range recs {
+		recs[i].Offset = l.offset
+		l.offset++
+	}
+	l.seq++
+	b = sinktest.NewBatch(l.term, l.seq, recs)
+	Must(l.t, l.sink.Deliver(l.t.Context(), b, func(_ context.Context, r []record.Refusal) error {
+		refused = r
+		return nil
+	}))
+	return b, refused
+}
+
+// expectNotes counts the ledger's notes about warnings that contain a word.
+func (l *leaders) expectNotes(word string, want int) {
+	l.t.Helper()
+	query := fmt.Sprintf("SELECT count(*) FROM forebay_ledger WHERE target = '%s' AND log_id = '' AND sink LIKE 'warning %%%s%%'", l.target.Table, word)
+	l.DB.Expect(l.t, query, fmt.Sprint(want))
+}
+
+// retyped returns statements that give a column another type in every dialect.
+func retyped(table, column, typ string) []string {
+	return []string{"ALTER TABLE " + table + " DROP COLUMN " + column, "ALTER TABLE " + table + " ADD COLUMN " + column + " " + typ}
+}
+
+func upsertInto(table string) sqlsink.Target { return sqlsink.Target{Table: table, Mode: sqlsink.Upsert} }
+
+func (c FieldCases) lastingWarnings(t *testing.T) {
+	t.Run("Resets", c.lastingResets)
+	t.Run("Keys", c.lastingKeys)
+	t.Run("Types", c.lastingTypes)
+	t.Run("Narrow", c.lastingNarrow)
+	t.Run("MissingTable", c.lastingMisfit)
+}
+
+func (c FieldCases) lastingResets(t *testing.T) {
+	c.DB.Exec(t, "CREATE TABLE reset (id int PRIMARY KEY, a int, b int, c int, d int)")
+	target := upsertInto("reset")
+	target.Preserve = []string{"typo"}
+	l := c.leaders(t, target, ofJSON())
+	l.deliver(Lines(`{"id":1,"a":1,"b":1}`)...)
+	l.restartWarns(`["c" "d"]`, `["typo"]`)
+	l.deliver(Lines(`{"id":1,"a":1,"c":1,"d":1}`)...)
+	l.restartWarns(`["b" "c" "d"]`, `["typo"]`)
+	l.alterWarns([]string{"ALTER TABLE reset DROP COLUMN d"}, `["b" "c"]`, `["typo"]`)
+
+	l.target.Preserve = []string{"c"}
+	l.restartWarns(`["b"]`)
+	l.deliver()
+	l.expectNotes("", 1)
+	l.target.Absent = sqlsink.Keep
+	l.restartWarns()
+	l.deliver()
+	l.expectNotes("", 0)
+}
+
+func (c FieldCases) lastingKeys(t *testing.T) {
+	const otherKey, longerKey = "another key than its events", "key has more columns"
+	c.DB.Exec(t, "CREATE TABLE rekeyed (id int, region int PRIMARY KEY)")
+	target := upsertInto("rekeyed")
+	target.Absent = sqlsink.Keep
+	l := c.leaders(t, target, ofEvents())
+	l.deliver(inserted(1, intColumn("id", 1), intColumn("region", 1)))
+	l.alterWarns([]string{"ALTER TABLE rekeyed ADD COLUMN unrelated int"}, otherKey)
+	l.restartWarns(otherKey)
+	l.alterWarns([]string{"DROP TABLE rekeyed", "CREATE TABLE rekeyed (id int PRIMARY KEY, region int)"})
+	l.restartWarns()
+
+	l.deliver(inserted(2, intColumn("id", 1), textColumn("tenant", "secret")))
+	l.restartWarns(longerKey)
+	if shown := record.Redact(fmt.Sprint(l.sink.(sinks.Notifier).Notices())); strings.Contains(shown, "tenant") {
+		t.Errorf("the name of a field is no longer private: %s", shown)
+	}
+	l.expectNotes("", 1)
+	l.expectNotes("secret", 0)
+	l.target.IgnoreEventKey = true
+	l.restartWarns()
+}
+
+func (c FieldCases) lastingTypes(t *testing.T) {
+	c.DB.Exec(t, "CREATE TABLE mistyped (id int PRIMARY KEY, a int, b int)")
+	target := upsertInto("mistyped")
+	target.Absent = sqlsink.Keep
+	l := c.leaders(t, target, ofEvents())
+	l.deliver(inserted(1, intColumn("id", 1), textColumn("a", "secret")), inserted(1, intColumn("id", 1), textColumn("b", "007")))
+	l.restartWarns(`refuses records: column "a"`, `refuses records: column "b"`)
+	l.expectNotes("secret", 0)
+	l.alterWarns(retyped("mistyped", "a", "text"), `column "b"`)
+	l.restartWarns(`column "b"`)
+	l.source.Columns = []mapping.Column{{Name: "b", Type: "int"}}
+	l.restartWarns()
+}
+
+// lastingNarrow blocks the widening of a column with a view, or in a file with a foreign column.
+func (c FieldCases) lastingNarrow(t *testing.T) {
+	if c.DB.Flavor != nil && c.DB.Kind.Name != "postgres" {
+		t.Skip("a view does not keep this database from changing a column")
+	}
+	const narrow = `narrower than its source in column "v"`
+	target := copyOf("pinned")
+	target.Absent = sqlsink.Keep
+	l := c.leaders(t, target, ofEvents())
+	l.deliver(inserted(1, intColumn("id", 1), intColumn("v", 1)))
+	c.DB.Exec(t, "CREATE VIEW pin AS SELECT v FROM pinned", "ALTER TABLE pinned ADD COLUMN extra int DEFAULT 1")
+	l.deliver(inserted(1, intColumn("id", 2), textColumn("v", "2")))
+	l.restartWarns(narrow)
+
+	// A restored warning must not keep the sink from trying again.
+	c.DB.Exec(t, "DROP VIEW pin", "ALTER TABLE pinned DROP COLUMN extra")
+	l.deliver(inserted(1, intColumn("id", 3), textColumn("v", "3")))
+	noticesHave(t, l.sink)
+	l.restartWarns()
+}
+
+func (c FieldCases) lastingMisfit(t *testing.T) {
+	l := c.leaders(t, copyOf("keyless_{topic}"), ofEvents())
+	l.deliver(inserted(0, intColumn("id", 1)))
+	l.restartWarns(`"keyless_t" refuses records: a new table needs a key`)
+	c.DB.Exec(t, "CREATE TABLE keyless_t (id int PRIMARY KEY)")
+	l.restartWarns()
+}
