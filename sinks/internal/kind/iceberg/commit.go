@@ -69,6 +69,7 @@ func (t *table) try(ctx context.Context, v *view, d *draft, c change) error {
 		t.offers.add(v, c.lane, d)
 	}
 	updates = append(updates, catalog.SetProperties(v.properties(c, withSnapshot)))
+	updates = append(updates, v.findingsUpdates(c)...)
 	send := t.catalog.Commit
 	if withSnapshot && !d.fences {
 		send = t.commitExpiring

@@ -150,7 +150,7 @@ func (a *attempt) commit(ctx context.Context, v *view, d *draft, rows content) e
 			err = a.table.about(rows.fit(ctx, v))
 		}
 		next.Sequence = a.seen.Sequence
-		return change{owner: v.owner, lane: b.ID.Lane, mark: next}, err
+		return change{owner: v.owner, lane: b.ID.Lane, mark: next, findings: new(a.rows.Findings())}, err
 	})
 }
 

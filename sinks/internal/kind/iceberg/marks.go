@@ -218,6 +218,8 @@ type change struct {
 	owner owner
 	lane  uint32
 	mark  mark
+	// findings is the new value of the lane's property of warnings. It is nil if that stays.
+	findings *string
 }
 
 // properties returns the properties that a change sets. With a snapshot it also corrects those of

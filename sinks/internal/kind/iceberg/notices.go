@@ -57,6 +57,21 @@ func (t *table) notices() []string {
 	return slices.DeleteFunc([]string{t.grown.get(), t.neglected.get(), t.expiry.trouble.get()}, func(text string) bool { return text == "" })
 }
 
+// findingsKey is the property that saves a lane's warnings about reset columns and keys.
+func findingsKey(lane uint32) string { return fmt.Sprint(ownPrefix, "warnings.", lane) }
+
+// findingsUpdates returns what a commit must add to save the findings of a change.
+func (v *view) findingsUpdates(c change) []catalog.Update {
+	key := findingsKey(c.lane)
+	switch {
+	case c.findings == nil || *c.findings == v.Properties[key]:
+		return nil
+	case *c.findings == "":
+		return []catalog.Update{catalog.RemoveProperties(key)}
+	}
+	return []catalog.Update{catalog.SetProperties(map[string]string{key: *c.findings})}
+}
+
 // notice is a text for the status, or "". It is safe for concurrent use.
 type notice struct{ text atomic.Pointer[string] }
 

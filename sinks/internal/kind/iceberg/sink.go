@@ -84,6 +84,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	admit := func(v *view) (change, error) {
 		c, err := l.admit(v)
 		l.held = c.mark.Next
+		s.rows.RestoreFindings(v.Properties[findingsKey(id.Lane)], v.shape())
 		return c, s.table.about(cmp.Or(err, s.checkAppends(v)))
 	}
 	if _, err := admit(v); err != nil { // another's table keeps its columns

@@ -28,6 +28,8 @@ type source struct {
 	// fromValue is true if the column depends on the record's value. computed is true if an
 	// expression gives it.
 	fromValue, computed bool
+	// expression is that of the mapping, or "".
+	expression string
 	// partitions is true if partitionBy names the column.
 	partitions bool
 	// key and version are true if those settings name it. readsRecord is of [bykey.ReadsRecord].
@@ -67,6 +69,7 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 			c.typ = typeOfShape(shape)
 		}
 		c.fromValue, c.computed = byname.FromValue(c.Name, expression), expression != ""
+		c.expression = expression
 		c.readsRecord = bykey.ReadsRecord(expression)
 		l.cells = append(l.cells, c)
 		l.mapsOffset = l.mapsOffset || expression == "offset"

@@ -2,12 +2,9 @@ package datafile
 
 import (
 	"context"
-	"slices"
-	"sync"
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
-	"forebay/sinks/internal/bykey"
 )
 
 // Observer sums up the changes of one batch, for the findings and the notices.
@@ -74,50 +71,21 @@ func (o *Observer) End(ctx context.Context) error {
 	o.found.Table = namesOf(k.bound.table.Schema.Fields())
 	record.NoteFindings(ctx, &o.found)
 	if o.rows > 0 {
-		o.notices.note(o.resetColumns(), k.eventKey != nil && k.eventKey.differed)
+		o.notices.note(k.bound, o.resetColumns(), k.eventKey != nil && k.eventKey.differed)
 	}
 	return k.bound.checkRequired()
 }
 
-func (o *Observer) resetColumns() (names []string) {
+func (o *Observer) resetColumns() (refs []columnRef) {
 	b := o.keyed.bound
-	if !b.fields || b.Absent != "" {
+	if !b.warnsOfResets() {
 		return nil
 	}
 	for i, c := range b.columns {
 		// Change events lack a column of the source only while the source does.
 		if n := o.lacking[i]; n > 0 && (!b.changes || n == o.rows) && !c.isExact {
-			names = append(names, c.field.Name)
+			refs = append(refs, c.ref())
 		}
 	}
-	return names
-}
-
-// upsertNotices is safe for concurrent use.
-type upsertNotices struct {
-	mu sync.Mutex
-	// reset has the columns since the sink was made. otherKey is about the last batch with rows.
-	reset    []string
-	otherKey bool
-}
-
-func (n *upsertNotices) note(reset []string, otherKey bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.reset = append(n.reset, reset...)
-	slices.Sort(n.reset)
-	n.reset = slices.Compact(n.reset)
-	n.otherKey = otherKey
-}
-
-func (n *upsertNotices) list() (notices []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.reset) > 0 {
-		notices = append(notices, "the table "+bykey.ResetsNotice(n.reset))
-	}
-	if n.otherKey {
-		notices = append(notices, "the table "+bykey.OtherKeyNotice)
-	}
-	return notices
+	return refs
 }

@@ -106,6 +106,7 @@ func (w *Writer) bind(table *Table) (*binding, error) {
 		return nil, err
 	}
 	w.ofColumns.Store(new(b.notices()))
+	w.ofUpserts.review(b)
 	w.ofProperties.Store(new(w.layout.propertyNotices(table)))
 	return b, nil
 }
