@@ -73,6 +73,7 @@ type Config struct {
 	Absent         sqlsink.Absent
 	Preserve       []string
 	IgnoreEventKey bool
+	PrecisionLoss  string
 	// Shared is true if several nodes deliver into this file. All must run on this host.
 	Shared bool
 	// Mapper transforms each record. Without one, records are written as they are. If it has the
@@ -174,7 +175,7 @@ func build(cfg Config) (*Sink, error) {
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
 			Create: cfg.Create, AddColumns: cfg.AddColumns, AddColumnsStated: cfg.AddColumnsStated, DeleteOnNil: cfg.DeleteOnNil,
 			Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates, IgnoreEventKey: cfg.IgnoreEventKey,
-			Absent: cfg.Absent, Preserve: cfg.Preserve,
+			Absent: cfg.Absent, Preserve: cfg.Preserve, PrecisionLoss: cfg.PrecisionLoss,
 		},
 	})
 	return s, errors.Join(append(errs, err)...)

@@ -18,21 +18,28 @@ func (c *Column) followsSchema(field *typed.Field) bool {
 
 var errWouldChange = errors.New("would change the value")
 
-// fitUnchanged is fit for a value that the column must hold as it is.
-func (l *layout) fitUnchanged(c *Column, v *Value) error {
+// fitSource is fit for a value whose source has a schema. rounds is true if the column would drop
+// digits, and the caller decides whether it may.
+func (l *layout) fitSource(c *Column, v *Value) (rounds bool, err error) {
 	if l.traits.Server && v.Class == c.Class && (v.Class == Text || v.Class == Int || v.Class == Bool) {
-		return l.fit(c, v) // it is stored as it is, or refused
+		return false, l.fit(c, v) // it is stored as it is, or refused
 	}
 	given := *v
 	if err := l.fit(c, v); err != nil {
-		return err
+		return false, err
+	}
+	if losesSpelling(c, &given) {
+		return false, c.Refuse(errWouldChange)
 	}
 	// No type would do better for a document, or for nanoseconds.
 	finest := c.Class == JSON || c.Class != Decimal && c.Class != typed.Date && c.Places >= 6
-	if losesSpelling(c, &given) || !finest && l.rounds(c, &given) {
-		return c.Refuse(errWouldChange)
-	}
-	return nil
+	return !finest && l.rounds(c, &given), nil
+}
+
+// accepts tells whether a column stores a source's value unchanged, or may round it.
+func (l *layout) accepts(c *Column, v Value) bool {
+	rounds, err := l.fitSource(c, &v)
+	return err == nil && (!rounds || l.mayRound(c))
 }
 
 // losesSpelling tells whether a text such as "007" or "1e3" would read differently as a number.
@@ -68,21 +75,43 @@ func (f *filler) fitSchema(column int, field *typed.Field, v *Value) error {
 			f.narrow = true
 		}
 	}
-	err := l.fitUnchanged(c, v)
-	if err == nil {
-		return nil
+	given := *v
+	rounds, err := l.fitSource(c, v)
+	switch {
+	case err != nil:
+		return f.refuseSource(c, field, causeOtherType, err)
+	case rounds && !l.mayRound(c):
+		return f.refuseSource(c, field, causeCoarse, c.Refuse(errWouldChange))
+	case rounds:
+		f.noteRounding(column, &given, v)
 	}
+	return nil
+}
+
+// refuseSource returns the reason to refuse a field's value. If the column's type is at fault, it
+// says how to change that type. Otherwise it returns reason as it is.
+func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, reason error) error {
+	l := f.layout
 	wide, ok := l.widerColumn(c, field.Kind)
 	if !ok {
 		wide = l.columnOfKind(c, field.Kind)
 	}
-	if c.stored == nil || l.fitUnchanged(&wide, new(field.Value)) != nil { // the type is not at fault
-		return err
+	if c.stored == nil || !l.accepts(&wide, field.Value) {
+		return reason
 	}
 	f.outgrown = f.outgrown || ok && l.target.AddColumns
-	err = c.Refuse(fmt.Errorf("cannot hold the source's value: %s", l.alterAdvice(f.table, c, wide.SQL)))
-	f.note(refusal(causeOtherType, c.Name, err))
-	return err
+	alter := l.alterAdvice(f.table, c, wide.SQL)
+	if cause == causeCoarse {
+		reason = c.Refuse(l.coarseReason(c, alter))
+	} else {
+		reason = c.Refuse(errCannotHold(alter))
+	}
+	f.note(refusal(cause, c.Name, reason))
+	return reason
+}
+
+func errCannotHold(alter string) error {
+	return fmt.Errorf("cannot hold the source's value: %s", alter)
 }
 
 // hasNewSchema tells whether addColumns has made a column for another kind. Such a column follows

@@ -56,6 +56,8 @@ type schemaCheck struct {
 	keys []int
 	// narrow is true if addColumns should widen a column.
 	narrow bool
+	// rounded marks the columns that have a finding of causeRounds.
+	rounded []bool
 	// findings has the first one of each cause and column.
 	findings []finding
 }
@@ -82,6 +84,7 @@ func (l *layout) fillerOf(t *Table) *filler {
 	f.cells = slices.Repeat([]int{-1}, len(l.columns))
 	f.fields = make([]*typed.Field, n)
 	f.kinds = make([]string, n)
+	f.rounded = make([]bool, n)
 	f.absences = l.newAbsences(t)
 	f.rest = l.newRestFiller(t)
 	watched := make([]typed.Watched, n)

@@ -21,6 +21,10 @@ const (
 	causeOtherKey noticeCause = "otherKey"
 	// causeOtherType is a column that refuses values of the source's type.
 	causeOtherType noticeCause = "otherType"
+	// causeCoarse is a column that refuses values because it would round them.
+	causeCoarse noticeCause = "coarse"
+	// causeRounds is a column that rounds values although the settings do not ask for that.
+	causeRounds noticeCause = "rounds"
 	// causeNarrow is a column that addColumns has failed to widen.
 	causeNarrow noticeCause = "narrow"
 	// causeResets is a column that upserts reset because their records lack its field.
@@ -36,6 +40,8 @@ func (c noticeCause) summary(columns []string) string {
 	case len(columns) == 0:
 	case c == causeResets:
 		return bykey.ResetsNotice(columns)
+	case c == causeRounds:
+		return roundingNotice(columns)
 	case c == causePreserve:
 		return fmt.Sprintf("lacks columns that preserve names: %q. Correct the names, or remove them", columns)
 	}
@@ -148,5 +154,9 @@ func (e *evidence) columnFacts(cause noticeCause, name string) string {
 	if cause == causeResets {
 		return fmt.Sprintln(c.expression, e.warnsOfResets(t) && t.mayReset(c))
 	}
-	return fmt.Sprintln(c.expression, c.stored.SQL, e.unwraps && c.takesAnyType(), e.usesRest(t, c), e.target.AddColumns)
+	facts := fmt.Sprintln(c.expression, c.stored.SQL, e.unwraps && c.takesAnyType(), e.usesRest(t, c), e.target.AddColumns)
+	if cause == causeCoarse || cause == causeRounds {
+		facts += fmt.Sprintln(e.mayRound(c), e.mayRound(c) && e.warnsOfRounding())
+	}
+	return facts
 }

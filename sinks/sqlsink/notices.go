@@ -164,7 +164,7 @@ func (s *Sink) Notices() []string {
 		}
 	}
 	slices.Sort(texts)
-	return append(texts, s.notices.omissions()...)
+	return append(slices.Compact(texts), s.notices.omissions()...) // two causes may have one remedy
 }
 
 // RefreshNotices ends the notices that a change of their table has fixed. It only reads.

@@ -56,7 +56,7 @@ func (s *survey) widenFor(c *Column, field *typed.Field, v *Value) {
 	if !widened {
 		now = *c
 	}
-	holds := func(c *Column) bool { return l.fitUnchanged(c, new(*v)) == nil }
+	holds := func(c *Column) bool { return l.accepts(c, *v) }
 	switch {
 	case !c.followsSchema(field):
 		if !widened && l.widens(s.table, c, v) {

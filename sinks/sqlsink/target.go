@@ -67,6 +67,10 @@ type Target struct {
 	Preserve []string `toml:"preserve,omitempty" since:"0.5"`
 	// IgnoreEventKey says that the table's key is right, though the events have another, in Upsert.
 	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
+	// PrecisionLoss says what happens to a value of an event with a schema that has more fractional
+	// seconds, decimal places or float width than its column: "round" or "refuse". With "" the sink
+	// widens the column under AddColumns, and otherwise rounds the value and warns.
+	PrecisionLoss string `toml:"precisionLoss,omitempty" since:"0.6"`
 }
 
 // Defaults returns the default of each key.
@@ -93,6 +97,7 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	}
 	t.validateConflicts(report)
 	t.validateKept(setup.Mapping.HasFields(), report)
+	t.validatePrecisionLoss(setup.Mapping.Unwrap != "", report)
 	if len(setup.Mapping.Columns) > 0 && !setup.Mapping.HasFields() && setup.Mapping.Schema == nil {
 		t.validateColumns(setup.Mapping.Columns, report)
 	}
@@ -181,6 +186,7 @@ func (t *Target) TakeColumnsOf(other *Target) {
 	t.Types, t.Update, t.AddColumns = other.Types, other.Update, other.AddColumns
 	t.AddColumnsStated, t.IgnoreEventKey = other.AddColumnsStated, other.IgnoreEventKey
 	t.Absent, t.Preserve = other.Absent, other.Preserve
+	t.PrecisionLoss = other.PrecisionLoss
 }
 
 // Ordered says why batches must be applied one at a time, or returns "".

@@ -52,6 +52,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("NarrowColumns", c.narrowColumns)
 	t.Run("EventKeys", c.eventKeys)
 	t.Run("LastingWarnings", c.lastingWarnings)
+	t.Run("Precision", c.precision)
 	t.Run("Flattened", c.flattened)
 	t.Run("Partial", c.partial)
 	t.Run("PartialRest", c.partialRest)

@@ -62,15 +62,21 @@ type leaders struct {
 func (c FieldCases) leaders(t *testing.T, target sqlsink.Target, source mapping.Config) *leaders {
 	t.Helper()
 	l := &leaders{FieldCases: c, t: t, target: target, source: source}
-	l.restartWarns()
+	l.reopen()
 	return l
 }
 
-// restartWarns opens a new sink with the current settings, and expects a notice for each part.
-func (l *leaders) restartWarns(parts ...string) {
+// reopen opens a new sink with the current settings.
+func (l *leaders) reopen() {
 	l.t.Helper()
 	l.term++
 	l.sink = Open(l.t, l.FieldCases.sink(l.t, l.target, l.source), l.term, l.seq+1)
+}
+
+// restartWarns reopens the sink, and expects a notice for each part.
+func (l *leaders) restartWarns(parts ...string) {
+	l.t.Helper()
+	l.reopen()
 	noticesHave(l.t, l.sink, parts...)
 }
 
@@ -110,7 +116,9 @@ func retyped(table, column, typ string) []string {
 	return []string{"ALTER TABLE " + table + " DROP COLUMN " + column, "ALTER TABLE " + table + " ADD COLUMN " + column + " " + typ}
 }
 
-func upsertInto(table string) sqlsink.Target { return sqlsink.Target{Table: table, Mode: sqlsink.Upsert} }
+func upsertInto(table string) sqlsink.Target {
+	return sqlsink.Target{Table: table, Mode: sqlsink.Upsert}
+}
 
 func (c FieldCases) lastingWarnings(t *testing.T) {
 	t.Run("Resets", c.lastingResets)
@@ -180,7 +188,7 @@ func (c FieldCases) lastingTypes(t *testing.T) {
 
 // lastingNarrow blocks the widening of a column with a view, or in a file with a foreign column.
 func (c FieldCases) lastingNarrow(t *testing.T) {
-	if c.DB.Flavor != nil && c.DB.Kind.Name != "postgres" {
+	if !c.isFile() && c.DB.Kind.Name != "postgres" {
 		t.Skip("a view does not keep this database from changing a column")
 	}
 	const narrow = `narrower than its source in column "v"`

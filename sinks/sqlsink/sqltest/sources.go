@@ -115,6 +115,9 @@ func (c FieldCases) narrowColumns(t *testing.T) {
 	for name, typ := range map[string]string{"int_to_varchar": "int", "date_to_datetime": "date", "wider_decimal": "decimal(8,2)"} {
 		source, target := shop.Table(t, name), copyOf("narrow_"+name)
 		target.AddColumns = false
+		if name == "wider_decimal" { // the other changes of type are refused by default
+			target.PrecisionLoss = "refuse"
+		}
 		c.DB.Exec(t, "CREATE TABLE "+target.Table+" (id int PRIMARY KEY, v "+typ+")")
 		f := c.feed(t, target, ofEvents())
 		refused := f.deliver(t, source.Events[debezium.Envelopes], 100)

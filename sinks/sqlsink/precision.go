@@ -1,0 +1,80 @@
+package sqlsink
+
+import (
+	"fmt"
+
+	"forebay/internal/base/setting"
+	"forebay/internal/typed"
+)
+
+// The values of [Target.PrecisionLoss].
+const (
+	precisionRound  = "round"
+	precisionRefuse = "refuse"
+)
+
+func (t *Target) validatePrecisionLoss(unwraps bool, report setting.Report) {
+	switch {
+	case t.PrecisionLoss == "":
+	case !unwraps:
+		report("precisionLoss", "applies only to events with a schema, which need unwrap in the mapping: remove the key")
+	default:
+		setting.OneOf(report, "precisionLoss", t.PrecisionLoss, precisionRound, precisionRefuse)
+	}
+}
+
+// isRoundable tells whether a column that is coarser than its source still means the same. A date
+// does not, because it drops the time of day. Nor does a key, because distinct rows would merge.
+func (c *Column) isRoundable() bool {
+	return c.stored != nil && !c.Key && c.stored.Class != typed.Date
+}
+
+// mayRound tells whether the settings let a column round the values of its source.
+func (l *layout) mayRound(c *Column) bool {
+	return c.isRoundable() && (l.target.PrecisionLoss == precisionRound || l.warnsOfRounding())
+}
+
+// warnsOfRounding is true if the sink rounds although nobody has asked it to.
+func (l *layout) warnsOfRounding() bool { return l.target.PrecisionLoss == "" && !l.target.AddColumns }
+
+// noteRounding warns of a column that is coarser than a value. stored is that value after fit.
+func (f *filler) noteRounding(column int, given, stored *Value) {
+	l, c := f.layout, &f.table.Columns[column]
+	if f.rounded[column] || !l.warnsOfRounding() {
+		return
+	}
+	if l.traits.Server || fileDropsDigits(c, given, stored) {
+		f.rounded[column] = true
+		f.note(finding{cause: causeRounds, column: c.Name})
+	}
+}
+
+// fileDropsDigits compares a value with what a file database stores. SQLite ignores most declared
+// precisions, so a column such as DECIMAL(10,2) may well keep four decimal places.
+func fileDropsDigits(c *Column, given, stored *Value) bool {
+	class := c.StoredType().Class
+	if !class.IsTemporal() {
+		return typed.Rounds(&Type{Class: Float}, &c.Rules, given)
+	}
+	finest := &Type{Class: class, Places: 6, AnyYear: true}
+	before, after := *given, *stored
+	comparable := typed.Convert(finest, &c.Rules, &before) == nil && typed.Convert(finest, &c.Rules, &after) == nil
+	return !comparable || before.Int != after.Int
+}
+
+func roundingNotice(columns []string) string {
+	return fmt.Sprintf(`rounds values in columns that are coarser than their source: %q. `+
+		`Set precisionLoss = "round" if that is intended; to keep all digits, widen the columns or set addColumns = true`, columns)
+}
+
+// coarseReason explains why a column refuses a value that it would have to round. alter is the
+// advice for widening the column.
+func (l *layout) coarseReason(c *Column, alter string) error {
+	switch {
+	case c.Key:
+		return fmt.Errorf("would round a part of the key, so rows could merge: %s", alter)
+	case c.isRoundable() && l.target.PrecisionLoss == "":
+		return fmt.Errorf(`cannot hold the source's value unless precisionLoss = "round": %s`, alter)
+	}
+	return errCannotHold(alter)
+}
