@@ -70,10 +70,11 @@ type Config struct {
 	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
 	IgnoreDuplicates bool
 	// These are the fields of [sqlsink.Target].
-	Absent         sqlsink.Absent
-	Preserve       []string
-	IgnoreEventKey bool
-	PrecisionLoss  string
+	Absent            sqlsink.Absent
+	Preserve          []string
+	IgnoreEventKey    bool
+	PrecisionLoss     string
+	SeparateSpellings []string
 	// Shared is true if several nodes deliver into this file. All must run on this host.
 	Shared bool
 	// Mapper transforms each record. Without one, records are written as they are. If it has the
@@ -175,7 +176,7 @@ func build(cfg Config) (*Sink, error) {
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
 			Create: cfg.Create, AddColumns: cfg.AddColumns, AddColumnsStated: cfg.AddColumnsStated, DeleteOnNil: cfg.DeleteOnNil,
 			Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates, IgnoreEventKey: cfg.IgnoreEventKey,
-			Absent: cfg.Absent, Preserve: cfg.Preserve, PrecisionLoss: cfg.PrecisionLoss,
+			Absent: cfg.Absent, Preserve: cfg.Preserve, PrecisionLoss: cfg.PrecisionLoss, SeparateSpellings: cfg.SeparateSpellings,
 		},
 	})
 	return s, errors.Join(append(errs, err)...)

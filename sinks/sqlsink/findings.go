@@ -31,6 +31,8 @@ const (
 	causeResets noticeCause = "resets"
 	// causePreserve is a name in preserve that matches no column.
 	causePreserve noticeCause = "preserve"
+	// causeSpelling is a column that addColumns has created for a second spelling of a field.
+	causeSpelling noticeCause = "spelling"
 )
 
 // summary returns one warning for all columns that have this cause. It returns "" if each finding
@@ -91,6 +93,12 @@ func (e *evidence) basis(cause noticeCause, column string) string {
 		facts = e.keyFacts()
 	case cause == causePreserve:
 		facts = fmt.Sprint(slices.Contains(e.target.Preserve, column), e.planned().hasColumn(column))
+	case cause == causeSpelling:
+		for _, f := range e.splitFields(e.stored) {
+			if f.column == column {
+				facts = f.text
+			}
+		}
 	case column != "":
 		facts = e.columnFacts(cause, column)
 	default:

@@ -19,7 +19,8 @@ func (p *pass) review(ctx context.Context) error {
 			return err
 		}
 		p.unstored = append(p.unstored, p.sink.unstoredBy(f)...)
-		p.sink.warn(b.table.Name, b.table.Stored, slices.Concat(f.findings, f.resetColumns(), p.sink.unknownPreserved(b.table))...)
+		findings := slices.Concat(f.findings, f.resetColumns(), p.sink.unknownPreserved(b.table), p.splitFields(b.table.Stored))
+		p.sink.warn(b.table.Name, b.table.Stored, findings...)
 	}
 	return nil
 }

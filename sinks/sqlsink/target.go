@@ -71,6 +71,8 @@ type Target struct {
 	// seconds, decimal places or float width than its column: "round" or "refuse". With "" the sink
 	// widens the column under AddColumns, and otherwise rounds the value and warns.
 	PrecisionLoss string `toml:"precisionLoss,omitempty" since:"0.6"`
+	// SeparateSpellings names the fields whose spellings are meant to have a column each.
+	SeparateSpellings []string `toml:"separateSpellings,omitempty" since:"0.6"`
 }
 
 // Defaults returns the default of each key.
@@ -186,7 +188,7 @@ func (t *Target) TakeColumnsOf(other *Target) {
 	t.Types, t.Update, t.AddColumns = other.Types, other.Update, other.AddColumns
 	t.AddColumnsStated, t.IgnoreEventKey = other.AddColumnsStated, other.IgnoreEventKey
 	t.Absent, t.Preserve = other.Absent, other.Preserve
-	t.PrecisionLoss = other.PrecisionLoss
+	t.PrecisionLoss, t.SeparateSpellings = other.PrecisionLoss, other.SeparateSpellings
 }
 
 // Ordered says why batches must be applied one at a time, or returns "".

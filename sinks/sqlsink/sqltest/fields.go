@@ -46,6 +46,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Awaited", c.awaited)
 	t.Run("Changes", c.changes)
 	t.Run("Spellings", c.spellings)
+	t.Run("SplitFields", c.splitFields)
 	t.Run("OnlyNull", c.onlyNull)
 	t.Run("Unstored", c.unstored)
 	t.Run("Database", c.database)

@@ -67,6 +67,27 @@ func (c FieldCases) spellings(t *testing.T) {
 	c.DB.Expect(t, `SELECT id, "ID_" FROM cased_key ORDER BY 1`, "1|7 2|7 3|NULL")
 }
 
+// splitFields follows both remedies that the warning about two spellings offers.
+func (c FieldCases) splitFields(t *testing.T) {
+	const warning = `field "ship_to" in column "ship_to", and its other spelling "shipTo" in column "shipTo"`
+	target := growing("split")
+	sink := c.oneByOne(t, target, ofJSON(), Lines(`{"id":1,"_id":1,"ship_to":1}`, `{"id":2,"shipTo":2}`))
+	noticesHave(t, sink, warning)
+	noticesHave(t, Open(t, c.sink(t, target, ofJSON()), 3, 3), warning)
+
+	separate := target
+	separate.SeparateSpellings = []string{"shipTo"}
+	noticesHave(t, Open(t, c.sink(t, separate, ofJSON()), 4, 3))
+
+	sink = Open(t, c.sink(t, target, ofJSON(mapping.Column{Name: "ship_to"})), 5, 3)
+	Deliver(t, sink, 5, 3, Lines(`{"id":3,"shipTo":3}`))
+	noticesHave(t, sink, warning)
+	c.DB.Exec(t, `UPDATE split SET ship_to = "shipTo" WHERE ship_to IS NULL`, `ALTER TABLE split DROP COLUMN "shipTo"`)
+	Deliver(t, sink, 5, 4, Lines(`{"id":4,"shipTo":4}`))
+	noticesHave(t, sink)
+	c.DB.Expect(t, "SELECT ship_to FROM split ORDER BY id", "1 2 3 4")
+}
+
 func (c FieldCases) onlyNull(t *testing.T) {
 	source := ofJSON(mapping.Column{Name: "listed"}, mapping.Column{Name: "computed", Value: "json(value).felt"})
 	recs := Lines(`{"id":1,"felt":null,"listed":null}`, `{"listed":null}`, `{"felt":9,"listed":9}`, `{"felt":10,"listed":10}`)

@@ -18,7 +18,7 @@ var sharedRows = []struct {
 	},
 	{
 		regexp.MustCompile(`^sinks\.NAME\.(?:mysql|sqlite)\.(mode|key|update|addColumns|deleteOnNil|version|` +
-			`ignoreDuplicates|absent|preserve|ignoreEventKey|precisionLoss)$`),
+			`ignoreDuplicates|absent|preserve|ignoreEventKey|precisionLoss|separateSpellings)$`),
 		"sinks.NAME.postgres.$1",
 	},
 }

@@ -49,6 +49,8 @@ type Settings struct {
 	AddColumns bool `toml:"addColumns,omitempty" since:"0.5"`
 	// IgnoreEventKey ends the warning of a sorting key that is not the key of the change events.
 	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
+	// SeparateSpellings names the fields whose spellings are meant to have a column each.
+	SeparateSpellings []string `toml:"separateSpellings,omitempty" since:"0.6"`
 	// CheckViews tries each request on the materialized views before it is inserted.
 	CheckViews bool `toml:"checkViews" since:"0.5"`
 	// Settings are ClickHouse's own, for each INSERT.
@@ -88,6 +90,7 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 	changed := *s
 	if other, ok := other.(*Settings); ok {
 		changed.AddColumns, changed.IgnoreEventKey = other.AddColumns, other.IgnoreEventKey
+		changed.SeparateSpellings = other.SeparateSpellings
 	}
 	return &changed
 }

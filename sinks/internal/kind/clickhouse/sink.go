@@ -100,7 +100,7 @@ func (k *sink) introspect(ctx context.Context) (s *schema, err error) {
 	if err := k.inserter.refresh(ctx, s); err != nil {
 		return nil, err
 	}
-	notices := append(k.inserter.notices(), spellingNotices(s, k.server.table())...)
+	notices := append(k.inserter.notices(), spellingNotices(s, k.server.settings)...)
 	if hidesDeletes(k.mapper, s) {
 		notices = append(notices, fmt.Sprintf("in the table %s, a delete looks like any other row: add a column %s String", k.server.settings.Table, sinks.OpColumn))
 	}

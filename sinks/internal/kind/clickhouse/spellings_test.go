@@ -11,22 +11,18 @@ func (d *database) spellings(t *testing.T) {
 	s := d.growing(t, "n UInt8, _offset Int64")
 	sink := bulktest.Open(t, s, fields())
 	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"n":1,"amount":10,"offset":1,"_offset":1}`, `{"N":2}`), nil)
-	bulktest.Equal(t, "notices", noticesWith(sink, "amount"), nil)
-	d.follow(t, warnsOnce(t, sink, "differ only", `"offset"`, `"_offset_"`))
+	bulktest.Equal(t, "notices", noticesWith(sink, "spelling"), nil)
 	bulktest.Deliver(t, sink, bulktest.Batch(2, `{"n":3,"Amount":10}`), nil)
-	notice := warnsOnce(t, sink, "differ only", `"amount"`, `"Amount"`)
+	notice := warnsOnce(t, sink, "spelling", `"amount"`, `"Amount"`)
+	warns(t, bulktest.Open(t, s, fields()), notice)
 
-	restarted := bulktest.Open(t, s, fields())
-	warns(t, restarted, notice)
-	d.follow(t, notice)
-	watch(t, restarted)
-	warns(t, restarted, "")
-	bulktest.Deliver(t, restarted, bulktest.Batch(3, `{"n":4,"Amount":0.5,"AMOUNT":1}`), nil)
-	warnsOnce(t, restarted, "differ only", `"amount"`, `"AMOUNT"`)
+	separate := *s
+	separate.SeparateSpellings = []string{"amount"}
+	warns(t, bulktest.Open(t, &separate, fields()), "")
 
 	merged := fields()
 	merged.Columns = []sinks.Column{{Name: "amount"}}
-	d.sql(t, "ALTER TABLE %s DROP COLUMN Amount, DROP COLUMN AMOUNT", s.Table)
+	d.sql(t, "ALTER TABLE %s DROP COLUMN Amount", s.Table)
 	sink = bulktest.Open(t, s, merged)
 	bulktest.Deliver(t, sink, bulktest.Batch(4, `{"n":5,"Amount":10}`), nil)
 	warns(t, sink, "")

@@ -1,0 +1,68 @@
+package byname
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"forebay/internal/typed"
+)
+
+// Spelled is a column that fields can fill.
+type Spelled struct {
+	Column string
+	// Field is the only spelling that the column accepts, because addColumns created the column for
+	// it. It is "" if the column accepts every spelling of its name.
+	Field string
+}
+
+func (s Spelled) spelling() string {
+	if s.Field == "" {
+		return s.Column
+	}
+	return s.Field
+}
+
+// Split is a field whose values go to two columns, depending on how a record spells its name.
+type Split struct{ First, Second Spelled }
+
+// Splits finds each column that addColumns has created for a further spelling of a field. It leaves
+// out the fields that the setting separateSpellings names.
+func Splits(columns []Spelled, separate []string) (splits []Split) {
+	first := map[string]Spelled{}
+	for _, c := range columns {
+		if c.Field == "" && !IsOrigin(c.Column) {
+			first[fieldIdentity(c.Column)] = c
+		}
+	}
+	for _, c := range columns {
+		if c.Field == "" {
+			continue
+		}
+		identity := fieldIdentity(c.Field)
+		other, known := first[identity]
+		if !known {
+			first[identity] = c
+		} else if !slices.ContainsFunc(separate, func(name string) bool { return fieldIdentity(name) == identity }) {
+			splits = append(splits, Split{other, c})
+		}
+	}
+	return splits
+}
+
+// fieldIdentity ignores case and underscores, except a leading one: records often have both id and
+// _id, and those are different fields.
+func fieldIdentity(name string) string {
+	if strings.HasPrefix(name, "_") {
+		return "_" + typed.Fold(name)
+	}
+	return typed.Fold(name)
+}
+
+// Notice is the warning about a split. It follows the name of the table.
+func (s Split) Notice() string {
+	return fmt.Sprintf("stores the field %q in column %q, and its other spelling %q in column %q. "+
+		"If they are the same field, add { name = %[2]q } to mapping.columns, copy the values of %[4]q into %[2]q, and drop %[4]q. "+
+		"If they are different fields, set separateSpellings = [%[1]q]",
+		s.First.spelling(), s.First.Column, s.Second.spelling(), s.Second.Column)
+}
