@@ -23,8 +23,14 @@ type broker struct {
 
 func newBroker(t testing.TB, partitions int32, topics ...string) *broker {
 	t.Helper()
+	return startBroker(t, kfake.SeedTopics(partitions, topics...))
+}
+
+// startBroker takes the option that provides the broker's topics.
+func startBroker(t testing.TB, topics kfake.Opt) *broker {
+	t.Helper()
 	k, err := kfake.NewCluster(
-		kfake.NumBrokers(1), kfake.SeedTopics(partitions, topics...), kfake.GroupMinSessionTimeout(100*time.Millisecond),
+		kfake.NumBrokers(1), topics, kfake.GroupMinSessionTimeout(100*time.Millisecond),
 		kfake.BrokerConfigs(map[string]string{"group.initial.rebalance.delay.ms": "0"}),
 	)
 	if err != nil {
