@@ -105,3 +105,46 @@ func TestAFromThatAppliesToNoSinkLeavesTheLog(t *testing.T) {
 	fails(t, err, "--from applies to no sink")
 	s.goesOn()
 }
+
+// The table has a batch that the log has not recorded as delivered, as after a crash.
+func TestAFromThatAppliesToNoSinkLeavesALogThatLacksADoneEntry(t *testing.T) {
+	s := newSite(t, 0)
+	s.apart()
+	s.stop()
+	restore := s.backUp("data")
+	s.start()
+	await.That(t, "the table to be resumed", func() bool { return s.client.PauseSink(t.Context(), "rows", false) == nil })
+	await.That(t, "the table to catch up", func() bool { return len(s.values("rows")) == s.produced })
+	s.stop()
+	restore()
+	c := s.command()
+	c.From, c.AcceptMissing = adopt.Oldest(), true
+	_, err := c.Run(t.Context())
+	fails(t, err, "--from applies to no sink")
+}
+
+func TestAFromThatAppliesToNoSinkIsANoteWithoutAUsableLog(t *testing.T) {
+	for name, mishap := range map[string]func(*site){
+		"a lost disk": (*site).loseDisk,
+		"an old backup": func(s *site) {
+			s.stop()
+			restore := s.backUp("data")
+			s.goesOn()
+			s.stop()
+			restore()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, 0)
+			s.goesOn()
+			mishap(s)
+			c := s.command()
+			c.From = adopt.Oldest()
+			plan := must(c.Run(t.Context()))(t)
+			if notes := strings.Join(plan.Notes, " "); !strings.Contains(notes, "--from does not apply to these sinks: files, rows") {
+				t.Errorf("the notes are %q", notes)
+			}
+			s.goesOn()
+		})
+	}
+}

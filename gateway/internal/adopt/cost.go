@@ -2,7 +2,6 @@ package adopt
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -103,8 +102,8 @@ func (p *planner) reportUndeliveredPosts(d *destination) {
 	}
 }
 
-// checkFrom stops an operator who expects --from to fill an emptied destination. The present log
-// may be the only way left to do that.
+// checkFrom tells the operator which sinks --from does not move. If it moves none, the operator may
+// expect it to fill an emptied destination, so checkFrom refuses to give up a log that could do so.
 func (p *planner) checkFrom() error {
 	if !p.timed {
 		return nil
@@ -115,15 +114,17 @@ func (p *planner) checkFrom() error {
 			unmoved = append(unmoved, s.Name)
 		}
 	}
-	const advice = "An emptied destination keeps its positions: to fill it from Kafka, start the gateway and type `forebay sinks backfill NAME --from oldest`"
-	switch {
-	case len(p.read) == 0:
-		return errors.New("--from applies to no sink, because no topic is read from Kafka: leave it out")
-	case len(unmoved) == len(p.Sinks):
-		return errors.New("--from applies to no sink. " + advice)
-	case len(unmoved) > 0:
-		p.Notes = append(p.Notes, fmt.Sprintf("--from does not apply to these sinks: %s. %s.", strings.Join(unmoved, ", "), advice))
+	if len(unmoved) == 0 {
+		return nil
 	}
+	advice := "An emptied destination keeps its positions: to fill it from Kafka, start the gateway and run `forebay sinks backfill NAME --from oldest`"
+	if len(p.read) == 0 {
+		advice = "No topic is read from Kafka"
+	}
+	if len(unmoved) == len(p.Sinks) && p.presentIsUsable() {
+		return fmt.Errorf("--from applies to no sink, and the adoption would set aside a log that is still usable; to adopt anyway, leave out --from. %s", advice)
+	}
+	p.Notes = append(p.Notes, fmt.Sprintf("--from does not apply to these sinks: %s. %s.", strings.Join(unmoved, ", "), advice))
 	return nil
 }
 

@@ -117,24 +117,37 @@ func (p *presentLog) rewindWaits(sink string) bool {
 	return slices.ContainsFunc(p.lanes, func(st *state.State) bool { return destinations.RewindOf(st, sink).Holds() })
 }
 
-// presentIsNewest tells whether the present log is whole, and neither a destination nor the
-// consumer group has gone beyond it.
-func (p *planner) presentIsNewest() bool {
-	return p.present.id == p.LogID && !p.present.damaged && !slices.ContainsFunc(p.present.lanes, p.isBehind)
+// presentIsUsable tells whether the gateway could simply be started on the present log: the log is
+// whole, and has every batch that a destination has and every offset that the group has committed.
+func (p *planner) presentIsUsable() bool {
+	return p.present.id == p.LogID && !p.present.damaged && !slices.ContainsFunc(p.present.lanes, p.lacksRecords)
 }
 
-func (p *planner) isBehind(st *state.State) bool {
+// presentIsNewest tells whether the present log is usable, and has also recorded every delivery.
+func (p *planner) presentIsNewest() bool {
+	return p.presentIsUsable() && !slices.ContainsFunc(p.present.lanes, p.lacksDeliveries)
+}
+
+func (p *planner) lacksRecords(st *state.State) bool {
 	form, _ := st.Identity()
 	if len(p.present.lanes) < int(form.Lanes) {
 		return true
 	}
 	for _, d := range p.destinations {
-		mark, _ := d.markOf(form.Lane)
-		if sink, _ := st.Sink(d.name); mark.Next > sink.Cursor {
+		if mark, _ := d.markOf(form.Lane); mark.Next > st.LastSeq()+1 {
 			return true
 		}
 	}
 	return slices.ContainsFunc(st.Positions(), func(at state.PartitionPosition) bool {
 		return p.read[positions.Partition{Topic: at.Topic, Number: at.Partition}].Committed > at.Next
+	})
+}
+
+func (p *planner) lacksDeliveries(st *state.State) bool {
+	form, _ := st.Identity()
+	return slices.ContainsFunc(p.destinations, func(d *destination) bool {
+		mark, _ := d.markOf(form.Lane)
+		sink, _ := st.Sink(d.name)
+		return mark.Next > sink.Cursor
 	})
 }
