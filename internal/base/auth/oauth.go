@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"time"
 
@@ -26,24 +25,35 @@ const (
 	fileLife = time.Minute
 )
 
-// bearer is the form of a token (RFC 6750, section 2.1).
-var bearer = regexp.MustCompile(`^[A-Za-z0-9._~+/-]+=*$`)
-
 // OAuthToken gets one token from o.TokenURL or o.TokenFile. expires is zero if it is unknown. With
 // a nil transport, it makes a connection of its own, which trusts o.CA.
+//
+// The token may be any text that is valid in an HTTP header. Some servers issue tokens outside the
+// grammar of RFC 6750, for example with a "!".
 func OAuthToken(ctx context.Context, o *setting.OAuth, transport http.RoundTripper) (token string, expires time.Time, err error) {
 	if o.TokenFile != "" {
 		token, expires, err = readToken(o.TokenFile)
 	} else {
 		token, expires, err = requestToken(ctx, o, transport)
 	}
-	if err == nil && !bearer.MatchString(token) {
-		err = errors.New("it is empty, or holds more than one token in ASCII")
+	if err == nil {
+		err = checkHeaderValue(token)
 	}
 	if err != nil {
 		return "", time.Time{}, TokenError(Origin(o), err)
 	}
 	return token, expires, nil
+}
+
+func checkHeaderValue(token string) error {
+	isControl := func(r rune) bool { return r < ' ' && r != '\t' || r == '\x7f' }
+	switch {
+	case token == "":
+		return errors.New("the token is empty")
+	case strings.ContainsFunc(token, isControl):
+		return errors.New("the token contains a line break or another control character; provide exactly one token, on one line")
+	}
+	return nil
 }
 
 // TokenError does not wrap the cause, because a client would blame a network error on its server.

@@ -139,9 +139,11 @@ func TestATokenFile(t *testing.T) {
 	check(t, Check(s))
 	_, err := sent(t, fixed(s))
 	wantError(t, err, "no such file", "\x00")
-	write(t, path, `{"access_token":"hunter2"}`)
-	_, err = sent(t, fixed(s))
-	wantError(t, err, "more than one token", "hunter2")
+	for _, content := range []string{`{"access_token":"hunter2"}`, "hunter2!a", "hunter2 hunter2"} {
+		write(t, path, content)
+		_, err = sent(t, fixed(s))
+		wantError(t, err, "a token for Kafka may contain only", "hunter2")
+	}
 
 	l := fixed(s)
 	for _, step := range [][2]string{{"a.b.c\n", "a.b.c"}, {"\ufeffBearer d.e.f\r\n", "d.e.f"}, {"", "d.e.f"}} {

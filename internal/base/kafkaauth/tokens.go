@@ -2,7 +2,9 @@ package kafkaauth
 
 import (
 	"context"
+	"errors"
 	"reflect"
+	"regexp"
 	"time"
 
 	"forebay/internal/base/auth"
@@ -12,6 +14,12 @@ import (
 // maxUnconfirmed is how long logins may go without a success before their token is replaced.
 // franz-go does not tell a mechanism of each refusal.
 const maxUnconfirmed = time.Minute
+
+// saslToken is the form of token that a broker can parse (RFC 7628, section 3.1).
+var saslToken = regexp.MustCompile(`^[A-Za-z0-9._~+/-]+=*$`)
+
+var errTokenForm = errors.New("a token for Kafka may contain only letters, digits, the characters -._~+/ and trailing =; " +
+	"provide exactly one such token, without JSON or quotes around it")
 
 // token returns the token for a login. Changed settings begin with an empty cache.
 func (l *Login) token(ctx context.Context, s *setting.SASL) (string, error) {
@@ -55,6 +63,9 @@ func fetch(ctx context.Context, s *setting.SASL) (string, time.Time, error) {
 		return token, expires, err
 	}
 	token, expires, err := auth.OAuthToken(ctx, s.OAuth, nil)
+	if err == nil && !saslToken.MatchString(token) {
+		return "", time.Time{}, auth.TokenError(origin(s), errTokenForm)
+	}
 	if expires.IsZero() {
 		// The broker knows the expiry, and a renewed session needs a later one.
 		expires = time.Now().Add(auth.MinReuse)
