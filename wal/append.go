@@ -56,8 +56,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	if err := l.failure.get(); err != nil {
 		return err
 	}
-	l.watchdog.begin()
-	defer l.watchdog.end()
+	defer l.watch()()
 	l.disk.beginStore()
 	defer l.disk.endStore()
 	l.priority.begin()
@@ -79,7 +78,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	if err := l.writeMark(&plan[len(plan)-1]); err != nil {
 		return l.fail("writing the mark", l.p.Mark, err)
 	}
-	// The watchdog may have reported this store as hung. The process is then ending, so the
+	// The watch may have reported this store as hung. The process is then ending, so the
 	// entries must not be acknowledged.
 	if err := l.failure.get(); err != nil {
 		return err

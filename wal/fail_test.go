@@ -18,6 +18,7 @@ import (
 
 	"forebay/internal/storage/logfile"
 	"forebay/internal/storage/logfile/logtest"
+	"forebay/internal/test/paused"
 )
 
 // TestFailStop fails each operation of an append. The group is not acknowledged, nothing is
@@ -224,43 +225,22 @@ func TestHungReadIsReported(t *testing.T) {
 	})
 }
 
-// TestAStoppedProcessIsNoHungDisk: the process was paused during an operation. That is reported
-// only if the operation goes on hanging afterwards.
+// TestAStoppedProcessIsNoHungDisk: the process is paused again and again during one operation,
+// for longer than the stall timeout in total.
 func TestAStoppedProcessIsNoHungDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var reports atomic.Int32
-		w := &watchdog{}
-		w.start(10*time.Second, func(time.Duration) { reports.Add(1) })
-		stopped := func(hangs time.Duration) {
-			w.begin()
-			began := time.Now().Add(-time.Minute)
-			w.began.Store(&began)
-			w.look()
-			time.Sleep(hangs)
-			w.end()
-			time.Sleep(time.Hour)
-		}
-		stopped(0)
-		stopped(900 * time.Millisecond)
-		if reports.Load() > 0 {
-			t.Error("a process that was stopped was taken for a hung disk")
-		}
-		stopped(1100 * time.Millisecond)
-		if n := reports.Load(); n != 1 {
-			t.Errorf("a disk that hangs on was reported %d times", n)
-		}
-	})
-}
-
-// TestTheWatchdogIgnoresTheWallClock: it uses the monotonic clock.
-func TestTheWatchdogIgnoresTheWallClock(t *testing.T) {
-	w := &watchdog{}
-	w.start(time.Hour, func(time.Duration) {})
-	defer w.close()
-	w.begin()
-	if began := w.began.Load(); !strings.Contains(began.String(), "m=") {
-		t.Errorf("%s has no monotonic reading", began)
+	if !paused.InChild(t) {
+		return
 	}
+	cfg := testConfig(t.TempDir())
+	cfg.StallTimeout = time.Second
+	l := mustOpen(t, cfg)
+	end := l.watch()
+	paused.Starve(t)
+	end()
+	if err := l.Err(); err != nil {
+		t.Errorf("the pauses were taken for a hung disk: %v", err)
+	}
+	logtest.MustClose(t, l)
 }
 
 // hookedLibrary runs its hook before each write.

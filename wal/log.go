@@ -35,7 +35,7 @@ type Config struct {
 	// each command after the snapshot. Nil keeps nothing.
 	KeepStart func(data []byte) int
 	// StallTimeout is how long a store or a read from disk may take. After that the log fails with
-	// ErrStalled. Default 0: no limit.
+	// ErrStalled. Time in which the process cannot run does not count. Default 0: no limit.
 	StallTimeout time.Duration
 	// LockWait is how long Open waits for a held lock. A negative value does not wait. Default 3
 	// s.
@@ -137,8 +137,7 @@ type Log struct {
 	bytes    atomic.Int64
 	torn     int64 // bytes cut at open
 
-	failure  failure
-	watchdog watchdog
+	failure failure
 
 	trimWanted chan struct{}
 	uncached   uint64 // trimLoop has evicted the segments below this entry
@@ -314,7 +313,6 @@ func (l *Log) Close() error {
 	l.trimmer.Wait()
 	l.store.Lock()
 	defer l.store.Unlock()
-	l.watchdog.close()
 	err := l.release()
 	l.metrics.unregister()
 	return err

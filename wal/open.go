@@ -64,7 +64,6 @@ func Open(cfg Config) (*Log, error) {
 		_ = l.release()
 		return nil, advice.While(err, "opening the log in %s", cfg.Dir)
 	}
-	l.watchdog.start(cfg.StallTimeout, l.stalled)
 	l.trimmer.Go(l.trimLoop)
 	return l, nil
 }

@@ -38,9 +38,9 @@ func (l *Log) DeleteRange(lo, hi uint64) error {
 	applied := l.applied.Load()
 	switch {
 	case lo == first && hi == last && installed.index > 0:
-		return l.timed(func() error { return l.reset(installed) })
+		return l.watched(func() error { return l.reset(installed) })
 	case hi == last && lo > applied && (lo > first || applied > 0):
-		return l.timed(func() error { return l.cut(lo - 1) })
+		return l.watched(func() error { return l.cut(lo - 1) })
 	case lo == first:
 		l.compact(hi + 1)
 		return nil
@@ -48,13 +48,6 @@ func (l *Log) DeleteRange(lo, hi uint64) error {
 		return fmt.Errorf("%w: %d to %d, applied up to %d", ErrApplied, lo, hi, applied)
 	}
 	return fmt.Errorf("%w: %d to %d of %d to %d", ErrRange, lo, hi, first, last)
-}
-
-// timed runs a change of the log's end under the watchdog.
-func (l *Log) timed(change func() error) error {
-	l.watchdog.begin()
-	defer l.watchdog.end()
-	return change()
 }
 
 // compact moves the logical first index as far as raft asks and the floor allows.

@@ -7,16 +7,17 @@ import (
 	"time"
 
 	"forebay/gateway/internal/listen"
+	"forebay/internal/base/awake"
 )
 
 // unlessHung returns the result of build, but never waits for a hung disk. If the log hangs, it
 // closes all connections and returns at once. It does the same if a stop takes longer than
-// stopBound.
+// stopBound, not counting time in which the process cannot run.
 func (n *Node) unlessHung(ctx context.Context, build func(context.Context) error) error {
 	built := make(chan error, 1)
 	go func() { built <- build(ctx) }()
 	told := ctx.Done()
-	var overdue <-chan time.Time
+	overdue := make(chan struct{})
 	for {
 		select {
 		case err := <-built:
@@ -26,9 +27,8 @@ func (n *Node) unlessHung(ctx context.Context, build func(context.Context) error
 			return abandoned{err}
 		case <-told:
 			told = nil
-			timer := time.NewTimer(n.stopBound())
+			timer := awake.AfterFunc(n.stopBound(), func() { close(overdue) })
 			defer timer.Stop()
-			overdue = timer.C
 		case <-overdue:
 			n.connections.closeAll()
 			return abandoned{errors.New("told to stop, the node does not return: see to its disk")}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
+	"forebay/internal/test/paused"
 )
 
 // A hung disk ends the node, even though some parts still wait for the disk (HARD-CASES 22). Above
@@ -128,6 +129,20 @@ func TestAStartOnAHungDisk(t *testing.T) {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})
+}
+
+func TestAStarvedNodeDoesNotAbandonItsLeads(t *testing.T) {
+	if !paused.InChild(t) {
+		return
+	}
+	n := newNode(Options{Config: &config.File{}, Logger: slog.New(slog.DiscardHandler), Stdout: io.Discard}, thisMachine())
+	ended, result := make(chan struct{}), make(chan error)
+	go func() { result <- n.awaitLeads(time.Second, ended, nil) }()
+	paused.Starve(t)
+	close(ended)
+	if err := <-result; err != nil {
+		t.Errorf("the pauses were taken for a hang: %v", err)
+	}
 }
 
 // A start that hangs on any file ends with the reason. A pipe without a writer stands in for the

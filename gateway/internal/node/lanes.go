@@ -10,6 +10,7 @@ import (
 
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/resources"
+	"forebay/internal/base/awake"
 	"forebay/internal/storage/datadir"
 	"forebay/replicate"
 	"forebay/wal"
@@ -71,12 +72,12 @@ func done(group *sync.WaitGroup) <-chan struct{} {
 
 // awaitLeads waits for the leads of all lanes to end. After grace it abandons them.
 func (n *Node) awaitLeads(grace time.Duration, ended <-chan struct{}, failed error) error {
-	timer := time.NewTimer(grace)
-	defer timer.Stop()
+	patience, cancel := awake.WithTimeout(context.Background(), grace)
+	defer cancel()
 	select {
 	case <-ended:
 		return nil
-	case <-timer.C:
+	case <-patience.Done():
 	}
 	if failed == nil {
 		failed = fmt.Errorf("not all has ended within node.stopTimeout (%s): %s; what is not delivered stays in the log",
@@ -227,7 +228,7 @@ func (n *Node) logBytes(but *localLane) (sum int64) {
 
 // closeLane closes the lane after a run that ended with err.
 func closeLane(l *replicate.Lane, err error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	ctx, cancel := awake.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	closing := l.Close(ctx)
 	if ctx.Err() != nil {

@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
+	"forebay/internal/base/awake"
 	"forebay/internal/base/system"
 )
 
-// stallChecks is the number of checks per wal.stallTimeout. The watch counts checks and not time,
-// so a process that was suspended does not blame the disk.
+// stallChecks is the number of checks for progress per wal.stallTimeout.
 const stallChecks = 10
 
 // Watch watches work that waits only for the disk, such as opening a log. If the work makes no
@@ -38,16 +38,18 @@ func (d Disk) Watch(work string) (done func()) {
 	})
 }
 
-// stuck returns true once spent has not changed for limit, and false if the work ends first.
+// stuck returns true once spent has not changed for limit, and false if the work ends first. Time
+// in which the process cannot run does not count, since the work can make no progress then.
 func stuck(over <-chan struct{}, limit time.Duration, spent func() int64) bool {
-	looks := time.NewTicker(max(limit/stallChecks, 1))
-	defer looks.Stop()
+	due := make(chan struct{}, 1)
 	before := spent()
 	for still := 0; still < stallChecks; {
+		check := awake.AfterFunc(limit/stallChecks, func() { due <- struct{}{} })
 		select {
 		case <-over:
+			check.Stop()
 			return false
-		case <-looks.C:
+		case <-due:
 		}
 		still++
 		if now := spent(); now != before {

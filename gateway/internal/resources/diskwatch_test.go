@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/base/system"
 	"forebay/internal/test/await"
+	"forebay/internal/test/paused"
 )
 
 // Work is not stuck as long as it makes progress within each timeout, however long it takes in
@@ -19,7 +20,7 @@ func TestStuckOrSlow(t *testing.T) {
 		over time.Duration
 		want bool
 	}{
-		"hangs at once": {time.Hour, time.Hour, true}, "slow": {9 * time.Second, time.Hour, false},
+		"hangs at once": {time.Hour, time.Hour, true}, "slow": {9 * time.Second, 3 * time.Minute, false},
 		"slower than that": {12 * time.Second, time.Hour, true}, "over in time": {time.Hour, 9 * time.Second, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -35,6 +36,19 @@ func TestStuckOrSlow(t *testing.T) {
 				<-over
 			})
 		})
+	}
+}
+
+func TestWorkInAStarvedProcessIsNotStuck(t *testing.T) {
+	if !paused.InChild(t) {
+		return
+	}
+	over, verdict := make(chan struct{}), make(chan bool)
+	go func() { verdict <- stuck(over, time.Second, func() int64 { return 0 }) }()
+	paused.Starve(t)
+	close(over)
+	if <-verdict {
+		t.Error("the pauses were taken for a hung disk")
 	}
 }
 
