@@ -24,6 +24,8 @@ type envelope struct {
 	maxBytes    int64
 	// ignored names some of the sender's own parameters.
 	ignored []string
+	// ambiguousColumn is that of [CSVBody], once the body has been read.
+	ambiguousColumn string
 }
 
 // address reads the URL and the headers into p, and returns how to read the body.

@@ -96,7 +96,9 @@ func FuzzCSVObjects(f *testing.F) {
 		for _, table := range []format{formatCSV, formatTSV} {
 			how := reading{format: table, objects: &CSVObjects{KeepSpaces: keep, KeepEmptyStrings: keep}}
 			_, _ = objectsOf(t, how, body)
-			hashHeader(how, body)
+			how.objects.Numbers = &CSVNumbers{Decimal: ",", Thousands: "."}
+			_, _ = objectsOf(t, how, body)
+			describeHeader(how, body)
 		}
 	})
 }

@@ -19,6 +19,8 @@ type CSVObjects struct {
 	KeepSpaces bool
 	// KeepEmptyStrings turns "" into an empty string instead of null.
 	KeepEmptyStrings bool
+	// Numbers says how numbers are written. With nil, cells are stored as they are written.
+	Numbers *CSVNumbers
 }
 
 // reading returns how to read a body that is declared as CSV or TSV.
@@ -49,6 +51,7 @@ func (s *share) csvObjects(ctx context.Context, q *envelope, body []byte, p *Pos
 	if refused != nil {
 		return refused
 	}
+	q.ambiguousColumn = table.numbers.ambiguousColumn(table.rows.how.separator)
 	if size > q.maxBytes {
 		return refuse(http.StatusRequestEntityTooLarge, "the rows take %d bytes as JSON objects, more than the receiver's maxBodyBytes (%d): "+
 			"send fewer rows in each POST", size, q.maxBytes)
@@ -64,10 +67,24 @@ func (s *share) csvObjects(ctx context.Context, q *envelope, body []byte, p *Pos
 	})
 }
 
-// withTextDigest returns a copy of p with the digest that its body has without [CSVObjects]. That
-// finds the receipt of an original from before the setting.
-func (s *share) withTextDigest(ctx context.Context, q envelope, body []byte, p *Post) (*Post, *refusal) {
-	if refused := q.chooseReading(nil); refused != nil {
+// earlierSettings lists the settings under which the original of a repeat may have been stored
+// before a reload: without a number format, and as text, for which it has nil.
+func (o *CSVObjects) earlierSettings() []*CSVObjects {
+	switch {
+	case o == nil:
+		return nil
+	case o.Numbers == nil || o.Numbers.Decimal == "":
+		return []*CSVObjects{nil}
+	}
+	asWritten := *o
+	asWritten.Numbers = nil
+	return []*CSVObjects{&asWritten, nil}
+}
+
+// withDigestUnder returns a copy of p with the digest that its body has under other settings. That
+// finds the receipt of an original from before a reload.
+func (s *share) withDigestUnder(ctx context.Context, objects *CSVObjects, q envelope, body []byte, p *Post) (*Post, *refusal) {
+	if refused := q.chooseReading(objects); refused != nil {
 		return nil, refused
 	}
 	original := &Post{Topic: p.Topic, RecordKey: p.RecordKey}
@@ -83,6 +100,7 @@ func (s *share) withTextDigest(ctx context.Context, q envelope, body []byte, p *
 type csvTable struct {
 	options *CSVObjects
 	header  *csvHeader
+	numbers *numberReader
 	// rows stays at the row after the header.
 	rows csvScanner
 }
@@ -113,7 +131,7 @@ func (s *share) openTable(ctx context.Context, how reading, body []byte) (*csvTa
 	if len(cells) > 1 {
 		rows.how.separator = cells[0].separator
 	}
-	return &csvTable{options: how.objects, header: header, rows: rows}, nil
+	return &csvTable{options: how.objects, header: header, numbers: newNumberReader(how.objects.Numbers, header), rows: rows}, nil
 }
 
 // validPrefix returns the number of bytes before the first that is invalid in UTF-8.
@@ -145,6 +163,9 @@ func (t *csvTable) eachRow(visit func([]cell) *refusal) *refusal {
 			continue
 		}
 		if refused := t.header.check(&rows, cells); refused != nil {
+			return refused
+		}
+		if refused := t.numbers.read(&rows, cells); refused != nil {
 			return refused
 		}
 		if refused := visit(cells); refused != nil {

@@ -59,6 +59,9 @@ type Handler struct {
 	NotReady func() string
 	// Logger may be nil.
 	Logger *slog.Logger
+	// SawCSV is called for each stored body of CSV or TSV that has a header row. It must not block.
+	// It may be nil.
+	SawCSV func(CSVBody)
 
 	notices     notices
 	lastHeaders lastHeaders
@@ -185,8 +188,11 @@ func (h *Handler) post(r *http.Request, settings *Settings) (*stored, *refusal) 
 		p.SetKey(key)
 	}
 	answer := h.Send(r.Context(), p)
-	if answer.Outcome == KeyInUse && q.how.objects != nil {
-		repeat, refused := memory.withTextDigest(r.Context(), *q, body, p)
+	for _, earlier := range q.how.objects.earlierSettings() {
+		if answer.Outcome != KeyInUse {
+			break
+		}
+		repeat, refused := memory.withDigestUnder(r.Context(), earlier, *q, body, p)
 		if refused == nil {
 			answer = h.Send(r.Context(), repeat)
 		} else if refused.code == http.StatusTooManyRequests {
@@ -195,7 +201,7 @@ func (h *Handler) post(r *http.Request, settings *Settings) (*stored, *refusal) 
 	}
 	// A repeat counts too, because its original may have had no answer.
 	if answer.Outcome == Stored || answer.Outcome == Repeated {
-		h.noticeHeader(q, text, p.Topic, answer)
+		h.noticeCSV(q, text, p.Topic, answer)
 	}
 	return result(p, answer)
 }

@@ -19,7 +19,7 @@ const (
 // notices limits the log messages about requests that were accepted. Its zero value is ready.
 type notices struct {
 	mu sync.Mutex
-	// subjects has a bounded set of keys: constants, and one for each configured topic.
+	// subjects has a bounded set of keys: constants, and two for each configured topic.
 	subjects map[string]*noticeLimits
 }
 
