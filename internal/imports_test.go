@@ -36,7 +36,7 @@ var allowed = map[string][]string{
 	gateway + "origins":      {gateway + "config", "receiver", "sinks"},
 	gateway + "page":         {"internal/api"},
 	gateway + "positions":    {"internal/api", "receiver", "replicate"},
-	gateway + "posts":        {gateway + "admin", gateway + "config", gateway + "listen", gateway + "resources", "receiver", "replicate"},
+	gateway + "posts":        {gateway + "admin", gateway + "config", gateway + "listen", gateway + "resources", "internal/api", "receiver", "replicate"},
 	gateway + "resources":    {gateway + "config", storage + "datadir", "replicate", "sinks"},
 	gateway + "rewind": {
 		"receiver", cluster + "forward", gateway + "backfill", gateway + "config", gateway + "destinations", gateway + "logpoint", gateway + "positions",

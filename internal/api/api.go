@@ -40,6 +40,8 @@ type Status struct {
 	Config *ConfigStatus `json:"config,omitempty"`
 	// RefusedPosts lists what the HTTP receivers of all nodes have refused lately.
 	RefusedPosts []RefusedPosts `json:"refusedPosts,omitempty"`
+	// CSVWarnings lists the topics whose posted CSV may have been misread, whichever node received it.
+	CSVWarnings []CSVWarning `json:"csvWarnings,omitempty"`
 	// GivenUp lists what adoptions have given up, oldest first.
 	GivenUp []GivenUp `json:"givenUp,omitempty"`
 }

@@ -67,6 +67,8 @@ var kinds = []struct{ kind, severity string }{
 	{"config", SeverityWarning},
 	{"sinkDestination", SeverityWarning},
 	{"receiverRefusing", SeverityWarning},
+	{"receiverNumbers", SeverityWarning},
+	{"receiverHeader", SeverityWarning},
 	{"sinkUnit", SeverityWarning},
 	{"sinkNotConfigured", SeverityWarning},
 	{"sinkPaused", SeverityWarning},
@@ -92,6 +94,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 		d.backfills()
 		d.units()
 		d.notices()
+		d.postedCSV()
 		d.partitions()
 		d.members()
 		d.configs()

@@ -3,8 +3,10 @@ package cli
 import (
 	"database/sql"
 	"fmt"
+	"io"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -64,4 +66,47 @@ sqlite = { path = "DIR/rows.db", table = "t", shared = true }
 		err := db.QueryRowContext(t.Context(), `SELECT group_concat(zip || ' ' || net || ' ' || quote(tax), '|' ORDER BY zip) FROM t`).Scan(&got)
 		return err == nil && got == want
 	})
+}
+
+// awaitWarnings waits until the node's status has all of these texts, or none of them.
+func (n *postNode) awaitWarnings(shown bool, texts ...string) {
+	n.t.Helper()
+	n.await(fmt.Sprintf("%s shows %q: %t", n.name, texts, shown), func() bool {
+		var status strings.Builder
+		code := (&program{out: &status, err: io.Discard}).run(n.t.Context(), []string{"status", "--addr", n.admin, "-o", "json"})
+		isWrong := func(text string) bool { return strings.Contains(status.String(), text) != shown }
+		return code == 0 && !slices.ContainsFunc(texts, isWrong)
+	})
+}
+
+// No node sees both headers, and all nodes restart before a reload ends the warnings.
+func TestStatusWarnsOfPostedCSVFromAnyNode(t *testing.T) {
+	t.Parallel()
+	g := newPostGateway(t, 3, "csv.rows = 'objects'\n"+postFiles)
+	for _, n := range g.nodes {
+		n.start()
+	}
+	warnings := []string{`"receiverHeader"`, `"receiverNumbers"`, "net;vat"}
+	g.nodes[0].postCSV("one", "net;tax\n1;2")
+	g.nodes[1].postCSV("two", "net;vat\n1.500;2.000")
+	for _, n := range g.nodes {
+		n.awaitWarnings(true, warnings...)
+	}
+	for _, n := range g.nodes {
+		n.kill()
+	}
+	for _, n := range g.nodes {
+		n.start()
+	}
+	for _, n := range g.nodes {
+		n.awaitReady()
+		n.awaitWarnings(true, warnings...)
+		n.edit("csv.rows", "csv.decimalSeparator = ','\ncsv.thousandsSeparator = '.'\ncsv.acceptHeaderChanges = true\ncsv.rows")
+	}
+	g.command("config", "reload", "--addr", g.nodes[0].admin)
+	g.nodes[2].awaitWarnings(false, warnings...)
+	g.nodes[2].postCSV("three", "net;vat\n1.500;2.000,5")
+	if delivered := fmt.Sprint(g.delivered(3)); !strings.Contains(delivered, `{"net":"1500","vat":"2000.5"}`) {
+		t.Errorf("the sink has %s", delivered)
+	}
 }

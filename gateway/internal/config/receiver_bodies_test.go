@@ -7,8 +7,12 @@ import (
 
 func TestHTTPReceiverBodiesProblems(t *testing.T) {
 	for keys, words := range map[string]string{
-		`bodies = "strict"`:                     "simple, declared",
-		`format = "xml"`:                        "lines, json, csv, tsv, raw",
+		`bodies = "strict"`:            "simple, declared",
+		`format = "xml"`:               "lines, json, csv, tsv, raw",
+		`csv.decimalSeparator = ";"`:   `must be "." or ","`,
+		`csv.decimalSeparator = ","`:   `add rows = "objects"`,
+		`csv.thousandsSeparator = "."`: "needs csv.decimalSeparator",
+		`csv = { rows = "objects", decimalSeparator = ",", thousandsSeparator = "," }`: "must differ",
 		`csv.rows = "json"`:                     "text, objects",
 		`csv.separator = "ab"`:                  "is no separator",
 		`csv.keepSpaces = true`:                 `add rows = "objects"`,

@@ -3,6 +3,7 @@ package config
 import (
 	"slices"
 
+	"forebay/internal/base/numerals"
 	"forebay/internal/base/setting"
 )
 
@@ -24,6 +25,14 @@ type PostedCSV struct {
 	KeepSpaces bool `toml:"keepSpaces"`
 	// KeepEmptyStrings turns a quoted empty cell into an empty string instead of null.
 	KeepEmptyStrings bool `toml:"keepEmptyStrings"`
+	// DecimalSeparator is "." or ",". If it is set, numbers are stored with a decimal point.
+	DecimalSeparator string `toml:"decimalSeparator" since:"0.6"`
+	// ThousandsSeparator is the one that groups digits. It is removed from numbers.
+	ThousandsSeparator string `toml:"thousandsSeparator" since:"0.6"`
+	// TextColumns names the columns whose cells are never read as numbers.
+	TextColumns []string `toml:"textColumns" since:"0.6"`
+	// AcceptHeaderChanges ends the status warning about a changed header row.
+	AcceptHeaderChanges bool `toml:"acceptHeaderChanges" since:"0.6"`
 }
 
 func (c PostedCSV) validate(report Report) {
@@ -31,7 +40,30 @@ func (c PostedCSV) validate(report Report) {
 	if !slices.Contains([]string{"", ",", ";", "\t", "|"}, c.Separator) {
 		report("csv.separator", `%q is no separator: use ",", ";", "\t" or "|"`, c.Separator)
 	}
-	if c.Rows == RowsText && c != (PostedCSV{Rows: RowsText}) {
+	c.validateNumbers(report)
+	if c.Rows == RowsText && c.hasObjectKeys() {
 		report("csv", `its keys have no effect on rows as text: add rows = "objects"`)
 	}
+}
+
+func (c PostedCSV) validateNumbers(report Report) {
+	format := numerals.Format{Decimal: c.DecimalSeparator, Thousands: c.ThousandsSeparator}
+	if format == (numerals.Format{}) {
+		return
+	}
+	if c.DecimalSeparator == "" {
+		report("csv.thousandsSeparator", "needs csv.decimalSeparator: set both")
+	} else if err := format.CheckDecimal(); err != nil {
+		report("csv.decimalSeparator", "is %q, but %v", c.DecimalSeparator, err)
+	}
+	if err := format.CheckThousands(); err != nil {
+		report("csv.thousandsSeparator", "is %q, but %v", c.ThousandsSeparator, err)
+	}
+}
+
+// hasObjectKeys reports whether a key is set that applies only to rows as objects.
+func (c PostedCSV) hasObjectKeys() bool {
+	describesCells := c.AssumeHeader || c.Separator != "" || c.KeepSpaces || c.KeepEmptyStrings
+	describesNumbers := c.DecimalSeparator != "" || c.ThousandsSeparator != "" || len(c.TextColumns) > 0
+	return describesCells || describesNumbers
 }

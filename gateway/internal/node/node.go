@@ -191,7 +191,7 @@ func newNode(o Options, m machine) *Node {
 	n.metrics.MustRegister(o.Collectors...)
 	n.posts = posts.New(posts.Config{
 		File: o.Config, Current: n.current, Cluster: postPorts{n}, Copies: postPorts{n}, AddressWait: m.serveWait,
-		Track: n.connections.addReceiver, Fail: n.fail, Registerer: n.metrics, Logger: n.logger,
+		Track: n.connections.addReceiver, Fail: n.fail, Registerer: n.metrics, Logger: n.logger, ReportCSV: postPorts{n}.reportCSV,
 	})
 	return n
 }

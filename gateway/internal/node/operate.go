@@ -45,7 +45,7 @@ func (ops *operations) serveOperations(hub *peer.Hub) {
 		pauseSink, rewindSink, removeSink, discardParked, redriveParked, skipGap, previewSkip, acceptCluster,
 		oneBatch, filledColumns, skipRecord, discardAllParked, detachSink,
 		laneLag, planOffsets, setOffsets, drainLane,
-		laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate,
+		laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneStatus, decideRate, storeCSV,
 	} {
 		op.Serve(ports{ops.n})
 	}

@@ -56,6 +56,20 @@ func (p postPorts) notReady() string {
 	return ""
 }
 
+// storeCSV is unknown to a node before 0.6.
+var storeCSV = forward.New("storeCSV", func(local *localLane, ctx context.Context, seen []posts.CSVSighting) (none struct{}, _ error) {
+	_, lead, err := local.leading()
+	if err != nil {
+		return none, err
+	}
+	return none, local.posts.StoreCSV(ctx, lead.term, seen)
+})
+
+func (p postPorts) reportCSV(ctx context.Context, seen []posts.CSVSighting) error {
+	_, err := storeCSV.Call(ctx, ports{p.n}, posts.CSVLane, seen)
+	return err
+}
+
 // refusedPostsCall asks a node which posts it has refused. A node before 0.4 does not know it.
 const refusedPostsCall = "refusedPosts"
 

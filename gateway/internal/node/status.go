@@ -150,6 +150,7 @@ func (v *views) Status() api.Status {
 	}
 	s.Config = v.n.reloads.Status()
 	s.RefusedPosts = v.refusedPosts()
+	s.CSVWarnings = v.n.posts.CSVWarnings()
 	for _, local := range v.n.localLanes() {
 		lane, _ := local.view()
 		if lane == nil && v.n.hub() == nil {

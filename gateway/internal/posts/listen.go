@@ -44,6 +44,9 @@ func (s *Service) Serve(ctx context.Context, notReady func() string) (stop func(
 		s.cfg.Logger.Warn("an HTTP receiver is not protected", "reason", warning.String())
 	}
 	sources := s.cfg.File.HTTPSources()
+	if len(sources) > 0 {
+		stops = append(stops, s.csv.start(ctx))
+	}
 	memory := httpin.NewMemory(int64(s.cfg.File.Node.Memory) / bodyShare)
 	for _, from := range sources {
 		most := resources.PostConns(resources.OpenFiles(), resources.FilesNeeded(&s.cfg.File.Config), len(sources))
@@ -54,6 +57,7 @@ func (s *Service) Serve(ctx context.Context, notReady func() string) (stop func(
 		handler := &httpin.Handler{
 			Receiver: from.Name, Settings: func() httpin.Settings { return s.settings(from) },
 			Send: s.send, Memory: memory, Metrics: s.metrics, NotReady: notReady, Logger: s.cfg.Logger,
+			SawCSV: func(body httpin.CSVBody) { s.csv.saw(from.Name, body) },
 		}
 		stopOne, err := s.serveOne(ctx, from, handler.Server(), min(most, from.HTTP.MaxConnections))
 		if err != nil {
@@ -126,6 +130,7 @@ func csvObjectsOf(table config.PostedCSV) *httpin.CSVObjects {
 		return nil
 	}
 	objects := &httpin.CSVObjects{AssumeHeader: table.AssumeHeader, KeepSpaces: table.KeepSpaces, KeepEmptyStrings: table.KeepEmptyStrings}
+	objects.Numbers = &httpin.CSVNumbers{Decimal: table.DecimalSeparator, Thousands: table.ThousandsSeparator, TextColumns: table.TextColumns}
 	if table.Separator != "" {
 		objects.Separator = table.Separator[0]
 	}

@@ -50,6 +50,8 @@ type Config struct {
 	Current func() *config.File
 	Cluster Cluster
 	Copies  Copies
+	// ReportCSV runs [Service.StoreCSV] on the leader of [CSVLane].
+	ReportCSV func(context.Context, []CSVSighting) error
 	// AddressWait bounds the wait for a predecessor that still has an address.
 	AddressWait time.Duration
 	// Track is told of each server, so that a node whose disk hangs can close it.
@@ -67,6 +69,9 @@ type Service struct {
 	metrics *httpin.Metrics
 	router  *httpin.Router
 	node    *nodeView
+	csv     *csvReporter
+	// storingCSV serializes the changes of the CSV history.
+	storingCSV sync.Mutex
 	// writers holds the *httpin.Writer of each lane that this node leads, by the lane's number.
 	writers sync.Map
 }
@@ -78,6 +83,7 @@ func New(c Config) *Service {
 		panic(fmt.Sprintf("posts: registering the metrics: %v", err))
 	}
 	s := &Service{cfg: c, metrics: metrics, node: &nodeView{copies: c.Copies, current: c.Current}}
+	s.csv = newCSVReporter(s.csvHistory, c.Current, c.ReportCSV)
 	for _, from := range c.File.HTTPSources() {
 		s.node.receivers = append(s.node.receivers, from.Name)
 	}
