@@ -41,6 +41,8 @@ type Mapping struct {
 	// Unwrap takes the fields out of an envelope: "connect", "debezium" or "debezium-flat". It
 	// implies Fields.
 	Unwrap string `toml:"unwrap,omitempty" since:"0.4"`
+	// AcceptUndecoded ends the warning that Fields reads Debezium's events as plain JSON.
+	AcceptUndecoded bool `toml:"acceptUndecoded,omitempty" since:"0.6"`
 	// Rest names a column for the fields that no other takes, and for the values that their column
 	// cannot hold. It gets a JSON object.
 	Rest string `toml:"rest,omitempty" since:"0.5"`

@@ -73,6 +73,7 @@ func (r *evaluation) toFloat(v any) (any, error) {
 	case float64:
 		return v, nil
 	case string:
+		r.noteNumberText(v)
 		f, err := strconv.ParseFloat(v, 64)
 		if paid := r.payWork(len(v) / readUnit); paid != nil {
 			return nil, paid

@@ -22,6 +22,7 @@ func (r *evaluation) csv(a ...any) (any, error) {
 			return nil, errSeparator
 		}
 	}
+	r.regional = r.regional || sep != ","
 	if r.csvList != nil && s == r.csvText && sep == r.csvSep {
 		return r.csvList, nil
 	}

@@ -50,6 +50,9 @@ func checkModes(c *Config, report setting.Report) {
 	} else if c.Fields != "" && c.Schema != nil {
 		report("fields", "cannot be used with schema, which gives the columns too: keep one of them")
 	}
+	if c.AcceptUndecoded && !c.HasFields() {
+		report("acceptUndecoded", `has no effect without fields = "json": remove it`)
+	}
 	if c.Nils != "" && c.Nils != "pass" {
 		report("nils", `is %q: want "pass", or leave it out`, c.Nils)
 	}

@@ -44,6 +44,9 @@ type recordState struct {
 	hasExact bool
 	// yearless is true once parseTime has given a year 0 that no column may get.
 	yearless bool
+	// regional is true once text was split at a separator that files with decimal commas use.
+	// ambiguous is true if the current column has since read a number such as 1.500.
+	regional, ambiguous bool
 
 	splitText, splitSep string
 	splitList           []string

@@ -32,6 +32,7 @@ func (p *Program) takeFields(row *sinks.Row, rows *sinks.Rows) (err error) {
 	if err != nil {
 		return err
 	}
+	p.noticeChangeEvent(fields)
 	err = p.filler.fill(row, fields)
 	if err != nil || p.filler.rest < 0 || rows.FillsRest {
 		return err

@@ -59,6 +59,7 @@ func (r *evaluation) functions() []function {
 		fn("header", func(a ...any) (any, error) { return r.header(a[0].(string)) }, new(func(string) any)),
 		fn("split", r.split, new(func(any, string) []string), new(func(any, string, int) []string)),
 		fn("csv", r.csv, new(func(any) []string), new(func(any, string) []string)),
+		fn("parseNumber", r.parseNumber, new(func(any, string) any), new(func(any, string, string) any)),
 		fn("connectDecimal", r.connectDecimal, new(func(any, int) any)),
 		fn("fields", r.fields, new(func(any) []string)),
 		fn("replace", r.replace, new(func(any, string, string) string)),
@@ -181,6 +182,7 @@ func (r *evaluation) split(a ...any) (any, error) {
 		return nil, err
 	}
 	sep, limit := a[1].(string), -1
+	r.regional = r.regional || sep == ";" || sep == "\t"
 	if len(a) == 3 {
 		limit = a[2].(int)
 	} else if r.splitList != nil && s == r.splitText && sep == r.splitSep {

@@ -126,6 +126,9 @@ func (g *guard) builtin(node *ast.Node, n *ast.BuiltinNode) {
 
 // arguments refuses literal arguments with which a function would refuse every record.
 func (g *guard) arguments(name string, args []ast.Node) {
+	if name == "parseNumber" && len(args) > 1 {
+		g.separators(args[1:])
+	}
 	if len(args) != 2 {
 		return
 	}

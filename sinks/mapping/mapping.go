@@ -83,6 +83,9 @@ type Program struct {
 	// single holds the row of Map.
 	single sinks.Rows
 
+	notices *notices
+	changes changeWatch
+
 	uses map[string]bool
 	env  map[string]any
 	vm   vm.VM
@@ -108,7 +111,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 	if len(c.Columns) > MaxColumns {
 		return nil, &sinks.SettingError{Key: "columns", Err: fmt.Errorf("has %d columns, and a mapping may have %d", len(c.Columns), MaxColumns)}
 	}
-	p := &Program{config: c, uses: map[string]bool{}, env: make(map[string]any, 8)}
+	p := &Program{config: c, uses: map[string]bool{}, env: make(map[string]any, 8), notices: new(notices)}
 	p.vm.MemoryBudget, p.run.literals, p.run.schemas = MaxElements, map[string]bool{}, s
 	var errs []error
 	bad := func(key, format string, args ...any) {
@@ -159,6 +162,7 @@ func (p *Program) Clone() *Program {
 	if err != nil { // cannot happen: the same source has compiled before
 		panic("mapping: a compiled source does not compile: " + err.Error())
 	}
+	c.notices = p.notices
 	if p.fields != nil {
 		c.addFields(p.fields)
 	}
@@ -223,7 +227,8 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 	source = renameTextFinds(source)
 	// A mapping written for an earlier version may declare variables with these names.
 	functions := slices.DeleteFunc(p.run.functions(), func(f function) bool {
-		return declared[f.name] && (f.name == "scaled" || f.name == "csv" || f.name == "connectDecimal" || f.name == "substring" || isSchemaFunction(f.name))
+		addedLater := slices.Contains([]string{"scaled", "csv", "connectDecimal", "substring", "parseNumber"}, f.name) || isSchemaFunction(f.name)
+		return declared[f.name] && addedLater
 	})
 	names := environment()
 	if perItem {

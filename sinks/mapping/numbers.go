@@ -222,6 +222,7 @@ func (r *evaluation) scaled(a ...any) (any, error) {
 	case uint8:
 		digits = strconv.Itoa(int(v))
 	case string:
+		r.noteNumberText(v)
 		digits = v
 	case bigInt:
 		digits = string(v)

@@ -144,8 +144,10 @@ func (p *Program) interpretColumn(i int, cell *typed.Value) error {
 	if p.cells[i] == nil {
 		return p.schemaCell(i, cell)
 	}
+	p.run.ambiguous = false
 	v, err := p.interpret(p.cells[i])
 	if err == nil {
+		p.noticeAmbiguousNumber(i, v)
 		*cell, err = p.run.cell(v)
 	}
 	if err == nil && cell.Class == typed.Int && p.run.inYearZero(cell.Int) {

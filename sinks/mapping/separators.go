@@ -1,0 +1,100 @@
+package mapping
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/expr-lang/expr/ast"
+
+	"forebay/internal/base/numerals"
+	"forebay/internal/typed"
+)
+
+// parseNumber implements parseNumber(text, decimal[, thousands]). An empty cell gives nil.
+func (r *evaluation) parseNumber(a ...any) (any, error) {
+	var format numerals.Format
+	format.Decimal, _ = a[1].(string)
+	if len(a) == 3 {
+		format.Thousands, _ = a[2].(string)
+	}
+	if err := checkNumberFormat(format); err != nil || a[0] == nil {
+		return nil, err
+	}
+	text, err := r.asText("parseNumber", a[0])
+	text = strings.TrimSpace(text)
+	if err != nil || text == "" {
+		return nil, err
+	}
+	if err := r.payBytes(len(text)); err != nil {
+		return nil, err
+	}
+	digits, ok := format.Append(nil, []byte(text))
+	if !ok {
+		return nil, fmt.Errorf("parseNumber(%s, …): not a number with these separators", quoteBrief(text))
+	}
+	if n, err := strconv.Atoi(string(digits)); err == nil {
+		return n, nil
+	}
+	return r.number(asJSONNumber(string(digits))), nil
+}
+
+func checkNumberFormat(format numerals.Format) error {
+	if err := cmp.Or(format.CheckDecimal(), format.CheckThousands()); err != nil {
+		return fmt.Errorf("parseNumber(text, decimal, thousands): %w", err)
+	}
+	return nil
+}
+
+// separators checks the separators of parseNumber, if they are literals.
+func (g *guard) separators(args []ast.Node) {
+	var texts [2]string
+	for i, arg := range args {
+		literal, ok := arg.(*ast.StringNode)
+		if !ok || i == len(texts) {
+			return
+		}
+		texts[i] = literal.Value
+	}
+	if err := checkNumberFormat(numerals.Format{Decimal: texts[0], Thousands: texts[1]}); err != nil {
+		g.refuse(args[0], "%v", err)
+	}
+}
+
+// asJSONNumber removes a plus sign and leading zeros, and completes a number such as .5.
+func asJSONNumber(digits string) string {
+	unsigned, negative := strings.CutPrefix(digits, "-")
+	unsigned = strings.TrimLeft(unsigned, "+0")
+	if unsigned == "" || unsigned[0] < '1' || unsigned[0] > '9' {
+		unsigned = "0" + unsigned
+	}
+	if negative {
+		return "-" + unsigned
+	}
+	return unsigned
+}
+
+// noteNumberText is called with text that is about to be read as a number with a decimal point.
+func (r *evaluation) noteNumberText(text string) {
+	if r.regional && numerals.ShapeOf(typed.OfText(text).Bytes) == numerals.Ambiguous {
+		r.ambiguous = true
+	}
+}
+
+// noticeAmbiguousNumber warns if the expression of a column has converted a cell such as 1.500, or
+// passes one on to a column that may hold numbers.
+func (p *Program) noticeAmbiguousNumber(column int, result any) {
+	name := p.names[column]
+	if text, isText := result.(string); isText && p.run.regional && p.declared[name].kind != "string" {
+		p.run.noteNumberText(strings.TrimSpace(text))
+	}
+	if !p.run.ambiguous {
+		return
+	}
+	p.notices.add("column "+name, func() string {
+		return fmt.Sprintf(`column %q gets ambiguous numbers like 1.500 from delimited text, and as a number that is one and a half. `+
+			`Read the cell with parseNumber(cell, ",", ".") if the point separates thousands, or with parseNumber(cell, ".") if it is a decimal point. `+
+			`If the column holds text, give it type = "string"`, name)
+	})
+}
