@@ -49,8 +49,8 @@ type Sink struct {
 	Secrets FileSecrets `toml:"-"`
 	// Neighbours is nil unless the sink gives each topic a place of its own.
 	Neighbours *sinks.Neighbours `toml:"-"`
-	// Fetched is Mapping with the columns of its schema. It is nil in a File. Package sinkbuild
-	// sets it in a copy, from which one sink is built.
+	// Fetched is the compiled Mapping, with the columns of its schema if it has one. It is nil in a
+	// File, and is set in a copy from which one sink is built.
 	Fetched sinks.Mapper `toml:"-"`
 }
 

@@ -68,7 +68,7 @@ func (cl *claimer) setHolders(ctx context.Context, name string, h holders) error
 
 // Forget removes the values of a removed sink, so that another sink can take its name.
 func Forget(ctx context.Context, l laneFacts, t *replicate.Term, name string) error {
-	err := unset(ctx, l, t, unseenKey(name), heldKey(name), routesKey(name), formerKey(name), rewindKey(name), startKey(name), backfillKey(name))
+	err := unset(ctx, l, t, unseenKey(name), heldKey(name), routesKey(name), formerKey(name), rewindKey(name), startKey(name), backfillKey(name), misreadKey(name))
 	if err != nil {
 		return err
 	}

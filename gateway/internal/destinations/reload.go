@@ -34,6 +34,7 @@ type builtSink struct {
 	open     func(context.Context, record.BatchID) error
 	// completer is nil unless sink is a stand-in.
 	completer *sinkbuild.Completer
+	misread   *mappingNotices
 }
 
 // reloadable builds a sink from the settings in force.
@@ -47,16 +48,31 @@ func (cl *claimer) reloadable(name string) (*reloadable, error) {
 func (r *reloadable) build() error {
 	settings, _ := r.cl.sinks.Settings(r.name)
 	build := func(c config.Sink) (*sinkbuild.Sink, error) { return r.cl.sinks.Build(r.name, c) }
-	sink, err := build(*settings)
+	compiled, err := withMapper(*settings)
+	if err != nil {
+		return err
+	}
+	sink, err := build(compiled)
 	if err != nil {
 		return err
 	}
 	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, settings, sink, r.complete)}
+	built.misread = newMappingNotices(r.name, r.cl.lane, settings)
+	built.misread.mapper, _ = compiled.Fetched.(sinks.Notifier)
 	if sinkbuild.LacksColumns(*settings) {
 		built.completer = &sinkbuild.Completer{Settings: *settings, Build: build}
 	}
 	r.now.Store(built)
 	return nil
+}
+
+// withMapper compiles the mapping ahead of the sink, so that the caller can read its notices. It
+// skips a mapping whose columns come from a registry.
+func withMapper(c config.Sink) (_ config.Sink, err error) {
+	if !sinkbuild.LacksColumns(c) {
+		c.Fetched, err = sinkbuild.Mapper(c.Mapping)
+	}
+	return c, err
 }
 
 // complete returns the sink to open. It first replaces a stand-in.
@@ -67,7 +83,7 @@ func (r *reloadable) complete(ctx context.Context) (*sinkbuild.Sink, error) {
 	}
 	sink, err := now.completer.Complete(ctx)
 	if err == nil {
-		r.now.Store(&builtSink{sink: sink, settings: now.settings, open: now.open})
+		r.now.Store(&builtSink{sink: sink, settings: now.settings, open: now.open, misread: now.misread})
 	}
 	return sink, err
 }
@@ -101,7 +117,8 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	if r.stale() {
 		return sinks.Reopen(errors.New("the mapping has changed, and the sink is opened again"))
 	}
-	sink := r.now.Load().sink
+	now := r.now.Load()
+	sink := now.sink
 	if r.cl.storesPositions(r.name, sink) {
 		settle = r.cl.withPositions(r.name, &b, settle)
 	}
@@ -109,6 +126,8 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	// A leader of 0.3 would take the missing marks for a restore.
 	mayOmitMarks := r.cl.exactlyOnce(r.name) && r.cl.allRun(version04)
 	err := r.unmarked.deliver(ctx, sink, b, r.unlessStale(settle), mayOmitMarks)
+	// A warning must not fail a delivery. The notices stay in memory, and the next attempt stores them.
+	_ = now.misread.store(ctx, r.cl.term.Set)
 	var blocked *batcher.BlockedError
 	if _, rejected := r.cl.sinks.Settings(r.name); rejected != nil && errors.As(err, &blocked) {
 		// This changes a copy, which the status shows.
@@ -136,10 +155,12 @@ func (r *reloadable) Watch(ctx context.Context) error {
 
 // Notices implements sinks.Notifier.
 func (r *reloadable) Notices() []string {
-	if sink := r.now.Load().sink.Notifier; sink != nil {
-		return sink.Notices()
+	now := r.now.Load()
+	notices := now.misread.list()
+	if sink := now.sink.Notifier; sink != nil {
+		notices = append(notices, sink.Notices()...)
 	}
-	return nil
+	return notices
 }
 
 // UnstoredFields implements sinks.UnstoredCounter.
