@@ -38,7 +38,8 @@ type Config struct {
 	// Topic narrows the log's records to one selector. "" means all that the sink gets.
 	Topic string
 
-	// Warn gets each warning about the sink's settings, before the first record is tried.
+	// Warn gets the warnings about the sink's settings before the first record is tried, and those
+	// about the records after the last.
 	Warn func(warning string)
 	// Rows gets what the sink would write.
 	Rows io.Writer
@@ -77,7 +78,17 @@ func Run(ctx context.Context, c Config) (Counts, error) {
 	} else {
 		err = r.lines(ctx)
 	}
+	c.warnOfRecords(preview.Mapper)
 	return r.Counts, err
+}
+
+// warnOfRecords passes on what a mapper has noticed in the records that it has mapped.
+func (c Config) warnOfRecords(mapper sinks.Mapper) {
+	if notifier, ok := mapper.(sinks.Notifier); ok {
+		for _, notice := range notifier.Notices() {
+			c.Warn(notice)
+		}
+	}
 }
 
 // trial is the state of one call of Run.

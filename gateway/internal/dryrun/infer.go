@@ -203,6 +203,7 @@ func (found *Inference) try(ctx context.Context, c Config, finished config.Sink,
 			}
 		}
 	}
+	c.warnOfRecords(preview.Mapper)
 	if sql := sink.Proposer; sql != nil {
 		found.SQL, err = s.tables(ctx, sql, preview)
 	}

@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/dryrun"
@@ -54,7 +56,7 @@ func Write(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(p.staging)
-	for _, step := range []func(context.Context) error{p.makeCertificates, p.sample, p.chooseForm, p.chooseColumns, p.try} {
+	for _, step := range []func(context.Context) error{p.makeCertificates, p.sample, p.chooseForm, p.warnOfDebezium, p.chooseColumns, p.try} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -91,6 +93,13 @@ type plan struct {
 
 func (p *plan) warn(format string, args ...any) {
 	p.warnings = append(p.warnings, fmt.Sprintf(format, args...))
+}
+
+// warnOnce skips a text that an earlier warning already contains.
+func (p *plan) warnOnce(text string) {
+	if !slices.ContainsFunc(p.warnings, func(earlier string) bool { return strings.Contains(earlier, text) }) {
+		p.warn("%s", text)
+	}
 }
 
 // sample reads the newest records. A stated form of the records makes Kafka optional.
@@ -131,7 +140,7 @@ func (p *plan) chooseColumns(ctx context.Context) error {
 		return err
 	}
 	// An error beside a proposal is about refused records, which the try reports.
-	found, err := dryrun.Infer(ctx, p.trial(draft, func(text string) { p.warn("%s", text) }), dryrun.InferOptions{})
+	found, err := dryrun.Infer(ctx, p.trial(draft, p.warnOnce), dryrun.InferOptions{})
 	if found == nil {
 		return fmt.Errorf("choosing the columns: %w", err)
 	}

@@ -103,6 +103,7 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 	flatConnect := values(`{"schema":{"type":"struct","fields":[{"field":"day","type":"int32","name":"io.debezium.time.Date"}]},"payload":{"day":1}}`)
 	stray := append(slices.Repeat(orders, 5), values("oops")...)
 	connect := values(`{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":1}}`)
+	unmarked := values(`{"price":"B88=","__source_ts_ms":1}`)
 	flat := []record.Record{{Key: []byte(`{"id":1}`), Value: []byte(`{"id":1,"__deleted":"false"}`)}}
 
 	for name, c := range map[string]struct {
@@ -155,6 +156,9 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 		"Debezium without schemas":     {records: bare, to: postgres, want: Debezium, has: []string{"upsert"}, warning: "until you make table orders"},
 		"the same into Parquet":        {records: bare, to: lake, want: Debezium, lacks: []string{"unwrap"}, warning: "decimals in base64"},
 		"flattened events":             {records: flat, to: postgres, want: DebeziumFlat, has: []string{`unwrap = "debezium-flat"`, "upsert"}, warning: "no schemas"},
+		"flattened events by metadata": {records: unmarked, to: postgres, want: JSON, warning: "--records debezium-flat"},
+		"flattened events into files":  {records: unmarked, to: "/srv/out", want: JSON, warning: "--records debezium-flat"},
+		"flattened events as JSON":     {records: flat, to: lake, stated: JSON, want: JSON, warning: "--records debezium-flat"},
 		"Avro into a table":            {records: avro, to: postgres, want: Registry, has: []string{`schema = { subject = "orders-value", version = 2 }`, server.URL}},
 		"Avro into Parquet":            {records: avro, to: lake, want: Registry, has: []string{"version = 2"}, lacks: []string{"encoding"}},
 		"Avro into a directory":        {records: avro, to: "/srv/out", want: Registry, has: []string{"toJSON(decode(value))", `keyEncoding = "base64"`}},
@@ -181,6 +185,24 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestAConnectorsOtherTopicsRevealDebezium(t *testing.T) {
+	for sibling, warns := range map[string]bool{
+		"__debezium-heartbeat.dbz": true, "schemahistory.dbz": true, "dbz.schema-history": true,
+		"__debezium-heartbeat.other": false, "__debezium-heartbeat.dbz.shop": false, "dbz.shop.customers": false,
+	} {
+		cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "dbz.shop.orders", sibling))
+		must(t, err)
+		t.Cleanup(cluster.Close)
+		result, err := Write(t.Context(), Options{
+			Brokers: cluster.ListenAddrs(), Topic: "dbz.shop.orders", To: postgres, Records: JSON, Path: filepath.Join(t.TempDir(), "forebay.toml"),
+		})
+		must(t, err)
+		if strings.Contains(strings.Join(result.Warnings, ""), "--records debezium-flat") != warns {
+			t.Errorf("beside %s, the warnings are %q", sibling, result.Warnings)
+		}
 	}
 }
 

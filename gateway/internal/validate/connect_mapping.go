@@ -35,7 +35,8 @@ func (s sinkCheck) checkMapping(ctx context.Context, report preflight.Report) {
 	if preview.Close != nil {
 		defer preview.Close()
 	}
-	switch sample := s.intakes.of(s.file, s.name); {
+	sample := s.intakes.of(s.file, s.name)
+	switch {
 	case len(sample.records) > 0:
 		s.reportTrial(try(ctx, preview, sample.records), judge, about)
 	case len(sample.topics) == 0 && !sample.incomplete:
@@ -47,6 +48,22 @@ func (s sinkCheck) checkMapping(ctx context.Context, report preflight.Report) {
 		about.Uncheckedf("not tried, because its topics could not be read")
 	default:
 		about.Uncheckedf("its topics have no records yet: try some with `forebay mapping test --sink %s`", s.name)
+	}
+	reportMisreads(preview.Mapper, settings.Mapping, sample, about)
+}
+
+// reportMisreads warns of what the tried records, or else the neighbouring topics, have revealed.
+func reportMisreads(mapper sinks.Mapper, m *sinks.Mapping, tried sample, about preflight.Subject) {
+	var notices []string
+	if notifier, ok := mapper.(sinks.Notifier); ok {
+		notices = notifier.Notices()
+	}
+	for _, notice := range notices {
+		about.Warnf("%s", notice)
+	}
+	readsPlainJSON := m != nil && m.Fields != "" && m.Unwrap == "" && !m.AcceptUndecoded
+	if len(notices) == 0 && readsPlainJSON && tried.debezium != "" {
+		about.Warnf(`%s. Replace mapping.fields with unwrap = "debezium-flat", or set mapping.acceptUndecoded = true if the stored values are right`, tried.debezium)
 	}
 }
 

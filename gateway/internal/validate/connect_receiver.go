@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -31,6 +32,8 @@ type intake struct {
 	records []record.Record
 	// unread lists those of the topics whose records could not be read.
 	unread []string
+	// debezium is the result of kafkacheck.Cluster.DebeziumTables for the topics.
+	debezium map[string]string
 }
 
 type intakes []*intake
@@ -42,6 +45,8 @@ type sample struct {
 	// incomplete is true if Kafka has not given the records of some topic. fromKafka is false if
 	// all records are posted.
 	incomplete, fromKafka bool
+	// debezium says which of the topics belongs to a Debezium connector, or is "".
+	debezium string
 }
 
 // of waits for the receivers that feed a sink.
@@ -57,6 +62,7 @@ func (all intakes) of(f *config.File, sink string) (s sample) {
 		for _, topic := range in.topics {
 			if gets(record.LogTopic(in.from.Prefix(), topic)) {
 				s.topics = append(s.topics, topic)
+				s.debezium = cmp.Or(s.debezium, in.debezium[topic])
 				s.incomplete = s.incomplete || slices.Contains(in.unread, topic)
 			}
 		}
@@ -103,6 +109,7 @@ func (c *kafkaReceiverCheck) run(ctx context.Context) {
 		var group sync.WaitGroup
 		group.Go(func() { c.checkGroup(ctx, cluster) })
 		c.readNewest(ctx, readable)
+		c.debezium = cluster.DebeziumTables(ctx, readable)
 		release()
 		group.Wait()
 	})

@@ -398,3 +398,24 @@ func TestConnectDoesNotVouchForAForeignKind(t *testing.T) {
 	got := newSite(t).connect(t.Context(), t, good+"[sinks.own]\nmapping.value = 'value.country'\nqueue = {}\n", kind)
 	wantLines(t, got, `unchecked sinks.own: destination queue:q: the kind queue cannot try it`, `failed sinks.own: mapping: refuses 3 of`)
 }
+
+func TestConnectWarnsOfDebeziumEventsReadAsJSON(t *testing.T) {
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "marked", "plain", "dbz.shop.items", "__debezium-heartbeat.dbz"))
+	must(t, err)
+	defer cluster.Close()
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...))
+	must(t, err)
+	defer client.Close()
+	must(t, client.ProduceSync(t.Context(),
+		&kgo.Record{Topic: "marked", Value: []byte(`{"price":"B88=","__op":"c"}`)}, &kgo.Record{Topic: "plain", Value: []byte(`{"id":1}`)}).FirstErr())
+	got := (&site{cluster, t.TempDir()}).connect(t.Context(), t, `node = { dataDir = "$DIR/data", http = "127.0.0.1:0" }
+receiver.kafka = { brokers = ["$KAFKA"], topics = ["marked", "plain", "dbz.shop.items"] }
+sinks.marked = { topics = ["marked"], mapping.fields = "json", sqlite = { path = "$DIR/a.db", table = "t" } }
+sinks.sibling = { topics = ["dbz.shop.items"], mapping.fields = "json", sqlite = { path = "$DIR/b.db", table = "t" } }
+sinks.plain = { topics = ["plain"], mapping.fields = "json", sqlite = { path = "$DIR/c.db", table = "t" } }
+sinks.accepted = { mapping = { fields = "json", acceptUndecoded = true }, sqlite = { path = "$DIR/d.db", table = "t" } }`)
+	wantLines(t, got, `warning sinks.marked: mapping: .*Debezium.*__op`, `warning sinks.sibling: mapping: .*Debezium.*__debezium-heartbeat.dbz`)
+	if strings.Count(got, "appears to contain") != 2 {
+		t.Errorf("want two warnings about Debezium in:\n%s", got)
+	}
+}
