@@ -84,6 +84,11 @@ func (f *filler) fitSchema(column int, field *typed.Field, v *Value) error {
 		return f.refuseSource(c, field, causeCoarse, c.Refuse(errWouldChange))
 	case rounds:
 		f.noteRounding(column, &given, v)
+	case l.target.PrecisionLoss == precisionRound || !l.roundsWithoutWidening(c, &given):
+	case l.target.PrecisionLoss == precisionRefuse:
+		return f.refuseSource(c, field, causeCoarse, c.Refuse(errWouldChange))
+	default:
+		f.note(finding{cause: causeRounds, column: c.Name})
 	}
 	return nil
 }

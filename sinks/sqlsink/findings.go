@@ -163,8 +163,11 @@ func (e *evidence) columnFacts(cause noticeCause, name string) string {
 		return fmt.Sprintln(c.expression, e.warnsOfResets(t) && t.mayReset(c))
 	}
 	facts := fmt.Sprintln(c.expression, c.stored.SQL, e.unwraps && c.takesAnyType(), e.usesRest(t, c), e.target.AddColumns)
-	if cause == causeCoarse || cause == causeRounds {
-		facts += fmt.Sprintln(e.mayRound(c), e.mayRound(c) && e.warnsOfRounding())
+	switch cause {
+	case causeCoarse:
+		facts += fmt.Sprintln(e.mayRound(c))
+	case causeRounds:
+		facts += fmt.Sprintln(e.target.PrecisionLoss)
 	}
 	return facts
 }

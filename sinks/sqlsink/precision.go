@@ -1,10 +1,13 @@
 package sqlsink
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 
 	"forebay/internal/base/setting"
 	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
 )
 
 // The values of [Target.PrecisionLoss].
@@ -62,9 +65,49 @@ func fileDropsDigits(c *Column, given, stored *Value) bool {
 	return !comparable || before.Int != after.Int
 }
 
+// roundsWithoutWidening tells whether a server drops digits of a value in a column whose precision
+// addColumns does not change: an array, an interval, or a float with a fixed number of places. Such
+// a value is refused only if the settings say so.
+func (l *layout) roundsWithoutWidening(c *Column, v *Value) bool {
+	switch t := c.StoredType(); {
+	case !l.traits.Server:
+		return false
+	case t.Element != nil && v.Class == JSON:
+		_, err := jsonscan.Walk(v.Bytes, roundedElementFinder{l, &Column{Type: *t.Element, Rules: c.Rules}})
+		return errors.Is(err, errWouldChange)
+	case t.Base == "interval" && t.Places < 6:
+		fits := func(places int) bool {
+			return typed.Convert(&Type{Class: typed.Interval, Places: places, Exact: true}, &c.Rules, new(*v)) == nil
+		}
+		return fits(6) && !fits(t.Places)
+	case t.Class == Float && strings.Contains(t.SQL, ","):
+		digits, places := typed.Arguments(t.SQL, 0)
+		return typed.Rounds(&Type{Class: Decimal, Digits: digits, Places: places}, &c.Rules, v)
+	}
+	return false
+}
+
+// roundedElementFinder ends its walk with errWouldChange at a value that element would round.
+type roundedElementFinder struct {
+	layout  *layout
+	element *Column
+}
+
+// Visit implements [jsonscan.Visitor].
+func (r roundedElementFinder) Visit(_ []byte, v Value, _ int) error {
+	if v.IsNil() || v.Class == JSON {
+		return nil
+	}
+	rounds, _ := r.layout.fitSource(r.element, new(v)) // the whole array has already been accepted
+	if rounds || r.layout.roundsWithoutWidening(r.element, &v) {
+		return errWouldChange
+	}
+	return nil
+}
+
 func roundingNotice(columns []string) string {
 	return fmt.Sprintf(`rounds values in columns that are coarser than their source: %q. `+
-		`Set precisionLoss = "round" if that is intended; to keep all digits, widen the columns or set addColumns = true`, columns)
+		`Set precisionLoss = "round" if that is intended; to keep all digits, change the columns' types`, columns)
 }
 
 // coarseReason explains why a column refuses a value that it would have to round. alter is the

@@ -94,6 +94,7 @@ func (c FieldCases) precision(t *testing.T) {
 	t.Run("RoundsAndWarns", c.roundsAndWarns)
 	t.Run("Settings", c.precisionSettings)
 	t.Run("AddColumns", c.precisionWithAddColumns)
+	t.Run("OtherTypes", c.otherCoarseTypes)
 	t.Run("Key", c.coarseKey)
 	t.Run("Version", c.coarseVersion)
 }
@@ -154,6 +155,37 @@ func (c FieldCases) precisionWithAddColumns(t *testing.T) {
 	l.deliver(fineRow(1))
 	c.DB.Expect(t, "SELECT price FROM coarse_growing WHERE seen = '2026-03-01 10:00:00.123456'", "19.9949")
 	noticesHave(t, l.sink)
+}
+
+// otherCoarseTypes covers the types that addColumns does not widen for their precision.
+func (c FieldCases) otherCoarseTypes(t *testing.T) {
+	if c.isFile() {
+		t.Skip("SQLite has no such types")
+	}
+	const double, list, span = `"type":"double"`, `"type":"array","items":{"type":"double"}`, `"type":"int64","name":"io.debezium.time.MicroDuration"`
+	type values struct{ sql, schema, exact, finer string }
+	cases := []values{{"double(10,2)", double, "1.25", "1.255"}}
+	if c.DB.Kind.Name == "postgres" {
+		cases = []values{{"numeric(4,1)[]", list, "[1.5,null]", "[1.5,1.26]"}, {"interval(0)", span, "2000000", "2500000"}}
+	}
+	for i, v := range cases {
+		target := copyOf(fmt.Sprint("other_coarse", i))
+		c.DB.Exec(t, "CREATE TABLE "+target.Table+" (id int PRIMARY KEY, v "+v.sql+")")
+		finer := inserted(1, intColumn("id", 1), sourceColumn{"v", v.schema, v.finer})
+		l := c.leaders(t, target, ofEvents())
+		l.accepts(inserted(1, intColumn("id", 1), sourceColumn{"v", v.schema, v.exact}))
+		l.restartWarns()
+		l.accepts(finer)
+		l.restartWarns(`coarser than their source: ["v"]`)
+
+		l.target.PrecisionLoss = "refuse"
+		l.restartWarns()
+		l.refuses(finer, "cannot hold the source's value")
+		l.target.PrecisionLoss = "round"
+		l.restartWarns()
+		l.accepts(finer)
+		noticesHave(t, l.sink)
+	}
 }
 
 func (c FieldCases) coarseKey(t *testing.T) {
