@@ -1,5 +1,6 @@
-// Package budget shares memory among deliveries, for work that they can also do without it.
-// Nobody waits for a budget, so a hung sink cannot stop another.
+// Package budget shares memory among the deliveries of a node. A [Budget] lends memory for work
+// that a delivery can also do without it, so nobody waits for a Budget. A [Queue] makes work that
+// needs much memory take turns.
 package budget
 
 import (
@@ -27,7 +28,11 @@ func (b *Budget) Take(bytes int64) bool {
 	return true
 }
 
-// Give undoes Take.
+// Overdraw takes bytes that are in use already, even if fewer are free. Take then fails until
+// enough has been given back.
+func (b *Budget) Overdraw(bytes int64) { b.Give(-bytes) }
+
+// Give undoes Take or Overdraw.
 func (b *Budget) Give(bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
