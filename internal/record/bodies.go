@@ -45,6 +45,9 @@ func (c *BodyCache) Open(d *Decoder, key uint64, block []byte, want func(topic s
 
 // copySpans takes the wanted spans of a decompressed body.
 func (d *Decoder) copySpans(body []byte) {
+	if len(body) > keepBuffer {
+		d.buffer = NewBuffer(len(body))
+	}
 	d.buffer = slices.Grow(d.buffer[:0], len(body))
 	d.body = d.buffer[:len(body)]
 	start := 0

@@ -133,7 +133,7 @@ func (d *decompressor) decompress(dst []byte, method Compression, stored *wire, 
 			return dst
 		}
 		from := len(dst)
-		dst = d.chunk(grow(dst, raw, length), method, chunk, raw)
+		dst = d.chunk(growBody(dst, raw, length), method, chunk, raw)
 		if len(dst)-from != raw {
 			stored.fail(method.String() + " does not decompress to the length that it names")
 		}
@@ -182,4 +182,13 @@ func grow(dst []byte, n, limit int) []byte {
 	larger := make([]byte, len(dst), max(len(dst)+n, min(2*len(dst), limit)))
 	copy(larger, dst)
 	return larger
+}
+
+// growBody is grow for a body of the claimed length. Once keepBuffer bytes have really decompressed,
+// it grows 16-fold, so that a large body leaves little garbage behind.
+func growBody(dst []byte, n, length int) []byte {
+	if cap(dst)-len(dst) >= n || len(dst)+n <= keepBuffer {
+		return grow(dst, n, min(length, keepBuffer))
+	}
+	return append(NewBuffer(min(length, 16*(len(dst)+n))), dst...)
 }

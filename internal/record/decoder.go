@@ -60,6 +60,7 @@ func (d *Decoder) readBody(stored *wire) error {
 // Close ends the reading, and lets go of a large block. An idle Decoder would keep it in memory.
 func (d *Decoder) Close() {
 	if cap(d.buffer) > keepBuffer {
+		Recycle(d.buffer)
 		d.buffer = nil
 	}
 	*d = Decoder{decompressor: d.decompressor, buffer: d.buffer}

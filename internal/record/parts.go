@@ -110,7 +110,7 @@ func (j *Joiner) add(part []byte) error {
 	// The buffer grows with the bytes received, not with the length that a part claims. It grows
 	// 32-fold, so most blocks need one allocation.
 	if came := len(j.block) + w.left(); came > cap(j.block) {
-		j.block = append(make([]byte, 0, min(int(j.total), 32*came)), j.block...)
+		j.block = append(NewBuffer(min(int(j.total), 32*came)), j.block...)
 	}
 	j.block = append(j.block, w.data[w.at:]...)
 	j.next++
