@@ -30,6 +30,7 @@ func (l *Lane) readLetters(fetch state.Fetch, seq uint64, sink string, fn func(*
 	return l.parcels(seq, sink, func(p state.Parcel) error {
 		dec := l.decoders.Get().(*record.Decoder)
 		defer l.decoders.Put(dec)
+		defer dec.Close()
 		form, _ := l.Identity()
 		return p.Read(fetch, dec, form.Lane, fn)
 	})

@@ -48,6 +48,7 @@ type machine struct {
 	logReplaced atomic.Bool
 	// replayed is the log of a standalone node. It is nil in a cluster.
 	replayed *replayedLog
+	large    largeBlocks
 }
 
 // response is the answer of the state machine to one entry.
@@ -110,7 +111,11 @@ func (m *machine) apply(l *raft.Log) response {
 	if m.broken != nil {
 		return response{Outcome: state.Outcome{Err: m.broken}, term: l.Term}
 	}
+	before := m.st.Open().Bytes
 	out := m.st.Apply(l.Index, l.Data)
+	if m.st.Open().Bytes-before >= record.LargeBytes {
+		m.large.note(l.Index, l.Data)
+	}
 	var fatal *state.FatalError
 	switch {
 	case errors.As(out.Err, &fatal):
@@ -130,6 +135,7 @@ func (m *machine) moveFloor() {
 	m.mu.Lock()
 	floor, undelivered := m.st.Floor(), m.st.Undelivered()
 	m.mu.Unlock()
+	m.large.dropBelow(floor)
 	m.store.SetRead(undelivered)
 	keep := m.snapshots.setFloor(floor)
 	m.metrics.floor.Set(float64(floor))
@@ -212,6 +218,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 func (m *machine) restored(st *state.State, index uint64) {
 	m.mu.Lock()
 	m.st = st
+	m.large.restore(index)
 	m.notify()
 	m.mu.Unlock()
 	m.bytes.Store(0)

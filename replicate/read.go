@@ -50,7 +50,12 @@ func (l *Lane) read(seq uint64, r *blockReader) error {
 	if !ok || !kept {
 		return l.missingBatchError(seq)
 	}
-	err := layout.From(r.soFar.Next).Blocks(r.fetch, func(_ []uint64, block []byte) error { return r.stream(block) })
+	err := layout.From(r.soFar.Next).Blocks(r.fetch, func(indexes []uint64, block []byte) error {
+		if len(indexes) > 1 { // the block was joined from parts, and so is not the log's memory
+			defer record.Recycle(block)
+		}
+		return r.stream(block)
+	})
 	if err != nil {
 		return l.readError(seq, layout.FirstIndex, err)
 	}
@@ -67,7 +72,8 @@ const openEntries = 16
 
 // ReadOpen streams the next few MiB of the open batch from soFar on, and returns the new position.
 // It returns soFar if nothing has arrived, or if seq is not the open batch. It stops for good at
-// the first block that is larger than one entry. [Term.Read] reads the rest after the cut.
+// the first block that is larger than one entry, or that [Term.LargestBlock] may count. [Term.Read]
+// reads the rest after the cut.
 func (t *Term) ReadOpen(ctx context.Context, seq uint64, soFar record.ReadSoFar, want func(topic string) bool, fn func(*record.Record) error) (record.ReadSoFar, error) {
 	l := t.lane
 	layout, open := l.Growing(seq, soFar.Next)
@@ -76,8 +82,16 @@ func (t *Term) ReadOpen(ctx context.Context, seq uint64, soFar record.ReadSoFar,
 	}
 	layout.LastIndex = min(layout.LastIndex, layout.FirstIndex+openEntries-1)
 	r := t.newReader(ctx, soFar, want, fn)
-	var err error
-	r.soFar.Next, r.soFar.Stopped, err = layout.WholeBlocks(r.fetch, r.stream)
+	r.open = true
+	large, known := l.machine.large.appliedIn(layout)
+	if !known {
+		large, _ = findLargeBlocks(layout, r.entries) // the read meets the error again
+	}
+	if len(large) > 0 {
+		layout.LastIndex = large[0].index - 1
+	}
+	next, atPart, err := layout.WholeBlocks(r.fetch, r.stream)
+	r.soFar.Next, r.soFar.Stopped = next, atPart || len(large) > 0
 	return r.soFar, err
 }
 

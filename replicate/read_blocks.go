@@ -33,6 +33,8 @@ type blockReader struct {
 	fn      func(*record.Record) error
 	// interrupted is the check that entries makes. Only a reader with a cache has it.
 	interrupted func() error
+	// open is true before the cut, which alone decides whether a part belongs to the batch.
+	open bool
 	// soFar counts all records, wanted or not.
 	soFar record.ReadSoFar
 
@@ -43,7 +45,35 @@ type blockReader struct {
 // fetch is a [state.Fetch]. It may count an entry without wanted records itself, and return nil.
 func (r *blockReader) fetch(index uint64) ([]byte, error) {
 	r.index = index
-	if r.summaries == nil || r.want == nil {
+	if r.want == nil {
+		return r.entries(index)
+	}
+	entry, err := r.fetchUnlessSkipped(index)
+	if err == nil && r.skipsPart(entry) {
+		return nil, nil
+	}
+	return entry, err
+}
+
+// skipsPart is true for a part of a block without wanted records, which is not worth the memory to
+// join it. The block is counted at its last part.
+func (r *blockReader) skipsPart(entry []byte) bool {
+	if len(entry) == 0 || entry[0] != record.TagPart || r.open {
+		return false
+	}
+	sum, err := record.ParseSummary(entry)
+	if err != nil || r.wanted(sum.Spans) > 0 {
+		return false
+	}
+	if sum.Part == sum.Parts-1 {
+		r.count(&sum)
+	}
+	return true
+}
+
+// fetchUnlessSkipped does not read an entry whose cached summary has no wanted records.
+func (r *blockReader) fetchUnlessSkipped(index uint64) ([]byte, error) {
+	if r.summaries == nil {
 		return r.entries(index)
 	}
 	known := r.summaries.View(index, func(summary []byte) { r.summary = append(r.summary[:0], summary...) })

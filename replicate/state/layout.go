@@ -3,7 +3,6 @@ package state
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"forebay/internal/record"
 )
@@ -213,7 +212,7 @@ func (l *Letter) block(fetch Fetch, copied bool) ([]byte, error) {
 				return nil, fmt.Errorf("%w: entries %d are not the parts of one block", ErrLayout, l.Indexes)
 			}
 			if done {
-				return slices.Clip(block), nil
+				return block, nil
 			}
 		default:
 			return nil, fmt.Errorf("%w: entry %d holds no parked record", ErrLayout, i)

@@ -64,6 +64,9 @@ func readLetters(letters []Letter, fetch Fetch, dec *record.Decoder, lane uint32
 	if err != nil {
 		return err
 	}
+	if len(first.Indexes) > 1 { // the block was joined, and so is not the memory of fetch
+		defer record.Recycle(block)
+	}
 	wanted := make(map[record.RecordID][]Note, len(letters))
 	for i := range letters {
 		wanted[letters[i].RecordID] = letters[i].Notes
