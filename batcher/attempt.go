@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"forebay/internal/base/budget"
 	"forebay/internal/record"
 )
 
@@ -23,7 +24,9 @@ type attempt struct {
 	parts []part
 
 	created time.Time     // when the attempt was made, which may be before the cut
-	waited  time.Duration // for more records of the open batch
+	waited  time.Duration // for more records of the open batch, and for memory at its cut
+
+	memory *budget.Reservation // for the batch's large blocks; may be nil
 
 	cut     bool        // the parts are looked up
 	job     *job        // nil until the attempt has seen the cut
@@ -103,6 +106,9 @@ func (a *attempt) lookUp() (first record.BatchInfo, _ error) {
 
 // reading returns an attempt that no sink gets, to read a cut batch or to refuse its records.
 func (w *worker) reading(ctx context.Context, seq uint64) (*attempt, error) {
+	if err := w.reserveForReading(ctx, seq); err != nil {
+		return nil, err
+	}
 	a := blankAttempt(ctx, w, seq)
 	_, err := a.lookUp()
 	return a, err

@@ -24,18 +24,24 @@ type job struct {
 
 // deliver makes one attempt at a cut batch, and moves the cursor if it succeeds.
 func (w *worker) deliver(ctx context.Context, seq uint64) error {
+	memory, err := w.awaitMemory(ctx, w.memoryFor(ctx, seq))
+	if err != nil {
+		return err
+	}
+	defer memory.Release()
 	// Verify has no timeout, because a slow majority is not the sink's failure. A leader that is
 	// cut off gets an error when its lease ends.
 	if err := w.log.Verify(ctx); err != nil {
 		return err
 	}
 	a := newAttempt(ctx, w, seq)
+	a.memory = memory
 	if err := a.noteCut(); err != nil {
 		return err
 	}
 	w.metrics.attempts.Inc()
 	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
-	err := w.call(ctx, limited, "deliver", &a.logPanicked, a.deliver)
+	err = w.call(ctx, limited, "deliver", &a.logPanicked, a.deliver)
 	cancel()
 	return w.conclude(ctx, a, err)
 }
@@ -94,6 +100,7 @@ func (w *worker) sinceCut(info record.BatchInfo) time.Duration {
 func (w *worker) conclude(ctx context.Context, a *attempt, err error) error {
 	w.metrics.delivery.Observe(time.Since(a.began).Seconds())
 	delivered, err := w.finish(ctx, a, a.outcome(err))
+	a.memory.Release() // Advanced may reserve memory itself
 	if !delivered {
 		return err
 	}

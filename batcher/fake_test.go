@@ -304,11 +304,16 @@ func testConfig(sinks ...SinkConfig) Config {
 
 func run(t *testing.T, cfg Config, log Log) *bench {
 	t.Helper()
+	return runIn(t.Context(), t, cfg, log)
+}
+
+func runIn(ctx context.Context, t *testing.T, cfg Config, log Log) *bench {
+	t.Helper()
 	b, err := New(cfg, log)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancelCause(t.Context())
+	ctx, cancel := context.WithCancelCause(ctx)
 	r := &bench{Batcher: b, t: t, cancel: cancel, result: make(chan error, 1)}
 	go func() { r.result <- b.Run(ctx) }()
 	synctest.Wait()

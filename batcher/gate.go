@@ -74,6 +74,7 @@ func newGatedAttempt(ctx context.Context, w *worker, sl *slot) (*gatedAttempt, e
 // run makes the attempt.
 func (g *gatedAttempt) run() {
 	err := g.w.call(g.term, g.limited, "deliver", &g.logPanicked, g.deliver)
+	g.memory.Release()
 	g.clock.pause()
 	g.end(nil)
 	g.err = g.outcome(err)

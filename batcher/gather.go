@@ -170,10 +170,10 @@ func (g *gatherer) extend(ctx context.Context, cursor uint64) error {
 		part := record.RunPart{Seq: seq, Bytes: info.Bytes, Want: w.routes.at(seq)}
 		var err error
 		if part.Ranges, err = g.log.RangesOf(ctx, info); err == nil && len(info.Letters) > 0 {
-			err = w.reader.ReadLetters(ctx, seq, w.cfg.Name, func(rec *record.Record) error {
-				part.AddLetter(rec)
-				return nil
-			})
+			err = g.addLetters(ctx, &part)
+		}
+		if errors.Is(err, errLeftQueue) {
+			return err
 		}
 		if err != nil { // its own delivery reports that, after the batches before it
 			g.plan.Full = true
@@ -183,6 +183,19 @@ func (g *gatherer) extend(ctx context.Context, cursor uint64) error {
 		g.plan.Full = g.plan.Full || seq+1 == limit
 	}
 	return context.Cause(ctx)
+}
+
+func (g *gatherer) addLetters(ctx context.Context, part *record.RunPart) error {
+	w := g.w
+	memory, err := w.awaitMemory(ctx, w.memoryFor(ctx, part.Seq))
+	if err != nil {
+		return err
+	}
+	defer memory.Release()
+	return w.reader.ReadLetters(ctx, part.Seq, w.cfg.Name, func(rec *record.Record) error {
+		part.AddLetter(rec)
+		return nil
+	})
 }
 
 // fix records the plan. A single batch needs no entry.

@@ -26,7 +26,7 @@ type laneMetrics struct {
 
 	// These have series only for the sinks that use the feature.
 	speculated, speculationWon, held *prometheus.CounterVec // lane, sink
-	restValues                       *prometheus.CounterVec
+	restValues, memoryWait           *prometheus.CounterVec
 	concurrent, rateLimit            *prometheus.GaugeVec
 }
 
@@ -77,6 +77,7 @@ func newLaneMetrics(reg prometheus.Registerer, lane string) (*laneMetrics, error
 		speculationWon: counter("forebay_sink_speculative_wins_total", "Batches that the second attempt delivered first.", "lane", "sink"),
 		held:           counter("forebay_sink_rate_held_seconds_total", "Time during which a batch waited for the sink's maxRate.", "lane", "sink"),
 		restValues:     counter("forebay_sink_rest_values_total", "Values that went into the column of mapping.rest, because their own cannot hold them.", "lane", "sink"),
+		memoryWait:     counter("forebay_sink_memory_wait_seconds_total", "Time during which a batch with a large record waited for memory.", "lane", "sink"),
 		concurrent:     gauge("forebay_sink_in_flight_batches", "Batches that a sink with concurrency works on.", "lane", "sink"),
 		rateLimit:      gauge("forebay_sink_rate_limit_records_per_second", "This lane's share of the sink's maxRate.", "lane", "sink"),
 	}

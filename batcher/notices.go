@@ -4,7 +4,7 @@ package batcher
 type notifier interface{ Notices() []string }
 
 // Notices returns what a sink has to say about its destination, if it has a method for that.
-// It adds why the sink cannot gather.
+// It adds why the sink cannot gather, and a long wait for memory.
 func (b *Batcher) Notices(sink string) (all []string) {
 	for _, w := range b.sinks() {
 		if w.cfg.Name != sink {
@@ -15,6 +15,9 @@ func (b *Batcher) Notices(sink string) (all []string) {
 		}
 		if w.gather.tooOld() {
 			all = append(all, noticeTooOld)
+		}
+		if w.waitsLongForMemory() {
+			all = append(all, noticeWaitsForMemory)
 		}
 	}
 	return all

@@ -35,6 +35,7 @@ func (w *worker) deliverOpen(ctx context.Context, seq uint64) error {
 	}
 	w.showState(StateIdle)
 	a := newAttempt(ctx, w, seq)
+	defer func() { a.memory.Release() }()
 	limited, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	a.limit = time.AfterFunc(w.cfg.Timeout, func() { end(context.DeadlineExceeded) })
@@ -62,6 +63,9 @@ func (a *attempt) readUntilCut(
 		changed := w.log.Changed()
 		a.limit.Reset(w.cfg.Timeout)
 		if w.log.LastSeq() >= a.info.ID.Seq {
+			if err := a.awaitMemory(ctx); err != nil {
+				return soFar, err
+			}
 			err := a.noteCut()
 			// The batch was released along with the sink, or its number was skipped.
 			a.givenUp = err != nil
@@ -92,6 +96,24 @@ func (a *attempt) readUntilCut(
 		}
 		a.waited += time.Since(idle)
 	}
+}
+
+// awaitMemory admits an attempt that began before the cut. This is the only wait for memory within
+// a call of the sink. It is safe because a sink that takes open batches holds no lock meanwhile.
+func (a *attempt) awaitMemory(ctx context.Context) (err error) {
+	a.limit.Stop()
+	defer a.limit.Reset(a.w.cfg.Timeout)
+	since := time.Now()
+	a.memory.Release() // a sink may read again after an error
+	a.memory, err = a.w.awaitMemory(ctx, a.w.memoryFor(ctx, a.info.ID.Seq))
+	a.waited += time.Since(since)
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	}
+	return a.giveUp()
 }
 
 // Each further sink of a lane adds lingerPerSink to the time between two reads of the open batch.

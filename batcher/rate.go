@@ -123,6 +123,11 @@ func (win *window) count(ctx context.Context, seq uint64) (records int64, err er
 	if want == nil || win.w.backfills() {
 		return records + info.Records, nil
 	}
+	memory, err := win.reserve(ctx, seq)
+	if err != nil {
+		return 0, err
+	}
+	defer memory.Release()
 	err = win.w.reader.Read(ctx, seq, record.ReadSoFar{}, want, func(*record.Record) error {
 		records++
 		return nil

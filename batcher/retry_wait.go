@@ -131,7 +131,9 @@ func (w *worker) awaitRetry(ctx context.Context, wait time.Duration) {
 		case <-w.resumed:
 			return
 		case request := <-w.skips:
-			err := w.skip(ctx, request)
+			reading, release := withReadingMemory(ctx)
+			err := w.skip(reading, request)
+			release()
 			request.result <- err
 			if err == nil {
 				return

@@ -36,6 +36,11 @@ func (w *worker) prepare(ctx context.Context, cursor uint64) error {
 	if work == nil {
 		return nil
 	}
+	memory, err := w.awaitMemory(ctx, w.memoryForBatches(ctx, cursor, w.log.LastSeq()))
+	if err != nil {
+		return err
+	}
+	defer memory.Release()
 	return w.untilStopped(ctx, work)
 }
 

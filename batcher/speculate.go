@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"forebay/internal/base/budget"
 )
 
 // Speculation starts a second attempt at a batch while the first one is slow. Only one of them
@@ -102,7 +104,11 @@ func (win *window) startSecond(ctx context.Context, sl *slot) error {
 	if !sl.attempts[0].clock.running() {
 		return nil // it has returned or reached the gate meanwhile
 	}
-	if _, err := win.start(ctx, sl); err != nil {
+	memory := budget.QueueOf(ctx).TryReserve(win.w.memoryFor(ctx, sl.seq))
+	if memory == nil {
+		return nil // a second attempt is not worth a wait
+	}
+	if _, err := win.start(ctx, sl, memory); err != nil {
 		return err
 	}
 	win.w.metrics.add(win.w.metrics.all.speculated, 1)

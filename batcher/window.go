@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"forebay/internal/base/budget"
 	"forebay/internal/record"
 )
 
@@ -127,6 +128,9 @@ func (win *window) fill(ctx context.Context) (held time.Duration) {
 		if err == nil {
 			sl, err = win.begin(ctx, win.next, records)
 		}
+		if errors.Is(err, errMemoryBusy) {
+			break // the batch waits for memory when it is the first
+		}
 		if err != nil {
 			win.cannotStart(err)
 			break
@@ -173,15 +177,20 @@ func (win *window) cannotStart(err error) {
 
 // begin starts the first attempt of a new slot. records is what the rate has admitted.
 func (win *window) begin(ctx context.Context, seq uint64, records int64) (*slot, error) {
+	memory, err := win.reserve(ctx, seq)
+	if err != nil {
+		return nil, err
+	}
 	admitted := time.Now()
 	if err := win.w.log.Verify(ctx); err != nil {
+		memory.Release()
 		return nil, err
 	}
 	sl := newSlot(seq)
 	if win.isFirst(seq) {
 		close(sl.turn)
 	}
-	g, err := win.start(ctx, sl)
+	g, err := win.start(ctx, sl, memory)
 	if err != nil {
 		return nil, err
 	}
@@ -189,12 +198,14 @@ func (win *window) begin(ctx context.Context, seq uint64, records int64) (*slot,
 	return sl, nil
 }
 
-// start starts an attempt. No other attempt of the slot may be in settle.
-func (win *window) start(ctx context.Context, sl *slot) (*gatedAttempt, error) {
+// start starts an attempt, which takes over memory. No other attempt of the slot may be in settle.
+func (win *window) start(ctx context.Context, sl *slot, memory *budget.Reservation) (*gatedAttempt, error) {
 	g, err := newGatedAttempt(ctx, win.w, sl)
 	if err != nil {
+		memory.Release()
 		return nil, err
 	}
+	g.memory = memory
 	win.jobs[sl.seq] = g.job
 	sl.attempts = append(sl.attempts, g)
 	sl.running++
@@ -300,7 +311,9 @@ func (win *window) beginAgain(ctx context.Context) {
 	sl, err := win.begin(ctx, win.slots[0].seq, 0)
 	if err != nil {
 		win.withdraw(0)
-		win.fail(err)
+		if !errors.Is(err, errMemoryBusy) { // the next call of run waits for the memory
+			win.fail(err)
+		}
 		return
 	}
 	win.slots[0] = sl

@@ -63,6 +63,7 @@ type worker struct {
 	counts      Counts
 	findings    record.Findings
 	failedAgain failedRecords
+	memoryWait  time.Time // when the wait for memory began, or zero
 }
 
 func newWorker(b *Batcher, cfg SinkConfig) *worker {
@@ -127,13 +128,15 @@ func (w *worker) run(ctx context.Context) error {
 		default:
 			err = w.deliver(ctx, state.Cursor)
 		}
-		err = w.examine(ctx, err)
+		reading, release := withReadingMemory(ctx)
+		err = w.examine(reading, err)
+		release()
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, record.ErrLeadLost):
 			return err
-		case err != nil:
+		case err != nil && !errors.Is(err, errLeftQueue):
 			w.handleFailure(ctx, err)
 		}
 	}

@@ -175,7 +175,7 @@ func (local *localLane) work(stop, term context.Context, current *lead) (*member
 	defer endWork()
 	received, delivered := make(chan error, 1), make(chan error, 1)
 	go func() { received <- local.receive(receiving, current) }()
-	go func() { delivered <- current.batcher.Run(local.encoding.Attach(work)) }()
+	go func() { delivered <- current.batcher.Run(local.reservations.Attach(local.encoding.Attach(work))) }()
 	defer local.followReloads(work, current)()
 	defer local.watchHistory(work, current)()
 

@@ -100,6 +100,7 @@ type Node struct {
 	unpacking    *receiver.Unpacking // shared by all lanes
 	fetchBudget  *backfill.Budget
 	encoding     *budget.Budget // likewise
+	reservations *budget.Queue  // likewise
 	peerHub      atomic.Pointer[peer.Hub]
 	skewed       atomic.Bool  // the last answer of clockSkewed
 	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
@@ -172,6 +173,7 @@ func newNode(o Options, m machine) *Node {
 		unpacking: receiver.NewUnpacking(resources.MaxUnpacked()),
 		encoding:  resources.Encoding(int64(o.Config.Node.Memory)),
 	}
+	n.reservations = resources.Reservations(int64(o.Config.Node.Memory))
 	n.fetchBudget = backfill.NewBudget(int64(o.Config.Node.Memory), n.diskRoom)
 	n.reports = &reports{n: n}
 	n.logger = slog.New(newRepeatHandler(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.reports.recent.Handler()), n, 0}))

@@ -70,3 +70,10 @@ const encodingShare = 5
 
 // Encoding returns the budget that all sinks and lanes of a node share for that.
 func Encoding(nodeMemory int64) *budget.Budget { return budget.New(nodeMemory / encodingShare) }
+
+// Reservations returns the queue through which all sinks and lanes of a node take turns with large
+// records and compactions. They share half of node.memory. If some are slow, the others may proceed
+// within half of the memory that the process can have.
+func Reservations(nodeMemory int64) *budget.Queue {
+	return budget.NewQueue(nodeMemory/2, AvailableMemory()/2)
+}
