@@ -9,6 +9,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/positions"
+	"forebay/internal/base/budget"
 	"forebay/internal/record"
 )
 
@@ -18,6 +19,8 @@ type fetcher struct {
 	budget *Budget
 	// times has a timestamp near each partition's next record. It only orders the fetches.
 	times map[positions.Partition]int64
+	// need is the memory for which the last fetch has stopped before a large record, or 0.
+	need int64
 }
 
 // order says what to fetch: the offsets from `from` on and below `until`.
@@ -72,10 +75,19 @@ func (f *fetcher) fill(ctx context.Context, s *spool, o *order) error {
 	return nil
 }
 
-var errFull = errors.New("the chunk is full")
+// errFetchLater ends a fetch before a record, because the chunk is full or memory is short.
+var errFetchLater = errors.New("the record must be fetched again")
 
-// fetch adds one response, and returns the offset at which its partition goes on.
+// fetch adds one response, and returns the offset at which its partition goes on. If there is no
+// memory for a large record, it drops the response. The next call waits for the memory before it
+// fetches, so that no waiting sink holds a response.
 func (f *fetcher) fetch(ctx context.Context, s *spool, o *order, want record.Range) (int64, error) {
+	memory, err := budget.QueueOf(ctx).Reserve(ctx, f.need)
+	if err != nil {
+		return 0, err
+	}
+	defer memory.Release()
+	f.need = 0
 	done, err := f.budget.admit(ctx)
 	if err != nil {
 		return 0, err
@@ -87,14 +99,18 @@ func (f *fetcher) fetch(ctx context.Context, s *spool, o *order, want record.Ran
 		offset, timestamp = rec.Offset, rec.Timestamp
 		switch {
 		case o.fills(s):
-			return errFull
+			return errFetchLater
 		case o.omitted.Parked(rec):
 			return nil
+		}
+		if need := record.DeliveryMemory(rec.Size()); !memory.TryGrow(need) {
+			f.need = need
+			return errFetchLater
 		}
 		return s.add(rec)
 	})
 	f.times[p] = timestamp
-	if errors.Is(err, errFull) {
+	if errors.Is(err, errFetchLater) {
 		next, err = offset, nil
 	}
 	if err != nil {

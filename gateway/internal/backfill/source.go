@@ -180,6 +180,14 @@ func (s *Source) Read(ctx context.Context, seq uint64, fn func(*record.Record) e
 	return fmt.Errorf("chunk %d of the backfill: %w", seq, record.ErrReleased)
 }
 
+// LargestBlock tells the batcher how much memory a chunk needs.
+func (s *Source) LargestBlock(_ context.Context, seq uint64, _ string, _ func(topic string) bool) int64 {
+	if c := s.chunk.Load(); c != nil && c.info.ID.Seq == seq {
+		return c.spool.largest
+	}
+	return 0
+}
+
 // LeaveOut implements batcher.Backfill. It lists the records first, so that no crash hides one.
 func (s *Source) LeaveOut(ctx context.Context, seq uint64, skipped bool, refusals []record.Refusal) error {
 	sink, p, err := s.load()

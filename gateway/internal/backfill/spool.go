@@ -27,6 +27,8 @@ type spool struct {
 	// ends has the offset at which each partition goes on, if it has moved.
 	ends           positions.Offsets
 	records, bytes int64
+	// largest is the size of the largest block.
+	largest int64
 
 	buffer record.Buffer
 	sealer *record.Sealer
@@ -81,13 +83,18 @@ func (s *spool) flush() error {
 	p := positions.Partition{Topic: span.Topic, Number: span.Partition}
 	s.blocks[p] = append(s.blocks[p], spooledBlock{s.size, len(block), crc32.ChecksumIEEE(block)})
 	s.size += int64(len(block))
+	s.largest = max(s.largest, int64(len(block)))
 	s.buffer.Reset("", record.TopicID{}, 0, 0)
+	if len(block) >= record.LargeBytes {
+		s.buffer = record.Buffer{}
+	}
 	return nil
 }
 
 // read goes partition by partition, so the order does not depend on that of the fetches.
 func (s *spool) read(ctx context.Context, fn func(*record.Record) error) error {
-	r := spoolReader{file: s.file}
+	r := spoolReader{file: s.file, bytes: record.NewBuffer(int(s.largest))}
+	defer record.Recycle(r.bytes)
 	for _, p := range slices.SortedFunc(maps.Keys(s.blocks), positions.Partition.Compare) {
 		for _, block := range s.blocks[p] {
 			if ctx.Err() != nil {
@@ -110,7 +117,7 @@ type spoolReader struct {
 }
 
 func (r *spoolReader) read(block spooledBlock, fn func(*record.Record) error) error {
-	r.bytes = slices.Grow(r.bytes[:0], block.size)[:block.size]
+	r.bytes = r.bytes[:block.size]
 	if _, err := r.file.ReadAt(r.bytes, block.at); err != nil {
 		return errSpool(err)
 	}
