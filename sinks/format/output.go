@@ -13,6 +13,8 @@ type tools struct {
 	encoder     *encoder
 	buffers     [][]byte
 	compressors []*zstd.Encoder
+	// sawLarge is true once the encoder and its mapper may hold buffers of a large record's size.
+	sawLarge bool
 }
 
 func (f *Format) takeTools() *tools {
@@ -25,6 +27,9 @@ func (f *Format) takeTools() *tools {
 }
 
 func (f *Format) giveTools(t *tools) {
+	if t.sawLarge {
+		return
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.idle = append(f.idle, t)
@@ -185,11 +190,18 @@ type chunker struct {
 }
 
 func (c *chunker) Write(p []byte) (int, error) {
+	size := len(p)
+	for len(p) > keepBytes { // a large row passes in pieces, so that it is not held once more
+		c.buffer, p = append(c.buffer, p[:keepBytes/2]...), p[keepBytes/2:]
+		if err := c.flush(); err != nil {
+			return size, err
+		}
+	}
 	c.buffer = append(c.buffer, p...)
 	if len(c.buffer) < ChunkBytes {
-		return len(p), nil
+		return size, nil
 	}
-	return len(p), c.flush()
+	return size, c.flush()
 }
 
 func (c *chunker) flush() error {

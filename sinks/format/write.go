@@ -109,6 +109,7 @@ func (w *writing) needs(rec *record.Record) bool {
 
 // take handles one record in the caller's goroutine.
 func (w *writing) take(ctx context.Context, rec *record.Record) error {
+	w.sawLarge = w.sawLarge || rec.Size() >= record.LargeBytes
 	into := &w.unsorted
 	if w.whole != nil {
 		into = &w.whole.rows

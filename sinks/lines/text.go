@@ -4,7 +4,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/bits"
+	"slices"
 	"unicode/utf8"
+
+	"forebay/internal/record"
 )
 
 const hexDigits = "0123456789abcdef"
@@ -18,6 +21,9 @@ const (
 // appendString appends s as a JSON string. After appendPrintable it copies eight more bytes. If one
 // of them needs an escape or is not ASCII, it discards the copy from that byte on.
 func appendString(dst, s []byte) ([]byte, error) {
+	if len(s) >= record.LargeBytes { // growing step by step would leave several times as much garbage
+		dst = slices.Grow(dst, len(s)+len(s)/8)
+	}
 	dst = append(dst, '"')
 	for i := 0; i < len(s); {
 		// Where other characters are frequent, as in German, the call would cost more than it saves.

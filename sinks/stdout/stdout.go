@@ -102,6 +102,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	if err := s.stubborn.Wait(ctx); err != nil {
 		return err
 	}
+	defer s.dropLargeBuffer()
 	var refusals sinks.Refusals
 	err := s.each(ctx, &b, refusals.Add, func(buf []byte) ([]byte, error) { return buf[:0], nil })
 	if err != nil {
@@ -127,13 +128,18 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	return nil
 }
 
+// dropLargeBuffer keeps an idle sink from holding the line of a large record.
+func (s *Sink) dropLargeBuffer() {
+	if cap(s.buf) > keepBytes {
+		s.buf = nil
+	}
+}
+
 // each encodes the batch into s.buf. After the lines of each record it calls line with the buffer,
 // and continues with the buffer that line returns.
 func (s *Sink) each(ctx context.Context, b *record.Batch, refuse func(*record.Record, error) error, line func(buf []byte) ([]byte, error)) error {
 	encoding := sinks.Preview{Mapper: s.cfg.Mapper, Line: s.encoder.Append, Rows: new(sinks.Rows)}
-	if s.buf = s.buf[:0]; cap(s.buf) > keepBytes {
-		s.buf = nil
-	}
+	s.buf = s.buf[:0]
 	return b.Read(ctx, func(rec *record.Record) error {
 		buf, rows, refused, err := encoding.Append(ctx, s.buf, rec)
 		if refused != nil {
