@@ -41,7 +41,7 @@ func (s *Sink) compact(ctx context.Context, v *view) {
 	case errors.Is(err, errNothingToMerge):
 		c.finished = present
 		c.succeeded()
-	case errors.Is(err, errStale), errors.Is(ctx.Err(), context.Canceled):
+	case errors.Is(err, errStale), errors.Is(err, errNoMemory), errors.Is(ctx.Err(), context.Canceled):
 	default:
 		s.reportCompaction(ctx, err)
 	}
@@ -68,7 +68,12 @@ func (c *compaction) run(ctx context.Context, v *view) error {
 	if _, err := c.plan(ctx, v); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	v, err := c.table.load(ctx)
+	memory, err := c.reserve(ctx)
+	if err != nil {
+		return err
+	}
+	defer memory.Release()
+	v, err = c.table.load(ctx)
 	if err != nil {
 		return err
 	}
@@ -78,6 +83,7 @@ func (c *compaction) run(ctx context.Context, v *view) error {
 	}
 	c.draft = c.table.newDraft(v)
 	c.draft.compacts = true
+	c.draft.admitRow = func(bytes int64) error { return c.admitRow(memory, bytes) }
 	defer c.draft.close(ctx)
 	failure := c.mergeSome(ctx, v, groups)
 	if v, err = c.table.load(ctx); err == nil {
@@ -132,6 +138,7 @@ func (c *compaction) mergeSome(ctx context.Context, v *view, groups []mergeGroup
 func (c *compaction) learnFrom(ctx context.Context, g mergeGroup, failure error) error {
 	var unread *fileError
 	switch {
+	case errors.Is(failure, errNoMemory):
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		c.compactor.halve(time.Now(), g.size())
 		return fmt.Errorf("merging %d MB took too long: %w", g.size()/1e6, failure)

@@ -35,6 +35,11 @@ type compactor struct {
 	limit     int64
 	forgiveAt time.Time
 	trouble   notice
+
+	// deferredSince is when compactions began to be put off for lack of memory, or zero.
+	deferredSince time.Time
+	// largestRow is the size of the large row for which a compaction was put off, or 0.
+	largestRow int64
 }
 
 // sighting says that the table had a sequence number at some time.
@@ -93,7 +98,7 @@ func (c *compactor) tiering(now time.Time, lane uint32, fileBytes int64) tiering
 }
 
 func (c *compactor) succeeded() {
-	c.failures = 0
+	c.failures, c.deferredSince, c.largestRow = 0, time.Time{}, 0
 	if len(c.skipped) == 0 {
 		c.trouble.set("")
 	}

@@ -77,6 +77,8 @@ type content interface {
 	write(ctx context.Context) ([]record.Refusal, error)
 	// fit makes the draft right for the table as it is now. It runs before each try to commit.
 	fit(ctx context.Context, v *view) error
+	// close releases the memory that was needed until the commit.
+	close()
 }
 
 // addition is the [content] of a batch that replaces no rows.
@@ -97,6 +99,8 @@ func (n addition) fit(_ context.Context, v *view) error {
 	}
 	return nil
 }
+
+func (addition) close() {}
 
 func (a *attempt) contentOf(d *draft) content {
 	if a.settings.Upserts() && d.base.shape() != nil {
@@ -120,6 +124,7 @@ func (a *attempt) deliver(ctx context.Context, v *view, settle sinks.Settle) err
 	d := a.table.newDraft(v)
 	defer d.close(ctx)
 	rows := a.contentOf(d)
+	defer rows.close()
 	refusals, err := rows.write(ctx)
 	if err != nil {
 		return fmt.Errorf("writing batch %v to the table %s: %w", a.batch.ID, a.table.name, err)

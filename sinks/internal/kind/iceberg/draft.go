@@ -37,6 +37,8 @@ type draft struct {
 	edits []edit
 	// compacts promises that the edits change no row.
 	compacts bool
+	// admitRow is asked before a large row of some bytes is rewritten. It may be nil.
+	admitRow func(bytes int64) error
 
 	// A try after a conflict uses these again.
 	snapshotID int64

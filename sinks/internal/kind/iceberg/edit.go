@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"forebay/internal/record"
 	"forebay/sinks/internal/kind/iceberg/datafile"
 	"forebay/sinks/parquet"
 )
@@ -74,7 +75,14 @@ func (d *draft) rewrite(ctx context.Context, v *view, w *datafile.Writer, lane u
 		return e, err
 	}
 	out := w.NewOutput(shape, schema, place.Partition, d.creatorOf(ctx, fmt.Sprint("merged-", lane)))
-	write := func(row *parquet.StoredRow) error { return out.Write(row.Packed) }
+	write := func(row *parquet.StoredRow) error {
+		if d.admitRow != nil && len(row.Packed) >= record.LargeBytes {
+			if err := d.admitRow(int64(len(row.Packed))); err != nil {
+				return err
+			}
+		}
+		return out.Write(row.Packed)
+	}
 	for _, f := range files {
 		if f.partition.id != place.id {
 			return e, errors.New("files of two partitions cannot become one")

@@ -55,6 +55,12 @@ func (o *overwrite) apply(ctx context.Context) (err error) {
 	return nil
 }
 
+func (o *overwrite) close() {
+	if o.run != nil {
+		o.run.Close()
+	}
+}
+
 func (o *overwrite) fit(ctx context.Context, v *view) error {
 	if !v.takesFilesOf(o.draft.base) {
 		return errReshaped

@@ -9,6 +9,8 @@ import (
 // maxHashes bounds the keys that an outcome remembers. With more, any new file may match.
 const maxHashes = 2 << 20
 
+const hashBytes = 8
+
 // Outcome is what a batch does to a snapshot. It is right for any other snapshot in which the
 // batch's keys have the same rows.
 type Outcome struct {
@@ -29,6 +31,15 @@ func (o *Outcome) remember(hash uint64) {
 	if !o.manyKeys {
 		o.hashes = append(o.hashes, hash)
 	}
+}
+
+// memory returns the bytes of the matched positions and of the hashes.
+func (o *Outcome) memory() int {
+	bytes := hashBytes * cap(o.hashes)
+	for _, m := range o.Matches {
+		bytes += cap(m.Replaced.steps) + cap(m.Spared.steps)
+	}
+	return bytes
 }
 
 // Matches has the rows of one file that have a key of the batch.

@@ -54,3 +54,18 @@ func (a *allowance) giveBack() {
 		a.lender.Give(int64(a.lent))
 	}
 }
+
+// debt is memory that a run cannot do without. It is taken from the lender even if that has too
+// little, so that the keys of later passes and the encoding of all sinks borrow less instead.
+type debt struct {
+	// lender may be nil.
+	lender *budget.Budget
+	bytes  int
+}
+
+func (d *debt) set(bytes int) {
+	if d.lender != nil {
+		d.lender.Overdraw(int64(bytes - d.bytes))
+	}
+	d.bytes = bytes
+}

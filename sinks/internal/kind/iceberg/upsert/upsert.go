@@ -52,6 +52,8 @@ type Run struct {
 	observer *datafile.Observer
 	seed     maphash.Seed
 	refusals refusals
+	// outcomeMemory is that of the last outcome, which is needed until the commit.
+	outcomeMemory debt
 	// Scanning sums up the time spent on stored rows. Interrupted is true if the context ended then.
 	Scanning    time.Duration
 	Interrupted bool
@@ -68,6 +70,9 @@ func New(cfg Config) (*Run, error) {
 	return r, err
 }
 
+// Close returns the memory of the last outcome to the budget.
+func (r *Run) Close() { r.outcomeMemory.set(0) }
+
 // Keys describes the table's key.
 func (r *Run) Keys() *datafile.Keys { return &r.keyed.Keys }
 
@@ -76,10 +81,13 @@ func (r *Run) Keys() *datafile.Keys { return &r.keyed.Keys }
 func (r *Run) Refusals() []record.Refusal { return r.refusals.settle() }
 
 // Apply applies the batch to the rows of all files of a snapshot. The first call may give
-// [datafile.ErrOutgrown]. It may create files that the outcome leaves out.
+// [datafile.ErrOutgrown]. It may create files that the outcome leaves out. The outcome counts
+// against the budget of the context until the next Apply, or Close.
 func (r *Run) Apply(ctx context.Context, files []File) (*Outcome, error) {
 	memory := newAllowance(ctx, r.cfg.Memory)
 	defer memory.giveBack()
+	r.Close()
+	r.outcomeMemory.lender = memory.lender
 	for {
 		t := &try{
 			Run: r, files: files, memory: memory,
@@ -114,6 +122,7 @@ func (t *try) run(ctx context.Context) (err error) {
 		if err := p.run(ctx); err != nil {
 			return err
 		}
+		t.outcomeMemory.set(t.outcome.memory())
 		share = p.keys.nextShare()
 	}
 	t.outcome.Data, err = t.out.Close()
