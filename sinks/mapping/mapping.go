@@ -80,6 +80,8 @@ type Program struct {
 	unwrapper *unwrapper
 	// bound is true once env has the variables of the current record.
 	bound bool
+	// disposable is true in a clone that maps one large record.
+	disposable bool
 	// single holds the row of Map.
 	single sinks.Rows
 

@@ -28,6 +28,9 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 	if p.each != nil {
 		return false, lacking(errors.New("the sink takes one row for each record: remove mapping.each"))
 	}
+	if p.wouldKeep(rec) {
+		return p.disposableClone().MapOrDelete(rec, row, key)
+	}
 	rows := &p.single
 	rows.DeleteOnNil, rows.Key, rows.List = key != nil, key, rows.List[:0]
 	*row = sinks.Row{Record: rec, Value: rec.Value, Columns: row.Columns[:0], Cells: row.Cells[:0]}
@@ -53,6 +56,9 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	if p.config.Schema != nil && p.fields == nil {
 		return lacking(errors.New("the mapping has not got the columns of its schema"))
+	}
+	if p.wouldKeep(rec) {
+		return p.disposableClone().MapRows(rec, rows)
 	}
 	if p.short == nil {
 		p.short, p.filler = p.newShortcuts(), p.newFiller()

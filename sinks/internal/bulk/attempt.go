@@ -46,6 +46,7 @@ func (a *attempt) run(ctx context.Context) ([]sinks.Refusal, error) {
 	} else {
 		a.sending.SetLimit(a.sink.options.InFlight)
 	}
+	defer func() { a.sink.config.Rows.List = nil }() // the rows of a large record must not outlive it
 	a.filling = a.newChunk()
 	flush := func(c *chunk) { a.dispatch(ctx, reading, c) }
 	uncounted := new(record.Tally).Attach(reading)
@@ -71,6 +72,13 @@ func (a *attempt) newChunk() *chunk {
 	}
 	c.body, c.items = c.body[:0], c.items[:0]
 	return c
+}
+
+// recycle keeps a chunk for the next request, unless a large record has made it outgrow its limit.
+func (s *Sink) recycle(c *chunk) {
+	if cap(c.body) <= 2*int(s.options.MaxBytes)+record.LargeBytes {
+		s.chunks.Put(c)
+	}
 }
 
 // add encodes a record into the chunk. If it does not belong there, it begins the next chunk.
@@ -150,12 +158,12 @@ func (a *attempt) abort() {
 func (a *attempt) dispatch(ctx, reading context.Context, c *chunk) {
 	s := a.sink
 	if len(c.items) == 0 || a.halted.Load() {
-		s.chunks.Put(c)
+		s.recycle(c)
 		return
 	}
 	r := a.resultsOf(c)
 	a.sending.Go(func() error {
-		defer s.chunks.Put(c)
+		defer s.recycle(c)
 		if reading.Err() != nil || r.states == nil {
 			return context.Cause(reading)
 		}
