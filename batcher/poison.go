@@ -16,6 +16,9 @@ const searchAfter = 3
 
 var errInterrupted = errors.New("the sink is paused or stopped")
 
+// trialStorer is a Sink whose destination may store the records that a trial sends.
+type trialStorer interface{ TrialsStore() bool }
+
 // suspicion follows the unexplained failures of one delivery. The worker's goroutine owns it.
 type suspicion struct {
 	cursor   uint64
@@ -23,7 +26,12 @@ type suspicion struct {
 	finding  *poison.Finding
 	// due is when RefuseAfter ends. It is zero unless that is set, and other records pass.
 	due time.Time
+	// overtakeFrom is when the suspects have failed for RefuseAfter, and later records of their
+	// partitions may be sent before them. It is zero unless RefuseAfter is set.
+	overtakeFrom time.Time
 }
+
+func isReached(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
 
 // limit shortens a wait, so that it ends when the suspects are due.
 func (s *suspicion) limit(wait time.Duration) time.Duration {
@@ -37,6 +45,7 @@ func (s *suspicion) limit(wait time.Duration) time.Duration {
 func (s *suspicion) forget() {
 	s.finding = nil
 	s.due = time.Time{}
+	s.overtakeFrom = time.Time{}
 }
 
 // examine takes the result of each step. If an unexplained error repeats, it adds the record that
@@ -59,8 +68,15 @@ func (w *worker) examine(ctx context.Context, failure error) error {
 	if err != nil {
 		return err
 	}
-	isDue := !s.due.IsZero() && !time.Now().Before(s.due)
-	if err := s.update(ctx, a.search(), unexplained, isDue); err != nil {
+	if s.overtakeFrom.IsZero() && w.cfg.RefuseAfter > 0 {
+		s.overtakeFrom = time.Now().Add(w.cfg.RefuseAfter)
+	}
+	isDue := isReached(s.due)
+	search := a.search()
+	if w.trialsStore() && !isReached(s.overtakeFrom) {
+		search.Order = poison.ByPartition
+	}
+	if err := s.update(ctx, search, unexplained, isDue); err != nil {
 		s.forget()
 		return afterFailedSearch(failure, err)
 	}
@@ -73,6 +89,11 @@ func (w *worker) examine(ctx context.Context, failure error) error {
 		s.due = time.Now().Add(w.cfg.RefuseAfter)
 	}
 	return s.nameSuspects(a.info.ID, failure)
+}
+
+func (w *worker) trialsStore() bool {
+	sink, ok := w.cfg.Sink.(trialStorer)
+	return ok && sink.TrialsStore()
 }
 
 // afterFailedSearch returns the error to report. A search may need a permission that deliveries do not.
@@ -107,18 +128,28 @@ func (s *suspicion) nameSuspects(cursor record.BatchID, failure error) error {
 	if len(f.Suspects) > 1 {
 		name += fmt.Sprintf(" (and %d more)", len(f.Suspects)-1)
 	}
-	switch f.Evidence {
-	case poison.OthersPass:
+	evidence := f.Evidence
+	switch {
+	case f.HeldBack:
+		evidence = poison.Untested
+		failure = fmt.Errorf("%s fails, and no other record shows whether the server works (%s): %w", name, s.whyHeldBack(), failure)
+	case evidence == poison.OthersPass:
 		text := name + " fails each time, while others pass"
 		if !s.due.IsZero() {
 			text += ", and will be refused at " + s.due.UTC().Format(time.RFC3339)
 		}
 		failure = fmt.Errorf("%s: %w", text, failure)
-	case poison.Untested:
+	case evidence == poison.Untested:
 		failure = fmt.Errorf("%s fails, and no other record shows whether the server works: %w", name, failure)
-	case poison.OthersFail:
 	}
-	return &obstacleError{failure, Obstacle{Cursor: cursor, Records: f.Suspects, Evidence: Evidence(f.Evidence)}}
+	return &obstacleError{failure, Obstacle{Cursor: cursor, Records: f.Suspects, Evidence: Evidence(evidence)}}
+}
+
+func (s *suspicion) whyHeldBack() string {
+	if s.overtakeFrom.IsZero() {
+		return "later records are held back to preserve their partition's order"
+	}
+	return "to preserve their partition's order, later records are held back until " + s.overtakeFrom.UTC().Format(time.RFC3339)
 }
 
 // search returns a search of the attempt's batch.

@@ -64,6 +64,9 @@ type skipRequest struct {
 // Skip parks the records of a sink's Obstacle, or the first ones of them, whatever the sink's
 // policy. It waits until no attempt is running, and returns when the records are durably parked.
 // If the error is that of ctx, none is parked.
+//
+// If the search has held later records back to preserve their order, Skip first sends the next one,
+// and parks nothing if it fails too. Set o.Evidence to EvidenceOthersFail to omit that test.
 func (b *Batcher) Skip(ctx context.Context, sink string, o Obstacle) error {
 	w, err := b.workerOf(sink)
 	if err != nil {
@@ -129,7 +132,39 @@ func (w *worker) skip(ctx context.Context, request skipRequest) error {
 	if err != nil {
 		return err
 	}
+	if request.Evidence != EvidenceOthersFail {
+		if err := a.ruleOutOutage(ctx); err != nil {
+			return err
+		}
+	}
 	return a.passOver(skipped, a.parkParts)
+}
+
+// ruleOutOutage tests the record that follows the suspects, if the search has held it back. It may
+// overtake the suspects, because the operator has asked to continue without them.
+func (a *attempt) ruleOutOutage(ctx context.Context) error {
+	s := a.w.suspicion
+	if s == nil || s.finding == nil || !s.finding.HeldBack {
+		return nil
+	}
+	finding := *s.finding // a copy, because later searches could not renew this evidence
+	search := a.search()
+	search.Order = poison.PastSuspects
+	err := search.Confirm(ctx, &finding) // an outage may have ended since the last attempt
+	if err == nil {
+		err = search.Compare(ctx, &finding)
+	}
+	switch {
+	case errors.Is(err, poison.ErrPasses):
+		s.forget()
+		a.w.clearFailure()
+		return ErrMovedOn
+	case err != nil:
+		return fmt.Errorf("testing whether the destination accepts later records (--force omits this test): %w", err)
+	case finding.Evidence == poison.OthersFail:
+		return fmt.Errorf("the next record of sink %q fails too, as in an outage: repair the destination, or add --force", a.w.cfg.Name)
+	}
+	return nil
 }
 
 // passOver leaves records out between two attempts. refuse gets the lists of byPart.

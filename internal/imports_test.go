@@ -43,7 +43,7 @@ var allowed = map[string][]string{
 		gateway + "sinkbuild", gateway + "upserts", "internal/api", "internal/readback", "replicate", "sinks",
 	},
 	gateway + "scaffold":  {gateway + "config", gateway + "dryrun", gateway + "newest", gateway + "validate", "sinks"},
-	gateway + "sinkbuild": {gateway + "config", "internal/readback", "internal/api", "sinks"},
+	gateway + "sinkbuild": {gateway + "config", "internal/poison", "internal/readback", "internal/api", "sinks"},
 	gateway + "support":   {gateway + "resources", "internal/api"},
 	gateway + "support/gather": {
 		gateway + "config", gateway + "offline", gateway + "support", "internal/api", storage + "datadir",

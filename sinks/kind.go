@@ -29,7 +29,8 @@ type Kind struct {
 	TakesRuns bool
 	// WritesFirst is true if the destination rejects records only while it takes others. The sink
 	// then settles after it has written, and a consumer may see a part of a batch. Such a kind
-	// takes neither at-most-once nor a mapping with "each".
+	// takes neither at-most-once nor a mapping with "each". Because its destination also stores
+	// the records of a [Trial], trials preserve the order of each partition.
 	WritesFirst bool
 	// WantsLargeFiles is true if each delivery makes files that cost requests or slow down
 	// queries. `forebay validate` then warns of a sink that does not gather.

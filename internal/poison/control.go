@@ -2,6 +2,7 @@ package poison
 
 import (
 	"context"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -19,14 +20,12 @@ const (
 // Compare renews the evidence. It tries later records, the controls, in place of the suspects.
 // Without a control, the evidence stays. Then it does what Confirm does.
 func (s *Search) Compare(ctx context.Context, f *Finding) error {
-	controls, err := s.controls(ctx, f)
+	free, heldBack, err := s.candidates(ctx, f)
 	if err != nil {
 		return err
 	}
-	chosen := selection{below: f.last + 1, except: map[record.RecordID]bool{}}
-	for _, r := range f.Suspects {
-		chosen.except[r.RecordID] = true
-	}
+	controls := s.sample(free)
+	chosen := s.withoutSuspects(f)
 	if len(controls) == 0 && f.first > 0 {
 		controls = []int64{0} // the records before the suspects may serve again
 	}
@@ -49,16 +48,31 @@ func (s *Search) Compare(ctx context.Context, f *Finding) error {
 			break
 		}
 	}
+	f.HeldBack = heldBack && failed == 0 && f.Evidence != OthersPass
 	return s.Confirm(ctx, f)
 }
 
-// controls returns indexes of records that overtake no record of their key: the nearest, the
-// farthest, and a random sample. Bad records often come in a row.
-func (s *Search) controls(ctx context.Context, f *Finding) ([]int64, error) {
-	var free []int64
-	waiting := map[uint64]bool{}
+// withoutSuspects selects the records that are sent together with a control.
+func (s *Search) withoutSuspects(f *Finding) selection {
+	if s.Order != ByKey {
+		return selection{below: f.first}
+	}
+	return selection{below: f.last + 1, except: idsOf(f.Suspects)}
+}
+
+type partition struct {
+	topic  string
+	number int32
+}
+
+// candidates returns the indexes of the later records that the order allows as controls. heldBack
+// is true if it leaves out a record that [ByKey] would allow.
+func (s *Search) candidates(ctx context.Context, f *Finding) (free []int64, heldBack bool, err error) {
+	suspects := idsOf(f.Suspects)
+	waitingKeys := map[uint64]bool{}
+	waitingPartitions := map[partition]bool{}
 	end := f.last + maxLookAhead
-	err := s.scan(ctx, end, func(at int64, rec *record.Record, presence record.Presence) error {
+	err = s.scan(ctx, end, func(at int64, rec *record.Record, presence record.Presence) error {
 		switch {
 		case at > end:
 			return errEnough
@@ -66,12 +80,28 @@ func (s *Search) controls(ctx context.Context, f *Finding) ([]int64, error) {
 			return nil
 		}
 		key := xxhash.Sum64(rec.Key)
-		if at > f.last && (rec.Key == nil || !waiting[key]) {
+		overtakesKey := rec.Key != nil && waitingKeys[key]
+		overtakesPartition := waitingPartitions[partition{rec.Topic, rec.Partition}]
+		switch {
+		case at <= f.last || overtakesKey:
+		case s.Order != ByKey && overtakesPartition:
+			heldBack = true
+		default:
 			free = append(free, at)
 		}
-		waiting[key] = true
+		waitingKeys[key] = true
+		mayBeOvertaken := s.Order == PastSuspects && suspects[record.IDOf(rec)]
+		if !overtakesPartition && !mayBeOvertaken {
+			waitingPartitions[partition{strings.Clone(rec.Topic), rec.Partition}] = true
+		}
 		return nil
 	})
+	return free, heldBack, err
+}
+
+// sample picks the controls: the nearest candidate, the farthest, and random ones, because bad
+// records are often consecutive. It reorders its argument.
+func (s *Search) sample(free []int64) []int64 {
 	count := min(len(free), maxControls)
 	for i := 1; i < count; i++ {
 		pick := len(free) - 1
@@ -80,5 +110,5 @@ func (s *Search) controls(ctx context.Context, f *Finding) ([]int64, error) {
 		}
 		free[i], free[pick] = free[pick], free[i]
 	}
-	return free[:count], err
+	return free[:count]
 }

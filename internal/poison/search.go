@@ -29,6 +29,9 @@ type Finding struct {
 	// Suspects has one record, unless the server has named several.
 	Suspects []record.Refusal
 	Evidence Evidence
+	// HeldBack is true if the last comparison was inconclusive, and skipped records that
+	// [Search.Order] did not allow it to send.
+	HeldBack bool
 	// first and last are the indexes of the first and the last suspect.
 	first, last int64
 }
@@ -44,7 +47,28 @@ type Search struct {
 	// Deliver calls the sink.
 	Deliver func(ctx context.Context, b record.Batch, settle func(context.Context, []record.Refusal) error) error
 	// Rand returns numbers in [0, 1).
-	Rand func() float64
+	Rand  func() float64
+	Order Order
+}
+
+// Order limits the records that a trial may send ahead of earlier ones. It matters if the
+// destination stores what a trial sends, because an outage can end at any request.
+type Order uint8
+
+// The orders. Each preserves the order of records with the same key.
+const (
+	// ByKey lets a record overtake those of other keys.
+	ByKey Order = iota
+	// ByPartition lets no record overtake one of its partition.
+	ByPartition
+	// PastSuspects is ByPartition, except that a record may overtake the suspects.
+	PastSuspects
+)
+
+// DryRunner is an optional part of a sink whose kind writes before it settles.
+type DryRunner interface {
+	// HasDryTrials reports whether the destination checks the records of a trial without storing them.
+	HasDryTrials() bool
 }
 
 // ErrPasses means that the error did not repeat.
@@ -52,10 +76,7 @@ var ErrPasses = errors.New("the records pass")
 
 // Find returns the suspects of a failure, with the evidence that came up on the way.
 func (s *Search) Find(ctx context.Context, failure *record.UnexplainedError) (*Finding, error) {
-	named := map[record.RecordID]bool{}
-	for _, r := range failure.Records {
-		named[r.RecordID] = true
-	}
+	named := idsOf(failure.Records)
 	f := &Finding{Suspects: failure.Records, Evidence: Untested, first: -1}
 	var count int64
 	err := s.Batch.Read(ctx, func(rec *record.Record) error {
@@ -130,6 +151,14 @@ func (s *Search) Confirm(ctx context.Context, f *Finding) error {
 		return ErrPasses // some of them do
 	}
 	return nil
+}
+
+func idsOf(records []record.Refusal) map[record.RecordID]bool {
+	ids := map[record.RecordID]bool{}
+	for _, r := range records {
+		ids[r.RecordID] = true
+	}
+	return ids
 }
 
 func sameRecord(a, b record.Refusal) bool { return a.RecordID == b.RecordID }

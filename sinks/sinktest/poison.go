@@ -26,7 +26,58 @@ func poisonCases() (cases []testCase) {
 		run := func(t *testing.T, s *suite) { poisonRecords(t, s, p) }
 		cases = append(cases, testCase{"poison records under " + string(p), run})
 	}
-	return cases
+	return append(cases, testCase{"a search preserves the order", searchInOrder})
+}
+
+// searchInOrder fails the first record of a partition, as an outage does. The search for that
+// record must store none of its successors.
+func searchInOrder(t *testing.T, s *suite) {
+	if s.Poison == nil {
+		t.Skip("no server judges the records")
+	}
+	sink := s.open(t, 0, Identity(1, 1))
+	defer closed(t, sink)
+	s.deliver(t, sink, NewBatch(1, 1, Records(0, 1)))
+
+	d := &poisonedDelivery{sink: sink, policy: block, records: Records(1, 7)}
+	s.Poison(t, &d.records[0])
+	err := sink.Deliver(t.Context(), d.batch(), Accept)
+	failure, ok := errors.AsType[*sinks.UnexplainedError](err)
+	if !ok {
+		t.Fatalf("got %v, want an unexplained error", err)
+	}
+	before := s.visibleOffsets(t)
+
+	dry, ok := sink.(poison.DryRunner)
+	isDry := !s.Kind.WritesFirst || ok && dry.HasDryTrials()
+	search := poison.Search{Batch: d.batch(), Deliver: sink.Deliver, Rand: func() float64 { return 0 }}
+	if !isDry {
+		search.Order = poison.ByPartition
+	}
+	found, err := search.Find(t.Context(), failure)
+	if err == nil {
+		err = search.Compare(t.Context(), found)
+	}
+	if err != nil {
+		t.Fatalf("searching for the cause of %q: %v", failure, err)
+	}
+	if isDry && found.Evidence != poison.OthersPass {
+		t.Errorf("the evidence is %s, although the later records are good", found.Evidence)
+	}
+	if after := s.visibleOffsets(t); !slices.Equal(after, before) {
+		t.Errorf("the search changed the stored offsets from %v to %v: a kind that stores records before settle must set WritesFirst", before, after)
+	}
+}
+
+// visibleOffsets lists the distinct offsets that a consumer sees, in ascending order.
+func (s *suite) visibleOffsets(t *testing.T) (offsets []int64) {
+	for _, seen := range s.Read(t) {
+		for i := range seen.Records {
+			offsets = append(offsets, seen.Records[i].Offset)
+		}
+	}
+	slices.Sort(offsets)
+	return slices.Compact(offsets)
 }
 
 // poisonRecords expects exactly the bad records to be named. All others arrive once.

@@ -88,6 +88,7 @@ func TestASinkGoesOnPastAPoisonRecord(t *testing.T) {
 
 	picky.fails("")
 	n.post("b", "3\n4\n")
+	n.awaitOutput("status", "@3 fails", "held back to preserve their partition's order")
 	n.awaitOutput("sinks skip hook", "as in an outage")
 	picky.fails("777")
 	n.awaitOutput("parked redrive --all", "redriven: 1")

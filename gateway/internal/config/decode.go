@@ -217,6 +217,7 @@ func (d *decoder) decodeSink(key string, value any, sink *Sink) {
 		fields = append(fields, field{key: kind.Name, value: reflect.ValueOf(settings).Elem()})
 		if _, given := table[kind.Name]; given {
 			sink.Tables = append(sink.Tables, Table{kind.Name, settings})
+			sink.WritesFirst = kind.WritesFirst
 			defer fillEmptyStrings(settings, kind.Defaults())
 		}
 	}

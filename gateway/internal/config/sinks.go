@@ -45,6 +45,8 @@ type Sink struct {
 
 	// Tables are the kinds' tables that the file gives for this sink. A valid sink has one.
 	Tables []Table `toml:"-"`
+	// WritesFirst is that of the sink's kind.
+	WritesFirst bool `toml:"-"`
 	// Secrets are the secrets of the kind's table that came from files.
 	Secrets FileSecrets `toml:"-"`
 	// Neighbours is nil unless the sink gives each topic a place of its own.

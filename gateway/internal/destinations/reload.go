@@ -136,6 +136,14 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	return r.cl.noteFence(ctx, r.name, err)
 }
 
+// TrialsStore tells the batcher whether the destination stores what the search for a poison record
+// sends.
+func (r *reloadable) TrialsStore() bool {
+	now := r.now.Load()
+	dry := now.sink.DryRunner
+	return now.settings.WritesFirst && (dry == nil || !dry.HasDryTrials())
+}
+
 // Advanced implements batcher.Advancer.
 func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) error {
 	r.again.advanced(next.Seq)

@@ -95,6 +95,9 @@ func (order *sinkSkip) carryOut(ctx context.Context, b *batcher.Batcher, o batch
 	if !order.All {
 		o.Records = o.Records[:1]
 	}
+	if order.Force {
+		o.Evidence = batcher.EvidenceOthersFail
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, skipWait, errStillTrying)
 	defer cancel()
 	done.Parked = len(o.Records)

@@ -5,6 +5,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/base/preflight"
+	"forebay/internal/poison"
 	"forebay/internal/readback"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
@@ -25,6 +26,7 @@ type Capabilities struct {
 	LoopGuard                  sinks.LoopGuard
 	OriginUser                 sinks.OriginUser
 	Overlaps, TakesOpenBatches bool
+	DryRunner                  poison.DryRunner
 
 	// These tell whose a destination is.
 	Claimant  sinks.Claimant
@@ -81,6 +83,7 @@ func Describe(sink sinks.Sink) *Sink {
 	c.OriginUser, _ = sink.(sinks.OriginUser)
 	_, c.Overlaps = sink.(sinks.Overlapper)
 	_, c.TakesOpenBatches = sink.(sinks.OpenBatchTaker)
+	c.DryRunner, _ = sink.(poison.DryRunner)
 	c.Claimant, _ = sink.(sinks.Claimant)
 	c.Inspector, _ = sink.(sinks.Inspector)
 	c.Sharer, _ = sink.(sinks.Sharer)

@@ -181,7 +181,7 @@ func (a *attempt) resultsOf(c *chunk) *results {
 }
 
 // storesNothing tells whether the attempt's requests are those of [Config.Trial].
-func (a *attempt) storesNothing() bool { return a.trial != nil && a.sink.config.Trial != nil }
+func (a *attempt) storesNothing() bool { return a.trial != nil && a.sink.HasDryTrials() }
 
 // complete sends what is left of a chunk, and collects its refusals.
 func (a *attempt) complete(ctx context.Context, c *chunk, r *results) error {

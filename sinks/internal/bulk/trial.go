@@ -24,6 +24,9 @@ func newTrial(s *Sink, b *sinks.Batch) *trial {
 	return &trial{sink: s, batch: b, order: keyOrder{keyOf: s.config.KeyOf, waiting: map[string]bool{}}}
 }
 
+// HasDryTrials implements poison.DryRunner.
+func (s *Sink) HasDryTrials() bool { return s.config.Trial != nil }
+
 // isAhead tells whether an item is of a later batch.
 func (t *trial) isAhead(it *item) bool { return it.seq > t.batch.ID.Seq }
 
@@ -59,7 +62,7 @@ func (t *trial) afterSend(c *chunk, r *results) {
 			continue
 		}
 		t.batch.Trial.Unsent.Add(-1)
-		if r.states[at] == taken && t.isAhead(it) && t.sink.config.Trial == nil {
+		if r.states[at] == taken && t.isAhead(it) && !t.sink.HasDryTrials() {
 			t.sink.early.add(&t.sink.id, it)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -125,6 +126,68 @@ func TestTheSearchRepeatsNothingAndKeepsEachKeysOrder(t *testing.T) {
 			rt.Fatalf("the server has %v without %v, want %v without %v", got, log.excluded, want, bad)
 		}
 	})
+}
+
+// deliverThroughOutage searches after each failure as the batcher does, and skips nothing.
+func (l *shortLog) deliverThroughOutage(t *testing.T, sink sinks.Sink, random *rand.Rand) {
+	for at := 0; at < len(l.batches); {
+		err := sink.Deliver(t.Context(), l.batch(at), sinktest.Accept)
+		if err == nil {
+			at++
+			continue
+		}
+		failure, ok := errors.AsType[*sinks.UnexplainedError](err)
+		if !ok {
+			t.Fatal(err)
+		}
+		search := poison.Search{
+			Batch: l.batch(at), Later: l.reader(at+1, len(l.batches)), Deliver: sink.Deliver, Rand: random.Float64, Order: poison.ByPartition,
+		}
+		found, err := search.Find(t.Context(), failure)
+		if err == nil {
+			err = search.Compare(t.Context(), found)
+		}
+		if err != nil && !errors.Is(err, poison.ErrPasses) {
+			t.Fatal(err)
+		}
+	}
+}
+
+// The server ignores idempotency keys. The longest outage spans at least two whole searches.
+func TestPartitionsStayInOrderWhereverAnOutageEnds(t *testing.T) {
+	const longestOutage = 24
+	r := newReceiver(t)
+	for seed := range uint64(12) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		s := at(r.url)
+		s.MaxRecords = 1 + random.IntN(6)
+		s.Format = []format{jsonl, single}[seed%2]
+		records := sinktest.Records(0, 12)
+		want := map[byte][]string{}
+		for i := range records {
+			rec := &records[i]
+			rec.Key, rec.Partition = nil, random.Int32N(1+int32(seed%3))
+			rec.Value = fmt.Appendf(nil, "%d%02d", 1+rec.Partition, i)
+			want[rec.Value[0]] = append(want[rec.Value[0]], string(rec.Value))
+		}
+		log := shortLog{batches: slices.Collect(slices.Chunk(records, 1+random.IntN(12)))}
+		healthy := random.IntN(3)
+		for failures := 1; failures <= longestOutage; failures++ {
+			r.requests, r.bodies = nil, nil
+			r.rule = func(string) int {
+				if n := len(r.requests) - healthy; n > 0 && n <= failures {
+					return http.StatusForbidden
+				}
+				return http.StatusOK
+			}
+			log.deliverThroughOutage(t, bulktest.Open(t, s, nil), random)
+			got := map[byte][]string{}
+			for _, value := range r.records() {
+				got[value[0]] = append(got[value[0]], value)
+			}
+			bulktest.Equal(t, fmt.Sprintf("seed %d, after %d failures", seed, failures), got, want)
+		}
+	}
 }
 
 func TestKeysSurviveARefusalAndARestart(t *testing.T) {
