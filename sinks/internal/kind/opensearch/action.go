@@ -17,6 +17,7 @@ const (
 	updateVerb = `{"update":{`
 
 	indexMember    = `"_index":"`
+	routingMember  = `,"routing":`
 	versionMembers = `,"version_type":"external_gte","version":`
 	actionEnd      = "}}\n"
 )

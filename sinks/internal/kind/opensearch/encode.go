@@ -95,7 +95,7 @@ func (e *encoder) Encode(dst []byte, row *sinks.Row, slot sinks.Slot) (_ []byte,
 // appendDocument must follow the row's indexOf.
 func (e *encoder) appendDocument(dst []byte, row *sinks.Row) ([]byte, error) {
 	e.unchanged = e.unchanged[:0]
-	e.schemaless.index = e.lastIndex
+	e.schemaless.beginRow(e.lastIndex, row)
 	out, err := e.documents.Append(dst, row)
 	if err == nil && out[len(dst)] != '{' {
 		err = errors.New(`the value is no JSON object: a mapping can make one, as with columns = [{ name = "message", value = "value" }]`)
@@ -144,7 +144,7 @@ func (e *encoder) appendAction(dst []byte, row *sinks.Row, slot sinks.Slot) ([]b
 		if err != nil {
 			return nil, inSetting("routing", row, err)
 		}
-		dst = typed.AppendQuoted(append(dst, `,"routing":`...), routing)
+		dst = typed.AppendQuoted(append(dst, routingMember...), routing)
 	}
 	if e.settings.keyed() && e.settings.Absent != keep {
 		version := e.conflicts.raise(dst[address:], e.versionOf(row.Record, slot))

@@ -53,31 +53,42 @@ func (m *merger) send(ctx context.Context, p *bulk.Piece) error {
 	return r.failure
 }
 
-// checkIndex fails if writing back what was read would lose fields.
-func (m *merger) checkIndex(ctx context.Context, name string) error {
+// checkIndex returns the index that a name writes to, or nil. It fails if writing back what was
+// read would lose fields.
+func (m *merger) checkIndex(ctx context.Context, name string) (*indexInfo, error) {
 	index, err := m.catalog.writeIndex(ctx, name)
 	if index == nil {
-		return err
+		return nil, err
 	}
-	if index.Mappings.dropsFields() {
-		return fmt.Errorf(`the index %s does not keep the whole _source, which absent = "keep" needs`, name)
+	if index.dropsFields() {
+		return nil, fmt.Errorf(`the index %s does not keep the whole _source, so absent = "keep" would erase the fields that it omits: `+
+			`reindex into an index whose _source is neither disabled nor filtered, or send whole documents with absent = "reset"`, name)
 	}
 	m.catalog.notices.set(pipedAgain, name, index.runsPipeline(m.writer.settings.Pipeline))
-	return nil
+	return index, nil
 }
 
-// read returns a document for each update, and then verifies the lead.
+// read locates and returns a document for each update, and then verifies the lead.
 func (m *merger) read(ctx context.Context, updates []*update) ([]fetched, error) {
-	addresses := make([]string, len(updates))
+	locations := make([]string, len(updates))
+	query := ""
 	for i, u := range updates {
-		if err := m.checkIndex(ctx, u.index); err != nil {
+		index, err := m.checkIndex(ctx, u.index)
+		if err != nil {
 			return nil, err
 		}
-		addresses[i] = u.address
+		if index != nil && index.omitsVectors() {
+			query = withVectors
+		}
+		u.locate(index)
+		locations[i] = u.location
 	}
 	var answer struct{ Docs []fetched }
-	body := `{"docs":[{` + strings.Join(addresses, "},{") + `}]}`
-	err := m.catalog.searcher.call(ctx, http.MethodPost, "/_mget", body, &answer)
+	body := `{"docs":[{` + strings.Join(locations, "},{") + `}]}`
+	err := m.catalog.searcher.call(ctx, http.MethodPost, "/_mget"+query, body, &answer)
+	for _, doc := range answer.Docs {
+		delete(doc.Source, inferenceFields) // the server would reuse them for a changed text
+	}
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("reading the documents to update: %w", err)

@@ -102,3 +102,39 @@ func (c cluster) deposedLeader(t *testing.T) {
 	bulktest.Waits(t, bulktest.Open(t, s, fields()), late, "deposed")
 	c.holds(t, "fenced", `{"id":1,"v":2}`, `{"id":3,"v":2}`)
 }
+
+func (c cluster) partialUpdatesAfterARollover(t *testing.T) {
+	c.Call(t, http.MethodPut, "/kept-000001", `{"aliases":{"kept":{"is_write_index":true}}}`)
+	s := c.keeping("kept")
+	s.MaxRecords = 1
+	deliver(t, s, 1, `{"id":1,"a":1}`)
+	c.Call(t, http.MethodPost, "/kept/_rollover", `{"mappings":{"_routing":{"required":true}}}`)
+	c.Call(t, http.MethodPut, "/kept-000002/_alias/kept", `{"is_write_index":true,"routing":"r"}`)
+	sink := bulktest.Open(t, s, fields())
+	bulktest.Deliver(t, sink, bulktest.Batch(2, `{"id":1,"b":2}`, `{"id":1,"c":3}`), nil)
+	c.holds(t, "kept-000001", `{"a":1,"id":1}`)
+	c.holds(t, "kept-000002", `{"b":2,"c":3,"id":1}`)
+	warns(t, sink, "go stale", "at least once")
+
+	// A rollover within a batch must not separate a document's read from its write.
+	b := bulktest.Batch(3, `{"id":2,"a":1}`, `{"id":2,"b":2}`)
+	overtake(&b, func() { c.Call(t, http.MethodPost, "/kept/_rollover", "") }, nil)
+	bulktest.Deliver(t, sink, b, nil)
+	c.holds(t, "kept-000002", `{"b":2,"c":3,"id":1}`, `{"a":1,"b":2,"id":2}`)
+
+	c.Call(t, http.MethodPut, "/unwritable-1", `{"aliases":{"unwritable":{}}}`)
+	c.Call(t, http.MethodPut, "/unwritable-2", `{"aliases":{"unwritable":{}}}`)
+	bulktest.Waits(t, bulktest.Open(t, c.keeping("unwritable"), fields()), b, "unwritable")
+}
+
+func (c cluster) derivedSource(t *testing.T) {
+	setting := `"index.derived_source.enabled":true`
+	if c.elastic {
+		setting = `"index.mapping.source.mode":"synthetic"`
+	}
+	c.Call(t, http.MethodPut, "/rebuilt", `{"settings":{`+setting+`},"mappings":{"properties":{
+		"a":{"type":"keyword"},"id":{"type":"long"},"n":{"type":"long"}}}}`)
+	c.Call(t, http.MethodPut, "/rebuilt/_doc/1?refresh", `{"a":"theirs"}`)
+	deliver(t, c.keeping("rebuilt"), 1, `{"id":1,"n":2}`)
+	c.holds(t, "rebuilt", `{"a":"theirs","id":1,"n":2}`)
+}

@@ -1,13 +1,17 @@
 package opensearch
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
+	"forebay/internal/base/httpclient"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/placeholder"
 )
 
@@ -48,6 +52,18 @@ func (n *notices) set(d danger, subject string, present bool) {
 	}
 }
 
+func (n *notices) has(d danger, subject string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Contains(n.subjects[d], subject)
+}
+
+func (n *notices) subjectsOf(d danger) []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.subjects[d])
+}
+
 func (n *notices) texts() (all []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -58,6 +74,46 @@ func (n *notices) texts() (all []string) {
 	}
 	slices.Sort(all)
 	return all
+}
+
+// recallNotices restores the notices that the server's state reveals, so that they survive a restart
+// and a failover. A failure must not stop deliveries, so the next delivery calls it again.
+func (k *sink) recallNotices(ctx context.Context) {
+	if k.recalled {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	err := k.recallIndex(ctx)
+	if err == nil && mapped.Describe(k.mapper).Unwraps {
+		err = k.untyped.recall(ctx, k.pattern())
+	}
+	status, answered := errors.AsType[*bulk.StatusError](err)
+	isFinal := answered && !httpclient.IsBusy(status.Code)
+	k.recalled = err == nil || isFinal
+}
+
+// recallIndex examines the sink's index, unless only the records tell its names.
+func (k *sink) recallIndex(ctx context.Context) error {
+	if len(k.index) > 1 {
+		return nil
+	}
+	name := k.settings.Index
+	indexes, err := k.catalog.searcher.describe(ctx, name)
+	index := writeIndexOf(name, indexes)
+	if index == nil {
+		return err
+	}
+	if k.settings.Absent == keep {
+		k.notices.set(pipedAgain, name, index.runsPipeline(k.settings.Pipeline))
+	}
+	if index.name != name {
+		k.names.addIndirect([]byte(name), index.name)
+	}
+	if k.settings.keyed() {
+		k.rollovers.check(ctx, k.names.allIndirect())
+	}
+	return nil
 }
 
 // Notices implements [sinks.Notifier].

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"forebay/internal/typed"
 	"forebay/sinks/internal/bulk"
@@ -59,7 +60,9 @@ func (p *patch) apply(doc members) members {
 // update holds the unanswered records of one document, in order.
 type update struct {
 	index, address string
-	patches        []patch
+	// location is the address at which the document is read and written.
+	location string
+	patches  []patch
 	// together bounds the patches of one write. It falls while a bad one is searched.
 	together int
 	// version is the last that was seen. A read does not show that of a deleted document, so that
@@ -91,6 +94,21 @@ func updatesOf(p *bulk.Piece) (all []*update, err error) {
 	return all, nil
 }
 
+// locate sets the location. The server cannot read through an alias of several indexes, so the
+// location then names the alias's write index. The write must go there too: after another rollover,
+// it would otherwise replace a document that was not read. index may be nil.
+func (u *update) locate(index *indexInfo) {
+	u.location = u.address
+	if index == nil || !index.hasSiblings || !index.isWriteIndexOf(u.index) {
+		return
+	}
+	u.location = indexMember + index.name + strings.TrimPrefix(u.address, indexMember+u.index)
+	routing := index.Aliases[u.index].Routing
+	if routing != "" && !strings.Contains(u.address, routingMember) {
+		u.location += routingMember + string(typed.AppendQuoted(nil, []byte(routing)))
+	}
+}
+
 // advance drops patches that are answered.
 func (u *update) advance(n int) {
 	u.patches = u.patches[n:]
@@ -107,7 +125,7 @@ func (u *update) appendWrite(dst []byte, doc members) []byte {
 	}
 	u.together = applied
 	if doc == nil {
-		return appendConditional(dst, deleteVerb, u.address, u.version+1)
+		return appendConditional(dst, deleteVerb, u.location, u.version+1)
 	}
-	return doc.appendLine(appendConditional(dst, indexVerb, u.address, u.version+1))
+	return doc.appendLine(appendConditional(dst, indexVerb, u.location, u.version+1))
 }

@@ -18,11 +18,13 @@ type property struct {
 	Type, Format  string
 	ScalingFactor float64 `json:"scaling_factor"`
 	// Properties is set for an object, which then has no Type.
-	Properties *struct{}
+	Properties map[string]property
 }
 
+func (p property) isMapped() bool { return p.Type != "" || p.Properties != nil }
+
 // mayBeGuessed lists what the server makes of a number or a text.
-func (p property) mayBeGuessed() bool { return p == property{} || p.Type == "long" || p.Type == "text" }
+func (p property) mayBeGuessed() bool { return !p.isMapped() || p.Type == "long" || p.Type == "text" }
 
 // read gives a value of Kafka Connect the meaning that the field's type implies.
 func (p property) read(v typed.Value) (typed.Value, error) {
@@ -56,7 +58,7 @@ func (p property) typeOfText(text []byte) (t typed.Type, converts bool) {
 		isDigits := typed.IsNumeral(text) && (t.Places == 0 || slices.Contains(text, '.'))
 		return t, len(text) > 0 && !isDigits
 	case "object", "nested", "flat_object", "flattened", "":
-		return typed.Type{SQL: "an object", Class: typed.JSON}, p != property{}
+		return typed.Type{SQL: "an object", Class: typed.JSON}, p.isMapped()
 	}
 	return t, false
 }

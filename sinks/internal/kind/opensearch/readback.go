@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -129,8 +130,9 @@ func (r *reader) expectRow(ctx context.Context, row *sinks.Row, at readback.Plac
 	}
 	if !row.Delete {
 		r.largest = max(r.largest, len(r.source))
-		change.Cells = []readback.Cell{{Digest: r.digestOf(t, r.source)}}
-		change.Members, err = r.membersOf(t, r.source)
+		var digest uint64
+		digest, change.Members, err = r.digestsOf(t, r.source)
+		change.Cells = []readback.Cell{{Digest: digest}}
 	}
 	into.List = append(into.List, change)
 	return err
@@ -160,27 +162,27 @@ func (r *reader) encode(row *sinks.Row, at readback.Place) (id []byte, refused e
 	return r.idOf(row, at.Slot, false)
 }
 
-// membersOf serves partial updates, which are compared field by field.
-func (r *reader) membersOf(t *target, source []byte) (all []readback.Member, err error) {
-	if r.settings.Absent != keep || t.opaque != "" {
-		return nil, nil
+// digestsOf returns the digest of a whole document or, for partial updates, one for each field.
+// whole is the same for all documents whose values are not compared as a whole.
+func (r *reader) digestsOf(t *target, source []byte) (whole uint64, fields []readback.Member, err error) {
+	switch {
+	case t.opaque != "":
+		return 0, nil, nil
+	case r.settings.Absent != keep && len(t.vectors) == 0:
+		return r.digester.of(source), nil, nil
 	}
 	var doc members
 	if err := json.Unmarshal(source, &doc); err != nil {
-		return nil, fmt.Errorf("decoding a document: %w", err)
+		return 0, nil, fmt.Errorf("decoding a document: %w", err)
+	}
+	t.removeVectors(doc)
+	if r.settings.Absent != keep {
+		return r.digester.of(doc.appendLine(nil)), nil, nil
 	}
 	for name, value := range doc {
-		all = append(all, readback.Member{Name: xxhash.Sum64String(name), Digest: r.digester.of(value)})
+		fields = append(fields, readback.Member{Name: xxhash.Sum64String(name), Digest: r.digester.of(value)})
 	}
-	return all, nil
-}
-
-// digestOf is the same for all documents whose values are not compared as a whole.
-func (r *reader) digestOf(t *target, source []byte) uint64 {
-	if t.opaque != "" || r.settings.Absent == keep {
-		return 0
-	}
-	return r.digester.of(source)
+	return 0, fields, nil
 }
 
 // ScanKeyed reads each index whole, because ids cannot be searched by a prefix.
@@ -199,6 +201,8 @@ func (r *reader) scan(ctx context.Context, t *target, each func(*readback.KeyedR
 	}
 	if t.opaque != "" {
 		r.notes.Uncompared("Of the documents in %s only the ids were compared, because %s.", t.name, t.opaque)
+	} else if len(t.vectors) > 0 {
+		r.notes.Uncompared("In %s, these fields were not compared, because _source omits their vectors: %s.", t.name, strings.Join(t.vectors, ", "))
 	}
 	for index, info := range t.indexes {
 		q := query{
@@ -226,7 +230,7 @@ func (r *reader) Explain(_ context.Context, m readback.Mismatch) (string, error)
 }
 
 // found passes a document on, unless its id shows that it is another's.
-func (r *reader) found(t *target, d *document, each func(*readback.KeyedRow) error) (err error) {
+func (r *reader) found(t *target, d *document, each func(*readback.KeyedRow) error) error {
 	row := readback.KeyedRow{Name: func() string { return t.name + "/" + d.ID }}
 	switch {
 	case r.settings.keyed():
@@ -251,10 +255,11 @@ func (r *reader) found(t *target, d *document, each func(*readback.KeyedRow) err
 		row.Key = r.keyOf(t, []byte(id.plain))
 		row.Batch = r.places.batchOf(id)
 	}
-	row.Cells = []uint64{r.digestOf(t, d.Source)}
-	if row.Members, err = r.membersOf(t, d.Source); err != nil {
+	digest, fields, err := r.digestsOf(t, d.Source)
+	if err != nil {
 		return err
 	}
+	row.Cells, row.Members = []uint64{digest}, fields
 	return each(&row)
 }
 

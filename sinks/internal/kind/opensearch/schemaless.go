@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
+	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
 )
 
@@ -14,8 +15,8 @@ import (
 type schemaless struct {
 	// mappingOf returns nil if it does not know. It is nil itself in a preview.
 	mappingOf func(index string) *indexMapping
-	// notices may be nil.
-	notices *notices
+	// untyped may be nil.
+	untyped *untypedFields
 	key     []string
 	// index is that of the current row. mapping is that of mapped.
 	index, mapped string
@@ -27,6 +28,13 @@ type schemaless struct {
 func (s *schemaless) use(mappingOf func(index string) *indexMapping) {
 	s.mappingOf = mappingOf
 	s.mapped = ""
+}
+
+func (s *schemaless) beginRow(index string, row *sinks.Row) {
+	s.index = index
+	if s.untyped != nil {
+		s.untyped.noteSchemas(row)
+	}
 }
 
 func (s *schemaless) read(name []byte, v typed.Value) (typed.Value, error) {
@@ -47,11 +55,10 @@ func (s *schemaless) read(name []byte, v typed.Value) (typed.Value, error) {
 }
 
 func (s *schemaless) readOne(name []byte, v typed.Value) (typed.Value, error) {
-	p := s.mapping.Properties[string(name)]
-	if s.notices != nil && looksEncoded(&v) && !slices.Contains(s.key, string(name)) {
-		s.notices.set(untypedField, string(name), p.mayBeGuessed() && !s.mapping.declared())
+	if s.untyped != nil && looksEncoded(&v) && !slices.Contains(s.key, string(name)) {
+		s.untyped.noteEncoded(s.index, name, s.mapping.mayHaveGuessed(string(name)))
 	}
-	return p.read(v)
+	return s.mapping.Properties[string(name)].read(v)
 }
 
 // readList keeps the spelling of a list whose elements need no reading.

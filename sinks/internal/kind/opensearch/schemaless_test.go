@@ -101,6 +101,30 @@ func (c cluster) schemaless(t *testing.T) {
 	warns(t, sink)
 }
 
+func (c cluster) untypedFieldsAfterARestart(t *testing.T) {
+	const withSchema = `{"schema":{"type":"struct","fields":[{"field":"op","type":"string"},{"field":"source","type":"struct","fields":[]},
+		{"field":"after","type":"struct","fields":[{"field":"id","type":"int32"},{"field":"day","type":"int32"}]}]},
+		"payload":{"op":"u","source":{},"after":{"id":1,"day":20513}}}`
+	c.Call(t, http.MethodPut, "/noted-1", `{"mappings":{"_meta":{"owner":"shop"}}}`)
+	restart := func(columns ...sinks.Column) sinks.Sink {
+		return bulktest.Open(t, c.into("noted-{column.id}", "id"), unwrapped(columns...))
+	}
+	bulktest.Deliver(t, restart(), bulktest.Batch(1, event(`{"id":1,"day":20513}`), event(`{"id":2,"day":20513,"price":"B88="}`),
+		event(`{"id":3,"day":20513}`)), nil)
+	warns(t, restart(), sinks.Private("day, price"))
+	warns(t, restart(sinks.Column{Name: "day", Type: "date"}), sinks.Private("price"))
+	warns(t, bulktest.Open(t, c.into("noted-1", "id"), unwrapped()), sinks.Private("day"))
+
+	sink := restart()
+	bulktest.Deliver(t, sink, bulktest.Batch(2, withSchema), nil)
+	warns(t, sink, sinks.Private("price"))
+	warns(t, restart(), sinks.Private("price"))
+	c.Call(t, http.MethodPut, "/noted-2/_mapping", `{"dynamic":"strict"}`)
+	warns(t, restart())
+	meta := c.Call(t, http.MethodGet, "/noted-1/_mapping?filter_path=*.mappings._meta", "")
+	bulktest.Equal(t, "_meta", string(meta), `{"noted-1":{"mappings":{"_meta":{"owner":"shop"}}}}`)
+}
+
 func (c cluster) scaledFloats(t *testing.T) {
 	c.Call(t, http.MethodPut, "/priced", `{"mappings":{"properties":{"price":{"type":"scaled_float","scaling_factor":100}}}}`)
 	bulktest.Deliver(t, bulktest.Open(t, c.into("priced", "id"), unwrapped()), bulktest.Batch(1, event(`{"id":1,"price":"B88="}`)), nil)

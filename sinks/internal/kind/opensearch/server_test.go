@@ -82,6 +82,8 @@ func TestOnOpenSearch(t *testing.T) {
 func TestOnElasticsearch(t *testing.T) {
 	c := cluster{Server: testserver.Elasticsearch(t), elastic: true}
 	c.common(t)
+	t.Run("KeptVectors", c.keptVectors)
+	t.Run("AuditOfVectors", c.auditOfVectors)
 	t.Run("FailureStore", c.failureStore)
 	t.Run("LoginThatOnlyWrites", c.loginThatOnlyWrites)
 }
@@ -101,6 +103,10 @@ func (c cluster) common(t *testing.T) {
 	t.Run("OriginsInAStream", c.originsInAStream)
 	t.Run("Routing", c.routing)
 	t.Run("Rollover", c.rollover)
+	t.Run("PartialUpdatesAfterARollover", c.partialUpdatesAfterARollover)
+	t.Run("DerivedSource", c.derivedSource)
+	t.Run("WarningsOfAnAliasAfterARestart", c.warningsOfAnAliasAfterARestart)
+	t.Run("UntypedFieldsAfterARestart", c.untypedFieldsAfterARestart)
 	t.Run("Edits", c.edits)
 	t.Run("EditsByOffset", c.editsByOffset)
 	t.Run("Schemaless", c.schemaless)

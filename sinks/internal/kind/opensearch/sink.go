@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/textform"
 )
 
 // errAnotherPass fails a settle, so that all records are sent again.
@@ -24,7 +26,10 @@ type sink struct {
 	catalog   catalog
 	merger    merger
 	rollovers rollovers
+	untyped   untypedFields
 	notices   notices
+	// recalled is true once the notices were restored from the server.
+	recalled bool
 	// batch is the one that is not yet delivered.
 	batch sinks.BatchID
 }
@@ -46,7 +51,11 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	k.catalog = catalog{searcher: searcher{client}, writer: &k.writer, notices: &k.notices}
 	k.merger = merger{writer: &k.writer, catalog: &k.catalog}
 	k.rollovers = rollovers{searcher: searcher{client}, notices: &k.notices, checked: map[string]aliasCheck{}}
-	encoder.schemaless.notices = &k.notices
+	k.untyped = untypedFields{
+		catalog: &k.catalog, notices: &k.notices, id: k.Identity(), columns: textform.Of(env.Mapper),
+		found: map[string][]string{}, foundAt: map[string]time.Time{}, stored: map[string][]string{},
+	}
+	encoder.schemaless.untyped = &k.untyped
 	encoder.id = k.Identity()
 	return k, nil
 }
@@ -59,7 +68,11 @@ func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
 	case err != nil:
 		return err
 	}
-	return k.Sink.Open(ctx, id)
+	if err := k.Sink.Open(ctx, id); err != nil {
+		return err
+	}
+	k.recallNotices(ctx)
+	return nil
 }
 
 // Deliver implements [sinks.Sink]. It goes through the batch again if the answers have shown that
@@ -82,9 +95,13 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 	}
 	if err == nil {
 		k.turnTo(sinks.BatchID{})
+		k.recallNotices(ctx)
 	}
 	if k.settings.keyed() {
 		k.rollovers.check(ctx, k.names.allIndirect())
+	}
+	if k.recalled { // until then, a stored field is not known to have ended
+		k.untyped.store(ctx)
 	}
 	return err
 }
@@ -92,6 +109,7 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 func (k *sink) begin(ctx context.Context, b *sinks.Batch) {
 	k.turnTo(b.ID)
 	k.catalog.forget()
+	k.untyped.begin()
 	k.schemaless.use(func(index string) *indexMapping { return k.catalog.mappingOf(ctx, index) })
 	k.merger.verify = b.Verify
 }

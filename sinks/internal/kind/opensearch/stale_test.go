@@ -73,3 +73,13 @@ func (c cluster) editsByOffset(t *testing.T) {
 	bulktest.Deliver(t, sink, bulktest.Batch(2, `{"id":1}`), nil)
 	warns(t, sink)
 }
+
+func (c cluster) warningsOfAnAliasAfterARestart(t *testing.T) {
+	c.Call(t, http.MethodPut, "/again-000001", `{"aliases":{"again":{"is_write_index":true}}}`)
+	warns(t, bulktest.Open(t, c.into("again"), nil), "at least once")
+	c.Call(t, http.MethodPost, "/again/_rollover", `{"settings":{"index.default_pipeline":"any"}}`)
+	warns(t, bulktest.Open(t, c.keeping("again"), fields()), "go stale", "runs again", "at least once")
+	c.Call(t, http.MethodDelete, "/again-000001,again-000002", "")
+	c.Call(t, http.MethodPut, "/again", "")
+	warns(t, bulktest.Open(t, c.keeping("again"), fields()))
+}

@@ -25,14 +25,21 @@ type target struct {
 	mapping *indexMapping
 	// opaque says why _source is not the document that was sent, or is "".
 	opaque string
+	// vectors lists the top-level fields whose vectors _source omits.
+	vectors []string
 	// mayLack says why a document that the server has taken may not be there, or is "".
 	mayLack string
 }
 
 // indexInfo is the part of an index's description that the sink needs.
 type indexInfo struct {
+	// name is the concrete one. hasSiblings is true if the described name has further indexes.
+	name        string
+	hasSiblings bool
+
 	Aliases map[string]struct {
-		Writes *bool `json:"is_write_index"`
+		Writes  *bool  `json:"is_write_index"`
+		Routing string `json:"index_routing"`
 	}
 	Mappings indexMapping
 	Settings struct {
@@ -41,9 +48,11 @@ type indexInfo struct {
 		Replication     string `json:"index.replication.type"`
 		Derived         string `json:"index.derived_source.enabled"`
 		DerivedVectors  string `json:"index.knn.derived_source.enabled"`
-		// These two are Elasticsearch's.
-		Mode       string `json:"index.mode"`
-		SourceMode string `json:"index.mapping.source.mode"`
+		Created         string `json:"index.version.created"`
+		// These three are Elasticsearch's.
+		ExcludesVectors string `json:"index.mapping.exclude_source_vectors"`
+		Mode            string `json:"index.mode"`
+		SourceMode      string `json:"index.mapping.source.mode"`
 	}
 }
 
@@ -51,6 +60,7 @@ type indexMapping struct {
 	// Dynamic is a boolean or a word.
 	Dynamic    json.RawMessage
 	Properties map[string]property
+	Meta       members `json:"_meta"`
 	Source     struct {
 		Enabled            *bool
 		Mode               string
@@ -64,10 +74,27 @@ func (m *indexMapping) declared() bool {
 	return string(dynamic) == "strict" || string(dynamic) == "false"
 }
 
-// dropsFields tells whether _source may lack fields of a document.
-func (m *indexMapping) dropsFields() bool {
-	source := m.Source
-	return source.Enabled != nil && !*source.Enabled || len(source.Includes)+len(source.Excludes) > 0
+// mayHaveGuessed reports whether the type of a field may come from its first value.
+func (m *indexMapping) mayHaveGuessed(field string) bool {
+	return m.Properties[field].mayBeGuessed() && !m.declared()
+}
+
+// sourceMode is "stored", "synthetic" or "disabled".
+func (i *indexInfo) sourceMode() string {
+	return strings.ToLower(cmp.Or(i.Mappings.Source.Mode, i.Settings.SourceMode, "stored"))
+}
+
+// dropsFields tells whether _source may lack fields of a document, whatever a read asks for.
+func (i *indexInfo) dropsFields() bool {
+	source := i.Mappings.Source
+	disabled := source.Enabled != nil && !*source.Enabled || i.sourceMode() == "disabled"
+	return disabled || len(source.Includes)+len(source.Excludes) > 0
+}
+
+// isWriteIndexOf reports whether an alias explicitly sends its writes to this index.
+func (i *indexInfo) isWriteIndexOf(alias string) bool {
+	writes := i.Aliases[alias].Writes
+	return writes != nil && *writes
 }
 
 // runsPipeline takes the pipeline that the sink names.
@@ -77,14 +104,14 @@ func (i *indexInfo) runsPipeline(named string) bool {
 
 // keepsSource tells whether the index returns each document as it has got it.
 func (i *indexInfo) keepsSource() bool {
-	source, s := i.Mappings.Source, i.Settings
+	s := i.Settings
 	switch {
-	case i.Mappings.dropsFields():
+	case i.dropsFields():
 		return false
 	case s.Derived == "true", s.DerivedVectors == "true", s.Mode == "logsdb", s.Mode == "time_series":
 		return false
 	}
-	return strings.EqualFold(cmp.Or(source.Mode, s.SourceMode, "stored"), "stored")
+	return i.sourceMode() == "stored"
 }
 
 func isPipeline(name string) bool { return name != "" && name != "_none" }
@@ -104,7 +131,8 @@ func (s searcher) describe(ctx context.Context, name string) (indexes map[string
 func writeIndexOf(name string, indexes map[string]indexInfo) (last *indexInfo) {
 	for _, concrete := range slices.Sorted(maps.Keys(indexes)) {
 		index := indexes[concrete]
-		if writes := index.Aliases[name].Writes; writes != nil && *writes {
+		index.name, index.hasSiblings = concrete, len(indexes) > 1
+		if index.isWriteIndexOf(name) {
 			return &index
 		}
 		last = &index
@@ -129,6 +157,7 @@ func (s searcher) resolve(ctx context.Context, name string, settings *Settings) 
 		if alias, ok := index.Aliases[name]; ok && alias.Writes == nil && len(t.indexes) == 1 {
 			moves = true
 		}
+		t.vectors = union(t.vectors, index.omittedFields())
 		if !index.keepsSource() {
 			t.opaque = "the index does not keep their whole _source"
 		}
@@ -150,6 +179,12 @@ func (s searcher) resolve(ctx context.Context, name string, settings *Settings) 
 func isNoIndex(err error) bool {
 	status, ok := errors.AsType[*bulk.StatusError](err)
 	return ok && status.Code == http.StatusNotFound && strings.Contains(string(status.Body), "index_not_found_exception")
+}
+
+// isBlocked reports whether a request failed because its index is read-only.
+func isBlocked(err error) bool {
+	status, ok := errors.AsType[*bulk.StatusError](err)
+	return ok && strings.Contains(string(status.Body), "cluster_block_exception")
 }
 
 func hasStatus(err error, code int) bool {
