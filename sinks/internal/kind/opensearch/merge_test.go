@@ -2,6 +2,7 @@ package opensearch
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -136,5 +137,7 @@ func (c cluster) derivedSource(t *testing.T) {
 		"a":{"type":"keyword"},"id":{"type":"long"},"n":{"type":"long"}}}}`)
 	c.Call(t, http.MethodPut, "/rebuilt/_doc/1?refresh", `{"a":"theirs"}`)
 	deliver(t, c.keeping("rebuilt"), 1, `{"id":1,"n":2}`)
-	c.holds(t, "rebuilt", `{"a":"theirs","id":1,"n":2}`)
+	var stored members // the servers order the fields differently
+	bulktest.Check(t, json.Unmarshal(c.search(t, "rebuilt", "_id")[0].Source, &stored))
+	bulktest.Equal(t, "document", string(stored.appendLine(nil)), `{"a":"theirs","id":1,"n":2}`+"\n")
 }
