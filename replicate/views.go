@@ -142,6 +142,9 @@ func (v views) Retired() []record.TopicID {
 // Dropped lists the newest dropped records, oldest first.
 func (v views) Dropped() []state.DroppedRecord { return query(v, (*state.State).Dropped) }
 
+// SpareValues returns how many more administrative values the lane can store.
+func (v views) SpareValues() int { return query(v, (*state.State).SpareValues) }
+
 // Value returns an administrative value.
 func (v views) Value(key string) (string, bool) {
 	return query2(v, func(st *state.State) (string, bool) { return st.Value(key) })

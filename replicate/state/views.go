@@ -234,6 +234,9 @@ func (s *State) TopicChanges() []TopicReplaced { return slices.Clone(s.changes) 
 // Dropped lists the newest dropped records, oldest first. At most maxDropped are kept.
 func (s *State) Dropped() []DroppedRecord { return slices.Clone(s.dropped) }
 
+// SpareValues returns how many more administrative values the state can store.
+func (s *State) SpareValues() int { return maxValues - len(s.values) }
+
 // Value returns an administrative value.
 func (s *State) Value(key string) (string, bool) {
 	v, ok := s.values[key]

@@ -7,12 +7,24 @@ import (
 	"sync"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/positions"
+	"forebay/internal/record"
 	"forebay/sinks"
 )
 
-// maxMappingNotices bounds the notices that are stored for one sink.
-const maxMappingNotices = 16
+const (
+	// maxMappingNotices bounds the notices that are stored for one sink.
+	maxMappingNotices = 16
+	// reservedValues is how many further values each sink may need, for an outage and a rewind. A lane
+	// has a limited number of values, and a warning must not use up those that deliveries need.
+	reservedValues = 2
+)
+
+// noticeLog is the part of a lane that stores notices.
+type noticeLog interface {
+	Value(key string) (string, bool)
+	SpareValues() int
+	Sinks() []record.SinkState
+}
 
 func misreadKey(sink string) string { return "misread/" + sink }
 
@@ -27,14 +39,14 @@ type misread struct {
 // failover even if no further record arrives. It is safe for concurrent use.
 type mappingNotices struct {
 	key  string
-	lane positions.Values
+	lane noticeLog
 	// settings has no notices. mapper is nil if the sink has no mapping.
 	settings misread
 	mapper   sinks.Notifier
 	storing  sync.Mutex
 }
 
-func newMappingNotices(name string, lane positions.Values, c *config.Sink) *mappingNotices {
+func newMappingNotices(name string, lane noticeLog, c *config.Sink) *mappingNotices {
 	return &mappingNotices{
 		key: misreadKey(name), lane: lane,
 		settings: misread{Checksum: checksumOf(c), AcceptUndecoded: c.Mapping != nil && c.Mapping.AcceptUndecoded},
@@ -73,7 +85,8 @@ func (m *mappingNotices) store(ctx context.Context, set func(ctx context.Context
 			return err
 		}
 	}
-	if stored, _ := m.lane.Value(m.key); stored == string(text) {
+	stored, exists := m.lane.Value(m.key)
+	if stored == string(text) || !exists && m.lane.SpareValues() <= reservedValues*len(m.lane.Sinks()) {
 		return nil
 	}
 	return set(ctx, m.key, string(text))

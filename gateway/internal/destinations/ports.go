@@ -23,6 +23,8 @@ type laneFacts interface {
 	Identity() (state.Form, bool)
 	// Value returns the newest value of a key, or false if the key has none.
 	Value(key string) (string, bool)
+	// SpareValues returns how many more keys can get a value.
+	SpareValues() int
 	// Topics lists the topics that have positions, sorted.
 	Topics() []string
 }
