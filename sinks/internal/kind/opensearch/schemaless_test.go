@@ -121,6 +121,12 @@ func (c cluster) untypedFieldsAfterARestart(t *testing.T) {
 	warns(t, restart(), sinks.Private("price"))
 	c.Call(t, http.MethodPut, "/noted-2/_mapping", `{"dynamic":"strict"}`)
 	warns(t, restart())
+
+	// A declared index does not end the warning about another one that is still written.
+	sink = restart()
+	c.Call(t, http.MethodPut, "/noted-4", `{"mappings":{"dynamic":false}}`)
+	bulktest.Deliver(t, sink, bulktest.Batch(3, event(`{"id":3,"day":20513}`), event(`{"id":4,"day":20513}`)), nil)
+	warns(t, sink, sinks.Private("day"))
 	meta := c.Call(t, http.MethodGet, "/noted-1/_mapping?filter_path=*.mappings._meta", "")
 	bulktest.Equal(t, "_meta", string(meta), `{"noted-1":{"mappings":{"_meta":{"owner":"shop"}}}}`)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"time"
 
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
@@ -53,7 +52,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	k.rollovers = rollovers{searcher: searcher{client}, notices: &k.notices, checked: map[string]aliasCheck{}}
 	k.untyped = untypedFields{
 		catalog: &k.catalog, notices: &k.notices, id: k.Identity(), columns: textform.Of(env.Mapper),
-		found: map[string][]string{}, foundAt: map[string]time.Time{}, stored: map[string][]string{},
+		found: map[string][]string{}, last: map[string]sighting{}, stored: map[string][]string{},
 	}
 	encoder.schemaless.untyped = &k.untyped
 	encoder.id = k.Identity()

@@ -28,8 +28,8 @@ type untypedFields struct {
 
 	// found has the fields of this attempt, by the name of their index in the action.
 	found map[string][]string
-	// foundAt is when each field of the warning was last found.
-	foundAt map[string]time.Time
+	// last says where and when each field of the warning was last found.
+	last map[string]sighting
 	// fading lists the fields of the warning that have not been found lately.
 	fading []string
 	// stored has the fields in the _meta of each concrete index, as far as this lane knows.
@@ -37,6 +37,13 @@ type untypedFields struct {
 	// forbidden is true once the server has denied an update of a mapping.
 	forbidden bool
 }
+
+type sighting struct {
+	index string
+	at    time.Time
+}
+
+func (s sighting) isRecent() bool { return time.Since(s.at) < recheckAfter }
 
 // metaKey is the sink's member of _meta.
 func (u *untypedFields) metaKey() string { return "forebay_untyped_" + u.id.Sink }
@@ -82,22 +89,27 @@ func (u *untypedFields) hasStatedType(name string) bool {
 // begin starts an attempt.
 func (u *untypedFields) begin() {
 	clear(u.found)
-	u.fading = slices.DeleteFunc(u.notices.subjectsOf(untypedField), func(name string) bool {
-		return time.Since(u.foundAt[name]) < recheckAfter
-	})
+	u.fading = slices.DeleteFunc(u.notices.subjectsOf(untypedField), func(name string) bool { return u.last[name].isRecent() })
 }
 
 // noteEncoded is called for each value without a schema that looks encoded.
 func (u *untypedFields) noteEncoded(index string, name []byte, mayBeGuessed bool) {
-	isKnown := slices.Contains(u.found[index], string(name))
-	if isKnown && mayBeGuessed {
+	if !mayBeGuessed {
+		last, known := u.last[string(name)]
+		persistsElsewhere := known && last.index != index && last.isRecent()
+		if !persistsElsewhere {
+			u.notices.set(untypedField, string(name), false)
+		}
+		return
+	}
+	if slices.Contains(u.found[index], string(name)) {
 		return
 	}
 	field := string(name)
-	u.notices.set(untypedField, field, mayBeGuessed)
-	if mayBeGuessed && u.notices.has(untypedField, field) {
+	u.notices.set(untypedField, field, true)
+	if u.notices.has(untypedField, field) { // the warning may be full
 		u.found[index] = append(u.found[index], field)
-		u.foundAt[field] = time.Now()
+		u.last[field] = sighting{index, time.Now()}
 		u.fading = slices.DeleteFunc(u.fading, func(other string) bool { return other == field })
 	}
 }
@@ -120,7 +132,7 @@ func (u *untypedFields) hasSchema(row *sinks.Row, name string) bool {
 		}
 	}
 	return slices.ContainsFunc(row.Fields, func(f sinks.Field) bool {
-		return string(f.Name) == name && !f.Value.Connect && !f.Value.IsNil()
+		return string(f.Name) == name && !f.Connect && !f.IsNil()
 	})
 }
 
