@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/base/system"
 	"forebay/internal/test/subprocess"
 )
 
@@ -29,8 +30,9 @@ func InChild(t *testing.T) bool {
 	var out bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=3m")
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), childEnv+"=1"), &out, &out
+	// The kernel hangs up a whole process group if it is orphaned while a member is stopped.
+	cmd.SysProcAttr = system.Child(true)
 	child := subprocess.ForTest(t, cmd)
-	t.Parallel()
 	resumptions := time.NewTicker(pause)
 	defer resumptions.Stop()
 	for !child.Exited() {
