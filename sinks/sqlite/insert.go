@@ -215,7 +215,7 @@ func (t *table) reason(err error, args []driver.NamedValue) error {
 	return bare(err)
 }
 
-var errOverflow = errors.New("integer overflow: a total does not fit 64 bits")
+var errOverflow = errors.New("a total does not fit 64 bits")
 
 // overflowing computes a row's totals one at a time, and lists those that overflow.
 func (ses *session) overflowing(to *sqlsink.Table, row *sqlsink.Row) (columns []string) {

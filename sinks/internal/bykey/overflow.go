@@ -16,5 +16,5 @@ func Overflow(columns []string, reported error) error {
 	for i, name := range columns {
 		quoted[i] = strconv.Quote(name)
 	}
-	return fmt.Errorf("numeric overflow in column %s; give the column a wider type: %w", strings.Join(quoted, " or "), reported)
+	return fmt.Errorf("numeric overflow in column %s: %w", strings.Join(quoted, " or "), reported)
 }
