@@ -162,8 +162,7 @@ func (s *shape) ordered() bool {
 // value that another row could notice, and the next one replaces or takes over all that it sets.
 func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
 	noticed, ok := s.noticed()
-	// Rows are grouped by the bytes of their keys, which other spellings of a key would defeat.
-	if !ok || slices.ContainsFunc(s.t.Stored.Unique, func(x sqlsink.Index) bool { return x.IsKeyOf(s.t) && !x.Bytewise }) {
+	if !ok {
 		return rows
 	}
 	type previous struct {
@@ -172,6 +171,8 @@ func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
 	}
 	kept, last := slices.Clone(rows), map[string]previous{}
 	var key []byte
+	// Moving a value to a later row is wrong if a row in between spells the same key differently.
+	mayMove := s.spellsKeysOneWay()
 	for at, row := range rows {
 		key = s.appendKey(key[:0], row)
 		if row.Delete {
@@ -181,14 +182,25 @@ func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
 		p, follows := last[string(key)]
 		before := rows[p.at]
 		if p.quiet && s.replaces(row, kept[p.at]) {
-			kept[at] = s.completed(row, kept[p.at])
-			kept[p.at] = nil
+			if whole := s.completed(row, kept[p.at]); mayMove || whole == row {
+				kept[at], kept[p.at] = whole, nil
+			}
 		}
 		last[string(key)] = previous{at, follows && !slices.ContainsFunc(noticed, func(i int) bool {
 			return !same(&row.Values[i], &before.Values[i])
 		})}
 	}
 	return slices.DeleteFunc(kept, func(r *sqlsink.Row) bool { return r == nil })
+}
+
+// spellsKeysOneWay tells whether appendKey gives the same bytes for all values that the table treats
+// as one key.
+func (s *shape) spellsKeysOneWay() bool {
+	collated := slices.ContainsFunc(s.t.Stored.Unique, func(x sqlsink.Index) bool { return x.IsKeyOf(s.t) && !x.Bytewise })
+	return !collated && !slices.ContainsFunc(s.t.Columns, func(c sqlsink.Column) bool {
+		rounds := c.Class == sqlsink.Decimal || c.Class == sqlsink.Float || c.Base == "timestamp" && c.Places < 6
+		return c.Key && (rounds || c.Class == sqlsink.JSON || c.Class == sqlsink.Other && c.Base != "uuid")
+	})
 }
 
 // noticed lists the columns through which a row can decide the fate of another. ok is false if
@@ -239,10 +251,18 @@ func (s *shape) completed(row, before *sqlsink.Row) *sqlsink.Row {
 func (s *shape) appendKey(b []byte, row *sqlsink.Row) []byte {
 	for i := range row.Values {
 		v := &row.Values[i]
-		if s.t.Columns[i].Key {
-			b = binary.AppendUvarint(binary.AppendVarint(b, v.Int), math.Float64bits(v.Float))
-			b = append(binary.AppendUvarint(b, uint64(len(v.Bytes))), v.Bytes...)
+		c := &s.t.Columns[i]
+		if !c.Key {
+			continue
 		}
+		text := v.Bytes
+		if c.Base == "uuid" {
+			if id, ok := typed.ParseUUID(bytes.Trim(text, "{}")); ok {
+				text = id[:]
+			}
+		}
+		b = binary.AppendUvarint(binary.AppendVarint(b, v.Int), math.Float64bits(v.Float))
+		b = append(binary.AppendUvarint(b, uint64(len(text))), text...)
 	}
 	return b
 }

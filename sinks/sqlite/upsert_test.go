@@ -34,7 +34,7 @@ func TestDescribeTellsWhatTheTableSupplies(t *testing.T) {
 			{Name: "c", Type: sqlsink.Type{Class: sqlsink.Int}, Nullable: true, Computed: true},
 		},
 		Unique: []sqlsink.Index{
-			{Name: "sqlite_autoindex_T_1", Columns: []string{"a", ""}, Whole: true},
+			{Name: "sqlite_autoindex_T_1", Columns: []string{"a", ""}, Whole: true, Bytewise: true},
 			{Name: "rowid", Columns: []string{"id"}, Whole: true, Primary: true},
 		},
 	}

@@ -33,11 +33,13 @@ func (c FieldCases) looseKeys() []looseKey {
 			{name: "number", column: "numeric PRIMARY KEY", keys: [][]string{{`1.5`, `"1.50"`, `"15e-1"`}, {`2`, `"2.0"`}}},
 		}
 	}
+	const id = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
 	const icu = "CREATE COLLATION IF NOT EXISTS loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
 	return map[string][]looseKey{
 		"postgres": {
 			{name: "icu", before: icu, column: "text COLLATE loose PRIMARY KEY", keys: sharpS},
 			{name: "indexed", before: icu, column: "text", after: "CREATE UNIQUE INDEX ON %s (k COLLATE loose)", keys: sharpS},
+			{name: "uuid", column: "uuid PRIMARY KEY", keys: [][]string{{`"` + id + `"`, `"` + strings.ToUpper(id) + `"`}}},
 			{name: "padded", column: "char(4) PRIMARY KEY", keys: [][]string{{`"a"`, `"a "`}, {`"A"`}}},
 			{name: "number", column: "numeric(6,2) PRIMARY KEY", keys: cents},
 			{name: "seconds", column: "timestamp(0) PRIMARY KEY", keys: seconds},
@@ -54,7 +56,7 @@ func (c FieldCases) looseKeys() []looseKey {
 func (c FieldCases) equalKeys(t *testing.T) {
 	for _, k := range c.looseKeys() {
 		t.Run(k.name, func(t *testing.T) {
-			eachSeed(t, 1, func(t *testing.T, seed int) { c.patchLooseKeys(t, k, seed) })
+			eachSeed(t, 2, func(t *testing.T, seed int) { c.patchLooseKeys(t, k, seed) })
 		})
 	}
 }
@@ -69,8 +71,11 @@ func (c FieldCases) patchLooseKeys(t *testing.T, k looseKey, seed int) {
 		c.DB.Exec(t, fmt.Sprintf(k.after, table))
 	}
 	target := sqlsink.Target{Table: table, Mode: sqlsink.Upsert, Key: []string{"k"}, Absent: sqlsink.Keep, DeleteOnNil: true}
-	f, random := c.feed(t, target, withRest()), rand.New(rand.NewPCG(uint64(seed), 3))
-	fields := []string{"a", "b", "p", "q", "r"} // the last three have no column
+	source, fields := withRest(), []string{"a", "b", "p", "q", "r"} // the last three have no column
+	if seed%2 == 1 {                                                // without a rest column, a dialect may combine the rows of a key by itself
+		source, fields = ofJSON(), fields[:2]
+	}
+	f, random := c.feed(t, target, source), rand.New(rand.NewPCG(uint64(seed), 3))
 	want := make([]map[string]int, len(k.keys))
 	for offset := 0; offset < 120; {
 		batch := make([]record.Record, 1+random.IntN(20))
