@@ -78,7 +78,7 @@ func (f *fetcher) fill(ctx context.Context, s *spool, o *order) error {
 // errFetchLater ends a fetch before a record, because the chunk is full or memory is short.
 var errFetchLater = errors.New("the record must be fetched again")
 
-// fetch adds one response, and returns the offset at which its partition goes on. If there is no
+// fetch adds one response, and returns the offset at which its partition continues. If there is no
 // memory for a large record, it drops the response. The next call waits for the memory before it
 // fetches, so that no waiting sink holds a response.
 func (f *fetcher) fetch(ctx context.Context, s *spool, o *order, want record.Range) (int64, error) {

@@ -66,7 +66,7 @@ var storeCSV = forward.New("storeCSV", func(local *localLane, ctx context.Contex
 })
 
 func (p postPorts) reportCSV(ctx context.Context, seen []posts.CSVSighting) error {
-	_, err := storeCSV.Call(ctx, ports{p.n}, posts.CSVLane, seen)
+	_, err := storeCSV.Call(ctx, ports(p), posts.CSVLane, seen)
 	return err
 }
 
