@@ -7,23 +7,39 @@ import (
 	"forebay/sinks/internal/envelope"
 )
 
+// Of consecutive records of one topic, the first examinedRecords are all examined, and then one in
+// examineEvery. That is a prime, so that records which alternate in a pattern are all represented.
+const examinedRecords, examineEvery = 128, 17
+
 // changeWatch finds Debezium's events among the records that a mapping reads as plain JSON.
 type changeWatch struct {
 	detector envelope.Detector
-	// reported is the last topic in which it found some. That topic needs no further checks.
-	reported *string
+	// topic is that of the last record, and records counts the consecutive ones that it has had.
+	topic   string
+	records int
+	// reported is true if one of those has revealed Debezium, so the others need no check.
+	reported bool
+}
+
+// examines counts a record, and tells whether to look for Debezium in it.
+func (w *changeWatch) examines(topic string) bool {
+	if topic != w.topic {
+		w.topic, w.records, w.reported = topic, 0, false
+	}
+	w.records++
+	return !w.reported && (w.records <= examinedRecords || w.records%examineEvery == 0)
 }
 
 func (p *Program) noticeChangeEvent(fields []typed.Field) {
 	w, rec := &p.changes, p.run.rec
-	if p.Unwraps() || p.config.AcceptUndecoded || w.reported != nil && *w.reported == rec.Topic {
+	if p.Unwraps() || p.config.AcceptUndecoded || !w.examines(rec.Topic) {
 		return
 	}
 	found := w.detector.Detect(rec, fields)
 	if found.Sign == "" {
 		return
 	}
-	w.reported = new(rec.Topic)
+	w.reported = true
 	what, unwrap := "flattened Debezium events", unwrapFlat
 	if found.Enveloped {
 		what, unwrap = "Debezium change events", unwrapDebezium

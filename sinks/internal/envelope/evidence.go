@@ -23,8 +23,8 @@ type Evidence struct {
 	Enveloped bool
 }
 
-// Detector recognizes Debezium's events among records that are read as plain JSON. It runs for every
-// record, so it rejects an ordinary field after a few comparisons. Its zero value is ready, and one
+// Detector recognizes Debezium's events among records that are read as plain JSON. It runs for many
+// records, so it rejects an ordinary field after a few comparisons. Its zero value is ready, and one
 // goroutine uses it at a time.
 type Detector struct {
 	scanner jsonscan.Scanner
