@@ -2,6 +2,7 @@ package config
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"forebay/sinks"
@@ -15,7 +16,7 @@ type ShownKey struct{ Key, Value string }
 type ShownSink struct {
 	// Table has the keys of the kind's table that the file states, and the one of [sinks.Place].
 	Table []ShownKey
-	// Mapping has the mapping's keys, except for its columns.
+	// Mapping has the mapping's keys, except for its columns and for booleans that are false.
 	Mapping []ShownKey
 	Columns []sinks.Column
 }
@@ -39,7 +40,7 @@ func (f *File) ShowSink(name string) (shown ShownSink) {
 	if sink.Mapping != nil {
 		mapping := *sink.Mapping
 		shown.Columns, mapping.Columns = mapping.Columns, nil
-		shown.Mapping = shownKeys("sinks."+name+".mapping", mapping)
+		shown.Mapping = slices.DeleteFunc(shownKeys("sinks."+name+".mapping", mapping), func(k ShownKey) bool { return k.Value == "false" })
 	}
 	return shown
 }
