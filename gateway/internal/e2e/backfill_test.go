@@ -42,7 +42,7 @@ func TestLakeBackfillsEachOtherKind(t *testing.T) {
 	sharedKafka(t)
 	mysql := mysqlStore(t)
 	b := newBackfilling(t, mysql, hdfsStore(t, testserver.Hadoop(t)), gcsStore(t), azureStore(t))
-	b.throughAnOutage(mysql)
+	b.throughAnOutage(b.killDuringDelivery, mysql)
 	b.finish("mysql-rows", "hdfs", "gcs", "azure")
 }
 
@@ -50,7 +50,7 @@ func TestBulkBackfills(t *testing.T) {
 	sharedKafka(t)
 	table, second := clickHouseStore(t, testserver.ChDB(t), "views"), secondForebay(t)
 	b := newBackfilling(t, openSearchStore(t, testserver.OpenSearch(t), "views"), table, second)
-	b.throughAnOutage(table, second)
+	b.throughAnOutage(b.killBetweenDeliveries, table, second)
 	b.finish("opensearch", "opensearch-last", "clickhouse")
 }
 
@@ -246,14 +246,11 @@ func (b *backfilling) loseDisks() {
 }
 
 // throughAnOutage ends the first backfill, and detaches all sinks while some servers are dead.
-func (b *backfilling) throughAnOutage(dead ...store) {
+func (b *backfilling) throughAnOutage(kill func([]store), dead ...store) {
 	b.t.Helper()
 	b.kill(1)
 	b.catchUp()
-	for _, st := range dead {
-		b.awaitDelivery(st.name, b.random)
-		st.kill()
-	}
+	kill(dead)
 	b.detach()
 	for _, st := range dead {
 		st.boot()
@@ -261,6 +258,32 @@ func (b *backfilling) throughAnOutage(dead ...store) {
 	b.resume()
 	b.kill(1)
 	b.catchUp()
+}
+
+func (b *backfilling) killDuringDelivery(stores []store) {
+	b.t.Helper()
+	for _, st := range stores {
+		b.awaitDelivery(st.name, b.random)
+		st.kill()
+	}
+}
+
+// killBetweenDeliveries is for destinations that store no positions. If such a sink is detached after
+// half a delivery, the backfill repeats those records in other batches, as `sinks detach` warns.
+// The load then resumes, so the sinks are failing when they are detached.
+func (b *backfilling) killBetweenDeliveries(stores []store) {
+	b.t.Helper()
+	b.stopLoad()
+	b.expected.update()
+	b.complete(await.Patience)
+	b.sinksGoOn()
+	for _, st := range stores {
+		st.kill()
+	}
+	b.loadOf(liveRate, pageView)
+	for _, st := range stores {
+		b.awaitDelivery(st.name, b.random)
+	}
 }
 
 // finish compares each store with Kafka. The audit must find no difference, and prove some sinks.
