@@ -105,6 +105,7 @@ test: test-program
 	@echo "skipped: the program on a real Kafka (make e2e: Java 17, Maven), the sinks on real servers (make sinks) and the figures (make bench)"
 	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), the packages (make try-packages) and the Helm chart (make kubernetes)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
+	@[ "$$(uname)" = Linux ] || echo "skipped: the Iceberg table that 0.5 wrote (it needs Linux)"
 	@command -v systemd-analyze >/dev/null || echo "skipped: the checks of ops/forebay.service (they need systemd-analyze)"
 
 check: lint race race-rest example cross
