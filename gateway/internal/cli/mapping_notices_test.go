@@ -2,6 +2,8 @@ package cli
 
 import (
 	"bytes"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -36,4 +38,28 @@ file = { dir = "DIR/sheet", format = "csv", formulas = "keep" }
 	n.edit(`columns =`, `acceptUndecoded = true, columns =`)
 	g.command("config", "reload", "--addr", n.admin)
 	n.awaitWarnings(false, warnings...)
+}
+
+func TestTheWarningOfAnHTTPSinkAboutUndecodedEventsSurvivesARestart(t *testing.T) {
+	t.Parallel()
+	const warning = "change events come without schemas"
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(server.Close)
+	g := newPostGateway(t, 1, postFiles+`[sinks.crm]
+mapping = { unwrap = "debezium" }
+http = { url = "`+server.URL+`", format = "jsonl" }
+`)
+	n := g.nodes[0]
+	n.start()
+	n.awaitReady()
+	n.post("one", `{"op":"c","after":{"day":20513},"source":{}}`)
+	n.awaitWarnings(true, warning)
+	g.command("drain", "--addr", n.admin)
+	n.kill()
+	n.start()
+	n.awaitWarnings(true, warning, `[\"day\"]`)
+
+	n.edit(`format = "jsonl" }`, `format = "jsonl", acceptUndecoded = true }`)
+	g.command("config", "reload", "--addr", n.admin)
+	n.awaitWarnings(false, warning)
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -33,6 +34,8 @@ type misread struct {
 	Checksum        uint32   `json:"sum"`
 	AcceptUndecoded bool     `json:"acceptUndecoded,omitempty"`
 	Notices         []string `json:"notices"`
+	// Sink is the state of a [sinkbuild.NoticeKeeper].
+	Sink string `json:"sink,omitempty"`
 }
 
 // mappingNotices keeps the notices of one mapping in the log, so that they survive a restart and a
@@ -40,9 +43,10 @@ type misread struct {
 type mappingNotices struct {
 	key  string
 	lane noticeLog
-	// settings has no notices. mapper is nil if the sink has no mapping.
+	// settings has no notices. mapper is nil if the sink has no mapping, and keeper for most kinds.
 	settings misread
 	mapper   sinks.Notifier
+	keeper   sinkbuild.NoticeKeeper
 	storing  sync.Mutex
 }
 
@@ -53,14 +57,28 @@ func newMappingNotices(name string, lane noticeLog, c *config.Sink) *mappingNoti
 	}
 }
 
-// list returns the stored notices, unless other settings gave them, and then the mapper's new ones.
-func (m *mappingNotices) list() (all []string) {
+// stored returns the value in the log, unless other settings gave it.
+func (m *mappingNotices) stored() misread {
 	var stored misread
 	text, found := m.lane.Value(m.key)
 	readable := found && json.Unmarshal([]byte(text), &stored) == nil
 	if readable && stored.Checksum == m.settings.Checksum && stored.AcceptUndecoded == m.settings.AcceptUndecoded {
-		all = stored.Notices
+		return stored
 	}
+	return misread{}
+}
+
+// keep restores a sink's own notices, and stores them from now on. keeper may be nil.
+func (m *mappingNotices) keep(keeper sinkbuild.NoticeKeeper) {
+	m.keeper = keeper
+	if state := m.stored().Sink; keeper != nil && state != "" {
+		keeper.RestoreNotices(state)
+	}
+}
+
+// list returns the stored notices, and then the mapper's new ones.
+func (m *mappingNotices) list() []string {
+	all := m.stored().Notices
 	if m.mapper == nil {
 		return all
 	}
@@ -78,8 +96,11 @@ func (m *mappingNotices) store(ctx context.Context, set func(ctx context.Context
 	defer m.storing.Unlock()
 	now := m.settings
 	now.Notices = m.list()
+	if m.keeper != nil {
+		now.Sink = m.keeper.NoticeState()
+	}
 	var text []byte
-	if len(now.Notices) > 0 {
+	if len(now.Notices) > 0 || now.Sink != "" {
 		var err error
 		if text, err = json.Marshal(now); err != nil {
 			return err

@@ -59,6 +59,7 @@ func (r *reloadable) build() error {
 	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, settings, sink, r.complete)}
 	built.misread = newMappingNotices(r.name, r.cl.lane, settings)
 	built.misread.mapper, _ = compiled.Fetched.(sinks.Notifier)
+	built.misread.keep(sink.NoticeKeeper)
 	if sinkbuild.LacksColumns(*settings) {
 		built.completer = &sinkbuild.Completer{Settings: *settings, Build: build}
 	}

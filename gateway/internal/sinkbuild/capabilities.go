@@ -46,6 +46,7 @@ type Capabilities struct {
 	Warner          sinks.Warner
 	Notifier        sinks.Notifier
 	UnstoredCounter sinks.UnstoredCounter
+	NoticeKeeper    NoticeKeeper
 
 	// These serve `forebay validate --connect`.
 	Checker         preflight.Checker
@@ -74,6 +75,15 @@ type StoredPreviewer interface {
 	PreviewStored(ctx context.Context) (preview sinks.Preview, ok bool)
 }
 
+// NoticeKeeper is the part of a Notifier whose destination has no place for what only records reveal.
+// The log stores it instead, so that the notices survive a restart and a failover.
+type NoticeKeeper interface {
+	// NoticeState returns "" if there is nothing to store. Each change costs a log entry.
+	NoticeState() string
+	// RestoreNotices receives an earlier result of NoticeState, before the first delivery.
+	RestoreNotices(state string)
+}
+
 // Describe finds the optional parts of a kind's value.
 func Describe(sink sinks.Sink) *Sink {
 	var c Capabilities
@@ -99,6 +109,7 @@ func Describe(sink sinks.Sink) *Sink {
 	c.Warner, _ = sink.(sinks.Warner)
 	c.Notifier, _ = sink.(sinks.Notifier)
 	c.UnstoredCounter, _ = sink.(sinks.UnstoredCounter)
+	c.NoticeKeeper, _ = sink.(NoticeKeeper)
 	c.Checker, _ = sink.(preflight.Checker)
 	c.StoredPreviewer, _ = sink.(StoredPreviewer)
 	c.Proposer, _ = sink.(sqlsink.Proposer)

@@ -99,6 +99,12 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 // Notices implements [sinks.Notifier].
 func (k *sink) Notices() []string { return append(k.undecoded.notices(), k.deleter.notices()...) }
 
+// NoticeState returns what the gateway stores in its log, because an HTTP server has no place for it.
+func (k *sink) NoticeState() string { return k.undecoded.save() }
+
+// RestoreNotices receives an earlier result of NoticeState.
+func (k *sink) RestoreNotices(state string) { k.undecoded.restore(state) }
+
 // Encode implements [bulk.Protocol].
 func (k *sink) Encode(dst []byte, row *sinks.Row, _ sinks.Slot) ([]byte, bulk.Target, error) {
 	dst, target, err := k.encode(dst, row)

@@ -3,6 +3,7 @@ package webhook
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,6 +22,8 @@ const (
 	maxFieldName = 64
 	// undecodedNoticeTime is how long the notice outlasts the last such value.
 	undecodedNoticeTime = time.Hour
+	// savedTimeStep is the precision of the saved time, so that few batches change the saved state.
+	savedTimeStep = 10 * time.Minute
 )
 
 // undecodedFields finds the values of change events without schemas that are sent as they came,
@@ -96,17 +99,55 @@ func (u *undecodedFields) isSent(v *typed.Value, row *sinks.Row) bool {
 	return bytes.Contains(row.Value, u.scratch)
 }
 
-func (u *undecodedFields) notices() []string {
+// undecodedState is what the notice is derived from.
+type undecodedState struct {
+	Fields []string  `json:"fields"`
+	Last   time.Time `json:"last"`
+}
+
+// state has no fields if there is no notice.
+func (u *undecodedFields) state() undecodedState {
 	if u == nil {
-		return nil
+		return undecodedState{}
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if time.Since(u.last) > undecodedNoticeTime {
 		clear(u.names)
+	}
+	return undecodedState{Fields: slices.Sorted(maps.Keys(u.names)), Last: u.last}
+}
+
+// save rounds the time up, so that a restart never ends the notice early.
+func (u *undecodedFields) save() string {
+	state := u.state()
+	if len(state.Fields) == 0 {
+		return ""
+	}
+	state.Last = state.Last.Add(savedTimeStep - 1).Truncate(savedTimeStep).UTC()
+	text, _ := json.Marshal(state) // texts and a present time cannot fail
+	return string(text)
+}
+
+func (u *undecodedFields) restore(text string) {
+	var state undecodedState
+	if u == nil || json.Unmarshal([]byte(text), &state) != nil {
+		return
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, name := range state.Fields {
+		u.add([]byte(name))
+	}
+	u.last = state.Last
+}
+
+func (u *undecodedFields) notices() []string {
+	fields := u.state().Fields
+	if len(fields) == 0 {
 		return nil
 	}
-	names := fmt.Sprintf("%q", slices.Sorted(maps.Keys(u.names)))
+	names := fmt.Sprintf("%q", fields)
 	return []string{"change events come without schemas, so dates and times are sent as bare numbers, and decimals as base64. " +
 		"That may affect fields such as " + sinks.Private(names) + ". Set value.converter.schemas.enable=true in the connector, " +
 		"or give each field a type in mapping.columns. If the values are right, set acceptUndecoded = true"}

@@ -71,3 +71,22 @@ func TestTheWarningEndsAfterTheLastSuchEvent(t *testing.T) {
 		bulktest.Equal(t, "notices", u.notices(), nil)
 	})
 }
+
+func TestARestoredWarningEndsAfterTheLastSuchEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		row := &sinks.Row{Fields: []sinks.Field{{Name: []byte("day"), Value: typed.Value{Class: typed.Int, Connect: true}}}}
+		before, after := &undecodedFields{names: map[string]bool{}}, &undecodedFields{names: map[string]bool{}}
+		time.Sleep(time.Second)
+		before.note(row)
+		saved := before.save()
+		time.Sleep(time.Minute)
+		before.note(row)
+		bulktest.Equal(t, "the state after a further event", before.save(), saved)
+
+		after.restore(saved)
+		time.Sleep(undecodedNoticeTime)
+		bulktest.Equal(t, "notices", len(after.notices()), 1)
+		time.Sleep(savedTimeStep)
+		bulktest.Equal(t, "the state", after.save(), "")
+	})
+}
