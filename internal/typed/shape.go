@@ -11,6 +11,9 @@ const (
 type Shape struct {
 	// Name is that of a struct's member.
 	Name string
+	// Aliases are the member's names in other versions of the schema. No member of this version has
+	// one of them as its name.
+	Aliases []string
 	// Kind is that of a column, unless there are parts.
 	Kind string
 	// Parts are the members of a struct, the element of a list, or the key and the value of a map.

@@ -37,6 +37,8 @@ type Schema struct {
 	byName    map[string]*Schema
 	// holdsBytes is true if there are bytes at any depth below.
 	holdsBytes bool
+	// described is the schema in the form that is common to all formats.
+	described *typed.Schema
 }
 
 // form says how a value is written.
@@ -117,7 +119,13 @@ var logicalTypes = map[string]meaning{
 const MaxDepth = 32
 
 // Prepare checks a schema, and makes it ready for a [Reader].
-func (s *Schema) Prepare() error { return s.prepare(0) }
+func (s *Schema) Prepare() error {
+	if err := s.prepare(0); err != nil {
+		return err
+	}
+	s.describe(typed.NewSchema(s.shape()))
+	return nil
+}
 
 func (s *Schema) prepare(depth int) error {
 	if depth > MaxDepth {

@@ -63,7 +63,7 @@ func (d *decoder) fields(schema *Schema, fields []typed.Field) error {
 		if s == nil {
 			return inField(string(f.Name), errNotInSchema)
 		}
-		f.Kind = s.kind
+		f.Kind, f.Schema = s.kind, s.described
 		if err := d.value(s, &f.Value); err != nil {
 			return inField(s.Field, err)
 		}

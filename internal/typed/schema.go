@@ -1,0 +1,78 @@
+package typed
+
+// Schema is a [Shape] that is prepared for reading records. It never changes, and its methods accept
+// a nil Schema, which describes nothing.
+type Schema struct {
+	Shape
+	// Column is the kind of a column for the whole value: a scalar's own kind, that kind followed by
+	// "[]" for a list of scalars, and otherwise "json".
+	Column string
+	// HoldsBytes is true if a list, struct or map contains bytes at any depth.
+	HoldsBytes bool
+
+	parts  []*Schema
+	byName map[string]*Schema
+}
+
+// NewSchema prepares a shape and all its parts.
+func NewSchema(shape Shape) *Schema {
+	s := &Schema{Shape: shape, Column: shape.Kind}
+	for _, inner := range shape.Parts {
+		part := NewSchema(inner)
+		s.parts = append(s.parts, part)
+		s.HoldsBytes = s.HoldsBytes || part.HoldsBytes || part.Kind == "bytes"
+	}
+	switch shape.Kind {
+	case KindStruct:
+		s.Column, s.byName = "json", make(map[string]*Schema, len(s.parts))
+		for _, part := range s.parts {
+			s.byName[part.Name] = part
+		}
+	case KindMap:
+		s.Column = "json"
+	case KindList:
+		s.Column = "json"
+		if element := s.parts[0]; len(element.parts) == 0 && element.Kind != "json" {
+			s.Column = element.Kind + "[]"
+		}
+	}
+	return s
+}
+
+// Members returns the members of a struct in their order, or nil for any other value.
+func (s *Schema) Members() []*Schema {
+	if s == nil || s.Kind != KindStruct {
+		return nil
+	}
+	return s.parts
+}
+
+// Member returns the schema of a struct's member or of a map's value, or nil. likely is the position
+// at which a struct probably has the member.
+func (s *Schema) Member(likely int, name []byte) *Schema {
+	switch {
+	case s == nil:
+		return nil
+	case s.Kind == KindMap:
+		return s.parts[1]
+	case s.Kind == KindStruct && likely < len(s.parts) && s.parts[likely].Name == string(name):
+		return s.parts[likely]
+	}
+	return s.byName[string(name)]
+}
+
+// Element returns the schema of a list's elements, or nil.
+func (s *Schema) Element() *Schema {
+	if s == nil || s.Kind != KindList {
+		return nil
+	}
+	return s.parts[0]
+}
+
+// OtherNames returns the names that a member has in other versions of its schema.
+func (s *Schema) OtherNames() []string {
+	if s == nil {
+		return nil
+	}
+	return s.Aliases
+}

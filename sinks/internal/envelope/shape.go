@@ -1,0 +1,29 @@
+package envelope
+
+import "forebay/internal/typed"
+
+// shape describes the values of a prepared schema as they are after decoding.
+func (s *Schema) shape() typed.Shape {
+	shape := typed.Shape{Name: s.Field, Kind: s.kind}
+	switch {
+	case s.form != asNested:
+	case s.Type == "array":
+		shape.Kind, shape.Parts = typed.KindList, []typed.Shape{s.Items.shape()}
+	case s.Type == "map" && s.Keys.Type == "string": // any other map is a list of pairs
+		shape.Kind, shape.Parts = typed.KindMap, []typed.Shape{{Kind: "string"}, s.Values.shape()}
+	case s.Type == "struct" && len(s.Fields) > 0:
+		shape.Kind = typed.KindStruct
+		for i := range s.Fields {
+			shape.Parts = append(shape.Parts, s.Fields[i].shape())
+		}
+	}
+	return shape
+}
+
+// describe gives a schema and the fields of its structs their descriptions.
+func (s *Schema) describe(described *typed.Schema) {
+	s.described = described
+	for i, member := range described.Members() {
+		s.Fields[i].describe(member)
+	}
+}
