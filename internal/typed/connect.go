@@ -16,12 +16,21 @@ const maxUnscaledBytes, maxConnectScale = 416, 1000
 // AppendConnectDecimal appends the digits of a decimal of Kafka Connect. text is the base64 of a
 // big-endian two's complement, which is divided by 10^scale.
 func AppendConnectDecimal(dst, text []byte, scale int) ([]byte, error) {
-	var rawRoom, digitsRoom [48]byte
-	raw, err := base64.StdEncoding.AppendDecode(rawRoom[:0], text)
-	digits := digitsRoom[:0]
-	switch {
-	case err != nil || len(raw) == 0:
+	var room [48]byte
+	raw, err := base64.StdEncoding.AppendDecode(room[:0], text)
+	if err != nil || len(raw) == 0 {
 		return dst, errors.New("the text is no decimal in base64")
+	}
+	return AppendUnscaled(dst, raw, scale)
+}
+
+// AppendUnscaled appends the digits of a big-endian two's complement that is divided by 10^scale.
+func AppendUnscaled(dst, raw []byte, scale int) ([]byte, error) {
+	var room [48]byte
+	digits := room[:0]
+	switch {
+	case len(raw) == 0:
+		return dst, errors.New("the decimal has no bytes")
 	case len(raw) > maxUnscaledBytes || scale > maxConnectScale || scale < -maxConnectScale:
 		return dst, fmt.Errorf("the decimal has more than %d digits", maxConnectScale)
 	case len(raw) <= 8:

@@ -12,7 +12,8 @@ import (
 const maxShapeBytes = 256 << 10
 
 // Matcher gives fields to the columns of the same name: exact first, then ignoring case and
-// underscores. One goroutine uses it at a time.
+// underscores, and last by the names that a field has in other versions of its schema. One goroutine
+// uses it at a time.
 type Matcher struct {
 	// SkipAmbiguous gives no column to a field that matches two, or to two that match one.
 	// Otherwise Match fails. Set it before the first Match.
@@ -26,6 +27,8 @@ type Matcher struct {
 	// fields of the one before, and need no lookup.
 	names    []byte
 	ends, to []int
+	// schemas has the Schema of each of those fields. It is empty if none has one.
+	schemas  []*Schema
 	inexact  bool
 	unfilled []int
 	// from has the field of each column, or -1.
@@ -71,7 +74,7 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 	if m.sameShape(fields) {
 		return m.to[:len(fields)], nil
 	}
-	m.names, m.ends, m.to = m.names[:0], m.ends[:0], m.to[:0]
+	m.names, m.ends, m.to, m.schemas = m.names[:0], m.ends[:0], m.to[:0], m.schemas[:0]
 	for i := range m.from {
 		m.from[i] = -1
 	}
@@ -104,6 +107,9 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 	if ambiguous != nil {
 		m.unmatch(fields, ambiguous)
 	}
+	if slices.ContainsFunc(fields, func(f Field) bool { return f.Schema != nil }) {
+		m.matchOtherNames(fields)
+	}
 	m.listUnfilled()
 	if size <= maxShapeBytes {
 		for i := range fields {
@@ -112,6 +118,22 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 		}
 	}
 	return m.to, nil
+}
+
+// matchOtherNames gives each field without a column the first free column of one of its other names.
+func (m *Matcher) matchOtherNames(fields []Field) {
+	for i := range fields {
+		m.schemas = append(m.schemas, fields[i].Schema)
+		for _, name := range fields[i].Schema.OtherNames() {
+			column, found := m.exact[name]
+			if loose := m.loose[Fold(name)]; !found && len(loose) == 1 {
+				column, found = loose[0], true
+			}
+			if found && m.to[i] < 0 && m.from[column] < 0 {
+				m.to[i], m.from[column], m.inexact = column, i, true
+			}
+		}
+	}
 }
 
 // Unfilled lists the columns to which the last Match has given no field.
@@ -149,7 +171,12 @@ func (m *Matcher) sameShape(fields []Field) bool {
 		}
 		start = end
 	}
-	return true
+	for i, schema := range m.schemas {
+		if fields[i].Schema != schema {
+			return false
+		}
+	}
+	return len(m.schemas) > 0 || len(fields) == 0 || fields[0].Schema == nil
 }
 
 func (m *Matcher) matchLoosely(fields []Field, i int) error {

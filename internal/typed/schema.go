@@ -39,6 +39,15 @@ func NewSchema(shape Shape) *Schema {
 	return s
 }
 
+// StructOf returns the schema of a struct that has these members. Its Shape has no parts.
+func StructOf(members []*Schema) *Schema {
+	s := &Schema{Shape: Shape{Kind: KindStruct}, Column: "json", parts: members, byName: make(map[string]*Schema, len(members))}
+	for _, member := range members {
+		s.byName[member.Name] = member
+	}
+	return s
+}
+
 // Members returns the members of a struct in their order, or nil for any other value.
 func (s *Schema) Members() []*Schema {
 	if s == nil || s.Kind != KindStruct {
@@ -67,6 +76,13 @@ func (s *Schema) Element() *Schema {
 		return nil
 	}
 	return s.parts[0]
+}
+
+// Renamed returns the schema of the same value under other names.
+func (s *Schema) Renamed(name string, aliases []string) *Schema {
+	renamed := *s
+	renamed.Name, renamed.Aliases = name, aliases
+	return &renamed
 }
 
 // OtherNames returns the names that a member has in other versions of its schema.

@@ -71,6 +71,8 @@ type Field struct {
 	Kind string
 	// Key is true if the field is a part of a change event's key.
 	Key bool
+	// Masked is true if mapping.mask has replaced the value, so that it cannot identify a row.
+	Masked bool
 	// Schema describes the field at every depth. It is nil unless the record has a schema.
 	Schema *Schema
 }

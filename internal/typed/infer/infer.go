@@ -55,7 +55,13 @@ func (f *Fields) Add(fields []typed.Field) {
 	f.records++
 	for i := range fields {
 		from := &fields[i]
-		to := f.named(from.Name)
+		to := f.byName[string(from.Name)]
+		if to == nil {
+			to = f.renamed(from)
+		}
+		if to == nil {
+			to = f.add(from.Name)
+		}
 		if to == nil {
 			f.Skipped = true
 			continue
@@ -67,9 +73,20 @@ func (f *Fields) Add(fields []typed.Field) {
 	}
 }
 
-func (f *Fields) named(name []byte) *field {
-	if known := f.byName[string(name)]; known != nil || len(f.list) == MaxFields || len(name) > MaxName {
-		return known
+// renamed finds a field under a name that it has in another version of its schema, or returns nil.
+func (f *Fields) renamed(from *typed.Field) *field {
+	for _, name := range from.Schema.OtherNames() {
+		if known := f.byName[name]; known != nil {
+			return known
+		}
+	}
+	return nil
+}
+
+// add returns nil for a name that is beyond the bounds.
+func (f *Fields) add(name []byte) *field {
+	if len(f.list) == MaxFields || len(name) > MaxName {
+		return nil
 	}
 	if f.byName == nil {
 		f.byName, f.byFold = map[string]*field{}, map[string]*spellings{}
