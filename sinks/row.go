@@ -22,7 +22,10 @@ type Row struct {
 	Fields []Field
 	// Taken has for each cell the field of its name, with its Kind and Key. It may be shorter.
 	Taken []Field
-	Op    Op
+	// ReadKinds has a kind for each cell whose expression only reads a nested field that a schema
+	// describes, and "" for the others. It may be shorter than Cells.
+	ReadKinds []string
+	Op        Op
 	// Delete removes the row with this key. Only the values of the key can be relied on.
 	Delete bool
 }
@@ -36,8 +39,19 @@ type Mapping struct {
 	Value string `toml:"value"`
 	// Columns are evaluated in order.
 	Columns []Column `toml:"columns"`
-	// Fields is "json" if the fields of the value fill the columns of their names.
+	// Fields is the format of a value whose fields fill the columns of their names: [FieldsJSON],
+	// [FieldsRegistry], [FieldsAvro] or [FieldsProtobuf].
 	Fields string `toml:"fields,omitempty" since:"0.4"`
+	// SchemaFile is the schema of the values under FieldsAvro and FieldsProtobuf. Message names one
+	// of its Protobuf messages. KeySchemaFile and KeyMessage are the same for the keys.
+	SchemaFile    string `toml:"schemaFile,omitempty" since:"0.6"`
+	Message       string `toml:"message,omitempty" since:"0.6"`
+	KeySchemaFile string `toml:"keySchemaFile,omitempty" since:"0.6"`
+	KeyMessage    string `toml:"keyMessage,omitempty" since:"0.6"`
+	// SchemaTexts and KeySchemaTexts hold the content of those files, each after the files that it
+	// imports. The configuration fills them.
+	SchemaTexts    []SchemaText `toml:"-" json:"-"`
+	KeySchemaTexts []SchemaText `toml:"-" json:"-"`
 	// Unwrap takes the fields out of an envelope: "connect", "debezium" or "debezium-flat". It
 	// implies Fields.
 	Unwrap string `toml:"unwrap,omitempty" since:"0.4"`
@@ -53,6 +67,21 @@ type Mapping struct {
 	// TimeZone is the zone of times that name none. The default is UTC.
 	TimeZone string `toml:"timeZone,omitempty" since:"0.4"`
 
+	// Include and Exclude list the fields to keep and to remove. These keys, Mask, Hash and Rename
+	// name a field by its dotted path in the decoded record.
+	Include []string `toml:"include,omitempty" since:"0.6"`
+	Exclude []string `toml:"exclude,omitempty" since:"0.6"`
+	// Mask replaces the value of each field with a text.
+	Mask FieldTexts `toml:"mask,omitempty" since:"0.6"`
+	// Hash replaces the value of each field with its HMAC-SHA256 under HashKey, in hex.
+	Hash    []string `toml:"hash,omitempty" since:"0.6"`
+	HashKey Secret   `toml:"hashKey,omitempty" since:"0.6"`
+	// Rename gives each field a new name within its object.
+	Rename FieldTexts `toml:"rename,omitempty" since:"0.6"`
+	// Flatten is the separator with which the names of nested fields are joined. Without it, nested
+	// objects stay whole.
+	Flatten string `toml:"flatten,omitempty" since:"0.6"`
+
 	// Registry names the schema registry. It may be left out if there is only one.
 	Registry string `toml:"registry,omitempty"`
 	// Schema adds a column for each field of a schema.
@@ -62,6 +91,19 @@ type Mapping struct {
 	// Registries holds the configured schema registries, if the mapping decodes records.
 	Registries map[string]Registry `toml:"-" json:"-"`
 }
+
+// The values of [Mapping.Fields].
+const (
+	FieldsJSON = "json"
+	// FieldsRegistry reads each record by the schema that it names in a schema registry.
+	FieldsRegistry = "registry"
+	// FieldsAvro and FieldsProtobuf read bare messages by [Mapping.SchemaFile].
+	FieldsAvro     = "avro"
+	FieldsProtobuf = "protobuf"
+)
+
+// FieldTexts has a text for each dotted path of a field.
+type FieldTexts map[string]string
 
 // Column is one column of a mapping: its name and the expression that gives it.
 type Column struct {
@@ -75,6 +117,33 @@ type Column struct {
 
 // HasFields tells whether the record's fields fill the columns of their names.
 func (m *Mapping) HasFields() bool { return m.Fields != "" || m.Unwrap != "" }
+
+// DecodesFields tells whether the value is decoded by a schema, and has no envelope.
+func (m *Mapping) DecodesFields() bool {
+	return m.Unwrap == "" && (m.Fields == FieldsRegistry || m.Fields == FieldsAvro || m.Fields == FieldsProtobuf)
+}
+
+// HasEvents tells whether the fields come with the record's key, and usually with a schema. That is
+// so under Unwrap, and if [Mapping.DecodesFields].
+func (m *Mapping) HasEvents() bool { return m.Unwrap != "" || m.DecodesFields() }
+
+// Transforms tells whether the mapping removes, replaces, renames or flattens fields.
+func (m *Mapping) Transforms() bool { return m.Hides() || len(m.Rename) > 0 || m.Flatten != "" }
+
+// Hides tells whether the mapping keeps the values of some fields out of the destination.
+func (m *Mapping) Hides() bool { return len(m.Include)+len(m.Exclude)+len(m.Mask)+len(m.Hash) > 0 }
+
+// KindOf returns what a schema says about a cell, or "". computed is true if its column has an
+// expression.
+func (r *Row) KindOf(cell int, computed bool) string {
+	switch {
+	case computed && cell < len(r.ReadKinds):
+		return r.ReadKinds[cell]
+	case !computed && cell < len(r.Taken):
+		return r.Taken[cell].Kind
+	}
+	return ""
+}
 
 // Mapper transforms one record as the operator wants. It is deterministic and touches nothing
 // outside its arguments. One goroutine uses it at a time.

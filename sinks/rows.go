@@ -27,6 +27,9 @@ type Rows struct {
 	Keyed bool
 	// DeleteOnNil makes a nil value give a row that deletes.
 	DeleteOnNil bool
+	// StoresNil is true if the sink can store a nil value. A mapping that decodes its fields by a
+	// schema then passes a tombstone on instead of refusing it.
+	StoresNil bool
 	// Key marks the mapping's columns that are evaluated for a row that deletes.
 	Key []bool
 	// KeyNames names all columns of the key, also those that only the table has. Under fields, a
@@ -70,6 +73,7 @@ func (r *Rows) Add(rec *Record) *Row {
 	row.Cells = row.Cells[:0]
 	row.Fields = row.Fields[:0]
 	row.Taken = row.Taken[:0]
+	row.ReadKinds = row.ReadKinds[:0]
 	return row
 }
 

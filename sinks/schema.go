@@ -48,11 +48,15 @@ type SchemaColumns struct {
 	Exclude []string `toml:"exclude"`
 }
 
+// SchemaText is the content of a schema file. Name is the name by which other files import it.
+type SchemaText struct{ Name, Text string }
+
 var decodingCall = regexp.MustCompile(`\b(avro|protobuf|jsonSchema|decode)\s*\(`)
 
 // Decodes tells whether the mapping may need a schema registry.
 func (m *Mapping) Decodes() bool {
-	return m.Schema != nil || m.Unwrap != "" || decodingCall.MatchString(m.When) || decodingCall.MatchString(m.Each) || decodingCall.MatchString(m.Value) ||
+	return m.Schema != nil || m.Unwrap != "" || m.Fields == FieldsRegistry ||
+		decodingCall.MatchString(m.When) || decodingCall.MatchString(m.Each) || decodingCall.MatchString(m.Value) ||
 		slices.ContainsFunc(m.Columns, func(c Column) bool { return decodingCall.MatchString(c.Value) })
 }
 

@@ -85,6 +85,11 @@ func (r *avroReader) value(t *avroType, depth int) (any, error) {
 }
 
 func (r *avroReader) long() (int, error) {
+	if r.data != "" && r.data[0] < 0x80 { // most lengths, indexes and counts
+		b := int(r.data[0])
+		r.data = r.data[1:]
+		return b>>1 ^ -(b & 1), nil
+	}
 	n, size := binary.Varint([]byte(r.data[:min(len(r.data), binary.MaxVarintLen64+1)]))
 	switch {
 	case size == 0:
@@ -96,13 +101,15 @@ func (r *avroReader) long() (int, error) {
 	return int(n), nil
 }
 
+var errWideInt = errors.New("an int has more than 32 bits")
+
 func (r *avroReader) number(t *avroType) (any, error) {
 	n, err := r.long()
 	switch {
 	case err != nil:
 		return nil, err
 	case t.kind == "int" && n != int(int32(n)):
-		return nil, errors.New("an int has more than 32 bits")
+		return nil, errWideInt
 	case t.logical != "":
 		return timeText(t.logical, n), nil
 	}
@@ -172,20 +179,33 @@ func (r *avroReader) binary(t *avroType) (_ any, err error) {
 	case t.logical == "decimal":
 		return decimalText(raw, t.places, r.host)
 	case t.logical == "big-decimal":
-		inner := avroReader{data: raw}
-		unscaled, err1 := inner.counted()
-		places, err2 := inner.long()
-		if err1 != nil || err2 != nil {
-			return nil, errors.New("a big-decimal is malformed")
+		unscaled, places, err := splitBigDecimal(raw)
+		if err != nil {
+			return nil, err
 		}
 		return decimalText(unscaled, places, r.host)
 	case t.logical == "uuid" && len(raw) == 16:
 		return uuidText(raw), nil
 	case t.logical == "duration" && len(raw) == 12:
-		part := func(i int) int { return int(binary.LittleEndian.Uint32([]byte(raw[4*i:]))) }
-		return map[string]any{"months": part(0), "days": part(1), "milliseconds": part(2)}, r.host.Pay(mapBytes)
+		months, days, millis := splitDuration(raw)
+		return map[string]any{"months": months, "days": days, "milliseconds": millis}, r.host.Pay(mapBytes)
 	}
 	return bytesText(raw, r.host)
+}
+
+func splitBigDecimal(raw string) (unscaled string, places int, err error) {
+	inner := avroReader{data: raw}
+	unscaled, err1 := inner.counted()
+	places, err2 := inner.long()
+	if err1 != nil || err2 != nil {
+		return "", 0, errors.New("a big-decimal is malformed")
+	}
+	return unscaled, places, nil
+}
+
+func splitDuration(raw string) (months, days, millis int) {
+	part := func(i int) int { return int(binary.LittleEndian.Uint32([]byte(raw[4*i:]))) }
+	return part(0), part(1), part(2)
 }
 
 func (r *avroReader) record(t *avroType, depth int) (any, error) {

@@ -21,7 +21,7 @@ func (names avroNames) describe(n *avro.SchemaNode) {
 }
 
 func recordShape(n *avro.SchemaNode, record *avroType) *shape {
-	s := &shape{name: shortName(n.Name)}
+	s := &shape{name: shortName(n.Name), fullName: record.name, level: record.describe}
 	for _, alias := range n.Aliases {
 		s.aliases = append(s.aliases, shortName(alias))
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -29,10 +30,16 @@ type avroType struct {
 	parts []*avroType
 	// props has the attributes that Avro does not define, such as connect.name.
 	props map[string]any
+	// meaning is set for a scalar that has a type in Kafka Connect. isEncoded is true if that gives it
+	// another value than Avro's plain type does.
+	meaning   *envelope.Schema
+	isEncoded bool
 }
 
 type avroCodec struct {
 	root *avroType
+	// records has every record type, at any depth.
+	records []*shape
 	// connect gives the schema as Kafka Connect has it.
 	connect func() (*envelope.Schema, error)
 }
@@ -60,6 +67,12 @@ func compileAvro(sources []source) (*avroCodec, error) {
 		return nil, err
 	}
 	named.describe(root)
+	for _, name := range slices.Sorted(maps.Keys(named)) {
+		if t := named[name]; t.shape != nil {
+			t.interpret() // a record may stand for a decimal
+			c.records = append(c.records, t.shape)
+		}
+	}
 	return c, nil
 }
 
@@ -204,6 +217,9 @@ func (names avroNames) build(n *avro.SchemaNode, namespace string) (*avroType, e
 			return nil, err
 		}
 		t.parts = append(t.parts, part)
+	}
+	if t.kind != "record" && len(t.parts) == 0 {
+		t.interpret()
 	}
 	return t, nil
 }

@@ -44,10 +44,13 @@ var ErrUnknown = errors.New("does not know")
 // Client looks up schemas in one context of a registry, and caches them. It starts no goroutine.
 type Client struct {
 	name, context string
-	// turn lets one lookup run at a time. Its holder owns server and failedAt.
+	// turn lets one lookup run at a time. Its holder owns server, failedAt and outlines.
 	turn     chan struct{}
 	server   server
 	failedAt time.Time
+	// outlines has the versions that were read for their names. It is nil unless the client follows
+	// renames.
+	outlines map[reference]outline
 
 	mu     sync.Mutex
 	cached map[Ref]*entry
@@ -112,13 +115,19 @@ func (c *Client) FetchRef(ctx context.Context, r Ref) error {
 		if c.CachedRef(r) != nil { // another goroutine was first
 			return nil
 		}
-		s, err := c.load(ctx, r.in(c.context))
+		s, named, err := c.load(ctx, r.in(c.context))
 		if err != nil {
 			return err
 		}
 		s.ID = r.ID
 		if r.ByGUID {
 			s.guid = r
+		}
+		if c.outlines != nil && s.Format != JSON {
+			if err := c.addHistory(ctx, s, named); err != nil {
+				return err
+			}
+			c.dropOutdated(s)
 		}
 		c.keep(s)
 		return nil
@@ -130,7 +139,7 @@ func (c *Client) Version(ctx context.Context, subject string, version int) (s *S
 	err = c.lookUp(ctx, func() error {
 		l := reference{Subject: subject, Version: version}.in(c.context)
 		l.ofColumns = true
-		s, err = c.load(ctx, l)
+		s, _, err = c.load(ctx, l)
 		return err
 	})
 	return s, err
@@ -185,8 +194,14 @@ type reference struct {
 	Version int    `json:"version"`
 }
 
-// load fetches a schema with all that it refers to, and compiles it.
-func (c *Client) load(ctx context.Context, main lookup) (*Schema, error) {
+// unusableError means that the registry has a schema which Forebay cannot use.
+type unusableError struct{ error }
+
+func (e unusableError) Unwrap() error { return e.error }
+
+// load fetches a schema with all that it refers to, and compiles it. named has the subject and the
+// version, if the response has them.
+func (c *Client) load(ctx context.Context, main lookup) (_ *Schema, named reference, _ error) {
 	what := main.what
 	var sources []source // each after those that it refers to
 	seen, text := map[string]bool{}, 0
@@ -201,7 +216,7 @@ func (c *Client) load(ctx context.Context, main lookup) (*Schema, error) {
 		}
 		text += len(s.Schema)
 		if text > maxText || len(seen) > maxReferences {
-			return fmt.Errorf("has %s, which is too large: the limits are %d MiB and %d references", what, maxText>>20, maxReferences)
+			return unusableError{fmt.Errorf("has %s, which is too large: the limits are %d MiB and %d references", what, maxText>>20, maxReferences)}
 		}
 		for _, r := range s.References {
 			if seen[r.Name] {
@@ -219,12 +234,13 @@ func (c *Client) load(ctx context.Context, main lookup) (*Schema, error) {
 		return nil
 	}
 	if err := visit("", main); err != nil {
-		return nil, err
+		return nil, named, err
 	}
 	s, err := compile(sources)
 	if err != nil {
-		return nil, fmt.Errorf("has %s, which Forebay cannot read: %w", what, err)
+		return nil, named, unusableError{fmt.Errorf("has %s, which Forebay cannot read: %w", what, err)}
 	}
 	s.text = text
-	return s, nil
+	last := sources[len(sources)-1]
+	return s, reference{Subject: last.Subject, Version: last.Version}, nil
 }

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/envelope"
 )
 
 // Kinds of column, besides those that package sinks names.
@@ -27,6 +29,13 @@ type shape struct {
 	name    string
 	aliases []string
 	fields  []field
+	// fullName has the namespace or package. For JSON it is the schema's title.
+	fullName string
+	// level describes the type. It is nil if a message stands for a plain value.
+	level     func(describer) level
+	described atomic.Pointer[typed.Schema]
+	// meanings has the properties of a JSON Schema that Kafka Connect has encoded.
+	meanings map[string]*envelope.Schema
 }
 
 type field struct {

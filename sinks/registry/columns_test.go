@@ -19,7 +19,7 @@ func TestColumnsOfAJSONSchema(t *testing.T) {
 		{`{"allOf":[{"$ref":"gone.json"}],"properties":{"a":{}}}`, `allOf names "gone.json"`},
 		{`{"allOf":[{"$ref":"#"},{"$ref":"#"}]}`, "go in a circle"},
 	} {
-		s, err := (&jsonCodec{[]source{base, {Schema: c.schema}}}).shape("")
+		s, err := newJSONCodec([]source{base, {Schema: c.schema}}).shape("")
 		if err != nil {
 			wantError(t, err, c.want)
 			continue

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"unicode/utf8"
 
 	"forebay/internal/typed"
 	"forebay/sinks/internal/envelope"
@@ -20,7 +19,7 @@ const maxConnectTypes = 50_000
 func (s *Schema) AppendConnect(dst []byte, payload string) ([]byte, *envelope.Schema, error) {
 	c, ok := s.codec.(*avroCodec)
 	if !ok {
-		return dst, nil, fmt.Errorf("schema id %v is %v: want Connect's converter for Avro or for JSON", s.ref(), s.Format)
+		return dst, nil, fmt.Errorf("schema id %v is %v: unwrap reads only Avro and JSON, so use fields = \"registry\" for flat records", s.ref(), s.Format)
 	}
 	schema, err := c.connect()
 	if err != nil {
@@ -29,12 +28,12 @@ func (s *Schema) AppendConnect(dst []byte, payload string) ([]byte, *envelope.Sc
 	if c.root.kind == "bytes" { // Confluent writes these without a length
 		return envelope.AppendJSON(dst, &typed.Value{Class: typed.Bytes, Bytes: []byte(payload)}), schema, nil
 	}
-	w := connectWriter{avroReader{data: payload}, dst}
-	if err = w.write(c.root); err == nil && w.data != "" {
+	w := avroWriter{avroReader: avroReader{data: payload}, out: dst}
+	if err = w.write(c.root, 0); err == nil && w.data != "" {
 		err = fmt.Errorf("%d bytes are left over", len(w.data))
 	}
 	if err != nil {
-		return dst, nil, fmt.Errorf("no Avro of schema id %v: %w", s.ref(), err)
+		return dst, nil, s.misfit(err)
 	}
 	return w.out, schema, nil
 }
@@ -73,7 +72,7 @@ func (t *avroType) toConnect(s *envelope.Schema, depth int, left *int) error {
 		return errors.New("the schema is recursive, or too large")
 	}
 	if t, _ = t.withoutNull(); t.kind == "union" || t.logical != "" && connectNames[t.logical] == "" {
-		return fmt.Errorf("it has a %s, which Connect does not write: use mapping.schema", cmp.Or(t.logical, t.kind))
+		return fmt.Errorf("it has a %s, which Connect does not write: use fields = \"registry\"", cmp.Or(t.logical, t.kind))
 	}
 	name, _ := t.props["connect.name"].(string)
 	s.Type, s.Name = cmp.Or(connectTypes[t.kind], t.kind), cmp.Or(name, connectNames[t.logical], t.name)
@@ -106,90 +105,16 @@ func (t *avroType) toConnect(s *envelope.Schema, depth int, left *int) error {
 	return nil
 }
 
-// connectWriter turns Avro into JSON. Each value takes some bytes there, so the bound on the size
-// also bounds the time. toConnect has bounded the depth.
-type connectWriter struct {
-	avroReader
-	out []byte
-}
+// maxScalarTypes is the number of types in the largest record that stands for a scalar.
+const maxScalarTypes = 3
 
-func (w *connectWriter) write(t *avroType) error {
-	if len(w.out) > envelope.MaxGrowth {
-		return envelope.ErrTooLarge
+// interpret finds the meaning that a scalar has in Kafka Connect. An invalid logical type is ignored,
+// as Avro demands.
+func (t *avroType) interpret() {
+	s, left := new(envelope.Schema), maxScalarTypes
+	if t.toConnect(s, 0, &left) != nil || s.Prepare() != nil || !s.IsScalar() {
+		return
 	}
-	switch t.kind {
-	case "union":
-		i, err := w.index(len(t.parts), "a union has no such branch")
-		if err != nil {
-			return err
-		}
-		return w.write(t.parts[i])
-	case "record":
-		w.out = append(w.out, '{')
-		for i, name := range t.names {
-			w.out = envelope.AppendName(w.out, typed.OfText(name).Bytes)
-			if err := w.write(t.parts[i]); err != nil {
-				return inField(name, err)
-			}
-		}
-		w.out = append(w.out, '}')
-		return nil
-	case "array":
-		w.out = append(w.out, '[')
-		err := w.blocks(func() error {
-			if w.out[len(w.out)-1] != '[' {
-				w.out = append(w.out, ',')
-			}
-			return w.write(t.parts[0])
-		})
-		w.out = append(w.out, ']')
-		return err
-	case "map":
-		w.out = append(w.out, '{')
-		err := w.blocks(func() error {
-			key, err := w.counted()
-			if err != nil {
-				return err
-			}
-			w.out = envelope.AppendName(w.out, typed.OfText(key).Bytes)
-			return w.write(t.parts[0])
-		})
-		w.out = append(w.out, '}')
-		return err
-	}
-	v, err := w.scalar(t)
-	w.out = envelope.AppendJSON(w.out, &v)
-	return err
-}
-
-func (w *connectWriter) scalar(t *avroType) (v typed.Value, err error) {
-	var n int
-	var raw string
-	switch t.kind {
-	case "int", "long":
-		n, err = w.long()
-		v = typed.Value{Class: typed.Int, Int: int64(n)}
-	case "enum":
-		if n, err = w.index(len(t.names), "an enum has no such symbol"); err == nil {
-			v = typed.OfText(t.names[n])
-		}
-	case "string":
-		if raw, err = w.counted(); !utf8.ValidString(raw) {
-			return v, errors.New("a string is not valid UTF-8")
-		}
-		v = typed.OfText(raw)
-	case "bytes":
-		raw, err = w.counted()
-		v = typed.Value{Class: typed.Bytes, Bytes: typed.OfText(raw).Bytes}
-	case "fixed":
-		if raw, err = w.take(t.size); t.logical == "uuid" && len(raw) == 16 {
-			return typed.OfText(uuidText(raw)), nil
-		}
-		v = typed.Value{Class: typed.Bytes, Bytes: typed.OfText(raw).Bytes}
-	case "boolean", "float", "double":
-		x, err := w.fixedWidth(t.kind)
-		v, _ = typed.Of(x)
-		return v, err
-	}
-	return v, err
+	t.meaning = s
+	t.isEncoded = t.logical != "" || t.kind == "record" || t.props["connect.name"] != nil
 }

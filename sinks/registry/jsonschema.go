@@ -11,14 +11,27 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/envelope"
 )
 
 // jsonCodec reads JSON. The schema serves only for columns: a document is not validated.
 type jsonCodec struct {
 	// sources are the schema, which is the last, and its references.
 	sources []source
+	// root describes the documents. It gives nil if the schema has no usable properties.
+	root func() *shape
+}
+
+func newJSONCodec(sources []source) *jsonCodec {
+	c := &jsonCodec{sources: sources}
+	c.root = sync.OnceValue(func() *shape {
+		s, _ := c.shape("") // its documents are then read as plain JSON
+		return s
+	})
+	return c
 }
 
 const (
@@ -55,6 +68,11 @@ type jsonNode struct {
 	AllOf, OneOf, AnyOf []json.RawMessage
 	Properties          json.RawMessage
 	Required            []string
+
+	// Kafka Connect's converter names a logical type in the title.
+	Title             string
+	ConnectType       string            `json:"connect.type"`
+	ConnectParameters map[string]string `json:"connect.parameters"`
 
 	Items, PrefixItems, AdditionalProperties, PatternProperties json.RawMessage
 
@@ -268,6 +286,7 @@ func (c *jsonCodec) shape(message string) (*shape, error) {
 			}
 			parts[name] = append(parts[name], part)
 		}
+		s.fullName = cmp.Or(n.Title, s.fullName)
 		for _, name := range n.Required {
 			required[name] = true
 		}
@@ -282,6 +301,14 @@ func (c *jsonCodec) shape(message string) (*shape, error) {
 		return nil, errors.New(`it has no "properties"`)
 	case w.walked > maxWalked:
 		return nil, errors.New("its properties have too many $ref and allOf")
+	}
+	s.level = func(describer) level { return s.jsonLevel() }
+	w.walked = 0 // this second walk is no longer than the first
+	s.meanings = map[string]*envelope.Schema{}
+	for _, f := range s.fields {
+		if meaning := w.connectMeaning(parts[f.name]); meaning != nil {
+			s.meanings[f.name] = meaning
+		}
 	}
 	return s, nil
 }

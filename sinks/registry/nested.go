@@ -27,8 +27,16 @@ type level struct {
 }
 
 type part struct {
-	name string
-	open func() level
+	name    string
+	open    func() level
+	aliases []string
+}
+
+// describer says how types are described. Its zero value gives the kinds of mapping.schema.
+type describer struct {
+	// logical gives each of Connect's logical types its own kind, also a time of day.
+	logical bool
+	renames renames
 }
 
 func flatPart(kind string) part { return part{open: func() level { return level{kind: kind} }} }
@@ -48,7 +56,7 @@ func (c *Column) Shape() typed.Shape {
 
 // shape takes one from room for each part. around has the ids of the levels above.
 func (p part) shape(around []string, room *int) typed.Shape {
-	s := typed.Shape{Name: p.name, Kind: kindJSON}
+	s := typed.Shape{Name: p.name, Aliases: p.aliases, Kind: kindJSON}
 	*room--
 	if *room < 0 || len(around) == maxShapeDepth {
 		return s
@@ -89,11 +97,16 @@ func (f field) withType(open func() level) field {
 	return f
 }
 
-func (t *avroType) level() level {
+func (t *avroType) level() level { return t.describe(describer{}) }
+
+func (t *avroType) describe(d describer) level {
 	t, _ = t.withoutNull()
+	if d.logical && t.meaning != nil {
+		return level{kind: t.meaning.Kind()}
+	}
 	l := level{kind: t.columnKind()}
 	for _, inner := range t.parts {
-		l.parts = append(l.parts, part{open: inner.level})
+		l.parts = append(l.parts, part{open: func() level { return inner.describe(d) }})
 	}
 	switch t.kind {
 	case "array":
@@ -103,28 +116,32 @@ func (t *avroType) level() level {
 	case "record":
 		l.kind, l.id = typed.KindStruct, t.name
 		for i, name := range t.names {
-			l.parts[i].name = name
+			l.parts[i].name, l.parts[i].aliases = name, d.renames[member{t.name, name}]
 		}
 	}
 	return l
 }
 
-func protobufPart(f protoreflect.FieldDescriptor) part {
-	single := func() level {
-		m := f.Message()
-		if m == nil || wellKnown(m) != knownNot {
-			return level{kind: singleKind(f)}
-		}
-		l := level{kind: typed.KindStruct, id: string(m.FullName())}
-		for i := range m.Fields().Len() {
-			l.parts = append(l.parts, protobufPart(m.Fields().Get(i)))
-		}
-		return l
+func (d describer) message(m protoreflect.MessageDescriptor) level {
+	l := level{kind: typed.KindStruct, id: string(m.FullName())}
+	for i := range m.Fields().Len() {
+		l.parts = append(l.parts, d.protobufPart(m.Fields().Get(i)))
 	}
-	return part{string(f.Name()), func() level {
+	return l
+}
+
+func (d describer) protobufPart(f protoreflect.FieldDescriptor) part {
+	single := func() level {
+		if m := f.Message(); m != nil && wellKnown(m) == knownNot {
+			return d.message(m)
+		}
+		return level{kind: singleKind(f)}
+	}
+	name := string(f.Name())
+	return part{name: name, aliases: d.renames[member{string(f.ContainingMessage().FullName()), name}], open: func() level {
 		switch {
 		case f.IsMap():
-			return level{kind: typed.KindMap, parts: []part{protobufPart(f.MapKey()), protobufPart(f.MapValue())}}
+			return level{kind: typed.KindMap, parts: []part{d.protobufPart(f.MapKey()), d.protobufPart(f.MapValue())}}
 		case f.IsList():
 			return level{kind: typed.KindList, parts: []part{{open: single}}}
 		}
@@ -142,7 +159,7 @@ func (w *jsonWalk) opener(schemas []jsonPart) func() level {
 }
 
 func (w *jsonWalk) part(name string, schemas []jsonPart) part {
-	return part{name, func() level { return w.level(schemas) }}
+	return part{name: name, open: func() level { return w.level(schemas) }}
 }
 
 // level describes a value for which all the schemas hold.

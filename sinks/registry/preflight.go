@@ -49,7 +49,11 @@ func (s *server) try(ctx context.Context, address string) error {
 	}
 	defer s.http.Close()
 	began := time.Now()
-	switch _, err := s.ask(ctx, address); {
+	check := func(status int, body []byte) error {
+		_, err := parseAnswer(status, body)
+		return err
+	}
+	switch err := s.ask(ctx, address, check); {
 	case err == nil, errors.Is(err, errNotThere):
 		return nil
 	case time.Since(began) >= time.Duration(s.settings.Timeout):

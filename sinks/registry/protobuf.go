@@ -42,6 +42,9 @@ func (c *protobufCodec) decode(payload string, host Host) (Decoded, error) {
 // message reads the message indexes: their count, and a path through the nested messages. The
 // count 0 is short for the first message. The path must lead to exactly one message.
 func (c *protobufCodec) message(r *avroReader) (protoreflect.MessageDescriptor, error) {
+	if c.only != nil {
+		return c.only, nil
+	}
 	const noSuch = "the message indexes name no message of the schema"
 	count, err := r.index(maxDepth, noSuch)
 	if err != nil {
@@ -117,6 +120,8 @@ func prepay(m protoreflect.MessageDescriptor, data []byte, host Host, depth int)
 			if err := prepayField(f, typ, data[tag:tag+size], host, depth); err != nil {
 				return inField(string(f.Name()), err)
 			}
+		} else if watcher, ok := host.(UnknownFieldWatcher); ok {
+			watcher.UnknownField(string(m.FullName()), int(number))
 		}
 		data = data[tag+size:]
 	}

@@ -22,6 +22,9 @@ type protobufCodec struct {
 	// spellsOutEntries means that the source declares the entries of maps as messages, as every
 	// descriptor does. All producers count those in the message indexes.
 	spellsOutEntries bool
+	// only is the message of all data, which then has no message indexes. It is nil for a schema from
+	// a registry.
+	only protoreflect.MessageDescriptor
 }
 
 func compileProtobuf(sources []source) (*protobufCodec, error) {
@@ -60,14 +63,17 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 func (c *protobufCodec) describe(messages protoreflect.MessageDescriptors) {
 	for i := range messages.Len() {
 		m := messages.Get(i)
-		s := &shape{name: string(m.Name())}
+		s := &shape{name: string(m.Name()), fullName: string(m.FullName())}
+		if wellKnown(m) == knownNot {
+			s.level = func(d describer) level { return d.message(m) }
+		}
 		for k := range m.Fields().Len() {
 			f := m.Fields().Get(k)
 			id := strconv.Itoa(int(f.Number()))
 			s.fields = append(s.fields, field{
 				name: string(f.Name()), ids: []string{id}, kind: protobufKind(f), optional: true,
 				listsBytes: f.IsList() && f.Kind() == protoreflect.BytesKind,
-			}.withType(protobufPart(f).open))
+			}.withType(describer{}.protobufPart(f).open))
 		}
 		c.shapes[m.FullName()] = s
 		c.describe(m.Messages())

@@ -52,6 +52,13 @@ type Namer interface {
 	Name(record map[string]any, member, name string) error
 }
 
+// UnknownFieldWatcher is an optional part of a Host.
+type UnknownFieldWatcher interface {
+	// UnknownField is called for each field of a Protobuf message that the schema lacks. The decoder
+	// skips such a field.
+	UnknownField(message string, number int)
+}
+
 // Schema is a compiled schema.
 type Schema struct {
 	ID     int
@@ -62,9 +69,20 @@ type Schema struct {
 	text int
 	// guid is set if the schema was fetched by it.
 	guid Ref
+	// file is set if the schema comes from a file instead of a registry.
+	file string
+	history
 }
 
 func (s *Schema) ref() Ref { return cmp.Or(s.guid, Ref{ID: s.ID}) }
+
+// misfit is the reason to refuse data that the schema cannot decode.
+func (s *Schema) misfit(cause error) error {
+	if s.file != "" {
+		return fmt.Errorf("no %v of the schema in %s: %w", s.Format, s.file, cause)
+	}
+	return fmt.Errorf("no %v of schema id %v: %w", s.Format, s.ref(), cause)
+}
 
 // codec is the part of a schema that depends on its format.
 type codec interface {
@@ -90,7 +108,7 @@ type Decoded struct {
 func (s *Schema) Decode(payload string, host Host) (Decoded, error) {
 	d, err := s.codec.decode(payload, host)
 	if err != nil {
-		return d, fmt.Errorf("no %v of schema id %v: %w", s.Format, s.ref(), err)
+		return d, s.misfit(err)
 	}
 	return d, nil
 }
@@ -110,9 +128,12 @@ func compile(sources []source) (s *Schema, err error) {
 	case Protobuf:
 		s.codec, err = compileProtobuf(sources)
 	case JSON:
-		s.codec = &jsonCodec{sources}
+		s.codec = newJSONCodec(sources)
 	default:
 		err = fmt.Errorf("its type is %.20q", string(s.Format))
+	}
+	if c, isAvro := s.codec.(*avroCodec); isAvro && err == nil {
+		s.renames = c.outline().aliases()
 	}
 	return s, err
 }

@@ -38,29 +38,64 @@ type server struct {
 // errNotThere is an answer 404 from a registry, as opposed to one from any other web server.
 var errNotThere = errors.New("404")
 
-// get asks each server in turn, until one has the schema. A replica may lag, so "unknown" counts
-// only if all say so. The error continues a sentence that begins with the registry's name.
-func (s *server) get(ctx context.Context, path, what string) (source, error) {
+// errNotListed means that the registry lacks a list, or does not let this client read it.
+var errNotListed = errors.New("the registry does not list it")
+
+// responseReader interprets a response. Its errors are those of [server.ask].
+type responseReader func(status int, body []byte) error
+
+// get fetches a schema. The error continues a sentence that begins with the registry's name.
+func (s *server) get(ctx context.Context, path, what string) (found source, err error) {
+	err = s.askAll(ctx, path, what, func(status int, body []byte) (err error) {
+		found, err = parseAnswer(status, body)
+		return err
+	})
+	return found, err
+}
+
+// getList fetches a list. Its error is errNotListed unless the cause may be temporary.
+func getList[T reference | int](ctx context.Context, s *server, path, what string) (list []T, err error) {
+	err = s.askAll(ctx, path, what, func(status int, body []byte) error {
+		isTemporary := status == http.StatusUnauthorized || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests ||
+			status >= http.StatusInternalServerError && status != http.StatusNotImplemented
+		if isTemporary {
+			_, err := parseAnswer(status, body)
+			return err
+		}
+		if status != http.StatusOK || json.Unmarshal(body, &list) != nil {
+			return errNotThere
+		}
+		return nil
+	})
+	if errors.Is(err, ErrUnknown) {
+		return nil, errNotListed
+	}
+	return list, err
+}
+
+// askAll asks each server in turn, until one has what is asked for. A replica may lag, so "unknown"
+// counts only if all say so.
+func (s *server) askAll(ctx context.Context, path, what string, read responseReader) error {
 	if err := s.connect(); err != nil {
-		return source{}, fmt.Errorf("cannot be asked for %s: %w", what, err)
+		return fmt.Errorf("cannot be asked for %s: %w", what, err)
 	}
 	urls := s.settings.URLs
 	var failures []string
 	for i := range urls {
 		at := (s.first + i) % len(urls)
-		found, err := s.ask(ctx, strings.TrimRight(urls[at], "/")+path)
+		err := s.ask(ctx, strings.TrimRight(urls[at], "/")+path, read)
 		if err == nil {
 			s.first = at
-			return found, nil
+			return nil
 		}
 		if !errors.Is(err, errNotThere) {
 			failures = append(failures, urls[at]+": "+err.Error())
 		}
 	}
 	if len(failures) == 0 {
-		return source{}, fmt.Errorf("%w %s", ErrUnknown, what)
+		return fmt.Errorf("%w %s", ErrUnknown, what)
 	}
-	return source{}, fmt.Errorf("does not give %s: %s", what, strings.Join(failures, "; "))
+	return fmt.Errorf("does not give %s: %s", what, strings.Join(failures, "; "))
 }
 
 func (s *server) connect() error {
@@ -75,16 +110,16 @@ func (s *server) connect() error {
 	return nil
 }
 
-func (s *server) ask(ctx context.Context, address string) (source, error) {
+func (s *server) ask(ctx context.Context, address string, read responseReader) error {
 	if err := s.pace.Wait(ctx); err != nil {
-		return source{}, err
+		return err
 	}
 	timeout := s.settings.Timeout
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(timeout), fmt.Errorf("no answer within %v", timeout))
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return source{}, err
+		return err
 	}
 	request.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")
 	if user := request.URL.User; user != nil { // only a Go program can give one
@@ -96,11 +131,11 @@ func (s *server) ask(ctx context.Context, address string) (source, error) {
 	}
 	request.Host = cmp.Or(request.Header.Get("Host"), request.Host)
 	if err := s.authorize(request); err != nil {
-		return source{}, err
+		return err
 	}
 	answer, err := s.http.Do(request)
 	if err != nil {
-		return source{}, err
+		return err
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden {
@@ -108,12 +143,12 @@ func (s *server) ask(ctx context.Context, address string) (source, error) {
 	}
 	body, err := httpclient.ReadBody(answer, maxAnswer)
 	if errors.Is(err, httpclient.ErrTooLarge) {
-		return source{}, fmt.Errorf("the answer is larger than %d MiB", maxAnswer>>20)
+		return fmt.Errorf("the answer is larger than %d MiB", maxAnswer>>20)
 	}
 	if err != nil {
-		return source{}, err
+		return err
 	}
-	return parseAnswer(answer.StatusCode, body)
+	return read(answer.StatusCode, body)
 }
 
 func (s *server) authorize(request *http.Request) error {

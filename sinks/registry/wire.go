@@ -70,6 +70,16 @@ func SplitHeader(header []byte) (r Ref, indexes string, err error) {
 
 // DecodeBare is [Schema.Decode] for a key or value whose schema is named in a header.
 func (s *Schema) DecodeBare(indexes, data string, host Host) (Decoded, error) {
+	payload, err := s.JoinIndexes(indexes, data)
+	if err != nil {
+		return Decoded{}, err
+	}
+	return s.Decode(payload, host)
+}
+
+// JoinIndexes returns the payload that a key or value would have if its schema were not named in a
+// header.
+func (s *Schema) JoinIndexes(indexes, data string) (payload string, _ error) {
 	r := avroReader{data: indexes}
 	var err error
 	if c, ok := s.codec.(*protobufCodec); ok {
@@ -79,7 +89,7 @@ func (s *Schema) DecodeBare(indexes, data string, host Host) (Decoded, error) {
 		err = fmt.Errorf("%d bytes are left over", len(r.data))
 	}
 	if err != nil {
-		return Decoded{}, fmt.Errorf("the header with schema id %v: %w", s.ref(), err)
+		return "", fmt.Errorf("the header with schema id %v: %w", s.ref(), err)
 	}
-	return s.Decode(indexes+data, host)
+	return indexes + data, nil
 }

@@ -84,6 +84,16 @@ func AppendName(dst, name []byte) []byte {
 	return append(typed.AppendQuoted(dst, name), ':')
 }
 
+// AppendFields appends the fields that are not Absent to an open JSON object.
+func AppendFields(dst []byte, fields []typed.Field) []byte {
+	for i := range fields {
+		if f := &fields[i]; f.Class != typed.Absent {
+			dst = AppendJSON(AppendName(dst, f.Name), &f.Value)
+		}
+	}
+	return dst
+}
+
 // AppendJSON appends a value as JSON. Times, NaN and the infinities become text, and bytes base64.
 func AppendJSON(dst []byte, v *typed.Value) []byte {
 	switch {

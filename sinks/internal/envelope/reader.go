@@ -35,6 +35,8 @@ type Event struct {
 	PlainKey typed.Value
 	// Source is the JSON object that tells where the change was made, or nil.
 	Source []byte
+	// Type is the full name of the value's schema, or "".
+	Type string
 }
 
 // Reader reads record after record, for one goroutine.
@@ -46,6 +48,9 @@ type Reader struct {
 	// Avro appends a key or value to dst as Connect's JSON. The schema is nil if the data is not
 	// in a registry's format.
 	Avro func(dst, data []byte, isKey bool) ([]byte, *Schema, error)
+	// Decode reads the keys and values of a format that has no envelope. If it is set, the three
+	// fields above are not.
+	Decode func(dst []typed.Field, data []byte, isKey bool) (Decoded, error)
 
 	decoder
 	schemas         cache
@@ -61,7 +66,8 @@ var (
 	errChange = errors.New(`the value is a change event: use unwrap = "debezium"`)
 )
 
-// Read returns the event of a record. An error is the reason to refuse it, or comes from Avro.
+// Read returns the event of a record. An error is the reason to refuse it, or comes from Avro
+// or Decode.
 func (r *Reader) Read(key, value []byte) (e Event, err error) {
 	if cap(r.outer)+cap(r.row)+cap(r.key)+cap(r.members)+cap(r.elements) > keepFields || cap(r.made)+cap(r.doc) > keepBytes {
 		r.decoder, r.outer, r.row, r.key = decoder{}, nil, nil, nil
@@ -83,7 +89,7 @@ func (r *Reader) Read(key, value []byte) (e Event, err error) {
 	}
 	for i := range e.Key {
 		e.Key[i].Key = true
-		if f := Find(e.Row, string(e.Key[i].Name)); f != nil {
+		if f := findSame(e.Row, &e.Key[i]); f != nil {
 			f.Key = true
 		} else { // a table with a part of the key would merge rows
 			e.Row = append(e.Row, e.Key[i])
@@ -95,11 +101,20 @@ func (r *Reader) Read(key, value []byte) (e Event, err error) {
 // maxKeyFields bounds the work of finding a key's fields in the row.
 const maxKeyFields = 64
 
+var errLongKey = fmt.Errorf("it has more than %d fields", maxKeyFields)
+
 // readKey takes any key, because producers write all kinds of text and bytes there.
 func (r *Reader) readKey(e *Event, key []byte) error {
 	if len(key) == 0 {
 		return nil
 	}
+	if r.Decode != nil {
+		return r.decodeKey(e, key)
+	}
+	return r.openKey(e, key)
+}
+
+func (r *Reader) openKey(e *Event, key []byte) error {
 	switch p, err := r.open(&r.key, key, true); {
 	case errors.Is(err, errNoStruct) && e.Op == sinks.OpDelete:
 		return r.readPlainKey(&e.PlainKey, p, key)
@@ -108,7 +123,7 @@ func (r *Reader) readKey(e *Event, key []byte) error {
 	case err != nil || p.null:
 		return nil //nolint:nilerr // see above
 	case len(r.key) > maxKeyFields:
-		return fmt.Errorf("it has more than %d fields", maxKeyFields)
+		return errLongKey
 	default:
 		e.Key = r.key
 		return r.fields(p.schema, e.Key)
@@ -130,7 +145,13 @@ func (r *Reader) readPlainKey(v *typed.Value, p payload, key []byte) error {
 }
 
 func (r *Reader) readValue(e *Event, value []byte) error {
+	if r.Decode != nil {
+		return r.decodeValue(e, value)
+	}
 	p, err := r.open(&r.outer, value, false)
+	if p.schema != nil {
+		e.Type = p.schema.Name
+	}
 	switch {
 	case err != nil || p.null:
 		e.Tombstone = p.null

@@ -60,6 +60,12 @@ func (r *Registry) Add(subject string, s Schema) int {
 	r.versions[subject]++
 	r.byPath.Store(fmt.Sprint("/schemas/ids/", r.ids), s)
 	r.byPath.Store(fmt.Sprintf("/subjects/%s/versions/%d", subject, r.versions[subject]), s)
+	r.byPath.Store(fmt.Sprintf("/schemas/ids/%d/versions", r.ids), []Reference{{Subject: subject, Version: r.versions[subject]}})
+	numbers := make([]int, r.versions[subject])
+	for i := range numbers {
+		numbers[i] = i + 1
+	}
+	r.byPath.Store("/subjects/"+subject+"/versions", numbers)
 	r.byPath.Store("/subjects/"+subject+"/versions/latest", versioned{s, r.versions[subject]})
 	return r.ids
 }

@@ -1,0 +1,73 @@
+package registry
+
+import (
+	"cmp"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/envelope"
+)
+
+// maxRecordParts bounds the nested parts of all fields of one record type together.
+const maxRecordParts = 50_000
+
+// describe returns the types of a record's fields at every depth, or nil. A field whose type is too
+// large has the kind "json".
+func (s *Schema) describe(record *shape) *typed.Schema {
+	if record == nil || record.level == nil {
+		return nil
+	}
+	if known := record.described.Load(); known != nil {
+		return known
+	}
+	top := record.level(describer{logical: true, renames: s.renames})
+	whole, left := typed.Shape{Kind: typed.KindStruct}, maxRecordParts
+	for _, p := range top.parts {
+		allowed := max(1, min(maxShapeParts, left))
+		room := allowed
+		field := p.shape([]string{top.id}, &room)
+		if room < 0 {
+			field.Kind, field.Parts = kindJSON, nil
+		}
+		whole.Parts, left = append(whole.Parts, field), left-(allowed-room)
+	}
+	record.described.CompareAndSwap(nil, typed.NewSchema(whole))
+	return record.described.Load()
+}
+
+// Describe returns the types of the fields of a value that this schema has decoded. It returns nil
+// if the value is no record.
+func (s *Schema) Describe(d Decoded) *typed.Schema {
+	if c, isJSON := s.codec.(*jsonCodec); isJSON {
+		return s.describe(c.root())
+	}
+	return s.describe(d.shape)
+}
+
+// jsonLevel describes the top level of a JSON Schema.
+func (s *shape) jsonLevel() level {
+	l := level{kind: typed.KindStruct}
+	for _, f := range s.fields {
+		p := part{open: f.open}
+		if meaning := s.meanings[f.name]; meaning != nil {
+			p = flatPart(meaning.Kind())
+		}
+		p.name = f.name
+		l.parts = append(l.parts, p)
+	}
+	return l
+}
+
+// connectMeaning returns the logical type of a property that Kafka Connect's converter has described,
+// or nil. The converter writes times as bare numbers, and decimals and bytes as base64.
+func (w *jsonWalk) connectMeaning(parts []jsonPart) *envelope.Schema {
+	for _, part := range parts {
+		nodes, _ := w.flatten(part, 0)
+		for _, n := range nodes {
+			s := &envelope.Schema{Type: cmp.Or(n.ConnectType, "string"), Name: n.Title, Parameters: n.ConnectParameters}
+			if (n.ConnectType == "bytes" || envelope.IsLogicalType(n.Title)) && s.Prepare() == nil && s.IsScalar() {
+				return s
+			}
+		}
+	}
+	return nil
+}

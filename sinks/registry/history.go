@@ -1,0 +1,138 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+)
+
+// Bounds for the other versions of one schema.
+const (
+	// maxSubjects bounds the subjects whose versions are read, if several have the schema.
+	maxSubjects = 8
+	// maxVersions bounds the versions that are read on each side of the schema's own.
+	maxVersions = 100
+	// maxOutlines bounds the versions that a client remembers.
+	maxOutlines = 2 * maxCached
+)
+
+// history is what the other versions of a schema say about its fields.
+type history struct {
+	renames renames
+	// newest has the last version of each subject that was known when the schema was fetched.
+	newest map[string]int
+	// unlisted is true if the registry has not listed the schema's other versions.
+	unlisted bool
+	outdated atomic.Bool
+}
+
+// LacksHistory tells whether the registry has refused to list the other versions of the schema. Only
+// the aliases of Avro then reveal that a field was renamed.
+func (s *Schema) LacksHistory() bool { return s.unlisted }
+
+// IsOutdated tells whether the client has since learned of a newer version, which may rename fields.
+// The schema still decodes correctly, and the client has removed it from its cache.
+func (s *Schema) IsOutdated() bool { return s.outdated.Load() }
+
+// FollowRenames makes the client read the other versions of each schema that it fetches by an id. Call
+// it before the first lookup.
+func (c *Client) FollowRenames() { c.outlines = map[reference]outline{} }
+
+// addHistory finds the names that the fields of a schema have in the other versions of its subjects.
+// named is the version that the registry has named together with the schema, if it has.
+func (c *Client) addHistory(ctx context.Context, s *Schema, named reference) error {
+	s.renames, s.newest = renames{}, map[string]int{}
+	places, err := c.placesOf(ctx, s.ref(), named)
+	for i := 0; i < len(places) && err == nil; i++ {
+		err = c.addSubject(ctx, s, places[i])
+	}
+	s.renames.merge(s.outline().aliases())
+	if errors.Is(err, errNotListed) {
+		s.unlisted, err = true, nil
+	}
+	return err
+}
+
+// placesOf returns the versions as which a schema is registered, one for each subject.
+func (c *Client) placesOf(ctx context.Context, r Ref, named reference) (places []reference, err error) {
+	if !r.ByGUID {
+		l := r.in(c.context)
+		path, query, _ := strings.Cut(l.path, "?")
+		places, err = getList[reference](ctx, &c.server, path+"/versions?"+strings.TrimSuffix("deleted=true&"+query, "&"), "the subjects of "+l.what)
+	}
+	switch {
+	case err != nil && !errors.Is(err, errNotListed):
+		return nil, err
+	case len(places) == 0 && named.Subject != "" && named.Version > 0:
+		return []reference{named}, nil
+	case len(places) == 0:
+		return nil, errNotListed
+	}
+	slices.SortFunc(places, func(a, b reference) int { return cmp.Or(cmp.Compare(a.Subject, b.Subject), a.Version-b.Version) })
+	places = slices.CompactFunc(places, func(a, b reference) bool { return a.Subject == b.Subject })
+	return places[:min(len(places), maxSubjects)], nil
+}
+
+func (c *Client) addSubject(ctx context.Context, s *Schema, own reference) error {
+	subject := qualify(own.Subject, c.context)
+	numbers, err := getList[int](ctx, &c.server, "/subjects/"+url.PathEscape(subject)+"/versions?deleted=true", fmt.Sprintf("the versions of subject %q", subject))
+	if err != nil {
+		return err
+	}
+	numbers = slices.Compact(slices.Sorted(slices.Values(append(numbers, own.Version))))
+	s.newest[subject] = numbers[len(numbers)-1]
+	at := slices.Index(numbers, own.Version)
+	numbers = numbers[max(0, at-maxVersions):min(len(numbers), at+1+maxVersions)]
+	versions := make([]outline, len(numbers))
+	for i, number := range numbers {
+		if number == own.Version {
+			at, versions[i] = i, s.outline()
+		} else if versions[i], err = c.outlineOf(ctx, reference{Subject: subject, Version: number}); err != nil {
+			return err
+		}
+	}
+	s.renames.merge(renamesIn(versions, at))
+	return nil
+}
+
+// outlineOf returns nil for a version that is gone or unreadable, because no record needs it.
+func (c *Client) outlineOf(ctx context.Context, version reference) (outline, error) {
+	if known, ok := c.outlines[version]; ok {
+		return known, nil
+	}
+	var o outline
+	switch s, _, err := c.load(ctx, version.in(c.context)); {
+	case err == nil:
+		o = s.outline()
+	case !errors.Is(err, ErrUnknown) && !errors.As(err, new(unusableError)):
+		return nil, err
+	}
+	if len(c.outlines) == maxOutlines {
+		clear(c.outlines)
+	}
+	c.outlines[version] = o
+	return o, nil
+}
+
+// dropOutdated removes the cached schemas that know fewer versions of a subject than s does. They are
+// fetched again, with the new names of their fields.
+func (c *Client) dropOutdated(s *Schema) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.cached, func(_ Ref, e *entry) bool {
+		for subject, known := range e.schema.newest {
+			if known < s.newest[subject] {
+				e.schema.outdated.Store(true)
+				c.text -= e.schema.text
+				return true
+			}
+		}
+		return false
+	})
+}
