@@ -1,0 +1,281 @@
+package transform
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"hash"
+	"slices"
+	"strings"
+
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
+	"forebay/sinks/internal/envelope"
+)
+
+// A Transformer keeps buffers up to these sizes from one record to the next.
+const keepBytes, keepFields = 1 << 20, 1 << 14
+
+var errTooLarge = fmt.Errorf("the transformed record has more than %d MiB or %d fields", envelope.MaxGrowth>>20, jsonscan.MaxMembers)
+
+// Transformer applies Rules to record after record, for one goroutine. Its results are valid until
+// Reset, and no longer than the fields that it was given. It changes none of those fields.
+type Transformer struct {
+	rules *Rules
+	root  *Place
+	// places counts those that root leads to.
+	places int
+	mac    hash.Hash
+
+	scanner jsonscan.Scanner
+	logical envelope.Logical
+	// made holds new names and values, and text is the input of a hash.
+	made, text []byte
+	// members and elements are stacks, with a part for each level of nesting.
+	members  []typed.Field
+	elements []typed.Value
+	// out is the result of Fields. hasNewNames is true if it has a renamed or flattened field.
+	out         []typed.Field
+	hasNewNames bool
+	names       map[string]struct{}
+	// digests has the hashes that Hide has made for this record, which must not be hashed again.
+	digests map[string]struct{}
+	// KeepsKey leaves an Absent field in the place of a removed field of the record's key. A sink can
+	// then see that its own key is shorter than the record's.
+	KeepsKey bool
+}
+
+// New returns a Transformer for the rules.
+func (r *Rules) New() *Transformer {
+	return &Transformer{rules: r, root: r.root(), mac: hmac.New(sha256.New, r.hashKey)}
+}
+
+// Reset begins a record.
+func (t *Transformer) Reset() {
+	t.scanner.Reset()
+	t.logical.Reset()
+	t.made, t.digests = t.made[:0], nil
+	if cap(t.made)+cap(t.text) > keepBytes || cap(t.members)+cap(t.elements)+cap(t.out) > keepFields {
+		t.made, t.text, t.members, t.elements, t.out, t.names = nil, nil, nil, nil, nil, nil
+	}
+	if t.places == maxPlaces {
+		t.root, t.places = t.rules.root(), 0
+	}
+}
+
+// Root returns the place of the record itself.
+func (t *Transformer) Root() *Place { return t.root }
+
+// Fields transforms the fields of the object at a place. The result is valid until the next call. An
+// error is the reason to refuse the record.
+func (t *Transformer) Fields(at *Place, fields []typed.Field) ([]typed.Field, error) {
+	t.out, t.hasNewNames = t.out[:0], false
+	if err := t.addFields(at, fields, nil); err != nil {
+		return nil, err
+	}
+	if t.hasNewNames {
+		return t.out, t.checkNames(t.out)
+	}
+	return t.out, nil
+}
+
+// addFields appends to t.out. parent is the field that flatten has opened, or nil.
+func (t *Transformer) addFields(at *Place, fields []typed.Field, parent *typed.Field) error {
+	siblings := siblings{fields: fields}
+	for i := range fields {
+		f := fields[i]
+		p := t.Member(at, f.Name, f.Schema, siblings.has)
+		drops := p.action == removed || p.filters && !mayHaveMembers(&f.Value)
+		if drops && (!f.Key || !t.KeepsKey) {
+			continue
+		}
+		t.rename(&f, p, parent)
+		var err error
+		switch {
+		case drops:
+			t.out = append(t.out, typed.Field{Name: f.Name, Value: typed.Value{Class: typed.Absent}, Key: true})
+		case t.flattens(p, &f):
+			err = t.flatten(p, &f)
+		default:
+			err = t.addField(p, &f)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func mayHaveMembers(v *typed.Value) bool {
+	return v.Class == typed.JSON || v.IsNil() || v.Class == typed.Unchanged || isDocumentText(v)
+}
+
+// rename gives a field the name and the schema under which it is stored.
+func (t *Transformer) rename(f *typed.Field, p *Place, parent *typed.Field) {
+	if f.Schema = t.storedSchema(p); p.newName != nil {
+		f.Name, t.hasNewNames = p.newName, true
+	}
+	if parent == nil {
+		return
+	}
+	start := len(t.made)
+	t.made = append(append(append(t.made, parent.Name...), t.rules.separator...), f.Name...)
+	f.Name, t.hasNewNames = t.madeSince(start), true
+	if f.Schema == nil {
+		return
+	}
+	if p.flat == nil || p.flat.Name != string(f.Name) {
+		p.flat = f.Schema.Renamed(string(f.Name), t.flatAliases(parent, f.Schema))
+	}
+	f.Schema = p.flat
+}
+
+// maxFlatAliases bounds the other names of a flattened field, which multiply with each level.
+const maxFlatAliases = 32
+
+func (t *Transformer) flatAliases(parent *typed.Field, member *typed.Schema) (aliases []string) {
+	for _, outer := range append([]string{string(parent.Name)}, parent.Schema.OtherNames()...) {
+		for _, inner := range append([]string{member.Name}, member.Aliases...) {
+			aliases = append(aliases, outer+t.rules.separator+inner)
+		}
+	}
+	return aliases[1:min(len(aliases), 1+maxFlatAliases)]
+}
+
+func (t *Transformer) madeSince(start int) []byte { return t.made[start:len(t.made):len(t.made)] }
+
+// flattens tells whether the members of a field take its place. With a schema, only a struct has fixed
+// names. A map could bring a column for every key.
+func (t *Transformer) flattens(p *Place, f *typed.Field) bool {
+	switch {
+	case t.rules.separator == "" || p.action != keep:
+		return false
+	case p.from != nil:
+		return p.from.Kind == typed.KindStruct && (isObject(&f.Value) || f.IsNil())
+	}
+	return isObject(&f.Value) && f.Kind == ""
+}
+
+func isObject(v *typed.Value) bool {
+	return v.Class == typed.JSON && bytes.HasPrefix(bytes.TrimSpace(v.Bytes), []byte("{"))
+}
+
+// flatten adds the members of an object. A struct that is null gives null for each of its members.
+func (t *Transformer) flatten(p *Place, f *typed.Field) (err error) {
+	start := len(t.members)
+	defer func() { t.members = t.members[:start] }()
+	if f.IsNil() {
+		for _, member := range p.from.Members() {
+			t.members = append(t.members, typed.Field{Name: typed.OfText(member.Name).Bytes})
+		}
+	} else if t.members, err = t.scanner.Object(t.members, f.Bytes); err != nil {
+		return err
+	}
+	members := t.members[start:]
+	for i := range members {
+		m := &members[i]
+		m.Key, m.Connect = f.Key, f.Connect
+		if m.Schema = p.from.Member(i, m.Name); m.Schema != nil {
+			m.Kind = m.Schema.Column
+			t.logical.Restore(m.Schema, &m.Value)
+		}
+	}
+	return t.addFields(p, members, f)
+}
+
+func (t *Transformer) addField(p *Place, f *typed.Field) error {
+	switch {
+	case p.action != keep:
+		t.replace(p, &f.Value)
+		f.Masked = p.action == masked
+		if f.Kind != "" {
+			f.Kind = "string"
+		}
+	case p.changesMembers():
+		if err := t.rewrite(p, &f.Value, true); err != nil {
+			return err
+		}
+	}
+	if t.out = append(t.out, *f); len(t.out) > jsonscan.MaxMembers || len(t.made) > envelope.MaxGrowth {
+		return errTooLarge
+	}
+	return nil
+}
+
+// replace masks or hashes a value. Null stays null. A hash cannot be computed for a value that a
+// change event leaves out, so the stored hash stays.
+func (t *Transformer) replace(p *Place, v *typed.Value) {
+	switch _, isDigest := t.digests[string(v.Bytes)]; {
+	case v.IsNil():
+		*v = typed.Value{Class: v.Class}
+	case p.action == masked:
+		*v = typed.Value{Class: typed.Text, Bytes: append([]byte{}, p.mask...)}
+	case v.Class != typed.Unchanged && !isDigest:
+		t.mac.Reset()
+		t.text = v.AppendText(t.text[:0])
+		t.mac.Write(t.text)
+		t.text = t.mac.Sum(t.text[:0])
+		*v = typed.Value{Class: typed.Text, Checked: true, Bytes: hex.AppendEncode(make([]byte, 0, 2*sha256.Size), t.text)}
+	}
+}
+
+// checkNames refuses an object in which a new name has met another field's.
+func (t *Transformer) checkNames(fields []typed.Field) error {
+	if t.names == nil {
+		t.names = map[string]struct{}{}
+	}
+	defer clear(t.names)
+	for i := range fields {
+		name := view(fields[i].Name)
+		if _, taken := t.names[name]; taken {
+			return fmt.Errorf("two fields have the name %s after mapping.rename or mapping.flatten, so one would overwrite the other: "+
+				"rename or exclude one of them, or flatten with another separator", record.Private(fmt.Sprintf("%.60q", name)))
+		}
+		t.names[name] = struct{}{}
+	}
+	return nil
+}
+
+// Column transforms a record's key that is a single value, and that fills the named column. It applies
+// the rule of the field that is stored in that column.
+func (t *Transformer) Column(f *typed.Field) {
+	for _, path := range t.rules.hiding {
+		p, names := t.root, strings.Split(path, ".")
+		for i, step := range names {
+			if p = t.member(p, []byte(step), nil); p.newName != nil {
+				names[i] = string(p.newName)
+			}
+		}
+		isColumn := len(names) == 1 || t.rules.separator != ""
+		if isColumn && p.action != removed && typed.Fold(strings.Join(names, t.rules.separator)) == typed.Fold(string(f.Name)) {
+			t.replace(p, &f.Value)
+			f.Masked = p.action == masked
+			return
+		}
+	}
+}
+
+// siblings finds the names of an object. Only a field of an unusual spelling asks for them.
+type siblings struct {
+	fields []typed.Field
+	names  map[string]bool
+}
+
+// maxSearched is the number of fields up to which a search is faster than building an index.
+const maxSearched = 32
+
+func (s *siblings) has(name string) bool {
+	if len(s.fields) <= maxSearched {
+		return slices.ContainsFunc(s.fields, func(f typed.Field) bool { return string(f.Name) == name })
+	}
+	if s.names == nil {
+		s.names = make(map[string]bool, len(s.fields))
+		for i := range s.fields {
+			s.names[view(s.fields[i].Name)] = true
+		}
+	}
+	return s.names[name]
+}
