@@ -157,7 +157,7 @@ func (a *attempt) produce(ctx context.Context) error {
 // take.
 func (a *attempt) scan(ctx context.Context, take func(place int, m *message) error) error {
 	a.refusals, a.places = sinks.Refusals{}, a.places[:0]
-	var rows sinks.Rows
+	rows := sinks.Rows{StoresNil: true}
 	place := -1
 	takeOne := func(m *message) error {
 		if m.size > a.s.packing.limit(m.limit) {

@@ -40,7 +40,7 @@ func (s *Sink) Preview(context.Context) (sinks.Preview, error) {
 		err = encoder.Encode(shown)
 		return out.Bytes(), err
 	}
-	return sinks.Preview{Mapper: s.env.Mapper, Line: line, Rows: new(sinks.Rows)}, nil
+	return sinks.Preview{Mapper: s.env.Mapper, Line: line, Rows: &sinks.Rows{StoresNil: true}}, nil
 }
 
 // readable returns bytes as text, or as {"base64":…} if they are not valid UTF-8.

@@ -28,6 +28,7 @@ func (p *Program) declare() (errs []error) {
 	c := &p.config
 	checkModes(c, report)
 	checkUnwrap(c, report)
+	p.declareTransforms(report)
 	p.declared, p.rules.Strict = map[string]declaration{}, c.HasFields()
 	if c.TimeZone != "" {
 		var err error
@@ -45,13 +46,14 @@ func (p *Program) declare() (errs []error) {
 
 // checkModes checks the keys that say where the columns come from.
 func checkModes(c *Config, report setting.Report) {
-	if c.Fields != "" && c.Fields != "json" {
-		report("fields", `is %q: want "json". For Avro, Protobuf and JSON Schema, use schema in its place`, c.Fields)
-	} else if c.Fields != "" && c.Schema != nil {
+	if c.Fields != "" {
+		setting.OneOf(report, "fields", c.Fields, sinks.FieldsJSON, sinks.FieldsRegistry, sinks.FieldsAvro, sinks.FieldsProtobuf)
+	}
+	if c.Fields != "" && c.Schema != nil {
 		report("fields", "cannot be used with schema, which gives the columns too: keep one of them")
 	}
 	if c.AcceptUndecoded && !c.HasFields() {
-		report("acceptUndecoded", `has no effect without fields = "json": remove it`)
+		report("acceptUndecoded", `has no effect without fields: remove it`)
 	}
 	if c.Nils != "" && c.Nils != "pass" {
 		report("nils", `is %q: want "pass", or leave it out`, c.Nils)

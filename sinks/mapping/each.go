@@ -25,6 +25,14 @@ type item struct {
 	bound bool
 }
 
+// itemOrigin is zero unless the current item is an object of the record.
+func (p *Program) itemOrigin() origin {
+	if object, isMap := p.item.value.(map[string]any); isMap {
+		return p.run.origins[addressOf(object)]
+	}
+	return origin{}
+}
+
 // addItems adds a row for each element of the list.
 func (p *Program) addItems(rows *sinks.Rows) error {
 	n, at, err := p.items()
@@ -58,7 +66,8 @@ func (p *Program) addItems(rows *sinks.Rows) error {
 // items evaluates "each". If at is nil, the elements are in shortcuts.items.
 func (p *Program) items() (n int, at func(int) any, err error) {
 	s := p.short
-	if v := s.try(s.each); v != nil && v.Class == typed.JSON {
+	// Only the interpreter knows where in the record an item is from.
+	if v := s.try(s.each); v != nil && v.Class == typed.JSON && p.transforms == nil {
 		if s.items, err = s.scanner.List(s.items[:0], v.Bytes); err == nil {
 			return len(s.items), nil, nil
 		}

@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"unsafe"
 
 	"github.com/expr-lang/expr/vm"
 	"github.com/expr-lang/expr/vm/runtime"
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
+	"forebay/sinks/internal/envelope"
+	"forebay/sinks/internal/transform"
 	"forebay/sinks/registry"
 )
 
@@ -33,6 +36,19 @@ type evaluation struct {
 	schemas *schemas
 	parsed  []parsed
 	members []member
+	// naming is true if the decoders must note names for typeName.
+	naming  bool
+	notices *notices
+	// transformer is nil without transforms. tracksOrigins is true if the mapping needs origins.
+	transformer   *transform.Transformer
+	tracksOrigins bool
+	// unwrap is the mapping's key of that name.
+	unwrap string
+	// logical restores the types of nested values.
+	logical envelope.Logical
+	// lastSchemas has the schemas of the last value and the last key, which spares most records a
+	// lookup in the shared cache.
+	lastSchemas [2]cachedSchema
 }
 
 // recordState is the part of an evaluation that each record begins without.
@@ -55,6 +71,7 @@ type recordState struct {
 
 	decodings []decoding
 	typeNames map[named]string
+	origins   map[unsafe.Pointer]origin
 	// value is the decoded value, once a column of a schema has needed it.
 	value *registry.Decoded
 	// missing is set if the record needs a schema that is not at hand.
@@ -64,6 +81,12 @@ type recordState struct {
 func (r *evaluation) reset(rec *record.Record) {
 	clear(r.parsed)
 	r.recordState, r.parsed = recordState{rec: rec}, r.parsed[:0]
+	if r.tracksOrigins {
+		r.logical.Reset()
+	}
+	if r.transformer != nil {
+		r.transformer.Reset()
+	}
 }
 
 // readUnit is how many bytes of text one unit of work reads. Matching a pattern costs one unit for

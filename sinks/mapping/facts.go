@@ -17,5 +17,10 @@ func (p *Program) Expression(column int) string {
 	return strings.TrimSpace(p.config.Columns[i].Value)
 }
 
-// Unwraps tells whether the fields come out of an envelope.
-func (p *Program) Unwraps() bool { return p.config.Unwrap != "" }
+// Unwraps tells whether the fields come out of an envelope, or are decoded by a schema. See
+// [sinks.Mapping.HasEvents].
+func (p *Program) Unwraps() bool { return p.config.HasEvents() }
+
+// IsCopy tells whether the rows are those of a source that Kafka Connect has read, from which their
+// copies must not differ.
+func (p *Program) IsCopy() bool { return p.config.Unwrap != "" }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"forebay/internal/typed"
@@ -33,6 +32,12 @@ func (p *Program) takeFields(row *sinks.Row, rows *sinks.Rows) (err error) {
 		return err
 	}
 	p.noticeChangeEvent(fields)
+	if p.transforms != nil {
+		if fields, err = p.transformFields(fields, rows); err != nil {
+			return err
+		}
+	}
+	p.stored = fields
 	err = p.filler.fill(row, fields)
 	if err != nil || p.filler.rest < 0 || rows.FillsRest {
 		return err
@@ -63,10 +68,10 @@ func (p *Program) valueFields(value []byte) (fields []typed.Field, err error) {
 	}
 	switch {
 	case value == nil:
-		return nil, errors.New("the value is nil, so it has no fields: leave such records out with " +
-			"when = 'value != nil', or set deleteOnNil for an upsert table")
+		return nil, errors.New("the value is nil, so it has no fields: set deleteOnNil to delete the key's row from an upsert table, " +
+			"or else leave such records out with when = 'value != nil'")
 	case isFramed(value):
-		return nil, fmt.Errorf("%s is no JSON, and begins as a schema registry's records do: use mapping.schema in place of fields", what)
+		return nil, fmt.Errorf("%s is no JSON, and begins as a schema registry's records do: use fields = \"registry\"", what)
 	case !errors.Is(err, jsonscan.ErrNoObject):
 		return nil, fmt.Errorf("%s is no JSON: %w", what, err)
 	case p.each == nil && string(value) == "null":
@@ -82,16 +87,22 @@ func (p *Program) valueFields(value []byte) (fields []typed.Field, err error) {
 // isFramed tells whether data begins with a zero byte and a schema id.
 func isFramed(data []byte) bool { return len(data) >= 5 && data[0] == 0 }
 
-// mapFields returns the entries of a map, sorted by name.
+// mapFields returns the entries of the current item, with the types of its schema if it has one.
 func (p *Program) mapFields(object map[string]any) ([]typed.Field, error) {
 	f := p.filler
 	f.fields = f.fields[:0]
-	for _, name := range slices.Sorted(maps.Keys(object)) {
+	schema := p.itemOrigin().schema
+	for i, name := range memberNames(object, schema) {
 		v, err := p.run.cell(object[name])
 		if err != nil {
 			return nil, fmt.Errorf("field %s: %w", quoteBrief(name), err)
 		}
-		f.fields = append(f.fields, typed.Field{Name: []byte(name), Value: v})
+		field := typed.Field{Name: []byte(name), Value: v}
+		member := schema.Member(i, field.Name)
+		if field.Kind = p.restore(member, &field.Value); field.Kind != "" {
+			field.Schema = member
+		}
+		f.fields = append(f.fields, field)
 	}
 	return f.fields, nil
 }
@@ -117,7 +128,7 @@ func (p *Program) keyFields(key []byte, rows *sinks.Rows) (fields []typed.Field,
 	if err != nil || v.Class != typed.Int && v.Class != typed.Text {
 		v = typed.Value{Class: typed.Text, Bytes: key}
 	}
-	f.fields = append(f.fields[:0], typed.Field{Name: []byte(open[0]), Value: v})
+	f.fields, p.event.hasPlainKey = append(f.fields[:0], typed.Field{Name: []byte(open[0]), Value: v}), true
 	return f.fields, nil
 }
 
@@ -192,7 +203,7 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field) error {
 	for i, column := range to {
 		if column >= 0 {
 			cells[column] = fields[i].Value
-			if fields[i].Key || fields[i].Kind != "" || keepsNames && string(fields[i].Name) != f.names[column] {
+			if fields[i].Key || fields[i].Masked || fields[i].Kind != "" || keepsNames && string(fields[i].Name) != f.names[column] {
 				for len(row.Taken) <= column {
 					row.Taken = append(row.Taken, typed.Field{})
 				}

@@ -51,6 +51,9 @@ func (r *evaluation) json(v any) (any, error) {
 		return nil, fmt.Errorf("json(…): %w", err)
 	}
 	r.parsed = append(r.parsed[:min(len(r.parsed), maxParsed-1)], parsed{s, value})
+	if r.transformer != nil && s == view(r.rec.Value) {
+		return value, r.noteRecord(value, nil)
+	}
 	return value, nil
 }
 

@@ -27,7 +27,9 @@ import (
 	"github.com/expr-lang/expr/types"
 	"github.com/expr-lang/expr/vm"
 
+	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/transform"
 	"forebay/sinks/registry"
 )
 
@@ -76,8 +78,16 @@ type Program struct {
 	filler *filler
 	event  event
 	item   item
-	// unwrapper is made with short, under "unwrap".
+	// unwrapper is made with short, if the mapping has events.
 	unwrapper *unwrapper
+	// transforms is nil if the mapping has none.
+	transforms *transform.Rules
+	// typedReads is made with short. It lists the columns that only read a field of a schema.
+	typedReads []typedRead
+	// stored has the fields of the current row after the transforms, and flat the values that were
+	// built from such fields for the current record.
+	stored []typed.Field
+	flat   []byte
 	// bound is true once env has the variables of the current record.
 	bound bool
 	// disposable is true in a clone that maps one large record.
@@ -115,6 +125,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 	}
 	p := &Program{config: c, uses: map[string]bool{}, env: make(map[string]any, 8), notices: new(notices)}
 	p.vm.MemoryBudget, p.run.literals, p.run.schemas = MaxElements, map[string]bool{}, s
+	p.run.naming, p.run.notices = wantsNames(&c), p.notices
 	var errs []error
 	bad := func(key, format string, args ...any) {
 		errs = append(errs, &sinks.SettingError{Key: key, Err: fmt.Errorf(format, args...)})
@@ -149,8 +160,8 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 		}
 		p.names, p.cells = append(p.names, col.Name), append(p.cells, one(key, what, col.Value))
 	}
-	if c.When == "" && c.Value == "" && c.Each == "" && len(c.Columns) == 0 && c.Schema == nil && !c.HasFields() {
-		errs = append(errs, errors.New("is empty: want fields, when, value or columns"))
+	if c.When == "" && c.Value == "" && c.Each == "" && len(c.Columns) == 0 && c.Schema == nil && !c.HasFields() && !c.Transforms() {
+		errs = append(errs, errors.New("is empty: want fields, when, value, columns or a transform such as exclude"))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -164,7 +175,7 @@ func (p *Program) Clone() *Program {
 	if err != nil { // cannot happen: the same source has compiled before
 		panic("mapping: a compiled source does not compile: " + err.Error())
 	}
-	c.notices = p.notices
+	c.notices, c.run.notices = p.notices, p.notices
 	if p.fields != nil {
 		c.addFields(p.fields)
 	}
@@ -183,7 +194,7 @@ func Cloner(m sinks.Mapper) func() sinks.Mapper {
 
 // Warnings lists what compiles, but is probably a mistake.
 func (p *Program) Warnings() []string {
-	warnings := slices.Clone(p.run.undecoded)
+	warnings := slices.Concat(p.run.undecoded, rawValueWarnings(&p.config))
 	if p.run.warnsOfYear {
 		warnings = append(warnings, yearAdvice)
 	}
@@ -236,10 +247,13 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 	if perItem {
 		names["item"], names["index"] = types.Any, types.Int
 	}
-	if p.config.Unwrap != "" {
-		names["row"], names["op"], names["source"] = types.Any, types.String, types.Any
+	if p.config.HasEvents() {
+		names["row"], names["op"], names["recordType"] = types.Any, types.String, types.Any
 	}
-	for _, name := range []string{"receiver", "item", "index", "row", "op", "source"} {
+	if p.config.Unwrap != "" {
+		names["source"] = types.Any
+	}
+	for _, name := range []string{"receiver", "item", "index", "row", "op", "source", "recordType"} {
 		if declared[name] { // and with these
 			delete(names, name)
 		}

@@ -178,7 +178,7 @@ func TestCompileErrors(t *testing.T) {
 		c    Config
 		want string
 	}{
-		{"empty", Config{}, `is empty: want fields, when, value or columns`},
+		{"empty", Config{}, `is empty: want fields, when, value, columns or`},
 		{"unknown name", col(`vlaue`), `column "c": unknown name vlaue (line 1, character 1)`},
 		{"unknown function", col(`1 + foo(1)`), `unknown name foo`},
 		{"syntax", col(`1 +`), `unexpected token EOF (line 1, character 3)`},

@@ -32,7 +32,7 @@ func (r *fieldReads) hasFields(n ast.Node) bool {
 	switch {
 	case r.config.Each != "":
 		return nameOf(n) == "item"
-	case r.config.Unwrap != "":
+	case r.config.HasEvents():
 		return nameOf(n) == "row"
 	}
 	name, args := callOf(n)

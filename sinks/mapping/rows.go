@@ -62,7 +62,10 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	}
 	if p.short == nil {
 		p.short, p.filler = p.newShortcuts(), p.newFiller()
-		p.unwrapper = p.newUnwrapper()
+		p.unwrapper, p.typedReads = p.newUnwrapper(), p.findTypedReads()
+	}
+	if p.flat = p.flat[:0]; cap(p.flat) > keepFlatBytes {
+		p.flat = nil
 	}
 	p.run.reset(rec)
 	p.short.reset(rec)
@@ -74,13 +77,17 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	return err
 }
 
-// event is what "unwrap" has taken out of the current record, before "when" runs.
+// event is what an envelope or a schema says about the current record, before "when" runs.
 type event struct {
 	// unwrapped is true if fields take the place of the value's own.
 	unwrapped bool
 	fields    []typed.Field
 	op        sinks.Op
 	deletes   bool
+	// hasPlainKey is true if the row's only field is a key that is no struct, under its column's name.
+	hasPlainKey bool
+	// typeName is the full name of the value's schema, or "".
+	typeName string
 }
 
 func (p *Program) evaluate(rec *record.Record, rows *sinks.Rows) error {
@@ -133,6 +140,11 @@ func (p *Program) fillRow(row *sinks.Row, rows *sinks.Rows) error {
 			return fmt.Errorf("mapping fields: %w", err)
 		}
 	}
+	if p.transforms != nil {
+		if err := p.transformValue(row, rows); err != nil {
+			return fmt.Errorf("mapping: %w", err)
+		}
+	}
 	for _, i := range p.short.computed {
 		if row.Delete && (i >= len(rows.Key) || !rows.Key[i]) {
 			row.Cells[i] = typed.Value{Class: typed.Absent}
@@ -141,6 +153,9 @@ func (p *Program) fillRow(row *sinks.Row, rows *sinks.Rows) error {
 				return fmt.Errorf("mapping column %q: %w", p.names[i], p.run.reason(err))
 			}
 		}
+	}
+	if p.typedReads != nil {
+		p.typeReads(row)
 	}
 	p.noteUnused(row)
 	return nil

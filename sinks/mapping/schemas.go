@@ -28,8 +28,8 @@ type schemas struct {
 	usual        string
 	refused      []idRange
 	refusedGUIDs []registry.Ref
-	// naming is true if the decoders must note names for typeName.
-	naming bool
+	// value and key are the schemas from files. Each may be nil.
+	value, key *registry.Schema
 }
 
 type idRange struct{ first, last int }
@@ -48,9 +48,12 @@ func RegistriesOf(c *Config) map[string]sinks.Registry {
 }
 
 func newSchemas(c *Config) (*schemas, error) {
-	s := &schemas{clients: map[string]*registry.Client{}, usual: c.Registry, naming: wantsNames(c)}
+	s := &schemas{clients: map[string]*registry.Client{}, usual: c.Registry}
 	for name, settings := range RegistriesOf(c) {
 		s.clients[name] = registry.New(name, settings)
+		if c.Fields == sinks.FieldsRegistry && c.DecodesFields() {
+			s.clients[name].FollowRenames()
+		}
 		if c.Registry == "" && len(c.Registries) == 1 {
 			s.usual = name
 		}
@@ -64,7 +67,10 @@ func newSchemas(c *Config) (*schemas, error) {
 		bad("registry", err)
 	case c.Schema != nil && err != nil:
 		bad("schema", err)
+	case c.Fields == sinks.FieldsRegistry && err != nil:
+		bad("fields", err)
 	}
+	s.compileFiles(c, bad)
 	for i, text := range c.RefuseIDs {
 		if guid, ok := registry.ParseGUID(text); ok {
 			s.refusedGUIDs = append(s.refusedGUIDs, guid)
@@ -189,6 +195,7 @@ func (r *evaluation) decodeCall(name string, format registry.Format, a []any) (a
 type decoding struct {
 	framed framed
 	from   string
+	part   part
 	schema *registry.Schema
 	registry.Decoded
 }
@@ -197,7 +204,7 @@ type decoding struct {
 // r.missing. That takes precedence over any result or error of the expression.
 func (r *evaluation) decode(e encoded, from string, want registry.Format) (none registry.Decoded, err error) {
 	f, err := r.frame(e)
-	d := decoding{framed: f, from: from}
+	d := decoding{framed: f, from: from, part: e.part}
 	done := slices.IndexFunc(r.decodings, func(d decoding) bool { return d.from == from && d.framed == f })
 	switch {
 	case err != nil:
@@ -219,6 +226,9 @@ func (r *evaluation) decode(e encoded, from string, want registry.Format) (none 
 			return none, err
 		}
 		r.decodings = append(r.decodings, d)
+		if err := r.noteDecoded(&d, e); err != nil {
+			return none, err
+		}
 	}
 	return d.Decoded, nil
 }

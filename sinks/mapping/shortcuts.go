@@ -47,12 +47,20 @@ func (p *Program) newShortcuts() *shortcuts {
 	for i, name := range p.names {
 		if p.cells[i] != nil {
 			s.cells[i] = s.of(p.declared[name].syntax)
+			if p.config.Hides() {
+				s.cells[i] = onlyScalars(s.cells[i])
+			}
 		}
 		if p.cells[i] != nil || i < len(p.fields) {
 			s.computed = append(s.computed, i)
 		}
 	}
 	return s
+}
+
+// onlyScalars leaves lists and objects to the interpreter, which writes them without hidden fields.
+func onlyScalars(short shortcut) shortcut {
+	return func(v *typed.Value) bool { return short(v) && v.Class != typed.JSON }
 }
 
 // syntaxOf returns the tree of an expression as it is written, or nil.
@@ -178,6 +186,8 @@ func (s *shortcuts) variable(name string) shortcut {
 			*v = ofInt(rec.Timestamp)
 		case name == "op":
 			*v = typed.OfText(string(s.event.op))
+		case name == "recordType":
+			*v = s.event.recordType()
 		case name == "key":
 			*v = ofText(rec.Key)
 		case name == "value":

@@ -24,6 +24,8 @@ type jsonWriter struct {
 	run *evaluation
 	// spellsNaN writes NaN and the infinities as strings, which an array of floats takes.
 	spellsNaN bool
+	// hidesLater is true if the transforms will be applied to all that is written.
+	hidesLater bool
 }
 
 func (w *jsonWriter) value(v any, depth int) error {
@@ -61,11 +63,25 @@ func (w *jsonWriter) value(v any, depth int) error {
 			return err
 		}
 	case map[string]any:
+		if from, known := w.run.origins[addressOf(v)]; known && from.place != nil && !w.hidesLater {
+			return w.hiddenObject(v, from, depth)
+		}
 		return w.object(v, depth)
 	default:
 		return w.list(v, depth)
 	}
 	return w.run.payBytes(len(w.b) - before)
+}
+
+// hiddenObject writes an object of the record without the values that the mapping hides.
+func (w *jsonWriter) hiddenObject(m map[string]any, from origin, depth int) error {
+	whole := jsonWriter{run: w.run, spellsNaN: w.spellsNaN, hidesLater: true}
+	if err := whole.object(m, depth); err != nil {
+		return err
+	}
+	hidden, err := w.run.transformer.Hide(from.place, from.schema, whole.b)
+	w.b = append(w.b, hidden...)
+	return err
 }
 
 func (w *jsonWriter) object(m map[string]any, depth int) error {

@@ -21,8 +21,10 @@ type named struct {
 }
 
 func namedOf(record map[string]any, member string) named {
-	return named{reflect.ValueOf(record).UnsafePointer(), member}
+	return named{addressOf(record), member}
 }
+
+func addressOf(object map[string]any) unsafe.Pointer { return reflect.ValueOf(object).UnsafePointer() }
 
 // wantsNames tells whether a mapping may call typeName. Others do not pay for the names.
 func wantsNames(c *Config) bool {
@@ -42,7 +44,7 @@ func (h namingHost) Name(record map[string]any, member, name string) error {
 }
 
 func (r *evaluation) host() registry.Host {
-	if r.schemas.naming {
+	if r.naming {
 		return namingHost{host{r}}
 	}
 	return host{r}
@@ -56,7 +58,7 @@ func (r *evaluation) decodedName(a ...any) (any, error) {
 	record, _ := a[0].(map[string]any)
 	name, ok := r.typeNames[namedOf(record, "")]
 	if !ok {
-		return nil, fmt.Errorf(`typeName(…) wants a record of Avro or Protobuf and got %s: write typeName(decode(value)), `+
+		return nil, fmt.Errorf(`typeName(…) wants a record of Avro or Protobuf and got %s: write typeName(row) or typeName(decode(value)), `+
 			`or typeName(decode(value), "FIELD") for a union`, typeName(a[0]))
 	}
 	if len(a) == 2 {

@@ -11,7 +11,7 @@ import (
 // examineEvery. That is a prime, so that records which alternate in a pattern are all represented.
 const examinedRecords, examineEvery = 128, 17
 
-// changeWatch finds Debezium's events among the records that a mapping reads as plain JSON.
+// changeWatch finds Debezium's events among the records that a mapping reads without "unwrap".
 type changeWatch struct {
 	detector envelope.Detector
 	// topic is that of the last record, and records counts the consecutive ones that it has had.
@@ -32,7 +32,7 @@ func (w *changeWatch) examines(topic string) bool {
 
 func (p *Program) noticeChangeEvent(fields []typed.Field) {
 	w, rec := &p.changes, p.run.rec
-	if p.Unwraps() || p.config.AcceptUndecoded || !w.examines(rec.Topic) {
+	if p.IsCopy() || p.config.AcceptUndecoded || !w.examines(rec.Topic) {
 		return
 	}
 	found := w.detector.Detect(rec, fields)
@@ -44,10 +44,13 @@ func (p *Program) noticeChangeEvent(fields []typed.Field) {
 	if found.Enveloped {
 		what, unwrap = "Debezium change events", unwrapDebezium
 	}
+	effect := "Read as plain JSON, their decimals are stored as base64 text and their dates and times as bare numbers."
+	if p.config.DecodesFields() {
+		effect = "Read as ordinary records, their deletes and their placeholders for unchanged values are stored like any other data."
+	}
 	p.notices.add("topic "+rec.Topic, func() string {
-		return fmt.Sprintf("topic %q appears to contain %s, because its records have %s. "+
-			"Read as plain JSON, their decimals are stored as base64 text and their dates and times as bare numbers. "+
+		return fmt.Sprintf("topic %q appears to contain %s, because its records have %s. %s "+
 			"Replace mapping.fields with unwrap = %q, or set mapping.acceptUndecoded = true if the stored values are right",
-			rec.Topic, what, found.Sign, unwrap)
+			rec.Topic, what, found.Sign, effect, unwrap)
 	})
 }

@@ -12,9 +12,6 @@ import (
 	"forebay/sinks/internal/envelope"
 )
 
-// keepFlatBytes bounds the buffer of a flat value that is kept for the next record.
-const keepFlatBytes = 1 << 20
-
 // The values of "unwrap".
 const (
 	unwrapConnect  = "connect"
@@ -24,14 +21,18 @@ const (
 
 func givesChanges(c *Config) bool { return c.Unwrap == unwrapDebezium || c.Unwrap == unwrapFlat }
 
-// OfSameEvents compiles other columns for the events that m unwraps. If they read source, the
-// result leaves out tombstones, as a "when" would.
+// OfSameEvents compiles other columns for the records that m maps, with the same events and schema
+// registries. If the columns read source, the result leaves out tombstones, as a "when" would.
 func OfSameEvents(m sinks.Mapper, columns []Column) (*Program, error) {
 	p, ok := m.(*Program)
-	if !ok || !p.Unwraps() {
+	if !ok {
 		return Compile(Config{Columns: columns})
 	}
-	c := Config{Unwrap: p.config.Unwrap, Registry: p.config.Registry, Registries: p.config.Registries, Columns: columns}
+	c := Config{Registry: p.config.Registry, Registries: p.config.Registries, Columns: columns}
+	if withoutEvents, err := compileWith(c, p.run.schemas); err == nil || !p.Unwraps() {
+		return withoutEvents, err // only columns that need the event pay for reading it again
+	}
+	c.Fields, c.Unwrap = p.config.Fields, p.config.Unwrap
 	derived, err := compileWith(c, p.run.schemas)
 	if err != nil || !derived.uses["source"] {
 		return derived, err
@@ -48,6 +49,9 @@ func checkUnwrap(c *Config, report setting.Report) {
 		return
 	}
 	setting.OneOf(report, "unwrap", c.Unwrap, unwrapConnect, unwrapDebezium, unwrapFlat)
+	if FileFormat(c) != "" {
+		report("unwrap", "cannot be used with fields = %q, because it reads Avro only from a schema registry: keep one of them", c.Fields)
+	}
 	if c.Schema != nil {
 		report("unwrap", "cannot be used with schema: leave schema out, because unwrap reads Avro with each record's own")
 	}
@@ -56,32 +60,41 @@ func checkUnwrap(c *Config, report setting.Report) {
 	}
 }
 
-// ValueReplacesEvent tells whether the mapping has both "unwrap" and "value". A row's fields are
+// ValueReplacesEvent tells whether the mapping has both events and "value". A row's fields are
 // then those of the event, and not those of its value.
-func (p *Program) ValueReplacesEvent() bool { return p.config.Unwrap != "" && p.value != nil }
+func (p *Program) ValueReplacesEvent() bool { return p.Unwraps() && p.value != nil }
 
-// unwrapper is the part of a Program that only "unwrap" needs.
+// unwrapper is the part of a Program that reads events: the fields of a record together with its key,
+// from an envelope or by a schema.
 type unwrapper struct {
 	reader envelope.Reader
 	// Event is that of the current record.
 	envelope.Event
 	variables
-	flat []byte
+	// decoder is nil under "unwrap".
+	decoder *fieldDecoder
 }
 
-// newUnwrapper returns nil for a mapping without "unwrap". It adds to the shortcuts.
+// newUnwrapper returns nil for a mapping without events. It adds to the shortcuts.
 func (p *Program) newUnwrapper() *unwrapper {
-	if p.config.Unwrap == "" {
+	if !p.Unwraps() {
 		return nil
 	}
-	u := &unwrapper{reader: envelope.Reader{
-		Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,
-	}}
+	u := new(unwrapper)
+	if p.config.DecodesFields() {
+		// With include, a renamed field is not stored either.
+		u.decoder = &fieldDecoder{run: &p.run, hides: p.config.Hides() && len(p.config.Include) == 0}
+		u.reader.Decode = u.decoder.decode
+	} else {
+		u.reader = envelope.Reader{
+			Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,
+		}
+	}
 	u.variables = p.analyzeExpressions()
 	return u
 }
 
-// evaluateEvent takes the place of evaluate under "unwrap".
+// evaluateEvent takes the place of evaluate if the mapping has events.
 func (p *Program) evaluateEvent(rec *record.Record, rows *sinks.Rows) error {
 	u, keyed := p.unwrapper, rows.Keyed || rows.DeleteOnNil
 	if u.early {
@@ -90,7 +103,7 @@ func (p *Program) evaluateEvent(rec *record.Record, rows *sinks.Rows) error {
 		}
 	}
 	if err := p.readEvent(rec, keyed); err != nil {
-		return fmt.Errorf("mapping unwrap: %w", err)
+		return p.eventError(err)
 	}
 	// A tombstone repeats the delete before it. It has no source, so "when" may judge it wrongly.
 	if u.Tombstone && u.reader.Debezium && (!keyed || rec.Key == nil || u.reads[p.when].identifiers["source"]) {
@@ -102,22 +115,29 @@ func (p *Program) evaluateEvent(rec *record.Record, rows *sinks.Rows) error {
 		}
 	}
 	if err := p.checkEvent(rows); err != nil {
-		return fmt.Errorf("mapping unwrap: %w", err)
+		return p.eventError(err)
 	}
-	if p.each != nil && !p.event.deletes {
+	if p.each != nil && !p.event.deletes && !u.Tombstone {
 		return p.addItems(rows)
 	}
 	row := rows.Add(rec)
-	if row.Delete = p.event.deletes; row.Delete {
+	if row.Delete = p.event.deletes; row.Delete || p.passesTombstone(rows) {
 		row.Value = nil
 	}
 	if err := p.fillRow(row, rows); err != nil {
 		return err
 	}
 	if err := p.finishEvent(row, rows); err != nil {
-		return fmt.Errorf("mapping unwrap: %w", err)
+		return p.eventError(err)
 	}
 	return nil
+}
+
+func (p *Program) eventError(err error) error {
+	if p.config.DecodesFields() {
+		return fmt.Errorf("mapping fields: %w", err)
+	}
+	return fmt.Errorf("mapping unwrap: %w", err)
 }
 
 func (p *Program) readEvent(rec *record.Record, keyed bool) (err error) {
@@ -125,10 +145,13 @@ func (p *Program) readEvent(rec *record.Record, keyed bool) (err error) {
 	if !keyed && !p.GivesChanges() {
 		key = nil
 	}
+	if u.decoder != nil {
+		u.decoder.reader.Reset()
+	}
 	if u.Event, err = u.reader.Read(key, rec.Value); err != nil {
 		return err
 	}
-	p.event = event{unwrapped: true, fields: u.Row, op: u.Op, deletes: keyed && u.Op == sinks.OpDelete}
+	p.event = event{unwrapped: true, fields: u.Row, op: u.Op, deletes: keyed && u.Op == sinks.OpDelete, typeName: u.Type}
 	if p.event.deletes && len(u.Key) > 0 {
 		// "before" may have zeros for its other fields, which would name the wrong row.
 		p.event.fields = u.Key
@@ -173,6 +196,7 @@ func (p *Program) checkEvent(rows *sinks.Rows) error {
 			`remove the old rows yourself, and leave it out with when = 'op != "t"'`)
 	case u.Op == envelope.OpMessage:
 		return errors.New(`the event is a message, and changes no row: leave it out with when = 'op != "m"'`)
+	case p.passesTombstone(rows):
 	case u.Tombstone && !p.GivesChanges() && !rows.DeleteOnNil:
 		return errors.New(`the record is a tombstone: leave it out with when = 'op != "d"', or set deleteOnNil for an upsert table`)
 	case (p.event.deletes || u.Tombstone) && len(p.event.fields) == 0:
@@ -181,16 +205,23 @@ func (p *Program) checkEvent(rows *sinks.Rows) error {
 	return nil
 }
 
+// passesTombstone tells whether the current record is a tombstone that the sink stores as one.
+func (p *Program) passesTombstone(rows *sinks.Rows) bool {
+	return p.unwrapper.Tombstone && rows.StoresNil && p.config.DecodesFields()
+}
+
 // nameKey gives a key that is no struct to the only column of the sink's key.
 func (p *Program) nameKey(rows *sinks.Rows) error {
 	open, key := p.openKeyColumns(rows), p.unwrapper.PlainKey
 	switch {
 	case len(open) == 0 && len(rows.KeyNames) > 0: // expressions give the key
+	case key.IsNil() && FileFormat(&p.config) != "" && p.run.rec.Key != nil:
+		return errors.New("the record deletes, and its key is neither JSON nor text: set mapping.keySchemaFile")
 	case len(open) != 1 || key.IsNil():
 		return errors.New("the record deletes, and its key is no struct: name the one column that it holds in the sink's key, " +
 			"or give the key's columns a value in mapping.columns")
 	default:
-		p.event.fields = []typed.Field{{Name: []byte(open[0]), Value: key, Key: true}}
+		p.event.fields, p.event.hasPlainKey = []typed.Field{{Name: []byte(open[0]), Value: key, Key: true}}, true
 	}
 	return nil
 }
@@ -205,32 +236,10 @@ func (p *Program) finishEvent(row *sinks.Row, rows *sinks.Rows) error {
 			return err
 		}
 	}
-	if rows.ColumnsOnly || p.value != nil || row.Delete {
+	if isFlat := p.transforms != nil; isFlat || rows.ColumnsOnly || p.value != nil || row.Delete || p.passesTombstone(rows) {
 		return nil
 	}
-	flat := append(p.unwrapper.flat[:0], '{')
-	for i := range p.event.fields {
-		f := &p.event.fields[i]
-		if f.Class == typed.Unchanged {
-			return errUnchanged(string(f.Name))
-		}
-		if row.Op == "" || string(f.Name) != sinks.OpColumn {
-			flat = envelope.AppendJSON(envelope.AppendName(flat, f.Name), &f.Value)
-		}
-	}
-	if row.Op != "" {
-		flat = typed.AppendQuoted(envelope.AppendName(flat, []byte(sinks.OpColumn)), []byte(row.Op))
-	}
-	for i, c := range flat {
-		if c == '\n' || c == '\r' { // between the tokens of a JSON column
-			flat[i] = ' '
-		}
-	}
-	row.Value = append(flat, '}')
-	if cap(row.Value) <= keepFlatBytes {
-		p.unwrapper.flat = row.Value
-	}
-	return nil
+	return p.storeFlat(row)
 }
 
 // decodeList reads a list of decimals or times without a schema, by its column's stated type. A

@@ -8,24 +8,14 @@ import (
 
 // connectAvro is [envelope.Reader.Avro].
 func (r *evaluation) connectAvro(dst, data []byte, isKey bool) ([]byte, *envelope.Schema, error) {
-	e := encoded{view(data), valuePart}
-	if isKey {
-		e.part = keyPart
-	}
-	if !isFramed(data) && r.idHeader(e.part) == nil {
-		return dst, nil, nil
-	}
-	f, err := r.frame(e)
+	f, isFramed, err := r.frameOf(data, isKey)
 	switch {
-	case isKey && (len(r.schemas.clients) == 0 || !f.bare && f.ref.ID == 0):
-		// Such as a binary number.
-		return dst, nil, nil
-	case err != nil:
+	case err != nil || !isFramed:
 		return dst, nil, err
 	case len(r.schemas.clients) == 0:
 		return dst, nil, errors.New("the value is no JSON, and has a schema id as Avro does: add [registries.NAME] with its urls")
 	}
-	schema, err := r.schema("", f.ref)
+	schema, err := r.recentSchema(f.ref, isKey)
 	if err != nil {
 		return dst, nil, err
 	}

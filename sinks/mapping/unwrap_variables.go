@@ -2,6 +2,8 @@ package mapping
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/vm"
@@ -11,7 +13,7 @@ import (
 	"forebay/sinks/internal/envelope"
 )
 
-// variables says what the expressions need of row, op and source.
+// variables says what the expressions need of row, op, source and recordType.
 type variables struct {
 	reads map[*vm.Program]*rowReads
 	all   *rowReads
@@ -21,6 +23,9 @@ type variables struct {
 	// source and bound belong to the current record.
 	source typed.Value
 	bound  bool
+	// described is the last result of schemaOf, and members is its buffer.
+	described *typed.Schema
+	members   []*typed.Schema
 }
 
 // rowReads collects the fields of row that some expressions read.
@@ -86,7 +91,7 @@ func (p *Program) analyzeExpressions() variables {
 	}
 	analyze(p.when, syntaxOf(p.config.When))
 	used := v.all.identifiers
-	v.early = !used["row"] && !used["op"] && !used["source"]
+	v.early = !used["row"] && !used["op"] && !used["source"] && !used["recordType"]
 	analyze(p.each, syntaxOf(p.config.Each))
 	analyze(p.value, syntaxOf(p.config.Value))
 	for i, column := range p.names {
@@ -99,6 +104,7 @@ func (p *Program) analyzeExpressions() variables {
 			*cell = typed.Value{Class: typed.Absent}
 			if f := envelope.Find(p.event.fields, name); f != nil {
 				*cell = f.Value
+				return p.transforms == nil || p.run.transformer.HideWithin(f, cell) == nil
 			}
 			return true
 		}
@@ -106,7 +112,7 @@ func (p *Program) analyzeExpressions() variables {
 	return v
 }
 
-// bindEvent sets the variables of "unwrap" for an expression. It refuses one that would read a
+// bindEvent sets the variables of an event for an expression. It refuses one that would read a
 // value which the event leaves out.
 func (p *Program) bindEvent(program *vm.Program) (err error) {
 	if !p.event.unwrapped {
@@ -121,22 +127,59 @@ func (p *Program) bindEvent(program *vm.Program) (err error) {
 	if u.bound {
 		return nil
 	}
-	u.bound, p.env["op"] = true, string(u.Op)
+	recordType := p.event.recordType()
+	u.bound, p.env["op"], p.env["recordType"] = true, string(u.Op), recordType.Plain()
 	if u.all.identifiers["row"] {
-		row := map[string]any{}
-		for i := range fields {
-			if f := &fields[i]; u.all.has(f.Name) {
-				if row[string(f.Name)], err = p.run.variable(&f.Value); err != nil {
-					return err
-				}
-			}
+		if p.env["row"], err = p.rowVariable(); err != nil {
+			return err
 		}
-		p.env["row"] = row
 	}
 	if u.all.identifiers["source"] {
 		p.env["source"], err = p.run.variable(&u.source)
 	}
 	return err
+}
+
+// rowVariable returns the fields of the event that some expression reads.
+func (p *Program) rowVariable() (row map[string]any, err error) {
+	r, fields := &p.run, p.event.fields
+	row = map[string]any{}
+	for i := range fields {
+		if f := &fields[i]; p.unwrapper.all.has(f.Name) {
+			if row[string(f.Name)], err = r.variable(&f.Value); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if r.naming && p.event.typeName != "" {
+		err = namingHost{host{r}}.Name(row, "", p.event.typeName)
+	}
+	if err == nil && (p.each != nil || p.transforms != nil) {
+		err = r.noteOrigins(row, r.rootOrigin(p.unwrapper.schemaOf(fields)))
+	}
+	return row, err
+}
+
+// schemaOf describes an event's fields as one struct. Most events have the fields of the one before.
+func (u *unwrapper) schemaOf(fields []typed.Field) *typed.Schema {
+	members := u.members[:0]
+	for i := range fields {
+		if fields[i].Schema != nil {
+			members = append(members, fields[i].Schema)
+		}
+	}
+	if u.members = members; !slices.Equal(members, u.described.Members()) {
+		u.described = typed.StructOf(slices.Clone(members))
+	}
+	return u.described
+}
+
+// recordType returns the name of the value's schema without its namespace, or nil.
+func (e *event) recordType() typed.Value {
+	if e.typeName == "" {
+		return typed.Value{}
+	}
+	return typed.OfText(e.typeName[strings.LastIndexByte(e.typeName, '.')+1:])
 }
 
 // connectDecimal implements connectDecimal(text, scale).

@@ -43,7 +43,7 @@ func (l *layout) markKept(t *Table) {
 
 // doubtExpressions warns of the columns that Keep does not cover, though it may seem to.
 func (l *layout) doubtExpressions() {
-	if l.target.Absent != Keep || l.unwraps {
+	if l.target.Absent != Keep || l.described.IsCopy {
 		return
 	}
 	for i := range l.columns {

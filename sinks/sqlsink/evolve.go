@@ -67,14 +67,7 @@ func (c *Column) isFlag() bool {
 // widen.
 func (f *filler) fitSchema(column int, field *typed.Field, v *Value) error {
 	l, c := f.layout, &f.table.Columns[column]
-	if f.kinds[column] != field.Kind {
-		f.kinds[column] = field.Kind
-		if wide, ok := l.widerColumn(c, field.Kind); ok && l.hasNewSchema(c, field.Kind) {
-			text := fmt.Sprintf("is narrower than its source in column %q: %s", c.Name, l.alterAdvice(f.table, c, wide.SQL))
-			f.note(finding{cause: causeNarrow, column: c.Name, text: text})
-			f.narrow = true
-		}
-	}
+	f.compareKind(column, field.Kind)
 	given := *v
 	rounds, err := l.fitSource(c, v)
 	switch {
@@ -91,6 +84,37 @@ func (f *filler) fitSchema(column int, field *typed.Field, v *Value) error {
 		f.note(finding{cause: causeRounds, column: c.Name})
 	}
 	return nil
+}
+
+// compareKind notes a column that addColumns has created for a narrower kind.
+func (f *filler) compareKind(column int, kind string) {
+	if f.kinds[column] == kind {
+		return
+	}
+	l, c := f.layout, &f.table.Columns[column]
+	f.kinds[column] = kind
+	if wide, ok := l.widerColumn(c, kind); ok && l.hasNewSchema(c, kind) {
+		text := fmt.Sprintf("is narrower than its source in column %q: %s", c.Name, l.alterAdvice(f.table, c, wide.SQL))
+		f.note(finding{cause: causeNarrow, column: c.Name, text: text})
+		f.narrow = true
+	}
+}
+
+// fitSchemaOrMove is fitOrMove for the value of a field with a schema. A column that addColumns can
+// widen is widened first, so the rest column gets only what no type of the column would hold.
+func (f *filler) fitSchemaOrMove(column int, field *typed.Field, v *Value) error {
+	l, c, given := f.layout, &f.table.Columns[column], *v
+	f.compareKind(column, field.Kind)
+	if _, err := l.fitSource(c, v); err != nil || c.Base == "uuid" && !isUUID(v.Bytes) {
+		*v = Value{}
+	} else if !l.rounds(c, &given) {
+		return nil
+	}
+	if wide, ok := l.widerColumn(c, field.Kind); ok && c.stored != nil && !l.accepts(c, given) && l.accepts(&wide, given) {
+		f.outgrown = f.outgrown || l.target.AddColumns
+	}
+	f.watch.Misfit(column)
+	return f.rest.Add(field.Name, &given)
 }
 
 // refuseSource returns the reason to refuse a field's value. If the column's type is at fault, it

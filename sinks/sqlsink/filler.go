@@ -11,6 +11,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/envelope"
 	"forebay/sinks/internal/rest"
@@ -186,6 +187,9 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 		switch {
 		case column >= len(values):
 		case column >= 0:
+			if from.Fields[i].Masked && f.table.Columns[column].Key && f.table.Mode == Upsert {
+				return bykey.MaskedKey(f.table.Columns[column].Name)
+			}
 			f.fields[column] = &from.Fields[i]
 			values[column], matched, f.given[column] = from.Fields[i].Value, true, true
 		case !deletes:
@@ -234,7 +238,7 @@ func (f *filler) placeCells(values []Value, from *sinks.Row, deletes bool) (matc
 // leaveOut takes a field that has no column. An error refuses the record.
 func (f *filler) leaveOut(field *typed.Field) error {
 	l := f.layout
-	if l.target.AddColumns && field.IsNil() && field.Kind == "" {
+	if field.Class == typed.Absent || l.target.AddColumns && field.IsNil() && field.Kind == "" {
 		return nil // its first value brings the column
 	}
 	f.outgrown = f.outgrown || l.mayAdd(f.table, field.Name)

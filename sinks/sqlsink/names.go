@@ -1,6 +1,7 @@
 package sqlsink
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -86,18 +87,14 @@ func parseNames(table string, mapper sinks.Mapper) (*names, error) {
 		source.Columns = append(source.Columns, mapping.Column{Name: fmt.Sprint("table ", len(n.texts)), Value: rest[:end]})
 		table = rest[end+1:]
 	}
-	program, err := mapping.Compile(source)
-	if err != nil {
-		// Only a name that needs the event pays for reading it again.
-		program, err = mapping.OfSameEvents(mapper, source.Columns)
-	}
+	program, err := mapping.OfSameEvents(mapper, source.Columns)
 	if err != nil {
 		var reasons []string
 		sinks.EachSetting(err, func(_ string, reason error) { reasons = append(reasons, reason.Error()) })
 		return nil, fmt.Errorf("an expression in {…} does not compile: %s", strings.Join(reasons, "; "))
 	}
 	n.program = program
-	n.rows = sinks.Rows{Keyed: true, ColumnsOnly: true, Key: slices.Repeat([]bool{true}, len(source.Columns))}
+	n.rows = sinks.Rows{ColumnsOnly: true, Key: slices.Repeat([]bool{true}, len(source.Columns)), KeyNames: program.Columns()}
 	return n, nil
 }
 
@@ -136,10 +133,30 @@ func (n *names) clone() *names {
 // errTombstone leaves out a tombstone, which has no source. The delete before it had one.
 var errTombstone = errors.New("the tombstone has no source to name its table, so it is left out")
 
+// fetching is [names.of] that first fetches the schemas which the expressions need. Its errors are those
+// of [sinks.Apply].
+func (n *names) fetching(ctx context.Context, rec *record.Record) (name []byte, refused, err error) {
+	for {
+		if name, refused = n.of(rec); refused == nil {
+			return name, nil, nil
+		}
+		missing, ok := errors.AsType[sinks.Missing](refused)
+		if !ok {
+			return nil, refused, nil
+		}
+		if err := missing.Fetch(ctx); err != nil {
+			return nil, nil, fmt.Errorf("%s/%d offset %d waits for the name of its table: %w", rec.Topic, rec.Partition, rec.Offset, err)
+		}
+	}
+}
+
 // of returns the name of a record's table. It is valid until the next call. An error refuses the
-// record.
+// record, unless it is a [sinks.Missing].
 func (n *names) of(rec *record.Record) ([]byte, error) {
 	n.rows.List = n.rows.List[:0]
+	// Only a delete needs its key to be read.
+	n.rows.DeleteOnNil = rec.Value == nil || n.program.GivesChanges()
+	n.rows.Keyed = n.rows.DeleteOnNil
 	if err := n.program.MapRows(rec, &n.rows); err != nil {
 		return nil, err
 	}
@@ -152,6 +169,10 @@ func (n *names) of(rec *record.Record) ([]byte, error) {
 		case Text, Bytes, Int:
 			n.name = part.AppendText(n.name)
 		default:
+			if rec.Value == nil {
+				return nil, errors.New("the record is a tombstone, and an expression in table gives no name without a value: " +
+					"take the name from the topic, the key or a header")
+			}
 			return nil, errors.New("an expression in table gives neither text nor a whole number")
 		}
 		n.name = append(n.name, n.texts[i+1]...)

@@ -161,7 +161,9 @@ func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *recor
 		}
 		name := fixed
 		if refused == nil && a.fixed == "" {
-			name, refused = n.names.of(rec)
+			if name, refused, err = n.names.fetching(ctx, rec); err != nil {
+				return err
+			}
 		}
 		if errors.Is(refused, errTombstone) {
 			record.NoteLeftOut(ctx, rec)

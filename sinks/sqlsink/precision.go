@@ -16,11 +16,11 @@ const (
 	precisionRefuse = "refuse"
 )
 
-func (t *Target) validatePrecisionLoss(unwraps bool, report setting.Report) {
+func (t *Target) validatePrecisionLoss(hasSchemas bool, report setting.Report) {
 	switch {
 	case t.PrecisionLoss == "":
-	case !unwraps:
-		report("precisionLoss", "applies only to events with a schema, which need unwrap in the mapping: remove the key")
+	case !hasSchemas:
+		report("precisionLoss", `applies only to records with a schema, which need unwrap or fields = "registry" in the mapping: remove the key`)
 	default:
 		setting.OneOf(report, "precisionLoss", t.PrecisionLoss, precisionRound, precisionRefuse)
 	}

@@ -211,10 +211,11 @@ func (r *tableSet) tableFor(ctx context.Context, rec *record.Record) (*readTable
 	if r.names == nil {
 		return r.table(ctx, r.target.Table)
 	}
-	if name, refused := r.names.of(rec); refused == nil && r.checkTableName(string(name)) == nil {
+	name, refused, err := r.names.fetching(ctx, rec)
+	if err == nil && refused == nil && r.checkTableName(string(name)) == nil {
 		return r.table(ctx, string(name))
 	}
-	return nil, nil
+	return nil, err
 }
 
 // convertRows fills the chunk with the mapped rows, and tells whether the table takes them.

@@ -75,14 +75,11 @@ func (s *survey) add(row *sinks.Row) {
 		return // the record will be refused
 	}
 	for i := range row.Cells {
-		c, kind := &s.table.Columns[i], ""
+		c := &s.table.Columns[i]
 		if i < len(row.Taken) {
 			c.Key = c.Key || row.Taken[i].Key && s.layout.takesEventKey(s.table)
-			if c.expression == "" {
-				kind = row.Taken[i].Kind
-			}
 		}
-		s.cells[i].Add(&row.Cells[i], kind)
+		s.cells[i].Add(&row.Cells[i], row.KindOf(i, c.expression != ""))
 		s.widenFor(c, s.layout.fieldOfCell(row, i), &row.Cells[i])
 		s.filled = s.filled || !row.Cells[i].IsNil() && c.fromValue
 	}

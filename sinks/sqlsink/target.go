@@ -99,7 +99,7 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	}
 	t.validateConflicts(report)
 	t.validateKept(setup.Mapping.HasFields(), report)
-	t.validatePrecisionLoss(setup.Mapping.Unwrap != "", report)
+	t.validatePrecisionLoss(setup.Mapping.HasEvents(), report)
 	if len(setup.Mapping.Columns) > 0 && !setup.Mapping.HasFields() && setup.Mapping.Schema == nil {
 		t.validateColumns(setup.Mapping.Columns, report)
 	}

@@ -47,7 +47,10 @@ type trial struct {
 func (r *trial) Try(ctx context.Context, rec *record.Record, into *readback.Outcome) error {
 	*into = readback.Outcome{Writes: into.Writes[:0]}
 	var t *readTable
-	name, noTable := r.tableNameOf(rec)
+	name, noTable, err := r.tableNameOf(ctx, rec)
+	if err != nil {
+		return err
+	}
 	if noTable == nil {
 		if err := r.bindOnce(ctx, name); err != nil {
 			return fmt.Errorf("reading table %q of %s: %w", name, r.traits.Where, err)
@@ -73,15 +76,15 @@ func (r *trial) Try(ctx context.Context, rec *record.Record, into *readback.Outc
 	return r.tryRows(t, into)
 }
 
-func (r *trial) tableNameOf(rec *record.Record) (string, error) {
+func (r *trial) tableNameOf(ctx context.Context, rec *record.Record) (_ string, refused, err error) {
 	if r.names == nil {
-		return r.target.Table, nil
+		return r.target.Table, nil, nil
 	}
-	name, err := r.names.of(rec)
-	if err != nil {
-		return "", err
+	name, refused, err := r.names.fetching(ctx, rec)
+	if refused != nil || err != nil {
+		return "", refused, err
 	}
-	return string(name), r.checkTableName(string(name))
+	return string(name), r.checkTableName(string(name)), nil
 }
 
 // bindOnce puts a table into r.tables or r.unfit.

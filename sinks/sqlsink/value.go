@@ -46,6 +46,8 @@ func (l *layout) convert(t *Table, column int, v *Value) error {
 	switch f := t.filler; {
 	case !l.fields:
 		return l.fit(&t.Columns[column], v)
+	case f.rest != nil && f.rest.takes[column] && t.Columns[column].followsSchema(f.fields[column]):
+		return f.fitSchemaOrMove(column, f.fields[column], v)
 	case f.rest != nil && f.rest.takes[column]:
 		return f.fitOrMove(column, v)
 	case t.Columns[column].followsSchema(f.fields[column]):

@@ -105,10 +105,13 @@ func PlaceholderMapper(c config.Sink) sinks.Mapper {
 	}
 	m := sinks.Mapping{When: "true", Columns: placeholders(nil, append(own, named...))}
 	if c.Mapping.HasFields() {
-		m.Fields = "json"
+		m.Fields = sinks.FieldsJSON
 	}
-	if c.Mapping.Unwrap != "" { // a table's name may read the event
+	switch { // a table's name may read the event
+	case c.Mapping.Unwrap != "":
 		m.Unwrap = "debezium"
+	case c.Mapping.DecodesFields():
+		m.Unwrap = "connect"
 	}
 	for _, column := range c.Mapping.Columns {
 		at := slices.IndexFunc(m.Columns, func(made sinks.Column) bool { return made.Name == column.Name })

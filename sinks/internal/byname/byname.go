@@ -81,7 +81,7 @@ func EnvelopeOf(fields []typed.Field) string {
 }
 
 // readsValue matches an expression that depends on the record's value.
-var readsValue = regexp.MustCompile(`\b(value|item|row|source)\b`)
+var readsValue = regexp.MustCompile(`\b(value|item|row|source|recordType)\b`)
 
 // FromValue tells whether a column of the mapping depends on the record's value.
 func FromValue(name, expression string) bool {

@@ -14,8 +14,10 @@ import (
 type Mapping struct {
 	Columns []Column
 	// Fields is true if a record's fields fill further columns. Unwraps is true if they come out of
-	// an envelope, and Changes if that is a change event.
+	// an envelope or are decoded by a schema, and Changes if they are those of a change event.
 	Fields, Unwraps, Changes bool
+	// IsCopy is true under mapping.unwrap, whose rows must not differ from those of their source.
+	IsCopy bool
 	// ValueReplacesEvent is true if a row's fields are those of the event, and not of its value.
 	ValueReplacesEvent bool
 	// Rest is the index of the column of mapping.rest, or -1.
@@ -49,6 +51,7 @@ type (
 	withSource    interface {
 		Expression(column int) string
 		Unwraps() bool
+		IsCopy() bool
 		ValueReplacesEvent() bool
 		RestColumn() int
 	}
@@ -77,6 +80,7 @@ func Describe(m sinks.Mapper) Mapping {
 	}
 	if m, ok := m.(withSource); ok {
 		d.Unwraps, d.ValueReplacesEvent, d.Rest = m.Unwraps(), m.ValueReplacesEvent(), m.RestColumn()
+		d.IsCopy = m.IsCopy()
 	}
 	return d
 }

@@ -28,7 +28,7 @@ func Of(m sinks.Mapper) *Column {
 	if d.Rest < 0 {
 		return nil
 	}
-	return &Column{Index: d.Rest, Name: d.Columns[d.Rest].Name, TakesMisfits: !d.Unwraps}
+	return &Column{Index: d.Rest, Name: d.Columns[d.Rest].Name, TakesMisfits: !d.IsCopy}
 }
 
 // NameOf returns the name for the value of a mapping's column: that of its field, if it has one.
@@ -62,6 +62,8 @@ func (b *Builder) Reset() {
 // record.
 func (b *Builder) Add(name []byte, v *typed.Value) error {
 	switch {
+	case v.Class == typed.Absent:
+		return nil
 	case v.Class == typed.Unchanged:
 		return fmt.Errorf("the event leaves out the unchanged value of %s, which has no column: "+
 			"add one, or set REPLICA IDENTITY FULL on the source table", quote(name))

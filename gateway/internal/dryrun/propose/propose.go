@@ -63,11 +63,7 @@ func Columns(from Source, to Target) ([]Column, error) {
 	seen := make([]values, len(m.Columns))
 	for row := range from.Rows(program) {
 		for i := range seen { // the rest column may follow
-			kind := ""
-			if i < len(row.Taken) && m.Columns[i].Value == "" {
-				kind = row.Taken[i].Kind
-			}
-			seen[i].add(&row.Cells[i], kind)
+			seen[i].add(&row.Cells[i], row.KindOf(i, m.Columns[i].Value != ""))
 		}
 	}
 	var columns []Column

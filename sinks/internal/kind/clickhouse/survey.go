@@ -24,15 +24,8 @@ func newCellSurvey(m sinks.Mapper) cellSurvey {
 }
 
 func (s *cellSurvey) addCell(row *sinks.Row, i int) {
-	var field typed.Field
-	if i < len(row.Taken) {
-		field = row.Taken[i]
-	}
-	if s.mapping.Columns[i].Expression != "" {
-		field.Kind = ""
-	}
-	s.cells[i].Add(&row.Cells[i], field.Kind)
-	s.cells[i].Key = s.cells[i].Key || field.Key
+	s.cells[i].Add(&row.Cells[i], row.KindOf(i, s.mapping.Columns[i].Expression != ""))
+	s.cells[i].Key = s.cells[i].Key || i < len(row.Taken) && row.Taken[i].Key
 }
 
 // columnOf returns the column for one of the mapping's. Its kind is "" if nothing tells it.

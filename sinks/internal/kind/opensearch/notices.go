@@ -85,7 +85,7 @@ func (k *sink) recallNotices(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	err := k.recallIndex(ctx)
-	if err == nil && mapped.Describe(k.mapper).Unwraps {
+	if err == nil && mapped.Describe(k.mapper).IsCopy {
 		err = k.untyped.recall(ctx, k.pattern())
 	}
 	status, answered := errors.AsType[*bulk.StatusError](err)

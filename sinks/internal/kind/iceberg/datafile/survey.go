@@ -72,11 +72,7 @@ func (s *survey) add(row *sinks.Row) {
 		return
 	}
 	for i, c := range s.cells {
-		kind := ""
-		if i < len(row.Taken) && !c.computed {
-			kind = row.Taken[i].Kind
-		}
-		s.seen[i].Add(&row.Cells[i], kind)
+		s.seen[i].Add(&row.Cells[i], row.KindOf(i, c.computed))
 	}
 	s.kept = s.kept[:0]
 	for i := range row.Fields {

@@ -1,0 +1,163 @@
+package mapping
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/envelope"
+	"forebay/sinks/registry"
+)
+
+// FileFormat returns the format of a mapping's schema files, or "" if it has none.
+func FileFormat(c *Config) registry.Format {
+	return map[string]registry.Format{sinks.FieldsAvro: registry.Avro, sinks.FieldsProtobuf: registry.Protobuf}[c.Fields]
+}
+
+// SchemaDigest identifies the content of a schema file and its imports. Line ends do not count, so that
+// a checkout on Windows agrees with one on Linux.
+func SchemaDigest(texts []sinks.SchemaText) string {
+	sum := sha256.New()
+	for _, text := range texts {
+		fmt.Fprintf(sum, "%q", strings.ReplaceAll(text.Text, "\r\n", "\n"))
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:8])
+}
+
+// compileFiles compiles the schemas of bare messages. bad reports the problem of a key.
+func (s *schemas) compileFiles(c *Config, bad func(key string, err error)) {
+	format := FileFormat(c)
+	compile := func(fileKey, path, messageKey, message string, texts []sinks.SchemaText) *registry.Schema {
+		if message != "" && (format != registry.Protobuf || path == "") {
+			bad(messageKey, fmt.Errorf(`has no effect without fields = "protobuf" and %s: remove it`, fileKey))
+		}
+		if path == "" {
+			return nil
+		}
+		if format == "" {
+			bad(fileKey, errors.New(`has no effect without fields = "avro" or "protobuf": set that, or remove the file`))
+			return nil
+		}
+		schema, err := registry.CompileFile(format, texts, message)
+		if _, ofMessage := errors.AsType[*registry.MessageError](err); ofMessage {
+			bad(messageKey, err)
+		} else if err != nil {
+			bad(fileKey, fmt.Errorf("%s is no usable schema of %v: %w", path, format, err))
+		}
+		return schema
+	}
+	s.value = compile("schemaFile", c.SchemaFile, "message", c.Message, c.SchemaTexts)
+	s.key = compile("keySchemaFile", c.KeySchemaFile, "keyMessage", c.KeyMessage, c.KeySchemaTexts)
+	if format != "" && c.SchemaFile == "" {
+		bad("fields", fmt.Errorf(`is %q, which reads bare messages and needs schemaFile. For records from a schema registry, use "registry"`, c.Fields))
+	}
+}
+
+// fieldDecoder decodes the keys and values of a mapping whose fields have a schema and no envelope.
+type fieldDecoder struct {
+	run    *evaluation
+	reader registry.FieldReader
+	// hides is true if the mapping hides fields, which must stay hidden under a later name.
+	hides bool
+}
+
+// decode is [envelope.Reader.Decode].
+func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envelope.Decoded, error) {
+	if d.run.schemas.value != nil {
+		return d.decodeBare(dst, data, isKey)
+	}
+	f, isFramed, err := d.run.frameOf(data, isKey)
+	switch {
+	case err != nil:
+		return envelope.Decoded{}, err
+	case !isFramed && isKey:
+		return envelope.Decoded{Foreign: true}, nil
+	case !isFramed:
+		return envelope.Decoded{}, errors.New(`the value has no schema id, so it is not in a schema registry's format: ` +
+			`use fields = "json" for plain JSON, or "avro" or "protobuf" with schemaFile for bare messages`)
+	}
+	schema, err := d.run.recentSchema(f.ref, isKey)
+	if err == nil && f.bare {
+		f.payload, err = schema.JoinIndexes(f.indexes, f.payload)
+	}
+	if err != nil {
+		return envelope.Decoded{}, err
+	}
+	if d.hides && schema.LacksHistory() && schema.Format == registry.Protobuf {
+		d.run.notices.add("history", func() string {
+			return fmt.Sprintf("the schema registry does not list the other versions of schema id %v, so a hidden Protobuf field "+
+				"that is renamed would be stored under its new name. Allow the registry's user to read the subject's versions, "+
+				"or list the fields to keep in mapping.include", f.ref)
+		})
+	}
+	return d.reader.Read(dst, schema, f.payload, watchingHost{host{d.run}})
+}
+
+func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (envelope.Decoded, error) {
+	schema := d.run.schemas.value
+	if isKey {
+		schema = d.run.schemas.key
+	}
+	if schema == nil {
+		return envelope.Decoded{Foreign: true}, nil
+	}
+	decoded, err := d.reader.Read(dst, schema, view(data), watchingHost{host{d.run}})
+	if err != nil && isFramed(data) {
+		err = fmt.Errorf(`%w; if the record begins with a schema id, use fields = "registry"`, err)
+	}
+	return decoded, err
+}
+
+// watchingHost is a host that warns of the values that a Protobuf schema does not describe.
+type watchingHost struct{ host }
+
+// UnknownField implements [registry.UnknownFieldWatcher].
+func (h watchingHost) UnknownField(message string, number int) {
+	h.run.notices.add("message "+message, func() string {
+		advice := "Let the producer register the schema that it uses"
+		if h.run.schemas.value != nil {
+			advice = "Update the schema file, and reload the configuration"
+		}
+		return fmt.Sprintf("messages of type %s have the field number %d, which their schema lacks, so its values are not stored. %s",
+			message, number, advice)
+	})
+}
+
+// frameOf finds the schema id of the record's key or value. isFramed is false if it has none.
+func (r *evaluation) frameOf(data []byte, isKey bool) (f framed, _ bool, err error) {
+	e := encoded{view(data), valuePart}
+	if isKey {
+		e.part = keyPart
+	}
+	if !isFramed(data) && r.idHeader(e.part) == nil {
+		return f, false, nil
+	}
+	f, err = r.frame(e)
+	if isKey && (len(r.schemas.clients) == 0 || !f.bare && f.ref.ID == 0) { // such as a binary number
+		return f, false, nil
+	}
+	return f, true, err
+}
+
+// cachedSchema is a schema of the mapping's own registry.
+type cachedSchema struct {
+	ref    registry.Ref
+	schema *registry.Schema
+}
+
+// recentSchema is [evaluation.schema] for the mapping's own registry.
+func (r *evaluation) recentSchema(id registry.Ref, isKey bool) (_ *registry.Schema, err error) {
+	last := &r.lastSchemas[0]
+	if isKey {
+		last = &r.lastSchemas[1]
+	}
+	if last.schema == nil || last.ref != id || last.schema.IsOutdated() {
+		last.ref = id
+		last.schema, err = r.schema("", id)
+	}
+	return last.schema, err
+}

@@ -1,0 +1,75 @@
+package mapping
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/transform"
+)
+
+// UnseenFields warns of each path of the transforms that none of some records has. A misspelled path
+// would hide nothing. It says nothing if no record can be decoded. Its error is that of a registry.
+func UnseenFields(ctx context.Context, c Config, records []record.Record) (warnings []string, err error) {
+	if !c.Transforms() {
+		return nil, nil
+	}
+	plain := c
+	plain.Include, plain.Exclude, plain.Mask, plain.Hash, plain.HashKey, plain.Rename, plain.Flatten = nil, nil, nil, nil, "", nil, ""
+	plain.When, plain.Each, plain.Columns, plain.Rest = "true", "", nil, ""
+	if c.Each != "" || c.HasEvents() {
+		plain.Value = ""
+	}
+	if !c.HasEvents() {
+		plain.Fields, plain.AcceptUndecoded = "", false
+	}
+	if c.Each != "" && !c.HasEvents() && c.Decodes() {
+		plain.Value = "toJSON(decode(value))"
+	}
+	if !plain.Decodes() {
+		plain.Registry = ""
+	}
+	p, err := Compile(plain)
+	if err != nil {
+		return nil, err
+	}
+	seen, decoded := map[string]bool{}, 0
+	for i := range records {
+		rows := sinks.Rows{ColumnsOnly: true}
+		if _, err := sinks.ApplyAll(ctx, p, &records[i], &rows); err != nil {
+			return nil, err
+		}
+		if len(rows.List) == 0 {
+			continue
+		}
+		if has := pathFinder(&rows.List[0], c.HasEvents()); has != nil {
+			decoded++
+			for _, path := range transform.Paths(&c) {
+				seen[path] = seen[path] || has(path)
+			}
+		}
+	}
+	for key, path := range transform.Paths(&c) {
+		if decoded > 0 && !seen[path] {
+			warnings = append(warnings, fmt.Sprintf("mapping.%s lists %q, but none of the %d sampled records has that field: "+
+				"check the spelling, and use the whole dotted path in the record, before any renaming or flattening", key, path, decoded))
+		}
+	}
+	return warnings, nil
+}
+
+// pathFinder returns nil for a row whose value is no JSON object or list.
+func pathFinder(row *sinks.Row, hasFields bool) func(path string) bool {
+	if hasFields {
+		return func(path string) bool { return transform.Has(row.Fields, path) }
+	}
+	doc := bytes.TrimSpace(bytes.TrimPrefix(row.Value, []byte("\ufeff")))
+	if len(doc) == 0 || doc[0] != '{' && doc[0] != '[' {
+		return nil
+	}
+	whole := []typed.Field{{Name: []byte("value"), Value: typed.Value{Class: typed.JSON, Bytes: doc}}}
+	return func(path string) bool { return transform.Has(whole, "value."+path) }
+}

@@ -1,0 +1,170 @@
+package mapping
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/expr-lang/expr/ast"
+
+	"forebay/internal/base/setting"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/bykey"
+	"forebay/sinks/internal/envelope"
+	"forebay/sinks/internal/transform"
+)
+
+// keepFlatBytes bounds the buffer of flat values that is kept for the next record.
+const keepFlatBytes = 1 << 20
+
+// HashKeyCheck returns a short text by which nodes can compare their values of hashKey without
+// revealing them. It is "" for a mapping that has no such key.
+func HashKeyCheck(c *Config) string {
+	if c.HashKey == "" {
+		return ""
+	}
+	return transform.KeyCheck(c.HashKey)
+}
+
+func (p *Program) declareTransforms(report setting.Report) {
+	c := &p.config
+	if p.transforms = transform.Compile(c, report); p.transforms != nil && c.Schema != nil {
+		report("schema", `cannot be used with include, exclude, mask, hash, rename or flatten: replace it with fields = "registry"`)
+	}
+	if p.transforms != nil {
+		p.run.transformer = p.transforms.New()
+	}
+	p.run.unwrap = c.Unwrap
+	p.run.tracksOrigins = p.transforms != nil || c.HasFields() && (c.Decodes() || c.HasEvents())
+}
+
+// transformFields applies the transforms to the fields of the current row.
+func (p *Program) transformFields(fields []typed.Field, rows *sinks.Rows) (_ []typed.Field, err error) {
+	t := p.run.transformer
+	t.KeepsKey = rows.Keyed || rows.DeleteOnNil
+	if p.event.hasPlainKey {
+		t.Column(&fields[0])
+	} else if fields, err = t.Fields(p.rowPlace(), fields); err != nil {
+		return nil, err
+	}
+	if !t.KeepsKey || !slices.ContainsFunc(fields, func(f typed.Field) bool { return f.Masked }) {
+		return fields, nil
+	}
+	for _, column := range p.openKeyColumns(rows) {
+		fills := func(f typed.Field) bool { return f.Masked && typed.Fold(string(f.Name)) == typed.Fold(column) }
+		if slices.ContainsFunc(fields, fills) {
+			return nil, bykey.MaskedKey(column)
+		}
+	}
+	return fields, nil
+}
+
+// rowPlace returns the place in the record of the object that makes the current row. An object that
+// an expression has built counts as a record of its own.
+func (p *Program) rowPlace() *transform.Place {
+	if place := p.itemOrigin().place; place != nil && p.value == nil {
+		return place
+	}
+	return p.run.transformer.Root()
+}
+
+// transformValue applies the transforms to the value of a row, for a sink that writes it whole.
+func (p *Program) transformValue(row *sinks.Row, rows *sinks.Rows) (err error) {
+	isOwnValue := p.value == nil || bytes.Equal(row.Value, row.Record.Value)
+	switch {
+	case row.Value == nil:
+		return nil
+	case rows.ColumnsOnly:
+		row.Value = []byte{}
+		return nil
+	case p.HasFields() && (isOwnValue || !p.event.unwrapped || p.item.there):
+		return p.storeFlat(row)
+	}
+	if row.Value, err = p.run.transformer.Document(p.rowPlace(), row.Value); err == nil {
+		return nil
+	}
+	if !p.HasFields() && p.value == nil && isFramed(row.Record.Value) {
+		return fmt.Errorf(`the value begins with a schema id: set fields = "registry" to decode it; %w`, err)
+	}
+	return fmt.Errorf("cannot hide or rename fields of the value: %w", err)
+}
+
+// storeFlat replaces the value of a row with one JSON object of its fields.
+func (p *Program) storeFlat(row *sinks.Row) error {
+	start := len(p.flat)
+	p.flat = append(p.flat, '{')
+	for i := range p.stored {
+		f := &p.stored[i]
+		if f.Class == typed.Unchanged {
+			return errUnchanged(string(f.Name))
+		}
+		if row.Op == "" || string(f.Name) != sinks.OpColumn {
+			p.flat = envelope.AppendFields(p.flat, p.stored[i:i+1])
+		}
+	}
+	if row.Op != "" {
+		p.flat = typed.AppendQuoted(envelope.AppendName(p.flat, []byte(sinks.OpColumn)), []byte(row.Op))
+	}
+	p.flat = append(p.flat, '}')
+	row.Value = slices.Clip(p.flat[start:])
+	for i, c := range row.Value {
+		if c == '\n' || c == '\r' { // between the tokens of a nested value
+			row.Value[i] = ' '
+		}
+	}
+	return nil
+}
+
+// rawValueWarnings names the expressions that use the undecoded value of a mapping which hides fields.
+func rawValueWarnings(c *Config) (warnings []string) {
+	if !c.Hides() {
+		return nil
+	}
+	const advice = "%s uses the undecoded value, which still has the hidden fields: decode it, as in toJSON(json(value)) or toJSON(row)"
+	for _, column := range c.Columns {
+		if usesRawValue(syntaxOf(column.Value)) {
+			warnings = append(warnings, fmt.Sprintf(advice, fmt.Sprintf("column %q", column.Name)))
+		}
+	}
+	if slices.ContainsFunc(results(syntaxOf(c.Value)), func(n ast.Node) bool { return nameOf(n) != "value" && usesRawValue(n) }) {
+		warnings = append(warnings, fmt.Sprintf(advice, "mapping.value"))
+	}
+	return warnings
+}
+
+// results returns the branches of an expression that may be its result.
+func results(n ast.Node) []ast.Node {
+	if choice, ok := n.(*ast.ConditionalNode); ok {
+		return append(results(choice.Exp1), results(choice.Exp2)...)
+	}
+	return []ast.Node{n}
+}
+
+func usesRawValue(n ast.Node) bool {
+	var uses rawUses
+	if n != nil {
+		ast.Walk(&n, &uses)
+	}
+	return uses > 0
+}
+
+// rawUses counts the uses of the variable value that may pass on its bytes.
+type rawUses int
+
+// Visit implements [ast.Visitor].
+func (u *rawUses) Visit(node *ast.Node) {
+	name, operands := callOf(*node)
+	harmless := isSchemaFunction(name) || slices.Contains([]string{"json", "len", "sha256"}, name)
+	if comparison, ok := (*node).(*ast.BinaryNode); ok && (comparison.Operator == "==" || comparison.Operator == "!=") {
+		harmless, operands = true, []ast.Node{comparison.Left, comparison.Right}
+	}
+	for _, operand := range operands {
+		if harmless && nameOf(operand) == "value" {
+			*u--
+		}
+	}
+	if nameOf(*node) == "value" {
+		*u++
+	}
+}

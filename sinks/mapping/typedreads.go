@@ -1,0 +1,124 @@
+package mapping
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/expr-lang/expr/ast"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/envelope"
+)
+
+// typedRead is a column whose expression is a plain path into a value that may have a schema, such as
+// item.price or row.address.since.
+type typedRead struct {
+	column int
+	// root is "item", "row", or the variable that a function decodes: "key" or "value".
+	root  string
+	names []string
+}
+
+// findTypedReads leaves out row.NAME, which takes the field as it is.
+func (p *Program) findTypedReads() (reads []typedRead) {
+	for i, name := range p.names {
+		read := typedRead{column: i}
+		if p.HasFields() && read.parse(p.declared[name].syntax) && (read.root != "row" || len(read.names) > 1) {
+			reads = append(reads, read)
+		}
+	}
+	return reads
+}
+
+func (t *typedRead) parse(n ast.Node) bool {
+	switch n := n.(type) {
+	case *ast.ChainNode:
+		return t.parse(n.Node)
+	case *ast.MemberNode:
+		name, fixed := n.Property.(*ast.StringNode)
+		if !fixed || !t.parse(n.Node) {
+			return false
+		}
+		t.names = append(t.names, name.Value)
+		return true
+	}
+	function, args := callOf(n)
+	if _, decodes := decoders()[function]; decodes && len(args) > 0 {
+		t.root = nameOf(args[0])
+		return t.root == "key" || t.root == "value"
+	}
+	t.root = nameOf(n)
+	return t.root == "item" || t.root == "row"
+}
+
+// schemaOf returns the schema of the value that a column has read in the current row, or nil.
+func (p *Program) schemaOf(read *typedRead) (schema *typed.Schema) {
+	names := read.names
+	switch read.root {
+	case "row":
+		if f := envelope.Find(p.event.fields, names[0]); f != nil {
+			schema, names = f.Schema, names[1:]
+		}
+	case "item":
+		schema = p.itemOrigin().schema
+	default:
+		isRoot := func(d decoding) bool { return d.part == map[string]part{"key": keyPart, "value": valuePart}[read.root] }
+		if i := slices.IndexFunc(p.run.decodings, isRoot); i >= 0 {
+			schema = p.run.decodings[i].schema.Describe(p.run.decodings[i].Decoded)
+		}
+	}
+	for _, name := range names {
+		schema = schema.Member(0, typed.OfText(name).Bytes)
+	}
+	return schema
+}
+
+// typeReads tells the sink the kinds of the columns that only read a field of a schema.
+func (p *Program) typeReads(row *sinks.Row) {
+	for i := range p.typedReads {
+		read := &p.typedReads[i]
+		schema, cell := p.schemaOf(read), &row.Cells[read.column]
+		if schema == nil || len(schema.Parts) > 0 || schema.Kind == "bytes" && !p.config.DecodesFields() {
+			continue
+		}
+		if kind := p.restore(schema, cell); kind != "" {
+			for len(row.ReadKinds) <= read.column {
+				row.ReadKinds = append(row.ReadKinds, "")
+			}
+			row.ReadKinds[read.column] = widest(kind)
+		}
+	}
+}
+
+// widest returns the kind that holds the values of later versions too. A column with an expression
+// does not follow its field's schema.
+func widest(kind string) string {
+	switch {
+	case strings.HasPrefix(kind, sinks.KindDecimal):
+		return sinks.KindDecimal
+	case kind == "int32":
+		return "int"
+	case kind == sinks.KindMillis:
+		return sinks.KindMicros
+	}
+	return kind
+}
+
+// restore gives a value of the interpreter the type of its schema, and returns its kind or "".
+//
+// Earlier releases have delivered such values as text, so they change only under the settings that are
+// newer than those. The kind suffices for a new column to get the right type.
+func (p *Program) restore(schema *typed.Schema, v *typed.Value) (kind string) {
+	switch {
+	case schema == nil, v.IsNumber() && envelope.IsTimeKind(schema.Kind): // decode(…) leaves Debezium's times as numbers
+		return ""
+	case p.config.DecodesFields() || p.transforms != nil:
+		p.run.logical.Restore(schema, v)
+	case v.Class == typed.JSON:
+		envelope.MarkBytes(schema, v)
+	case schema.Kind == "bytes":
+		v.Connect = v.Class == typed.Text // so that a column for bytes decodes the base64
+	}
+	return schema.Column
+}
