@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"forebay/internal/base/setting"
+	"forebay/sinks"
 )
 
 // decoder fills a Config from the output of the TOML parser. It goes on after a problem, so that
@@ -38,6 +39,9 @@ func (d *decoder) decode(key string, value any, target reflect.Value) {
 		return
 	case Registry:
 		d.decodeRegistry(key, value, target.Addr().Interface().(*Registry))
+		return
+	case sinks.FieldTexts:
+		d.decodeFieldTexts(key, value, target.Addr().Interface().(*sinks.FieldTexts))
 		return
 	case Secret:
 		d.decodeSecret(key, value, target)

@@ -86,6 +86,7 @@ func parse(list []sinks.Kind, path string, text []byte, known map[string]fileTex
 	d.decode("", document, reflect.ValueOf(&f.Config).Elem())
 	f.fill(f.Node.ID, list)
 	f.findPEMFiles(d.dir)
+	d.readSchemaFiles(&f.Config)
 	rules := &source{file: path, lines: src.lines}
 	f.validate(list, rules)
 	src.addUnlessFollows(rules.problems)

@@ -61,6 +61,7 @@ func (f *File) Values() map[string]Value {
 		}
 		values[key] = value
 	})
+	f.addMappingDigests(values)
 	return values
 }
 

@@ -11,6 +11,7 @@ import (
 	"forebay/gateway/internal/positions"
 	"forebay/gateway/internal/sinkbuild"
 	"forebay/sinks"
+	"forebay/sinks/mapping"
 )
 
 // Mapped says from which batch on a sink has used a mapping, in one lane.
@@ -53,6 +54,12 @@ func checksumOf(c *config.Sink) uint32 {
 	}
 	if s := m.Schema; s != nil {
 		text = fmt.Appendf(text, "%q%d%q%q", s.Subject, s.Version, s.Message, s.Exclude)
+	}
+	if m.Transforms() {
+		text = fmt.Appendf(text, "transforms%q%q%q%q%q%q%q", m.Include, m.Exclude, m.Mask, m.Hash, mapping.HashKeyCheck(m), m.Rename, m.Flatten)
+	}
+	if m.SchemaFile != "" {
+		text = fmt.Appendf(text, "files%q%q%q%q", mapping.SchemaDigest(m.SchemaTexts), m.Message, mapping.SchemaDigest(m.KeySchemaTexts), m.KeyMessage)
 	}
 	if rules, ok := sinkbuild.UpdateRules(c); ok {
 		text = fmt.Appendf(text, "%q", rules)

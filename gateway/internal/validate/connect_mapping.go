@@ -8,6 +8,7 @@ import (
 	"forebay/internal/base/preflight"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/mapping"
 )
 
 // checkMapping runs the newest records through the mapping and the sink's format.
@@ -50,6 +51,12 @@ func (s sinkCheck) checkMapping(ctx context.Context, report preflight.Report) {
 		about.Uncheckedf("its topics have no records yet: try some with `forebay mapping test --sink %s`", s.name)
 	}
 	reportMisreads(preview.Mapper, settings.Mapping, sample, about)
+	if settings.Mapping != nil {
+		unseen, _ := mapping.UnseenFields(ctx, *settings.Mapping, sample.records) // the trial has reported a registry's failure
+		for _, warning := range unseen {
+			about.Warnf("%s", warning)
+		}
+	}
 }
 
 // reportMisreads warns of what the tried records, or else the neighbouring topics, have revealed.
@@ -61,7 +68,7 @@ func reportMisreads(mapper sinks.Mapper, m *sinks.Mapping, tried sample, about p
 	for _, notice := range notices {
 		about.Warnf("%s", notice)
 	}
-	readsPlainJSON := m != nil && m.Fields != "" && m.Unwrap == "" && !m.AcceptUndecoded
+	readsPlainJSON := m != nil && m.Fields == sinks.FieldsJSON && m.Unwrap == "" && !m.AcceptUndecoded
 	if len(notices) == 0 && readsPlainJSON && tried.debezium != "" {
 		about.Warnf(`%s. Replace mapping.fields with unwrap = "debezium-flat", or set mapping.acceptUndecoded = true if the stored values are right`, tried.debezium)
 	}
