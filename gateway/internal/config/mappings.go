@@ -42,12 +42,12 @@ func (d *decoder) readSchemaFiles(c *Config) {
 	}
 }
 
-// addMappingDigests adds a value for each part of a mapping that its text does not show, and on which
-// the nodes must still agree: the content of a schema file, and the secret hashKey.
-func (f *File) addMappingDigests(values map[string]Value) {
+// addMappingValues adds a value for each part of a mapping that its keys do not show, and on which the
+// nodes must still agree: the content of a schema file, an empty mask, and the secret hashKey.
+func (f *File) addMappingValues(values map[string]Value) {
 	for name, sink := range f.Sinks {
-		add := func(key, digest string) {
-			values["sinks."+name+".mapping."+key] = Value{Shown: digest, actual: Secret(digest)}
+		add := func(key, text string) {
+			values["sinks."+name+".mapping."+key] = Value{Shown: text, actual: Secret(text)}
 		}
 		m := sink.Mapping
 		if m == nil {
@@ -58,6 +58,11 @@ func (f *File) addMappingDigests(values map[string]Value) {
 		}
 		if m.KeySchemaTexts != nil {
 			add("keySchemaFile.content", mapping.SchemaDigest(m.KeySchemaTexts))
+		}
+		for path, mask := range m.Mask {
+			if mask == "" { // other empty values count as absent
+				add(join("mask", path), `""`)
+			}
 		}
 		if m.HashKey != "" {
 			add("hashKey.check", mapping.HashKeyCheck(m))

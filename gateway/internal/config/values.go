@@ -61,7 +61,7 @@ func (f *File) Values() map[string]Value {
 		}
 		values[key] = value
 	})
-	f.addMappingDigests(values)
+	f.addMappingValues(values)
 	return values
 }
 
