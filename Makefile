@@ -15,7 +15,7 @@
 # make bulk    OpenSearch, Elasticsearch, ClickHouse and a second Forebay as destinations (`.ci/run bulk` installs them)
 # make kubernetes   the manifests and the Helm chart on a real control plane, where no pod runs (.ci/install-kubernetes)
 # make bench-sinks   each sink beside its bare client
-# make bench-typed   JSON into typed Parquet beside DuckDB, two minutes (pip); PROFILE=DIR keeps CPU profiles
+# make bench-typed   JSON, Avro and Protobuf into typed Parquet beside DuckDB, four minutes (pip); PROFILE=DIR keeps CPU profiles
 # make bench-size    the size of Parquet files beside pyarrow's, two minutes (pip)
 # make bench-jdbc   RECORDS=600000 from Kafka into PostgreSQL, ONLY=JDBC or JDBCUpserts, beside Debezium's JDBC sink (Java 17, Maven, PostgreSQL); PROFILE=DIR as above
 # make bench-iceberg   RECORDS=3000000 from Kafka into Iceberg beside iceberg-kafka-connect (.ci/install-iceberg, .ci/install-readers); PROFILE=DIR as above

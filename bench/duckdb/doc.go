@@ -1,4 +1,4 @@
-// Package duckdb measures the way from JSON to typed Parquet, beside DuckDB. `make bench-typed`
+// Package duckdb measures the way from JSON, Avro and Protobuf to typed Parquet, beside DuckDB. `make bench-typed`
 // runs it. It holds no product code.
 //
 // Both read the same file of lines, know the types, compress with snappy and sync their output.

@@ -1,9 +1,7 @@
 package duckdb
 
 import (
-	"bufio"
 	"cmp"
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -28,6 +26,7 @@ import (
 const (
 	duckDB, byFields, withRest, byExpressions = "DuckDB", "fields", "fields+rest", "json(value).x"
 	fromLog                                   = "a node, from its log"
+	avro, avroBySchema, protobuf              = "Avro", "Avro without columns", "Protobuf"
 
 	rounds = 3
 )
@@ -51,17 +50,23 @@ type cost struct{ processor, wall, rss float64 }
 func TestBesideDuckDB(t *testing.T) {
 	n, dir := formattest.Scaled(t, 500_000), t.TempDir()
 	input := filepath.Join(dir, "orders.jsonl")
-	writeInput(t, input, n)
+	writeInputs(t, input, n)
 	all := []contender{
 		{duckDB, 1},
 		{byFields, 1},
 		{withRest, 1},
 		{byExpressions, 1},
+		{avro, 1},
+		{avroBySchema, 1},
+		{protobuf, 1},
 		{fromLog, 1},
 		{duckDB, 2},
 		{byFields, 2},
 		{withRest, 2},
 		{byExpressions, 2},
+		{avro, 2},
+		{avroBySchema, 2},
+		{protobuf, 2},
 		{fromLog, 2},
 	}
 	costs, outputs := map[contender][]cost{}, make([]string, len(all))
@@ -116,19 +121,6 @@ func sizeOf(t *testing.T, pattern string) (size int) {
 		size += int(info.Size())
 	}
 	return size
-}
-
-func writeInput(t *testing.T, name string, n int) {
-	t.Helper()
-	f, err := os.Create(name)
-	must(t, err)
-	w, fields := bufio.NewWriterSize(f, 1<<20), orders.New()
-	for i := range n {
-		_, _ = w.Write(append(fields.Append(w.AvailableBuffer(), i), '\n')) // Flush has the error
-	}
-	must(t, w.Flush())
-	must(t, f.Sync())
-	must(t, f.Close())
 }
 
 // The times are read as TIMESTAMP, which spares DuckDB its library of time zones. All are in UTC.
@@ -193,24 +185,13 @@ func TestOneDelivery(t *testing.T) {
 	if way == "" {
 		t.Skip("skipped: TestBesideDuckDB runs it")
 	}
-	var m sinks.Mapping
-	if way == withRest {
-		m.Rest = "_rest"
-	}
-	for _, f := range orders.New() {
-		column := sinks.Column{Name: f.Name, Type: f.Type, Value: "json(value)." + f.Name}
-		if way != byExpressions {
-			m.Fields, column.Value = "json", ""
-		}
-		m.Columns = append(m.Columns, column)
-	}
-	program, err := mapping.Compile(m)
+	program, err := mapping.Compile(mappingOf(t, way))
 	must(t, err)
 	sink, err := file.New(file.Config{Dir: os.Getenv("TYPED_OUT"), Format: format.Parquet, Compression: format.Snappy, Mapper: program})
 	must(t, err)
 	must(t, sink.Open(t.Context(), sinktest.Identity(1, 1)))
 	b := sinktest.NewBatch(1, 1, nil)
-	b.Read = readInput
+	b.Read = inputOf(way).read
 	var spent formattest.Cost
 	spent.Add(func() { must(t, sink.Deliver(t.Context(), b, sinktest.Accept)) })
 	must(t, sink.Close())
@@ -219,18 +200,25 @@ func TestOneDelivery(t *testing.T) {
 	fmt.Println(spent.Processor.Seconds(), spent.Wall.Seconds(), usage.Maxrss)
 }
 
-func readInput(_ context.Context, take func(*sinks.Record) error) error {
-	f, err := os.Open(os.Getenv("TYPED_INPUT"))
-	if err != nil {
-		return err
+func mappingOf(t *testing.T, way string) (m sinks.Mapping) {
+	t.Helper()
+	switch way {
+	case byExpressions:
+	case withRest:
+		m.Fields, m.Rest = sinks.FieldsJSON, "_rest"
+	case avro, avroBySchema, protobuf:
+		m.Fields, m.Registries = sinks.FieldsRegistry, map[string]sinks.Registry{"main": serveSchemas(t)}
+	default:
+		m.Fields = sinks.FieldsJSON
 	}
-	defer func() { _ = f.Close() }()
-	lines, rec := bufio.NewScanner(f), sinks.Record{Topic: "orders"}
-	for lines.Buffer(make([]byte, 256<<10), 0); lines.Scan(); rec.Offset++ {
-		rec.Value = lines.Bytes()
-		if err := take(&rec); err != nil {
-			return err
+	for _, f := range orders.New() {
+		column := sinks.Column{Name: f.Name, Type: f.Type}
+		if way == byExpressions {
+			column.Value = "json(value)." + f.Name
+		}
+		if way != avroBySchema {
+			m.Columns = append(m.Columns, column)
 		}
 	}
-	return lines.Err()
+	return m
 }

@@ -3,12 +3,10 @@ package orders
 import (
 	"encoding/base64"
 	"fmt"
-	"math/big"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // WithSchema writes the records as the JsonConverter of Kafka Connect does: {schema, payload}.
@@ -25,13 +23,17 @@ func (fields Fields) WithSchema() WithSchema {
 		switch f.Type {
 		case "timestamp":
 			logical = `"name":"org.apache.kafka.connect.data.Timestamp","version":1,`
-			payload[i].value = func(r *rand.Rand, n int) string { return milliseconds(f.value(r, n)) }
+			payload[i].value = func(r *rand.Rand, n int) string {
+				return strconv.FormatInt(spelled(f.value(r, n)).time().UnixMilli(), 10)
+			}
 		case "decimal(12,2)":
 			logical = `"name":"org.apache.kafka.connect.data.Decimal","version":1,` +
 				`"parameters":{"scale":"2","connect.decimal.precision":"12"},`
-			payload[i].value = func(r *rand.Rand, n int) string { return unscaled(f.value(r, n)) }
+			payload[i].value = func(r *rand.Rand, n int) string {
+				return `"` + base64.StdEncoding.EncodeToString(spelled(f.value(r, n)).unscaled()) + `"`
+			}
 		}
-		schemas[i] = fmt.Sprintf(`{"type":%q,"optional":%t,%s"field":%q}`, f.Connect, f.Name == "coupon", logical, f.Name)
+		schemas[i] = fmt.Sprintf(`{"type":%q,"optional":%t,%s"field":%q}`, f.Connect, f.isOptional(), logical, f.Name)
 	}
 	return WithSchema{strings.Join(schemas, ","), payload}
 }
@@ -40,15 +42,4 @@ func (fields Fields) WithSchema() WithSchema {
 func (w WithSchema) Append(dst []byte, number int) []byte {
 	dst = fmt.Appendf(dst, `{"schema":{"type":"struct","fields":[%s],"optional":false,"name":"shop.Order"},"payload":`, w.members)
 	return append(w.payload.Append(dst, number), '}')
-}
-
-func milliseconds(quoted string) string {
-	at, _ := time.Parse(time.RFC3339, strings.Trim(quoted, `"`)) // this package has written it
-	return strconv.FormatInt(at.UnixMilli(), 10)
-}
-
-// unscaled takes a decimal that is not negative. The bytes leave room for the sign's bit.
-func unscaled(decimal string) string {
-	n, _ := new(big.Int).SetString(strings.Replace(decimal, ".", "", 1), 10)
-	return `"` + base64.StdEncoding.EncodeToString(n.FillBytes(make([]byte, n.BitLen()/8+1))) + `"`
 }

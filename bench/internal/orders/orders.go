@@ -61,7 +61,7 @@ func New() Fields {
 
 // Append appends the record of a number, without a line break.
 func (fields Fields) Append(dst []byte, number int) []byte {
-	r, before := rand.New(rand.NewPCG(1, uint64(number))), `{"`
+	r, before := randomOf(number), `{"`
 	for _, f := range fields {
 		for _, part := range [...]string{before, f.Name, `":`, f.value(r, number)} {
 			dst = append(dst, part...)
