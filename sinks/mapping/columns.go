@@ -10,7 +10,6 @@ import (
 	"github.com/expr-lang/expr/vm"
 
 	"forebay/internal/typed"
-	"forebay/sinks"
 	"forebay/sinks/registry"
 )
 
@@ -50,6 +49,8 @@ func (p *Program) chosen(all []*registry.Column) (fields []*registry.Column, err
 	for _, f := range all {
 		switch lower := strings.ToLower(f.Name); {
 		case slices.Contains(exclude, f.Name):
+		case lower != "" && strings.EqualFold(f.Name, p.config.Rest):
+			return nil, fmt.Errorf(`field %q has the name of the rest column: set mapping.rest to another name`, f.Name)
 		case seen[lower] || lower == "":
 			return nil, fmt.Errorf("the name of field %q is empty, or differs from another only in case: add it to schema.exclude", f.Name)
 		default:
@@ -57,7 +58,7 @@ func (p *Program) chosen(all []*registry.Column) (fields []*registry.Column, err
 		}
 	}
 	for i, name := range p.names {
-		if p.cells[i] == nil && !seen[strings.ToLower(name)] {
+		if p.cells[i] == nil && i != p.RestColumn() && !seen[strings.ToLower(name)] {
 			return nil, fmt.Errorf("column %q has no value, and no field of that name is left to fill it", name)
 		}
 	}
@@ -91,39 +92,69 @@ func (p *Program) addFields(fields []*registry.Column) {
 			names, cells = append(names, name), append(cells, p.cells[i])
 		}
 	}
-	p.reader = registry.NewReader(fields[0], names[len(fields):])
 	p.fields, p.names, p.cells = fields, names, cells
+	p.reader, p.unpinned = p.newReader(), p.newUnpinned()
+}
+
+// newReader hides the fields that are excluded, and those that an expression replaces, because
+// such an expression may be there to mask the value.
+func (p *Program) newReader() *registry.Reader {
+	own := slices.DeleteFunc(slices.Clone(p.names[len(p.fields):]), func(name string) bool { return name == p.config.Rest })
+	reader := registry.NewReader(p.fields[0], own)
+	for _, name := range p.config.Schema.Exclude {
+		reader.Hide(name)
+	}
+	for i, f := range p.fields {
+		if p.cells[i] != nil {
+			reader.Hide(f.Name)
+		}
+	}
+	return reader
 }
 
 // schemaCell fills a column that is a field of the schema.
-func (p *Program) schemaCell(i int, cell *typed.Value) (err error) {
-	r, field := &p.run, p.fields[i]
-	if r.rec.Value == nil {
-		return errors.New("the value is nil, so it has no fields: leave such records out with when = 'value != nil'")
+func (p *Program) schemaCell(i int, cell *typed.Value) error {
+	d, err := p.schemaValue()
+	if err == nil {
+		*cell, err = p.fields[i].Cell(d, p.run.document)
 	}
-	if r.value == nil {
-		d, err := r.decode(encoded{string(r.rec.Value), valuePart}, "", field.Format())
-		if err == nil {
-			d, err = p.reader.WithDefaults(d, host{r})
-		}
-		if err != nil {
-			return err
-		}
-		r.value = &d
-	}
-	*cell, err = field.Cell(*r.value, func(v any) ([]byte, error) {
-		w := jsonWriter{run: r, spellsNaN: true}
-		err := w.value(v, 0)
-		return w.b, err
-	})
 	return err
 }
 
-// noteUnused names the fields of the record that the schema of the columns lacks.
-func (p *Program) noteUnused(row *sinks.Row) {
-	if p.run.value != nil {
-		row.Fields = p.reader.AppendUnused(row.Fields, *p.run.value)
+// schemaValue decodes the record's value, once for all columns.
+func (p *Program) schemaValue() (d registry.Decoded, err error) {
+	r := &p.run
+	if r.value != nil {
+		return *r.value, nil
 	}
+	if r.rec.Value == nil {
+		return d, errors.New("the value is nil, so it has no fields: " + p.nilAdvice())
+	}
+	if d, err = r.decode(encoded{string(r.rec.Value), valuePart}, "", p.fields[0].Format()); err == nil {
+		d, err = p.reader.WithDefaults(d, host{r})
+	}
+	switch {
+	case err != nil:
+		return d, err
+	case d.Value == nil && p.deletesOnNil: // the usual advice would leave out tombstones too
+		return d, errors.New("the value is null, so it has no fields: leave such records out with when = 'value == nil || decode(value) != nil'")
+	}
+	r.value = new(d)
+	return d, nil
+}
+
+func (p *Program) nilAdvice() string {
+	if p.deletesOnNil {
+		return "to delete its row, give the column a value from the record's key in mapping.columns, such as 'decode(key).id'"
+	}
+	return "leave such records out with when = 'value != nil'"
+}
+
+// document writes a decoded value as JSON.
+func (r *evaluation) document(v any) ([]byte, error) {
+	w := jsonWriter{run: r, spellsNaN: true}
+	err := w.value(v, 0)
+	return w.b, err
 }
 
 // Shape returns what the registry's schema says about a column, at every depth. It is zero for a

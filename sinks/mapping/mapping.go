@@ -69,6 +69,9 @@ type Program struct {
 	// source has a column of that name.
 	fields []*registry.Column
 	reader *registry.Reader
+	// unpinned is nil without a schema. deletesOnNil is that of the current [sinks.Rows].
+	unpinned     *unpinned
+	deletesOnNil bool
 
 	// declared has the stated kind and the rules of each column of the source, by name.
 	declared map[string]declaration

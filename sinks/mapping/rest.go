@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/internal/rest"
 )
 
 // RestColumn returns the index of the column that "rest" names, or -1.
@@ -20,7 +21,7 @@ func (p *Program) RestColumn() int {
 // addRestColumn makes the rest column the last of the mapping, unless "columns" lists it.
 func addRestColumn(c *Config) {
 	listed := slices.ContainsFunc(c.Columns, func(column Column) bool { return strings.EqualFold(column.Name, c.Rest) })
-	if c.Rest != "" && c.HasFields() && !listed {
+	if c.Rest != "" && (c.HasFields() || c.Schema != nil) && !listed {
 		c.Columns = append(c.Columns, Column{Name: c.Rest})
 	}
 }
@@ -31,8 +32,8 @@ func (p *Program) declareRest(report setting.Report) {
 	d, listed := p.declared[name]
 	switch {
 	case name == "":
-	case !p.HasFields():
-		report("rest", `goes with fields = "json" or unwrap`)
+	case !p.HasFields() && p.config.Schema == nil:
+		report("rest", `goes with fields, unwrap or schema`)
 	case sinks.OriginKind(strings.ToLower(name)) != "":
 		report("rest", `is %q, which says where a row came from: choose another name, such as "_rest"`, name)
 	case !listed || d.syntax != nil || d.unit != "":
@@ -45,12 +46,14 @@ func (p *Program) declareRest(report setting.Report) {
 }
 
 // fillRest moves the fields that the mapping's columns have left into the rest column.
-func (f *filler) fillRest(row *sinks.Row) error {
+func (f *filler) fillRest(row *sinks.Row) error { return fillRest(row, f.rest, &f.objects) }
+
+func fillRest(row *sinks.Row, column int, objects *rest.Builder) error {
 	for i := range row.Fields {
-		if err := f.objects.Add(row.Fields[i].Name, &row.Fields[i].Value); err != nil {
+		if err := objects.Add(row.Fields[i].Name, &row.Fields[i].Value); err != nil {
 			return fmt.Errorf("rest: %w", err)
 		}
 	}
-	row.Cells[f.rest] = f.objects.Take()
+	row.Cells[column] = objects.Take()
 	return nil
 }

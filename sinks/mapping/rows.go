@@ -69,6 +69,7 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	}
 	p.run.reset(rec)
 	p.short.reset(rec)
+	p.deletesOnNil = rows.DeleteOnNil
 	p.event, p.item, p.bound = event{}, item{}, false
 	err := p.evaluate(rec, rows)
 	if p.run.missing != nil {
@@ -157,8 +158,7 @@ func (p *Program) fillRow(row *sinks.Row, rows *sinks.Rows) error {
 	if p.typedReads != nil {
 		p.typeReads(row)
 	}
-	p.noteUnused(row)
-	return nil
+	return p.takeUnpinned(row, rows)
 }
 
 func (p *Program) interpretColumn(i int, cell *typed.Value) error {

@@ -19,7 +19,9 @@ type Reader struct {
 	codec codec
 	// known has the names of the schema's fields. own has those of further columns, in lower case.
 	known, own map[string]bool
-	views      map[*shape]*view
+	// hidden has the folded names and ids of the fields that [Reader.Hide] has named.
+	hidden map[string]bool
+	views  map[*shape]*view
 }
 
 // view is what sets one version apart from that of the columns.
@@ -41,6 +43,25 @@ func NewReader(c *Column, own []string) *Reader {
 	return r
 }
 
+// Hide keeps a field of the schema out of [Reader.AppendUnused] under any other name: one that
+// differs only in case or underscores, an Avro alias, or one with its Protobuf number. Call it
+// before the first record.
+func (r *Reader) Hide(name string) {
+	if r.hidden == nil {
+		r.hidden = map[string]bool{}
+	}
+	r.hidden[typed.Fold(name)] = true
+	if i := slices.IndexFunc(r.of.fields, func(f field) bool { return f.name == name }); i >= 0 {
+		for _, id := range r.of.fields[i].ids {
+			r.hidden[typed.Fold(id)] = true
+		}
+	}
+}
+
+func (r *Reader) hides(nameOrID string) bool {
+	return len(r.hidden) > 0 && r.hidden[typed.Fold(nameOrID)]
+}
+
 func (r *Reader) view(d Decoded) *view {
 	if v := r.views[d.shape]; v != nil {
 		return v
@@ -50,7 +71,7 @@ func (r *Reader) view(d Decoded) *view {
 		used[d.shape.find(&r.of.fields[i], i)] = true
 	}
 	for i, f := range d.shape.fields {
-		if !used[i] {
+		if !used[i] && !slices.ContainsFunc(f.ids, r.hides) {
 			v.unused = r.appendName(v.unused, f.name)
 		}
 	}
@@ -65,7 +86,7 @@ func (r *Reader) view(d Decoded) *view {
 }
 
 func (r *Reader) appendName(dst []sinks.Field, name string) []sinks.Field {
-	if len(r.own) > 0 && r.own[strings.ToLower(name)] {
+	if r.hides(name) || len(r.own) > 0 && r.own[strings.ToLower(name)] {
 		return dst
 	}
 	return append(dst, sinks.Field{Name: typed.OfText(name).Bytes})

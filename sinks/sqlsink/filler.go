@@ -144,9 +144,7 @@ func (f *filler) appendRow(dst []Value, from *sinks.Row, deletes bool) ([]Value,
 		err = f.place(dst[at:], from, deletes)
 	} else {
 		dst = append(dst, cells...)
-		for i := range from.Fields { // those of a newer schema
-			f.watch.Unused(from.Fields[i].Name)
-		}
+		err = f.leaveOutUnpinned(from.Fields)
 	}
 	if err == nil && !deletes {
 		f.watch.Row(dst[at:])

@@ -77,6 +77,24 @@ func (l *layout) newRestFiller(t *Table) *restFiller {
 	return r
 }
 
+// leaveOutUnpinned takes the fields that the version in mapping.schema lacks. They never get a
+// column. An error refuses the record.
+func (f *filler) leaveOutUnpinned(fields []typed.Field) error {
+	for i := range fields {
+		f.watch.Unused(fields[i].Name)
+	}
+	if f.rest == nil {
+		return nil
+	}
+	f.rest.Reset()
+	for i := range fields {
+		if err := f.rest.Add(fields[i].Name, &fields[i].Value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // restValue closes the object for a rest column. An empty one is NULL, if the column takes that.
 func (c *Column) restValue(objects *rest.Builder) Value {
 	v := objects.Take()

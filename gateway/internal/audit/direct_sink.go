@@ -153,7 +153,7 @@ func (s *directCheck) compare(ctx context.Context) error {
 	if err := s.checkMismatch(ctx); err != nil {
 		return err
 	}
-	s.traits = s.reader.Traits()
+	s.traits = s.currentTraits()
 	s.Notes = slices.Concat(s.traits.Notes, s.Notes)
 	for _, what := range s.traits.Unproved {
 		s.unproved(what)

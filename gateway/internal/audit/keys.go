@@ -122,7 +122,7 @@ func (k *keyCheck) compare(ctx context.Context) error {
 	if err := k.scan(ctx); err != nil {
 		return err
 	}
-	k.traits = k.keyed.Traits()
+	k.traits = k.currentTraits()
 	incomplete := k.addLater(ctx)
 	if endsAudit(ctx, incomplete) {
 		return incomplete

@@ -104,7 +104,7 @@ func (s *offsetCheck) compare(ctx context.Context) error {
 	if err := s.scan(ctx); err != nil {
 		return err
 	}
-	s.traits = s.reader.Traits()
+	s.traits = s.currentTraits()
 	step, routes := s.audit.counter("comparing the rows of sink "+s.Sink), routesTo(s.audit.File, s.Sink)
 	add := func(it item) error {
 		step()

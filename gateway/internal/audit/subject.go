@@ -14,6 +14,7 @@ import (
 	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/readback"
 	"forebay/internal/record"
+	"forebay/sinks/mapping"
 )
 
 // subject is a sink under audit, whether it is compared with the log or with Kafka.
@@ -23,6 +24,8 @@ type subject struct {
 	built  *sinkbuild.Sink
 	reader readback.Reader
 	traits readback.Traits
+	// pinned is nil unless the sink's columns come from mapping.schema.
+	pinned *mapping.Program
 	// undelivered has each lane's first batch that the destination may lack.
 	undelivered []uint64
 }
@@ -39,6 +42,7 @@ func newSubject(a *audit, name string) subject {
 func (s *subject) openReader(ctx context.Context) error {
 	settings := s.audit.File.Sinks[s.Sink]
 	build := func(c config.Sink) (*sinkbuild.Sink, error) {
+		s.pinned, _ = c.Fetched.(*mapping.Program)
 		return sinkbuild.New(s.Sink, c, io.Discard, slog.New(slog.DiscardHandler))
 	}
 	sink, err := build(settings)
@@ -59,6 +63,27 @@ func (s *subject) openReader(ctx context.Context) error {
 	s.traits = s.reader.Traits()
 	s.built = sink
 	return nil
+}
+
+// unstoredFields is the reason in [readback.Traits.Unproved] for values that no column has.
+const unstoredFields = "fields that are not stored"
+
+// currentTraits returns what the reader has found so far, and adds the fields that the mapping
+// has withheld from it.
+func (s *subject) currentTraits() readback.Traits {
+	traits := s.reader.Traits()
+	if s.pinned == nil {
+		return traits
+	}
+	fields := s.pinned.UnpinnedFields()
+	if len(fields) == 0 {
+		return traits
+	}
+	slices.Sort(fields)
+	note := fmt.Sprintf("The version in mapping.schema lacks the fields %.64q. Those values are not stored, and were not compared.", fields)
+	traits.Notes = append(slices.Clip(traits.Notes), note)
+	traits.Unproved = append(slices.Clip(traits.Unproved), unstoredFields)
+	return traits
 }
 
 // failed ends the check after an error. It returns only an error that ends the whole audit.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/sinkbuild"
@@ -43,18 +44,26 @@ type misread struct {
 type mappingNotices struct {
 	key  string
 	lane noticeLog
-	// settings has no notices. mapper is nil if the sink has no mapping, and keeper for most kinds.
+	// settings has no notices.
 	settings misread
-	mapper   sinks.Notifier
-	keeper   sinkbuild.NoticeKeeper
+	sources  atomic.Pointer[noticeSources]
 	storing  sync.Mutex
 }
 
+// noticeSources are replaced together with a stand-in. mapper is nil if the sink has no mapping or
+// is a stand-in, and keeper is nil for most kinds.
+type noticeSources struct {
+	mapper sinks.Notifier
+	keeper sinkbuild.NoticeKeeper
+}
+
 func newMappingNotices(name string, lane noticeLog, c *config.Sink) *mappingNotices {
-	return &mappingNotices{
+	m := &mappingNotices{
 		key: misreadKey(name), lane: lane,
 		settings: misread{Checksum: checksumOf(c), AcceptUndecoded: c.Mapping != nil && c.Mapping.AcceptUndecoded},
 	}
+	m.sources.Store(new(noticeSources))
+	return m
 }
 
 // stored returns the value in the log, unless other settings gave it.
@@ -68,21 +77,23 @@ func (m *mappingNotices) stored() misread {
 	return misread{}
 }
 
-// keep restores a sink's own notices, and stores them from now on. keeper may be nil.
-func (m *mappingNotices) keep(keeper sinkbuild.NoticeKeeper) {
-	m.keeper = keeper
+// watch restores a sink's own notices, and stores them and those of its mapper from now on. Either
+// argument may be nil.
+func (m *mappingNotices) watch(mapper sinks.Mapper, keeper sinkbuild.NoticeKeeper) {
 	if state := m.stored().Sink; keeper != nil && state != "" {
 		keeper.RestoreNotices(state)
 	}
+	notifier, _ := mapper.(sinks.Notifier)
+	m.sources.Store(&noticeSources{notifier, keeper})
 }
 
 // list returns the stored notices, and then the mapper's new ones.
 func (m *mappingNotices) list() []string {
-	all := m.stored().Notices
-	if m.mapper == nil {
+	all, mapper := m.stored().Notices, m.sources.Load().mapper
+	if mapper == nil {
 		return all
 	}
-	for _, notice := range m.mapper.Notices() {
+	for _, notice := range mapper.Notices() {
 		if len(all) < maxMappingNotices && !slices.Contains(all, notice) {
 			all = append(all, notice)
 		}
@@ -96,8 +107,8 @@ func (m *mappingNotices) store(ctx context.Context, set func(ctx context.Context
 	defer m.storing.Unlock()
 	now := m.settings
 	now.Notices = m.list()
-	if m.keeper != nil {
-		now.Sink = m.keeper.NoticeState()
+	if keeper := m.sources.Load().keeper; keeper != nil {
+		now.Sink = keeper.NoticeState()
 	}
 	var text []byte
 	if len(now.Notices) > 0 || now.Sink != "" {

@@ -37,7 +37,7 @@ func TestANoticeLeavesTheValuesThatDeliveriesNeed(t *testing.T) {
 	for room, wantRestored := range map[int][]string{reservedValues: nil, reservedValues + 1: notices} {
 		lane := &crowdedLane{values: map[string]string{}, room: room}
 		leader := newMappingNotices("s", lane, &config.Sink{})
-		leader.mapper = notices
+		leader.sources.Store(&noticeSources{mapper: notices})
 		if err := leader.store(t.Context(), lane.set); err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"forebay/gateway/internal/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/mapping"
 )
 
 // reloadable is a sink that is rebuilt when its settings change. A mapping never changes within an
@@ -47,7 +48,14 @@ func (cl *claimer) reloadable(name string) (*reloadable, error) {
 
 func (r *reloadable) build() error {
 	settings, _ := r.cl.sinks.Settings(r.name)
-	build := func(c config.Sink) (*sinkbuild.Sink, error) { return r.cl.sinks.Build(r.name, c) }
+	misread := newMappingNotices(r.name, r.cl.lane, settings)
+	build := func(c config.Sink) (*sinkbuild.Sink, error) {
+		sink, err := r.cl.sinks.Build(r.name, c)
+		if err == nil {
+			misread.watch(c.Fetched, sink.NoticeKeeper)
+		}
+		return sink, err
+	}
 	compiled, err := withMapper(*settings)
 	if err != nil {
 		return err
@@ -56,10 +64,7 @@ func (r *reloadable) build() error {
 	if err != nil {
 		return err
 	}
-	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, settings, sink, r.complete)}
-	built.misread = newMappingNotices(r.name, r.cl.lane, settings)
-	built.misread.mapper, _ = compiled.Fetched.(sinks.Notifier)
-	built.misread.keep(sink.NoticeKeeper)
+	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, settings, sink, r.complete), misread: misread}
 	if sinkbuild.LacksColumns(*settings) {
 		built.completer = &sinkbuild.Completer{Settings: *settings, Build: build}
 	}
@@ -68,7 +73,7 @@ func (r *reloadable) build() error {
 }
 
 // withMapper compiles the mapping ahead of the sink, so that the caller can read its notices. It
-// skips a mapping whose columns come from a registry.
+// leaves a mapping whose columns come from a registry to the [sinkbuild.Completer].
 func withMapper(c config.Sink) (_ config.Sink, err error) {
 	if !sinkbuild.LacksColumns(c) {
 		c.Fetched, err = sinkbuild.Mapper(c.Mapping)
@@ -174,8 +179,10 @@ func (r *reloadable) Notices() []string {
 
 // UnstoredFields implements sinks.UnstoredCounter.
 func (r *reloadable) UnstoredFields() int {
-	if sink := r.now.Load().sink.UnstoredCounter; sink != nil {
-		return sink.UnstoredFields()
+	now := r.now.Load()
+	n := mapping.CountUnstored(now.misread.list())
+	if sink := now.sink.UnstoredCounter; sink != nil {
+		n += sink.UnstoredFields()
 	}
-	return 0
+	return n
 }

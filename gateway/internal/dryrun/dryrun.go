@@ -86,7 +86,7 @@ func Run(ctx context.Context, c Config) (Counts, error) {
 func (c Config) warnOfRecords(mapper sinks.Mapper) {
 	if notifier, ok := mapper.(sinks.Notifier); ok {
 		for _, notice := range notifier.Notices() {
-			c.Warn(notice)
+			c.Warn(record.Reveal(notice))
 		}
 	}
 }

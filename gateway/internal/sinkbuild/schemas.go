@@ -24,7 +24,8 @@ func madeUpColumns(c config.Sink) []sinks.Column {
 	if !LacksColumns(c) {
 		return nil
 	}
-	return placeholders(c.Mapping.Columns, append([]string{"mapping.schema"}, namedColumns(c)...))
+	own := append([]sinks.Column{{Name: c.Mapping.Rest}}, c.Mapping.Columns...)
+	return placeholders(own, append([]string{"mapping.schema"}, namedColumns(c)...))
 }
 
 // standInMapper keeps the expressions of the mapping's own columns if they compile, because the

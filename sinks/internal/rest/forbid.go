@@ -5,9 +5,10 @@ import (
 	"forebay/sinks"
 )
 
-// Forbid reports mapping.rest for a kind or a format without fixed columns.
+// Forbid reports mapping.rest for a kind or a format without fixed columns. A schema fixes the
+// members of a document too, so the mapper then fills the rest as one of them.
 func Forbid(setup sinks.Setup, report setting.Report) {
-	if setup.Mapping.Rest != "" {
+	if setup.Mapping.Rest != "" && setup.Mapping.Schema == nil {
 		report("", "has no fixed columns, so it needs no mapping.rest: leave that out. It is for tables, Parquet and CSV")
 	}
 }

@@ -18,7 +18,7 @@ type Column struct {
 	// Index is its place among the mapping's columns.
 	Index int
 	Name  string
-	// TakesMisfits is false under unwrap. A value that does not fit then refuses its record.
+	// TakesMisfits is false under unwrap and schema. A value that does not fit then refuses its record.
 	TakesMisfits bool
 }
 
@@ -28,7 +28,7 @@ func Of(m sinks.Mapper) *Column {
 	if d.Rest < 0 {
 		return nil
 	}
-	return &Column{Index: d.Rest, Name: d.Columns[d.Rest].Name, TakesMisfits: !d.IsCopy}
+	return &Column{Index: d.Rest, Name: d.Columns[d.Rest].Name, TakesMisfits: d.Fields && !d.IsCopy}
 }
 
 // NameOf returns the name for the value of a mapping's column: that of its field, if it has one.

@@ -37,6 +37,9 @@ func envOf(tb testing.TB, m *sinks.Mapping) (sinks.Env, sinks.Setup) {
 		return sinks.Env{}, sinks.Setup{}
 	}
 	program, err := mapping.Compile(*m)
+	if err == nil && m.Schema != nil {
+		program, err = program.WithSchema(tb.Context())
+	}
 	Check(tb, err)
 	return sinks.Env{Mapper: program}, sinks.Setup{Mapping: *m}
 }

@@ -100,7 +100,7 @@ func (t *table) bindCells(m mapped.Mapping, names []string, s *schema, mayLack b
 // bindFields gives the remaining columns to the fields. It changes names.
 func (t *table) bindFields(names []string) {
 	for i, c := range t.columns {
-		if c.cell >= 0 || c.origin || names[i] == "" {
+		if c.cell >= 0 || c.origin || names[i] == "" || !t.matchesFields() {
 			names[i] = ""
 		} else {
 			names[i] = cmp.Or(c.field, c.name)

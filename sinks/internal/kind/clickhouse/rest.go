@@ -18,6 +18,8 @@ type tableRest struct {
 	// column is its place in the table, and cell that in the mapping.
 	column, cell int
 	cellNames    []string
+	// takesAllFields is true under mapping.schema, where only the pinned version gives columns.
+	takesAllFields bool
 }
 
 // bindRest finds the rest column by its own name, and removes that from names.
@@ -34,11 +36,14 @@ func (t *table) bindRest(m sinks.Mapper, names []string) error {
 	if k := t.columns[at].kind; k.SQL != "String" && !k.isJSON() {
 		return fmt.Errorf("column %q of mapping.rest is %s: make it Nullable(String), or name another", mapped.Name, k.SQL)
 	}
-	t.rest = &tableRest{column: at, cell: mapped.Index, cellNames: m.Columns()}
+	t.rest = &tableRest{column: at, cell: mapped.Index, cellNames: m.Columns(), takesAllFields: !sinks.HasFields(m)}
 	t.needsField = false
 	names[at] = ""
 	return nil
 }
+
+// matchesFields tells whether a field without a cell may fill or bring a column.
+func (t *table) matchesFields() bool { return t.rest == nil || !t.rest.takesAllFields }
 
 // allowMisfits lets the columns that take a null give values to the rest column, but for keys.
 func (t *table) allowMisfits(keys []string) {

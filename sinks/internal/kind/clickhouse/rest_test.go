@@ -2,12 +2,15 @@ package clickhouse
 
 import (
 	"errors"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk/bulktest"
+	"forebay/sinks/registry/registrytest"
 	"forebay/sinks/sinktest"
 )
 
@@ -61,6 +64,24 @@ func (d *database) restKeys(t *testing.T) {
 	b := bulktest.Batch(1, `{"n":"x"}`, `{"the version":"x"}`, `{"at":"x"}`, `{"v":"x"}`, `{"n":1}`)
 	bulktest.Deliver(t, bulktest.Open(t, s, withRest()), b, bulktest.Refused{0: `"n"`, 1: `"the version"`, 2: `"at"`})
 	d.holds(t, s, `0 0 1970-01-01 00:00:00 0 {"v":"x"} 1 0 1970-01-01 00:00:00 0`)
+}
+
+// Only the pinned version gives columns, so x fills none and y brings none.
+func (d *database) restUnderASchema(t *testing.T) {
+	registry := new(registrytest.Registry)
+	server := httptest.NewServer(registry)
+	defer server.Close()
+	id := registry.Add("orders", registrytest.Schema{Type: "JSON", Text: `{"type":"object","properties":{"n":{"type":"integer"}}}`})
+	m := &sinks.Mapping{
+		Schema: &sinks.SchemaColumns{Subject: "orders", Version: 1}, Rest: "_rest",
+		Registries: map[string]sinks.Registry{"main": {URLs: []string{server.URL}, Timeout: sinks.Duration(time.Minute)}},
+	}
+	framed := func(value string) string { return string(registrytest.Frame(id, []byte(value)...)) }
+	s := d.create(t, "n Nullable(UInt8), x Nullable(String)", plain)
+	s.AddColumns = true
+	b := bulktest.Batch(1, framed(`{"n":1}`), framed(`{"n":2,"x":"a","y":3}`), framed(`{"n":300}`))
+	bulktest.Deliver(t, bulktest.Open(t, s, m), b, bulktest.Refused{2: "UInt8"})
+	d.holds(t, s, `1 \N \N 2 \N {"x":"a","y":3}`)
 }
 
 func TestAPreviewWithRestShowsEachFieldOnce(t *testing.T) {

@@ -78,6 +78,7 @@ func TestOnChDB(t *testing.T) {
 	t.Run("RestValues", d.restValues)
 	t.Run("RestColumns", d.restColumns)
 	t.Run("RestKeys", d.restKeys)
+	t.Run("RestUnderASchema", d.restUnderASchema)
 }
 
 func TestOnDebiansServer(t *testing.T) {

@@ -200,6 +200,9 @@ func (k *sink) try(ctx context.Context, p *bulk.Piece) error {
 // Preview implements [sinks.Previewer].
 func (k *sink) Preview(ctx context.Context) (sinks.Preview, error) {
 	preview, err := k.Sink.Preview(ctx)
+	if !sinks.HasFields(k.mapper) { // a document then has only cells, so the mapper fills the rest
+		preview.Rows = &sinks.Rows{ColumnsOnly: true}
+	}
 	documents := bulk.NewDocuments(k.mapper)
 	preview.Caveat = "the server was not asked, so the table's columns and types play no part"
 	preview.Line = func(dst []byte, row *sinks.Row) ([]byte, error) {

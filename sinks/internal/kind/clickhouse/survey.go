@@ -81,7 +81,9 @@ func (s *survey) add(row *sinks.Row) {
 	for _, i := range t.lacking {
 		s.addCell(row, i)
 	}
-	s.fields.Add(slices.DeleteFunc(t.unused, func(f typed.Field) bool { return f.IsNil() && f.Kind == "" }))
+	if t.matchesFields() {
+		s.fields.Add(slices.DeleteFunc(t.unused, func(f typed.Field) bool { return f.IsNil() && f.Kind == "" }))
+	}
 	for i, wider := range s.wider {
 		if wider != nil && !s.narrow[i] {
 			s.narrow[i] = t.columns[i].needs(wider, &t.values[i])

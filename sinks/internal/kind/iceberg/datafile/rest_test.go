@@ -4,13 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks"
 	"forebay/sinks/internal/rest/resttest"
+	"forebay/sinks/registry/registrytest"
 )
 
 func withRest(t *testing.T, columns ...sinks.Column) sinks.Mapper {
@@ -124,4 +127,22 @@ func TestRestKeepsDriftingRecords(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRestUnderASchemaAddsNoColumn(t *testing.T) {
+	registry := new(registrytest.Registry)
+	server := httptest.NewServer(registry)
+	defer server.Close()
+	id := registry.Add("orders", registrytest.Schema{Type: "JSON", Text: `{"type":"object","properties":{"id":{"type":"integer"}}}`})
+	m, err := compiled(t, sinks.Mapping{
+		Schema: &sinks.SchemaColumns{Subject: "orders", Version: 1}, Rest: "_rest",
+		Registries: map[string]sinks.Registry{"main": {URLs: []string{server.URL}, Timeout: sinks.Duration(time.Minute)}},
+	}).WithSchema(t.Context())
+	must(t, err)
+	l := newLake(t, Settings{AddColumns: true}, m, nil)
+	framed := func(value string) string { return string(registrytest.Frame(id, []byte(value)...)) }
+	l.deliver(framed(`{"id":1}`), framed(`{"id":2,"x":0.50000000000000000001}`), framed(`{"id":"x"}`))
+	l.wantColumns("id:long _rest:string")
+	l.wantRows("[1 <null>]", `[2 {"x":0.50000000000000000001}]`)
+	l.wantRefusals(`"id"`)
 }

@@ -1,0 +1,114 @@
+package mapping
+
+import (
+	"fmt"
+	"strings"
+
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/rest"
+)
+
+// unpinned handles the fields of a record that the version in Config.Schema lacks.
+type unpinned struct {
+	// rest is the index of the rest column, or -1.
+	rest    int
+	objects rest.Builder
+	// silent has the fields that need no further notice: those that an expression reads, and
+	// those that were reported. reported counts the latter.
+	silent   map[string]bool
+	reported int
+}
+
+func (p *Program) newUnpinned() *unpinned {
+	u := &unpinned{rest: p.RestColumn(), silent: map[string]bool{}}
+	for i := range p.names {
+		for _, name := range p.FieldsRead(i) {
+			u.silent[name] = true
+		}
+	}
+	return u
+}
+
+// takeUnpinned lists such fields in Row.Fields. They have their values only if there is a rest
+// column, because a sink must not store them anywhere else.
+func (p *Program) takeUnpinned(row *sinks.Row, rows *sinks.Rows) error {
+	u := p.unpinned
+	if u == nil {
+		return nil
+	}
+	if u.rest >= 0 {
+		row.Cells[u.rest] = typed.Value{Class: typed.Absent}
+	}
+	switch {
+	case row.Delete:
+	case u.rest >= 0:
+		if err := p.keepUnpinned(row, rows); err != nil {
+			return fmt.Errorf("mapping rest: %w", p.run.reason(err))
+		}
+	case p.run.value != nil:
+		p.noticeUnpinned(row)
+	}
+	return nil
+}
+
+func (p *Program) keepUnpinned(row *sinks.Row, rows *sinks.Rows) error {
+	d, err := p.schemaValue()
+	if err != nil {
+		return err
+	}
+	row.Fields = p.reader.AppendUnused(row.Fields, d)
+	members, _ := d.Value.(map[string]any)
+	for i := range row.Fields {
+		f := &row.Fields[i]
+		if v := members[string(f.Name)]; v != nil {
+			f.Value = typed.Value{Class: typed.JSON, Checked: true}
+			if f.Bytes, err = p.run.document(v); err != nil {
+				return err
+			}
+		}
+	}
+	if rows.FillsRest {
+		return nil
+	}
+	u := p.unpinned
+	if len(rows.List) == 1 {
+		u.objects.Reset()
+	}
+	return fillRest(row, u.rest, &u.objects)
+}
+
+func (p *Program) noticeUnpinned(row *sinks.Row) {
+	u, d := p.unpinned, *p.run.value
+	row.Fields = p.reader.AppendUnused(row.Fields, d)
+	members, _ := d.Value.(map[string]any)
+	for i := 0; i < len(row.Fields) && u.reported < maxNotices; i++ {
+		if name := row.Fields[i].Name; !u.silent[string(name)] && members[string(name)] != nil {
+			u.silent[string(name)] = true
+			u.reported++
+			p.notices.addUnstored(string(name))
+		}
+	}
+}
+
+// unstoredPrefix begins the notice about an unstored field. The log stores notices as text, and one
+// with other words would count as new, so the text must not depend on the record.
+const unstoredPrefix = "unstored field "
+
+func unstoredNotice(field string, s *sinks.SchemaColumns) string {
+	return fmt.Sprintf(unstoredPrefix+"%s: version %d of subject %q does not have it, so its values are not stored. "+
+		`Set mapping.schema.version to a version that has the field, set mapping.rest = "_rest", or replace mapping.schema with fields = "registry". `+
+		"Then `forebay sinks rewind` delivers the older records again, as far back as the log reaches",
+		record.Private(fmt.Sprintf("%.64q", field)), s.Version, s.Subject)
+}
+
+// CountUnstored counts those results of [Program.Notices] that name an unstored field.
+func CountUnstored(notices []string) (n int) {
+	for _, notice := range notices {
+		if strings.HasPrefix(notice, unstoredPrefix) {
+			n++
+		}
+	}
+	return n
+}
