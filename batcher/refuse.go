@@ -90,6 +90,7 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 		a.leftOut[r.RecordID] = struct{}{}
 	}
 	p.refused += len(fresh)
+	a.w.noteRefused(len(fresh), fresh[len(fresh)-1].Reason)
 	//nolint:sloglint // one of three fixed texts
 	a.w.logger.Warn("records that the sink cannot take were "+applied.effect(), "batch", batch.String(),
 		"policy", string(applied), "records", len(fresh), "topic", fresh[0].Topic,

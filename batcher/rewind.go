@@ -133,9 +133,9 @@ func (a *attempt) settleRetried(refused []record.Refusal) error {
 	if !a.retries() {
 		return nil
 	}
-	again := make(map[record.RecordID]bool, len(refused))
+	again := make(map[record.RecordID]string, len(refused))
 	for _, r := range refused {
-		again[r.RecordID] = true
+		again[r.RecordID] = r.Reason
 	}
 	for i := range a.parts {
 		if err := a.readmit(&a.parts[i], again); err != nil {
@@ -145,7 +145,7 @@ func (a *attempt) settleRetried(refused []record.Refusal) error {
 	return nil
 }
 
-func (a *attempt) readmit(p *part, again map[record.RecordID]bool) error {
+func (a *attempt) readmit(p *part, again map[record.RecordID]string) error {
 	if len(p.retried) == 0 {
 		return nil
 	}
@@ -160,8 +160,9 @@ func (a *attempt) readmit(p *part, again map[record.RecordID]bool) error {
 	}
 	var taken []record.RecordID
 	for _, id := range p.retried {
-		if again[id] {
+		if reason, refused := again[id]; refused {
 			a.leftOut[id] = struct{}{}
+			a.w.noteRefused(1, reason)
 		} else {
 			taken = append(taken, id)
 		}

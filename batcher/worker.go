@@ -62,6 +62,7 @@ type worker struct {
 	speed       speedometer
 	counts      Counts
 	findings    record.Findings
+	unreported  record.Acceptance // the refusals since the last delivery
 	failedAgain failedRecords
 	memoryWait  time.Time // when the wait for memory began, or zero
 }

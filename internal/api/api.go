@@ -193,6 +193,8 @@ type Sink struct {
 	Columns *SinkColumns `json:"columns,omitempty"`
 	// Notices are the dangers that the sink sees in its destination.
 	Notices []string `json:"notices,omitempty"`
+	// Refusing is there while the sink has refused most of its recent records.
+	Refusing *SinkRefusing `json:"refusing,omitempty"`
 	// Rewind is there from a rewind until the sink has reached its old cursor.
 	Rewind *SinkRewind `json:"rewind,omitempty"`
 	// Backfill is there while the sink is detached from the log. Cursor then numbers its chunks.
@@ -204,6 +206,15 @@ type Sink struct {
 	AheadOfLog int64 `json:"aheadOfLog,omitempty"`
 	// Obstacle is the record at which the sink stands. It is left out if other records fail too.
 	Obstacle *Obstacle `json:"obstacle,omitempty"`
+}
+
+// SinkRefusing describes the recent records of a sink that has refused most of them.
+type SinkRefusing struct {
+	// Records counts those that the sink has accepted or refused.
+	Records int64 `json:"records"`
+	Refused int64 `json:"refused"`
+	// Reason is that of the latest refusal.
+	Reason string `json:"reason"`
 }
 
 // SinkCounts splits a sink's delivered records by what its mapping did with them.

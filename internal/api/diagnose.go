@@ -65,6 +65,7 @@ var kinds = []struct{ kind, severity string }{
 	{"node", SeverityWarning},
 	{"cluster", SeverityWarning},
 	{"config", SeverityWarning},
+	{"sinkRefusing", SeverityWarning},
 	{"sinkDestination", SeverityWarning},
 	{"receiverRefusing", SeverityWarning},
 	{"receiverNumbers", SeverityWarning},
@@ -93,6 +94,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 		d.sinks()
 		d.backfills()
 		d.units()
+		d.refusals()
 		d.notices()
 		d.postedCSV()
 		d.partitions()

@@ -37,6 +37,8 @@ type misread struct {
 	Notices         []string `json:"notices"`
 	// Sink is the state of a [sinkbuild.NoticeKeeper].
 	Sink string `json:"sink,omitempty"`
+	// Refusing is the evidence of a [refusalWatch] that warns.
+	Refusing record.Acceptance `json:"refusing,omitzero"`
 }
 
 // mappingNotices keeps the notices of one mapping in the log, so that they survive a restart and a
@@ -47,6 +49,7 @@ type mappingNotices struct {
 	// settings has no notices.
 	settings misread
 	sources  atomic.Pointer[noticeSources]
+	refusals *refusalWatch
 	storing  sync.Mutex
 }
 
@@ -63,6 +66,7 @@ func newMappingNotices(name string, lane noticeLog, c *config.Sink) *mappingNoti
 		settings: misread{Checksum: checksumOf(c), AcceptUndecoded: c.Mapping != nil && c.Mapping.AcceptUndecoded},
 	}
 	m.sources.Store(new(noticeSources))
+	m.refusals = newRefusalWatch(m.stored().Refusing)
 	return m
 }
 
@@ -106,12 +110,12 @@ func (m *mappingNotices) store(ctx context.Context, set func(ctx context.Context
 	m.storing.Lock()
 	defer m.storing.Unlock()
 	now := m.settings
-	now.Notices = m.list()
+	now.Notices, now.Refusing = m.list(), m.refusals.evidence()
 	if keeper := m.sources.Load().keeper; keeper != nil {
 		now.Sink = keeper.NoticeState()
 	}
 	var text []byte
-	if len(now.Notices) > 0 || now.Sink != "" {
+	if len(now.Notices) > 0 || now.Sink != "" || now.Refusing.Refused > 0 {
 		var err error
 		if text, err = json.Marshal(now); err != nil {
 			return err

@@ -186,3 +186,16 @@ func (r *reloadable) UnstoredFields() int {
 	}
 	return n
 }
+
+// NoteAcceptance receives the counts of each delivery from the batcher.
+func (r *reloadable) NoteAcceptance(ctx context.Context, delivery record.Acceptance) {
+	if notices := r.now.Load().misread; notices.refusals.add(delivery) {
+		_ = notices.store(ctx, r.cl.term.Set) // after a failure, the next attempt stores the change
+	}
+}
+
+// MostlyRefused tells the batcher whether the sink has refused most of its recent records.
+func (r *reloadable) MostlyRefused() (recent record.Acceptance, mostly bool) {
+	recent = r.now.Load().misread.refusals.recent()
+	return recent, isMostlyRefused(recent)
+}

@@ -262,6 +262,9 @@ func (local *localLane) sinkStatus(lane *replicate.Lane, lead *lead) []api.Sink 
 			shown.Counts = &api.SinkCounts{Written: c.Written, LeftOut: c.LeftOut, Since: c.Since.UTC()}
 			shown.Columns = api.ShowColumns(lead.batcher.Findings(s.Name))
 			shown.Notices = lead.batcher.Notices(s.Name)
+			if recent, mostly := lead.batcher.MostlyRefused(s.Name); mostly {
+				shown.Refusing = &api.SinkRefusing{Records: recent.Records(), Refused: recent.Refused, Reason: recent.Reason}
+			}
 		}
 		local.showBackfill(&shown, lane, s)
 		list = append(list, shown)

@@ -1,0 +1,46 @@
+package api
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// refusingSink sums up the lanes in which a sink refuses most of its records.
+type refusingSink struct {
+	SinkRefusing
+	lanes []uint32
+	parks bool
+}
+
+// refusals reports the sinks that refuse most of their records. Such a sink keeps up with the log,
+// so it would otherwise look healthy.
+func (d *diagnosis) refusals() {
+	all := map[string]refusingSink{}
+	for _, l := range d.status.Lanes {
+		for _, s := range l.Sinks {
+			if s.Refusing == nil {
+				continue
+			}
+			sum := all[s.Name]
+			sum.Records += s.Refusing.Records
+			sum.Refused += s.Refusing.Refused
+			sum.Reason = s.Refusing.Reason
+			sum.lanes, sum.parks = append(sum.lanes, l.Lane), sum.parks || s.Parked > 0
+			all[s.Name] = sum
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		sum := all[name]
+		repair := fmt.Sprintf("`forebay sinks rewind %s --to TIME --with-refused` then delivers the refused records again.", name)
+		if sum.parks {
+			repair = fmt.Sprintf("`forebay parked redrive --all --sink %s` then delivers the parked records.", name)
+		}
+		d.add(Finding{
+			Kind: "sinkRefusing", Subject: name, Lanes: sum.lanes,
+			Text: fmt.Sprintf("Sink %s has refused %d of its last %d records%s. The latest reason: %s",
+				name, sum.Refused, sum.Records, d.in(sum.lanes), d.quote(sum.Reason)),
+			Help: "Correct the mapping, the destination or the producer. " + repair,
+		})
+	}
+}
