@@ -208,6 +208,7 @@ func (n *Node) run(ctx context.Context) error {
 	n.logger.Info("forebay starts", "version", release.Version, "gateway", c.Gateway, "node", c.ID,
 		"data_dir", c.DataDir, "config", n.config.Path(), "sinks", n.sinkList())
 	n.warnUnreadTopics()
+	n.warnLostDeletes()
 	resources.WarnFewFiles(&n.config.Config, n.logger)
 	err := resources.Advise(n.unlessHung(ctx, n.build), c.DataDir)
 	ran := time.Since(began).Round(time.Millisecond)
@@ -217,6 +218,16 @@ func (n *Node) run(ctx context.Context) error {
 	}
 	n.logger.Info("forebay ends", "reason", "told to stop", "cause", context.Cause(ctx), "ran", ran)
 	return nil
+}
+
+// warnLostDeletes repeats a warning of `forebay validate`, because nothing else would show that a
+// sink keeps rows which it should delete.
+func (n *Node) warnLostDeletes() {
+	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
+		if warning := sinkbuild.TombstoneWarning(n.config.Sinks[name]); warning != "" {
+			n.logger.Warn("a sink's mapping keeps it from deleting rows", "sink", name, "reason", warning)
+		}
+	}
 }
 
 // warnUnreadTopics warns of topics that are routed to a sink but not read. That is no error,

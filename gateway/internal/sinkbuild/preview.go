@@ -80,6 +80,9 @@ func mappingWarnings(name string, c config.Sink) (all []string) {
 			all = append(all, "sinks."+name+".mapping: "+warning)
 		}
 	}
+	if warning := TombstoneWarning(c); warning != "" {
+		all = append(all, "sinks."+name+".mapping: "+warning)
+	}
 	return all
 }
 

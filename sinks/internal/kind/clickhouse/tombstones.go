@@ -7,6 +7,10 @@ import (
 	"forebay/sinks"
 )
 
+// AppliesDeletes says that the deletes of change events may remove rows. The table's engine decides
+// that, and there is no deleteOnNil.
+func (*Settings) AppliesDeletes() (onNil, ofEvents bool) { return false, true }
+
 // apply is [bulk.Config.Apply]. It gives a row for Debezium's tombstone, if the table can delete by
 // it. That matters once Kafka has compacted away the delete before it. Deletes keep all their fields,
 // which they would not under [sinks.Rows.Keyed].

@@ -81,6 +81,9 @@ func defaults() *Settings {
 
 func (s *Settings) keyed() bool { return len(s.Key) > 0 }
 
+// AppliesDeletes returns deleteOnNil, and whether the deletes of change events remove documents.
+func (s *Settings) AppliesDeletes() (onNil, ofEvents bool) { return s.DeleteOnNil, s.keyed() }
+
 func (s *Settings) namesOrigins() bool { return s.IDs == afterOrigin && !s.keyed() }
 
 // placeholders lists those that choose a document's index and shard.

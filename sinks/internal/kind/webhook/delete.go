@@ -18,6 +18,9 @@ import (
 
 func (s *Settings) deletes() bool { return s.DeleteURL != "" }
 
+// AppliesDeletes returns deleteOnNil, and whether the deletes of change events are sent.
+func (s *Settings) AppliesDeletes() (onNil, ofEvents bool) { return s.DeleteOnNil, s.deletes() }
+
 func (s *Settings) validateDeletes(report setting.Report) {
 	if !s.deletes() {
 		if s.DeleteOnNil {

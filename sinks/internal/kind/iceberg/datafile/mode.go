@@ -39,6 +39,9 @@ type ModeKeys struct {
 	IgnoreEventKey bool     `toml:"ignoreEventKey,omitempty" since:"0.5"`
 }
 
+// AppliesDeletes returns deleteOnNil, and whether the deletes of change events remove rows.
+func (m *ModeKeys) AppliesDeletes() (onNil, ofEvents bool) { return m.DeleteOnNil, m.Upserts() }
+
 // Upserts tells whether the table has one row for each key.
 func (m *ModeKeys) Upserts() bool { return m.Mode == Upsert }
 
