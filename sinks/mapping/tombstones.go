@@ -18,7 +18,7 @@ func (p *Program) TombstoneWarning(onNil, ofEvents bool) string {
 		return ""
 	}
 	trial := tombstoneTrial{program: p}
-	if onNil && p.config.Unwrap != "" { // without deleteOnNil, a test of op ignores deletes on purpose
+	if onNil && p.Unwraps() { // without deleteOnNil, a test of op ignores deletes on purpose
 		trial.prefix = fmt.Sprintf("let op = %q; ", sinks.OpDelete)
 	}
 	const advice = "so the sink never deletes their rows. To keep them, write when = 'value == nil || (…)'"
