@@ -63,6 +63,8 @@ func (r *evaluation) functions() []function {
 		fn("connectDecimal", r.connectDecimal, new(func(any, int) any)),
 		fn("fields", r.fields, new(func(any) []string)),
 		fn("replace", r.replace, new(func(any, string, string) string)),
+		fn("replaceRegex", r.replaceRegex, new(func(any, any, string) string)),
+		fn("sha256", r.sha256, new(func(any) string)),
 		fn("repeat", r.repeat, new(func(any, int) string)),
 		fn("join", r.join, new(func(any) string), new(func(any, string) string)),
 		fn("substring", r.substring, new(func(any, int) string), new(func(any, int, int) string)),

@@ -129,6 +129,9 @@ func (g *guard) arguments(name string, args []ast.Node) {
 	if name == "parseNumber" && len(args) > 1 {
 		g.separators(args[1:])
 	}
+	if name == "replaceRegex" && len(args) == 3 {
+		g.compilePattern(args)
+	}
 	if len(args) != 2 {
 		return
 	}

@@ -243,7 +243,7 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 	source = renameTextFinds(source)
 	// A mapping written for an earlier version may declare variables with these names.
 	functions := slices.DeleteFunc(p.run.functions(), func(f function) bool {
-		addedLater := slices.Contains([]string{"scaled", "csv", "connectDecimal", "substring", "parseNumber"}, f.name) || isSchemaFunction(f.name)
+		addedLater := slices.Contains([]string{"scaled", "csv", "connectDecimal", "substring", "parseNumber", "sha256", "replaceRegex"}, f.name) || isSchemaFunction(f.name)
 		return declared[f.name] && addedLater
 	})
 	names := environment()
