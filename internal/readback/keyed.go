@@ -63,6 +63,9 @@ type Key struct {
 type Change struct {
 	Key    Key
 	Delete bool
+	// SoftDelete is true, and Delete false, for a delete that only sets a flag. It changes the Cells
+	// of a stored row, and creates none.
+	SoftDelete bool
 	// Version makes a change void if the row has a greater one. A change without one always applies.
 	Version Version
 	// Unordered is true if the destination may order this version in another way.

@@ -90,6 +90,8 @@ const (
 	Unordered
 	// Yields leaves a stored row as it is.
 	Yields
+	// SoftDeletes sets the flag and the version of a stored row, and creates none.
+	SoftDeletes
 )
 
 // Is tells whether the write has a flag.

@@ -14,6 +14,8 @@ type directFold struct {
 	// base is the first change on which the expected row depends. final is the last one before the
 	// sink's position, with or without an effect.
 	base, final *change
+	// written is the last change with an effect, other than a soft delete.
+	written *change
 	// excuse is set if the sink was not to write one of the changes from base on.
 	excuse doubt
 	// hasLater is true if the key has a record after the sink's position.
@@ -37,17 +39,20 @@ func (f *directFold) add(c *change, excuse doubt) {
 	if f.last == c {
 		f.excuse = cmp.Or(f.excuse, excuse)
 	}
+	if f.last == c && !c.SoftDelete {
+		f.written = c
+	}
 }
 
 func replacesAll(c *change) bool {
-	return len(c.Members) == 0 && !slices.ContainsFunc(c.Cells, func(cell readback.Cell) bool { return cell.Keeps })
+	return !c.SoftDelete && len(c.Members) == 0 && !slices.ContainsFunc(c.Cells, func(cell readback.Cell) bool { return cell.Keeps })
 }
 
 // missed returns the change that explains a difference if the sink began after it, or nil.
 func (f *directFold) missed() *change {
 	switch {
 	case f.row == nil:
-		return f.last
+		return f.written
 	case f.rows == 1 && f.base != f.final:
 		return f.base
 	}

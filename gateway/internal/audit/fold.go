@@ -56,6 +56,8 @@ type fold struct {
 type expectedRow struct {
 	exists  bool
 	version readback.Version
+	// marksOlder is true if a soft delete has met the row that was found before any write of its key.
+	marksOlder bool
 	// cleared is true once a delete has removed any older row.
 	cleared bool
 	// cells and members say how each part compares with the row that was found.
@@ -86,7 +88,7 @@ func (f *fold) observe(c *change) {
 	if f.row == nil {
 		return
 	}
-	f.reached = f.reached || c.Version == "" || c.Version == f.row.version || c.Version > f.row.version && !c.Unordered
+	f.reached = f.reached || c.reaches(f.row)
 	f.ours = f.ours || f.row.inRange && f.row.stream == c.stream && f.row.offset == c.offset
 	if c.Delete {
 		return
@@ -95,8 +97,22 @@ func (f *fold) observe(c *change) {
 		f.offered = make([]bool, len(f.row.cells))
 	}
 	for i, cell := range c.Cells[:min(len(c.Cells), len(f.offered))] {
-		f.offered[i] = f.offered[i] || cell.Keeps || f.row.matches(i, cell)
+		f.offered[i] = f.offered[i] || cell.Keeps && !c.SoftDelete || f.row.matches(i, cell)
 	}
+}
+
+// reaches tells whether a greater version of the row cannot explain a difference from a change.
+func (c *change) reaches(row *storedRow) bool {
+	if !c.SoftDelete || c.Version != "" {
+		return c.Version == "" || c.Version == row.version || c.Version > row.version && !c.Unordered
+	}
+	// A soft delete without a version always applies, but only to the flag.
+	for i, cell := range c.Cells {
+		if !cell.Keeps && !row.matches(i, cell) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *storedRow) matches(i int, cell readback.Cell) bool {
@@ -109,7 +125,7 @@ func (f *fold) compare() outcome {
 	switch {
 	case f.row == nil && e.exists:
 		return rowAbsent
-	case f.row != nil && !e.exists:
+	case f.row != nil && !e.exists && !e.marksOlder:
 		return rowDeleted
 	case e.stale:
 		worst = overwritten
@@ -162,7 +178,7 @@ func keepsAll(c *change) bool {
 
 // apply tells whether a change has an effect. row may be nil.
 func (e *expectedRow) apply(c *change, row *storedRow) bool {
-	if e.exists && (c.Version != "" && c.Version < e.version || keepsAll(c)) {
+	if c.Version != "" && c.Version < e.version || e.exists && keepsAll(c) {
 		return false
 	}
 	if e.newest != nil && c.precedes(e.newest) {
@@ -175,6 +191,10 @@ func (e *expectedRow) apply(c *change, row *storedRow) bool {
 		*e = expectedRow{cleared: e.cleared || c.Version == "", newest: e.newest, stale: e.stale}
 		return true
 	}
+	if c.SoftDelete && !e.exists {
+		e.markOlder(c, row)
+		return true
+	}
 	if row != nil {
 		e.write(c, row)
 	}
@@ -183,6 +203,19 @@ func (e *expectedRow) apply(c *change, row *storedRow) bool {
 		e.version = c.Version
 	}
 	return true
+}
+
+// markOlder applies a soft delete that no audited write precedes. It has had an effect only if the
+// key had an older row.
+func (e *expectedRow) markOlder(c *change, row *storedRow) {
+	if row == nil {
+		return
+	}
+	e.marksOlder = true
+	e.write(c, row)
+	if c.Version != "" && c.Version <= row.version { // otherwise it has not met this row
+		e.version = c.Version
+	}
 }
 
 // precedes tells whether a change has an older record than one that was applied before it.

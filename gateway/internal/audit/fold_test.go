@@ -8,7 +8,8 @@ import (
 )
 
 // changeOf reads a text such as "ab@2,later". Each letter is a cell, and a capital one keeps the
-// stored value. "?" is an unset cell, and "-" a delete. The version follows the @.
+// stored value. "?" is an unset cell, and "-" a delete. The version follows the @. The option
+// "soft" makes a soft delete.
 func changeOf(text string, offset int64) *change {
 	text, option, _ := strings.Cut(text, ",")
 	cells, version, _ := strings.Cut(text, "@")
@@ -19,6 +20,8 @@ func changeOf(text string, offset int64) *change {
 		c.Cells = append(c.Cells, readback.Cell{Digest: uint64(letter | ' '), Keeps: letter < 'a', Unset: letter == '?'})
 	}
 	switch option {
+	case "soft":
+		c.SoftDelete = true
 	case "lane":
 		c.batch.Lane = 1
 		c.stream = 1
@@ -67,6 +70,21 @@ func TestAKeyIsJudgedByAllItsChanges(t *testing.T) {
 		{"a@1 b@2,early", "b@2", same},
 		{"- b,redriven", "b", overwritten},
 		{"a b,redriven c", "c", same},
+		// The second cell is the flag: t or f.
+		{"af ?t,soft", "at", same},
+		{"af ?t,soft", "af", rowChanged},
+		{"af ?t,soft", "xt", rowChanged},
+		{"af ?t,soft", "", rowAbsent},
+		{"af ?t,soft bf", "bf", same},
+		{"?t,soft", "", same},
+		{"?t,soft", "xt", unwritten},
+		{"?t,soft", "xf", rowChanged},
+		{"?t,soft af", "af", same},
+		{"af@2 ?t@1,soft", "af@2", same},
+		{"af@1 ?t@3,soft bf@2", "at@3", same},
+		{"?t@3,soft bf@2", "bf@2", same},
+		{"?t@3,soft bf@2", "xt@3", unwritten},
+		{"af@1 ?t,soft", "xt@5", olderRow},
 	} {
 		var f fold
 		var w restWriter

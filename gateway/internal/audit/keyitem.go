@@ -52,7 +52,7 @@ func (c *change) item(w *restWriter, cutAt int64, nth uint64) item {
 	w.word(uint64(cutAt))
 	w.word(nth)
 	w.word(uint64(c.timestamp))
-	w.flags(c.Delete, c.Unordered, c.letter)
+	w.flags(c.Delete, c.SoftDelete, c.Unordered, c.letter)
 	w.text(string(c.Version))
 	w.number(len(c.Cells))
 	for _, cell := range c.Cells {
@@ -71,7 +71,7 @@ func (it item) change() *change {
 	r.word() // cutAt
 	r.word() // nth
 	c.timestamp = int64(r.word())
-	r.flags(&c.Delete, &c.Unordered, &c.letter)
+	r.flags(&c.Delete, &c.SoftDelete, &c.Unordered, &c.letter)
 	c.Version = readback.Version(r.text())
 	c.Cells = make([]readback.Cell, r.number())
 	for i := range c.Cells {

@@ -38,7 +38,7 @@ func (l *Local) judgeKeys(ctx context.Context, c command, lanes []Answer, found 
 	case d.Linked:
 		v.undeletable = "Mind the table's triggers and foreign keys."
 	case v.Partial > 0:
-		v.undeletable = "Mind that some events need the stored row for an unchanged value."
+		v.undeletable = "Mind that some events need the stored row, for an unchanged value or a soft delete."
 	}
 	return v
 }

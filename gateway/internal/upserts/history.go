@@ -30,7 +30,7 @@ func (k *keyHistory) add(it item) {
 	if it.role == Repeated {
 		k.failing = Cases{}
 	}
-	k.byArrival = k.byArrival || it.Is(readback.Deletes) || it.Version == "" && !it.Is(readback.Yields)
+	k.byArrival = k.byArrival || it.Is(readback.Deletes|readback.SoftDeletes) || it.Version == "" && !it.Is(readback.Yields)
 	if n := len(k.lanes); n == 0 || k.lanes[n-1].lane != it.Lane {
 		k.lanes = append(k.lanes, laneWrites{lane: it.Lane})
 	}
@@ -76,9 +76,30 @@ type rowHistory struct {
 	unbound bool
 	// selfSufficient is true if some write of the range needs no stored row.
 	selfSufficient bool
+	// softDeleted is true if the key has a soft delete. Those do not count as writes above.
+	// endsSoftDeleted is true if one of them has the version coming.
+	softDeleted, endsSoftDeleted bool
+}
+
+// addSoftDelete takes a change that replaces none of the row's values, but may raise its version.
+func (r *rowHistory) addSoftDelete(it item) {
+	r.softDeleted = true
+	switch {
+	case it.Is(readback.Unordered):
+		r.unbound = r.unbound || it.role != Earlier
+	case it.role == Earlier:
+		r.earlier = max(r.earlier, it.Version)
+	case it.Version > r.coming:
+		r.coming = it.Version
+		r.endsSoftDeleted = true
+	}
 }
 
 func (r *rowHistory) add(it item) {
+	if it.Is(readback.SoftDeletes) {
+		r.addSoftDelete(it)
+		return
+	}
 	switch it.role {
 	case Earlier:
 		r.hasEarlier = !it.Is(readback.Deletes)
@@ -100,6 +121,7 @@ func (r *rowHistory) add(it item) {
 	if it.Version >= r.coming {
 		r.coming = it.Version
 		r.endsPartial = !it.Is(readback.Whole)
+		r.endsSoftDeleted = false
 	}
 }
 
@@ -108,12 +130,15 @@ func (r *rowHistory) judge(row item, found *Findings) {
 	r.isStored = true
 	byRange := row.role == storedByRange
 	rewritten := r.inRange > 0 || r.hasLater
+	if byRange && !rewritten && r.softDeleted { // nothing in the range could write the row again
+		found.Partial++
+	}
 	switch {
 	case byRange && !rewritten && r.hasEarlier:
 		found.Overwritten.Add(1, row.note)
 	case byRange && !rewritten:
 		found.Stale.Add(1, row.note)
-	case !rewritten && !r.hasEarlier:
+	case !rewritten && !r.hasEarlier && !r.softDeleted:
 		found.Unexplained.Add(1, row.note)
 	case r.inRange == 0 || r.unbound:
 	case byRange && r.earlier > r.coming:
@@ -122,7 +147,7 @@ func (r *rowHistory) judge(row item, found *Findings) {
 		found.Stale.Add(1, row.note)
 	case row.Version > max(r.earlier, r.coming):
 		found.Ahead.Add(1, row.note)
-	case r.endsPartial && r.inRange > 1:
+	case r.endsPartial && r.inRange > 1, r.endsSoftDeleted:
 		found.HeldBack++
 	}
 }

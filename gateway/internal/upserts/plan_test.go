@@ -15,18 +15,23 @@ import (
 type modelRow struct {
 	version readback.Version
 	cells   [2]int
+	deleted bool
 }
 
 type modelTable map[uint64]modelRow
 
 func (m modelTable) apply(n int, w readback.Write, kept uint64) {
-	row := m[w.Exact]
+	row, exists := m[w.Exact]
 	switch {
 	case w.Version != "" && w.Version < row.version:
 	case w.Is(readback.Deletes):
 		delete(m, w.Exact)
+	case w.Is(readback.SoftDeletes):
+		if exists {
+			m[w.Exact] = modelRow{max(row.version, w.Version), row.cells, true}
+		}
 	default:
-		row.version = w.Version
+		row.version, row.deleted = w.Version, false
 		for i := range row.cells {
 			if w.Columns&^kept&(1<<i) != 0 {
 				row.cells[i] = n + 1
@@ -36,11 +41,14 @@ func (m modelTable) apply(n int, w readback.Write, kept uint64) {
 	}
 }
 
-func drawWrite(t *rapid.T, versioned bool) readback.Write {
+func drawWrite(t *rapid.T, versioned, soft bool) readback.Write {
 	w := readback.Write{Exact: rapid.Uint64Range(0, 1).Draw(t, "key"), Columns: rapid.Uint64Range(0, 3).Draw(t, "columns")}
 	switch w.Columns {
 	case 0:
 		w.Flags = readback.Deletes | readback.Whole
+		if soft {
+			w.Flags = readback.SoftDeletes
+		}
 	case 3:
 		w.Flags = readback.Whole
 	}
@@ -60,9 +68,10 @@ func TestAPlanDoesNotChangeTheResult(t *testing.T) {
 			}
 		}
 		versioned := rapid.Bool().Draw(t, "versioned")
-		writes := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) readback.Write { return drawWrite(t, versioned) }), 1, 12).Draw(t, "writes")
+		soft := rapid.Bool().Draw(t, "soft")
+		writes := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) readback.Write { return drawWrite(t, versioned, soft) }), 1, 12).Draw(t, "writes")
 		want := modelTable{}
-		want.apply(99, drawWrite(t, versioned), 0)
+		want.apply(99, drawWrite(t, versioned, soft), 0)
 		got := maps.Clone(want)
 		planner := NewPlanner(dir)
 		planner.writes.RunItems = 5
@@ -85,7 +94,7 @@ func TestAPlanDoesNotChangeTheResult(t *testing.T) {
 		must(b.Read(t.Context(), func(*record.Record) error {
 			if later := b.Superseded(0); !later.Whole {
 				got.apply(n, writes[n], later.Columns)
-			} else if !writes[n].Is(readback.Deletes) && rapid.Bool().Draw(t, "written all the same") {
+			} else if !writes[n].Is(readback.Deletes|readback.SoftDeletes) && rapid.Bool().Draw(t, "written all the same") {
 				got.apply(n, writes[n], 0)
 			}
 			return nil

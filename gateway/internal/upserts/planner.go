@@ -91,10 +91,13 @@ func (s *successors) precede(it item) (verdict record.Superseded) {
 	if s.replaced && (s.upTo == "" || ordered && it.Version != "" && it.Version <= s.upTo) {
 		return record.Superseded{Whole: true}
 	}
+	if it.Is(readback.SoftDeletes) && ordered && it.Version == "" { // it holds no later write back
+		return verdict
+	}
 	if ordered && it.Version > s.lowest { // it holds later writes back
 		s.columns = 0
 	}
-	if !it.Is(readback.Deletes) {
+	if !it.Is(readback.Deletes | readback.SoftDeletes) {
 		verdict.Columns = s.columns
 	}
 	// Only a write that the database has accepted before may stand in for others.

@@ -96,13 +96,13 @@ func readByOffset(t testing.TB, r readback.Reader, batches []record.Batch) (want
 	return wanted, found, err
 }
 
-// readByKey serves rows of one cell and any members. A key has the offset of its last record. A row
-// that has a batch and no record has the offset -1.
+// readByKey gives a key the offset of its last record with an effect. A row that has a batch and no
+// record has the offset -1.
 func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wanted, found digests, err error) {
 	r := reader.(readback.KeyedReader)
 	wanted, found = digests{-1: nil}, digests{}
 	offsets := map[readback.Key]int64{}
-	members := map[readback.Key][]readback.Member{}
+	rows := map[readback.Key]readback.KeyedRow{}
 	for _, b := range batches {
 		at := readback.Place{LogID: b.LogID, Lane: b.ID.Lane, Slot: record.Slot{Seq: b.ID.Seq, CutAt: b.CutAt}}
 		err := b.Read(t.Context(), func(rec *record.Record) error {
@@ -113,17 +113,21 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 			err := r.ExpectKeyed(t.Context(), rec, at, &changes)
 			at.Index++
 			for _, c := range changes.List {
+				row, exists := rows[c.Key]
+				if c.Version != "" && c.Version < row.Version {
+					continue
+				}
 				if earlier, ok := offsets[c.Key]; ok {
 					delete(wanted, earlier)
 				}
 				offsets[c.Key] = rec.Offset
 				wanted[rec.Offset] = nil
-				if c.Delete {
-					delete(members, c.Key)
+				if c.Delete || c.SoftDelete && !exists {
+					delete(rows, c.Key)
 					continue
 				}
-				members[c.Key] = append(members[c.Key], c.Members...)
-				wanted[rec.Offset] = []uint64{c.Cells[0].Digest + sumOf(members[c.Key])}
+				rows[c.Key] = applied(row, &c)
+				wanted[rec.Offset] = []uint64{digestOf(rows[c.Key])}
 			}
 			return err
 		})
@@ -133,7 +137,7 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 	}
 	err = r.ScanKeyed(t.Context(), func(row *readback.KeyedRow) error {
 		if offset, ok := offsets[row.Key]; ok {
-			found[offset] = append(found[offset], row.Cells[0]+sumOf(row.Members))
+			found[offset] = append(found[offset], digestOf(*row))
 		} else if slices.ContainsFunc(batches, func(b record.Batch) bool { return b.ID == row.Batch }) {
 			found[-1] = append(found[-1], row.Cells[0])
 		}
@@ -142,10 +146,29 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 	return wanted, found, err
 }
 
-// sumOf digests the last member of each name.
-func sumOf(members []readback.Member) (sum uint64) {
+// applied returns a row after a change. The row is zero if its key has none.
+func applied(row readback.KeyedRow, c *readback.Change) readback.KeyedRow {
+	isNew := row.Cells == nil
+	if isNew {
+		row.Cells = make([]uint64, len(c.Cells))
+	}
+	for i, cell := range c.Cells {
+		if isNew || !cell.Keeps {
+			row.Cells[i] = cell.Digest
+		}
+	}
+	row.Version = cmp.Or(c.Version, row.Version)
+	row.Members = append(row.Members, c.Members...)
+	return row
+}
+
+// digestOf covers the cells, and the last member of each name.
+func digestOf(row readback.KeyedRow) (sum uint64) {
+	for _, cell := range row.Cells {
+		sum = 31*sum + cell
+	}
 	last := map[uint64]uint64{}
-	for _, m := range members {
+	for _, m := range row.Members {
 		last[m.Name] = m.Digest
 	}
 	for name, digest := range last {
