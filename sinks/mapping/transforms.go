@@ -10,7 +10,6 @@ import (
 	"forebay/internal/base/setting"
 	"forebay/internal/typed"
 	"forebay/sinks"
-	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/envelope"
 	"forebay/sinks/internal/transform"
 )
@@ -54,7 +53,7 @@ func (p *Program) transformFields(fields []typed.Field, rows *sinks.Rows) (_ []t
 	for _, column := range p.openKeyColumns(rows) {
 		fills := func(f typed.Field) bool { return f.Masked && typed.Fold(string(f.Name)) == typed.Fold(column) }
 		if slices.ContainsFunc(fields, fills) {
-			return nil, bykey.MaskedKey(column)
+			return nil, transform.MaskedKey(column)
 		}
 	}
 	return fields, nil

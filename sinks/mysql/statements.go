@@ -18,8 +18,8 @@ type statements struct {
 	name, insert string
 	// order lists the columns in the order of their assignments.
 	order []int
-	// version and serial are the indexes of those columns, or -1.
-	version, serial int
+	// version, serial and the flag of soft deletes are the indexes of those columns, or -1.
+	version, serial, flag int
 	// ids lists the columns whose generated values identify a row.
 	ids []int
 	// defaults tells for each column whether DEFAULT stands for an absent value.
@@ -42,7 +42,7 @@ func (c *conn) Prepare(_ context.Context, t *sqlsink.Table) error {
 	if err != nil {
 		return err
 	}
-	s := &statements{Table: t, name: quote(t.Stored.Name), version: -1, serial: -1}
+	s := &statements{Table: t, name: quote(t.Stored.Name), version: -1, serial: -1, flag: t.FlagColumn()}
 	names := sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string { return quote(c.Name) })
 	s.insert = "INSERT INTO " + s.name + " (" + names + ") VALUES "
 	for i, column := range t.Columns {

@@ -75,7 +75,7 @@ func (c *conn) CreateSQL(t *sqlsink.Table) string {
 		if c.NotNull() {
 			sql += " NOT NULL"
 		}
-		return quote(c.Name) + " " + sql + commentSQL(c)
+		return quote(c.Name) + " " + sql + flagSQL(c) + commentSQL(c)
 	})
 	key := sqlsink.List(t.Columns, func(_ int, c *sqlsink.Column) string {
 		if c.Key {
@@ -91,7 +91,14 @@ func (c *conn) CreateSQL(t *sqlsink.Table) string {
 }
 
 func (*conn) AddSQL(t *sqlsink.Table, c *sqlsink.Column) string {
-	return "ALTER TABLE " + quote(t.Name) + " ADD COLUMN " + quote(c.Name) + " " + c.SQL + commentSQL(c)
+	return "ALTER TABLE " + quote(t.Name) + " ADD COLUMN " + quote(c.Name) + " " + c.SQL + flagSQL(c) + commentSQL(c)
+}
+
+func flagSQL(c *sqlsink.Column) string {
+	if !c.MarksDeleted {
+		return ""
+	}
+	return " NOT NULL DEFAULT FALSE"
 }
 
 func commentSQL(c *sqlsink.Column) string {

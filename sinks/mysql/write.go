@@ -39,6 +39,9 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 	}
 	s, first := t.Prepared.(*statements), rows[0]
 	s.offset = c.offset
+	if first.Delete && s.flag >= 0 {
+		return c.markDeleted(ctx, s, rows)
+	}
 	if s.lacksRequired(first) && unchangedIn(first) < 0 {
 		if err := c.update(ctx, s, first, errNoStoredRow); !errors.Is(err, errNoStoredRow) {
 			return 1, err

@@ -28,7 +28,7 @@ const (
 func (d *dialect) Traits() sqlsink.Traits {
 	return sqlsink.Traits{
 		Where: "PostgreSQL", Elsewhere: "table or database", Server: true, Aborts: true, Applied: "had",
-		AllClasses: true, PartialUpdates: true, ChunkRows: chunkRows, ChunkBytes: chunkBytes,
+		AllClasses: true, PartialUpdates: true, SoftDeletes: true, ChunkRows: chunkRows, ChunkBytes: chunkBytes,
 		SystemColumns: []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"},
 		CreatePositions: "CREATE TABLE IF NOT EXISTS " + d.Qualify("forebay_positions") + ` (target text, log_id text, lane bigint,
 			next bigint NOT NULL, positions text NOT NULL, PRIMARY KEY (target, log_id, lane))`,

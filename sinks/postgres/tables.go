@@ -75,7 +75,7 @@ func (c *conn) CreateSQL(t *sqlsink.Table) string {
 		if c.NotNull() {
 			return quote(c.Name) + " " + c.SQL + " NOT NULL"
 		}
-		return quote(c.Name) + " " + c.SQL
+		return columnSQL(c)
 	})
 	if t.Mode != sqlsink.Insert {
 		columns += ", PRIMARY KEY (" + keyNames(t) + ")"
@@ -95,7 +95,15 @@ func (c *conn) commentSQL(t *sqlsink.Table, columns ...sqlsink.Column) string {
 }
 
 func (c *conn) AddSQL(t *sqlsink.Table, column *sqlsink.Column) string {
-	return "ALTER TABLE " + c.Qualify(t.Name) + " ADD COLUMN IF NOT EXISTS " + quote(column.Name) + " " + column.SQL + c.commentSQL(t, *column)
+	return "ALTER TABLE " + c.Qualify(t.Name) + " ADD COLUMN IF NOT EXISTS " + columnSQL(column) + c.commentSQL(t, *column)
+}
+
+// columnSQL defines a column in a form that a table with rows accepts.
+func columnSQL(c *sqlsink.Column) string {
+	if c.MarksDeleted {
+		return quote(c.Name) + " " + c.SQL + " NOT NULL DEFAULT false"
+	}
+	return quote(c.Name) + " " + c.SQL
 }
 
 // Widen implements [sqlsink.Widener]. It rewrites the table.

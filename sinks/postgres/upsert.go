@@ -10,7 +10,8 @@ import (
 	"forebay/sinks/sqlsink"
 )
 
-// upsert applies the deletes, and then the one row of each key that would remain.
+// upsert applies the deletes, and then the one row of each key that would remain. Soft deletes
+// come last instead, because the row keeps the values of its last write.
 func (m merge) upsert() string {
 	key, winner := keys(m.t, staged), "n DESC"
 	v := m.version()
@@ -19,10 +20,27 @@ func (m merge) upsert() string {
 	} else if v >= 0 {
 		winner = fmt.Sprintf("c%d DESC NULLS LAST, n DESC", v)
 	}
-	sql := m.insert("SELECT " + m.list(staged) + " FROM (SELECT DISTINCT ON (" + key + ") * FROM " + m.source +
-		" ORDER BY " + key + ", " + winner + ") newest WHERE NOT gone")
+	newest := func(where string) string {
+		return " FROM (SELECT DISTINCT ON (" + key + ") * FROM " + m.source + where + " ORDER BY " + key + ", " + winner + ") newest"
+	}
+	if m.deletes && m.t.FlagColumn() >= 0 {
+		return m.insert("SELECT "+m.list(staged)+newest(" WHERE NOT gone")) + "; " +
+			m.markDeleted("newest") + newest("") + " WHERE newest.gone AND " + m.sameKey("newest")
+	}
+	sql := m.insert("SELECT " + m.list(staged) + newest("") + " WHERE NOT gone")
 	if m.deletes {
 		sql = "DELETE FROM " + m.table + " AS forebay_row USING " + m.source + " WHERE s.gone AND " + m.sameKey("s") + "; " + sql
+	}
+	return sql
+}
+
+// markDeleted begins the UPDATE for a soft delete, which is a row of the stage.
+func (m merge) markDeleted(row string) string {
+	flag := m.t.FlagColumn()
+	sql := "UPDATE " + m.table + " AS forebay_row SET " + quote(m.t.Columns[flag].Name) + " = " + row + "." + staged(flag, nil)
+	if v := m.version(); v >= 0 {
+		name := quote(m.t.Columns[v].Name)
+		sql += ", " + name + " = COALESCE(" + row + "." + staged(v, nil) + ", forebay_row." + name + ")"
 	}
 	return sql
 }
@@ -79,7 +97,11 @@ func (m merge) loop() string {
 	table, where := m.table+" AS forebay_row", " WHERE "+m.sameKey("forebay_new")
 	value := m.orStored(current)
 	replaced := where + " AND " + m.notOlder(value)
-	steps := "IF forebay_new.gone THEN DELETE FROM " + table + where
+	remove := "DELETE FROM " + table
+	if m.t.FlagColumn() >= 0 {
+		remove = m.markDeleted("forebay_new")
+	}
+	steps := "IF forebay_new.gone THEN " + remove + where
 	if v := m.version(); v >= 0 {
 		steps += " AND (" + current(v, nil) + " IS NULL OR " + m.notOlder(current) + ")"
 	}

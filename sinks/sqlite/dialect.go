@@ -22,7 +22,7 @@ func (d dialect) Traits() sqlsink.Traits {
 		Where: d.sink.cfg.Path, Elsewhere: "table or file", PerNode: !d.sink.cfg.Shared, Reserved: "sqlite_",
 		Applied: newestApplied, CreatePositions: createPositions,
 		ReplacePositions: "ON CONFLICT (target, log_id, lane) DO UPDATE SET next = excluded.next, positions = excluded.positions",
-		AllClasses:       true, PartialUpdates: true, ChunkRows: chunkRows, ChunkBytes: chunkBytes, Explain: explain,
+		AllClasses:       true, PartialUpdates: true, SoftDeletes: true, ChunkRows: chunkRows, ChunkBytes: chunkBytes, Explain: explain,
 	}
 }
 

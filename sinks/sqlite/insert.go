@@ -46,7 +46,7 @@ func (ses *session) Prepare(_ context.Context, from *sqlsink.Table) error {
 	from.Prepared, ses.prepared = t, append(ses.prepared, t)
 	err := ses.raw(func(conn driver.Conn) (err error) {
 		if t.insert, err = prepareOn(conn, t.insertSQL()); err == nil && from.Deletes {
-			t.remove, err = prepareOn(conn, "DELETE"+t.fromKey())
+			t.remove, err = prepareOn(conn, t.deleteSQL())
 		}
 		return err
 	})

@@ -79,7 +79,7 @@ func (s *Settings) config(env sinks.Env) Config {
 	return Config{
 		Path: s.file(), Table: s.Table, Mode: s.Mode, Key: s.Key, Update: s.Update, Types: s.Types,
 		Create: s.Create, AddColumns: s.AddColumns, AddColumnsStated: s.AddColumnsStated, DeleteOnNil: s.DeleteOnNil,
-		Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates, IgnoreEventKey: s.IgnoreEventKey,
+		SoftDelete: s.SoftDelete, Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates, IgnoreEventKey: s.IgnoreEventKey,
 		Absent: s.Absent, Preserve: s.Preserve, PrecisionLoss: s.PrecisionLoss, SeparateSpellings: s.SeparateSpellings,
 		Shared: s.Shared, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
 	}

@@ -75,6 +75,7 @@ type Config struct {
 	IgnoreEventKey    bool
 	PrecisionLoss     string
 	SeparateSpellings []string
+	SoftDelete        string
 	// Shared is true if several nodes deliver into this file. All must run on this host.
 	Shared bool
 	// Mapper transforms each record. Without one, records are written as they are. If it has the
@@ -175,7 +176,7 @@ func build(cfg Config) (*Sink, error) {
 		Target: sqlsink.Target{
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
 			Create: cfg.Create, AddColumns: cfg.AddColumns, AddColumnsStated: cfg.AddColumnsStated, DeleteOnNil: cfg.DeleteOnNil,
-			Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates, IgnoreEventKey: cfg.IgnoreEventKey,
+			SoftDelete: cfg.SoftDelete, Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates, IgnoreEventKey: cfg.IgnoreEventKey,
 			Absent: cfg.Absent, Preserve: cfg.Preserve, PrecisionLoss: cfg.PrecisionLoss, SeparateSpellings: cfg.SeparateSpellings,
 		},
 	})

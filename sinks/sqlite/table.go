@@ -19,8 +19,8 @@ type column struct {
 	update string
 	// mayBeUnset is [sqlsink.Column.MayBeUnset].
 	mayBeUnset bool
-	// keepsAbsent and preserved are those of [sqlsink.Column].
-	keepsAbsent, preserved bool
+	// keepsAbsent, preserved and marksDeleted are those of [sqlsink.Column].
+	keepsAbsent, preserved, marksDeleted bool
 	// comment stands behind the name in the definition, which SQLite stores as it is written.
 	comment string
 	// fallback is the SQL for the stored column's default, or "".
@@ -77,7 +77,7 @@ func tableOf(from *sqlsink.Table) *table {
 func columnOf(c *sqlsink.Column) column {
 	return column{
 		name: c.Name, kind: c.SQL, key: c.Key, notNull: c.NotNull(), update: c.Update, mayBeUnset: c.MayBeUnset, comment: c.Comment,
-		keepsAbsent: c.KeepsAbsent, preserved: c.Preserved,
+		keepsAbsent: c.KeepsAbsent, preserved: c.Preserved, marksDeleted: c.MarksDeleted,
 	}
 }
 
@@ -121,7 +121,9 @@ func (t *table) definition(c column) string {
 	if t.strict || c.kind != "ANY" { // without STRICT, ANY would turn "007" into a number
 		sql += " " + c.kind
 	}
-	if c.notNull {
+	if c.marksDeleted {
+		sql += " NOT NULL DEFAULT 0"
+	} else if c.notNull {
 		sql += " NOT NULL"
 	}
 	if !t.strict && c.kind != "ANY" {
@@ -152,6 +154,19 @@ func (c *column) check() string {
 // transaction midway, and IGNORE would lose the row silently. With ABORT only the row fails, and
 // the sink refuses it.
 func (t *table) insertSQL() string { return t.writeSQL(false) }
+
+// deleteSQL returns the statement that removes a row, or marks it as deleted.
+func (t *table) deleteSQL() string {
+	flag := slices.IndexFunc(t.cols, func(c column) bool { return c.marksDeleted })
+	if flag < 0 {
+		return "DELETE" + t.fromKey()
+	}
+	sets := quote(t.cols[flag].name) + " = 1"
+	if t.version >= 0 {
+		sets += fmt.Sprintf(", %s = coalesce(?%d, %[1]s)", quote(t.cols[t.version].name), t.version+1)
+	}
+	return "UPDATE OR ABORT " + quote(t.name) + " SET " + sets + t.whereKey()
+}
 
 func (t *table) writeSQL(sparse bool) string {
 	var names, marks, keys, sets []string

@@ -64,14 +64,16 @@ func (t *table) sparseSQL(i int) string {
 }
 
 // fromKey ends a statement about the stored row that has the key of the arguments.
-func (t *table) fromKey() string {
+func (t *table) fromKey() string { return " FROM " + quote(t.name) + t.whereKey() }
+
+func (t *table) whereKey() string {
 	var keys []string
 	for i, c := range t.cols {
 		if c.key {
 			keys = append(keys, fmt.Sprintf("%s%s = ?%d", quote(c.name), c.collate, i+1))
 		}
 	}
-	return " FROM " + quote(t.name) + " WHERE " + strings.Join(keys, " AND ")
+	return " WHERE " + strings.Join(keys, " AND ")
 }
 
 // KeySQL implements [sqlsink.KeyMatcher].

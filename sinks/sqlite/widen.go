@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/sqlsink"
 )
 
@@ -121,6 +122,7 @@ func (ses *session) describe(name string) (t table, definition string, err error
 			return t, "", err
 		}
 		c.comment = commentIn(definition, c.name)
+		c.marksDeleted = bykey.IsFlagComment(c.comment)
 		t.cols = append(t.cols, c)
 	}
 	return t, definition, rows.Err()

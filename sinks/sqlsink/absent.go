@@ -34,7 +34,7 @@ func (l *layout) markKept(t *Table) {
 	}
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		c.KeepsAbsent = c.Preserved || l.target.Absent == Keep && !c.Key && !c.Version
+		c.KeepsAbsent = c.Preserved || l.target.Absent == Keep && !c.Key && !c.Version && !c.MarksDeleted
 		if c.isRest && !c.Preserved && l.mergesRest() {
 			t.merger = &restMerger{layout: l, column: i, window: maxMergedRows}
 		}

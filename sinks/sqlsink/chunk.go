@@ -18,10 +18,10 @@ import (
 // Row is one record on its way into a table.
 type Row struct {
 	// Values has one value for each column. With Delete, only those of the key are set, and
-	// that of the version if the record has one. A value may be typed.Absent in a column that has
-	// a default or KeepsAbsent, and typed.Unchanged in Upsert.
+	// the flag of a soft delete, and the version if the record has one. A value may be typed.Absent
+	// in a column that has a default or KeepsAbsent, and typed.Unchanged in Upsert.
 	Values []Value
-	// Delete removes the row with this key.
+	// Delete removes the row with this key, or marks it if the table has a [Table.FlagColumn].
 	Delete bool
 	// Refused is the reason why the record stays out, or nil.
 	Refused error
@@ -124,6 +124,7 @@ func (c *chunk) add(l *layout, t *Table, from *sinks.Row, kept uint64) {
 		c.values, err = l.fillerOf(t).appendRow(c.values, from, deletes)
 	} else {
 		err = c.addRecord(from, deletes)
+		c.values = append(c.values, make([]Value, len(l.flag))...)
 	}
 	values := c.values[at:len(c.values):len(c.values)]
 	if kept != 0 && err == nil {
@@ -157,6 +158,8 @@ func (c *chunk) add(l *layout, t *Table, from *sinks.Row, kept uint64) {
 // fit converts a value for its column, and copies its bytes.
 func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 	switch col := &t.Columns[i]; {
+	case col.MarksDeleted:
+		return l.fitFlag(col, v, deletes)
 	case deletes && !col.Key && (!col.Version || v.IsNil() || v.Class == typed.Unchanged):
 		*v = Value{}
 	case v.Class == typed.Unchanged && (t.Mode != Upsert || col.Key):

@@ -56,14 +56,19 @@ func (l *layout) hasKind(c *StoredColumn, kind string) bool {
 // fieldName returns the name by which fields and settings find the column.
 func (c *Column) fieldName() string { return cmp.Or(c.note.field, c.Name) }
 
+// goesByOwnName tells whether a column matches no name that differs from its own in underscores.
+func (c *Column) goesByOwnName() bool { return c.isRest || c.MarksDeleted }
+
 // lookUp finds the column that a setting names under fields, or returns -1.
 func (t *Table) lookUp(name string) int {
 	if i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.fieldName() == name }); i >= 0 {
 		return i
 	}
 	names := namesOf(t.Columns)
-	if i := t.restColumn(); i >= 0 && !SameName(names[i], name) {
-		names[i] = ""
+	for i := range t.Columns {
+		if t.Columns[i].goesByOwnName() && !SameName(names[i], name) {
+			names[i] = ""
+		}
 	}
 	return byname.LookUp(names, name)
 }

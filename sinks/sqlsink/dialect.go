@@ -64,6 +64,9 @@ type Traits struct {
 	// PartialUpdates is true if Write obeys [Column.KeepsAbsent] and [Column.Preserved]. Without it,
 	// [New] refuses the settings preserve and absent = "keep".
 	PartialUpdates bool
+	// SoftDeletes is true if Write, CreateSQL and AddSQL obey [Column.MarksDeleted]. Without it, [New]
+	// refuses the setting softDelete.
+	SoftDeletes bool
 	// FloatJSON is true if the type json stores fractions and long numbers as floats.
 	FloatJSON bool
 	// Reserved is a prefix of names that the database keeps for its own tables, or "".

@@ -76,13 +76,16 @@ func (l *layout) bindListed(t *Table) {
 			free[at] = ""
 		}
 	}
-	if i := t.restColumn(); i >= 0 {
-		bind(&t.Columns[i], slices.IndexFunc(t.Stored.Columns, func(c StoredColumn) bool { return SameName(c.Name, l.rest.Name) }))
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.goesByOwnName() {
+			own := t.Stored.column(c.Name)
+			bind(c, slices.IndexFunc(t.Stored.Columns, func(is StoredColumn) bool { return own != nil && is.Name == own.Name }))
+		}
 	}
 	exactly := slices.Index[[]string]
 	for _, find := range []func([]string, string) int{exactly, byname.LookUp} {
 		for i := range t.Columns {
-			if c := &t.Columns[i]; !c.isRest {
+			if c := &t.Columns[i]; !c.goesByOwnName() {
 				bind(c, find(free, c.Name))
 			}
 		}
@@ -177,7 +180,7 @@ func (l *layout) takePrimaryKey(t *Table) error {
 func (l *layout) newMatcher(t *Table) *typed.Matcher {
 	names := make([]string, len(t.Columns))
 	for i := range t.Columns {
-		if c := &t.Columns[i]; c.cell == 0 && !byname.IsOrigin(c.Name) {
+		if c := &t.Columns[i]; c.cell == 0 && !c.MarksDeleted && !byname.IsOrigin(c.Name) {
 			names[i] = c.fieldName()
 		}
 	}

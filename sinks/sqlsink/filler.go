@@ -15,6 +15,7 @@ import (
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/envelope"
 	"forebay/sinks/internal/rest"
+	"forebay/sinks/internal/transform"
 )
 
 // filler puts the values of a mapping's rows into the columns of one table. It serves one reading
@@ -25,6 +26,8 @@ type filler struct {
 	watch  *typed.Watch
 	// cells has the column for each of the mapping's, or -1 for one that awaits its first value.
 	cells []int
+	// flag is [Table.FlagColumn].
+	flag int
 
 	// The rest is used only under fields.
 	matcher *typed.Matcher
@@ -83,6 +86,7 @@ func (l *layout) fillerOf(t *Table) *filler {
 	n := len(t.Columns)
 	f := &filler{layout: l, table: t, matcher: l.newMatcher(t), given: make([]bool, n), missed: make([]bool, n)}
 	f.cells = slices.Repeat([]int{-1}, len(l.columns))
+	f.flag = t.FlagColumn()
 	f.fields = make([]*typed.Field, n)
 	f.kinds = make([]string, n)
 	f.rounded = make([]bool, n)
@@ -143,10 +147,13 @@ func (f *filler) appendRow(dst []Value, from *sinks.Row, deletes bool) ([]Value,
 		}
 		err = f.place(dst[at:], from, deletes)
 	} else {
-		dst = append(dst, cells...)
+		dst = append(append(dst, cells...), make([]Value, len(f.layout.flag))...)
 		err = f.leaveOutUnpinned(from.Fields)
 	}
 	if err == nil && !deletes {
+		if f.flag >= 0 { // so that it does not count as a column that nothing fills
+			dst[at+f.flag] = typed.OfBool(false)
+		}
 		f.watch.Row(dst[at:])
 		f.absences.count(dst[at:])
 	}
@@ -161,7 +168,7 @@ func (f *filler) report(ctx context.Context) {
 		defaults.Table = f.table.Stored.names()
 	}
 	for _, c := range f.table.Columns {
-		if c.cell == 0 && c.stored.HasDefault {
+		if c.cell == 0 && !c.MarksDeleted && c.stored.HasDefault {
 			defaults.NoteColumn(c.Name, record.ColumnUse{Filled: true})
 		}
 	}
@@ -186,7 +193,7 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 		case column >= len(values):
 		case column >= 0:
 			if from.Fields[i].Masked && f.table.Columns[column].Key && f.table.Mode == Upsert {
-				return bykey.MaskedKey(f.table.Columns[column].Name)
+				return transform.MaskedKey(f.table.Columns[column].Name)
 			}
 			f.fields[column] = &from.Fields[i]
 			values[column], matched, f.given[column] = from.Fields[i].Value, true, true
@@ -244,9 +251,13 @@ func (f *filler) leaveOut(field *typed.Field) error {
 	if f.rest != nil {
 		return f.rest.Add(field.Name, &field.Value)
 	}
-	if !field.IsNil() && !f.watch.Reads(field.Name) {
-		f.leftOut = append(f.leftOut, field.Name)
+	if field.IsNil() || f.watch.Reads(field.Name) {
+		return nil
 	}
+	if bykey.LosesToFlag(field, l.target.SoftDelete) {
+		return bykey.FieldNamedLikeFlag(l.target.SoftDelete)
+	}
+	f.leftOut = append(f.leftOut, field.Name)
 	return nil
 }
 

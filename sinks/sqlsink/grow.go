@@ -51,7 +51,7 @@ func (a *attempt) beginSurvey(ctx context.Context, name string) (*survey, error)
 		stored, err := l.describe(ctx, tx, name, fixed)
 		if err == nil && stored == nil && l.target.Create {
 			t = l.newTable(name)
-		} else if err == nil && stored != nil && l.target.AddColumns {
+		} else if err == nil && stored != nil && l.target.AddColumns && l.checkFlag(stored) == nil {
 			t, _ = l.planFields(name, stored) // the next pass reports a misfit
 		}
 		return err
@@ -154,7 +154,7 @@ func (l *layout) addColumn(ctx context.Context, tx Definer, t *Table, c *Column)
 	switch err := tx.Define(ctx, statement); {
 	case err == nil:
 		l.logger.Info("sink adds a column to its table", "table", t.Name, "statement", statement)
-	case Misfit.Is(err) && l.rest != nil && c.cell == 0 && !c.NotNull() && !c.Version:
+	case Misfit.Is(err) && l.rest != nil && c.cell == 0 && !c.NotNull() && !c.Version && !c.MarksDeleted:
 		l.logger.Warn("sink cannot add a column, and keeps its field in the rest column", "table", t.Name, "column", c.Name, "reason", err)
 	default:
 		return fmt.Errorf("adding column %q: %w", c.Name, err)

@@ -11,6 +11,7 @@ import (
 	"forebay/internal/base/setting"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
@@ -37,6 +38,9 @@ type Column struct {
 	// KeepsAbsent is true if an absent value leaves a stored row's alone. A new row gets the default.
 	// Preserved is true if every value does. It implies KeepsAbsent.
 	KeepsAbsent, Preserved bool
+	// MarksDeleted is true for the flag of [Target.SoftDelete]. A delete then updates the stored row:
+	// it sets the flag, and the version if it has one. A new flag is NOT NULL, with the default false.
+	MarksDeleted bool
 	// Comment is for a new column, or is "". It has no quotes, backslashes or asterisks.
 	Comment string
 
@@ -83,6 +87,9 @@ type layout struct {
 	fieldRules sinks.Rules
 	// rest is nil without mapping.rest.
 	rest *rest.Column
+	// flag holds the column of Target.SoftDelete, if there is one. It follows columns in each table.
+	flag          []Column
+	deleteVersion bykey.DeleteVersion
 	// named holds what key, types, update and version say about fields.
 	named []Column
 	// names gives each record's table. It is nil if Target.Table has no expression.
@@ -150,6 +157,7 @@ func newLayout(cfg *Config) (*layout, error) {
 		errs = append(errs, Bad("table", "%w", err))
 	}
 	errs = append(errs, l.declare()...)
+	errs = append(errs, l.declareFlag()...)
 	errs = append(errs, l.checkRestSettings())
 	errs = append(errs, l.checkPartialUpdates()...)
 	l.doubtExpressions()

@@ -155,7 +155,7 @@ func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *recor
 	}
 	fixed := []byte(a.fixed)
 	return a.batch.Read(ctx, func(rec *record.Record) error {
-		refused, err := sinks.ApplyAll(ctx, n.mapper, rec, rows)
+		refused, err := a.deleteVersion.ApplyAll(ctx, n.mapper, rec, rows)
 		if refused == nil && len(rows.List) == 0 {
 			return err
 		}

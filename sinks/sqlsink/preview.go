@@ -15,14 +15,18 @@ import (
 )
 
 // PreviewBy returns a preview whose lines are JSON objects of the columns. Bytes are written as in
-// SQL: x'00ff'. A delete is {"delete":{key}}. If an expression names the table, the line is
-// {"table":name,"row":{columns}} or {"table":name,"delete":{key}}.
+// SQL: x'00ff'. A delete is {"delete":{key}}, and a soft delete also has the columns that it sets.
+// If an expression names the table, the line is {"table":name,"row":{columns}} or
+// {"table":name,"delete":{key}}.
 //
 // try may be nil. It gets each row, and may refuse it. Under fields it is not called, and each row
 // is shown in the table that the sink would make of it alone.
 func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 	t, names, c := s.Table(), s.names.clone(), new(chunk)
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
+		if s.deleteVersion.Skips(from.Record) {
+			return dst, nil
+		}
 		if s.fields {
 			var err error
 			if t, err = s.previewTable(from); err != nil {
@@ -98,9 +102,10 @@ func (l *layout) previewTable(row *sinks.Row) (*Table, error) {
 
 func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {
 	dst = append(dst, '{')
+	removes := row.Delete && t.FlagColumn() < 0
 	for i, v := range row.Values {
 		c := &t.Columns[i]
-		if row.Delete && !c.Key || v.Class == typed.Unchanged {
+		if row.Delete && !c.Key && (removes || v.IsNil()) || v.Class == typed.Unchanged {
 			continue
 		}
 		if len(dst) > 1 {

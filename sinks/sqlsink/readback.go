@@ -119,7 +119,7 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 	if t := r.tables[name]; t != nil {
 		return t, nil
 	}
-	t := &readTable{Table: r.newTable(name), at: r.at, comparisons: make([]Comparison, len(r.columns)), lacked: map[int]bool{}}
+	t := &readTable{Table: r.newTable(name), at: r.at, comparisons: make([]Comparison, len(r.columns)+len(r.flag)), lacked: map[int]bool{}}
 	err := r.access(ctx, func(db TableReader) (err error) {
 		if t.Stored, err = db.Describe(ctx, name); err != nil || t.Stored == nil {
 			return err

@@ -14,7 +14,6 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/internal/typed"
-	"forebay/sinks"
 	"forebay/sinks/internal/audited"
 )
 
@@ -27,7 +26,7 @@ type keyReader struct {
 }
 
 func (r *keyReader) ExpectKeyed(ctx context.Context, rec *record.Record, _ readback.Place, into *readback.Changes) error {
-	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, r.rows)
+	refused, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec, r.rows)
 	if err != nil {
 		return err
 	}
@@ -71,13 +70,18 @@ func (r *keyReader) expectRows(t *readTable, into *readback.Changes) error {
 		if err := t.reduce(row.Values); err != nil {
 			return err
 		}
-		change := readback.Change{Key: r.keyOf(t, row.Values), Delete: row.Delete}
+		change := readback.Change{Key: r.keyOf(t, row.Values)}
 		if i := t.versionColumn(); i >= 0 && (!row.Delete || !row.Values[i].IsNil()) {
 			change.Version, change.Unordered = t.comparisons[i].version(row.Values[i], r.traits.Server)
 		}
-		if !row.Delete {
+		switch {
+		case !row.Delete:
 			change.Cells = r.cellsOf(t, row.Values)
 			change.Members = r.membersOf(t, row.restPatch)
+		case r.target.SoftDelete != "":
+			change.SoftDelete, change.Cells = true, r.softDeleteCells(t, row.Values)
+		default:
+			change.Delete = true
 		}
 		into.List = append(into.List, change)
 	}
@@ -106,6 +110,20 @@ func (r *keyReader) cellsOf(t *readTable, values []Value) []readback.Cell {
 	for i, v := range values {
 		if t.isCell(i) {
 			cells = append(cells, r.cellOf(t, i, v))
+		}
+	}
+	return cells
+}
+
+// softDeleteCells keeps each cell for which the delete has no value.
+func (r *keyReader) softDeleteCells(t *readTable, values []Value) (cells []readback.Cell) {
+	for i, v := range values {
+		switch {
+		case !t.isCell(i):
+		case v.IsNil():
+			cells = append(cells, readback.Cell{Keeps: true, Unset: true})
+		default:
+			cells = append(cells, readback.Cell{Digest: r.digestOf(t, i, v)})
 		}
 	}
 	return cells

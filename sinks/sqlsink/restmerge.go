@@ -130,6 +130,9 @@ func (m *restMerger) fill(rows []*Row, keys []string, stored [][]byte) (n int, r
 func (m *restMerger) fillRow(row *Row, stored []byte) ([]byte, error) {
 	c, v := &row.table.Columns[m.column], &row.Values[m.column]
 	*v = Value{}
+	if row.Delete && m.target.SoftDelete != "" {
+		return stored, nil
+	}
 	if row.Delete {
 		return nil, nil
 	}

@@ -143,6 +143,7 @@ func (l *layout) newRows(only *Table) *sinks.Rows {
 	for i := range l.columns {
 		rows.Key[i] = l.columns[i].Key
 	}
+	l.deleteVersion.Request(rows)
 	if only == nil || len(l.target.Key) > 0 {
 		return rows
 	}
@@ -150,8 +151,8 @@ func (l *layout) newRows(only *Table) *sinks.Rows {
 		if c.Key {
 			rows.KeyNames = append(rows.KeyNames, c.fieldName())
 		}
-		if c.cell > 0 {
-			rows.Key[c.cell-1] = c.Key
+		if c.Key && c.cell > 0 {
+			rows.Key[c.cell-1] = true
 		}
 	}
 	return rows

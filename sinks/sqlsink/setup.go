@@ -120,7 +120,7 @@ func (l *layout) setupTables(o SetupOptions) (tables []string) {
 // rowRights always has SELECT, because an audit and a rewind read the table.
 func (t *Table) rowRights() []rights.Right {
 	switch {
-	case t.Deletes:
+	case t.Deletes && t.FlagColumn() < 0:
 		return allRowRights()
 	case t.Mode != Insert:
 		return []rights.Right{rights.Select, rights.Insert, rights.Update}

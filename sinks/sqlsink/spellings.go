@@ -11,7 +11,7 @@ func (l *layout) splitFields(stored *Stored) (findings []finding) {
 	}
 	var columns []byname.Spelled
 	for i := range stored.Columns {
-		if c := &stored.Columns[i]; !c.Computed {
+		if c := &stored.Columns[i]; !c.Computed && !SameName(c.Name, l.target.SoftDelete) {
 			columns = append(columns, byname.Spelled{Column: c.Name, Field: l.noteOf(c).field})
 		}
 	}

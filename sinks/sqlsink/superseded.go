@@ -35,7 +35,7 @@ func (t *Table) columnBits() []uint64 {
 	}
 	t.bits = make([]uint64, len(t.Columns))
 	for i, c := range t.Columns {
-		if c.stored != nil && !c.Key && !c.Version && !c.isRest {
+		if c.stored != nil && !c.Key && !c.Version && !c.isRest && !c.MarksDeleted {
 			t.bits[i] = 1 << slices.Index(t.Stored.names(), c.stored.Name)
 		}
 	}

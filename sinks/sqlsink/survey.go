@@ -154,14 +154,16 @@ func (s *survey) propose() (*Table, error) {
 	if err := s.addFields(t, seen); err != nil {
 		return nil, err
 	}
-	if t.Stored == nil && !s.filled && !s.showsAll && len(t.Columns) == len(l.columns) {
+	if t.Stored == nil && !s.filled && !s.showsAll && len(t.Columns) == len(l.columns)+len(l.flag) {
 		return nil, Misfit.Mark(errors.New("the record has no field from which the table could be made"))
 	}
 	t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool {
 		return c.cell > 0 && c.stored == nil && seen[c.Name].Kind == "" && l.awaitsValue(&c) && !s.showsAll
 	})
-	if i := t.restColumn(); i >= 0 && t.Stored == nil { // it stands behind the fields
-		t.Columns = slices.Concat(t.Columns[:i], t.Columns[i+1:], t.Columns[i:i+1])
+	for _, find := range []func() int{t.restColumn, t.FlagColumn} {
+		if i := find(); i >= 0 && t.Stored == nil { // it stands behind the fields
+			t.Columns = slices.Concat(t.Columns[:i], t.Columns[i+1:], t.Columns[i:i+1])
+		}
 	}
 	unknown := l.complete(t)
 	for i := range t.Columns {
@@ -307,7 +309,9 @@ func (s *Sink) tableFor(name string, rows iter.Seq[*sinks.Row]) (*Table, error) 
 		return nil, err
 	}
 	for i := range t.Columns { // a table that a person makes goes by names
-		t.Columns[i].Comment = ""
+		if !t.Columns[i].MarksDeleted {
+			t.Columns[i].Comment = ""
+		}
 	}
 	return t, nil
 }

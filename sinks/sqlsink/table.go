@@ -103,7 +103,7 @@ func (t *Table) Entangled() bool {
 
 func (l *layout) newTable(name string) *Table {
 	return &Table{
-		Name: name, Mode: l.target.Mode, Columns: slices.Clone(l.columns), IgnoreDuplicates: l.target.IgnoreDuplicates,
+		Name: name, Mode: l.target.Mode, Columns: slices.Concat(l.columns, l.flag), IgnoreDuplicates: l.target.IgnoreDuplicates,
 		Deletes: l.target.DeleteOnNil || l.changes && l.target.Mode == Upsert,
 	}
 }
@@ -136,6 +136,11 @@ func (s *Stored) column(name string) *StoredColumn {
 // the table is missing. The error is a [Misfit]. Under fields, only a batch can tell the
 // statements, and errUndefined asks for them.
 func (l *layout) plan(tx Definer, name string, stored *Stored) (t *Table, changes []string, err error) {
+	if stored != nil {
+		if err := l.checkFlag(stored); err != nil {
+			return nil, nil, err
+		}
+	}
 	t = l.newTable(name)
 	switch {
 	case stored == nil && !l.target.Create:

@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/internal/bykey"
 )
 
 // Mode says what a record does to the table.
@@ -56,6 +57,9 @@ type Target struct {
 	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
 	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert.
 	DeleteOnNil bool `toml:"deleteOnNil"`
+	// SoftDelete names a boolean column, in Upsert. A delete then sets it and keeps the row, and any
+	// other record clears it.
+	SoftDelete string `toml:"softDelete,omitempty" since:"0.6"`
 	// Version names a column, in Upsert. A row then replaces no stored row with a greater value.
 	Version string `toml:"version,omitempty" since:"0.4"`
 	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
@@ -98,6 +102,8 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 		report("deleteOnNil", `goes with mode = "upsert"`)
 	}
 	t.validateConflicts(report)
+	t.validateSoftDelete(nil, report)
+	bykey.ValidateDeletes(t.SoftDelete, t.DeleteOnNil, &setup.Mapping, report)
 	t.validateKept(setup.Mapping.HasFields(), report)
 	t.validatePrecisionLoss(setup.Mapping.HasEvents(), report)
 	if len(setup.Mapping.Columns) > 0 && !setup.Mapping.HasFields() && setup.Mapping.Schema == nil {
@@ -188,6 +194,7 @@ func (t *Target) TakeColumnsOf(other *Target) {
 	t.Types, t.Update, t.AddColumns = other.Types, other.Update, other.AddColumns
 	t.AddColumnsStated, t.IgnoreEventKey = other.AddColumnsStated, other.IgnoreEventKey
 	t.Absent, t.Preserve = other.Absent, other.Preserve
+	t.SoftDelete = other.SoftDelete
 	t.PrecisionLoss, t.SeparateSpellings = other.PrecisionLoss, other.SeparateSpellings
 }
 

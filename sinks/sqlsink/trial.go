@@ -62,7 +62,7 @@ func (r *trial) Try(ctx context.Context, rec *record.Record, into *readback.Outc
 	if t != nil {
 		into.Stream = t.at.streamOf(rec)
 	}
-	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, r.rows)
+	refused, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec, r.rows)
 	switch {
 	case len(r.rows.List) == 0:
 		into.Refused = refused
@@ -179,7 +179,7 @@ func (r *trial) tryRows(t *readTable, into *readback.Outcome) error {
 			return err
 		}
 		r.describeValues(&w, row, &rows[i])
-		if t.Mode == Upsert && !w.Is(readback.Yields) {
+		if t.Mode == Upsert && !w.Is(readback.Yields|readback.SoftDeletes) {
 			w.Unique = r.uniqueValues(t, row.Values)
 		}
 		into.Writes = append(into.Writes, w)

@@ -46,9 +46,12 @@ func (r *trial) writeOf(t *readTable, row *Row, deletes bool) (w readback.Write,
 		}
 	}
 	w.Exact = r.exact.Sum64()
-	if deletes {
+	switch {
+	case deletes && r.target.SoftDelete != "":
+		w.Flags |= readback.SoftDeletes
+	case deletes:
 		w.Flags |= readback.Deletes
-	} else if t.IgnoreDuplicates {
+	case t.IgnoreDuplicates:
 		w.Flags |= readback.Yields
 	}
 	if i := t.versionColumn(); i >= 0 && (!deletes || !row.Values[i].IsNil()) {
@@ -65,10 +68,10 @@ func (r *trial) writeOf(t *readTable, row *Row, deletes bool) (w readback.Write,
 func (r *trial) describeValues(w *readback.Write, row *Row, from *sinks.Row) {
 	unchanged := func(v Value) bool { return v.Class == typed.Unchanged }
 	switch {
+	case w.Is(readback.Yields | readback.SoftDeletes):
+		return
 	case row.Delete:
 		w.Flags |= readback.Whole
-		return
-	case w.Is(readback.Yields):
 		return
 	case slices.ContainsFunc(row.Values, unchanged):
 		w.Flags |= readback.NeedsRow

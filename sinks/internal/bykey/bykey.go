@@ -1,5 +1,5 @@
 // Package bykey has what the sinks share that keep one row for each key: their reasons to refuse a
-// record, their warnings, and the merge of a rest column.
+// record, their warnings, the merge of a rest column, and the rules of soft deletes.
 package bykey
 
 import (

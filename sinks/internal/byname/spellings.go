@@ -50,6 +50,9 @@ func Splits(columns []Spelled, separate []string) (splits []Split) {
 	return splits
 }
 
+// SameField tells whether two names are spellings of one field.
+func SameField(a, b string) bool { return fieldIdentity(a) == fieldIdentity(b) }
+
 // fieldIdentity ignores case and underscores, except a leading one: records often have both id and
 // _id, and those are different fields.
 func fieldIdentity(name string) string {

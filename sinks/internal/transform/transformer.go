@@ -239,6 +239,12 @@ func (t *Transformer) checkNames(fields []typed.Field) error {
 	return nil
 }
 
+// MaskedKey refuses a row whose key has a masked field.
+func MaskedKey(column string) error {
+	return fmt.Errorf("column %q is part of the key, and mapping.mask gives it the same value in every row, so rows would merge: "+
+		"list the field in mapping.hash instead", column)
+}
+
 // Column transforms a record's key that is a single value, and that fills the named column. It applies
 // the rule of the field that is stored in that column.
 func (t *Transformer) Column(f *typed.Field) {

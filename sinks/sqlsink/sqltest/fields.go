@@ -57,6 +57,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Flattened", c.flattened)
 	t.Run("Partial", c.partial)
 	t.Run("PartialRest", c.partialRest)
+	t.Run("SoftDeletes", c.softDeletes)
 	t.Run("EqualKeys", c.equalKeys)
 	t.Run("Overflows", c.overflows)
 	t.Run("Deepest", c.deepest)

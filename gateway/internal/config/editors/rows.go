@@ -17,7 +17,7 @@ var sharedRows = []struct {
 		"sinks.NAME.file.$1",
 	},
 	{
-		regexp.MustCompile(`^sinks\.NAME\.(?:mysql|sqlite)\.(mode|key|update|addColumns|deleteOnNil|version|` +
+		regexp.MustCompile(`^sinks\.NAME\.(?:mysql|sqlite)\.(mode|key|update|addColumns|deleteOnNil|softDelete|version|` +
 			`ignoreDuplicates|absent|preserve|ignoreEventKey|precisionLoss|separateSpellings)$`),
 		"sinks.NAME.postgres.$1",
 	},
