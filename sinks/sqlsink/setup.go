@@ -82,6 +82,10 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 			return nil, fmt.Errorf("table %q: %w", name, err)
 		}
 		t, create := s.newTable(name), Statement{Comment: fmt.Sprintf("The table %q", name)}
+		flag := t.FlagColumn()
+		if flag >= 0 && s.target.AddColumns { // a comment would fail in a table that still lacks the column
+			t.Columns[flag].Comment = ""
+		}
 		switch {
 		case o.NoColumns != nil:
 			create.Comment += " must exist by now. Its columns are not known:\n" + o.NoColumns.Error()
@@ -90,6 +94,11 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 				"  forebay mapping infer --sink " + o.Sink + " --sql < records.jsonl"
 		default:
 			create.Comment, create.SQL = create.Comment+".", Indent(d.CreateSQL(t))
+		}
+		if flag >= 0 && !s.target.AddColumns {
+			c := &t.Columns[flag]
+			create.Comment += fmt.Sprintf("\nsoftDelete needs a column that an existing table may lack. To add it, run:\n"+
+				"  ALTER TABLE %s ADD COLUMN %s %s NOT NULL DEFAULT FALSE;", s.dialect.Qualify(name), s.dialect.Quote(c.Name), c.SQL)
 		}
 		script = append(append(script, create, grant(t.rowRights(), name)), d.GrantBeyondRows(name, grantee)...)
 	}

@@ -183,6 +183,13 @@ func (c FieldCases) softListed(t *testing.T) {
 		t.Errorf("a rewind sees %+v", outcome)
 	}
 
+	if server, ok := sink.(sqlsink.ServerSink); ok {
+		script, err := server.Setup(sqlsink.SetupOptions{Sink: "s"})
+		if text := script.String(); !strings.Contains(text, "ADD COLUMN") || !strings.Contains(text, "forebay: softDelete") {
+			t.Errorf("the setup is %s: %v", text, err)
+		}
+	}
+
 	target := softlyInto("soft_raw")
 	target.Key = []string{"partition"}
 	sink, err = c.New(target, sinks.Env{})
