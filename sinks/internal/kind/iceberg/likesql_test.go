@@ -41,6 +41,8 @@ func TestUpsertsEqualThoseOfSQL(t *testing.T) {
 		{true, `absent = "keep"`},
 		{true, `absent = "reset", version = "n"`},
 		{true, `absent = "keep", version = "_offset"`},
+		{false, `absent = "keep", version = "n", softDelete = "gone"`},
+		{true, `absent = "reset", version = "_offset", softDelete = "gone"`},
 	}
 	seeds, batches := len(all), 8
 	if n, err := strconv.Atoi(os.Getenv("FOREBAY_SEEDS")); err == nil {
@@ -60,6 +62,8 @@ type twins struct {
 	random *rand.Rand
 	draw   func() []changes.Message
 	offset int64
+	// gone is the SQL for the flag of soft deletes, as Iceberg prints it.
+	gone string
 	// taken has the records that were not refused.
 	taken []sinks.Record
 
@@ -86,6 +90,9 @@ func decodeKeys(t testing.TB, into sinks.Settings, keys string) {
 
 func newTwins(t *testing.T, seed uint64, like likeness) *twins {
 	w := &twins{t: t, random: rand.New(rand.NewPCG(seed, 298))}
+	if w.gone = "'<null>'"; strings.Contains(like.keys, "softDelete") {
+		w.gone = "iif(gone, 'true', 'false')"
+	}
 	source := changes.NewSource(w.random, 30+w.random.IntN(100))
 	source.Flawed = true
 	w.draw = source.Debezium
@@ -203,7 +210,7 @@ func (w *twins) deliver(s sinks.Sink, b sinks.Batch) (refused []sinks.Refusal) {
 }
 
 func (w *twins) referenceRows() (all []string) {
-	const query = `SELECT concat_ws(' ', id, ifnull(region, '<null>'), ifnull(n, '<null>'), ifnull(body, '<null>')) FROM orders ORDER BY 1`
+	query := `SELECT concat_ws(' ', id, ifnull(region, '<null>'), ifnull(n, '<null>'), ifnull(body, '<null>'), ` + w.gone + `) FROM orders ORDER BY 1`
 	rows, err := w.db.QueryContext(w.t.Context(), query)
 	check(w.t, err)
 	defer rows.Close()
@@ -223,7 +230,7 @@ func (l *twinLake) rows() (all []string) {
 	deleteFiles, _ := strconv.Atoi(summary["total-delete-files"])
 	l.hadDeletes = l.hadDeletes || deleteFiles > 0
 	for row := range l.read().Rows(l.t) {
-		all = append(all, fmt.Sprintf("%s %s %s %s", row.Get("id"), row.Get("region"), row.Get("n"), row.Get("body")))
+		all = append(all, fmt.Sprintf("%s %s %s %s %s", row.Get("id"), row.Get("region"), row.Get("n"), row.Get("body"), row.Get("gone")))
 	}
 	slices.Sort(all)
 	return all

@@ -52,7 +52,7 @@ func (a *keyAudit) expect(rec *sinks.Record) error {
 	err := a.reader.ExpectKeyed(a.t.Context(), rec, readback.Place{}, &changes)
 	for _, c := range changes.List {
 		switch row := a.rows[c.Key]; {
-		case row != nil && c.Version != "" && c.Version < row.version:
+		case row != nil && c.Version != "" && c.Version < row.version, row == nil && c.SoftDelete:
 		case c.Delete:
 			delete(a.rows, c.Key)
 		default:
@@ -68,7 +68,9 @@ func (a *keyAudit) write(c readback.Change) {
 		row = &auditedRow{cells: make([]uint64, len(c.Cells)), members: map[uint64]uint64{}}
 		a.rows[c.Key] = row
 	}
-	row.version = c.Version
+	if !c.SoftDelete || c.Version != "" {
+		row.version = c.Version
+	}
 	row.merge(c.Members)
 	for i, cell := range c.Cells {
 		if !cell.Keeps || !exists {

@@ -45,7 +45,9 @@ func (a *Applier) Apply(c *Change, old State) (_ State, refused error) {
 	switch {
 	case a.isOutdated(c, old.Version):
 		return old, nil
-	case c.Delete:
+	case c.isSoftDelete() && !old.Exists:
+		return old, nil
+	case c.Delete && !c.isSoftDelete():
 		return State{Changed: true}, nil
 	case !old.Exists && c.unchanged:
 		return old, bykey.NothingToKeep(a.bound.columns[c.Needs].field.Name)
@@ -80,7 +82,7 @@ func (a *Applier) merge(c *Change, stored []byte) (row []byte, refused error) {
 	a.given = b.schema.Cells(a.given[:0], c.Row)
 	a.stored = b.schema.Cells(a.stored[:0], stored)
 	for _, i := range c.Kept {
-		if !b.isRest(b.columns[i].cell) {
+		if c.Delete || !b.isRest(b.columns[i].cell) {
 			a.given[i] = a.stored[i]
 		} else if a.given[i], refused = a.mergeRest(i, b.schema.PlainAt(stored, i), c.restPatch); refused != nil {
 			return nil, refused

@@ -33,6 +33,8 @@ type column struct {
 	exact     int
 	// isExact is true for the exact column of another. key and version serve upserts.
 	isExact, key, version bool
+	// isFlag is true for the column of softDelete.
+	isFlag bool
 	// members is nil unless the column is nested, and may drift.
 	members *part
 	// guarded is the result of guardedClass.
@@ -63,6 +65,8 @@ type binding struct {
 	// key lists the columns of an upsert's key. version is the column of its version, or -1.
 	key     []int
 	version int
+	// flag is the column of softDelete, or -1.
+	flag int
 }
 
 func (l *layout) bind(t *Table) (*binding, error) {
@@ -70,6 +74,9 @@ func (l *layout) bind(t *Table) (*binding, error) {
 	b.names, b.owners = t.allNames()
 	for _, f := range t.Schema.Fields() {
 		b.columns = append(b.columns, &column{field: f, cell: -1, from: l.fieldSource(spelling(f))})
+	}
+	if err := b.bindFlag(); err != nil {
+		return nil, err
 	}
 	b.placeCells()
 	if err := b.bindKey(); err != nil {
@@ -91,7 +98,7 @@ func (l *layout) bind(t *Table) (*binding, error) {
 		return nil, fmt.Errorf("the table has no column named %s: add it, or set addColumns = true", l.cells[b.lacking[0]].Name)
 	}
 	if !l.fields {
-		if i := slices.IndexFunc(b.columns, func(c *column) bool { return c.cell < 0 && c.field.Required }); i >= 0 {
+		if i := slices.IndexFunc(b.columns, func(c *column) bool { return c.cell < 0 && c.field.Required && !c.isFlag }); i >= 0 {
 			return nil, fmt.Errorf("column %q of the table is required, and nothing fills it. The sink waits: "+
 				"make the column optional, or add it to mapping.columns", b.columns[i].field.Name)
 		}
@@ -189,7 +196,7 @@ func (b *binding) takesFields() bool {
 
 // incomplete tells whether the table needs columns for any batch.
 func (b *binding) incomplete() bool {
-	return b.AddColumns && (len(b.lacking) > 0 || b.appendsChanges() && !b.marksDeletes || len(b.grownNested(new(int))) > 0)
+	return b.AddColumns && (len(b.lacking) > 0 || b.lacksFlag() || b.appendsChanges() && !b.marksDeletes || len(b.grownNested(new(int))) > 0)
 }
 
 // lacksOffset tells whether nothing orders the rows of a history.

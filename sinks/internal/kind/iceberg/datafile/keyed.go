@@ -20,7 +20,8 @@ type Change struct {
 	// Key is in the form of [AppendKey]. Version is nil if the record has none.
 	Key, Version []byte
 	Delete       bool
-	// Row is packed, with all columns of the table. It is nil for a delete.
+	// Row is packed, with all columns of the table. It is nil for a delete, unless that is a soft
+	// one, which keeps all columns except the flag and its version.
 	Row []byte
 	// Kept lists the columns that keep their stored value, or for the rest column a part of it.
 	Kept []int
@@ -32,6 +33,8 @@ type Change struct {
 	// restPatch has the members of the rest column, and a null for each other field of the record.
 	restPatch []byte
 }
+
+func (c *Change) isSoftDelete() bool { return c.Delete && c.Row != nil }
 
 // Keyed turns records into changes. One goroutine uses it.
 type Keyed struct {
@@ -69,7 +72,7 @@ func (b *binding) newKeyed() *Keyed {
 // Changes returns one change for each row of a record. They are valid until the next call. The
 // other results are those of [sinks.ApplyAll], and err may be [ErrOutgrown].
 func (k *Keyed) Changes(ctx context.Context, rec *sinks.Record) (_ []Change, refused, err error) {
-	refused, err = sinks.ApplyAll(ctx, k.bound.mapper, rec, &k.rows)
+	refused, err = k.bound.deleteVersion.ApplyAll(ctx, k.bound.mapper, rec, &k.rows)
 	rows := k.rows.List
 	if len(rows) == 0 {
 		return nil, refused, err
@@ -111,7 +114,7 @@ func (k *Keyed) add(row *sinks.Row) (refused error) {
 		return refused
 	}
 	if row.Delete {
-		refused = k.admitDelete(row)
+		refused = k.admitDelete(row, &c)
 	} else {
 		refused = k.admitRow(row, &c)
 	}
@@ -163,19 +166,23 @@ func (k *Keyed) place(row *sinks.Row) (refused error) {
 	return nil
 }
 
-// admitDelete leaves only the key and the version.
-func (k *Keyed) admitDelete(row *sinks.Row) (refused error) {
+// admitDelete leaves only the key, the version and the flag.
+func (k *Keyed) admitDelete(row *sinks.Row, change *Change) (refused error) {
 	row.Fields = row.Fields[:0]
+	first := len(k.kept)
 	for i, c := range k.bound.columns {
 		v := &k.shaper.values[i]
-		if !c.key && !c.version || v.IsNil() || v.Class == typed.Unchanged {
-			*v = typed.Value{}
-			continue
+		given := (c.key || c.version || c.isFlag) && !v.IsNil() && v.Class != typed.Unchanged
+		if k.bound.flag >= 0 && (!given || c.key) {
+			k.kept = append(k.kept, i)
 		}
-		if refused = k.shaper.admit(i, v); refused != nil {
+		if !given {
+			*v = typed.Value{}
+		} else if refused = k.shaper.admit(i, v); refused != nil {
 			return refused
 		}
 	}
+	change.Kept = k.kept[first:]
 	return nil
 }
 
@@ -241,10 +248,12 @@ func (k *Keyed) pack(c *Change) (refused error) {
 	k.bytes = k.KeyOf(k.bytes, packed)
 	c.Key = k.bytes[start+len(packed):]
 	c.Version = k.VersionOf(packed)
+	if !c.Delete || k.bound.flag >= 0 {
+		c.Row = packed
+	}
 	if c.Delete {
 		return nil
 	}
-	c.Row = packed
 	k.partition, refused = s.appendOfPacked(k.partition[:0], s.schema, packed)
 	return refused
 }

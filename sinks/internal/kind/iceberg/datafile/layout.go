@@ -54,6 +54,8 @@ type layout struct {
 	keyless bool
 	// rest is the column of mapping.rest, or nil.
 	rest *rest.Column
+	// deleteVersion is zero without softDelete.
+	deleteVersion bykey.DeleteVersion
 }
 
 // newLayout reports all problems at once.
@@ -100,6 +102,7 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 	}
 	errs = append(errs, l.checkRest())
 	errs = append(errs, l.nameKey()...)
+	errs = append(errs, l.nameFlag(described)...)
 	l.doubtExpressions()
 	return l, errors.Join(errs...)
 }

@@ -35,6 +35,7 @@ type ModeKeys struct {
 	Key            []string `toml:"key,omitempty" since:"0.5"`
 	Version        string   `toml:"version,omitempty" since:"0.5"`
 	DeleteOnNil    bool     `toml:"deleteOnNil,omitempty" since:"0.5"`
+	SoftDelete     string   `toml:"softDelete,omitempty" since:"0.6"`
 	Absent         Absent   `toml:"absent,omitempty" since:"0.5"`
 	IgnoreEventKey bool     `toml:"ignoreEventKey,omitempty" since:"0.5"`
 }
@@ -80,6 +81,7 @@ func (m *ModeKeys) forbidUpsertKeys(report setting.Report) {
 	forbid("key", len(m.Key) > 0)
 	forbid("version", m.Version != "")
 	forbid("deleteOnNil", m.DeleteOnNil)
+	forbid("softDelete", m.SoftDelete != "")
 	forbid("absent", m.Absent != "")
 	forbid("ignoreEventKey", m.IgnoreEventKey)
 }
@@ -128,6 +130,7 @@ func (l *layout) rowsFor(b *binding) sinks.Rows {
 	for _, c := range l.cells {
 		rows.Key = append(rows.Key, c.key)
 	}
+	l.deleteVersion.Request(&rows)
 	if b == nil {
 		return rows
 	}

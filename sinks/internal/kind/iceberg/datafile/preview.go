@@ -47,6 +47,9 @@ func (p *previewer) deleteLine(dst []byte, row *sinks.Row) []byte {
 	for i := range row.Fields {
 		dst = envelope.AppendJSON(fmt.Appendf(dst, " %s=", row.Fields[i].Name), &row.Fields[i].Value)
 	}
+	if p.SoftDelete != "" {
+		dst = fmt.Appendf(dst, " %s=true", p.SoftDelete)
+	}
 	return append(dst, '\n')
 }
 
@@ -61,6 +64,9 @@ func hideUnchanged(row *sinks.Row) {
 }
 
 func (p *previewer) line(dst []byte, row *sinks.Row) ([]byte, error) {
+	if p.deleteVersion.Skips(row.Record) {
+		return dst, nil
+	}
 	if row.Delete {
 		return p.deleteLine(dst, row), nil
 	}

@@ -38,7 +38,7 @@ func (w *Writer) NewKeyedComparer(table *Table) (*KeyedComparer, error) {
 		switch {
 		case b.mergesRest() && b.isRest(column.cell):
 			c.merged = i
-		case !column.key && (b.fields || column.cell >= 0):
+		case !column.key && (b.fields || column.cell >= 0 || column.isFlag):
 			c.cells = append(c.cells, i)
 		}
 	}
@@ -65,8 +65,10 @@ func (c *KeyedComparer) Expect(ctx context.Context, rec *sinks.Record, into *rea
 }
 
 func (c *KeyedComparer) digestChange(from *Change) readback.Change {
-	change := readback.Change{Key: c.identifier.keyOf(from), Version: c.identifier.versionOf(from), Delete: from.Delete}
-	if from.Delete {
+	change := readback.Change{Key: c.identifier.keyOf(from), Version: c.identifier.versionOf(from)}
+	change.SoftDelete = from.isSoftDelete()
+	change.Delete = from.Delete && !change.SoftDelete
+	if change.Delete {
 		return change
 	}
 	digests := c.values.digester.PackedColumns(from.Row)

@@ -8,6 +8,7 @@ import (
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/format"
+	"forebay/sinks/internal/bykey"
 )
 
 // Settings holds the keys for columns, partitions and files. The zero value works.
@@ -41,6 +42,7 @@ func (s *Settings) FoldNewColumns() { s.foldsNames = true }
 // Validate reports the broken rules that show without the compiled mapping. [New] finds the rest.
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	s.validateMode(setup.Mapping.HasFields(), report)
+	bykey.ValidateDeletes(s.SoftDelete, s.DeleteOnNil, &setup.Mapping, report)
 	if s.Compression != "" {
 		setting.OneOf(report, "compression", s.Compression, format.None, format.Zstd, format.Snappy, format.Gzip)
 	}
@@ -67,7 +69,7 @@ func (s *Settings) NamedColumns() []string {
 func (s *Settings) TakeColumnsOf(other *Settings) {
 	s.Types, s.AddColumns, s.PartitionBy = other.Types, other.AddColumns, other.PartitionBy
 	s.Absent, s.IgnoreEventKey = other.Absent, other.IgnoreEventKey
-	s.ExactColumns = other.ExactColumns
+	s.ExactColumns, s.SoftDelete = other.ExactColumns, other.SoftDelete
 }
 
 func badKey(key, text string, args ...any) error {

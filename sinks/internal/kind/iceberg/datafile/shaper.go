@@ -98,6 +98,8 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 		case c.cell >= 0:
 			*v = row.Cells[c.cell]
 			s.matched = s.matched || c.from.fromValue && (!v.IsNil() || v.Class == typed.Null && !c.from.computed)
+		case c.isFlag:
+			*v = typed.OfBool(row.Delete)
 		case c.origin == timeColumn:
 			*v = typed.Value{Class: typed.Int, Int: row.Record.Timestamp}
 		case c.origin != "":
@@ -142,6 +144,9 @@ func (s *shaper) check(row *sinks.Row) (refused error) {
 		return byname.NoMatch(unmatched)
 	case row.Op == sinks.OpDelete && !s.marksDeletes:
 		return errors.New("the event is a delete, and its row would look like any other: give the table a column _op, or set addColumns = true")
+	}
+	if refused = s.checkNamesake(row.Fields); refused != nil {
+		return refused
 	}
 	for i, c := range s.columns {
 		v := &s.values[i]

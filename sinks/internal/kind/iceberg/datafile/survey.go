@@ -115,6 +115,9 @@ func (s *survey) propose() (*Table, error) {
 	for i, c := range s.cells {
 		p.addNamed(c, s.seen[i])
 	}
+	if s.SoftDelete != "" {
+		p.addFlag()
+	}
 	if s.fields {
 		p.addFields(0)
 		for _, c := range s.named {
@@ -161,6 +164,9 @@ func (s *survey) grownTable() (*Table, error) {
 	}
 	for _, i := range s.known.lacking {
 		p.addNamed(s.cells[i], s.seen[i])
+	}
+	if s.known.lacksFlag() {
+		p.addFlag()
 	}
 	p.addFields(len(fields))
 	if s.known.lacksVersion() && s.writes {

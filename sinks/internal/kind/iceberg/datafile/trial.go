@@ -95,7 +95,7 @@ func (t *Trial) try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 // addKeys adds the keys and versions of a refused record, if it has them. A delete converts just those.
 func (t *Trial) addKeys(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
 	k := t.keyed
-	if _, err := sinks.ApplyAll(ctx, k.bound.mapper, rec, &k.rows); err != nil {
+	if _, err := k.bound.deleteVersion.ApplyAll(ctx, k.bound.mapper, rec, &k.rows); err != nil {
 		return err
 	}
 	k.beginRecord()
@@ -116,7 +116,9 @@ func (t *Trial) addKeys(ctx context.Context, rec *sinks.Record, into *readback.O
 func (t *Trial) writeOf(c *Change) readback.Write {
 	w := readback.Write{Key: t.identifier.keyOf(c), Version: t.identifier.versionOf(c)}
 	w.Exact = t.identifier.exact(t.seed)
-	if c.Delete {
+	if c.isSoftDelete() {
+		w.Flags = readback.SoftDeletes
+	} else if c.Delete {
 		w.Flags = readback.Deletes
 	}
 	return w
@@ -128,6 +130,8 @@ func (t *Trial) reachOf(c *Change) readback.WriteFlags {
 	b := t.keyed.bound
 	isMapped := func(i int) bool { return b.fields || b.columns[i].cell >= 0 }
 	switch {
+	case c.isSoftDelete():
+		return 0
 	case c.Delete:
 		return readback.Whole
 	case c.Needs >= 0:

@@ -114,7 +114,7 @@ func (w *Writer) bind(table *Table) (*binding, error) {
 // read maps each record of a batch on the caller's goroutine.
 func (l *layout) read(ctx context.Context, b *record.Batch, rows sinks.Rows, take func(rec *record.Record, rows []sinks.Row, refused error) error) error {
 	return b.Read(ctx, func(rec *record.Record) error {
-		refused, err := sinks.ApplyAll(ctx, l.mapper, rec, &rows)
+		refused, err := l.deleteVersion.ApplyAll(ctx, l.mapper, rec, &rows)
 		if err != nil {
 			return err
 		}

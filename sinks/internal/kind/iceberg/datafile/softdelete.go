@@ -1,0 +1,90 @@
+package datafile
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/bykey"
+	"forebay/sinks/internal/mapped"
+)
+
+// SoftDeleteColumn returns the setting softDelete.
+func (m *ModeKeys) SoftDeleteColumn() string { return m.SoftDelete }
+
+// nameFlag checks the setting softDelete, after the settings that name other columns.
+func (l *layout) nameFlag(described mapped.Mapping) (errs []error) {
+	flag := l.SoftDelete
+	if flag == "" {
+		return nil
+	}
+	wrong := func(key, text string, args ...any) { errs = append(errs, badKey(key, text, args...)) }
+	if originOf(flag) != "" || slices.Contains(reserved(), strings.ToLower(flag)) {
+		wrong("softDelete", `%q is a reserved name in an Iceberg table: choose another, such as "deleted"`, flag)
+	} else {
+		bykey.ValidateFlag(flag, sourceNames(slices.Concat(l.cells, l.named)), wrong)
+	}
+	l.deleteVersion = bykey.DeleteVersionOf(described, slices.IndexFunc(l.cells, func(c *source) bool { return c.version }))
+	return errs
+}
+
+// bindFlag finds the column of softDelete, and takes its names away from the fields and cells.
+func (b *binding) bindFlag() error {
+	b.flag = -1
+	if !b.Upserts() {
+		return nil
+	}
+	for i, c := range b.columns {
+		switch {
+		case b.flag < 0 && strings.EqualFold(c.field.Name, b.SoftDelete):
+			b.flag = i
+		case bykey.IsFlagComment(c.field.Doc):
+			return bykey.OrphanedFlag(c.field.Name)
+		}
+	}
+	switch {
+	case b.lacksFlag() && !b.AddColumns:
+		return bykey.MissingFlag(b.SoftDelete)
+	case b.flag < 0:
+		return nil
+	}
+	flag := b.columns[b.flag]
+	if flag.field.Type != (iceberg.BooleanType{}) {
+		return bykey.UnfitFlag(b.SoftDelete, "is "+flag.field.Type.String())
+	}
+	if b.table.identifiesBy(flag.field.ID) {
+		return bykey.UnfitFlag(b.SoftDelete, "is an identifier field")
+	}
+	flag.isFlag = true
+	for i, owner := range b.owners {
+		if owner == b.flag {
+			b.names[i] = ""
+		}
+	}
+	return nil
+}
+
+func (b *binding) lacksFlag() bool { return b.SoftDelete != "" && b.flag < 0 }
+
+// addFlag must come before the fields, so that none of them takes the name.
+func (p *proposal) addFlag() {
+	p.added = append(p.added, iceberg.NestedField{Name: p.SoftDelete, Type: iceberg.BooleanType{}, Doc: bykey.FlagComment})
+	p.taken = append(p.taken, p.SoftDelete)
+}
+
+// checkNamesake refuses a row if one of its fields without a column would be lost to the flag.
+func (s *shaper) checkNamesake(unmatched []typed.Field) (refused error) {
+	if s.flag < 0 || s.filler != nil {
+		return nil
+	}
+	for i := range unmatched {
+		f := &unmatched[i]
+		isRead := func(c *source) bool { return slices.Contains(c.Reads, string(f.Name)) }
+		if bykey.LosesToFlag(f, s.SoftDelete) && !slices.ContainsFunc(s.cells, isRead) {
+			return bykey.FieldNamedLikeFlag(s.SoftDelete)
+		}
+	}
+	return nil
+}
