@@ -101,6 +101,8 @@ func TestBadSettings(t *testing.T) {
 		"document to update":  func(s *Settings) { s.Absent = keep },
 		"order of the log":    func(s *Settings) { s.Absent, s.Key, s.Order = keep, []string{"id"}, byOffset },
 		"would run again":     func(s *Settings) { s.Absent, s.Key, s.Pipeline = keep, []string{"id"}, "p" },
+		"document to mark":    func(s *Settings) { s.SoftDelete = "gone" },
+		"no record deletes":   func(s *Settings) { s.SoftDelete, s.Key = "gone", []string{"id"} },
 		"ids: ":               func(s *Settings) { s.IDs = "kafka" },
 		"without its partner": func(s *Settings) { s.Routing = "{topic" },
 		"between the braces":  func(s *Settings) { s.Immutable = []string{"day"} },

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
 )
@@ -39,6 +40,9 @@ type encoder struct {
 	text, part []byte
 	// unchanged lists the quoted names of the values that the last document leaves out.
 	unchanged []byte
+	// scanner and fields serve checkNamesake.
+	scanner jsonscan.Scanner
+	fields  []typed.Field
 }
 
 func newEncoder(s *Settings, m sinks.Mapper) (e *encoder, err error) {
@@ -84,7 +88,7 @@ func (e *encoder) Encode(dst []byte, row *sinks.Row, slot sinks.Slot) (_ []byte,
 	if dst, err = e.appendAction(dst, row, slot); err != nil || row.Delete {
 		return dst, none, err
 	}
-	if e.settings.Absent == keep {
+	if e.settings.merges() {
 		dst, err = e.appendPatch(dst, row)
 	} else {
 		dst, err = e.appendDocument(dst, row)
@@ -99,6 +103,9 @@ func (e *encoder) appendDocument(dst []byte, row *sinks.Row) ([]byte, error) {
 	out, err := e.documents.Append(dst, row)
 	if err == nil && out[len(dst)] != '{' {
 		err = errors.New(`the value is no JSON object: a mapping can make one, as with columns = [{ name = "message", value = "value" }]`)
+	}
+	if err == nil && e.settings.SoftDelete != "" {
+		err = e.checkNamesake(out[len(dst):])
 	}
 	if errors.Is(err, bulk.ErrUnchanged) && e.settings.keyed() {
 		err = fmt.Errorf(`%w, or set absent = "keep"`, err)
@@ -146,7 +153,7 @@ func (e *encoder) appendAction(dst []byte, row *sinks.Row, slot sinks.Slot) ([]b
 		}
 		dst = typed.AppendQuoted(append(dst, routingMember...), routing)
 	}
-	if e.settings.keyed() && e.settings.Absent != keep {
+	if e.settings.keyed() && !e.settings.merges() {
 		version := e.conflicts.raise(dst[address:], e.versionOf(row.Record, slot))
 		dst = strconv.AppendInt(append(dst, versionMembers...), version, 10)
 	}
@@ -159,7 +166,7 @@ func (e *encoder) verbOf(row *sinks.Row, stream bool) string {
 		return deleteVerb
 	case stream:
 		return createVerb
-	case e.settings.Absent == keep:
+	case e.settings.merges():
 		return updateVerb
 	}
 	return indexVerb

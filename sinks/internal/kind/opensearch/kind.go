@@ -72,6 +72,8 @@ type Settings struct {
 	// Immutable names the placeholders of Index and Routing that never change for a key.
 	Immutable []string `toml:"immutable,omitempty" since:"0.5"`
 	Absent    absence  `toml:"absent" since:"0.5"`
+	// SoftDelete names a field that a delete sets, instead of removing the document.
+	SoftDelete string `toml:"softDelete,omitempty" since:"0.6"`
 	bulk.Options
 }
 
@@ -83,6 +85,9 @@ func (s *Settings) keyed() bool { return len(s.Key) > 0 }
 
 // AppliesDeletes returns deleteOnNil, and whether the deletes of change events remove documents.
 func (s *Settings) AppliesDeletes() (onNil, ofEvents bool) { return s.DeleteOnNil, s.keyed() }
+
+// merges tells whether records depend on their stored documents, and so go through a [merger].
+func (s *Settings) merges() bool { return s.Absent == keep || s.SoftDelete != "" }
 
 func (s *Settings) namesOrigins() bool { return s.IDs == afterOrigin && !s.keyed() }
 
@@ -118,6 +123,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	}
 	setting.OneOf(report, "ids", s.IDs, afterLog, afterOrigin)
 	s.validateAbsent(report)
+	s.validateSoftDelete(&setup.Mapping, report)
 	for _, name := range s.Immutable {
 		if !slices.Contains(s.placeholders(), name) {
 			report("immutable", "neither index nor routing has {%s}: write what stands between the braces", name)
@@ -175,7 +181,13 @@ func (s *Settings) NamedColumns() []string {
 }
 
 // WithColumnsOf implements [sinks.ColumnSettings].
-func (s *Settings) WithColumnsOf(sinks.Settings) sinks.Settings { return s }
+func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
+	changed := *s
+	if other, ok := other.(*Settings); ok {
+		changed.SoftDelete = other.SoftDelete
+	}
+	return &changed
+}
 
 // Check implements [sinks.Settings].
 func (s *Settings) Check(_ context.Context, env sinks.Env) (string, error) {

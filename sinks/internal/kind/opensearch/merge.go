@@ -19,9 +19,10 @@ const (
 	maxOvertaken = 10
 )
 
-// merger makes the partial updates of absent = "keep". It reads documents, verifies the lead, and
-// writes each on the condition that it has not changed. So no other writer's field is lost, and a
-// deposed leader replaces nothing of its successor. One goroutine uses it at a time.
+// merger makes the partial updates of absent = "keep" and of softDelete. It reads documents,
+// verifies the lead, and writes each on the condition that it has not changed. So no other writer's
+// field is lost, and a deposed leader replaces nothing of its successor. One goroutine uses it at a
+// time.
 type merger struct {
 	writer  *writer
 	catalog *catalog
@@ -61,8 +62,8 @@ func (m *merger) checkIndex(ctx context.Context, name string) (*indexInfo, error
 		return nil, err
 	}
 	if index.dropsFields() {
-		return nil, fmt.Errorf(`the index %s does not keep the whole _source, so absent = "keep" would erase the fields that it omits: `+
-			`reindex into an index whose _source is neither disabled nor filtered, or send whole documents with absent = "reset"`, name)
+		return nil, fmt.Errorf(`the index %s does not keep the whole _source, so a partial update would erase the fields that it omits: `+
+			`reindex into an index whose _source is neither disabled nor filtered, or use neither absent = "keep" nor softDelete`, name)
 	}
 	m.catalog.notices.set(pipedAgain, name, index.runsPipeline(m.writer.settings.Pipeline))
 	return index, nil
@@ -128,7 +129,7 @@ func (m *merge) round(ctx context.Context, updates []*update) error {
 			break
 		}
 		if m.prepare(u, &docs[i]) {
-			body = u.appendWrite(body, docs[i].Source)
+			body = u.appendWrite(body, docs[i].Source, m.writer.settings)
 			written = append(written, u)
 		}
 	}

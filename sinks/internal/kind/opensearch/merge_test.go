@@ -51,6 +51,25 @@ func (c cluster) partialUpdates(t *testing.T) {
 	bulktest.Equal(t, "size", len(c.Call(t, http.MethodGet, "/large/_source/6", "")), 10<<20+len(`{"a":"","id":6}`))
 }
 
+func (c cluster) softDeletes(t *testing.T) {
+	for absent, rewritten := range map[absence]string{keep: `{"a":2,"b":2,"gone":false,"id":2}`, reset: `{"b":2,"gone":false,"id":2}`} {
+		index := "soft-" + string(absent)
+		s := c.keeping(index)
+		s.Absent, s.SoftDelete = absent, "gone"
+		first := deliver(t, s, 1, `{"id":1,"a":1}`, `{"id":2,"a":2}`)
+		second := bulktest.Batch(2, "nil 1", "nil 1", "nil 2", `{"id":2,"b":2}`, `{"id":3,"a":3}`, "nil 3", "nil 4", `{"id":5,"gone":true}`)
+		for _, most := range []int{100, 1} { // the second is a repeat
+			s.MaxRecords = most
+			bulktest.Deliver(t, bulktest.Open(t, s, fields()), second, bulktest.Refused{7: "also the flag of softDelete"})
+			c.holds(t, index, `{"a":1,"gone":true,"id":1}`, rewritten, `{"a":3,"gone":true,"id":3}`)
+		}
+		finds(t, s, "equal", first, second)
+		c.Call(t, http.MethodPut, "/"+index+"/_doc/1", `{"a":1,"gone":false,"id":1}`)
+		c.Call(t, http.MethodPut, "/"+index+"/_doc/3", `{"a":9,"gone":true,"id":3}`)
+		finds(t, s, "2001 changed, 2005 changed", first, second)
+	}
+}
+
 func (c cluster) unchangedValues(t *testing.T) {
 	without := func(id int) string {
 		return event(fmt.Sprintf(`{"id":%d,"n":2,"v":"__debezium_unavailable_value"}`, id))

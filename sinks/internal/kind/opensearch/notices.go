@@ -25,7 +25,7 @@ const (
 		"with bare numbers for dates and base64 for decimals. Allow it to get the index, or set schemas.enable=true in the converter"
 	untypedField danger = "events without schemas have what looks like a time as a number, or a decimal in base64, in %s. It is written as it came. " +
 		`Give each a type in mapping.columns, or declare the index's fields with "dynamic": "strict", or set schemas.enable=true in the converter`
-	pipedAgain danger = `the pipeline of the index %s runs again on the fields that absent = "keep" keeps, and may change them each time`
+	pipedAgain danger = `the pipeline of the index %s runs again on the fields that a partial update keeps, and may change them each time`
 )
 
 // maxSubjects bounds the names in one notice.
@@ -104,7 +104,7 @@ func (k *sink) recallIndex(ctx context.Context) error {
 	if index == nil {
 		return err
 	}
-	if k.settings.Absent == keep {
+	if k.settings.merges() {
 		k.notices.set(pipedAgain, name, index.runsPipeline(k.settings.Pipeline))
 	}
 	if index.name != name {

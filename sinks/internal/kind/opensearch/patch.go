@@ -28,7 +28,7 @@ func (m members) appendLine(dst []byte) []byte {
 	return append(dst, "}\n"...)
 }
 
-// patch is what a record does to its document under absent = "keep".
+// patch is what a record does to its document under absent = "keep" or softDelete.
 type patch struct {
 	// Doc is nil for a delete.
 	Doc members `json:"doc"`
@@ -49,11 +49,18 @@ func (p *patch) check(doc members) error {
 }
 
 // apply may change doc.
-func (p *patch) apply(doc members) members {
-	if doc == nil || p.Doc == nil {
-		return maps.Clone(p.Doc)
+func (p *patch) apply(doc members, s *Settings) members {
+	switch {
+	case p.Doc == nil && s.SoftDelete != "":
+		return markDeleted(doc, s.SoftDelete)
+	case doc == nil || p.Doc == nil || s.Absent != keep:
+		doc = maps.Clone(p.Doc)
+	default:
+		maps.Copy(doc, p.Doc)
 	}
-	maps.Copy(doc, p.Doc)
+	if s.SoftDelete != "" {
+		doc[s.SoftDelete] = json.RawMessage(flagCleared)
+	}
 	return doc
 }
 
@@ -117,10 +124,10 @@ func (u *update) advance(n int) {
 }
 
 // appendWrite applies patches to the stored document, and sets together to their number.
-func (u *update) appendWrite(dst []byte, doc members) []byte {
+func (u *update) appendWrite(dst []byte, doc members, s *Settings) []byte {
 	applied := 0
 	for applied < u.together && u.patches[applied].check(doc) == nil {
-		doc = u.patches[applied].apply(doc)
+		doc = u.patches[applied].apply(doc, s)
 		applied++
 	}
 	u.together = applied

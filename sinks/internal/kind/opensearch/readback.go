@@ -134,13 +134,16 @@ func (r *reader) expectRow(ctx context.Context, row *sinks.Row, at readback.Plac
 		digest, change.Members, err = r.digestsOf(t, r.source)
 		change.Cells = []readback.Cell{{Digest: digest}}
 	}
+	if r.settings.SoftDelete != "" {
+		r.expectFlag(t, &change)
+	}
 	into.List = append(into.List, change)
 	return err
 }
 
 // comparesVersions is false for partial updates, whose versions only count the writes.
 func (r *reader) comparesVersions() bool {
-	return r.settings.keyed() && r.settings.Absent != keep && (r.settings.Order != byLog || r.places.known())
+	return r.settings.keyed() && !r.settings.merges() && (r.settings.Order != byLog || r.places.known())
 }
 
 // encode leaves the document in source.
@@ -168,7 +171,7 @@ func (r *reader) digestsOf(t *target, source []byte) (whole uint64, fields []rea
 	switch {
 	case t.opaque != "":
 		return 0, nil, nil
-	case r.settings.Absent != keep && len(t.vectors) == 0:
+	case !r.settings.merges() && len(t.vectors) == 0:
 		return r.digester.of(source), nil, nil
 	}
 	var doc members
@@ -176,6 +179,9 @@ func (r *reader) digestsOf(t *target, source []byte) (whole uint64, fields []rea
 		return 0, nil, fmt.Errorf("decoding a document: %w", err)
 	}
 	t.removeVectors(doc)
+	if r.settings.SoftDelete != "" { // the flag has a cell of its own
+		delete(doc, r.settings.SoftDelete)
+	}
 	if r.settings.Absent != keep {
 		return r.digester.of(doc.appendLine(nil)), nil, nil
 	}
@@ -260,6 +266,9 @@ func (r *reader) found(t *target, d *document, each func(*readback.KeyedRow) err
 		return err
 	}
 	row.Cells, row.Members = []uint64{digest}, fields
+	if r.settings.SoftDelete != "" {
+		row.Cells = append(row.Cells, r.storedFlag(d.Source))
+	}
 	return each(&row)
 }
 

@@ -13,7 +13,7 @@ func (k *sink) Send(ctx context.Context, p *bulk.Piece) error {
 	if err := k.catalog.failure(); err != nil {
 		return err
 	}
-	if k.settings.Absent == keep {
+	if k.settings.merges() {
 		return k.merger.send(ctx, p)
 	}
 	outcomes, err := k.writer.post(ctx, p.Body(), p.Len())

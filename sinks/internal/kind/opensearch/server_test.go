@@ -112,6 +112,7 @@ func (c cluster) common(t *testing.T) {
 	t.Run("Schemaless", c.schemaless)
 	t.Run("Recorded", c.recorded)
 	t.Run("PartialUpdates", c.partialUpdates)
+	t.Run("SoftDeletes", c.softDeletes)
 	t.Run("UnchangedValues", c.unchangedValues)
 	t.Run("OtherWriters", c.otherWriters)
 	t.Run("DeposedLeader", c.deposedLeader)

@@ -139,7 +139,7 @@ func (k *sink) pass(ctx context.Context, b sinks.Batch, settle sinks.Settle) err
 // planPass prepares another pass for the records that were passed over, and that no later record
 // has made up for. It tells if there are any.
 func (k *sink) planPass() bool {
-	if k.settings.Absent == keep {
+	if k.settings.merges() {
 		return k.merger.incomplete.refuseOpen()
 	}
 	return k.settings.Order == byLog && k.conflicts.raiseOpen()
