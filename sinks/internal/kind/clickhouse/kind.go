@@ -51,6 +51,8 @@ type Settings struct {
 	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
 	// SeparateSpellings names the fields whose spellings are meant to have a column each.
 	SeparateSpellings []string `toml:"separateSpellings,omitempty" since:"0.6"`
+	// SoftDelete exists only so that Validate can explain what ClickHouse offers instead.
+	SoftDelete string `toml:"softDelete,omitempty" since:"0.6"`
 	// CheckViews tries each request on the materialized views before it is inserted.
 	CheckViews bool `toml:"checkViews" since:"0.5"`
 	// Settings are ClickHouse's own, for each INSERT.
@@ -73,6 +75,11 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 		report("", `needs a mapping that gives columns, such as mapping = { fields = "json" }`)
 	}
 	setting.OneOf(report, "nulls", s.Nulls, refuseNulls, defaultNulls)
+	if s.SoftDelete != "" {
+		report("softDelete", "is not supported, because the sink only inserts and cannot keep a stored row's values. "+
+			"To keep the rows of Debezium's deletes, use ReplacingMergeTree(_version) with a plain column is_deleted, "+
+			"make the source send whole rows (REPLICA IDENTITY FULL in PostgreSQL), and leave out the tombstones with when = 'value != nil'")
+	}
 	own := []string{tokenSetting, "distributed_foreground_insert", "query", "database", "user", "password"}
 	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
 		if insertSettings()[name] != "" || slices.Contains(own, name) {

@@ -52,6 +52,7 @@ func (d *database) changes(t *testing.T) {
 	t.Run("WithoutSchemas", d.withoutSchemas)
 	t.Run("Order", d.changeOrder)
 	t.Run("Engines", d.changeEngines)
+	t.Run("KeptDeletes", d.keptDeletes)
 	t.Run("Warnings", d.changeWarnings)
 	t.Run("Recorded", d.recordedChanges)
 	t.Run("Proposed", d.proposedTable)
@@ -97,6 +98,21 @@ func (d *database) changeOrder(t *testing.T) {
 	bulktest.Deliver(t, sink, batchOf(4, inNewTopic), nil)
 	d.final(t, s, "n, v", "1 NEW 2 back")
 	warns(t, sink, "")
+}
+
+// keptDeletes follows the advice that takes the place of softDelete.
+func (d *database) keptDeletes(t *testing.T) {
+	s := d.create(t, "n UInt8, v String"+marks, "ReplacingMergeTree(_version) ORDER BY n"+window)
+	m := unwrapped()
+	m.When = "value != nil"
+	events := batchOf(1, change(0, "c", 1, `"v":"a"`), change(1, "c", 2, `"v":"b"`), change(2, "d", 1, `"v":"a"`), tombstone(3, 1))
+	bulktest.Deliver(t, bulktest.Open(t, s, m), events, nil)
+	d.final(t, s, "n, v, is_deleted", "1 a 1 2 b 0")
+
+	s.SoftDelete = "is_deleted"
+	if got := bulktest.Problems(t, s, m); !strings.Contains(got, "softDelete: is not supported") {
+		t.Errorf("got %q", got)
+	}
 }
 
 func (d *database) changeEngines(t *testing.T) {
