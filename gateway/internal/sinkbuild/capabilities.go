@@ -131,6 +131,14 @@ func WritesTopics(c *config.Sink) bool {
 	return writes
 }
 
+// SoftDeleteColumn returns the flag that a sink's deletes set, or "" if they remove their rows.
+func SoftDeleteColumn(c *config.Sink) string {
+	if settings, ok := c.Settings().(interface{ SoftDeleteColumn() string }); ok {
+		return settings.SoftDeleteColumn()
+	}
+	return ""
+}
+
 // UpdateRules returns those of [sinks.UpdateSettings]. ok is false for a kind that has none.
 func UpdateRules(c *config.Sink) (rules map[string]string, ok bool) {
 	settings, ok := c.Settings().(sinks.UpdateSettings)
