@@ -1,7 +1,7 @@
 // Package parquet writes rows as Parquet files.
 //
-// The schema depends only on the settings, never on the records. So all files of a sink have the
-// same one. A value that does not fit its column refuses its record.
+// A [Schema] comes from the settings, or from the [Union] of the fields of some records. It is fixed
+// before a file begins. A value that does not fit its column refuses its record.
 //
 // Rows are checked and collected in [Columns]. Any goroutine can seal those into [Pages], and a
 // [Writer] puts the pages into a file. Rows that must first be sorted into files are packed into
@@ -88,6 +88,8 @@ type Schema struct {
 	guessed  []string
 	root     *pq.Schema
 	footer   func() (format.FileMetaData, error)
+	// positions finds a column by its name in lower case.
+	positions func() map[string]int
 
 	idleColumns  spare.Pool[Columns]
 	idlePages    spare.Pool[Pages]
@@ -149,6 +151,13 @@ func OfFields(fields []Field) (*Schema, error) {
 // complete tells each column how it is converted and stored.
 func (s *Schema) complete(name string) {
 	s.root, s.footer = pq.NewSchema(name, groupOf(s.columns)), sync.OnceValues(s.emptyFooter)
+	s.positions = sync.OnceValue(func() map[string]int {
+		positions := make(map[string]int, len(s.columns))
+		for i := range s.columns {
+			positions[strings.ToLower(s.columns[i].Name)] = i
+		}
+		return positions
+	})
 	s.place(s.columns, 0, 0)
 	for i, path := range s.root.Columns() {
 		c := s.leaves[i]
@@ -211,6 +220,9 @@ func (c *column) chooseConversion(inDocument bool) {
 
 // Class returns the class that the values of a mapping's column are converted to.
 func (s *Schema) Class(column int) sinks.Class { return s.columns[column].takes.Class }
+
+// Width counts the columns.
+func (s *Schema) Width() int { return len(s.columns) }
 
 // Guessed names the columns that are String because nothing says their type.
 func (s *Schema) Guessed() []string { return s.guessed }
