@@ -44,7 +44,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 // attempt writes, settles and publishes one batch.
 func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle) error {
 	d := &draft{ctx: ctx, sink: s, id: b.ID}
-	refusals, err := s.format.Write(ctx, b, d.create)
+	refusals, err := s.format.WriteDraft(ctx, b, d.create, d.restart)
 	if err != nil {
 		d.discard()
 		return fmt.Errorf("writing batch %v: %w", b.ID, explain(err))

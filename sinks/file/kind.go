@@ -60,10 +60,10 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	}
 }
 
-// WithColumnsOf implements [sinks.ColumnSettings]. The types change with the mapping.
+// WithColumnsOf implements [sinks.ColumnSettings]. types and addColumns change with the mapping.
 func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 	next := *s
-	next.Types = other.(*Settings).Types
+	next.Layout = s.Layout.WithColumnsOf(other.(*Settings).Layout)
 	return &next
 }
 

@@ -76,6 +76,14 @@ func (o *output) Close() error {
 	return o.draft.sink.stubborn.Do(o.draft.ctx, func() error { return errors.Join(f.Sync(), f.Close()) })
 }
 
+// restart drops the files so far. One that stays is replaced by the next file of its name, or is
+// removed by the next Open.
+func (d *draft) restart() error {
+	d.discard()
+	d.outputs = nil
+	return context.Cause(d.ctx)
+}
+
 // discard removes the attempt's files, if the file system still answers. Otherwise the next
 // attempt or Open removes them.
 func (d *draft) discard() {

@@ -65,9 +65,9 @@ func (c *chunk) reset() {
 type encoder struct {
 	*Format
 	mapper sinks.Mapper
-	// shared guards a mapper that cannot be cloned. It is nil for any other.
-	shared *sync.Mutex
-	rows   sinks.Rows
+	// guard protects a mapper that cannot be cloned. It is nil for any other.
+	guard *sync.Mutex
+	rows  sinks.Rows
 	// shaper is nil outside a table.
 	shaper Shaper
 	// filler is that of the shaper or of fileRest. Both are nil without a rest column.
@@ -80,6 +80,16 @@ type encoder struct {
 	appendFolder func(dst []byte, row *sinks.Row) (_ []byte, refused error)
 	// watch is nil unless the format has columns, and the batch is read for the first time.
 	watch *typed.Watch
+	// follower is nil unless the columns follow the records' schemas. found is also nil after the
+	// first reading.
+	follower *follower
+	found    *foundColumns
+	reading
+}
+
+// reading is what the encoders know about one reading of a batch.
+type reading struct {
+	plan
 	// wanted tells whether a later reading writes a folder. It is nil in the first one.
 	wanted func(folder []byte) bool
 }
@@ -89,7 +99,7 @@ func (f *Format) newEncoder() *encoder {
 	if f.clone != nil {
 		e.mapper = f.clone()
 	} else if e.mapper != nil {
-		e.shared = &f.mapping
+		e.guard = &f.mapping
 	}
 	if f.table != nil {
 		e.shaper = f.table.NewShaper()
@@ -100,6 +110,7 @@ func (f *Format) newEncoder() *encoder {
 		e.fileRest = f.newFileRest()
 		e.filler = &e.fileRest.Filler
 	}
+	e.follower = f.newFollower(e.fileRest)
 	e.rows.FillsRest = e.filler != nil
 	if f.path != nil {
 		e.appendFolder = f.path.Append
@@ -110,10 +121,13 @@ func (f *Format) newEncoder() *encoder {
 }
 
 // begin prepares for some records of one reading.
-func (e *encoder) begin(wanted func(folder []byte) bool) {
-	e.wanted, e.watch = wanted, nil
-	if wanted == nil && e.watched != nil {
+func (e *encoder) begin(r reading) {
+	e.reading, e.watch, e.found = r, nil, nil
+	if r.wanted == nil && e.watched != nil {
 		e.watch = typed.NewWatch(e.watched)
+	}
+	if r.wanted == nil && e.follower != nil {
+		e.found = new(foundColumns)
 	}
 	if e.filler != nil {
 		e.filler.Optimistic = true
@@ -126,14 +140,19 @@ func (e *encoder) end(ctx context.Context) {
 	if e.watch != nil {
 		e.watch.Report(ctx)
 	}
-	e.wanted, e.watch = nil, nil
+	e.reading, e.watch, e.found = reading{}, nil, nil
 }
 
 // add appends all rows of a record to c, or none. Its results are those of [sinks.ApplyAll].
 func (e *encoder) add(ctx context.Context, rec *record.Record, c *chunk) (refused, err error) {
-	if e.shared != nil {
-		e.shared.Lock()
-		defer e.shared.Unlock()
+	if len(e.refused) > 0 {
+		if refused = e.refused[record.IDOf(rec)]; refused != nil {
+			return refused, nil
+		}
+	}
+	if e.guard != nil {
+		e.guard.Lock()
+		defer e.guard.Unlock()
 	}
 	if refused, err = e.mapRecord(ctx, rec); refused != nil || err != nil {
 		return refused, err
@@ -147,13 +166,27 @@ func (e *encoder) add(ctx context.Context, rec *record.Record, c *chunk) (refuse
 		}
 		refused = e.encode(c)
 	}
+	if refused != nil && errors.Is(refused, errOtherColumns) {
+		return nil, refused
+	}
 	if e.watch != nil && !errors.Is(refused, sinks.ErrNoRoom) {
 		e.observe()
 	}
-	if refused == nil && e.filler != nil && e.wanted == nil && len(e.rows.List) > 0 {
+	if refused == nil && e.wanted == nil && len(e.rows.List) > 0 {
+		e.noteAccepted()
+	}
+	return refused, e.checkFound()
+}
+
+// noteAccepted takes note of a record with rows, in the first reading.
+func (e *encoder) noteAccepted() {
+	if e.filler != nil {
 		e.countMisfits()
 	}
-	return refused, nil
+	if e.found != nil {
+		e.follower.addTo(&e.found.Union)
+		e.found.hasRows = true
+	}
 }
 
 // mapRecord gives e.rows the rows of a record, with the cells of the files.
@@ -162,6 +195,8 @@ func (e *encoder) mapRecord(ctx context.Context, rec *record.Record) (refused, e
 	switch {
 	case len(e.rows.List) == 0:
 		return refused, err
+	case e.follower != nil:
+		return e.follower.take(e.rows.List), nil
 	case e.fileRest != nil:
 		return e.fileRest.fill(e.rows.List), nil
 	case e.shaper == nil:
@@ -177,20 +212,26 @@ func (e *encoder) encode(c *chunk) (refused error) {
 	if len(e.rows.List) == 0 {
 		return nil
 	}
-	if refused = e.checkNestedSize(&e.rows); refused != nil {
+	rows := &e.rows
+	if e.follower != nil {
+		if rows, refused = e.follower.place(e.Format, rows.List[0].Record, rows.Room); refused != nil {
+			return refused
+		}
+	}
+	if refused = e.checkNestedSize(rows); refused != nil {
 		return refused
 	}
 	if e.schema != nil && !e.Splits() {
 		if c.columns == nil {
 			c.columns = e.schema.NewColumns()
 		}
-		return c.columns.Add(e.rows.List)
+		return c.columns.Add(rows.List)
 	}
 	bytes, folders, ends := len(c.bytes), len(c.folders), len(c.ends)
 	wanted, refused := e.addFolders(c)
-	for i := 0; i < len(e.rows.List) && wanted && refused == nil; i++ {
-		if c.bytes, refused = e.appendRow(c.bytes, &e.rows.List[i]); refused != nil {
-			refused = sinks.InRow(refused, i, len(e.rows.List))
+	for i := 0; i < len(rows.List) && wanted && refused == nil; i++ {
+		if c.bytes, refused = e.appendRow(c.bytes, &rows.List[i]); refused != nil {
+			refused = sinks.InRow(refused, i, len(rows.List))
 		} else if e.Splits() {
 			c.ends[ends+i].row = len(c.bytes)
 		}
@@ -233,6 +274,11 @@ func (e *encoder) observe() {
 func (e *encoder) countMisfits() {
 	for _, column := range e.filler.Misfits {
 		e.misfits.NoteColumn(e.watched[column].Name, record.ColumnUse{Misfits: 1})
+	}
+	if e.follower != nil {
+		for _, column := range e.follower.misfits {
+			e.misfits.NoteColumn(column, record.ColumnUse{Misfits: 1})
+		}
 	}
 }
 

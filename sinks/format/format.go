@@ -66,9 +66,12 @@ type Layout struct {
 	MaxPartitions int `toml:"maxPartitions,omitempty"`
 	// Overflow applies to the records of further folders. Unset, it is OverflowDefault.
 	Overflow Overflow `toml:"overflow,omitempty" since:"0.4"`
-	// Types states the Parquet types of the mapping's columns.
+	// AddColumns adds a Parquet column for each field of the records' schemas, beside the mapping's
+	// columns. A mapping without columns always gets them.
+	AddColumns bool `toml:"addColumns,omitempty" since:"0.6"`
+	// Types states the Parquet types of columns.
 	Types map[string]string `toml:"types,omitempty"`
-	// Nested gives the nested fields of the mapping's schema their own types in place of JSON.
+	// Nested gives the nested fields of a schema their own types in place of JSON.
 	Nested bool `toml:"nested,omitempty" since:"0.4"`
 	// FieldIDs states the ids of Parquet's fields. Without it they have none.
 	FieldIDs map[string]int `toml:"fieldIDs,omitempty" since:"0.4"`
@@ -82,6 +85,13 @@ type Layout struct {
 // NamedColumns lists the columns that the keys name. See [sinks.ColumnSettings].
 func (l Layout) NamedColumns() []string {
 	return append(l.pathColumns(), slices.Sorted(maps.Keys(l.Types))...)
+}
+
+// WithColumnsOf returns l with the keys of other that change together with the mapping. See
+// [sinks.ColumnSettings].
+func (l Layout) WithColumnsOf(other Layout) Layout {
+	l.Types, l.AddColumns = other.Types, other.AddColumns
+	return l
 }
 
 // Config is the argument of [New].
@@ -103,7 +113,11 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-const needsColumns = "%s has the same columns in every file: %v, which `forebay mapping infer` proposes from your records"
+const (
+	needsColumns = "%s has the same columns in every file: %v, which `forebay mapping infer` proposes from your records"
+	needsSchemas = `has no effect unless the records have schemas: set unwrap or fields = "registry" in the mapping, or remove it`
+	onlyParquet  = `has no effect on format %q: remove it, or use format "parquet"`
+)
 
 // Validate reports the broken rules that show without the compiled mapping. [New] finds the rest.
 func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
@@ -117,10 +131,13 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 	if c.Format == lines.JSONL || c.Format == lines.Raw {
 		rest.Forbid(setup, report.Under("format"))
 	}
-	if c.Layout.Nested && setup.Mapping.Schema == nil {
-		report("nested", `has no effect without mapping.schema: state the types, as in types = { user = "STRUCT<id: INT64>" }`)
+	m := &setup.Mapping
+	follows := c.Format == Parquet && declaresSchemas(m) && (c.Layout.AddColumns || len(m.Columns) == 0)
+	if c.Layout.Nested && m.Schema == nil && !follows {
+		report("nested", `has no effect unless the columns come from a schema: state the types, as in types = { user = "STRUCT<id: INT64>" }`)
 	}
-	switch m := &setup.Mapping; {
+	switch {
+	case follows:
 	case len(m.Columns) > 0 && (c.Format == lines.CSV || c.Format == Parquet) && mapping.HidesDeletes(m):
 		report("format", `%s would write a delete like any other row: add { name = "_op" } to mapping.columns`, c.Format)
 	case len(m.Columns) > 0 || m.Schema != nil:
@@ -133,11 +150,30 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 
 // Format writes batches by one configuration. It is safe for concurrent use.
 type Format struct {
+	*shared
+	// schema is nil unless the format is Parquet. If its columns follow the records' schemas, only a
+	// Format with columns writes files, and that of the configuration has the mapping's alone.
+	schema  *parquet.Schema
+	columns *parquet.Union
+	// chunkBytes is the size of a slice. sealBytes is the size from which an open file's rows are
+	// sealed. It is no smaller.
+	chunkBytes, sealBytes int
+	// nestedParts is the result of countNestedParts.
+	nestedParts int
+	idleJobs    spare.Pool[job]
+
+	mu   sync.Mutex
+	idle []*tools
+}
+
+// shared is the part of a Format that does not depend on the columns of a batch.
+type shared struct {
 	cfg Config
-	// One of lines and schema is set.
-	lines  *lines.Encoder
-	schema *parquet.Schema
-	codec  parquet.Codec
+	// lines is nil for Parquet.
+	lines *lines.Encoder
+	codec parquet.Codec
+	// following is nil unless the columns follow the records' schemas.
+	following *following
 	// path is nil if a batch is one file.
 	path *partition.Template
 	// table is set for a [Table], which has no path.
@@ -146,24 +182,16 @@ type Format struct {
 	waitingBytes int
 	// maxOpen is the constant of that name, or maxSpools.
 	maxOpen int
-	// chunkBytes is the size of a slice. sealBytes is the size from which an open file's rows are
-	// sealed. It is no smaller.
-	chunkBytes, sealBytes int
 	// watched lists the mapping's columns. It is nil if the format does not write them.
 	watched []typed.Watched
 	// rest is the column of mapping.rest, or nil.
 	rest *rest.Column
-	// nestedParts is the result of countNestedParts.
-	nestedParts int
 	// clone copies the mapper for another goroutine. It is nil if that cannot be done.
 	clone func() sinks.Mapper
 	// budget bounds the jobs, unless the context has one.
 	budget    *budget.Budget
-	idleJobs  spare.Pool[job]
 	deflaters spare.Pool[flate.Writer]
 
-	mu   sync.Mutex
-	idle []*tools
 	// mapping is held around each call of a mapper that cannot be cloned.
 	mapping sync.Mutex
 
@@ -175,16 +203,16 @@ func newFormat(cfg Config) *Format {
 	cfg.Compression = cmp.Or(cfg.Compression, None)
 	cfg.Encoding = cmp.Or(cfg.Encoding, lines.Base64)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	f := &Format{cfg: cfg, waitingBytes: waitingBytes, maxOpen: maxOpen, chunkBytes: ChunkBytes, sealBytes: ChunkBytes, budget: budget.New(ownBudget)}
-	f.clone = mapping.Cloner(cfg.Mapper)
-	return f
+	common := &shared{cfg: cfg, waitingBytes: waitingBytes, maxOpen: maxOpen, clone: mapping.Cloner(cfg.Mapper), budget: budget.New(ownBudget)}
+	return &Format{shared: common, chunkBytes: ChunkBytes, sealBytes: ChunkBytes}
 }
 
 // New checks that the settings fit each other and the mapping. It touches nothing outside the
 // process.
 func New(cfg Config) (*Format, error) {
 	f := newFormat(cfg)
-	if sinks.HasFields(cfg.Mapper) && len(cfg.Mapper.Columns()) == 0 && (cfg.Format == Parquet || cfg.Format == lines.CSV) {
+	lacksColumns := sinks.HasFields(cfg.Mapper) && len(cfg.Mapper.Columns()) == 0 && !cfg.followsSchemas()
+	if lacksColumns && (cfg.Format == Parquet || cfg.Format == lines.CSV) {
 		return nil, badKey("format", needsColumns, cfg.Format, setting.ErrNoColumns)
 	}
 	prepare := f.prepareLines
@@ -210,6 +238,9 @@ func (f *Format) prepareColumns() {
 	}
 	switch {
 	case f.schema != nil:
+		if f.following != nil {
+			f.watched = []typed.Watched{} // the files have columns, even if the mapping has none
+		}
 		for i, name := range sinks.Columns(m) {
 			f.watched = append(f.watched, typed.Watched{Name: name, Class: f.schema.Class(i), Rules: sinks.RulesOf(m, i)})
 			if f.path != nil && name == f.cfg.Layout.TimeColumn {
@@ -260,7 +291,9 @@ func (f *Format) prepareLines() (err error) {
 	if c.Compression != None && c.Compression != Gzip && c.Compression != Zstd {
 		errs = append(errs, fmt.Errorf(`compression %q: want "none", "gzip" or "zstd"`, c.Compression))
 	}
-	const onlyParquet = `has no effect on format %q: remove it, or use format "parquet"`
+	if c.Layout.AddColumns {
+		errs = append(errs, badKey("addColumns", onlyParquet, c.Format))
+	}
 	if len(c.Layout.Types) > 0 {
 		errs = append(errs, badKey("types", onlyParquet, c.Format))
 	}
@@ -288,9 +321,13 @@ func (f *Format) preparePages(columns int) error {
 	if size := c.Layout.RowGroupBytes; size < leastRowGroup || size > mostRowGroup {
 		errs = append(errs, badKey("rowGroupBytes", "is %v: want 1MiB to 1GiB", size))
 	}
-	f.sealBytes = min(sealBytesOf(c.Compression, columns), int(c.Layout.RowGroupBytes)/maxOpen)
-	f.chunkBytes = min(parquet.PagesBytes, f.sealBytes)
+	f.sizePages(columns)
 	return errors.Join(errs...)
+}
+
+func (f *Format) sizePages(columns int) {
+	f.sealBytes = min(sealBytesOf(f.cfg.Compression, columns), int(f.cfg.Layout.RowGroupBytes)/maxOpen)
+	f.chunkBytes = min(parquet.PagesBytes, f.sealBytes)
 }
 
 func (f *Format) prepareParquet() (err error) {
@@ -299,7 +336,7 @@ func (f *Format) prepareParquet() (err error) {
 	if c.Lines.Newlines != "" && c.Lines.Newlines != lines.KeepNewlines {
 		errs = append(errs, badKey("newlines", `has no effect on format "parquet": remove it`))
 	}
-	hasColumns := len(sinks.Columns(c.Mapper)) > 0
+	hasColumns := len(sinks.Columns(c.Mapper)) > 0 || c.followsSchemas()
 	types := map[lines.Encoding]parquet.Type{lines.Base64: parquet.Bytes, lines.UTF8: parquet.String, lines.JSON: parquet.JSON}
 	typeOf := func(key string, own lines.Encoding, common parquet.Type) parquet.Type {
 		switch {
@@ -321,6 +358,10 @@ func (f *Format) prepareParquet() (err error) {
 	key, value := typeOf("keyEncoding", c.Lines.KeyEncoding, beside), typeOf("valueEncoding", c.Lines.ValueEncoding, common)
 	header := typeOf("headerEncoding", c.Lines.HeaderEncoding, beside)
 	switch {
+	case c.followsSchemas():
+		err = f.prepareFollowing()
+	case c.Layout.AddColumns:
+		err = badKey("addColumns", needsSchemas)
 	case hasColumns:
 		f.schema, err = parquet.OfMapping(c.Mapper, parquet.Options{Types: c.Layout.Types, Nested: c.Layout.Nested, FieldIDs: c.Layout.FieldIDs})
 	case len(c.Layout.FieldIDs) > 0:
@@ -338,7 +379,8 @@ func (f *Format) Splits() bool { return f.path != nil || f.table != nil && f.tab
 
 // Warnings implements [sinks.Warner].
 func (f *Format) Warnings() (warnings []string) {
-	if mapped.Describe(f.cfg.Mapper).Changes && f.watched != nil && !slices.Contains(f.cfg.Mapper.Columns(), sinks.OpColumn) {
+	hasListedColumns := f.watched != nil && f.following == nil
+	if mapped.Describe(f.cfg.Mapper).Changes && hasListedColumns && !slices.Contains(f.cfg.Mapper.Columns(), sinks.OpColumn) {
 		warnings = append(warnings, `without its operation, a deleted row looks like a new one: add { name = "_op" } to mapping.columns`)
 	}
 	if f.cfg.Format == lines.CSV && f.cfg.Layout.Formulas == "" {
@@ -349,6 +391,9 @@ func (f *Format) Warnings() (warnings []string) {
 		return warnings
 	}
 	for _, name := range f.schema.Guessed() {
+		if f.following.followsField(name) {
+			continue
+		}
 		warnings = append(warnings, fmt.Sprintf(
 			"the type of column %q depends on the record, so it is STRING and holds numbers as text: give the column a type", name))
 	}
@@ -359,12 +404,16 @@ func (f *Format) Warnings() (warnings []string) {
 // if there is a path.
 func (f *Format) Preview() sinks.Preview {
 	p := sinks.Preview{Mapper: f.cfg.Mapper, Rows: &sinks.Rows{ColumnsOnly: f.watched != nil, FillsRest: true}}
-	if f.schema != nil {
+	filler := f.newFileRest()
+	switch {
+	case f.following != nil:
+		p.Line, p.Types = f.newFollower(filler).show, f.following.knownTypes(f.cfg.Layout.Types)
+	case f.schema != nil:
 		p.Line, p.Types = f.schema.Show, f.schema.Types()
-	} else {
+	default:
 		p.Header, p.Line = f.lines.Header(nil), f.lines.Append
 	}
-	if filler := f.newFileRest(); filler != nil {
+	if filler != nil && f.following == nil {
 		filler.addTo(&p)
 	}
 	line := p.Line

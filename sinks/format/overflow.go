@@ -79,6 +79,13 @@ func (f *Format) noteOverflow(ctx context.Context, batch record.BatchID, rows in
 
 // Notices implements [sinks.Notifier].
 func (f *Format) Notices() []string {
+	if f.following != nil {
+		return append(f.overflowNotices(), f.following.drift.notices()...)
+	}
+	return f.overflowNotices()
+}
+
+func (f *Format) overflowNotices() []string {
 	m := &f.misfiled
 	m.mu.Lock()
 	defer m.mu.Unlock()

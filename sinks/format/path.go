@@ -68,11 +68,21 @@ func (l *Layout) prepareLimit() error {
 	return errors.Join(errs...)
 }
 
+// folderNames lists the NAME of each folder NAME=… of the path.
+func (l Layout) folderNames() (names []string) {
+	for folder := range strings.SplitSeq(l.Path, "/") {
+		if name, _, named := strings.Cut(folder, "="); named {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // folderClashes warns of each folder NAME=… that has the name of a column in the Parquet files.
 // Spark and DuckDB ignore the case of names.
 func (f *Format) folderClashes() (warnings []string) {
 	columns := sinks.Columns(f.cfg.Mapper)
-	if len(columns) == 0 {
+	if len(columns) == 0 && f.following == nil {
 		columns = []string{"topic", "partition", "offset", "timestamp", "key", "value", "headers"}
 	}
 	for folder := range strings.SplitSeq(f.cfg.Layout.Path, "/") {

@@ -36,7 +36,9 @@ const (
 // ReadBack returns the reader with which an audit compares the files of a folder.
 func (f *Format) ReadBack(folder readback.Folder) readback.Reader {
 	r := &fileReader{Format: f, folder: folder, rows: sinks.Rows{ColumnsOnly: f.watched != nil, FillsRest: true}, filler: f.newFileRest()}
-	if f.schema != nil {
+	if f.following != nil {
+		r.follower = f.newFollower(r.filler)
+	} else if f.schema != nil {
 		r.digester = f.schema.NewDigester()
 	}
 	if f.path != nil {
@@ -54,26 +56,25 @@ type fileReader struct {
 	scratch  []byte
 	// filler is nil without a rest column.
 	filler *fileRest
+	// follower and byName take the place of digester if the columns follow the records' schemas.
+	follower *follower
+	byName   parquet.NameDigester
 }
 
 func (r *fileReader) Close() { r.folder.Close() }
 
 func (r *fileReader) Traits() readback.Traits {
-	named := r.cfg.Format == lines.JSONL || r.schema != nil && len(sinks.Columns(r.cfg.Mapper)) == 0
+	named := r.cfg.Format == lines.JSONL || r.schema != nil && r.watched == nil
 	return readback.Traits{Files: true, Anonymous: !named, Notes: r.notes}
 }
 
 func (r *fileReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
 	refused, err := sinks.ApplyAll(ctx, r.cfg.Mapper, rec, &r.rows)
-	if refused == nil && r.filler != nil {
-		refused = r.filler.fill(r.rows.List)
-	}
-	if refused == nil {
-		refused = r.checkNestedSize(&r.rows)
-	}
 	digests := into.Digests[:0]
-	for i := 0; i < len(r.rows.List) && refused == nil; i++ {
-		digests, refused = r.appendDigests(digests, &r.rows.List[i])
+	if refused == nil && r.follower != nil {
+		digests, refused = r.digestsByName(digests)
+	} else if refused == nil {
+		digests, refused = r.digests(digests)
 	}
 	*into = readback.Expected{
 		Stream: readback.Stream{Topic: rec.Topic, Partition: rec.Partition}, Digests: digests, Refused: refused != nil,
@@ -81,12 +82,48 @@ func (r *fileReader) Expect(ctx context.Context, rec *record.Record, into *readb
 	return err
 }
 
+// digests fills an empty list for the rows of the current record. A refusal leaves it empty.
+func (r *fileReader) digests(digests []uint64) (_ []uint64, refused error) {
+	if r.filler != nil {
+		refused = r.filler.fill(r.rows.List)
+	}
+	if refused == nil {
+		refused = r.checkNestedSize(&r.rows)
+	}
+	for i := 0; i < len(r.rows.List) && refused == nil; i++ {
+		digests, refused = r.appendDigests(digests, &r.rows.List[i])
+	}
+	return digests, refused
+}
+
+// digestsByName is digests for columns that follow the records' schemas.
+func (r *fileReader) digestsByName(digests []uint64) (_ []uint64, refused error) {
+	refused = r.follower.take(r.rows.List)
+	for i := 0; i < len(r.rows.List) && refused == nil; i++ {
+		digests, refused = append(digests, 0), r.checkFolder(&r.rows.List[i])
+	}
+	if refused == nil {
+		refused = r.follower.eachPacked(func(row int, c *cell, packed []byte) {
+			digests[row] += r.byName.Cell(c.field.column, c.field.typ, packed)
+		})
+	}
+	if refused != nil {
+		return digests[:0], refused
+	}
+	return digests, nil
+}
+
+func (r *fileReader) checkFolder(row *sinks.Row) (refused error) {
+	if r.path != nil {
+		r.scratch, refused = r.path.Append(r.scratch[:0], row)
+	}
+	return refused
+}
+
 // appendDigests appends what a reader finds for a row. A refusal empties the list.
 func (r *fileReader) appendDigests(digests []uint64, row *sinks.Row) (_ []uint64, refused error) {
-	if r.path != nil {
-		if r.scratch, refused = r.path.Append(r.scratch[:0], row); refused != nil {
-			return digests[:0], refused
-		}
+	if refused = r.checkFolder(row); refused != nil {
+		return digests[:0], refused
 	}
 	switch r.scratch, refused = r.appendRow(r.scratch[:0], row); {
 	case refused != nil:
@@ -151,14 +188,18 @@ func (r *fileReader) readFile(ctx context.Context, name string, each func(readba
 }
 
 func (r *fileReader) readParquet(in *watched, size int64, each func(readback.Row) error) error {
+	read := r.byName.Read
+	if r.digester != nil {
+		read = r.digester.Read
+	}
 	if size > wholeBytes {
-		return r.digester.Read(in, size, each)
+		return read(in, size, each)
 	}
 	r.scratch = slices.Grow(r.scratch[:0], int(size))[:size]
 	if _, err := io.ReadFull(in, r.scratch); err != nil {
 		return err
 	}
-	return r.digester.Read(bytes.NewReader(r.scratch), size, each)
+	return read(bytes.NewReader(r.scratch), size, each)
 }
 
 // readCompressed goes by the file's name, because the compression may have been changed.

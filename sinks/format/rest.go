@@ -52,14 +52,20 @@ func (f *Format) newFileRest() *fileRest {
 		return nil
 	}
 	r := &fileRest{column: f.rest.Index, names: f.cfg.Mapper.Columns()}
-	if f.schema != nil {
+	switch {
+	case f.following != nil:
+		r.checker = f.following.mapped.NewChecker()
+	case f.schema != nil:
 		r.checker = f.schema.NewChecker()
-	} else {
+	default:
 		r.checker = textform.Checker(textform.Of(f.cfg.Mapper))
 	}
 	inPath := f.cfg.Layout.pathColumns()
 	for i, name := range r.names {
 		if !f.rest.TakesMisfits || i == r.column || sinks.OriginKind(name) != "" || slices.Contains(inPath, name) {
+			continue
+		}
+		if f.following.followsField(name) { // the follower checks it, by the type of its field
 			continue
 		}
 		r.optional = append(r.optional, i)

@@ -30,6 +30,8 @@ type slice struct {
 	refusals     []refusal
 	leftOut      int64
 	misfits      record.Findings
+	// found is that of the encoder.
+	found *foundColumns
 }
 
 type refusal struct {
@@ -68,14 +70,14 @@ func (s *slice) copy(b []byte) []byte {
 }
 
 // mapSlice encodes the records of a job. It stops early if their rows outgrow the job.
-func (f *Format) mapSlice(ctx context.Context, j *job, wanted func(folder []byte) bool) error {
+func (f *Format) mapSlice(ctx context.Context, j *job, r reading) error {
 	s := &j.slice
 	if s.encoder == nil {
 		s.encoder = f.newEncoder()
 		s.encoder.rows.Room = jobSpareBytes
 	}
 	e := s.encoder
-	e.begin(wanted)
+	e.begin(r)
 	defer e.end(ctx)
 	var tally record.Tally // the jobs would wait for each other at that of the attempt
 	counting := tally.Attach(ctx)
@@ -97,7 +99,7 @@ func (f *Format) mapSlice(ctx context.Context, j *job, wanted func(folder []byte
 		}
 	}
 	s.leftOut, s.size = tally.LeftOut(), j.rows.size()
-	s.misfits = e.misfits
+	s.misfits, s.found = e.misfits, e.found
 	if f.Splits() || f.sealBytes > f.chunkBytes || s.size < f.chunkBytes/4 {
 		// Few rows are joined with others first.
 		return nil
@@ -163,7 +165,7 @@ func (s *slicer) add(ctx context.Context, rec *record.Record) (err error) {
 func (s *slicer) start(ctx context.Context) {
 	if j := s.filling; j != nil {
 		s.filling = nil
-		s.queue.start(j, func() error { return s.mapSlice(ctx, j, s.wanted) })
+		s.queue.start(j, func() error { return s.mapSlice(ctx, j, s.reading) })
 	}
 }
 
@@ -175,6 +177,12 @@ func (s *slicer) finish(ctx context.Context, j *job) error {
 	}
 	record.AddLeftOut(ctx, done.leftOut)
 	s.encoder.misfits.Add(&done.misfits)
+	if done.found != nil {
+		s.encoder.found.merge(done.found)
+	}
+	if err := s.encoder.checkFound(); err != nil {
+		return err
+	}
 	for _, r := range done.refusals {
 		if err := s.refuse(r.rec, r.reason); err != nil {
 			return err

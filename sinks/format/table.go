@@ -74,5 +74,5 @@ func NewTable(cfg TableConfig) (*Table, error) {
 
 // Write is like [Format.Write].
 func (t *Table) Write(ctx context.Context, b *record.Batch, create CreateInTable) ([]record.Refusal, error) {
-	return t.format.writeBatch(ctx, b, nil, &spools{Format: t.format, create: create})
+	return t.format.writeBatch(ctx, b, target{spools: &spools{Format: t.format, create: create}}, plan{})
 }

@@ -10,10 +10,12 @@ import (
 	"forebay/sinks/mapping"
 )
 
+const valueBytes = int(unsafe.Sizeof(typed.Value{}))
+
 // outgrowsRoom tells whether the rows of a record are too large for a job, once each has all
 // columns of the table.
 func (f *Format) outgrowsRoom(rows *sinks.Rows) bool {
-	size := len(rows.List) * len(f.watched) * int(unsafe.Sizeof(typed.Value{}))
+	size := len(rows.List) * len(f.watched) * valueBytes
 	return rows.Room > 0 && size > rows.Room
 }
 
@@ -22,7 +24,7 @@ func (f *Format) countNestedParts() int {
 	if f.schema == nil || f.watched == nil {
 		return 0
 	}
-	return len(f.schema.Types()) - len(f.watched)
+	return len(f.schema.Types()) - f.schema.Width()
 }
 
 // checkNestedSize bounds the rows of a record as Parquet holds them. A member of a struct takes

@@ -31,15 +31,32 @@ type Create func(File) (io.WriteCloser, error)
 // It calls create and the files from the caller's goroutine. After an error some files may not be
 // closed, and the caller discards all of them.
 func (f *Format) Write(ctx context.Context, b *record.Batch, create Create) ([]record.Refusal, error) {
-	return f.writeBatch(ctx, b, create, nil)
+	return f.WriteDraft(ctx, b, create, nil)
 }
 
-// writeBatch takes either create or spools.
-func (f *Format) writeBatch(ctx context.Context, b *record.Batch, create Create, spools *spools) ([]record.Refusal, error) {
+// WriteDraft is Write for a caller that can start again. discard drops all files that create has
+// made so far, closed or not, and their names may then be used again.
+//
+// It gives the same columns, rows and refusals as Write. But if the columns follow the records'
+// schemas, Write maps each record twice, and WriteDraft usually once.
+func (f *Format) WriteDraft(ctx context.Context, b *record.Batch, create Create, discard func() error) ([]record.Refusal, error) {
+	if f.following != nil {
+		return f.writeFollowing(ctx, b, create, discard)
+	}
+	return f.writeBatch(ctx, b, target{create: create}, plan{})
+}
+
+// target has either create or spools.
+type target struct {
+	create Create
+	spools *spools
+}
+
+func (f *Format) writeBatch(ctx context.Context, b *record.Batch, to target, p plan) ([]record.Refusal, error) {
 	t := f.takeTools()
 	defer f.giveTools(t) // they hold nothing that an unfinished file uses
-	w := &writing{files: f.newFiles(t, create)}
-	w.spools = spools
+	w := &writing{files: f.newFiles(t, to.create), reading: reading{plan: p}}
+	w.spools = to.spools
 	w.sealing = f.newQueue(ctx, func(j *job) error { return w.write(j.part, &j.rows) })
 	defer w.sealing.close()
 	for done := false; !done; {
@@ -62,8 +79,7 @@ func (f *Format) writeBatch(ctx context.Context, b *record.Batch, create Create,
 type writing struct {
 	*files
 	refusals sinks.Refusals
-	// wanted is that of the encoders in this reading.
-	wanted func(folder []byte) bool
+	reading  reading
 	// unsorted holds the rows of one record, if there is a path.
 	unsorted chunk
 	folder   []byte
@@ -72,15 +88,18 @@ type writing struct {
 // read reads the batch once.
 func (w *writing) read(ctx context.Context, b *record.Batch) error {
 	if w.pass > 1 {
-		w.wanted = w.writesNow
+		w.reading.wanted = w.writesNow
 	}
-	w.encoder.begin(w.wanted)
+	w.encoder.begin(w.reading)
 	defer w.encoder.end(ctx)
 	var err error
 	if w.clone != nil && w.sealing.limit > 0 {
 		err = w.readSliced(ctx, b)
 	} else {
 		err = w.each(ctx, b, func(rec *record.Record) error { return w.take(ctx, rec) })
+	}
+	if err == nil && w.pass == 1 && w.following != nil {
+		err = w.confirmColumns()
 	}
 	if err == nil {
 		record.NoteFindings(ctx, &w.encoder.misfits)
@@ -123,6 +142,9 @@ func (w *writing) take(ctx context.Context, rec *record.Record) error {
 		return w.wholeGrown()
 	case w.excludes(into):
 		into.reset()
+		if w.reading.guessed { // the encoder has counted the record's fields
+			return errOtherColumns
+		}
 		return w.refuse(rec, w.errOverflow())
 	}
 	return w.sort(into)

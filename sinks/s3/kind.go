@@ -117,10 +117,10 @@ func (s *Settings) Place() sinks.Place { return sinks.Place{Key: "bucket", Share
 // NoOverlap implements [sinks.OverlapSettings]. All settings allow several batches at a time.
 func (s *Settings) NoOverlap() string { return "" }
 
-// WithColumnsOf implements [sinks.ColumnSettings]. The types change with the mapping.
+// WithColumnsOf implements [sinks.ColumnSettings]. types and addColumns change with the mapping.
 func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 	next := *s
-	next.Types = other.(*Settings).Types
+	next.Layout = s.Layout.WithColumnsOf(other.(*Settings).Layout)
 	return &next
 }
 

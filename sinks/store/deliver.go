@@ -32,8 +32,10 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 		}
 	}
 	d := s.uploader.newDraft(ctx, s.store, s.redact)
-	refusals, err := s.cfg.Format.Write(d.ctx, &b, func(of format.File) (io.WriteCloser, error) {
-		return d.create(s.fileName(m, of)), nil
+	create := func(of format.File) (io.WriteCloser, error) { return d.create(s.fileName(m, of)), nil }
+	refusals, err := s.cfg.Format.WriteDraft(d.ctx, &b, create, func() error {
+		s.abandon(ctx, &manifest{seq: m.seq, Files: d.takeUploads()}, nil)
+		return context.Cause(d.ctx)
 	})
 	if m.Files, err = d.wait(err); err != nil {
 		s.abandon(ctx, m, nil)

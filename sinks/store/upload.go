@@ -54,13 +54,19 @@ func (d *draft) create(name string) *upload {
 // wait waits for all parts, and returns the uploads and the first error. err is the result of
 // writing the files.
 func (d *draft) wait(err error) ([]Upload, error) {
-	var files []Upload
 	if err != nil {
 		d.fail(err)
 	}
-	d.sending.Wait()
+	files := d.takeUploads()
 	err = context.Cause(d.ctx)
 	d.fail(nil)
+	return files, err
+}
+
+// takeUploads waits for the parts that are being sent, and empties the draft. It returns the uploads
+// that have begun.
+func (d *draft) takeUploads() (files []Upload) {
+	d.sending.Wait()
 	for _, u := range d.files {
 		file := Upload{Name: u.name, ID: u.id}
 		for _, tag := range u.tags {
@@ -70,7 +76,8 @@ func (d *draft) wait(err error) ([]Upload, error) {
 			files = append(files, file)
 		}
 	}
-	return files, err
+	d.files = nil
+	return files
 }
 
 // upload is one file of a draft. It begins in the store with its first part.

@@ -108,10 +108,10 @@ func (s *Settings) destination() string {
 // Place implements [sinks.Settings].
 func (s *Settings) Place() sinks.Place { return sinks.Place{Key: "dir", Shared: true} }
 
-// WithColumnsOf implements [sinks.ColumnSettings]. The types change with the mapping.
+// WithColumnsOf implements [sinks.ColumnSettings]. types and addColumns change with the mapping.
 func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 	next := *s
-	next.Types = other.(*Settings).Types
+	next.Layout = s.Layout.WithColumnsOf(other.(*Settings).Layout)
 	return &next
 }
 
