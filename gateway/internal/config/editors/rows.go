@@ -13,7 +13,7 @@ var sharedRows = []struct {
 	{regexp.MustCompile(`^sinks\.NAME\.stdout\.((?:value|key|header)Encoding|newlines)$`), "sinks.NAME.file.$1"},
 	{
 		regexp.MustCompile(`^sinks\.NAME\.(?:s3|gcs|azure|hdfs)\.(format|compression|encoding|(?:value|key|header)Encoding|` +
-			`formulas|newlines|path|timeZone|timeColumn|maxPartitions|overflow|types|nested|fieldIDs|rowGroupBytes)$`),
+			`formulas|newlines|path|timeZone|timeColumn|maxPartitions|overflow|addColumns|types|nested|fieldIDs|rowGroupBytes)$`),
 		"sinks.NAME.file.$1",
 	},
 	{
