@@ -22,24 +22,10 @@ const maxRecordColumns, maxBatchColumns = 2_000, 5_000
 // listedPosition is the position of the mapping's first column, which comes after all fields.
 const listedPosition = math.MaxInt32 / 2
 
-// hasSchemas tells whether the fields of a mapping's records have the types of their schemas.
-func hasSchemas(m sinks.Mapper) bool { return mapped.Describe(m).Unwraps }
-
-// declaresSchemas is hasSchemas for a mapping that is not compiled.
-func declaresSchemas(m *sinks.Mapping) bool {
-	return m.Unwrap != "" || m.Fields != "" && m.Fields != "json"
-}
-
-// listsColumns tells whether a mapping has other columns than the one that its key "rest" adds.
-func listsColumns(m sinks.Mapper) bool {
-	d := mapped.Describe(m)
-	onlyRest := len(d.Columns) == 1 && d.Rest == 0 && !d.Columns[0].Stated
-	return len(d.Columns) > 0 && !onlyRest
-}
-
 // followsSchemas tells whether the fields of the records become columns of the files.
 func (c *Config) followsSchemas() bool {
-	return c.Format == Parquet && hasSchemas(c.Mapper) && (c.Layout.AddColumns || !listsColumns(c.Mapper))
+	m := mapped.Describe(c.Mapper)
+	return c.Format == Parquet && m.Unwraps && (c.Layout.AddColumns || !m.ListsColumns)
 }
 
 // following holds the settings of Parquet files whose columns follow the records' schemas. The

@@ -538,38 +538,3 @@ print(pyarrow.unify_schemas([pyarrow.schema([s.field("id")]) for s in schemas]),
 		t.Error(diff)
 	}
 }
-
-// BenchmarkFollowing writes the same rows from JSON and from Avro. An operation is one record.
-func BenchmarkFollowing(b *testing.B) {
-	var fields, members []string
-	var listed []sinks.Column
-	row := map[string]any{}
-	for i := range 20 {
-		name, typ, value := fmt.Sprint("field_", i), []string{"long", "string", "double", "string"}[i%4], []any{1234567, "some text", 12.75, "other"}[i%4]
-		fields, members = append(fields, fmt.Sprintf(`{"name":%q,"type":%q}`, name, typ)), append(members, fmt.Sprintf("%q:%#v", name, value))
-		listed, row[name] = append(listed, sinks.Column{Name: name, Type: typ}), value
-	}
-	topic := newAvroTopic(b, strings.Join(fields, ","))
-	withColumns, avro := topic.mapping, topic.value(b, 1, row)
-	withColumns.Columns = listed
-	for _, c := range []struct {
-		name, value string
-		mapping     sinks.Mapping
-	}{
-		{"JSON with columns", "{" + strings.Join(members, ",") + "}", sinks.Mapping{Fields: "json", Columns: listed}},
-		{"Avro with columns", avro, withColumns},
-		{"Avro without columns", avro, topic.mapping},
-	} {
-		b.Run(c.name, func(b *testing.B) {
-			const batchRecords = 20_000
-			f := newFormat(b, format.Config{Format: format.Parquet, Mapper: compile(b, c.mapping)})
-			recs := recordsOf(slices.Repeat([]string{c.value}, batchRecords)...)
-			b.ResetTimer()
-			for left := b.N; left > 0; left -= batchRecords {
-				if refused := writeDraft(b, f, recs[:min(left, batchRecords)], 0).refused; len(refused) > 0 {
-					b.Fatal(refused[0])
-				}
-			}
-		})
-	}
-}

@@ -132,7 +132,7 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 		rest.Forbid(setup, report.Under("format"))
 	}
 	m := &setup.Mapping
-	follows := c.Format == Parquet && declaresSchemas(m) && (c.Layout.AddColumns || len(m.Columns) == 0)
+	follows := c.Format == Parquet && m.HasEvents() && (c.Layout.AddColumns || len(m.Columns) == 0)
 	if c.Layout.Nested && m.Schema == nil && !follows {
 		report("nested", `has no effect unless the columns come from a schema: state the types, as in types = { user = "STRUCT<id: INT64>" }`)
 	}

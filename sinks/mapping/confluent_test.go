@@ -189,7 +189,7 @@ func TestSchemaIDsInHeaders(t *testing.T) {
 		guid + " is in mapping.refuseIDs": {mapping.Config{Value: price.Value, RefuseIDs: []string{guid}}, with(unknown)},
 		"id=" + guid:                      {mapping.Config{Value: `"id=" + schemaID(value)`}, with(unknown)},
 		"pass key or value itself":        {mapping.Config{Value: "let k = key; avro(k)"}, records["user"][1]},
-		"or typeName(decode(value))":   {mapping.Config{Value: "typeName(value)"}, line},
+		"or typeName(decode(value))":      {mapping.Config{Value: "typeName(value)"}, line},
 		"when = 'decode(value) != nil'":   {columnsOf("rows-value", 1), &sinks.Record{Value: []byte{0}, Headers: records["nullable"][1].Headers}},
 	} {
 		if got := typedRow(t, s.program(c.config), c.rec); !strings.Contains(got, want) {

@@ -21,6 +21,9 @@ func (p *Program) Expression(column int) string {
 // [sinks.Mapping.HasEvents].
 func (p *Program) Unwraps() bool { return p.config.HasEvents() }
 
+// ListsColumns tells whether the key "columns" has any. The column of "rest" alone does not count.
+func (p *Program) ListsColumns() bool { return p.listsColumns }
+
 // IsCopy tells whether the rows are those of a source that Kafka Connect has read, from which their
 // copies must not differ.
 func (p *Program) IsCopy() bool { return p.config.Unwrap != "" }

@@ -60,11 +60,14 @@ type Column = sinks.Column
 // Program is a compiled mapping. It is used by one goroutine at a time.
 type Program struct {
 	config Config
-	names  []string
-	when   *vm.Program
-	each   *vm.Program
-	value  *vm.Program
-	cells  []*vm.Program
+	// listsColumns is true if the source had columns before the rest column was added to config.
+	listsColumns bool
+
+	names []string
+	when  *vm.Program
+	each  *vm.Program
+	value *vm.Program
+	cells []*vm.Program
 	// fields are the first columns, if those come from a schema. Their cells are nil, unless the
 	// source has a column of that name.
 	fields []*registry.Column
@@ -122,11 +125,12 @@ func Compile(c Config) (*Program, error) {
 
 func compileWith(c Config, s *schemas) (*Program, error) {
 	c.Columns = slices.Clone(c.Columns)
+	listsColumns := len(c.Columns) > 0
 	addRestColumn(&c)
 	if len(c.Columns) > MaxColumns {
 		return nil, &sinks.SettingError{Key: "columns", Err: fmt.Errorf("has %d columns, and a mapping may have %d", len(c.Columns), MaxColumns)}
 	}
-	p := &Program{config: c, uses: map[string]bool{}, env: make(map[string]any, 8), notices: new(notices)}
+	p := &Program{config: c, listsColumns: listsColumns, uses: map[string]bool{}, env: make(map[string]any, 8), notices: new(notices)}
 	p.vm.MemoryBudget, p.run.literals, p.run.schemas = MaxElements, map[string]bool{}, s
 	p.run.naming, p.run.notices = wantsNames(&c), p.notices
 	var errs []error
@@ -178,7 +182,7 @@ func (p *Program) Clone() *Program {
 	if err != nil { // cannot happen: the same source has compiled before
 		panic("mapping: a compiled source does not compile: " + err.Error())
 	}
-	c.notices, c.run.notices = p.notices, p.notices
+	c.notices, c.run.notices, c.listsColumns = p.notices, p.notices, p.listsColumns
 	if p.fields != nil {
 		c.addFields(p.fields)
 	}

@@ -18,6 +18,8 @@ type Mapping struct {
 	Fields, Unwraps, Changes bool
 	// IsCopy is true under mapping.unwrap, whose rows must not differ from those of their source.
 	IsCopy bool
+	// ListsColumns is true if mapping.columns has any.
+	ListsColumns bool
 	// ValueReplacesEvent is true if a row's fields are those of the event, and not of its value.
 	ValueReplacesEvent bool
 	// Rest is the index of the column of mapping.rest, or -1.
@@ -52,6 +54,7 @@ type (
 		Expression(column int) string
 		Unwraps() bool
 		IsCopy() bool
+		ListsColumns() bool
 		ValueReplacesEvent() bool
 		RestColumn() int
 	}
@@ -80,7 +83,7 @@ func Describe(m sinks.Mapper) Mapping {
 	}
 	if m, ok := m.(withSource); ok {
 		d.Unwraps, d.ValueReplacesEvent, d.Rest = m.Unwraps(), m.ValueReplacesEvent(), m.RestColumn()
-		d.IsCopy = m.IsCopy()
+		d.IsCopy, d.ListsColumns = m.IsCopy(), m.ListsColumns()
 	}
 	return d
 }
