@@ -25,12 +25,11 @@ func AppendConnectDecimal(dst, text []byte, scale int) ([]byte, error) {
 }
 
 // AppendUnscaled appends the digits of a big-endian two's complement that is divided by 10^scale.
+// raw must not be empty.
 func AppendUnscaled(dst, raw []byte, scale int) ([]byte, error) {
 	var room [48]byte
 	digits := room[:0]
 	switch {
-	case len(raw) == 0:
-		return dst, errors.New("the decimal has no bytes")
 	case len(raw) > maxUnscaledBytes || scale > maxConnectScale || scale < -maxConnectScale:
 		return dst, fmt.Errorf("the decimal has more than %d digits", maxConnectScale)
 	case len(raw) <= 8:

@@ -94,7 +94,7 @@ func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envel
 				"or list the fields to keep in mapping.include", f.ref)
 		})
 	}
-	return d.reader.Read(dst, schema, f.payload, watchingHost{host{d.run}})
+	return d.reader.Read(dst, schema, f.payload)
 }
 
 func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (envelope.Decoded, error) {
@@ -105,21 +105,18 @@ func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (e
 	if schema == nil {
 		return envelope.Decoded{Foreign: true}, nil
 	}
-	decoded, err := d.reader.Read(dst, schema, view(data), watchingHost{host{d.run}})
+	decoded, err := d.reader.Read(dst, schema, view(data))
 	if err != nil && isFramed(data) {
 		err = fmt.Errorf(`%w; if the record begins with a schema id, use fields = "registry"`, err)
 	}
 	return decoded, err
 }
 
-// watchingHost is a host that warns of the values that a Protobuf schema does not describe.
-type watchingHost struct{ host }
-
 // UnknownField implements [registry.UnknownFieldWatcher].
-func (h watchingHost) UnknownField(message string, number int) {
-	h.run.notices.add("message "+message, func() string {
+func (d *fieldDecoder) UnknownField(message string, number int) {
+	d.run.notices.add("message "+message, func() string {
 		advice := "Let the producer register the schema that it uses"
-		if h.run.schemas.value != nil {
+		if d.run.schemas.value != nil {
 			advice = "Update the schema file, and reload the configuration"
 		}
 		return fmt.Sprintf("messages of type %s have the field number %d, which their schema lacks, so its values are not stored. %s",

@@ -94,7 +94,7 @@ func TestEachAndFields(t *testing.T) {
 		{Config{Each: "1..100", Columns: expressions("value matches '^b'")}, strings.Repeat("a", 1<<20), `!asks for too much`},
 		{fields, "\ufeff" + `{"a":[1.0],"b":null}`, `a=[1.0] b=nil`},
 		{fields, ` [{}]`, `!each = 'json(value)'`},
-		{fields, "\x00\x00\x00\x00\x01{}", `!mapping.schema`},
+		{fields, "\x00\x00\x00\x00\x01{}", `!fields = "registry"`},
 		{fields, `"{}"`, `!value = 'json(value)'`},
 		{fields, `{"a":`, `!the value is no JSON: an end too early`},
 		{Config{Fields: "json", Value: "json(value)"}, `"{\"a\":1}"`, `a=1`},

@@ -84,7 +84,7 @@ func (p *Program) newUnwrapper() *unwrapper {
 	if p.config.DecodesFields() {
 		// With include, a renamed field is not stored either.
 		u.decoder = &fieldDecoder{run: &p.run, hides: p.config.Hides() && len(p.config.Include) == 0}
-		u.reader.Decode = u.decoder.decode
+		u.reader.Decode, u.decoder.reader.Watcher = u.decoder.decode, u.decoder
 	} else {
 		u.reader = envelope.Reader{
 			Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,

@@ -181,11 +181,9 @@ func (w *avroWriter) raw(t *avroType, v *typed.Value) (err error) {
 		v.Bytes = fmt.Appendf(nil, `{"months":%d,"days":%d,"milliseconds":%d}`, months, days, millis)
 	case t.logical == "big-decimal":
 		unscaled, places, err := splitBigDecimal(raw)
-		if err != nil {
-			return err
+		if err == nil { // toConnect rejects this type, so logical is set
+			*v, err = w.logical.Decimal(bytesOf(unscaled), places)
 		}
-		*v = typed.Value{Class: typed.Decimal, Checked: true}
-		v.Bytes, err = typed.AppendUnscaled(nil, bytesOf(unscaled), places)
 		return err
 	default:
 		*v = typed.Value{Class: typed.Bytes, Bytes: bytesOf(raw)}

@@ -3,9 +3,7 @@ package registry
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"unicode/utf8"
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
@@ -21,8 +19,12 @@ const keepBytes = 1 << 20
 // The fields share the memory of the payload and of the FieldReader, and are valid until Reset. One
 // goroutine uses a FieldReader at a time.
 type FieldReader struct {
-	logical envelope.Logical
-	scanner jsonscan.Scanner
+	// Watcher may be nil.
+	Watcher UnknownFieldWatcher
+
+	logical  envelope.Logical
+	scanner  jsonscan.Scanner
+	protobuf protobufWriter
 	// nested holds the JSON of the nested values.
 	nested []byte
 }
@@ -34,19 +36,22 @@ func (r *FieldReader) Reset() {
 	if r.nested = r.nested[:0]; cap(r.nested) > keepBytes {
 		r.nested = nil
 	}
+	if cap(r.protobuf.occurrences)*valueBytes > keepBytes || cap(r.protobuf.out) > keepBytes {
+		r.protobuf = protobufWriter{}
+	}
 }
 
 // Read decodes the bytes after the schema id, and appends the fields to dst. An error is the reason
 // to refuse the record. It quotes nothing of the record.
-func (r *FieldReader) Read(dst []typed.Field, s *Schema, payload string, host Host) (d envelope.Decoded, err error) {
+func (r *FieldReader) Read(dst []typed.Field, s *Schema, payload string) (d envelope.Decoded, err error) {
 	d.Fields = dst
 	switch c := s.codec.(type) {
 	case *avroCodec:
 		err = r.readAvro(&d, s, c.root, payload)
 	case *jsonCodec:
 		err = r.readJSON(&d, s, c.root(), payload)
-	default:
-		err = r.readTree(&d, s, payload, host)
+	case *protobufCodec:
+		err = r.readProtobuf(&d, s, c, payload)
 	}
 	if err != nil {
 		return d, s.misfit(err)
@@ -54,14 +59,18 @@ func (r *FieldReader) Read(dst []typed.Field, s *Schema, payload string, host Ho
 	return d, nil
 }
 
-// setSchema gives a field what its schema says. The schema may be nil.
-func setSchema(f *typed.Field, s *typed.Schema) {
-	if s == nil {
-		return
-	}
-	f.Kind, f.Schema = s.Column, s
+// addField appends a field whose value the caller sets. It writes each part in place, because a whole
+// Field would be built aside and then copied.
+func addField(dst []typed.Field, s *typed.Schema) []typed.Field {
+	dst = slices.Grow(dst, 1)[:len(dst)+1]
+	f := &dst[len(dst)-1]
+	f.Name, f.Kind, f.Schema, f.Key, f.Masked = typed.OfText(s.Name).Bytes, s.Column, s, false, false
+	return dst
+}
+
+func markBytes(f *typed.Field) {
 	if f.Class == typed.JSON {
-		envelope.MarkBytes(s, &f.Value)
+		envelope.MarkBytes(f.Schema, &f.Value)
 	}
 }
 
@@ -90,12 +99,12 @@ func (r *FieldReader) readAvro(d *envelope.Decoded, s *Schema, root *avroType, p
 
 func (w *avroWriter) readFields(dst []typed.Field, record *avroType, described *typed.Schema) ([]typed.Field, error) {
 	for i, member := range described.Members() {
-		dst = append(dst, typed.Field{Name: typed.OfText(member.Name).Bytes})
+		dst = addField(dst, member)
 		f := &dst[len(dst)-1]
 		if err := w.read(record.parts[i], &f.Value, 1); err != nil {
 			return dst, inField(member.Name, err)
 		}
-		setSchema(f, member)
+		markBytes(f)
 	}
 	return dst, nil
 }
@@ -115,7 +124,11 @@ func (r *FieldReader) readJSON(d *envelope.Decoded, s *Schema, root *shape, payl
 	described := s.describe(root)
 	for i := range d.Fields[first:] {
 		f := &d.Fields[first+i]
-		setSchema(f, described.Member(i, f.Name))
+		if f.Schema = described.Member(i, f.Name); f.Schema == nil {
+			continue
+		}
+		f.Kind = f.Schema.Column
+		markBytes(f)
 		if meaning := root.meanings[string(f.Name)]; meaning != nil {
 			if err := r.logical.Decode(meaning, &f.Value); err != nil {
 				return inField(f.Schema.Name, err)
@@ -125,88 +138,39 @@ func (r *FieldReader) readJSON(d *envelope.Decoded, s *Schema, root *shape, payl
 	return nil
 }
 
-// readTree takes the fields from the maps and lists that the codec makes for expressions.
-func (r *FieldReader) readTree(d *envelope.Decoded, s *Schema, payload string, host Host) error {
-	tree, err := s.codec.decode(payload, host)
+func (r *FieldReader) readProtobuf(d *envelope.Decoded, s *Schema, c *protobufCodec, payload string) error {
+	indexes := avroReader{data: payload}
+	descriptor, err := c.message(&indexes)
 	if err != nil {
 		return err
 	}
-	described := s.describe(tree.shape)
-	object, isRecord := tree.Value.(map[string]any)
-	if d.IsRecord = isRecord; !isRecord {
-		return r.treeValue(&d.Plain, tree.Value, nil)
+	w, plan, data := &r.protobuf, c.plans()[descriptor.FullName()], bytesOf(indexes.data)
+	w.out, w.logical, w.watcher = r.nested, &r.logical, r.Watcher
+	w.chains, w.occurrences = w.chains[:0], append(w.occurrences[:0], occurrence{})
+	if d.IsRecord = plan.known == knownNot; d.IsRecord {
+		d.Type = plan.fullName
+		d.Fields, err = w.readFields(d.Fields, plan, data, s.describe(c.shapes[descriptor.FullName()]))
+	} else {
+		var plain typed.Value
+		err = w.message(plan, data, &plain, 0)
+		d.Plain = plain
 	}
-	d.Type = tree.shape.fullName
-	for i, name := range memberNames(object, described) {
-		f := typed.Field{Name: typed.OfText(name).Bytes}
-		member := described.Member(i, f.Name)
-		if err := r.treeValue(&f.Value, object[name], member); err != nil {
-			return inField(name, err)
-		}
-		setSchema(&f, member)
-		d.Fields = append(d.Fields, f)
-	}
-	return nil
-}
-
-// memberNames returns the names in the order of the schema, or else sorted.
-func memberNames(object map[string]any, s *typed.Schema) []string {
-	if s.Members() == nil {
-		return slices.Sorted(maps.Keys(object))
-	}
-	names := make([]string, len(s.Members()))
-	for i, member := range s.Members() {
-		names[i] = member.Name
-	}
-	return names
-}
-
-func (r *FieldReader) treeValue(v *typed.Value, tree any, s *typed.Schema) (err error) {
-	if *v = scalar(tree); v.Class == typed.JSON {
-		start := len(r.nested)
-		err = r.writeTree(tree, s)
-		v.Bytes = r.nested[start:len(r.nested):len(r.nested)]
-		return err
-	}
-	if text, isText := tree.(string); isText {
-		if !utf8.ValidString(text) {
-			return errNotUTF8
-		}
-		v.Bytes, v.Checked = bytesOf(text), true
-	}
-	r.logical.Restore(s, v)
-	return nil
-}
-
-// writeTree appends a value to r.nested. The codec has bounded its size and its depth.
-func (r *FieldReader) writeTree(tree any, s *typed.Schema) (err error) {
-	switch tree := tree.(type) {
-	case map[string]any:
-		r.nested = append(r.nested, '{')
-		for i, name := range memberNames(tree, s) {
-			if !utf8.ValidString(name) {
-				return errNotUTF8
-			}
-			raw := typed.OfText(name).Bytes
-			r.nested = envelope.AppendName(r.nested, raw)
-			if err := r.writeTree(tree[name], s.Member(i, raw)); err != nil {
-				return err
-			}
-		}
-		r.nested = append(r.nested, '}')
-	case []any:
-		r.nested = append(r.nested, '[')
-		for i := 0; i < len(tree) && err == nil; i++ {
-			if i > 0 {
-				r.nested = append(r.nested, ',')
-			}
-			err = r.writeTree(tree[i], s.Element())
-		}
-		r.nested = append(r.nested, ']')
-	default:
-		var v typed.Value
-		err = r.treeValue(&v, tree, s)
-		r.nested = envelope.AppendJSON(r.nested, &v)
-	}
+	r.nested = w.out
 	return err
+}
+
+func (w *protobufWriter) readFields(dst []typed.Field, plan *messagePlan, data []byte, described *typed.Schema) ([]typed.Field, error) {
+	m, err := w.open(plan, data, 0)
+	if err != nil {
+		return dst, err
+	}
+	for i, member := range described.Members() {
+		dst = addField(dst, member)
+		f := &dst[len(dst)-1]
+		if err := w.field(m, i, &f.Value); err != nil {
+			return dst, inField(member.Name, err)
+		}
+		markBytes(f)
+	}
+	return dst, nil
 }

@@ -15,7 +15,10 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 )
 
-var errMalformed = errors.New("the data is malformed, or ends too early")
+var (
+	errMalformed     = errors.New("the data is malformed, or ends too early")
+	errOtherWireType = errors.New("the data has another type than the schema")
+)
 
 func (c *protobufCodec) decode(payload string, host Host) (Decoded, error) {
 	r := avroReader{data: payload} // the indexes are zigzag numbers, as in Avro
@@ -120,8 +123,6 @@ func prepay(m protoreflect.MessageDescriptor, data []byte, host Host, depth int)
 			if err := prepayField(f, typ, data[tag:tag+size], host, depth); err != nil {
 				return inField(string(f.Name()), err)
 			}
-		} else if watcher, ok := host.(UnknownFieldWatcher); ok {
-			watcher.UnknownField(string(m.FullName()), int(number))
 		}
 		data = data[tag+size:]
 	}
@@ -135,7 +136,7 @@ func prepayField(f protoreflect.FieldDescriptor, typ protowire.Type, value []byt
 		width := map[protowire.Type]int{protowire.VarintType: 1, protowire.Fixed32Type: 4, protowire.Fixed64Type: 8}[want]
 		return host.Pay(len(value) / width * valueBytes)
 	case typ != want:
-		return errors.New("the data has another type than the schema")
+		return errOtherWireType
 	case typ == protowire.StartGroupType:
 		value, _ = protowire.ConsumeGroup(f.Number(), value)
 	case f.Message() != nil:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/linker"
@@ -24,7 +25,8 @@ type protobufCodec struct {
 	spellsOutEntries bool
 	// only is the message of all data, which then has no message indexes. It is nil for a schema from
 	// a registry.
-	only protoreflect.MessageDescriptor
+	only  protoreflect.MessageDescriptor
+	plans func() plans
 }
 
 func compileProtobuf(sources []source) (*protobufCodec, error) {
@@ -55,7 +57,7 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.file = files[0]
+	c.file, c.plans = files[0], sync.OnceValue(c.makePlans)
 	c.describe(c.file.Messages())
 	return c, nil
 }

@@ -52,7 +52,7 @@ type Namer interface {
 	Name(record map[string]any, member, name string) error
 }
 
-// UnknownFieldWatcher is an optional part of a Host.
+// UnknownFieldWatcher learns of the values that a [FieldReader] cannot read.
 type UnknownFieldWatcher interface {
 	// UnknownField is called for each field of a Protobuf message that the schema lacks. The decoder
 	// skips such a field.

@@ -1,13 +1,18 @@
 package registry
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
 )
 
 // known is a kind of Protobuf message that stands for a plain value.
@@ -59,15 +64,11 @@ func plain(m protoreflect.Message, fields map[string]any, host Host) (any, error
 		}
 		return nil, nil
 	case knownTimestamp:
-		seconds, nanos := number("seconds"), number("nanos")
-		if seconds < firstSecond || seconds > lastSecond || nanos < 0 || nanos >= 1e9 {
-			return nil, errors.New("a Timestamp lies outside the years 1 to 9999")
-		}
-		return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02T15:04:05") + fractionText(nanos) + "Z", nil
+		return timestampText(number("seconds"), number("nanos"))
 	case knownDuration:
 		return durationText(number("seconds"), number("nanos"))
 	case knownDate:
-		return fmt.Sprintf("%04d-%02d-%02d", number("year"), number("month"), number("day")), nil
+		return dateText(number("year"), number("month"), number("day")), nil
 	case knownDecimal:
 		text, _ := fields["value"].(string)
 		unscaled, err := base64.StdEncoding.DecodeString(text)
@@ -80,6 +81,67 @@ func plain(m protoreflect.Message, fields map[string]any, host Host) (any, error
 	}
 }
 
+// plain is the function of that name for a protobufWriter.
+func (w *protobufWriter) plain(m opened, v *typed.Value) (err error) {
+	named := func(name string) (part typed.Value) {
+		start := len(w.out)
+		if i := slices.IndexFunc(m.fields, func(f fieldPlan) bool { return f.name == name }); i >= 0 && err == nil {
+			err = w.field(m, i, &part)
+		}
+		w.out = w.out[:start]
+		return part
+	}
+	number := func(name string) int { return int(named(name).Int) }
+	var invalid error
+	switch m.known {
+	case knownWrapper:
+		return w.field(m, 0, v)
+	case knownValue:
+		*v = typed.Value{}
+		for i := range m.fields {
+			if w.chains[m.chains+i].first != 0 && m.fields[i].enum == nil { // the enum is null_value
+				return w.field(m, i, v)
+			}
+		}
+	case knownTimestamp:
+		*v, invalid = timestampValue(number("seconds"), number("nanos"))
+	case knownDuration:
+		var text string
+		text, invalid = durationText(number("seconds"), number("nanos"))
+		*v = typed.OfText(text)
+	case knownDate:
+		*v = typed.OfText(dateText(number("year"), number("month"), number("day")))
+		w.logical.Restore(dateSchema, v)
+	default:
+		*v, invalid = w.logical.Decimal(named("value").Bytes, number("scale"))
+	}
+	return cmp.Or(err, invalid)
+}
+
+var dateSchema = typed.NewSchema(typed.Shape{Kind: sinks.KindDate})
+
+func dateText(year, month, day int) string { return fmt.Sprintf("%04d-%02d-%02d", year, month, day) }
+
+func isTimestamp(seconds, nanos int) bool {
+	return seconds >= firstSecond && seconds <= lastSecond && nanos >= 0 && nanos < 1e9
+}
+
+func timestampText(seconds, nanos int) (string, error) {
+	if !isTimestamp(seconds, nanos) {
+		return "", errors.New("a Timestamp lies outside the years 1 to 9999")
+	}
+	return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02T15:04:05") + fractionText(nanos) + "Z", nil
+}
+
+// timestampValue gives a time with nanoseconds as text, like [avroWriter.decodeLogical].
+func timestampValue(seconds, nanos int) (typed.Value, error) {
+	if isTimestamp(seconds, nanos) && nanos%1000 == 0 {
+		return typed.Value{Class: typed.Time, Int: int64(seconds)*1e6 + int64(nanos/1000)}, nil
+	}
+	text, err := timestampText(seconds, nanos)
+	return typed.OfText(text), err
+}
+
 // fractionText writes nanoseconds with 0, 3, 6 or 9 digits, as Protobuf's JSON does.
 func fractionText(nanos int) string {
 	text := fmt.Sprintf(".%09d", nanos)
@@ -89,11 +151,11 @@ func fractionText(nanos int) string {
 	return strings.TrimSuffix(text, ".")
 }
 
-func durationText(seconds, nanos int) (any, error) {
+func durationText(seconds, nanos int) (string, error) {
 	const most = 315_576_000_000 // 10,000 years
 	switch {
 	case seconds < -most || seconds > most || nanos <= -1e9 || nanos >= 1e9, seconds < 0 && nanos > 0, seconds > 0 && nanos < 0:
-		return nil, errors.New("a Duration is out of its range")
+		return "", errors.New("a Duration is out of its range")
 	case seconds < 0 || nanos < 0:
 		return fmt.Sprintf("-%d%ss", -seconds, fractionText(-nanos)), nil
 	}

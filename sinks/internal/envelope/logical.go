@@ -42,9 +42,7 @@ func (l *Logical) Decode(s *Schema, v *typed.Value) (err error) {
 	switch s.form {
 	case asBase64:
 	case asDecimal:
-		var made []byte
-		made, err = typed.AppendUnscaled(l.made, v.Bytes, s.size)
-		*v = typed.Value{Class: typed.Decimal, Checked: true, Bytes: l.keep(made)}
+		*v, err = l.Decimal(v.Bytes, s.size)
 	case asBits:
 		*v = typed.Value{Class: typed.Text, Checked: true, Bytes: l.keep(appendBits(l.made, v.Bytes, s.size))}
 	default:
@@ -54,6 +52,15 @@ func (l *Logical) Decode(s *Schema, v *typed.Value) (err error) {
 		return ErrTooLarge
 	}
 	return err
+}
+
+// Decimal returns a big-endian two's complement, divided by 10^scale. No bytes mean 0.
+func (l *Logical) Decimal(unscaled []byte, scale int) (typed.Value, error) {
+	if len(unscaled) == 0 {
+		unscaled = []byte{0}
+	}
+	made, err := typed.AppendUnscaled(l.made, unscaled, scale)
+	return typed.Value{Class: typed.Decimal, Checked: true, Bytes: l.keep(made)}, err
 }
 
 // Restore undoes [AppendJSON] for a value that was taken out of a nested document. A value stays as it
