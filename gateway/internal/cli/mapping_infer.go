@@ -17,8 +17,9 @@ const defaultSample = 1000
 // inferFlags are the flags of mapping infer.
 type inferFlags struct {
 	mappingFlags
-	options dryrun.InferOptions
-	sql     bool
+	options  dryrun.InferOptions
+	registry string
+	sql      bool
 }
 
 func (p *program) mappingInferCommand() *cobra.Command {
@@ -33,9 +34,13 @@ Stdin may hold JSON lines, indented documents, or a list of records. It needs no
 configuration. With --sink, the records pass through that sink's mapping. With
 --last N they are the newest N of the log. Without a pipe or file, N is 1000.
 
+For Avro, Protobuf or JSON Schema, give one value in base64 on each line, and add
+--base64. Without --sink, also name the schema registry with --registry.
+
 The exit code is 1 if the sink would refuse a record even with these columns.`,
 		Example: `  forebay mapping infer < orders.jsonl
   forebay mapping infer --dialect postgres --table orders --sql < orders.jsonl
+  forebay mapping infer --registry http://localhost:8081 --base64 < orders.b64
   forebay mapping infer -c forebay.toml --sink lake --last 5000`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.inferMapping(c, &f) },
@@ -45,8 +50,21 @@ The exit code is 1 if the sink would refuse a record even with these columns.`,
 	c.Flags().StringVar(&f.options.Table, "table", "records", "the `TABLE` for --dialect")
 	c.Flags().StringVar(&f.options.Each, "each", "", "the mapping's each, an `EXPRESSION`")
 	c.Flags().StringVar(&f.options.Unwrap, "unwrap", "", "the mapping's unwrap: the `ENVELOPE` connect, debezium or debezium-flat")
+	c.Flags().StringVar(&f.registry, "registry", "", "the `URL` of the schema registry, if there is no --sink")
 	c.Flags().BoolVar(&f.sql, "sql", false, "print only the CREATE TABLE")
 	return c
+}
+
+func (f *inferFlags) parseRegistry() error {
+	if f.registry == "" {
+		return nil
+	}
+	if f.sink != "" {
+		return errors.New(`--registry cannot be used with --sink: add the registry to the configuration, and set fields = "registry" in the sink's mapping`)
+	}
+	registry, err := dryrun.ParseRegistry(f.registry)
+	f.options.Registry = &registry
+	return err
 }
 
 func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
@@ -62,6 +80,9 @@ func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
 	if c.Flags().Changed("table") && f.options.Dialect == "" {
 		return usageError{errors.New("--table goes with --dialect")}
 	}
+	if err := f.parseRegistry(); err != nil {
+		return usageError{err}
+	}
 	file := new(config.File)
 	if f.sink != "" || c.Flags().Changed("config") {
 		var err error
@@ -74,7 +95,7 @@ func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
 	}
 	trial := p.trial(c, &f.mappingFlags, file, defaultSample)
 	if f.sink == "" && trial.Template == nil {
-		return usageError{errors.New("give JSON records on stdin, or take those of the log with --sink NAME")}
+		return usageError{errors.New("give records on stdin, or take those of the log with --sink NAME")}
 	}
 	found, failure := dryrun.Infer(c.Context(), trial, f.options)
 	if found == nil {

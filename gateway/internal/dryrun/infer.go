@@ -30,6 +30,8 @@ type InferOptions struct {
 	Dialect, Table string
 	// Each and Unwrap replace those of the mapping, unless they are "".
 	Each, Unwrap string
+	// Registry decodes the records if there is no sink. It may be nil.
+	Registry *config.Registry
 }
 
 // Inference is the result of Infer.
@@ -61,7 +63,7 @@ func LoadUnfinished(path string, more ...sinks.Kind) (*config.File, error) {
 // fails, it returns both the proposal and an error. c.Sink may be "" for records from stdin.
 func Infer(ctx context.Context, c Config, o InferOptions) (*Inference, error) {
 	found := new(Inference)
-	sink, err := o.apply(c.File.Sinks[c.Sink], &found.Proposal)
+	sink, err := o.apply(c.File.Sinks[c.Sink], c.File.Registries, &found.Proposal)
 	if err != nil {
 		return nil, err
 	}
@@ -76,6 +78,9 @@ func Infer(ctx context.Context, c Config, o InferOptions) (*Inference, error) {
 	found.Records = len(s.records)
 	if sink.Mapping.Schema == nil {
 		if err := s.checkUsable(ctx, mapper, sink.Mapping); err != nil {
+			if c.Sink == "" && o.Registry == nil && slices.ContainsFunc(s.records, hasSchemaID) {
+				return nil, errors.New("the records name schemas of a registry: give --registry URL")
+			}
 			return nil, err
 		}
 		source := propose.Source{Mapping: *sink.Mapping, Warn: c.Warn, Rows: func(m sinks.Mapper) iter.Seq[*sinks.Row] {
@@ -109,11 +114,19 @@ func lacksRest(sink config.Sink) bool {
 }
 
 // apply returns the sink with a mapping of its own, and notes in p the keys that it has set.
-func (o InferOptions) apply(sink config.Sink, p *propose.Proposal) (config.Sink, error) {
+func (o InferOptions) apply(sink config.Sink, registries map[string]config.Registry, p *propose.Proposal) (config.Sink, error) {
 	m := *cmp.Or(sink.Mapping, new(sinks.Mapping))
 	m.Each, m.Unwrap, p.Each, p.Unwrap = cmp.Or(o.Each, m.Each), cmp.Or(o.Unwrap, m.Unwrap), o.Each, o.Unwrap
 	if !m.HasFields() && m.Schema == nil && len(m.Columns) == 0 {
-		m.Fields, p.Fields = "json", "json"
+		if m.Fields = sinks.FieldsJSON; o.Registry != nil {
+			m.Fields = sinks.FieldsRegistry
+		}
+		p.Fields = m.Fields
+	}
+	if o.Registry != nil {
+		m.Registries = map[string]config.Registry{"main": *o.Registry}
+	} else if m.Decodes() { // perhaps only because of these options
+		m.Registries = registries
 	}
 	sink.Mapping = &m
 	if o.Dialect == "" && sink.Kind() != "" {

@@ -34,6 +34,7 @@ var beyondMicros = regexp.MustCompile(`[.,]\d{6}0*[1-9]`)
 
 func (s *values) add(v *typed.Value, kind string) {
 	s.Add(v, kind)
+	s.stated = s.stated || kind != ""
 	if v.IsNil() || v.Class == typed.Unchanged {
 		return
 	}
@@ -41,7 +42,7 @@ func (s *values) add(v *typed.Value, kind string) {
 	if s.count == 1 {
 		s.times, s.units = map[string]int{}, map[typed.Unit]int{}
 	}
-	s.stated, s.binary = s.stated || kind != "", s.binary || v.Class == typed.Float
+	s.binary = s.binary || v.Class == typed.Float
 	if v.IsNumber() {
 		s.addNumber(v)
 	} else if v.Class == typed.Text {
