@@ -3,7 +3,8 @@ package scaffold
 import (
 	"cmp"
 	"fmt"
-	"strconv"
+
+	"forebay/sinks"
 )
 
 // The values of --format.
@@ -75,26 +76,26 @@ func (p *plan) hasColumns() bool {
 	}
 }
 
-// needsColumns tells whether the configuration must list the columns.
+// needsColumns tells whether the configuration must list the columns. Parquet files otherwise follow
+// the records' schemas.
 func (p *plan) needsColumns() bool {
-	return p.hasColumns() && !p.to.isDatabase() && p.content.form != Registry
+	return p.hasColumns() && !p.to.isDatabase() && p.content.form == JSON
 }
 
 func (p *plan) mappingTable() table {
 	t := table{name: "sinks." + p.name + ".mapping"}
 	switch c := p.content; {
-	case c.form == Registry && p.hasColumns():
-		schema := inline("schema", text("subject", p.subject()), literal("version", strconv.Itoa(c.version)))
-		t.add(schema.because("gives the columns; raise the version for new fields"))
+	case c.form == Registry && c.lacksFields && !p.hasColumns():
+		t.add(text("value", "toJSON(decode(value))").because("also stores tombstones and values that have no fields"))
 	case c.form == Registry:
-		t.add(text("value", "toJSON(decode(value))"))
+		t.add(text("fields", sinks.FieldsRegistry).because("reads each record by its own schema"))
 	case c.form == JSON && p.hasColumns():
-		t.add(recommended("postgres", "fields", "rest")...)
+		t.add(recommended("postgres", "fields")...)
 	case c.isEnvelope() && (p.hasColumns() || c.framed):
 		t.add(text("unwrap", string(c.form)))
-		if p.needsColumns() {
-			t.add(recommended("postgres", "rest")...)
-		}
+	}
+	if isCopy := p.to.isDatabase() && p.content.isEnvelope(); p.hasColumns() && !isCopy {
+		t.add(recommended("postgres", "rest")...)
 	}
 	if p.columns != "" {
 		t.add(literal("columns", p.columns))

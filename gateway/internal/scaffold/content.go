@@ -17,9 +17,11 @@ type content struct {
 	form Form
 	// hasValues is false if the sample is empty, or has only tombstones.
 	hasValues bool
-	// framed is true if a registry decodes the values. version is that of the form Registry.
-	framed  bool
-	version int
+	// framed is true if a registry decodes the values.
+	framed bool
+	// lacksFields is true for the form Registry if the sample has tombstones, or only values that are
+	// lists or single values.
+	lacksFields bool
 	// schemaless is true for change events that do not state their types.
 	schemaless bool
 	// keyed is true if nine in ten records have a key. A truncate has none.
@@ -130,7 +132,7 @@ func (p *plan) chooseForm(ctx context.Context) error {
 		return errors.New("the records name schemas of a registry: give --registry URL. With --records raw, the sink stores their bytes")
 	}
 	if c.form == Registry {
-		if err := p.askRegistry(ctx, n.lastFramed); err != nil {
+		if err := p.askRegistry(ctx, n); err != nil {
 			return err
 		}
 	}
@@ -142,6 +144,9 @@ func (p *plan) warnOfContent(n census) {
 	c := p.content
 	if p.Registry != "" && !c.framed {
 		p.warn("--registry is not used, because the records are read as %s", c.form)
+	}
+	if p.Subject != "" {
+		p.warn("--subject has no effect, because each record names its own schema")
 	}
 	if c.schemaless && p.to.isDatabase() {
 		p.warn("the events have no schemas, so the sink waits until you make table %s. Its columns need the source's types, scales and precisions", p.table())

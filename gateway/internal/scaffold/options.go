@@ -29,7 +29,8 @@ type Options struct {
 	Records Form
 	// Table, Format, Group and DataDir replace what Write would choose.
 	Table, Format, Group, DataDir string
-	// Registry is the URL of a schema registry. Subject is TOPIC-value by default.
+	// Registry is the URL of a schema registry. Subject has no effect, and is accepted for
+	// existing scripts.
 	Registry, Subject string
 
 	// KafkaTLS turns TLS on, and so does KafkaCA. KafkaUser turns SASL on.

@@ -1,15 +1,16 @@
 package scaffold
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/url"
+	"maps"
 	"slices"
 	"strings"
 
+	"forebay/gateway/internal/dryrun"
 	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/mapping"
 	"forebay/sinks/registry"
 )
 
@@ -25,17 +26,14 @@ func parseRegistry(address string) (r registryAccess, _ error) {
 	if address == "" {
 		return r, nil
 	}
-	u, err := url.Parse(address)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return r, usage("--registry takes http://HOST:PORT or https://USER:PASSWORD@HOST, with the password in percent-encoding")
+	settings, err := dryrun.ParseRegistry(address)
+	if err != nil {
+		return r, usageError{err}
 	}
-	login := u.User
-	u.User = nil
-	r.keys = []entry{list("urls", u.String())}
-	if login != nil {
-		password, _ := login.Password()
-		r.secrets = []file{secret("schema-registry.password", password)}
-		r.keys = append(r.keys, text("user", login.Username()), r.secrets[0].reference("password"))
+	r.keys = []entry{list("urls", settings.URLs...)}
+	if settings.User != "" || settings.Password != "" {
+		r.secrets = []file{secret("schema-registry.password", string(settings.Password))}
+		r.keys = append(r.keys, text("user", settings.User), r.secrets[0].reference("password"))
 	}
 	return r, nil
 }
@@ -44,26 +42,48 @@ func (r registryAccess) table() table {
 	return table{name: "registries." + registryName, entries: r.keys}
 }
 
-func (p *plan) subject() string { return cmp.Or(p.Subject, p.Topic+"-value") }
-
-// askRegistry finds out whether the records are change events, and otherwise which version gives
-// the columns. rec names a schema, or is nil.
-func (p *plan) askRegistry(ctx context.Context, rec *record.Record) (err error) {
-	client := registry.New(registryName, p.source.Registries[registryName])
-	if rec != nil && p.Records == "" {
+// askRegistry finds out whether the records are change events, and otherwise which types they have.
+func (p *plan) askRegistry(ctx context.Context, n census) (err error) {
+	if rec := n.lastFramed; rec != nil && p.Records == "" {
+		client := registry.New(registryName, p.source.Registries[registryName])
 		if p.content.form, err = formOfSchema(ctx, client, rec); err != nil {
 			return err
 		}
 		p.content.debeziumTypes = hasDebeziumTypes(client, rec)
 	}
-	if p.content.form != Registry || !p.hasColumns() {
+	if p.content.form != Registry {
 		return nil
 	}
-	p.content.version, err = client.LatestVersion(ctx, p.subject())
-	if errors.Is(err, registry.ErrUnknown) {
-		return fmt.Errorf("%w: name the subject of the records with --subject", err)
+	types, err := p.recordTypes(ctx)
+	if err != nil {
+		return err
 	}
-	return err
+	p.content.lacksFields = n.tombstones > 0 || p.content.hasValues && len(types) == 0
+	if len(types) > 1 && p.to.isDatabase() {
+		p.warn(`the topic has records of the types %q, which will share table %s. For a table for each type, set table = "{lower(recordType)}"`,
+			types, p.table())
+	}
+	return nil
+}
+
+// recordTypes returns the sorted types of the sampled records that have fields.
+func (p *plan) recordTypes(ctx context.Context) ([]string, error) {
+	program, err := mapping.Compile(sinks.Mapping{
+		Fields: sinks.FieldsRegistry, Registries: p.source.Registries, Columns: []sinks.Column{{Name: "type", Value: "recordType"}},
+	})
+	if err != nil {
+		return nil, err
+	}
+	types, rows := map[string]bool{}, sinks.Rows{ColumnsOnly: true}
+	for i := range p.records {
+		if _, err := sinks.ApplyAll(ctx, program, &p.records[i], &rows); err != nil { // the step try reports refused records
+			return nil, err
+		}
+		if len(rows.List) > 0 {
+			types[string(rows.List[0].Cells[0].Bytes)] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(types)), nil
 }
 
 func formOfSchema(ctx context.Context, client *registry.Client, rec *record.Record) (Form, error) {

@@ -130,7 +130,7 @@ func (p *plan) trial(f *config.File, warn func(string)) dryrun.Config {
 	return dryrun.Config{File: f, Sink: p.name, Records: p.records, Warn: warn, Rows: io.Discard, Notes: io.Discard}
 }
 
-// chooseColumns proposes the columns of Parquet, which cannot add any later.
+// chooseColumns proposes the columns of Parquet for plain JSON, which has no schema to follow.
 func (p *plan) chooseColumns(ctx context.Context) error {
 	if !p.needsColumns() {
 		return nil

@@ -91,8 +91,10 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 	server := httptest.NewServer(schemas)
 	t.Cleanup(server.Close)
 	const order = `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}`
-	schemas.Add("orders-value", registrytest.Schema{Text: `{"type":"record","name":"Order","fields":[]}`})
-	avro := []record.Record{{Key: []byte{0, 0, 0, 1}, Value: registrytest.Frame(schemas.Add("orders-value", registrytest.Schema{Text: order}), 2)}}
+	avro := []record.Record{{Key: []byte{0, 0, 0, 1}, Value: registrytest.Frame(schemas.Add("Order", registrytest.Schema{Text: order}), 2)}}
+	deleted := []record.Record{avro[0], {Key: avro[0].Key}}
+	refunds := values(string(registrytest.Frame(schemas.Add("Refund", registrytest.Schema{Text: strings.Replace(order, "Order", "Refund", 1)}), 2)))
+	words := values(string(registrytest.Frame(schemas.Add("words", registrytest.Schema{Text: `"string"`}), 2, 'a')))
 	avroEvents := debezium.RecordedAvro(t, "usual", func(s string) int { return schemas.Add("events", registrytest.Schema{Text: s}) })
 	events, bare := debezium.Recorded(t, "schemas", "whole"), debezium.Recorded(t, "bare", "whole")
 	keyless := slices.Clone(events[:1])
@@ -146,23 +148,35 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 			records: events, to: postgres, want: Debezium,
 			has: []string{`unwrap = "debezium"`, `mode = "upsert"`, `absent = "keep"`, `refused = "block"`},
 		},
-		"Debezium into Parquet":        {records: events, to: lake, want: Debezium, has: []string{`unwrap = "debezium"`, `{ name = "_op"`}, warning: "infinite"},
+		"Debezium into Parquet":        {records: events, to: lake, want: Debezium, has: []string{`unwrap = "debezium"`, `rest = "_rest"`}, lacks: []string{"columns ="}},
 		"Debezium into a directory":    {records: events, to: "/srv/out", want: Debezium, lacks: []string{"unwrap"}},
 		"Debezium without keys":        {records: keyless, to: postgres, want: Debezium, lacks: []string{"upsert"}, warning: "have no key"},
 		"one event without a key":      {records: oneKeyless, to: postgres, want: Debezium, has: []string{"upsert"}},
 		"Debezium's types in Connect":  {records: flatConnect, to: postgres, want: Connect, warning: "--records debezium-flat"},
 		"Debezium's types in Avro":     {records: flatAvro, to: postgres, want: Registry, warning: "--records debezium-flat"},
-		"Avro with tombstones":         {records: []record.Record{avro[0], {Key: avro[0].Key}}, to: postgres, want: Registry, warning: "--records debezium-flat"},
+		"Avro with tombstones":         {records: deleted, to: postgres, want: Registry, warning: "--records debezium-flat"},
 		"Debezium without schemas":     {records: bare, to: postgres, want: Debezium, has: []string{"upsert"}, warning: "until you make table orders"},
 		"the same into Parquet":        {records: bare, to: lake, want: Debezium, lacks: []string{"unwrap"}, warning: "decimals in base64"},
 		"flattened events":             {records: flat, to: postgres, want: DebeziumFlat, has: []string{`unwrap = "debezium-flat"`, "upsert"}, warning: "no schemas"},
 		"flattened events by metadata": {records: unmarked, to: postgres, want: JSON, warning: "--records debezium-flat"},
 		"flattened events into files":  {records: unmarked, to: "/srv/out", want: JSON, warning: "--records debezium-flat"},
 		"flattened events as JSON":     {records: flat, to: lake, stated: JSON, want: JSON, warning: "--records debezium-flat"},
-		"Avro into a table":            {records: avro, to: postgres, want: Registry, has: []string{`schema = { subject = "orders-value", version = 2 }`, server.URL}},
-		"Avro into Parquet":            {records: avro, to: lake, want: Registry, has: []string{"version = 2"}, lacks: []string{"encoding"}},
-		"Avro into a directory":        {records: avro, to: "/srv/out", want: Registry, has: []string{"toJSON(decode(value))", `keyEncoding = "base64"`}},
 		"Debezium's Avro into a table": {records: avroEvents, to: postgres, want: Debezium, has: []string{`unwrap = "debezium"`, "upsert", server.URL}},
+		"Avro into a table": {
+			records: avro, to: postgres, want: Registry,
+			has: []string{`fields = "registry"`, `rest = "_rest"`, "addColumns = true", server.URL}, lacks: []string{"when", "subject"},
+		},
+		"Avro into Parquet": {
+			records: avro, to: lake, want: Registry, has: []string{`fields = "registry"`, `rest = "_rest"`}, lacks: []string{"encoding", "columns ="},
+		},
+		"Connect into Parquet": {records: connect, to: lake, want: Connect, has: []string{`unwrap = "connect"`, `rest = "_rest"`}, lacks: []string{"columns ="}},
+		"Avro into a directory": {
+			records: avro, to: "/srv/out", want: Registry, has: []string{`fields = "registry"`, `keyEncoding = "base64"`}, lacks: []string{"rest"},
+		},
+		"Avro with tombstones into files": {records: deleted, to: "/srv/out", want: Registry, has: []string{"toJSON(decode(value))"}},
+		"Avro strings into files":         {records: words, to: "/srv/out", want: Registry, has: []string{"toJSON(decode(value))"}},
+		"Avro of two types":               {records: append(refunds, avro...), to: postgres, want: Registry, warning: `["Order" "Refund"]`},
+		"Avro to come":                    {to: postgres, stated: Registry, want: Registry, has: []string{`fields = "registry"`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := options(t, c.to, c.records)
@@ -185,6 +199,19 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestTheFlagSubjectIsStillAccepted(t *testing.T) {
+	o := options(t, postgres, nil)
+	o.Records, o.Registry, o.Subject = Registry, "http://me:hunter2@127.0.0.1:1", "orders-value"
+	result, err := Write(t.Context(), o)
+	must(t, err)
+	if text := written(t, o.Path); strings.Contains(text, "orders-value") || strings.Contains(text, "hunter2") || !strings.Contains(text, `user = "me"`) {
+		t.Errorf("the file is\n%s", text)
+	}
+	if !strings.Contains(strings.Join(result.Warnings, ""), "--subject has no effect") {
+		t.Errorf("the warnings are %q", result.Warnings)
 	}
 }
 
