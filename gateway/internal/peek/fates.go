@@ -139,7 +139,7 @@ func (j *judge) keeps(ctx context.Context, sink string, rec *record.Record) (boo
 	}
 	ctx, cancel := context.WithTimeout(ctx, schemaWait)
 	defer cancel()
-	if c.Mapping.Each != "" || c.Mapping.HasFields() {
+	if c.Mapping.Each != "" || c.Mapping.HasFields() || c.Mapping.Transforms() {
 		return givesRows(ctx, sink, c, rec)
 	}
 	filter := *c.Mapping
