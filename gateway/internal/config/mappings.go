@@ -1,9 +1,11 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
+	"forebay/internal/base/systemd"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
 	"forebay/sinks/registry"
@@ -31,8 +33,12 @@ func (d *decoder) readSchemaFiles(c *Config) {
 			if path == "" {
 				return nil
 			}
-			texts, err := reader.Read(mapping.FileFormat(m), find(path, d.dir, "."))
+			path = find(path, d.dir, ".")
+			texts, err := reader.Read(mapping.FileFormat(m), path)
 			if err != nil {
+				if hidden := systemd.OwnSandbox().CheckReadable(path); hidden != nil {
+					err = fmt.Errorf("%w; %w", err, hidden)
+				}
 				d.add("sinks."+name+".mapping."+key, "cannot be read: %v", err)
 				return nil
 			}
