@@ -27,6 +27,7 @@ import (
 
 	"forebay/gateway/internal/validate"
 	"forebay/sinks"
+	"forebay/sinks/registry/registrytest"
 )
 
 func must(t *testing.T, err error) {
@@ -417,5 +418,42 @@ sinks.accepted = { mapping = { fields = "json", acceptUndecoded = true }, sqlite
 	wantLines(t, got, `warning sinks.marked: mapping: .*Debezium.*__op`, `warning sinks.sibling: mapping: .*Debezium.*__debezium-heartbeat.dbz`)
 	if strings.Count(got, "appears to contain") != 2 {
 		t.Errorf("want two warnings about Debezium in:\n%s", got)
+	}
+}
+
+func TestConnectWarnsOfListedFieldsThatNoRecordHas(t *testing.T) {
+	schemas := new(registrytest.Registry)
+	server := httptest.NewServer(schemas)
+	defer server.Close()
+	shop := registrytest.NewShop(t, schemas.Add)
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "json", "avro", "bare"))
+	must(t, err)
+	defer cluster.Close()
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...))
+	must(t, err)
+	defer client.Close()
+	must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "json", Value: []byte(`{"id":1,"passwordHash":"x","user":{"ssn":"1"}}`)},
+		&kgo.Record{Topic: "avro", Value: shop.OrderV2}, &kgo.Record{Topic: "bare", Value: []byte{2}}).FirstErr())
+	s := &site{cluster, t.TempDir()}
+	must(t, os.WriteFile(s.dir+"/a.avsc", []byte(`{"type":"record","name":"A","fields":[{"name":"id","type":"int"}]}`), 0o600))
+	got := s.connect(t.Context(), t, `node = { dataDir = "$DIR/data", http = "127.0.0.1:0" }
+receiver.kafka = { brokers = ["$KAFKA"], topics = ["json", "avro", "bare"] }
+registries.main.urls = ["`+server.URL+`"]
+[sinks.lines]
+topics = ["json"]
+mapping = { exclude = ["password_hash", "user.ssn"], mask = { ssn = "***" } }
+file.dir = "$DIR/lines"
+[sinks.typed]
+topics = ["avro"]
+mapping = { fields = "registry", exclude = ["token", "address.city", "adress.city"] }
+sqlite = { path = "$DIR/a.db", table = "t" }
+[sinks.bare]
+topics = ["bare"]
+mapping = { fields = "avro", schemaFile = "$DIR/a.avsc", rename = { id = "n", di = "m" } }
+sqlite = { path = "$DIR/b.db", table = "t" }`)
+	wantLines(t, got, `warning sinks.lines: mapping: mapping.mask lists "ssn"`, `warning sinks.typed: mapping: mapping.exclude lists "adress.city"`,
+		`warning sinks.bare: mapping: mapping.rename lists "di"`, `ok sinks.typed: mapping: takes the newest 1 record`)
+	if strings.Count(got, "sampled records has that field") != 3 {
+		t.Errorf("want three warnings about fields in:\n%s", got)
 	}
 }
