@@ -119,10 +119,10 @@ func openPostgres(t *testing.T, dsn string) *sql.DB {
 	return db
 }
 
-// TestQuickstart types docs/quickstart.md.
-func TestQuickstart(t *testing.T) {
-	n := newNewcomer(t)
-	topic, server := n.orders(500), testserver.Postgres(t, testserver.Options{}).Addr
+// typeQuickstart types docs/quickstart.md, with further flags for init. It calls whileRunning after the
+// start, and returns the database and the name of the table.
+func (n *newcomer) typeQuickstart(topic, flags string, whileRunning func(shop *sql.DB, table string)) (shop *sql.DB, table string) {
+	t, server := n.t, testserver.Postgres(n.t, testserver.Options{}).Addr
 	here := strings.NewReplacer("localhost:9092", n.b.settings().brokers[0], "localhost:5432", server, "--topic orders", "--topic "+topic)
 	page := here.Replace(read(t, "../../../docs/quickstart.md"))
 	admin := openPostgres(t, "postgres://postgres@"+server+"/postgres")
@@ -130,13 +130,15 @@ func TestQuickstart(t *testing.T) {
 		_, err := admin.ExecContext(t.Context(), statement)
 		must(t, err)
 	}
-	var table, last string
+	shop = openPostgres(t, "postgres://forebay:secret@"+server+"/shop")
+	var last string
 	for line := range strings.Lines(strings.Join(fenced(page, "sh"), "")) {
 		switch line = strings.TrimSpace(line); {
 		case strings.HasPrefix(line, "forebay init "):
-			table = regexp.MustCompile(`to table (\w+)`).FindStringSubmatch(n.initialize(line))[1]
+			table = regexp.MustCompile(`to table (\w+)`).FindStringSubmatch(n.initialize(line + " " + flags))[1]
 		case line == "forebay run":
 			n.run(topic)
+			whileRunning(shop, table)
 		default:
 			last = n.types(line)
 		}
@@ -144,12 +146,60 @@ func TestQuickstart(t *testing.T) {
 	if !strings.Contains(last, "Proved for these batches: topic "+topic+", sink "+table+".") {
 		t.Error("the page does not end with a proof")
 	}
+	return shop, table
+}
+
+func TestQuickstart(t *testing.T) {
+	n := newNewcomer(t)
+	shop, table := n.typeQuickstart(n.orders(500), "", func(*sql.DB, string) {})
 	var rows string
-	shop := openPostgres(t, "postgres://forebay:secret@"+server+"/shop")
 	must(t, shop.QueryRowContext(t.Context(), "SELECT concat_ws(' ', count(*), count(DISTINCT id), sum(total), min(city)) FROM "+table).Scan(&rows))
 	if rows != "500 500 125375.00 Köln" || strings.Contains(read(t, n.nodes[0].path("forebay.toml")), "secret") {
 		t.Errorf("the table has %s, or the file has the password", rows)
 	}
+}
+
+// While the gateway runs, the producer adds, drops, widens and renames a field. A producer with the old
+// schema then writes again.
+func TestQuickstartThroughASchemaChange(t *testing.T) {
+	registry := "http://" + testserver.Registry(t).Addr + testserver.RegistryPath
+	for _, format := range []string{"avro", "protobuf"} {
+		t.Run(format, func(t *testing.T) {
+			n := newNewcomer(t)
+			topic := n.b.topic("orders", 3)
+			produce := func(version, firstID string) {
+				cmd := exec.CommandContext(t.Context(), "python3", "testdata/produce_orders.py", n.b.settings().brokers[0], registry, topic, format, version, firstID)
+				cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("serializers"), "PYTHONUTF8=1")
+				if out, err := cmd.CombinedOutput(); err != nil {
+					t.Fatalf("the producer, which needs .ci/install-serializers: %v\n%s", err, out)
+				}
+			}
+			produce("1", "1")
+			shop, table := n.typeQuickstart(topic, "--registry "+registry, func(shop *sql.DB, table string) {
+				n.awaitRows(shop, table, 100)
+				produce("2", "101")
+				produce("1", "201")
+				n.awaitRows(shop, table, 300)
+			})
+			var columns, rows string
+			must(t, shop.QueryRowContext(t.Context(), fmt.Sprintf(`SELECT
+				(SELECT string_agg(attname || ' ' || format_type(atttypid, atttypmod), ', ' ORDER BY attname)
+					FROM pg_attribute WHERE attrelid = '%[1]s'::regclass AND attnum > 0),
+				(SELECT string_agg(line, E'\n' ORDER BY line) FROM (
+					SELECT format('%%s of %%s-%%s: %%s|%%s|%%s|%%s|%%s', count(DISTINCT id), min(id), max(id), quantity, city, fax, coupon, _rest) AS line
+					FROM %[1]s GROUP BY quantity, city, fax, coupon, _rest) AS groups)`, table)).Scan(&columns, &rows))
+			sameText(t, "_offset bigint, _partition integer, _rest jsonb, _topic text, city text, coupon text, fax text, id bigint, quantity bigint", columns)
+			sameText(t, "100 of 101-200: 3000000000|Oslo||SPRING|\n200 of 1-300: 2|Köln|0221||", rows)
+		})
+	}
+}
+
+func (n *newcomer) awaitRows(db *sql.DB, table string, want int) {
+	n.t.Helper()
+	await.That(n.t, fmt.Sprint(want, " rows"), func() bool {
+		var count int
+		return db.QueryRowContext(n.t.Context(), "SELECT count(*) FROM "+table).Scan(&count) == nil && count == want
+	}, n.nodes[0].show)
 }
 
 // TestInitWritesWhatWorks runs each configuration until a strict audit passes.
