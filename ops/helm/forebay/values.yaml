@@ -25,6 +25,7 @@ secrets:
   token: ""                # the Secret with the key "token"; by default NAME-token
   existing: []             # further Secrets, as ${file:/etc/forebay-secrets/SECRET/KEY}
   values: {}               # secrets by key, as ${file:/etc/forebay-secrets/values/KEY}
+                           # a mapping's schemaFile can name such a path too
 
 # Uninstalling keeps all claims. An empty class is the cluster's default.
 storage:
