@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"fmt"
 	"math/rand/v2"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +22,7 @@ import (
 	"forebay/internal/test/debezium"
 	"forebay/internal/test/realkafka"
 	"forebay/internal/test/testserver"
+	rt "forebay/sinks/registry/registrytest"
 )
 
 // newcomer types commands in an empty folder. It moves each node's page to a free port.
@@ -256,6 +258,16 @@ func TestInitWritesWhatWorks(t *testing.T) {
 		t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 		prove(n, n.orders(100), "--to s3://lake/orders?endpoint=http://"+server)
 	})
+	for _, format := range []string{"parquet", "jsonl"} {
+		t.Run("Avro into "+format, func(t *testing.T) {
+			n, registry := newNewcomer(t), new(rt.Registry)
+			server := httptest.NewServer(registry)
+			t.Cleanup(server.Close)
+			shop := rt.NewShop(t, registry.Add)
+			topic := put(n, []record.Record{{Key: shop.Key, Value: shop.OrderV1}, {Key: shop.Key, Value: shop.OrderV2}})
+			prove(n, topic, "--to out --format "+format+" --registry "+server.URL)
+		})
+	}
 	t.Run("bytes into SQLite", func(t *testing.T) {
 		n := newNewcomer(t)
 		prove(n, put(n, []record.Record{{Key: []byte{0xff}, Value: []byte{0xfe, 0}}, {Key: []byte("gone")}}), "--to sqlite:shop.db")

@@ -148,7 +148,7 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 			records: events, to: postgres, want: Debezium,
 			has: []string{`unwrap = "debezium"`, `mode = "upsert"`, `absent = "keep"`, `refused = "block"`},
 		},
-		"Debezium into Parquet":        {records: events, to: lake, want: Debezium, has: []string{`unwrap = "debezium"`, `rest = "_rest"`}, lacks: []string{"columns ="}},
+		"Debezium into Parquet":        {records: events, to: lake, want: Debezium, has: []string{`unwrap = "debezium"`}, lacks: []string{"columns ="}, warning: "infinite"},
 		"Debezium into a directory":    {records: events, to: "/srv/out", want: Debezium, lacks: []string{"unwrap"}},
 		"Debezium without keys":        {records: keyless, to: postgres, want: Debezium, lacks: []string{"upsert"}, warning: "have no key"},
 		"one event without a key":      {records: oneKeyless, to: postgres, want: Debezium, has: []string{"upsert"}},
