@@ -76,6 +76,7 @@ func (t *avroType) toConnect(s *envelope.Schema, depth int, left *int) error {
 	}
 	name, _ := t.props["connect.name"].(string)
 	s.Type, s.Name = cmp.Or(connectTypes[t.kind], t.kind), cmp.Or(name, connectNames[t.logical], t.name)
+	s.IsNameImplied = name == "" && t.logical != ""
 	if parameters, ok := t.props["connect.parameters"].(map[string]any); ok {
 		s.Parameters = map[string]string{}
 		for key, value := range parameters {

@@ -115,7 +115,7 @@ func hasDebeziumTypes(client *registry.Client, rec *record.Record) bool {
 		return false
 	}
 	for i := range schema.Fields {
-		if strings.HasPrefix(schema.Fields[i].Name, debeziumPrefix) {
+		if field := &schema.Fields[i]; strings.HasPrefix(field.Name, debeziumPrefix) && !field.IsNameImplied {
 			return true
 		}
 	}

@@ -202,6 +202,19 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 	}
 }
 
+func TestAvrosOwnLogicalTypesAreNoSignOfDebezium(t *testing.T) {
+	schemas := new(registrytest.Registry)
+	server := httptest.NewServer(schemas)
+	t.Cleanup(server.Close)
+	o := options(t, postgres, []record.Record{{Value: registrytest.NewShop(t, schemas.Add).OrderV2}})
+	o.Registry = server.URL
+	result, err := Write(t.Context(), o)
+	must(t, err)
+	if len(result.Warnings) > 0 {
+		t.Errorf("the warnings are %q", result.Warnings)
+	}
+}
+
 func TestTheFlagSubjectIsStillAccepted(t *testing.T) {
 	o := options(t, postgres, nil)
 	o.Records, o.Registry, o.Subject = Registry, "http://me:hunter2@127.0.0.1:1", "orders-value"

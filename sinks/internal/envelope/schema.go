@@ -27,6 +27,8 @@ type Schema struct {
 	Items  *Schema  `json:"items"`
 	Keys   *Schema  `json:"keys"`
 	Values *Schema  `json:"values"`
+	// IsNameImplied is true if Name stands for a logical type of Avro, and no connector has stated it.
+	IsNameImplied bool `json:"-"`
 
 	meaning
 	// size is the scale of a decimal, or the count of bits.
