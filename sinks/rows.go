@@ -37,6 +37,8 @@ type Rows struct {
 	KeyNames []string
 	// ColumnsOnly is true if the sink does not read Row.Value, so the mapper need not build it.
 	ColumnsOnly bool
+	// IgnoresTaken is true if the sink does not read Row.Taken, so the mapper need not fill it.
+	IgnoresTaken bool
 	// FillsRest is true if the sink fills the column of Mapping.Rest. Otherwise the mapper puts all
 	// of Row.Fields there.
 	FillsRest bool

@@ -94,8 +94,14 @@ type reading struct {
 	wanted func(folder []byte) bool
 }
 
+// newRows tells the mapper whether the files have its columns, or whole values.
+func (f *Format) newRows() sinks.Rows {
+	hasOwnTypes := f.table == nil && f.following == nil && f.rest == nil
+	return sinks.Rows{ColumnsOnly: f.watched != nil, StoresNil: f.watched == nil, FillsRest: true, IgnoresTaken: hasOwnTypes}
+}
+
 func (f *Format) newEncoder() *encoder {
-	e := &encoder{Format: f, mapper: f.cfg.Mapper, rows: sinks.Rows{ColumnsOnly: f.watched != nil}}
+	e := &encoder{Format: f, mapper: f.cfg.Mapper, rows: f.newRows()}
 	if f.clone != nil {
 		e.mapper = f.clone()
 	} else if e.mapper != nil {

@@ -78,7 +78,7 @@ func nestedEvent(members ...string) string {
 
 func following(t testing.TB, m sinks.Mapping, layout format.Layout) *format.Format {
 	t.Helper()
-	if m.Unwrap == "" {
+	if !m.HasFields() {
 		m.Unwrap = "connect"
 	}
 	return newFormat(t, format.Config{Format: format.Parquet, Mapper: compile(t, m), Layout: layout})
@@ -489,7 +489,7 @@ func newAvroTopic(t testing.TB, versions ...string) *avroTopic {
 	topic := new(avroTopic)
 	server := httptest.NewServer(&topic.registry)
 	t.Cleanup(server.Close)
-	topic.mapping = sinks.Mapping{Unwrap: "connect", Registries: map[string]sinks.Registry{"main": {URLs: []string{server.URL}, Timeout: 10e9}}}
+	topic.mapping = sinks.Mapping{Fields: sinks.FieldsRegistry, Registries: map[string]sinks.Registry{"main": {URLs: []string{server.URL}, Timeout: 10e9}}}
 	for _, fields := range versions {
 		text := `{"type":"record","name":"Order","fields":[` + fields + `]}`
 		topic.schemas = append(topic.schemas, text)
@@ -501,6 +501,16 @@ func newAvroTopic(t testing.TB, versions ...string) *avroTopic {
 func (a *avroTopic) value(t testing.TB, version int, fields map[string]any) string {
 	t.Helper()
 	return string(registrytest.Avro(t, version, fields, a.schemas[version-1]))
+}
+
+func TestLinesStoreTheTombstonesOfARegistrysTopic(t *testing.T) {
+	topic := newAvroTopic(t, `{"name":"id","type":"int"}`)
+	f := newFormat(t, format.Config{Encoding: lines.JSON, Mapper: compile(t, topic.mapping)})
+	got := writeDraft(t, f, []record.Record{{Value: []byte(topic.value(t, 1, map[string]any{"id": 7}))}, {Offset: 1}}, 1<<20)
+	text := string(slices.Concat(slices.Collect(maps.Values(got.files))...))
+	if len(got.refused) > 0 || !strings.Contains(text, `"value":{"id":7}`) || !strings.Contains(text, `"value":null`) {
+		t.Errorf("got %s, and the refusals %v", text, got.refused)
+	}
 }
 
 // The script has the commands of the manual.

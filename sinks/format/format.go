@@ -403,7 +403,7 @@ func (f *Format) Warnings() (warnings []string) {
 // Preview shows rows as [Format.Write] would write them. A line begins with its folder and a tab,
 // if there is a path.
 func (f *Format) Preview() sinks.Preview {
-	p := sinks.Preview{Mapper: f.cfg.Mapper, Rows: &sinks.Rows{ColumnsOnly: f.watched != nil, FillsRest: true}}
+	p := sinks.Preview{Mapper: f.cfg.Mapper, Rows: new(f.newRows())}
 	filler := f.newFileRest()
 	switch {
 	case f.following != nil:

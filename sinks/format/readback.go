@@ -35,7 +35,7 @@ const (
 
 // ReadBack returns the reader with which an audit compares the files of a folder.
 func (f *Format) ReadBack(folder readback.Folder) readback.Reader {
-	r := &fileReader{Format: f, folder: folder, rows: sinks.Rows{ColumnsOnly: f.watched != nil, FillsRest: true}, filler: f.newFileRest()}
+	r := &fileReader{Format: f, folder: folder, rows: f.newRows(), filler: f.newFileRest()}
 	if f.following != nil {
 		r.follower = f.newFollower(r.filler)
 	} else if f.schema != nil {

@@ -138,7 +138,7 @@ func (s *Sink) dropLargeBuffer() {
 // each encodes the batch into s.buf. After the lines of each record it calls line with the buffer,
 // and continues with the buffer that line returns.
 func (s *Sink) each(ctx context.Context, b *record.Batch, refuse func(*record.Record, error) error, line func(buf []byte) ([]byte, error)) error {
-	encoding := sinks.Preview{Mapper: s.cfg.Mapper, Line: s.encoder.Append, Rows: new(sinks.Rows)}
+	encoding := sinks.Preview{Mapper: s.cfg.Mapper, Line: s.encoder.Append, Rows: &sinks.Rows{StoresNil: true}}
 	s.buf = s.buf[:0]
 	return b.Read(ctx, func(rec *record.Record) error {
 		buf, rows, refused, err := encoding.Append(ctx, s.buf, rec)

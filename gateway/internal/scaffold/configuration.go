@@ -86,7 +86,7 @@ func (p *plan) mappingTable() table {
 	t := table{name: "sinks." + p.name + ".mapping"}
 	switch c := p.content; {
 	case c.form == Registry && c.lacksFields && !p.hasColumns():
-		t.add(text("value", "toJSON(decode(value))").because("also stores tombstones and values that have no fields"))
+		t.add(text("value", "toJSON(decode(value))").because("these values have no fields"))
 	case c.form == Registry:
 		t.add(text("fields", sinks.FieldsRegistry).because("reads each record by its own schema"))
 	case c.form == JSON && p.hasColumns():

@@ -19,8 +19,7 @@ type content struct {
 	hasValues bool
 	// framed is true if a registry decodes the values.
 	framed bool
-	// lacksFields is true for the form Registry if the sample has tombstones, or only values that are
-	// lists or single values.
+	// lacksFields is true for the form Registry if the sample has only lists or single values.
 	lacksFields bool
 	// schemaless is true for change events that do not state their types.
 	schemaless bool
@@ -160,6 +159,8 @@ func (p *plan) warnOfContent(n census) {
 	const advice = "If these are flattened events of Debezium, give --records %s, which decodes their values and deletes rows"
 	switch {
 	case c.isChanges() || c.form == Raw || !p.hasColumns():
+	case n.tombstones > 0 && c.form == Registry && p.to.isDatabase():
+		p.warn(`the topic has tombstones, which this table refuses. To keep one row for each key, set mode = "upsert" and deleteOnNil = true. `+advice, DebeziumFlat)
 	case n.tombstones > 0:
 		p.warn("the topic has tombstones. "+advice, DebeziumFlat)
 	case c.debeziumTypes: // an outbox has them too, and must not be kept by key

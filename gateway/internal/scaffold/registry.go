@@ -58,7 +58,7 @@ func (p *plan) askRegistry(ctx context.Context, n census) (err error) {
 	if err != nil {
 		return err
 	}
-	p.content.lacksFields = n.tombstones > 0 || p.content.hasValues && len(types) == 0
+	p.content.lacksFields = p.content.hasValues && len(types) == 0
 	if len(types) > 1 && p.to.isDatabase() {
 		p.warn(`the topic has records of the types %q, which will share table %s. For a table for each type, set table = "{lower(recordType)}"`,
 			types, p.table())

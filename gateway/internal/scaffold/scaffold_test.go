@@ -173,7 +173,7 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 		"Avro into a directory": {
 			records: avro, to: "/srv/out", want: Registry, has: []string{`fields = "registry"`, `keyEncoding = "base64"`}, lacks: []string{"rest"},
 		},
-		"Avro with tombstones into files": {records: deleted, to: "/srv/out", want: Registry, has: []string{"toJSON(decode(value))"}},
+		"Avro with tombstones into files": {records: deleted, to: "/srv/out", want: Registry, has: []string{`"registry"`}},
 		"Avro strings into files":         {records: words, to: "/srv/out", want: Registry, has: []string{"toJSON(decode(value))"}},
 		"Avro of two types":               {records: append(refunds, avro...), to: postgres, want: Registry, warning: `["Order" "Refund"]`},
 		"Avro to come":                    {to: postgres, stated: Registry, want: Registry, has: []string{`fields = "registry"`}},
