@@ -28,9 +28,11 @@ type Matcher struct {
 	names    []byte
 	ends, to []int
 	// schemas has the Schema of each of those fields. It is empty if none has one.
-	schemas  []*Schema
-	inexact  bool
-	unfilled []int
+	schemas []*Schema
+	// namedBySchemas is true if each has one, of the field's name.
+	namedBySchemas bool
+	inexact        bool
+	unfilled       []int
 	// from has the field of each column, or -1.
 	from   []int
 	folded []byte
@@ -107,8 +109,10 @@ func (m *Matcher) Match(fields []Field) ([]int, error) {
 	if ambiguous != nil {
 		m.unmatch(fields, ambiguous)
 	}
+	m.namedBySchemas = false
 	if slices.ContainsFunc(fields, func(f Field) bool { return f.Schema != nil }) {
 		m.matchOtherNames(fields)
+		m.namedBySchemas = !slices.ContainsFunc(fields, func(f Field) bool { return f.Schema == nil || f.Schema.Name != string(f.Name) })
 	}
 	m.listUnfilled()
 	if size <= maxShapeBytes {
@@ -164,6 +168,9 @@ func (m *Matcher) sameShape(fields []Field) bool {
 	if len(fields) != len(m.ends) || len(fields) != len(m.to) {
 		return false
 	}
+	if m.namedBySchemas {
+		return m.sameSchemas(fields)
+	}
 	start := 0
 	for i, end := range m.ends {
 		if string(fields[i].Name) != string(m.names[start:end]) {
@@ -177,6 +184,17 @@ func (m *Matcher) sameShape(fields []Field) bool {
 		}
 	}
 	return len(m.schemas) > 0 || len(fields) == 0 || fields[0].Schema == nil
+}
+
+// sameSchemas is sameShape for fields that have the names of their schemas. Decoders let such a name
+// share the schema's memory, which makes the comparison fast.
+func (m *Matcher) sameSchemas(fields []Field) bool {
+	for i, schema := range m.schemas {
+		if f := &fields[i]; f.Schema != schema || view(f.Name) != schema.Name {
+			return false
+		}
+	}
+	return true
 }
 
 func (m *Matcher) matchLoosely(fields []Field, i int) error {

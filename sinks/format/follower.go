@@ -146,8 +146,10 @@ func (r *follower) addField(field *followedField, position int, f *typed.Field, 
 	if field.untyped && f.IsNil() {
 		return
 	}
-	r.cells = append(r.cells, cell{field, position, f.Value})
-	v := &r.cells[len(r.cells)-1].value
+	r.cells = slices.Grow(r.cells, 1)[:len(r.cells)+1] // an append would build the cell aside, and copy it
+	c := &r.cells[len(r.cells)-1]
+	c.field, c.position, c.value = field, position, f.Value
+	v := &c.value
 	switch {
 	case field.untyped:
 		r.keepAsWritten(field, v)

@@ -97,7 +97,7 @@ func (n *namer) name(fields []typed.Field) []naming {
 	var clashes []int
 	for i := range fields {
 		f := &fields[i]
-		n.row = append(n.row, naming{fieldVersion: fieldVersion{string(f.Name), f.Kind, n.schemaOf(f)}})
+		n.row = append(n.row, naming{fieldVersion: fieldVersion{nameOf(f), f.Kind, n.schemaOf(f)}})
 		if !n.claim(&n.row[i], n.row[i].name, &room) {
 			clashes = append(clashes, i)
 		}
@@ -108,6 +108,15 @@ func (n *namer) name(fields []typed.Field) []naming {
 		}
 	}
 	return n.row
+}
+
+// nameOf prefers the name in the field's schema, because decoders let the next row share its memory,
+// which makes the comparison fast.
+func nameOf(f *typed.Field) string {
+	if f.Schema != nil && f.Schema.Name == string(f.Name) {
+		return f.Schema.Name
+	}
+	return string(f.Name)
 }
 
 func (n *namer) repeatsRow(fields []typed.Field) bool {

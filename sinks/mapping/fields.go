@@ -38,7 +38,7 @@ func (p *Program) takeFields(row *sinks.Row, rows *sinks.Rows) (err error) {
 		}
 	}
 	p.stored = fields
-	err = p.filler.fill(row, fields)
+	err = p.filler.fill(row, fields, !rows.IgnoresTaken)
 	if err != nil || p.filler.rest < 0 || rows.FillsRest {
 		return err
 	}
@@ -185,7 +185,11 @@ func (p *Program) newFiller() *filler {
 	return f
 }
 
-func (f *filler) fill(row *sinks.Row, fields []typed.Field) error {
+// saysMore tells whether a sink needs more of a field than its value.
+func saysMore(f *typed.Field) bool { return f.Kind != "" || f.Key || f.Masked }
+
+// fill also sets Row.Taken if notesTaken is true.
+func (f *filler) fill(row *sinks.Row, fields []typed.Field, notesTaken bool) error {
 	if len(f.names) == 0 {
 		row.Fields = append(row.Fields, fields...)
 		return nil
@@ -203,9 +207,9 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field) error {
 	for i, column := range to {
 		if column >= 0 {
 			cells[column] = fields[i].Value
-			if fields[i].Key || fields[i].Masked || fields[i].Kind != "" || keepsNames && string(fields[i].Name) != f.names[column] {
-				for len(row.Taken) <= column {
-					row.Taken = append(row.Taken, typed.Field{})
+			if notesTaken && (saysMore(&fields[i]) || keepsNames && string(fields[i].Name) != f.names[column]) {
+				if len(row.Taken) == 0 {
+					row.Taken = append(row.Taken, make([]typed.Field, len(f.names))...)
 				}
 				row.Taken[column] = fields[i]
 			}

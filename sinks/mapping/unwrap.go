@@ -228,7 +228,7 @@ func (p *Program) nameKey(rows *sinks.Rows) error {
 
 // finishEvent serves the sinks that keep no row by key, and those that write the value.
 func (p *Program) finishEvent(row *sinks.Row, rows *sinks.Rows) error {
-	for i := range row.Cells {
+	for i := 0; i < len(row.Cells) && p.IsCopy(); i++ {
 		if row.Cells[i].Class == typed.Unchanged && !rows.Keyed {
 			return errUnchanged(p.names[i])
 		}

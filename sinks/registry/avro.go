@@ -84,21 +84,21 @@ func (r *avroReader) value(t *avroType, depth int) (any, error) {
 	return r.fixedWidth(t.kind)
 }
 
+// long reads a zigzag varint. It does not use package binary, which would need a copy of the bytes.
 func (r *avroReader) long() (int, error) {
-	if r.data != "" && r.data[0] < 0x80 { // most lengths, indexes and counts
-		b := int(r.data[0])
-		r.data = r.data[1:]
-		return b>>1 ^ -(b & 1), nil
+	const lastByte = binary.MaxVarintLen64 - 1
+	var n uint64
+	for i := range len(r.data) {
+		b := r.data[i]
+		if i == lastByte && b > 1 {
+			return 0, errors.New("a number has more than 64 bits")
+		}
+		if n |= uint64(b&0x7f) << (7 * i & 63); b < 0x80 {
+			r.data = r.data[i+1:]
+			return int(n>>1) ^ -int(n&1), nil
+		}
 	}
-	n, size := binary.Varint([]byte(r.data[:min(len(r.data), binary.MaxVarintLen64+1)]))
-	switch {
-	case size == 0:
-		return 0, errEarlyEnd
-	case size < 0:
-		return 0, errors.New("a number has more than 64 bits")
-	}
-	r.data = r.data[size:]
-	return int(n), nil
+	return 0, errEarlyEnd
 }
 
 var errWideInt = errors.New("an int has more than 32 bits")

@@ -23,8 +23,10 @@ type avroWriter struct {
 
 // read reads any value. A nested one shares the memory of out.
 func (w *avroWriter) read(t *avroType, v *typed.Value, depth int) (err error) {
-	if t, err = w.choose(t); err != nil {
-		return err
+	if t.kind == "union" {
+		if t, err = w.choose(t); err != nil {
+			return err
+		}
 	}
 	if t.isNested() {
 		start := len(w.out)
@@ -123,21 +125,22 @@ func (w *avroWriter) text() (string, error) {
 func (w *avroWriter) scalar(t *avroType, v *typed.Value) (err error) {
 	var n int
 	var raw string
+	*v = typed.Value{} // the usual types then set only their parts, which spares a copy
 	switch t.kind {
 	case "string":
 		raw, err = w.text()
-		*v = typed.Value{Class: typed.Text, Checked: true, Bytes: bytesOf(raw)}
+		v.Class, v.Checked, v.Bytes = typed.Text, true, bytesOf(raw)
 	case "long":
 		n, err = w.long()
-		*v = typed.Value{Class: typed.Int, Int: int64(n)}
+		v.Class, v.Int = typed.Int, int64(n)
 	case "int":
 		if n, err = w.long(); n != int(int32(n)) && w.logical != nil {
 			err = errWideInt
 		}
-		*v = typed.Value{Class: typed.Int, Int: int64(n)}
+		v.Class, v.Int = typed.Int, int64(n)
 	case "double":
 		if raw, err = w.take(8); err == nil {
-			*v = typed.Value{Class: typed.Float, Float: math.Float64frombits(binary.LittleEndian.Uint64(bytesOf(raw)))}
+			v.Class, v.Float = typed.Float, math.Float64frombits(binary.LittleEndian.Uint64(bytesOf(raw)))
 		}
 	case "boolean", "float":
 		x, err := w.fixedWidth(t.kind)
@@ -149,8 +152,6 @@ func (w *avroWriter) scalar(t *avroType, v *typed.Value) (err error) {
 		}
 	case "bytes", "fixed":
 		return w.raw(t, v)
-	default:
-		*v = typed.Value{}
 	}
 	return err
 }

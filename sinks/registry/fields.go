@@ -101,10 +101,15 @@ func (w *avroWriter) readFields(dst []typed.Field, record *avroType, described *
 	for i, member := range described.Members() {
 		dst = addField(dst, member)
 		f := &dst[len(dst)-1]
-		if err := w.read(record.parts[i], &f.Value, 1); err != nil {
+		var err error
+		if t := record.parts[i]; t.meaning != nil && !t.isEncoded { // most fields are such plain scalars
+			err = w.scalar(t, &f.Value)
+		} else if err = w.read(t, &f.Value, 1); err == nil {
+			markBytes(f)
+		}
+		if err != nil {
 			return dst, inField(member.Name, err)
 		}
-		markBytes(f)
 	}
 	return dst, nil
 }
