@@ -43,9 +43,11 @@ func Convert(c *Column, v *Value) error {
 
 // convert readies a value that is not nil for a column of a table. An error refuses the record.
 func (l *layout) convert(t *Table, column int, v *Value) error {
-	switch f := t.filler; {
-	case !l.fields:
+	if !l.fields {
 		return l.fit(&t.Columns[column], v)
+	}
+	l.spellDecoded(&t.Columns[column], t.filler.fields[column], v)
+	switch f := t.filler; {
 	case f.rest != nil && f.rest.takes[column] && t.Columns[column].followsSchema(f.fields[column]):
 		return f.fitSchemaOrMove(column, f.fields[column], v)
 	case f.rest != nil && f.rest.takes[column]:

@@ -64,6 +64,8 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Rest", c.rest)
 	t.Run("WideRows", c.wideRows)
 	t.Run("Drift", c.drift)
+	t.Run("LeavesMappingSchema", c.leavesMappingSchema)
+	t.Run("TablePerType", c.tablePerType)
 }
 
 func ofJSON(columns ...mapping.Column) mapping.Config {

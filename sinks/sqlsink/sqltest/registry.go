@@ -1,0 +1,148 @@
+package sqltest
+
+import (
+	"context"
+	"maps"
+	"math/big"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"forebay/internal/base/setting"
+	"forebay/internal/readback"
+	"forebay/internal/readback/readbacktest"
+	"forebay/sinks"
+	"forebay/sinks/mapping"
+	rt "forebay/sinks/registry/registrytest"
+	"forebay/sinks/sinktest"
+	"forebay/sinks/sqlsink"
+)
+
+// avroTopic is a schema registry, with a mapping that reads each record by its own schema.
+type avroTopic struct {
+	t        *testing.T
+	registry rt.Registry
+	mapping  mapping.Config
+}
+
+func newAvroTopic(t *testing.T) *avroTopic {
+	a := &avroTopic{t: t}
+	server := httptest.NewServer(&a.registry)
+	t.Cleanup(server.Close)
+	registries := map[string]sinks.Registry{"main": {URLs: []string{server.URL}, Timeout: setting.Duration(time.Minute)}}
+	a.mapping = mapping.Config{Fields: sinks.FieldsRegistry, Registries: registries}
+	return a
+}
+
+type object = map[string]any
+
+// register adds the next version of a record type, and returns its encoder.
+func (a *avroTopic) register(name, fields string) func(object) string {
+	schema := `{"type":"record","namespace":"shop","name":"` + name + `","fields":[` + fields + `]}`
+	id := a.registry.Add(name, rt.Schema{Text: schema})
+	return func(value object) string { return string(rt.Avro(a.t, id, value, schema)) }
+}
+
+// leavesMappingSchema changes the mapping of a table from mapping.schema to fields = "registry". The
+// audit under the new mapping proves that both store the same values.
+func (c FieldCases) leavesMappingSchema(t *testing.T) {
+	const common = `{"name":"id","type":"long"},{"name":"userId","type":"int"},{"name":"ratio","type":"float"},
+		{"name":"paid","type":"boolean"},{"name":"seal","type":"bytes"},{"name":"either","type":["long","string"]},
+		{"name":"price","type":{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}},
+		{"name":"made","type":{"type":"long","logicalType":"timestamp-millis"}},
+		{"name":"seen","type":{"type":"long","logicalType":"timestamp-micros"}},
+		{"name":"due","type":{"type":"int","logicalType":"date"}},{"name":"token","type":{"type":"string","logicalType":"uuid"}},
+		{"name":"tags","type":{"type":"array","items":"string"}},
+		{"name":"home","type":{"type":"record","name":"Home","fields":[{"name":"city","type":"string"},{"name":"zip","type":"int"}]}},`
+	a := newAvroTopic(t)
+	old := a.register("Order", common+`{"name":"remark","type":"string"}`)
+	next := a.register("Order", common+`{"name":"note","aliases":["remark"],"type":"string"},{"name":"added","type":"int"}`)
+	order := func(id int, more object) object {
+		value := object{
+			"id": id, "userId": 7, "ratio": 0.1, "paid": true, "seal": []byte{0xff}, "either": "1", "price": big.NewRat(21, 2),
+			"made": 1500, "seen": 1500, "due": 1, "token": "123e4567-e89b-12d3-a456-426614174000", "tags": []any{"a"},
+			"home": object{"city": "Oslo", "zip": 1},
+		}
+		maps.Copy(value, more)
+		return value
+	}
+	a.mapping.Columns = []mapping.Column{{Name: "p", Value: "partition"}, {Name: "o", Value: "offset"}}
+	pinned := a.mapping
+	pinned.Fields, pinned.Schema = "", &sinks.SchemaColumns{Subject: "Order", Version: 1}
+	program, err := mapping.Compile(pinned)
+	Must(t, err)
+	program, err = program.WithSchema(t.Context())
+	Must(t, err)
+
+	recs := Lines(
+		old(order(1, object{"remark": "a"})), old(order(2, object{"remark": "b"})),
+		old(order(2, object{"remark": "c"})), next(order(3, object{"note": "d", "added": 1})),
+	)
+	upsert := copyOf("moved_copy")
+	upsert.Key, upsert.Absent = []string{"id", "made", "price", "due"}, sqlsink.Reset
+	insert := insertInto("moved_log")
+	insert.AddColumns = true
+	for want, target := range map[string]sqlsink.Target{"a|NULL b|NULL c|NULL d|1": insert, "a|NULL c|NULL d|1": upsert} {
+		before := target
+		before.Absent = ""
+		sink, err := c.New(before, sinks.Env{Mapper: program})
+		Must(t, err)
+		Deliver(t, Open(t, sink, 1, 1), 1, 1, recs[:2])
+		Must(t, sink.Close())
+
+		sink = Open(t, c.sink(t, target, a.mapping), 2, 2)
+		Deliver(t, sink, 2, 2, recs[2:])
+		c.DB.Expect(t, "SELECT remark, added FROM "+target.Table+" ORDER BY o", want)
+		if notices := sink.(sinks.Notifier).Notices(); len(notices) > 0 {
+			t.Errorf("%s has the notices %q", target.Table, notices)
+		}
+	}
+	auditFinds(t, c.sink(t, insert, a.mapping), recs)
+}
+
+// tablePerType has a table for each type of record. The audit and the trial each begin with an empty
+// cache, so they must fetch a schema to name its table.
+func (c FieldCases) tablePerType(t *testing.T) {
+	a := newAvroTopic(t)
+	sale := a.register("Sale", `{"name":"id","type":"long"},{"name":"cents","type":"int"}`)
+	refund := a.register("Refund", `{"name":"id","type":"long"},{"name":"reason","type":"string"}`)
+	recs := Lines(sale(object{"id": 1, "cents": 5}), refund(object{"id": 1, "reason": "late"}), sale(object{"id": 2, "cents": 6}))
+	upsert := copyOf("last_{lower(recordType)}")
+	upsert.Key = []string{"id"}
+	for prefix, target := range map[string]sqlsink.Target{"": insertInto("{lower(recordType)}"), "last_": upsert} {
+		Deliver(t, Open(t, c.sink(t, target, a.mapping), 1, 1), 1, 1, recs)
+		c.DB.Expect(t, "SELECT id, cents FROM "+prefix+"sale ORDER BY id", "1|5 2|6")
+		c.DB.Expect(t, "SELECT id, reason FROM "+prefix+"refund", "1|late")
+	}
+	readbacktest.Finds(t, c.sink(t, upsert, a.mapping).(readback.Source), "equal", sinktest.NewBatch(1, 1, recs))
+	auditFinds(t, c.sink(t, insertInto("{lower(recordType)}"), a.mapping), recs)
+	c.DB.Exec(t, "UPDATE refund SET reason = 'other'")
+	auditFinds(t, c.sink(t, insertInto("{lower(recordType)}"), a.mapping), recs, 1)
+
+	trial, err := c.sink(t, upsert, a.mapping).(tried).Trial(t.Context())
+	Must(t, err)
+	defer trial.Close()
+	written := map[readback.Key]bool{}
+	for i, table := range []string{"last_sale", "last_refund", "last_sale"} {
+		var o readback.Outcome
+		Must(t, trial.Try(t.Context(), &recs[i], &o))
+		if o.Table != table || o.Refused != nil || len(o.Writes) != 1 {
+			t.Fatalf("the trial of offset %d gives %+v, want a write into %s", i, o, table)
+		}
+		written[o.Writes[0].Key] = true
+	}
+	Must(t, trial.ScanStored(t.Context(), func(row *readback.KeyedRow, _ []readback.UniqueValue) error {
+		if !written[row.Key] {
+			t.Errorf("no record of the trial writes the row %s", row.Name())
+		}
+		delete(written, row.Key)
+		return nil
+	}))
+	if len(written) > 0 {
+		t.Errorf("the tables lack %d keys of the trial", len(written))
+	}
+}
+
+type tried interface {
+	Trial(context.Context) (readback.Trial, error)
+}
