@@ -16,6 +16,8 @@ type Shape struct {
 	Aliases []string
 	// Kind is that of a column, unless there are parts.
 	Kind string
+	// Closed is true if a value can have no members but those of the schema, at any depth.
+	Closed bool
 	// Parts are the members of a struct, the element of a list, or the key and the value of a map.
 	Parts []Shape
 }

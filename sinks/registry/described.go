@@ -28,10 +28,20 @@ func (s *Schema) describe(record *shape) *typed.Schema {
 		if room < 0 {
 			field.Kind, field.Parts = kindJSON, nil
 		}
+		if _, isOpen := s.codec.(*jsonCodec); !isOpen {
+			markClosed(&field)
+		}
 		whole.Parts, left = append(whole.Parts, field), left-(allowed-room)
 	}
 	record.described.CompareAndSwap(nil, typed.NewSchema(whole))
 	return record.described.Load()
+}
+
+func markClosed(shape *typed.Shape) {
+	shape.Closed = true
+	for i := range shape.Parts {
+		markClosed(&shape.Parts[i])
+	}
 }
 
 // Describe returns the types of the fields of a value that this schema has decoded. It returns nil
