@@ -63,7 +63,8 @@ func (b *binding) mayUseExact(c *column) bool {
 
 // needsExact tells whether the exact column takes a value for which admit has returned refused.
 func (c *column) needsExact(v *typed.Value, refused error) bool {
-	return c.usesExact && refused != nil && !errors.Is(refused, ErrOutgrown) && (c.members != nil || v.IsNumber())
+	misfits := refused != nil && !errors.Is(refused, ErrOutgrown) && !errors.Is(refused, errNoText)
+	return c.usesExact && misfits && (c.members != nil || v.IsNumber())
 }
 
 // admitWithExact is admit for a column that gives its misfits to an exact column.
@@ -78,7 +79,7 @@ func (s *shaper) admitWithExact(i int) (refused error) {
 	}
 	s.values[c.exact] = typed.Value{Class: typed.Text, Bytes: original.AppendText(nil)}
 	if c.members != nil {
-		v.Bytes = s.inspector.appendHeld(nil, c.members, original)
+		v.Bytes = s.inspector.appendHeld(nil, c.members, *v)
 	} else {
 		*v = nearest(s.schema, i, c.field.Type, original)
 	}

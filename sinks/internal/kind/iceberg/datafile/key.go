@@ -94,12 +94,12 @@ func (s *survey) noteEventKey(row *sinks.Row) {
 	}
 	for i, f := range row.Taken {
 		if f.Key {
-			s.eventKey = append(s.eventKey, s.cells[i].Name)
+			s.eventKey = append(s.eventKey, []string{s.cells[i].Name})
 		}
 	}
 	for _, f := range row.Fields {
 		if f.Key {
-			s.eventKey = append(s.eventKey, string(f.Name))
+			s.eventKey = append(s.eventKey, append([]string{string(f.Name)}, f.Schema.OtherNames()...))
 		}
 	}
 }
@@ -109,10 +109,15 @@ func (s *survey) identify(fields []iceberg.NestedField) (ids []int, _ error) {
 	if !s.Upserts() || s.previews {
 		return nil, nil
 	}
-	for _, name := range slices.Concat(s.Key, s.eventKey) {
-		i := lookUp(namesOf(fields), name)
+	key := slices.Clone(s.eventKey)
+	for _, name := range s.Key {
+		key = append(key, []string{name})
+	}
+	for _, names := range key {
+		i := lookUpAny(namesOf(fields), names, lookUp)
 		if i < 0 {
-			return nil, fmt.Errorf("the field %s of the key gets no column: give it one in mapping.columns, and name that in key", sinks.Private(name))
+			return nil, fmt.Errorf("the field %s of the key gets no column: give it one in mapping.columns, and name that in key. "+
+				"If the mapping excludes the field, list it in mapping.hash instead", sinks.Private(names[0]))
 		}
 		if err := checkKeyType(fields[i].Name, fields[i].Type); err != nil {
 			return nil, err

@@ -143,6 +143,9 @@ func (k *Keyed) place(row *sinks.Row) (refused error) {
 	if refused = k.shaper.place(row); refused != nil {
 		return refused
 	}
+	if refused = k.shaper.checkMaskedKey(); refused != nil {
+		return refused
+	}
 	for _, i := range b.key {
 		switch v := &k.shaper.values[i]; {
 		case v.Class == typed.Unchanged:

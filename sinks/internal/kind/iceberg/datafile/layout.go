@@ -50,6 +50,8 @@ type layout struct {
 	warnings              []string
 	// unwraps is true if events state their types. mapsOffset is true if an expression gives the offset.
 	unwraps, mapsOffset bool
+	// isCopy is true under mapping.unwrap.
+	isCopy bool
 	// keyless is true in a preview, whose tables have no identifier fields.
 	keyless bool
 	// rest is the column of mapping.rest, or nil.
@@ -79,7 +81,7 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 	if len(l.cells) == 0 && !l.fields {
 		l.cells, l.bare = recordSources(), true
 	}
-	l.changes, l.unwraps = described.Changes, described.Unwraps
+	l.changes, l.unwraps, l.isCopy = described.Changes, described.Unwraps, described.IsCopy
 	if l.appendsChanges() && findSource(l.cells, sinks.OpColumn) == nil {
 		l.warnings = append(l.warnings, `each change event adds a row, also an update or a delete, so the table is a history and no copy. `+
 			`If that is meant, add { name = "_op" } to mapping.columns`)

@@ -118,7 +118,7 @@ func (l *layout) nameKey() (errs []error) {
 // doubtExpressions warns of the columns that Keep does not cover.
 func (l *layout) doubtExpressions() {
 	for _, c := range l.cells {
-		if l.Absent == Keep && !l.unwraps && len(c.Reads) > 0 && !c.key && !c.version {
+		if l.Absent == Keep && !l.isCopy && len(c.Reads) > 0 && !c.key && !c.version {
 			l.warnings = append(l.warnings, bykey.ExpressionWarning(c.Name))
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/apache/iceberg-go"
+
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
@@ -45,7 +47,9 @@ func (p *previewer) deleteLine(dst []byte, row *sinks.Row) []byte {
 		}
 	}
 	for i := range row.Fields {
-		dst = envelope.AppendJSON(fmt.Appendf(dst, " %s=", row.Fields[i].Name), &row.Fields[i].Value)
+		if f := &row.Fields[i]; f.Class != typed.Absent {
+			dst = envelope.AppendJSON(fmt.Appendf(dst, " %s=", f.Name), &f.Value)
+		}
 	}
 	if p.SoftDelete != "" {
 		dst = fmt.Appendf(dst, " %s=true", p.SoftDelete)
@@ -77,6 +81,9 @@ func (p *previewer) line(dst []byte, row *sinks.Row) ([]byte, error) {
 	found.previews = true
 	found.add(row)
 	table, err := found.propose()
+	if err == nil {
+		table, err = p.withMembers(table, *row)
+	}
 	if err != nil {
 		return dst, err
 	}
@@ -109,4 +116,21 @@ func (p *previewer) line(dst []byte, row *sinks.Row) ([]byte, error) {
 		return dst, err
 	}
 	return append(dst, line...), nil
+}
+
+// withMembers returns a new table as addColumns would extend its structs for the row.
+func (p *previewer) withMembers(table *Table, row sinks.Row) (*Table, error) {
+	isNested := func(f iceberg.NestedField) bool { return partsOf(f.Type) != nil }
+	if !p.AddColumns || !p.fields || !slices.ContainsFunc(table.Schema.Fields(), isNested) {
+		return table, nil
+	}
+	b, err := p.bind(table)
+	if err != nil {
+		return nil, err
+	}
+	found := p.newSurvey(b)
+	found.previews, row.Fields = true, slices.Clone(row.Fields)
+	found.add(&row)
+	grown, err := found.propose()
+	return cmp.Or(grown, table), err
 }

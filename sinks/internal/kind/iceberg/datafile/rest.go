@@ -105,6 +105,7 @@ func (s *shaper) placeFieldsWithRest(row *sinks.Row) (refused error) {
 	left := row.Fields[:0]
 	for i, name := range to {
 		switch f := &row.Fields[i]; {
+		case f.Class == typed.Absent: // an excluded field of the record's key
 		case name >= 0:
 			s.placeField(f, name)
 		case ambiguous != nil && r.folded[typed.Fold(string(f.Name))]:
@@ -130,6 +131,7 @@ func (s *shaper) placeField(f *typed.Field, name int) {
 		r.displaced = append(r.displaced, typed.Field{Name: r.fieldNames[at], Value: s.values[at]})
 	}
 	s.values[at], r.fieldNames[at] = f.Value, f.Name
+	s.noteField(at, f)
 }
 
 // admitWithRest is admit for a column that gives its misfits to the rest column.
@@ -157,11 +159,6 @@ func (s *shaper) admitWithRest(row *sinks.Row, i int) (refused error) {
 		name = rest.NameOf(row, c.cell, c.from.Name)
 	}
 	return s.filler.AddMisfit(i, name, &original)
-}
-
-// widensBeforeRest tells whether a float column should grow for a value that it would round.
-func (s *shaper) widensBeforeRest(i int, v *typed.Value) bool {
-	return s.AddColumns && s.columns[i].usesRest && s.filler.checker.Rounds(i, v)
 }
 
 // fillRest ends a checked row.

@@ -9,6 +9,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/parquet"
 )
 
 // shaper puts the values of a mapping's rows into the columns of the table. It implements
@@ -29,6 +30,9 @@ type shaper struct {
 	// filler is nil without mapping.rest.
 	filler    *tableRest
 	inspector inspector
+	facts     fieldFacts
+	// checker is nil until a float column needs it.
+	checker *parquet.Checker
 }
 
 func (b *binding) newShaper() *shaper {
@@ -111,17 +115,20 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 	if !s.fields {
 		return nil
 	}
+	s.noteCells(row)
 	if s.filler != nil {
 		return s.placeFieldsWithRest(row)
 	}
 	to, refused := s.matcher.Match(row.Fields)
 	left := row.Fields[:0]
 	for i, name := range to {
-		if name < 0 {
-			left = append(left, row.Fields[i])
-		} else if v := &values[s.owners[name]]; name < len(values) || v.Class == typed.Absent {
-			// An earlier name gives way.
-			*v, s.matched = row.Fields[i].Value, true
+		switch f := &row.Fields[i]; {
+		case f.Class == typed.Absent: // an excluded field of the record's key
+		case name < 0:
+			left = append(left, *f)
+		case name < len(values), values[s.owners[name]].Class == typed.Absent: // an earlier name gives way
+			values[s.owners[name]], s.matched = f.Value, true
+			s.noteField(s.owners[name], f)
 		}
 	}
 	row.Fields = left
@@ -176,13 +183,18 @@ func (s *shaper) check(row *sinks.Row) (refused error) {
 // admit prepares and guards a value that is not nil.
 func (s *shaper) admit(i int, v *typed.Value) (refused error) {
 	c := s.columns[i]
-	if c.members != nil {
+	if schema := s.schemaAt(i); schema != nil {
+		if refused = s.followSchema(i, schema, v); refused != nil {
+			return refused
+		}
+	}
+	if c.members != nil && !s.fitOf(i).settled {
 		return s.inspector.inspect(c.members, v)
 	}
 	if c.checks || c.wide != nil || c.spells && v.Class == typed.Int {
 		refused = s.prepare(i, v)
 	}
-	if refused == nil && c.guarded != typed.Null && !v.IsNil() && !c.surelyHolds(v) {
+	if refused == nil && c.guarded != typed.Null && !v.IsNil() && !c.surelyHolds(v) && !s.isStatedFloat(i) {
 		refused = s.guard(i, v)
 	}
 	return refused
@@ -223,9 +235,21 @@ func (s *shaper) fits(i int, v *typed.Value) bool {
 // tooNarrow tells whether a value fits its column only once that is widened.
 func (s *shaper) tooNarrow(i int, v *typed.Value) bool {
 	c := s.columns[i]
-	if c.wide == nil || v.IsNil() || s.fits(i, v) && !s.widensBeforeRest(i, v) {
+	if c.wide == nil || v.IsNil() || s.fits(i, v) && !s.widensForDigits(i, v) {
 		return false
 	}
 	_, err := c.widened.Plain(nil, 0, v)
 	return err == nil
+}
+
+// widensForDigits tells whether a float column should grow for a value that it would round. It does
+// if the value would otherwise go into the rest column, or if the value has a schema.
+func (s *shaper) widensForDigits(i int, v *typed.Value) bool {
+	if !s.AddColumns || !s.columns[i].usesRest && s.schemaAt(i) == nil {
+		return false
+	}
+	if s.checker == nil {
+		s.checker = s.schema.NewChecker()
+	}
+	return s.checker.Rounds(i, v)
 }

@@ -30,11 +30,13 @@ type survey struct {
 	// members has what structs lack, and inexact the ids of the columns that need an exact one.
 	members newMembers
 	inexact map[int]bool
+	schemas seenSchemas
 	// filled is true if some row can make a table. unwrap is the result of [byname.EnvelopeOf].
 	filled bool
 	unwrap string
-	// eventKey names the fields in the key of the events, for a new table of upserts.
-	eventKey []string
+	// eventKey has the names of each field in the key of the events, for a new table of upserts. Its own
+	// name comes before those in other versions of its schema.
+	eventKey [][]string
 	// writes is true if some row does not delete.
 	writes bool
 	// previews is true if the real table may exist, with any columns.
@@ -45,6 +47,7 @@ type survey struct {
 // newSurvey takes nil for a table that is to be made.
 func (l *layout) newSurvey(b *binding) *survey {
 	s := &survey{layout: l, seen: make([]infer.Values, len(l.cells)), empty: map[string]bool{}, widen: map[int]iceberg.Type{}}
+	s.schemas = newSeenSchemas()
 	if b != nil {
 		s.known = b.newShaper()
 		s.members, s.inexact = newMembers{}, map[int]bool{}
@@ -65,7 +68,9 @@ func (s *survey) add(row *sinks.Row) {
 			if k.tooNarrow(i, &k.values[i]) {
 				s.widen[c.field.ID] = c.wide
 			}
-			s.noteDrift(i)
+			if !s.noteOutgrown(i) { // the schema, not a value, gives a new member its type
+				s.noteDrift(i)
+			}
 		}
 	}
 	if !s.fields || row.Delete {
@@ -74,9 +79,10 @@ func (s *survey) add(row *sinks.Row) {
 	for i, c := range s.cells {
 		s.seen[i].Add(&row.Cells[i], row.KindOf(i, c.computed))
 	}
+	s.noteSchemas(row)
 	s.kept = s.kept[:0]
 	for i := range row.Fields {
-		if f := &row.Fields[i]; bringsColumn(f) || s.keepsEmpty(f.Name) {
+		if f := &row.Fields[i]; bringsColumn(f) || f.Class != typed.Absent && s.keepsEmpty(f.Name) {
 			s.kept = append(s.kept, *f)
 		}
 	}
@@ -121,7 +127,7 @@ func (s *survey) propose() (*Table, error) {
 	if s.fields {
 		p.addFields(0)
 		for _, c := range s.named {
-			if originOf(c.Name) == "" && !slices.Contains(p.sources, c) {
+			if originOf(c.Name) == "" && !slices.Contains(p.sources, c) && !p.isMember(c) {
 				p.addNamed(c, infer.Values{})
 			}
 		}
@@ -184,6 +190,7 @@ func (s *survey) grownTable() (*Table, error) {
 		}
 	}
 	maps.Copy(s.widen, s.known.grownNested(&t.LastColumnID))
+	s.growForSchemas(&t.LastColumnID)
 	if p.err != nil || len(p.added)+len(s.widen)+len(s.members) == 0 {
 		return nil, p.err
 	}
@@ -212,11 +219,11 @@ type proposal struct {
 func (p *proposal) addNamed(c *source, seen infer.Values) {
 	switch originOf(c.Name) {
 	case "":
-		p.addColumn(p.freeName(c.Name), c, seen)
+		p.addColumn(p.freeName(c.Name), c, seen, p.schemas.ofCells[slices.Index(p.cells, c)])
 	case sinks.PartitionColumn:
-		p.addColumn(partitionColumn, c, seen)
+		p.addColumn(partitionColumn, c, seen, nil)
 	default:
-		p.addColumn(c.Name, c, seen)
+		p.addColumn(c.Name, c, seen, nil)
 	}
 }
 
@@ -230,12 +237,14 @@ func (p *proposal) addOrigins(names ...string) {
 
 // addFields adds the fields to a table that has some columns already.
 func (p *proposal) addFields(columns int) {
-	for _, f := range p.left.Columns() {
-		name := p.freeName(f.Name)
+	found := p.left.Columns()
+	schemas := p.schemasOf(found)
+	for i, f := range found {
+		name := p.freeName(p.nameInSettings(f.Name, schemas[i]))
 		c := p.fieldSource(name)
 		later := f.Kind == "" && p.AddColumns && !p.previews // its first value tells the type
 		if c.partitions && p.known == nil || c.key || c.version || !later && columns+len(p.added) < byname.MaxColumns {
-			p.addColumn(name, c, f.Values)
+			p.addColumn(name, c, f.Values, schemas[i])
 		}
 	}
 }
@@ -250,7 +259,7 @@ func (p *proposal) inObject(name string) bool {
 	return dotted && slices.ContainsFunc(p.left.Columns(), func(f infer.Column) bool { return f.Name == outer && f.Kind == "json" })
 }
 
-func (p *proposal) addColumn(name string, c *source, seen infer.Values) {
+func (p *proposal) addColumn(name string, c *source, seen infer.Values, schemas []*typed.Schema) {
 	switch {
 	case p.err != nil:
 	case c.partitions && seen.Kind == "" && !c.computed && p.inObject(c.Name):
@@ -268,9 +277,11 @@ func (p *proposal) addColumn(name string, c *source, seen infer.Values) {
 			"correct the name, or state the column's type in types", c.Name)
 	}
 	f := iceberg.NestedField{Name: name, Type: c.typ}
-	switch {
+	switch bySchemas := c.typeBySchemas(seen, schemas); {
+	case bySchemas != nil:
+		f.Type = bySchemas
 	case c.typ != nil:
-	case originOf(name) != "", p.unwraps && seen.Kind != sinks.KindDecimal: // the kind is known
+	case originOf(name) != "", p.isCopy && seen.Kind != sinks.KindDecimal: // the kind is known
 		f.Type = typeOfValues(seen)
 	default:
 		f = guessedField(name, seen)

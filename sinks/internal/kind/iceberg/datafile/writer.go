@@ -69,7 +69,7 @@ func (w *Writer) Notices() (notices []string) {
 
 // Plan returns the table to make, or the table with a grown schema, or nil. It fails if the table
 // does not fit. table and b may be nil. Only another lane's columns, two spellings of one
-// field, or a new member beside a misfit make a batch need a second plan.
+// field, or a new member beside a misfit or a changed schema make a batch need a second plan.
 func (w *Writer) Plan(ctx context.Context, table *Table, b *record.Batch) (_ *Table, err error) {
 	l := w.layout
 	var bound *binding

@@ -1,0 +1,134 @@
+package datafile
+
+import (
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/byname"
+)
+
+// growth extends types so that they hold the values of the records' own schemas.
+type growth struct {
+	// table is nil for a column that does not exist yet.
+	table *Table
+	// last is the highest field id. New members get the ids after it.
+	last *int
+}
+
+// typeOfSchemas returns the type of a new column for several versions of a field's schema.
+func typeOfSchemas(schemas []*typed.Schema) iceberg.Type {
+	f, g := iceberg.NestedField{Type: typeOfShape(schemas[0].Shape)}, growth{last: new(int)}
+	for _, schema := range schemas[1:] {
+		f.Type = g.typeFor(f, schema, nil)
+	}
+	return f.Type
+}
+
+// typeFor returns the type of f with the members and the wider parts of a schema. stated is the
+// type that the settings give f, or nil. A part that they state keeps its type.
+func (g growth) typeFor(f iceberg.NestedField, schema *typed.Schema, stated iceberg.Type) iceberg.Type {
+	parts := slices.Clone(partsOf(f.Type))
+	places, fits := placesIn(f.Type, schema)
+	switch {
+	case fits:
+	case stated != nil:
+		return f.Type
+	default:
+		return g.widened(f, typeOfShape(schema.Shape))
+	}
+	for i, inner := range innerSchemas(schema) {
+		if at := places[i]; at >= 0 {
+			parts[at].Type = g.typeFor(parts[at], inner, statedPart(stated, parts[at]))
+		} else if len(parts) < byname.MaxColumns {
+			member := iceberg.NestedField{Name: inner.Name, Type: typeOfShape(inner.Shape)}
+			parts = append(parts, numberedFields([]iceberg.NestedField{member}, g.last)...)
+		}
+	}
+	return withParts(f.Type, parts)
+}
+
+// widened follows Iceberg's rules for a field that exists. A new one can still get any type.
+func (g growth) widened(f iceberg.NestedField, want iceberg.Type) iceberg.Type {
+	switch {
+	case g.table == nil || f.ID > g.table.LastColumnID:
+		return commonType(f.Type, want)
+	case wider(f.Type, want) != nil && !g.table.identifiesBy(f.ID):
+		return want
+	}
+	return f.Type
+}
+
+// innerSchemas returns the schemas of a struct's members, a list's element or a map's value.
+func innerSchemas(schema *typed.Schema) []*typed.Schema {
+	switch schema.Kind {
+	case typed.KindList:
+		return []*typed.Schema{schema.Element()}
+	case typed.KindMap:
+		return []*typed.Schema{schema.Member(0, nil)}
+	}
+	return schema.Members()
+}
+
+// placesIn returns for each of [innerSchemas] its index in [partsOf], or -1. fits is false unless the
+// type and the schema are nested in the same way.
+func placesIn(t iceberg.Type, schema *typed.Schema) (places []int, fits bool) {
+	switch t := t.(type) {
+	case *iceberg.ListType:
+		return []int{0}, schema.Kind == typed.KindList
+	case *iceberg.MapType:
+		return []int{1}, schema.Kind == typed.KindMap
+	case *iceberg.StructType:
+		members := make([]typed.Field, len(schema.Members()))
+		for i, member := range schema.Members() {
+			members[i] = typed.Field{Name: []byte(member.Name), Schema: member}
+		}
+		places, ambiguous := typed.NewMatcher(namesOf(t.FieldList)).Match(members)
+		return places, schema.Kind == typed.KindStruct && ambiguous == nil
+	}
+	return nil, false
+}
+
+// statedPart returns what a stated type says about one of its parts, or nil.
+func statedPart(stated iceberg.Type, part iceberg.NestedField) iceberg.Type {
+	parts := partsOf(stated)
+	if i := byname.LookUp(namesOf(parts), spelling(part)); i >= 0 {
+		return parts[i].Type
+	}
+	return nil
+}
+
+// commonType returns a type for the values of two others. A string holds any value as text or JSON.
+func commonType(a, b iceberg.Type) iceberg.Type {
+	either := func(t iceberg.Type) bool { return a.Equals(t) || b.Equals(t) }
+	wholeA, placesA, exactA := digitsOf(a)
+	wholeB, placesB, exactB := digitsOf(b)
+	whole, places := max(wholeA, wholeB), max(placesA, placesB)
+	switch {
+	case a.Equals(b):
+		return a
+	case isWhole(a) && isWhole(b):
+		return iceberg.Int64Type{}
+	case exactA && exactB && isDecimal(whole+places, places):
+		return iceberg.DecimalTypeOf(whole+places, places)
+	case either(iceberg.Float64Type{}) && (isWhole(a) || isWhole(b)): // as Avro promotes them
+		return iceberg.Float64Type{}
+	case either(iceberg.BinaryType{}) && either(iceberg.StringType{}):
+		return iceberg.BinaryType{}
+	}
+	return iceberg.StringType{}
+}
+
+// digitsOf counts the digits of an exact number before and after its point.
+func digitsOf(t iceberg.Type) (whole, places int, exact bool) {
+	switch t := t.(type) {
+	case iceberg.Int32Type:
+		return 10, 0, true
+	case iceberg.Int64Type:
+		return 19, 0, true
+	case iceberg.DecimalType:
+		return t.Precision() - t.Scale(), t.Scale(), true
+	}
+	return 0, 0, false
+}

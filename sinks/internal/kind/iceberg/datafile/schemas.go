@@ -1,0 +1,212 @@
+package datafile
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/envelope"
+	"forebay/sinks/internal/transform"
+	"forebay/sinks/parquet"
+)
+
+// maxFits bounds the comparisons of columns and schemas that a shaper remembers.
+const maxFits = 4096
+
+// fieldFacts is what a shaper knows of the current row's fields beyond their values. Rows of plain
+// JSON leave it empty.
+type fieldFacts struct {
+	// byColumn is empty unless a field of the row has a schema or is masked.
+	byColumn []fieldFact
+	fits     map[columnSchema]schemaFit
+	recoder  recoder
+}
+
+type fieldFact struct {
+	schema *typed.Schema
+	masked bool
+}
+
+// columnSchema is one version of the schema of a column's field.
+type columnSchema struct {
+	column int
+	schema *typed.Schema
+}
+
+// schemaFit says how a nested column takes the values of one schema.
+type schemaFit struct {
+	// outgrows is true if addColumns adds or widens a part of the column for this schema.
+	outgrows bool
+	// settled is true if the values need no inspection, because the schema says all about them.
+	settled  bool
+	recoding *recoding
+}
+
+// schemaOf returns nil under "unwrap", where nested fields are JSON text as in earlier releases.
+func (l *layout) schemaOf(f *typed.Field) *typed.Schema {
+	if l.isCopy {
+		return nil
+	}
+	return f.Schema
+}
+
+// noteCells begins a row with the fields that the mapping's own columns have taken.
+func (s *shaper) noteCells(row *sinks.Row) {
+	s.facts.byColumn = s.facts.byColumn[:0]
+	if len(row.Taken) == 0 {
+		return
+	}
+	for i, c := range s.columns {
+		if c.cell >= 0 && c.cell < len(row.Taken) && !c.from.computed {
+			s.noteField(i, &row.Taken[c.cell])
+		}
+	}
+}
+
+// noteField follows the placing of a field's value in a column.
+func (s *shaper) noteField(column int, f *typed.Field) {
+	if f.Schema != nil || f.Masked || len(s.facts.byColumn) > 0 {
+		s.addFact(column, fieldFact{s.schemaOf(f), f.Masked})
+	}
+}
+
+func (s *shaper) addFact(column int, fact fieldFact) {
+	if len(s.facts.byColumn) == 0 {
+		s.facts.byColumn = append(s.facts.byColumn, make([]fieldFact, len(s.columns))...)
+	}
+	s.facts.byColumn[column] = fact
+}
+
+// schemaAt returns the schema of the field that fills a column of the current row, or nil.
+func (s *shaper) schemaAt(column int) *typed.Schema {
+	if len(s.facts.byColumn) == 0 {
+		return nil
+	}
+	return s.facts.byColumn[column].schema
+}
+
+// checkMaskedKey also finds a masked field that reaches the key by an earlier name of the field or
+// of the column, which the mapping cannot see.
+func (s *shaper) checkMaskedKey() (refused error) {
+	for _, i := range s.key {
+		if len(s.facts.byColumn) > 0 && s.facts.byColumn[i].masked {
+			return transform.MaskedKey(s.columns[i].field.Name)
+		}
+	}
+	return nil
+}
+
+// fitOf compares a column with the schema of its current value, if both are nested.
+func (s *shaper) fitOf(column int) schemaFit {
+	c, schema := s.columns[column], s.schemaAt(column)
+	if schema == nil {
+		return schemaFit{}
+	}
+	if _, nested := c.field.Type.(iceberg.NestedType); !nested {
+		return schemaFit{}
+	}
+	fit, known := s.facts.fits[columnSchema{column, schema}]
+	if known {
+		return fit
+	}
+	grown := growth{s.table, new(s.table.LastColumnID)}.typeFor(c.field, schema, c.from.statedType())
+	fit = schemaFit{
+		outgrows: !grown.Equals(c.field.Type), settled: schema.Closed && describes(schema, c.field),
+		recoding: newRecoding(c.field.Type, schema, schema.HoldsBytes),
+	}
+	if s.facts.fits == nil || len(s.facts.fits) == maxFits {
+		s.facts.fits = map[columnSchema]schemaFit{}
+	}
+	s.facts.fits[columnSchema{column, schema}] = fit
+	return fit
+}
+
+// describes tells whether a field is nested as a schema is, and has no guessed type where the schema
+// has a value.
+func describes(schema *typed.Schema, f iceberg.NestedField) bool {
+	parts := partsOf(f.Type)
+	if parts == nil {
+		return !isGuess(f)
+	}
+	places, fits := placesIn(f.Type, schema)
+	for i, inner := range innerSchemas(schema) {
+		fits = fits && (places[i] < 0 || describes(inner, parts[places[i]]))
+	}
+	return fits
+}
+
+func (c *source) statedType() iceberg.Type {
+	if c.fixed {
+		return c.typ
+	}
+	return nil
+}
+
+// followSchema prepares a value for a column that another version of its schema may have created.
+func (s *shaper) followSchema(i int, schema *typed.Schema, v *typed.Value) (refused error) {
+	c, start := s.columns[i], len(s.text)
+	if v.Class != typed.JSON {
+		s.spellDecoded(c, schema, v)
+		return nil
+	}
+	fit := s.fitOf(i)
+	if fit.outgrows && s.AddColumns {
+		return ErrOutgrown
+	}
+	if fit.recoding != nil {
+		if s.text, refused = s.facts.recoder.recode(s.text, fit.recoding, v); refused != nil {
+			return fmt.Errorf("column %q: %w", c.field.Name, refused)
+		}
+		v.Bytes = s.text[start:]
+	}
+	if fit.outgrows && !c.usesRest && s.lacksMember(i, v) {
+		return fmt.Errorf("column %q lacks a member that the record's schema has: set addColumns = true or mapping.rest, "+
+			"or add the member to the table", c.field.Name)
+	}
+	return nil
+}
+
+// spellDecoded gives a single value the text that mapping.schema stores for it, if its column is a
+// string. A value without a fixed shape becomes JSON, so that the text "1" and the number 1 of a union
+// differ. A key is the exception, because a tombstone may name it without a schema.
+func (s *shaper) spellDecoded(c *column, schema *typed.Schema, v *typed.Value) {
+	if !s.unwraps || c.from.Stated || c.field.Type != (iceberg.StringType{}) {
+		return
+	}
+	start := len(s.text)
+	if schema.Kind == "json" && !c.key {
+		s.text = envelope.AppendJSON(s.text, v)
+		*v = typed.Value{Class: typed.JSON, Checked: v.Checked, Bytes: s.text[start:]}
+	} else if text, ok := byname.AppendMoment(s.text, schema.Kind, v); ok {
+		s.text, *v = text, typed.Value{Class: typed.Text, Checked: true, Bytes: text[start:]}
+	}
+}
+
+func (s *shaper) lacksMember(i int, v *typed.Value) bool {
+	var err error
+	s.plain, err = s.schema.AppendCell(s.plain[:0], i, v)
+	return errors.Is(err, parquet.ErrUnknownMember)
+}
+
+// isStatedFloat tells whether the field's schema agrees with a column for floats, whose type is then
+// no guess.
+func (s *shaper) isStatedFloat(i int) bool {
+	schema := s.schemaAt(i)
+	return schema != nil && schema.Kind == "float" && s.columns[i].guarded == typed.Float
+}
+
+// betterType returns a type for a column that takes the place of one which cannot hold v.
+func (s *shaper) betterType(i int, v typed.Value) iceberg.Type {
+	c, schema := s.columns[i], s.schemaAt(i)
+	if schema == nil || c.from.fixed || schema.Kind == sinks.KindDecimal {
+		return c.typeFor(v)
+	}
+	if t := commonType(c.field.Type, typeOfShape(schema.Shape)); !t.Equals(c.field.Type) {
+		return t
+	}
+	return c.typeFor(v)
+}

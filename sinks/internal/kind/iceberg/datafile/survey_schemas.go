@@ -1,0 +1,151 @@
+package datafile
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/infer"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+)
+
+// maxSurveyedSchemas bounds the schemas of fields that one plan follows. A batch that has more may
+// need a second plan.
+const maxSurveyedSchemas = 20_000
+
+// seenSchemas collects the versions of the fields' schemas, in the order of their first records.
+type seenSchemas struct {
+	// outgrown has those for which a column of the table must grow, by the column's id.
+	outgrown map[int][]*typed.Schema
+	// ofCells has those of the mapping's columns, and ofFields those of the fields without a column.
+	ofCells  map[int][]*typed.Schema
+	ofFields []namedSchema
+	noted    map[*typed.Schema]bool
+}
+
+type namedSchema struct {
+	name   string
+	schema *typed.Schema
+}
+
+func newSeenSchemas() seenSchemas {
+	return seenSchemas{outgrown: map[int][]*typed.Schema{}, ofCells: map[int][]*typed.Schema{}, noted: map[*typed.Schema]bool{}}
+}
+
+func addSchema(to map[int][]*typed.Schema, at int, schema *typed.Schema) {
+	if schema != nil && len(to[at]) < maxSurveyedSchemas && !slices.Contains(to[at], schema) {
+		to[at] = append(to[at], schema)
+	}
+}
+
+// noteOutgrown tells whether a column of the current row must grow for the schema of its value.
+func (s *survey) noteOutgrown(i int) bool {
+	k := s.known
+	outgrows := k.values[i].Class == typed.JSON && k.fitOf(i).outgrows
+	if outgrows {
+		addSchema(s.schemas.outgrown, k.columns[i].field.ID, k.schemaAt(i))
+	}
+	return outgrows
+}
+
+// noteSchemas takes a row whose Fields are those without a column.
+func (s *survey) noteSchemas(row *sinks.Row) {
+	seen := &s.schemas
+	for i := range row.Taken {
+		if !s.cells[i].computed {
+			addSchema(seen.ofCells, i, s.schemaOf(&row.Taken[i]))
+		}
+	}
+	for i := range row.Fields {
+		if schema := s.schemaOf(&row.Fields[i]); schema != nil && !seen.noted[schema] && len(seen.noted) < maxSurveyedSchemas {
+			seen.noted[schema], seen.ofFields = true, append(seen.ofFields, namedSchema{string(row.Fields[i].Name), schema})
+		}
+	}
+}
+
+// growForSchemas adds the types of the outgrown columns to widen.
+func (s *survey) growForSchemas(last *int) {
+	g := growth{s.known.table, last}
+	for _, c := range s.known.columns {
+		f := c.field
+		if wide := s.widen[f.ID]; wide != nil {
+			f.Type = wide
+		}
+		for _, schema := range s.schemas.outgrown[f.ID] {
+			f.Type = g.typeFor(f, schema, c.from.statedType())
+			s.widen[f.ID] = f.Type
+		}
+	}
+}
+
+// schemasOf returns the schemas of the fields that each of some new columns will take.
+func (s *survey) schemasOf(columns []infer.Column) [][]*typed.Schema {
+	names, schemas := make([]string, len(columns)), make([][]*typed.Schema, len(columns))
+	for i := range columns {
+		names[i] = columns[i].Name
+	}
+	for _, f := range s.schemas.ofFields {
+		if i := lookUpAny(names, append([]string{f.name}, f.schema.Aliases...), byname.LookUp); i >= 0 {
+			schemas[i] = append(schemas[i], f.schema)
+		}
+	}
+	return schemas
+}
+
+// lookUpAny returns the result of find for the first of a field's names that has one, or -1.
+func lookUpAny(among, names []string, find func([]string, string) int) int {
+	for _, name := range names {
+		if i := find(among, name); i >= 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+// nameInSettings returns the name under which the settings know a renamed field. The first records of
+// a topic may still have an earlier one.
+func (p *proposal) nameInSettings(name string, schemas []*typed.Schema) string {
+	if findSource(p.named, name) != nil {
+		return name
+	}
+	for _, schema := range schemas {
+		for _, other := range append([]string{schema.Name}, schema.Aliases...) {
+			if c := findSource(p.named, other); c != nil && originOf(other) == "" && lookUp(p.taken, other) < 0 && !p.hasField(other) {
+				return other
+			}
+		}
+	}
+	return name
+}
+
+func (p *proposal) hasField(name string) bool {
+	return slices.ContainsFunc(p.left.Columns(), func(f infer.Column) bool { return f.Name == name })
+}
+
+// isMember tells whether a name in partitionBy leads to a member of a new struct.
+func (p *proposal) isMember(c *source) bool {
+	_, found := findField(p.added, c.Name)
+	return found && c.partitions && !c.fixed && strings.Contains(c.Name, ".")
+}
+
+// typeBySchemas returns the type that the schemas of its field give a new column. It returns nil if
+// the settings or the values must decide.
+func (c *source) typeBySchemas(seen infer.Values, schemas []*typed.Schema) iceberg.Type {
+	if len(schemas) == 0 || c.fixed {
+		return nil
+	}
+	t := typeOfSchemas(schemas)
+	_, decimal := t.(iceberg.DecimalType)
+	switch {
+	case c.typ != nil && !(iceberg.DayTransform{}).CanTransform(t): // partitionBy needs a time
+		return nil
+	case partsOf(t) != nil, decimal:
+		return t
+	case seen.Kind == sinks.KindDecimal:
+		return nil
+	}
+	return typeOfValues(seen)
+}
