@@ -313,6 +313,29 @@ func TestARegistryThatDoesNotListVersions(t *testing.T) {
 	}
 }
 
+func TestASubjectWithoutAccessHidesNoOtherHistory(t *testing.T) {
+	s := newShop(t)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case strings.HasPrefix(r.URL.Path, "/subjects/another/"):
+			w.WriteHeader(http.StatusForbidden)
+		case strings.HasPrefix(r.URL.Path, "/schemas/ids/") && strings.HasSuffix(r.URL.Path, "/versions"):
+			_, _ = w.Write([]byte(`[{"subject":"another","version":1},{"subject":"u","version":2}]`))
+		default:
+			s.ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(server.Close)
+	s.settings.URLs = []string{server.URL}
+	s.protobufOf("u", `message U { string a = 1; string ssn = 2; }`, `{}`)
+	renamed := s.protobufOf("u", `message U { string a = 1; string tax = 2; }`, `{"a":"x","tax":"secret"}`)
+	p := s.program(mapping.Config{Fields: "registry", Exclude: []string{"ssn"}})
+	expectText(t, rowsText(t, p, record.Record{Value: renamed}, onlyColumns), `a:string="x"`)
+	if notices := p.Notices(); len(notices) > 0 {
+		t.Errorf("got the notices %q", notices)
+	}
+}
+
 func TestSchemaFiles(t *testing.T) {
 	const (
 		money = `syntax = "proto3"; package common; message Money { int64 cents = 1; }`

@@ -47,16 +47,24 @@ func (c *Client) FollowRenames() { c.outlines = map[reference]outline{} }
 // addHistory finds the names that the fields of a schema have in the other versions of its subjects.
 // named is the version that the registry has named together with the schema, if it has.
 func (c *Client) addHistory(ctx context.Context, s *Schema, named reference) error {
+	own := s.outline()
+	if len(own) == 0 { // such as a key that is a string
+		return nil
+	}
 	s.renames, s.newest = renames{}, map[string]int{}
 	places, err := c.placesOf(ctx, s.ref(), named)
-	for i := 0; i < len(places) && err == nil; i++ {
-		err = c.addSubject(ctx, s, places[i])
+	if err != nil && !errors.Is(err, errNotListed) {
+		return err
 	}
-	s.renames.merge(s.outline().aliases())
-	if errors.Is(err, errNotListed) {
-		s.unlisted, err = true, nil
+	// The registry's user may lack access to another team's subject that has the same schema.
+	for _, place := range places {
+		if err := c.addSubject(ctx, s, place); err != nil && !errors.Is(err, errNotListed) {
+			return err
+		}
 	}
-	return err
+	s.unlisted = len(s.newest) == 0
+	s.renames.merge(own.aliases())
+	return nil
 }
 
 // placesOf returns the versions as which a schema is registered, one for each subject.
