@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"forebay/internal/typed"
 	"forebay/sinks"
@@ -107,7 +108,7 @@ func (f *filler) fitSchemaOrMove(column int, field *typed.Field, v *Value) error
 	f.compareKind(column, field.Kind)
 	if _, err := l.fitSource(c, v); err != nil || c.Base == "uuid" && !isUUID(v.Bytes) {
 		*v = Value{}
-	} else if !l.rounds(c, &given) {
+	} else if !l.dropsDigits(c, &given) {
 		return nil
 	}
 	if wide, ok := l.widerColumn(c, field.Kind); ok && c.stored != nil && !l.accepts(c, given) && l.accepts(&wide, given) {
@@ -187,7 +188,11 @@ func (l *layout) widerColumn(c *Column, kind string) (wide Column, ok bool) {
 func widerKind(held *Type, kind string) string {
 	want := sinks.TypeOf(kind)
 	isExact := func(t *Type) bool { return t.Class == Int || t.Class == Decimal && t.Digits > 0 }
-	switch {
+	switch element, isList := strings.CutSuffix(kind, "[]"); {
+	case held.Element != nil:
+		if wider := widerKind(held.Element, element); isList && wider != "" {
+			return wider + "[]"
+		}
 	case kind == "string" && (held.Class == Int || held.Class == Text && held.Limit > 0):
 		return kind
 	case held.Class == Int && want.Class == Int:

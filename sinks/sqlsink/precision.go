@@ -65,8 +65,13 @@ func fileDropsDigits(c *Column, given, stored *Value) bool {
 	return !comparable || before.Int != after.Int
 }
 
-// roundsWithoutWidening tells whether a server drops digits of a value in a column whose precision
-// addColumns does not change: an array, an interval, or a float with a fixed number of places. Such
+// dropsDigits tells whether a column of any type would round a value that fits it.
+func (l *layout) dropsDigits(c *Column, v *Value) bool {
+	return l.rounds(c, v) || l.roundsWithoutWidening(c, v)
+}
+
+// roundsWithoutWidening tells whether a server drops digits of a value in a column that addColumns
+// does not widen for that value: an array, an interval, or a float with a fixed number of places. Such
 // a value is refused only if the settings say so.
 func (l *layout) roundsWithoutWidening(c *Column, v *Value) bool {
 	switch t := c.StoredType(); {

@@ -121,7 +121,7 @@ func (f *filler) fitOrMove(column int, v *Value) error {
 	switch {
 	case otherType && !retype(v, c.note.kind), f.fit(column, v) != nil, c.Base == "uuid" && !isUUID(v.Bytes):
 		*v = Value{}
-	case !otherType && !f.layout.rounds(c, &given):
+	case !otherType && !f.layout.dropsDigits(c, &given):
 		return nil
 	}
 	f.watch.Misfit(column)
