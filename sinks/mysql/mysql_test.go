@@ -59,6 +59,7 @@ func TestMariaDB(t *testing.T) {
 
 func TestMySQL(t *testing.T) {
 	f := flavor(testserver.MySQL(t, lax()))
+	f.FloatJSON = true
 	t.Run("Cases", f.Cases)
 	t.Run("TLS", func(t *testing.T) { stockCertificate(t, f.New(t)) })
 	t.Run("Limit", func(t *testing.T) { overTheLimit(t, f.New(t), binlogLimit, "1048576") })

@@ -123,7 +123,11 @@ func (f *filler) fitSchemaOrMove(column int, field *typed.Field, v *Value) error
 func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, reason error) error {
 	l := f.layout
 	wide, ok := l.widerColumn(c, field.Kind)
-	if !ok {
+	switch {
+	case ok:
+	case cause == causeCoarse && c.Class == JSON: // text keeps the digits of its numbers
+		wide = l.columnOfKind(c, "string")
+	default:
 		wide = l.columnOfKind(c, field.Kind)
 	}
 	if c.stored == nil || !l.accepts(&wide, field.Value) {

@@ -30,6 +30,8 @@ type Flavor struct {
 	Config func(addr, space string, target sqlsink.Target, env sinks.Env) sqlsink.Config
 	// Millis is the SQL for the column timestamp of a raw record, in milliseconds.
 	Millis string
+	// FloatJSON is true if a JSON column stores fractions and long numbers as floats.
+	FloatJSON bool
 	// MaxRecord is the size above which the server takes no record, or 0.
 	MaxRecord int64
 	// Poison makes the table raw fail the key "poison", with an error that the dialect does not
