@@ -110,6 +110,9 @@ func ShapeOf(m sinks.Mapper, column int) typed.Shape {
 	return typed.Shape{}
 }
 
+// Decodes tells whether the fields are decoded by a schema, without an envelope.
+func (m Mapping) Decodes() bool { return m.Unwraps && !m.IsCopy }
+
 // ColumnOf returns the index of the first column whose whole expression is one variable, such as
 // "offset". It returns -1 if there is none.
 func (m Mapping) ColumnOf(variable string) int {

@@ -61,6 +61,7 @@ func (t *table) appendNested(dst []byte, c *column, v *typed.Value) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
+	t.writer.described = nil // it describes the list of objects, and not the arrays
 	isGiven := func(v typed.Value) bool { return v.Class != typed.Absent }
 	for i, values := range arrays {
 		member := &t.columns[c.members[i]]
@@ -116,6 +117,7 @@ func (w *writer) transpose(c *column, v *typed.Value) ([][]typed.Value, error) {
 				return nil, fmt.Errorf("at index %d: it has no member for %s", n, bulk.Quote(string(f.Name)))
 			}
 			f.Connect = connect
+			w.restoreBytes(w.described.Element().Member(at, f.Name), &f.Value)
 			arrays[at][n] = f.Value
 		}
 	}

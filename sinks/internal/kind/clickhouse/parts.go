@@ -39,7 +39,7 @@ func (w *writer) appendParts(dst []byte, k *kind, r *typed.Rules, v *typed.Value
 			dst = append(slices.Insert(dst, start, '"'), '"')
 		}
 		f.Connect = v.Connect
-		if dst, err = w.append(append(dst, ':'), part, r, &f.Value); err != nil {
+		if dst, err = w.appendPart(append(dst, ':'), part, r, &f.Value, w.described.Member(i, f.Name)); err != nil {
 			return nil, fmt.Errorf("at %s: %w", bulk.Quote(string(f.Name)), err)
 		}
 	}
@@ -72,7 +72,7 @@ func (w *writer) appendList(dst []byte, k *kind, r *typed.Rules, v *typed.Value)
 	dst = append(dst, '[')
 	for i := range items {
 		items[i].Connect = v.Connect
-		if dst, err = w.append(separate(dst), k.parts[i%len(k.parts)], r, &items[i]); err != nil {
+		if dst, err = w.appendPart(separate(dst), k.parts[i%len(k.parts)], r, &items[i], w.described.Element()); err != nil {
 			return nil, fmt.Errorf("at index %d: %w", i, err)
 		}
 	}

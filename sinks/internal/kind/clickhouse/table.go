@@ -21,9 +21,11 @@ type table struct {
 	matcher *typed.Matcher
 	// needsField is true if a row says nothing about its record unless a field fills a column.
 	needsField bool
-	watch      *typed.Watch
-	writer     writer
-	values     []typed.Value
+	// decodes is true if the fields are decoded by a schema, without an envelope.
+	decodes bool
+	watch   *typed.Watch
+	writer  writer
+	values  []typed.Value
 	// watched is room for watchedValues. It is nil unless the table has a Nested.
 	watched []typed.Value
 	// places has the column of each field of the current row. unused lists the fields without one.
@@ -135,12 +137,14 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 		return nil, err
 	}
 	t.writer.scanner.Reset()
+	t.writer.logical.Reset()
 	t.writer.otherZone = ""
 	if t.rest != nil {
 		t.rest.Reset()
 	}
 	dst = append(dst, '{')
 	for i := range t.columns {
+		t.writer.described = t.schemaOfBytes(row, i)
 		switch c, v := &t.columns[i], &t.values[i]; {
 		case t.rest != nil && i == t.rest.column:
 		case c.usesRest && !v.IsNil():
@@ -167,6 +171,19 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 		}
 	}
 	return append(dst, "}\n"...), nil
+}
+
+// schemaOfBytes returns the schema of a column's value if that has nested bytes, and otherwise nil. It is
+// nil under unwrap too, because existing copies have such bytes in base64.
+func (t *table) schemaOfBytes(row *sinks.Row, column int) *typed.Schema {
+	switch cell := t.columns[column].cell; {
+	case !t.decodes || !t.values[column].Base64:
+	case cell < 0:
+		return row.Fields[slices.Index(t.places, column)].Schema
+	case cell < len(row.Taken):
+		return row.Taken[cell].Schema
+	}
+	return nil
 }
 
 // appendColumn appends a name and its value, or nothing for the column's default. It may change v.

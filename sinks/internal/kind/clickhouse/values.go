@@ -30,6 +30,27 @@ type writer struct {
 	lenient, lost bool
 	// zone is the server's. otherZone notes that of a column for which a time was taken as UTC.
 	zone, otherZone string
+	// described is the schema of the current value, if that may have bytes in base64.
+	described *typed.Schema
+	logical   envelope.Logical
+}
+
+// appendPart is append for a part of a nested value. Its schema may be nil.
+func (w *writer) appendPart(dst []byte, k *kind, r *typed.Rules, v *typed.Value, described *typed.Schema) ([]byte, error) {
+	if k.form == text {
+		w.restoreBytes(described, v)
+	}
+	outer := w.described
+	defer func() { w.described = outer }()
+	w.described = described
+	return w.append(dst, k, r, v)
+}
+
+// restoreBytes decodes the base64 in which a nested value has its bytes.
+func (w *writer) restoreBytes(described *typed.Schema, v *typed.Value) {
+	if described != nil && described.Kind == "bytes" {
+		w.logical.Restore(described, v)
+	}
 }
 
 // append may change v. An error refuses the record.
