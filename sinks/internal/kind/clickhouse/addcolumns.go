@@ -111,7 +111,7 @@ func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, e
 		if !found.narrow[i] {
 			continue
 		}
-		switch err := a.widen(ctx, found.schema, c.name, nullable(found.wider[i].SQL)); {
+		switch err := a.widen(ctx, found.schema, c.name, found.wider[i].sql); {
 		case err == nil:
 			altered = true
 		case errors.Is(err, errIllegalColumn):
@@ -147,6 +147,11 @@ func (a *columnAdder) add(ctx context.Context, c newColumn) error {
 // widen alters a column, unless that would break a view. It records the new type in s, against which
 // the next column is checked.
 func (a *columnAdder) widen(ctx context.Context, s *schema, column, sql string) error {
+	if s.column(column).madeFor() == "" {
+		if err := a.server.checkUnread(ctx, s, column, sql); err != nil {
+			return err
+		}
+	}
 	if err := a.server.checkWidening(ctx, s, column, sql); err != nil {
 		return err
 	}

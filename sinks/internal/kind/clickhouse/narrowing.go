@@ -18,7 +18,7 @@ type origins map[string][]string
 func widenedColumns(columns []resultRow) origins {
 	widened := origins{}
 	for _, c := range columns {
-		isWidest := c.Type == nullable(wideDecimal) || c.Type == nullable(momentType)
+		isWidest := c.Type == nullable(wideDecimal) || c.Type == "Array("+nullable(wideDecimal)+")" || c.Type == nullable(momentType)
 		if isWidest && c.madeFor() != "" {
 			widened[c.Name] = []string{c.Name}
 		}

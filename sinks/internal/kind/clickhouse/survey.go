@@ -50,24 +50,23 @@ type survey struct {
 	table  *table
 	fields infer.Fields
 	// wider has by column the type to which it may grow, or nil. narrow marks those that must.
-	wider  []*kind
+	wider  []*widerType
 	narrow []bool
+	// writer checks whether a type holds a value, and spelled is its buffer.
+	writer  writer
+	spelled []byte
 }
 
 func newSurvey(s *schema, t *table, m sinks.Mapper) *survey {
 	v := &survey{
-		cellSurvey: newCellSurvey(m), schema: s, table: t,
-		wider: make([]*kind, len(t.columns)), narrow: make([]bool, len(t.columns)),
+		cellSurvey: newCellSurvey(m), schema: s, table: t, writer: writer{nulls: defaultNulls, lenient: true},
+		wider: make([]*widerType, len(t.columns)), narrow: make([]bool, len(t.columns)),
 	}
 	v.fields.Apart = func(string) bool { return true }
 	keys := s.keyColumns()
-	for i, c := range t.columns {
-		switch k := c.kind; {
-		case c.field == "" || c.stated != nil || !k.nullable || slices.Contains(keys, c.name):
-		case k.form == date:
-			v.wider[i] = parseKind(momentType)
-		case k.Class == typed.Int, k.Class == typed.Decimal && k.Places <= widePlaces && k.Digits-k.Places <= maxDigits-widePlaces:
-			v.wider[i] = parseKind(wideDecimal)
+	for i := range t.columns {
+		if c := &t.columns[i]; c.stated == nil && !slices.Contains(keys, c.name) {
+			v.wider[i] = c.widest(t.decodes)
 		}
 	}
 	return v
@@ -84,23 +83,26 @@ func (s *survey) add(row *sinks.Row) {
 	if t.matchesFields() {
 		s.fields.Add(slices.DeleteFunc(t.unused, func(f typed.Field) bool { return f.IsNil() && f.Kind == "" }))
 	}
+	s.writer.scanner.Reset()
 	for i, wider := range s.wider {
 		if wider != nil && !s.narrow[i] {
-			s.narrow[i] = t.columns[i].needs(wider, &t.values[i])
+			s.narrow[i] = s.needs(&t.columns[i], wider.kind, &t.values[i])
 		}
 	}
 }
 
 // needs tells whether only a wider type holds a value.
-func (c *column) needs(wider *kind, v *typed.Value) bool {
+func (s *survey) needs(c *column, wider *kind, v *typed.Value) bool {
 	if c.kind.form == date {
 		return v.Class == typed.Local || v.Class == typed.Time
 	}
 	holds := func(k *kind) bool {
-		converted := *v
-		return typed.Convert(&k.Type, &c.rules, &converted) == nil
+		s.writer.lost = false
+		spelled, err := s.writer.append(s.spelled[:0], k, &c.rules, new(*v))
+		s.spelled = spelled
+		return err == nil && !s.writer.lost
 	}
-	return v.IsNumber() && !holds(c.kind) && holds(wider)
+	return (v.IsNumber() || v.Class == typed.JSON && c.kind.form == list) && !holds(c.kind) && holds(wider)
 }
 
 // newColumns returns the columns to add, and the fields that can get none.

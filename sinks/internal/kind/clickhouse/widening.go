@@ -4,11 +4,68 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
+	"forebay/internal/typed"
 	"forebay/sinks/internal/bulk"
 )
+
+// widerType is the type to which addColumns may widen a column.
+type widerType struct {
+	sql  string
+	kind *kind
+}
+
+// plainType matches a type without parts, or an array of one.
+var plainType = regexp.MustCompile(`^((?:Array\()?(?:Nullable\()?)(\w+(?:\(\d+, \d+\))?)(\)*)$`)
+
+// widest returns the type to which a column may grow, or nil. Each column has only one such type and
+// never grows beyond it, because a slow lane could otherwise undo a later step. A column that the user
+// has created follows only the fields of a schema.
+func (c *column) widest(hasSchema bool) *widerType {
+	parts := plainType.FindStringSubmatch(c.sql)
+	isOwn := c.field != "" && strings.Contains(c.sql, "Nullable(")
+	takesField := !c.origin && (c.cell < 0 || c.byField)
+	if parts == nil || !isOwn && (!hasSchema || !takesField) {
+		return nil
+	}
+	var sql string
+	switch k := parseKind(parts[2]); {
+	case isOwn && c.kind.form == date:
+		sql = momentType
+	case isOwn && k.Class == typed.Int,
+		k.form == scalar && k.Class == typed.Decimal && k.Places <= widePlaces && k.Digits-k.Places <= maxDigits-widePlaces:
+		sql = wideDecimal
+	case isOwn:
+		return nil
+	case k.Class == typed.Int && k.Bits < 64:
+		sql = "Int64"
+	case k.Class == typed.Float && k.Bits < 64:
+		sql = "Float64"
+	default:
+		return nil
+	}
+	sql = parts[1] + sql + parts[3]
+	return &widerType{sql, parseKind(sql)}
+}
+
+// checkUnread fails with errIllegalColumn if a view or another column may be computed from a column that
+// the user has created. They would keep the narrow type, and the truncation check follows only the
+// columns of addColumns.
+func (s server) checkUnread(ctx context.Context, table *schema, column, sql string) error {
+	readers, err := s.readersOf(ctx, table.definition)
+	if err != nil {
+		return fmt.Errorf("listing the table's views before widening column %q: %w", column, judge(err))
+	}
+	isComputedFromIt := func(c resultRow) bool { return slices.Contains(identifiers(c.Expression), column) }
+	if len(readers) == 0 && !slices.ContainsFunc(table.columns, isComputedFromIt) {
+		return nil
+	}
+	return fmt.Errorf("%w, because a view or a computed column might truncate the wider values. Widen those first, and then run "+
+		"ALTER TABLE %s MODIFY COLUMN %s %s", errIllegalColumn, s.table(), quote(column, "`"), sql)
+}
 
 // checkWidening fails if a materialized view on the table could not run once a column has another
 // type. The server would allow the ALTER, and then fail each INSERT into the table.
