@@ -36,7 +36,7 @@ func newTable(s *schema, m sinks.Mapper, settings *Settings) (*table, error) {
 	t.timestamp = slices.IndexFunc(t.columns, func(c column) bool {
 		return c.name == timestampColumn && !c.defaulted && (c.cell < 0 || c.byField)
 	})
-	if described.Changes && s.isReplacing() {
+	if (described.Changes || t.decodes) && s.isReplacing() {
 		t.replacing = newReplacing(t, s, described, settings)
 	}
 	if column := rest.Of(m); column != nil && column.TakesMisfits {

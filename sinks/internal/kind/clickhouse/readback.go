@@ -135,7 +135,7 @@ func (r *reader) Traits() readback.Traits {
 }
 
 func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.Expected) error {
-	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, &r.rows)
+	refused, err := r.table.apply(ctx, r.mapper, rec, &r.rows)
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ type table struct {
 	unused []typed.Field
 	// rest is nil without mapping.rest.
 	rest *tableRest
-	// replacing is nil unless change events go into a ReplacingMergeTree.
+	// replacing is nil unless change events or decoded records go into a ReplacingMergeTree.
 	replacing *replacing
 	// timestamp is the index of timestampColumn, or -1.
 	timestamp int

@@ -2,6 +2,7 @@ package clickhouse
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"forebay/sinks"
@@ -11,16 +12,23 @@ import (
 // that, and there is no deleteOnNil.
 func (*Settings) AppliesDeletes() (onNil, ofEvents bool) { return false, true }
 
-// apply is [bulk.Config.Apply]. It gives a row for Debezium's tombstone, if the table can delete by
-// it. That matters once Kafka has compacted away the delete before it. Deletes keep all their fields,
-// which they would not under [sinks.Rows.Keyed].
+var errUnnamedRow = errors.New("the record is a tombstone, and its key lacks a column of the table's keys or TTL, so it names no row: " +
+	`sort the table by the record's key, or leave tombstones out with when = 'op != "d"'`)
+
+// apply is [bulk.Config.Apply].
 func (k *sink) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, rows *sinks.Rows) (refused, err error) {
-	t := k.table
-	if rec.Value != nil || t.replacing == nil || !t.replacing.takesTombstones {
+	return k.table.apply(ctx, m, rec, rows)
+}
+
+// apply gives a row for a tombstone, if the table can delete by it. For Debezium, that matters once Kafka
+// has compacted away the delete before it. Its deletes keep all their fields, which they would not under
+// [sinks.Rows.Keyed]. A decoded record always gets the fields of its key, as its tombstone will.
+func (t *table) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, rows *sinks.Rows) (refused, err error) {
+	if rec.Value != nil && !t.decodes || t.replacing == nil || !t.replacing.takesTombstones {
 		return sinks.ApplyAll(ctx, m, rec, rows)
 	}
 	keyed := *rows
-	keyed.Keyed = true
+	keyed.Keyed, keyed.DeleteOnNil = true, t.decodes
 	keyed.Key = make([]bool, len(m.Columns()))
 	for _, at := range t.replacing.keys {
 		c := &t.columns[at]
@@ -30,11 +38,14 @@ func (k *sink) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, row
 		}
 	}
 	refused, err = sinks.ApplyAll(ctx, m, rec, &keyed)
-	if refused != nil || len(keyed.List) > 0 && !t.replacing.namesRow(&keyed.List[0]) {
+	if len(keyed.List) > 0 && keyed.List[0].Op == sinks.OpDelete && !t.replacing.namesRow(&keyed.List[0]) {
+		keyed.List, refused = keyed.List[:0], errUnnamedRow
+	}
+	if refused != nil && !t.decodes { // the delete before it counts
 		return sinks.ApplyAll(ctx, m, rec, rows)
 	}
 	rows.List = keyed.List
-	return nil, err
+	return refused, err
 }
 
 // namesRow tells whether a row has a value for each column of the table's keys.
