@@ -78,7 +78,7 @@ func (f *filler) fitSchema(column int, field *typed.Field, v *Value) error {
 		return f.refuseSource(c, field, causeCoarse, c.Refuse(errWouldChange))
 	case rounds:
 		f.noteRounding(column, &given, v)
-	case l.target.PrecisionLoss == precisionRound || !l.roundsWithoutWidening(c, &given):
+	case l.target.PrecisionLoss == precisionRound || !l.roundsWithoutWidening(c, &given) && !l.roundsNested(c, &given):
 	case l.target.PrecisionLoss == precisionRefuse:
 		return f.refuseSource(c, field, causeCoarse, c.Refuse(errWouldChange))
 	default:
@@ -108,7 +108,7 @@ func (f *filler) fitSchemaOrMove(column int, field *typed.Field, v *Value) error
 	f.compareKind(column, field.Kind)
 	if _, err := l.fitSource(c, v); err != nil || c.Base == "uuid" && !isUUID(v.Bytes) {
 		*v = Value{}
-	} else if !l.dropsDigits(c, &given) {
+	} else if !l.dropsDigits(c, &given) && !l.roundsNested(c, &given) {
 		return nil
 	}
 	if wide, ok := l.widerColumn(c, field.Kind); ok && c.stored != nil && !l.accepts(c, given) && l.accepts(&wide, given) {

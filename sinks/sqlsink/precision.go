@@ -71,14 +71,12 @@ func (l *layout) dropsDigits(c *Column, v *Value) bool {
 }
 
 // roundsWithoutWidening tells whether a server drops digits of a value in a column that addColumns
-// does not widen for that value: an array, an interval, a float with a fixed number of places, or JSON
-// that stores numbers as floats. Such a value is refused only if the settings say so.
+// does not widen for that value: an array, an interval, or a float with a fixed number of places. Such
+// a value is refused only if the settings say so.
 func (l *layout) roundsWithoutWidening(c *Column, v *Value) bool {
 	switch t := c.StoredType(); {
 	case !l.traits.Server:
 		return false
-	case t.Class == JSON:
-		return l.rounds(c, v)
 	case t.Element != nil && v.Class == JSON:
 		_, err := jsonscan.Walk(v.Bytes, roundedElementFinder{l, &Column{Type: *t.Element, Rules: c.Rules}})
 		return errors.Is(err, errWouldChange)

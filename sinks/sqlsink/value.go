@@ -80,7 +80,7 @@ func (f *filler) fit(column int, v *Value) error {
 func (l *layout) rounds(c *Column, v *Value) bool {
 	switch t := c.StoredType(); {
 	case t.Class == JSON:
-		return l.traits.FloatJSON && t.Base == "json" && hasLongNumber(v)
+		return l.hasFloatJSON(c) && hasLongNumber(v, longNumberFinder{})
 	case t.Base == "time":
 		return v.Class != typed.Interval && typed.Rounds(&Type{Class: typed.Clock, Places: t.Places}, &c.Rules, v)
 	default:
@@ -88,22 +88,37 @@ func (l *layout) rounds(c *Column, v *Value) bool {
 	}
 }
 
+func (l *layout) hasFloatJSON(c *Column) bool {
+	return l.traits.FloatJSON && c.StoredType().Base == "json"
+}
+
+// roundsNested tells whether a column for JSON would change a number within a field that has a schema.
+func (l *layout) roundsNested(c *Column, v *Value) bool {
+	return l.hasFloatJSON(c) && hasLongNumber(v, longNumberFinder{isExact: true})
+}
+
 // hasLongNumber tells whether a value has, at any depth, a number that a float would change.
-func hasLongNumber(v *Value) bool {
+func hasLongNumber(v *Value, finder longNumberFinder) bool {
 	if v.Class != JSON && v.Class != Decimal {
 		return false
 	}
-	_, err := jsonscan.Walk(v.Bytes, longNumberFinder{})
+	_, err := jsonscan.Walk(v.Bytes, finder)
 	return errors.Is(err, errLongNumber)
 }
 
-type longNumberFinder struct{}
+type longNumberFinder struct {
+	// isExact is true if each digit counts. Otherwise a number may be a long print of a float.
+	isExact bool
+}
 
 var errLongNumber = errors.New("a float would change the number")
 
 // Visit implements [jsonscan.Visitor].
-func (longNumberFinder) Visit(_ []byte, v Value, _ int) error {
-	if v.Class == Decimal && typed.Rounds(&Type{Class: Float}, &typed.Rules{}, &v) {
+func (f longNumberFinder) Visit(_ []byte, v Value, _ int) error {
+	if v.Class != Decimal {
+		return nil
+	}
+	if _, same := typed.SameFloat(v.Bytes); !same && (f.isExact || typed.Rounds(&Type{Class: Float}, &typed.Rules{}, &v)) {
 		return errLongNumber
 	}
 	return nil

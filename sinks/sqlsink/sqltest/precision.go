@@ -169,7 +169,7 @@ func (c FieldCases) otherCoarseTypes(t *testing.T) {
 		cases = []values{{"numeric(4,1)[]", list, "[1.5,null]", "[1.5,1.26]"}, {"interval(0)", span, "2000000", "2500000"}}
 	}
 	if c.DB.FloatJSON {
-		cases = append(cases, values{"json", `"type":"string","name":"io.debezium.data.Json"`, `"[1.5]"`, `"[40558356105215713.5]"`})
+		cases = append(cases, values{"json", `"type":"string","name":"io.debezium.data.Json"`, `"[1.5]"`, `"[75745750256803.59]"`})
 	}
 	for i, v := range cases {
 		target := copyOf(fmt.Sprint("other_coarse", i))
