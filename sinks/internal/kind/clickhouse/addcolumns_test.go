@@ -42,7 +42,7 @@ func (d *database) addsFields(t *testing.T) {
 func (d *database) addsMappedColumns(t *testing.T) {
 	s, m := d.growing(t, "n UInt8"), withRest()
 	m.Columns = []sinks.Column{{Name: "price", Type: "decimal(9,2)"}, {Name: "later"}, {Name: "_partition"}, {Name: "_offset"}}
-	table := deliver(t, s, m, `{"n":1,"v":1}`, `{"n":2,"v":"x"}`)
+	table := deliver(t, s, m, `{"n":1,"v":1,"none":null}`, `{"n":2,"v":"x"}`)
 	d.hasColumns(t, s, "n UInt8", "_rest Nullable(String)", "price Nullable(Decimal(9, 2))",
 		"_partition Nullable(Int64)", "_offset Nullable(Int64)", "v Nullable(Int64)")
 	d.holds(t, s, `1 \N \N 3 1000 1 2 {"v":"x"} \N 3 1001 \N`)

@@ -17,7 +17,7 @@ import (
 func newTable(s *schema, m sinks.Mapper, settings *Settings) (*table, error) {
 	t := &table{needsField: sinks.HasFields(m), writer: writer{nulls: settings.Nulls, zone: s.capabilities.zone}}
 	described := mapped.Describe(m)
-	t.decodes = described.Decodes()
+	t.decodes, t.addsColumns = described.Decodes(), settings.AddColumns
 	t.readColumns(s, sinks.RulesOf(m, -1))
 	t.groupNested(described)
 	var names []string

@@ -45,7 +45,7 @@ type Settings struct {
 	// Table may begin with its database and a dot.
 	Table string `toml:"table" since:"0.4"`
 	Nulls nulls  `toml:"nulls" since:"0.4"`
-	// AddColumns adds the columns that the table lacks, and widens those that it has added.
+	// AddColumns adds the columns that the table lacks, and widens those that are too narrow.
 	AddColumns bool `toml:"addColumns,omitempty" since:"0.5"`
 	// IgnoreEventKey ends the warning of a sorting key that is not the key of the change events.
 	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`

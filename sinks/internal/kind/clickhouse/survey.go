@@ -81,7 +81,7 @@ func (s *survey) add(row *sinks.Row) {
 		s.addCell(row, i)
 	}
 	if t.matchesFields() {
-		s.fields.Add(slices.DeleteFunc(t.unused, func(f typed.Field) bool { return f.IsNil() && f.Kind == "" }))
+		s.fields.Add(t.unused)
 	}
 	s.writer.scanner.Reset()
 	for i, wider := range s.wider {

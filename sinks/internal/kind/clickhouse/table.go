@@ -21,6 +21,8 @@ type table struct {
 	matcher *typed.Matcher
 	// needsField is true if a row says nothing about its record unless a field fills a column.
 	needsField bool
+	// addsColumns is the setting addColumns.
+	addsColumns bool
 	// decodes is true if the fields are decoded by a schema, without an envelope.
 	decodes bool
 	watch   *typed.Watch
@@ -88,10 +90,13 @@ func (t *table) place(row *sinks.Row) (matched bool, err error) {
 	}
 	t.places, t.unused = columns, t.unused[:0]
 	for i, at := range columns {
-		if at < 0 {
-			t.unused = append(t.unused, row.Fields[i])
-		} else {
-			t.values[at], matched = row.Fields[i].Value, true
+		switch f := &row.Fields[i]; {
+		case at >= 0:
+			t.values[at], matched = f.Value, true
+		case t.addsColumns && f.IsNil() && f.Kind == "":
+			// Its first value brings the column. Until then, the row must be the same as afterwards.
+		default:
+			t.unused = append(t.unused, *f)
 		}
 	}
 	if at := t.timestamp; at >= 0 && t.values[at].Class == typed.Absent {
