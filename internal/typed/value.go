@@ -73,6 +73,8 @@ type Field struct {
 	Key bool
 	// Masked is true if mapping.mask has replaced the value, so that it cannot identify a row.
 	Masked bool
+	// Hashed is true if mapping.hash has replaced the value.
+	Hashed bool
 	// Schema describes the field at every depth. It is nil unless the record has a schema.
 	Schema *Schema
 }

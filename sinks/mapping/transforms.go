@@ -47,16 +47,53 @@ func (p *Program) transformFields(fields []typed.Field, rows *sinks.Rows) (_ []t
 	} else if fields, err = t.Fields(p.rowPlace(), fields); err != nil {
 		return nil, err
 	}
-	if !t.KeepsKey || !slices.ContainsFunc(fields, func(f typed.Field) bool { return f.Masked }) {
-		return fields, nil
+	if t.KeepsKey {
+		err = p.checkKey(fields, rows)
 	}
-	for _, column := range p.openKeyColumns(rows) {
-		fills := func(f typed.Field) bool { return f.Masked && typed.Fold(string(f.Name)) == typed.Fold(column) }
-		if slices.ContainsFunc(fields, fills) {
-			return nil, transform.MaskedKey(column)
+	return fields, err
+}
+
+// checkKey refuses a row whose key the transforms have made useless.
+func (p *Program) checkKey(fields []typed.Field, rows *sinks.Rows) error {
+	hasPlainKey := p.config.DecodesFields() && rows.DeleteOnNil && len(p.unwrapper.Key) == 0 && p.run.rec.Key != nil
+	if !slices.ContainsFunc(fields, func(f typed.Field) bool { return f.Masked || f.Hashed && hasPlainKey }) {
+		return nil
+	}
+	columns := p.openKeyColumns(rows)
+	for _, column := range columns {
+		switch f := fieldFor(fields, column); {
+		case f == nil:
+		case f.Masked:
+			return transform.MaskedKey(column)
+		case f.Hashed && hasPlainKey && len(columns) == 1 && !p.hashesPlainKey(column):
+			return fmt.Errorf("the key column %q is hashed under another name of its field, so a tombstone, which has no field names, "+
+				"would not find its row: list the field in mapping.hash under the name that gives this column", column)
 		}
 	}
-	return fields, nil
+	return nil
+}
+
+// hashesPlainKey tells whether a key that is a single value is hashed for a column.
+func (p *Program) hashesPlainKey(column string) bool {
+	key := typed.Field{Name: []byte(column)}
+	p.run.transformer.Column(&key)
+	return key.Hashed
+}
+
+// fieldFor returns the field that fills a column, or nil. A field's own name takes precedence.
+func fieldFor(fields []typed.Field, column string) *typed.Field {
+	folded := typed.Fold(column)
+	matches := func(name string) bool { return typed.Fold(name) == folded }
+	for _, fills := range []func(f typed.Field) bool{
+		func(f typed.Field) bool { return string(f.Name) == column },
+		func(f typed.Field) bool { return matches(string(f.Name)) },
+		func(f typed.Field) bool { return slices.ContainsFunc(f.Schema.OtherNames(), matches) },
+	} {
+		if at := slices.IndexFunc(fields, fills); at >= 0 {
+			return &fields[at]
+		}
+	}
+	return nil
 }
 
 // rowPlace returns the place in the record of the object that makes the current row. An object that

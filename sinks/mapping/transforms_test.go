@@ -195,6 +195,15 @@ func TestTransformsOfKeys(t *testing.T) {
 	// The sink must still see that the record's key is longer than its own.
 	p := s.program(with(excluding("shop"), func(c *mapping.Config) { c.Fields = "registry" }))
 	expectText(t, rowsText(t, p, record.Record{Key: []byte(`{"shop":"secret","id":7}`)}, upsert("id")), "delete shop:=absent id:=7")
+
+	// The rules name the field mail, and the key column has its earlier name.
+	aliased := record.Record{Key: []byte("m"), Value: s.avroOf("users", avroRecord("R", `{"name":"mail","aliases":["login"],"type":"string"}`), map[string]any{"mail": "m"})}
+	for want, c := range map[string]mapping.Config{
+		"refused: would not find its row": hashing("mail"), "refused: rows would merge": masking("mail"), "mail:string=" + hashOf("m"): hashing("login"),
+	} {
+		c.Fields = "registry"
+		expectText(t, rowsText(t, s.program(c), aliased, upsert("login")), want)
+	}
 }
 
 func TestANullStructGivesNullForEachFlattenedColumn(t *testing.T) {

@@ -190,7 +190,7 @@ func (t *Transformer) addField(p *Place, f *typed.Field) error {
 	switch {
 	case p.action != keep:
 		t.replace(p, &f.Value)
-		f.Masked = p.action == masked
+		f.Masked, f.Hashed = p.action == masked, p.action == hashed
 		if f.Kind != "" {
 			f.Kind = "string"
 		}
@@ -258,7 +258,7 @@ func (t *Transformer) Column(f *typed.Field) {
 		isColumn := len(names) == 1 || t.rules.separator != ""
 		if isColumn && p.action != removed && typed.Fold(strings.Join(names, t.rules.separator)) == typed.Fold(string(f.Name)) {
 			t.replace(p, &f.Value)
-			f.Masked = p.action == masked
+			f.Masked, f.Hashed = p.action == masked, p.action == hashed
 			return
 		}
 	}
