@@ -136,6 +136,9 @@ func (t *Transformer) appendObject(at *Place, schema *typed.Schema, object []byt
 		if p.action == removed || p.filters && !mayHaveMembers(&f.Value) {
 			continue
 		}
+		if p.action == hashed {
+			t.restore(at, &f)
+		}
 		if renames && p.newName != nil {
 			f.Name, hasNewNames = p.newName, true
 		}
@@ -157,7 +160,6 @@ func (t *Transformer) appendMember(p *Place, f *typed.Field, renames bool) error
 	if p.action == keep {
 		return t.appendInner(p, f.Schema, f.Value, renames)
 	}
-	t.logical.Restore(f.Schema, &f.Value) // so that its hash is that of the same value at the top
 	t.replace(p, &f.Value)
 	if !renames && p.action == hashed && f.Class == typed.Text {
 		if t.digests == nil {

@@ -53,6 +53,8 @@ type Rules struct {
 	pick      pickRule
 	hashKey   []byte
 	separator string
+	// unwraps is true if the records come in the envelopes of Kafka Connect.
+	unwraps bool
 	// hiding lists the paths of exclude, mask and hash.
 	hiding []string
 }
@@ -71,7 +73,7 @@ func Compile(m *sinks.Mapping, report setting.Report) *Rules {
 	if !m.Transforms() {
 		return nil
 	}
-	r := &Rules{hashKey: []byte(m.HashKey), separator: m.Flatten}
+	r := &Rules{hashKey: []byte(m.HashKey), separator: m.Flatten, unwraps: m.Unwrap != ""}
 	for key, path := range Paths(m) {
 		steps := strings.Split(path, ".")
 		if slices.Contains(steps, "") || slices.Contains(steps, "*") || strings.Contains(path, "[") && strings.Contains(path, "]") {

@@ -180,10 +180,19 @@ func (t *Transformer) flatten(p *Place, f *typed.Field) (err error) {
 		m.Key, m.Connect = f.Key, f.Connect
 		if m.Schema = p.from.Member(i, m.Name); m.Schema != nil {
 			m.Kind = m.Schema.Column
-			t.logical.Restore(m.Schema, &m.Value)
+			t.restore(p, m)
 		}
 	}
 	return t.addFields(p, members, f)
+}
+
+// restore gives a member of the object at a place the value that it would have at the top level, so
+// that it also has the same hash. Only Connect's floats are respelled there: JSON Schema keeps 1.50.
+func (t *Transformer) restore(at *Place, m *typed.Field) {
+	keepsSpelling := m.Class == typed.Decimal && !t.rules.unwraps
+	if !keepsSpelling || t.member(at, m.Name, m.Schema).action != hashed {
+		t.logical.Restore(m.Schema, &m.Value)
+	}
 }
 
 func (t *Transformer) addField(p *Place, f *typed.Field) error {
