@@ -95,6 +95,7 @@ func (c FieldCases) precision(t *testing.T) {
 	t.Run("Settings", c.precisionSettings)
 	t.Run("AddColumns", c.precisionWithAddColumns)
 	t.Run("OtherTypes", c.otherCoarseTypes)
+	t.Run("Arrays", c.growingArrays)
 	t.Run("Key", c.coarseKey)
 	t.Run("Version", c.coarseVersion)
 }
@@ -189,6 +190,23 @@ func (c FieldCases) otherCoarseTypes(t *testing.T) {
 		l.accepts(finer)
 		noticesHave(t, l.sink)
 	}
+}
+
+func (c FieldCases) growingArrays(t *testing.T) {
+	if c.isFile() || c.DB.Kind.Name != "postgres" {
+		t.Skip("only PostgreSQL has arrays")
+	}
+	row := func(id int, integer, count string, scale int) record.Record {
+		const decimals = `"type":"array","items":{"type":"bytes","name":"org.apache.kafka.connect.data.Decimal",` +
+			`"parameters":{"scale":"%d","connect.decimal.precision":"%d"}}`
+		return inserted(1, intColumn("id", id),
+			sourceColumn{"counts", `"type":"array","items":{"type":"` + integer + `"}`, "[" + count + "]"},
+			sourceColumn{"prices", fmt.Sprintf(decimals, scale, 4+scale), `["B88="]`})
+	}
+	l := c.leaders(t, copyOf("growing_arrays"), ofEvents())
+	l.accepts(row(1, "int32", "1", 2))
+	l.accepts(row(2, "int64", "5000000000", 3))
+	c.DB.Expect(t, "SELECT counts::text, prices::text FROM growing_arrays ORDER BY id", "{1}|{19.990} {5000000000}|{1.999}")
 }
 
 func (c FieldCases) coarseKey(t *testing.T) {
