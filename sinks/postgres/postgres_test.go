@@ -48,8 +48,11 @@ func flavor(server *testserver.Server) *sqltest.Flavor {
 	}
 }
 
-// quick turns off syncs. The tests kill processes, never the machine.
-func quick() testserver.Options { return testserver.Options{Args: []string{"-c", "fsync=off"}} }
+// quick turns off syncs, because the tests kill processes and never the machine. It also turns off JIT,
+// which would compile the catalog queries of each sink that opens.
+func quick() testserver.Options {
+	return testserver.Options{Args: []string{"-c", "fsync=off", "-c", "jit=off"}}
+}
 
 func TestPostgres(t *testing.T) {
 	f := flavor(testserver.Postgres(t, quick()))
