@@ -42,6 +42,16 @@ func FromKafka(b record.Batch) record.Batch {
 // digests has those of each offset's rows.
 type digests map[int64][]uint64
 
+// offsetOf finds the record of a row that does not name one, or returns -1. The records' rows must differ.
+func (d digests) offsetOf(digest uint64) int64 {
+	for offset, rows := range d {
+		if slices.Contains(rows, digest) {
+			return offset
+		}
+	}
+	return -1
+}
+
 func compare(t testing.TB, r readback.Reader, batches []record.Batch) (string, error) {
 	read := readByOffset
 	if _, keyed := r.(readback.KeyedReader); keyed {
@@ -86,8 +96,14 @@ func readByOffset(t testing.TB, r readback.Reader, batches []record.Batch) (want
 		}
 	}
 	offsets := slices.Collect(maps.Keys(wanted))
+	if r.Traits().Anonymous {
+		wanted[-1] = nil
+	}
 	spans := map[readback.Stream]readback.Span{e.Stream: {First: slices.Min(offsets), Last: slices.Max(offsets)}}
-	err = r.Scan(t.Context(), readback.Scope{Spans: spans}, func(row readback.Row) error {
+	err = r.Scan(t.Context(), readback.Scope{Spans: spans, Has: func(record.BatchID) bool { return true }}, func(row readback.Row) error {
+		if r.Traits().Anonymous {
+			row.Stream, row.Offset = e.Stream, wanted.offsetOf(row.Digest)
+		}
 		if row.Stream == e.Stream {
 			found[row.Offset] = append(found[row.Offset], row.Digest)
 		}
