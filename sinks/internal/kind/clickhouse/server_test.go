@@ -79,6 +79,7 @@ func TestOnChDB(t *testing.T) {
 	t.Run("RestColumns", d.restColumns)
 	t.Run("RestKeys", d.restKeys)
 	t.Run("RestUnderASchema", d.restUnderASchema)
+	t.Run("Registry", d.registry)
 }
 
 func TestOnDebiansServer(t *testing.T) {
