@@ -12,6 +12,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
+	"forebay/sinks/internal/crosstest"
 	"forebay/sinks/sqlsink"
 	"forebay/sinks/sqlsink/sqltest"
 )
@@ -50,6 +51,7 @@ func TestMariaDB(t *testing.T) {
 	t.Run("Password", func(t *testing.T) { password(t, f.New(t)) })
 	t.Run("Serials", func(t *testing.T) { serialAtItsEnd(t, f.New(t)) })
 	t.Run("TypeTable", func(t *testing.T) { typeTable(t, f.New(t)) })
+	t.Run("AcrossFormats", func(t *testing.T) { crosstest.Run(t, crosstest.Seeds{First: 4000, Count: 2}, crosstest.Server(f)) })
 	t.Run("UnfitTables", func(t *testing.T) { unfitTables(t, f.New(t)) })
 	t.Run("ApplicationTables", func(t *testing.T) { applicationTables(t, f) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })
@@ -66,6 +68,7 @@ func TestMySQL(t *testing.T) {
 	t.Run("Password", func(t *testing.T) { password(t, f.New(t)) })
 	t.Run("Serials", func(t *testing.T) { serialAtItsEnd(t, f.New(t)) })
 	t.Run("TypeTable", func(t *testing.T) { typeTable(t, f.New(t)) })
+	t.Run("AcrossFormats", func(t *testing.T) { crosstest.Run(t, crosstest.Seeds{First: 5000, Count: 2}, crosstest.Server(f)) })
 	t.Run("UnfitTables", func(t *testing.T) { unfitTables(t, f.New(t)) })
 	t.Run("ApplicationTables", func(t *testing.T) { applicationTables(t, f) })
 	t.Run("RightsOf03", func(t *testing.T) { rightsOf03(t, f.New(t)) })

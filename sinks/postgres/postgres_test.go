@@ -20,6 +20,7 @@ import (
 	"forebay/internal/test/subprocess"
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
+	"forebay/sinks/internal/crosstest"
 	"forebay/sinks/sqlsink"
 	"forebay/sinks/sqlsink/sqltest"
 )
@@ -62,6 +63,7 @@ func TestPostgres(t *testing.T) {
 	t.Run("Parsers", func(t *testing.T) { parsers(t, f.New(t)) })
 	t.Run("Serials", func(t *testing.T) { serials(t, f.New(t)) })
 	t.Run("TypeTable", func(t *testing.T) { typeTable(t, f.New(t)) })
+	t.Run("AcrossFormats", func(t *testing.T) { crosstest.Run(t, crosstest.Seeds{First: 3000, Count: 2}, crosstest.Server(f)) })
 	t.Run("Transaction", func(t *testing.T) { transaction(t, f.New(t)) })
 	t.Run("TLS", func(t *testing.T) { secured(t, f.New(t)) })
 	t.Run("Addresses", func(t *testing.T) { addresses(t, f.New(t)) })

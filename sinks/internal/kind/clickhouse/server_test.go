@@ -80,6 +80,7 @@ func TestOnChDB(t *testing.T) {
 	t.Run("RestKeys", d.restKeys)
 	t.Run("RestUnderASchema", d.restUnderASchema)
 	t.Run("Registry", d.registry)
+	t.Run("AcrossFormats", d.acrossFormats)
 }
 
 func TestOnDebiansServer(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/format"
+	"forebay/sinks/internal/crosstest"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 	"forebay/sinks/sinktest"
@@ -29,6 +30,7 @@ func TestIcebergCases(t *testing.T) {
 func TestIcebergOnTheRealCatalog(t *testing.T) {
 	url := "http://" + testserver.Iceberg(t, testserver.Options{}).Addr
 	t.Run("Cases", func(t *testing.T) { runCases(t, url) })
+	t.Run("AcrossFormats", func(t *testing.T) { acrossFormats(t, url, crosstest.Seeds{First: 7000, Count: 6}) })
 	t.Run("Suite", func(t *testing.T) {
 		sinktest.Run(t, func(t testing.TB) *sinktest.Harness { return harness(newLake(t, url)) })
 	})
