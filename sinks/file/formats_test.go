@@ -15,6 +15,11 @@ func TestAcrossFormats(t *testing.T) {
 			Columns: crosstest.StatedColumns, New: directoryOf("parquet", crosstest.ParquetRows),
 		})
 	})
+	t.Run("parquet by schema", func(t *testing.T) {
+		crosstest.Run(t, crosstest.Seeds{First: 1500, Count: 2}, crosstest.Sink{
+			Columns: crosstest.RecordColumns, New: directoryOf("parquet", crosstest.ParquetRows),
+		})
+	})
 	t.Run("csv", func(t *testing.T) {
 		crosstest.Run(t, crosstest.Seeds{First: 2000, Count: 2}, crosstest.Sink{
 			Columns: crosstest.StatedColumns, New: directoryOf("csv", crosstest.CSVRows), BytesAsBase64: true,
