@@ -3,6 +3,7 @@ package datafile
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 
@@ -46,9 +47,10 @@ type schemaFit struct {
 	recoding *recoding
 }
 
-// schemaOf returns nil under "unwrap", where nested fields are JSON text as in earlier releases.
+// schemaOf returns nil under "unwrap", where nested fields are JSON text as in earlier releases. A list of
+// single values is a list there too, so its elements must grow with their schema.
 func (l *layout) schemaOf(f *typed.Field) *typed.Schema {
-	if l.isCopy {
+	if l.isCopy && !strings.HasSuffix(f.Kind, "[]") {
 		return nil
 	}
 	return f.Schema
