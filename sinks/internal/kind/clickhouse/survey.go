@@ -97,6 +97,10 @@ func (s *survey) needs(c *column, wider *kind, v *typed.Value) bool {
 		return v.Class == typed.Local || v.Class == typed.Time
 	}
 	holds := func(k *kind) bool {
+		if k.form == scalar && !k.isFloat() { // it refuses what it would round, so nothing needs spelling
+			converted := *v
+			return typed.Convert(&k.Type, &c.rules, &converted) == nil
+		}
 		s.writer.lost = false
 		spelled, err := s.writer.append(s.spelled[:0], k, &c.rules, new(*v))
 		s.spelled = spelled

@@ -27,8 +27,8 @@ var plainType = regexp.MustCompile(`^((?:Array\()?(?:Nullable\()?)(\w+(?:\(\d+, 
 func (c *column) widest(hasSchema bool) *widerType {
 	parts := plainType.FindStringSubmatch(c.sql)
 	isOwn := c.field != "" && strings.Contains(c.sql, "Nullable(")
-	takesField := !c.origin && (c.cell < 0 || c.byField)
-	if parts == nil || !isOwn && (!hasSchema || !takesField) {
+	followsSchema := hasSchema && c.field == "" && !c.origin && (c.cell < 0 || c.byField)
+	if parts == nil || !isOwn && !followsSchema {
 		return nil
 	}
 	var sql string
