@@ -139,6 +139,9 @@ func (o *oracle) compare(want value, got Cell) error {
 	case got.Form == Scalar && o.sameScalar(want, got):
 		return nil
 	}
+	if want.kind == blob && !want.null {
+		return fmt.Errorf("got %v, want the bytes %q", got, want.spelled)
+	}
 	return fmt.Errorf("got %v, want %s", got, document(want, jsonScalar))
 }
 
