@@ -95,6 +95,9 @@ func Run(t *testing.T, seeds Seeds, sink Sink) {
 		seeds.Count = n
 	}
 	for _, f := range formats() {
+		if sink.Columns == RecordColumns && f.fields == sinks.FieldsJSON {
+			continue // only a schema gives such columns
+		}
 		for seed := seeds.First; seed < seeds.First+seeds.Count; seed++ {
 			t.Run(fmt.Sprintf("%s/seed%d", f.name, seed), func(t *testing.T) {
 				s := drawStory(seed, f, &sink)
