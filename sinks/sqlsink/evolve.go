@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"forebay/internal/typed"
@@ -135,14 +136,23 @@ func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, 
 	}
 	f.outgrown = f.outgrown || ok && l.target.AddColumns
 	alter := l.alterAdvice(f.table, c, wide.SQL)
-	if cause == causeCoarse {
+	switch {
+	case cause == causeCoarse:
 		reason = c.Refuse(l.coarseReason(c, alter))
-	} else {
+	case c.holdsNumbers() && slices.Contains(timeClasses, field.Class): // no ALTER knows the unit of the stored numbers
+		reason = c.Refuse(errTimeAsNumber)
+	default:
 		reason = c.Refuse(errCannotHold(alter))
 	}
 	f.note(refusal(cause, c.Name, reason))
 	return reason
 }
+
+var (
+	timeClasses     = []typed.Class{typed.Time, typed.Local, typed.Date, typed.Clock}
+	errTimeAsNumber = errors.New(`cannot hold the source's value, which is a time: to store it as a number, ` +
+		`give the column a unit in mapping.columns, such as unit = "ms", or else replace the column with one for times`)
+)
 
 func errCannotHold(alter string) error {
 	return fmt.Errorf("cannot hold the source's value: %s", alter)

@@ -96,6 +96,7 @@ func (c FieldCases) precision(t *testing.T) {
 	t.Run("AddColumns", c.precisionWithAddColumns)
 	t.Run("OtherTypes", c.otherCoarseTypes)
 	t.Run("Arrays", c.growingArrays)
+	t.Run("TimeAsNumber", c.timeAsNumber)
 	t.Run("Key", c.coarseKey)
 	t.Run("Version", c.coarseVersion)
 }
@@ -207,6 +208,12 @@ func (c FieldCases) growingArrays(t *testing.T) {
 	l.accepts(row(1, "int32", "1", 2))
 	l.accepts(row(2, "int64", "5000000000", 3))
 	c.DB.Expect(t, "SELECT counts::text, prices::text FROM growing_arrays ORDER BY id", "{1}|{19.990} {5000000000}|{1.999}")
+}
+
+func (c FieldCases) timeAsNumber(t *testing.T) {
+	c.DB.Exec(t, "CREATE TABLE time_as_number (id int PRIMARY KEY, seen bigint)")
+	l := c.leaders(t, upsertInto("time_as_number"), ofEvents())
+	l.refuses(inserted(1, intColumn("id", 1), timeColumn("seen", 0)), "give the column a unit")
 }
 
 func (c FieldCases) coarseKey(t *testing.T) {
