@@ -71,7 +71,8 @@ type Schema struct {
 	guid Ref
 	// file is set if the schema comes from a file instead of a registry.
 	file string
-	history
+	// history is a pointer because released programs may compare schemas.
+	*history
 }
 
 func (s *Schema) ref() Ref { return cmp.Or(s.guid, Ref{ID: s.ID}) }
@@ -121,7 +122,7 @@ func compile(sources []source) (s *Schema, err error) {
 		}
 	}()
 	main := sources[len(sources)-1]
-	s = &Schema{ID: main.ID, Format: cmp.Or(main.Type, Avro)}
+	s = &Schema{ID: main.ID, Format: cmp.Or(main.Type, Avro), history: new(history)}
 	switch s.Format {
 	case Avro:
 		s.codec, err = compileAvro(sources)
