@@ -49,9 +49,10 @@ type (
 	Type = typed.Type
 	// Field is a named value of a record.
 	Field = typed.Field
-	// FieldSchema describes a Field at every depth, and Shape is its plain form.
+	// FieldSchema describes a Field at every depth.
 	FieldSchema = typed.Schema
-	Shape       = typed.Shape
+	// Shape is the plain form of a FieldSchema.
+	Shape = typed.Shape
 	// Rules are what a mapping says about the values of one column.
 	Rules = typed.Rules
 	// Unit says what a number in a column for times counts.

@@ -88,7 +88,7 @@ func (t *dataType) clone() *dataType {
 	c := *t
 	c.element, c.fields = t.element.clone(), nil
 	for _, f := range t.fields {
-		c.fields = append(c.fields, &field{f.id, f.name, slices.Clone(f.aliases), f.dataType.clone()})
+		c.fields = append(c.fields, &field{f.id, f.name, slices.Clone(f.aliases), f.clone()})
 	}
 	return &c
 }
