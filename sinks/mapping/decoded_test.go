@@ -345,7 +345,8 @@ func TestSchemaFiles(t *testing.T) {
 	files := map[string]string{
 		"common/money.proto": money, "shop/order.proto": order, "two.proto": `syntax = "proto3"; message A { int32 a = 1; } message B { int32 b = 1; }`,
 		"lost.proto": `syntax = "proto3"; import "nowhere/lost.proto";`, "order.avsc": avroRecord("O", `{"name":"id","type":"int"}`),
-		"bad.avsc": `{"type":"record"`, "order.txt": order,
+		"bad.avsc": `{"type":"record"`, "order.txt": order, "empty.avsc": "\n",
+		"commented.avsc": "/* A \"license\"\n */" + avroRecord("O", `{"name":"id","doc":"\" http://example.com/*","type":"int"} // the id`+"\n"),
 	}
 	files["order.desc"] = descriptorSet(t, files, "shop/order.proto", "two.proto")
 	dir := t.TempDir()
@@ -392,6 +393,8 @@ func TestSchemaFiles(t *testing.T) {
 		"a key without a schema": {protobuf("two.proto", "B"), record.Record{Key: []byte{8, 7}}, upsert, "refused: set mapping.keySchemaFile"},
 		"Avro":                   {avro, record.Record{Value: []byte{14}}, onlyColumns, "id:int32=7"},
 		"other Avro":             {avro, record.Record{Value: []byte{14, 2}}, onlyColumns, "refused: no Avro of the schema in order.avsc"},
+		"comments":               {mapping.Config{Fields: "avro", SchemaFile: "commented.avsc"}, record.Record{Value: []byte{14}}, onlyColumns, "id:int32=7"},
+		"an empty file":          {mapping.Config{Fields: "avro", SchemaFile: "empty.avsc"}, record.Record{}, onlyColumns, "refused: is empty"},
 		"an invalid schema":      {mapping.Config{Fields: "avro", SchemaFile: "bad.avsc"}, record.Record{}, onlyColumns, "refused: bad.avsc is no usable schema"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -32,14 +33,18 @@ func (r FileReader) Read(format Format, path string) ([]sinks.SchemaText, error)
 	if err != nil {
 		return nil, err
 	}
-	if format == Protobuf && filepath.Ext(path) != ".proto" {
+	if format == Protobuf && !strings.EqualFold(filepath.Ext(path), ".proto") {
 		return splitDescriptorSet(content)
 	}
 	if content, err = r.Text(path); err != nil {
 		return nil, err
 	}
 	main := sinks.SchemaText{Name: filepath.Base(path), Text: string(content)}
+	if strings.TrimSpace(main.Text) == "" {
+		return nil, errors.New("the file is empty")
+	}
 	if format != Protobuf {
+		main.Text = withoutComments(main.Text)
 		return []sinks.SchemaText{main}, nil
 	}
 	if path, err = filepath.Abs(path); err != nil {
@@ -48,6 +53,18 @@ func (r FileReader) Read(format Format, path string) ([]sinks.SchemaText, error)
 	w := importWalk{read: r.Text, dir: filepath.Dir(path), seen: map[string]bool{}}
 	err = w.add(main)
 	return w.texts, err
+}
+
+var stringOrComment = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"|//[^\r\n]*|/\*.*?\*/`)
+
+// withoutComments removes the comments that Avro's Java library accepts in a schema's JSON.
+func withoutComments(schema string) string {
+	return stringOrComment.ReplaceAllStringFunc(schema, func(match string) string {
+		if match[0] == '"' {
+			return match
+		}
+		return " "
+	})
 }
 
 // splitDescriptorSet returns each file of a set in base64, as a registry would hold it.
