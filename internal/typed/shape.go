@@ -16,6 +16,8 @@ type Shape struct {
 	Aliases []string
 	// Kind is that of a column, unless there are parts.
 	Kind string
+	// Places is the number of digits after the second that a time has in Avro, or 0 if it is unknown.
+	Places int
 	// Closed is true if a value can have no members but those of the schema, at any depth.
 	Closed bool
 	// Parts are the members of a struct, the element of a list, or the key and the value of a map.

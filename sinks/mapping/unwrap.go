@@ -221,7 +221,11 @@ func (p *Program) nameKey(rows *sinks.Rows) error {
 		return errors.New("the record deletes, and its key is no struct: name the one column that it holds in the sink's key, " +
 			"or give the key's columns a value in mapping.columns")
 	default:
-		p.event.fields, p.event.hasPlainKey = []typed.Field{{Name: []byte(open[0]), Value: key, Key: true}}, true
+		field := typed.Field{Name: []byte(open[0]), Value: key, Key: true}
+		if field.Schema = p.unwrapper.PlainKeySchema; field.Schema != nil {
+			field.Kind = field.Schema.Column
+		}
+		p.event.fields, p.event.hasPlainKey = []typed.Field{field}, true
 	}
 	return nil
 }

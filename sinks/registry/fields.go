@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
+	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
 )
 
@@ -64,7 +65,8 @@ func (r *FieldReader) Read(dst []typed.Field, s *Schema, payload string) (d enve
 func addField(dst []typed.Field, s *typed.Schema) []typed.Field {
 	dst = slices.Grow(dst, 1)[:len(dst)+1]
 	f := &dst[len(dst)-1]
-	f.Name, f.Kind, f.Schema, f.Key, f.Masked = typed.OfText(s.Name).Bytes, s.Column, s, false, false
+	f.Name, f.Kind, f.Schema = typed.OfText(s.Name).Bytes, s.Column, s
+	f.Key, f.Masked, f.Hashed = false, false, false
 	return dst
 }
 
@@ -89,12 +91,22 @@ func (r *FieldReader) readAvro(d *envelope.Decoded, s *Schema, root *avroType, p
 		d.Fields, err = w.readFields(d.Fields, t, s.describe(t.shape))
 	} else {
 		err = w.read(t, &d.Plain, 0)
+		l := t.describe(describer{logical: true})
+		describeTime(d, typed.Shape{Kind: l.kind, Places: l.places})
 	}
 	r.nested = w.out
 	if err == nil && w.data != "" { // a sign of the wrong schema
 		err = fmt.Errorf("%d bytes are left over", len(w.data))
 	}
 	return err
+}
+
+// describeTime keeps the schema of a single value that is a time, because a text column spells a time
+// by its schema.
+func describeTime(d *envelope.Decoded, shape typed.Shape) {
+	if class := d.Plain.Class; class == typed.Time || class == typed.Local || class == typed.Clock {
+		d.PlainSchema = typed.NewSchema(shape)
+	}
 }
 
 func (w *avroWriter) readFields(dst []typed.Field, record *avroType, described *typed.Schema) ([]typed.Field, error) {
@@ -159,6 +171,7 @@ func (r *FieldReader) readProtobuf(d *envelope.Decoded, s *Schema, c *protobufCo
 		var plain typed.Value
 		err = w.message(plan, data, &plain, 0)
 		d.Plain = plain
+		describeTime(d, typed.Shape{Kind: sinks.KindMicros})
 	}
 	r.nested = w.out
 	return err

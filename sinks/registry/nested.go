@@ -20,6 +20,8 @@ const maxShapeDepth, maxShapeParts = 32, 2000
 // themselves.
 type level struct {
 	kind string
+	// places is [typed.Shape.Places].
+	places int
 	// id identifies a type that may hold itself. It is "" for others.
 	id string
 	// parts of the kind "json" are what the value may hold.
@@ -65,7 +67,7 @@ func (p part) shape(around []string, room *int) typed.Shape {
 	if l.kind == kindJSON || l.id != "" && slices.Contains(around, l.id) || l.kind == typed.KindStruct && !l.hasUsableNames() {
 		return s
 	}
-	s.Kind = l.kind
+	s.Kind, s.Places = l.kind, l.places
 	for _, inner := range l.parts {
 		s.Parts = append(s.Parts, inner.shape(append(around, l.id), room))
 	}
@@ -97,12 +99,15 @@ func (f field) withType(open func() level) field {
 	return f
 }
 
+// secondPlaces has the digits after the second, by the last word of a logical type.
+var secondPlaces = map[string]int{"millis": 3, "micros": 6, "nanos": 9}
+
 func (t *avroType) level() level { return t.describe(describer{}) }
 
 func (t *avroType) describe(d describer) level {
 	t, _ = t.withoutNull()
 	if d.logical && t.meaning != nil {
-		return level{kind: t.meaning.Kind()}
+		return level{kind: t.meaning.Kind(), places: secondPlaces[t.logical[strings.LastIndexByte(t.logical, '-')+1:]]}
 	}
 	l := level{kind: t.columnKind()}
 	for _, inner := range t.parts {

@@ -18,7 +18,7 @@ func (l *layout) spellDecoded(c *Column, field *typed.Field, v *Value) {
 	holdsJSON := !l.traits.Server && field.Kind == "json" && (c.note.kind == "" || c.note.kind == "json")
 	if holdsJSON && v.Class != JSON && !c.Key {
 		*v = Value{Class: JSON, Checked: v.Checked, Bytes: envelope.AppendJSON(nil, v)}
-	} else if text, ok := byname.AppendMoment(nil, field.Kind, v); ok {
+	} else if text, ok := byname.AppendTime(nil, field.Schema, v); ok {
 		*v = Value{Class: Text, Checked: true, Bytes: text}
 	}
 }

@@ -15,6 +15,8 @@ type Decoded struct {
 	IsRecord bool
 	Fields   []typed.Field
 	Plain    typed.Value
+	// PlainSchema is nil unless Plain is a time.
+	PlainSchema *typed.Schema
 	// Type is the full name of the record or message, or "".
 	Type string
 }
@@ -49,7 +51,7 @@ func (r *Reader) decodeKey(e *Event, key []byte) error {
 	case d.IsRecord:
 		r.key, e.Key = d.Fields, d.Fields
 	default:
-		e.PlainKey = d.Plain
+		e.PlainKey, e.PlainKeySchema = d.Plain, d.PlainSchema
 	}
 	return nil
 }

@@ -33,6 +33,8 @@ type Event struct {
 	// Key is empty if the record's key is no struct. A delete then has the key in PlainKey.
 	Key      []typed.Field
 	PlainKey typed.Value
+	// PlainKeySchema is [Decoded.PlainSchema] for that key.
+	PlainKeySchema *typed.Schema
 	// Source is the JSON object that tells where the change was made, or nil.
 	Source []byte
 	// Type is the full name of the value's schema, or "".

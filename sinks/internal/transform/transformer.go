@@ -267,7 +267,7 @@ func (t *Transformer) Column(f *typed.Field) {
 		isColumn := len(names) == 1 || t.rules.separator != ""
 		if isColumn && p.action != removed && typed.Fold(strings.Join(names, t.rules.separator)) == typed.Fold(string(f.Name)) {
 			t.replace(p, &f.Value)
-			f.Masked, f.Hashed = p.action == masked, p.action == hashed
+			f.Kind, f.Schema, f.Masked, f.Hashed = "", nil, p.action == masked, p.action == hashed
 			return
 		}
 	}

@@ -65,6 +65,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("WideRows", c.wideRows)
 	t.Run("Drift", c.drift)
 	t.Run("LeavesMappingSchema", c.leavesMappingSchema)
+	t.Run("DeletesByATime", c.deletesByATime)
 	t.Run("TablePerType", c.tablePerType)
 }
 

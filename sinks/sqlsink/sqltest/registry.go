@@ -2,6 +2,7 @@ package sqltest
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math/big"
 	"net/http/httptest"
@@ -51,6 +52,9 @@ func (c FieldCases) leavesMappingSchema(t *testing.T) {
 		{"name":"price","type":{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}},
 		{"name":"made","type":{"type":"long","logicalType":"timestamp-millis"}},
 		{"name":"seen","type":{"type":"long","logicalType":"timestamp-micros"}},
+		{"name":"wall","type":{"type":"long","logicalType":"local-timestamp-millis"}},
+		{"name":"opens","type":{"type":"long","logicalType":"time-micros"}},
+		{"name":"exact","type":{"type":"long","logicalType":"timestamp-nanos"}},
 		{"name":"due","type":{"type":"int","logicalType":"date"}},{"name":"token","type":{"type":"string","logicalType":"uuid"}},
 		{"name":"tags","type":{"type":"array","items":"string"}},
 		{"name":"home","type":{"type":"record","name":"Home","fields":[{"name":"city","type":"string"},{"name":"zip","type":"int"}]}},`
@@ -61,7 +65,7 @@ func (c FieldCases) leavesMappingSchema(t *testing.T) {
 		value := object{
 			"id": id, "userId": 7, "ratio": 0.1, "paid": true, "seal": []byte{0xff}, "either": "1", "price": big.NewRat(21, 2),
 			"made": 1500, "seen": 1500, "due": 1, "token": "123e4567-e89b-12d3-a456-426614174000", "tags": []any{"a"},
-			"home": object{"city": "Oslo", "zip": 1},
+			"home": object{"city": "Oslo", "zip": 1}, "wall": 1500, "opens": 1500, "exact": 1500000,
 		}
 		maps.Copy(value, more)
 		return value
@@ -79,7 +83,7 @@ func (c FieldCases) leavesMappingSchema(t *testing.T) {
 		old(order(2, object{"remark": "c"})), next(order(3, object{"note": "d", "added": 1})),
 	)
 	upsert := copyOf("moved_copy")
-	upsert.Key, upsert.Absent = []string{"id", "made", "price", "due"}, sqlsink.Reset
+	upsert.Key, upsert.Absent = []string{"id", "made", "price", "due", "wall", "opens", "exact"}, sqlsink.Reset
 	insert := insertInto("moved_log")
 	insert.AddColumns = true
 	for want, target := range map[string]sqlsink.Target{"a|NULL b|NULL c|NULL d|1": insert, "a|NULL c|NULL d|1": upsert} {
@@ -98,6 +102,20 @@ func (c FieldCases) leavesMappingSchema(t *testing.T) {
 		}
 	}
 	auditFinds(t, c.sink(t, insert, a.mapping), recs)
+}
+
+// deletesByATime has tombstones whose key is a single time, which some databases store as text.
+func (c FieldCases) deletesByATime(t *testing.T) {
+	for i, logical := range []string{"timestamp-millis", "timestamp-micros", "local-timestamp-millis", "time-micros"} {
+		a, keySchema := newAvroTopic(t), `{"type":"long","logicalType":"`+logical+`"}`
+		reading := a.register("Reading", `{"name":"seen","type":`+keySchema+`},{"name":"n","type":"int"}`)
+		recs := Lines(reading(object{"seen": 1000, "n": 1}), reading(object{"seen": 2000, "n": 2}), "")
+		recs[2].Key, recs[2].Value = rt.Avro(t, a.registry.Add("key", rt.Schema{Text: keySchema}), 1000, keySchema), nil
+		target := copyOf(fmt.Sprint("by_time_", i))
+		target.Key, target.DeleteOnNil = []string{"seen"}, true
+		Deliver(t, Open(t, c.sink(t, target, a.mapping), 1, 1), 1, 1, recs)
+		c.DB.Expect(t, "SELECT n FROM "+target.Table, "2")
+	}
 }
 
 // tablePerType has a table for each type of record. The audit and the trial each begin with an empty

@@ -93,6 +93,7 @@ func TestATableOfMappingSchemaContinuesUnderFields(t *testing.T) {
 	const common = `{"name":"userId","type":"int"},{"name":"either","type":["long","string"]},{"name":"seal","type":"bytes"},
 		{"name":"at","type":{"type":"long","logicalType":"timestamp-millis"}},{"name":"tags","type":{"type":"map","values":"bytes"}},
 		{"name":"text","type":{"type":"long","logicalType":"timestamp-micros"}},
+		{"name":"wall","type":{"type":"long","logicalType":"local-timestamp-millis"}},
 		{"name":"items","type":{"type":"array","items":{"type":"record","name":"Item","fields":[
 			{"name":"price","type":{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}},{"name":"ratio","type":"float"},`
 	old := l.version("t-value", common+`{"name":"due","type":{"type":"int","logicalType":"date"}}]}}}`)
@@ -101,7 +102,8 @@ func TestATableOfMappingSchemaContinuesUnderFields(t *testing.T) {
 	order := func(item object) object {
 		item["price"], item["ratio"] = big.NewRat(995, 100), 0.1
 		return object{
-			"userId": 7, "either": "1", "seal": []byte{0xff}, "at": 1500, "text": 1500, "tags": object{"k": []byte{0xfe}}, "items": []any{item},
+			"userId": 7, "either": "1", "seal": []byte{0xff}, "at": 1500, "text": 1500, "wall": 1500,
+			"tags": object{"k": []byte{0xfe}}, "items": []any{item},
 		}
 	}
 	l.settings.Types = map[string]string{"text": "string"}
@@ -123,7 +125,7 @@ func TestATableOfMappingSchemaContinuesUnderFields(t *testing.T) {
 	later := order(object{"day": 2, "sku": "a"})
 	later["note"] = "new"
 	second := l.apply(pairBatch(2, "", old(order(object{"due": 3})), "", next(later)))
-	l.hasColumns("userId either seal at tags text items p o note")
+	l.hasColumns("userId either seal at tags text wall items p o note")
 	l.has("either", `"1"`, `"1"`, `"1"`)
 	l.has("note", "new")
 	if unproved := l.finds("equal", first, second); len(unproved) > 0 {
@@ -139,6 +141,21 @@ const (
 
 func (l avroLake) upserts(key ...string) {
 	l.settings.Mode, l.settings.Key, l.settings.DeleteOnNil, l.settings.Absent = datafile.Upsert, key, true, datafile.Reset
+}
+
+// In a string column, a key that is a single time must be spelled like its field.
+func TestATombstoneWhoseKeyIsATime(t *testing.T) {
+	t.Parallel()
+	l := newAvroLake(t)
+	l.upserts("at")
+	const clock = `{"type":"long","logicalType":"time-micros"}`
+	keyID, value := l.registry.Add("t-key", rt.Schema{Text: clock}), l.version("t-value", `{"name":"at","type":`+clock+`},`+revField)
+	key := func(at int) string { return string(rt.Avro(t, keyID, at, clock)) }
+	asText := l.version("earlier-value", `{"name":"at","type":"string"},`+revField)
+	l.apply(pairBatch(1, "noon", asText(object{"at": "noon", "rev": 1})))
+	l.apply(pairBatch(2, key(1000), value(object{"at": 1000, "rev": 2})))
+	l.apply(pairBatch(3, key(1000), ""))
+	l.finds("equal", pairBatch(2, key(1000), value(object{"at": 1000, "rev": 2})), pairBatch(3, key(1000), ""))
 }
 
 func TestUpsertsFollowRenamedFields(t *testing.T) {

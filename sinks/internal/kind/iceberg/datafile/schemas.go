@@ -183,7 +183,7 @@ func (s *shaper) spellDecoded(c *column, schema *typed.Schema, v *typed.Value) {
 	if schema.Kind == "json" && !c.key {
 		s.text = envelope.AppendJSON(s.text, v)
 		*v = typed.Value{Class: typed.JSON, Checked: v.Checked, Bytes: s.text[start:]}
-	} else if text, ok := byname.AppendMoment(s.text, schema.Kind, v); ok {
+	} else if text, ok := byname.AppendTime(s.text, schema, v); ok {
 		s.text, *v = text, typed.Value{Class: typed.Text, Checked: true, Bytes: text[start:]}
 	}
 }
