@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"forebay/internal/typed"
@@ -139,7 +138,7 @@ func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, 
 	switch {
 	case cause == causeCoarse:
 		reason = c.Refuse(l.coarseReason(c, alter))
-	case c.holdsNumbers() && slices.Contains(timeClasses, field.Class): // no ALTER knows the unit of the stored numbers
+	case c.holdsNumbers() && field.Class.IsTemporal(): // no ALTER knows the unit of the stored numbers
 		reason = c.Refuse(errTimeAsNumber)
 	default:
 		reason = c.Refuse(errCannotHold(alter))
@@ -148,11 +147,8 @@ func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, 
 	return reason
 }
 
-var (
-	timeClasses     = []typed.Class{typed.Time, typed.Local, typed.Date, typed.Clock}
-	errTimeAsNumber = errors.New(`cannot hold the source's value, which is a time: to store it as a number, ` +
-		`give the column a unit in mapping.columns, such as unit = "ms", or else replace the column with one for times`)
-)
+var errTimeAsNumber = errors.New(`cannot hold the source's value, which is a time: to store it as a number, ` +
+	`give the column a unit in mapping.columns, such as unit = "ms", or else replace the column with one for times`)
 
 func errCannotHold(alter string) error {
 	return fmt.Errorf("cannot hold the source's value: %s", alter)
