@@ -1,6 +1,10 @@
 package sqlsink
 
 import (
+	"bytes"
+	"fmt"
+	"unicode/utf8"
+
 	"forebay/internal/typed"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/envelope"
@@ -21,4 +25,24 @@ func (l *layout) spellDecoded(c *Column, field *typed.Field, v *Value) {
 	} else if text, ok := byname.AppendTime(nil, field.Schema, v); ok {
 		*v = Value{Class: Text, Checked: true, Bytes: text}
 	}
+}
+
+// compareKeyText warns if a tombstone with this record's key would miss the record's row. A key without
+// a schema is compared with a text column as it is, so "2" does not find the decimal 2.00.
+func (f *filler) compareKeyText(c *Column, field *typed.Field, key []byte) {
+	l, v := f.layout, field.Value
+	isRespelled := field.Kind != "" && (v.Class == Decimal || v.Class.IsTemporal())
+	if !isRespelled || !l.target.DeleteOnNil || !l.described.Decodes() || c.StoredType().Class != Text || !lacksSchema(key) {
+		return
+	}
+	if l.spellDecoded(c, field, &v); !bytes.Contains(key, v.AppendText(nil)) {
+		f.note(finding{cause: causeKeyText, column: c.Name, text: fmt.Sprintf("stores the key column %q as text, and the records' keys spell its "+
+			"values differently, so tombstones delete nothing. Serialize the keys with a schema, or fill the column from the key in mapping.columns", c.Name)})
+	}
+}
+
+// lacksSchema tells whether a key is text or JSON, outside the envelope of Kafka Connect.
+func lacksSchema(key []byte) bool {
+	isBinary := bytes.ContainsFunc(key, func(r rune) bool { return r < ' ' || r == utf8.RuneError })
+	return len(key) > 0 && !isBinary && !bytes.Contains(key, []byte(`"payload"`))
 }

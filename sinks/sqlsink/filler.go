@@ -206,6 +206,11 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 	for _, o := range f.origins {
 		values[o.index] = from.Origin(o.name)
 	}
+	for _, i := range f.keys {
+		if f.fields[i] != nil && !deletes {
+			f.compareKeyText(&f.table.Columns[i], f.fields[i], from.Record.Key)
+		}
+	}
 	if f.keys != nil {
 		if err := f.checkKey(from); err != nil {
 			return err

@@ -19,6 +19,8 @@ const (
 	causeLongerKey noticeCause = "longerKey"
 	// causeOtherKey is a table that accepts events although their key lacks one of its columns.
 	causeOtherKey noticeCause = "otherKey"
+	// causeKeyText is a key column of text that spells its values differently from the records' keys.
+	causeKeyText noticeCause = "keyText"
 	// causeOtherType is a column that refuses values of the source's type.
 	causeOtherType noticeCause = "otherType"
 	// causeCoarse is a column that refuses values because it would round them.

@@ -65,7 +65,8 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("WideRows", c.wideRows)
 	t.Run("Drift", c.drift)
 	t.Run("LeavesMappingSchema", c.leavesMappingSchema)
-	t.Run("DeletesByATime", c.deletesByATime)
+	t.Run("DeletesByAPlainKey", c.deletesByAPlainKey)
+	t.Run("WarnsOfAKeysText", c.warnsOfAKeysText)
 	t.Run("TablePerType", c.tablePerType)
 }
 

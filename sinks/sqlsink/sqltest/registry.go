@@ -2,10 +2,10 @@ package sqltest
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math/big"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -104,17 +104,56 @@ func (c FieldCases) leavesMappingSchema(t *testing.T) {
 	auditFinds(t, c.sink(t, insert, a.mapping), recs)
 }
 
-// deletesByATime has tombstones whose key is a single time, which some databases store as text.
-func (c FieldCases) deletesByATime(t *testing.T) {
-	for i, logical := range []string{"timestamp-millis", "timestamp-micros", "local-timestamp-millis", "time-micros"} {
-		a, keySchema := newAvroTopic(t), `{"type":"long","logicalType":"`+logical+`"}`
-		reading := a.register("Reading", `{"name":"seen","type":`+keySchema+`},{"name":"n","type":"int"}`)
-		recs := Lines(reading(object{"seen": 1000, "n": 1}), reading(object{"seen": 2000, "n": 2}), "")
-		recs[2].Key, recs[2].Value = rt.Avro(t, a.registry.Add("key", rt.Schema{Text: keySchema}), 1000, keySchema), nil
-		target := copyOf(fmt.Sprint("by_time_", i))
-		target.Key, target.DeleteOnNil = []string{"seen"}, true
-		Deliver(t, Open(t, c.sink(t, target, a.mapping), 1, 1), 1, 1, recs)
-		c.DB.Expect(t, "SELECT n FROM "+target.Table, "2")
+// deletesByAPlainKey has tombstones whose key is a single value. It must name the row that the same
+// value has written as a field, also where the database stores that value as text.
+func (c FieldCases) deletesByAPlainKey(t *testing.T) {
+	for name, key := range map[string]struct {
+		schema string
+		// deleted has its key in Avro, and other has the key text.
+		deleted, other any
+		text           string
+	}{
+		"millis":  {`{"type":"long","logicalType":"timestamp-millis"}`, 1000, 2000, "1970-01-01T00:00:02.000Z"},
+		"micros":  {`{"type":"long","logicalType":"timestamp-micros"}`, 1000, 2000, `{"id":"1970-01-01T00:00:00.002000Z"}`},
+		"local":   {`{"type":"long","logicalType":"local-timestamp-millis"}`, 1000, 2000, "1970-01-01T00:00:02.000"},
+		"date":    {`{"type":"int","logicalType":"date"}`, 1, 2, "1970-01-03"},
+		"decimal": {avroCents, big.NewRat(3, 2), big.NewRat(2, 1), "2.00"},
+	} {
+		a := newAvroTopic(t)
+		reading := a.register("Reading", `{"name":"id","type":`+key.schema+`},{"name":"n","type":"int"}`)
+		recs := Lines(reading(object{"id": key.deleted, "n": 1}), reading(object{"id": key.other, "n": 2}), "", "")
+		recs[0].Key = rt.Avro(t, a.registry.Add("key", rt.Schema{Text: key.schema}), key.deleted, key.schema)
+		recs[1].Key = []byte(key.text)
+		recs[2].Key, recs[2].Value, recs[3].Key, recs[3].Value = recs[0].Key, nil, recs[1].Key, nil
+		sink := Open(t, c.sink(t, deletingByID("by_"+name), a.mapping), 1, 1)
+		Deliver(t, sink, 1, 1, recs[:3])
+		c.DB.Expect(t, "SELECT n FROM by_"+name, "2")
+		Deliver(t, sink, 1, 2, recs[3:])
+		c.DB.Expect(t, "SELECT count(*) FROM by_"+name, "0")
+		if notices := sink.(sinks.Notifier).Notices(); len(notices) > 0 {
+			t.Errorf("%s has the notices %q", name, notices)
+		}
+	}
+}
+
+const avroCents = `{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}`
+
+func deletingByID(table string) sqlsink.Target {
+	target := copyOf(table)
+	target.Key, target.DeleteOnNil = []string{"id"}, true
+	return target
+}
+
+// warnsOfAKeysText has a key of text that equals its decimal only as a number.
+func (c FieldCases) warnsOfAKeysText(t *testing.T) {
+	a := newAvroTopic(t)
+	recs := Lines(a.register("Price", `{"name":"id","type":`+avroCents+`}`)(object{"id": big.NewRat(2, 1)}))
+	recs[0].Key = []byte("2")
+	sink := Open(t, c.sink(t, deletingByID("key_text"), a.mapping), 1, 1)
+	Deliver(t, sink, 1, 1, recs)
+	notices := sink.(sinks.Notifier).Notices()
+	if warns := strings.Contains(strings.Join(notices, "\n"), "tombstones delete nothing"); warns != c.isFile() {
+		t.Errorf("got the notices %q, although only SQLite stores a decimal as text", notices)
 	}
 }
 
