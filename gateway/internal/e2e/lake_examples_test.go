@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +21,7 @@ import (
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/kinds"
+	"forebay/sinks/registry/registrytest"
 	"forebay/sinks/sinktest"
 )
 
@@ -29,6 +31,16 @@ const sparseValue = `{"id":2}`
 // fullValue has the fields that the manual's examples name.
 const fullValue = `{"id":1,"shop":7,"at":1772332200,"price":19.99,"tags":["a"],` +
 	`"items":[{"sku":"x","price":1.5}],"labels":{"k":"v"}}`
+
+// jsonSchema and connectSchema describe those fields, for the examples that follow a schema.
+const (
+	jsonSchema    = `{"type":"object","properties":{"id":{"type":"integer"},"tags":{"type":"array","items":{"type":"string"}}}}`
+	connectSchema = `{"type":"struct","fields":[{"field":"id","type":"int64"},{"field":"shop","type":"int32"},
+		{"field":"at","type":"int64","name":"org.apache.kafka.connect.data.Timestamp"},{"field":"price","type":"double"},
+		{"field":"tags","type":"array","items":{"type":"string"}},
+		{"field":"items","type":"array","items":{"type":"struct","fields":[{"field":"sku","type":"string"},{"field":"price","type":"double"}]}},
+		{"field":"labels","type":"map","keys":{"type":"string"},"values":{"type":"string"}}]}`
+)
 
 // readFolders runs each line of its first argument on each folder, and counts the rows.
 const readFolders = `import sys, duckdb, pandas, polars, pyarrow.dataset, pyspark.sql
@@ -107,6 +119,9 @@ func writeExample(t *testing.T, example string, values ...string) (folders []str
 	if err := toml.Unmarshal([]byte(example), &file); err != nil {
 		t.Fatal(err)
 	}
+	var registry registrytest.Registry
+	schemaID, server := registry.Add("clicks-value", registrytest.Schema{Type: "JSON", Text: jsonSchema}), httptest.NewServer(&registry)
+	defer server.Close()
 	common := []string{"format", "compression", "encoding", "path", "timeZone", "timeColumn", "types"}
 	for _, sink := range file.Sinks {
 		for kind, value := range sink {
@@ -121,11 +136,22 @@ func writeExample(t *testing.T, example string, values ...string) (folders []str
 			folders = append(folders, t.TempDir())
 			keys["dir"] = folders[len(folders)-1]
 			text, err := toml.Marshal(table{
-				"node":     table{"dataDir": t.TempDir()},
-				"receiver": table{"kafka": table{"brokers": []string{"127.0.0.1:1"}, "topics": []string{"clicks"}, "group": "g"}},
-				"sinks":    table{"lake": table{"file": keys, "mapping": sink["mapping"]}},
+				"node":       table{"dataDir": t.TempDir()},
+				"receiver":   table{"kafka": table{"brokers": []string{"127.0.0.1:1"}, "topics": []string{"clicks"}, "group": "g"}},
+				"registries": table{"main": table{"urls": []string{server.URL}}},
+				"sinks":      table{"lake": table{"file": keys, "mapping": sink["mapping"]}},
 			})
-			if err = cmp.Or(err, deliverValues(t.Context(), text, values)); err != nil {
+			mapping, _ := sink["mapping"].(table)
+			encoded := slices.Clone(values)
+			for i, value := range values {
+				switch {
+				case mapping["fields"] == sinks.FieldsRegistry:
+					encoded[i] = string(registrytest.Frame(schemaID, []byte(value)...))
+				case mapping["unwrap"] == "connect":
+					encoded[i] = `{"schema":` + connectSchema + `,"payload":` + value + `}`
+				}
+			}
+			if err = cmp.Or(err, deliverValues(t.Context(), text, encoded)); err != nil {
 				t.Fatalf("%v\n%s", err, example)
 			}
 		}
